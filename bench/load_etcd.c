@@ -1,5 +1,6 @@
-// gRPC over HTTP/2, as much of both as etcd's Put and Range need (RFC 9113, RFC 7541). Every header but the path is the same in all calls:
-// the first call on a connection puts them into the server's dynamic table, later calls name them by index, six bytes in all.
+// gRPC over HTTP/2, as much of both as etcd's Put and Range need (RFC 9113, RFC 7541). Every header but the path is the
+// same in all calls: the first call on a connection puts them into the server's dynamic table, later calls name them by
+// index, six bytes in all.
 //
 // A call has succeeded when its stream brought a message before its end; trailers alone mean that the call failed.
 #include "base/assert.h"
@@ -7,10 +8,28 @@
 
 enum {
     FRAME_HEADER = 9,
-    DATA = 0, HEADERS = 1, RST_STREAM = 3, SETTINGS = 4, PING = 6, GOAWAY = 7, WINDOW_UPDATE = 8,
-    END_STREAM = 1, END_HEADERS = 4, ACK = 1,
-    STATIC_PATH = 4, STATIC_AUTHORITY = 1, STATIC_CONTENT_TYPE = 31, STATIC_POST = 3, STATIC_HTTP = 6, FIRST_DYNAMIC = 62,
-    INITIAL_WINDOW_SIZE = 4, WINDOW = 1 << 30, WINDOW_STEP = 1 << 28, WINDOW_DEFAULT = 65535, VALUE_MAX = 16000, PING_SIZE = 8,
+    DATA = 0,
+    HEADERS = 1,
+    RST_STREAM = 3,
+    SETTINGS = 4,
+    PING = 6,
+    GOAWAY = 7,
+    WINDOW_UPDATE = 8,
+    END_STREAM = 1,
+    END_HEADERS = 4,
+    ACK = 1,
+    STATIC_PATH = 4,
+    STATIC_AUTHORITY = 1,
+    STATIC_CONTENT_TYPE = 31,
+    STATIC_POST = 3,
+    STATIC_HTTP = 6,
+    FIRST_DYNAMIC = 62,
+    INITIAL_WINDOW_SIZE = 4,
+    WINDOW = 1 << 30,
+    WINDOW_STEP = 1 << 28,
+    WINDOW_DEFAULT = 65535,
+    VALUE_MAX = 16000,
+    PING_SIZE = 8,
 };
 
 // What goes into the dynamic table.
@@ -18,10 +37,10 @@ enum header { PUT_PATH, RANGE_PATH, AUTHORITY, CONTENT_TYPE, TE, HEADER_COUNT };
 
 typedef struct etcd_state {
     uint32_t next_stream;
-    uint32_t inserted;               // entries in the server's dynamic table
-    uint32_t ordinal[HEADER_COUNT];  // 1 + how many entries were there before this one; 0: not there
-    uint32_t received;               // bytes of DATA since the last WINDOW_UPDATE
-    bool pinged; // the answer to it leaves with the next call: one packet fewer for both sides
+    uint32_t inserted;              // entries in the server's dynamic table
+    uint32_t ordinal[HEADER_COUNT]; // 1 + how many entries were there before this one; 0: not there
+    uint32_t received;              // bytes of DATA since the last WINDOW_UPDATE
+    bool pinged;                    // the answer to it leaves with the next call: one packet fewer for both sides
     uint8_t ping[PING_SIZE];
     struct {
         uint32_t stream;
@@ -191,11 +210,17 @@ static size_t take(sk_load_link *link, sk_buffer *out, const uint8_t *data, size
             memcpy(state->ping, at + FRAME_HEADER, PING_SIZE);
             state->pinged = true;
         }
-        if (type == DATA || type == HEADERS || type == RST_STREAM) stream_frame(link, out, type, flags, stream, frame_size);
+        if (type == DATA || type == HEADERS || type == RST_STREAM)
+            stream_frame(link, out, type, flags, stream, frame_size);
     }
     return used;
 }
 
 const sk_load_wire bench_wire_etcd = {
-    .state_size = sizeof(etcd_state), .multiplexed = true, .refuse = refuse, .greet = greet, .put = put, .take = take,
+    .state_size = sizeof(etcd_state),
+    .multiplexed = true,
+    .refuse = refuse,
+    .greet = greet,
+    .put = put,
+    .take = take,
 };

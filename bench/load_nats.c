@@ -1,5 +1,5 @@
-// NATS' text protocol. Each connection has an inbox of its own, _INBOX.PROCESS.CONNECTION.SLOT: the subject of a reply says what it is for. With
-// the process's number in it, what the load before this one left unanswered comes to nobody.
+// NATS' text protocol. Each connection has an inbox of its own, _INBOX.PROCESS.CONNECTION.SLOT: the subject of a reply
+// says what it is for. With the process's number in it, what the load before this one left unanswered comes to nobody.
 #include "bench/peers.h"
 
 #include <unistd.h>
@@ -24,8 +24,9 @@ static void greet(sk_load_link *link, sk_buffer *out)
 {
     ((nats_state *)sk_load_state(link))->process = (uint64_t)getpid();
     char *start = (char *)sk_buffer_reserve(out, 256), *at = start;
-    at = sk_load_put_text(at, "CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":true,\"no_responders\":true,\"lang\":\"c\","
-                              "\"version\":\"1\",\"protocol\":1}\r\nSUB ");
+    at = sk_load_put_text(
+        at, "CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":true,\"no_responders\":true,\"lang\":\"c\","
+            "\"version\":\"1\",\"protocol\":1}\r\nSUB ");
     at = put_inbox(at, link);
     at = sk_load_put_text(at, "* 1\r\nPING\r\n");
     out->size += (size_t)(at - start);
@@ -61,7 +62,8 @@ static bool contains(const uint8_t *data, size_t size, const char *text)
 }
 
 // `line` is MSG or HMSG with its subject; `body` is all behind it.
-static void message(sk_load_link *link, const uint8_t *line, const uint8_t *line_end, bool headers, const uint8_t *body, size_t size)
+static void message(sk_load_link *link, const uint8_t *line, const uint8_t *line_end, bool headers, const uint8_t *body,
+                    size_t size)
 {
     const uint8_t *at = line + (headers ? 5 : 4), *subject = at;
     while (at < line_end && *at != ' ') at++;
@@ -69,7 +71,8 @@ static void message(sk_load_link *link, const uint8_t *line, const uint8_t *line
     while (dot > subject && dot[-1] != '.') dot--;
     uint32_t slot = (uint32_t)digits(&dot, at);
     size_t look = size < 64 ? size : 64; // a status stands in the first line
-    bool failed = headers ? contains(body, look, "NATS/1.0 ") : contains(body, size, "\"error\"") || !contains(body, size, "\"seq\"");
+    bool failed = headers ? contains(body, look, "NATS/1.0 ")
+                          : contains(body, size, "\"error\"") || !contains(body, size, "\"seq\"");
     if (failed) sk_load_error(link, body, size < 100 ? size : 100);
     sk_load_answered(link, slot);
 }
@@ -113,4 +116,5 @@ static size_t take(sk_load_link *link, sk_buffer *out, const uint8_t *data, size
     return used;
 }
 
-const sk_load_wire bench_wire_nats = {.state_size = sizeof(nats_state), .multiplexed = true, .greet = greet, .put = put, .take = take};
+const sk_load_wire bench_wire_nats = {
+    .state_size = sizeof(nats_state), .multiplexed = true, .greet = greet, .put = put, .take = take};

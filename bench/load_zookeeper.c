@@ -1,7 +1,16 @@
 // ZooKeeper's own protocol: frames of a length and jute fields, replies in the order of the requests of a session.
 #include "bench/peers.h"
 
-enum { CREATE = 1, GET_DATA = 4, SET_DATA = 5, NODE_EXISTS = -110, SESSION_MS = 30000, ACL_ALL = 31, CONNECT_SIZE = 45, REPLY_HEADER = 16 };
+enum {
+    CREATE = 1,
+    GET_DATA = 4,
+    SET_DATA = 5,
+    NODE_EXISTS = -110,
+    SESSION_MS = 30000,
+    ACL_ALL = 31,
+    CONNECT_SIZE = 45,
+    REPLY_HEADER = 16
+};
 
 typedef struct zookeeper_state {
     uint32_t xid;
@@ -90,4 +99,5 @@ static size_t take(sk_load_link *link, sk_buffer *out, const uint8_t *data, size
     return used;
 }
 
-const sk_load_wire bench_wire_zookeeper = {.state_size = sizeof(zookeeper_state), .greet = greet, .put = put, .take = take};
+const sk_load_wire bench_wire_zookeeper = {
+    .state_size = sizeof(zookeeper_state), .greet = greet, .put = put, .take = take};

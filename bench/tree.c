@@ -136,7 +136,8 @@ int main(int argc, char **argv)
     sk_tree snapshot = sk_tree_snapshot(&b->tree);
     put_all(b, "put again under a snapshot");
     sk_tree_drop(&snapshot);
-    while (sk_tree_collect(&b->garbage, 1000)) {}
+    while (sk_tree_collect(&b->garbage, 1000)) {
+    }
     char key[KEY_SIZE];
     double start = now();
     for (uint64_t i = 0; i < b->count; i++) {

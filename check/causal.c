@@ -13,9 +13,9 @@ typedef struct node {
     const sk_check_operation *operation;
     uint32_t session, place; // place: in its session, from 0
     uint32_t key;
-    uint32_t writes;         // number of the pair (key, value); NO_ONE
-    uint32_t reads;          // the same, INITIAL or NO_ONE
-    uint32_t writer;         // node that wrote what it reads; INITIAL; NO_ONE
+    uint32_t writes; // number of the pair (key, value); NO_ONE
+    uint32_t reads;  // the same, INITIAL or NO_ONE
+    uint32_t writer; // node that wrote what it reads; INITIAL; NO_ONE
 } node;
 
 typedef struct writes { // of one key, by session and place
@@ -75,7 +75,9 @@ static bool read_node(causal *c, const sk_check_operation *operation, node *out)
     if (leaves) out->writes = pair_of(c, out->key, leaves);
     if (sees) out->reads = sees->type == SK_DATUM_NIL ? INITIAL : pair_of(c, out->key, sees);
     if (leaves && leaves->type != SK_DATUM_NIL) return true;
-    if (leaves) sk_report_set(c->report, SK_VERDICT_UNKNOWN, "nil is written (line %zu), so a read of nil tells nothing", operation->line);
+    if (leaves)
+        sk_report_set(c->report, SK_VERDICT_UNKNOWN, "nil is written (line %zu), so a read of nil tells nothing",
+                      operation->line);
     return !leaves;
 }
 
@@ -122,7 +124,8 @@ static bool find_writers(causal *c)
 
 // ---- Sessions and edges ----
 
-// Keeps the open writes that somebody read: of the others nobody knows whether they happened. (Nodes before them do not move.)
+// Keeps the open writes that somebody read: of the others nobody knows whether they happened. (Nodes before them do not
+// move.)
 static void drop_unread(causal *c)
 {
     bool *read = sk_alloc_zeroed(c->pairs.count + 1);
@@ -151,7 +154,8 @@ static void find_sessions(causal *c)
     for (uint32_t i = 0; i < c->count; i++) {
         node *at = &c->nodes[i];
         const node *before = i ? &c->nodes[i - 1] : NULL;
-        bool same = before && at->operation->ok && before->operation->ok && before->operation->process == at->operation->process;
+        bool same = before && at->operation->ok && before->operation->ok &&
+                    before->operation->process == at->operation->process;
         if (!same) c->session_begin[c->session_count++] = i;
         at->session = c->session_count - 1;
         at->place = i - c->session_begin[at->session];
@@ -321,14 +325,15 @@ static uint32_t end_of_session(const causal *c, const writes *of, uint32_t from,
     return from;
 }
 
-// A read must not miss `write`, which happened before it. (Of one session's writes only the last can be missed: if an earlier one
-// replaced what was read, the last did too.)
+// A read must not miss `write`, which happened before it. (Of one session's writes only the last can be missed: if an
+// earlier one replaced what was read, the last did too.)
 static bool check_not_missed(causal *c, uint32_t reader, uint32_t write)
 {
     uint32_t writer = c->nodes[reader].writer;
     if (write == writer || write == NO_ONE) return true;
     if (writer == INITIAL) return violated(c, reader, writer, write, "sees nothing although before it came");
-    if (happened_before(c, writer, write)) return violated(c, reader, writer, write, "sees a value that had been replaced by");
+    if (happened_before(c, writer, write))
+        return violated(c, reader, writer, write, "sees a value that had been replaced by");
     return true;
 }
 
@@ -351,10 +356,10 @@ static bool check_writes(causal *c, uint32_t reader)
 
 // What a session has seen of the keys so far.
 typedef struct seen {
-    uint32_t *latest;   // by key: the writer last seen; NO_ONE
-    uint32_t *keys;     // by key: the session that `latest` is of, plus one
-    uint32_t *writers;  // by node: the session that saw its value, plus one
-    uint32_t **newest;  // by key: writers seen, none before another
+    uint32_t *latest;  // by key: the writer last seen; NO_ONE
+    uint32_t *keys;    // by key: the session that `latest` is of, plus one
+    uint32_t *writers; // by node: the session that saw its value, plus one
+    uint32_t **newest; // by key: writers seen, none before another
     uint32_t *newest_count, *newest_capacity;
 } seen;
 
@@ -457,7 +462,8 @@ static void check(causal *c, const sk_check_history *history, const sk_check_lim
     sk_free(order);
 }
 
-void sk_check_causal(const sk_check_history *history, sk_consistency what, const sk_check_limits *limits, sk_report *report)
+void sk_check_causal(const sk_check_history *history, sk_consistency what, const sk_check_limits *limits,
+                     sk_report *report)
 {
     causal c = {.what = what, .report = report};
     check(&c, history, limits);

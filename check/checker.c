@@ -38,8 +38,9 @@ int sk_checker_choose(sk_checker *checker, const char *model, const char *consis
     int named = find(model);
     int wanted = consistency ? find(consistency) : named;
     if (consistency && wanted < 0) {
-        *problem = "the consistencies are linearizable, sequential, causal, read-your-writes, monotonic-reads, convergence, "
-                   "serializable and strict-serializable";
+        *problem =
+            "the consistencies are linearizable, sequential, causal, read-your-writes, monotonic-reads, convergence, "
+            "serializable and strict-serializable";
         return SK_EINVAL;
     }
     bool serial = named == SK_CONSISTENCY_SERIALIZABLE || named == SK_CONSISTENCY_STRICT_SERIALIZABLE;
@@ -55,8 +56,8 @@ int sk_checker_choose(sk_checker *checker, const char *model, const char *consis
     return 0;
 }
 
-static void check_transactions(sk_consistency consistency, const sk_check_history *history, const sk_check_limits *limits,
-                               sk_report *report)
+static void check_transactions(sk_consistency consistency, const sk_check_history *history,
+                               const sk_check_limits *limits, sk_report *report)
 {
     switch (consistency) {
     case SK_CONSISTENCY_SERIALIZABLE: sk_check_transactions(history, SK_ORDER_ANY, limits, report); return;

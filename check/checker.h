@@ -22,8 +22,9 @@ typedef struct sk_checker {
     sk_consistency consistency;
 } sk_checker;
 
-// `consistency` NULL: strict-serializable for list-append, linearizable for all others. A consistency's name is accepted as a
-// model too: then the model is list-append (serializable, strict-serializable) or cas-register (the others).
+// `consistency` NULL: strict-serializable for list-append, linearizable for all others. A consistency's name is
+// accepted as a model too: then the model is list-append (serializable, strict-serializable) or cas-register (the
+// others).
 // 0, or SK_EINVAL with a text for people in *problem.
 int sk_checker_choose(sk_checker *checker, const char *model, const char *consistency, const char **problem);
 // The report was initialised; what it names belongs to the history.

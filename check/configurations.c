@@ -77,7 +77,8 @@ static size_t put_words(sk_configurations *seen, const uint64_t *window, uint32_
     return at;
 }
 
-uint32_t sk_configurations_add(sk_configurations *seen, sk_configuration what, const uint64_t *window, const uint64_t *open)
+uint32_t sk_configurations_add(sk_configurations *seen, sk_configuration what, const uint64_t *window,
+                               const uint64_t *open)
 {
     if (seen->chain_count * 2 >= seen->slot_count) grow_slots(seen);
     size_t slot = find_slot(seen, what.hash);

@@ -63,7 +63,8 @@ static void find_reads(part *p)
     }
 }
 
-static void say(const part *p, sk_verdict verdict, const char *what, const sk_check_operation *a, const sk_check_operation *b)
+static void say(const part *p, sk_verdict verdict, const char *what, const sk_check_operation *a,
+                const sk_check_operation *b)
 {
     sk_buffer text = {0};
     if (p->key.size) {
@@ -110,8 +111,9 @@ static sk_verdict check_agree(const part *p)
         bool excused = p->open;
         if (values) excused = open_writes(p, p->reads[0]->output) || open_writes(p, p->reads[i]->output);
         verdict = excused ? SK_VERDICT_UNKNOWN : SK_VERDICT_VIOLATED;
-        say(p, verdict, excused ? "an open change may explain the difference of" : "after all changes, these differ:",
-            p->reads[0], p->reads[i]);
+        say(p, verdict,
+            excused ? "an open change may explain the difference of" : "after all changes, these differ:", p->reads[0],
+            p->reads[i]);
     }
     sk_buffer_deinit(&first);
     sk_buffer_deinit(&other);
@@ -120,7 +122,8 @@ static sk_verdict check_agree(const part *p)
 
 // ---- Is it what the changes allow? ----
 
-static sk_verdict wrong(const part *p, const char *what, const sk_check_operation *read, const sk_check_operation *change)
+static sk_verdict wrong(const part *p, const char *what, const sk_check_operation *read,
+                        const sk_check_operation *change)
 {
     say(p, SK_VERDICT_VIOLATED, what, read, change);
     return SK_VERDICT_VIOLATED;
@@ -212,7 +215,8 @@ static bool can_check(const sk_model *model)
 void sk_check_convergence(const sk_check_history *history, const sk_model *model, sk_report *report)
 {
     if (!can_check(model)) {
-        sk_report_set(report, SK_VERDICT_UNKNOWN, "convergence is checked of register, cas-register, kv, counter and set");
+        sk_report_set(report, SK_VERDICT_UNKNOWN,
+                      "convergence is checked of register, cas-register, kv, counter and set");
         return;
     }
     sk_parts parts;
@@ -234,8 +238,8 @@ void sk_check_convergence(const sk_check_history *history, const sk_model *model
         unknown |= verdict == SK_VERDICT_UNKNOWN;
     }
     if (verdict != SK_VERDICT_VIOLATED && few) {
-        sk_report_set(report, SK_VERDICT_UNKNOWN, "%u of %u keys were not read by two processes after the last change", few,
-                      parts.count);
+        sk_report_set(report, SK_VERDICT_UNKNOWN, "%u of %u keys were not read by two processes after the last change",
+                      few, parts.count);
     } else if (verdict != SK_VERDICT_VIOLATED && !unknown) {
         sk_report_set(report, SK_VERDICT_HOLDS, "converged: %u %s", parts.count, parts.count == 1 ? "part" : "keys");
     }

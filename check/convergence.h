@@ -4,7 +4,8 @@
 //   register, cas-register, kv   the value was written by somebody, and is not nil when a write succeeded
 //   counter                      the sum of what succeeded, and of any part of what is open
 //   set                          all that was added and that nobody tried to remove, nothing that nobody added
-// A key with such reads of fewer than two processes cannot be judged; neither can a difference that an open change may explain.
+// A key with such reads of fewer than two processes cannot be judged; neither can a difference that an open change may
+// explain.
 #ifndef SK_CHECK_CONVERGENCE_H
 #define SK_CHECK_CONVERGENCE_H
 

@@ -25,8 +25,8 @@ static int peek_next(const sk_datum_reader *reader)
 
 static bool is_delimiter(int c)
 {
-    return c < 0 || c <= ' ' || c == ',' || c == ';' || c == '"' || c == '(' || c == ')' || c == '[' || c == ']' || c == '{' ||
-           c == '}';
+    return c < 0 || c <= ' ' || c == ',' || c == ';' || c == '"' || c == '(' || c == ')' || c == '[' || c == ']' ||
+           c == '{' || c == '}';
 }
 
 static void skip_blank(sk_datum_reader *reader)

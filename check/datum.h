@@ -1,6 +1,6 @@
-// Data as histories write it: EDN (Jepsen's) and JSON, by one reader. What EDN and JSON share is read the same way: `,` and a
-// lone `:` are white space, and so is one right behind a string: {"f": "read"}, {"f":1} and {:f :read} are all maps; commas,
-// comments (;) and tags (#x) are skipped. Integers beyond 64 bits are kept as keywords of their digits.
+// Data as histories write it: EDN (Jepsen's) and JSON, by one reader. What EDN and JSON share is read the same way: `,`
+// and a lone `:` are white space, and so is one right behind a string: {"f": "read"}, {"f":1} and {:f :read} are all
+// maps; commas, comments (;) and tags (#x) are skipped. Integers beyond 64 bits are kept as keywords of their digits.
 #ifndef SK_CHECK_DATUM_H
 #define SK_CHECK_DATUM_H
 

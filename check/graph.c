@@ -77,9 +77,9 @@ bool sk_graph_sort(const sk_graph *graph, uint32_t kinds, uint32_t *order)
 // ---- Strongly connected components (Tarjan 1972, without recursion) ----
 
 typedef struct components {
-    uint32_t *of;    // by node; nodes alone have NO_NODE
+    uint32_t *of; // by node; nodes alone have NO_NODE
     uint32_t *index, *low, *stack, *path;
-    size_t *next;    // edge to look at
+    size_t *next; // edge to look at
     uint32_t counter, stack_size, path_size, count;
 } components;
 
@@ -156,8 +156,8 @@ typedef struct finder {
     uint64_t work;
 } finder;
 
-// A shortest way from `from` to `to` inside their component, shorter than `longest` edges; its length, or 0. (From a node to
-// itself: around a cycle.)
+// A shortest way from `from` to `to` inside their component, shorter than `longest` edges; its length, or 0. (From a
+// node to itself: around a cycle.)
 static size_t find_way(finder *f, uint32_t from, uint32_t to, uint32_t kinds, size_t longest)
 {
     uint32_t head = 0, tail = 0, level_end = 1;

@@ -112,8 +112,10 @@ static int add_event(reading *state, const sk_datum *map, size_t line)
     const sk_datum *key = sk_datum_get(map, "key");
     if (!process || !type) return fail(state, line, "an operation needs :process and :type");
     if (process->type != SK_DATUM_INTEGER) return 0; // the nemesis
-    if (!f || (f->type != SK_DATUM_KEYWORD && f->type != SK_DATUM_STRING)) return fail(state, line, "an operation needs an :f");
-    sk_check_operation event = {.process = process->integer, .call = state->history->events++, .ret = SK_NO_RETURN, .line = line};
+    if (!f || (f->type != SK_DATUM_KEYWORD && f->type != SK_DATUM_STRING))
+        return fail(state, line, "an operation needs an :f");
+    sk_check_operation event = {
+        .process = process->integer, .call = state->history->events++, .ret = SK_NO_RETURN, .line = line};
     event.f = intern(state, f->text);
     if (!event.f) return fail(state, line, "too many different :f");
     static const sk_datum nil = {.type = SK_DATUM_NIL};
@@ -124,7 +126,8 @@ static int add_event(reading *state, const sk_datum *map, size_t line)
     event.key = key && key->type != SK_DATUM_NIL ? keep(state->history, key) : NULL;
     event.input = value ? keep(state->history, value) : &nil;
     if (sk_datum_is(type, "invoke")) {
-        if (find_open(state, event.process)) return fail(state, line, "a process invokes while its last operation is open");
+        if (find_open(state, event.process))
+            return fail(state, line, "a process invokes while its last operation is open");
         begin(state, &event);
         return 0;
     }
@@ -157,7 +160,8 @@ int sk_check_history_read(sk_check_history *history, sk_slice input, const sk_ch
         if (result <= 0) break;
         if (datum.type == SK_DATUM_LIST) {
             result = 0;
-            for (size_t i = 0; i < datum.count && !result; i++) result = add_event(&state, &datum.items[i], datum.items[i].line ? datum.items[i].line : reader.line);
+            for (size_t i = 0; i < datum.count && !result; i++)
+                result = add_event(&state, &datum.items[i], datum.items[i].line ? datum.items[i].line : reader.line);
         } else {
             result = add_event(&state, &datum, datum.line ? datum.line : reader.line);
         }
@@ -183,7 +187,7 @@ void sk_check_history_deinit(sk_check_history *history)
 }
 
 void sk_check_history_write_event(sk_buffer *out, int64_t process, const char *type, const char *f, const char *key,
-                            const char *value)
+                                  const char *value)
 {
     sk_buffer_printf(out, "{:process %lld, :type :%s, :f :%s", (long long)process, type, f);
     if (key) sk_buffer_printf(out, ", :key %s", key);

@@ -1,9 +1,10 @@
 // A history: what clients asked and what they were told, in the order it happened.
 //
-// Read from Jepsen's operation maps (EDN: one a line, or all in one vector or list) and from JSON lines. Each event has :process
-// :type (:invoke :ok :fail :info) :f and :value; :key optional (or, keyed, as the first of a `:value [key v]`). An :invoke is
-// completed by the next event of its process. :fail: it certainly did not happen, and is left out. :info or no completion: it may
-// have happened at any time since. Events of processes that are no number (:nemesis) are skipped.
+// Read from Jepsen's operation maps (EDN: one a line, or all in one vector or list) and from JSON lines. Each event has
+// :process :type (:invoke :ok :fail :info) :f and :value; :key optional (or, keyed, as the first of a `:value [key
+// v]`). An :invoke is completed by the next event of its process. :fail: it certainly did not happen, and is left out.
+// :info or no completion: it may have happened at any time since. Events of processes that are no number (:nemesis) are
+// skipped.
 #ifndef SK_CHECK_HISTORY_H
 #define SK_CHECK_HISTORY_H
 
@@ -13,10 +14,10 @@ enum { SK_NO_RETURN = UINT32_MAX };
 
 typedef struct sk_check_operation {
     int64_t process;
-    uint32_t call;     // index of the event that began it
-    uint32_t ret;      // of the one that ended it; SK_NO_RETURN: open for ever
-    bool ok;           // completed with :ok: `output` is what the client saw
-    const char *f;     // interned: equal names have equal pointers
+    uint32_t call;       // index of the event that began it
+    uint32_t ret;        // of the one that ended it; SK_NO_RETURN: open for ever
+    bool ok;             // completed with :ok: `output` is what the client saw
+    const char *f;       // interned: equal names have equal pointers
     const sk_datum *key; // NULL: none
     const sk_datum *input;
     const sk_datum *output;
@@ -44,7 +45,7 @@ void sk_check_history_deinit(sk_check_history *history);
 // For those who record one themselves (the simulator): the data are copied as text and read back.
 // A line of our own form, {:process p, :type :ok, :f :read, ...}; value and key are EDN or NULL.
 void sk_check_history_write_event(sk_buffer *out, int64_t process, const char *type, const char *f, const char *key,
-                            const char *value);
+                                  const char *value);
 void sk_check_operation_write(const sk_check_operation *operation, sk_buffer *out); // one line for people
 
 #endif

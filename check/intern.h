@@ -16,7 +16,7 @@ typedef struct sk_intern {
 } sk_intern;
 
 uint32_t sk_intern_put(sk_intern *intern, sk_slice text);
-uint32_t sk_intern_find(const sk_intern *intern, sk_slice text); // SK_INTERN_NONE: never seen
+uint32_t sk_intern_find(const sk_intern *intern, sk_slice text);    // SK_INTERN_NONE: never seen
 uint32_t sk_intern_datum(sk_intern *intern, const sk_datum *datum); // by its canonical form
 void sk_intern_deinit(sk_intern *intern);
 

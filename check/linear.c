@@ -8,8 +8,8 @@
 
 enum {
     QUICK_STEPS = 100 * 1000, // every key gets these before any key gets all that is left
-    WINDOW_MAX = 24,             // operations beside the culprit that are named
-    BEFORE_MAX = 8,              // the last ones of the best order
+    WINDOW_MAX = 24,          // operations beside the culprit that are named
+    BEFORE_MAX = 8,           // the last ones of the best order
     STATE_TEXT_MAX = 80,
 };
 
@@ -90,8 +90,9 @@ static void report_violation(sk_report *report, const sk_stepper *stepper, const
     sk_buffer what = {0}, before = {0};
     sk_check_operation_write(culprit, &what);
     sk_check_write_states(states, result->state_count, 6, result->more_states, &before);
-    sk_report_set(report, SK_VERDICT_VIOLATED, "nothing explains \"%.*s\" of process %lld (line %zu); the state before was %.*s",
-                  (int)what.size, (const char *)what.data, (long long)culprit->process, culprit->line, (int)before.size,
+    sk_report_set(report, SK_VERDICT_VIOLATED,
+                  "nothing explains \"%.*s\" of process %lld (line %zu); the state before was %.*s", (int)what.size,
+                  (const char *)what.data, (long long)culprit->process, culprit->line, (int)before.size,
                   (const char *)before.data);
     report_window(report, list, count, result);
     sk_buffer_printf(&report->detail, "  possible before   %.*s\n", (int)before.size, (const char *)before.data);
@@ -114,7 +115,8 @@ static sk_verdict check_part(const sk_parts *parts, uint32_t part, const sk_mode
     if (verdict == SK_VERDICT_VIOLATED) report_violation(report, &stepper, list, count, &result);
     else if (stepper.misfit) sk_report_misfit(report, model->name, stepper.misfit);
     if (parts->count == 1 && verdict == SK_VERDICT_HOLDS) {
-        for (uint32_t i = 0; i < result.order_count; i++) sk_report_add(report, list[result.order[i]], SK_MARK_PLACED, i + 1);
+        for (uint32_t i = 0; i < result.order_count; i++)
+            sk_report_add(report, list[result.order[i]], SK_MARK_PLACED, i + 1);
     }
     sk_linear_result_deinit(&result);
     sk_stepper_deinit(&stepper);
@@ -132,8 +134,10 @@ static sk_verdict check_with(const sk_parts *parts, uint32_t part, const sk_mode
     return verdict;
 }
 
-// Keys get their steps in two rounds: a few each, so that one hard key hides no violation of another; then all that is left.
-static sk_verdict check_parts(const sk_parts *parts, const sk_model *model, const sk_check_limits *limits, sk_report *report)
+// Keys get their steps in two rounds: a few each, so that one hard key hides no violation of another; then all that is
+// left.
+static sk_verdict check_parts(const sk_parts *parts, const sk_model *model, const sk_check_limits *limits,
+                              sk_report *report)
 {
     sk_check_limits quick = *limits;
     if (!limits->steps || limits->steps > QUICK_STEPS) quick.steps = QUICK_STEPS;
@@ -151,7 +155,8 @@ static sk_verdict check_parts(const sk_parts *parts, const sk_model *model, cons
     return verdict;
 }
 
-void sk_check_linear(const sk_check_history *history, const sk_model *model, const sk_check_limits *limits, sk_report *report)
+void sk_check_linear(const sk_check_history *history, const sk_model *model, const sk_check_limits *limits,
+                     sk_report *report)
 {
     sk_parts parts;
     sk_parts_init(&parts, history, !model->single_key);

@@ -1,8 +1,8 @@
 // Linearizability (Herlihy and Wing 1990): every operation took effect at one moment between its call and its return.
 //
-// Models of one object (model->single_key) are checked key by key, which is as good as checking all at once (locality), and far
-// cheaper. The report of a violation names the operation that nothing explains, with the states that were possible just before
-// its return and the operations at the same time: all that one must look at.
+// Models of one object (model->single_key) are checked key by key, which is as good as checking all at once (locality),
+// and far cheaper. The report of a violation names the operation that nothing explains, with the states that were
+// possible just before its return and the operations at the same time: all that one must look at.
 #ifndef SK_CHECK_LINEAR_H
 #define SK_CHECK_LINEAR_H
 

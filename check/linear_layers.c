@@ -1,9 +1,10 @@
 #include "base/alloc.h"
 #include "check/linear_private.h"
 
-// The search in layers: configurations are taken up in order of how many completed operations they have, and among those of how
-// many open ones they used. So whatever can do all that a configuration can has been seen before it is taken up: only the smallest
-// ones are, which with many open operations are far fewer than what a search in depth runs into.
+// The search in layers: configurations are taken up in order of how many completed operations they have, and among
+// those of how many open ones they used. So whatever can do all that a configuration can has been seen before it is
+// taken up: only the smallest ones are, which with many open operations are far fewer than what a search in depth runs
+// into.
 
 typedef struct waiting {
     uint64_t rank; // completed, then open operations taken

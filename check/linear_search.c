@@ -7,8 +7,8 @@
 #include "base/hash.h"
 #include "check/linear_private.h"
 
-// A search in depth: tries one choice after the other, and goes back. Good histories are told by it at once. One that takes longer
-// is searched in layers (linear_layers.c), which enters fewer configurations but all there are.
+// A search in depth: tries one choice after the other, and goes back. Good histories are told by it at once. One that
+// takes longer is searched in layers (linear_layers.c), which enters fewer configurations but all there are.
 
 enum { DEPTH_STEPS = 200 * 1000 };
 
@@ -228,7 +228,8 @@ void sk_linear_drop_unneeding(sk_linear *s, size_t begin, uint32_t before, uint3
     s->choice_count = kept;
 }
 
-// Enters the configuration that taking `next` leads to (or the root). True: all is taken. False: entered, or seen before.
+// Enters the configuration that taking `next` leads to (or the root). True: all is taken. False: entered, or seen
+// before.
 static bool enter(sk_linear *s, const sk_choice *next, uint32_t parent)
 {
     size_t begin = s->choice_count;
@@ -288,7 +289,8 @@ static void replay_best(sk_linear *s)
 {
     uint32_t *path = sk_alloc((s->seen.count + 1) * sizeof *path);
     uint32_t length = 0, urgent;
-    for (uint32_t at = s->best_configuration; s->seen.list[at].parent != SK_CONFIGURATION_NONE; at = s->seen.list[at].parent)
+    for (uint32_t at = s->best_configuration; s->seen.list[at].parent != SK_CONFIGURATION_NONE;
+         at = s->seen.list[at].parent)
         path[length++] = s->seen.list[at].taken;
     sk_linear_begin(s);
     sk_linear_expand(s, 0, &urgent);
@@ -327,7 +329,8 @@ static void write_order(sk_linear *s)
     result->order_count = s->log_size;
     for (uint32_t i = 0; i < s->log_size; i++) {
         uint32_t operation = s->log[i];
-        result->order[i] = operation < s->completed_count ? s->completed[operation] : s->opens[operation - s->completed_count];
+        result->order[i] =
+            operation < s->completed_count ? s->completed[operation] : s->opens[operation - s->completed_count];
     }
 }
 
@@ -413,17 +416,18 @@ static void prepare(sk_linear *s, uint32_t count)
 
 static void release(sk_linear *s)
 {
-    void *all[] = {s->completed, s->classes, s->opens,   s->open_of, s->groups,        s->guards,
-                   s->open_used, s->done,    s->log,     s->choices, s->best_of_class, s->frames};
+    void *all[] = {s->completed, s->classes, s->opens, s->open_of, s->groups,        s->guards,
+                   s->open_used, s->done,    s->log,   s->choices, s->best_of_class, s->frames};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) sk_free(all[i]);
     sk_configurations_deinit(&s->seen);
 }
 
-void sk_linear_search(sk_stepper *stepper, const sk_check_operation *const *list, uint32_t count, sk_check_budget *budget,
-                      sk_linear_result *result)
+void sk_linear_search(sk_stepper *stepper, const sk_check_operation *const *list, uint32_t count,
+                      sk_check_budget *budget, sk_linear_result *result)
 {
     *result = (sk_linear_result){.verdict = SK_VERDICT_UNKNOWN};
-    sk_linear s = {.stepper = stepper, .budget = budget, .list = list, .culprit = SK_CONFIGURATION_NONE, .result = result};
+    sk_linear s = {
+        .stepper = stepper, .budget = budget, .list = list, .culprit = SK_CONFIGURATION_NONE, .result = result};
     prepare(&s, count);
     result->verdict = search(&s);
     if (result->verdict == SK_VERDICT_VIOLATED) result->culprit = s.completed[s.culprit];

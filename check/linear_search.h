@@ -16,10 +16,12 @@ enum { SK_LINEAR_STATES_MAX = 32 };
 
 typedef struct sk_linear_result {
     sk_verdict verdict; // unknown: the budget is out, or stepper->misfit is set
-    // The longest order found: all of the completed ones when the verdict is "holds"; before the culprit's return otherwise.
+    // The longest order found: all of the completed ones when the verdict is "holds"; before the culprit's return
+    // otherwise.
     uint32_t *order; // indexes in the list
     uint32_t order_count;
-    // When violated: the completed operation with the earliest return that no order reaches, and the states just before.
+    // When violated: the completed operation with the earliest return that no order reaches, and the states just
+    // before.
     uint32_t culprit; // index in the list
     uint32_t states[SK_LINEAR_STATES_MAX];
     uint32_t state_count;
@@ -27,8 +29,8 @@ typedef struct sk_linear_result {
 } sk_linear_result;
 
 // `list` is ordered by call. The result is released by sk_linear_result_deinit.
-void sk_linear_search(sk_stepper *stepper, const sk_check_operation *const *list, uint32_t count, sk_check_budget *budget,
-                      sk_linear_result *result);
+void sk_linear_search(sk_stepper *stepper, const sk_check_operation *const *list, uint32_t count,
+                      sk_check_budget *budget, sk_linear_result *result);
 void sk_linear_result_deinit(sk_linear_result *result);
 
 #endif

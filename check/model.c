@@ -131,7 +131,8 @@ static void lines_set(sk_lines *lines, sk_slice key, sk_slice value)
     lines->list[at] = (sk_line){.key = key, .value = value};
 }
 
-static sk_step_result micro(sk_lines *lines, const sk_check_operation *operation, const sk_datum *seen, const sk_datum *asked)
+static sk_step_result micro(sk_lines *lines, const sk_check_operation *operation, const sk_datum *seen,
+                            const sk_datum *asked)
 {
     if (asked->type != SK_DATUM_LIST || asked->count < 2) return SK_STEP_UNKNOWN_OPERATION;
     sk_slice key = text_of(lines, &asked->items[1]);
@@ -191,7 +192,8 @@ static sk_step_result step_counter(sk_slice state, const sk_check_operation *ope
     if (is(operation, "read")) return read_state(state, operation, next);
     int64_t by = operation->input->type == SK_DATUM_INTEGER ? operation->input->integer : 1;
     if (is(operation, "decrement") || is(operation, "dec")) by = -by;
-    else if (!is(operation, "add") && !is(operation, "increment") && !is(operation, "inc")) return SK_STEP_UNKNOWN_OPERATION;
+    else if (!is(operation, "add") && !is(operation, "increment") && !is(operation, "inc"))
+        return SK_STEP_UNKNOWN_OPERATION;
     char text[32];
     snprintf(text, sizeof text, "%.*s", (int)(state.size < 31 ? state.size : 31), (const char *)state.data);
     uint64_t value = (uint64_t)strtoll(text, NULL, 10) + (uint64_t)by;
@@ -217,7 +219,8 @@ static sk_step_result step_set(sk_slice state, const sk_check_operation *operati
 {
     if (is(operation, "read")) {
         if (!operation->ok || operation->output->type == SK_DATUM_NIL) return keep(state, next);
-        if (operation->output->type != SK_DATUM_LIST && operation->output->type != SK_DATUM_SET) return SK_STEP_UNKNOWN_OPERATION;
+        if (operation->output->type != SK_DATUM_LIST && operation->output->type != SK_DATUM_SET)
+            return SK_STEP_UNKNOWN_OPERATION;
         set_to_text(operation->output, next);
         return sk_slice_equal(sk_buffer_slice(next), state) ? SK_STEP_YES : SK_STEP_NO;
     }

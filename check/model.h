@@ -1,6 +1,7 @@
 // Sequential specifications: what each operation may do to a state and see of it.
 //
-// A state is canonical text: equal states have equal bytes. Operations that a model does not know end the check as unreadable.
+// A state is canonical text: equal states have equal bytes. Operations that a model does not know end the check as
+// unreadable.
 //
 //   register       read v, write v
 //   cas-register   read v, write v, cas [old new]
@@ -21,10 +22,11 @@ typedef struct sk_model {
     const char *name;
     const char *initial; // text of the first state
     bool single_key;     // each key is a register of its own: decompose by key
-    // May `operation` happen in `state`? Then `next` (empty before) gets the state after it. Of an open operation the output is
-    // unknown: anything fits.
+    // May `operation` happen in `state`? Then `next` (empty before) gets the state after it. Of an open operation the
+    // output is unknown: anything fits.
     sk_step_result (*step)(sk_slice state, const sk_check_operation *operation, sk_buffer *next);
-    // Wherever this completed operation fits in a state that it leaves as it is, it may be taken at once: it only looks.
+    // Wherever this completed operation fits in a state that it leaves as it is, it may be taken at once: it only
+    // looks.
     bool (*reads_only)(const sk_check_operation *operation);
 } sk_model;
 

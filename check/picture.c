@@ -30,7 +30,7 @@ typedef struct layout {
     uint32_t count, rows;
     int64_t *processes; // by row
     double width, row_height;
-    double *row_end;    // by row: where its last bar ends
+    double *row_end; // by row: where its last bar ends
 } layout;
 
 // ---- Text ----
@@ -66,7 +66,7 @@ static size_t label_size(const bar *at)
 // ---- Where everything is ----
 
 typedef struct event {
-    uint32_t at;  // in the history
+    uint32_t at; // in the history
     uint32_t bar;
     bool end;
 } event;
@@ -223,10 +223,13 @@ static void draw_edge(sk_buffer *page, const layout *l, const bar *from, const b
     }
     double cx = (x1 + x2) / 2 + (same ? 0 : side * 24), cy = (y1 + y2) / 2 - (same ? 36 : 0);
     double x = (x1 + 2 * cx + x2) / 4, y = (y1 + 2 * cy + y2) / 4;
-    sk_buffer_printf(page, "<path class=\"edge\" d=\"M%.0f %.0f Q%.0f %.0f %.0f %.0f\" marker-end=\"url(#tip)\"/>", x1, y1, cx, cy,
-                     x2, y2);
-    sk_buffer_printf(page, "<text class=\"edge\" x=\"%.0f\" y=\"%.0f\"%s>", same ? x : x + side * 6, same ? y - 4 : y + 4,
-                     same ? " text-anchor=\"middle\"" : side < 0 ? " text-anchor=\"end\"" : "");
+    sk_buffer_printf(page, "<path class=\"edge\" d=\"M%.0f %.0f Q%.0f %.0f %.0f %.0f\" marker-end=\"url(#tip)\"/>", x1,
+                     y1, cx, cy, x2, y2);
+    sk_buffer_printf(page, "<text class=\"edge\" x=\"%.0f\" y=\"%.0f\"%s>", same ? x : x + side * 6,
+                     same ? y - 4 : y + 4,
+                     same       ? " text-anchor=\"middle\""
+                     : side < 0 ? " text-anchor=\"end\""
+                                : "");
     put_text(page, label);
     sk_buffer_append_text(page, "</text>\n");
 }
@@ -251,8 +254,8 @@ static void draw_moment(sk_buffer *page, const layout *l, const sk_report *repor
     for (uint32_t i = 0; i < l->count; i++) {
         const bar *at = &l->bars[i];
         if (at->of->mark != SK_MARK_CULPRIT) continue;
-        sk_buffer_printf(page, "<line class=\"moment\" x1=\"%.0f\" x2=\"%.0f\" y1=\"%d\" y2=\"%.0f\"/>", at->end, at->end, TOP - 8,
-                         middle_of(l, l->rows - 1) + l->row_height / 2);
+        sk_buffer_printf(page, "<line class=\"moment\" x1=\"%.0f\" x2=\"%.0f\" y1=\"%d\" y2=\"%.0f\"/>", at->end,
+                         at->end, TOP - 8, middle_of(l, l->rows - 1) + l->row_height / 2);
         sk_buffer_printf(page, "<text class=\"moment\" x=\"%.0f\" y=\"%d\">the state was ", at->end, TOP - 14);
         put_states(page, sk_buffer_slice(&report->states));
         sk_buffer_append_text(page, "</text>\n");
@@ -264,8 +267,9 @@ static void draw(sk_buffer *page, const sk_report *report)
     layout l;
     lay_out(&l, report);
     double height = TOP + l.rows * l.row_height + 16;
-    sk_buffer_printf(page, "<div class=\"timeline\"><svg width=\"%.0f\" height=\"%.0f\" viewBox=\"0 0 %.0f %.0f\" role=\"img\">\n",
-                     l.width + 60, height, l.width + 60, height);
+    sk_buffer_printf(
+        page, "<div class=\"timeline\"><svg width=\"%.0f\" height=\"%.0f\" viewBox=\"0 0 %.0f %.0f\" role=\"img\">\n",
+        l.width + 60, height, l.width + 60, height);
     draw_rows(page, &l);
     for (uint32_t i = 0; i < l.count; i++) draw_bar(page, &l, &l.bars[i]);
     for (size_t i = 0; i < report->edge_count; i++) {
@@ -289,7 +293,8 @@ void sk_picture_begin(sk_buffer *page)
         "body{font:14px/1.5 system-ui,sans-serif;margin:24px;color:#222;background:#fff}\n"
         "h2{font-size:17px;margin:28px 0 4px}.holds{color:#157a3c}.violated{color:#b3261e}.unknown{color:#8a6100}\n"
         ".timeline{overflow-x:auto;border:1px solid #ddd;border-radius:6px;padding:8px;margin:10px 0}\n"
-        ".timeline svg{overflow:visible}svg text{font:12px ui-monospace,monospace}.row{stroke:#e4e4e4}.process{text-anchor:end;fill:#555}\n"
+        ".timeline svg{overflow:visible}svg text{font:12px "
+        "ui-monospace,monospace}.row{stroke:#e4e4e4}.process{text-anchor:end;fill:#555}\n"
         "rect{fill:#e9ebee;stroke:#9aa0a6}.concurrent rect{fill:#dbe8fd;stroke:#3f76c9}\n"
         ".culprit rect{fill:#fbdad7;stroke:#b3261e;stroke-width:2}.open rect{stroke-dasharray:5 4;fill-opacity:.55}\n"
         ".place{fill:#777}path.edge{fill:none;stroke:#6b3fa0;stroke-width:1.5}text.edge{fill:#6b3fa0}\n"
@@ -297,8 +302,10 @@ void sk_picture_begin(sk_buffer *page)
         ".key span{display:inline-block;padding:0 8px;margin-right:8px;border:1px solid #9aa0a6;border-radius:4px}\n"
         "pre{background:#f6f7f8;padding:8px 12px;border-radius:6px;overflow-x:auto}\n"
         "</style></head><body>\n<h1>skein check</h1>\n"
-        "<svg width=\"0\" height=\"0\" style=\"position:absolute\"><defs><marker id=\"tip\" viewBox=\"0 0 8 8\" refX=\"7\" refY=\"4\" "
-        "markerWidth=\"7\" markerHeight=\"7\" orient=\"auto\"><path d=\"M0 0L8 4L0 8z\" fill=\"#6b3fa0\"/></marker></defs></svg>\n"
+        "<svg width=\"0\" height=\"0\" style=\"position:absolute\"><defs><marker id=\"tip\" viewBox=\"0 0 8 8\" "
+        "refX=\"7\" refY=\"4\" "
+        "markerWidth=\"7\" markerHeight=\"7\" orient=\"auto\"><path d=\"M0 0L8 4L0 8z\" "
+        "fill=\"#6b3fa0\"/></marker></defs></svg>\n"
         "<p class=\"key\"><span style=\"background:#fbdad7\">nothing explains it, or on the cycle</span>"
         "<span style=\"background:#dbe8fd\">beside it</span>"
         "<span style=\"background:#e9ebee\">before it; #n is its place in the best order found</span>"

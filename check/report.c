@@ -54,7 +54,8 @@ void sk_report_add_edge(sk_report *report, uint32_t from, uint32_t to, const cha
 
 void sk_report_line(sk_report *report, const char *before, const sk_check_operation *operation)
 {
-    sk_buffer_printf(&report->detail, "%sprocess %lld, line %zu: ", before, (long long)operation->process, operation->line);
+    sk_buffer_printf(&report->detail, "%sprocess %lld, line %zu: ", before, (long long)operation->process,
+                     operation->line);
     sk_check_operation_write(operation, &report->detail);
     sk_buffer_append_byte(&report->detail, '\n');
 }

@@ -8,11 +8,12 @@
 
 typedef enum sk_verdict { SK_VERDICT_HOLDS, SK_VERDICT_VIOLATED, SK_VERDICT_UNKNOWN } sk_verdict;
 
-// Zero means no limit (of depth_steps: a good one). The checkers never look at a clock: whoever has one answers `late`, asked every few thousand steps.
+// Zero means no limit (of depth_steps: a good one). The checkers never look at a clock: whoever has one answers `late`,
+// asked every few thousand steps.
 typedef struct sk_check_limits {
     uint64_t steps;
     uint64_t depth_steps; // of one search in depth, before it is done in layers (linear_layers.c)
-    size_t memory; // bytes, about
+    size_t memory;        // bytes, about
     bool (*late)(void *context);
     void *context;
 } sk_check_limits;
@@ -48,7 +49,8 @@ typedef struct sk_report {
 
 void sk_report_init(sk_report *report); // "unknown" until somebody says otherwise
 void sk_report_deinit(sk_report *report);
-void sk_report_set(sk_report *report, sk_verdict verdict, const char *format, ...) __attribute__((format(printf, 3, 4)));
+void sk_report_set(sk_report *report, sk_verdict verdict, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 uint32_t sk_report_add(sk_report *report, const sk_check_operation *operation, enum sk_mark mark, uint32_t place);
 void sk_report_add_edge(sk_report *report, uint32_t from, uint32_t to, const char *label);
 // "  process 3, line 17: read 4" and a newline, into `detail`.

@@ -11,8 +11,8 @@
 #include "check/stepper.h"
 
 // A search over the processes' positions, as linear_search does one over time: reads that fit are taken at once; every
-// configuration (positions, every key's state, which open operations were used) is entered once. A configuration is known by 128
-// bits of hash: with as many as fit in memory two of them are equal by chance once in 2^60 checks.
+// configuration (positions, every key's state, which open operations were used) is entered once. A configuration is
+// known by 128 bits of hash: with as many as fit in memory two of them are equal by chance once in 2^60 checks.
 
 enum { NO_ONE = UINT32_MAX, HEADS_MAX = 24, BEFORE_MAX = 8, QUICK_STEPS = 1000 * 1000 };
 
@@ -177,7 +177,8 @@ static bool same_open_offered(const search *s, size_t begin, const item *what)
 {
     for (size_t i = begin; i < s->choice_count; i++) {
         const item *other = &s->items[s->choices[i].item];
-        if (s->choices[i].item >= s->completed_count && other->class == what->class && other->key == what->key) return true;
+        if (s->choices[i].item >= s->completed_count && other->class == what->class && other->key == what->key)
+            return true;
     }
     return false;
 }
@@ -225,8 +226,8 @@ static uint32_t remember(search *s, uint32_t parent, uint32_t index)
     return sk_configurations_add(&s->seen, what, NULL, s->open_used);
 }
 
-// After an open operation that no read needed, only what needs it may come (see linear_search.c): of its key, with another outcome
-// than without it, or with it later.
+// After an open operation that no read needed, only what needs it may come (see linear_search.c): of its key, with
+// another outcome than without it, or with it later.
 static void drop_what_needs_not(search *s, size_t begin, uint32_t taken_open, uint32_t before)
 {
     const item *open = &s->items[taken_open];
@@ -238,7 +239,8 @@ static void drop_what_needs_not(search *s, size_t begin, uint32_t taken_open, ui
         uint32_t without = what->key == open->key ? sk_stepper_step(&s->stepper, before, what->class) : before;
         bool needs = sorted || without == SK_STATE_NONE;
         if (what->key == open->key && without == next.state) needs = false;
-        else if (what->key == open->key && !needs) needs = sk_stepper_step(&s->stepper, without, open->class) != next.state;
+        else if (what->key == open->key && !needs)
+            needs = sk_stepper_step(&s->stepper, without, open->class) != next.state;
         if (needs) s->choices[kept++] = next;
     }
     s->choice_count = kept;
@@ -305,7 +307,8 @@ static void replay_best(search *s)
 {
     uint32_t *path = sk_alloc((s->seen.count + 1) * sizeof *path);
     uint32_t length = 0;
-    for (uint32_t at = s->best_configuration; s->seen.list[at].parent != SK_CONFIGURATION_NONE; at = s->seen.list[at].parent)
+    for (uint32_t at = s->best_configuration; s->seen.list[at].parent != SK_CONFIGURATION_NONE;
+         at = s->seen.list[at].parent)
         path[length++] = s->seen.list[at].taken;
     while (s->depth) leave(s);
     expand(s, 0);
@@ -352,7 +355,8 @@ static void read_pairs(search *s, item *what)
 
 static void note_pairs(search *s)
 {
-    bool reads_values = s->stepper.model == sk_model_find("register") || s->stepper.model == sk_model_find("cas-register");
+    bool reads_values =
+        s->stepper.model == sk_model_find("register") || s->stepper.model == sk_model_find("cas-register");
     if (!reads_values) return;
     for (uint32_t i = 0; i < s->count; i++) read_pairs(s, &s->items[i]);
     s->needed = sk_alloc_zeroed((s->pairs.count + 1) * sizeof *s->needed);
@@ -418,7 +422,7 @@ static void prepare(search *s, const sk_check_history *history, const sk_model *
 
 static void release(search *s)
 {
-    void *all[] = {s->items, s->processes, s->states,  s->used,   s->guards, s->open_used,
+    void *all[] = {s->items, s->processes, s->states, s->used,   s->guards, s->open_used,
                    s->log,   s->choices,   s->frames, s->needed, s->given};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) sk_free(all[i]);
     sk_configurations_deinit(&s->seen);
@@ -446,11 +450,12 @@ static void report_violation(sk_report *report, search *s)
     sk_buffer what = {0}, state = {0};
     sk_check_operation_write(culprit->operation, &what);
     sk_check_write_state(s->stepper.states.texts[s->states[culprit->key]], &state);
-    sk_report_set(report, SK_VERDICT_VIOLATED,
-                  "no order of all %u operations keeps every process's own; the longest found has %u, then nothing explains "
-                  "\"%.*s\" of process %lld (line %zu); the state before was %.*s",
-                  s->completed_count, s->completed_count - s->left, (int)what.size, (const char *)what.data,
-                  (long long)culprit->operation->process, culprit->operation->line, (int)state.size, (const char *)state.data);
+    sk_report_set(
+        report, SK_VERDICT_VIOLATED,
+        "no order of all %u operations keeps every process's own; the longest found has %u, then nothing explains "
+        "\"%.*s\" of process %lld (line %zu); the state before was %.*s",
+        s->completed_count, s->completed_count - s->left, (int)what.size, (const char *)what.data,
+        (long long)culprit->operation->process, culprit->operation->line, (int)state.size, (const char *)state.data);
     sk_buffer_append_slice(&report->states, sk_buffer_slice(&state));
     sk_buffer_append_byte(&report->states, '\n');
     sk_report_add(report, culprit->operation, SK_MARK_CULPRIT, 0);
@@ -481,8 +486,8 @@ static bool is_linearizable(const sk_check_history *history, const sk_model *mod
     return holds;
 }
 
-void sk_check_sequential(const sk_check_history *history, const sk_model *model, bool sessions, const sk_check_limits *limits,
-                         sk_report *report)
+void sk_check_sequential(const sk_check_history *history, const sk_model *model, bool sessions,
+                         const sk_check_limits *limits, sk_report *report)
 {
     if (is_linearizable(history, model, limits)) {
         sk_report_set(report, SK_VERDICT_HOLDS, "%s, and even linearizable: %zu operations",
@@ -494,8 +499,9 @@ void sk_check_sequential(const sk_check_history *history, const sk_model *model,
     sk_verdict verdict = run(&s);
     report->steps = s.budget.steps;
     if (verdict == SK_VERDICT_HOLDS) {
-        sk_report_set(report, verdict, "%s: %u operations, %llu steps", sessions ? "sequentially consistent" : "serializable",
-                      s.count, (unsigned long long)report->steps);
+        sk_report_set(report, verdict, "%s: %u operations, %llu steps",
+                      sessions ? "sequentially consistent" : "serializable", s.count,
+                      (unsigned long long)report->steps);
         report_order(report, &s, 0);
     } else if (verdict == SK_VERDICT_VIOLATED) {
         replay_best(&s);

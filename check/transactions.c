@@ -42,21 +42,25 @@ static bool check_elements(sk_txns *txns, const sk_txn_read *read, uint32_t *las
     for (uint32_t i = 0; i < read->count; i++) {
         uint32_t id = txns->seen[read->begin + i];
         const sk_txn_element *element = &txns->elements[id];
-        if (last_seen[id] == mark) return violated(txns, read, SK_TXN_NONE, "%s is there twice", element_text(txns, id, text));
+        if (last_seen[id] == mark)
+            return violated(txns, read, SK_TXN_NONE, "%s is there twice", element_text(txns, id, text));
         last_seen[id] = mark;
         if (element->txn == SK_TXN_NONE)
-            return violated(txns, read, SK_TXN_NONE, "nobody appended %s, which was read", element_text(txns, id, text));
+            return violated(txns, read, SK_TXN_NONE, "nobody appended %s, which was read",
+                            element_text(txns, id, text));
         sk_txn *writer = &txns->list[element->txn];
         if (writer->status == SK_TXN_FAILED)
             return violated(txns, read, element->txn, "G1a (aborted read): %s", element_text(txns, id, text));
         if (element->txn == read->txn && i < read->external)
-            return violated(txns, read, SK_TXN_NONE, "%s was read before it was appended", element_text(txns, id, text));
+            return violated(txns, read, SK_TXN_NONE, "%s was read before it was appended",
+                            element_text(txns, id, text));
         writer->counts = true;
     }
     if (!read->external) return true;
     uint32_t last = txns->seen[read->begin + read->external - 1];
     if (txns->elements[last].final) return true;
-    return violated(txns, read, txns->elements[last].txn, "G1b (intermediate read): %s", element_text(txns, last, text));
+    return violated(txns, read, txns->elements[last].txn, "G1b (intermediate read): %s",
+                    element_text(txns, last, text));
 }
 
 // All lists read of a key are beginnings of the longest: its order.
@@ -75,7 +79,8 @@ static bool find_orders(sk_txns *txns)
     }
     for (uint32_t i = 0; i < txns->read_count; i++) {
         const sk_txn_read *read = &txns->reads[i], *longest = &txns->reads[txns->longest[read->key]];
-        if (!read->count || !memcmp(&txns->seen[read->begin], &txns->seen[longest->begin], read->count * sizeof *txns->seen))
+        if (!read->count ||
+            !memcmp(&txns->seen[read->begin], &txns->seen[longest->begin], read->count * sizeof *txns->seen))
             continue;
         sk_buffer text = {0};
         sk_datum_write(txns->key_data[read->key], &text);
@@ -98,12 +103,13 @@ bool sk_txns_check_reads(sk_txns *txns)
     return right && find_orders(txns);
 }
 
-void sk_check_transactions(const sk_check_history *history, enum sk_transaction_order order, const sk_check_limits *limits,
-                           sk_report *report)
+void sk_check_transactions(const sk_check_history *history, enum sk_transaction_order order,
+                           const sk_check_limits *limits, sk_report *report)
 {
-    static const char *const names[] = {"serializable", "serializable, in every process's order", "strictly serializable"};
+    static const char *const names[] = {"serializable", "serializable, in every process's order",
+                                        "strictly serializable"};
     sk_txns txns;
-    if (sk_txns_read(&txns, history, report) && sk_txns_check_reads(&txns) && 
+    if (sk_txns_read(&txns, history, report) && sk_txns_check_reads(&txns) &&
         sk_txns_check_cycles(&txns, history, order, limits->memory)) {
         sk_report_set(report, SK_VERDICT_HOLDS, "%s as far as the reads tell: %u transactions, %u %s", names[order],
                       txns.count, txns.keys.count, txns.keys.count == 1 ? "key" : "keys");

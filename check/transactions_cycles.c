@@ -48,7 +48,8 @@ static void add_orders(const sk_txns *txns, const unread *later, sk_graph *graph
         for (uint32_t i = 1; i < read->count; i++)
             sk_graph_add(graph, txns->elements[order[i - 1]].txn, txns->elements[order[i]].txn, WW, order[i]);
         for (uint32_t i = later->begin[key]; i < later->begin[key + 1] && read->count; i++)
-            sk_graph_add(graph, txns->elements[order[read->count - 1]].txn, txns->elements[later->list[i]].txn, WW, later->list[i]);
+            sk_graph_add(graph, txns->elements[order[read->count - 1]].txn, txns->elements[later->list[i]].txn, WW,
+                         later->list[i]);
     }
 }
 
@@ -71,8 +72,8 @@ static void add_reads(const sk_txns *txns, const unread *later, sk_graph *graph)
 
 // ---- Edges from time ----
 
-// An edge from all that returned before a call, but for those that are before one of the others: these follow from the rest. So
-// `front` holds who has returned and is not before another who has.
+// An edge from all that returned before a call, but for those that are before one of the others: these follow from the
+// rest. So `front` holds who has returned and is not before another who has.
 static void add_realtime(const sk_txns *txns, const sk_check_history *history, sk_graph *graph)
 {
     size_t events = history->events;
@@ -113,7 +114,8 @@ static void add_processes(const sk_txns *txns, const sk_check_history *history, 
         const sk_txn *txn = &txns->list[i];
         if (!txn->counts) continue;
         uint32_t known = processes.count;
-        uint32_t id = sk_intern_put(&processes, sk_slice_make(&txn->operation->process, sizeof txn->operation->process));
+        uint32_t id =
+            sk_intern_put(&processes, sk_slice_make(&txn->operation->process, sizeof txn->operation->process));
         if (id == known) last[id] = SK_TXN_NONE;
         if (last[id] != SK_TXN_NONE) sk_graph_add(graph, last[id], i, PROCESS, 0);
         if (txn->status == SK_TXN_OK) last[id] = i; // nothing waits for one of unknown outcome
@@ -168,12 +170,13 @@ static void report_cycle(sk_txns *txns, const sk_cycle *cycle, const char *name,
         if (i < 8) sk_buffer_printf(&text, "line %zu -%s-> ", operation->line, label_of(cycle->edges[i]->kind));
         else if (i == 8) sk_buffer_append_text(&text, "... ");
         sk_report_add(txns->report, operation, SK_MARK_CULPRIT, 0);
-        sk_report_add_edge(txns->report, (uint32_t)i, (uint32_t)((i + 1) % cycle->count), label_of(cycle->edges[i]->kind));
+        sk_report_add_edge(txns->report, (uint32_t)i, (uint32_t)((i + 1) % cycle->count),
+                           label_of(cycle->edges[i]->kind));
         sk_report_line(txns->report, "  ", operation);
         explain(txns, cycle->edges[i], &txns->report->detail);
     }
-    sk_report_set(txns->report, SK_VERDICT_VIOLATED, "%s%s (%s): %.*sline %zu", name, suffix, meaning(name), (int)text.size,
-                  (const char *)text.data, txns->list[cycle->edges[0]->from].operation->line);
+    sk_report_set(txns->report, SK_VERDICT_VIOLATED, "%s%s (%s): %.*sline %zu", name, suffix, meaning(name),
+                  (int)text.size, (const char *)text.data, txns->list[cycle->edges[0]->from].operation->line);
     sk_buffer_deinit(&text);
 }
 
@@ -201,7 +204,8 @@ static size_t bytes_needed(const sk_txns *txns, const unread *later)
     return edges * sizeof(sk_graph_edge) * 2;
 }
 
-static bool check_graph(sk_txns *txns, const unread *later, const sk_check_history *history, enum sk_transaction_order order)
+static bool check_graph(sk_txns *txns, const unread *later, const sk_check_history *history,
+                        enum sk_transaction_order order)
 {
     sk_graph graph;
     sk_graph_init(&graph, txns->count);
@@ -217,7 +221,8 @@ static bool check_graph(sk_txns *txns, const unread *later, const sk_check_histo
     return right;
 }
 
-bool sk_txns_check_cycles(sk_txns *txns, const sk_check_history *history, enum sk_transaction_order order, size_t memory)
+bool sk_txns_check_cycles(sk_txns *txns, const sk_check_history *history, enum sk_transaction_order order,
+                          size_t memory)
 {
     unread later = find_unread(txns);
     bool fits = !memory || bytes_needed(txns, &later) <= memory;

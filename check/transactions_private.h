@@ -12,17 +12,17 @@ typedef enum sk_txn_status { SK_TXN_OK, SK_TXN_OPEN, SK_TXN_FAILED } sk_txn_stat
 typedef struct sk_txn {
     const sk_check_operation *operation;
     sk_txn_status status;
-    bool counts;                // it happened: completed, or somebody saw what it appended
+    bool counts;                    // it happened: completed, or somebody saw what it appended
     uint32_t appends, append_count; // in appends[]
     uint32_t reads, read_count;     // in reads[]
 } sk_txn;
 
 typedef struct sk_txn_element { // one appended value of one key
     uint32_t key;
-    uint32_t txn;          // who appended it; SK_TXN_NONE: nobody
+    uint32_t txn; // who appended it; SK_TXN_NONE: nobody
     const sk_datum *value;
-    bool final;            // the last that its transaction appended to this key
-    uint32_t place;        // in the key's order; SK_TXN_NONE: nobody read it
+    bool final;     // the last that its transaction appended to this key
+    uint32_t place; // in the key's order; SK_TXN_NONE: nobody read it
 } sk_txn_element;
 
 typedef struct sk_txn_read {
@@ -53,10 +53,12 @@ typedef struct sk_txns {
 // Takes the history apart. False: the report says what is wrong with it, or unknown.
 bool sk_txns_read(sk_txns *txns, const sk_check_history *history, sk_report *report);
 void sk_txns_deinit(sk_txns *txns);
-// What single reads tell: aborted, intermediate, unordered ... Sets every key's order. False: the report says what is wrong.
+// What single reads tell: aborted, intermediate, unordered ... Sets every key's order. False: the report says what is
+// wrong.
 bool sk_txns_check_reads(sk_txns *txns);
 // Cycles. False: the report says which, or that their graph needs more than `memory` bytes (0: no limit).
-bool sk_txns_check_cycles(sk_txns *txns, const sk_check_history *history, enum sk_transaction_order order, size_t memory);
+bool sk_txns_check_cycles(sk_txns *txns, const sk_check_history *history, enum sk_transaction_order order,
+                          size_t memory);
 // "2 of :x"
 void sk_txns_write_element(const sk_txns *txns, uint32_t element, sk_buffer *out);
 

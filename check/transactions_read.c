@@ -1,12 +1,12 @@
 #include "base/alloc.h"
 #include "check/transactions_private.h"
 
-#define GROW(list, count, capacity)                                                                          \
-    do {                                                                                                     \
-        if ((count) == (capacity)) {                                                                         \
-            (capacity) = (capacity) ? (capacity)*2 : 64;                                                     \
-            (list) = sk_realloc((list), (capacity) * sizeof *(list));                                        \
-        }                                                                                                    \
+#define GROW(list, count, capacity)                                   \
+    do {                                                              \
+        if ((count) == (capacity)) {                                  \
+            (capacity) = (capacity) ? (capacity) * 2 : 64;            \
+            (list) = sk_realloc((list), (capacity) * sizeof *(list)); \
+        }                                                             \
     } while (0)
 
 static uint32_t key_of(sk_txns *txns, const sk_datum *key)

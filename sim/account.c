@@ -27,8 +27,8 @@ static bool sane(const sk_account *account, const sk_chronicle_record *record)
 
 static void add_event(sk_account *account, const sk_chronicle_record *record, const char *text)
 {
-    uint32_t event = sk_causality_add(&account->causality, (enum sk_causal_kind)record->kind, record->process,
-                                      record->sent_by);
+    uint32_t event =
+        sk_causality_add(&account->causality, (enum sk_causal_kind)record->kind, record->process, record->sent_by);
     if (event >= account->capacity) {
         account->capacity = account->capacity ? account->capacity * 2 : 1024;
         account->events = sk_realloc(account->events, account->capacity * sizeof *account->events);
@@ -81,10 +81,8 @@ bool sk_account_read(sk_account *account, FILE *in)
     while (fread(&record, sizeof record, 1, in) == 1 && sane(account, &record) &&
            fread(text, 1, record.size, in) == record.size) {
         const char *kept = keep_text(account, text, record.size);
-        if (record.is_mark)
-            add_mark(account, &record, kept);
-        else
-            add_event(account, &record, kept);
+        if (record.is_mark) add_mark(account, &record, kept);
+        else add_event(account, &record, kept);
     }
     return true;
 }
@@ -101,12 +99,9 @@ void sk_account_deinit(sk_account *account)
 void sk_account_process(const sk_account *account, uint32_t process, char out[16])
 {
     uint32_t client = process - account->node_count;
-    if (process < account->node_count)
-        snprintf(out, 16, "n%" PRIu32, process + 1);
-    else if (client + 1 < account->client_count)
-        snprintf(out, 16, "c%" PRIu32, client);
-    else
-        snprintf(out, 16, "audit");
+    if (process < account->node_count) snprintf(out, 16, "n%" PRIu32, process + 1);
+    else if (client + 1 < account->client_count) snprintf(out, 16, "c%" PRIu32, client);
+    else snprintf(out, 16, "audit");
 }
 
 // Is this an arrival of a message that had arrived before?
@@ -129,9 +124,7 @@ void sk_account_line(const sk_account *account, uint32_t event, sk_buffer *out)
     sk_account_process(account, causal->process, process);
     sk_account_process(account, about->peer, peer);
     switch (causal->kind) {
-    case SK_CAUSAL_INTERNAL:
-        sk_buffer_printf(out, "%s %s", process, about->text);
-        break;
+    case SK_CAUSAL_INTERNAL: sk_buffer_printf(out, "%s %s", process, about->text); break;
     case SK_CAUSAL_SEND:
         sk_buffer_printf(out, "%s send %s -> %s%s", process, about->text, peer,
                          about->received ? "" : " (never arrives)");
@@ -165,7 +158,8 @@ static bool next_key(const char **problem, char out[16])
         bool begins = at == *problem || !isalnum((unsigned char)at[-1]);
         size_t size = 1;
         while (isdigit((unsigned char)at[size])) size++;
-        if (!begins || !islower((unsigned char)*at) || size < 2 || size > 15 || isalnum((unsigned char)at[size])) continue;
+        if (!begins || !islower((unsigned char)*at) || size < 2 || size > 15 || isalnum((unsigned char)at[size]))
+            continue;
         memcpy(out, at, size);
         out[size] = 0;
         *problem = at + size;
@@ -194,7 +188,8 @@ uint32_t sk_account_failure(const sk_account *account, const char *problem)
     for (uint32_t process = 0; process < account->causality.process_count; process++) {
         bool node = process < account->node_count;
         char name[24];
-        snprintf(name, sizeof name, "%s %" PRIu32, node ? "node" : "client", node ? process + 1 : process - account->node_count);
+        snprintf(name, sizeof name, "%s %" PRIu32, node ? "node" : "client",
+                 node ? process + 1 : process - account->node_count);
         const sk_causal_line *line = &account->causality.lines[process];
         if (line->count && is_word(problem, name, strlen(name))) return line->events[line->count - 1];
     }

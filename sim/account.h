@@ -17,8 +17,8 @@ typedef struct sk_account_mark {
     sk_ns time;
     uint32_t after; // the newest event then; 0: none yet
     enum sk_mark mark;
-    // CUT, UNCUT: from, to. FAULT: its number in the plan, and the newest event before it struck, behind which it is put:
-    // it is written when it is known to have struck. FAILED: the event that failed, or 0
+    // CUT, UNCUT: from, to. FAULT: its number in the plan, and the newest event before it struck, behind which it is
+    // put: it is written when it is known to have struck. FAILED: the event that failed, or 0
     uint32_t a, b;
     const char *text;
 } sk_account_mark;
@@ -41,8 +41,8 @@ void sk_account_process(const sk_account *account, uint32_t process, char out[16
 // The whole event as one line without its number and times: "n2 send VOTE term 5 -> n3".
 void sk_account_line(const sk_account *account, uint32_t event, sk_buffer *out);
 // The event at which a run that ended with `problem` failed: the newest of the process that the check looked at; else
-// the newest that names a key which the problem names, or of the node or client that it names; else the newest. 0: there
-// are no events.
+// the newest that names a key which the problem names, or of the node or client that it names; else the newest. 0:
+// there are no events.
 uint32_t sk_account_failure(const sk_account *account, const char *problem);
 // Does the text name a key that the problem names?
 bool sk_account_names(const char *problem, const char *text);

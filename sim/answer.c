@@ -13,20 +13,22 @@ static bool begins(sk_slice text, const char *with)
 
 static void judge_error(sk_answer *out)
 {
-    static const char *const refused[] = {"ERR max number of clients", "BUSY", "TRYAGAIN",
-                                          "LOADING"};
+    static const char *const refused[] = {"ERR max number of clients", "BUSY", "TRYAGAIN", "LOADING"};
     out->kind = SK_ANSWER_ODD;
     if (begins(out->text, "UNKNOWN")) out->kind = SK_ANSWER_UNKNOWN;
-    if (begins(out->text, "ERR clients of this node hold more")) out->kind = SK_ANSWER_UNKNOWN; // its connection ends, whatever is under way
+    // its connection ends, whatever is under way
+    if (begins(out->text, "ERR clients of this node hold more")) out->kind = SK_ANSWER_UNKNOWN;
     if (begins(out->text, "OOM")) out->kind = SK_ANSWER_FULL;
     if (begins(out->text, "CLUSTERDOWN")) out->kind = SK_ANSWER_DOWN;
-    if (begins(out->text, "CLUSTERDOWN too many requests")) out->kind = SK_ANSWER_REFUSED; // it is its own load, not the others
+    // it is its own load, not the others
+    if (begins(out->text, "CLUSTERDOWN too many requests")) out->kind = SK_ANSWER_REFUSED;
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
         if (begins(out->text, refused[i])) out->kind = SK_ANSWER_REFUSED;
     }
     out->late = begins(out->text, "TRYAGAIN this node did not come to it");
     if (out->late) out->kind = SK_ANSWER_DOWN;
-    if (begins(out->text, "LOADING this node is taking over the state of another: certainly")) out->kind = SK_ANSWER_DOWN;
+    if (begins(out->text, "LOADING this node is taking over the state of another: certainly"))
+        out->kind = SK_ANSWER_DOWN;
 }
 
 // Behind the line with the count; `*used` is that line's size.
@@ -57,24 +59,13 @@ int sk_answer_parse(sk_slice input, sk_answer *out, size_t *used)
     memcpy(digits, out->text.data, out->text.size < sizeof digits ? out->text.size : sizeof digits - 1);
     out->number = strtoll(digits, NULL, 10);
     switch (input.data[0]) {
-    case '+':
-        out->kind = begins(out->text, "OK") ? SK_ANSWER_OK : SK_ANSWER_ODD;
-        return 1;
-    case '-':
-        judge_error(out);
-        return 1;
-    case ':':
-        out->kind = SK_ANSWER_NUMBER;
-        return 1;
-    case '_':
-        out->kind = SK_ANSWER_NULL;
-        return 1;
-    case '*':
-        return parse_items(input, out, used);
-    case '$':
-        break;
-    default:
-        return -1;
+    case '+': out->kind = begins(out->text, "OK") ? SK_ANSWER_OK : SK_ANSWER_ODD; return 1;
+    case '-': judge_error(out); return 1;
+    case ':': out->kind = SK_ANSWER_NUMBER; return 1;
+    case '_': out->kind = SK_ANSWER_NULL; return 1;
+    case '*': return parse_items(input, out, used);
+    case '$': break;
+    default: return -1;
     }
     if (out->number < 0) {
         out->kind = SK_ANSWER_NULL;
@@ -105,11 +96,8 @@ static bool settle_read(const sk_answer *answer, sk_operation *operation)
         if (text.size && digits[0] != 'v') return false;
         operation->result = text.size ? strtoull(digits + 1, NULL, 10) : 0;
         return true;
-    case SK_OPERATION_COUNT:
-        operation->result = strtoull(digits, NULL, 10);
-        return true;
-    case SK_OPERATION_SESSION_TOKEN:
-        return text.size > 0;
+    case SK_OPERATION_COUNT: operation->result = strtoull(digits, NULL, 10); return true;
+    case SK_OPERATION_SESSION_TOKEN: return text.size > 0;
     default:
         operation->result = text.size;
         operation->hash = sk_hash64(0, text.data, text.size);
@@ -122,10 +110,8 @@ static bool settle_write(const sk_answer *answer, sk_operation *operation)
     switch (operation->kind) {
     case SK_OPERATION_SET:
     case SK_OPERATION_LEND:
-    case SK_OPERATION_KEEP:
-        return answer->kind == SK_ANSWER_OK;
-    case SK_OPERATION_FORGET:
-        return answer->kind == SK_ANSWER_NUMBER;
+    case SK_OPERATION_KEEP: return answer->kind == SK_ANSWER_OK;
+    case SK_OPERATION_FORGET: return answer->kind == SK_ANSWER_NUMBER;
     case SK_OPERATION_CAS:
         operation->result = answer->kind == SK_ANSWER_OK;
         return answer->kind == SK_ANSWER_OK || answer->kind == SK_ANSWER_NULL;
@@ -138,7 +124,8 @@ static bool settle_write(const sk_answer *answer, sk_operation *operation)
 // Element or field: a letter and a number.
 static uint32_t cell_of(sk_slice text)
 {
-    return text.size == 2 && text.data[1] >= '0' && text.data[1] < '0' + SK_CELLS_MAX ? text.data[1] - '0' : SK_CELLS_MAX;
+    return text.size == 2 && text.data[1] >= '0' && text.data[1] < '0' + SK_CELLS_MAX ? text.data[1] - '0'
+                                                                                      : SK_CELLS_MAX;
 }
 
 // A register's value or a counter's number.
@@ -178,19 +165,15 @@ static bool settle_merging(const sk_answer *answer, sk_operation *operation)
 {
     switch (operation->kind) {
     case SK_OPERATION_MERGE_SET:
-    case SK_OPERATION_MERGE_LEND:
-        return answer->kind == SK_ANSWER_OK;
+    case SK_OPERATION_MERGE_LEND: return answer->kind == SK_ANSWER_OK;
     case SK_OPERATION_MERGE_MEMBERS:
-    case SK_OPERATION_MERGE_FIELDS:
-        return settle_cells(answer, operation);
+    case SK_OPERATION_MERGE_FIELDS: return settle_cells(answer, operation);
     case SK_OPERATION_MERGE_GET:
     case SK_OPERATION_MERGE_TOTAL:
         if (answer->kind != SK_ANSWER_NULL && answer->kind != SK_ANSWER_TEXT) return false;
         operation->result = answer->kind == SK_ANSWER_NULL ? 0 : value_of(answer->text);
         return true;
-    default:
-        operation->result = (uint64_t)answer->number;
-        return answer->kind == SK_ANSWER_NUMBER;
+    default: operation->result = (uint64_t)answer->number; return answer->kind == SK_ANSWER_NUMBER;
     }
 }
 
@@ -198,10 +181,13 @@ bool sk_answer_settle(const sk_answer *answer, sk_operation *operation, char *pr
 {
     if (operation->kind == SK_OPERATION_OPERATE) {
         bool unknown = answer->kind == SK_ANSWER_UNKNOWN;
-        operation->outcome = answer->kind == SK_ANSWER_OK ? SK_OUTCOME_OK : unknown ? SK_OUTCOME_UNKNOWN : SK_OUTCOME_FAILED;
+        operation->outcome = answer->kind == SK_ANSWER_OK ? SK_OUTCOME_OK
+                             : unknown                    ? SK_OUTCOME_UNKNOWN
+                                                          : SK_OUTCOME_FAILED;
         return true;
     }
-    if (operation->kind == SK_OPERATION_SPACE || operation->kind == SK_OPERATION_FOUND) { // refused more often than not, for good reasons
+    // refused more often than not, for good reasons
+    if (operation->kind == SK_OPERATION_SPACE || operation->kind == SK_OPERATION_FOUND) {
         operation->outcome = answer->kind == SK_ANSWER_OK ? SK_OUTCOME_OK : SK_OUTCOME_UNKNOWN;
         return answer->kind == SK_ANSWER_OK || answer->kind == SK_ANSWER_REFUSED || answer->kind == SK_ANSWER_UNKNOWN ||
                answer->kind == SK_ANSWER_DOWN || answer->kind == SK_ANSWER_ODD;
@@ -211,8 +197,7 @@ bool sk_answer_settle(const sk_answer *answer, sk_operation *operation, char *pr
     bool fine = true;
     if (answer->kind == SK_ANSWER_REFUSED || answer->kind == SK_ANSWER_FULL || answer->kind == SK_ANSWER_DOWN)
         operation->outcome = SK_OUTCOME_FAILED;
-    else if (answer->kind == SK_ANSWER_UNKNOWN)
-        operation->outcome = read ? SK_OUTCOME_FAILED : SK_OUTCOME_UNKNOWN;
+    else if (answer->kind == SK_ANSWER_UNKNOWN) operation->outcome = read ? SK_OUTCOME_FAILED : SK_OUTCOME_UNKNOWN;
     else
         fine = sk_request_merges(operation->kind) ? settle_merging(answer, operation)
                : read                             ? settle_read(answer, operation)

@@ -7,8 +7,7 @@
 // Is everything that `computer` held also held here, and on disk?
 static bool covers(const sk_computer *other, const sk_computer *computer)
 {
-    if (!sk_computer_running(other) || other->damaged_boot || sim_disk_under_way(other->platter))
-        return false;
+    if (!sk_computer_running(other) || other->damaged_boot || sim_disk_under_way(other->platter)) return false;
     size_t count = sk_node_space_count(other->node);
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(other->node, i, false);
@@ -22,8 +21,8 @@ static bool covers(const sk_computer *other, const sk_computer *computer)
     return !merging || sk_merging_covers(merging, other, computer->id);
 }
 
-// With two of three that refill, a space has no majority to refill from, whoever lost the files: as where the list of spaces was lost and one is new, or
-// where a log is found damaged at the next start.
+// With two of three that refill, a space has no majority to refill from, whoever lost the files: as where the list of
+// spaces was lost and one is new, or where a log is found damaged at the next start.
 static bool may_refill(const sk_computer *computer)
 {
     if (!sk_computer_running(computer)) return true;
@@ -51,11 +50,13 @@ void sk_atlas_damaged(sk_computer *computer)
     computer->amnesia++;
     if (!computer->world->merging) return;
     sk_merging_lost(computer->world->merging, computer->id);
-    sk_clients_doubt_kept(computer->world->clients, computer->id, 0); // nobody looked whether others have what such spaces hold
+    // nobody looked whether others have what such spaces hold
+    sk_clients_doubt_kept(computer->world->clients, computer->id, 0);
 }
 
-// Does who leads a space count this computer, in its present life? A log that lost its end looks like one that never had it: only the leader
-// that had its acknowledgements knows better, and may say so long after the replica is refilled (seed 3944 of causal).
+// Does who leads a space count this computer, in its present life? A log that lost its end looks like one that never
+// had it: only the leader that had its acknowledgements knows better, and may say so long after the replica is refilled
+// (seed 3944 of causal).
 static bool counted(const sk_computer *computer, const sk_space_facts *space)
 {
     const sk_world *world = computer->world;

@@ -22,8 +22,8 @@ static FILE *temporary_file(void)
     exit(1);
 }
 
-sk_plan *sk_attempt_draw(const sk_fleet_options *fleet, uint64_t seed, const sk_overrides *overrides, const sk_plan *plan,
-                         sk_swarm *swarm)
+sk_plan *sk_attempt_draw(const sk_fleet_options *fleet, uint64_t seed, const sk_overrides *overrides,
+                         const sk_plan *plan, sk_swarm *swarm)
 {
     sk_swarm_draw(swarm, seed, &fleet->wish);
     if (!overrides || !sk_overrides_any(overrides)) return NULL;
@@ -44,8 +44,10 @@ uint64_t sk_attempt_spent_ms(void)
     struct rusage own, runs;
     getrusage(RUSAGE_SELF, &own);
     getrusage(RUSAGE_CHILDREN, &runs);
-    uint64_t seconds = (uint64_t)(own.ru_utime.tv_sec + own.ru_stime.tv_sec + runs.ru_utime.tv_sec + runs.ru_stime.tv_sec);
-    uint64_t us = (uint64_t)(own.ru_utime.tv_usec + own.ru_stime.tv_usec + runs.ru_utime.tv_usec + runs.ru_stime.tv_usec);
+    uint64_t seconds =
+        (uint64_t)(own.ru_utime.tv_sec + own.ru_stime.tv_sec + runs.ru_utime.tv_sec + runs.ru_stime.tv_sec);
+    uint64_t us =
+        (uint64_t)(own.ru_utime.tv_usec + own.ru_stime.tv_usec + runs.ru_utime.tv_usec + runs.ru_stime.tv_usec);
     return seconds * 1000 + us / 1000;
 }
 
@@ -99,7 +101,8 @@ static void judge(int status, uint32_t seconds_max, FILE *said, sk_attempt_resul
     memset(result, 0, sizeof *result);
     if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF) {
         result->verdict = SK_VERDICT_STUCK;
-        snprintf(result->problem, sizeof result->problem, "no end within %u s of processor time", (unsigned)seconds_max);
+        snprintf(result->problem, sizeof result->problem, "no end within %u s of processor time",
+                 (unsigned)seconds_max);
         return;
     }
     result->verdict = SK_VERDICT_CRASH;
@@ -107,14 +110,12 @@ static void judge(int status, uint32_t seconds_max, FILE *said, sk_attempt_resul
     if (result->problem[0]) return;
     if (WIFSIGNALED(status))
         snprintf(result->problem, sizeof result->problem, "the process died of signal %d", WTERMSIG(status));
-    else
-        snprintf(result->problem, sizeof result->problem, "the process ended with status %d", WEXITSTATUS(status));
+    else snprintf(result->problem, sizeof result->problem, "the process ended with status %d", WEXITSTATUS(status));
 }
 
 void sk_attempt_run(const sk_attempt *attempt, sk_attempt_result *result)
 {
-    sk_attempt_result *shared =
-        mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    sk_attempt_result *shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (shared == MAP_FAILED) {
         perror("skein-sim: mmap");
         exit(1);

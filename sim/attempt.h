@@ -27,8 +27,8 @@ void sk_attempt_run(const sk_attempt *attempt, sk_attempt_result *result);
 sk_plan *sk_attempt_plan(const sk_fleet_options *fleet, uint64_t seed, sk_attempt_result *result);
 // What the seed draws, less what is left out, and the faults that are left of `plan` (NULL: runs the seed as drawn to
 // find them), which the caller frees. NULL, and `plan` is not looked at: there are no overrides.
-sk_plan *sk_attempt_draw(const sk_fleet_options *fleet, uint64_t seed, const sk_overrides *overrides, const sk_plan *plan,
-                         sk_swarm *swarm);
+sk_plan *sk_attempt_draw(const sk_fleet_options *fleet, uint64_t seed, const sk_overrides *overrides,
+                         const sk_plan *plan, sk_swarm *swarm);
 uint64_t sk_attempt_spent_ms(void); // of processor time, by this process and its runs
 
 #endif

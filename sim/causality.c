@@ -54,8 +54,7 @@ uint32_t sk_causality_add(sk_causality *causality, enum sk_causal_kind kind, uin
     uint32_t event = ++causality->count, *time = time_of(causality, event);
     if (line->count)
         memcpy(time, time_of(causality, line->events[line->count - 1]), causality->process_count * sizeof *time);
-    else
-        memset(time, 0, causality->process_count * sizeof *time);
+    else memset(time, 0, causality->process_count * sizeof *time);
     line->events[line->count++] = event;
     causality->events[event] =
         (sk_causal_event){.kind = kind, .process = process, .number = line->count, .sent_by = sent_by};
@@ -88,10 +87,8 @@ static uint32_t first_that_knows(const sk_causality *causality, uint32_t a, uint
     uint32_t low = 0, high = to->number - 1;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        if (time_of(causality, line->events[middle])[from->process] >= from->number)
-            high = middle;
-        else
-            low = middle + 1;
+        if (time_of(causality, line->events[middle])[from->process] >= from->number) high = middle;
+        else low = middle + 1;
     }
     return line->events[low];
 }

@@ -53,7 +53,8 @@ const uint32_t *sk_causality_time(const sk_causality *causality, uint32_t event)
 bool sk_causality_before(const sk_causality *causality, uint32_t a, uint32_t b); // a -> b
 enum sk_causal_order sk_causality_order(const sk_causality *causality, uint32_t a, uint32_t b);
 // Why a -> b: a, b and between them events of which each is earlier in its process than the next, or sends what the
-// next receives. `out` has room for 2 * the number of messages + 2, which 2 * process_count always is. How many; 0: not a -> b.
+// next receives. `out` has room for 2 * the number of messages + 2, which 2 * process_count always is. How many; 0: not
+// a -> b.
 size_t sk_causality_chain(const sk_causality *causality, uint32_t a, uint32_t b, uint32_t *out, size_t capacity);
 void sk_causality_check(const sk_causality *causality); // aborts if an invariant does not hold
 

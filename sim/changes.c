@@ -11,7 +11,8 @@ bool sk_changes_are_over(const sk_computer *computer, char *why, size_t size)
     for (size_t i = 0; i < known->count; i++) {
         const sk_space_record *record = &known->records[i];
         if (record->phase == SK_PHASE_ACTIVE || (!all && record != sk_catalogue_under_way(known))) continue;
-        snprintf(why, size, "node %" PRIu32 " knows space '%s' as %s", computer->id, record->name, sk_space_phase_name(record->phase));
+        snprintf(why, size, "node %" PRIu32 " knows space '%s' as %s", computer->id, record->name,
+                 sk_space_phase_name(record->phase));
         return false;
     }
     return true;

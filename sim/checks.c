@@ -85,7 +85,8 @@ static void note_office(sk_checks *checks, const sk_computer *computer, uint32_t
         const sk_computer *other = &world->computers[id];
         if (id == computer->id || !other->node) continue;
         sk_space_facts facts;
-        if (facts_of(other, space, &facts) && facts.status.role == SK_ROLE_LEADER) sk_world_reach(world, SK_SOMETIMES_TWO_LEADERS);
+        if (facts_of(other, space, &facts) && facts.status.role == SK_ROLE_LEADER)
+            sk_world_reach(world, SK_SOMETIMES_TWO_LEADERS);
     }
     if (preset->timing == SK_TIMING_SYNCHRONOUS && preset->failure == SK_FAILURE_NONE && !world->healed)
         sk_world_fail(world, SK_VERDICT_WRONG,
@@ -94,8 +95,7 @@ static void note_office(sk_checks *checks, const sk_computer *computer, uint32_t
                       space, computer->id, status->epoch, before->epoch);
 }
 
-static void check_office(sk_checks *checks, const sk_computer *computer, uint32_t space,
-                         const sk_status *status)
+static void check_office(sk_checks *checks, const sk_computer *computer, uint32_t space, const sk_status *status)
 {
     space_memory *memory = &checks->spaces[space];
     for (size_t i = memory->office_count; i-- > 0;) {
@@ -103,12 +103,12 @@ static void check_office(sk_checks *checks, const sk_computer *computer, uint32_
         if (held->epoch != status->epoch) continue;
         if (held->leader != computer->id)
             sk_world_fail(checks->world, SK_VERDICT_WRONG,
-                          "space %" PRIu32 ": nodes %" PRIu32 " and %" PRIu32 " both led epoch %" PRIu64,
-                          space, held->leader, computer->id, status->epoch);
+                          "space %" PRIu32 ": nodes %" PRIu32 " and %" PRIu32 " both led epoch %" PRIu64, space,
+                          held->leader, computer->id, status->epoch);
         else if (held->boot != computer->boots)
             sk_world_fail(checks->world, SK_VERDICT_WRONG,
-                          "space %" PRIu32 ": node %" PRIu32 " led epoch %" PRIu64 " in two lives", space,
-                          computer->id, status->epoch);
+                          "space %" PRIu32 ": node %" PRIu32 " led epoch %" PRIu64 " in two lives", space, computer->id,
+                          status->epoch);
         return;
     }
     note_office(checks, computer, space, status);
@@ -118,12 +118,12 @@ static void check_office(sk_checks *checks, const sk_computer *computer, uint32_
     }
     memory->offices[memory->office_count++] =
         (office){.epoch = status->epoch, .leader = computer->id, .boot = computer->boots};
-    SK_TRACE(&checks->world->trace, "node %" PRIu32 " leads space %" PRIu32 " in epoch %" PRIu64,
-             computer->id, space, status->epoch);
+    SK_TRACE(&checks->world->trace, "node %" PRIu32 " leads space %" PRIu32 " in epoch %" PRIu64, computer->id, space,
+             status->epoch);
     if (status->epoch > memory->committed_epoch && status->last < memory->committed)
         sk_world_fail(checks->world, SK_VERDICT_WRONG,
-                      "space %" PRIu32 ": leader %" PRIu32 " of epoch %" PRIu64
-                      " has positions up to %" PRIu64 ", but %" PRIu64 " were committed",
+                      "space %" PRIu32 ": leader %" PRIu32 " of epoch %" PRIu64 " has positions up to %" PRIu64
+                      ", but %" PRIu64 " were committed",
                       space, computer->id, status->epoch, status->last, memory->committed);
 }
 
@@ -146,36 +146,27 @@ static void check_digest(sk_checks *checks, const sk_computer *computer, uint32_
     checks->world->checked++;
     if (at->digest != digest)
         sk_world_fail(checks->world, SK_VERDICT_WRONG,
-                      "space %" PRIu32 ": node %" PRIu32 " differs from node %" PRIu32
-                      " at position %" PRIu64,
-                      space, computer->id, at->seen_by, position);
+                      "space %" PRIu32 ": node %" PRIu32 " differs from node %" PRIu32 " at position %" PRIu64, space,
+                      computer->id, at->seen_by, position);
 }
 
-static void check_order(sk_checks *checks, const sk_computer *computer, const sk_space_facts *facts,
-                        last_look *look)
+static void check_order(sk_checks *checks, const sk_computer *computer, const sk_space_facts *facts, last_look *look)
 {
     const sk_status *status = &facts->status;
     const char *wrong = NULL;
-    if (facts->applied > status->applied)
-        wrong = "the machine is ahead of what was applied";
-    else if (status->applied > status->committed)
-        wrong = "applied what is not committed";
-    else if (status->committed > status->last)
-        wrong = "committed what it does not have";
-    else if (status->epoch < look->epoch)
-        wrong = "its epoch went back";
-    else if (status->committed < look->committed)
-        wrong = "what is committed went back";
-    else if (status->applied < look->applied)
-        wrong = "what is applied went back";
-    else if (facts->clock_ms < look->clock_ms)
-        wrong = "its clock went back";
+    if (facts->applied > status->applied) wrong = "the machine is ahead of what was applied";
+    else if (status->applied > status->committed) wrong = "applied what is not committed";
+    else if (status->committed > status->last) wrong = "committed what it does not have";
+    else if (status->epoch < look->epoch) wrong = "its epoch went back";
+    else if (status->committed < look->committed) wrong = "what is committed went back";
+    else if (status->applied < look->applied) wrong = "what is applied went back";
+    else if (facts->clock_ms < look->clock_ms) wrong = "its clock went back";
     if (wrong)
         sk_world_fail(checks->world, SK_VERDICT_WRONG,
-                      "space %" PRIu32 ", node %" PRIu32 ": %s (epoch %" PRIu64 ", last %" PRIu64
-                      ", committed %" PRIu64 ", applied %" PRIu64 ", machine %" PRIu64 ")",
-                      facts->id, computer->id, wrong, status->epoch, status->last, status->committed,
-                      status->applied, facts->applied);
+                      "space %" PRIu32 ", node %" PRIu32 ": %s (epoch %" PRIu64 ", last %" PRIu64 ", committed %" PRIu64
+                      ", applied %" PRIu64 ", machine %" PRIu64 ")",
+                      facts->id, computer->id, wrong, status->epoch, status->last, status->committed, status->applied,
+                      facts->applied);
     look->epoch = status->epoch;
     look->committed = status->committed;
     look->applied = status->applied;
@@ -191,9 +182,11 @@ static void note_reached(sk_checks *checks, const sk_space_facts *facts, last_lo
     if (facts->repeats > look->repeats) sk_world_reach(world, SK_SOMETIMES_RETRY_FROM_KEPT);
     if (facts->fetches > look->fetches) sk_world_reach(world, SK_SOMETIMES_WINDOW_FETCHED);
     if (facts->snapshots_installed > look->snapshots_installed) sk_world_reach(world, SK_SOMETIMES_SNAPSHOT_INSTALLED);
-    if (look->known && facts->snapshot_position > look->snapshot_position) sk_world_reach(world, SK_SOMETIMES_SNAPSHOT_TAKEN);
+    if (look->known && facts->snapshot_position > look->snapshot_position)
+        sk_world_reach(world, SK_SOMETIMES_SNAPSHOT_TAKEN);
     if (status->recovering) sk_world_reach(world, SK_SOMETIMES_RECOVERING);
-    if (look->recovering && !status->recovering && status->role != SK_ROLE_HALTED) sk_world_reach(world, SK_SOMETIMES_RECOVERING_HEALED);
+    if (look->recovering && !status->recovering && status->role != SK_ROLE_HALTED)
+        sk_world_reach(world, SK_SOMETIMES_RECOVERING_HEALED);
     if (look->failing && !failing) sk_world_reach(world, SK_SOMETIMES_LOG_CAME_BACK);
     look->last = status->last;
     look->repeats = facts->repeats;
@@ -252,22 +245,15 @@ void sk_checks_stopped(sk_checks *checks, sk_node_id id)
     if (checks->leader == id) checks->leader = 0;
 }
 
-static bool same(const sk_space_facts *facts, const sk_space_facts *first, sk_node_id id, char *why,
-                 size_t size)
+static bool same(const sk_space_facts *facts, const sk_space_facts *first, sk_node_id id, char *why, size_t size)
 {
     const char *wrong = NULL;
-    if (!facts->serving)
-        wrong = facts->why_not ? facts->why_not : "does not serve";
-    else if (facts->id != first->id)
-        wrong = "is another space than node 1 has there";
-    else if (facts->status.recovering)
-        wrong = "is recovering";
-    else if (facts->status.committed != facts->status.last)
-        wrong = "has entries that are not committed";
-    else if (facts->applied != first->applied)
-        wrong = "is behind or ahead";
-    else if (facts->digest_position == first->digest_position && facts->digest != first->digest)
-        wrong = "differs";
+    if (!facts->serving) wrong = facts->why_not ? facts->why_not : "does not serve";
+    else if (facts->id != first->id) wrong = "is another space than node 1 has there";
+    else if (facts->status.recovering) wrong = "is recovering";
+    else if (facts->status.committed != facts->status.last) wrong = "has entries that are not committed";
+    else if (facts->applied != first->applied) wrong = "is behind or ahead";
+    else if (facts->digest_position == first->digest_position && facts->digest != first->digest) wrong = "differs";
     if (wrong)
         snprintf(why, size,
                  "node %" PRIu32 ", space %" PRIu32 ": %s (role %d, epoch %" PRIu64 ", last %" PRIu64
@@ -312,10 +298,8 @@ static void describe_peers(const sk_checks *checks, const sk_computer *computer,
     for (sk_node_id id = 1; id <= checks->world->computer_count; id++) {
         sk_peer_status peer = protocol->peer_status(replica, id);
         if (id != computer->id)
-            SK_TRACE(&checks->world->trace,
-                     "    peer %" PRIu32 ": matched %" PRIu64 ", heard %" PRIu64 " ms ago%s", id,
-                     peer.matched, (sk_computer_local(computer) - peer.heard) / SK_MS,
-                     peer.linked ? "" : ", no link");
+            SK_TRACE(&checks->world->trace, "    peer %" PRIu32 ": matched %" PRIu64 ", heard %" PRIu64 " ms ago%s", id,
+                     peer.matched, (sk_computer_local(computer) - peer.heard) / SK_MS, peer.linked ? "" : ", no link");
     }
 }
 
@@ -333,9 +317,8 @@ void sk_checks_describe(const sk_checks *checks)
             sk_space_facts facts = sk_node_space_facts(computer->node, i, true);
             const sk_status *status = &facts.status;
             SK_TRACE(&world->trace,
-                     "  space %" PRIu32 ": role %d leader %" PRIu32 " epoch %" PRIu64 " first %" PRIu64
-                     " last %" PRIu64 " committed %" PRIu64 " applied %" PRIu64 " snapshot %" PRIu64
-                     " digest %016" PRIx64 "%s %s %s",
+                     "  space %" PRIu32 ": role %d leader %" PRIu32 " epoch %" PRIu64 " first %" PRIu64 " last %" PRIu64
+                     " committed %" PRIu64 " applied %" PRIu64 " snapshot %" PRIu64 " digest %016" PRIx64 "%s %s %s",
                      facts.id, (int)status->role, status->leader, status->epoch, status->first, status->last,
                      status->committed, facts.applied, facts.snapshot_position, facts.digest,
                      status->recovering ? " recovering" : "", status->why ? status->why : "",

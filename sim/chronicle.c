@@ -21,11 +21,11 @@ typedef struct standing { // of a replica, as last written down
 struct sk_chronicle {
     FILE *out;
     const sk_world *world;
-    uint32_t events;                                 // so far
-    uint32_t newest[SK_CAUSALITY_PROCESSES_MAX];     // of each process
-    uint32_t subject;                                // the process last looked at
-    sk_ns looked;                                    // when
-    uint64_t boots[SK_VOTERS_MAX + 1]; // lives that the standings are of
+    uint32_t events;                             // so far
+    uint32_t newest[SK_CAUSALITY_PROCESSES_MAX]; // of each process
+    uint32_t subject;                            // the process last looked at
+    sk_ns looked;                                // when
+    uint64_t boots[SK_VOTERS_MAX + 1];           // lives that the standings are of
     standing standings[SK_VOTERS_MAX + 1][SPACES_MAX];
     sk_buffer text; // scratch
 };
@@ -48,8 +48,8 @@ sk_chronicle *sk_chronicle_open(FILE *out, const sk_world *world)
     chronicle->world = world;
     chronicle->looked = SK_NEVER;
     sk_chronicle_head head = {.magic = SK_CHRONICLE_MAGIC,
-                           .node_count = world->computer_count,
-                           .client_count = world->swarm.client_count + 1};
+                              .node_count = world->computer_count,
+                              .client_count = world->swarm.client_count + 1};
     SK_ASSERT(head.node_count + head.client_count <= SK_CAUSALITY_PROCESSES_MAX);
     fwrite(&head, sizeof head, 1, out);
     return chronicle;
@@ -86,11 +86,10 @@ static uint32_t write_event(sk_chronicle *chronicle, enum sk_causal_kind kind, e
                             uint32_t peer, uint32_t sent_by)
 {
     chronicle->newest[process] = ++chronicle->events;
-    write_record(chronicle, (sk_chronicle_record){.kind = (uint8_t)kind,
-                                        .topic = (uint8_t)topic,
-                                        .process = process,
-                                        .peer = peer,
-                                        .sent_by = sent_by});
+    write_record(
+        chronicle,
+        (sk_chronicle_record){
+            .kind = (uint8_t)kind, .topic = (uint8_t)topic, .process = process, .peer = peer, .sent_by = sent_by});
     return chronicle->events;
 }
 
@@ -240,8 +239,8 @@ uint32_t sk_chronicle_ask(sk_chronicle *chronicle, uint32_t client, sk_node_id t
     va_start(arguments, format);
     format_text(chronicle, format, arguments);
     va_end(arguments);
-    return write_event(chronicle, SK_CAUSAL_SEND, SK_TOPIC_CLIENT, client_process(chronicle, client),
-                       node_process(to), 0);
+    return write_event(chronicle, SK_CAUSAL_SEND, SK_TOPIC_CLIENT, client_process(chronicle, client), node_process(to),
+                       0);
 }
 
 uint32_t sk_chronicle_reply(sk_chronicle *chronicle, sk_node_id from, uint32_t client, sk_slice bytes)

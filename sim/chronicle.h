@@ -13,18 +13,18 @@
 #include "sim/world.h"
 
 // What an event is about; a picture's colours, and what a short account leaves out first.
-#define SK_TOPICS(X)                                                                                         \
-    X(LIFE, "start")        /* a process starts, runs on after a pause */                                    \
-    X(DEATH, "crash")       /* it is killed, loses power, is paused */                                       \
-    X(ROLE, "role")         /* a replica's role or term changes */                                           \
-    X(VOTE, "vote")         /* votes and pre-votes */                                                        \
-    X(LOG, "log")           /* a replica's log or what is durable, committed, applied of it */               \
-    X(APPEND, "append")     /* entries and their acknowledgements */                                         \
-    X(BEAT, "heartbeat")    /* heartbeats */                                                                 \
-    X(READ, "read")         /* reads' rounds */                                                              \
-    X(FORWARD, "forward")   /* requests that another node asks for, and their answers */                     \
-    X(SNAPSHOT, "snapshot") /* pieces of snapshots */                                                        \
-    X(LINK, "link")         /* links between nodes */                                                        \
+#define SK_TOPICS(X)                                                                           \
+    X(LIFE, "start")        /* a process starts, runs on after a pause */                      \
+    X(DEATH, "crash")       /* it is killed, loses power, is paused */                         \
+    X(ROLE, "role")         /* a replica's role or term changes */                             \
+    X(VOTE, "vote")         /* votes and pre-votes */                                          \
+    X(LOG, "log")           /* a replica's log or what is durable, committed, applied of it */ \
+    X(APPEND, "append")     /* entries and their acknowledgements */                           \
+    X(BEAT, "heartbeat")    /* heartbeats */                                                   \
+    X(READ, "read")         /* reads' rounds */                                                \
+    X(FORWARD, "forward")   /* requests that another node asks for, and their answers */       \
+    X(SNAPSHOT, "snapshot") /* pieces of snapshots */                                          \
+    X(LINK, "link")         /* links between nodes */                                          \
     X(CLIENT, "client")     /* what clients ask and get */
 
 enum sk_topic {

@@ -28,13 +28,13 @@ typedef struct client {
     sk_ring waiting;           // indices of its operations under way, oldest first
     uint64_t wake;             // number of the wake event that counts
     sk_node_id preferred;
-    bool proved;      // PROVE: its write got through
-    uint32_t audited; // AUDIT: keys read so far
-    uint32_t own_key; // PROVE: its own register; UINT32_MAX: none yet
-    size_t retry;     // planted bug: an append to be repeated, + 1; 0: none
-    size_t again;     // an operation of unknown outcome that it will ask for again, + 1; 0: none
+    bool proved;       // PROVE: its write got through
+    uint32_t audited;  // AUDIT: keys read so far
+    uint32_t own_key;  // PROVE: its own register; UINT32_MAX: none yet
+    size_t retry;      // planted bug: an append to be repeated, + 1; 0: none
+    size_t again;      // an operation of unknown outcome that it will ask for again, + 1; 0: none
     uint32_t failures; // in a row
-    uint32_t burst;   // operations left of a burst without a thought in between
+    uint32_t burst;    // operations left of a burst without a thought in between
     sk_session session;
 } client;
 
@@ -50,7 +50,7 @@ struct sk_clients {
     uint64_t answers[SK_OUTCOME_END]; // by outcome
     uint32_t sessions;                // so far
     sk_judge_counts judged;
-    client list[SK_SWARM_CLIENTS_MAX + 1];        // the last is the auditor
+    client list[SK_SWARM_CLIENTS_MAX + 1]; // the last is the auditor
     uint32_t count;
     size_t long_value; // to be written by client 0, once
 };
@@ -76,7 +76,8 @@ sk_clients *sk_clients_open(sk_world *world, sk_prng prng)
         one->own_key = UINT32_MAX;
         one->preferred = (sk_node_id)sk_prng_between(&clients->prng, 1, world->computer_count);
         sk_ring_init(&one->waiting, sizeof(size_t));
-        if (i < clients->count || clients->stage == SK_CLIENTS_FOUND) wake_at(clients, one, sk_prng_below(&clients->prng, SK_S));
+        if (i < clients->count || clients->stage == SK_CLIENTS_FOUND)
+            wake_at(clients, one, sk_prng_below(&clients->prng, SK_S));
     }
     return clients;
 }
@@ -98,8 +99,7 @@ void sk_clients_close(sk_clients *clients)
 static sk_ns draw_delay(sk_clients *clients)
 {
     const sk_swarm *swarm = &clients->world->swarm;
-    return 20 * SK_US +
-           sk_swarm_around(&clients->prng, clients->calm ? 100 * SK_US : swarm->delay_mean / 4 + 1024);
+    return 20 * SK_US + sk_swarm_around(&clients->prng, clients->calm ? 100 * SK_US : swarm->delay_mean / 4 + 1024);
 }
 
 static sk_request_padding padding_of(const sk_clients *clients)
@@ -115,8 +115,7 @@ static void send_bytes(sk_clients *clients, client *one, sk_slice bytes)
     if (dribble) {
         sk_world_count(clients->world, SK_FAULT_CLIENT_DRIBBLE);
         size_t cut = (size_t)sk_prng_between(&clients->prng, 1, bytes.size - 1);
-        sk_connection_send(&clients->connections, one->connection, true, sk_slice_make(bytes.data, cut),
-                           false, delay);
+        sk_connection_send(&clients->connections, one->connection, true, sk_slice_make(bytes.data, cut), false, delay);
         bytes = sk_slice_make(bytes.data + cut, bytes.size - cut);
         delay += sk_prng_below(&clients->prng, 20 * SK_MS);
     }
@@ -137,11 +136,12 @@ static void ask(sk_clients *clients, client *one, sk_operation op)
     op.node = one->connection->to;
     op.amnesia = clients->world->computers[op.node].amnesia;
     op.quiet = clients->stage == SK_CLIENTS_AUDIT;
-    op.doubtful = op.kind == SK_OPERATION_KEEP && clients->world->computers[op.node].restored; // its list of spaces is an old one, too
+    // its list of spaces is an old one, too
+    op.doubtful = op.kind == SK_OPERATION_KEEP && clients->world->computers[op.node].restored;
     op.session = one->session.number;
     if (one->retry && op.kind == SK_OPERATION_APPEND) op = clients->history.list[one->retry - 1];
-    size_t index = one->retry && op.outcome == SK_OUTCOME_UNKNOWN ? one->retry - 1
-                                                                  : sk_history_add(&clients->history, op);
+    size_t index =
+        one->retry && op.outcome == SK_OUTCOME_UNKNOWN ? one->retry - 1 : sk_history_add(&clients->history, op);
     one->retry = 0;
     *(size_t *)sk_ring_push(&one->waiting) = index;
     char name[SK_KEY_NAME_MAX];
@@ -160,14 +160,13 @@ static void ask(sk_clients *clients, client *one, sk_operation op)
         argument = (const char *)one->session.token.data;
     }
     sk_request_write(&op, argument, &padding, &bytes);
-    sk_trace_mix(&clients->world->trace, SK_WORLD_CLIENT, one->id,
-                 sk_hash64(op.connection, bytes.data, bytes.size));
+    sk_trace_mix(&clients->world->trace, SK_WORLD_CLIENT, one->id, sk_hash64(op.connection, bytes.data, bytes.size));
     SK_TRACE(&clients->world->trace,
              "client %" PRIu32 " asks %" PRIu32 ": #%zu %s %s (value %" PRIu64 ", expects %" PRIu64 ")", one->id,
              one->connection->to, index + 1, sk_request_verb(op.kind), name, op.value, op.expect);
     if (clients->world->chronicle)
-        clients->connections.event = sk_chronicle_ask(clients->world->chronicle, one->id, one->connection->to, "#%zu %s %s",
-                                                      index + 1, sk_request_verb(op.kind), name);
+        clients->connections.event = sk_chronicle_ask(clients->world->chronicle, one->id, one->connection->to,
+                                                      "#%zu %s %s", index + 1, sk_request_verb(op.kind), name);
     send_bytes(clients, one, sk_buffer_slice(&bytes));
     clients->connections.event = 0;
     sk_buffer_deinit(&bytes);
@@ -194,8 +193,7 @@ static void forget(sk_clients *clients, client *one)
         size_t index = *(size_t *)sk_ring_at(&one->waiting, i);
         sk_operation *op = &clients->history.list[index];
         op->outcome = SK_OUTCOME_UNKNOWN;
-        if (clients->world->plant == SK_PLANT_BLIND_RETRY && op->kind == SK_OPERATION_APPEND)
-            one->retry = index + 1;
+        if (clients->world->plant == SK_PLANT_BLIND_RETRY && op->kind == SK_OPERATION_APPEND) one->retry = index + 1;
         one->again = index + 1;
     }
     sk_ring_pop_front(&one->waiting, one->waiting.count);
@@ -209,11 +207,9 @@ static void leave(sk_clients *clients, client *one, bool tell)
     if (!connection) return;
     one->connection = NULL;
     connection->client_open = false;
-    if (tell)
-        sk_connection_send(&clients->connections, connection, true, (sk_slice){0}, true, draw_delay(clients));
+    if (tell) sk_connection_send(&clients->connections, connection, true, (sk_slice){0}, true, draw_delay(clients));
     // An end that the node never saw is let go when the parcel arrives.
-    else
-        sk_connection_let_go(connection);
+    else sk_connection_let_go(connection);
 }
 
 static sk_ns time_limit(const sk_clients *clients)
@@ -258,7 +254,8 @@ static sk_operation next_operation(sk_clients *clients, client *one)
         return sk_workload_next(&clients->keys, &clients->prng, &clients->world->swarm);
     sk_operation before = clients->history.list[again - 1];
     sk_world_count(clients->world, SK_FAULT_CLIENT_RETRY);
-    // An element is the same element; a write of another kind would not be the same write, so it gets a value of its own.
+    // An element is the same element; a write of another kind would not be the same write, so it gets a value of its
+    // own.
     sk_operation op = {.kind = before.kind,
                        .key = before.key,
                        .expect = before.expect,
@@ -289,10 +286,12 @@ static void work(sk_clients *clients, client *one)
         sk_operation op = next_operation(clients, one);
         if (op.kind == SK_OPERATION_SET && sk_request_padding_of(&padding, clients->history.count + 1) > 1000)
             sk_world_count(world, SK_FAULT_CLIENT_HUGE);
-        if (world->swarm.fault[SK_FAULT_CLIENT_HOT_KEY] && world->swarm.keys > 1) sk_world_count(world, SK_FAULT_CLIENT_HOT_KEY);
+        if (world->swarm.fault[SK_FAULT_CLIENT_HOT_KEY] && world->swarm.keys > 1)
+            sk_world_count(world, SK_FAULT_CLIENT_HOT_KEY);
         clients->keys.list[op.key].writes++;
         ask(clients, one, op);
-        if (op.kind != SK_OPERATION_ADD || !world->swarm.fault[SK_FAULT_CLIENT_DUPLICATE] || !sk_prng_chance(&clients->prng, 1, 4))
+        if (op.kind != SK_OPERATION_ADD || !world->swarm.fault[SK_FAULT_CLIENT_DUPLICATE] ||
+            !sk_prng_chance(&clients->prng, 1, 4))
             continue;
         if (!op.value) op.value = clients->history.count;
         ask(clients, one, op);
@@ -303,26 +302,33 @@ static void work(sk_clients *clients, client *one)
 static void prove(sk_clients *clients, client *one)
 {
     if (one->waiting.count || one->proved || one->id == clients->count) return;
-    bool mergeable = clients->world->swarm.mergeable, kept = clients->world->swarm.weights[SK_WORKLOADS_OPERATOR] && one->id % 3;
+    bool mergeable = clients->world->swarm.mergeable,
+         kept = clients->world->swarm.weights[SK_WORKLOADS_OPERATOR] && one->id % 3;
     enum sk_key_kind kind = kept ? SK_KEY_KEPT : mergeable ? SK_KEY_MERGE_REGISTER : SK_KEY_REGISTER;
     if (kept || one->own_key == UINT32_MAX) one->own_key = sk_keys_add(&clients->keys, kind);
-    ask(clients, one, (sk_operation){.kind = kept ? SK_OPERATION_KEEP : mergeable ? SK_OPERATION_MERGE_SET : SK_OPERATION_SET, .key = one->own_key});
+    ask(clients, one,
+        (sk_operation){.kind = kept        ? SK_OPERATION_KEEP
+                               : mergeable ? SK_OPERATION_MERGE_SET
+                                           : SK_OPERATION_SET,
+                       .key = one->own_key});
 }
 
 static void found(sk_clients *clients, client *one)
 {
     if (one->waiting.count || one->proved || one->id != clients->count) return;
     const sk_swarm *swarm = &clients->world->swarm;
-    ask(clients, one, (sk_operation){.kind = SK_OPERATION_FOUND,
-                                     .key = clients->keys.spaces,
-                                     .amount = sk_swarm_window(swarm),
-                                     .expect = swarm->weights[SK_WORKLOADS_RULE] != 0});
+    ask(clients, one,
+        (sk_operation){.kind = SK_OPERATION_FOUND,
+                       .key = clients->keys.spaces,
+                       .amount = sk_swarm_window(swarm),
+                       .expect = swarm->weights[SK_WORKLOADS_RULE] != 0});
 }
 
 static void audit(sk_clients *clients, client *one)
 {
     if (one->waiting.count || one->id != clients->count || one->audited >= clients->keys.count) return;
-    sk_node_id wanted = one->audited / 16 % clients->world->computer_count + 1; // every node is to show what may have gone with a space
+    // every node is to show what may have gone with a space
+    sk_node_id wanted = one->audited / 16 % clients->world->computer_count + 1;
     bool elsewhere = clients->keys.list[one->audited].kind == SK_KEY_KEPT && one->connection->to != wanted;
     if (elsewhere && sk_computer_running(&clients->world->computers[wanted])) {
         leave(clients, one, true);
@@ -362,7 +368,8 @@ static void on_client(sk_clients *clients, client *one)
         if (sk_prng_chance(&clients->prng, 1, 2))
             one->preferred = (sk_node_id)sk_prng_between(&clients->prng, 1, world->computer_count);
         // Nobody answers for long: the checks need no millions of questions.
-        if (clients->stage == SK_CLIENTS_WORK && clients->history.count / UNANSWERED_MAX >= world->swarm.operations_max) {
+        if (clients->stage == SK_CLIENTS_WORK &&
+            clients->history.count / UNANSWERED_MAX >= world->swarm.operations_max) {
             wake_at(clients, one, world->now + draw_thought(clients, one));
             return;
         }
@@ -377,18 +384,10 @@ static void on_client(sk_clients *clients, client *one)
         return;
     }
     switch (clients->stage) {
-    case SK_CLIENTS_WORK:
-        work(clients, one);
-        break;
-    case SK_CLIENTS_PROVE:
-        prove(clients, one);
-        break;
-    case SK_CLIENTS_AUDIT:
-        audit(clients, one);
-        break;
-    case SK_CLIENTS_FOUND:
-        found(clients, one);
-        break;
+    case SK_CLIENTS_WORK: work(clients, one); break;
+    case SK_CLIENTS_PROVE: prove(clients, one); break;
+    case SK_CLIENTS_AUDIT: audit(clients, one); break;
+    case SK_CLIENTS_FOUND: found(clients, one); break;
     }
     wake_at(clients, one, world->now + (one->waiting.count ? time_limit(clients) / 4 : 50 * SK_MS) + 1);
 }
@@ -425,7 +424,8 @@ static void note_reached(sk_clients *clients, const client *one, const sk_operat
 {
     sk_world *world = clients->world;
     if (answer->kind == SK_ANSWER_UNKNOWN) sk_world_reach(world, SK_SOMETIMES_UNKNOWN_ANSWERED);
-    if (answer->kind == SK_ANSWER_REFUSED || answer->kind == SK_ANSWER_DOWN) sk_world_reach(world, SK_SOMETIMES_CLUSTERDOWN_ANSWERED);
+    if (answer->kind == SK_ANSWER_REFUSED || answer->kind == SK_ANSWER_DOWN)
+        sk_world_reach(world, SK_SOMETIMES_CLUSTERDOWN_ANSWERED);
     if (answer->kind == SK_ANSWER_FULL) sk_world_reach(world, SK_SOMETIMES_SPACE_FULL);
     bool deposed = op->led && one->connection && sk_checks_leader(world->checks) != one->connection->to;
     bool read = sk_request_reads(op->kind);
@@ -445,10 +445,12 @@ static void finished(sk_clients *clients, client *one, const sk_operation *op)
     if (clients->stage == SK_CLIENTS_AUDIT && one->id == clients->count && fine && op->key == one->audited)
         one->audited++;
     sk_world *world = clients->world;
-    // Who must get through backs off, twice as long each time: clients that never do can keep a slow cluster busy with what nobody
-    // waits for any more, for ever.
+    // Who must get through backs off, twice as long each time: clients that never do can keep a slow cluster busy with
+    // what nobody waits for any more, for ever.
     one->failures = fine ? 0 : one->failures < 7 ? one->failures + 1 : 7;
-    sk_ns pause = clients->stage == SK_CLIENTS_WORK ? draw_thought(clients, one) : fine ? 0 : (25 * SK_MS) << one->failures;
+    sk_ns pause = clients->stage == SK_CLIENTS_WORK ? draw_thought(clients, one)
+                  : fine                            ? 0
+                                                    : (25 * SK_MS) << one->failures;
     if (!one->waiting.count) wake_at(clients, one, world->now + pause + 1);
 }
 
@@ -461,9 +463,10 @@ static void chronicle_answer(const sk_clients *clients, const client *one, const
                         (size_t)(op - clients->history.list) + 1, name, outcomes[op->outcome], op->result);
 }
 
-// A write waits for its node's disk, and may wait long for a slow one that has much to do, or not be taken; behind more than its node takes at
-// a time, too. And who puts a backup back may find that others know a future of it.
-static bool is_excused(const sk_swarm *swarm, const sk_computer *computer, const sk_operation *op, const sk_answer *answer)
+// A write waits for its node's disk, and may wait long for a slow one that has much to do, or not be taken; behind more
+// than its node takes at a time, too. And who puts a backup back may find that others know a future of it.
+static bool is_excused(const sk_swarm *swarm, const sk_computer *computer, const sk_operation *op,
+                       const sk_answer *answer)
 {
     bool unknown = answer->kind == SK_ANSWER_UNKNOWN;
     bool crowded = swarm->client_count * swarm->pipeline_max > swarm->limits.pending_max;
@@ -476,19 +479,21 @@ static void check_available(sk_clients *clients, size_t index, const sk_answer *
     const sk_operation *op = &clients->history.list[index];
     const sk_computer *computer = &clients->world->computers[op->node];
     if (!sk_request_merges(op->kind) || (answer->kind != SK_ANSWER_DOWN && answer->kind != SK_ANSWER_UNKNOWN)) return;
-    bool steady = sk_computer_running(computer) && op->start > computer->steady_since && op->start > computer->trouble_until;
+    bool steady =
+        sk_computer_running(computer) && op->start > computer->steady_since && op->start > computer->trouble_until;
     if (!steady || is_excused(&clients->world->swarm, computer, op, answer)) return;
-    sk_world_fail(clients->world, SK_VERDICT_WRONG, "node %" PRIu32 " could answer operation #%zu by itself, and said %.*s", op->node,
-                  index + 1, (int)(answer->text.size < 80 ? answer->text.size : 80), (const char *)answer->text.data);
+    sk_world_fail(clients->world, SK_VERDICT_WRONG,
+                  "node %" PRIu32 " could answer operation #%zu by itself, and said %.*s", op->node, index + 1,
+                  (int)(answer->text.size < 80 ? answer->text.size : 80), (const char *)answer->text.data);
 }
 
 static void on_answer(sk_clients *clients, client *one, sk_answer answer)
 {
     sk_world *world = clients->world;
     if (!one->waiting.count) {
-        if (answer.kind == SK_ANSWER_REFUSED || answer.kind == SK_ANSWER_DOWN) return; // too many clients, said before anything was asked
-        sk_world_fail(world, SK_VERDICT_WRONG, "client %" PRIu32 " got an answer that it did not ask for",
-                      one->id);
+        // too many clients, said before anything was asked
+        if (answer.kind == SK_ANSWER_REFUSED || answer.kind == SK_ANSWER_DOWN) return;
+        sk_world_fail(world, SK_VERDICT_WRONG, "client %" PRIu32 " got an answer that it did not ask for", one->id);
         return;
     }
     size_t index = *(size_t *)sk_ring_at(&one->waiting, 0);
@@ -499,8 +504,7 @@ static void on_answer(sk_clients *clients, client *one, sk_answer answer)
     bool settled = sk_answer_settle(&answer, op, problem, sizeof problem);
     if (world->chronicle) chronicle_answer(clients, one, op);
     if (!settled) {
-        sk_world_fail(world, SK_VERDICT_WRONG, "client %" PRIu32 ", operation #%zu: %s", one->id, index + 1,
-                      problem);
+        sk_world_fail(world, SK_VERDICT_WRONG, "client %" PRIu32 ", operation #%zu: %s", one->id, index + 1, problem);
         return;
     }
     op->end = op->outcome == SK_OUTCOME_UNKNOWN ? SK_NEVER : world->now;
@@ -512,7 +516,8 @@ static void on_answer(sk_clients *clients, client *one, sk_answer answer)
     if (op->outcome == SK_OUTCOME_OK) count_answer(clients, op, &answer);
     clients->answers[op->outcome]++;
     if (op->outcome == SK_OUTCOME_UNKNOWN) one->again = index + 1;
-    if (sk_session_answered(&one->session, op, answer.text, &clients->sessions)) sk_world_reach(world, SK_SOMETIMES_SESSION_MOVED);
+    if (sk_session_answered(&one->session, op, answer.text, &clients->sessions))
+        sk_world_reach(world, SK_SOMETIMES_SESSION_MOVED);
     note_reached(clients, one, op, &answer);
     check_available(clients, index, &answer);
     if (op->outcome == SK_OUTCOME_FAILED && answer.kind == SK_ANSWER_FULL && op->key == one->own_key)
@@ -538,8 +543,7 @@ static void on_reply(sk_clients *clients, const sk_parcel *parcel)
         size_t used;
         int complete = sk_answer_parse(sk_buffer_slice(&connection->replies), &answer, &used);
         if (complete < 0) {
-            sk_world_fail(clients->world, SK_VERDICT_WRONG, "client %" PRIu32 " got bytes that are no reply",
-                          one->id);
+            sk_world_fail(clients->world, SK_VERDICT_WRONG, "client %" PRIu32 " got bytes that are no reply", one->id);
             return;
         }
         if (!complete || clients->world->over) break;
@@ -552,7 +556,8 @@ static void on_reply(sk_clients *clients, const sk_parcel *parcel)
     one->preferred = (sk_node_id)sk_prng_between(&clients->prng, 1, clients->world->computer_count);
 }
 
-// Sights of the node for what its client waits for: from when it has not run yet (`after` false), or from when its reply may have left.
+// Sights of the node for what its client waits for: from when it has not run yet (`after` false), or from when its
+// reply may have left.
 static void note_sights(sk_clients *clients, const sk_connection *connection, bool after)
 {
     const sk_computer *computer = &clients->world->computers[connection->to];
@@ -622,8 +627,8 @@ static void on_slow_read(sk_clients *clients, uint64_t number)
     if (!connection || !connection->node_open || !connection->waiting) return;
     sk_computer *computer = &clients->world->computers[connection->to];
     if (!sk_computer_running(computer)) {
-        sk_world_push(clients->world, clients->world->now + 10 * SK_MS, SK_WORLD_SLOW_READ,
-                      connection->client, 0, number, NULL);
+        sk_world_push(clients->world, clients->world->now + 10 * SK_MS, SK_WORLD_SLOW_READ, connection->client, 0,
+                      number, NULL);
         return;
     }
     sk_buffer *out = connection->waiting;
@@ -643,8 +648,7 @@ void sk_clients_node_closes(sk_clients *clients, void *handle, sk_buffer *out)
     connection->refused = true;
     connection->side = NULL;
     connection->waiting = NULL;
-    sk_connection_send(&clients->connections, connection, false, sk_buffer_slice(out), true,
-                       draw_delay(clients));
+    sk_connection_send(&clients->connections, connection, false, sk_buffer_slice(out), true, draw_delay(clients));
     sk_buffer_deinit(out);
     sk_connection_let_go(connection);
 }
@@ -655,8 +659,7 @@ void sk_clients_node_resumes(sk_clients *clients, void *handle)
     SK_ASSERT(connection->node_open);
     sk_parcel *parcel = sk_alloc(sizeof *parcel);
     *parcel = (sk_parcel){.connection = connection->number};
-    sk_world_push(clients->world, clients->world->now, SK_WORLD_REQUEST, connection->to, connection->client,
-                  0, parcel);
+    sk_world_push(clients->world, clients->world->now, SK_WORLD_REQUEST, connection->to, connection->client, 0, parcel);
 }
 
 void sk_clients_check_memory(sk_clients *clients, const sk_computer *computer)
@@ -675,8 +678,7 @@ void sk_clients_stopped(sk_clients *clients, sk_node_id id)
         connection->side = NULL;
         connection->waiting = NULL;
         if (connection->client_open)
-            sk_connection_send(&clients->connections, connection, false, (sk_slice){0}, true,
-                               draw_delay(clients));
+            sk_connection_send(&clients->connections, connection, false, (sk_slice){0}, true, draw_delay(clients));
         sk_connection_let_go(connection);
     }
 }
@@ -706,11 +708,8 @@ void sk_clients_event(sk_clients *clients, const sk_heap_event *event)
         on_reply(clients, event->pointer);
         sk_free(event->pointer);
         break;
-    case SK_WORLD_SLOW_READ:
-        on_slow_read(clients, event->c);
-        break;
-    default:
-        SK_UNREACHABLE();
+    case SK_WORLD_SLOW_READ: on_slow_read(clients, event->c); break;
+    default: SK_UNREACHABLE();
     }
 }
 
@@ -741,8 +740,7 @@ void sk_clients_write_long(sk_clients *clients, size_t size)
 
 bool sk_clients_stage_done(const sk_clients *clients, sk_node_id hung)
 {
-    if (clients->stage == SK_CLIENTS_AUDIT)
-        return clients->list[clients->count].audited >= clients->keys.count;
+    if (clients->stage == SK_CLIENTS_AUDIT) return clients->list[clients->count].audited >= clients->keys.count;
     if (clients->stage == SK_CLIENTS_WORK) return true;
     if (clients->stage == SK_CLIENTS_FOUND) return true; // it is the nodes that tell
     for (uint32_t i = 0; i < clients->count; i++) {
@@ -755,8 +753,8 @@ void sk_clients_describe(const sk_clients *clients, char *out, size_t size)
 {
     out[0] = 0;
     if (clients->stage == SK_CLIENTS_AUDIT) {
-        snprintf(out, size, "the audit has read %" PRIu32 " of %" PRIu32 " keys",
-                 clients->list[clients->count].audited, clients->keys.count);
+        snprintf(out, size, "the audit has read %" PRIu32 " of %" PRIu32 " keys", clients->list[clients->count].audited,
+                 clients->keys.count);
         return;
     }
     if (clients->stage == SK_CLIENTS_FOUND) {
@@ -811,7 +809,8 @@ void sk_clients_doubt(sk_clients *clients, sk_node_id id, sk_ns since)
     sk_clients_tokens_lost(clients);
     for (size_t i = 0; i < clients->history.count; i++) {
         sk_operation *op = &clients->history.list[i];
-        bool answered = op->outcome == SK_OUTCOME_OK || op->outcome == SK_OUTCOME_PENDING; // or the answer is on its way
+        // or the answer is on its way
+        bool answered = op->outcome == SK_OUTCOME_OK || op->outcome == SK_OUTCOME_PENDING;
         if (op->node != id || !answered || op->end < since || !sk_request_merges(op->kind) || !op->after) continue;
         const sk_sight *after = sk_merging_sight_at(clients->world->merging, op->after);
         sk_dot last = {.actor = after->self, .counter = sk_vector_get(&after->seen, after->self)};
@@ -839,10 +838,10 @@ void sk_clients_check(sk_clients *clients)
         enum sk_key_kind kind = clients->keys.list[i].kind;
         bool fine = kind == SK_KEY_KEPT ? sk_kept_check(&clients->history, i, problem, sizeof problem)
                     : kind >= SK_KEY_MERGE_REGISTER
-                        ? sk_merge_check(&clients->history, &clients->keys, i, clients->world->merging, &clients->judged, problem,
-                                         sizeof problem)
-                        : sk_judge(&clients->history, &clients->keys, i, &clients->world->swarm, &clients->judged, problem,
-                                   sizeof problem);
+                        ? sk_merge_check(&clients->history, &clients->keys, i, clients->world->merging,
+                                         &clients->judged, problem, sizeof problem)
+                        : sk_judge(&clients->history, &clients->keys, i, &clients->world->swarm, &clients->judged,
+                                   problem, sizeof problem);
         if (!fine) sk_world_fail(clients->world, SK_VERDICT_WRONG, "%s", problem);
     }
     if (!sk_sessions_check(&clients->history, &clients->keys, &clients->world->swarm, problem, sizeof problem))

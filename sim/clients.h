@@ -23,14 +23,15 @@ void sk_clients_close(sk_clients *clients);
 void sk_clients_stage_set(sk_clients *clients, enum sk_clients_stage stage);
 // The next write of a client of its own key has a value of so many bytes.
 void sk_clients_write_long(sk_clients *clients, size_t size);
-bool sk_clients_stage_done(const sk_clients *clients, sk_node_id hung); // those at a node whose disk hangs are not waited for; 0: all are
+// those at a node whose disk hangs are not waited for; 0: all are
+bool sk_clients_stage_done(const sk_clients *clients, sk_node_id hung);
 void sk_clients_calm(sk_clients *clients, bool calm);
 // Says who has not got through; for a run that is stuck.
 void sk_clients_describe(const sk_clients *clients, char *out, size_t size);
 // The whole history, when the audit is over.
 void sk_clients_check(sk_clients *clients);
-sk_history *sk_clients_history(sk_clients *clients); // all that was asked
-size_t sk_clients_operations(const sk_clients *clients);      // asked for
+sk_history *sk_clients_history(sk_clients *clients);         // all that was asked
+size_t sk_clients_operations(const sk_clients *clients);     // asked for
 uint64_t sk_clients_acknowledged(const sk_clients *clients); // answered with a result
 // Has anything been, of what was asked at `start` or later?
 bool sk_clients_acknowledged_since(const sk_clients *clients, sk_ns start);
@@ -38,7 +39,8 @@ const sk_judge_counts *sk_clients_judged(const sk_clients *clients);
 
 void sk_clients_event(sk_clients *clients, const sk_heap_event *event); // CLIENT, REQUEST, REPLY, SLOW_READ
 
-// The disk of this node loses what came after `since`; its process is about to die. What nobody else has of it may be lost.
+// The disk of this node loses what came after `since`; its process is about to die. What nobody else has of it may be
+// lost.
 void sk_clients_doubt(sk_clients *clients, sk_node_id id, sk_ns since);
 // Likewise, in spaces that come and go (sim/kept.h), whoever has it.
 void sk_clients_doubt_kept(sk_clients *clients, sk_node_id id, sk_ns since);
@@ -53,7 +55,7 @@ void sk_clients_output(sk_clients *clients, void *handle, sk_buffer *out);
 void sk_clients_node_closes(sk_clients *clients, void *handle, sk_buffer *out);
 void sk_clients_node_resumes(sk_clients *clients, void *handle);
 void sk_clients_check_memory(sk_clients *clients, const sk_computer *computer); // it has just turned
-void sk_clients_stopped(sk_clients *clients, sk_node_id id); // its process is gone
-void sk_clients_resumed(sk_clients *clients, sk_node_id id); // it runs again after a pause
+void sk_clients_stopped(sk_clients *clients, sk_node_id id);                    // its process is gone
+void sk_clients_resumed(sk_clients *clients, sk_node_id id);                    // it runs again after a pause
 
 #endif

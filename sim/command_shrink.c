@@ -44,8 +44,8 @@ static const char *next_word(const char *text, char out[64])
     return text;
 }
 
-// The same kind of verdict; and the same words but for names and numbers, unless the run is stuck: how it is stuck depends
-// on when somebody looks.
+// The same kind of verdict; and the same words but for names and numbers, unless the run is stuck: how it is stuck
+// depends on when somebody looks.
 static bool same_failure(const sk_attempt_result *a, const sk_attempt_result *b)
 {
     if (a->verdict != b->verdict) return false;
@@ -181,7 +181,8 @@ static void write_picture(const search *self, const sk_account *account, const s
     FILE *out = fopen(self->options->svg_path, "w");
     if (!out) sk_options_fail("cannot write ", self->options->svg_path);
     char title[200];
-    snprintf(title, sizeof title, "skein-sim, seed %" PRIu64 ", shrunk: %s", self->seed, sk_verdict_text(self->best.verdict));
+    snprintf(title, sizeof title, "skein-sim, seed %" PRIu64 ", shrunk: %s", self->seed,
+             sk_verdict_text(self->best.verdict));
     sk_diagram_write(account, selection, title, self->best.problem, out);
     fclose(out);
 }
@@ -204,7 +205,8 @@ static void tell(search *self)
     uint32_t failure = sk_account_failure(&account, self->best.problem), past = 0;
     for (uint32_t event = 1; event < failure; event++) past += sk_causality_before(&account.causality, event, failure);
     sk_selection selection = sk_select_essence(&account, failure, self->best.problem, LINES_MAX);
-    printf("\nwhat matters, of %" PRIu32 " events of which %" PRIu32 " happened before the failing one, e%" PRIu32 ":\n\n",
+    printf("\nwhat matters, of %" PRIu32 " events of which %" PRIu32 " happened before the failing one, e%" PRIu32
+           ":\n\n",
            account.causality.count, past, failure);
     uint32_t lines = sk_tell_essence(&account, &selection, stdout);
     printf("\n%" PRIu32 " lines\n%s: %s\n", lines, sk_verdict_text(self->best.verdict), self->best.problem);

@@ -39,8 +39,8 @@ static int write_picture(const sk_options *options, const sk_account *account, c
     if (open) window.last = PICTURE_EVENTS;
     sk_selection selection = sk_select_window(account, &window);
     char title[200];
-    snprintf(title, sizeof title, "skein-sim, seed %" PRIu64 ": %s; %" PRIu32 " of %" PRIu32 " events", options->fleet.first,
-             sk_verdict_text(result->verdict), selection.count, account->causality.count);
+    snprintf(title, sizeof title, "skein-sim, seed %" PRIu64 ": %s; %" PRIu32 " of %" PRIu32 " events",
+             options->fleet.first, sk_verdict_text(result->verdict), selection.count, account->causality.count);
     sk_diagram_write(account, &selection, title, result->problem, out);
     printf("%s: %" PRIu32 " of %" PRIu32 " events\n", options->svg_path, selection.count, account->causality.count);
     sk_selection_deinit(&selection);

@@ -17,8 +17,8 @@
 
 static sk_ns local_at(const sk_computer *computer, sk_ns now)
 {
-    int64_t drift = (int64_t)(now / 1000000) * computer->drift_ppm +
-                    (int64_t)(now % 1000000) * computer->drift_ppm / 1000000;
+    int64_t drift =
+        (int64_t)(now / 1000000) * computer->drift_ppm + (int64_t)(now % 1000000) * computer->drift_ppm / 1000000;
     return (sk_ns)((int64_t)(computer->boot_offset + now) + drift);
 }
 
@@ -108,7 +108,8 @@ static sk_ns bend_timer(sk_computer *computer, sk_ns time)
     return time;
 }
 
-// A planted bug: whoever leads has a clock that runs at less than half of true time, the others' run at more than one and a half.
+// A planted bug: whoever leads has a clock that runs at less than half of true time, the others' run at more than one
+// and a half.
 static void plant_fast_clocks(sk_computer *computer)
 {
     if (computer->world->plant != SK_PLANT_FAST_CLOCKS || computer->world->healed) return;
@@ -118,8 +119,9 @@ static void plant_fast_clocks(sk_computer *computer)
     computer->boot_offset += here - sk_computer_local(computer);
 }
 
-// What its clients asked for takes time, in which the node hears nobody. No turn may have more of it than a bound, whatever they ask for:
-// their share, twice; what is ordered, up to its own measure; and some commands that began within these.
+// What its clients asked for takes time, in which the node hears nobody. No turn may have more of it than a bound,
+// whatever they ask for: their share, twice; what is ordered, up to its own measure; and some commands that began
+// within these.
 static void work_off(sk_computer *computer)
 {
     enum { BEGUN_MAX = 8000 };
@@ -128,7 +130,8 @@ static void work_off(sk_computer *computer)
     computer->work = work;
     computer->busy_until = world->now + done * world->swarm.unit_cost;
     if (done > 6 * world->swarm.turn_work_max + BEGUN_MAX)
-        sk_world_fail(world, SK_VERDICT_WRONG, "node %" PRIu32 " did %" PRIu64 " units of work in one turn: nobody else is heard meanwhile",
+        sk_world_fail(world, SK_VERDICT_WRONG,
+                      "node %" PRIu32 " did %" PRIu64 " units of work in one turn: nobody else is heard meanwhile",
                       computer->id, done);
 }
 
@@ -310,10 +313,12 @@ bool sk_computer_running(const sk_computer *computer)
     return computer->node && !computer->paused;
 }
 
-// What an operator may change between two starts: how much is kept in memory and sent at once, the size of new segments.
+// What an operator may change between two starts: how much is kept in memory and sent at once, the size of new
+// segments.
 static void change_configuration(sk_computer *computer, sk_node_config *config)
 {
-    static const uint32_t windows[] = {600, 4000, 65536}, messages[] = {300, 2000, 65536}, segments[] = {4096, 16384, 65536};
+    static const uint32_t windows[] = {600, 4000, 65536}, messages[] = {300, 2000, 65536},
+                          segments[] = {4096, 16384, 65536};
     sk_world *world = computer->world;
     sk_prng *prng = &computer->prng;
     if (world->healed || !world->swarm.fault[SK_FAULT_CONFIG] || !computer->boots) return;
@@ -373,22 +378,18 @@ void sk_computer_start(sk_computer *computer)
     computer->local_last = 0;
     int error = sk_identity_load(computer->disk, &identity);
     if (!error)
-        error = sk_node_open(&computer->node, &config, &identity, &computer->host, computer->disk,
-                             &computer->sink, sk_computer_local(computer), problem, sizeof problem);
+        error = sk_node_open(&computer->node, &config, &identity, &computer->host, computer->disk, &computer->sink,
+                             sk_computer_local(computer), problem, sizeof problem);
     sk_trace_mix(&world->trace, SK_WORLD_RESTART, computer->id, (uint64_t)(int64_t)error);
     if (error) {
-        SK_TRACE(&world->trace, "node %" PRIu32 " cannot start: %s %s", computer->id, sk_error_name(error),
-                 problem);
+        SK_TRACE(&world->trace, "node %" PRIu32 " cannot start: %s %s", computer->id, sk_error_name(error), problem);
         if (world->chronicle)
-            sk_chronicle_node(world->chronicle, computer->id, SK_TOPIC_DEATH, "cannot start: %s %s", sk_error_name(error),
-                              problem);
+            sk_chronicle_node(world->chronicle, computer->id, SK_TOPIC_DEATH, "cannot start: %s %s",
+                              sk_error_name(error), problem);
         computer->node = NULL;
-        if (sim_disk_halted(computer->platter))
-            sim_disk_crash(computer->platter);
-        else
-            sim_disk_kill(computer->platter);
-        sk_computer_restart_at(computer,
-                               world->now + 10 * SK_MS + sk_prng_below(&computer->prng, 500 * SK_MS));
+        if (sim_disk_halted(computer->platter)) sim_disk_crash(computer->platter);
+        else sim_disk_kill(computer->platter);
+        sk_computer_restart_at(computer, world->now + 10 * SK_MS + sk_prng_below(&computer->prng, 500 * SK_MS));
         return;
     }
     SK_TRACE(&world->trace, "node %" PRIu32 " starts, boot %" PRIu64, computer->id,
@@ -400,7 +401,8 @@ void sk_computer_start(sk_computer *computer)
         sk_chronicle_look(world->chronicle, computer);
     }
     uint64_t boot = sk_node_identity(computer->node)->boot;
-    if (boot < computer->restored_boot) { // its peers refuse it, and say so: whoever put the backup back starts it again
+    // its peers refuse it, and say so: whoever put the backup back starts it again
+    if (boot < computer->restored_boot) {
         sk_computer_kill(computer, false);
         sk_computer_restart_at(computer, world->now + SK_MS);
         return;
@@ -446,15 +448,13 @@ void sk_computer_kill(sk_computer *computer, bool power)
     if (world->merging) {
         sk_merging_look(world->merging, computer);
         bool early = world->swarm.durability != SK_DURABILITY_ALWAYS;
-        if (early && sk_loss_cut(world, sk_clients_history(world->clients), computer->id)) sk_clients_tokens_lost(world->clients);
+        if (early && sk_loss_cut(world, sk_clients_history(world->clients), computer->id))
+            sk_clients_tokens_lost(world->clients);
     }
     sk_computer_note_held(computer);
-    if (power)
-        sim_disk_crash(computer->platter);
-    else
-        sim_disk_kill(computer->platter);
-    sim_disk_rules_clear(
-        computer->platter); // a read that fails at start is damage (see atlas.h), not an error
+    if (power) sim_disk_crash(computer->platter);
+    else sim_disk_kill(computer->platter);
+    sim_disk_rules_clear(computer->platter); // a read that fails at start is damage (see atlas.h), not an error
     sk_network_stopped(world->network, computer->id);
     sk_clients_stopped(world->clients, computer->id);
     sk_checks_stopped(world->checks, computer->id);
@@ -480,13 +480,12 @@ void sk_computer_pause(sk_computer *computer, sk_ns length)
     if (!sk_computer_running(computer)) return;
     computer->paused = true;
     computer->pauses++;
-    SK_TRACE(&computer->world->trace, "node %" PRIu32 " is paused for %" PRIu64 " ms", computer->id,
-             length / SK_MS);
+    SK_TRACE(&computer->world->trace, "node %" PRIu32 " is paused for %" PRIu64 " ms", computer->id, length / SK_MS);
     if (computer->world->chronicle)
         sk_chronicle_node(computer->world->chronicle, computer->id, SK_TOPIC_DEATH, "is paused for %" PRIu64 " ms",
                           length / SK_MS);
-    sk_world_push(computer->world, computer->world->now + length, SK_WORLD_RESUME, computer->id, 0,
-                  computer->pauses, NULL);
+    sk_world_push(computer->world, computer->world->now + length, SK_WORLD_RESUME, computer->id, 0, computer->pauses,
+                  NULL);
 }
 
 void sk_computer_resume(sk_computer *computer)

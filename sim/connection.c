@@ -23,8 +23,7 @@ static void release(sk_connection *connection)
 
 void sk_connections_deinit(sk_connections *connections)
 {
-    while (!sk_list_empty(&connections->all))
-        release(SK_CONTAINER(connections->all.next, sk_connection, link));
+    while (!sk_list_empty(&connections->all)) release(SK_CONTAINER(connections->all.next, sk_connection, link));
 }
 
 sk_connection *sk_connection_open(sk_connections *connections, uint32_t client, sk_node_id to)
@@ -52,11 +51,12 @@ void sk_connection_let_go(sk_connection *connection)
     if (!connection->client_open && !connection->node_open) release(connection);
 }
 
-void sk_connection_send(sk_connections *connections, sk_connection *connection, bool to_node, sk_slice bytes,
-                        bool end, sk_ns delay)
+void sk_connection_send(sk_connections *connections, sk_connection *connection, bool to_node, sk_slice bytes, bool end,
+                        sk_ns delay)
 {
     sk_parcel *parcel = sk_alloc(sizeof *parcel + bytes.size);
-    *parcel = (sk_parcel){.connection = connection->number, .end = end, .event = connections->event, .size = bytes.size};
+    *parcel =
+        (sk_parcel){.connection = connection->number, .end = end, .event = connections->event, .size = bytes.size};
     if (bytes.size) memcpy(parcel->bytes, bytes.data, bytes.size);
     sk_ns *last = to_node ? &connection->last_request : &connection->last_reply;
     sk_ns time = connections->world->now + delay;
@@ -72,8 +72,7 @@ static void reset(sk_connections *connections, sk_connection *connection)
     connection->refused = true;
     connection->node_open = false;
     connection->side = NULL;
-    if (connection->client_open)
-        sk_connection_send(connections, connection, false, (sk_slice){0}, true, 100 * SK_US);
+    if (connection->client_open) sk_connection_send(connections, connection, false, (sk_slice){0}, true, 100 * SK_US);
     sk_connection_let_go(connection);
 }
 
@@ -108,8 +107,7 @@ void sk_connection_feed(sk_connections *connections, sk_connection *connection)
     sk_computer_input(computer);
     if (!connection->node_open && !node_end_opens(connections, connection, computer)) return;
     if (connection->input.size) {
-        size_t used =
-            sk_node_client_receive(computer->node, connection->side, sk_buffer_slice(&connection->input));
+        size_t used = sk_node_client_receive(computer->node, connection->side, sk_buffer_slice(&connection->input));
         SK_ASSERT(used <= connection->input.size);
         sk_buffer_consume(&connection->input, used);
     }

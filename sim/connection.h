@@ -44,10 +44,10 @@ void sk_connections_init(sk_connections *connections, sk_world *world);
 void sk_connections_deinit(sk_connections *connections);
 sk_connection *sk_connection_open(sk_connections *connections, uint32_t client, sk_node_id to);
 sk_connection *sk_connection_find(sk_connections *connections, uint64_t number); // NULL: gone
-void sk_connection_let_go(sk_connection *connection); // freed if neither end is open
+void sk_connection_let_go(sk_connection *connection);                            // freed if neither end is open
 
-void sk_connection_send(sk_connections *connections, sk_connection *connection, bool to_node, sk_slice bytes,
-                        bool end, sk_ns delay);
+void sk_connection_send(sk_connections *connections, sk_connection *connection, bool to_node, sk_slice bytes, bool end,
+                        sk_ns delay);
 // A REQUEST parcel has arrived, or the node can take more.
 void sk_connection_arrive(sk_connections *connections, sk_connection *connection, const sk_parcel *parcel);
 void sk_connection_feed(sk_connections *connections, sk_connection *connection);

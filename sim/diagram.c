@@ -8,7 +8,7 @@
 enum {
     LEFT = 100,       // the column of times
     PITCH = 84,       // between two processes
-    TOP = 164,         // legend and names
+    TOP = 164,        // legend and names
     ROW = 18,         // an event
     TEXT_WIDTH = 720, // the column of texts
     NAMES_EVERY = 40, // rows, then the processes' names again
@@ -35,9 +35,9 @@ typedef struct picture {
 static const char *colour(enum sk_topic topic)
 {
     static const char *const colours[] = {
-        [SK_TOPIC_LIFE] = "#1a7f37",    [SK_TOPIC_DEATH] = "#cf222e",  [SK_TOPIC_ROLE] = "#a80fa0",
-        [SK_TOPIC_VOTE] = "#8250df",    [SK_TOPIC_LOG] = "#24292f",    [SK_TOPIC_APPEND] = "#0969da",
-        [SK_TOPIC_BEAT] = "#9aa4ae",    [SK_TOPIC_READ] = "#0a8a8a",   [SK_TOPIC_FORWARD] = "#bc6c00",
+        [SK_TOPIC_LIFE] = "#1a7f37",     [SK_TOPIC_DEATH] = "#cf222e", [SK_TOPIC_ROLE] = "#a80fa0",
+        [SK_TOPIC_VOTE] = "#8250df",     [SK_TOPIC_LOG] = "#24292f",   [SK_TOPIC_APPEND] = "#0969da",
+        [SK_TOPIC_BEAT] = "#9aa4ae",     [SK_TOPIC_READ] = "#0a8a8a",  [SK_TOPIC_FORWARD] = "#bc6c00",
         [SK_TOPIC_SNAPSHOT] = "#7d4e24", [SK_TOPIC_LINK] = "#6e7781",  [SK_TOPIC_CLIENT] = "#2da44e",
     };
     SK_ASSERT(topic < SK_TOPIC_END && colours[topic]);
@@ -62,10 +62,8 @@ static uint32_t y_of_event(const picture *drawn, uint32_t event)
     uint32_t low = 0, high = drawn->row_count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        if (drawn->rows[middle].event <= event)
-            low = middle + 1;
-        else
-            high = middle;
+        if (drawn->rows[middle].event <= event) low = middle + 1;
+        else high = middle;
     }
     return TOP + low * ROW;
 }
@@ -90,14 +88,10 @@ static void write_text(FILE *out, const char *text, size_t size)
 {
     for (size_t i = 0; i < size; i++) {
         unsigned char byte = (unsigned char)text[i];
-        if (byte == '<')
-            fputs("&lt;", out);
-        else if (byte == '>')
-            fputs("&gt;", out);
-        else if (byte == '&')
-            fputs("&amp;", out);
-        else
-            fputc(byte >= ' ' && byte < 0x7f ? byte : '?', out);
+        if (byte == '<') fputs("&lt;", out);
+        else if (byte == '>') fputs("&gt;", out);
+        else if (byte == '&') fputs("&amp;", out);
+        else fputc(byte >= ' ' && byte < 0x7f ? byte : '?', out);
     }
 }
 
@@ -175,8 +169,7 @@ static void draw_life(const picture *drawn, uint32_t process, enum life life, ui
                                         "stroke=\"#bc6c00\" stroke-width=\"3\" stroke-dasharray=\"6 4\"",
                                         "stroke=\"#57606a\" stroke-width=\"1.5\""};
     if (to <= from) return;
-    fprintf(drawn->out,
-            "<line x1=\"%" PRIu32 "\" y1=\"%" PRIu32 "\" x2=\"%" PRIu32 "\" y2=\"%" PRIu32 "\" %s/>\n",
+    fprintf(drawn->out, "<line x1=\"%" PRIu32 "\" y1=\"%" PRIu32 "\" x2=\"%" PRIu32 "\" y2=\"%" PRIu32 "\" %s/>\n",
             x_of(drawn, process), from, x_of(drawn, process), to, looks[life]);
 }
 
@@ -263,8 +256,7 @@ static void draw_messages(const picture *drawn)
         uint32_t there = drawn->column[from] ? x_of(drawn, from) : right(drawn);
         if (drawn->row_of[sent_by])
             draw_arrow(drawn, there, y_of_event(drawn, sent_by), x, y, account->events[event].topic, true);
-        else
-            draw_arrow(drawn, towards(x, there, 40), y - ROW / 2, x, y, account->events[event].topic, false);
+        else draw_arrow(drawn, towards(x, there, 40), y - ROW / 2, x, y, account->events[event].topic, false);
         shown[sent_by] = drawn->row_of[sent_by] > 0;
     }
     for (uint32_t i = 0; i < drawn->selection->count; i++) {
@@ -280,10 +272,13 @@ static void draw_point(const picture *drawn, uint32_t x, uint32_t y, enum sk_top
 {
     FILE *out = drawn->out;
     if (topic == SK_TOPIC_DEATH)
-        fprintf(out, "<path d=\"M%" PRIu32 " %" PRIu32 " m-6 -6 l12 12 m0 -12 l-12 12\" stroke=\"%s\" stroke-width=\"3\"/>\n",
+        fprintf(out,
+                "<path d=\"M%" PRIu32 " %" PRIu32
+                " m-6 -6 l12 12 m0 -12 l-12 12\" stroke=\"%s\" stroke-width=\"3\"/>\n",
                 x, y, colour(topic));
     else if (topic == SK_TOPIC_ROLE || topic == SK_TOPIC_LIFE)
-        fprintf(out, "<path d=\"M%" PRIu32 " %" PRIu32 " m0 -6 l6 6 l-6 6 l-6 -6 z\" fill=\"%s\"/>\n", x, y, colour(topic));
+        fprintf(out, "<path d=\"M%" PRIu32 " %" PRIu32 " m0 -6 l6 6 l-6 6 l-6 -6 z\" fill=\"%s\"/>\n", x, y,
+                colour(topic));
     else
         fprintf(out, "<circle cx=\"%" PRIu32 "\" cy=\"%" PRIu32 "\" r=\"%d\" fill=\"%s\"/>\n", x, y,
                 kind == SK_CAUSAL_INTERNAL ? 4 : 3, colour(topic));
@@ -291,7 +286,8 @@ static void draw_point(const picture *drawn, uint32_t x, uint32_t y, enum sk_top
 
 static void write_time(FILE *out, uint32_t y, sk_ns time)
 {
-    fprintf(out, "<text x=\"%d\" y=\"%" PRIu32 "\" text-anchor=\"end\" fill=\"#6e7781\">%" PRIu64 ".%06" PRIu64 "</text>\n",
+    fprintf(out,
+            "<text x=\"%d\" y=\"%" PRIu32 "\" text-anchor=\"end\" fill=\"#6e7781\">%" PRIu64 ".%06" PRIu64 "</text>\n",
             LEFT - 12, y + 4, time / SK_S, time % SK_S / SK_US);
 }
 
@@ -328,8 +324,8 @@ static void draw_mark(const picture *drawn, uint32_t mark, uint32_t y)
             "\" stroke=\"%s\" stroke-width=\"%d\" stroke-dasharray=\"1 3\"/>\n",
             LEFT, y, right(drawn) + 8, y, ink, failed ? 3 : 1);
     write_time(drawn->out, y, drawn->account->marks[mark].time);
-    fprintf(drawn->out, "<text x=\"%" PRIu32 "\" y=\"%" PRIu32 "\" fill=\"%s\" font-weight=\"bold\">", right(drawn) + 16,
-            y + 4, ink);
+    fprintf(drawn->out, "<text x=\"%" PRIu32 "\" y=\"%" PRIu32 "\" fill=\"%s\" font-weight=\"bold\">",
+            right(drawn) + 16, y + 4, ink);
     write_text(drawn->out, (const char *)text.data, text.size);
     fputs("</text>\n", drawn->out);
     sk_buffer_deinit(&text);
@@ -339,10 +335,8 @@ static void draw_rows(const picture *drawn)
 {
     for (uint32_t i = 0; i < drawn->row_count; i++) {
         const row *one = &drawn->rows[i];
-        if (one->is_mark)
-            draw_mark(drawn, one->index, y_of_row(i));
-        else
-            draw_event(drawn, one->index, y_of_row(i));
+        if (one->is_mark) draw_mark(drawn, one->index, y_of_row(i));
+        else draw_event(drawn, one->index, y_of_row(i));
     }
 }
 
@@ -353,14 +347,16 @@ static void draw_legend(const picture *drawn)
     static const char *const lines[] = {
         "Time goes down, a row an event, not to scale. Point at an event for its vector time.",
         "Arrow: a message; ending in a cross: it never arrives; dashed: its other end is not shown.",
-        "Cross on a line: crash or pause. Diamond: start, change of role. Dots in red instead of a line: down; thick dashes: paused.",
+        "Cross on a line: crash or pause. Diamond: start, change of role. Dots in red instead of a line: down; thick "
+        "dashes: paused.",
         "Shaded: a partition; those of the same shade still reach each other.",
     };
     FILE *out = drawn->out;
     for (int topic = 0; topic < SK_TOPIC_END; topic++) {
         int x = 16 + topic * 92;
-        fprintf(out, "<rect x=\"%d\" y=\"46\" width=\"10\" height=\"10\" fill=\"%s\"/><text x=\"%d\" y=\"55\">%s</text>\n", x,
-                colour((enum sk_topic)topic), x + 14, sk_topic_name((enum sk_topic)topic));
+        fprintf(out,
+                "<rect x=\"%d\" y=\"46\" width=\"10\" height=\"10\" fill=\"%s\"/><text x=\"%d\" y=\"55\">%s</text>\n",
+                x, colour((enum sk_topic)topic), x + 14, sk_topic_name((enum sk_topic)topic));
     }
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
         fprintf(out, "<text x=\"16\" y=\"%zu\" fill=\"#57606a\">%s</text>\n", 74 + i * 15, lines[i]);
@@ -381,8 +377,9 @@ void sk_diagram_write(const sk_account *account, const sk_selection *selection, 
     uint32_t width = right(&drawn) + TEXT_WIDTH, height = bottom(&drawn) + 20;
     if (width < 1100) width = 1100;
     fprintf(out,
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%" PRIu32 "\" height=\"%" PRIu32 "\" viewBox=\"0 0 %" PRIu32
-            " %" PRIu32 "\" font-family=\"DejaVu Sans Mono, Menlo, Consolas, monospace\" font-size=\"11\">\n<defs>\n",
+            "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%" PRIu32 "\" height=\"%" PRIu32
+            "\" viewBox=\"0 0 %" PRIu32 " %" PRIu32
+            "\" font-family=\"DejaVu Sans Mono, Menlo, Consolas, monospace\" font-size=\"11\">\n<defs>\n",
             width, height, width, height);
     for (int topic = 0; topic < SK_TOPIC_END; topic++)
         fprintf(out,

@@ -36,10 +36,8 @@ static bool no_room(sim_disk *disk, uint64_t more)
 static int64_t do_sync(sim_disk *disk, sim_file *file)
 {
     disk->face.syncs++;
-    if (disk->lying)
-        disk->counts.lies++;
-    else
-        sim_file_settle(file);
+    if (disk->lying) disk->counts.lies++;
+    else sim_file_settle(file);
     return 0;
 }
 
@@ -142,10 +140,8 @@ static int64_t do_sync_folder(sim_disk *disk, const char *name)
 {
     if (!sim_folder_exists(disk, name)) return SK_ENOENT;
     disk->face.syncs++;
-    if (disk->lying)
-        disk->counts.lies++;
-    else
-        sim_folder_settle(disk, name);
+    if (disk->lying) disk->counts.lies++;
+    else sim_folder_settle(disk, name);
     return 0;
 }
 
@@ -184,30 +180,18 @@ static int64_t do_list(sim_disk *disk, const sk_disk_request *request)
 static int64_t effect(sim_disk *disk, sk_disk_request *request)
 {
     switch (request->op) {
-    case SK_DISK_CREATE:
-        return do_create(disk, request);
-    case SK_DISK_OPEN:
-        return do_open(disk, request);
-    case SK_DISK_CLOSE:
-        return do_close(disk, request->file);
-    case SK_DISK_WRITE:
-        return do_write(disk, request, request->bytes.size, false);
-    case SK_DISK_READ:
-        return do_read(disk, request);
-    case SK_DISK_SYNC:
-        return file_of(disk, request->file) ? 0 : SK_EINVAL;
-    case SK_DISK_TRUNCATE:
-        return do_truncate(disk, request);
-    case SK_DISK_RENAME:
-        return do_rename(disk, request);
-    case SK_DISK_UNLINK:
-        return do_unlink(disk, request->name);
-    case SK_DISK_SYNC_FOLDER:
-        return do_sync_folder(disk, request->name);
-    case SK_DISK_MAKE_FOLDER:
-        return do_make_folder(disk, request->name);
-    case SK_DISK_LIST:
-        return do_list(disk, request);
+    case SK_DISK_CREATE: return do_create(disk, request);
+    case SK_DISK_OPEN: return do_open(disk, request);
+    case SK_DISK_CLOSE: return do_close(disk, request->file);
+    case SK_DISK_WRITE: return do_write(disk, request, request->bytes.size, false);
+    case SK_DISK_READ: return do_read(disk, request);
+    case SK_DISK_SYNC: return file_of(disk, request->file) ? 0 : SK_EINVAL;
+    case SK_DISK_TRUNCATE: return do_truncate(disk, request);
+    case SK_DISK_RENAME: return do_rename(disk, request);
+    case SK_DISK_UNLINK: return do_unlink(disk, request->name);
+    case SK_DISK_SYNC_FOLDER: return do_sync_folder(disk, request->name);
+    case SK_DISK_MAKE_FOLDER: return do_make_folder(disk, request->name);
+    case SK_DISK_LIST: return do_list(disk, request);
     }
     SK_UNREACHABLE();
 }
@@ -254,10 +238,8 @@ int64_t sim_execute(sim_disk *disk, sk_disk_request *request, bool part)
     disk->counts.requests++;
     bool writes = request->op == SK_DISK_WRITE;
     if (part) {
-        if (writes)
-            write_part(disk, request);
-        else if (request->op != SK_DISK_SYNC && request->op != SK_DISK_SYNC_FOLDER &&
-                 sk_prng_chance(&disk->prng, 1, 2))
+        if (writes) write_part(disk, request);
+        else if (request->op != SK_DISK_SYNC && request->op != SK_DISK_SYNC_FOLDER && sk_prng_chance(&disk->prng, 1, 2))
             effect(disk, request);
         return SK_EIO;
     }
@@ -266,8 +248,7 @@ int64_t sim_execute(sim_disk *disk, sk_disk_request *request, bool part)
     bool reads = request->op == SK_DISK_READ || request->op == SK_DISK_OPEN || request->op == SK_DISK_LIST;
     if (reads && by_rate(disk, disk->config.read_error_ppm)) return fail(disk, request, SK_EIO);
     bool closes = request->op == SK_DISK_CLOSE, syncs = request->op == SK_DISK_SYNC;
-    if (!reads && !closes && !syncs && by_rate(disk, disk->config.write_error_ppm))
-        return fail(disk, request, SK_EIO);
+    if (!reads && !closes && !syncs && by_rate(disk, disk->config.write_error_ppm)) return fail(disk, request, SK_EIO);
 
     int64_t result;
     if (writes && rule && rule->fault == SIM_DISK_DROP) {
@@ -306,10 +287,8 @@ static bool by_handle(const sk_disk_request *request)
     case SK_DISK_WRITE:
     case SK_DISK_READ:
     case SK_DISK_SYNC:
-    case SK_DISK_TRUNCATE:
-        return true;
-    default:
-        return false;
+    case SK_DISK_TRUNCATE: return true;
+    default: return false;
     }
 }
 
@@ -348,10 +327,8 @@ static int64_t run(sk_disk *face, sk_disk_request *request)
     SK_ASSERT(disk->queue_count == 0 || disk->halted);
     request->took = latency(disk, request);
     disk->run_cost += request->took;
-    if (disk->halted)
-        request->result = SK_EIO;
-    else
-        request->result = sim_execute(disk, request, halts_now(disk));
+    if (disk->halted) request->result = SK_EIO;
+    else request->result = sim_execute(disk, request, halts_now(disk));
     return request->result;
 }
 
@@ -403,10 +380,8 @@ sim_disk *sim_disk_open(sk_prng prng, const sim_disk_config *config)
     disk->face.ops = &face_ops;
     disk->prng = prng;
     disk->salt = sk_prng_next(&prng); // our copy's: what the disk draws stays as it was
-    if (config)
-        disk->config = *config;
-    else
-        sim_disk_config_default(&disk->config);
+    if (config) disk->config = *config;
+    else sim_disk_config_default(&disk->config);
     return disk;
 }
 

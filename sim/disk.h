@@ -115,15 +115,15 @@ enum sim_disk_fault {
 // The n-th (1: the next) request from now on whose op is in `ops` (bits 1u << op; a WRITE with sync also
 // counts as SYNC) meets the fault, and so do the `times - 1` such requests after it. Several rules may be
 // set.
-void sim_disk_rule(sim_disk *disk, enum sim_disk_fault fault, unsigned ops, uint32_t nth, uint32_t times,
-                   int error);
+void sim_disk_rule(sim_disk *disk, enum sim_disk_fault fault, unsigned ops, uint32_t nth, uint32_t times, int error);
 void sim_disk_rules_clear(sim_disk *disk);
 // Syncs report success and save nothing. A disk that does so breaks what the store promises: say so in the
 // run's report.
 void sim_disk_lie(sim_disk *disk, bool on);
 // Nothing completes before `until`.
 void sim_disk_stall(sim_disk *disk, sk_ns until);
-// The stall is over, and what is under way is done by `until` (in its order), however slow the disk was when it was asked.
+// The stall is over, and what is under way is done by `until` (in its order), however slow the disk was when it was
+// asked.
 void sim_disk_hurry(sim_disk *disk, sk_ns until);
 
 // At rest. All return false when there is no such file or no such byte. What they do is durable.

@@ -8,8 +8,7 @@
 
 // ---- Rules ----
 
-void sim_disk_rule(sim_disk *disk, enum sim_disk_fault fault, unsigned ops, uint32_t nth, uint32_t times,
-                   int error)
+void sim_disk_rule(sim_disk *disk, enum sim_disk_fault fault, unsigned ops, uint32_t nth, uint32_t times, int error)
 {
     SK_ASSERT(nth > 0 && times > 0);
     SK_ASSERT(fault != SIM_DISK_FAIL || error < 0);
@@ -174,12 +173,8 @@ bool sim_disk_corrupt(sim_disk *disk, const char *prefix, char *what, size_t wha
     uint64_t offset = sk_prng_below(&disk->prng, used_part(disk->names.list[pick].file));
     const char *kind = "";
     switch (sk_prng_below(&disk->prng, 5)) {
-    case 0:
-        kind = "zeroed sector", sim_disk_zero_sector(disk, name, offset);
-        break;
-    case 1:
-        kind = "garbled sector", sim_disk_garble_sector(disk, name, offset);
-        break;
+    case 0: kind = "zeroed sector", sim_disk_zero_sector(disk, name, offset); break;
+    case 1: kind = "garbled sector", sim_disk_garble_sector(disk, name, offset); break;
     default:
         kind = "flipped bit";
         sim_disk_flip(disk, name, offset, (uint8_t)(1u << sk_prng_below(&disk->prng, 8)));

@@ -103,8 +103,7 @@ static void take_over(uint8_t *into, uint64_t at, size_t size, const sim_change 
     uint64_t begin = at > saved->offset ? at : saved->offset;
     uint64_t end_into = at + size, end_saved = saved->offset + saved->after_size;
     uint64_t end = end_into < end_saved ? end_into : end_saved;
-    if (begin < end)
-        memcpy(into + (begin - at), saved->after + (begin - saved->offset), (size_t)(end - begin));
+    if (begin < end) memcpy(into + (begin - at), saved->after + (begin - saved->offset), (size_t)(end - begin));
 }
 
 // What was changed since the failed sync is saved; the stale changes below it stay unsaved, but for bytes that have
@@ -120,8 +119,7 @@ void sim_file_settle(sim_file *file)
         for (size_t k = 0; k < file->stale_count; k++) {
             sim_change *stale = &file->changes[k];
             uint64_t end = saved->length ? saved->size_after : saved->offset + saved->after_size;
-            if (stale->size_before < end)
-                stale->size_before = end; // bytes that are saved are within the file
+            if (stale->size_before < end) stale->size_before = end; // bytes that are saved are within the file
             if (saved->length) continue;
             take_over(stale->before, stale->offset, stale->before_size, saved);
             if (!stale->length) take_over(stale->after, stale->offset, stale->after_size, saved);
@@ -162,18 +160,10 @@ static void keep_torn(sim_disk *disk, sim_file *file, const sim_change *change)
 {
     disk->counts.writes_torn++;
     switch (sk_prng_below(&disk->prng, 4)) {
-    case 0:
-        keep_range(file, change, 0, sk_prng_below(&disk->prng, change->after_size + 1));
-        break;
-    case 1:
-        keep_range(file, change, sk_prng_below(&disk->prng, change->after_size + 1), change->after_size);
-        break;
-    case 2:
-        keep_blocks(disk, file, change, 512);
-        break;
-    default:
-        keep_blocks(disk, file, change, 4096);
-        break;
+    case 0: keep_range(file, change, 0, sk_prng_below(&disk->prng, change->after_size + 1)); break;
+    case 1: keep_range(file, change, sk_prng_below(&disk->prng, change->after_size + 1), change->after_size); break;
+    case 2: keep_blocks(disk, file, change, 512); break;
+    default: keep_blocks(disk, file, change, 4096); break;
     }
 }
 
@@ -203,10 +193,8 @@ static size_t lower_bound(const sim_names *names, const char *name)
     size_t low = 0, high = names->count;
     while (low < high) {
         size_t middle = (low + high) / 2;
-        if (strcmp(names->list[middle].name, name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
+        if (strcmp(names->list[middle].name, name) < 0) low = middle + 1;
+        else high = middle;
     }
     return low;
 }
@@ -294,8 +282,7 @@ void sim_name_change_add(sim_disk *disk, const char *from, const char *to, sim_f
 // An old name goes only if it still is the same file: a newer file of that name may be durable already.
 static void apply_change(sim_names *names, const sim_name_change *change)
 {
-    if (change->from[0] && sim_names_find(names, change->from) == change->file)
-        sim_names_remove(names, change->from);
+    if (change->from[0] && sim_names_find(names, change->from) == change->file) sim_names_remove(names, change->from);
     if (change->to[0]) sim_names_set(names, change->to, change->file);
 }
 
@@ -353,10 +340,8 @@ void sim_files_crash(sim_disk *disk)
 {
     for (size_t i = 0; i < disk->name_change_count; i++) {
         sim_name_change *change = &disk->name_changes[i];
-        if (sk_prng_chance(&disk->prng, 1, 2))
-            apply_change(&disk->durable_names, change);
-        else
-            disk->counts.names_lost++;
+        if (sk_prng_chance(&disk->prng, 1, 2)) apply_change(&disk->durable_names, change);
+        else disk->counts.names_lost++;
         sim_file_drop(change->file);
     }
     disk->name_change_count = 0;

@@ -1,5 +1,5 @@
-// What the parts of the simulated disk share (disk.c: requests and time; disk_files.c: files, names and what a crash keeps;
-// disk_fault.c: faults and looking).
+// What the parts of the simulated disk share (disk.c: requests and time; disk_files.c: files, names and what a crash
+// keeps; disk_fault.c: faults and looking).
 //
 // Invariants
 //   - file->data holds what a reader sees; file->changes, undone from the last to the first, give what is durable
@@ -102,12 +102,12 @@ struct sim_disk {
 };
 
 // Grows an array so that one more fits.
-#define SIM_ROOM(list, count, capacity)                                                                      \
-    do {                                                                                                     \
-        if ((count) == (capacity)) {                                                                         \
-            (capacity) = (capacity) ? (capacity)*2 : 8;                                                      \
-            (list) = sk_realloc((list), (capacity) * sizeof *(list));                                        \
-        }                                                                                                    \
+#define SIM_ROOM(list, count, capacity)                               \
+    do {                                                              \
+        if ((count) == (capacity)) {                                  \
+            (capacity) = (capacity) ? (capacity) * 2 : 8;             \
+            (list) = sk_realloc((list), (capacity) * sizeof *(list)); \
+        }                                                             \
     } while (0)
 
 // ---- disk_files.c ----
@@ -117,7 +117,7 @@ void sim_file_hold(sim_file *file);
 void sim_file_drop(sim_file *file);
 void sim_file_write(sim_file *file, uint64_t offset, const uint8_t *bytes, size_t size); // unsynced
 void sim_file_resize(sim_file *file, uint64_t size);                                     // unsynced
-void sim_file_settle(sim_file *file); // all changes are durable now
+void sim_file_settle(sim_file *file);                                                    // all changes are durable now
 
 sim_file *sim_names_find(const sim_names *names, const char *name);
 void sim_names_set(sim_names *names, const char *name, sim_file *file);

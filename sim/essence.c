@@ -16,26 +16,21 @@ static int rank_of(const sk_account *account, uint32_t event, const char *proble
     const sk_account_event *about = &account->events[event];
     bool system = !strncmp(about->text, "sys ", 4) && !has(problem, "space 0");
     switch (about->topic) {
-    case SK_TOPIC_DEATH:
-        return 0;
-    case SK_TOPIC_LIFE:
-        return 1;
+    case SK_TOPIC_DEATH: return 0;
+    case SK_TOPIC_LIFE: return 1;
     case SK_TOPIC_ROLE:
-        return system ? 5 : has(about->text, "leader") || has(about->text, "halted") || has(about->text, "recovering") ? 0 : 2;
+        return system                                                                                       ? 5
+               : has(about->text, "leader") || has(about->text, "halted") || has(about->text, "recovering") ? 0
+                                                                                                            : 2;
     case SK_TOPIC_CLIENT:
         if (!about_key) return 5;
         return sk_account_names(problem, about->text) ? 0 : 5;
-    case SK_TOPIC_VOTE:
-        return system || has(about->text, "PREVOTE") ? 5 : about_key ? 3 : 1;
-    case SK_TOPIC_LOG:
-        return system ? 5 : has(about->text, "commit") ? 3 : 4;
-    case SK_TOPIC_APPEND:
-        return system ? 5 : has(about->text, "APPEND term") && !has(about->text, "+0") ? 2 : 4;
+    case SK_TOPIC_VOTE: return system || has(about->text, "PREVOTE") ? 5 : about_key ? 3 : 1;
+    case SK_TOPIC_LOG: return system ? 5 : has(about->text, "commit") ? 3 : 4;
+    case SK_TOPIC_APPEND: return system ? 5 : has(about->text, "APPEND term") && !has(about->text, "+0") ? 2 : 4;
     case SK_TOPIC_FORWARD:
-    case SK_TOPIC_SNAPSHOT:
-        return 4;
-    default:
-        return 6;
+    case SK_TOPIC_SNAPSHOT: return 4;
+    default: return 6;
     }
 }
 

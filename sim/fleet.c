@@ -47,7 +47,8 @@ static double cpu_seconds(void)
 {
     struct rusage used;
     getrusage(RUSAGE_CHILDREN, &used);
-    return (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) + (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
+    return (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
+           (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
 }
 
 static void note_failure(worker *self, uint64_t seed, enum sk_verdict verdict, const char *problem)
@@ -88,7 +89,8 @@ static void count(sk_fleet_totals *totals, const sk_world *world)
         totals->fault_schedules[i] += world->faults[i] > 0;
         kinds += world->faults[i] > 0;
     }
-    totals->full += world->events >= SK_FULL_EVENTS_MIN && kinds >= SK_FULL_KINDS_MIN && acknowledged >= SK_FULL_OPERATIONS_MIN;
+    totals->full +=
+        world->events >= SK_FULL_EVENTS_MIN && kinds >= SK_FULL_KINDS_MIN && acknowledged >= SK_FULL_OPERATIONS_MIN;
     count_reached(totals, world);
 }
 
@@ -141,10 +143,8 @@ static void on_exit_of(const sk_fleet_options *options, fleet *shared, worker *s
     bool looped = WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM;
     if (looped)
         snprintf(problem, sizeof problem, "no end within %" PRIu32 " s of processor time", options->seconds_max);
-    else if (WIFSIGNALED(status))
-        snprintf(problem, sizeof problem, "the process died of signal %d", WTERMSIG(status));
-    else
-        snprintf(problem, sizeof problem, "the process ended with status %d", WEXITSTATUS(status));
+    else if (WIFSIGNALED(status)) snprintf(problem, sizeof problem, "the process died of signal %d", WTERMSIG(status));
+    else snprintf(problem, sizeof problem, "the process ended with status %d", WEXITSTATUS(status));
     SK_ASSERT(seed > 0);
     self->totals.schedules++;
     note_failure(self, seed - 1, looped ? SK_VERDICT_STUCK : SK_VERDICT_CRASH, problem);
@@ -170,13 +170,18 @@ static void show_progress(const sk_fleet_options *options, const fleet *shared, 
         snprintf(all, sizeof all, " of %" PRIu64, count);
         until = done ? seconds / (double)done * (double)(count - done) : 0;
     }
-    if (options->seconds && (options->last == UINT64_MAX || until > options->seconds - seconds)) until = options->seconds - seconds;
-    if (until > 0) snprintf(left, sizeof left, ", %.0f:%02.0f left", (double)((uint64_t)until / 60), (double)((uint64_t)until % 60));
-    fprintf(stderr, "\r%" PRIu64 "%s schedules, %.1f/s, %.0f k events/s, %.0f times real time, %" PRIu64 " failed%s   ", done, all,
-            (double)done / seconds, (double)events / seconds / 1000, (double)virtual_ns / 1e9 / seconds, failures, left);
+    if (options->seconds && (options->last == UINT64_MAX || until > options->seconds - seconds))
+        until = options->seconds - seconds;
+    if (until > 0)
+        snprintf(left, sizeof left, ", %.0f:%02.0f left", (double)((uint64_t)until / 60),
+                 (double)((uint64_t)until % 60));
+    fprintf(stderr, "\r%" PRIu64 "%s schedules, %.1f/s, %.0f k events/s, %.0f times real time, %" PRIu64 " failed%s   ",
+            done, all, (double)done / seconds, (double)events / seconds / 1000, (double)virtual_ns / 1e9 / seconds,
+            failures, left);
 }
 
-// A worker that has worked on one seed for too long gets SIGALRM. It is its own time that counts: a busy machine is no loop.
+// A worker that has worked on one seed for too long gets SIGALRM. It is its own time that counts: a busy machine is no
+// loop.
 static void watch(const sk_fleet_options *options, fleet *shared)
 {
     for (uint32_t i = 0; i < options->jobs; i++) {
@@ -249,8 +254,7 @@ static void gather(const fleet *shared, uint32_t jobs, sk_fleet_report *report)
     for (uint32_t i = 0; i < jobs; i++) {
         const worker *one = &shared->workers[i];
         add(&report->totals, &one->totals);
-        for (uint32_t k = 0;
-             k < one->failure_count && k < SK_FLEET_FAILURES_MAX && told < SK_FLEET_FAILURES_MAX; k++)
+        for (uint32_t k = 0; k < one->failure_count && k < SK_FLEET_FAILURES_MAX && told < SK_FLEET_FAILURES_MAX; k++)
             report->failures[told++] = one->failures[k];
         report->failure_count += one->failure_count;
     }

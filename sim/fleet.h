@@ -21,10 +21,10 @@ typedef struct sk_fleet_totals {
     uint64_t schedules, full, events, virtual_ns, checked;
     uint64_t operations, acknowledged;
     sk_judge_counts judged;
-    uint64_t faults[SK_FAULT_END];              // times fired
-    uint64_t fault_schedules[SK_FAULT_END];     // schedules in which it did
-    uint64_t sometimes[SK_SOMETIMES_END];       // schedules that reached it
-    uint64_t led_after_max;                     // thousandths of lead_max, the slowest leader after healing
+    uint64_t faults[SK_FAULT_END];          // times fired
+    uint64_t fault_schedules[SK_FAULT_END]; // schedules in which it did
+    uint64_t sometimes[SK_SOMETIMES_END];   // schedules that reached it
+    uint64_t led_after_max;                 // thousandths of lead_max, the slowest leader after healing
     uint64_t led_after_seed;
 } sk_fleet_totals;
 
@@ -48,8 +48,8 @@ typedef struct sk_fleet_report {
     double seconds, cpu_seconds;
 } sk_fleet_report;
 
-// Runs all seeds, or as many as the time allows; SIGINT ends it after the seeds that are under way. The report is the caller's
-// memory.
+// Runs all seeds, or as many as the time allows; SIGINT ends it after the seeds that are under way. The report is the
+// caller's memory.
 void sk_fleet_run(const sk_fleet_options *options, sk_fleet_report *report);
 
 #endif

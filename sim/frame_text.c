@@ -20,19 +20,13 @@ static void raft_fields(const sk_raft_message *message, sk_buffer *out)
         if (message->flags & SK_RAFT_REJECTED)
             sk_buffer_printf(out, " rejects %" PRIu64 " conflict %" PRIu64 "@%" PRIu64, message->previous_index,
                              message->conflict_index, message->conflict_term);
-        else
-            sk_buffer_printf(out, " durable %" PRIu64 " received %" PRIu64, message->match, message->received);
+        else sk_buffer_printf(out, " durable %" PRIu64 " received %" PRIu64, message->match, message->received);
         break;
     case SK_RAFT_HEARTBEAT:
-    case SK_RAFT_HEARTBEAT_ANSWER:
-        sk_buffer_printf(out, " round %" PRIu64, message->round);
-        break;
+    case SK_RAFT_HEARTBEAT_ANSWER: sk_buffer_printf(out, " round %" PRIu64, message->round); break;
     case SK_RAFT_READ:
-    case SK_RAFT_READ_ANSWER:
-        sk_buffer_printf(out, " ask %" PRIu64, message->request);
-        break;
-    default:
-        break;
+    case SK_RAFT_READ_ANSWER: sk_buffer_printf(out, " ask %" PRIu64, message->request); break;
+    default: break;
     }
     if (message->kind == SK_RAFT_READ_ANSWER) sk_buffer_printf(out, " at %" PRIu64, message->read_index);
     if (message->kind == SK_RAFT_VOTE_ANSWER || message->kind == SK_RAFT_PREVOTE_ANSWER)
@@ -46,16 +40,12 @@ static enum sk_topic raft_topic(enum sk_raft_kind kind)
 {
     switch (kind) {
     case SK_RAFT_APPEND:
-    case SK_RAFT_APPEND_ANSWER:
-        return SK_TOPIC_APPEND;
+    case SK_RAFT_APPEND_ANSWER: return SK_TOPIC_APPEND;
     case SK_RAFT_HEARTBEAT:
-    case SK_RAFT_HEARTBEAT_ANSWER:
-        return SK_TOPIC_BEAT;
+    case SK_RAFT_HEARTBEAT_ANSWER: return SK_TOPIC_BEAT;
     case SK_RAFT_READ:
-    case SK_RAFT_READ_ANSWER:
-        return SK_TOPIC_READ;
-    default:
-        return SK_TOPIC_VOTE;
+    case SK_RAFT_READ_ANSWER: return SK_TOPIC_READ;
+    default: return SK_TOPIC_VOTE;
     }
 }
 
@@ -95,29 +85,16 @@ enum sk_topic sk_frame_text(const sk_frame *frame, sk_buffer *out)
     if (frame->space == SK_SPACE_SYSTEM && frame->kind != SK_FRAME_HELLO) sk_buffer_append_text(out, "sys ");
     if (frame->space > SK_SPACE_DEFAULT) sk_buffer_printf(out, "space %" PRIu32 " ", frame->space);
     switch (frame->kind) {
-    case SK_FRAME_HELLO:
-        sk_buffer_append_text(out, "HELLO");
-        return SK_TOPIC_LINK;
-    case SK_FRAME_PROTOCOL:
-        return protocol_text(frame, out);
+    case SK_FRAME_HELLO: sk_buffer_append_text(out, "HELLO"); return SK_TOPIC_LINK;
+    case SK_FRAME_PROTOCOL: return protocol_text(frame, out);
     case SK_FRAME_FORWARD:
-    case SK_FRAME_ANSWER:
-        forward_text(frame, out);
-        return SK_TOPIC_FORWARD;
-    case SK_FRAME_SNAPSHOT_OFFER:
-        sk_buffer_append_text(out, "SNAPSHOT_OFFER");
-        return SK_TOPIC_SNAPSHOT;
-    case SK_FRAME_SNAPSHOT_ACCEPT:
-        sk_buffer_append_text(out, "SNAPSHOT_ACCEPT");
-        return SK_TOPIC_SNAPSHOT;
+    case SK_FRAME_ANSWER: forward_text(frame, out); return SK_TOPIC_FORWARD;
+    case SK_FRAME_SNAPSHOT_OFFER: sk_buffer_append_text(out, "SNAPSHOT_OFFER"); return SK_TOPIC_SNAPSHOT;
+    case SK_FRAME_SNAPSHOT_ACCEPT: sk_buffer_append_text(out, "SNAPSHOT_ACCEPT"); return SK_TOPIC_SNAPSHOT;
     case SK_FRAME_SNAPSHOT_PIECE:
         sk_buffer_printf(out, "SNAPSHOT_PIECE of %zu bytes", frame->payload.size);
         return SK_TOPIC_SNAPSHOT;
-    case SK_FRAME_CLOCK:
-        sk_buffer_append_text(out, "CLOCK");
-        return SK_TOPIC_LINK;
-    default:
-        sk_buffer_printf(out, "frame of kind %d", (int)frame->kind);
-        return SK_TOPIC_LINK;
+    case SK_FRAME_CLOCK: sk_buffer_append_text(out, "CLOCK"); return SK_TOPIC_LINK;
+    default: sk_buffer_printf(out, "frame of kind %d", (int)frame->kind); return SK_TOPIC_LINK;
     }
 }

@@ -55,14 +55,16 @@ void sk_greedy_check(const sk_connections *connections, const sk_computer *compu
         held += connection->input.size + (connection->waiting ? connection->waiting->size : 0);
     }
     if (held > SK_GREEDY_MEMORY_MAX + made)
-        sk_world_fail(connections->world, SK_VERDICT_WRONG, "clients hold %zu bytes of node %" PRIu32 "'s memory", held, computer->id);
+        sk_world_fail(connections->world, SK_VERDICT_WRONG, "clients hold %zu bytes of node %" PRIu32 "'s memory", held,
+                      computer->id);
 }
 
 void sk_greedy_act(sk_connections *connections, uint32_t client, sk_prng *prng)
 {
     sk_world *world = connections->world;
     const bool *on = world->swarm.fault;
-    bool costly = on[SK_FAULT_CLIENT_COSTLY], unread = on[SK_FAULT_CLIENT_UNREAD], unfinished = on[SK_FAULT_CLIENT_UNFINISHED];
+    bool costly = on[SK_FAULT_CLIENT_COSTLY], unread = on[SK_FAULT_CLIENT_UNREAD],
+         unfinished = on[SK_FAULT_CLIENT_UNFINISHED];
     if (!(costly || unread || unfinished) || !sk_prng_chance(prng, 1, 100)) return;
     sk_node_id to = (sk_node_id)sk_prng_between(prng, 1, world->computer_count);
     if (!sk_computer_up(&world->computers[to])) return;

@@ -50,10 +50,8 @@ static cluster *cluster_find(const clusters *all, uint64_t value)
     size_t low = 0, high = all->count;
     while (low < high) { // operations come in the order of their numbers, and so do values
         size_t middle = low + (high - low) / 2;
-        if (all->list[middle].value < value)
-            low = middle + 1;
-        else
-            high = middle;
+        if (all->list[middle].value < value) low = middle + 1;
+        else high = middle;
     }
     return low < all->count && all->list[low].value == value ? &all->list[low] : NULL;
 }
@@ -89,20 +87,17 @@ static bool see(const clusters *all, const sk_operation *op, uint64_t value, cha
 {
     cluster *seen = cluster_find(all, value);
     if (!seen) {
-        snprintf(problem, size,
-                 "client %" PRIu32 " read value %" PRIu64 " of r%" PRIu32 ", never written there", op->client,
-                 value, op->key);
+        snprintf(problem, size, "client %" PRIu32 " read value %" PRIu64 " of r%" PRIu32 ", never written there",
+                 op->client, value, op->key);
         return false;
     }
     if (seen->written == SK_OUTCOME_FAILED) {
-        snprintf(problem, size,
-                 "client %" PRIu32 " read value %" PRIu64 " of r%" PRIu32 ", whose write was refused",
+        snprintf(problem, size, "client %" PRIu32 " read value %" PRIu64 " of r%" PRIu32 ", whose write was refused",
                  op->client, value, op->key);
         return false;
     }
     if (op->end < seen->begin) {
-        snprintf(problem, size,
-                 "client %" PRIu32 " read value %" PRIu64 " of r%" PRIu32 " before it was written",
+        snprintf(problem, size, "client %" PRIu32 " read value %" PRIu64 " of r%" PRIu32 " before it was written",
                  op->client, value, op->key);
         return false;
     }
@@ -111,15 +106,13 @@ static bool see(const clusters *all, const sk_operation *op, uint64_t value, cha
     return true;
 }
 
-static bool see_reads(const sk_history *history, uint32_t key, const clusters *all, char *problem,
-                      size_t size)
+static bool see_reads(const sk_history *history, uint32_t key, const clusters *all, char *problem, size_t size)
 {
     for (size_t i = 0; i < history->count; i++) {
         const sk_operation *op = &history->list[i];
         if (op->key != key || op->outcome != SK_OUTCOME_OK) continue;
         if (op->kind == SK_OPERATION_GET && !see(all, op, op->result, problem, size)) return false;
-        if (op->kind == SK_OPERATION_CAS && op->result && !see(all, op, op->expect, problem, size))
-            return false;
+        if (op->kind == SK_OPERATION_CAS && op->result && !see(all, op, op->expect, problem, size)) return false;
     }
     return true;
 }
@@ -137,8 +130,7 @@ static bool check_swaps(const clusters *all, uint32_t key, char *problem, size_t
         SK_ASSERT(before);
         size_t index = (size_t)(before - all->list);
         if (taken[index]) {
-            snprintf(problem, size,
-                     "values %" PRIu64 " and %" PRIu64 " of r%" PRIu32 " both replaced value %" PRIu64,
+            snprintf(problem, size, "values %" PRIu64 " and %" PRIu64 " of r%" PRIu32 " both replaced value %" PRIu64,
                      taken[index], write->value, key, write->follows);
             fine = false;
         }
@@ -173,8 +165,8 @@ static bool check_zones(clusters *all, uint32_t key, char *problem, size_t size)
         bool forward = one->end_min < one->start_max;
         // Sorted by end_min: a forward zone begins there; a backward one ends there.
         if (forward && open && one->end_min < open->start_max) {
-            snprintf(problem, size, "r%" PRIu32 " went back in time between values %" PRIu64 " and %" PRIu64,
-                     key, open->value, one->value);
+            snprintf(problem, size, "r%" PRIu32 " went back in time between values %" PRIu64 " and %" PRIu64, key,
+                     open->value, one->value);
             return false;
         }
         if (forward && (!open || one->start_max > open->start_max)) open = one;
@@ -241,8 +233,7 @@ bool sk_history_check_counter(const sk_history *history, uint32_t key, char *pro
     uint64_t acknowledged = 0, unknown = 0, greatest = 0;
     for (size_t i = 0; i < history->count; i++) {
         const sk_operation *op = &history->list[i];
-        if (op->key != key || (op->kind != SK_OPERATION_INCREMENT && op->kind != SK_OPERATION_COUNT))
-            continue;
+        if (op->key != key || (op->kind != SK_OPERATION_INCREMENT && op->kind != SK_OPERATION_COUNT)) continue;
         bool read = op->kind == SK_OPERATION_COUNT;
         if (!read && (op->outcome == SK_OUTCOME_UNKNOWN || op->outcome == SK_OUTCOME_PENDING)) unknown++;
         if (op->outcome != SK_OUTCOME_OK) continue;
@@ -253,9 +244,8 @@ bool sk_history_check_counter(const sk_history *history, uint32_t key, char *pro
     }
     bool fine = sk_history_check_order(list, count, 'c', key, problem, size);
     if (fine && greatest > acknowledged + unknown) {
-        snprintf(problem, size,
-                 "c%" PRIu32 " reached %" PRIu64 " with %" PRIu64 " increments and %" PRIu64 " unknown", key,
-                 greatest, acknowledged, unknown);
+        snprintf(problem, size, "c%" PRIu32 " reached %" PRIu64 " with %" PRIu64 " increments and %" PRIu64 " unknown",
+                 key, greatest, acknowledged, unknown);
         fine = false;
     }
     sk_free(list);
@@ -275,19 +265,17 @@ bool sk_history_check_prefix(const sk_operation *op, sk_slice longest, char *pro
 
 // The place of every token that is there; places[i] belongs to the operation of value i + 1. False: a token
 // twice.
-static bool find_tokens(const sk_history *history, uint32_t key, sk_slice longest, uint64_t *places,
-                        char *problem, size_t size)
+static bool find_tokens(const sk_history *history, uint32_t key, sk_slice longest, uint64_t *places, char *problem,
+                        size_t size)
 {
     for (size_t at = 0; at + SK_TOKEN_SIZE <= longest.size; at += SK_TOKEN_SIZE) {
         char text[SK_TOKEN_SIZE + 1] = {0};
         memcpy(text, longest.data + at, SK_TOKEN_SIZE);
         uint64_t value = strtoull(text + 1, NULL, 16);
-        bool known = value >= 1 && value <= history->count &&
-                     history->list[value - 1].kind == SK_OPERATION_APPEND &&
+        bool known = value >= 1 && value <= history->count && history->list[value - 1].kind == SK_OPERATION_APPEND &&
                      history->list[value - 1].key == key;
         if (!known || places[value - 1]) {
-            snprintf(problem, size, "token %s of a%" PRIu32 " is there %s", text, key,
-                     known ? "twice" : "unasked");
+            snprintf(problem, size, "token %s of a%" PRIu32 " is there %s", text, key, known ? "twice" : "unasked");
             return false;
         }
         places[value - 1] = at / SK_TOKEN_SIZE + 1;
@@ -298,20 +286,16 @@ static bool find_tokens(const sk_history *history, uint32_t key, sk_slice longes
 static bool check_append(const sk_operation *op, uint64_t place, char *problem, size_t size)
 {
     const char *wrong = NULL;
-    if (op->outcome == SK_OUTCOME_OK && !place)
-        wrong = "was acknowledged and is lost";
-    else if (op->outcome == SK_OUTCOME_OK && op->result != place * SK_TOKEN_SIZE)
-        wrong = "is not where its reply said";
-    else if (op->outcome == SK_OUTCOME_FAILED && place)
-        wrong = "was refused and is there";
+    if (op->outcome == SK_OUTCOME_OK && !place) wrong = "was acknowledged and is lost";
+    else if (op->outcome == SK_OUTCOME_OK && op->result != place * SK_TOKEN_SIZE) wrong = "is not where its reply said";
+    else if (op->outcome == SK_OUTCOME_FAILED && place) wrong = "was refused and is there";
     if (!wrong) return true;
-    snprintf(problem, size, "token %" PRIx64 " of a%" PRIu32 " (client %" PRIu32 ") %s", op->value, op->key,
-             op->client, wrong);
+    snprintf(problem, size, "token %" PRIx64 " of a%" PRIu32 " (client %" PRIu32 ") %s", op->value, op->key, op->client,
+             wrong);
     return false;
 }
 
-bool sk_history_check_list(const sk_history *history, uint32_t key, sk_slice longest, char *problem,
-                           size_t size)
+bool sk_history_check_list(const sk_history *history, uint32_t key, sk_slice longest, char *problem, size_t size)
 {
     uint64_t *places = sk_alloc_zeroed((history->count + 1) * sizeof *places);
     sk_history_step *list = sk_alloc((history->count + 1) * sizeof *list);
@@ -350,8 +334,8 @@ static const sk_operation *find_lend(const sk_history *history, uint32_t key)
     return NULL;
 }
 
-// How long after its time a lease may be found, and how far clocks may be apart for deadlines given as a time of day. What is promised is less
-// (docs/guarantees.md), but here messages may be under way for seconds.
+// How long after its time a lease may be found, and how far clocks may be apart for deadlines given as a time of day.
+// What is promised is less (docs/guarantees.md), but here messages may be under way for seconds.
 static const sk_ns late_max = 8 * SK_S, apart_max = 6 * SK_S;
 
 typedef struct lease {
@@ -363,9 +347,11 @@ static lease lease_of(const sk_operation *lend, uint32_t drift_ppm, sk_ns storms
 {
     bool acknowledged = lend->outcome == SK_OUTCOME_OK;
     sk_ns apart = lend->amount ? apart_max : 0;
-    lease made = {.lend = lend, .ends_min = lend->start + lend->length / (1000000 + drift_ppm) * 1000000, .ends_max = SK_NEVER};
+    lease made = {
+        .lend = lend, .ends_min = lend->start + lend->length / (1000000 + drift_ppm) * 1000000, .ends_max = SK_NEVER};
     made.ends_min = made.ends_min > apart ? made.ends_min - apart : 0;
-    if (acknowledged) made.ends_max = lend->end + lend->length / (1000000 - drift_ppm) * 1000000 + late_max + storms + apart;
+    if (acknowledged)
+        made.ends_max = lend->end + lend->length / (1000000 - drift_ppm) * 1000000 + late_max + storms + apart;
     return made;
 }
 
@@ -374,7 +360,10 @@ static const char *look_at_lease(const lease *one, const sk_operation *op)
 {
     bool counts = op->kind == SK_OPERATION_LEFT, acknowledged = one->lend->outcome == SK_OUTCOME_OK;
     sk_ns left = counts && op->result ? (op->result - 1) * SK_MS : 0;
-    if (!op->result) return acknowledged && op->start >= one->lend->end && op->end + SK_MS < one->ends_min ? "was gone before its time" : NULL;
+    if (!op->result)
+        return acknowledged && op->start >= one->lend->end && op->end + SK_MS < one->ends_min
+                   ? "was gone before its time"
+                   : NULL;
     if (!counts && op->result != one->lend->value) return "shows a value never lent";
     if (op->end < one->lend->start) return "shows a value never lent";
     if (one->lend->outcome == SK_OUTCOME_FAILED) return "shows what was refused";
@@ -384,7 +373,8 @@ static const char *look_at_lease(const lease *one, const sk_operation *op)
     return op->start + left > one->ends_max ? "says that more is left than there is" : NULL;
 }
 
-bool sk_history_check_lease(const sk_history *history, uint32_t key, uint32_t drift_ppm, sk_ns storms, char *problem, size_t size)
+bool sk_history_check_lease(const sk_history *history, uint32_t key, uint32_t drift_ppm, sk_ns storms, char *problem,
+                            size_t size)
 {
     const sk_operation *lend = find_lend(history, key);
     if (!lend) return true;
@@ -394,7 +384,9 @@ bool sk_history_check_lease(const sk_history *history, uint32_t key, uint32_t dr
     const char *wrong = NULL;
     for (size_t i = 0; i < history->count; i++) {
         const sk_operation *op = &history->list[i];
-        if (op->key != key || (op->kind != SK_OPERATION_GET && op->kind != SK_OPERATION_LEFT) || op->outcome != SK_OUTCOME_OK) continue;
+        if (op->key != key || (op->kind != SK_OPERATION_GET && op->kind != SK_OPERATION_LEFT) ||
+            op->outcome != SK_OUTCOME_OK)
+            continue;
         const char *seen = look_at_lease(&one, op);
         if (seen) wrong = seen;
         if (op->result && op->start > there) there = op->start;

@@ -67,28 +67,28 @@ typedef struct sk_operation {
     enum sk_outcome outcome;
     uint32_t client, key;
     uint64_t connection;
-    bool scripted;    // INCREMENT, APPEND: by a script that reads and sets
-    bool led;         // when it was asked, the node asked led the default space
-    uint64_t value;   // what a write writes: its own number + 1, so never repeated; ADD: maybe that of an earlier one
-    uint64_t expect;  // CAS: the value it must find
-    uint64_t result;  // GET: value found (0: none); INCREMENT, COUNT: number; APPEND, ADD, LIST, MEMBERS: length; CAS: 1 if
-                      // it took place
+    bool scripted;   // INCREMENT, APPEND: by a script that reads and sets
+    bool led;        // when it was asked, the node asked led the default space
+    uint64_t value;  // what a write writes: its own number + 1, so never repeated; ADD: maybe that of an earlier one
+    uint64_t expect; // CAS: the value it must find
+    // GET: value found (0: none); INCREMENT, COUNT: number; APPEND, ADD, LIST, MEMBERS: length; CAS: 1 if it took place
+    uint64_t result;
     uint64_t hash;    // LIST, MEMBERS: of what was read
     sk_ns length;     // LEND: the time to live asked for
     sk_ns start, end; // end: SK_NEVER unless OK or FAILED
     // In a mergeable space:
-    uint32_t node;           // it was asked
-    uint32_t session;        // sim/sessions.h
-    uint32_t cell;           // element or field
-    int64_t amount;          // of a count
-    uint32_t before, after;  // sights of the node (sim/merging.h): before it ran, when its reply left; 0: none
-    uint32_t amnesia;        // how often the node's disk had lost something before
-    sk_ns arrived;           // when `before` was taken
-    sk_ns cut;               // when its node ended and had not written it down; 0: it had. What others have comes back to it
-    bool disk_busy;          // its node's disk had something to do when its reply, or a part of it, left
-    bool quiet;              // the audit's: all has been healed, and every node has seen the same
-    uint64_t wall_ms;        // the true time of day, when its reply left; LEND: when it was asked for
-    bool doubtful;           // acknowledged, but its node's disk was lost before anybody else had it
+    uint32_t node;          // it was asked
+    uint32_t session;       // sim/sessions.h
+    uint32_t cell;          // element or field
+    int64_t amount;         // of a count
+    uint32_t before, after; // sights of the node (sim/merging.h): before it ran, when its reply left; 0: none
+    uint32_t amnesia;       // how often the node's disk had lost something before
+    sk_ns arrived;          // when `before` was taken
+    sk_ns cut;        // when its node ended and had not written it down; 0: it had. What others have comes back to it
+    bool disk_busy;   // its node's disk had something to do when its reply, or a part of it, left
+    bool quiet;       // the audit's: all has been healed, and every node has seen the same
+    uint64_t wall_ms; // the true time of day, when its reply left; LEND: when it was asked for
+    bool doubtful;    // acknowledged, but its node's disk was lost before anybody else had it
     uint64_t cells[SK_CELLS_MAX]; // HGETALL: values by field (`result`: those that are there, as bits; so for SMEMBERS)
 } sk_operation;
 
@@ -108,10 +108,11 @@ void sk_history_token(char out[SK_TOKEN_SIZE + 1], uint64_t value);
 // longest read.
 bool sk_history_check_register(const sk_history *history, uint32_t key, char *problem, size_t size);
 bool sk_history_check_counter(const sk_history *history, uint32_t key, char *problem, size_t size);
-// drift_ppm: how much faster or slower than the world a clock may run. storms: how long all of them took; a space's clock stands while nobody leads.
-bool sk_history_check_lease(const sk_history *history, uint32_t key, uint32_t drift_ppm, sk_ns storms, char *problem, size_t size);
-bool sk_history_check_list(const sk_history *history, uint32_t key, sk_slice longest, char *problem,
-                           size_t size);
+// drift_ppm: how much faster or slower than the world a clock may run. storms: how long all of them took; a space's
+// clock stands while nobody leads.
+bool sk_history_check_lease(const sk_history *history, uint32_t key, uint32_t drift_ppm, sk_ns storms, char *problem,
+                            size_t size);
+bool sk_history_check_list(const sk_history *history, uint32_t key, sk_slice longest, char *problem, size_t size);
 bool sk_history_check_set(const sk_history *history, uint32_t key, sk_slice longest, char *problem, size_t size);
 
 #endif

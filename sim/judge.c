@@ -29,18 +29,12 @@ static int by_time(const void *left, const void *right)
 static const char *verb_of(enum sk_key_kind kind, const sk_operation *op)
 {
     switch (op->kind) {
-    case SK_OPERATION_SET:
-        return "write";
-    case SK_OPERATION_CAS:
-        return "cas";
-    case SK_OPERATION_INCREMENT:
-        return "increment";
-    case SK_OPERATION_APPEND:
-        return "append";
-    case SK_OPERATION_ADD:
-        return "add";
-    default:
-        return kind == SK_KEY_LIST ? "get" : "read";
+    case SK_OPERATION_SET: return "write";
+    case SK_OPERATION_CAS: return "cas";
+    case SK_OPERATION_INCREMENT: return "increment";
+    case SK_OPERATION_APPEND: return "append";
+    case SK_OPERATION_ADD: return "add";
+    default: return kind == SK_KEY_LIST ? "get" : "read";
     }
 }
 
@@ -62,9 +56,7 @@ static void write_value(const sk_key *key, const sk_operation *op, bool seen, sk
 {
     char token[SK_TOKEN_SIZE + 1];
     switch (op->kind) {
-    case SK_OPERATION_CAS:
-        sk_buffer_printf(out, "[%" PRIu64 " %" PRIu64 "]", op->expect, op->value);
-        break;
+    case SK_OPERATION_CAS: sk_buffer_printf(out, "[%" PRIu64 " %" PRIu64 "]", op->expect, op->value); break;
     case SK_OPERATION_APPEND:
         sk_history_token(token, op->value);
         sk_buffer_printf(out, "\"%s\"", token);
@@ -77,23 +69,18 @@ static void write_value(const sk_key *key, const sk_operation *op, bool seen, sk
         break;
     case SK_OPERATION_GET:
     case SK_OPERATION_COUNT:
-        if (seen && (op->result || op->kind == SK_OPERATION_COUNT))
-            sk_buffer_printf(out, "%" PRIu64, op->result);
-        else
-            sk_buffer_append_text(out, "nil");
+        if (seen && (op->result || op->kind == SK_OPERATION_COUNT)) sk_buffer_printf(out, "%" PRIu64, op->result);
+        else sk_buffer_append_text(out, "nil");
         break;
-    case SK_OPERATION_INCREMENT:
-        sk_buffer_append_text(out, "1");
-        break;
-    default:
-        sk_buffer_printf(out, "%" PRIu64, op->value);
-        break;
+    case SK_OPERATION_INCREMENT: sk_buffer_append_text(out, "1"); break;
+    default: sk_buffer_printf(out, "%" PRIu64, op->value); break;
     }
     if (!out->size) sk_buffer_append_text(out, "nil");
     sk_buffer_append_byte(out, 0);
 }
 
-// What says nothing is left out: refused operations, a compare-and-set that found another value, reads without an answer.
+// What says nothing is left out: refused operations, a compare-and-set that found another value, reads without an
+// answer.
 static bool counts(const sk_operation *op, uint32_t key)
 {
     if (op->key != key || op->outcome == SK_OUTCOME_FAILED) return false;
@@ -112,13 +99,14 @@ static void write_history(const sk_history *history, const sk_keys *keys, uint32
         sk_buffer_clear(&value);
         write_value(key, op, list[i].ret, &value);
         // Each operation is a process of its own: one client may have several under way.
-        sk_check_history_write_event(out, (int64_t)list[i].index, list[i].ret ? "ok" : "invoke", verb_of(key->kind, op), NULL,
-                                     (const char *)value.data);
+        sk_check_history_write_event(out, (int64_t)list[i].index, list[i].ret ? "ok" : "invoke", verb_of(key->kind, op),
+                                     NULL, (const char *)value.data);
     }
     sk_buffer_deinit(&value);
 }
 
-static bool search(const sk_buffer *text, const char *model, const char *name, sk_judge_counts *counts, char *problem, size_t size)
+static bool search(const sk_buffer *text, const char *model, const char *name, sk_judge_counts *counts, char *problem,
+                   size_t size)
 {
     sk_check_history history = {0};
     sk_report report;
@@ -128,7 +116,9 @@ static bool search(const sk_buffer *text, const char *model, const char *name, s
     sk_check_limits limits = {.steps = STEPS_MAX, .memory = 64u << 20};
     sk_check_linear(&history, sk_model_find(model), &limits, &report);
     bool fine = report.verdict != SK_VERDICT_VIOLATED;
-    if (!fine) snprintf(problem, size, "%s is not linearizable: %.*s", name, (int)report.reason.size, (const char *)report.reason.data);
+    if (!fine)
+        snprintf(problem, size, "%s is not linearizable: %.*s", name, (int)report.reason.size,
+                 (const char *)report.reason.data);
     counts->linearized += report.verdict == SK_VERDICT_HOLDS;
     counts->given_up += report.verdict == SK_VERDICT_UNKNOWN;
     sk_report_deinit(&report);
@@ -136,8 +126,8 @@ static bool search(const sk_buffer *text, const char *model, const char *name, s
     return fine;
 }
 
-bool sk_judge_search(const sk_history *history, const sk_keys *keys, uint32_t index, sk_judge_counts *counted, char *problem,
-                     size_t size)
+bool sk_judge_search(const sk_history *history, const sk_keys *keys, uint32_t index, sk_judge_counts *counted,
+                     char *problem, size_t size)
 {
     static const char *const models[SK_KEY_KIND_END] = {
         [SK_KEY_REGISTER] = "cas-register", [SK_KEY_COUNTER] = "counter", [SK_KEY_LIST] = "kv", [SK_KEY_SET] = "set"};
@@ -172,20 +162,17 @@ static sk_ns storms_of(const sk_swarm *swarm)
     return sum;
 }
 
-static bool check_kind(const sk_history *history, const sk_keys *keys, uint32_t index, const sk_swarm *swarm, char *problem,
-                       size_t size)
+static bool check_kind(const sk_history *history, const sk_keys *keys, uint32_t index, const sk_swarm *swarm,
+                       char *problem, size_t size)
 {
     const sk_key *key = &keys->list[index];
     switch (key->kind) {
     case SK_KEY_REGISTER:
     case SK_KEY_SPACES: // read, never written
         return sk_history_check_register(history, index, problem, size);
-    case SK_KEY_COUNTER:
-        return sk_history_check_counter(history, index, problem, size);
-    case SK_KEY_LIST:
-        return sk_history_check_list(history, index, sk_buffer_slice(&key->longest), problem, size);
-    case SK_KEY_SET:
-        return sk_history_check_set(history, index, sk_buffer_slice(&key->longest), problem, size);
+    case SK_KEY_COUNTER: return sk_history_check_counter(history, index, problem, size);
+    case SK_KEY_LIST: return sk_history_check_list(history, index, sk_buffer_slice(&key->longest), problem, size);
+    case SK_KEY_SET: return sk_history_check_set(history, index, sk_buffer_slice(&key->longest), problem, size);
     case SK_KEY_LEASE:
         return sk_history_check_lease(history, index, swarm->drift_ppm_max, storms_of(swarm), problem, size);
     case SK_KEY_MERGE_REGISTER: // sim/merge_check.h
@@ -196,14 +183,13 @@ static bool check_kind(const sk_history *history, const sk_keys *keys, uint32_t 
     case SK_KEY_MERGE_SESSION:
     case SK_KEY_MERGE_VISITS:
     case SK_KEY_KEPT: // sim/kept.h
-    case SK_KEY_KIND_END:
-        break;
+    case SK_KEY_KIND_END: break;
     }
     SK_UNREACHABLE();
 }
 
-bool sk_judge(const sk_history *history, const sk_keys *keys, uint32_t index, const sk_swarm *swarm, sk_judge_counts *counted,
-              char *problem, size_t size)
+bool sk_judge(const sk_history *history, const sk_keys *keys, uint32_t index, const sk_swarm *swarm,
+              sk_judge_counts *counted, char *problem, size_t size)
 {
     counted->keys++;
     return check_kind(history, keys, index, swarm, problem, size) &&

@@ -1,5 +1,5 @@
-// Judges what clients saw of one key: by the check that is made for its kind (sim/history.h, complete and fast), and, where
-// check/ has a model of it and the history is small enough, once more by the search for a linearization.
+// Judges what clients saw of one key: by the check that is made for its kind (sim/history.h, complete and fast), and,
+// where check/ has a model of it and the history is small enough, once more by the search for a linearization.
 #ifndef SIM_JUDGE_H
 #define SIM_JUDGE_H
 
@@ -13,11 +13,11 @@ typedef struct sk_judge_counts {
 } sk_judge_counts;
 
 // False: `problem` (size bytes) says what is wrong.
-bool sk_judge(const sk_history *history, const sk_keys *keys, uint32_t index, const sk_swarm *swarm, sk_judge_counts *counts,
-              char *problem, size_t size);
+bool sk_judge(const sk_history *history, const sk_keys *keys, uint32_t index, const sk_swarm *swarm,
+              sk_judge_counts *counts, char *problem, size_t size);
 
 // The search alone. True also when there is no model or the history is too large.
-bool sk_judge_search(const sk_history *history, const sk_keys *keys, uint32_t index, sk_judge_counts *counts, char *problem,
-                     size_t size);
+bool sk_judge_search(const sk_history *history, const sk_keys *keys, uint32_t index, sk_judge_counts *counts,
+                     char *problem, size_t size);
 
 #endif

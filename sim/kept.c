@@ -38,14 +38,15 @@ void sk_kept_write_change(const sk_operation *op, sk_buffer *out)
 {
     static const char *const protocols[] = {"raft", "crdt", "causal"};
     char letter = sk_kept_letter(op->cell);
-    if (op->expect >= SK_KEPT_DROP) sk_buffer_printf(out, "SPACE DROP o%c%s\r\n", letter, op->expect == SK_KEPT_FORCE ? " FORCE" : "");
+    if (op->expect >= SK_KEPT_DROP)
+        sk_buffer_printf(out, "SPACE DROP o%c%s\r\n", letter, op->expect == SK_KEPT_FORCE ? " FORCE" : "");
     else sk_buffer_printf(out, "SPACE CREATE o%c PREFIX o%c PROTOCOL %s\r\n", letter, letter, protocols[op->expect]);
 }
 
 // ---- What came of it ----
 
-// Has a DROP with FORCE perhaps taken what was written then? Until a space was created after it that every node knows of, one that was away may have
-// answered for the old one.
+// Has a DROP with FORCE perhaps taken what was written then? Until a space was created after it that every node knows
+// of, one that was away may have answered for the old one.
 static bool forced_away(const sk_history *history, uint32_t prefix, const sk_operation *written)
 {
     const sk_operation *forced = NULL;
@@ -80,7 +81,9 @@ bool sk_kept_check(const sk_history *history, uint32_t key, char *problem, size_
         const sk_operation *op = &history->list[i];
         if (op->key != key || op->kind != SK_OPERATION_LOOK || !op->quiet || op->outcome != SK_OUTCOME_OK) continue;
         if (op->result == written->value || forced_away(history, sk_kept_prefix(key), written)) continue;
-        snprintf(problem, size, "operation #%zu at node %" PRIu32 " wrote o%c%" PRIu32 ", which is gone with a space that was dropped without FORCE",
+        snprintf(problem, size,
+                 "operation #%zu at node %" PRIu32 " wrote o%c%" PRIu32
+                 ", which is gone with a space that was dropped without FORCE",
                  number, written->node, sk_kept_letter(sk_kept_prefix(key)), key);
         return false;
     }

@@ -1,7 +1,8 @@
 // Spaces that come and go, and what must not go with them: the operator's workload.
 //
-// Clients create and drop spaces of every protocol on a few prefixes, again and again, at any node, whatever is wrong just then; meanwhile they
-// write keys with these prefixes, each once, and delete some. A key belongs to whichever space its prefix has at the moment. Demanded is:
+// Clients create and drop spaces of every protocol on a few prefixes, again and again, at any node, whatever is wrong
+// just then; meanwhile they write keys with these prefixes, each once, and delete some. A key belongs to whichever
+// space its prefix has at the moment. Demanded is:
 //
 //   - a key that was answered OK and that nobody deleted is there at the end, unless a DROP with FORCE was asked for (then what was written before
 //     the prefix was surely a new space's may be gone)

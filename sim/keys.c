@@ -22,7 +22,8 @@ void sk_keys_init(sk_keys *keys, uint32_t slots, bool mergeable)
     *keys = (sk_keys){0};
     keys->spaces = sk_keys_add(keys, SK_KEY_SPACES);
     for (uint32_t slot = 0; slot < slots; slot++) {
-        for (int kind = mergeable ? SK_KEY_MERGE_REGISTER : 0; kind < (mergeable ? SK_KEY_KIND_END : SK_KEY_LEASE); kind++)
+        for (int kind = mergeable ? SK_KEY_MERGE_REGISTER : 0; kind < (mergeable ? SK_KEY_KIND_END : SK_KEY_LEASE);
+             kind++)
             keys->current[kind][slot] = sk_keys_add(keys, (enum sk_key_kind)kind);
     }
 }
@@ -46,25 +47,31 @@ uint32_t sk_keys_room(sk_keys *keys, enum sk_key_kind kind, uint32_t slot)
 
 void sk_keys_name(const sk_keys *keys, uint32_t index, char out[SK_KEY_NAME_MAX])
 {
-    static const char *const letters[SK_KEY_KIND_END] = {"r", "c", "a", "s", "e", "k", "o", "mr", "mc", "ms", "mh", "me", "mx", "mv"};
+    static const char *const letters[SK_KEY_KIND_END] = {"r",  "c",  "a",  "s",  "e",  "k",  "o",
+                                                         "mr", "mc", "ms", "mh", "me", "mx", "mv"};
     SK_ASSERT(index < keys->count);
     if (keys->list[index].kind == SK_KEY_KEPT)
         snprintf(out, SK_KEY_NAME_MAX, "o%c%" PRIu32, sk_kept_letter(sk_kept_prefix(index)), index);
-    else
-        snprintf(out, SK_KEY_NAME_MAX, "%s%" PRIu32, letters[keys->list[index].kind], index);
+    else snprintf(out, SK_KEY_NAME_MAX, "%s%" PRIu32, letters[keys->list[index].kind], index);
 }
 
 enum sk_operation_kind sk_keys_read(const sk_keys *keys, uint32_t index)
 {
     static const enum sk_operation_kind reads[SK_KEY_KIND_END] = {
-        [SK_KEY_REGISTER] = SK_OPERATION_GET, [SK_KEY_COUNTER] = SK_OPERATION_COUNT, [SK_KEY_LIST] = SK_OPERATION_LIST,
-        [SK_KEY_SET] = SK_OPERATION_MEMBERS,  [SK_KEY_LEASE] = SK_OPERATION_GET,
+        [SK_KEY_REGISTER] = SK_OPERATION_GET,
+        [SK_KEY_COUNTER] = SK_OPERATION_COUNT,
+        [SK_KEY_LIST] = SK_OPERATION_LIST,
+        [SK_KEY_SET] = SK_OPERATION_MEMBERS,
+        [SK_KEY_LEASE] = SK_OPERATION_GET,
         [SK_KEY_SPACES] = SK_OPERATION_GET,
         [SK_KEY_KEPT] = SK_OPERATION_LOOK,
-        [SK_KEY_MERGE_REGISTER] = SK_OPERATION_MERGE_GET, [SK_KEY_MERGE_COUNTER] = SK_OPERATION_MERGE_TOTAL,
-        [SK_KEY_MERGE_SET] = SK_OPERATION_MERGE_MEMBERS, [SK_KEY_MERGE_MAP] = SK_OPERATION_MERGE_FIELDS,
+        [SK_KEY_MERGE_REGISTER] = SK_OPERATION_MERGE_GET,
+        [SK_KEY_MERGE_COUNTER] = SK_OPERATION_MERGE_TOTAL,
+        [SK_KEY_MERGE_SET] = SK_OPERATION_MERGE_MEMBERS,
+        [SK_KEY_MERGE_MAP] = SK_OPERATION_MERGE_FIELDS,
         [SK_KEY_MERGE_LEASE] = SK_OPERATION_MERGE_GET,
-        [SK_KEY_MERGE_SESSION] = SK_OPERATION_MERGE_GET,     [SK_KEY_MERGE_VISITS] = SK_OPERATION_MERGE_MEMBERS,
+        [SK_KEY_MERGE_SESSION] = SK_OPERATION_MERGE_GET,
+        [SK_KEY_MERGE_VISITS] = SK_OPERATION_MERGE_MEMBERS,
     };
     SK_ASSERT(index < keys->count);
     if (keys->list[index].kind == SK_KEY_LEASE && index % 2) return SK_OPERATION_LEFT;

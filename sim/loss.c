@@ -20,17 +20,19 @@ static bool is_certainly_missing(const sk_merging *merging, const sk_operation *
 {
     if (!sk_request_changes(op->kind) || !op->before) return false;
     const sk_sight *before = sk_merging_sight_at(merging, op->before);
-    return before->self == self && !sk_merging_is_synced(merging, op->node, (sk_dot){self, sk_vector_get(&before->seen, self) + 1});
+    return before->self == self &&
+           !sk_merging_is_synced(merging, op->node, (sk_dot){self, sk_vector_get(&before->seen, self) + 1});
 }
 
-// Of what a node answered and had not written down when it ended: all was answered within one window, by its own clock. An answer has left after
-// its request arrived, and a change was made before its answer came: so much is known of when.
+// Of what a node answered and had not written down when it ended: all was answered within one window, by its own clock.
+// An answer has left after its request arrived, and a change was made before its answer came: so much is known of when.
 static void check_window(sk_world *world, const sk_operation *first, const sk_operation *last)
 {
     const sk_swarm *swarm = &world->swarm;
     sk_ns window = swarm->group_ms * SK_MS, clock = window / 1000000 * 2 * swarm->drift_ppm_max + 10 * SK_MS;
     if (swarm->durability != SK_DURABILITY_GROUP || last->arrived <= first->end + window + clock) return;
-    sk_world_fail(world, SK_VERDICT_WRONG, "node %" PRIu32 " answered operations %" PRIu64 " ms apart and has written down neither", first->node,
+    sk_world_fail(world, SK_VERDICT_WRONG,
+                  "node %" PRIu32 " answered operations %" PRIu64 " ms apart and has written down neither", first->node,
                   (last->arrived - first->end) / SK_MS);
 }
 
@@ -42,7 +44,8 @@ bool sk_loss_cut(sk_world *world, sk_history *history, sk_node_id id)
     for (size_t i = 0; i < history->count; i++) {
         sk_operation *op = &history->list[i];
         bool answered = op->outcome == SK_OUTCOME_OK || op->outcome == SK_OUTCOME_PENDING;
-        if (op->node != id || !answered || !sk_request_merges(op->kind) || sk_request_reads(op->kind) || !op->after) continue;
+        if (op->node != id || !answered || !sk_request_merges(op->kind) || sk_request_reads(op->kind) || !op->after)
+            continue;
         const sk_sight *after = sk_merging_sight_at(world->merging, op->after);
         sk_dot last = {self, sk_vector_get(&after->seen, self)};
         if (after->self != self || !last.counter || sk_merging_is_synced(world->merging, id, last)) continue;

@@ -37,17 +37,17 @@ static int run_one(const sk_options *all)
     sk_plan *plan = sk_attempt_draw(&all->fleet, seed, &all->overrides, NULL, &swarm);
     sk_swarm_print(&swarm, stdout);
     fflush(stdout);
-    sk_world *world =
-        sk_world_open(&swarm, all->fleet.plant, all->fleet.events_max, all->trace ? stdout : NULL);
+    sk_world *world = sk_world_open(&swarm, all->fleet.plant, all->fleet.events_max, all->trace ? stdout : NULL);
     world->plan = plan;
     FILE *tla = tla_open(all, world);
     enum sk_verdict verdict = sk_world_run(world);
     printf("%s: %" PRIu64 " events, %.1f virtual s, %zu operations, %" PRIu64 " digests compared\n",
-           sk_verdict_text(verdict), world->events, (double)world->now / 1e9,
-           sk_clients_operations(world->clients), world->checked);
+           sk_verdict_text(verdict), world->events, (double)world->now / 1e9, sk_clients_operations(world->clients),
+           world->checked);
     if (world->led_after)
-        printf("a leader %" PRIu64 " ms after healing, %" PRIu64 " of %zu operations acknowledged\n", world->led_after / SK_MS,
-               sk_clients_acknowledged(world->clients), sk_clients_operations(world->clients));
+        printf("a leader %" PRIu64 " ms after healing, %" PRIu64 " of %zu operations acknowledged\n",
+               world->led_after / SK_MS, sk_clients_acknowledged(world->clients),
+               sk_clients_operations(world->clients));
     if (verdict != SK_VERDICT_OK) printf("%s\n", world->problem);
     printf("trace hash %016" PRIx64 "\n", world->trace.hash);
     if (tla) tla_close(all, world, tla);

@@ -6,8 +6,9 @@
 #include "base/assert.h"
 #include "sim/request.h"
 
-// Bits. COVERS: surely, and all else that the other could have seen. INDIRECTLY: possibly, by itself or by an operation on the key that
-// may have seen it: what that one replaced is gone for whoever sees it, even before what it had seen arrives.
+// Bits. COVERS: surely, and all else that the other could have seen. INDIRECTLY: possibly, by itself or by an operation
+// on the key that may have seen it: what that one replaced is gone for whoever sees it, even before what it had seen
+// arrives.
 enum relation { POSSIBLY = 1, SURELY = 2, COVERS = 4, INDIRECTLY = 8 };
 
 typedef struct act { // an operation on the key
@@ -58,7 +59,8 @@ static bool possibly(const act *reader, const act *other)
     if (other->op->start > reader->op->end) return false;
     if (!other->before || !reader->after) return true;
     if (other->after && other->after->self != other->before->self) return true;
-    return sk_vector_get(&reader->after->wide, other->before->self) > sk_vector_get(&other->before->seen, other->before->self);
+    return sk_vector_get(&reader->after->wide, other->before->self) >
+           sk_vector_get(&other->before->seen, other->before->self);
 }
 
 static bool covers(const act *reader, const act *other)
@@ -120,7 +122,8 @@ static bool gains(const act *one, uint32_t cell)
 static bool removes(const act *one, uint32_t cell)
 {
     bool remove = one->op->kind == SK_OPERATION_MERGE_DEL ||
-                  ((one->op->kind == SK_OPERATION_MERGE_REMOVE || one->op->kind == SK_OPERATION_MERGE_HDEL) && one->op->cell == cell);
+                  ((one->op->kind == SK_OPERATION_MERGE_REMOVE || one->op->kind == SK_OPERATION_MERGE_HDEL) &&
+                   one->op->cell == cell);
     return remove;
 }
 
@@ -135,7 +138,8 @@ static bool found_nothing(const act *one)
     return one->op->outcome == SK_OUTCOME_OK && one->op->result == 0;
 }
 
-// One that may be lost may have taken `gain` before `taker` came, which then took that one, and says so of nothing else.
+// One that may be lost may have taken `gain` before `taker` came, which then took that one, and says so of nothing
+// else.
 static bool lost_between(const book *book, size_t taker, size_t gain, uint32_t cell)
 {
     for (size_t i = 0; i < book->count; i++) {
@@ -189,14 +193,17 @@ static bool check_element(const book *book, size_t reader, uint32_t cell)
         if (!gains(&book->acts[i], cell)) continue;
         if (present && related(book, reader, i, POSSIBLY) && !surely_gone(book, reader, i, cell, false)) reason = true;
         if (!present && related(book, reader, i, SURELY) && !possibly_gone(book, reader, i, cell))
-            return wrong(book, reader, "element %" PRIu32 " is missing, which #%zu added and nobody could have removed", cell, i);
+            return wrong(book, reader, "element %" PRIu32 " is missing, which #%zu added and nobody could have removed",
+                         cell, i);
     }
     if (present && !reason)
-        return wrong(book, reader, "element %" PRIu32 " is there, whose adds were all removed by who had seen them", cell, reader);
+        return wrong(book, reader, "element %" PRIu32 " is there, whose adds were all removed by who had seen them",
+                     cell, reader);
     return true;
 }
 
-// Writes that may be gone for good: a delete may have observed them, or a write that may be gone itself has replaced them.
+// Writes that may be gone for good: a delete may have observed them, or a write that may be gone itself has replaced
+// them.
 static bool all_may_be_deleted(const book *book, size_t reader, uint32_t cell, size_t *witness)
 {
     bool *gone = sk_alloc_zeroed(book->count * sizeof *gone);
@@ -227,13 +234,18 @@ static bool check_register(const book *book, size_t reader, uint32_t cell, bool 
     size_t witness = reader;
     if (!present) {
         if (all_may_be_deleted(book, reader, cell, &witness)) return true;
-        return wrong(book, reader, "cell %" PRIu32 " shows nothing, although #%zu wrote and nobody could have deleted it", cell, witness);
+        return wrong(book, reader,
+                     "cell %" PRIu32 " shows nothing, although #%zu wrote and nobody could have deleted it", cell,
+                     witness);
     }
     for (size_t i = 0; i < book->count; i++) {
         if (!writes(&book->acts[i], cell) || book->acts[i].op->value != value) continue;
-        if (!related(book, reader, i, POSSIBLY)) return wrong(book, reader, "cell %" PRIu32 " shows #%zu before it can be there", cell, i);
+        if (!related(book, reader, i, POSSIBLY))
+            return wrong(book, reader, "cell %" PRIu32 " shows #%zu before it can be there", cell, i);
         if (surely_gone(book, reader, i, cell, true))
-            return wrong(book, reader, "cell %" PRIu32 " shows #%zu, which somebody who had seen it has replaced or deleted", cell, i);
+            return wrong(book, reader,
+                         "cell %" PRIu32 " shows #%zu, which somebody who had seen it has replaced or deleted", cell,
+                         i);
         return true;
     }
     return wrong(book, reader, "cell %" PRIu32 " shows what nobody wrote (asked by #%zu)", cell, reader);
@@ -245,7 +257,8 @@ static bool check_counter(const book *book, size_t reader, uint32_t cell, int64_
     for (size_t i = 0; i < book->count; i++) {
         if (!gains(&book->acts[i], cell)) continue;
         int64_t amount = book->acts[i].op->amount;
-        bool maybe = i == reader || related(book, reader, i, POSSIBLY), sure = i == reader || related(book, reader, i, SURELY);
+        bool maybe = i == reader || related(book, reader, i, POSSIBLY),
+             sure = i == reader || related(book, reader, i, SURELY);
         if (!maybe || surely_gone(book, reader, i, cell, false)) continue;
         bool counted = sure && !possibly_gone(book, reader, i, cell);
         low += counted || amount < 0 ? amount : 0;
@@ -254,24 +267,27 @@ static bool check_counter(const book *book, size_t reader, uint32_t cell, int64_
     if (shown >= low && shown <= high) return true;
     const act *one = &book->acts[reader];
     snprintf(book->problem, book->size,
-             "operation #%zu (%s at node %" PRIu32 ", %s): field %" PRIu32 " shows %" PRId64 ", which must be from %" PRId64 " to %" PRId64,
-             one->index + 1, sk_request_verb(one->op->kind), one->op->node, one->audit ? "when all was quiet" : "in the run", cell, shown,
-             low, high);
+             "operation #%zu (%s at node %" PRIu32 ", %s): field %" PRIu32 " shows %" PRId64
+             ", which must be from %" PRId64 " to %" PRId64,
+             one->index + 1, sk_request_verb(one->op->kind), one->op->node,
+             one->audit ? "when all was quiet" : "in the run", cell, shown, low, high);
     return false;
 }
 
 // ---- Deadlines ----
 //
-// A node takes the time of day from its own clock, unless a majority says that this is wrong, which it may not have heard yet: so an operation's time
-// is a range. Nobody clears a key before a majority's clocks have come to its deadline (of which the run has as many as are right), but who writes
-// to it and takes it for expired.
+// A node takes the time of day from its own clock, unless a majority says that this is wrong, which it may not have
+// heard yet: so an operation's time is a range. Nobody clears a key before a majority's clocks have come to its
+// deadline (of which the run has as many as are right), but who writes to it and takes it for expired.
 
-static const uint64_t apart_ms = 6000; // clocks that are no further apart are taken for equal, and stamps of messages are as old as these
+// clocks that are no further apart are taken for equal, and stamps of messages are as old as these
+static const uint64_t apart_ms = 6000;
 
 static uint64_t earliest(const act *one)
 {
     if (!one->before) return 0;
-    return one->after && one->after->wall_min_ms < one->before->wall_min_ms ? one->after->wall_min_ms : one->before->wall_min_ms;
+    return one->after && one->after->wall_min_ms < one->before->wall_min_ms ? one->after->wall_min_ms
+                                                                            : one->before->wall_min_ms;
 }
 
 static uint64_t latest(const act *one)
@@ -331,15 +347,18 @@ static bool check_lease(const book *book, size_t reader)
         return wrong(book, reader, "cell %" PRIu32 ": what #%zu lent is gone before its time", 0, written);
     if (!read->op->result) return true;
     if (simple && earliest(read) > span.last_ms + apart_ms)
-        return wrong(book, reader, "cell %" PRIu32 ": what was lent is there after its time (asked by #%zu)", 0, reader);
+        return wrong(book, reader, "cell %" PRIu32 ": what was lent is there after its time (asked by #%zu)", 0,
+                     reader);
     for (size_t i = 0; i < book->count; i++) {
         if (book->acts[i].op->value != read->op->result || !writes(&book->acts[i], 0)) continue;
-        return related(book, reader, i, POSSIBLY) || wrong(book, reader, "cell %" PRIu32 " shows #%zu before it can be there", 0, i);
+        return related(book, reader, i, POSSIBLY) ||
+               wrong(book, reader, "cell %" PRIu32 " shows #%zu before it can be there", 0, i);
     }
     return wrong(book, reader, "cell %" PRIu32 " shows what nobody wrote (asked by #%zu)", 0, reader);
 }
 
-// A set with a deadline. What came to it before that goes with it, also what was under way while the others cleared the set.
+// A set with a deadline. What came to it before that goes with it, also what was under way while the others cleared the
+// set.
 static bool check_visits(const book *book, size_t reader)
 {
     const act *read = &book->acts[reader];
@@ -348,10 +367,12 @@ static bool check_visits(const book *book, size_t reader)
         size_t expired = book->count; // somebody surely gave it a deadline
         for (size_t i = 0; i < book->count; i++) {
             const act *one = &book->acts[i];
-            if (one->op->kind == SK_OPERATION_MERGE_EXPIRE && one->op->result && related(book, reader, i, SURELY)) expired = i;
+            if (one->op->kind == SK_OPERATION_MERGE_EXPIRE && one->op->result && related(book, reader, i, SURELY))
+                expired = i;
         }
         bool over = read->audit && span.timely && expired < book->count && earliest(read) > span.last_ms + apart_ms;
-        return !over || !read->op->result || wrong(book, reader, "cell %" PRIu32 ": the set is there after the time that #%zu gave it", 0, expired);
+        return !over || !read->op->result ||
+               wrong(book, reader, "cell %" PRIu32 ": the set is there after the time that #%zu gave it", 0, expired);
     }
     for (uint32_t cell = 0; cell < SK_CELLS_MAX; cell++) {
         if (!check_element(book, reader, cell)) return false;
@@ -406,11 +427,12 @@ static void gather(book *book, const sk_keys *keys, uint32_t index)
         const sk_operation *op = &book->history->list[i];
         if (op->key != index || op->outcome == SK_OUTCOME_FAILED || !sk_request_merges(op->kind)) continue;
         if (sk_request_reads(op->kind) && op->outcome != SK_OUTCOME_OK) continue;
-        book->acts[book->count++] = (act){.op = op,
-                                          .index = i,
-                                          .before = sight_of(book->merging, op->before),
-                                          .after = op->outcome == SK_OUTCOME_OK ? sight_of(book->merging, op->after) : NULL,
-                                          .audit = op->quiet};
+        book->acts[book->count++] =
+            (act){.op = op,
+                  .index = i,
+                  .before = sight_of(book->merging, op->before),
+                  .after = op->outcome == SK_OUTCOME_OK ? sight_of(book->merging, op->after) : NULL,
+                  .audit = op->quiet};
     }
     book->relations = sk_alloc_zeroed(book->count * book->count + 1);
 }
@@ -418,7 +440,8 @@ static void gather(book *book, const sk_keys *keys, uint32_t index)
 bool sk_merge_check(const sk_history *history, const sk_keys *keys, uint32_t index, const sk_merging *merging,
                     sk_judge_counts *counts, char *problem, size_t size)
 {
-    book book = {.history = history, .merging = merging, .kind = keys->list[index].kind, .problem = problem, .size = size};
+    book book = {
+        .history = history, .merging = merging, .kind = keys->list[index].kind, .problem = problem, .size = size};
     counts->keys++;
     gather(&book, keys, index);
     relate(&book);

@@ -14,9 +14,9 @@
 typedef struct look {
     const sk_machine *machine;
     uint64_t life;
-    uint64_t chunks; // of others' states, merged in this life
-    bool busy;       // half way through a peer's state
-    bool whole;      // all that it has seen is in its records
+    uint64_t chunks;          // of others' states, merged in this life
+    bool busy;                // half way through a peer's state
+    bool whole;               // all that it has seen is in its records
     uint64_t number, durable; // of these: the last, the last on disk
 } look;
 
@@ -24,7 +24,7 @@ struct sk_merging {
     sk_world *world;
     sk_vector wide[SK_VOTERS_MAX + 1];
     uint64_t chunks[SK_VOTERS_MAX + 1], boots[SK_VOTERS_MAX + 1], lives[SK_VOTERS_MAX + 1]; // as of the last look
-    uint32_t last[SK_VOTERS_MAX + 1];                             // sight
+    uint32_t last[SK_VOTERS_MAX + 1];                                                       // sight
     sk_vector held[SK_VOTERS_MAX + 1];
     sk_synced synced[SK_VOTERS_MAX + 1];
     sk_sight *sights;
@@ -94,8 +94,8 @@ static const sk_vector *seen_of(const look *look)
     return look->machine->mergeable->seen(look->machine);
 }
 
-// A process has begun, and with it a life. No number of an earlier one of its lives that anybody has heard of may be given again: a change
-// of the new life would be taken for one of the old.
+// A process has begun, and with it a life. No number of an earlier one of its lives that anybody has heard of may be
+// given again: a change of the new life would be taken for one of the old.
 static void begin_life(sk_merging *merging, const sk_computer *computer, const look *now)
 {
     sk_actor self = sk_actor_make(computer->id, now->life);
@@ -105,10 +105,12 @@ static void begin_life(sk_merging *merging, const sk_computer *computer, const l
     bool heard = sk_loss_answered_in(merging->world, sk_clients_history(merging->world->clients), self);
     for (sk_node_id id = 1; id <= merging->world->computer_count; id++) {
         uint64_t known = sk_vector_get(&merging->wide[id], self);
-        heard |= id != computer->id && known > made && known != SK_RETIRED; // after a loss it may be one that is over: it begins another
+        // after a loss it may be one that is over: it begins another
+        heard |= id != computer->id && known > made && known != SK_RETIRED;
     }
     if (heard)
-        sk_world_fail(merging->world, SK_VERDICT_WRONG, "node %" PRIu32 " begins life %" PRIu64 " for the second time", computer->id, now->life);
+        sk_world_fail(merging->world, SK_VERDICT_WRONG, "node %" PRIu32 " begins life %" PRIu64 " for the second time",
+                      computer->id, now->life);
 }
 
 void sk_merging_look(sk_merging *merging, const sk_computer *computer)
@@ -130,7 +132,8 @@ void sk_merging_look(sk_merging *merging, const sk_computer *computer)
     // Whoever sent the chunk may have shown, and handed on, whatever anybody has.
     for (sk_node_id other = 1; other <= merging->world->computer_count; other++) {
         look theirs;
-        if (look_at(&merging->world->computers[other], &theirs)) sk_vector_join(&merging->wide[other], seen_of(&theirs));
+        if (look_at(&merging->world->computers[other], &theirs))
+            sk_vector_join(&merging->wide[other], seen_of(&theirs));
         if (other != id) sk_vector_join(&merging->wide[id], &merging->wide[other]);
     }
 }
@@ -153,8 +156,8 @@ uint32_t sk_merging_sight(sk_merging *merging, const sk_computer *computer)
     uint32_t last = merging->last[computer->id];
     if (last) {
         const sk_sight *before = &merging->sights[last - 1];
-        if (before->self == self && before->wall_min_ms == wall_min_ms && before->wall_max_ms == wall_max_ms && equal(&before->seen, seen_of(&now)) &&
-            equal(&before->wide, &merging->wide[computer->id]))
+        if (before->self == self && before->wall_min_ms == wall_min_ms && before->wall_max_ms == wall_max_ms &&
+            equal(&before->seen, seen_of(&now)) && equal(&before->wide, &merging->wide[computer->id]))
             return last;
     }
     if (merging->count == merging->capacity) {
@@ -188,10 +191,8 @@ bool sk_merging_founded(const sk_merging *merging, char *why, size_t size)
 static bool same(const look *one, const look *first, sk_node_id id, sk_node_id first_id, char *why, size_t size)
 {
     const char *wrong = NULL;
-    if (one->busy)
-        wrong = "is half way through a peer's state";
-    else if (sk_vector_compare(seen_of(one), seen_of(first)) != SK_ORDER_EQUAL)
-        wrong = "has not seen the same";
+    if (one->busy) wrong = "is half way through a peer's state";
+    else if (sk_vector_compare(seen_of(one), seen_of(first)) != SK_ORDER_EQUAL) wrong = "has not seen the same";
     else if (one->machine->ops->digest(one->machine) != first->machine->ops->digest(first->machine))
         wrong = "has seen the same and shows something else";
     if (wrong) snprintf(why, size, "node %" PRIu32 " %s as node %" PRIu32, id, wrong, first_id);
@@ -275,8 +276,10 @@ void sk_merging_note_held(sk_merging *merging, sk_node_id id)
 bool sk_merging_covers(const sk_merging *merging, const sk_computer *other, sk_node_id id)
 {
     look now;
-    if (!sk_computer_running(other) || sim_disk_under_way(other->platter) || !look_at(other, &now) || now.busy) return false;
-    return sk_vector_covers(seen_of(&now), &merging->held[id]) && sk_vector_covers(&merging->synced[other->id].vector, &merging->held[id]);
+    if (!sk_computer_running(other) || sim_disk_under_way(other->platter) || !look_at(other, &now) || now.busy)
+        return false;
+    return sk_vector_covers(seen_of(&now), &merging->held[id]) &&
+           sk_vector_covers(&merging->synced[other->id].vector, &merging->held[id]);
 }
 
 bool sk_merging_is_elsewhere(const sk_merging *merging, sk_node_id id, sk_dot dot)
@@ -285,7 +288,9 @@ bool sk_merging_is_elsewhere(const sk_merging *merging, sk_node_id id, sk_dot do
         const sk_computer *computer = &merging->world->computers[other];
         look now;
         if (other == id || !sk_computer_running(computer) || sim_disk_under_way(computer->platter)) continue;
-        if (look_at(computer, &now) && sk_vector_has(seen_of(&now), dot) && sk_vector_has(&merging->synced[other].vector, dot)) return true;
+        if (look_at(computer, &now) && sk_vector_has(seen_of(&now), dot) &&
+            sk_vector_has(&merging->synced[other].vector, dot))
+            return true;
     }
     return false;
 }

@@ -1,7 +1,8 @@
-// The simulator's look into a mergeable space (crdt, causal): what each node's replica has seen, and what it may show beyond that.
+// The simulator's look into a mergeable space (crdt, causal): what each node's replica has seen, and what it may show
+// beyond that.
 //
-// `seen` is the replica's own vector. `wide` is an upper bound of what its state may reflect: a walk that is half merged shows changes
-// that `seen` does not say yet, even over a restart. It only grows.
+// `seen` is the replica's own vector. `wide` is an upper bound of what its state may reflect: a walk that is half
+// merged shows changes that `seen` does not say yet, even over a restart. It only grows.
 #ifndef SIM_MERGING_H
 #define SIM_MERGING_H
 
@@ -14,7 +15,8 @@
 typedef struct sk_sight {
     sk_actor self;
     sk_vector seen, wide;
-    uint64_t wall_min_ms, wall_max_ms; // what the node may take for the time of day: the true one, and what its own clock shows
+    // what the node may take for the time of day: the true one, and what its own clock shows
+    uint64_t wall_min_ms, wall_max_ms;
 } sk_sight;
 
 typedef struct sk_merging sk_merging;
@@ -24,7 +26,8 @@ void sk_merging_close(sk_merging *merging);
 
 // The computer has turned, or says something: `wide` follows.
 void sk_merging_look(sk_merging *merging, const sk_computer *computer);
-// A sight of now; 0: its space is not there. Never freed before the end. The same number as before when nothing has changed since.
+// A sight of now; 0: its space is not there. Never freed before the end. The same number as before when nothing has
+// changed since.
 uint32_t sk_merging_sight(sk_merging *merging, const sk_computer *computer);
 const sk_sight *sk_merging_sight_at(const sk_merging *merging, uint32_t sight);
 
@@ -37,8 +40,8 @@ bool sk_merging_alone(const sk_merging *merging, const sk_computer *computer);
 // Its node in its present life; 0: its space is not there.
 sk_actor sk_merging_actor(const sk_computer *computer);
 
-// Does anybody else know more of its present life than it does itself? It is a backup's, and its clock chose a life that is over for the
-// others: what it writes before it notices may be lost (docs/crdt.md).
+// Does anybody else know more of its present life than it does itself? It is a backup's, and its clock chose a life
+// that is over for the others: what it writes before it notices may be lost (docs/crdt.md).
 bool sk_merging_is_bygone(const sk_merging *merging, const sk_computer *computer);
 
 // ---- What a node held, for those who take from it ----

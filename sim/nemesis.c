@@ -46,11 +46,12 @@ sk_node_id sk_nemesis_leader_or_some(sk_nemesis *nemesis)
     return leader ? leader : sk_nemesis_some(nemesis);
 }
 
-void sk_nemesis_mend_later(sk_nemesis *nemesis, enum sk_fault fault, uint32_t argument, uint64_t token,
-                       sk_ns wait)
+void sk_nemesis_mend_later(sk_nemesis *nemesis, enum sk_fault fault, uint32_t argument, uint64_t token, sk_ns wait)
 {
-    bool slows = sk_fault_domain_of(fault) == SK_DOMAIN_DISK || fault == SK_FAULT_SLOW_CPU || fault == SK_FAULT_STOP_CLEAN;
-    if (slows) sk_computer_trouble(&nemesis->world->computers[argument], nemesis->world->now + wait + 12 * SK_S); // a sync that began slow ends slow
+    bool slows =
+        sk_fault_domain_of(fault) == SK_DOMAIN_DISK || fault == SK_FAULT_SLOW_CPU || fault == SK_FAULT_STOP_CLEAN;
+    // a sync that began slow ends slow
+    if (slows) sk_computer_trouble(&nemesis->world->computers[argument], nemesis->world->now + wait + 12 * SK_S);
     sk_world_push(nemesis->world, nemesis->world->now + wait, SK_WORLD_MEND, fault, argument, token, NULL);
 }
 
@@ -61,15 +62,11 @@ static bool strike(sk_nemesis *nemesis, enum sk_fault fault)
     if (!sk_fault_strikes(fault)) return false;
     if (sk_fault_class_of(fault) == SK_CLASS_OPERATOR) return sk_nemesis_strike_operator(nemesis, fault);
     switch (sk_fault_domain_of(fault)) {
-    case SK_DOMAIN_NETWORK:
-        return sk_nemesis_strike_network(nemesis, fault);
-    case SK_DOMAIN_DISK:
-        return sk_nemesis_strike_disk(nemesis, fault);
+    case SK_DOMAIN_NETWORK: return sk_nemesis_strike_network(nemesis, fault);
+    case SK_DOMAIN_DISK: return sk_nemesis_strike_disk(nemesis, fault);
     case SK_DOMAIN_PROCESS:
-    case SK_DOMAIN_CLOCK:
-        return sk_nemesis_strike_process(nemesis, fault);
-    case SK_DOMAIN_CLIENT:
-        break;
+    case SK_DOMAIN_CLOCK: return sk_nemesis_strike_process(nemesis, fault);
+    case SK_DOMAIN_CLIENT: break;
     }
     return false;
 }
@@ -86,7 +83,8 @@ static bool strike_counted(sk_nemesis *nemesis, uint32_t number, enum sk_fault f
     uint32_t before = world->chronicle ? sk_chronicle_events(world->chronicle) : 0;
     if (!strike(nemesis, fault)) return false;
     SK_TRACE(&world->trace, "fault %s (%" PRIu32 ")", sk_fault_name(fault), number);
-    if (world->chronicle) sk_chronicle_mark(world->chronicle, SK_MARK_FAULT, number, before, "%s", sk_fault_name(fault));
+    if (world->chronicle)
+        sk_chronicle_mark(world->chronicle, SK_MARK_FAULT, number, before, "%s", sk_fault_name(fault));
     sk_trace_mix(&world->trace, SK_WORLD_FAULT, (uint64_t)fault, UINT64_MAX);
     sk_world_count(world, fault);
     return true;
@@ -143,7 +141,8 @@ static void push_planned(sk_nemesis *nemesis)
     const sk_world *world = nemesis->world;
     for (uint32_t i = 0; i < world->plan->count; i++) {
         if (world->plan->list[i].phase != nemesis->phase) continue;
-        sk_world_push(nemesis->world, world->now + world->plan->list[i].offset, SK_WORLD_FAULT, 0, i, nemesis->phase, NULL);
+        sk_world_push(nemesis->world, world->now + world->plan->list[i].offset, SK_WORLD_FAULT, 0, i, nemesis->phase,
+                      NULL);
     }
 }
 
@@ -195,7 +194,8 @@ static void on_mend(sk_nemesis *nemesis, enum sk_fault fault, uint32_t argument,
     if (disk) mend_disk(nemesis, computer);
     bool slow = fault == SK_FAULT_DISK_SLOW || fault == SK_FAULT_DISK_SYNC_STALL;
     bool restart = fault == SK_FAULT_CRASH_LOOP || fault == SK_FAULT_STOP_CLEAN;
-    // A disk that does again what it is asked needs nobody: but somebody who does not wait for that starts the node anew.
+    // A disk that does again what it is asked needs nobody: but somebody who does not wait for that starts the node
+    // anew.
     if (disk && !slow) restart = sk_prng_chance(&nemesis->prng, 1, 4);
     if (restart && same_life && !world->healed)
         sk_nemesis_kill(nemesis, computer, sk_prng_chance(&nemesis->prng, 1, 2));
@@ -203,12 +203,10 @@ static void on_mend(sk_nemesis *nemesis, enum sk_fault fault, uint32_t argument,
 
 void sk_nemesis_event(sk_nemesis *nemesis, const sk_heap_event *event)
 {
-    if (event->kind == SK_WORLD_MEND)
-        on_mend(nemesis, (enum sk_fault)event->a, event->b, event->c);
+    if (event->kind == SK_WORLD_MEND) on_mend(nemesis, (enum sk_fault)event->a, event->b, event->c);
     else if (nemesis->storm && event->c == nemesis->phase && nemesis->world->plan)
         on_planned(nemesis, &nemesis->world->plan->list[event->b]);
-    else if (nemesis->storm && event->c == nemesis->phase)
-        on_fault(nemesis);
+    else if (nemesis->storm && event->c == nemesis->phase) on_fault(nemesis);
 }
 
 void sk_nemesis_storm(sk_nemesis *nemesis, bool storm)
@@ -221,10 +219,8 @@ void sk_nemesis_storm(sk_nemesis *nemesis, bool storm)
     sk_clients_calm(world->clients, !storm);
     if (!storm) return;
     sk_ns wait = sk_swarm_around(&nemesis->prng, world->swarm.fault_mean);
-    if (world->plan)
-        push_planned(nemesis);
-    else
-        sk_world_push(world, world->now + wait, SK_WORLD_FAULT, 0, 0, nemesis->phase, NULL);
+    if (world->plan) push_planned(nemesis);
+    else sk_world_push(world, world->now + wait, SK_WORLD_FAULT, 0, 0, nemesis->phase, NULL);
 }
 
 static bool is_halted(const sk_computer *computer)
@@ -269,7 +265,6 @@ void sk_nemesis_heal(sk_nemesis *nemesis)
         if (!computer->node && !computer->gone) sk_computer_restart_at(computer, world->now + 10 * SK_MS);
     }
     if (world->plant == SK_PLANT_DEAF) {
-        for (sk_node_id id = 2; id <= world->computer_count; id++)
-            sk_network_block(world->network, id, 1, true);
+        for (sk_node_id id = 2; id <= world->computer_count; id++) sk_network_block(world->network, id, 1, true);
     }
 }

@@ -44,7 +44,8 @@ static bool zero_file(sk_computer *computer, const char *name)
     return true;
 }
 
-// Whole files: damage that leaves nothing in its place, or what belongs elsewhere. The node is to know it, whatever it was.
+// Whole files: damage that leaves nothing in its place, or what belongs elsewhere. The node is to know it, whatever it
+// was.
 static bool takes_whole_file(enum sk_fault fault)
 {
     return fault == SK_FAULT_DISK_CUT || fault == SK_FAULT_DISK_SWAP_FILES || fault == SK_FAULT_DISK_LOSE_FILE ||
@@ -64,8 +65,8 @@ static bool damage_file(sk_nemesis *nemesis, enum sk_fault fault, sk_computer *c
     while (used && !bytes.data[used - 1]) used--;
     if (!used || !is_damageable(name, fault)) return false;
     uint64_t at = sk_prng_below(&nemesis->prng, used);
-    SK_TRACE(&nemesis->world->trace, "disk %" PRIu32 ": %s, %s at %" PRIu64 " of %zu", computer->id, sk_fault_name(fault),
-             name, at, used);
+    SK_TRACE(&nemesis->world->trace, "disk %" PRIu32 ": %s, %s at %" PRIu64 " of %zu", computer->id,
+             sk_fault_name(fault), name, at, used);
     sk_atlas_damaged(computer);
     switch (fault) {
     case SK_FAULT_DISK_BIT_FLIP:
@@ -79,13 +80,14 @@ static bool damage_file(sk_nemesis *nemesis, enum sk_fault fault, sk_computer *c
         return sim_disk_move_sector(computer->platter, name, at, sk_prng_below(&nemesis->prng, used), true);
     case SK_FAULT_DISK_COPY_SECTOR:
         return sim_disk_move_sector(computer->platter, name, at, sk_prng_below(&nemesis->prng, used), false);
-    case SK_FAULT_DISK_SWAP_FILES: return sim_disk_swap(computer->platter, name, other_of(nemesis, computer->platter, name));
-    default:
-        return sim_disk_cut(computer->platter, name, at);
+    case SK_FAULT_DISK_SWAP_FILES:
+        return sim_disk_swap(computer->platter, name, other_of(nemesis, computer->platter, name));
+    default: return sim_disk_cut(computer->platter, name, at);
     }
 }
 
-// Who holds most besides the damaged one goes away for a while: the damaged one meets first those who had been away themselves.
+// Who holds most besides the damaged one goes away for a while: the damaged one meets first those who had been away
+// themselves.
 static void send_away_who_knows(sk_nemesis *nemesis, const sk_computer *damaged)
 {
     sk_world *world = nemesis->world;
@@ -155,15 +157,14 @@ bool sk_nemesis_strike_disk(sk_nemesis *nemesis, enum sk_fault fault)
         sk_computer_trouble(computer, until + 2 * SK_S);
         return true;
     }
-    case SK_FAULT_DISK_WRITE_ERROR:
-        return fail_requests(nemesis, fault, computer, BIT(WRITE), SK_EIO);
-    case SK_FAULT_DISK_SYNC_ERROR:
-        return fail_requests(nemesis, fault, computer, BIT(SYNC) | BIT(SYNC_FOLDER), SK_EIO);
+    case SK_FAULT_DISK_WRITE_ERROR: return fail_requests(nemesis, fault, computer, BIT(WRITE), SK_EIO);
+    case SK_FAULT_DISK_SYNC_ERROR: return fail_requests(nemesis, fault, computer, BIT(SYNC) | BIT(SYNC_FOLDER), SK_EIO);
     case SK_FAULT_DISK_OPEN_ERROR: // no file descriptors left; at a start it is damage, as a failed read is
         if (!computer->node) return false;
         return fail_requests(nemesis, fault, computer, BIT(CREATE) | BIT(OPEN) | BIT(SYNC_FOLDER), SK_EMFILE);
     case SK_FAULT_DISK_NAME_ERROR:
-        return fail_requests(nemesis, fault, computer, BIT(RENAME) | BIT(UNLINK) | BIT(SYNC_FOLDER) | BIT(MAKE_FOLDER), SK_EIO);
+        return fail_requests(nemesis, fault, computer, BIT(RENAME) | BIT(UNLINK) | BIT(SYNC_FOLDER) | BIT(MAKE_FOLDER),
+                             SK_EIO);
     case SK_FAULT_DISK_QUOTA: // no room for this one, though there is room
         return fail_requests(nemesis, fault, computer, BIT(WRITE) | BIT(CREATE) | BIT(TRUNCATE), SK_ENOSPC);
     case SK_FAULT_DISK_READ_ERROR: // a read that fails at start is damage: that is the atlas's to allow
@@ -171,16 +172,15 @@ bool sk_nemesis_strike_disk(sk_nemesis *nemesis, enum sk_fault fault)
         return fail_requests(nemesis, fault, computer, BIT(READ), SK_EIO);
     case SK_FAULT_DISK_READ_ONLY: // remounted by a kernel that has seen enough
         sim_disk_rule(computer->platter, SIM_DISK_FAIL,
-                      BIT(WRITE) | BIT(SYNC) | BIT(CREATE) | BIT(TRUNCATE) | BIT(RENAME) | BIT(UNLINK) | BIT(SYNC_FOLDER), 1,
-                      SIM_DISK_FOREVER, SK_EIO);
+                      BIT(WRITE) | BIT(SYNC) | BIT(CREATE) | BIT(TRUNCATE) | BIT(RENAME) | BIT(UNLINK) |
+                          BIT(SYNC_FOLDER),
+                      1, SIM_DISK_FOREVER, SK_EIO);
         mend_requests_later(nemesis, fault, computer);
         return true;
     case SK_FAULT_DISK_FULL:
         knobs->capacity = sim_disk_used(computer->platter) + sk_prng_below(&nemesis->prng, 20000);
         mend_requests_later(nemesis, fault, computer);
         return true;
-    default:
-        return damage_files(nemesis, fault, computer);
+    default: return damage_files(nemesis, fault, computer);
     }
 }
-

@@ -1,7 +1,9 @@
-// Faults that only a mergeable space has to bear (see sim/nemesis.h): nodes that are away for weeks, and old backups put back.
+// Faults that only a mergeable space has to bear (see sim/nemesis.h): nodes that are away for weeks, and old backups
+// put back.
 //
-// The quorum spaces of a run (the system's and the default one) are not made for old backups: a node that forgot a vote could give it
-// twice. So one is put back only while nothing has happened in them since it was taken: the same leaders in the same terms, no new entry.
+// The quorum spaces of a run (the system's and the default one) are not made for old backups: a node that forgot a vote
+// could give it twice. So one is put back only while nothing has happened in them since it was taken: the same leaders
+// in the same terms, no new entry.
 #include "sim/nemesis_private.h"
 
 #include "sim/clients.h"
@@ -29,7 +31,8 @@ static bool sleep_for_weeks(sk_nemesis *nemesis, sk_computer *computer)
     sk_world *world = nemesis->world;
     sk_ns length = week / 7 * sk_prng_between(&nemesis->prng, 3, 42), hold = SK_S + 4 * sk_nemesis_hold(nemesis);
     bool off = sk_prng_chance(&nemesis->prng, 1, 2), clock_stood = sk_prng_chance(&nemesis->prng, 1, 4);
-    clock_stood &= !world->swarm.fault[SK_FAULT_RESTORE] && sk_nemesis_may_mislead(nemesis, computer); // see sim/swarm.c
+    // see sim/swarm.c
+    clock_stood &= !world->swarm.fault[SK_FAULT_RESTORE] && sk_nemesis_may_mislead(nemesis, computer);
     if (world->computer_count < 2 || !computer->node || nemesis->asleep >> computer->id & 1) return false;
     nemesis->asleep |= 1u << computer->id;
     if (off) sk_computer_kill(computer, sk_prng_chance(&nemesis->prng, 1, 2));
@@ -62,7 +65,8 @@ static bool quorum_stands(const sk_world *world, uint64_t last[2], uint64_t epoc
         for (size_t i = 0; i < count; i++) {
             sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
             if (facts.id > SK_SPACE_DEFAULT) continue;
-            bool settled = facts.status.leader && !facts.status.recovering && facts.status.committed == facts.status.last;
+            bool settled =
+                facts.status.leader && !facts.status.recovering && facts.status.committed == facts.status.last;
             if (id == 1) {
                 last[facts.id] = facts.status.last;
                 epoch[facts.id] = facts.status.epoch;
@@ -80,8 +84,8 @@ void sk_nemesis_back_up(sk_nemesis *nemesis)
     sk_nemesis_backup *backup = &nemesis->backup;
     uint64_t last[2], epoch[2];
     if (!world->swarm.fault[SK_FAULT_RESTORE] || !quorum_stands(world, last, epoch)) return;
-    bool current = backup->disk && last[0] == backup->last[0] && last[1] == backup->last[1] && epoch[0] == backup->epoch[0] &&
-                   epoch[1] == backup->epoch[1];
+    bool current = backup->disk && last[0] == backup->last[0] && last[1] == backup->last[1] &&
+                   epoch[0] == backup->epoch[0] && epoch[1] == backup->epoch[1];
     if (current && world->now - backup->taken < 20 * SK_S) return;
     if (!backup->of) backup->of = sk_nemesis_some(nemesis);
     const sk_computer *computer = &world->computers[backup->of];

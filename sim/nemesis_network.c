@@ -89,10 +89,8 @@ static void cut_random(sk_nemesis *nemesis, const cut *made, bool one_way)
     for (sk_node_id a = 1; a <= nemesis->world->computer_count; a++) {
         for (sk_node_id b = 1; b <= nemesis->world->computer_count; b++) {
             if (a == b || !sk_prng_chance(&nemesis->prng, 1, 3)) continue;
-            if (one_way)
-                cut_one_way(made, a, b);
-            else
-                cut_both(made, a, b);
+            if (one_way) cut_one_way(made, a, b);
+            else cut_both(made, a, b);
         }
     }
 }
@@ -101,24 +99,12 @@ static void partition(sk_nemesis *nemesis, enum sk_fault fault)
 {
     cut made = cut_begin(nemesis);
     switch (fault) {
-    case SK_FAULT_NET_ISOLATE:
-        isolate(nemesis, &made, sk_nemesis_some(nemesis));
-        break;
-    case SK_FAULT_NET_LEADER:
-        isolate(nemesis, &made, sk_nemesis_leader_or_some(nemesis));
-        break;
-    case SK_FAULT_NET_HALVES:
-        cut_halves(nemesis, &made);
-        break;
-    case SK_FAULT_NET_BRIDGE:
-        cut_bridge(nemesis, &made);
-        break;
-    case SK_FAULT_NET_RING:
-        cut_ring(nemesis, &made);
-        break;
-    case SK_FAULT_NET_RANDOM:
-        cut_random(nemesis, &made, false);
-        break;
+    case SK_FAULT_NET_ISOLATE: isolate(nemesis, &made, sk_nemesis_some(nemesis)); break;
+    case SK_FAULT_NET_LEADER: isolate(nemesis, &made, sk_nemesis_leader_or_some(nemesis)); break;
+    case SK_FAULT_NET_HALVES: cut_halves(nemesis, &made); break;
+    case SK_FAULT_NET_BRIDGE: cut_bridge(nemesis, &made); break;
+    case SK_FAULT_NET_RING: cut_ring(nemesis, &made); break;
+    case SK_FAULT_NET_RANDOM: cut_random(nemesis, &made, false); break;
     case SK_FAULT_NET_ONE_WAY:
         made.silent = true; // the other direction works on
         cut_random(nemesis, &made, true);
@@ -129,8 +115,7 @@ static void partition(sk_nemesis *nemesis, enum sk_fault fault)
         isolate(nemesis, &made, nemesis->flapping);
         sk_nemesis_mend_later(nemesis, fault, 0, nemesis->partition, sk_prng_between(&nemesis->prng, 10 * SK_MS, SK_S));
         return;
-    default:
-        SK_UNREACHABLE();
+    default: SK_UNREACHABLE();
     }
     sk_nemesis_mend_later(nemesis, fault, 0, nemesis->partition, sk_nemesis_hold(nemesis));
 }
@@ -146,7 +131,7 @@ void sk_nemesis_flap(sk_nemesis *nemesis)
     nemesis->flaps = left;
     if (left % 2) isolate(nemesis, &made, nemesis->flapping);
     sk_nemesis_mend_later(nemesis, SK_FAULT_NET_FLAP, 0, nemesis->partition,
-               sk_prng_between(&nemesis->prng, 10 * SK_MS, SK_S));
+                          sk_prng_between(&nemesis->prng, 10 * SK_MS, SK_S));
 }
 
 static void clog_one(sk_nemesis *nemesis, sk_node_id from, sk_node_id to, sk_ns length)
@@ -175,27 +160,18 @@ static bool worsen(sk_nemesis *nemesis, enum sk_fault fault, sk_node_id from, sk
     sk_prng *prng = &nemesis->prng;
     sk_network_way *way = sk_network_way_of(nemesis->world->network, from, to);
     switch (fault) {
-    case SK_FAULT_NET_SLOW_LINK:
-        way->extra = sk_prng_between(prng, 5 * SK_MS, 500 * SK_MS);
-        break;
-    case SK_FAULT_NET_BANDWIDTH:
-        way->bandwidth = bandwidths[sk_prng_below(prng, 4)];
-        break;
-    case SK_FAULT_NET_CAPACITY:
-        way->capacity = (uint32_t)sk_prng_between(prng, 2, 20);
-        break;
-    case SK_FAULT_NET_MTU:
-        way->mtu = sizes[sk_prng_below(prng, 3)];
-        break;
-    default:
-        SK_UNREACHABLE();
+    case SK_FAULT_NET_SLOW_LINK: way->extra = sk_prng_between(prng, 5 * SK_MS, 500 * SK_MS); break;
+    case SK_FAULT_NET_BANDWIDTH: way->bandwidth = bandwidths[sk_prng_below(prng, 4)]; break;
+    case SK_FAULT_NET_CAPACITY: way->capacity = (uint32_t)sk_prng_between(prng, 2, 20); break;
+    case SK_FAULT_NET_MTU: way->mtu = sizes[sk_prng_below(prng, 3)]; break;
+    default: SK_UNREACHABLE();
     }
     sk_nemesis_mend_later(nemesis, fault, from * 256 + to, 0, sk_nemesis_hold(nemesis));
     return true;
 }
 
-// Frames of one kind are lost between one node and the others, or between all. Forwarded requests and snapshots only in runs where
-// they may suffer at all.
+// Frames of one kind are lost between one node and the others, or between all. Forwarded requests and snapshots only in
+// runs where they may suffer at all.
 static bool lose_kind(sk_nemesis *nemesis)
 {
     sk_world *world = nemesis->world;
@@ -233,22 +209,14 @@ bool sk_nemesis_strike_network(sk_nemesis *nemesis, enum sk_fault fault)
     sk_node_id a = sk_nemesis_some(nemesis), b = sk_nemesis_some(nemesis);
     if (a == b) b = b % world->computer_count + 1;
     switch (fault) {
-    case SK_FAULT_NET_CLOG:
-        clog_one(nemesis, a, b, sk_nemesis_hold(nemesis));
-        return true;
-    case SK_FAULT_NET_SWIZZLE:
-        swizzle(nemesis);
-        return true;
+    case SK_FAULT_NET_CLOG: clog_one(nemesis, a, b, sk_nemesis_hold(nemesis)); return true;
+    case SK_FAULT_NET_SWIZZLE: swizzle(nemesis); return true;
     case SK_FAULT_NET_SLOW_LINK:
     case SK_FAULT_NET_BANDWIDTH:
     case SK_FAULT_NET_CAPACITY:
-    case SK_FAULT_NET_MTU:
-        return worsen(nemesis, fault, a, b);
-    case SK_FAULT_NET_BY_KIND:
-        return lose_kind(nemesis);
-    case SK_FAULT_NET_RESET:
-        sk_network_break(world->network, a, b, world->swarm.notice_max);
-        return true;
+    case SK_FAULT_NET_MTU: return worsen(nemesis, fault, a, b);
+    case SK_FAULT_NET_BY_KIND: return lose_kind(nemesis);
+    case SK_FAULT_NET_RESET: sk_network_break(world->network, a, b, world->swarm.notice_max); return true;
     case SK_FAULT_NET_HALF_OPEN:
         sk_network_refuse(world->network, a, b, world->now + sk_nemesis_hold(nemesis));
         sk_network_break(world->network, a, b, SK_NEVER);
@@ -257,9 +225,6 @@ bool sk_nemesis_strike_network(sk_nemesis *nemesis, enum sk_fault fault)
         sk_network_refuse(world->network, a, b, world->now + sk_nemesis_hold(nemesis));
         sk_network_break(world->network, a, b, world->swarm.notice_max);
         return true;
-    default:
-        partition(nemesis, fault);
-        return true;
+    default: partition(nemesis, fault); return true;
     }
 }
-

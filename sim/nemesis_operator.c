@@ -1,11 +1,13 @@
-// What people do to a node's directory (see sim/nemesis.h): its disk is lost and the node founded again with its number; an old backup of it is
-// put back; it is moved to another disk by copying; and the directory that was there before is started after all.
+// What people do to a node's directory (see sim/nemesis.h): its disk is lost and the node founded again with its
+// number; an old backup of it is put back; it is moved to another disk by copying; and the directory that was there
+// before is started after all.
 //
-// Two directories of one number never run at once here: they take turns, as often as it happens, and what each has forgotten by then is what a
-// process forgets that ends. All may be restarted with it, in any order, so that those who know least may be alone for a while.
+// Two directories of one number never run at once here: they take turns, as often as it happens, and what each has
+// forgotten by then is what a process forgets that ends. All may be restarted with it, in any order, so that those who
+// know least may be alone for a while.
 //
-// Such a run must end well. So a node's directory is only touched while those of a majority of the others are whole: never replaced, or back in
-// their seats and refilled (sim/atlas.c).
+// Such a run must end well. So a node's directory is only touched while those of a majority of the others are whole:
+// never replaced, or back in their seats and refilled (sim/atlas.c).
 #include "sim/nemesis_private.h"
 
 #include "base/assert.h"
@@ -16,17 +18,21 @@ static bool may_touch(const sk_world *world, const sk_computer *computer)
 {
     uint32_t whole = 0;
     if (world->healed || world->computer_count < 3) return false;
-    for (sk_node_id id = 1; id <= world->computer_count; id++) whole += id != computer->id && !world->computers[id].damaged_boot;
+    for (sk_node_id id = 1; id <= world->computer_count; id++)
+        whole += id != computer->id && !world->computers[id].damaged_boot;
     return whole > world->computer_count / 2;
 }
 
 void sk_nemesis_keep_backup(sk_nemesis *nemesis)
 {
     sk_nemesis_shelf *shelf = &nemesis->shelf;
-    if (!nemesis->world->swarm.fault[SK_FAULT_OPERATOR_BACKUP] || (shelf->backup && !sk_prng_chance(&nemesis->prng, 1, 8))) return;
+    if (!nemesis->world->swarm.fault[SK_FAULT_OPERATOR_BACKUP] ||
+        (shelf->backup && !sk_prng_chance(&nemesis->prng, 1, 8)))
+        return;
     if (shelf->backup) sim_disk_close(shelf->backup);
     shelf->backup_of = sk_nemesis_some(nemesis);
-    shelf->backup = sim_disk_crash_image(nemesis->world->computers[shelf->backup_of].platter, sk_prng_split(&nemesis->prng));
+    shelf->backup =
+        sim_disk_crash_image(nemesis->world->computers[shelf->backup_of].platter, sk_prng_split(&nemesis->prng));
 }
 
 // Whose directory it would be; 0: nothing can be done.

@@ -1,5 +1,5 @@
-// What the parts of the nemesis share: nemesis.c draws and mends, nemesis_network.c, nemesis_disk.c and nemesis_process.c
-// strike.
+// What the parts of the nemesis share: nemesis.c draws and mends, nemesis_network.c, nemesis_disk.c and
+// nemesis_process.c strike.
 #ifndef SIM_NEMESIS_PRIVATE_H
 #define SIM_NEMESIS_PRIVATE_H
 
@@ -24,7 +24,7 @@ typedef struct sk_nemesis_shelf {
 struct sk_nemesis {
     sk_world *world;
     sk_prng prng;
-    uint64_t phase;     // of the FAULT events that count
+    uint64_t phase; // of the FAULT events that count
     sk_ns phase_began;
     uint32_t looks;     // for something to break, so far
     uint64_t partition; // the newest; its MEND ends it
@@ -33,7 +33,7 @@ struct sk_nemesis {
     sim_disk_config knobs; // as drawn, to come back to
     uint32_t stopped;      // crash-stop: ended for good
     bool storm;
-    uint32_t asleep;  // bits by id: nodes that are away for weeks
+    uint32_t asleep; // bits by id: nodes that are away for weeks
     sk_nemesis_backup backup;
     sk_nemesis_shelf shelf;
     sim_disk *older; // planted bug: what a computer's disk held some time ago
@@ -52,12 +52,12 @@ bool sk_nemesis_strike_process(sk_nemesis *nemesis, enum sk_fault fault);
 
 void sk_nemesis_unblock(sk_nemesis *nemesis); // the newest partition ends
 void sk_nemesis_mend_way(sk_nemesis *nemesis, enum sk_fault fault, sk_node_id from, sk_node_id to);
-void sk_nemesis_flap(sk_nemesis *nemesis);    // the flapping one goes on
-// The process dies, by power or not, and starts again later (not in a crash-stop run, where at most a minority dies). False: it
-// does not run, or may not die.
+void sk_nemesis_flap(sk_nemesis *nemesis); // the flapping one goes on
+// The process dies, by power or not, and starts again later (not in a crash-stop run, where at most a minority dies).
+// False: it does not run, or may not die.
 bool sk_nemesis_kill(sk_nemesis *nemesis, sk_computer *computer, bool power);
 bool sk_nemesis_may_mislead(const sk_nemesis *nemesis, const sk_computer *computer); // its wall clock may become wrong
-void sk_nemesis_forget_disk(sk_nemesis *nemesis); // a planted bug
+void sk_nemesis_forget_disk(sk_nemesis *nemesis);                                    // a planted bug
 
 // nemesis_operator.c: what people do to a node's directory.
 bool sk_nemesis_strike_operator(sk_nemesis *nemesis, enum sk_fault fault); // begins: it follows some time later

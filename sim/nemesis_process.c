@@ -18,8 +18,8 @@ void sk_nemesis_forget_disk(sk_nemesis *nemesis)
     if (nemesis->world->plant != SK_PLANT_FORGET_DISK) return;
     if (!nemesis->older) {
         nemesis->older_of = sk_nemesis_some(nemesis);
-        nemesis->older = sim_disk_crash_image(nemesis->world->computers[nemesis->older_of].platter,
-                                              sk_prng_split(&nemesis->prng));
+        nemesis->older =
+            sim_disk_crash_image(nemesis->world->computers[nemesis->older_of].platter, sk_prng_split(&nemesis->prng));
         return;
     }
     sk_computer *computer = &nemesis->world->computers[nemesis->older_of];
@@ -114,15 +114,14 @@ static bool omit(sk_nemesis *nemesis, enum sk_fault fault, sk_computer *computer
     for (sk_node_id id = 1; id <= world->computer_count; id++)
         omitting += world->computers[id].omit_send || world->computers[id].omit_receive;
     if (omitting >= (world->computer_count - 1) / 2) return false;
-    if (fault == SK_FAULT_SEND_OMISSION)
-        computer->omit_send = rate;
-    else
-        computer->omit_receive = rate;
+    if (fault == SK_FAULT_SEND_OMISSION) computer->omit_send = rate;
+    else computer->omit_receive = rate;
     sk_nemesis_mend_later(nemesis, fault, computer->id, 0, 4 * sk_nemesis_hold(nemesis));
     return true;
 }
 
-// A majority of the clocks is right, and has been for long enough to be heard of: more cannot be asked of who has nothing but clocks to go by.
+// A majority of the clocks is right, and has been for long enough to be heard of: more cannot be asked of who has
+// nothing but clocks to go by.
 bool sk_nemesis_may_mislead(const sk_nemesis *nemesis, const sk_computer *computer)
 {
     const sk_world *world = nemesis->world;
@@ -141,12 +140,15 @@ static bool mislead(sk_nemesis *nemesis, enum sk_fault fault, sk_computer *compu
     const int64_t year_ms = 31557600000, now_ms = (int64_t)sk_world_wall_ms(nemesis->world);
     sk_prng *prng = &nemesis->prng;
     if (!sk_nemesis_may_mislead(nemesis, computer)) return false;
-    if (fault == SK_FAULT_CLOCK_WALL_STROBE) computer->wall_strobe_ms = (int64_t)1 << sk_prng_between(prng, 2, 18); // 4 ms to 262 s
+    // 4 ms to 262 s
+    if (fault == SK_FAULT_CLOCK_WALL_STROBE) computer->wall_strobe_ms = (int64_t)1 << sk_prng_between(prng, 2, 18);
     if (fault == SK_FAULT_CLOCK_WALL_JUMP) computer->wall_error_ms = (int64_t)sk_prng_below(prng, 7200000) - 3600000;
     if (fault == SK_FAULT_CLOCK_WALL_1970) computer->wall_error_ms = -now_ms;
     if (fault == SK_FAULT_CLOCK_WALL_FAR)
-        computer->wall_error_ms = (int64_t)sk_prng_below(prng, 136) * year_ms + (int64_t)sk_prng_below(prng, (uint64_t)year_ms) - now_ms;
-    if (sk_prng_chance(prng, 4, 5)) sk_nemesis_mend_later(nemesis, fault, computer->id, 0, 4 * sk_nemesis_hold(nemesis));
+        computer->wall_error_ms =
+            (int64_t)sk_prng_below(prng, 136) * year_ms + (int64_t)sk_prng_below(prng, (uint64_t)year_ms) - now_ms;
+    if (sk_prng_chance(prng, 4, 5))
+        sk_nemesis_mend_later(nemesis, fault, computer->id, 0, 4 * sk_nemesis_hold(nemesis));
     bool from_start = fault != SK_FAULT_CLOCK_WALL_STROBE && sk_prng_chance(prng, 1, 3);
     if (from_start && may_restart(nemesis)) sk_nemesis_kill(nemesis, computer, true);
     return true;
@@ -158,15 +160,10 @@ bool sk_nemesis_strike_process(sk_nemesis *nemesis, enum sk_fault fault)
     sk_computer *computer = &world->computers[sk_nemesis_some(nemesis)];
     sk_computer *leader = &world->computers[sk_nemesis_leader_or_some(nemesis)];
     switch (fault) {
-    case SK_FAULT_KILL:
-        return sk_nemesis_kill(nemesis, computer, false);
-    case SK_FAULT_POWER:
-        return sk_nemesis_kill(nemesis, computer, true);
-    case SK_FAULT_KILL_LEADER:
-        return sk_nemesis_kill(nemesis, leader, sk_prng_chance(&nemesis->prng, 1, 2));
-    case SK_FAULT_POWER_ALL:
-        sk_nemesis_power_all(nemesis, down_time(nemesis));
-        return true;
+    case SK_FAULT_KILL: return sk_nemesis_kill(nemesis, computer, false);
+    case SK_FAULT_POWER: return sk_nemesis_kill(nemesis, computer, true);
+    case SK_FAULT_KILL_LEADER: return sk_nemesis_kill(nemesis, leader, sk_prng_chance(&nemesis->prng, 1, 2));
+    case SK_FAULT_POWER_ALL: sk_nemesis_power_all(nemesis, down_time(nemesis)); return true;
     case SK_FAULT_CRASH_LOOP:
         computer->crash_loops = (uint32_t)sk_prng_between(&nemesis->prng, 2, 8);
         return sk_nemesis_kill(nemesis, computer, sk_prng_chance(&nemesis->prng, 1, 2));
@@ -178,20 +175,12 @@ bool sk_nemesis_strike_process(sk_nemesis *nemesis, enum sk_fault fault)
         computer->stopping = true;
         sk_nemesis_mend_later(nemesis, fault, computer->id, computer->boots, 3 * SK_S); // or else it is killed
         return true;
-    case SK_FAULT_PAUSE:
-        sk_computer_pause(computer, sk_nemesis_hold(nemesis));
-        return true;
-    case SK_FAULT_PAUSE_LEADER:
-        sk_computer_pause(leader, sk_nemesis_hold(nemesis));
-        return true;
-    case SK_FAULT_PAUSE_ALL:
-        return pause_all(nemesis);
-    case SK_FAULT_SUSPEND:
-        suspend(nemesis, computer);
-        return true;
+    case SK_FAULT_PAUSE: sk_computer_pause(computer, sk_nemesis_hold(nemesis)); return true;
+    case SK_FAULT_PAUSE_LEADER: sk_computer_pause(leader, sk_nemesis_hold(nemesis)); return true;
+    case SK_FAULT_PAUSE_ALL: return pause_all(nemesis);
+    case SK_FAULT_SUSPEND: suspend(nemesis, computer); return true;
     case SK_FAULT_SEND_OMISSION:
-    case SK_FAULT_RECEIVE_OMISSION:
-        return omit(nemesis, fault, computer);
+    case SK_FAULT_RECEIVE_OMISSION: return omit(nemesis, fault, computer);
     case SK_FAULT_SLOW_CPU:
         computer->slow = sk_prng_between(&nemesis->prng, SK_MS, 30 * SK_MS);
         sk_nemesis_mend_later(nemesis, fault, computer->id, 0, sk_nemesis_hold(nemesis));
@@ -199,10 +188,8 @@ bool sk_nemesis_strike_process(sk_nemesis *nemesis, enum sk_fault fault)
     case SK_FAULT_CLOCK_WALL_JUMP:
     case SK_FAULT_CLOCK_WALL_STROBE:
     case SK_FAULT_CLOCK_WALL_1970:
-    case SK_FAULT_CLOCK_WALL_FAR:
-        return mislead(nemesis, fault, computer);
-    default:
-        return sk_nemesis_strike_loss(nemesis, fault);
+    case SK_FAULT_CLOCK_WALL_FAR: return mislead(nemesis, fault, computer);
+    default: return sk_nemesis_strike_loss(nemesis, fault);
     }
 }
 
@@ -210,7 +197,6 @@ void sk_nemesis_started(sk_nemesis *nemesis, sk_computer *computer)
 {
     if (!computer->crash_loops || nemesis->world->healed) return;
     computer->crash_loops--;
-    sk_world_push(nemesis->world, nemesis->world->now + sk_prng_below(&nemesis->prng, 60 * SK_MS),
-                  SK_WORLD_MEND, SK_FAULT_CRASH_LOOP, computer->id, computer->boots, NULL);
+    sk_world_push(nemesis->world, nemesis->world->now + sk_prng_below(&nemesis->prng, 60 * SK_MS), SK_WORLD_MEND,
+                  SK_FAULT_CRASH_LOOP, computer->id, computer->boots, NULL);
 }
-

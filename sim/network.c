@@ -26,7 +26,7 @@ typedef struct direction {
     sk_network_way way;
     sk_ns busy_until;   // by its bandwidth
     uint32_t under_way; // messages in the heap
-    message *old; // a message of some time ago, to be replayed
+    message *old;       // a message of some time ago, to be replayed
 } direction;
 
 typedef struct connection {
@@ -43,7 +43,7 @@ struct sk_network {
     sk_world *world;
     sk_prng prng;
     bool calm;
-    uint32_t event; // chronicle: the SEND of what is being posted
+    uint32_t event;                                         // chronicle: the SEND of what is being posted
     connection pairs[SK_VOTERS_MAX + 1][SK_VOTERS_MAX + 1]; // [lower][higher]
 };
 
@@ -147,8 +147,7 @@ static void post(sk_network *network, message *sent, bool ordered)
 static void damage(sk_network *network, message *sent)
 {
     const bool *on = network->world->swarm.fault;
-    bool cut =
-        on[SK_FAULT_NET_TRUNCATE] && (!on[SK_FAULT_NET_CORRUPT] || sk_prng_chance(&network->prng, 1, 2));
+    bool cut = on[SK_FAULT_NET_TRUNCATE] && (!on[SK_FAULT_NET_CORRUPT] || sk_prng_chance(&network->prng, 1, 2));
     if (cut) {
         sent->size = (size_t)sk_prng_below(&network->prng, sent->size);
         sk_world_count(network->world, SK_FAULT_NET_TRUNCATE);
@@ -177,7 +176,8 @@ static bool draw(sk_network *network, uint32_t of_a_million, enum sk_fault fault
 static void replay_old(sk_network *network, const connection *pair, direction *way, const message *sent)
 {
     if (way->old && way->old->generation == pair->generation) {
-        message *copy = message_make(pair, way->old->from, way->old->to, sk_slice_make(way->old->bytes, way->old->size));
+        message *copy =
+            message_make(pair, way->old->from, way->old->to, sk_slice_make(way->old->bytes, way->old->size));
         copy->event = way->old->event;
         post(network, copy, false);
     }
@@ -203,15 +203,14 @@ static bool omitted(sk_network *network, sk_node_id from, sk_node_id to, const s
 }
 
 static void send_honest(sk_network *network, const connection *pair, sk_node_id from, sk_node_id to,
-                       const sk_frame *frame, sk_slice bytes)
+                        const sk_frame *frame, sk_slice bytes)
 {
     const sk_swarm *swarm = &network->world->swarm;
     bool may_suffer = frame->kind == SK_FRAME_PROTOCOL || swarm->hostile_frames;
     bool ordered = true;
     if (omitted(network, from, to, frame)) return;
     message *sent = message_make(pair, from, to, bytes);
-    sk_plant_frame(network->world->plant, network->world, &network->prng, sent->bytes, sent->size,
-                   &sent->from);
+    sk_plant_frame(network->world->plant, network->world, &network->prng, sent->bytes, sent->size, &sent->from);
     if (sent->from == to) sent->from = from;
     if (sent->from != from) { // a planted bug: it claims to come from somebody else
         sent->generation = pair_of(network, sent->from, to)->generation;
@@ -233,8 +232,8 @@ static void send_honest(sk_network *network, const connection *pair, sk_node_id 
     post(network, sent, ordered);
 }
 
-static void send_frame(sk_network *network, const connection *pair, sk_node_id from, sk_node_id to, const sk_frame *frame,
-                       sk_slice bytes)
+static void send_frame(sk_network *network, const connection *pair, sk_node_id from, sk_node_id to,
+                       const sk_frame *frame, sk_slice bytes)
 {
     sk_world *world = network->world;
     if (!world->lie || from > world->liars) {
@@ -259,10 +258,11 @@ void sk_network_send(sk_network *network, sk_node_id from, sk_node_id to, sk_sli
     sk_trace_mix(&network->world->trace, SK_WORLD_DELIVER, from, sk_hash64(to, frames.data, frames.size));
     if (network->world->chronicle) network->event = sk_chronicle_send(network->world->chronicle, from, to, frames);
     const sk_swarm *swarm = &network->world->swarm;
-    bool whole = network->calm ||
-                 !(swarm->loss || swarm->duplicate || swarm->replay || swarm->reorder || swarm->corrupt);
+    bool whole =
+        network->calm || !(swarm->loss || swarm->duplicate || swarm->replay || swarm->reorder || swarm->corrupt);
     if (network->world->ruin_at) sk_ruin_tap(network->world, from, frames);
-    bool picky = network->world->computers[from].omit_send || towards(network, from, to)->way.lost || network->world->lie;
+    bool picky =
+        network->world->computers[from].omit_send || towards(network, from, to)->way.lost || network->world->lie;
     if (whole && !picky && network->world->plant == SK_PLANT_NONE) {
         post(network, message_make(pair, from, to, frames), true);
         return;
@@ -285,8 +285,7 @@ static void dial_later(sk_network *network, sk_node_id a, sk_node_id b, sk_ns wa
     connection *pair = pair_of(network, a, b);
     if (pair->dialling) return;
     pair->dialling = true;
-    sk_world_push(network->world, network->world->now + wait, SK_WORLD_DIAL, a < b ? a : b, a < b ? b : a, 0,
-                  NULL);
+    sk_world_push(network->world, network->world->now + wait, SK_WORLD_DIAL, a < b ? a : b, a < b ? b : a, 0, NULL);
 }
 
 static void redial(sk_network *network, sk_node_id a, sk_node_id b)
@@ -335,8 +334,7 @@ static void on_notice(sk_network *network, sk_node_id self, sk_node_id peer, uin
     int side = side_of(self, peer);
     if (!pair->up[side] || pair->up_generation[side] != generation) return;
     if (network->world->computers[self].paused) { // it will notice when it runs again
-        sk_world_push(network->world, network->world->now + 10 * SK_MS, SK_WORLD_NOTICE, self, peer,
-                      generation, NULL);
+        sk_world_push(network->world, network->world->now + 10 * SK_MS, SK_WORLD_NOTICE, self, peer, generation, NULL);
         return;
     }
     tell_down(network, self, peer);
@@ -463,8 +461,8 @@ static void on_deliver(sk_network *network, message *got)
     direction *way = towards(network, got->from, got->to);
     SK_ASSERT(way->under_way > 0);
     way->under_way--;
-    bool alive = pair->open && pair->generation == got->generation &&
-                 sk_computer_up(&network->world->computers[got->to]);
+    bool alive =
+        pair->open && pair->generation == got->generation && sk_computer_up(&network->world->computers[got->to]);
     if (alive && (!flows(network, way, got->to) || !fits(way, got) || !sk_list_empty(&way->stalled))) {
         sk_list_push_back(&way->stalled, &got->link);
         return;
@@ -491,27 +489,18 @@ static void on_drain(sk_network *network, sk_node_id from, sk_node_id to)
 static void drain_soon(sk_network *network, sk_node_id from, sk_node_id to)
 {
     if (sk_list_empty(&towards(network, from, to)->stalled)) return;
-    sk_world_push(network->world, network->world->now + sk_prng_below(&network->prng, SK_MS), SK_WORLD_DRAIN,
-                  from, to, 0, NULL);
+    sk_world_push(network->world, network->world->now + sk_prng_below(&network->prng, SK_MS), SK_WORLD_DRAIN, from, to,
+                  0, NULL);
 }
 
 void sk_network_event(sk_network *network, const sk_heap_event *event)
 {
     switch ((enum sk_world_event)event->kind) {
-    case SK_WORLD_DELIVER:
-        on_deliver(network, event->pointer);
-        break;
-    case SK_WORLD_DRAIN:
-        on_drain(network, event->a, event->b);
-        break;
-    case SK_WORLD_DIAL:
-        on_dial(network, event->a, event->b);
-        break;
-    case SK_WORLD_NOTICE:
-        on_notice(network, event->a, event->b, event->c);
-        break;
-    default:
-        SK_UNREACHABLE();
+    case SK_WORLD_DELIVER: on_deliver(network, event->pointer); break;
+    case SK_WORLD_DRAIN: on_drain(network, event->a, event->b); break;
+    case SK_WORLD_DIAL: on_dial(network, event->a, event->b); break;
+    case SK_WORLD_NOTICE: on_notice(network, event->a, event->b, event->c); break;
+    default: SK_UNREACHABLE();
     }
 }
 
@@ -544,7 +533,8 @@ void sk_network_block(sk_network *network, sk_node_id from, sk_node_id to, bool 
 {
     direction *way = towards(network, from, to);
     if (network->world->chronicle && way->blocked != blocked)
-        sk_chronicle_mark(network->world->chronicle, blocked ? SK_MARK_CUT : SK_MARK_UNCUT, from, to, "n%" PRIu32 " -> n%" PRIu32, from, to);
+        sk_chronicle_mark(network->world->chronicle, blocked ? SK_MARK_CUT : SK_MARK_UNCUT, from, to,
+                          "n%" PRIu32 " -> n%" PRIu32, from, to);
     way->blocked = blocked;
     if (!blocked) drain_soon(network, from, to);
 }

@@ -36,12 +36,12 @@ void sk_network_break(sk_network *network, sk_node_id a, sk_node_id b, sk_ns not
 void sk_network_block(sk_network *network, sk_node_id from, sk_node_id to,
                       bool blocked); // partition: one direction
 void sk_network_clog(sk_network *network, sk_node_id from, sk_node_id to, bool clogged);
-void sk_network_refuse(sk_network *network, sk_node_id a, sk_node_id b, sk_ns until); // no new connection
+void sk_network_refuse(sk_network *network, sk_node_id a, sk_node_id b, sk_ns until);   // no new connection
 sk_network_way *sk_network_way_of(sk_network *network, sk_node_id from, sk_node_id to); // may be changed at any time
 // After a change for the better: what waited goes on, a queue longer than 200 ms is dropped with its connection.
 void sk_network_way_mended(sk_network *network, sk_node_id from, sk_node_id to);
 void sk_network_narrow(sk_network *network, uint64_t bandwidth); // every way there is; 0: as wide as ever
-void sk_network_calm(sk_network *network, bool calm); // calm: no frame faults, short delays
-void sk_network_heal(sk_network *network);            // nothing is blocked or clogged any more
+void sk_network_calm(sk_network *network, bool calm);            // calm: no frame faults, short delays
+void sk_network_heal(sk_network *network);                       // nothing is blocked or clogged any more
 
 #endif

@@ -32,8 +32,10 @@ static const char usage[] =
     "                    send-omission, receive-omission   a minority loses what it sends, or what it gets\n"
     "                    byzantine              members that lie: only for protocols that can bear it\n"
     "                    unrecoverable          the disks of a majority are ruined: the cluster must halt safely\n"
-    "  --workload W      register, cas, counter, append, set, expiry or space instead of a drawn mixture; of crdt and causal:\n"
-    "                    merge-register, merge-counter, merge-set, merge-map, merge-expiry, merge-rule, merge-session,\n"
+    "  --workload W      register, cas, counter, append, set, expiry or space instead of a drawn mixture; of crdt and "
+    "causal:\n"
+    "                    merge-register, merge-counter, merge-set, merge-map, merge-expiry, merge-rule, "
+    "merge-session,\n"
     "                    operator\n"
     "  --durability D    always, group or volatile of crdt and causal, instead of a drawn one\n"
     "  --nodes N         so many nodes instead of a drawn number (1 to 9)\n"
@@ -47,12 +49,12 @@ static const char usage[] =
     "  --tla-lie WHAT    falsify one of them: vote, role, commit, log or forget\n"
     "  --plant NAME      plant a bug that must be found; --plant help lists them\n"
     "  --shrink          with --seeds: make the first failing run small, as `shrink` does\n"
-    "\n"
-    SK_OVERRIDES_USAGE
-    "\n"
-    "trace prints every event, one a line: number, virtual time, process, what, vector time; marks stand between them.\n"
+    "\n" SK_OVERRIDES_USAGE "\n"
+    "trace prints every event, one a line: number, virtual time, process, what, vector time; marks stand between "
+    "them.\n"
     "  --svg FILE        draw it as a space-time diagram instead (of the last 150 events unless a window is given)\n"
-    "  --before E1 E2    did E1 happen before E2? With the chain of events that proves it. e17, or n2.5: the fifth of n2\n"
+    "  --before E1 E2    did E1 happen before E2? With the chain of events that proves it. e17, or n2.5: the fifth of "
+    "n2\n"
     "  --from T --to T   only this stretch of virtual time, seconds\n"
     "  --last N          only the last N events (of the stretch)\n"
     "shrink makes a failing run small, prints the command that repeats it, and what matters of it (--svg draws that).\n"
@@ -137,14 +139,10 @@ void sk_options_seed_line(sk_options *options, char *line)
         if (!value) sk_options_fail("a seed's option without a value: ", word);
         if (!strcmp(word, "--preset"))
             options->fleet.wish.preset = preset_of(options->preset = value, options->protocol);
-        else if (!strcmp(word, "--workload"))
-            options->fleet.wish.workload = workload_of(value);
-        else if (!strcmp(word, "--durability"))
-            options->fleet.wish.durability = durability_of(value);
-        else if (!strcmp(word, "--nodes"))
-            options->fleet.wish.nodes = nodes_of(value);
-        else
-            sk_options_fail("not an option of a seed: ", word);
+        else if (!strcmp(word, "--workload")) options->fleet.wish.workload = workload_of(value);
+        else if (!strcmp(word, "--durability")) options->fleet.wish.durability = durability_of(value);
+        else if (!strcmp(word, "--nodes")) options->fleet.wish.nodes = nodes_of(value);
+        else sk_options_fail("not an option of a seed: ", word);
     }
 }
 
@@ -152,30 +150,17 @@ void sk_options_seed_line(sk_options *options, char *line)
 static bool take_other(sk_options *all, int letter)
 {
     switch (letter) {
-    case 'k':
-        all->fleet.keep_going = true;
-        break;
-    case 't':
-        all->trace = true;
-        break;
-    case 'H':
-        all->fleet.seconds = seconds_of(optarg);
-        break;
-    case 'o':
-        all->json = optarg;
-        break;
-    case 'T':
-        all->tla_path = optarg;
-        break;
-    case 'L':
-        all->tla_lines = (uint32_t)number(optarg, "", NULL);
-        break;
+    case 'k': all->fleet.keep_going = true; break;
+    case 't': all->trace = true; break;
+    case 'H': all->fleet.seconds = seconds_of(optarg); break;
+    case 'o': all->json = optarg; break;
+    case 'T': all->tla_path = optarg; break;
+    case 'L': all->tla_lines = (uint32_t)number(optarg, "", NULL); break;
     case 'l':
         all->tla_lie = sk_trace_tla_lie_find(optarg);
         if (all->tla_lie == SK_TRACE_TLA_LIE_END) sk_options_fail("no such lie: ", optarg);
         break;
-    default:
-        return false;
+    default: return false;
     }
     return true;
 }
@@ -189,31 +174,18 @@ static void read_seconds(const char *text, sk_ns *out)
 static bool parse_telling(int letter, int argc, char **argv, sk_options *all)
 {
     switch (letter) {
-    case 'v':
-        all->svg_path = optarg;
-        return true;
+    case 'v': all->svg_path = optarg; return true;
     case 'b':
         if (optind >= argc) sk_options_fail("--before needs two events: ", optarg);
         all->before[0] = optarg;
         all->before[1] = argv[optind++];
         return true;
-    case 'F':
-        read_seconds(optarg, &all->window.from);
-        return true;
-    case 'O':
-        read_seconds(optarg, &all->window.to);
-        return true;
-    case 'N':
-        all->window.last = (uint32_t)number(optarg, "", NULL);
-        return true;
-    case 'r':
-        all->shrink = true;
-        return true;
-    case 'R':
-        all->shrink_seconds = (uint32_t)number(optarg, "", NULL);
-        return true;
-    default:
-        return false;
+    case 'F': read_seconds(optarg, &all->window.from); return true;
+    case 'O': read_seconds(optarg, &all->window.to); return true;
+    case 'N': all->window.last = (uint32_t)number(optarg, "", NULL); return true;
+    case 'r': all->shrink = true; return true;
+    case 'R': all->shrink_seconds = (uint32_t)number(optarg, "", NULL); return true;
+    default: return false;
     }
 }
 
@@ -221,7 +193,8 @@ static void check_together(const sk_options *all)
 {
     uint32_t workload = all->fleet.wish.workload;
     bool merges = sk_protocol_find(all->protocol)->mergeable;
-    if (workload && sk_workload_merges(workload - 1) != merges) sk_options_fail("this workload is not for spaces of protocol ", all->protocol);
+    if (workload && sk_workload_merges(workload - 1) != merges)
+        sk_options_fail("this workload is not for spaces of protocol ", all->protocol);
     if (all->fleet.wish.durability && !merges) sk_options_fail("raft spaces have no --durability but always", "");
     bool one = all->one && !all->file;
     if (all->command != SK_COMMAND_RUN && !one) sk_options_fail("trace and shrink take one --seed", "");
@@ -260,18 +233,18 @@ static const struct option list[] = {
 #define X(name, text) {text, required_argument, NULL, SK_OVERRIDES_##name},
     SK_OVERRIDES_OPTIONS(X)
 #undef X
-    {"help", no_argument, NULL, 'h'},
+        {"help", no_argument, NULL, 'h'},
     {NULL, 0, NULL, 0},
 };
 
 sk_options sk_options_parse(int argc, char **argv)
 {
     sk_options all = {.one = true,
-                   .protocol = "raft",
-                   .tla_lines = 250,
-                   .shrink_seconds = 60,
-                   .window = {.to = SK_NEVER},
-                   .fleet = {.first = 1, .last = 1, .jobs = 2, .events_max = 20000000, .seconds_max = 120}};
+                      .protocol = "raft",
+                      .tla_lines = 250,
+                      .shrink_seconds = 60,
+                      .window = {.to = SK_NEVER},
+                      .fleet = {.first = 1, .last = 1, .jobs = 2, .events_max = 20000000, .seconds_max = 120}};
     if (argc > 1 && (!strcmp(argv[1], "trace") || !strcmp(argv[1], "shrink"))) {
         all.command = argv[1][0] == 't' ? SK_COMMAND_TRACE : SK_COMMAND_SHRINK;
         argv++;
@@ -291,53 +264,34 @@ sk_options sk_options_parse(int argc, char **argv)
             if (!sk_protocol_find(optarg)) sk_options_fail("no such protocol: ", optarg);
             all.protocol = all.fleet.wish.protocol = optarg;
             break;
-        case 's':
-            all.fleet.first = all.fleet.last = number(optarg, "", NULL);
-            break;
+        case 's': all.fleet.first = all.fleet.last = number(optarg, "", NULL); break;
         case 'S':
             all.one = false;
             all.fleet.first = number(optarg, "..", &rest);
             all.fleet.last = number(rest, "", NULL);
             if (all.fleet.first > all.fleet.last) sk_options_fail("no seeds: ", optarg);
             break;
-        case 'n':
-            all.fleet.wish.nodes = nodes_of(optarg);
-            break;
-        case 'e':
-            all.fleet.events_max = number(optarg, "", NULL);
-            break;
+        case 'n': all.fleet.wish.nodes = nodes_of(optarg); break;
+        case 'e': all.fleet.events_max = number(optarg, "", NULL); break;
         case 'j':
             all.fleet.jobs = (uint32_t)number(optarg, "", NULL);
             if (all.fleet.jobs < 1 || all.fleet.jobs > SK_FLEET_JOBS_MAX) sk_options_fail("not 1 to 64: ", optarg);
             break;
-        case 'P':
-            all.fleet.plant = plant_of(optarg);
-            break;
-        case 'x':
-            all.preset = optarg;
-            break;
-        case 'w':
-            all.fleet.wish.workload = workload_of(optarg);
-            break;
-        case 'd':
-            all.fleet.wish.durability = durability_of(optarg);
-            break;
-        case 'f':
-            all.file = optarg;
-            break;
-        case 'h':
-            fputs(usage, stdout);
-            exit(0);
-        default:
-            fputs(usage, stderr);
-            exit(2);
+        case 'P': all.fleet.plant = plant_of(optarg); break;
+        case 'x': all.preset = optarg; break;
+        case 'w': all.fleet.wish.workload = workload_of(optarg); break;
+        case 'd': all.fleet.wish.durability = durability_of(optarg); break;
+        case 'f': all.file = optarg; break;
+        case 'h': fputs(usage, stdout); exit(0);
+        default: fputs(usage, stderr); exit(2);
         }
     }
     if (optind < argc) sk_options_fail("unexpected: ", argv[optind]);
     if (all.preset) all.fleet.wish.preset = preset_of(all.preset, all.protocol);
     if (all.fleet.seconds && all.one) all.fleet.last = UINT64_MAX;
     if (all.fleet.seconds) all.one = false;
-    if (all.file && (all.fleet.seconds || all.json)) sk_options_fail("--seed-file goes with neither --hours nor --json", "");
+    if (all.file && (all.fleet.seconds || all.json))
+        sk_options_fail("--seed-file goes with neither --hours nor --json", "");
     if (all.json && all.one) sk_options_fail("--json needs many runs: --seeds or --hours", "");
     check_together(&all);
     return all;

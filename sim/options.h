@@ -30,7 +30,8 @@ typedef struct sk_options {
 
 // Prints why and the usage, and ends the process with status 2, when it makes no sense; with 0 after --help.
 sk_options sk_options_parse(int argc, char **argv);
-// A line of a file of seeds: the seed, and what it needs, over the options given. Alters the line; `preset` points into it.
+// A line of a file of seeds: the seed, and what it needs, over the options given. Alters the line; `preset` points into
+// it.
 void sk_options_seed_line(sk_options *options, char *line);
 _Noreturn void sk_options_fail(const char *what, const char *argument);
 

@@ -75,8 +75,7 @@ bool sk_overrides_set(sk_overrides *overrides, enum sk_overrides_option option, 
 {
     uint64_t bits[1] = {0};
     switch (option) {
-    case SK_OVERRIDES_WITHOUT:
-        return read_without(overrides, value);
+    case SK_OVERRIDES_WITHOUT: return read_without(overrides, value);
     case SK_OVERRIDES_ONLY_FAULTS:
         overrides->chosen = true;
         return !strcmp(value, "none") || read_list(value, SK_PLAN_FAULTS_MAX, overrides->kept);
@@ -84,20 +83,13 @@ bool sk_overrides_set(sk_overrides *overrides, enum sk_overrides_option option, 
         if (!read_list(value, SK_SWARM_PHASES_MAX, bits)) return false;
         overrides->phases = (uint32_t)(bits[0] >> 1);
         return overrides->phases != 0;
-    case SK_OVERRIDES_FEWER_NODES:
-        return read_count(value, &overrides->nodes);
-    case SK_OVERRIDES_CLIENTS:
-        return read_count(value, &overrides->clients);
-    case SK_OVERRIDES_OPERATIONS:
-        return read_count(value, &overrides->operations);
-    case SK_OVERRIDES_KEYS:
-        return read_count(value, &overrides->keys);
-    case SK_OVERRIDES_UNTIL:
-        return sk_overrides_seconds(value, &overrides->until) && overrides->until > 0;
-    case SK_OVERRIDES_VARY:
-        return read_number(value, 0, UINT64_MAX, &overrides->vary);
-    default:
-        return false;
+    case SK_OVERRIDES_FEWER_NODES: return read_count(value, &overrides->nodes);
+    case SK_OVERRIDES_CLIENTS: return read_count(value, &overrides->clients);
+    case SK_OVERRIDES_OPERATIONS: return read_count(value, &overrides->operations);
+    case SK_OVERRIDES_KEYS: return read_count(value, &overrides->keys);
+    case SK_OVERRIDES_UNTIL: return sk_overrides_seconds(value, &overrides->until) && overrides->until > 0;
+    case SK_OVERRIDES_VARY: return read_number(value, 0, UINT64_MAX, &overrides->vary);
+    default: return false;
     }
 }
 
@@ -155,8 +147,8 @@ bool sk_overrides_any(const sk_overrides *overrides)
     for (int i = 0; i < SK_FAULT_END; i++) {
         if (overrides->without[i]) return true;
     }
-    return overrides->chosen || overrides->phases || overrides->nodes || overrides->clients ||
-           overrides->operations || overrides->keys || overrides->until || overrides->vary;
+    return overrides->chosen || overrides->phases || overrides->nodes || overrides->clients || overrides->operations ||
+           overrides->keys || overrides->until || overrides->vary;
 }
 
 bool sk_overrides_keeps(const sk_overrides *overrides, uint32_t fault_number)
@@ -171,10 +163,8 @@ void sk_overrides_keep(sk_overrides *overrides, uint32_t fault_number, bool keep
     uint64_t bit = (uint64_t)1 << fault_number % 64;
     if (!overrides->chosen) memset(overrides->kept, 0xff, sizeof overrides->kept);
     overrides->chosen = true;
-    if (keep)
-        overrides->kept[fault_number / 64] |= bit;
-    else
-        overrides->kept[fault_number / 64] &= ~bit;
+    if (keep) overrides->kept[fault_number / 64] |= bit;
+    else overrides->kept[fault_number / 64] &= ~bit;
 }
 
 // ---- Applying ----

@@ -7,15 +7,15 @@
 #include "sim/plan.h"
 #include "sim/swarm.h"
 
-#define SK_OVERRIDES_OPTIONS(X)                                                                              \
-    X(WITHOUT, "without")                                                                                    \
-    X(ONLY_FAULTS, "only-faults")                                                                            \
-    X(PHASES, "phases")                                                                                      \
-    X(FEWER_NODES, "fewer-nodes")                                                                            \
-    X(CLIENTS, "clients")                                                                                    \
-    X(OPERATIONS, "operations")                                                                              \
-    X(KEYS, "keys")                                                                                          \
-    X(UNTIL, "until")                                                                                        \
+#define SK_OVERRIDES_OPTIONS(X)   \
+    X(WITHOUT, "without")         \
+    X(ONLY_FAULTS, "only-faults") \
+    X(PHASES, "phases")           \
+    X(FEWER_NODES, "fewer-nodes") \
+    X(CLIENTS, "clients")         \
+    X(OPERATIONS, "operations")   \
+    X(KEYS, "keys")               \
+    X(UNTIL, "until")             \
     X(VARY, "vary")
 
 enum sk_overrides_option {
@@ -26,16 +26,16 @@ enum sk_overrides_option {
         SK_OVERRIDES_END
 };
 
-#define SK_OVERRIDES_USAGE                                                                                   \
-    "What to leave out of what the seed draws (one seed; `shrink` finds these):\n"                           \
-    "  --without F,...   without these kinds of fault (the names of the summary)\n"                          \
+#define SK_OVERRIDES_USAGE                                                                                      \
+    "What to leave out of what the seed draws (one seed; `shrink` finds these):\n"                              \
+    "  --without F,...   without these kinds of fault (the names of the summary)\n"                             \
     "  --only-faults L   of the faults that struck only these: 3,17..19 or none; a trace shows their numbers\n" \
-    "  --phases L        of the drawn phases only these: 1,3..4\n"                                           \
-    "  --fewer-nodes N   only N of the drawn nodes\n"                                                        \
-    "  --clients N       only N of the drawn clients\n"                                                      \
-    "  --operations N    clients stop after N operations in all, until healing\n"                            \
-    "  --keys N          only N of the drawn keys of each kind\n"                                            \
-    "  --until T         healing begins after T virtual seconds (1.5) of what phases are left\n"             \
+    "  --phases L        of the drawn phases only these: 1,3..4\n"                                              \
+    "  --fewer-nodes N   only N of the drawn nodes\n"                                                           \
+    "  --clients N       only N of the drawn clients\n"                                                         \
+    "  --operations N    clients stop after N operations in all, until healing\n"                               \
+    "  --keys N          only N of the drawn keys of each kind\n"                                               \
+    "  --until T         healing begins after T virtual seconds (1.5) of what phases are left\n"                \
     "  --vary N          other delays and choices of clients, everything else alike\n"
 
 typedef struct sk_overrides {

@@ -23,10 +23,10 @@ typedef struct sk_plan_try { // a kind, and what it draws from
 } sk_plan_try;
 
 typedef struct sk_plan_fault {
-    uint32_t number; // from 1
-    uint32_t phase;  // from 1; 0: it has none any more, and does not strike
-    sk_ns offset;    // into the phase
-    enum sk_fault fault; // what struck: the last try; SK_FAULT_END: nothing could be broken
+    uint32_t number;                      // from 1
+    uint32_t phase;                       // from 1; 0: it has none any more, and does not strike
+    sk_ns offset;                         // into the phase
+    enum sk_fault fault;                  // what struck: the last try; SK_FAULT_END: nothing could be broken
     sk_plan_try tries[SK_PLAN_TRIES_MAX]; // those that broke nothing may have left traces all the same
     uint32_t try_count;
     sk_prng looked, done; // what the nemesis draws from before and after

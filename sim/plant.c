@@ -38,7 +38,8 @@ enum sk_plant sk_plant_find(const char *name)
     return SK_PLANT_END;
 }
 
-// Leaders that are cut off while their clients read and others write. Reads alone must show it: keys that expire early would, too.
+// Leaders that are cut off while their clients read and others write. Reads alone must show it: keys that expire early
+// would, too.
 void sk_plant_swarm(enum sk_plant plant, sk_swarm *swarm)
 {
     if (plant != SK_PLANT_FAST_CLOCKS) return;
@@ -75,8 +76,7 @@ static void damage_silently(uint8_t *bytes, size_t size)
     sk_buffer_deinit(&made);
 }
 
-void sk_plant_frame(enum sk_plant plant, sk_world *world, sk_prng *prng, uint8_t *bytes, size_t size,
-                    sk_node_id *from)
+void sk_plant_frame(enum sk_plant plant, sk_world *world, sk_prng *prng, uint8_t *bytes, size_t size, sk_node_id *from)
 {
     bool protocol = size > SK_FRAME_HEADER_SIZE_MAX && bytes[SK_FRAME_CHECKED_SIZE] == SK_FRAME_PROTOCOL;
     if (!protocol || world->healed) return;

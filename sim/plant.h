@@ -11,16 +11,16 @@
 #include "protocol/protocol.h"
 #include "sim/swarm.h"
 
-#define SK_PLANTS(X)                                                                                         \
-    X(NONE, "none", "no planted bug")                                                                        \
-    X(LYING_FSYNC, "lying-fsync", "a sync says it is done and is not: a power cut loses what was promised")  \
-    X(FORGET_DISK, "forget-disk", "a restarted computer finds the files it had some seconds before")         \
-    X(SPOOF_SENDER, "spoof-sender", "some frames arrive under another sender's name: votes count twice")     \
-    X(SILENT_DAMAGE, "silent-damage", "frames are altered with a right checksum")                            \
-    X(PHANTOM_ACK, "phantom-ack", "a client is told OK for a write that was refused")                        \
-    X(BLIND_RETRY, "blind-retry", "a client repeats an append of unknown outcome: it may count twice")       \
-    X(STALE_READ, "stale-read", "a client's read is answered with what it read before")                      \
-    X(FAST_CLOCKS, "fast-clocks", "leases, and clocks that differ by far more than the bound that leases allow for")      \
+#define SK_PLANTS(X)                                                                                                 \
+    X(NONE, "none", "no planted bug")                                                                                \
+    X(LYING_FSYNC, "lying-fsync", "a sync says it is done and is not: a power cut loses what was promised")          \
+    X(FORGET_DISK, "forget-disk", "a restarted computer finds the files it had some seconds before")                 \
+    X(SPOOF_SENDER, "spoof-sender", "some frames arrive under another sender's name: votes count twice")             \
+    X(SILENT_DAMAGE, "silent-damage", "frames are altered with a right checksum")                                    \
+    X(PHANTOM_ACK, "phantom-ack", "a client is told OK for a write that was refused")                                \
+    X(BLIND_RETRY, "blind-retry", "a client repeats an append of unknown outcome: it may count twice")               \
+    X(STALE_READ, "stale-read", "a client's read is answered with what it read before")                              \
+    X(FAST_CLOCKS, "fast-clocks", "leases, and clocks that differ by far more than the bound that leases allow for") \
     X(DEAF, "deaf", "after healing one computer never hears the others again")
 
 enum sk_plant {

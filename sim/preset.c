@@ -37,7 +37,8 @@ typedef struct tolerance {
 
 static const tolerance tolerances[] = {
     {"raft", NULL,
-     "raft believes what its members say, so one liar can make two leaders of one term; it bears f of 2f + 1 members that stop. "
+     "raft believes what its members say, so one liar can make two leaders of one term; it bears f of 2f + 1 members "
+     "that stop. "
      "Members that lie need signed votes by 2f + 1 of 3f + 1, as pbft has them; "
      "try crash-recovery or send-omission here"},
 };
@@ -67,7 +68,8 @@ sk_lie sk_preset_lie(const char *protocol)
 static bool bears_lies(const char *protocol, char *problem, size_t size)
 {
     const tolerance *one = tolerance_of(protocol);
-    snprintf(problem, size, "preset byzantine: %s", one ? one->why_not : "nobody has said whether this protocol bears members that lie");
+    snprintf(problem, size, "preset byzantine: %s",
+             one ? one->why_not : "nobody has said whether this protocol bears members that lie");
     return one && one->lie;
 }
 
@@ -82,14 +84,13 @@ static bool take(sk_preset *out, const row *one, char *problem, size_t size)
 {
     bool twice = one->timing ? out->timing != SK_TIMING_DRAWN : out->failure != SK_FAILURE_DRAWN;
     if (twice) {
-        snprintf(problem, size, "two %s presets: a run has one timing and one failure model, as in synchronous,crash-stop",
+        snprintf(problem, size,
+                 "two %s presets: a run has one timing and one failure model, as in synchronous,crash-stop",
                  one->timing ? "timing" : "failure");
         return false;
     }
-    if (one->timing)
-        out->timing = (enum sk_preset_timing)one->value;
-    else
-        out->failure = (enum sk_preset_failure)one->value;
+    if (one->timing) out->timing = (enum sk_preset_timing)one->value;
+    else out->failure = (enum sk_preset_failure)one->value;
     return true;
 }
 
@@ -109,7 +110,9 @@ bool sk_preset_parse(const char *text, const char *protocol, sk_preset *out, cha
     }
     if (out->failure == SK_FAILURE_BYZANTINE && !bears_lies(protocol, problem, size)) return false;
     if (out->failure == SK_FAILURE_UNRECOVERABLE && sk_protocol_find(protocol)->mergeable) {
-        snprintf(problem, size, "preset unrecoverable: a %s space needs no majority, so there is none to lose; try crash-stop", protocol);
+        snprintf(problem, size,
+                 "preset unrecoverable: a %s space needs no majority, so there is none to lose; try crash-stop",
+                 protocol);
         return false;
     }
     if (out->failure == SK_FAILURE_UNRECOVERABLE) return true; // whatever else happens: the seed draws it
@@ -129,7 +132,8 @@ static unsigned classes_of(bool timing, int value)
 bool sk_preset_allows(const sk_preset *preset, enum sk_fault fault)
 {
     if (preset->timing == SK_TIMING_DRAWN) return true;
-    unsigned allowed = CLASS(WALL) | CLASS(CLIENT) | classes_of(true, (int)preset->timing) | classes_of(false, (int)preset->failure);
+    unsigned allowed =
+        CLASS(WALL) | CLASS(CLIENT) | classes_of(true, (int)preset->timing) | classes_of(false, (int)preset->failure);
     if (!(allowed & 1u << sk_fault_class_of(fault))) return false;
     if (preset->failure != SK_FAILURE_CRASH_STOP || sk_fault_class_of(fault) != SK_CLASS_CRASH) return true;
     return fault == SK_FAULT_KILL || fault == SK_FAULT_KILL_LEADER || fault == SK_FAULT_POWER;

@@ -1,5 +1,5 @@
-// The models of the theory, by name: what may happen to time, and how a process may fail. A run has one timing model and one
-// failure model, or neither (then the seed draws from every kind of fault).
+// The models of the theory, by name: what may happen to time, and how a process may fail. A run has one timing model
+// and one failure model, or neither (then the seed draws from every kind of fault).
 //
 //   timing    synchronous             delays and drift have bounds that the nodes know; the network loses nothing
 //             partially-synchronous   no bound holds at first; later one does that nobody knew (Dwork, Lynch, Stockmeyer 1988)
@@ -49,13 +49,14 @@ typedef struct sk_preset {
 
 struct sk_world;
 
-// What a member that lies makes of a frame on its way out: it may alter it, or withhold it (false). Every protocol that bears lies
-// brings one of its own, since a good lie knows what it lies about.
+// What a member that lies makes of a frame on its way out: it may alter it, or withhold it (false). Every protocol that
+// bears lies brings one of its own, since a good lie knows what it lies about.
 typedef bool (*sk_lie)(struct sk_world *world, sk_prng *prng, uint32_t from, uint32_t to, sk_buffer *frame);
 
 sk_lie sk_preset_lie(const char *protocol); // NULL: it bears none
 
-// "synchronous,crash-stop" for that protocol. False: `problem` (size bytes) says what is wrong and what could be asked instead.
+// "synchronous,crash-stop" for that protocol. False: `problem` (size bytes) says what is wrong and what could be asked
+// instead.
 bool sk_preset_parse(const char *text, const char *protocol, sk_preset *out, char *problem, size_t size);
 // May this kind of fault happen at all?
 bool sk_preset_allows(const sk_preset *preset, enum sk_fault fault);

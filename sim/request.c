@@ -109,7 +109,8 @@ static void write_space(sk_buffer *out, uint64_t lot)
 
 bool sk_request_changes(enum sk_operation_kind kind)
 {
-    return kind == SK_OPERATION_MERGE_SET || kind == SK_OPERATION_MERGE_COUNT || kind == SK_OPERATION_MERGE_HSET || kind == SK_OPERATION_MERGE_HCOUNT;
+    return kind == SK_OPERATION_MERGE_SET || kind == SK_OPERATION_MERGE_COUNT || kind == SK_OPERATION_MERGE_HSET ||
+           kind == SK_OPERATION_MERGE_HCOUNT;
 }
 
 bool sk_request_moves(enum sk_operation_kind kind)
@@ -127,8 +128,8 @@ bool sk_request_merges(enum sk_operation_kind kind)
     return kind > SK_OPERATION_FOUND && kind < SK_OPERATION_END;
 }
 
-// The protocol's name comes in the key's place; `window`: see sk_swarm_window. The rule shows one of the values, as the judge demands, but another
-// than the last writer's.
+// The protocol's name comes in the key's place; `window`: see sk_swarm_window. The rule shows one of the values, as the
+// judge demands, but another than the last writer's.
 static void write_found(sk_buffer *out, const char *protocol, int64_t window, bool rule)
 {
     char ms[24];
@@ -167,7 +168,8 @@ static void write_count(sk_buffer *out, const char *key, int64_t amount)
 static void write_merging(const sk_operation *op, const char *key, const sk_request_padding *padding, sk_buffer *out)
 {
     char text[24];
-    bool value = op->kind == SK_OPERATION_MERGE_SET || op->kind == SK_OPERATION_MERGE_LEND || op->kind == SK_OPERATION_MERGE_HSET;
+    bool value = op->kind == SK_OPERATION_MERGE_SET || op->kind == SK_OPERATION_MERGE_LEND ||
+                 op->kind == SK_OPERATION_MERGE_HSET;
     bool member = op->kind == SK_OPERATION_MERGE_ADD || op->kind == SK_OPERATION_MERGE_REMOVE;
     bool field = op->kind >= SK_OPERATION_MERGE_HSET && op->kind <= SK_OPERATION_MERGE_HCOUNT;
     bool lend = op->kind == SK_OPERATION_MERGE_LEND, count = op->kind == SK_OPERATION_MERGE_HCOUNT;
@@ -195,8 +197,11 @@ static void write_script(const sk_operation *op, const char *key, sk_buffer *out
     bool append = op->kind == SK_OPERATION_APPEND;
     sk_buffer_printf(out, "*%d\r\n", append ? 5 : 4);
     write_argument(out, "EVAL", 0);
-    write_argument(out, append ? "local v = (redis.call('GET', KEYS[1]) or '') .. ARGV[1] redis.call('SET', KEYS[1], v) return #v"
-                               : "local n = (redis.call('GET', KEYS[1]) or 0) + 1 redis.call('SET', KEYS[1], n) return n", 0);
+    write_argument(
+        out,
+        append ? "local v = (redis.call('GET', KEYS[1]) or '') .. ARGV[1] redis.call('SET', KEYS[1], v) return #v"
+               : "local n = (redis.call('GET', KEYS[1]) or 0) + 1 redis.call('SET', KEYS[1], n) return n",
+        0);
     write_argument(out, "1", 0);
     write_argument(out, key, 0);
     if (!append) return;
@@ -208,7 +213,8 @@ static void write_script(const sk_operation *op, const char *key, sk_buffer *out
 void sk_request_write(const sk_operation *op, const char *key, const sk_request_padding *padding, sk_buffer *out)
 {
     bool lend = op->kind == SK_OPERATION_LEND, swap = op->kind == SK_OPERATION_CAS;
-    bool value = op->kind == SK_OPERATION_SET || op->kind == SK_OPERATION_KEEP || swap || lend, token = sk_request_appends(op->kind);
+    bool value = op->kind == SK_OPERATION_SET || op->kind == SK_OPERATION_KEEP || swap || lend,
+         token = sk_request_appends(op->kind);
     char text[32];
     if (op->kind == SK_OPERATION_SPACE) {
         write_space(out, op->expect);

@@ -34,7 +34,8 @@ static void lose_all(sk_computer *computer)
     }
 }
 
-// Walks the batches of a segment. `damage`: spoils those that are this node's share and known synced. The count of such.
+// Walks the batches of a segment. `damage`: spoils those that are this node's share and known synced. The count of
+// such.
 typedef struct walk {
     sk_computer *computer;
     uint64_t synced, oldest; // greatest that any header says
@@ -84,7 +85,8 @@ static void helix(sk_computer *computer)
     walk_log(&look);
     look.damage = true;
     walk_log(&look);
-    SK_TRACE(&computer->world->trace, "ruin: node %" PRIu32 " lost %zu batches up to %" PRIu64, computer->id, look.hit, look.synced);
+    SK_TRACE(&computer->world->trace, "ruin: node %" PRIu32 " lost %zu batches up to %" PRIu64, computer->id, look.hit,
+             look.synced);
     if (!look.hit) garble_all(computer);
 }
 
@@ -99,21 +101,12 @@ void sk_ruin_strike(sk_world *world)
         computer->ruined = true;
         SK_TRACE(&world->trace, "ruin: %s at node %" PRIu32, names[world->swarm.ruin], id);
         switch (world->swarm.ruin) {
-        case SK_RUIN_WIPE:
-            sim_disk_wipe(computer->platter);
-            break;
-        case SK_RUIN_NO_LOG:
-            lose_all(computer);
-            break;
-        case SK_RUIN_GARBAGE:
-            garble_all(computer);
-            break;
-        case SK_RUIN_HELIX:
-            helix(computer);
-            break;
+        case SK_RUIN_WIPE: sim_disk_wipe(computer->platter); break;
+        case SK_RUIN_NO_LOG: lose_all(computer); break;
+        case SK_RUIN_GARBAGE: garble_all(computer); break;
+        case SK_RUIN_HELIX: helix(computer); break;
         case SK_RUIN_NONE:
-        case SK_RUIN_END:
-            SK_UNREACHABLE();
+        case SK_RUIN_END: SK_UNREACHABLE();
         }
     }
 }
@@ -124,12 +117,15 @@ static void tap_message(sk_world *world, sk_node_id from, const sk_frame *frame)
 {
     sk_raft_message message;
     if (!sk_raft_message_decode(frame->payload, &message)) return;
-    // It may ask whether all stand behind it, and say that it would stand behind another, adding what it is: more takes enough whole ones.
-    bool answers = message.kind == SK_RAFT_VOTE_ANSWER || (message.kind == SK_RAFT_PREVOTE_ANSWER && !(message.flags & SK_RAFT_RECOVERING));
-    bool stands = message.kind == SK_RAFT_VOTE || (message.kind == SK_RAFT_PREVOTE && !(message.flags & SK_RAFT_EVERYBODY));
+    // It may ask whether all stand behind it, and say that it would stand behind another, adding what it is: more takes
+    // enough whole ones.
+    bool answers = message.kind == SK_RAFT_VOTE_ANSWER ||
+                   (message.kind == SK_RAFT_PREVOTE_ANSWER && !(message.flags & SK_RAFT_RECOVERING));
+    bool stands =
+        message.kind == SK_RAFT_VOTE || (message.kind == SK_RAFT_PREVOTE && !(message.flags & SK_RAFT_EVERYBODY));
     if (stands || (answers && (message.flags & SK_RAFT_GRANTED)))
-        sk_world_fail(world, SK_VERDICT_WRONG, "node %" PRIu32 ", whose disk was ruined, sends %s in space %" PRIu32, from,
-                      sk_raft_kind_name(message.kind), frame->space);
+        sk_world_fail(world, SK_VERDICT_WRONG, "node %" PRIu32 ", whose disk was ruined, sends %s in space %" PRIu32,
+                      from, sk_raft_kind_name(message.kind), frame->space);
 }
 
 void sk_ruin_tap(sk_world *world, sk_node_id from, sk_slice frames)
@@ -152,10 +148,12 @@ void sk_ruin_check(sk_world *world)
         size_t count = sk_node_space_count(computer->node);
         for (size_t i = 0; i < count; i++) {
             sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
-            bool still = facts.status.role == SK_ROLE_HALTED || (facts.status.recovering && facts.status.role != SK_ROLE_LEADER);
+            bool still =
+                facts.status.role == SK_ROLE_HALTED || (facts.status.recovering && facts.status.role != SK_ROLE_LEADER);
             if (!still)
-                sk_world_fail(world, SK_VERDICT_WRONG, "node %" PRIu32 " takes part in space %" PRIu32 " although its disk was ruined",
-                              id, facts.id);
+                sk_world_fail(world, SK_VERDICT_WRONG,
+                              "node %" PRIu32 " takes part in space %" PRIu32 " although its disk was ruined", id,
+                              facts.id);
         }
     }
     if (world->verdict == SK_VERDICT_OK) sk_world_reach(world, SK_SOMETIMES_SAFE_HALT);

@@ -79,11 +79,13 @@ static void write_operation(const sk_operation *op, size_t index, const sk_keys 
     if (done) sk_check_history_write_event(out, process, "ok", read ? "read" : "write", key, value);
 }
 
-// Clocks that differ by more than what stamps are followed show one value, a concurrent one, and the first again (docs/causal.md).
+// Clocks that differ by more than what stamps are followed show one value, a concurrent one, and the first again
+// (docs/causal.md).
 static bool clocks_differ(const sk_swarm *swarm)
 {
     bool wall = false;
-    for (int i = 0; i < SK_FAULT_END; i++) wall |= swarm->fault[i] && sk_fault_class_of((enum sk_fault)i) == SK_CLASS_WALL;
+    for (int i = 0; i < SK_FAULT_END; i++)
+        wall |= swarm->fault[i] && sk_fault_class_of((enum sk_fault)i) == SK_CLASS_WALL;
     return wall || swarm->fault[SK_FAULT_CLOCK_DRIFT] || swarm->fault[SK_FAULT_ASLEEP];
 }
 
@@ -109,16 +111,19 @@ static bool judge(sk_slice text, const char *promise, bool tolerant, char *probl
     return fine;
 }
 
-bool sk_sessions_check(const sk_history *history, const sk_keys *keys, const sk_swarm *swarm, char *problem, size_t size)
+bool sk_sessions_check(const sk_history *history, const sk_keys *keys, const sk_swarm *swarm, char *problem,
+                       size_t size)
 {
     sk_buffer text = {0};
     for (size_t i = 0; i < history->count; i++) {
         const sk_operation *op = &history->list[i];
         if (keys->list[op->key].kind == SK_KEY_MERGE_SESSION) write_operation(op, i, keys, &text);
     }
-    static const char *const of_causal[] = {"causal", NULL}, *const of_crdt[] = {"read-your-writes", "monotonic-reads", NULL};
+    static const char *const of_causal[] = {"causal", NULL}, *const of_crdt[] = {"read-your-writes", "monotonic-reads",
+                                                                                 NULL};
     bool fine = true;
-    for (const char *const *promise = strcmp(swarm->protocol, "causal") ? of_crdt : of_causal; fine && text.size && *promise; promise++)
+    for (const char *const *promise = strcmp(swarm->protocol, "causal") ? of_crdt : of_causal;
+         fine && text.size && *promise; promise++)
         fine = judge(sk_buffer_slice(&text), *promise, clocks_differ(swarm), problem, size);
     sk_buffer_deinit(&text);
     return fine;

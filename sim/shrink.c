@@ -109,10 +109,8 @@ static void reduce_number(shrink *run, uint64_t least, uint64_t now, uint64_t st
         uint64_t middle = low + (now - low) / 2;
         candidate = *run->best;
         set(&candidate, middle);
-        if (try(run, candidate))
-            now = middle;
-        else
-            low = middle;
+        if (try(run, candidate)) now = middle;
+        else low = middle;
     }
 }
 

@@ -12,9 +12,9 @@
 // What the failing run consists of.
 typedef struct sk_shrink_subject {
     uint32_t nodes, clients, operations, keys, phases;
-    uint32_t faults;              // that struck; numbers 1 ... faults
-    bool habits[SK_FAULT_END];    // kinds of fault that are no single strikes: rates, clients' manners
-    sk_ns length;                 // of all phases
+    uint32_t faults;           // that struck; numbers 1 ... faults
+    bool habits[SK_FAULT_END]; // kinds of fault that are no single strikes: rates, clients' manners
+    sk_ns length;              // of all phases
 } sk_shrink_subject;
 
 // Does the run still fail with this left out? May set the candidate's `vary` to what made it fail.

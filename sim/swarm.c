@@ -22,11 +22,9 @@ static uint64_t pick(sk_prng *prng, const uint32_t *list, size_t count)
     return list[sk_prng_below(prng, count)];
 }
 
-#define PICK(...)                                                                                            \
-    pick(&prng, (const uint32_t[]){__VA_ARGS__}, sizeof(const uint32_t[]){__VA_ARGS__} / sizeof(uint32_t))
-#define PICK_US(...)                                                                                         \
-    pick_time(&prng, (const uint32_t[]){__VA_ARGS__},                                                        \
-              sizeof(const uint32_t[]){__VA_ARGS__} / sizeof(uint32_t))
+#define PICK(...) pick(&prng, (const uint32_t[]){__VA_ARGS__}, sizeof(const uint32_t[]){__VA_ARGS__} / sizeof(uint32_t))
+#define PICK_US(...) \
+    pick_time(&prng, (const uint32_t[]){__VA_ARGS__}, sizeof(const uint32_t[]){__VA_ARGS__} / sizeof(uint32_t))
 
 static void draw_phases(sk_swarm *swarm, sk_prng prng)
 {
@@ -51,8 +49,7 @@ static void draw_network(sk_swarm *swarm, sk_prng prng)
     swarm->duplicate = on[SK_FAULT_NET_DUPLICATE] ? (uint32_t)PICK(1000, 20000, 100000) : 0;
     swarm->replay = on[SK_FAULT_NET_REPLAY] ? (uint32_t)PICK(1000, 10000, 100000) : 0;
     swarm->reorder = on[SK_FAULT_NET_REORDER] ? (uint32_t)PICK(1000, 50000, 300000) : 0;
-    swarm->corrupt =
-        on[SK_FAULT_NET_CORRUPT] || on[SK_FAULT_NET_TRUNCATE] ? (uint32_t)PICK(100, 1000, 5000) : 0;
+    swarm->corrupt = on[SK_FAULT_NET_CORRUPT] || on[SK_FAULT_NET_TRUNCATE] ? (uint32_t)PICK(100, 1000, 5000) : 0;
     swarm->tail = on[SK_FAULT_NET_TAIL] ? (uint32_t)PICK(100, 1000, 10000) : 0;
     swarm->hostile_frames = sk_prng_chance(&prng, 1, 4);
     swarm->notice_max = PICK_US(1000, 50000, 500000, 3000000);
@@ -129,8 +126,7 @@ static void draw_clients(sk_swarm *swarm, sk_prng prng)
     if (swarm->fault[SK_FAULT_CLIENT_TIMEOUT]) swarm->client_timeout = PICK_US(50000, 200000, 500000);
     swarm->operations_max = (uint32_t)PICK(600, 1000, 1500, 3000);
     swarm->keys = (uint32_t)PICK(1, 2, 5);
-    swarm->value_size_max =
-        swarm->fault[SK_FAULT_CLIENT_HUGE] ? (uint32_t)PICK(1500, 6000) : (uint32_t)PICK(16, 100);
+    swarm->value_size_max = swarm->fault[SK_FAULT_CLIENT_HUGE] ? (uint32_t)PICK(1500, 6000) : (uint32_t)PICK(16, 100);
 }
 
 // The disks of a majority or of all are ruined at the end: one seed in twenty, or by wish.
@@ -141,14 +137,15 @@ static void draw_ruin(sk_swarm *swarm, sk_prng prng)
     uint32_t majority = swarm->node_count / 2 + 1;
     uint32_t ruined = (uint32_t)sk_prng_between(&prng, majority, swarm->node_count);
     if (!drawn && swarm->preset.failure != SK_FAILURE_UNRECOVERABLE) return;
-    if (swarm->mergeable) return; // each serves what it has: there is no majority to lose
+    if (swarm->mergeable) return;      // each serves what it has: there is no majority to lose
     if (swarm->node_count < 2) return; // a node without peers serves what is left of its log, and says so
     swarm->ruin = ruin;
     swarm->ruined = ruin == SK_RUIN_HELIX ? swarm->node_count : ruined;
 }
 
-// Drawn last, so that `always` leaves everything else of a seed as it is. Who loses what was answered must not also be given an old disk, or end
-// for good: then others may hold the only copy, and the run would have to tell whose loss it was.
+// Drawn last, so that `always` leaves everything else of a seed as it is. Who loses what was answered must not also be
+// given an old disk, or end for good: then others may hold the only copy, and the run would have to tell whose loss it
+// was.
 static void draw_durability(sk_swarm *swarm, sk_prng prng, const sk_swarm_wish *wish)
 {
     enum sk_durability drawn = (enum sk_durability)PICK(0, 0, 1, 1, 2);
@@ -162,7 +159,8 @@ static void draw_durability(sk_swarm *swarm, sk_prng prng, const sk_swarm_wish *
 static void draw_quiet(sk_swarm *swarm, sk_prng prng)
 {
     bool idle = sk_prng_chance(&prng, 1, 3), long_outage = sk_prng_chance(&prng, 1, 2);
-    sk_ns idle_for = sk_prng_between(&prng, 12 * SK_S, 24 * SK_S), off_for = sk_prng_between(&prng, 5 * SK_S, 50 * SK_S);
+    sk_ns idle_for = sk_prng_between(&prng, 12 * SK_S, 24 * SK_S),
+          off_for = sk_prng_between(&prng, 5 * SK_S, 50 * SK_S);
     swarm->idle = idle ? idle_for : 0;
     swarm->outage = long_outage ? off_for : 10 * SK_MS;
 }
@@ -180,9 +178,9 @@ static void keep_promises(sk_swarm *swarm)
     if (swarm->preset.timing == SK_TIMING_ASYNCHRONOUS && swarm->delay_mean < 5 * SK_MS) swarm->delay_mean = 5 * SK_MS;
 }
 
-// How long a healed cluster may take. Silence of one election timeout (drawn up to election_max, by a clock that may be slow by
-// the drift) starts a campaign; who collides draws again. Nine collisions in a row have a chance of less than one in a million:
-// ten it is. Messages of that time are short and pass a calm network; disks are as they were drawn.
+// How long a healed cluster may take. Silence of one election timeout (drawn up to election_max, by a clock that may be
+// slow by the drift) starts a campaign; who collides draws again. Nine collisions in a row have a chance of less than
+// one in a million: ten it is. Messages of that time are short and pass a calm network; disks are as they were drawn.
 static void set_bounds(sk_swarm *swarm)
 {
     sk_ns slowest = swarm->timing.election_max / 1000000 * (1000000 + 2 * swarm->drift_ppm_max);
@@ -212,7 +210,8 @@ static void draw_faults(sk_swarm *swarm, sk_prng prng)
     if (failure == SK_FAILURE_CRASH_RECOVERY) swarm->fault[SK_FAULT_POWER] = true;
     if (failure == SK_FAILURE_SEND_OMISSION) swarm->fault[SK_FAULT_SEND_OMISSION] = true;
     if (failure == SK_FAILURE_RECEIVE_OMISSION) swarm->fault[SK_FAULT_RECEIVE_OMISSION] = true;
-    if (swarm->preset.timing == SK_TIMING_ASYNCHRONOUS) swarm->fault[SK_FAULT_NET_DELAY] = swarm->fault[SK_FAULT_NET_TAIL] = true;
+    if (swarm->preset.timing == SK_TIMING_ASYNCHRONOUS)
+        swarm->fault[SK_FAULT_NET_DELAY] = swarm->fault[SK_FAULT_NET_TAIL] = true;
 }
 
 void sk_swarm_draw(sk_swarm *swarm, uint64_t seed, const sk_swarm_wish *wish)
@@ -256,7 +255,8 @@ void sk_swarm_print(const sk_swarm *swarm, FILE *out)
     static const char *const ruins[] = {"", " ruin=wipe", " ruin=no-log", " ruin=garbage", " ruin=helix"};
     char preset[64];
     sk_preset_name(&swarm->preset, preset, sizeof preset);
-    fprintf(out, "seed %" PRIu64 ": nodes=%" PRIu32 " preset=%s%s", swarm->seed, swarm->node_count, preset, ruins[swarm->ruin]);
+    fprintf(out, "seed %" PRIu64 ": nodes=%" PRIu32 " preset=%s%s", swarm->seed, swarm->node_count, preset,
+            ruins[swarm->ruin]);
     if (swarm->ruin) fprintf(out, " of %" PRIu32, swarm->ruined);
     fputs("\n  faults:", out);
     for (int i = 0; i < SK_FAULT_END; i++) {
@@ -292,14 +292,12 @@ void sk_swarm_print(const sk_swarm *swarm, FILE *out)
     fprintf(out,
             "\n  limits: window=%zu message=%zu inflight=%zu/%" PRIu32 " pending=%" PRIu32 " log=%" PRIu64
             "/%zu segment=%" PRIu64 " wal=%" PRIu64 " memory=%" PRIu64 "\n",
-            limits->window_bytes_max, limits->message_bytes_max, limits->inflight_bytes_max,
-            limits->inflight_count_max, limits->pending_max, limits->log_entries_max, limits->log_bytes_max,
-            swarm->segment_size, swarm->wal_size_max, swarm->space_memory_max);
+            limits->window_bytes_max, limits->message_bytes_max, limits->inflight_bytes_max, limits->inflight_count_max,
+            limits->pending_max, limits->log_entries_max, limits->log_bytes_max, swarm->segment_size,
+            swarm->wal_size_max, swarm->space_memory_max);
     fprintf(out,
-            "  clients: count=%" PRIu32 " operations=%" PRIu32 " pipeline=%" PRIu32 " keys=%" PRIu32
-            " value=%" PRIu32,
-            swarm->client_count, swarm->operations_max, swarm->pipeline_max, swarm->keys,
-            swarm->value_size_max);
+            "  clients: count=%" PRIu32 " operations=%" PRIu32 " pipeline=%" PRIu32 " keys=%" PRIu32 " value=%" PRIu32,
+            swarm->client_count, swarm->operations_max, swarm->pipeline_max, swarm->keys, swarm->value_size_max);
     print_time(out, "think", swarm->think_mean);
     print_time(out, "timeout", swarm->client_timeout);
     fprintf(out, " reads=%" PRIu32 "%%", swarm->reads);

@@ -32,8 +32,8 @@ enum sk_ruin {
 
 // What a run must keep to, whatever its seed draws.
 typedef struct sk_swarm_wish {
-    uint32_t nodes;    // 0: drawn
-    uint32_t workload; // index and 1; 0: a drawn mixture
+    uint32_t nodes;       // 0: drawn
+    uint32_t workload;    // index and 1; 0: a drawn mixture
     const char *protocol; // of the data; NULL: raft
     uint32_t durability;  // enum sk_durability and 1; 0: drawn
     sk_preset preset;
@@ -85,9 +85,9 @@ typedef struct sk_swarm {
 
     uint32_t client_count, pipeline_max;
     sk_ns think_mean, client_timeout;
-    uint32_t operations_max; // after so many in all, clients think much longer
-    uint32_t keys;           // of each kind
-    uint32_t value_size_max; // bytes
+    uint32_t operations_max;            // after so many in all, clients think much longer
+    uint32_t keys;                      // of each kind
+    uint32_t value_size_max;            // bytes
     uint32_t weights[SK_WORKLOADS_MAX]; // of the table of workloads
     uint32_t reads;                     // of a hundred operations
     bool operator_forces;               // some spaces are dropped with FORCE

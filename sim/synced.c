@@ -13,7 +13,8 @@ void sk_synced_init(sk_synced *synced)
 
 void sk_synced_restart(sk_synced *synced)
 {
-    for (size_t i = 0; i < synced->pending.count; i++) sk_vector_deinit(&((stage *)sk_ring_at(&synced->pending, i))->seen);
+    for (size_t i = 0; i < synced->pending.count; i++)
+        sk_vector_deinit(&((stage *)sk_ring_at(&synced->pending, i))->seen);
     sk_ring_pop_front(&synced->pending, synced->pending.count);
 }
 

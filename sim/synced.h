@@ -1,5 +1,6 @@
-// What of a mergeable replica is on its own disk, followed from outside: its vector as of the last record that is durable. In spaces of
-// DURABILITY group and volatile that is less than what it has answered; of what others wrote it may be less in any space.
+// What of a mergeable replica is on its own disk, followed from outside: its vector as of the last record that is
+// durable. In spaces of DURABILITY group and volatile that is less than what it has answered; of what others wrote it
+// may be less in any space.
 #ifndef SIM_SYNCED_H
 #define SIM_SYNCED_H
 

@@ -84,18 +84,13 @@ uint32_t sk_tell_marks(const sk_account *account, uint32_t mark, sk_buffer *out)
     const sk_account_mark *first = &account->marks[mark];
     uint32_t end = mark + 1;
     switch (first->mark) {
-    case SK_MARK_FAULT:
-        sk_buffer_printf(out, "fault %" PRIu32 ": %s", first->a, first->text);
-        break;
-    case SK_MARK_FAILED:
-        sk_buffer_printf(out, "FAILED: %s", first->text);
-        break;
-    case SK_MARK_STAGE:
-        sk_buffer_append_text(out, first->text);
-        break;
+    case SK_MARK_FAULT: sk_buffer_printf(out, "fault %" PRIu32 ": %s", first->a, first->text); break;
+    case SK_MARK_FAILED: sk_buffer_printf(out, "FAILED: %s", first->text); break;
+    case SK_MARK_STAGE: sk_buffer_append_text(out, first->text); break;
     case SK_MARK_CUT:
     case SK_MARK_UNCUT:
-        while (end < account->mark_count && is_cut(&account->marks[end]) && account->marks[end].time == first->time) end++;
+        while (end < account->mark_count && is_cut(&account->marks[end]) && account->marks[end].time == first->time)
+            end++;
         tell_cuts(account, mark, end, out);
         break;
     }
@@ -188,9 +183,10 @@ void sk_tell_order(const sk_account *account, uint32_t a, uint32_t b, FILE *out)
                                       2 * account->causality.process_count);
     for (size_t i = 0; i < count; i++) {
         if (i)
-            fprintf(out, "  %s\n", account->causality.events[chain[i]].sent_by == chain[i - 1]
-                                       ? "which sends what is received in"
-                                       : "which is earlier in the same process than");
+            fprintf(out, "  %s\n",
+                    account->causality.events[chain[i]].sent_by == chain[i - 1]
+                        ? "which sends what is received in"
+                        : "which is earlier in the same process than");
         sk_tell_event(account, chain[i], out);
     }
 }

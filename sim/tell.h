@@ -17,9 +17,9 @@ typedef struct sk_selection { // in order
 } sk_selection;
 
 sk_selection sk_select_window(const sk_account *account, const sk_window *window);
-// Of the causal past of `failure` what fits into `lines_max` lines with the marks before it: crashes, changes of role and
-// what names the problem's keys first, then votes and entries, heartbeats last; of what is alike the newest. A message that
-// arrived counts as one line, though both its events are selected.
+// Of the causal past of `failure` what fits into `lines_max` lines with the marks before it: crashes, changes of role
+// and what names the problem's keys first, then votes and entries, heartbeats last; of what is alike the newest. A
+// message that arrived counts as one line, though both its events are selected.
 sk_selection sk_select_essence(const sk_account *account, uint32_t failure, const char *problem, uint32_t lines_max);
 void sk_selection_deinit(sk_selection *selection);
 

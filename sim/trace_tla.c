@@ -97,13 +97,11 @@ static bool falsify(const sk_trace_tla *trace, state *look, const state *before,
         look->role = SK_RAFT_LEADER;
         return true;
     case SK_TRACE_TLA_COMMIT:
-        if (look->role != SK_RAFT_LEADER || before->role != SK_RAFT_LEADER || look->last <= before->last)
-            return false;
+        if (look->role != SK_RAFT_LEADER || before->role != SK_RAFT_LEADER || look->last <= before->last) return false;
         look->commit = look->last;
         return true;
     case SK_TRACE_TLA_LOG:
-        if (look->role != SK_RAFT_FOLLOWER || look->last <= before->last || look->last == look->floor)
-            return false;
+        if (look->role != SK_RAFT_FOLLOWER || look->last <= before->last || look->last == look->floor) return false;
         look->terms[look->last - look->floor - 1]--;
         return true;
     case SK_TRACE_TLA_FORGET:
@@ -112,8 +110,7 @@ static bool falsify(const sk_trace_tla *trace, state *look, const state *before,
         look->durable = look->last;
         return true;
     case SK_TRACE_TLA_TRUE:
-    case SK_TRACE_TLA_LIE_END:
-        break;
+    case SK_TRACE_TLA_LIE_END: break;
     }
     return false;
 }
@@ -130,9 +127,8 @@ static void write_line(sk_trace_tla *trace, const state *look, sk_node_id id, bo
             "%s[node |-> %" PRIu32 ", started |-> %s, term |-> %" PRIu64 ", vote |-> %" PRIu64
             ", role |-> \"%s\", base |-> %" PRIu64 ", commit |-> %" PRIu64 ", durable |-> %" PRIu64
             ", stateDurable |-> %s, floor |-> %" PRIu64 ", log |-> <<",
-            trace->lines ? ",\n" : "", id, started ? "TRUE" : "FALSE", look->term, look->vote,
-            role_name(look->role), look->base, look->commit, look->durable,
-            look->state_durable ? "TRUE" : "FALSE", look->floor);
+            trace->lines ? ",\n" : "", id, started ? "TRUE" : "FALSE", look->term, look->vote, role_name(look->role),
+            look->base, look->commit, look->durable, look->state_durable ? "TRUE" : "FALSE", look->floor);
     for (uint64_t i = 0; i < look->last - look->floor; i++)
         fprintf(trace->out, "%s%" PRIu64, i ? "," : "", look->terms[i]);
     fputs(">>]", trace->out);

@@ -1,5 +1,5 @@
-// A run as data for TLC: what the Raft replicas of the default space held after every turn that changed it, and at every
-// start, in order. spec/RaftTrace.tla says whether that is a behaviour of spec/Raft.tla.
+// A run as data for TLC: what the Raft replicas of the default space held after every turn that changed it, and at
+// every start, in order. spec/RaftTrace.tla says whether that is a behaviour of spec/Raft.tla.
 //
 // Messages and the platters are not written down: the specification finds them. What a replica says is durable is.
 #ifndef SIM_TRACE_TLA_H
@@ -20,8 +20,7 @@ enum sk_trace_tla_lie {
 };
 
 // Writes module Run of at most `lines_max` states to `out`, which stays the caller's and must outlive it.
-sk_trace_tla *sk_trace_tla_open(FILE *out, uint32_t node_count, uint32_t lines_max,
-                                enum sk_trace_tla_lie lie);
+sk_trace_tla *sk_trace_tla_open(FILE *out, uint32_t node_count, uint32_t lines_max, enum sk_trace_tla_lie lie);
 // How many states were written; `lied`: whether there was anything to falsify.
 uint32_t sk_trace_tla_close(sk_trace_tla *trace, bool *lied);
 // The computer's node has turned, or has just started.

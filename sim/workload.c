@@ -17,8 +17,10 @@ static const sk_workload table[] = {
     {"merge-map", "HSET, HINCRBY, HDEL, DEL and HGETALL in a mergeable space", sk_workload_merge_map},
     {"merge-expiry", "SET with PX, PEXPIRE, GET, SADD and SMEMBERS in a mergeable space", sk_workload_merge_expiry},
     {"merge-session", "SET and GET in a mergeable space, in sessions that move", sk_workload_merge_session},
-    {"merge-rule", "SET, DEL and GET in a mergeable space with a rule (OPTION conflict custom)", sk_workload_merge_register},
-    {"operator", "SPACE CREATE and DROP of every protocol, and SET, DEL and GET of keys with their prefixes", sk_workload_operator},
+    {"merge-rule", "SET, DEL and GET in a mergeable space with a rule (OPTION conflict custom)",
+     sk_workload_merge_register},
+    {"operator", "SPACE CREATE and DROP of every protocol, and SET, DEL and GET of keys with their prefixes",
+     sk_workload_operator},
     {"script", "EVAL of scripts that increment and append, INCR, APPEND and GET", sk_workload_script},
 };
 

@@ -1,5 +1,5 @@
-// What clients do. A workload is a row of the table and a function that draws the next operation; how an operation is written
-// and answered is sim/request.c and sim/answer.c, how a key's history is judged sim/judge.c.
+// What clients do. A workload is a row of the table and a function that draws the next operation; how an operation is
+// written and answered is sim/request.c and sim/answer.c, how a key's history is judged sim/judge.c.
 //
 //   register  SET and GET of values never repeated
 //   cas       compare-and-set (SET ... IFEQ), SET and GET
@@ -16,7 +16,8 @@
 //   merge-rule     merge-register where the space's rule chooses among values that were written apart; never part of a mixture
 //   operator       spaces that come and go, and keys that must not go with them (sim/kept.h)
 //
-// A new one: a function in a file of its own, a line in the table, and a kind of key (sim/keys.h) if none of these will do.
+// A new one: a function in a file of its own, a line in the table, and a kind of key (sim/keys.h) if none of these will
+// do.
 #ifndef SIM_WORKLOAD_H
 #define SIM_WORKLOAD_H
 
@@ -53,8 +54,15 @@ sk_operation sk_workload_merge_session(const sk_workload_draw *draw);
 sk_operation sk_workload_operator(const sk_workload_draw *draw);
 sk_operation sk_workload_script(const sk_workload_draw *draw);
 
-// Indices of the first that needs a mergeable space (all behind it do, but for scripts), and of those with sessions and with a rule.
-enum { SK_WORKLOADS_MERGE_FIRST = 7, SK_WORKLOADS_SESSION = 12, SK_WORKLOADS_RULE = 13, SK_WORKLOADS_OPERATOR = 14, SK_WORKLOADS_SCRIPT = 15 };
+// Indices of the first that needs a mergeable space (all behind it do, but for scripts), and of those with sessions and
+// with a rule.
+enum {
+    SK_WORKLOADS_MERGE_FIRST = 7,
+    SK_WORKLOADS_SESSION = 12,
+    SK_WORKLOADS_RULE = 13,
+    SK_WORKLOADS_OPERATOR = 14,
+    SK_WORKLOADS_SCRIPT = 15
+};
 bool sk_workload_merges(uint32_t index);
 
 const sk_workload *sk_workload_at(uint32_t index); // NULL behind the last

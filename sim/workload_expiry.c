@@ -19,6 +19,7 @@ sk_operation sk_workload_expiry(const sk_workload_draw *draw)
     keys->leases[keys->lease_count++] = key;
     // Some live long enough to see leaders change, and the power fail; some end at a time of day.
     bool by_wall = sk_prng_chance(draw->prng, 1, 6), long_one = by_wall || sk_prng_chance(draw->prng, 1, 3);
-    sk_ns length = long_one ? sk_prng_between(draw->prng, 8 * SK_S, 90 * SK_S) : sk_prng_between(draw->prng, 1, 4000) * SK_MS;
+    sk_ns length =
+        long_one ? sk_prng_between(draw->prng, 8 * SK_S, 90 * SK_S) : sk_prng_between(draw->prng, 1, 4000) * SK_MS;
     return (sk_operation){.kind = SK_OPERATION_LEND, .key = key, .length = length / SK_MS * SK_MS, .amount = by_wall};
 }

@@ -6,7 +6,8 @@ static uint32_t key_of(const sk_workload_draw *draw, enum sk_key_kind kind)
     return sk_keys_room(draw->keys, kind, draw->slot);
 }
 
-// One write in ten removes the key; of counters only those with an odd number are ever removed, so that others show plain sums.
+// One write in ten removes the key; of counters only those with an odd number are ever removed, so that others show
+// plain sums.
 static bool removes(const sk_workload_draw *draw)
 {
     return sk_prng_chance(draw->prng, 1, 10);
@@ -49,8 +50,10 @@ sk_operation sk_workload_merge_map(const sk_workload_draw *draw)
     uint32_t key = key_of(draw, SK_KEY_MERGE_MAP), cell = (uint32_t)sk_prng_below(draw->prng, 4);
     if (draw->read) return (sk_operation){.kind = SK_OPERATION_MERGE_FIELDS, .key = key};
     if (removes(draw)) return (sk_operation){.kind = SK_OPERATION_MERGE_DEL, .key = key};
-    if (sk_prng_chance(draw->prng, 1, 5)) return (sk_operation){.kind = SK_OPERATION_MERGE_HDEL, .key = key, .cell = cell};
-    if (cell % 2) return (sk_operation){.kind = SK_OPERATION_MERGE_HCOUNT, .key = key, .cell = cell, .amount = amount_of(draw)};
+    if (sk_prng_chance(draw->prng, 1, 5))
+        return (sk_operation){.kind = SK_OPERATION_MERGE_HDEL, .key = key, .cell = cell};
+    if (cell % 2)
+        return (sk_operation){.kind = SK_OPERATION_MERGE_HCOUNT, .key = key, .cell = cell, .amount = amount_of(draw)};
     return (sk_operation){.kind = SK_OPERATION_MERGE_HSET, .key = key, .cell = cell};
 }
 
@@ -60,15 +63,18 @@ static sk_operation visit(const sk_workload_draw *draw)
     uint32_t key = key_of(draw, SK_KEY_MERGE_VISITS);
     if (draw->read) return (sk_operation){.kind = SK_OPERATION_MERGE_MEMBERS, .key = key};
     if (sk_prng_chance(draw->prng, 1, 4))
-        return (sk_operation){.kind = SK_OPERATION_MERGE_EXPIRE, .key = key, .length = sk_prng_between(draw->prng, 8000, 16000) * SK_MS};
-    return (sk_operation){.kind = SK_OPERATION_MERGE_ADD, .key = key, .cell = (uint32_t)sk_prng_below(draw->prng, SK_CELLS_MAX)};
+        return (sk_operation){
+            .kind = SK_OPERATION_MERGE_EXPIRE, .key = key, .length = sk_prng_between(draw->prng, 8000, 16000) * SK_MS};
+    return (sk_operation){
+        .kind = SK_OPERATION_MERGE_ADD, .key = key, .cell = (uint32_t)sk_prng_below(draw->prng, SK_CELLS_MAX)};
 }
 
 sk_operation sk_workload_merge_expiry(const sk_workload_draw *draw)
 {
     if (sk_prng_chance(draw->prng, 1, 3)) return visit(draw);
     uint32_t key = key_of(draw, SK_KEY_MERGE_LEASE);
-    if (draw->read || sk_prng_chance(draw->prng, 1, 2)) return (sk_operation){.kind = SK_OPERATION_MERGE_GET, .key = key};
+    if (draw->read || sk_prng_chance(draw->prng, 1, 2))
+        return (sk_operation){.kind = SK_OPERATION_MERGE_GET, .key = key};
     // Some outlive the run, unless somebody's clock runs away.
     sk_ns length = sk_prng_between(draw->prng, 1, 4000) * SK_MS * (sk_prng_chance(draw->prng, 1, 4) ? 10000 : 1);
     bool expire = key % 2 && sk_prng_chance(draw->prng, 1, 3);

@@ -24,23 +24,29 @@ enum stage {
     STAGE_AFTER,      // all power fails once more; every client gets a write through again
     STAGE_LAST_AUDIT, // and every key is still there
     STAGE_RUIN,       // unrecoverable runs, instead of the last two: nothing may work any more
-    STAGE_FOUND, // before all others, where the data is in a mergeable space: it is created
-    STAGE_HANG,  // some runs, before the power fails: the disk of whoever leads hangs, and clients go on
-    STAGE_DESPITE, // every client gets a write through all the same
-    STAGE_NARROW,  // some other runs: the links are slow, and a long value is written; whoever leads stays
-    STAGE_IDLE,  // behind PROVE: nobody asks for anything, while leaders end
+    STAGE_FOUND,      // before all others, where the data is in a mergeable space: it is created
+    STAGE_HANG,       // some runs, before the power fails: the disk of whoever leads hangs, and clients go on
+    STAGE_DESPITE,    // every client gets a write through all the same
+    STAGE_NARROW,     // some other runs: the links are slow, and a long value is written; whoever leads stays
+    STAGE_IDLE,       // behind PROVE: nobody asks for anything, while leaders end
     STAGE_END,
 };
 
 #define HANG_BEFORE (5 * SK_S)
 enum { NARROW_BANDWIDTH = 100000 };
 
-static const char *const stage_names[] = {"work", "healed: every client writes once, all nodes become equal",
-                                          "every key is read", "all power fails once more; every client writes once",
-                                          "every key is read again", "disks are ruined: nothing may work any more",
-                                          "the space is created", "the leader's disk hangs",
-                                          "every client writes once, though a disk hangs", "a long value over slow links",
-                                          "nobody writes, while leaders end", "the end"};
+static const char *const stage_names[] = {"work",
+                                          "healed: every client writes once, all nodes become equal",
+                                          "every key is read",
+                                          "all power fails once more; every client writes once",
+                                          "every key is read again",
+                                          "disks are ruined: nothing may work any more",
+                                          "the space is created",
+                                          "the leader's disk hangs",
+                                          "every client writes once, though a disk hangs",
+                                          "a long value over slow links",
+                                          "nobody writes, while leaders end",
+                                          "the end"};
 
 typedef struct course {
     uint32_t phase; // the next of the swarm's
@@ -67,8 +73,7 @@ void sk_world_push(sk_world *world, sk_ns time, enum sk_world_event kind, uint32
                    void *pointer)
 {
     SK_ASSERT(time >= world->now);
-    sk_heap_push(&world->heap,
-                 (sk_heap_event){.time = time, .kind = kind, .a = a, .b = b, .c = c, .pointer = pointer});
+    sk_heap_push(&world->heap, (sk_heap_event){.time = time, .kind = kind, .a = a, .b = b, .c = c, .pointer = pointer});
 }
 
 void sk_world_count(sk_world *world, enum sk_fault fault)
@@ -174,28 +179,21 @@ static void enter(sk_world *world, course *at, enum stage stage)
         sk_clients_stage_set(world->clients, SK_CLIENTS_WORK);
         break;
     case STAGE_AUDIT:
-    case STAGE_LAST_AUDIT:
-        sk_clients_stage_set(world->clients, SK_CLIENTS_AUDIT);
-        break;
-    case STAGE_FOUND:
-        sk_nemesis_storm(world->nemesis, false);
-        break;
+    case STAGE_LAST_AUDIT: sk_clients_stage_set(world->clients, SK_CLIENTS_AUDIT); break;
+    case STAGE_FOUND: sk_nemesis_storm(world->nemesis, false); break;
     case STAGE_HANG:
         at->hung = sk_checks_leader(world->checks);
         sim_disk_stall(world->computers[at->hung].platter, SK_NEVER);
         sk_clients_stage_set(world->clients, SK_CLIENTS_WORK);
         break;
-    case STAGE_DESPITE:
-        sk_clients_stage_set(world->clients, SK_CLIENTS_PROVE);
-        break;
+    case STAGE_DESPITE: sk_clients_stage_set(world->clients, SK_CLIENTS_PROVE); break;
     case STAGE_NARROW:
         at->epoch = epoch_of_leader(world);
         sk_network_narrow(world->network, NARROW_BANDWIDTH);
         sk_clients_write_long(world->clients, (size_t)(narrow_length(world) / 2 * NARROW_BANDWIDTH / SK_S));
         sk_clients_stage_set(world->clients, SK_CLIENTS_PROVE);
         break;
-    case STAGE_IDLE:
-        break;
+    case STAGE_IDLE: break;
     case STAGE_WORK:
         sk_clients_stage_set(world->clients, SK_CLIENTS_WORK);
         sk_world_push(world, world->now, SK_WORLD_PHASE, 0, 0, 0, NULL);
@@ -225,7 +223,8 @@ static void on_phase(sk_world *world, course *at)
 // Two others are sound. In a mergeable space every write waits for its own node's disk, and has to.
 static bool may_hang(const sk_world *world)
 {
-    return world->computer_count > 2 && !world->merging && sk_checks_leader(world->checks) && world->swarm.seed % 4 == 0;
+    return world->computer_count > 2 && !world->merging && sk_checks_leader(world->checks) &&
+           world->swarm.seed % 4 == 0;
 }
 
 static bool may_narrow(const sk_world *world)
@@ -268,8 +267,7 @@ static void check_lead(sk_world *world)
     }
     if (!world->up_at) world->up_at = world->now;
     sk_ns since = world->now - world->up_at;
-    if (sk_checks_led(world->checks, why, sizeof why))
-        world->led_after = since + 1;
+    if (sk_checks_led(world->checks, why, sizeof why)) world->led_after = since + 1;
     else if (since > world->swarm.lead_max)
         sk_world_fail(world, SK_VERDICT_STUCK, "%" PRIu64 " ms after all was healed and up: %s", since / SK_MS, why);
 }
@@ -279,7 +277,8 @@ static bool probe_ruin(sk_world *world, const course *at)
 {
     sk_ruin_check(world);
     if (sk_clients_acknowledged_since(world->clients, world->ruin_at))
-        sk_world_fail(world, SK_VERDICT_WRONG, "an answer although the disks of %" PRIu32 " of %" PRIu32 " nodes were ruined",
+        sk_world_fail(world, SK_VERDICT_WRONG,
+                      "an answer although the disks of %" PRIu32 " of %" PRIu32 " nodes were ruined",
                       world->swarm.ruined, world->computer_count);
     return world->now > at->since + 20 * world->swarm.timing.election_max + 2 * world->swarm.request_timeout;
 }
@@ -306,16 +305,18 @@ static bool idle(sk_world *world, const course *at)
 static void on_probe(sk_world *world, course *at)
 {
     char why[240] = "";
-    if (at->stage == STAGE_HANG && world->now - at->since < HANG_BEFORE) { // its memory fills with what its disk does not take
+    // its memory fills with what its disk does not take
+    if (at->stage == STAGE_HANG && world->now - at->since < HANG_BEFORE) {
         sk_world_push(world, world->now + 20 * SK_MS, SK_WORLD_PROBE, 0, 0, 0, NULL);
         return;
     }
     bool proving = at->stage == STAGE_PROVE || at->stage == STAGE_AFTER, ruin = at->stage == STAGE_RUIN;
     if (at->stage == STAGE_PROVE) sk_nemesis_tend(world->nemesis);
     if (at->stage == STAGE_PROVE) check_lead(world);
-    bool done = ruin                          ? probe_ruin(world, at)
-                : at->stage == STAGE_NARROW ? probe_narrow(world, at)
-                                            : sk_clients_stage_done(world->clients, at->stage == STAGE_DESPITE ? at->hung : 0);
+    bool done = ruin ? probe_ruin(world, at)
+                : at->stage == STAGE_NARROW
+                    ? probe_narrow(world, at)
+                    : sk_clients_stage_done(world->clients, at->stage == STAGE_DESPITE ? at->hung : 0);
     if (at->stage == STAGE_IDLE) done = idle(world, at);
     if (!done && !ruin) sk_clients_describe(world->clients, why, sizeof why);
     if (done && at->stage == STAGE_FOUND) done = sk_merging_founded(world->merging, why, sizeof why);
@@ -352,46 +353,31 @@ static void dispatch(sk_world *world, course *at, const sk_heap_event *event)
     case SK_WORLD_DISK:
         if (event->time == computer->disk_at) sk_computer_disk(computer);
         break;
-    case SK_WORLD_RESTART:
-        on_restart(world, computer, event->c);
-        break;
+    case SK_WORLD_RESTART: on_restart(world, computer, event->c); break;
     case SK_WORLD_RESUME:
         if (event->c == computer->pauses) sk_computer_resume(computer);
         break;
     case SK_WORLD_DELIVER:
     case SK_WORLD_DRAIN:
     case SK_WORLD_DIAL:
-    case SK_WORLD_NOTICE:
-        sk_network_event(world->network, event);
-        break;
+    case SK_WORLD_NOTICE: sk_network_event(world->network, event); break;
     case SK_WORLD_CLIENT:
     case SK_WORLD_REQUEST:
     case SK_WORLD_REPLY:
-    case SK_WORLD_SLOW_READ:
-        sk_clients_event(world->clients, event);
-        break;
+    case SK_WORLD_SLOW_READ: sk_clients_event(world->clients, event); break;
     case SK_WORLD_FAULT:
-    case SK_WORLD_MEND:
-        sk_nemesis_event(world->nemesis, event);
-        break;
-    case SK_WORLD_PHASE:
-        on_phase(world, at);
-        break;
-    case SK_WORLD_PROBE:
-        on_probe(world, at);
-        break;
-    case SK_WORLD_EVENT_END:
-        SK_UNREACHABLE();
+    case SK_WORLD_MEND: sk_nemesis_event(world->nemesis, event); break;
+    case SK_WORLD_PHASE: on_phase(world, at); break;
+    case SK_WORLD_PROBE: on_probe(world, at); break;
+    case SK_WORLD_EVENT_END: SK_UNREACHABLE();
     }
 }
 
 enum sk_verdict sk_world_run(sk_world *world)
 {
     course at = {0};
-    if (world->merging)
-        enter(world, &at, STAGE_FOUND);
-    else
-        sk_world_push(world, world->now, SK_WORLD_PHASE, 0, 0, 0, NULL);
+    if (world->merging) enter(world, &at, STAGE_FOUND);
+    else sk_world_push(world, world->now, SK_WORLD_PHASE, 0, 0, 0, NULL);
     sk_heap_event event;
     while (!world->over && sk_heap_pop(&world->heap, &event)) {
         world->now = event.time;

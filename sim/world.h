@@ -66,16 +66,16 @@ typedef struct sk_computer {
     sk_ns disk_at;        // world time of the disk event that counts; SK_NEVER: none
     bool paused;
     uint64_t pauses;
-    sk_ns slow;           // extra cost of a turn (slow CPU)
-    uint64_t work;        // of its node, as last seen
-    sk_ns busy_until;     // with that
-    uint32_t crash_loops; // so many more times it dies soon after its start
-    uint64_t halt_after;  // the next start's disk dies after so many requests (crash in recovery); 0: not
-    bool stopping;        // a clean stop has begun
-    bool gone;            // crash-stop: it never starts again
-    bool ruined;          // its disk was ruined: it must never vote again
+    sk_ns slow;                       // extra cost of a turn (slow CPU)
+    uint64_t work;                    // of its node, as last seen
+    sk_ns busy_until;                 // with that
+    uint32_t crash_loops;             // so many more times it dies soon after its start
+    uint64_t halt_after;              // the next start's disk dies after so many requests (crash in recovery); 0: not
+    bool stopping;                    // a clean stop has begun
+    bool gone;                        // crash-stop: it never starts again
+    bool ruined;                      // its disk was ruined: it must never vote again
     uint32_t omit_send, omit_receive; // of a million frames, it loses so many
-    bool boot_clock_zero; // a power cut restarts its boot clock
+    bool boot_clock_zero;             // a power cut restarts its boot clock
 
     // local = boot_offset + world time * (1 + drift_ppm / 10^6)
     uint64_t boot_offset;
@@ -89,13 +89,12 @@ typedef struct sk_computer {
     // For the atlas: what its log held when its process died, by space; and whether its disk has lost some of
     // it since.
     uint64_t held_last[2], held_epoch[2];
-    uint64_t
-        damaged_boot; // number of the process during or before which the disk was damaged; 0: it is whole
+    uint64_t damaged_boot; // number of the process during or before which the disk was damaged; 0: it is whole
 
     // For the check that a mergeable space always answers: from when on nothing kept the node from it.
     sk_ns steady_since, trouble_until;
-    uint32_t amnesia;      // how often its disk lost what was synced
-    bool restored;         // an old backup has been put back, or what is like one
+    uint32_t amnesia;       // how often its disk lost what was synced
+    bool restored;          // an old backup has been put back, or what is like one
     uint64_t restored_boot; // boot of the life before an old backup was put back: peers refuse lesser ones; 0: none
 } sk_computer;
 
@@ -114,10 +113,10 @@ struct sk_world {
     sk_trace trace;
     uint64_t events, events_max;
     uint64_t faults[SK_FAULT_END];
-    bool sometimes[SK_SOMETIMES_END]; // reached
-    sk_ns ruin_at;                    // when the disks were ruined; 0: not
-    sk_ns up_at;                      // healed, and all run since then; 0: not yet
-    sk_ns led_after;                  // and a leader had committed so long after that
+    bool sometimes[SK_SOMETIMES_END];         // reached
+    sk_ns ruin_at;                            // when the disks were ruined; 0: not
+    sk_ns up_at;                              // healed, and all run since then; 0: not yet
+    sk_ns led_after;                          // and a leader had committed so long after that
     uint64_t checked;                         // positions whose digests were compared between nodes
     sk_computer computers[SK_VOTERS_MAX + 1]; // by id; 0 unused
     uint32_t computer_count;
@@ -127,14 +126,14 @@ struct sk_world {
     sk_clients *clients;
     sk_checks *checks;
     sk_nemesis *nemesis;
-    sk_merging *merging; // NULL: the data's protocol is not mergeable. See sim/merging.h
-    sk_ns slept; // how far all clocks were set on at once: weeks that passed
-    sk_trace_tla *tla; // NULL: not wanted. See sim/trace_tla.h
+    sk_merging *merging;     // NULL: the data's protocol is not mergeable. See sim/merging.h
+    sk_ns slept;             // how far all clocks were set on at once: weeks that passed
+    sk_trace_tla *tla;       // NULL: not wanted. See sim/trace_tla.h
     sk_chronicle *chronicle; // NULL: not wanted. See sim/chronicle.h
     const sk_plan *plan;     // NULL: the nemesis draws faults. See sim/plan.h
     FILE *plan_notes;        // where it notes what it drew; NULL: nowhere
     enum sk_plant plant;
-    sk_lie lie;     // byzantine runs: what the first `liars` computers do to what they send; NULL: nobody lies
+    sk_lie lie; // byzantine runs: what the first `liars` computers do to what they send; NULL: nobody lies
     uint32_t liars;
     bool healed; // the last phase: no more faults
     bool over;

@@ -1,4 +1,5 @@
-// Prints the index over the names in src/redis/commands.def: an open-addressed table, at most a quarter full. The build runs it.
+// Prints the index over the names in src/redis/commands.def: an open-addressed table, at most a quarter full. The build
+// runs it.
 #include <stdio.h>
 #include <string.h>
 

@@ -11,7 +11,7 @@
 
 #include <stddef.h>
 
-void *sk_alloc(size_t size);  // uninitialised; never NULL
+void *sk_alloc(size_t size); // uninitialised; never NULL
 void *sk_alloc_zeroed(size_t size);
 void *sk_realloc(void *old, size_t size); // never NULL
 void *sk_try_alloc(size_t size);          // NULL when memory ends

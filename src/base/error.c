@@ -3,7 +3,7 @@
 const char *sk_error_name(int error)
 {
     switch (error) {
-#define X(name, value, text)                                                                                 \
+#define X(name, value, text) \
     case name: return #name;
         SK_ERRORS(X)
 #undef X
@@ -14,7 +14,7 @@ const char *sk_error_name(int error)
 const char *sk_error_text(int error)
 {
     switch (error) {
-#define X(name, value, text)                                                                                 \
+#define X(name, value, text) \
     case name: return text;
         SK_ERRORS(X)
 #undef X

@@ -1,8 +1,8 @@
 // Glob patterns as Redis writes them: * ? [abc] [a-z] [^abc] and \ before a character that stands for itself.
 //
-// Iterative: only the last star is ever tried again, so the cost is at most pattern size times text size steps, and never
-// more than SK_GLOB_STEPS_MAX (CVE-2022-36021 was exponential, CVE-2024-31228 a deep stack); a pattern that needs more
-// does not match.
+// Iterative: only the last star is ever tried again, so the cost is at most pattern size times text size steps, and
+// never more than SK_GLOB_STEPS_MAX (CVE-2022-36021 was exponential, CVE-2024-31228 a deep stack); a pattern that needs
+// more does not match.
 #ifndef SK_BASE_GLOB_H
 #define SK_BASE_GLOB_H
 

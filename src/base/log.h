@@ -18,8 +18,7 @@ struct sk_log_sink {
 };
 
 const char *sk_log_level_name(enum sk_log_level level);
-void sk_log(sk_log_sink *sink, enum sk_log_level level, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+void sk_log(sk_log_sink *sink, enum sk_log_level level, const char *format, ...) __attribute__((format(printf, 3, 4)));
 // Copies untrusted bytes into `out` (size bytes, always terminated): control bytes, quotes and non-ASCII escaped.
 const char *sk_log_escape(char *out, size_t size, sk_slice bytes);
 

@@ -17,7 +17,7 @@ typedef struct sk_ring {
 
 void sk_ring_init(sk_ring *ring, size_t item_size);
 void sk_ring_deinit(sk_ring *ring);
-void *sk_ring_push(sk_ring *ring);            // a new last item, uninitialised
+void *sk_ring_push(sk_ring *ring);                                // a new last item, uninitialised
 static inline void *sk_ring_at(const sk_ring *ring, size_t index) // index < count
 {
     SK_ASSERT(index < ring->count);

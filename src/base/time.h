@@ -13,9 +13,9 @@ typedef struct sk_cpu_time {
     sk_ns system;
 } sk_cpu_time;
 
-#define SK_US  ((sk_ns)1000)
-#define SK_MS  ((sk_ns)1000000)
-#define SK_S   ((sk_ns)1000000000)
+#define SK_US    ((sk_ns)1000)
+#define SK_MS    ((sk_ns)1000000)
+#define SK_S     ((sk_ns)1000000000)
 #define SK_NEVER UINT64_MAX
 
 #endif

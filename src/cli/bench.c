@@ -45,7 +45,8 @@ static void on_progress(void *context, double elapsed, double total, uint64_t do
     sk_load_live_show(&bench->live, elapsed, total, done, errors);
 }
 
-static int number(const sk_arguments *arguments, const char *name, unsigned long min, unsigned long max, unsigned long *out)
+static int number(const sk_arguments *arguments, const char *name, unsigned long min, unsigned long max,
+                  unsigned long *out)
 {
     const char *text = sk_cli_value(arguments, name);
     if (!text) return 0;
@@ -90,7 +91,8 @@ static int read_pids(const sk_arguments *arguments, bench *bench)
 static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, bench *bench)
 {
     sk_load_plan *plan = &bench->plan;
-    unsigned long connections = 64, pipeline = 1, value = 256, keys = 100000, seconds = 10, warm_up = 1, rate = 0, wait = 0, seed = 1;
+    unsigned long connections = 64, pipeline = 1, value = 256, keys = 100000, seconds = 10, warm_up = 1, rate = 0,
+                  wait = 0, seed = 1;
     unsigned writes = 1, reads = 0;
     int code = read_endpoints(arguments, plan);
     if (!code) code = read_pids(arguments, bench);
@@ -105,7 +107,8 @@ static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, be
     if (!code) code = number(arguments, "--seed", 0, UINT32_MAX, &seed);
     if (code) return code;
     const char *ratio = sk_cli_value(arguments, "--ratio");
-    if (ratio && (sscanf(ratio, "%u:%u", &writes, &reads) != 2 || writes + reads == 0 || writes > 1000000 || reads > 1000000))
+    if (ratio &&
+        (sscanf(ratio, "%u:%u", &writes, &reads) != 2 || writes + reads == 0 || writes > 1000000 || reads > 1000000))
         return sk_cli_usage(arguments->verb, "--ratio wants two whole numbers, as 1:9");
     plan->wire = wire;
     plan->fill = sk_cli_value(arguments, "--fill") != NULL;
@@ -159,7 +162,8 @@ const sk_verb sk_verb_bench = {
     .help = "Sends SET and GET from one thread over many connections and counts latencies (HDR buckets, 1/64 wide).\n"
             "Closed loop: each connection sends a burst of --pipeline requests and waits for all replies.\n"
             "Open loop (--rate): requests fall due at a fixed rate whatever the server does.\n"
-            "With --pids it says what the servers' processes took, and how many operations a joule pays for: measured where the\n"
+            "With --pids it says what the servers' processes took, and how many operations a joule pays for: measured "
+            "where the\n"
             "machine measures it (RAPL), else estimated from their CPU time.\n"
             "Exit code 1 when any reply was an error.\n",
     .flags = flags,

@@ -146,8 +146,10 @@ const sk_verb sk_verb_check = {
     .name = "check",
     .usage = "--model MODEL [flags] FILE...",
     .summary = "tells whether recorded histories keep a promise",
-    .help = "Reads histories (Jepsen's operation maps in EDN, or JSON lines; '-' is the standard input) of any store, and prints\n"
-            "one line for each: FILE: holds|violated|unknown REASON. What nothing explains goes to the standard error, with\n"
+    .help = "Reads histories (Jepsen's operation maps in EDN, or JSON lines; '-' is the standard input) of any store, "
+            "and prints\n"
+            "one line for each: FILE: holds|violated|unknown REASON. What nothing explains goes to the standard error, "
+            "with\n"
             "what ran at the same time and the states that were possible before.\n"
             "\n"
             "Exit codes: 0 all hold, 1 one is violated, 2 one is unknown or unreadable (and none violated).\n"

@@ -1,11 +1,10 @@
-// The `skein` program: verbs are data (one row each, in their own files), flags are data (one row each), and every verb ends
-// with an exit code of one table.
+// The `skein` program: verbs are data (one row each, in their own files), flags are data (one row each), and every verb
+// ends with an exit code of one table.
 #ifndef SK_CLI_CLI_H
 #define SK_CLI_CLI_H
 
 #include <stdbool.h>
 #include "client/remote.h"
-
 
 enum sk_exit { // sysexits.h, where it has one
     SK_EXIT_OK = 0,
@@ -32,7 +31,8 @@ typedef struct sk_verb sk_verb;
 // What was given on the command line, by the verb's own table.
 typedef struct sk_arguments {
     const sk_verb *verb;
-    const char *values[SK_FLAGS_MAX]; // by index in the verb's flags; "" for a given flag without value; NULL: not given
+    // by index in the verb's flags; "" for a given flag without value; NULL: not given
+    const char *values[SK_FLAGS_MAX];
     int count;
     char **list; // what is not a flag
 } sk_arguments;
@@ -69,8 +69,8 @@ int sk_cli_number(const char *text, unsigned long min, unsigned long max, unsign
 int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out);
 
 // Flags that every verb with a server has.
-#define SK_FLAGS_SERVER                                                                                      \
-    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR)"},               \
+#define SK_FLAGS_SERVER                                                                        \
+    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR)"}, \
         {"--host", "-h", "HOST", "the same in two parts, as redis-cli has it"}, {"--port", "-p", "PORT", ""}
 
 #endif

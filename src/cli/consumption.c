@@ -16,7 +16,8 @@ static double process_cpu(int pid)
     text[size] = 0;
     const char *behind = strrchr(text, ')'); // a program's name may hold anything
     unsigned long user = 0, kernel = 0;
-    if (!behind || sscanf(behind + 1, " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", &user, &kernel) != 2) return -1;
+    if (!behind || sscanf(behind + 1, " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", &user, &kernel) != 2)
+        return -1;
     return (double)(user + kernel) / (double)sysconf(_SC_CLK_TCK);
 }
 
@@ -46,7 +47,9 @@ static bool read_package(size_t number, const char *what, uint64_t *out)
 void sk_consumption_begin(sk_consumption *consumption)
 {
     size_t count = 0;
-    while (count < SK_CONSUMPTION_PACKAGES_MAX && read_package(count, "energy_uj", &consumption->energy_before_uj[count])) count++;
+    while (count < SK_CONSUMPTION_PACKAGES_MAX &&
+           read_package(count, "energy_uj", &consumption->energy_before_uj[count]))
+        count++;
     consumption->package_count = count;
     consumption->cpu_before = processes_cpu(consumption);
 }

@@ -16,8 +16,8 @@ static int exit_code_of(sk_slice error)
         const char *word;
         int code;
     } table[] = {
-        {"CLUSTERDOWN ", SK_EXIT_TRY_LATER},  {"LOADING ", SK_EXIT_TRY_LATER},       {"TRYAGAIN ", SK_EXIT_TRY_LATER},
-        {"MASTERDOWN ", SK_EXIT_TRY_LATER},   {"READONLY ", SK_EXIT_TRY_LATER},      {"NOAUTH ", SK_EXIT_NO_PERMISSION},
+        {"CLUSTERDOWN ", SK_EXIT_TRY_LATER},   {"LOADING ", SK_EXIT_TRY_LATER},    {"TRYAGAIN ", SK_EXIT_TRY_LATER},
+        {"MASTERDOWN ", SK_EXIT_TRY_LATER},    {"READONLY ", SK_EXIT_TRY_LATER},   {"NOAUTH ", SK_EXIT_NO_PERMISSION},
         {"WRONGPASS ", SK_EXIT_NO_PERMISSION}, {"NOPERM ", SK_EXIT_NO_PERMISSION},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {

@@ -16,7 +16,8 @@
 
 enum { TMPFS = 0x01021994, SECTOR = 512 };
 
-_Static_assert((SK_PROBE_SYNCS + SK_PROBE_GROUP * SK_PROBE_GROUP_SYNCS) * SK_PROBE_RECORD_SIZE <= SK_PROBE_FILE_SIZE, "all records fit");
+_Static_assert((SK_PROBE_SYNCS + SK_PROBE_GROUP * SK_PROBE_GROUP_SYNCS) * SK_PROBE_RECORD_SIZE <= SK_PROBE_FILE_SIZE,
+               "all records fit");
 
 typedef struct probe_file {
     int fd;
@@ -77,7 +78,8 @@ static int run_series(probe_file *file, uint32_t syncs, uint32_t records, sk_pro
     uint64_t page_before = process_bytes(), device_before = device_bytes(file->device);
     for (uint32_t i = 0; i < syncs; i++) {
         sk_ns before = sk_client_now();
-        if (pwrite(file->fd, file->batch, size, (off_t)file->used) != (ssize_t)size || fdatasync(file->fd) < 0) return SK_EIO;
+        if (pwrite(file->fd, file->batch, size, (off_t)file->used) != (ssize_t)size || fdatasync(file->fd) < 0)
+            return SK_EIO;
         sk_histogram_add(&series->sync_ns, sk_client_now() - before);
         file->used += size;
         series->records += records;
@@ -100,13 +102,15 @@ int sk_probe_disk(const char *directory, sk_probe *probe)
     sk_prng_init(&prng, 1); // bytes that no controller can compress
     for (size_t i = 0; i < sizeof file.batch; i++) file.batch[i] = (uint8_t)sk_prng_next(&prng);
     int error = 0;
-    if (fstat(file.fd, &facts) < 0 || (fallocate(file.fd, 0, 0, SK_PROBE_FILE_SIZE) < 0 && errno != EOPNOTSUPP && errno != ENOSYS) ||
+    if (fstat(file.fd, &facts) < 0 ||
+        (fallocate(file.fd, 0, 0, SK_PROBE_FILE_SIZE) < 0 && errno != EOPNOTSUPP && errno != ENOSYS) ||
         fsync(file.fd) < 0) {
         error = fail(probe, "cannot allocate 1 MiB", directory);
     }
     file.device = facts.st_dev;
     if (!error && run_series(&file, SK_PROBE_SYNCS, 1, &probe->alone)) error = fail(probe, "cannot write", directory);
-    if (!error && run_series(&file, SK_PROBE_GROUP_SYNCS, SK_PROBE_GROUP, &probe->grouped)) error = fail(probe, "cannot write", directory);
+    if (!error && run_series(&file, SK_PROBE_GROUP_SYNCS, SK_PROBE_GROUP, &probe->grouped))
+        error = fail(probe, "cannot write", directory);
     close(file.fd);
     return error;
 }

@@ -1,4 +1,5 @@
-// What a node will have written to its disk, forecast from two looks at its counters. Bytes are those of whole pages of 4 KiB.
+// What a node will have written to its disk, forecast from two looks at its counters. Bytes are those of whole pages of
+// 4 KiB.
 #ifndef SK_CLI_DOCTOR_H
 #define SK_CLI_DOCTOR_H
 

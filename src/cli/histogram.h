@@ -1,5 +1,5 @@
-// Latencies, counted in buckets whose width is below 1/64 of their value (as HdrHistogram's two significant digits): any
-// percentile afterwards, no sample kept, recording is two shifts and an addition.
+// Latencies, counted in buckets whose width is below 1/64 of their value (as HdrHistogram's two significant digits):
+// any percentile afterwards, no sample kept, recording is two shifts and an addition.
 #ifndef SK_CLI_HISTOGRAM_H
 #define SK_CLI_HISTOGRAM_H
 
@@ -15,7 +15,8 @@ typedef struct sk_histogram {
 
 void sk_histogram_add(sk_histogram *histogram, uint64_t value);
 void sk_histogram_merge(sk_histogram *into, const sk_histogram *from);
-// The value below which `parts` of a million samples lie (the upper edge of its bucket, at most the maximum); 0 when empty.
+// The value below which `parts` of a million samples lie (the upper edge of its bucket, at most the maximum); 0 when
+// empty.
 uint64_t sk_histogram_percentile(const sk_histogram *histogram, uint64_t parts);
 
 #endif

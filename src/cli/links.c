@@ -23,8 +23,8 @@ typedef struct direction {
 typedef struct connection {
     bool used;
     size_t pair;
-    int sides[2];    // who dialled, who was dialled; -1: ended, or not dialled yet
-    bool connecting; // the second one is on its way
+    int sides[2];      // who dialled, who was dialled; -1: ended, or not dialled yet
+    bool connecting;   // the second one is on its way
     direction ways[2]; // ways[i] comes from sides[i]
 } connection;
 
@@ -45,7 +45,8 @@ struct sk_links {
 
 static struct sockaddr_in loopback(uint16_t port)
 {
-    return (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    return (struct sockaddr_in){
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 }
 
 // ---- Connections ----
@@ -173,7 +174,8 @@ static void on_side(sk_links *links, connection *link, size_t side, short events
         return;
     }
     bool over = events & (POLLERR | POLLHUP);
-    if (over && link->ways[side].end) lost(links, link, side); // poll would say so again and again until the other side takes bytes
+    // poll would say so again and again until the other side takes bytes
+    if (over && link->ways[side].end) lost(links, link, side);
     else if (over || events & POLLIN) pass_on(links, link, side);
 }
 
@@ -184,7 +186,8 @@ static struct pollfd watch_side(const sk_links *links, const connection *link, s
     const direction *from = &link->ways[side], *to = &link->ways[!side];
     bool connecting = side == 1 && link->connecting;
     return (struct pollfd){.fd = link->sides[side],
-                           .events = (short)((from->end || connecting ? 0 : POLLIN) | (to->end || connecting ? POLLOUT : 0))};
+                           .events =
+                               (short)((from->end || connecting ? 0 : POLLIN) | (to->end || connecting ? POLLOUT : 0))};
 }
 
 // ---- The thread ----
@@ -198,7 +201,11 @@ static void obey(sk_links *links, uint32_t mask)
     }
 }
 
-enum { FIRST_PAIR = 1, FIRST_SIDE = FIRST_PAIR + SK_LINKS_PAIRS_MAX, ITEMS = FIRST_SIDE + 2 * SK_LINKS_CONNECTIONS_MAX };
+enum {
+    FIRST_PAIR = 1,
+    FIRST_SIDE = FIRST_PAIR + SK_LINKS_PAIRS_MAX,
+    ITEMS = FIRST_SIDE + 2 * SK_LINKS_CONNECTIONS_MAX
+};
 
 static void gather(const sk_links *links, struct pollfd *items)
 {
@@ -247,8 +254,8 @@ static int listen_for(pair *at)
     struct sockaddr_in address = loopback(0);
     socklen_t size = sizeof address;
     at->listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (at->listener < 0 || bind(at->listener, (struct sockaddr *)&address, size) != 0 || listen(at->listener, 16) != 0 ||
-        getsockname(at->listener, (struct sockaddr *)&address, &size) != 0)
+    if (at->listener < 0 || bind(at->listener, (struct sockaddr *)&address, size) != 0 ||
+        listen(at->listener, 16) != 0 || getsockname(at->listener, (struct sockaddr *)&address, &size) != 0)
         return -1;
     at->port = ntohs(address.sin_port);
     return 0;
@@ -273,7 +280,8 @@ sk_links *sk_links_open(uint32_t count, const uint16_t *to)
     SK_ASSERT(count >= 1 && count <= SK_LINKS_NODES_MAX);
     sk_links *links = sk_alloc_zeroed(sizeof *links); // mostly room for bytes, which takes memory once it is used
     links->orders[0] = links->orders[1] = -1;
-    for (size_t i = 0; i < SK_LINKS_CONNECTIONS_MAX; i++) links->connections[i].sides[0] = links->connections[i].sides[1] = -1;
+    for (size_t i = 0; i < SK_LINKS_CONNECTIONS_MAX; i++)
+        links->connections[i].sides[0] = links->connections[i].sides[1] = -1;
     int error = pipe2(links->orders, O_CLOEXEC);
     for (uint32_t i = 0; !error && i < count * count; i++) {
         if (i / count == i % count) continue;
@@ -283,7 +291,8 @@ sk_links *sk_links_open(uint32_t count, const uint16_t *to)
     }
     if (!error) error = pthread_create(&links->thread, NULL, work, links);
     if (!error) return links;
-    fprintf(stderr, "skein playground: cannot pass on the links between the nodes: %s\n", strerror(error < 0 ? errno : error));
+    fprintf(stderr, "skein playground: cannot pass on the links between the nodes: %s\n",
+            strerror(error < 0 ? errno : error));
     release(links);
     return NULL;
 }

@@ -27,14 +27,14 @@ struct sk_load_link {
     struct load *load;
     int socket;
     bool ready, polled_out;
-    bool sending; // has bytes in the batch that is being gathered
+    bool sending;     // has bytes in the batch that is being gathered
     uint32_t waiting; // requests without their reply
     uint32_t first;   // slot of the oldest, unless multiplexed
     request *requests;
     uint32_t *free_slots; // a stack of plan->pipeline - waiting slots; multiplexed only
-    sk_buffer out; // what the socket would not take yet
-    sk_buffer in;  // the beginning of a reply
-    void *state;   // the wire's
+    sk_buffer out;        // what the socket would not take yet
+    sk_buffer in;         // the beginning of a reply
+    void *state;          // the wire's
 };
 
 typedef struct load {
@@ -55,11 +55,11 @@ typedef struct load {
     uint64_t due; // open loop: requests that have fallen due and were sent
     uint32_t next_idle;
     sk_load_batch *batch;
-    sk_buffer out; // what is about to be sent, one connection's behind the other's
+    sk_buffer out;                              // what is about to be sent, one connection's behind the other's
     sk_load_operation sends[SK_LOAD_BATCH_MAX]; // of `out`; offsets until the batch leaves, because `out` may move
     sk_load_link *senders[SK_LOAD_BATCH_MAX];
     size_t send_count, out_taken; // the first bytes of `out` are in `sends`
-    uint8_t *input; // READ_SIZE for each of a batch
+    uint8_t *input;               // READ_SIZE for each of a batch
     uint8_t *value;
 } load;
 
@@ -99,7 +99,9 @@ void sk_load_ready(sk_load_link *link)
 void sk_load_error(sk_load_link *link, const void *text, size_t size)
 {
     sk_load_result *result = link->load->result;
-    if (!result->errors++) snprintf(result->first_error, sizeof result->first_error, "%.*s", (int)(size > 100 ? 100 : size), (const char *)text);
+    if (!result->errors++)
+        snprintf(result->first_error, sizeof result->first_error, "%.*s", (int)(size > 100 ? 100 : size),
+                 (const char *)text);
 }
 
 void sk_load_answered(sk_load_link *link, uint32_t slot)
@@ -198,7 +200,8 @@ static void flush(load *load)
     load->out.size = load->out_taken = 0;
 }
 
-// Takes what was appended to load->out since the last call as this connection's, to be sent with the others of the turn.
+// Takes what was appended to load->out since the last call as this connection's, to be sent with the others of the
+// turn.
 static void push(sk_load_link *link)
 {
     load *load = link->load;
@@ -212,7 +215,8 @@ static void push(sk_load_link *link)
     SK_ASSERT(!link->sending); // two sends of one connection in a batch would not wait for each other
     link->sending = true;
     load->senders[load->send_count] = link;
-    load->sends[load->send_count++] = (sk_load_operation){.socket = link->socket, .offset = load->out_taken, .size = size};
+    load->sends[load->send_count++] =
+        (sk_load_operation){.socket = link->socket, .offset = load->out_taken, .size = size};
     load->out_taken = load->out.size;
     if (load->send_count == SK_LOAD_BATCH_MAX) flush(load);
 }
@@ -245,7 +249,8 @@ static void refill(sk_load_link *link)
     if (link->socket < 0 || load->now >= load->ends) return;
     if (link->waiting && !load->plan->wire->multiplexed) return;
     uint32_t before = link->waiting;
-    while (link->waiting < load->plan->pipeline && !(load->filling && load->filled == load->plan->keys)) add_request(link, load->now);
+    while (link->waiting < load->plan->pipeline && !(load->filling && load->filled == load->plan->keys))
+        add_request(link, load->now);
     if (link->waiting > before && load->plan->wire->burst_end) load->plan->wire->burst_end(link, &load->out);
 }
 
@@ -296,8 +301,8 @@ static void received(sk_load_link *link, const uint8_t *data, ssize_t result)
 
 // ---- The loop ----
 
-// Waits for at most wait_ms, then takes what came; `send` says whether answered requests are replaced at once. What did not fit into a
-// read is still there in the next turn.
+// Waits for at most wait_ms, then takes what came; `send` says whether answered requests are replaced at once. What did
+// not fit into a read is still there in the next turn.
 static void turn(load *load, int wait_ms, bool send)
 {
     struct epoll_event events[EVENTS_MAX];
@@ -311,7 +316,8 @@ static void turn(load *load, int wait_ms, bool send)
         if (link->socket >= 0 && (events[i].events & EPOLLOUT)) push_late(link);
         if (link->socket < 0 || !(events[i].events & (EPOLLIN | EPOLLHUP | EPOLLERR))) continue;
         readers[read_count] = link;
-        reads[read_count] = (sk_load_operation){.socket = link->socket, .bytes = load->input + read_count * READ_SIZE, .size = READ_SIZE};
+        reads[read_count] = (sk_load_operation){
+            .socket = link->socket, .bytes = load->input + read_count * READ_SIZE, .size = READ_SIZE};
         read_count++;
     }
     sk_load_batch_receive(load->batch, reads, read_count);
@@ -324,7 +330,9 @@ static void turn(load *load, int wait_ms, bool send)
     if (load->now >= load->next_progress) {
         load->next_progress += SK_S;
         double total = load->filling ? 0 : (double)(load->ends - load->started) / 1e9;
-        if (load->progress) load->progress(load->context, (double)(load->now - load->started) / 1e9, total, load->done, load->result->errors);
+        if (load->progress)
+            load->progress(load->context, (double)(load->now - load->started) / 1e9, total, load->done,
+                           load->result->errors);
     }
 }
 
@@ -430,7 +438,8 @@ static int connect_one(load *load, sk_load_link *link)
     const sk_load_plan *plan = load->plan;
     sk_load_result *result = load->result;
     link->load = load;
-    link->socket = open_socket(&plan->endpoints[sk_load_number(link) % plan->endpoint_count], result->first_error, sizeof result->first_error);
+    link->socket = open_socket(&plan->endpoints[sk_load_number(link) % plan->endpoint_count], result->first_error,
+                               sizeof result->first_error);
     if (link->socket < 0) return SK_ECONNECT;
     link->requests = sk_alloc_zeroed(plan->pipeline * sizeof *link->requests);
     link->state = sk_alloc_zeroed(plan->wire->state_size);
@@ -457,8 +466,8 @@ static int connect_all(load *load)
     while (load->ready < plan->connections) {
         turn(load, 100, false);
         if (load->result->lost || load->now > load->started + READY_S * SK_S) {
-            snprintf(load->result->first_error, sizeof load->result->first_error, "%u of %u connections are ready after %d s", load->ready,
-                     plan->connections, READY_S);
+            snprintf(load->result->first_error, sizeof load->result->first_error,
+                     "%u of %u connections are ready after %d s", load->ready, plan->connections, READY_S);
             return SK_ECONNECT;
         }
     }
@@ -478,7 +487,8 @@ static void disconnect_all(load *load)
     }
 }
 
-int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progress *progress, sk_load_mark *mark, void *context)
+int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progress *progress, sk_load_mark *mark,
+                void *context)
 {
     SK_ASSERT(plan->wire && plan->endpoint_count > 0 && plan->connections > 0 && plan->pipeline > 0 && plan->keys > 0);
     memset(result, 0, sizeof *result);

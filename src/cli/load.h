@@ -5,10 +5,10 @@
 //   open loop    requests fall due at a fixed rate and take the first free connection; latency counts from when a request fell
 //                due, so a server that stalls is charged for all that it kept waiting (no coordinated omission)
 //
-// The loop knows connections, slots and time; a *wire* knows one protocol's bytes. In a turn the loop waits once, looks at the clock
-// once, receives from up to 64 connections and sends to as many, each in one system call where the kernel has io_uring (load_batch.h): the
-// generator must not be what is measured. So a latency counts from when the turn began in which the request was sent: it may be too long by a
-// turn, never too short.
+// The loop knows connections, slots and time; a *wire* knows one protocol's bytes. In a turn the loop waits once, looks
+// at the clock once, receives from up to 64 connections and sends to as many, each in one system call where the kernel
+// has io_uring (load_batch.h): the generator must not be what is measured. So a latency counts from when the turn began
+// in which the request was sent: it may be too long by a turn, never too short.
 #ifndef SK_CLI_LOAD_H
 #define SK_CLI_LOAD_H
 
@@ -47,14 +47,15 @@ typedef struct sk_load_result {
     double own_cpu_seconds;
 } sk_load_result;
 
-// Called about each second with what has been done so far (for a live line). `elapsed` of `total` seconds; while keys are filled
-// in, `total` is 0.
+// Called about each second with what has been done so far (for a live line). `elapsed` of `total` seconds; while keys
+// are filled in, `total` is 0.
 typedef void sk_load_progress(void *context, double elapsed, double total, uint64_t done, uint64_t errors);
 // Called when the warm-up is over and when the measured time is: to read counters.
 typedef void sk_load_mark(void *context, bool begin);
 
 // Runs it. 0; SK_ECONNECT, or SK_EINVAL when the wire refuses the plan, with result->first_error.
-int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progress *progress, sk_load_mark *mark, void *context);
+int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progress *progress, sk_load_mark *mark,
+                void *context);
 
 // ---- What a wire is, and what it may ask of the loop ----
 
@@ -73,18 +74,18 @@ struct sk_load_wire {
     void (*put)(sk_load_link *link, sk_buffer *out, uint32_t slot, enum sk_load_kind kind, uint64_t key);
     // Behind the last request of a closed loop's burst. May be absent.
     void (*burst_end)(sk_load_link *link, sk_buffer *out);
-    // Looks at what came; returns how many bytes it is done with (the rest comes again, with more behind it), or SIZE_MAX when the
-    // connection is of no more use. What it appends to `out` is sent.
+    // Looks at what came; returns how many bytes it is done with (the rest comes again, with more behind it), or
+    // SIZE_MAX when the connection is of no more use. What it appends to `out` is sent.
     size_t (*take)(sk_load_link *link, sk_buffer *out, const uint8_t *data, size_t size);
 };
 
 const sk_load_plan *sk_load_plan_of(const sk_load_link *link);
 void *sk_load_state(sk_load_link *link);
-uint32_t sk_load_number(const sk_load_link *link);   // of the connection
+uint32_t sk_load_number(const sk_load_link *link);      // of the connection
 const uint8_t *sk_load_value(const sk_load_link *link); // plan->value_size bytes
 void sk_load_ready(sk_load_link *link);
-// The oldest request of a wire that is not multiplexed, or the one of `slot`, has its reply. An answer that nobody waits for is
-// counted as an error.
+// The oldest request of a wire that is not multiplexed, or the one of `slot`, has its reply. An answer that nobody
+// waits for is counted as an error.
 void sk_load_answered(sk_load_link *link, uint32_t slot);
 // What the oldest request that waits is (not on a multiplexed wire).
 enum sk_load_kind sk_load_oldest(const sk_load_link *link);

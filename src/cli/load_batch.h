@@ -1,5 +1,5 @@
-// Many receives or many sends on as many sockets as one system call where the kernel has io_uring, else one by one. Each is tried once
-// without waiting; nothing is left under way.
+// Many receives or many sends on as many sockets as one system call where the kernel has io_uring, else one by one.
+// Each is tried once without waiting; nothing is left under way.
 #ifndef SK_CLI_LOAD_BATCH_H
 #define SK_CLI_LOAD_BATCH_H
 

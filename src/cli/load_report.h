@@ -6,7 +6,8 @@
 #include "cli/load.h"
 
 // Prints it on standard output.
-void sk_load_report(const sk_load_plan *plan, const sk_load_result *result, const sk_consumption *consumption, bool json);
+void sk_load_report(const sk_load_plan *plan, const sk_load_result *result, const sk_consumption *consumption,
+                    bool json);
 
 // For sk_load_run, over and over one line on standard error: how far it is, how fast, how many errors.
 typedef struct sk_load_live {

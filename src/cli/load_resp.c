@@ -1,8 +1,8 @@
-// The wire of `skein bench`: SET and GET, each with a key of 16 bytes, as redis-benchmark has it. Replies are only skipped over
-// (lines and bulk strings), not parsed.
+// The wire of `skein bench`: SET and GET, each with a key of 16 bytes, as redis-benchmark has it. Replies are only
+// skipped over (lines and bulk strings), not parsed.
 //
-// With WAIT: a server that waits for one connection takes nothing else from it, so a burst has one WAIT at its end, and all of the burst is
-// answered when that is. In an open loop, where there are no bursts, each SET has its own.
+// With WAIT: a server that waits for one connection takes nothing else from it, so a burst has one WAIT at its end, and
+// all of the burst is answered when that is. In an open loop, where there are no bursts, each SET has its own.
 #include "cli/load.h"
 
 enum { LINE_MAX = 120 };
@@ -120,4 +120,5 @@ static size_t take(sk_load_link *link, sk_buffer *out, const uint8_t *data, size
     return size;
 }
 
-const sk_load_wire sk_load_wire_resp = {.state_size = sizeof(resp_state), .put = put, .burst_end = burst_end, .take = take};
+const sk_load_wire sk_load_wire_resp = {
+    .state_size = sizeof(resp_state), .put = put, .burst_end = burst_end, .take = take};

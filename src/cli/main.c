@@ -7,8 +7,8 @@
 #include "cli/cli.h"
 
 static const sk_verb *const verbs[] = {
-    &sk_verb_playground, &sk_verb_status, &sk_verb_space, &sk_verb_get, &sk_verb_put, &sk_verb_del, &sk_verb_bench, &sk_verb_check,
-    &sk_verb_doctor,
+    &sk_verb_playground, &sk_verb_status, &sk_verb_space, &sk_verb_get,    &sk_verb_put,
+    &sk_verb_del,        &sk_verb_bench,  &sk_verb_check, &sk_verb_doctor,
 };
 enum { VERB_COUNT = sizeof verbs / sizeof verbs[0] };
 
@@ -41,8 +41,8 @@ static void print_verb_help(const sk_verb *verb)
     for (size_t i = 0; i < verb->flag_count; i++) {
         const sk_flag *flag = &verb->flags[i];
         char left[48];
-        snprintf(left, sizeof left, "%s%s%s%s%s", flag->letter ? flag->letter : "", flag->letter ? ", " : "", flag->name,
-                 flag->value ? " " : "", flag->value ? flag->value : "");
+        snprintf(left, sizeof left, "%s%s%s%s%s", flag->letter ? flag->letter : "", flag->letter ? ", " : "",
+                 flag->name, flag->value ? " " : "", flag->value ? flag->value : "");
         printf("  %-20s %s\n", left, flag->help);
     }
 }

@@ -16,9 +16,9 @@
 
 enum {
     PORT_BASE = 7400,
-    ANSWER_MS = 900,        // a node that has not said how it is within this is shown as silent
-    LOOK_EARLY_MS = 50,     // between looks until the cluster serves
-    SETTLE_MS = 5000,       // after the first write, for nodes that are still on their way
+    ANSWER_MS = 900,    // a node that has not said how it is within this is shown as silent
+    LOOK_EARLY_MS = 50, // between looks until the cluster serves
+    SETTLE_MS = 5000,   // after the first write, for nodes that are still on their way
     FIXED_ITEMS = 4,
     ITEMS_MAX = FIXED_ITEMS + SK_PLAYGROUND_NODES_MAX + SK_PLAYGROUND_CLIENTS_MAX,
 };
@@ -253,13 +253,16 @@ static int read_flags(const sk_arguments *arguments, playground *ground)
         ground->node_count = (uint32_t)number;
     }
     number = PORT_BASE;
-    if (base && sk_cli_number(base, 1, 65400, &number)) return sk_cli_usage(arguments->verb, "--base-port takes 1 to 65400");
+    if (base && sk_cli_number(base, 1, 65400, &number))
+        return sk_cli_usage(arguments->verb, "--base-port takes 1 to 65400");
     ground->port_base = (uint16_t)number;
     number = 0;
-    if (restart && sk_cli_number(restart, 1, 86400, &number)) return sk_cli_usage(arguments->verb, "--restart takes seconds");
+    if (restart && sk_cli_number(restart, 1, 86400, &number))
+        return sk_cli_usage(arguments->verb, "--restart takes seconds");
     ground->restart_after = number * SK_S;
     number = 1;
-    if (interval && sk_cli_number(interval, 0, 3600, &number)) return sk_cli_usage(arguments->verb, "--interval takes seconds");
+    if (interval && sk_cli_number(interval, 0, 3600, &number))
+        return sk_cli_usage(arguments->verb, "--interval takes seconds");
     ground->interval = number * SK_S;
     if (directory) {
         if (!*directory || strlen(directory) >= sizeof ground->directory) {
@@ -310,7 +313,8 @@ static bool any_accident(const playground *ground)
 {
     for (uint32_t i = 0; i < ground->node_count; i++) {
         int status = ground->nodes[i].end_status;
-        bool asked = WIFSIGNALED(status) ? WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM : WEXITSTATUS(status) == 0;
+        bool asked =
+            WIFSIGNALED(status) ? WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM : WEXITSTATUS(status) == 0;
         if (ground->nodes[i].ever_started && !asked) return true;
     }
     return false;
@@ -355,7 +359,8 @@ static int run_action(const sk_arguments *arguments)
     if (!all && (arguments->count != 2 || sk_cli_number(arguments->list[1], 1, SK_PLAYGROUND_NODES_MAX, &number))) {
         return sk_cli_usage(arguments->verb, "%s wants the number of one node", action);
     }
-    if (!directory) return sk_cli_usage(arguments->verb, "%s wants --dir: the directory of the running playground", action);
+    if (!directory)
+        return sk_cli_usage(arguments->verb, "%s wants --dir: the directory of the running playground", action);
     return sk_playground_send(directory, action, number);
 }
 
@@ -370,7 +375,8 @@ static int run(const sk_arguments *arguments)
     ground->lock = ground->listener = ground->folder = -1;
     ground->started_at = sk_client_now();
     sk_remote_init(&ground->prober);
-    int code = arguments->count > 32 ? sk_cli_usage(arguments->verb, "too many words for skeind") : read_flags(arguments, ground);
+    int code = arguments->count > 32 ? sk_cli_usage(arguments->verb, "too many words for skeind")
+                                     : read_flags(arguments, ground);
     if (!code) code = play(ground);
     for (uint32_t i = 0; i < SK_PLAYGROUND_NODES_MAX; i++) {
         if (ground->nodes[i].asker.view) sk_asker_deinit(&ground->nodes[i].asker);
@@ -385,22 +391,27 @@ const sk_verb sk_verb_playground = {
     .name = "playground",
     .usage = "[--nodes N] [--dir D] [--base-port P] [--restart S] | kill|stop|start|pause|resume|cut|heal N --dir D",
     .summary = "runs a cluster on this machine: kill nodes and watch",
-    .help = "Founds and starts N nodes, real processes with real files, and shows how they are until Ctrl-C.\n"
-            "Node i answers Redis clients on port P+i and keeps its data in D/node-i (its process id in D/node-i/pid, its\n"
-            "log in D/node-i.log).\n"
-            "\n"
-            "  skein playground --dir /tmp/p        in one terminal\n"
-            "  skein playground kill 2 --dir /tmp/p in another: kill -9; stop is gentle; start brings it back;\n"
-            "                                       pause and resume stop and continue its process\n"
-            "  skein playground cut 2 --dir /tmp/p  its links to all other nodes: nothing passes, as with a pulled cable; clients\n"
-            "                                       still reach it. heal 2, or heal for all, plugs it in again\n"
-            "\n"
-            "The same in its own terminal: k kill, t stop, s start, p pause, r resume, c cut, h heal, then the node's number.\n"
-            "To be cut, links pass through this process; with --direct they do not (for measurements).\n"
-            "\n"
-            "When the output is no terminal it prints `ready ADDRESS...` once a write has succeeded, then a line for every\n"
-            "change: `node 2 died (signal 9)`, `node 2 started pid 4711`, `leader 3 term 7`. What stands behind -- goes to\n"
-            "every skeind.\n",
+    .help =
+        "Founds and starts N nodes, real processes with real files, and shows how they are until Ctrl-C.\n"
+        "Node i answers Redis clients on port P+i and keeps its data in D/node-i (its process id in D/node-i/pid, its\n"
+        "log in D/node-i.log).\n"
+        "\n"
+        "  skein playground --dir /tmp/p        in one terminal\n"
+        "  skein playground kill 2 --dir /tmp/p in another: kill -9; stop is gentle; start brings it back;\n"
+        "                                       pause and resume stop and continue its process\n"
+        "  skein playground cut 2 --dir /tmp/p  its links to all other nodes: nothing passes, as with a pulled cable; "
+        "clients\n"
+        "                                       still reach it. heal 2, or heal for all, plugs it in again\n"
+        "\n"
+        "The same in its own terminal: k kill, t stop, s start, p pause, r resume, c cut, h heal, then the node's "
+        "number.\n"
+        "To be cut, links pass through this process; with --direct they do not (for measurements).\n"
+        "\n"
+        "When the output is no terminal it prints `ready ADDRESS...` once a write has succeeded, then a line for "
+        "every\n"
+        "change: `node 2 died (signal 9)`, `node 2 started pid 4711`, `leader 3 term 7`. What stands behind -- goes "
+        "to\n"
+        "every skeind.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

@@ -6,8 +6,8 @@
 //                               +-- links    what passes on the nodes' links, or cuts   links.c (a thread: a stopped terminal stops no link)
 //                               +-- screen   what people see, keys                      playground_screen.c
 //
-// Invariants: a node is running exactly if pid > 0; paused only when running. Every process started here is ended by its pid
-// before the playground ends, and by the kernel if the playground is killed.
+// Invariants: a node is running exactly if pid > 0; paused only when running. Every process started here is ended by
+// its pid before the playground ends, and by the kernel if the playground is killed.
 #ifndef SK_CLI_PLAYGROUND_H
 #define SK_CLI_PLAYGROUND_H
 
@@ -50,13 +50,13 @@ typedef struct playground {
     uint32_t node_count;
     uint16_t port_base;
     char directory[SK_PLAYGROUND_PATH_MAX];
-    bool temporary; // directory was made here and goes away at the end
+    bool temporary;      // directory was made here and goes away at the end
     sk_ns restart_after; // 0: dead nodes stay dead
     sk_ns interval;      // between looks at the nodes; 0: none after ready
     char skeind[SK_PLAYGROUND_PATH_MAX];
     bool direct;     // nodes dial each other without a relay: nothing can be cut
     sk_links *links; // NULL: direct
-    char **extra; // more arguments for every skeind
+    char **extra;    // more arguments for every skeind
     int extra_count;
     char cluster_id[33];
 
@@ -66,9 +66,9 @@ typedef struct playground {
 
     // readiness
     bool ready;
-    bool written;         // a write has succeeded
+    bool written; // a write has succeeded
     sk_ns written_at;
-    sk_remote prober; // sends that write
+    sk_remote prober;     // sends that write
     sk_ns probe_deadline; // 0: none under way
     uint32_t leader;      // announced last
     uint64_t term;
@@ -82,7 +82,7 @@ typedef struct playground {
     // the screen
     bool screen;
     bool colour;
-    char key; // a letter that waits for its digit
+    char key;                // a letter that waits for its digit
     struct termios terminal; // as it was before
     sk_ns started_at;
     char events[SK_PLAYGROUND_EVENTS_MAX][SK_PLAYGROUND_EVENT_SIZE];
@@ -99,7 +99,8 @@ void sk_playground_say(playground *ground, const char *format, ...) __attribute_
 
 // Where skeind is: beside this program, else in PATH. 0 or SK_ENOENT.
 int sk_playground_find_skeind(char *out, size_t size);
-// Takes the directory: makes it if need be, locks it, reads or writes what it was founded with. 0 or an exit code, after a complaint.
+// Takes the directory: makes it if need be, locks it, reads or writes what it was founded with. 0 or an exit code,
+// after a complaint.
 int sk_playground_take_directory(playground *ground);
 // Ports are free, every node's directory is founded. 0 or an exit code, after a complaint.
 int sk_playground_found(playground *ground);
@@ -114,7 +115,8 @@ void sk_playground_end_nodes(playground *ground);
 void sk_playground_show_log(const playground *ground, const playground_node *node);
 void sk_playground_remove_directory(const playground *ground);
 
-// kill, stop, start, pause, resume, cut or heal (without a node: all). 0, or SK_EINVAL with `why` set (a text for people, SK_PLAYGROUND_EVENT_SIZE bytes).
+// kill, stop, start, pause, resume, cut or heal (without a node: all). 0, or SK_EINVAL with `why` set (a text for
+// people, SK_PLAYGROUND_EVENT_SIZE bytes).
 int sk_playground_act(playground *ground, const char *action, playground_node *node, char *why);
 bool sk_playground_is_action(const char *word);
 // "cut off", "alone" (all others are), or "".

@@ -1,4 +1,5 @@
-// One line in ("kill 2"), one line out ("ok" or "error: why"). Who asks for an end is answered once the process has ended.
+// One line in ("kill 2"), one line out ("ok" or "error: why"). Who asks for an end is answered once the process has
+// ended.
 #include "cli/playground.h"
 
 #include <errno.h>
@@ -28,7 +29,8 @@ int sk_playground_listen(playground *ground)
     ground->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (ground->listener < 0 || bind(ground->listener, (struct sockaddr *)&address, sizeof address) != 0 ||
         listen(ground->listener, SK_PLAYGROUND_CLIENTS_MAX) != 0) {
-        fprintf(stderr, "skein playground: cannot listen on %s/%s: %s\n", ground->directory, socket_name, strerror(errno));
+        fprintf(stderr, "skein playground: cannot listen on %s/%s: %s\n", ground->directory, socket_name,
+                strerror(errno));
         return SK_EFAILED;
     }
     return 0;
@@ -112,7 +114,8 @@ int sk_playground_send(const char *directory, const char *action, unsigned long 
         send(fd, text, (size_t)length, MSG_NOSIGNAL);
         size_t size = 0;
         ssize_t got;
-        while (size + 1 < sizeof text && (got = recv(fd, text + size, sizeof text - 1 - size, 0)) > 0) size += (size_t)got;
+        while (size + 1 < sizeof text && (got = recv(fd, text + size, sizeof text - 1 - size, 0)) > 0)
+            size += (size_t)got;
         text[size] = 0;
         code = strcmp(text, "ok\n") == 0 ? SK_EXIT_OK : SK_EXIT_FAILED;
         if (code) fprintf(stderr, "skein playground: %s", size ? text : "it ended before it answered\n");

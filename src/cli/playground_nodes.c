@@ -67,7 +67,8 @@ static int read_or_write_founding(playground *ground, bool nodes_given)
     if (size > 0) {
         if (sscanf(text, "nodes %u cluster %32[0-9a-f]", &nodes, ground->cluster_id) != 2 || nodes < 1 ||
             nodes > SK_PLAYGROUND_NODES_MAX || strlen(ground->cluster_id) != 32) {
-            fprintf(stderr, "skein playground: %s/playground cannot be read; take another directory\n", ground->directory);
+            fprintf(stderr, "skein playground: %s/playground cannot be read; take another directory\n",
+                    ground->directory);
             return SK_EXIT_FAILED;
         }
         if (nodes_given && nodes != ground->node_count) {
@@ -92,7 +93,8 @@ int sk_playground_take_directory(playground *ground)
     if (!nodes_given) ground->node_count = 3;
     if (!ground->directory[0]) {
         const char *base = getenv("TMPDIR");
-        snprintf(ground->directory, sizeof ground->directory, "%s/skein-playground.XXXXXX", base && *base ? base : "/tmp");
+        snprintf(ground->directory, sizeof ground->directory, "%s/skein-playground.XXXXXX",
+                 base && *base ? base : "/tmp");
         ground->temporary = mkdtemp(ground->directory) != NULL;
         if (!ground->temporary) {
             fprintf(stderr, "skein playground: cannot make a temporary directory: %s\n", strerror(errno));
@@ -105,7 +107,8 @@ int sk_playground_take_directory(playground *ground)
         }
         // Nodes are started with absolute paths: the log then says where things are wherever it is read.
         char *whole = realpath(ground->directory, NULL);
-        if (whole && strlen(whole) < sizeof ground->directory) snprintf(ground->directory, sizeof ground->directory, "%s", whole);
+        if (whole && strlen(whole) < sizeof ground->directory)
+            snprintf(ground->directory, sizeof ground->directory, "%s", whole);
         free(whole);
     }
     ground->folder = open(ground->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -309,10 +312,11 @@ void sk_playground_reap(playground *ground)
         char why[64];
         snprintf(why, sizeof why, "dead (%s)", text);
         sk_asker_reset(&node->asker, why);
-        // Whoever stopped it wants it stopped (exit 0; the signal itself, if it came before the daemon listened to it); all
-        // else counts as an accident.
+        // Whoever stopped it wants it stopped (exit 0; the signal itself, if it came before the daemon listened to it);
+        // all else counts as an accident.
         bool stopped = WIFEXITED(status) ? WEXITSTATUS(status) == 0 : WTERMSIG(status) == SIGTERM;
-        if (ground->restart_after && !stopped && !ground->ending) node->restart_at = sk_client_now() + ground->restart_after;
+        if (ground->restart_after && !stopped && !ground->ending)
+            node->restart_at = sk_client_now() + ground->restart_after;
         if (!ground->ending && stopped) sk_playground_say(ground, "node %u stopped", node->number);
         else if (!ground->ending) sk_playground_say(ground, "node %u died (%s)", node->number, text);
         sk_playground_clients_node_ended(ground, node);
@@ -421,7 +425,7 @@ static const struct {
     int signal; // 0: start
     bool alive; // wants it running
 } actions[] = {
-    {"kill", SIGKILL, true}, {"stop", SIGTERM, true},   {"start", 0, false},
+    {"kill", SIGKILL, true},  {"stop", SIGTERM, true},   {"start", 0, false},
     {"pause", SIGSTOP, true}, {"resume", SIGCONT, true},
 };
 
@@ -456,7 +460,8 @@ int sk_playground_act(playground *ground, const char *action, playground_node *n
     if (actions[i].signal == SIGTERM) kill(node->pid, SIGCONT);
     bool pausing = actions[i].signal == SIGSTOP;
     if (pausing || actions[i].signal == SIGCONT) {
-        if (node->paused != pausing) sk_playground_say(ground, "node %u %s", node->number, pausing ? "paused" : "resumed");
+        if (node->paused != pausing)
+            sk_playground_say(ground, "node %u %s", node->number, pausing ? "paused" : "resumed");
         node->paused = pausing;
     }
     return 0;

@@ -1,5 +1,5 @@
-// What a person sees: one line a node, redrawn in place, and the last events. Fits 80 columns; says everything in words,
-// so that it reads the same without colours.
+// What a person sees: one line a node, redrawn in place, and the last events. Fits 80 columns; says everything in
+// words, so that it reads the same without colours.
 #include "cli/playground.h"
 
 #include <inttypes.h>
@@ -9,12 +9,12 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#define RED    "\x1b[31m"
-#define GREEN  "\x1b[32m"
-#define YELLOW "\x1b[33m"
-#define BOLD   "\x1b[1m"
-#define DIM    "\x1b[2m"
-#define PLAIN  "\x1b[0m"
+#define RED      "\x1b[31m"
+#define GREEN    "\x1b[32m"
+#define YELLOW   "\x1b[33m"
+#define BOLD     "\x1b[1m"
+#define DIM      "\x1b[2m"
+#define PLAIN    "\x1b[0m"
 #define LINE_END "\x1b[K\n" // whatever stood there before is gone
 
 void sk_playground_screen_open(playground *ground)
@@ -80,15 +80,17 @@ void sk_playground_screen_draw(playground *ground)
     struct winsize size = {0};
     unsigned rows = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row ? size.ws_row : 24;
     uint64_t seconds = (sk_client_now() - ground->started_at) / SK_S;
-    printf("\x1b[H%sskein playground%s  %u nodes, up %" PRIu64 ":%02" PRIu64 ":%02" PRIu64 LINE_END, colour(ground, BOLD),
-           colour(ground, PLAIN), ground->node_count, seconds / 3600, seconds / 60 % 60, seconds % 60);
+    printf("\x1b[H%sskein playground%s  %u nodes, up %" PRIu64 ":%02" PRIu64 ":%02" PRIu64 LINE_END,
+           colour(ground, BOLD), colour(ground, PLAIN), ground->node_count, seconds / 3600, seconds / 60 % 60,
+           seconds % 60);
     printf("%.80s" LINE_END LINE_END, ground->directory);
     printf("%s%s    port%s" LINE_END, colour(ground, DIM), sk_view_heading, colour(ground, PLAIN));
     for (uint32_t i = 0; i < ground->node_count; i++) draw_node(ground, &ground->nodes[i]);
     const sk_node_view *leader = sk_view_leader(ground->view);
     if (leader) {
-        printf(LINE_END "node %u leads, term %" PRIu64 ", %" PRIu64 " keys. Try: redis-cli -p %u set a 1" LINE_END, leader->id,
-               sk_view_default_space(leader)->epoch, sk_view_default_space(leader)->keys, ground->nodes[0].port);
+        printf(LINE_END "node %u leads, term %" PRIu64 ", %" PRIu64 " keys. Try: redis-cli -p %u set a 1" LINE_END,
+               leader->id, sk_view_default_space(leader)->epoch, sk_view_default_space(leader)->keys,
+               ground->nodes[0].port);
     } else {
         printf(LINE_END "no leader: writes are refused until a majority has elected one" LINE_END);
     }
@@ -97,7 +99,8 @@ void sk_playground_screen_draw(playground *ground)
     unsigned used = 9 + ground->node_count;
     unsigned room = rows > used ? rows - used : 0;
     size_t shown = ground->event_count < room ? ground->event_count : room;
-    for (size_t i = ground->event_count - shown; i < ground->event_count; i++) printf("%.80s" LINE_END, ground->events[i]);
+    for (size_t i = ground->event_count - shown; i < ground->event_count; i++)
+        printf("%.80s" LINE_END, ground->events[i]);
     if (ground->key) printf("which node? (1 to %u)", ground->node_count);
     fputs("\x1b[J", stdout);
     fflush(stdout);
@@ -108,7 +111,8 @@ void sk_playground_screen_key(playground *ground, char key)
     static const struct {
         char key;
         const char *action;
-    } keys[] = {{'k', "kill"}, {'t', "stop"}, {'s', "start"}, {'p', "pause"}, {'r', "resume"}, {'c', "cut"}, {'h', "heal"}};
+    } keys[] = {{'k', "kill"},   {'t', "stop"}, {'s', "start"}, {'p', "pause"},
+                {'r', "resume"}, {'c', "cut"},  {'h', "heal"}};
     if (key == 'q') {
         ground->ending = true;
         return;

@@ -1,4 +1,5 @@
-// skein space: the spaces of a cluster, for people. The words are those of the SPACE command; what changes something is passed on as it is.
+// skein space: the spaces of a cluster, for people. The words are those of the SPACE command; what changes something is
+// passed on as it is.
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -119,7 +120,8 @@ static int show(const sk_arguments *arguments, const sk_resp_value *reply)
 {
     if (reply->type == SK_RESP_FAILURE) {
         fprintf(stderr, "skein space: %.*s\n", (int)reply->text.size, (const char *)reply->text.data);
-        bool later = reply->text.size > 8 && (!memcmp(reply->text.data, "TRYAGAIN", 8) || !memcmp(reply->text.data, "CLUSTERD", 8));
+        bool later = reply->text.size > 8 &&
+                     (!memcmp(reply->text.data, "TRYAGAIN", 8) || !memcmp(reply->text.data, "CLUSTERD", 8));
         return later ? SK_EXIT_TRY_LATER : SK_EXIT_FAILED;
     }
     if (sk_cli_value(arguments, "--json")) return print_json(reply);
@@ -131,7 +133,8 @@ static int show(const sk_arguments *arguments, const sk_resp_value *reply)
 
 static int run(const sk_arguments *arguments)
 {
-    if (!arguments->count) return sk_cli_usage(arguments->verb, "one of list, info, route, create, alter, drop is wanted");
+    if (!arguments->count)
+        return sk_cli_usage(arguments->verb, "one of list, info, route, create, alter, drop is wanted");
     if (arguments->count >= WORDS_MAX) return sk_cli_usage(arguments->verb, "too many words");
     sk_endpoint endpoint;
     int code = sk_cli_endpoint(arguments, &endpoint);
@@ -158,19 +161,22 @@ const sk_verb sk_verb_space = {
     .name = "space",
     .usage = "list | info NAME | route KEY | create NAME prefix P protocol X ... | alter NAME ... | drop NAME [force]",
     .summary = "the parts of the key space, and how each agrees",
-    .help = "  list                 all spaces, and whether each can be written and read at this node, now\n"
-            "  info NAME            what it promises, what it holds, how far it is, why it cannot be written or read\n"
-            "  route KEY            which space a key belongs to, and why\n"
-            "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
-            "                       [option memory-max 64mb]\n"
-            "  create NAME prefix P protocol crdt|causal [durability always|volatile|group ms N] [reads session|local]\n"
-            "                       [option register lww|mv] [option counter pn|g] [option memory-max 64mb]\n"
-            "                       [option conflict last-writer|merge|custom] [option rule 'return function(s) ... end']\n"
-            "  alter NAME reads session | option memory-max 128mb | option rule \"$(cat rule.lua)\"\n"
-            "  drop NAME [force]    an empty one; with force, one with all its keys\n"
-            "\n"
-            "conflict: what reads show of a value that nodes wrote apart. last-writer: the last one; merge: the lines of all;\n"
-            "custom: what the rule, a function in Lua 5.4, makes of the array of them. SIBLINGS key shows them all (docs/crdt.md).\n",
+    .help =
+        "  list                 all spaces, and whether each can be written and read at this node, now\n"
+        "  info NAME            what it promises, what it holds, how far it is, why it cannot be written or read\n"
+        "  route KEY            which space a key belongs to, and why\n"
+        "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
+        "                       [option memory-max 64mb]\n"
+        "  create NAME prefix P protocol crdt|causal [durability always|volatile|group ms N] [reads session|local]\n"
+        "                       [option register lww|mv] [option counter pn|g] [option memory-max 64mb]\n"
+        "                       [option conflict last-writer|merge|custom] [option rule 'return function(s) ... end']\n"
+        "  alter NAME reads session | option memory-max 128mb | option rule \"$(cat rule.lua)\"\n"
+        "  drop NAME [force]    an empty one; with force, one with all its keys\n"
+        "\n"
+        "conflict: what reads show of a value that nodes wrote apart. last-writer: the last one; merge: the lines of "
+        "all;\n"
+        "custom: what the rule, a function in Lua 5.4, makes of the array of them. SIBLINGS key shows them all "
+        "(docs/crdt.md).\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

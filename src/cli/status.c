@@ -77,7 +77,8 @@ static void ask_all(sk_cluster_view *cluster)
     for (size_t i = 0; i < cluster->count; i++) sk_asker_deinit(&askers[i]);
 }
 
-// Who answers at a node's address may be somebody else: a cluster that was there before, or the same node under two addresses.
+// Who answers at a node's address may be somebody else: a cluster that was there before, or the same node under two
+// addresses.
 static void leave_out_others(sk_cluster_view *cluster, const uint32_t *ids)
 {
     const char *ours = "";
@@ -98,14 +99,14 @@ static void leave_out_others(sk_cluster_view *cluster, const uint32_t *ids)
 
 static json_t *space_json(const sk_space_view *space)
 {
-    return json_pack("{s:i,s:s,s:s,s:s,s:s,s:i,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:b,s:b,s:s,s:s}", "id", (int)space->id, "name",
-                     space->name, "prefix", space->prefix, "protocol", space->protocol, "role", space->role, "leader", (int)space->leader, "epoch",
-                     (json_int_t)space->epoch, "first", (json_int_t)space->first, "last", (json_int_t)space->last,
-                     "committed", (json_int_t)space->committed, "applied", (json_int_t)space->applied,
-                     "snapshot_position", (json_int_t)space->snapshot_position, "clock_ms", (json_int_t)space->clock_ms,
-                     "keys", (json_int_t)space->keys, "bytes", (json_int_t)space->bytes, "serving", space->serving,
-                     "writable", space->serving, "readable", space->readable, "why", space->why,
-                     "loss_window", space->loss_window);
+    return json_pack("{s:i,s:s,s:s,s:s,s:s,s:i,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:b,s:b,s:s,s:s}", "id",
+                     (int)space->id, "name", space->name, "prefix", space->prefix, "protocol", space->protocol, "role",
+                     space->role, "leader", (int)space->leader, "epoch", (json_int_t)space->epoch, "first",
+                     (json_int_t)space->first, "last", (json_int_t)space->last, "committed",
+                     (json_int_t)space->committed, "applied", (json_int_t)space->applied, "snapshot_position",
+                     (json_int_t)space->snapshot_position, "clock_ms", (json_int_t)space->clock_ms, "keys",
+                     (json_int_t)space->keys, "bytes", (json_int_t)space->bytes, "serving", space->serving, "writable",
+                     space->serving, "readable", space->readable, "why", space->why, "loss_window", space->loss_window);
 }
 
 static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *node)
@@ -117,18 +118,20 @@ static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *nod
         json_object_set_new(object, "why", json_string(node->why));
         return object;
     }
-    json_t *facts = json_pack("{s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "version", node->version, "boot", (json_int_t)node->boot,
-                              "uptime_ms", (json_int_t)node->uptime_ms, "rss_bytes", (json_int_t)node->rss_bytes,
-                              "disk_bytes_written", (json_int_t)node->disk_bytes_written, "disk_syncs",
-                              (json_int_t)node->disk_syncs, "wakeups", (json_int_t)node->wakeups, "clients",
-                              (json_int_t)node->clients, "cpu_us", (json_int_t)node->cpu_us, "commands", (json_int_t)node->commands);
+    json_t *facts = json_pack("{s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "version", node->version, "boot",
+                              (json_int_t)node->boot, "uptime_ms", (json_int_t)node->uptime_ms, "rss_bytes",
+                              (json_int_t)node->rss_bytes, "disk_bytes_written", (json_int_t)node->disk_bytes_written,
+                              "disk_syncs", (json_int_t)node->disk_syncs, "wakeups", (json_int_t)node->wakeups,
+                              "clients", (json_int_t)node->clients, "cpu_us", (json_int_t)node->cpu_us, "commands",
+                              (json_int_t)node->commands);
     json_object_update_new(object, facts);
-    json_object_update_new(object, json_pack("{s:I,s:I}", "clients_memory", (json_int_t)node->clients_memory, "clients_memory_max",
-                                             (json_int_t)node->clients_memory_max));
+    json_object_update_new(object, json_pack("{s:I,s:I}", "clients_memory", (json_int_t)node->clients_memory,
+                                             "clients_memory_max", (json_int_t)node->clients_memory_max));
     if (space) {
-        facts = json_pack("{s:s,s:I,s:I,s:I,s:I,s:i,s:b}", "role", space->role, "term", (json_int_t)space->epoch,
-                          "committed", (json_int_t)space->committed, "applied", (json_int_t)space->applied, "lag",
-                          (json_int_t)sk_view_lag(cluster, node), "leader", (int)space->leader, "serving", space->serving);
+        facts =
+            json_pack("{s:s,s:I,s:I,s:I,s:I,s:i,s:b}", "role", space->role, "term", (json_int_t)space->epoch,
+                      "committed", (json_int_t)space->committed, "applied", (json_int_t)space->applied, "lag",
+                      (json_int_t)sk_view_lag(cluster, node), "leader", (int)space->leader, "serving", space->serving);
         json_object_update_new(object, facts);
     }
     json_t *spaces = json_array();
@@ -153,8 +156,8 @@ static int print_json(const sk_cluster_view *cluster)
     json_t *nodes = json_array();
     for (size_t i = 0; i < cluster->count; i++) json_array_append_new(nodes, node_json(cluster, &cluster->nodes[i]));
     const sk_node_view *leader = sk_view_leader(cluster);
-    json_t *root = json_pack("{s:o,s:i,s:f}", "nodes", nodes, "leader", leader ? (int)leader->id : 0, "commands_per_joule_estimated",
-                             sk_view_per_joule(cluster));
+    json_t *root = json_pack("{s:o,s:i,s:f}", "nodes", nodes, "leader", leader ? (int)leader->id : 0,
+                             "commands_per_joule_estimated", sk_view_per_joule(cluster));
     if (!root) return SK_EXIT_SOFTWARE;
     int error = json_dumpf(root, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
     fputc('\n', stdout);
@@ -174,7 +177,8 @@ static void print_refusals(const sk_cluster_view *cluster, uint32_t id)
     }
 }
 
-// One line for each space that clients can use: at how many nodes it is written and read, and what hinders it at the others.
+// One line for each space that clients can use: at how many nodes it is written and read, and what hinders it at the
+// others.
 static void print_spaces(const sk_cluster_view *cluster)
 {
     const sk_node_view *most = NULL; // who knows of the most
@@ -195,7 +199,8 @@ static void print_spaces(const sk_cluster_view *cluster)
         if (space->id > DEFAULT_SPACE) printf(", prefix %s", space->prefix);
         printf("): written at %zu, read at %zu of %zu nodes\n", writable, readable, cluster->count);
         if (space->loss_window[0] && strcmp(space->loss_window, "none") != 0)
-            printf("      answers before its disk: a node that loses its power may lose the last of it: %s\n", space->loss_window);
+            printf("      answers before its disk: a node that loses its power may lose the last of it: %s\n",
+                   space->loss_window);
         print_refusals(cluster, space->id);
     }
 }
@@ -205,7 +210,8 @@ static void print_troubles(const sk_cluster_view *cluster)
 {
     for (size_t i = 0; i < cluster->count; i++) {
         const sk_node_view *node = &cluster->nodes[i];
-        for (size_t k = 0; node->answered && k < node->trouble_count; k++) printf("node %" PRIu32 ": %s\n", node->id, node->troubles[k]);
+        for (size_t k = 0; node->answered && k < node->trouble_count; k++)
+            printf("node %" PRIu32 ": %s\n", node->id, node->troubles[k]);
     }
 }
 
@@ -216,7 +222,8 @@ static void print_links(const sk_cluster_view *cluster)
         const sk_node_view *node = &cluster->nodes[i];
         for (size_t k = 0; node->answered && k < node->peer_count; k++) {
             const sk_peer_view *peer = &node->peers[k];
-            if (!peer->linked && peer->why[0]) printf("no link from node %" PRIu32 " to node %" PRIu32 ": %s\n", node->id, peer->id, peer->why);
+            if (!peer->linked && peer->why[0])
+                printf("no link from node %" PRIu32 " to node %" PRIu32 ": %s\n", node->id, peer->id, peer->why);
         }
     }
 }
@@ -225,7 +232,8 @@ static void print_energy(const sk_cluster_view *cluster)
 {
     double per_joule = sk_view_per_joule(cluster);
     if (per_joule > 0)
-        printf("%.0f commands a joule since they started (estimated: %d W a core in use)\n", per_joule, SK_WATTS_A_CORE);
+        printf("%.0f commands a joule since they started (estimated: %d W a core in use)\n", per_joule,
+               SK_WATTS_A_CORE);
 }
 
 // The node whose clients come nearest to what they may hold together.
@@ -241,7 +249,8 @@ static void print_clients_memory(const sk_cluster_view *cluster)
             most = node;
     }
     if (!most) return;
-    printf("clients hold at most %s of %s (node %" PRIu32 ", clients-memory-max)\n", sk_view_bytes(held, sizeof held, most->clients_memory),
+    printf("clients hold at most %s of %s (node %" PRIu32 ", clients-memory-max)\n",
+           sk_view_bytes(held, sizeof held, most->clients_memory),
            sk_view_bytes(bound, sizeof bound, most->clients_memory_max), most->id);
 }
 
@@ -296,7 +305,8 @@ const sk_verb sk_verb_status = {
     .name = "status",
     .usage = "[--addr HOST:PORT] [--json]",
     .summary = "who leads, who follows, how far each node is",
-    .help = "Asks one node for the list of all, then each of them how it is, and prints one line a node: its role, term and\n"
+    .help = "Asks one node for the list of all, then each of them how it is, and prints one line a node: its role, "
+            "term and\n"
             "log positions in the default space, how many entries it is behind, the round trip to it, its memory and\n"
             "the bytes it has written to disk since it started. A node that does not answer is listed as such.\n"
             "Below that the commands for each joule since the nodes started, estimated from their CPU time, how much\n"

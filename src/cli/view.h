@@ -22,10 +22,10 @@ typedef struct sk_space_view {
     uint64_t epoch;  // raft's term
     uint64_t first, last, committed, applied, snapshot_position;
     uint64_t clock_ms, keys, bytes;
-    bool serving;  // takes writes, and reads
-    bool readable; // takes reads, of connections that chose no READMODE
+    bool serving;               // takes writes, and reads
+    bool readable;              // takes reads, of connections that chose no READMODE
     char why[SK_VIEW_TEXT_MAX]; // when not serving
-    char loss_window[48]; // "none", or what a power cut may take of what was answered
+    char loss_window[48];       // "none", or what a power cut may take of what was answered
 } sk_space_view;
 
 typedef struct sk_peer_view {
@@ -46,9 +46,9 @@ typedef struct sk_node_view {
     char version[32];
     uint64_t boot, uptime_ms, rss_bytes, disk_bytes_written, disk_syncs, wakeups, clients;
     uint64_t clients_memory, clients_memory_max; // 0: not told
-    uint64_t cpu_us, commands; // since it started
-    char cluster[40];          // its id; empty: not told
-    char troubles[SK_VIEW_TROUBLES_MAX][160]; // what people can mend, and how
+    uint64_t cpu_us, commands;                   // since it started
+    char cluster[40];                            // its id; empty: not told
+    char troubles[SK_VIEW_TROUBLES_MAX][160];    // what people can mend, and how
     size_t trouble_count;
     sk_space_view spaces[SK_VIEW_SPACES_MAX];
     size_t space_count;
@@ -77,8 +77,8 @@ uint64_t sk_view_lag(const sk_cluster_view *cluster, const sk_node_view *node);
 // The round trip to a node as the leader (or else anybody) measured it, microseconds; 0: unknown.
 uint64_t sk_view_round_trip(const sk_cluster_view *cluster, const sk_node_view *node);
 
-// Commands of clients for each joule that the nodes which answer have used since they started, at SK_WATTS_A_CORE of their CPU time:
-// an estimate. 0: nothing is known.
+// Commands of clients for each joule that the nodes which answer have used since they started, at SK_WATTS_A_CORE of
+// their CPU time: an estimate. 0: nothing is known.
 double sk_view_per_joule(const sk_cluster_view *cluster);
 
 // One line a node in 74 columns, under its heading; both without a newline.

@@ -293,8 +293,7 @@ int sk_remote_wait(sk_remote *remote, sk_ns deadline, const sk_resp_value **repl
     }
 }
 
-int sk_remote_call(sk_remote *remote, size_t argc, const sk_slice *argv, sk_ns deadline,
-                       const sk_resp_value **reply)
+int sk_remote_call(sk_remote *remote, size_t argc, const sk_slice *argv, sk_ns deadline, const sk_resp_value **reply)
 {
     sk_remote_request(remote, argc, argv);
     return sk_remote_wait(remote, deadline, reply);

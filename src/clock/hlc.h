@@ -1,11 +1,12 @@
-// A hybrid logical clock (Kulkarni and others 2014): stamps that follow wall time and never go back, even where wall time does.
+// A hybrid logical clock (Kulkarni and others 2014): stamps that follow wall time and never go back, even where wall
+// time does.
 //
 //   stamp   wall time in milliseconds in the upper 48 bits, a logical count below
 //
-// Drift. Wall clocks of small machines are wrong by years. The clock follows stamps of others only as far as `drift_max` ahead of
-// its own wall time; what is beyond is told to the caller. When wall time itself is set back by more than that, the clock goes
-// back with it: whoever uses stamps must not rely on them for what has been seen (that is what dots are for), so a corrected clock
-// locks nobody out.
+// Drift. Wall clocks of small machines are wrong by years. The clock follows stamps of others only as far as
+// `drift_max` ahead of its own wall time; what is beyond is told to the caller. When wall time itself is set back by
+// more than that, the clock goes back with it: whoever uses stamps must not rely on them for what has been seen (that
+// is what dots are for), so a corrected clock locks nobody out.
 #ifndef SK_CLOCK_HLC_H
 #define SK_CLOCK_HLC_H
 

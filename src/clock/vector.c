@@ -10,10 +10,8 @@ static size_t find(const sk_vector *vector, sk_actor actor)
     size_t high = vector->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (vector->list[middle].actor < actor)
-            low = middle + 1;
-        else
-            high = middle;
+        if (vector->list[middle].actor < actor) low = middle + 1;
+        else high = middle;
     }
     return low;
 }
@@ -68,10 +66,8 @@ void sk_vector_raise(sk_vector *vector, sk_actor actor, uint64_t counter)
         return;
     }
     size_t at = find(vector, actor);
-    if (at < vector->count && vector->list[at].actor == actor)
-        vector->list[at].counter = counter;
-    else
-        insert(vector, at, (sk_dot){.actor = actor, .counter = counter});
+    if (at < vector->count && vector->list[at].actor == actor) vector->list[at].counter = counter;
+    else insert(vector, at, (sk_dot){.actor = actor, .counter = counter});
 }
 
 void sk_vector_remove(sk_vector *vector, sk_actor actor)

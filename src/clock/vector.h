@@ -72,14 +72,16 @@ bool sk_vector_covers(const sk_vector *vector, const sk_vector *other); // nothi
 enum sk_order { SK_ORDER_EQUAL, SK_ORDER_BEFORE, SK_ORDER_AFTER, SK_ORDER_CONCURRENT };
 enum sk_order sk_vector_compare(const sk_vector *a, const sk_vector *b); // BEFORE: a is less than b
 
-// As bytes: varint count; per entry node, life and counter as varints (a retired entry's counter is 0). Equal vectors have equal bytes.
+// As bytes: varint count; per entry node, life and counter as varints (a retired entry's counter is 0). Equal vectors
+// have equal bytes.
 void sk_vector_write(const sk_vector *vector, sk_buffer *out);
 // Replaces `out`. What breaks an invariant, has a counter above SK_COUNTER_MAX or more than `count_max`
 // entries makes the reader bad.
 void sk_vector_read(sk_vector *out, sk_reader *reader, size_t count_max);
 void sk_vector_check(const sk_vector *vector);
 
-// One actor and one dot, for other layouts. A dot that no honest actor made (counter 0 or beyond SK_COUNTER_MAX, node or life 0) is bad.
+// One actor and one dot, for other layouts. A dot that no honest actor made (counter 0 or beyond SK_COUNTER_MAX, node
+// or life 0) is bad.
 void sk_actor_write(sk_actor actor, sk_buffer *out);
 sk_actor sk_actor_read(sk_reader *reader);
 void sk_dot_write(sk_dot dot, sk_buffer *out);

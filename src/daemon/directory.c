@@ -27,8 +27,7 @@ int sk_directory_prepare(const char *dir, char *problem, size_t problem_size)
         return SK_EXIT_CONFIG;
     }
     if (access(dir, R_OK | W_OK | X_OK)) {
-        snprintf(problem, problem_size, "dir: %s cannot be read and written by this user: %s", dir,
-                 strerror(errno));
+        snprintf(problem, problem_size, "dir: %s cannot be read and written by this user: %s", dir, strerror(errno));
         return SK_EXIT_PERMISSION;
     }
     if (found.st_mode & (S_IWGRP | S_IWOTH)) {

@@ -68,8 +68,7 @@ void sk_found_alone(const sk_settings *settings, const uint8_t random[SK_CLUSTER
     snprintf(out->founders[0].address, sizeof out->founders[0].address, "%.63s", address);
 }
 
-int sk_found_check(const sk_settings *settings, const sk_identity *identity, char *problem,
-                   size_t problem_size)
+int sk_found_check(const sk_settings *settings, const sk_identity *identity, char *problem, size_t problem_size)
 {
     if (settings->node && settings->node != identity->node) {
         snprintf(problem, problem_size,
@@ -100,19 +99,19 @@ int sk_found_check(const sk_settings *settings, const sk_identity *identity, cha
             known = known || identity->founders[k].id == founders[i].id;
         if (known) continue;
         if (identity->founder_count == 1) {
-            snprintf(problem, problem_size, "peers: %s is a cluster of one already; a cluster of several begins with empty directories", settings->dir);
+            snprintf(problem, problem_size,
+                     "peers: %s is a cluster of one already; a cluster of several begins with empty directories",
+                     settings->dir);
             return SK_EFOREIGN;
         }
-        snprintf(problem, problem_size,
-                 "peers: node %u is not a founder of the cluster %s that %s belongs to", founders[i].id, id,
-                 settings->dir);
+        snprintf(problem, problem_size, "peers: node %u is not a founder of the cluster %s that %s belongs to",
+                 founders[i].id, id, settings->dir);
         return SK_EFOREIGN;
     }
     return 0;
 }
 
-uint32_t sk_found_peers(const sk_settings *settings, const sk_identity *identity,
-                        sk_founder out[SK_FOUNDERS_MAX])
+uint32_t sk_found_peers(const sk_settings *settings, const sk_identity *identity, sk_founder out[SK_FOUNDERS_MAX])
 {
     char problem[SK_PROBLEM_MAX];
     sk_founder configured[SK_FOUNDERS_MAX];
@@ -134,7 +133,8 @@ enum { PORT_DEFAULT = 7379 };
 
 static void append_word(sk_buffer *out, const char *word)
 {
-    bool plain = *word && strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:@%+=,-") == strlen(word);
+    bool plain = *word && strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:@%+=,-") ==
+                              strlen(word);
     if (!plain) sk_buffer_append_byte(out, '\'');
     for (; *word; word++) {
         if (*word == '\'') sk_buffer_append_text(out, "'\\'");
@@ -161,12 +161,15 @@ void sk_found_command(const sk_settings *settings, const sk_identity *identity, 
         if (identity->founders[i].id == identity->node) (void)sk_address_parse(identity->founders[i].address, &own);
     }
     sk_socket_address numeric;
-    const char *bind = sk_address_numeric(own.host, own.port, &numeric) ? own.host : "0.0.0.0"; // a name may have several
+    // a name may have several
+    const char *bind = sk_address_numeric(own.host, own.port, &numeric) ? own.host : "0.0.0.0";
     sk_buffer_append_text(out, "skeind --dir ");
     append_word(out, settings->dir);
     sk_buffer_printf(out, " --bind %s --peer-bind %s --peer-port %u", bind, bind, (unsigned)own.port);
     if (!sk_address_is_loopback(bind)) sk_buffer_append_text(out, " --allow-open yes");
-    unsigned port = shares_machine(identity, &own) ? own.port < 64536 ? own.port + 1000u : own.port - 1000u : (unsigned)settings->port;
+    unsigned port = shares_machine(identity, &own) ? own.port < 64536 ? own.port + 1000u : own.port - 1000u
+                                                   : (unsigned)settings->port;
     if (port != PORT_DEFAULT) sk_buffer_printf(out, " --port %u", port);
-    if (bind != own.host) sk_buffer_printf(out, " --advertise %s:%u", own.host, port); // else clients would be sent to no address
+    // else clients would be sent to no address
+    if (bind != own.host) sk_buffer_printf(out, " --advertise %s:%u", own.host, port);
 }

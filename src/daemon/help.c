@@ -12,12 +12,14 @@ static const char *const head =
     "Three machines: on each, with its own number and address\n"
     "    skeind --dir /var/lib/skein --node 1 --bind 10.0.0.1 --peer-bind 10.0.0.1 --allow-open yes \\\n"
     "           --peers 1@10.0.0.1:7380,2@10.0.0.2:7380,3@10.0.0.3:7380\n"
-    "An empty directory is founded; the cluster serves once all have been up together. The same command replaces a node whose disk was lost.\n"
+    "An empty directory is founded; the cluster serves once all have been up together. The same command replaces a "
+    "node whose disk was lost.\n"
     "\n"
     "Usage\n"
     "    skeind [--config FILE] [--key value ...]   run, in the foreground, until SIGTERM or SIGINT\n"
     "    skeind init --dir DIR --node N --peers LIST [--cluster-name NAME | --cluster-id HEX]\n"
-    "                                               only make DIR a founder's directory, and say how to start it; refused if it already is "
+    "                                               only make DIR a founder's directory, and say how to start it; "
+    "refused if it already is "
     "one\n"
     "    skeind --check-config ...                  show the settings in effect, or the first mistake "
     "(status 78)\n"
@@ -34,18 +36,12 @@ static const char *const tail = "\n"
 static const char *kind_name(enum sk_setting_kind kind)
 {
     switch (kind) {
-    case SK_SETTING_TEXT:
-        return "TEXT";
-    case SK_SETTING_NUMBER:
-        return "NUMBER";
-    case SK_SETTING_SIZE:
-        return "SIZE";
-    case SK_SETTING_TIME:
-        return "TIME";
-    case SK_SETTING_FLAG:
-        return "yes|no";
-    case SK_SETTING_LEVEL:
-        return "LEVEL";
+    case SK_SETTING_TEXT: return "TEXT";
+    case SK_SETTING_NUMBER: return "NUMBER";
+    case SK_SETTING_SIZE: return "SIZE";
+    case SK_SETTING_TIME: return "TIME";
+    case SK_SETTING_FLAG: return "yes|no";
+    case SK_SETTING_LEVEL: return "LEVEL";
     }
     SK_UNREACHABLE();
 }
@@ -92,18 +88,10 @@ void sk_options_print(const sk_options *options, sk_buffer *out)
         sk_buffer_printf(out, "%s = %s", rows[i].name, value);
         if (out->size - before < 40) sk_buffer_printf(out, "%*s", (int)(40 - (out->size - before)), "");
         switch (options->settings.origins[i]) {
-        case SK_ORIGIN_DEFAULT:
-            sk_buffer_append_text(out, " # default\n");
-            break;
-        case SK_ORIGIN_FILE:
-            sk_buffer_printf(out, " # %s:%d\n", options->config, options->settings.lines[i]);
-            break;
-        case SK_ORIGIN_ENVIRONMENT:
-            sk_buffer_append_text(out, " # environment\n");
-            break;
-        case SK_ORIGIN_FLAG:
-            sk_buffer_append_text(out, " # command line\n");
-            break;
+        case SK_ORIGIN_DEFAULT: sk_buffer_append_text(out, " # default\n"); break;
+        case SK_ORIGIN_FILE: sk_buffer_printf(out, " # %s:%d\n", options->config, options->settings.lines[i]); break;
+        case SK_ORIGIN_ENVIRONMENT: sk_buffer_append_text(out, " # environment\n"); break;
+        case SK_ORIGIN_FLAG: sk_buffer_append_text(out, " # command line\n"); break;
         }
     }
 }

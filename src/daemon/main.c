@@ -67,20 +67,15 @@ static int status_of(int error)
 {
     switch (error) {
     case SK_EIO:
-    case SK_ENOSPC:
-        return SK_EXIT_DISK;
-    case SK_ELOCKED:
-        return SK_EXIT_BUSY;
+    case SK_ENOSPC: return SK_EXIT_DISK;
+    case SK_ELOCKED: return SK_EXIT_BUSY;
     case SK_EFOREIGN:
     case SK_EVERSION:
     case SK_ECORRUPT:
     case SK_EEXIST:
-    case SK_EINVAL:
-        return SK_EXIT_CONFIG;
-    case SK_EBUSY:
-        return SK_EXIT_UNAVAILABLE;
-    default:
-        return SK_EXIT_FAILED;
+    case SK_EINVAL: return SK_EXIT_CONFIG;
+    case SK_EBUSY: return SK_EXIT_UNAVAILABLE;
+    default: return SK_EXIT_FAILED;
     }
 }
 
@@ -129,8 +124,7 @@ static int found(daemon_state *daemon)
         return complain(SK_EXIT_CONFIG, daemon->problem);
     int error = sk_identity_found(daemon->face, &daemon->identity);
     if (error) {
-        snprintf(daemon->problem, sizeof daemon->problem, "dir: cannot write the identity: %s",
-                 sk_error_text(error));
+        snprintf(daemon->problem, sizeof daemon->problem, "dir: cannot write the identity: %s", sk_error_text(error));
         return complain(status_of(error), daemon->problem);
     }
     char id[SK_CLUSTER_TEXT_MAX];
@@ -159,8 +153,8 @@ static int establish_identity(daemon_state *daemon)
         }
         return found(daemon);
     }
-    snprintf(daemon->problem, sizeof daemon->problem, "dir: the identity file in %s cannot be used: %s",
-             settings->dir, sk_error_text(error));
+    snprintf(daemon->problem, sizeof daemon->problem, "dir: the identity file in %s cannot be used: %s", settings->dir,
+             sk_error_text(error));
     return complain(status_of(error), daemon->problem);
 }
 
@@ -169,8 +163,10 @@ static int run_init(daemon_state *daemon)
     const sk_settings *settings = &daemon->options.settings;
     sk_identity identity;
     if (!*settings->peers) {
-        return complain(SK_EXIT_USAGE, "init: --peers is missing (all founders, the same on each: 1@host:port,2@host:port,3@host:port; a "
-                                       "cluster of one needs no init, just start skeind)");
+        return complain(
+            SK_EXIT_USAGE,
+            "init: --peers is missing (all founders, the same on each: 1@host:port,2@host:port,3@host:port; a "
+            "cluster of one needs no init, just start skeind)");
     }
     if (sk_found_identity(settings, &identity, daemon->problem, sizeof daemon->problem)) {
         return complain(SK_EXIT_USAGE, daemon->problem);
@@ -198,8 +194,9 @@ static int run_init(daemon_state *daemon)
     char id[SK_CLUSTER_TEXT_MAX];
     sk_found_format(&identity.cluster, id);
     sk_buffer text = {0};
-    sk_buffer_printf(&text, "%s is now node %u of %u of cluster %s\nnext: the same for the other nodes; this one starts with\n    ",
-                     settings->dir, identity.node, identity.founder_count, id);
+    sk_buffer_printf(
+        &text, "%s is now node %u of %u of cluster %s\nnext: the same for the other nodes; this one starts with\n    ",
+        settings->dir, identity.node, identity.founder_count, id);
     sk_found_command(settings, &identity, &text);
     sk_buffer_append_byte(&text, '\n');
     return print_buffer(&text);
@@ -225,9 +222,8 @@ static int open_node(daemon_state *daemon)
 {
     sk_node_config config;
     node_config(daemon, &config);
-    int error =
-        sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_face(daemon->host), daemon->face,
-                     daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
+    int error = sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_face(daemon->host), daemon->face,
+                             daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
     sk_host_serve(daemon->host, daemon->node);
     return 0;
@@ -258,7 +254,8 @@ static void hear_signals(int how)
     sigprocmask(how, &set, NULL);
 }
 
-// What no client may take: the loop's own, the log's segments, snapshots being written and sent, links to peers and who knocks there.
+// What no client may take: the loop's own, the log's segments, snapshots being written and sent, links to peers and who
+// knocks there.
 static rlim_t descriptors_reserved(const sk_settings *settings)
 {
     enum { LOOP = 32, SNAPSHOTS = 16, PEERS = 2 * SK_FOUNDERS_MAX + 16, SEGMENTS_BESIDES = 4 };
@@ -277,8 +274,7 @@ static void allow_descriptors(daemon_state *daemon)
     if (setrlimit(RLIMIT_NOFILE, &limit) || limit.rlim_cur >= wanted) return;
     uint64_t possible = limit.rlim_cur > 2 * reserved ? limit.rlim_cur - reserved : limit.rlim_cur / 2;
     sk_log(daemon->log, SK_LOG_WARN,
-           "msg=\"fewer clients than clients-max: file descriptors are limited\" clients=%" PRIu64
-           " wanted=%" PRIu64,
+           "msg=\"fewer clients than clients-max: file descriptors are limited\" clients=%" PRIu64 " wanted=%" PRIu64,
            possible, settings->clients_max);
     settings->clients_max = possible;
 }
@@ -286,27 +282,24 @@ static void allow_descriptors(daemon_state *daemon)
 static void say_start(const daemon_state *daemon)
 {
     const sk_settings *settings = &daemon->options.settings;
-    char clients[SK_ADDRESS_TEXT_MAX], peers[SK_ADDRESS_TEXT_MAX] = "none",
-                                       cluster[SK_CLUSTER_TEXT_MAX];
+    char clients[SK_ADDRESS_TEXT_MAX], peers[SK_ADDRESS_TEXT_MAX] = "none", cluster[SK_CLUSTER_TEXT_MAX];
     sk_address_join(settings->bind, sk_host_client_port(daemon->host), clients);
-    if (sk_host_peer_port(daemon->host))
-        sk_address_join(settings->peer_bind, sk_host_peer_port(daemon->host), peers);
+    if (sk_host_peer_port(daemon->host)) sk_address_join(settings->peer_bind, sk_host_peer_port(daemon->host), peers);
     sk_found_format(&daemon->identity.cluster, cluster);
-    sk_log(
-        daemon->log, SK_LOG_INFO,
-        "msg=\"skeind starts\" version=%s node=%u cluster=%s founders=%u clients=%s peers=%s dir=%s pid=%ld",
-        SK_VERSION, daemon->identity.node, cluster, daemon->identity.founder_count, clients, peers,
-        settings->dir, (long)getpid());
+    sk_log(daemon->log, SK_LOG_INFO,
+           "msg=\"skeind starts\" version=%s node=%u cluster=%s founders=%u clients=%s peers=%s dir=%s pid=%ld",
+           SK_VERSION, daemon->identity.node, cluster, daemon->identity.founder_count, clients, peers, settings->dir,
+           (long)getpid());
     sk_log(daemon->log, SK_LOG_INFO,
            "msg=\"bounds\" space_bytes=%" PRIu64 " clients=%" PRIu64 " clients_memory_bytes=%" PRIu64
-           " request_bytes=%" PRIu64 " client_output_bytes=%" PRIu64 " forward_bytes=%" PRIu64 " log_window_bytes=%" PRIu64
-           " peer_output_bytes=%" PRIu64 " disk_log_bytes=%" PRIu64 " for_slow_peers=%" PRIu64,
+           " request_bytes=%" PRIu64 " client_output_bytes=%" PRIu64 " forward_bytes=%" PRIu64
+           " log_window_bytes=%" PRIu64 " peer_output_bytes=%" PRIu64 " disk_log_bytes=%" PRIu64
+           " for_slow_peers=%" PRIu64,
            settings->space_memory_max, settings->clients_max, settings->clients_memory_max, settings->request_size_max,
            settings->client_output_max, settings->forward_bytes_max, settings->log_memory_max,
            settings->peer_output_max, settings->log_size_max, 2 * settings->log_size_max);
     if (!sk_address_is_loopback(settings->bind) || !sk_address_is_loopback(settings->peer_bind)) {
-        sk_log(daemon->log, SK_LOG_WARN,
-               "msg=\"open to the network without TLS or a password, as allow-open says\"");
+        sk_log(daemon->log, SK_LOG_WARN, "msg=\"open to the network without TLS or a password, as allow-open says\"");
     }
 }
 
@@ -390,8 +383,7 @@ int main(int argc, char **argv, char **environment)
     setenv("UV_THREADPOOL_SIZE", "1", 0);
     daemon->started = sk_clock_boot();
     sk_buffer text = {0};
-    int status =
-        sk_options_load(&daemon->options, argc, argv, environment, daemon->problem, sizeof daemon->problem);
+    int status = sk_options_load(&daemon->options, argc, argv, environment, daemon->problem, sizeof daemon->problem);
     if (status) {
         status = complain(status, daemon->problem);
     } else if (daemon->options.verb == SK_VERB_HELP) {

@@ -86,9 +86,8 @@ static int on_pair(void *context, const char *section, const char *name, const c
     size_t count;
     size_t index = (size_t)(row - sk_settings_rows(&count));
     if (reader->settings->origins[index] == SK_ORIGIN_FILE) {
-        snprintf(reader->problem, reader->problem_size,
-                 "%s: %s: is already set in line %d (remove one of the two)", where, name,
-                 reader->settings->lines[index]);
+        snprintf(reader->problem, reader->problem_size, "%s: %s: is already set in line %d (remove one of the two)",
+                 where, name, reader->settings->lines[index]);
         return 0;
     }
     if (sk_settings_set(reader->settings, row, value, wrong, sizeof wrong)) {
@@ -116,10 +115,8 @@ static int load_file(sk_options *options, char *problem, size_t problem_size)
     ini_max_line = LINE_MAX_SIZE;
     ini_use_stack = true;
     int line = ini_parse_stream(next_line, &reader, on_pair, &reader);
-    if (!*problem && ferror(file))
-        snprintf(problem, problem_size, "--config %s: cannot be read", options->config);
-    if (!*problem && line)
-        snprintf(problem, problem_size, "%s:%d: this is not 'key = value'", options->config, line);
+    if (!*problem && ferror(file)) snprintf(problem, problem_size, "--config %s: cannot be read", options->config);
+    if (!*problem && line) snprintf(problem, problem_size, "%s:%d: this is not 'key = value'", options->config, line);
     fclose(file);
     return *problem ? SK_EXIT_CONFIG : 0;
 }
@@ -136,8 +133,7 @@ static const char *variable(char *const *environment, const char *name)
 {
     size_t size = strlen(name);
     for (; *environment; environment++) {
-        if (strncmp(*environment, name, size) == 0 && (*environment)[size] == '=')
-            return *environment + size + 1;
+        if (strncmp(*environment, name, size) == 0 && (*environment)[size] == '=') return *environment + size + 1;
     }
     return NULL;
 }
@@ -207,8 +203,7 @@ static int take_flag(sk_options *options, int argc, char *const *argv, int *at, 
 
 // Twice over the same words: first for what must be known before the file is read, then, applied, for the
 // settings.
-static int load_flags(sk_options *options, int argc, char *const *argv, bool apply, char *problem,
-                      size_t problem_size)
+static int load_flags(sk_options *options, int argc, char *const *argv, bool apply, char *problem, size_t problem_size)
 {
     for (int i = 1; i < argc; i++) {
         if (i == 1 && is(argv[i], "init", NULL)) {

@@ -53,23 +53,28 @@ static const sk_setting rows[] = {
     {"heartbeat-idle", SK_SETTING_TIME, FIELD(heartbeat_idle), "1s", SK_MS, 600 * SK_S, NULL,
      "and when there is none; longer saves power and finds a dead leader later"},
     {"election-min", SK_SETTING_TIME, FIELD(election_min), "300ms", 2 * SK_MS, 600 * SK_S, NULL,
-     "silence beyond the promised heartbeat before a follower stands for election: learnt from round trips, lateness and the disk, "
+     "silence beyond the promised heartbeat before a follower stands for election: learnt from round trips, lateness "
+     "and the disk, "
      "and never less than this"},
     {"election-max", SK_SETTING_TIME, FIELD(election_max), "2s", 2 * SK_MS, 600 * SK_S, NULL,
      "and never more; each node draws its own between what it learnt and twice that"},
     {"reads", SK_SETTING_TEXT, FIELD(reads), "quorum", 0, 0, NULL,
-     "how reads are kept linearizable: quorum (a majority confirms the leader) or lease (the leader's word while a majority "
-     "has promised, by its clocks, to elect nobody else; no message for a read, but a dead leader is replaced election-min later)"},
+     "how reads are kept linearizable: quorum (a majority confirms the leader) or lease (the leader's word while a "
+     "majority "
+     "has promised, by its clocks, to elect nobody else; no message for a read, but a dead leader is replaced "
+     "election-min later)"},
     {"clock-drift-max", SK_SETTING_NUMBER, FIELD(clock_drift_max), "1000", 0, 500000, NULL,
      "with reads = lease: no node's clock runs faster or slower than true time by more parts in a million"},
 
     {"commit-delay", SK_SETTING_TIME, FIELD(commit_delay), "0", 0, 100 * SK_MS, "Disk",
-     "how long a write may wait for others, to reach the disk with them: fewer flash pages and wake-ups, slower answers; 0: those "
+     "how long a write may wait for others, to reach the disk with them: fewer flash pages and wake-ups, slower "
+     "answers; 0: those "
      "go together that come while the disk is busy"},
     {"log-segment-size", SK_SETTING_SIZE, FIELD(log_segment_size), "8mb", 64 * KB, GB, NULL,
      "bytes of one segment of the log, allocated ahead"},
     {"log-size-max", SK_SETTING_SIZE, FIELD(log_size_max), "96mb", 256 * KB, 1024 * GB, NULL,
-     "bytes of all segments; beyond, spaces are snapshotted to free old ones; twice as much while a slow peer needs it"},
+     "bytes of all segments; beyond, spaces are snapshotted to free old ones; twice as much while a slow peer needs "
+     "it"},
     {"log-memory-max", SK_SETTING_SIZE, FIELD(log_memory_max), "16mb", 64 * KB, 64 * GB, NULL,
      "bytes of a space's recent log kept in memory for slow followers; older entries are read back from "
      "disk"},
@@ -81,13 +86,14 @@ static const sk_setting rows[] = {
      "bytes of a snapshot sent to a peer and not yet accepted"},
 
     {"space-memory-max", SK_SETTING_SIZE, FIELD(space_memory_max), "0", 0, 1024 * GB, "Bounds",
-     "logical bytes that a space begins with as its bound, if created through this node or, the default one, founded; beyond, writes that add are refused; 0: a third of the memory that this machine, or its cgroup, gives"},
+     "logical bytes that a space begins with as its bound, if created through this node or, the default one, founded; "
+     "beyond, writes that add are refused; 0: a third of the memory that this machine, or its cgroup, gives"},
     {"space-pending-max", SK_SETTING_NUMBER, FIELD(space_pending_max), "32768", 16, 16777216, NULL,
      "requests that a space's replica has accepted and not yet ended"},
-    {"clients-max", SK_SETTING_NUMBER, FIELD(clients_max), "10000", 1, 1000000, NULL,
-     "client connections at once"},
+    {"clients-max", SK_SETTING_NUMBER, FIELD(clients_max), "10000", 1, 1000000, NULL, "client connections at once"},
     {"clients-memory-max", SK_SETTING_SIZE, FIELD(clients_memory_max), "0", 0, 1024 * GB, NULL,
-     "bytes that all clients together may hold here, in unfinished requests and unread replies; beyond, the one that holds most is closed; "
+     "bytes that all clients together may hold here, in unfinished requests and unread replies; beyond, the one that "
+     "holds most is closed; "
      "0: a quarter of the memory that this machine, or its cgroup, gives"},
     {"request-size-max", SK_SETTING_SIZE, FIELD(request_size_max), "64mb", 16 * KB, 64 * MB, NULL,
      "bytes of one client request; by default less where clients-memory-max is below 512mb: an eighth of it"},
@@ -97,8 +103,7 @@ static const sk_setting rows[] = {
      "requests of one client under way; beyond, its input waits"},
     {"forward-pending-max", SK_SETTING_NUMBER, FIELD(forward_pending_max), "8192", 1, 1048576, NULL,
      "requests of this node under way in one space"},
-    {"forward-bytes-max", SK_SETTING_SIZE, FIELD(forward_bytes_max), "4mb", 64 * KB, 64 * GB, NULL,
-     "and their bytes"},
+    {"forward-bytes-max", SK_SETTING_SIZE, FIELD(forward_bytes_max), "4mb", 64 * KB, 64 * GB, NULL, "and their bytes"},
     {"peer-message-max", SK_SETTING_SIZE, FIELD(peer_message_max), "1mb", 4 * KB, 64 * MB, NULL,
      "bytes of log entries in one message to a peer (a larger entry goes alone)"},
     {"peer-inflight-max", SK_SETTING_SIZE, FIELD(peer_inflight_max), "4mb", 64 * KB, GB, NULL,
@@ -110,8 +115,7 @@ static const sk_setting rows[] = {
 };
 
 enum { ROW_COUNT = sizeof rows / sizeof rows[0] };
-_Static_assert((size_t)ROW_COUNT <= (size_t)SK_SETTING_COUNT_MAX,
-               "origins and lines have a place for every row");
+_Static_assert((size_t)ROW_COUNT <= (size_t)SK_SETTING_COUNT_MAX, "origins and lines have a place for every row");
 
 const sk_setting *sk_settings_rows(size_t *count)
 {
@@ -188,8 +192,7 @@ static void format_value(const sk_setting *row, uint64_t value, char out[SK_UNIT
     }
 }
 
-static int set_value(sk_settings *settings, const sk_setting *row, const char *text, char *problem,
-                     size_t problem_size)
+static int set_value(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size)
 {
     uint64_t value;
     const char *wrong = row->kind == SK_SETTING_SIZE   ? sk_units_size(text, &value)
@@ -210,8 +213,7 @@ static int set_value(sk_settings *settings, const sk_setting *row, const char *t
     return 0;
 }
 
-static int set_text(sk_settings *settings, const sk_setting *row, const char *text, char *problem,
-                    size_t problem_size)
+static int set_text(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size)
 {
     size_t size = strlen(text);
     if (size >= row->size) {
@@ -228,8 +230,7 @@ static int set_text(sk_settings *settings, const sk_setting *row, const char *te
     return 0;
 }
 
-static int set_level(sk_settings *settings, const sk_setting *row, const char *text, char *problem,
-                     size_t problem_size)
+static int set_level(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size)
 {
     for (int level = SK_LOG_DEBUG; level <= SK_LOG_ERROR; level++) {
         if (strcasecmp(text, sk_log_level_name((enum sk_log_level)level)) != 0) continue;
@@ -240,20 +241,15 @@ static int set_level(sk_settings *settings, const sk_setting *row, const char *t
     return SK_EINVAL;
 }
 
-int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *text, char *problem,
-                    size_t problem_size)
+int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size)
 {
     switch (row->kind) {
-    case SK_SETTING_TEXT:
-        return set_text(settings, row, text, problem, problem_size);
-    case SK_SETTING_LEVEL:
-        return set_level(settings, row, text, problem, problem_size);
+    case SK_SETTING_TEXT: return set_text(settings, row, text, problem, problem_size);
+    case SK_SETTING_LEVEL: return set_level(settings, row, text, problem, problem_size);
     case SK_SETTING_NUMBER:
     case SK_SETTING_SIZE:
-    case SK_SETTING_TIME:
-        return set_value(settings, row, text, problem, problem_size);
-    case SK_SETTING_FLAG:
-        break;
+    case SK_SETTING_TIME: return set_value(settings, row, text, problem, problem_size);
+    case SK_SETTING_FLAG: break;
     }
     const char *wrong = sk_units_flag(text, field_of(settings, row));
     if (!wrong) return 0;
@@ -265,20 +261,13 @@ void sk_settings_get(const sk_settings *settings, const sk_setting *row, char *o
 {
     const char *field = (const char *)settings + row->offset;
     switch (row->kind) {
-    case SK_SETTING_TEXT:
-        snprintf(out, SK_SETTING_VALUE_MAX, "%s", field);
-        return;
+    case SK_SETTING_TEXT: snprintf(out, SK_SETTING_VALUE_MAX, "%s", field); return;
     case SK_SETTING_LEVEL:
-        snprintf(out, SK_SETTING_VALUE_MAX, "%s",
-                 sk_log_level_name(*(const enum sk_log_level *)(const void *)field));
+        snprintf(out, SK_SETTING_VALUE_MAX, "%s", sk_log_level_name(*(const enum sk_log_level *)(const void *)field));
         return;
-    case SK_SETTING_FLAG:
-        snprintf(out, SK_SETTING_VALUE_MAX, "%s", *(const bool *)field ? "yes" : "no");
-        return;
+    case SK_SETTING_FLAG: snprintf(out, SK_SETTING_VALUE_MAX, "%s", *(const bool *)field ? "yes" : "no"); return;
     case SK_SETTING_NUMBER:
     case SK_SETTING_SIZE:
-    case SK_SETTING_TIME:
-        format_value(row, *(const uint64_t *)(const void *)field, out);
-        return;
+    case SK_SETTING_TIME: format_value(row, *(const uint64_t *)(const void *)field, out); return;
     }
 }

@@ -82,20 +82,19 @@ const char *sk_settings_nearest(const char *name);
 void sk_settings_default(sk_settings *settings);
 // Sets one value from text. 0, or SK_EINVAL: `problem` says what is wrong with it, without the key; nothing
 // changed.
-int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *text, char *problem,
-                    size_t problem_size);
+int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size);
 // The value as text that set() takes (SK_SETTING_VALUE_MAX bytes of room).
 void sk_settings_get(const sk_settings *settings, const sk_setting *row, char *out);
 
 // Do the values fit each other? 0, or SK_EINVAL with `problem` in plain words, key and hint included.
 int sk_settings_check(const sk_settings *settings, char *problem, size_t problem_size);
-// What was left to this machine, of whose memory a process may use so many bytes: space-memory-max, clients-memory-max, and bounds of one client
-// that would be too large beside it, unless somebody chose them.
+// What was left to this machine, of whose memory a process may use so many bytes: space-memory-max, clients-memory-max,
+// and bounds of one client that would be too large beside it, unless somebody chose them.
 void sk_settings_fit_memory(sk_settings *settings, uint64_t memory);
 // "1@host:port,2@host:port,..." in order of id. 0, or SK_EINVAL with `problem`. An empty text has no
 // founders.
-int sk_settings_founders(const char *peers, sk_founder founders[SK_FOUNDERS_MAX], uint32_t *count,
-                         char *problem, size_t problem_size);
+int sk_settings_founders(const char *peers, sk_founder founders[SK_FOUNDERS_MAX], uint32_t *count, char *problem,
+                         size_t problem_size);
 // 32 hexadecimal digits. False: something else.
 bool sk_settings_cluster_id(const char *text, sk_cluster_id *out);
 

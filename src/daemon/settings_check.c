@@ -44,8 +44,7 @@ static int parse_founder(const char *text, size_t size, sk_founder *out, char *p
     char item[4 + SK_ADDRESS_SIZE_MAX + 8];
     const char *wanted = "write ID@HOST:PORT, like 1@10.0.0.1:7380";
     if (size == 0) return refuse(problem, problem_size, "has an empty entry (%s)", wanted);
-    if (size >= sizeof item)
-        return refuse(problem, problem_size, "has an entry that is too long (%s)", wanted);
+    if (size >= sizeof item) return refuse(problem, problem_size, "has an entry that is too long (%s)", wanted);
     memcpy(item, text, size);
     item[size] = 0;
     char *at = strchr(item, '@');
@@ -53,8 +52,7 @@ static int parse_founder(const char *text, size_t size, sk_founder *out, char *p
     *at = 0;
     uint64_t id;
     if (sk_units_number(item, &id) || id == 0 || id > SK_NODE_ID_MAX) {
-        return refuse(problem, problem_size, "'%s' is not a node number: 1 to %d (%s)", item, SK_NODE_ID_MAX,
-                      wanted);
+        return refuse(problem, problem_size, "'%s' is not a node number: 1 to %d (%s)", item, SK_NODE_ID_MAX, wanted);
     }
     sk_address address;
     if (strlen(at + 1) >= SK_ADDRESS_SIZE_MAX || !sk_address_parse(at + 1, &address)) {
@@ -71,8 +69,8 @@ static int compare_founders(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-int sk_settings_founders(const char *peers, sk_founder founders[SK_FOUNDERS_MAX], uint32_t *count,
-                         char *problem, size_t problem_size)
+int sk_settings_founders(const char *peers, sk_founder founders[SK_FOUNDERS_MAX], uint32_t *count, char *problem,
+                         size_t problem_size)
 {
     *count = 0;
     if (!*peers) return 0;
@@ -106,14 +104,12 @@ int sk_settings_founders(const char *peers, sk_founder founders[SK_FOUNDERS_MAX]
     return 0;
 }
 
-static int check_bind(const sk_settings *settings, const char *key, const char *host, char *problem,
-                      size_t size)
+static int check_bind(const sk_settings *settings, const char *key, const char *host, char *problem, size_t size)
 {
     sk_socket_address address;
     if (!sk_address_numeric(host, 1, &address)) {
-        return refuse(problem, size,
-                      "%s: '%s' is not an address of this machine (write an IP address, or localhost)", key,
-                      host);
+        return refuse(problem, size, "%s: '%s' is not an address of this machine (write an IP address, or localhost)",
+                      key, host);
     }
     if (sk_address_is_loopback(host) || settings->allow_open) return 0;
     return refuse(problem, size,
@@ -130,8 +126,7 @@ static int check_addresses(const sk_settings *settings, char *problem, size_t si
     if (!error) error = check_bind(settings, "peer-bind", settings->peer_bind, problem, size);
     if (error) return error;
     if (settings->port && settings->port == settings->peer_port) {
-        return refuse(problem, size,
-                      "peer-port: %u is the client port too (clients and nodes need a port each)",
+        return refuse(problem, size, "peer-port: %u is the client port too (clients and nodes need a port each)",
                       (unsigned)settings->port);
     }
     sk_address address;
@@ -166,8 +161,7 @@ static int check_cluster(const sk_settings *settings, char *problem, size_t size
 
 int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
 {
-    if (!*settings->dir)
-        return refuse(problem, size, "dir: is empty (name the directory for this node's data)");
+    if (!*settings->dir) return refuse(problem, size, "dir: is empty (name the directory for this node's data)");
     int error = check_addresses(settings, problem, size);
     if (!error) error = check_cluster(settings, problem, size);
     if (error) return error;
@@ -181,9 +175,10 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (!leases && strcmp(settings->reads, "quorum") != 0)
         return refuse(problem, size, "reads: '%s' is neither quorum nor lease", settings->reads);
     if (leases && settings->election_min <= 2 * settings->heartbeat_active) {
-        return refuse(problem, size,
-                      "reads: a lease lasts election-min, and heartbeats must renew it (make election-min more than twice "
-                      "heartbeat-active, or set reads = quorum)");
+        return refuse(
+            problem, size,
+            "reads: a lease lasts election-min, and heartbeats must renew it (make election-min more than twice "
+            "heartbeat-active, or set reads = quorum)");
     }
     if (leases && settings->election_min > 60 * SK_S)
         return refuse(problem, size, "reads: a lease lasts election-min, which may be 60s at most then");

@@ -16,8 +16,7 @@ static const unit sizes[] = {
 static const unit times[] = {{"h", 3600 * SK_S}, {"min", 60 * SK_S}, {"s", SK_S},
                              {"ms", SK_MS},      {"us", SK_US},      {NULL, 0}};
 
-static const char size_wanted[] =
-    "is not a size: write a number with b, kb, mb or gb (powers of 1024), like 64kb";
+static const char size_wanted[] = "is not a size: write a number with b, kb, mb or gb (powers of 1024), like 64kb";
 static const char time_wanted[] = "is not a time: write a number with us, ms, s, min or h, like 200ms";
 static const char number_wanted[] = "is not a number: write digits only";
 
@@ -87,8 +86,7 @@ static void format_with_unit(uint64_t value, const unit *units, char out[SK_UNIT
 {
     for (; units->name; units++) {
         if (value == 0 || value % units->factor != 0) continue;
-        snprintf(out, SK_UNITS_TEXT_MAX, "%" PRIu64 "%s", value / units->factor,
-                 units->factor == 1 ? "" : units->name);
+        snprintf(out, SK_UNITS_TEXT_MAX, "%" PRIu64 "%s", value / units->factor, units->factor == 1 ? "" : units->name);
         return;
     }
     snprintf(out, SK_UNITS_TEXT_MAX, "%" PRIu64, value);

@@ -49,8 +49,8 @@ sk_tally *sk_counter_find(const sk_counter *counter, sk_actor actor)
     return at < counter->count && counter->list[at].actor == actor ? &counter->list[at] : NULL;
 }
 
-// The later of two tallies of one actor; of one tally, the later of each half. Where both halves are of the same change they are
-// equal, unless somebody lies: then the greater ones, so that all agree.
+// The later of two tallies of one actor; of one tally, the later of each half. Where both halves are of the same change
+// they are equal, unless somebody lies: then the greater ones, so that all agree.
 static void merge_tally(sk_tally *into, const sk_tally *other)
 {
     if (into->birth != other->birth) {
@@ -185,7 +185,8 @@ sk_total sk_counter_value(const sk_counter *counter)
 }
 
 // ---- Bytes ----
-// varint count; per tally: actor, birth, counter - birth, flags, then plus, minus, reset - birth and its two, each if its flag says so
+// varint count; per tally: actor, birth, counter - birth, flags, then plus, minus, reset - birth and its two, each if
+// its flag says so
 
 enum { HAS_PLUS = 1, HAS_MINUS = 2, HAS_RESET = 4, HAS_PLUS_RESET = 8, HAS_MINUS_RESET = 16, FLAGS_END = 32 };
 

@@ -1,5 +1,5 @@
-// A counter that takes increments anywhere, and can be reset (by SET, DEL, HDEL) to where it was seen to stand: increments that the
-// resetter had not seen stay.
+// A counter that takes increments anywhere, and can be reset (by SET, DEL, HDEL) to where it was seen to stand:
+// increments that the resetter had not seen stay.
 //
 // Each actor keeps a tally, which only it raises:
 //
@@ -9,8 +9,8 @@
 //
 //   value = sum over actors of (plus - plus_reset) - (minus - minus_reset)
 //
-// A tally whose every change was reset is dead. Its actor then begins a new one, and a later birth replaces an earlier tally whole. So
-// a dead tally may be forgotten at different times in different places.
+// A tally whose every change was reset is dead. Its actor then begins a new one, and a later birth replaces an earlier
+// tally whole. So a dead tally may be forgotten at different times in different places.
 //
 // Amounts are decimal with 17 places, as INCRBYFLOAT rounds, in two words: the same on every machine, and exact.
 #ifndef SK_DATA_COUNTER_H
@@ -54,7 +54,7 @@ static inline bool sk_tally_live(const sk_tally *tally)
 
 sk_tally *sk_counter_find(const sk_counter *counter, sk_actor actor); // NULL: none
 sk_tally *sk_counter_add(sk_counter *counter, sk_tally tally);        // merges with one of the same actor
-bool sk_counter_has_dead(const sk_counter *counter); // a tally whose every change was reset
+bool sk_counter_has_dead(const sk_counter *counter);                  // a tally whose every change was reset
 bool sk_counter_live(const sk_counter *counter);                      // is there anything that was not reset?
 sk_total sk_counter_value(const sk_counter *counter);
 void sk_counter_drop_dead(sk_counter *counter);

@@ -8,10 +8,8 @@ static size_t find(const sk_dots *dots, sk_dot dot)
     size_t high = dots->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (sk_dot_compare(dots->list[middle], dot) < 0)
-            low = middle + 1;
-        else
-            high = middle;
+        if (sk_dot_compare(dots->list[middle], dot) < 0) low = middle + 1;
+        else high = middle;
     }
     return low;
 }

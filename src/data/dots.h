@@ -53,7 +53,8 @@ typedef struct sk_seen {
 } sk_seen;
 bool sk_seen_has(sk_seen seen, sk_dot dot);
 
-// The observed-remove merge of one thing's dots: what both have, and what one has that the other has not seen. Into `into`.
+// The observed-remove merge of one thing's dots: what both have, and what one has that the other has not seen. Into
+// `into`.
 void sk_dots_merge(sk_dots *into, sk_seen into_seen, const sk_dots *other, sk_seen other_seen);
 
 #endif

@@ -41,7 +41,7 @@ void sk_mergeable_deinit(sk_mergeable *state)
     sk_scalar_deinit(&state->other_scalar);
     sk_dots_deinit(&state->dots);
     sk_dots_deinit(&state->other_dots);
-    sk_buffer *const buffers[] = {&state->entry,   &state->name,   &state->part,  &state->index_key,
+    sk_buffer *const buffers[] = {&state->entry,   &state->name,   &state->part,   &state->index_key,
                                   &state->encoded, &state->hashed, &state->change, &state->loaded.entry};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
 }
@@ -266,7 +266,8 @@ uint64_t sk_head_hash(sk_mergeable *state, sk_slice key, const sk_head *head)
     return sk_part_hash(key, (sk_part_name){0}, sk_buffer_slice(&state->hashed));
 }
 
-// The same, where scalar and expiry are bytes already: with dead tallies, or something of deadlines, they may say too much.
+// The same, where scalar and expiry are bytes already: with dead tallies, or something of deadlines, they may say too
+// much.
 static uint64_t hash_of(sk_mergeable *state, sk_slice key, const sk_head *head, sk_slice content)
 {
     if (sk_counter_has_dead(&head->scalar.counter) || head->expiry.count) return sk_head_hash(state, key, head);
@@ -294,7 +295,8 @@ bool sk_head_load(sk_mergeable *state, sk_slice key, sk_head *head)
     state->loaded.tag = 0;
     state->loaded.due = state->loaded.hash = 0;
     sk_vector_clear(&state->loaded.vector);
-    if (!sk_tree_look(&state->keys, sk_key_entry(&state->loaded.entry, key), &state->loaded.place, &value)) return false;
+    if (!sk_tree_look(&state->keys, sk_key_entry(&state->loaded.entry, key), &state->loaded.place, &value))
+        return false;
     int status = head_read(head, value.bytes, &content);
     SK_ASSERT(status == 0);
     state->loaded.value = value.bytes;
@@ -316,8 +318,8 @@ static bool has_dot(const sk_vector *vector, sk_dot dot, size_t *at)
     return *at < vector->count && sk_dot_compare(vector->list[*at], dot) == 0;
 }
 
-// The index has the entries of the vector: what left it goes, if it is there still, and what is new comes. All are told when the key is not
-// plain.
+// The index has the entries of the vector: what left it goes, if it is there still, and what is new comes. All are told
+// when the key is not plain.
 static void store_index(sk_mergeable *state, sk_slice key, const sk_vector *before, const sk_vector *after, bool plain)
 {
     size_t at = 0;
@@ -385,7 +387,8 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
     if (sk_context_empty(&head->context)) {
         sk_counter_drop_dead(&head->scalar.counter);
         drop_dead_parts(state, key, head);
-        if (!tag_of(head) && !state->cut) sk_register_clear(&head->expiry); // everybody has seen that it was cleared: nothing comes late
+        // everybody has seen that it was cleared: nothing comes late
+        if (!tag_of(head) && !state->cut) sk_register_clear(&head->expiry);
     }
     sk_buffer_clear(&state->encoded);
     head_write(head, &state->encoded, &content);
@@ -412,7 +415,8 @@ bool sk_member_load(const sk_mergeable *state, sk_buffer *buffer, sk_slice key, 
 {
     sk_value value;
     sk_dots_clear(out);
-    if (!sk_tree_get(&state->parts, sk_part_key(buffer, key, (sk_part_name){SK_SLOT_SET, member}), &value)) return false;
+    if (!sk_tree_get(&state->parts, sk_part_key(buffer, key, (sk_part_name){SK_SLOT_SET, member}), &value))
+        return false;
     sk_reader reader = sk_reader_make(value.bytes);
     sk_dots_read(out, &reader);
     SK_ASSERT(sk_reader_done(&reader));
@@ -438,7 +442,8 @@ static uint64_t member_hash(sk_mergeable *state, sk_slice key, sk_slice member, 
     return sk_part_hash(key, (sk_part_name){SK_SLOT_SET, member}, sk_buffer_slice(&state->hashed));
 }
 
-void sk_member_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice member, const sk_dots *before, const sk_dots *dots)
+void sk_member_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice member, const sk_dots *before,
+                     const sk_dots *dots)
 {
     state->content -= member_hash(state, key, member, before);
     state->content += member_hash(state, key, member, dots); // and leaves the dots' bytes in hashed
@@ -459,8 +464,8 @@ uint64_t sk_field_hash(sk_mergeable *state, sk_slice key, sk_slice field, const 
     return sk_part_hash(key, (sk_part_name){SK_SLOT_MAP, field}, sk_buffer_slice(&state->hashed));
 }
 
-void sk_field_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice field, uint64_t hash, bool was, bool was_live,
-                    const sk_scalar *scalar)
+void sk_field_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice field, uint64_t hash, bool was,
+                    bool was_live, const sk_scalar *scalar)
 {
     state->content += sk_field_hash(state, key, field, scalar) - hash;
     bool is = !sk_scalar_empty(scalar);
@@ -522,7 +527,8 @@ void sk_part_seek(sk_part_cursor *cursor, const sk_mergeable *state, sk_slice ke
 void sk_part_seek_at(sk_part_cursor *cursor, const sk_mergeable *state, sk_slice key, enum sk_slot slot, uint64_t index)
 {
     set_prefix(cursor, key, slot);
-    sk_tree_seek_at(&cursor->cursor, &state->parts, sk_tree_rank(&state->parts, sk_buffer_slice(&cursor->bytes)) + index);
+    sk_tree_seek_at(&cursor->cursor, &state->parts,
+                    sk_tree_rank(&state->parts, sk_buffer_slice(&cursor->bytes)) + index);
 }
 
 bool sk_part_next(sk_part_cursor *cursor, sk_slice *name, sk_value *value)
@@ -563,7 +569,7 @@ uint64_t sk_mergeable_next_due(const sk_mergeable *state, bool own)
 
 uint64_t sk_mergeable_bytes(const sk_mergeable *state)
 {
-    return state->keys.bytes + state->keys.count * KEY_OVERHEAD + state->parts.bytes + state->parts.count * PART_OVERHEAD +
-           state->index.bytes + state->index.count * INDEX_OVERHEAD + state->expiries.bytes +
-           state->expiries.count * INDEX_OVERHEAD;
+    return state->keys.bytes + state->keys.count * KEY_OVERHEAD + state->parts.bytes +
+           state->parts.count * PART_OVERHEAD + state->index.bytes + state->index.count * INDEX_OVERHEAD +
+           state->expiries.bytes + state->expiries.count * INDEX_OVERHEAD;
 }

@@ -45,7 +45,8 @@ typedef struct expiry {
 
 static expiry beginning(const sk_writer *writer)
 {
-    return (expiry){.deadline = SK_BEGAN | (writer->wall_ms & (SK_BEGAN - 1))}; // no stamp: it does not speak of deadlines to come
+    // no stamp: it does not speak of deadlines to come
+    return (expiry){.deadline = SK_BEGAN | (writer->wall_ms & (SK_BEGAN - 1))};
 }
 
 // What is said of a key's deadline now counts against all that was said before, whatever clocks that went by.
@@ -86,8 +87,7 @@ static void cover_dot(const sk_mergeable *state, sk_context *context, sk_dot dot
     if (sk_seen_has((sk_seen){context, NULL}, dot)) return;
     if (sk_vector_has(&state->base, dot))
         sk_vector_raise(&context->vector, dot.actor, sk_vector_get(&state->base, dot.actor));
-    else
-        sk_dots_add(&context->dots, dot);
+    else sk_dots_add(&context->dots, dot);
 }
 
 static void cover(const sk_mergeable *state, sk_context *context, const sk_register *reg)
@@ -116,9 +116,9 @@ static void cover_parts(sk_mergeable *state, sk_slice key, sk_context *context)
     sk_part_deinit(&cursor);
 }
 
-// All that is to go must be said. What all replicas have seen is not in the head's context. Nor is what came with a walk that is half
-// merged: its pieces leave out what is in a base that becomes ours when it is over, and the context of a key in several pieces comes with
-// the last; those dots are named one by one.
+// All that is to go must be said. What all replicas have seen is not in the head's context. Nor is what came with a
+// walk that is half merged: its pieces leave out what is in a base that becomes ours when it is over, and the context
+// of a key in several pieces comes with the last; those dots are named one by one.
 static void cover_removed(sk_mergeable *state, sk_slice key, sk_head *head)
 {
     if (head->parts) {
@@ -206,7 +206,8 @@ void sk_change_begin(sk_writer *writer, sk_slice key)
     replace(writer, key, NULL, beginning(writer));
 }
 
-// Its deadline stays, as old as it was: who said something else of it later is right, who wrote before it comes too late.
+// Its deadline stays, as old as it was: who said something else of it later is right, who wrote before it comes too
+// late.
 static void clear_expired(sk_writer *writer, sk_slice key)
 {
     load(writer, key);

@@ -53,7 +53,8 @@ void sk_mergeable_check(sk_mergeable *state)
     while (sk_key_next(&cursor, &key, &value)) {
         int status = sk_head_read(&head, value.bytes);
         SK_ASSERT(status == 0);
-        SK_ASSERT(value.meta == sk_head_deadline(&head) && (value.meta && value.tag) == (sk_head_due(state, &head) != 0));
+        SK_ASSERT(value.meta == sk_head_deadline(&head) &&
+                  (value.meta && value.tag) == (sk_head_due(state, &head) != 0));
         content += sk_head_hash(state, key, &head) + check_parts(state, key, &head);
         live += value.tag != 0;
         expiries += value.meta && value.tag;
@@ -62,7 +63,8 @@ void sk_mergeable_check(sk_mergeable *state)
         for (size_t i = 0; i < head.context.vector.count; i++) {
             sk_dot dot = head.context.vector.list[i];
             sk_value plain;
-            bool there = sk_tree_get(&state->index, sk_index_key(&state->index_key, dot.actor, dot.counter, key), &plain);
+            bool there =
+                sk_tree_get(&state->index, sk_index_key(&state->index_key, dot.actor, dot.counter, key), &plain);
             SK_ASSERT(there ? !plain.tag || sk_head_plain(&head, value.tag) : sk_vector_has(&state->base, dot));
             index += there;
         }

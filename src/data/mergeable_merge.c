@@ -173,7 +173,8 @@ static bool is_own(const sk_operation *operation, const sk_scalar *scalar)
 {
     for (size_t i = 0; i < scalar->reg.count; i++) {
         sk_dot dot = scalar->reg.list[i].dot;
-        if (dot.actor != operation->actor || dot.counter < operation->first || dot.counter > operation->last) return false;
+        if (dot.actor != operation->actor || dot.counter < operation->first || dot.counter > operation->last)
+            return false;
     }
     for (size_t i = 0; i < scalar->counter.count; i++) {
         const sk_tally *one = &scalar->counter.list[i];
@@ -204,7 +205,8 @@ static bool operation_valid(sk_mergeable *state, const sk_operation *operation)
         sk_dots_read(&state->other_dots, &reader);
         for (size_t i = 0; i < state->other_dots.count; i++) {
             sk_dot dot = state->other_dots.list[i];
-            if (dot.actor != operation->actor || dot.counter < operation->first || dot.counter > operation->last) return false;
+            if (dot.actor != operation->actor || dot.counter < operation->first || dot.counter > operation->last)
+                return false;
         }
     }
     return true;
@@ -286,8 +288,8 @@ static void merge_gap(sk_mergeable *state, sk_buffer *at, bool *from_start, cons
     sk_buffer_deinit(&entry);
 }
 
-static int merge_pieces(sk_mergeable *state, sk_reader *reader, const range *bounds, const sk_vector *base, sk_buffer *at,
-                        uint64_t wall_ms)
+static int merge_pieces(sk_mergeable *state, sk_reader *reader, const range *bounds, const sk_vector *base,
+                        sk_buffer *at, uint64_t wall_ms)
 {
     bool from_start = bounds->from_start;
     sk_buffer_append_slice(at, bounds->from);
@@ -371,16 +373,17 @@ void sk_mergeable_shown(const sk_mergeable *state, sk_vector *out)
     sk_buffer_deinit(&bytes);
 }
 
-// What base covers is said twice in a context. That of a key that holds something is left as it is until the key is changed, for writing each
-// key a second time would cost as much as the change did; but nothing more would ever come to a tombstone, or to dead tallies.
+// What base covers is said twice in a context. That of a key that holds something is left as it is until the key is
+// changed, for writing each key a second time would cost as much as the change did; but nothing more would ever come to
+// a tombstone, or to dead tallies.
 static void settle_key(sk_mergeable *state, sk_slice key)
 {
     if (!sk_head_load(state, key, &state->head)) return; // a tombstone, forgotten under another actor's entry
     sk_head_store(state, key, &state->head);
 }
 
-// Entries of the index from `settling` on that base covers, up to so many, into state->entry: each its tag, and itself, sized. From actor to
-// actor: those of its entries that base covers are the first ones.
+// Entries of the index from `settling` on that base covers, up to so many, into state->entry: each its tag, and itself,
+// sized. From actor to actor: those of its entries that base covers are the first ones.
 static size_t gather_settled(sk_mergeable *state, size_t most)
 {
     sk_tree_cursor cursor;
@@ -391,7 +394,8 @@ static size_t gather_settled(sk_mergeable *state, size_t most)
     bool again = true;
     sk_buffer_clear(&state->entry);
     while (count < most && state->settling) {
-        if (again) sk_tree_seek(&cursor, &state->index, sk_index_key(&state->index_key, state->settling, 0, (sk_slice){0}));
+        if (again)
+            sk_tree_seek(&cursor, &state->index, sk_index_key(&state->index_key, state->settling, 0, (sk_slice){0}));
         if (!sk_tree_next(&cursor, &entry, &plain)) {
             state->settling = 0;
             break;

@@ -37,10 +37,11 @@ sk_slice sk_index_key(sk_buffer *buffer, sk_actor actor, uint64_t counter, sk_sl
 sk_dot sk_index_dot(sk_slice index_key, sk_slice *key);
 
 int sk_head_read(sk_head *out, sk_slice bytes);
-// Its context and counts, and where its scalar and expiry stand; these are read too if there are parts. SK_ECORRUPT as above.
+// Its context and counts, and where its scalar and expiry stand; these are read too if there are parts. SK_ECORRUPT as
+// above.
 int sk_head_read_outline(sk_head *out, sk_slice bytes, sk_slice *content);
-// Loads a key's head, empty if there is none, to be changed and stored. Between the two `keys` is not written: its place, and what the
-// head was, are kept in the state. False: nothing is known of the key.
+// Loads a key's head, empty if there is none, to be changed and stored. Between the two `keys` is not written: its
+// place, and what the head was, are kept in the state. False: nothing is known of the key.
 bool sk_head_load(sk_mergeable *state, sk_slice key, sk_head *head);
 // Nothing about it is to be forgotten when base covers it: see the index. `tag`: of its entry in `keys`.
 bool sk_head_plain(const sk_head *head, uint8_t tag);
@@ -49,19 +50,22 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head);
 // When this node is to clear the key; 0: never. Those of others' deadlines come behind its own.
 #define SK_DUE_OTHERS ((uint64_t)1 << 63)
 uint64_t sk_head_due(const sk_mergeable *state, const sk_head *head);
-uint64_t sk_mergeable_first_due(const sk_mergeable *state, bool own, sk_slice *key); // as sk_mergeable_next_due, and of which key; borrowed
+// as sk_mergeable_next_due, and of which key; borrowed
+uint64_t sk_mergeable_first_due(const sk_mergeable *state, bool own, sk_slice *key);
 uint64_t sk_head_hash(sk_mergeable *state, sk_slice key, const sk_head *head);
 uint64_t sk_part_hash(sk_slice key, sk_part_name name, sk_slice content);
 
 // One part of a key: stored, or removed if it holds nothing. Keeps content and the head's counts.
-void sk_member_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice member, const sk_dots *before, const sk_dots *dots);
-void sk_field_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice field, uint64_t hash, bool was, bool was_live,
-                    const sk_scalar *scalar);
+void sk_member_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice member, const sk_dots *before,
+                     const sk_dots *dots);
+void sk_field_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice field, uint64_t hash, bool was,
+                    bool was_live, const sk_scalar *scalar);
 uint64_t sk_field_hash(sk_mergeable *state, sk_slice key, sk_slice field, const sk_scalar *scalar);
 bool sk_member_load(const sk_mergeable *state, sk_buffer *buffer, sk_slice key, sk_slice member, sk_dots *out);
 bool sk_field_load(const sk_mergeable *state, sk_buffer *buffer, sk_slice key, sk_slice field, sk_scalar *out);
 
-// Merges a piece that has been read into state->piece. `base` of whoever sent it, or NULL; `dot`: the operation's last, or 0.
+// Merges a piece that has been read into state->piece. `base` of whoever sent it, or NULL; `dot`: the operation's last,
+// or 0.
 void sk_piece_merge(sk_mergeable *state, const sk_vector *base, sk_dot dot, uint64_t wall_ms);
 
 #endif

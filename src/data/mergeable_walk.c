@@ -7,15 +7,15 @@ struct sk_walk {
     sk_tree keys, parts, index; // snapshots; index: of differences alone
     sk_vector seen, base, since;
     bool full, finished;
-    sk_dot at;                  // differences: the next entry of the index to look at
-    sk_buffer key;              // the key under way, or the last one given
-    sk_buffer place;            // its entry in keys
-    sk_tree_cursor cursor;      // of everything: in keys, behind that
-    bool begun;                 // there is such a key
-    bool within;                // the key under way is not all given
-    sk_buffer after;            // its last part given; empty: none
-    sk_head head;               // of the key under way: its context and how many parts it has
-    sk_slice content;           // and its scalar and expiry, as they are in keys
+    sk_dot at;                           // differences: the next entry of the index to look at
+    sk_buffer key;                       // the key under way, or the last one given
+    sk_buffer place;                     // its entry in keys
+    sk_tree_cursor cursor;               // of everything: in keys, behind that
+    bool begun;                          // there is such a key
+    bool within;                         // the key under way is not all given
+    sk_buffer after;                     // its last part given; empty: none
+    sk_head head;                        // of the key under way: its context and how many parts it has
+    sk_slice content;                    // and its scalar and expiry, as they are in keys
     sk_buffer entry, begin, parts_bytes; // of a piece: what stands before its content, and behind
     sk_buffer pieces;
 };
@@ -58,8 +58,8 @@ void sk_walk_close(sk_walk *walk)
     sk_vector_deinit(&walk->base);
     sk_vector_deinit(&walk->since);
     sk_head_deinit(&walk->head);
-    sk_buffer *const buffers[] = {&walk->key, &walk->place, &walk->after, &walk->entry, &walk->begin, &walk->parts_bytes,
-                                  &walk->pieces};
+    sk_buffer *const buffers[] = {&walk->key,   &walk->place,       &walk->after, &walk->entry,
+                                  &walk->begin, &walk->parts_bytes, &walk->pieces};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
     sk_free(walk);
 }
@@ -68,7 +68,8 @@ static void take_head(sk_walk *walk, sk_slice bytes)
 {
     int status = sk_head_read_outline(&walk->head, bytes, &walk->content);
     SK_ASSERT(status == 0);
-    sk_context_trim(&walk->head.context, &walk->base); // who builds a state of it adds no entry to the index that base covers
+    // who builds a state of it adds no entry to the index that base covers
+    sk_context_trim(&walk->head.context, &walk->base);
 }
 
 static void load_head(sk_walk *walk)
@@ -169,7 +170,8 @@ static bool write_piece(sk_walk *walk, sk_buffer *out, size_t budget)
     bool last = take_parts(walk, &count, budget);
     if (last) flags |= SK_PIECE_LAST;
     sk_buffer_clear(&walk->begin);
-    sk_piece_write_begin(&walk->begin, flags, sk_buffer_slice(&walk->key), sk_buffer_slice(&after), &walk->head.context);
+    sk_piece_write_begin(&walk->begin, flags, sk_buffer_slice(&walk->key), sk_buffer_slice(&after),
+                         &walk->head.context);
     sk_slice content = flags & SK_PIECE_FIRST ? walk->content : (sk_slice){0};
     sk_write_varint(out, walk->begin.size + content.size + sk_varint_size(count) + walk->parts_bytes.size);
     sk_buffer_append_slice(out, sk_buffer_slice(&walk->begin));

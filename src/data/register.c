@@ -9,10 +9,8 @@ static size_t find(const sk_register *reg, sk_dot dot)
     size_t high = reg->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (sk_dot_compare(reg->list[middle].dot, dot) < 0)
-            low = middle + 1;
-        else
-            high = middle;
+        if (sk_dot_compare(reg->list[middle].dot, dot) < 0) low = middle + 1;
+        else high = middle;
     }
     return low;
 }

@@ -1,8 +1,8 @@
-// A register: the values written to it that no later write has overwritten, as siblings. One after undisturbed writing; more after
-// concurrent writes, until somebody who has seen them all writes again.
+// A register: the values written to it that no later write has overwritten, as siblings. One after undisturbed writing;
+// more after concurrent writes, until somebody who has seen them all writes again.
 //
-// A write replaces what its writer has seen, whatever the stamps say: a clock that runs ahead freezes nothing. Stamps only choose
-// which sibling is shown: the greatest (stamp, actor, value hash), the same on every replica.
+// A write replaces what its writer has seen, whatever the stamps say: a clock that runs ahead freezes nothing. Stamps
+// only choose which sibling is shown: the greatest (stamp, actor, value hash), the same on every replica.
 //
 // Invariants: dots strictly ascend. Values are borrowed.
 #ifndef SK_DATA_REGISTER_H

@@ -1,7 +1,8 @@
 // What one name can hold: a register and a counter. A key has one, and so has each field of a map.
 //
-// Shown as one value: the register's winner; if that is a decimal number, what the counter stands at is added. So an INCR counts on
-// from what SET wrote, and two such at once both count. SET replaces the register and resets the counter.
+// Shown as one value: the register's winner; if that is a decimal number, what the counter stands at is added. So an
+// INCR counts on from what SET wrote, and two such at once both count. SET replaces the register and resets the
+// counter.
 #ifndef SK_DATA_SCALAR_H
 #define SK_DATA_SCALAR_H
 

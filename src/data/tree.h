@@ -7,13 +7,13 @@
 // A snapshot is one more count on the root: O(1). Counts are plain integers: a tree and all its snapshots live on one
 // thread. Inner nodes keep the number of entries below each child, so rank and index are O(log n).
 //
-// Values: up to SK_VALUE_INLINE_MAX bytes are kept in the leaf; larger ones are a counted object that copies share. So is a *branch*: trees
-// that hang from an entry in place of bytes.
+// Values: up to SK_VALUE_INLINE_MAX bytes are kept in the leaf; larger ones are a counted object that copies share. So
+// is a *branch*: trees that hang from an entry in place of bytes.
 //
 // A list is a tree whose keys are all empty: its entries are found by their places in the order (sk_tree_look_at).
 //
-// Invariants (sk_tree_check): keys strictly ascend (or are all empty); counts are exact; all leaves at one depth; every node but the root at
-// least a quarter full by bytes; no node unreachable.
+// Invariants (sk_tree_check): keys strictly ascend (or are all empty); counts are exact; all leaves at one depth; every
+// node but the root at least a quarter full by bytes; no node unreachable.
 //
 // Memory that a drop makes unreachable goes to a garbage list and is given back in slices by sk_tree_collect.
 #ifndef SK_DATA_TREE_H
@@ -31,7 +31,8 @@ typedef struct sk_value {
     sk_slice bytes;
     uint64_t meta; // kept compactly: costs memory only when not 0
     uint8_t tag;
-    struct sk_blob *shared; // the tree's: a large value or branch that was got from one is put without being copied. Else NULL
+    // the tree's: a large value or branch that was got from one is put without being copied. Else NULL
+    struct sk_blob *shared;
 } sk_value;
 
 typedef struct sk_tree_garbage {
@@ -42,7 +43,7 @@ typedef struct sk_tree_garbage {
 typedef struct sk_tree {
     sk_tree_node *root; // NULL: empty
     uint64_t count;
-    uint64_t bytes;     // of all keys and values: logical size, equal on every replica that holds the same entries
+    uint64_t bytes; // of all keys and values: logical size, equal on every replica that holds the same entries
     sk_tree_garbage *garbage;
 } sk_tree;
 
@@ -55,8 +56,8 @@ sk_tree sk_tree_snapshot(sk_tree *tree);
 bool sk_tree_get(const sk_tree *tree, sk_slice key, sk_value *out);
 // Inserts or replaces; copies key and value. `value.bytes` and `key` may point into this very tree. True if it was new.
 bool sk_tree_put(sk_tree *tree, sk_slice key, sk_value value);
-// A place: where a key is, or would be. Looking first and putting there costs one way down instead of two. It holds until the
-// tree is next written.
+// A place: where a key is, or would be. Looking first and putting there costs one way down instead of two. It holds
+// until the tree is next written.
 enum { SK_TREE_DEPTH_MAX = 24 };
 typedef struct sk_tree_place {
     sk_tree_node *node[SK_TREE_DEPTH_MAX];
@@ -64,17 +65,19 @@ typedef struct sk_tree_place {
     uint32_t depth;                 // 0: the tree is empty
     bool found;
 } sk_tree_place;
-bool sk_tree_look(const sk_tree *tree, sk_slice key, sk_tree_place *place, sk_value *out); // as get
+bool sk_tree_look(const sk_tree *tree, sk_slice key, sk_tree_place *place, sk_value *out);    // as get
 bool sk_tree_put_at(sk_tree *tree, const sk_tree_place *place, sk_slice key, sk_value value); // as put
-// Asks for the memory that looks at these keys will read, at most SK_TREE_TOGETHER: on each level they wait for it together.
+// Asks for the memory that looks at these keys will read, at most SK_TREE_TOGETHER: on each level they wait for it
+// together.
 enum { SK_TREE_TOGETHER = 8 };
 void sk_tree_prefetch(const sk_tree *tree, const sk_slice *keys, size_t count);
 // Changes meta alone (the bytes stay where they are). False if there is no such key.
 bool sk_tree_set_meta(sk_tree *tree, sk_slice key, uint64_t meta);
-bool sk_tree_remove(sk_tree *tree, sk_slice key); // false if there was none
+bool sk_tree_remove(sk_tree *tree, sk_slice key);                  // false if there was none
 void sk_tree_remove_at(sk_tree *tree, const sk_tree_place *place); // what was found there
 
-// The place of the index-th entry. False: there are not so many; the place is the end. With `found` taken back, put inserts before it.
+// The place of the index-th entry. False: there are not so many; the place is the end. With `found` taken back, put
+// inserts before it.
 bool sk_tree_look_at(const sk_tree *tree, uint64_t index, sk_tree_place *place, sk_value *out);
 
 // ---- Branches ----
@@ -88,32 +91,35 @@ typedef struct sk_branch {
 } sk_branch;
 
 sk_branch *sk_branch_open(uint32_t trees, sk_tree_garbage *garbage); // one reference, the caller's
-void sk_branch_release(sk_branch *branch);                          // the last one drops its trees, O(1)
-sk_value sk_branch_value(sk_branch *branch);                        // to be put; `bytes` are empty
-sk_branch *sk_value_branch(const sk_value *value);                  // NULL: it is bytes
-// The branch at a place, to be written: what others share of the way there is copied, and the branch too. The place stays good.
+void sk_branch_release(sk_branch *branch);                           // the last one drops its trees, O(1)
+sk_value sk_branch_value(sk_branch *branch);                         // to be put; `bytes` are empty
+sk_branch *sk_value_branch(const sk_value *value);                   // NULL: it is bytes
+// The branch at a place, to be written: what others share of the way there is copied, and the branch too. The place
+// stays good.
 sk_branch *sk_tree_own_branch(sk_tree *tree, sk_tree_place *place);
 
 // Order statistics, O(log n).
-uint64_t sk_tree_rank(const sk_tree *tree, sk_slice key);  // entries with a smaller key
+uint64_t sk_tree_rank(const sk_tree *tree, sk_slice key);                             // entries with a smaller key
 bool sk_tree_at(const sk_tree *tree, uint64_t index, sk_slice *key, sk_value *value); // the index-th, from 0
 
-// A cursor over a tree that is not written meanwhile (take a snapshot to be free of that). It stands between two entries,
-// where seek put it; each next gives the entry behind it and steps over it, each previous the one before it, borrowed, until
-// false at the end.
+// A cursor over a tree that is not written meanwhile (take a snapshot to be free of that). It stands between two
+// entries, where seek put it; each next gives the entry behind it and steps over it, each previous the one before it,
+// borrowed, until false at the end.
 typedef struct sk_tree_cursor {
     const sk_tree *tree;
     const sk_tree_node *node[SK_TREE_DEPTH_MAX];
     uint32_t at[SK_TREE_DEPTH_MAX];
     uint32_t depth;
 } sk_tree_cursor;
-void sk_tree_seek(sk_tree_cursor *cursor, const sk_tree *tree, sk_slice from); // first key >= from; empty slice: the first
-void sk_tree_seek_at(sk_tree_cursor *cursor, const sk_tree *tree, uint64_t index); // before the index-th; at most the end
+// first key >= from; empty slice: the first
+void sk_tree_seek(sk_tree_cursor *cursor, const sk_tree *tree, sk_slice from);
+// before the index-th; at most the end
+void sk_tree_seek_at(sk_tree_cursor *cursor, const sk_tree *tree, uint64_t index);
 bool sk_tree_next(sk_tree_cursor *cursor, sk_slice *key, sk_value *value);     // either out may be NULL
 bool sk_tree_previous(sk_tree_cursor *cursor, sk_slice *key, sk_value *value); // either out may be NULL
 
-// Building from entries that come in ascending order, with full nodes: what restore uses. Key not above the last (in a list: not empty):
-// false, and the builder must be dropped. finish moves the result into `tree`, which must be empty.
+// Building from entries that come in ascending order, with full nodes: what restore uses. Key not above the last (in a
+// list: not empty): false, and the builder must be dropped. finish moves the result into `tree`, which must be empty.
 typedef struct sk_tree_builder sk_tree_builder;
 sk_tree_builder *sk_tree_builder_open(sk_tree_garbage *garbage);
 sk_tree_builder *sk_tree_builder_open_list(sk_tree_garbage *garbage);

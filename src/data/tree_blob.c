@@ -33,7 +33,8 @@ void sk_blob_release(sk_blob *blob)
 
 sk_blob *sk_blob_share(const sk_value *value)
 {
-    if (!value->shared || value->bytes.data != value->shared->data || value->bytes.size != value->shared->size) return NULL;
+    if (!value->shared || value->bytes.data != value->shared->data || value->bytes.size != value->shared->size)
+        return NULL;
     sk_blob_retain(value->shared);
     return value->shared;
 }

@@ -58,8 +58,7 @@ bool sk_tree_builder_add(sk_tree_builder *builder, sk_slice key, sk_value value)
     if (builder->list ? key.size > 0 : builder->count > 0 && sk_slice_compare(last, key) >= 0) return false;
     sk_entry entry = {.key = key, .value = value, .value_blob = sk_blob_share(&value)};
     sk_entry_prepare(&entry);
-    if (builder->leaf &&
-        sk_leaf_bytes(builder->leaf) + sk_cell_size(&entry) + SK_SLOT_SIZE > SK_LEAF_BYTES_MAX) {
+    if (builder->leaf && sk_leaf_bytes(builder->leaf) + sk_cell_size(&entry) + SK_SLOT_SIZE > SK_LEAF_BYTES_MAX) {
         hand_up(builder, &sk_leaf_fit(builder->leaf)->node, builder->leaf_separator);
         builder->leaf_separator = sk_separator_between(last, key);
         builder->leaf = sk_leaf_open(SK_LEAF_BYTES_MAX);

@@ -60,8 +60,8 @@ size_t sk_cell_size(const sk_entry *entry)
 {
     size_t size = 1 + (size_t)(entry->value.tag > TAG_MASK) + (entry->value.meta ? 8 : 0);
     size += entry->key_blob ? sizeof entry->key_blob : size_width(entry->key.size) + entry->key.size;
-    size += entry->value_blob ? sizeof entry->value_blob
-                              : size_width(entry->value.bytes.size) + entry->value.bytes.size;
+    size +=
+        entry->value_blob ? sizeof entry->value_blob : size_width(entry->value.bytes.size) + entry->value.bytes.size;
     return size;
 }
 

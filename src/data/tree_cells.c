@@ -30,11 +30,9 @@ uint32_t sk_cells_split(const sk_cells *cells, enum sk_split how)
     // The last cut at or below the target, and the one above it.
     size_t below = 0;
     uint32_t left = 0;
-    while (below + cells->size[left] + SK_SLOT_SIZE <= target)
-        below += cells->size[left++] + (size_t)SK_SLOT_SIZE;
+    while (below + cells->size[left] + SK_SLOT_SIZE <= target) below += cells->size[left++] + (size_t)SK_SLOT_SIZE;
     size_t above = below + cells->size[left] + SK_SLOT_SIZE;
-    bool up =
-        how == SK_SPLIT_FULL_RIGHT ? below < target : how == SK_SPLIT_EVEN && above - target < target - below;
+    bool up = how == SK_SPLIT_FULL_RIGHT ? below < target : how == SK_SPLIT_EVEN && above - target < target - below;
     if (up) {
         below = above;
         left++;

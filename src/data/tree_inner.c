@@ -95,8 +95,7 @@ uint32_t sk_inner_find(const sk_inner *inner, sk_slice key)
     uint32_t low = 1 + sk_hints_below(inner->hint + 1, count - 1, wanted);
     uint32_t high = low;
     if (low < count && inner->hint[low] == wanted) {
-        high =
-            wanted == UINT32_MAX ? count : low + sk_hints_below(inner->hint + low, count - low, wanted + 1);
+        high = wanted == UINT32_MAX ? count : low + sk_hints_below(inner->hint + low, count - low, wanted + 1);
     }
     while (low < high) { // the first separator above the key, among those with an equal hint
         uint32_t middle = (low + high) / 2;
@@ -191,8 +190,7 @@ static sk_separator take_first_separator(sk_inner *inner)
     return first;
 }
 
-sk_inner *sk_inner_split(sk_inner *inner, uint32_t at, sk_tree_node *child, sk_separator separator,
-                         sk_separator *up)
+sk_inner *sk_inner_split(sk_inner *inner, uint32_t at, sk_tree_node *child, sk_separator separator, sk_separator *up)
 {
     SK_ASSERT(inner->node.count == SK_INNER_CHILDREN_MAX && at > 0);
     uint32_t left = SK_INNER_CHILDREN_MAX / 2;
@@ -247,7 +245,6 @@ void sk_inner_check(const sk_inner *inner)
     for (uint32_t i = 1; i < inner->node.count; i++) {
         sk_slice separator = sk_separator_slice(&inner->separator[i]);
         SK_ASSERT(inner->hint[i] == sk_hint_of(separator, inner->node.prefix));
-        SK_ASSERT(sk_common_prefix(separator, sk_separator_slice(&inner->separator[1])) >=
-                  inner->node.prefix);
+        SK_ASSERT(sk_common_prefix(separator, sk_separator_slice(&inner->separator[1])) >= inner->node.prefix);
     }
 }

@@ -86,8 +86,7 @@ bool sk_leaf_find(const sk_leaf *leaf, sk_slice key, uint32_t *index)
     uint32_t low = sk_hints_below(leaf->hint, count, wanted);
     *index = low;
     if (low < count && leaf->hint[low] == wanted) {
-        uint32_t high =
-            wanted == UINT32_MAX ? count : low + sk_hints_below(leaf->hint + low, count - low, wanted + 1);
+        uint32_t high = wanted == UINT32_MAX ? count : low + sk_hints_below(leaf->hint + low, count - low, wanted + 1);
         if (find_among(leaf, key, low, high, index)) return true;
     }
     // Not there. Where it belongs is right only if it has the prefix; that is looked at last, since a hit
@@ -154,8 +153,7 @@ static void adopt_prefix(sk_leaf *leaf, uint32_t near, sk_slice key)
     size_t common = sk_common_prefix(key, sk_cell_key(sk_leaf_cell(leaf, near < count ? near : count - 1)));
     if (common >= leaf->node.prefix) return;
     leaf->node.prefix = (uint8_t)common;
-    for (uint32_t i = 0; i < count; i++)
-        leaf->hint[i] = sk_hint_of(sk_cell_key(sk_leaf_cell(leaf, i)), common);
+    for (uint32_t i = 0; i < count; i++) leaf->hint[i] = sk_hint_of(sk_cell_key(sk_leaf_cell(leaf, i)), common);
 }
 
 sk_leaf *sk_leaf_insert(sk_leaf *leaf, uint32_t index, const sk_entry *entry)
@@ -246,7 +244,8 @@ void sk_leaf_check(const sk_leaf *leaf)
         size_t size = sk_cell_read(sk_leaf_cell(leaf, i), &entry);
         SK_ASSERT(size == sk_cell_size(&entry) && slot[i] + size <= leaf->capacity);
         SK_ASSERT((entry.key_blob != NULL) == (entry.key.size > SK_KEY_INLINE_MAX));
-        SK_ASSERT((entry.value_blob != NULL) == (entry.value.bytes.size > SK_VALUE_INLINE_MAX || sk_value_branch(&entry.value)));
+        SK_ASSERT((entry.value_blob != NULL) ==
+                  (entry.value.bytes.size > SK_VALUE_INLINE_MAX || sk_value_branch(&entry.value)));
         SK_ASSERT(leaf->hint[i] == sk_hint_of(entry.key, leaf->node.prefix));
         SK_ASSERT(i == 0 ? entry.key.size >= leaf->node.prefix
                          : sk_common_prefix(last, entry.key) >= leaf->node.prefix);

@@ -132,7 +132,8 @@ int sk_prefix_order(sk_slice key, sk_slice known, size_t prefix);
 sk_blob *sk_blob_make(sk_slice bytes); // one reference, the caller's
 void sk_blob_retain(sk_blob *blob);
 void sk_blob_release(sk_blob *blob);
-sk_blob *sk_blob_share(const sk_value *value); // a large value or branch that came out of a tree, as it came: one more reference. Else NULL
+// a large value or branch that came out of a tree, as it came: one more reference. Else NULL
+sk_blob *sk_blob_share(const sk_value *value);
 
 static inline sk_slice sk_blob_slice(const sk_blob *blob)
 {
@@ -157,7 +158,7 @@ typedef struct sk_entry {
 
 size_t sk_cell_size(const sk_entry *entry);
 void sk_cell_write(uint8_t *cell,
-                   const sk_entry *entry); // sk_cell_size bytes; takes over the blobs' references
+                   const sk_entry *entry);                 // sk_cell_size bytes; takes over the blobs' references
 size_t sk_cell_read(const uint8_t *cell, sk_entry *entry); // the cell's size; borrowed
 sk_slice sk_cell_key(const uint8_t *cell);
 bool sk_cell_change_meta(uint8_t *cell, uint64_t meta); // in place; false: the cell's size would change
@@ -216,7 +217,8 @@ uint32_t sk_cells_split(const sk_cells *cells, enum sk_split how); // how many g
 sk_leaf *sk_cells_build(const sk_cells *cells, uint32_t from, uint32_t to);
 
 // ---- tree_inner.c ----
-sk_separator sk_separator_between(sk_slice left, sk_slice right); // left < right, or both empty; owns a blob when it is long
+// left < right, or both empty; owns a blob when it is long
+sk_separator sk_separator_between(sk_slice left, sk_slice right);
 void sk_separator_release(sk_separator *separator);
 sk_slice sk_separator_slice(const sk_separator *separator);
 sk_blob *sk_separator_blob(const sk_separator *separator); // NULL: none
@@ -232,8 +234,7 @@ void sk_inner_set_separator(sk_inner *inner, uint32_t at, sk_separator separator
 void sk_inner_cut(sk_inner *inner,
                   uint32_t at); // child `at` > 0 leaves, its separator is released; not the child
 // Inserts into a full node: a new right sibling, and its separator in `up`.
-sk_inner *sk_inner_split(sk_inner *inner, uint32_t at, sk_tree_node *child, sk_separator separator,
-                         sk_separator *up);
+sk_inner *sk_inner_split(sk_inner *inner, uint32_t at, sk_tree_node *child, sk_separator separator, sk_separator *up);
 // Two neighbours, with the separator between them taken over. True: all is in `left` now and `right` is
 // empty; else they are shared out and `up` is the new separator.
 bool sk_inner_join(sk_inner *left, sk_inner *right, sk_separator between, sk_separator *up);

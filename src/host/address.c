@@ -22,8 +22,8 @@ static bool name_ok(const char *host)
 {
     for (; *host; host++) {
         char c = *host;
-        bool ok = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-                  c == '.' || c == '_';
+        bool ok = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.' ||
+                  c == '_';
         if (!ok) return false;
     }
     return true;

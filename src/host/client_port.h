@@ -1,7 +1,7 @@
 // The client port: who connects becomes a client of the node, which does everything else.
 //
-// A client that the node has enough of is not read, so that TCP holds it back. One that has ended its side (half-closed) is kept until what
-// it asked is answered, at most HALF_CLOSED_MAX.
+// A client that the node has enough of is not read, so that TCP holds it back. One that has ended its side
+// (half-closed) is kept until what it asked is answered, at most HALF_CLOSED_MAX.
 #ifndef SK_HOST_CLIENT_PORT_H
 #define SK_HOST_CLIENT_PORT_H
 

@@ -24,8 +24,8 @@ typedef struct lane {
     bool started;
 } lane;
 
-// Invariants: a request is on a lane's `submitted`, or in its thread's hands, or on `completed`, or not ours; these lists and
-// `stopping` are touched only under the lock; everything else belongs to the loop's thread.
+// Invariants: a request is on a lane's `submitted`, or in its thread's hands, or on `completed`, or not ours; these
+// lists and `stopping` are touched only under the lock; everything else belongs to the loop's thread.
 struct sk_host_disk {
     sk_disk face;
     int directory;
@@ -75,8 +75,7 @@ static uint8_t lane_for(const sk_host_disk *disk, const sk_disk_request *request
         size_t handle = (size_t)request->file;
         return request->file > 0 && handle < disk->lane_of.size ? disk->lane_of.data[handle] : LOG_LANE;
     }
-    default:
-        return of_snapshots(request->name) ? SNAPSHOT_LANE : LOG_LANE;
+    default: return of_snapshots(request->name) ? SNAPSHOT_LANE : LOG_LANE;
     }
 }
 
@@ -153,8 +152,7 @@ static void *work(void *argument)
     sk_host_disk *disk = lane->disk;
     pthread_mutex_lock(&disk->lock);
     for (;;) {
-        while (sk_list_empty(&lane->submitted) && !disk->stopping)
-            pthread_cond_wait(&lane->wake, &disk->lock);
+        while (sk_list_empty(&lane->submitted) && !disk->stopping) pthread_cond_wait(&lane->wake, &disk->lock);
         if (sk_list_empty(&lane->submitted)) break;
         sk_disk_request *request = SK_CONTAINER(lane->submitted.next, sk_disk_request, link);
         sk_list_remove(&request->link);
@@ -242,11 +240,9 @@ static int take_lock(int directory, const char *path, int *lock_file, char *prob
     if (result < 0) {
         int error = errno == EWOULDBLOCK ? SK_ELOCKED : SK_EIO;
         if (error == SK_ELOCKED)
-            (void)snprintf(problem, size,
-                           "%s is in use by another running skeind (it holds the lock on %s/lock)", path,
+            (void)snprintf(problem, size, "%s is in use by another running skeind (it holds the lock on %s/lock)", path,
                            path);
-        else
-            (void)snprintf(problem, size, "cannot lock %s/lock: %s", path, strerror(errno));
+        else (void)snprintf(problem, size, "cannot lock %s/lock: %s", path, strerror(errno));
         (void)close(fd);
         return error;
     }
@@ -259,8 +255,7 @@ static void closed(uv_handle_t *handle)
     sk_free(handle->data);
 }
 
-int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory, char *problem,
-                      size_t problem_size)
+int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory, char *problem, size_t problem_size)
 {
     int lock_file = -1;
     int fd = open_directory(directory, problem, problem_size);
@@ -304,10 +299,8 @@ void sk_host_disk_close(sk_host_disk *disk)
     sk_buffer_deinit(&disk->lane_of);
     (void)close(disk->lock_file);
     (void)close(disk->directory);
-    if (disk->loop)
-        uv_close((uv_handle_t *)&disk->async, closed);
-    else
-        sk_free(disk);
+    if (disk->loop) uv_close((uv_handle_t *)&disk->async, closed);
+    else sk_free(disk);
 }
 
 sk_disk *sk_host_disk_face(sk_host_disk *disk)

@@ -15,28 +15,19 @@ enum { ZEROS_SIZE = 1 << 20, TRANSFER_MAX = 1 << 30 };
 int sk_host_disk_error(int system_error)
 {
     switch (system_error) {
-    case 0:
-        return 0;
+    case 0: return 0;
     case ENOSPC:
     case EDQUOT:
-    case EFBIG:
-        return SK_ENOSPC;
-    case ENOENT:
-        return SK_ENOENT;
-    case EEXIST:
-        return SK_EEXIST;
+    case EFBIG: return SK_ENOSPC;
+    case ENOENT: return SK_ENOENT;
+    case EEXIST: return SK_EEXIST;
     case EBADF:
-    case EINVAL:
-        return SK_EINVAL;
-    case ENOMEM:
-        return SK_ENOMEM;
+    case EINVAL: return SK_EINVAL;
+    case ENOMEM: return SK_ENOMEM;
     case EMFILE:
-    case ENFILE:
-        return SK_EMFILE;
-    case EAGAIN:
-        return SK_EAGAIN;
-    default:
-        return SK_EIO;
+    case ENFILE: return SK_EMFILE;
+    case EAGAIN: return SK_EAGAIN;
+    default: return SK_EIO;
     }
 }
 
@@ -139,7 +130,8 @@ static int identify(int fd, sk_disk_file *out)
     struct statx status;
     if (statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &status) < 0) return last_error();
     *out = (sk_disk_file){.number = status.stx_ino};
-    if (status.stx_mask & STATX_BTIME) out->born = (uint64_t)status.stx_btime.tv_sec * 1000000000 + status.stx_btime.tv_nsec;
+    if (status.stx_mask & STATX_BTIME)
+        out->born = (uint64_t)status.stx_btime.tv_sec * 1000000000 + status.stx_btime.tv_nsec;
     return 0;
 }
 
@@ -245,33 +237,21 @@ int64_t sk_host_disk_execute(int directory, sk_disk_request *request)
 {
     int fd = request->file - 1, error;
     switch (request->op) {
-    case SK_DISK_CREATE:
-        return create(directory, request);
-    case SK_DISK_OPEN:
-        return open_file(directory, request);
-    case SK_DISK_CLOSE:
-        return close(fd) < 0 && errno != EINTR ? last_error() : 0;
+    case SK_DISK_CREATE: return create(directory, request);
+    case SK_DISK_OPEN: return open_file(directory, request);
+    case SK_DISK_CLOSE: return close(fd) < 0 && errno != EINTR ? last_error() : 0;
     case SK_DISK_WRITE:
         error = request->bytes.size == 0 && fcntl(fd, F_GETFD) < 0 ? last_error() : 0;
         if (!error) error = write_all(fd, request->bytes.data, request->bytes.size, request->offset);
         return !error && request->sync ? sync_data(fd) : error;
-    case SK_DISK_READ:
-        return read_all(fd, request->into, request->into_size, request->offset);
-    case SK_DISK_SYNC:
-        return sync_data(fd);
-    case SK_DISK_TRUNCATE:
-        return resize(fd, request->size);
-    case SK_DISK_RENAME:
-        return rename_file(directory, request);
-    case SK_DISK_UNLINK:
-        check_name(request->name);
-        return unlinkat(directory, request->name, 0) < 0 ? last_error() : 0;
-    case SK_DISK_SYNC_FOLDER:
-        return sk_host_disk_sync_folder(directory, request->name);
-    case SK_DISK_MAKE_FOLDER:
-        return make_folder(directory, request->name);
-    case SK_DISK_LIST:
-        return list(directory, request);
+    case SK_DISK_READ: return read_all(fd, request->into, request->into_size, request->offset);
+    case SK_DISK_SYNC: return sync_data(fd);
+    case SK_DISK_TRUNCATE: return resize(fd, request->size);
+    case SK_DISK_RENAME: return rename_file(directory, request);
+    case SK_DISK_UNLINK: check_name(request->name); return unlinkat(directory, request->name, 0) < 0 ? last_error() : 0;
+    case SK_DISK_SYNC_FOLDER: return sk_host_disk_sync_folder(directory, request->name);
+    case SK_DISK_MAKE_FOLDER: return make_folder(directory, request->name);
+    case SK_DISK_LIST: return list(directory, request);
     }
     SK_UNREACHABLE();
 }

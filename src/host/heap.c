@@ -4,8 +4,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-// The heap grows by this much at a time once it is large, so that most huge pages lie within it as a whole when they are first
-// touched. It is address space; memory is taken page by page.
+// The heap grows by this much at a time once it is large, so that most huge pages lie within it as a whole when they
+// are first touched. It is address space; memory is taken page by page.
 enum { GROWTH = 16 * 1024 * 1024, MAPPED_FROM = 4 * 1024 * 1024 };
 
 void sk_heap_init(sk_heap *heap)

@@ -109,8 +109,7 @@ static void on_deadline(uv_poll_t *handle, int status, int events)
 {
     sk_host *host = handle->data;
     uint64_t expirations;
-    if (read(host->deadline_fd, &expirations, sizeof expirations) == sizeof expirations)
-        host->armed = SK_NEVER;
+    if (read(host->deadline_fd, &expirations, sizeof expirations) == sizeof expirations) host->armed = SK_NEVER;
 }
 
 // ---- The turn ----
@@ -136,7 +135,8 @@ static void on_check(uv_check_t *handle)
     sk_host *host = handle->data;
     sk_streams_receive(&host->streams);
     sk_host_input(host);
-    // Anew, whatever time the inputs had: what is decided by a lease must be decided later than what it decides about came (R08).
+    // Anew, whatever time the inputs had: what is decided by a lease must be decided later than what it decides about
+    // came (R08).
     sk_node_time(host->node, sk_clock_boot());
     sk_ns next = sk_node_turn(host->node);
     host->timed = false;

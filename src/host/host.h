@@ -24,7 +24,7 @@ typedef struct sk_host_config {
     const char *peer_bind;
     uint16_t peer_port;
     bool peers_fixed; // the others are not told that port: something between them and us is not to be passed by
-    bool alone; // no peers: their port is not opened
+    bool alone;       // no peers: their port is not opened
     sk_node_id self;
     sk_founder peers[SK_FOUNDERS_MAX]; // self may be among them
     uint32_t peer_count;
@@ -57,8 +57,8 @@ void sk_host_set_watch(sk_host *host, sk_host_watch *watch, void *context);
 int sk_host_watch_signals(sk_host *host);
 // A peer's name is being looked up, which cannot be cut short: close would wait for the resolver.
 bool sk_host_looking_up(const sk_host *host);
-// Runs until stopped: after stop, until the node has ended what it can, at most stop_timeout. Once it has returned the node is
-// not called any more: it may be closed.
+// Runs until stopped: after stop, until the node has ended what it can, at most stop_timeout. Once it has returned the
+// node is not called any more: it may be closed.
 void sk_host_run(sk_host *host);
 void sk_host_stop(sk_host *host);
 bool sk_host_stopped_clean(const sk_host *host); // everything under way had ended

@@ -87,8 +87,9 @@ static void on_hello(sk_link *link, const sk_frame *frame)
     if (!link->dialled && error != SK_EPROTOCOL) send_hello(link);
     if (link->state == SK_LINK_CLOSED) return;
     if (error == SK_EVERSION) {
-        sk_link_cut(link, hello.version > SK_WIRE_VERSION ? "it speaks a newer version of the link format: update this node"
-                                                          : "it speaks an older version of the link format: update that node");
+        sk_link_cut(link, hello.version > SK_WIRE_VERSION
+                              ? "it speaks a newer version of the link format: update this node"
+                              : "it speaks an older version of the link format: update that node");
     } else if (error) {
         sk_link_cut(link, "it is not a Skein node");
     } else {
@@ -179,8 +180,7 @@ sk_link *sk_link_dial(const sk_link_setup *setup, const sk_socket_address *to, c
     return link;
 }
 
-sk_link *sk_link_accepted(const sk_link_setup *setup, int fd, const sk_socket_address *from,
-                          const sk_hello *own)
+sk_link *sk_link_accepted(const sk_link_setup *setup, int fd, const sk_socket_address *from, const sk_hello *own)
 {
     sk_socket_tune_peer(fd);
     sk_link *link = make_link(setup, from, own, SK_LINK_GREETING);

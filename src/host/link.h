@@ -57,8 +57,7 @@ struct sk_link {
 // `setup` must outlive the link. NULL: no connection could be begun (then nothing will be called).
 sk_link *sk_link_dial(const sk_link_setup *setup, const sk_socket_address *to, const sk_hello *own);
 // Takes over `fd`, also when it fails.
-sk_link *sk_link_accepted(const sk_link_setup *setup, int fd, const sk_socket_address *from,
-                          const sk_hello *own);
+sk_link *sk_link_accepted(const sk_link_setup *setup, int fd, const sk_socket_address *from, const sk_hello *own);
 // Sends whole frames (copied as needed). Dropped without a word unless UP.
 void sk_link_send(sk_link *link, sk_slice frames);
 // Ends it; `closed` follows from the loop. Harmless if it is ended already.

@@ -1,5 +1,5 @@
-// A listening socket in a loop: hands on each connection as it comes. Without descriptors or memory for one it waits a moment, since polling on
-// would spin; the connection stays in the kernel's queue.
+// A listening socket in a loop: hands on each connection as it comes. Without descriptors or memory for one it waits a
+// moment, since polling on would spin; the connection stays in the kernel's queue.
 #ifndef SK_HOST_LISTENER_H
 #define SK_HOST_LISTENER_H
 
@@ -9,7 +9,8 @@
 
 typedef struct sk_listener {
     int fd; // -1: closed
-    void (*accepted)(void *owner, int fd, const sk_socket_address *from); // which now has the descriptor; -1: there was none for it
+    // which now has the descriptor; -1: there was none for it
+    void (*accepted)(void *owner, int fd, const sk_socket_address *from);
     void *owner;
     sk_log_sink *sink;
     uv_poll_t poll;
@@ -20,7 +21,7 @@ typedef struct sk_listener {
 void sk_listener_open(sk_listener *listener, uv_loop_t *loop, int fd, sk_log_sink *sink,
                       void (*accepted)(void *owner, int fd, const sk_socket_address *from), void *owner);
 void sk_listener_start(sk_listener *listener);
-void sk_listener_stop(sk_listener *listener); // the port is free again; fine when it is stopped already
+void sk_listener_stop(sk_listener *listener);  // the port is free again; fine when it is stopped already
 void sk_listener_close(sk_listener *listener); // the loop must run until it has let go
 
 #endif

@@ -16,7 +16,7 @@ enum {
     CONNECT_TIMEOUT_MS = 3000,
 };
 
-#define PROVEN_AFTER SK_S // a link that held so long makes the next attempt quick again
+#define PROVEN_AFTER     SK_S        // a link that held so long makes the next attempt quick again
 #define SAID_AGAIN_AFTER (60 * SK_S) // the same reason, in the log
 
 static const char quietly[] = ""; // a reason that nobody wants to read of
@@ -49,7 +49,8 @@ static void say_no_link(sk_host_peer *peer, const char *address, const char *why
     if (!strcmp(peer->said, why) && now < peer->said_at + SAID_AGAIN_AFTER) return;
     snprintf(peer->said, sizeof peer->said, "%s", why);
     peer->said_at = now;
-    sk_log(peer->peers->host->sink, SK_LOG_WARN, "msg=\"no link to peer\" peer=%u address=%s why=\"%s\"", peer->id, address, why);
+    sk_log(peer->peers->host->sink, SK_LOG_WARN, "msg=\"no link to peer\" peer=%u address=%s why=\"%s\"", peer->id,
+           address, why);
 }
 
 // ---- Hello: may it become this peer's link? ----
@@ -74,11 +75,9 @@ static void remember_address(sk_host_peer *peer, const sk_link *link, const sk_h
 
 static const char *judge(sk_peers *peers, const sk_link *link, const sk_hello *hello)
 {
-    if (hello->node == peers->host->config.self)
-        return "it is this node itself: check the addresses in peers";
+    if (hello->node == peers->host->config.self) return "it is this node itself: check the addresses in peers";
     if (link->peer && link->peer != hello->node) {
-        snprintf(peers->why, sizeof peers->why, "node %u answers there: check the addresses in peers",
-                 hello->node);
+        snprintf(peers->why, sizeof peers->why, "node %u answers there: check the addresses in peers", hello->node);
         return peers->why;
     }
     sk_host_input(peers->host);
@@ -124,8 +123,8 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
     link->since = sk_clock_boot();
     peer->said[0] = 0;
     remember_address(peer, link, hello);
-    sk_log(peers->host->sink, SK_LOG_INFO, "msg=\"peer linked\" peer=%u address=%s boot=%llu dialled=%s",
-           peer->id, link->address, (unsigned long long)hello->boot, link->dialled ? "yes" : "no");
+    sk_log(peers->host->sink, SK_LOG_INFO, "msg=\"peer linked\" peer=%u address=%s boot=%llu dialled=%s", peer->id,
+           link->address, (unsigned long long)hello->boot, link->dialled ? "yes" : "no");
     sk_node_peer_up(peers->host->node, hello);
     return NULL;
 }
@@ -152,8 +151,8 @@ static void on_closed(sk_link *link, const char *why)
         sk_node_peer_down(peers->host->node, peer->id);
         sk_node_peer_absent(peers->host->node, peer->id, why);
         if (!told)
-            sk_log(sink, SK_LOG_WARN, "msg=\"peer link lost\" peer=%u address=%s why=\"%s\"", peer->id,
-                   link->address, why);
+            sk_log(sink, SK_LOG_WARN, "msg=\"peer link lost\" peer=%u address=%s why=\"%s\"", peer->id, link->address,
+                   why);
         if (sk_clock_boot() - link->since >= PROVEN_AFTER) peer->backoff_ms = backoff_min_ms(peer);
         schedule(peer);
     } else if (peer && peer->trying == link) {
@@ -163,8 +162,8 @@ static void on_closed(sk_link *link, const char *why)
     } else if (!link->dialled && link->since == 0) {
         peers->strangers--;
         if (!told)
-            sk_log(sink, SK_LOG_WARN, "msg=\"connection to the peer port refused\" from=%s why=\"%s\"",
-                   link->address, why);
+            sk_log(sink, SK_LOG_WARN, "msg=\"connection to the peer port refused\" from=%s why=\"%s\"", link->address,
+                   why);
     }
 }
 
@@ -227,8 +226,7 @@ static void attempt(sk_host_peer *peer)
     char port[8];
     snprintf(port, sizeof port, "%u", (unsigned)address.port);
     struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    peer->looking =
-        uv_getaddrinfo(&peer->peers->host->loop, &peer->lookup, on_lookup, address.host, port, &hints) == 0;
+    peer->looking = uv_getaddrinfo(&peer->peers->host->loop, &peer->lookup, on_lookup, address.host, port, &hints) == 0;
     if (!peer->looking) schedule(peer);
 }
 
@@ -296,9 +294,7 @@ void sk_peers_open(sk_peers *peers, sk_host *host, int listener)
     for (uint32_t i = 0; i < config->peer_count; i++) {
         if (config->peers[i].id == config->self) continue;
         sk_host_peer *peer = &peers->list[peers->count++];
-        *peer = (sk_host_peer){.peers = peers,
-                               .id = config->peers[i].id,
-                               .first = config->self < config->peers[i].id};
+        *peer = (sk_host_peer){.peers = peers, .id = config->peers[i].id, .first = config->self < config->peers[i].id};
         peer->backoff_ms = backoff_min_ms(peer);
         memcpy(peer->address, config->peers[i].address, sizeof peer->address);
         uv_timer_init(&host->loop, &peer->retry);

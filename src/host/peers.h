@@ -1,13 +1,14 @@
-// The other nodes: one link to each. Both sides dial whenever there is none, for ever: a node may have moved where nobody finds it, or be
-// unable to be dialled at all.
+// The other nodes: one link to each. Both sides dial whenever there is none, for ever: a node may have moved where
+// nobody finds it, or be unable to be dialled at all.
 //
 //     lower number    50 ms after a link is lost, doubling to 1 s, with jitter
 //     higher number   1 s, doubling to 4 s; at its own start at once, so that nobody waits out a back-off for it
 //
-// A peer is dialled where the settings say, and in turn where it last came from: its own hello says at which port it waits.
+// A peer is dialled where the settings say, and in turn where it last came from: its own hello says at which port it
+// waits.
 //
-// Two connections to the same peer: the newer one stays unless it comes from an older start of the peer (the old one is most likely dead,
-// and only we do not know yet), or both dialled at once: then that of the lower number.
+// Two connections to the same peer: the newer one stays unless it comes from an older start of the peer (the old one is
+// most likely dead, and only we do not know yet), or both dialled at once: then that of the lower number.
 #ifndef SK_HOST_PEERS_H
 #define SK_HOST_PEERS_H
 
@@ -24,9 +25,9 @@ typedef struct sk_host_peer {
     sk_node_id id;
     char address[SK_ADDRESS_SIZE_MAX]; // as configured
     char seen[SK_ADDRESS_TEXT_MAX];    // where it waits as of its last link; empty: not known
-    bool first;      // when both dial at once, ours stays
-    sk_link *link;   // UP
-    sk_link *trying; // dialled, not UP yet
+    bool first;                        // when both dial at once, ours stays
+    sk_link *link;                     // UP
+    sk_link *trying;                   // dialled, not UP yet
     uv_timer_t retry;
     uint32_t backoff_ms;
     uint32_t attempts;

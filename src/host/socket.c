@@ -29,7 +29,7 @@ static int listen_failed(int fd, const char *host, uint16_t port, char *problem,
     int error = errno;
     char address[SK_ADDRESS_TEXT_MAX];
     sk_address_join(host, port, address);
-    const char *hint = error == EADDRINUSE ? " (another process has it; choose another port or stop that one)"
+    const char *hint = error == EADDRINUSE      ? " (another process has it; choose another port or stop that one)"
                        : error == EADDRNOTAVAIL ? " (no interface of this machine has this address)"
                        : error == EACCES        ? " (ports below 1024 need a privilege)"
                                                 : "";

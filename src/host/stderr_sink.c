@@ -88,8 +88,8 @@ static size_t format_line(const sk_stderr_sink *sink, enum sk_log_level level, c
     gmtime_r(&seconds, &utc);
     char stamp[32];
     strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%S", &utc);
-    int used = snprintf(line, LINE_MAX_SIZE, "%stime=%s.%03uZ boot=%" PRIu64 ".%03u level=%s %.*s", priority,
-                        stamp, (unsigned)(wall_ms % 1000), now / SK_S, (unsigned)(now % SK_S / SK_MS),
+    int used = snprintf(line, LINE_MAX_SIZE, "%stime=%s.%03uZ boot=%" PRIu64 ".%03u level=%s %.*s", priority, stamp,
+                        (unsigned)(wall_ms % 1000), now / SK_S, (unsigned)(now % SK_S / SK_MS),
                         sk_log_level_name(level), (int)size, text);
     size_t length = (size_t)used < LINE_MAX_SIZE - 1 ? (size_t)used : LINE_MAX_SIZE - 2;
     line[length++] = '\n';
@@ -194,7 +194,7 @@ int sk_stderr_sink_open(sk_stderr_sink *sink, int fd, enum sk_log_level level, b
     pthread_cond_init(&sink->more, NULL);
     pthread_attr_init(&attributes);
     (void)pthread_attr_setstacksize(&attributes, STACK_SIZE); // if not, then the system's own
-    pthread_sigmask(SIG_SETMASK, &all, &old); // signals are the loop's
+    pthread_sigmask(SIG_SETMASK, &all, &old);                 // signals are the loop's
     int error = pthread_create(&sink->thread, &attributes, work, sink);
     pthread_sigmask(SIG_SETMASK, &old, NULL);
     pthread_attr_destroy(&attributes);

@@ -2,8 +2,9 @@
 //
 //     who logs: line -> waiting, a bounded buffer --> a thread of its own: one write a line
 //
-// A write to a log may wait for as long as it likes (a pipe that nobody reads, a terminal that is held, a file on a disk that
-// hangs), so only the thread writes. What does not fit meanwhile is lost, counted, and told as soon as somebody reads again.
+// A write to a log may wait for as long as it likes (a pipe that nobody reads, a terminal that is held, a file on a
+// disk that hangs), so only the thread writes. What does not fit meanwhile is lost, counted, and told as soon as
+// somebody reads again.
 //
 //     time=2026-03-01T12:00:00.123Z boot=4711.250 level=info msg="..." key=value
 //
@@ -48,7 +49,8 @@ typedef struct sk_stderr_sink {
     char writing[SK_SINK_WAITING_MAX]; // the thread's own
 } sk_stderr_sink;
 
-// `journal`: begin lines with a priority (when JOURNAL_STREAM says that stderr is the journal). 0, or SK_ENOMEM: no thread can be started.
+// `journal`: begin lines with a priority (when JOURNAL_STREAM says that stderr is the journal). 0, or SK_ENOMEM: no
+// thread can be started.
 int sk_stderr_sink_open(sk_stderr_sink *sink, int fd, enum sk_log_level level, bool journal);
 // Waits until everything is written, `within` at most. May be called by a signal handler.
 bool sk_stderr_sink_drain(sk_stderr_sink *sink, sk_ns within);

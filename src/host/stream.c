@@ -16,7 +16,8 @@ enum {
     INPUTS_SIZE = 512 * 1024,
     SPARE_MAX = 64 * 1024, // unused capacity that a rest may keep
     OUT_KEEP = 4 * 1024,
-    CONSUME_MIN = 256 * 1024, // what has gone is taken from the front now and then, so that a long rest is not moved often
+    // what has gone is taken from the front now and then, so that a long rest is not moved often
+    CONSUME_MIN = 256 * 1024,
 };
 
 #define ENDING_MAX    (5 * SK_S)

@@ -12,7 +12,8 @@ static uint64_t position_now(const sk_node *node, const sk_space *space)
 static void add(const sk_client *client, sk_acks *acks, uint32_t id)
 {
     const sk_space *space = sk_node_space(client->node, id);
-    if (space && !space->closing) acks->parts[acks->count++] = (sk_acks_part){.space = id, .position = position_now(client->node, space)};
+    if (space && !space->closing)
+        acks->parts[acks->count++] = (sk_acks_part){.space = id, .position = position_now(client->node, space)};
 }
 
 sk_acks *sk_acks_begin(const sk_client *client, int64_t wanted)
@@ -28,7 +29,7 @@ sk_acks *sk_acks_begin(const sk_client *client, int64_t wanted)
 static bool has(const sk_node *node, const sk_peer *peer, const sk_acks_part *part)
 {
     const sk_space *space = sk_node_space((sk_node *)(uintptr_t)node, part->space);
-    if (!space || space->closing) return true; // dropped: nothing is left to be kept
+    if (!space || space->closing) return true;                              // dropped: nothing is left to be kept
     if (!space->protocol->mergeable && !sk_space_leads(space)) return true; // certain() says how many
     return space->protocol->peer_status(space->replica, peer->id).matched >= part->position;
 }

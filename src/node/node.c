@@ -45,7 +45,8 @@ void sk_node_config_default(sk_node_config *config)
 
 // ---- Start ----
 
-// Between two tries to write a log that could not be written: soon at first, in the end so seldom that trying costs the disk nothing.
+// Between two tries to write a log that could not be written: soon at first, in the end so seldom that trying costs the
+// disk nothing.
 static const sk_ns log_pause_min = 100 * SK_MS, log_pause_max = 5 * SK_S;
 
 static void on_durable(sk_wal_owner *owner, uint64_t sequence)
@@ -120,8 +121,8 @@ static int restore_spaces(sk_node *node, bool *lost)
     return 0;
 }
 
-// What is left of the space says nothing of what was in it: without this it would begin as a new one, and vote. The replica notes that it refills; what the
-// log says of the snapshot goes to the disk together with that.
+// What is left of the space says nothing of what was in it: without this it would begin as a new one, and vote. The
+// replica notes that it refills; what the log says of the snapshot goes to the disk together with that.
 static bool misses_snapshot(sk_node *node, const sk_space *space)
 {
     if (sk_wal_snapshot_noted(node->wal, space->id) <= space->snapshot.position) return false;
@@ -140,8 +141,8 @@ static int recover(sk_node *node, char *problem, size_t problem_size)
         return error;
     }
     for (size_t i = 0; i < node->space_count; i++) sk_space_open_replica(node->spaces[i], false);
-    error = sk_wal_open(&node->wal, node->disk, &node->identity, &node->config.wal, &node->wal_owner, node->sink, on_replay,
-                        node, &node->found);
+    error = sk_wal_open(&node->wal, node->disk, &node->identity, &node->config.wal, &node->wal_owner, node->sink,
+                        on_replay, node, &node->found);
     if (error) {
         snprintf(problem, problem_size, "the log cannot be opened: %s", sk_error_text(error));
         return error;
@@ -189,8 +190,8 @@ static int start(sk_node *node, uint64_t boot_seen, char *problem, size_t proble
     return recover(node, problem, problem_size);
 }
 
-int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity *identity, sk_node_host *host, sk_disk *disk,
-                 sk_log_sink *sink, sk_ns now, char *problem, size_t problem_size)
+int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity *identity, sk_node_host *host,
+                 sk_disk *disk, sk_log_sink *sink, sk_ns now, char *problem, size_t problem_size)
 {
     SK_ASSERT(identity->founder_count >= 1 && identity->founder_count <= SK_FOUNDERS_MAX);
     sk_node *node = sk_alloc_zeroed(sizeof *node);
@@ -272,20 +273,22 @@ void sk_node_time(sk_node *node, sk_ns now)
 static void announce(sk_node *node)
 {
     sk_space *system = node->spaces[SK_SPACE_SYSTEM];
-    if (node->announced || node->identity.founder_count < 2 || !system->status.leader || system->status.recovering) return;
+    if (node->announced || node->identity.founder_count < 2 || !system->status.leader || system->status.recovering)
+        return;
     if (system->status.leader != node->identity.node && !sk_peer_linked(node, system->status.leader)) return;
     node->announced = true;
     char key[32], value[SK_ADDRESS_SIZE_MAX + 64];
     snprintf(key, sizeof key, "node/%u", node->identity.node);
-    snprintf(value, sizeof value, "boot=%llu level=%d address=%s", (unsigned long long)node->identity.boot, SK_FEATURE_LEVEL,
-             node->config.client_address);
+    snprintf(value, sizeof value, "boot=%llu level=%d address=%s", (unsigned long long)node->identity.boot,
+             SK_FEATURE_LEVEL, node->config.client_address);
     sk_slice argv[] = {sk_slice_text("SET"), sk_slice_text(key), sk_slice_text(value)};
     sk_origin_submit(system, NULL, 0, 2, false, 3, argv);
 }
 
 static const sk_ns unmark_pause = 10 * SK_S;
 
-// A mark that could not be taken away is tried again: it would make this node stand aside at its next start, when the others may need it.
+// A mark that could not be taken away is tried again: it would make this node stand aside at its next start, when the
+// others may need it.
 static void take_mark_away(sk_node *node)
 {
     if (node->now < node->unmark_at) return;
@@ -316,7 +319,9 @@ static void watch_healing(sk_node *node)
     node->healing = false;
     node->unmark_at = node->now;
     if (node->peer_count) sk_log(node->sink, SK_LOG_INFO, "msg=\"refilled from peers: this node votes again\"");
-    else sk_log(node->sink, SK_LOG_ERROR, "msg=\"the log was damaged and there is no peer to refill it from: serving what is left\"");
+    else
+        sk_log(node->sink, SK_LOG_ERROR,
+               "msg=\"the log was damaged and there is no peer to refill it from: serving what is left\"");
 }
 
 enum { UNSYNCED_MAX = 1 << 20, CHANGES_KEPT = 4096 }; // bytes that wait in memory; of an empty buffer
@@ -331,7 +336,8 @@ void sk_node_log_grew(sk_node *node, size_t bytes, sk_ns within)
 // What every space lets wait goes on waiting; all that is there goes with the first that does not.
 static void flush_log(sk_node *node)
 {
-    bool wait = node->sync_at != SK_NEVER && node->now < node->sync_at && node->unsynced < UNSYNCED_MAX && !node->stopping;
+    bool wait =
+        node->sync_at != SK_NEVER && node->now < node->sync_at && node->unsynced < UNSYNCED_MAX && !node->stopping;
     wait = wait && !sk_wal_is_behind(node->wal); // else who is refused because of that would wait for nothing
     for (size_t i = 0; wait && i < node->active_count; i++) wait = !sk_space_wants_sync(node->active[i]);
     if (wait) return;
@@ -363,7 +369,8 @@ static sk_ns next_turn(sk_node *node)
     return at;
 }
 
-// Spaces to which something has happened, whose time has come, or that work with the disk; all of them when the log is to be shortened.
+// Spaces to which something has happened, whose time has come, or that work with the disk; all of them when the log is
+// to be shortened.
 static void choose_active(sk_node *node)
 {
     bool all = sk_wal_over(node->wal);
@@ -419,7 +426,8 @@ sk_ns sk_node_turn(sk_node *node)
 bool sk_node_stopping(sk_node *node)
 {
     node->stopping = true;
-    if (node->sync_at != SK_NEVER || sk_wal_busy(node->wal) || node->roster.writing || !sk_list_empty(&node->unlinking)) return false;
+    if (node->sync_at != SK_NEVER || sk_wal_busy(node->wal) || node->roster.writing || !sk_list_empty(&node->unlinking))
+        return false;
     for (size_t i = 0; i < node->space_count; i++) {
         const sk_space *space = node->spaces[i];
         if (space->origin.waiting.count + space->origin.sent.count + space->reads.count + space->local_reads.count)
@@ -469,9 +477,11 @@ static const char *why_disk(const sk_space *space)
 {
     const sk_node *node = space->node;
     if (!space->protocol->mergeable && !sk_space_leads(space)) return NULL;
-    if (node->troubles.now & 1u << SK_TROUBLE_disk_full && sk_wal_is_resting(node->wal)) return "cannot be written: this node's disk is full";
+    if (node->troubles.now & 1u << SK_TROUBLE_disk_full && sk_wal_is_resting(node->wal))
+        return "cannot be written: this node's disk is full";
     if (sk_wal_is_failing(node->wal)) return "cannot be written: this node's disk refuses it";
-    if (node->troubles.now & 1u << SK_TROUBLE_disk_hanging) return "cannot be written: this node's disk does not answer";
+    if (node->troubles.now & 1u << SK_TROUBLE_disk_hanging)
+        return "cannot be written: this node's disk does not answer";
     return NULL;
 }
 
@@ -481,10 +491,13 @@ static const char *why_not_serving(const sk_space *space, const sk_status *statu
     const char *disk = why_disk(space);
     if (disk) return disk;
     if (status->why) return status->why;
-    if (!status->leader && !status->last && !space->protocol->mergeable) return "it begins once all nodes of the cluster have been up together";
+    if (!status->leader && !status->last && !space->protocol->mergeable)
+        return "it begins once all nodes of the cluster have been up together";
     if (!status->leader) return "no leader is known";
-    if (!sk_seats_may_send(space)) return "another directory had this node's number: it gets it when that has been silent for 10 s";
-    if (status->leader != node->identity.node && !sk_peer_linked(node, status->leader)) return "the leader is out of reach";
+    if (!sk_seats_may_send(space))
+        return "another directory had this node's number: it gets it when that has been silent for 10 s";
+    if (status->leader != node->identity.node && !sk_peer_linked(node, status->leader))
+        return "the leader is out of reach";
     return NULL;
 }
 

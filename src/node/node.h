@@ -1,4 +1,5 @@
-// One node, with no I/O of its own: key spaces, their replicas and machines, the shared log, client sessions, forwarding.
+// One node, with no I/O of its own: key spaces, their replicas and machines, the shared log, client sessions,
+// forwarding.
 // Two hosts run it: src/host (sockets, files, a loop) and sim (one seed). What is tested is what ships.
 //
 //        clients' bytes ---> [ client: parse, order, sessions ] ---> [ space: replica + machine ] ---> [ wal ] ---> disk
@@ -6,9 +7,9 @@
 //
 // One turn of the host's loop:
 //     sk_node_time(now);  any number of inputs (client bytes, peer frames, links, disk completions);  sk_node_turn()
-// Turn runs what is due, lets protocols send what they gathered, flushes the log once, hands each peer one run of frames and
-// each client its replies. It returns when it wants the next turn (0: at once, sliced work waits). A node never calls
-// its host from within an input, only from turn.
+// Turn runs what is due, lets protocols send what they gathered, flushes the log once, hands each peer one run of
+// frames and each client its replies. It returns when it wants the next turn (0: at once, sliced work waits). A node
+// never calls its host from within an input, only from turn.
 #ifndef SK_NODE_NODE_H
 #define SK_NODE_NODE_H
 
@@ -36,10 +37,11 @@ typedef struct sk_node_host_ops {
     // Close the connection once `out` is written. The node is done with it and has forgotten handle and `out` is handed
     // over (the host frees it).
     void (*client_close)(sk_node_host *host, void *handle, sk_buffer *out);
-    // The node can take more from this client: call sk_node_client_receive again with what is left, even if nothing new came.
+    // The node can take more from this client: call sk_node_client_receive again with what is left, even if nothing new
+    // came.
     void (*client_resume)(sk_node_host *host, void *handle);
-    uint64_t (*wall_us)(sk_node_host *host); // UTC since 1970, whatever this machine believes
-    size_t (*memory_rss)(sk_node_host *host); // resident bytes of the process, for INFO; 0: unknown
+    uint64_t (*wall_us)(sk_node_host *host);     // UTC since 1970, whatever this machine believes
+    size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
     sk_cpu_time (*cpu_time)(sk_node_host *host); // that the process has used, for INFO and status; zeros: unknown
 } sk_node_host_ops;
 
@@ -53,40 +55,44 @@ typedef struct sk_node_config {
     sk_limits limits;
     sk_wal_config wal;
     sk_ns request_timeout;
-    sk_ns commit_delay;            // how long an entry may wait for others before the disk is given them together
-    uint64_t space_memory_max;     // logical bytes of a space's data; 0: no bound
-    size_t request_size_max;       // one client request
-    size_t client_output_max;      // unread replies of one client; beyond: it is closed, with a log line
-    size_t client_pending_max;     // requests of one client in flight; beyond: its input waits
-    size_t reply_size_max;         // of a read; beyond: an error
-    size_t turn_work_max;          // units of work for clients' reads in one round (node/client/share.h)
-    size_t clients_memory_max;     // bytes that all clients together may hold here (node/client/client_memory.h)
+    sk_ns commit_delay;        // how long an entry may wait for others before the disk is given them together
+    uint64_t space_memory_max; // logical bytes of a space's data; 0: no bound
+    size_t request_size_max;   // one client request
+    size_t client_output_max;  // unread replies of one client; beyond: it is closed, with a log line
+    size_t client_pending_max; // requests of one client in flight; beyond: its input waits
+    size_t reply_size_max;     // of a read; beyond: an error
+    size_t turn_work_max;      // units of work for clients' reads in one round (node/client/share.h)
+    size_t clients_memory_max; // bytes that all clients together may hold here (node/client/client_memory.h)
     uint32_t clients_max;
-    size_t origin_pending_max;     // requests of this node in flight in one space
+    size_t origin_pending_max; // requests of this node in flight in one space
     size_t origin_bytes_max;
-    size_t snapshot_inflight_max;  // bytes of a snapshot sent to a peer and not yet accepted
-    size_t peer_output_max;        // bytes that wait for a peer; beyond: its link is cut
-    size_t send_chunk;             // of bulk to a peer: heartbeats go between two of them
-    uint64_t seed;                 // from the host's entropy
+    size_t snapshot_inflight_max;             // bytes of a snapshot sent to a peer and not yet accepted
+    size_t peer_output_max;                   // bytes that wait for a peer; beyond: its link is cut
+    size_t send_chunk;                        // of bulk to a peer: heartbeats go between two of them
+    uint64_t seed;                            // from the host's entropy
     char client_address[SK_ADDRESS_SIZE_MAX]; // told to peers and shown by NODE LIST
-    uint32_t resp_port, process_id; // for INFO
-    uint64_t memory_total;          // that the process may come to use, for INFO; 0: unknown
+    uint32_t resp_port, process_id;           // for INFO
+    uint64_t memory_total;                    // that the process may come to use, for INFO; 0: unknown
 } sk_node_config;
 
 // Sensible defaults for all fields (timing, limits, ...); identity-like ones are left zero.
 void sk_node_config_default(sk_node_config *config);
 
-// Recovers everything in the directory behind `disk` (synchronously) and is ready to turn. `identity` has been loaded; its boot
-// is taken here. 0, or the store's error: then `problem` (size bytes) says in plain words what is wrong and what to do.
+// Recovers everything in the directory behind `disk` (synchronously) and is ready to turn. `identity` has been loaded;
+// its boot is taken here. 0, or the store's error: then `problem` (size bytes) says in plain words what is wrong and
+// what to do.
 int sk_node_open(sk_node **node, const sk_node_config *config, const sk_identity *identity, sk_node_host *host,
                  sk_disk *disk, sk_log_sink *sink, sk_ns now, char *problem, size_t problem_size);
-// Everything in memory is dropped; clients' handles are forgotten. Requests at the disk must be over (or the disk be gone).
+// Everything in memory is dropped; clients' handles are forgotten. Requests at the disk must be over (or the disk be
+// gone).
 void sk_node_close(sk_node *node);
-// Clean stop: no new requests; leaders' and clients' work ends where it can. True once nothing waits and the log is quiet.
+// Clean stop: no new requests; leaders' and clients' work ends where it can. True once nothing waits and the log is
+// quiet.
 bool sk_node_stopping(sk_node *node);
 
 const sk_identity *sk_node_identity(const sk_node *node); // with this start's boot
-// The log's mark of damage is there, or would be after a power cut: then the next start stands aside until its spaces are refilled.
+// The log's mark of damage is there, or would be after a power cut: then the next start stands aside until its spaces
+// are refilled.
 bool sk_node_is_marked(const sk_node *node);
 // The host could not take a connection for want of descriptors: for INFO and status.
 void sk_node_lacks_descriptors(sk_node *node);
@@ -109,12 +115,13 @@ void sk_node_peer_receive(sk_node *node, sk_node_id peer, const sk_frame *frame)
 
 // NULL: too many; the host writes "-ERR max number of clients reached\r\n" and closes.
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address);
-// All bytes not yet consumed; returns how many now are. Less than all: an unfinished request, or the node has enough for now
-// and will call client_resume.
+// All bytes not yet consumed; returns how many now are. Less than all: an unfinished request, or the node has enough
+// for now and will call client_resume.
 size_t sk_node_client_receive(sk_node *node, sk_client *client, sk_slice input);
 // True: it has enough for now and client_resume will be called; what comes meanwhile is best left unread.
 bool sk_node_client_stalled(const sk_client *client);
-// Clients hold as much memory as they may together: until the next turn has closed one, long requests are best left unread.
+// Clients hold as much memory as they may together: until the next turn has closed one, long requests are best left
+// unread.
 bool sk_node_clients_crowd(const sk_node *node);
 // True: something it asked has no reply yet.
 bool sk_node_client_busy(const sk_client *client);
@@ -134,7 +141,7 @@ typedef struct sk_space_facts {
     uint32_t number; // for SELECT; 0: none (the system space)
     sk_slice prefix; // borrowed
     sk_status status;
-    uint64_t applied;  // by the machine
+    uint64_t applied;                 // by the machine
     uint64_t digest_position, digest; // of the machine at its last applied position (O(n): only when asked)
     uint64_t snapshot_position;
     uint64_t clock_ms;
@@ -142,9 +149,9 @@ typedef struct sk_space_facts {
     uint64_t repeats;             // requests answered once more from the kept replies
     uint64_t fetches;             // runs of entries read back from the log
     uint64_t snapshots_installed; // from a peer
-    bool serving;        // it can be expected to take writes, and reads in every mode that its protocol has
-    bool readable;       // by connections that chose no mode: session and local reads ask nobody
-    const char *why_not; // static text when not serving
+    bool serving;                 // it can be expected to take writes, and reads in every mode that its protocol has
+    bool readable;                // by connections that chose no mode: session and local reads ask nobody
+    const char *why_not;          // static text when not serving
     enum sk_durability durability;
     uint32_t durability_ms;
     uint64_t not_synced; // records that a power cut would take now
@@ -154,7 +161,8 @@ size_t sk_node_space_count(const sk_node *node);
 sk_space_facts sk_node_space_facts(const sk_node *node, size_t index, bool with_digest);
 const sk_replica *sk_node_replica(const sk_node *node, uint32_t space, const sk_protocol **protocol);
 uint64_t sk_node_fingerprint(const sk_node *node);
-uint64_t sk_node_work(const sk_node *node); // units that the machines of its spaces have done so far (protocol/machine.h)
+// units that the machines of its spaces have done so far (protocol/machine.h)
+uint64_t sk_node_work(const sk_node *node);
 void sk_node_check(const sk_node *node); // invariants; aborts
 
 #endif

@@ -54,7 +54,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_refilling: return node->peer_count && (node->healing || any_space(node, is_recovering));
     case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->now >= node->started + start_patience;
     case SK_TROUBLE_clock_wrong: return sk_wall_look(node).now_ms != sk_node_wall_ms(node);
-    case SK_TROUBLE_clients_memory: return node->clients_memory >= node->config.clients_memory_max - node->config.clients_memory_max / 8;
+    case SK_TROUBLE_clients_memory:
+        return node->clients_memory >= node->config.clients_memory_max - node->config.clients_memory_max / 8;
     case SK_TROUBLE_clients_max: return node->client_count >= node->config.clients_max;
     case SK_TROUBLE_no_descriptors:
         return node->troubles.descriptors_at && node->now < node->troubles.descriptors_at + descriptors_shown;

@@ -41,13 +41,13 @@
 typedef uint32_t sk_node_id; // 1 ... SK_NODE_ID_MAX; 0 is nobody
 enum { SK_NODE_ID_MAX = 255, SK_VOTERS_MAX = 9, SK_MEMBERS_MAX = 32 };
 
-// Which directory it is that holds a replica: 64 random bits, drawn when it was founded and again whenever it may be a copy. A number is a seat;
-// what votes is a directory. 0: none.
+// Which directory it is that holds a replica: 64 random bits, drawn when it was founded and again whenever it may be a
+// copy. A number is a seat; what votes is a directory. 0: none.
 typedef uint64_t sk_mark;
 
 typedef struct sk_member {
     sk_node_id id;
-    bool voter; // else it learns (membership change: a later capability)
+    bool voter;   // else it learns (membership change: a later capability)
     sk_mark mark; // whose the seat is from the beginning; 0: the founders have yet to agree on that
 } sk_member;
 
@@ -59,7 +59,8 @@ enum sk_event_kind {
     SK_EVENT_RECEIVE,
     SK_EVENT_SUBMIT,
     SK_EVENT_READ,
-    SK_EVENT_WAITING, // this node has just asked the leader for something outside the protocol (requests forwarded to be ordered)
+    // this node has just asked the leader for something outside the protocol (requests forwarded to be ordered)
+    SK_EVENT_WAITING,
     SK_EVENT_DURABLE,
     SK_EVENT_RECORDS,
     SK_EVENT_SNAPSHOT_TAKEN,
@@ -72,20 +73,21 @@ typedef struct sk_event {
     enum sk_event_kind kind;
     sk_ns now; // never less than in the event before
     // Only mergeable replicas look at these.
-    uint64_t wall_ms;  // the time of day, since 1970, as this node takes it to be
-    uint64_t sure_ms;  // what it is at least, by a majority of the members' clocks; 0: these are not known
-    bool disk_behind;  // too much waits for this node's disk: what need not be recorded now should not be
+    uint64_t wall_ms; // the time of day, since 1970, as this node takes it to be
+    uint64_t sure_ms; // what it is at least, by a majority of the members' clocks; 0: these are not known
+    bool disk_behind; // too much waits for this node's disk: what need not be recorded now should not be
     union {
         struct { // the link to a peer came up or went down; a fresh round trip may come with `up` repeated
             sk_node_id peer;
             bool up;
-            sk_mark mark; // the directory at its other end, as long as it is up
+            sk_mark mark;     // the directory at its other end, as long as it is up
             sk_ns round_trip; // 0: not measured
         } link;
         struct { // from: authenticated by the link; message: bytes from outside
             sk_node_id from;
             sk_slice message;
-            sk_ns arrived; // what was sent to it since then may still be on its way, what was sent before is not; 0: nobody knows
+            // what was sent to it since then may still be on its way, what was sent before is not; 0: nobody knows
+            sk_ns arrived;
         } receive;
         struct { // request: the node's own number for it, not 0, not reused while in flight
             uint64_t request;
@@ -154,7 +156,9 @@ typedef struct sk_effect {
             uint64_t after; // should the link end before that, it is not sent
             enum sk_send_class class;
         } send;
-        struct { // within: nobody waits for it, so its sync may (0: at once). Who is given an `after` that is not durable ends the wait
+        // within: nobody waits for it, so its sync may (0: at once). Who is given an `after` that is not durable ends
+        // the wait
+        struct {
             sk_record record;
             sk_ns within;
         } persist;
@@ -212,27 +216,30 @@ typedef struct sk_status {
     enum sk_role role;
     sk_node_id leader; // 0: none known
     uint64_t epoch;
-    uint64_t first;     // first position still in the log
-    uint64_t kept;      // what a slow peer needs from there on is worth keeping, though no longer in the log; 0: as `first`
-    uint64_t last;      // last position in the log
+    uint64_t first; // first position still in the log
+    uint64_t kept;  // what a slow peer needs from there on is worth keeping, though no longer in the log; 0: as `first`
+    uint64_t last;  // last position in the log
     uint64_t committed; // known to be ordered for good
     uint64_t applied;   // emitted as apply
     bool recovering;    // neither votes nor counts until a live leader has refilled it
     bool seated;        // by its own log, this directory is the one that its number stands for
-    uint64_t founding;  // drawn when the cluster was founded, the same for ever and for all its replicas of this space; 0: not known yet
-    bool loading;       // a mergeable replica: the machine is half way to a peer's state, not to be read, nor kept in a snapshot
-    const char *why;    // a reason for HALTED or recovering, static text; NULL otherwise
+    // drawn when the cluster was founded, the same for ever and for all its replicas of this space; 0: not known yet
+    uint64_t founding;
+    // a mergeable replica: the machine is half way to a peer's state, not to be read, nor kept in a snapshot
+    bool loading;
+    const char *why; // a reason for HALTED or recovering, static text; NULL otherwise
 } sk_status;
 
 typedef struct sk_peer_status {
-    uint64_t matched;    // known equal to ours up to here (leader only). Mergeable: changes of ours that are on its disk; of ourselves, made
-    sk_ns round_trip;    // 0: not measured
-    sk_ns heard;         // when it was last heard of; 0: never
+    // known equal to ours up to here (leader only). Mergeable: changes of ours that are on its disk; of ourselves, made
+    uint64_t matched;
+    sk_ns round_trip; // 0: not measured
+    sk_ns heard;      // when it was last heard of; 0: never
     bool linked;
-    uint64_t boot;       // its life, as last heard of (leader only); 0: not known
-    bool recovering;     // it has lost records and is not counted (leader only)
-    sk_mark seat;        // the directory that its number stands for, by our log; 0: none, or the protocol has no seats
-    uint32_t times;      // so many other directories had it before that one
+    uint64_t boot;   // its life, as last heard of (leader only); 0: not known
+    bool recovering; // it has lost records and is not counted (leader only)
+    sk_mark seat;    // the directory that its number stands for, by our log; 0: none, or the protocol has no seats
+    uint32_t times;  // so many other directories had it before that one
 } sk_peer_status;
 
 typedef struct sk_limits {
@@ -248,14 +255,14 @@ typedef struct sk_limits {
 typedef struct sk_timing {
     sk_ns heartbeat_active; // between a leader's messages while there is work
     sk_ns heartbeat_idle;   // and when there is none; each message promises which
-    sk_ns election_min;     // silence after the promised time before a follower stands: never less, whatever was measured,
-    sk_ns election_max;     // and never more
+    sk_ns election_min; // silence after the promised time before a follower stands: never less, whatever was measured,
+    sk_ns election_max; // and never more
 } sk_timing;
 
-// How reads are kept linearizable without asking anybody: whoever leads is promised by a majority that for `length` they
-// help nobody else to office, and serves reads for so long, less what clocks may differ.
+// How reads are kept linearizable without asking anybody: whoever leads is promised by a majority that for `length`
+// they help nobody else to office, and serves reads for so long, less what clocks may differ.
 typedef struct sk_lease {
-    sk_ns length; // 0: no leases, every read is confirmed by a round
+    sk_ns length;       // 0: no leases, every read is confirmed by a round
     uint32_t drift_ppm; // no clock runs faster or slower than true time by more parts in a million
 } sk_lease;
 
@@ -268,8 +275,8 @@ typedef struct sk_recovery {
 
 typedef struct sk_setup {
     sk_node_id self;
-    sk_mark mark; // of the directory that holds this replica
-    uint32_t times; // mergeable: so many other directories had our number before it
+    sk_mark mark;             // of the directory that holds this replica
+    uint32_t times;           // mergeable: so many other directories had our number before it
     const sk_member *members; // the founding configuration, self included
     size_t member_count;
     uint64_t boot;
@@ -278,7 +285,8 @@ typedef struct sk_setup {
     sk_timing timing;
     sk_lease lease;
     sk_recovery recovery;
-    bool first_choice; // a new replica that had better lead: it stands as soon as the others can be there (no promise, no right)
+    // a new replica that had better lead: it stands as soon as the others can be there (no promise, no right)
+    bool first_choice;
     sk_ns now;
     uint64_t wall_ms;    // as in events
     sk_machine *machine; // a mergeable replica's, as restored from the snapshot; others have none
@@ -295,7 +303,8 @@ typedef struct sk_protocol {
     bool total_order;
     bool read_modify_write;
     bool multi_key;
-    // Runs commands on its machine inside step, on every node, and merges what others ran (machine.h): submits end in answers.
+    // Runs commands on its machine inside step, on every node, and merges what others ran (machine.h): submits end in
+    // answers.
     bool mergeable;
 
     // A replica from the founding configuration and what recovery found. Never NULL.
@@ -304,8 +313,8 @@ typedef struct sk_protocol {
     // One recovered record, in the order written, before start. Records already covered by the snapshot, or numbered
     // twice (written forward into a new segment), may come too.
     void (*recover)(sk_replica *replica, const sk_record *record);
-    // Recovery is over: the first step. Effects as of any step. `damaged`: the log had interior damage, now or in an earlier life
-    // and not yet healed: neither vote nor count until refilled (design.md section 6).
+    // Recovery is over: the first step. Effects as of any step. `damaged`: the log had interior damage, now or in an
+    // earlier life and not yet healed: neither vote nor count until refilled (design.md section 6).
     void (*start)(sk_replica *replica, sk_ns now, bool damaged, sk_effects *out);
     void (*step)(sk_replica *replica, const sk_event *event, sk_effects *out);
     // When it next wants a tick: a time, 0 for the end of this turn, SK_NEVER.

@@ -33,7 +33,8 @@ bool sk_call_many_pop(sk_command_call *call, const char *first, const char *last
     }
     for (at++; good && at < call->argc; at += 2) {
         good = out->wanted < 0 && at + 1 < call->argc && sk_slice_equal_nocase(call->argv[at], "count");
-        if (good && !sk_call_at_least(call, at + 1, 1, "ERR count should be greater than 0", &out->wanted)) return false;
+        if (good && !sk_call_at_least(call, at + 1, 1, "ERR count should be greater than 0", &out->wanted))
+            return false;
     }
     if (!good) sk_reply_error(&call->reply, SK_ERR_SYNTAX);
     out->keys = (size_t)keys;
@@ -41,7 +42,8 @@ bool sk_call_many_pop(sk_command_call *call, const char *first, const char *last
     return good;
 }
 
-bool sk_call_first_filled(sk_command_call *call, const sk_many_pop *pop, enum sk_key_type type, sk_slice *key, sk_branch **out)
+bool sk_call_first_filled(sk_command_call *call, const sk_many_pop *pop, enum sk_key_type type, sk_slice *key,
+                          sk_branch **out)
 {
     for (size_t i = 0; i < pop->keys; i++) {
         *key = call->argv[2 + i];
@@ -63,8 +65,10 @@ bool sk_draw_parse(sk_command_call *call, const char *pairs, sk_draw *out)
     else if (!sk_number_parse(call->argv[2], &out->wanted)) problem = SK_ERR_NOT_INTEGER;
     else if (out->wanted == INT64_MIN)
         problem = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
-    else if (call->argc > 4 || (call->argc == 4 && !sk_slice_equal_nocase(call->argv[3], pairs))) problem = SK_ERR_SYNTAX;
-    else if (call->argc == 4 && (out->wanted < -INT64_MAX / 2 || out->wanted > INT64_MAX / 2)) problem = "ERR value is out of range";
+    else if (call->argc > 4 || (call->argc == 4 && !sk_slice_equal_nocase(call->argv[3], pairs)))
+        problem = SK_ERR_SYNTAX;
+    else if (call->argc == 4 && (out->wanted < -INT64_MAX / 2 || out->wanted > INT64_MAX / 2))
+        problem = "ERR value is out of range";
     out->pairs = call->argc == 4;
     if (problem) sk_reply_error(&call->reply, problem);
     return !problem;
@@ -81,7 +85,8 @@ static void draw_different(sk_prng *prng, uint64_t count, sk_draw *draw)
     }
     size_t at = 0;
     for (uint64_t word = 0; word <= count / 64; word++) {
-        for (uint64_t bits = drawn[word]; bits; bits &= bits - 1) draw->index[at++] = word * 64 + (uint64_t)__builtin_ctzll(bits);
+        for (uint64_t bits = drawn[word]; bits; bits &= bits - 1)
+            draw->index[at++] = word * 64 + (uint64_t)__builtin_ctzll(bits);
     }
     sk_free(drawn);
 }

@@ -18,7 +18,8 @@ typedef struct sk_many_pop {
 } sk_many_pop;
 bool sk_call_many_pop(sk_command_call *call, const char *first, const char *last, sk_many_pop *out);
 // The first of these keys that is there. False: it is of another type, or there is none; replied.
-bool sk_call_first_filled(sk_command_call *call, const sk_many_pop *pop, enum sk_key_type type, sk_slice *key, sk_branch **out);
+bool sk_call_first_filled(sk_command_call *call, const sk_many_pop *pop, enum sk_key_type type, sk_slice *key,
+                          sk_branch **out);
 
 // [count [WORD]] behind the key, and random indexes: SRANDMEMBER, HRANDFIELD, ZRANDMEMBER.
 typedef struct sk_draw {

@@ -8,7 +8,8 @@ void sk_call_run(sk_command_call *call, sk_machine *machine, sk_command_run *run
 {
     const sk_buffer *out = call->reply.out;
     size_t before = out->size;
-    if ((call->command->flags & SK_COMMAND_READ) && call->context->reply_max) call->reply.end = before + call->context->reply_max;
+    if ((call->command->flags & SK_COMMAND_READ) && call->context->reply_max)
+        call->reply.end = before + call->context->reply_max;
     uint64_t hits = machine->hits, misses = machine->misses;
     run(call);
     if (!(call->command->flags & SK_COMMAND_READ)) {

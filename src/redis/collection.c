@@ -69,8 +69,10 @@ bool sk_collection_allows(sk_command_call *call, uint64_t elements)
         call->steps += (size_t)elements * (SK_WORK_STEPS / SK_SCAN_UNIT);
         return true;
     }
-    sk_reply_errorf(&call->reply, "ERR '%s' would look at %llu elements, and every node would wait for it: at most %d, do it in parts",
-                    call->command->name, (unsigned long long)elements, SK_COLLECTION_STEPS_MAX);
+    sk_reply_errorf(
+        &call->reply,
+        "ERR '%s' would look at %llu elements, and every node would wait for it: at most %d, do it in parts",
+        call->command->name, (unsigned long long)elements, SK_COLLECTION_STEPS_MAX);
     return false;
 }
 

@@ -55,7 +55,8 @@ static bool remove_name(sk_command_call *call, sk_slice key, enum sk_values_type
     return true;
 }
 
-static enum sk_values_sum count(sk_command_call *call, sk_slice key, sk_slice field, sk_slice more, bool whole, sk_buffer *sum)
+static enum sk_values_sum count(sk_command_call *call, sk_slice key, sk_slice field, sk_slice more, bool whole,
+                                sk_buffer *sum)
 {
     sk_slice value;
     bool there = get(call, key, SK_VALUES_MAP, field, &value);
@@ -66,17 +67,20 @@ static enum sk_values_sum count(sk_command_call *call, sk_slice key, sk_slice fi
 
 // ---- Cursors ----
 
-static void seek(sk_values_cursor *cursor, sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t place)
+static void seek(sk_values_cursor *cursor, sk_command_call *call, sk_slice key, enum sk_values_type type,
+                 uint64_t place)
 {
     const sk_branch *branch = branch_at(call, key);
     uint8_t from[SK_NAME_PLACE_SIZE];
     for (int i = 0; i < SK_NAME_PLACE_SIZE; i++) from[i] = (uint8_t)(place >> (24 - 8 * i));
     cursor->call = call;
     cursor->type = type;
-    sk_tree_seek(&cursor->tree, &branch->tree[0], place > UINT32_MAX ? (sk_slice){0} : sk_slice_make(from, sizeof from));
+    sk_tree_seek(&cursor->tree, &branch->tree[0],
+                 place > UINT32_MAX ? (sk_slice){0} : sk_slice_make(from, sizeof from));
 }
 
-static void seek_at(sk_values_cursor *cursor, sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t index)
+static void seek_at(sk_values_cursor *cursor, sk_command_call *call, sk_slice key, enum sk_values_type type,
+                    uint64_t index)
 {
     cursor->call = call;
     cursor->type = type;
@@ -122,7 +126,8 @@ static void give_both(sk_reply *reply, sk_slice key, const sk_value *value)
     give_value(reply, key, value);
 }
 
-static sk_machine_job *list(sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t count, bool names, bool values)
+static sk_machine_job *list(sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t count, bool names,
+                            bool values)
 {
     sk_range range = {.tree = &branch_at(call, key)->tree[0], .count = count};
     range.head = type == SK_VALUES_SET ? sk_reply_set : names && values ? sk_reply_map : sk_reply_array;

@@ -54,13 +54,16 @@ const sk_command *sk_command_select_scripted(size_t argc, const sk_slice *argv, 
     const sk_command *command = argc && !memchr(argv[0].data, '|', argv[0].size) ? sk_command_find(argv[0]) : NULL;
     if (command && (command->flags & SK_COMMAND_PARENT) && argc > 1) command = find_subcommand(command, argv[1]);
     if (!command) sk_reply_error(reply, "ERR Unknown Redis command called from script");
-    else if (!sk_command_arity_ok(command, argc)) sk_reply_error(reply, "ERR Wrong number of args calling Redis command from script");
-    else if (command->flags & SK_COMMAND_NO_SCRIPT) sk_reply_error(reply, "ERR This Redis command is not allowed from script");
+    else if (!sk_command_arity_ok(command, argc))
+        sk_reply_error(reply, "ERR Wrong number of args calling Redis command from script");
+    else if (command->flags & SK_COMMAND_NO_SCRIPT)
+        sk_reply_error(reply, "ERR This Redis command is not allowed from script");
     else return command;
     return NULL;
 }
 
-// How many keys its counting argument says; what is no number, or more than there are, is answered by whoever runs the command.
+// How many keys its counting argument says; what is no number, or more than there are, is answered by whoever runs the
+// command.
 static uint32_t counted(const sk_key_range *range, size_t argc, const sk_slice *argv)
 {
     int64_t count;
@@ -159,8 +162,7 @@ void sk_command_reply_unknown_subcommand(sk_reply *reply, const sk_slice *argv)
     }
     parent[size] = 0;
     int shown = (int)(argv[1].size < SHOWN_MAX ? argv[1].size : SHOWN_MAX);
-    sk_reply_errorf(reply, "ERR unknown subcommand '%.*s'. Try %s HELP.", shown, (const char *)argv[1].data,
-                    parent);
+    sk_reply_errorf(reply, "ERR unknown subcommand '%.*s'. Try %s HELP.", shown, (const char *)argv[1].data, parent);
 }
 
 void sk_command_reply_arity(sk_reply *reply, const sk_command *command)

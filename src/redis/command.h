@@ -17,30 +17,30 @@ typedef struct sk_mergespace sk_mergespace;
 typedef struct sk_values_ops sk_values_ops;
 
 enum sk_command_flag {
-    SK_COMMAND_READ = 1 << 0,       // changes nothing: runs as a query
-    SK_COMMAND_WRITE = 1 << 1,      // ordered, then applied
-    SK_COMMAND_DENY_OOM = 1 << 2,   // may add memory: refused when the space is full
-    SK_COMMAND_FAST = 1 << 3,       // O(1) or O(log n), as Redis marks it
+    SK_COMMAND_READ = 1 << 0,     // changes nothing: runs as a query
+    SK_COMMAND_WRITE = 1 << 1,    // ordered, then applied
+    SK_COMMAND_DENY_OOM = 1 << 2, // may add memory: refused when the space is full
+    SK_COMMAND_FAST = 1 << 3,     // O(1) or O(log n), as Redis marks it
     SK_COMMAND_ADMIN = 1 << 4,
-    SK_COMMAND_NO_AUTH = 1 << 5,    // before AUTH too
-    SK_COMMAND_NODE = 1 << 6,       // a node family
-    SK_COMMAND_RMW = 1 << 7,        // needs read-modify-write of the space's protocol
-    SK_COMMAND_MULTI_KEY = 1 << 8,  // needs several keys in one step
+    SK_COMMAND_NO_AUTH = 1 << 5,     // before AUTH too
+    SK_COMMAND_NODE = 1 << 6,        // a node family
+    SK_COMMAND_RMW = 1 << 7,         // needs read-modify-write of the space's protocol
+    SK_COMMAND_MULTI_KEY = 1 << 8,   // needs several keys in one step
     SK_COMMAND_WHOLE_SPACE = 1 << 9, // touches no named key but the space as a whole (DBSIZE, KEYS, FLUSHDB)
-    SK_COMMAND_SLICED = 1 << 10,    // may return a job
-    SK_COMMAND_LOADING = 1 << 11,   // allowed while the node starts
-    SK_COMMAND_STALE = 1 << 12,     // needs no space to be available
-    SK_COMMAND_PARENT = 1 << 13,    // has subcommands, rows of their own; the row itself never runs
-    SK_COMMAND_NO_SCRIPT = 1 << 14, // of the connection or the server: no script may call it
+    SK_COMMAND_SLICED = 1 << 10,     // may return a job
+    SK_COMMAND_LOADING = 1 << 11,    // allowed while the node starts
+    SK_COMMAND_STALE = 1 << 12,      // needs no space to be available
+    SK_COMMAND_PARENT = 1 << 13,     // has subcommands, rows of their own; the row itself never runs
+    SK_COMMAND_NO_SCRIPT = 1 << 14,  // of the connection or the server: no script may call it
 };
 
 // What a command does to a key: how its value is handled, and which of these happen to it.
 enum sk_key_use {
-    SK_KEY_LOOK,     // changes nothing
-    SK_KEY_CHANGE,   // changes what is there
-    SK_KEY_REPLACE,  // sets a value, whatever was there
-    SK_KEY_REMOVE,   // deletes it, whatever was there
-    SK_KEY_HOW = 3,  // these four
+    SK_KEY_LOOK,            // changes nothing
+    SK_KEY_CHANGE,          // changes what is there
+    SK_KEY_REPLACE,         // sets a value, whatever was there
+    SK_KEY_REMOVE,          // deletes it, whatever was there
+    SK_KEY_HOW = 3,         // these four
     SK_KEY_ACCESS = 1 << 2, // tells, copies or decides by the value
     SK_KEY_INSERT = 1 << 3, // adds to it, and overwrites nothing
     SK_KEY_UPDATE = 1 << 4,
@@ -50,10 +50,10 @@ enum sk_key_use {
 // Arguments that are keys: first, first + step, ... up to last.
 typedef struct sk_key_range {
     int8_t first;
-    int8_t last;    // negative: from the end
+    int8_t last; // negative: from the end
     int8_t step;
     uint8_t counted; // not 0: the argument there says how many keys there are, and last is not looked at
-    uint8_t use;    // enum sk_key_use
+    uint8_t use;     // enum sk_key_use
 } sk_key_range;
 
 typedef struct sk_command_call sk_command_call;
@@ -62,14 +62,14 @@ typedef struct sk_command sk_command;
 typedef void sk_command_run(sk_command_call *call);
 
 struct sk_command {
-    const char *name;    // lower case; subcommands as "client|setname"
-    int arity;           // as Redis: negative is a minimum; the name counts
+    const char *name; // lower case; subcommands as "client|setname"
+    int arity;        // as Redis: negative is a minimum; the name counts
     uint32_t flags;
-    sk_key_range keys[2]; // in order; the first with `first` 0 ends them
-    const char *family;  // "string", "generic", "connection", "server": Redis's group
+    sk_key_range keys[2];  // in order; the first with `first` 0 ends them
+    const char *family;    // "string", "generic", "connection", "server": Redis's group
     sk_command_run *run;   // in an ordered space; NULL in a node family (src/node has its own function beside the row)
     sk_command_run *merge; // in a space that merges; sk_merge_none: refused there
-    const char *summary; // one line, for COMMAND DOCS and `skein help`
+    const char *summary;   // one line, for COMMAND DOCS and `skein help`
     const char *since;
 };
 
@@ -83,8 +83,8 @@ struct sk_command_call {
     size_t argc;
     const sk_slice *argv; // argv[0] is the name as the client wrote it
     sk_reply reply;
-    sk_machine_job *job;  // set by a SLICED command that is not finished
-    size_t steps;         // of patterns that were matched, and entries looked at beyond the arguments
+    sk_machine_job *job; // set by a SLICED command that is not finished
+    size_t steps;        // of patterns that were matched, and entries looked at beyond the arguments
 };
 
 // Runs it, counts its work, and takes back a reply that is beyond the context's bound.
@@ -97,15 +97,15 @@ enum sk_found { SK_ABSENT, SK_FOUND, SK_WRONG };
 const sk_command *sk_command_find(sk_slice name);
 const sk_command *sk_command_rows(size_t *count);
 
-// What a request asks of the data families: its command's row, or its subcommand's. NULL: no such command or subcommand, or
-// the number of arguments is wrong; then Redis's own error has been replied.
+// What a request asks of the data families: its command's row, or its subcommand's. NULL: no such command or
+// subcommand, or the number of arguments is wrong; then Redis's own error has been replied.
 const sk_command *sk_command_select(size_t argc, const sk_slice *argv, sk_reply *reply);
 // As above for a command that a script calls, with Redis's errors for those; what no script may call is refused, too.
 const sk_command *sk_command_select_scripted(size_t argc, const sk_slice *argv, sk_reply *reply);
 // The same for who has found the row of argv[0] already (NULL: there is none).
 const sk_command *sk_command_select_in(const sk_command *command, size_t argc, const sk_slice *argv, sk_reply *reply);
-// The row's flags and what these arguments need on top: SET with NX, XX, GET, IFEQ or KEEPTTL is RMW, SET without is not; DEL of two keys is
-// MULTI_KEY, of one is not.
+// The row's flags and what these arguments need on top: SET with NX, XX, GET, IFEQ or KEEPTTL is RMW, SET without is
+// not; DEL of two keys is MULTI_KEY, of one is not.
 uint32_t sk_command_needs(const sk_command *command, size_t argc, const sk_slice *argv);
 // The errors of a dispatcher, in Redis's words.
 void sk_command_reply_unknown(sk_reply *reply, size_t argc, const sk_slice *argv);
@@ -129,13 +129,15 @@ uint8_t sk_command_key_use(const sk_command *command, size_t argc, const sk_slic
 
 // A request as it travels in the log and between nodes: varint count, then varint-sized arguments.
 void sk_command_encode(sk_buffer *out, size_t argc, const sk_slice *argv);
-// Borrowed slices into `argv` (room for `argv_max`). The number of arguments, SK_ETOOBIG (more than argv_max) or SK_EPROTOCOL. A number of
-// arguments that the bytes cannot hold is SK_EPROTOCOL, so memory may be taken for it.
+// Borrowed slices into `argv` (room for `argv_max`). The number of arguments, SK_ETOOBIG (more than argv_max) or
+// SK_EPROTOCOL. A number of arguments that the bytes cannot hold is SK_EPROTOCOL, so memory may be taken for it.
 int sk_command_decode(sk_slice bytes, sk_slice *argv, size_t argv_max);
 
-// The first `count` arguments alone. How many there are of them; less than asked when there are no more or they are malformed.
+// The first `count` arguments alone. How many there are of them; less than asked when there are no more or they are
+// malformed.
 size_t sk_command_peek(sk_slice bytes, sk_slice *argv, size_t count);
-// The first argument of each that has one, and how many those are: nearly always its key. For those who lose nothing where it is not.
+// The first argument of each that has one, and how many those are: nearly always its key. For those who lose nothing
+// where it is not.
 size_t sk_command_peek_keys(const sk_slice *commands, size_t count, sk_slice *keys);
 
 // MEMORY USAGE's options from argv[3] on: how many members or fields to weigh. False: the error has been replied.
@@ -147,9 +149,10 @@ bool sk_memory_samples(sk_command_call *call, uint64_t *out);
 #define SK_ERR_NOT_FLOAT   "ERR value is not a valid float"
 #define SK_ERR_WRONGTYPE   "WRONGTYPE Operation against a key holding the wrong kind of value"
 #define SK_ERR_NO_KEY      "ERR no such key"
-#define SK_ERR_NO_FREQUENCY                                                                                                      \
-    "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between "        \
+#define SK_ERR_NO_FREQUENCY                                                                                       \
+    "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching " \
+    "between "                                                                                                    \
     "policies at runtime LRU and LFU data will take some time to adjust."
-#define SK_ERR_OOM         "OOM command not allowed when used memory > 'maxmemory'."
+#define SK_ERR_OOM "OOM command not allowed when used memory > 'maxmemory'."
 
 #endif

@@ -29,10 +29,32 @@ static bool valid_field(uint32_t tree, sk_slice key, const sk_value *value)
 
 const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
     [SK_TYPE_STRING] = {.name = "string"},
-    [SK_TYPE_SET] = {.name = "set", .encoding = {"intset", "hashtable"}, .small_max = 512, .trees = 1, .kept = 1, .valid = valid_member},
-    [SK_TYPE_HASH] = {.name = "hash", .encoding = {"listpack", "hashtable"}, .small_max = 512, .trees = 1, .kept = 1, .valid = valid_field},
-    [SK_TYPE_ZSET] = {.name = "zset", .encoding = {"listpack", "skiplist"}, .small_max = 128, .trees = 2, .kept = 1, .valid = sk_zset_valid, .add = sk_zset_add},
-    [SK_TYPE_LIST] = {.name = "list", .encoding = {"quicklist", "quicklist"}, .list = true, .trees = 1, .kept = 1, .valid = sk_list_valid, .hash = sk_list_hash},
+    [SK_TYPE_SET] = {.name = "set",
+                     .encoding = {"intset", "hashtable"},
+                     .small_max = 512,
+                     .trees = 1,
+                     .kept = 1,
+                     .valid = valid_member},
+    [SK_TYPE_HASH] = {.name = "hash",
+                      .encoding = {"listpack", "hashtable"},
+                      .small_max = 512,
+                      .trees = 1,
+                      .kept = 1,
+                      .valid = valid_field},
+    [SK_TYPE_ZSET] = {.name = "zset",
+                      .encoding = {"listpack", "skiplist"},
+                      .small_max = 128,
+                      .trees = 2,
+                      .kept = 1,
+                      .valid = sk_zset_valid,
+                      .add = sk_zset_add},
+    [SK_TYPE_LIST] = {.name = "list",
+                      .encoding = {"quicklist", "quicklist"},
+                      .list = true,
+                      .trees = 1,
+                      .kept = 1,
+                      .valid = sk_list_valid,
+                      .hash = sk_list_hash},
 };
 
 // ---- Elements ----
@@ -80,7 +102,8 @@ uint64_t sk_collection_count(const sk_branch *branch)
 uint64_t sk_collection_bytes(const sk_branch *branch)
 {
     uint64_t bytes = BRANCH_OVERHEAD;
-    for (uint32_t i = 0; i < branch->count; i++) bytes += branch->tree[i].bytes + branch->tree[i].count * ELEMENT_OVERHEAD;
+    for (uint32_t i = 0; i < branch->count; i++)
+        bytes += branch->tree[i].bytes + branch->tree[i].count * ELEMENT_OVERHEAD;
     return bytes;
 }
 

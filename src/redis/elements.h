@@ -1,34 +1,44 @@
-// What collections are made of: branches of trees (data/tree.h) that hang from a key's entry, so a copy, a snapshot and a DEL are O(1) whatever is in
-// them, and memory is given back in slices.
+// What collections are made of: branches of trees (data/tree.h) that hang from a key's entry, so a copy, a snapshot and
+// a DEL are O(1) whatever is in them, and memory is given back in slices.
 //
 //     set           place, member -> nothing
 //     hash          place, field -> value
 //     sorted set    place, member -> score               and, made from that: score in sortable bytes, member -> nothing
 //     list          (no keys) -> element, found by its index
 //
-// A place is the beginning of a hash of the name: names are in order of it, so SSCAN, HSCAN and ZSCAN go on from a number, and miss nothing.
+// A place is the beginning of a hash of the name: names are in order of it, so SSCAN, HSCAN and ZSCAN go on from a
+// number, and miss nothing.
 #ifndef SK_REDIS_ELEMENTS_H
 #define SK_REDIS_ELEMENTS_H
 
 #include "data/tree.h"
 
 // The type of a key's value, in the low four bits of its tag.
-enum sk_key_type { SK_TYPE_STRING = 0, SK_TYPE_SET = 1, SK_TYPE_HASH = 2, SK_TYPE_ZSET = 3, SK_TYPE_LIST = 4, SK_TYPE_MASK = 15 };
+enum sk_key_type {
+    SK_TYPE_STRING = 0,
+    SK_TYPE_SET = 1,
+    SK_TYPE_HASH = 2,
+    SK_TYPE_ZSET = 3,
+    SK_TYPE_LIST = 4,
+    SK_TYPE_MASK = 15
+};
 
-// sk_branch.form: what only answers OBJECT ENCODING as Redis would. Once too large for its compact encoding, a collection stays so.
+// sk_branch.form: what only answers OBJECT ENCODING as Redis would. Once too large for its compact encoding, a
+// collection stays so.
 enum { SK_FORM_LARGE = 1 };
 
 typedef struct sk_collection_type {
-    const char *name; // as TYPE says; NULL: no such type
+    const char *name;        // as TYPE says; NULL: no such type
     const char *encoding[2]; // small, large
     uint16_t small_max;      // elements of a small one
     bool stays;              // when it is empty, too
     bool list;               // without keys
     uint8_t trees;
-    uint8_t kept;     // the first so many are in images
+    uint8_t kept; // the first so many are in images
     // May an image have this entry in that tree? NULL: any.
     bool (*valid)(uint32_t tree, sk_slice key, const sk_value *value);
-    // What it adds to the branch's content, and `last` (0 at the beginning) for the one behind it. NULL: sk_element_hash.
+    // What it adds to the branch's content, and `last` (0 at the beginning) for the one behind it. NULL:
+    // sk_element_hash.
     uint64_t (*hash)(sk_slice key, const sk_value *value, uint64_t *last);
     // Puts what the other trees have of an entry that was restored. NULL: nothing.
     void (*add)(sk_branch *branch, sk_slice key, const sk_value *value);
@@ -38,7 +48,8 @@ extern const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1]; // by sk_
 // Entries of a kept tree. True if it was new; if it was there.
 bool sk_collection_put(sk_branch *branch, uint32_t tree, sk_slice key, sk_value value);
 bool sk_collection_remove(sk_branch *branch, uint32_t tree, sk_slice key);
-void sk_collection_note(sk_branch *branch, enum sk_key_type type, sk_slice name, size_t size_max); // what was put: keeps `form`
+// what was put: keeps `form`
+void sk_collection_note(sk_branch *branch, enum sk_key_type type, sk_slice name, size_t size_max);
 uint64_t sk_element_hash(sk_slice key, const sk_value *value);
 
 uint64_t sk_collection_count(const sk_branch *branch); // of the first tree

@@ -56,8 +56,8 @@ static void expire(sk_command_call *call, int64_t unit_ms, bool relative)
     }
     uint64_t deadline = sk_call_deadline(call, time);
     sk_value value;
-    bool set = sk_keyspace_find(call->keyspace, call->argv[1], &value) &&
-               conditions_hold(conditions, value.meta, deadline);
+    bool set =
+        sk_keyspace_find(call->keyspace, call->argv[1], &value) && conditions_hold(conditions, value.meta, deadline);
     if (set) sk_keyspace_set_deadline(call->keyspace, call->argv[1], deadline);
     sk_reply_integer(&call->reply, set);
 }

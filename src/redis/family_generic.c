@@ -35,8 +35,8 @@ void sk_run_dbsize(sk_command_call *call)
 
 void sk_run_flush(sk_command_call *call)
 {
-    bool how = call->argc == 2 && (sk_slice_equal_nocase(call->argv[1], "sync") ||
-                                   sk_slice_equal_nocase(call->argv[1], "async"));
+    bool how = call->argc == 2 &&
+               (sk_slice_equal_nocase(call->argv[1], "sync") || sk_slice_equal_nocase(call->argv[1], "async"));
     if (call->argc > 1 && !how) {
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
         return;
@@ -90,10 +90,8 @@ static void rename_key(sk_command_call *call, bool only_new)
         sk_keyspace_put(call->keyspace, to, value);
         sk_keyspace_remove(call->keyspace, from);
     }
-    if (only_new)
-        sk_reply_integer(&call->reply, !taken);
-    else
-        sk_reply_simple(&call->reply, "OK");
+    if (only_new) sk_reply_integer(&call->reply, !taken);
+    else sk_reply_simple(&call->reply, "OK");
 }
 
 void sk_run_rename(sk_command_call *call)
@@ -145,8 +143,8 @@ void sk_run_copy(sk_command_call *call)
     }
     sk_value value;
     sk_value other;
-    bool copy = sk_keyspace_find(call->keyspace, from, &value) &&
-                (replace || !sk_keyspace_find(call->keyspace, to, &other));
+    bool copy =
+        sk_keyspace_find(call->keyspace, from, &value) && (replace || !sk_keyspace_find(call->keyspace, to, &other));
     if (copy && sk_keyspace_is_full(call->keyspace, sk_value_weight(&value))) {
         sk_reply_error(&call->reply, SK_ERR_OOM);
         return;
@@ -161,7 +159,8 @@ enum { EMBEDDED_SIZE_MAX = 44, SHARED_INTEGER_MAX = 9999 };
 
 static bool is_integer(const sk_value *value, int64_t *number)
 {
-    return !sk_value_branch(value) && (value->tag & SK_FORM_MASK) == SK_FORM_AUTO && sk_number_parse(value->bytes, number);
+    return !sk_value_branch(value) && (value->tag & SK_FORM_MASK) == SK_FORM_AUTO &&
+           sk_number_parse(value->bytes, number);
 }
 
 static const char *encoding_of(const sk_value *value)

@@ -72,7 +72,8 @@ void sk_run_hdel(sk_command_call *call)
     uint64_t count;
     if (!sk_call_values(call, MAP, &count)) return;
     int64_t removed = 0;
-    for (size_t i = 2; i < call->argc && count; i++) removed += call->values->remove(call, call->argv[1], MAP, call->argv[i]);
+    for (size_t i = 2; i < call->argc && count; i++)
+        removed += call->values->remove(call, call->argv[1], MAP, call->argv[i]);
     sk_reply_integer(&call->reply, removed);
 }
 
@@ -142,7 +143,9 @@ void sk_run_hrandfield(sk_command_call *call)
 {
     sk_branch *map;
     sk_draw draw;
-    if (!sk_draw_parse(call, "withvalues", &draw) || sk_call_collection(call, call->argv[1], SK_TYPE_HASH, &map) == SK_WRONG) return;
+    if (!sk_draw_parse(call, "withvalues", &draw) ||
+        sk_call_collection(call, call->argv[1], SK_TYPE_HASH, &map) == SK_WRONG)
+        return;
     if (!sk_draw_begin(call, &draw, map ? sk_collection_count(map) : 0)) return;
     for (size_t i = 0; i < draw.size && !call->reply.over; i++) {
         sk_slice key;

@@ -95,7 +95,9 @@ void sk_run_lmpop(sk_command_call *call)
     sk_many_pop arguments;
     sk_slice key;
     sk_branch *list;
-    if (!sk_call_many_pop(call, "left", "right", &arguments) || !sk_call_first_filled(call, &arguments, SK_TYPE_LIST, &key, &list)) return;
+    if (!sk_call_many_pop(call, "left", "right", &arguments) ||
+        !sk_call_first_filled(call, &arguments, SK_TYPE_LIST, &key, &list))
+        return;
     uint64_t count = (uint64_t)arguments.wanted < length(list) ? (uint64_t)arguments.wanted : length(list);
     if (!sk_collection_allows(call, count)) return;
     sk_reply_array(&call->reply, 2);
@@ -152,7 +154,8 @@ void sk_run_lmove(sk_command_call *call)
 void sk_run_llen(sk_command_call *call)
 {
     sk_branch *list;
-    if (sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list) != SK_WRONG) sk_reply_integer(&call->reply, (int64_t)length(list));
+    if (sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list) != SK_WRONG)
+        sk_reply_integer(&call->reply, (int64_t)length(list));
 }
 
 // From 0, or from the end if negative. False: there is none.
@@ -170,7 +173,8 @@ void sk_run_lindex(sk_command_call *call)
     int64_t index;
     enum sk_found found = sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list);
     if (found == SK_WRONG || (found == SK_FOUND && !sk_call_integer(call, 2, &index))) return;
-    if (found == SK_FOUND && resolve(list, &index) && sk_list_at(list, (uint64_t)index, &element)) sk_reply_bulk(&call->reply, element);
+    if (found == SK_FOUND && resolve(list, &index) && sk_list_at(list, (uint64_t)index, &element))
+        sk_reply_bulk(&call->reply, element);
     else sk_reply_null(&call->reply);
 }
 

@@ -1,4 +1,5 @@
-// Lists: elements that are looked for. Nothing tells where they are, so a list is walked, at most LOOKED_MAX elements far.
+// Lists: elements that are looked for. Nothing tells where they are, so a list is walked, at most LOOKED_MAX elements
+// far.
 #include "base/alloc.h"
 #include "redis/arguments.h"
 #include "redis/list.h"
@@ -47,7 +48,8 @@ static bool find(sk_command_call *call, search *search)
     }
     call->steps += (size_t)looked * (SK_WORK_STEPS / 32);
     if (looked >= far) return true;
-    sk_reply_errorf(&call->reply, "ERR '%s' looks at %d elements at most, and finds up to %d", call->command->name, LOOKED_MAX, SK_COLLECTION_STEPS_MAX);
+    sk_reply_errorf(&call->reply, "ERR '%s' looks at %d elements at most, and finds up to %d", call->command->name,
+                    LOOKED_MAX, SK_COLLECTION_STEPS_MAX);
     return false;
 }
 
@@ -63,9 +65,11 @@ static bool parse_lpos(sk_command_call *call, search *out, bool *several)
         if (paired && sk_slice_equal_nocase(call->argv[i], "rank")) {
             const char *problem = NULL;
             if (!sk_number_parse(call->argv[i + 1], &number)) problem = SK_ERR_NOT_INTEGER;
-            else if (number == INT64_MIN) problem = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
+            else if (number == INT64_MIN)
+                problem = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
             else if (number == 0)
-                problem = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the "
+                problem = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use "
+                          "negative to start from the "
                           "end of the list";
             if (problem) {
                 sk_reply_error(&call->reply, problem);
@@ -93,7 +97,9 @@ void sk_run_lpos(sk_command_call *call)
     search search = {.element = call->argv[2]};
     bool several;
     sk_branch *list;
-    if (!parse_lpos(call, &search, &several) || sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list) == SK_WRONG) return;
+    if (!parse_lpos(call, &search, &several) ||
+        sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list) == SK_WRONG)
+        return;
     search.list = list;
     if (!list || find(call, &search)) {
         if (several) sk_reply_array(&call->reply, search.count);
@@ -109,12 +115,17 @@ void sk_run_lrem(sk_command_call *call)
 {
     int64_t wanted;
     sk_branch *list;
-    if (!sk_call_integer(call, 2, &wanted) || sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list) == SK_WRONG) return;
-    search search = {.list = list, .element = call->argv[3], .back = wanted < 0, .wanted = wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted};
+    if (!sk_call_integer(call, 2, &wanted) || sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list) == SK_WRONG)
+        return;
+    search search = {.list = list,
+                     .element = call->argv[3],
+                     .back = wanted < 0,
+                     .wanted = wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted};
     if (!list || find(call, &search)) {
         if (search.count) list = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_LIST);
         // Each removal moves those behind it: the last ones go first.
-        for (size_t i = 0; i < search.count; i++) sk_list_remove(list, search.found[search.back ? i : search.count - 1 - i]);
+        for (size_t i = 0; i < search.count; i++)
+            sk_list_remove(list, search.found[search.back ? i : search.count - 1 - i]);
         if (search.count) sk_collection_end(call->keyspace);
         sk_reply_integer(&call->reply, (int64_t)search.count);
     }

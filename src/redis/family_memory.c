@@ -30,13 +30,13 @@ void sk_run_memory_usage(sk_command_call *call)
     if (!sk_memory_samples(call, &samples)) return;
     if (sk_keyspace_find(call->keyspace, call->argv[2], &value))
         sk_reply_integer(&call->reply, (int64_t)sk_keyspace_entry_bytes(call->argv[2], &value));
-    else
-        sk_reply_null(&call->reply);
+    else sk_reply_null(&call->reply);
 }
 
 void sk_run_memory_doctor(sk_command_call *call)
 {
-    static const char text[] = "Memory is counted for each space in logical bytes, the same on all nodes: INFO memory and NODE STATUS show it.\n";
+    static const char text[] = "Memory is counted for each space in logical bytes, the same on all nodes: INFO memory "
+                               "and NODE STATUS show it.\n";
     sk_reply_verbatim(&call->reply, "txt", sk_slice_text(text));
 }
 

@@ -11,7 +11,8 @@ void sk_run_sadd(sk_command_call *call)
     uint64_t count;
     if (!sk_call_values(call, SET, &count)) return;
     int64_t added = 0;
-    for (size_t i = 2; i < call->argc; i++) added += call->values->put(call, call->argv[1], SET, call->argv[i], (sk_slice){0});
+    for (size_t i = 2; i < call->argc; i++)
+        added += call->values->put(call, call->argv[1], SET, call->argv[i], (sk_slice){0});
     sk_reply_integer(&call->reply, added);
 }
 
@@ -20,7 +21,8 @@ void sk_run_srem(sk_command_call *call)
     uint64_t count;
     if (!sk_call_values(call, SET, &count)) return;
     int64_t removed = 0;
-    for (size_t i = 2; i < call->argc && count; i++) removed += call->values->remove(call, call->argv[1], SET, call->argv[i]);
+    for (size_t i = 2; i < call->argc && count; i++)
+        removed += call->values->remove(call, call->argv[1], SET, call->argv[i]);
     sk_reply_integer(&call->reply, removed);
 }
 
@@ -55,7 +57,8 @@ static void reply_members(sk_command_call *call, uint64_t index, uint64_t take)
     sk_slice name;
     sk_slice nothing;
     call->values->seek_at(&cursor, call, call->argv[1], SET, index);
-    while (take-- && !call->reply.over && call->values->next(&cursor, &name, &nothing)) sk_reply_bulk(&call->reply, name);
+    while (take-- && !call->reply.over && call->values->next(&cursor, &name, &nothing))
+        sk_reply_bulk(&call->reply, name);
     call->values->end(&cursor);
 }
 
@@ -78,12 +81,14 @@ void sk_run_srandmember(sk_command_call *call)
 {
     sk_draw draw;
     uint64_t count;
-    if (!sk_draw_parse(call, NULL, &draw) || !sk_call_values(call, SET, &count) || !sk_draw_begin(call, &draw, count)) return;
+    if (!sk_draw_parse(call, NULL, &draw) || !sk_call_values(call, SET, &count) || !sk_draw_begin(call, &draw, count))
+        return;
     for (size_t i = 0; i < draw.size && !call->reply.over; i++) reply_members(call, draw.index[i], 1);
     sk_draw_end(&draw);
 }
 
-// Takes random members out of an ordered space; a mergeable one refuses it, since two nodes would give out the same one.
+// Takes random members out of an ordered space; a mergeable one refuses it, since two nodes would give out the same
+// one.
 void sk_run_spop(sk_command_call *call)
 {
     int64_t wanted = 1;

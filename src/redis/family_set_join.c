@@ -75,7 +75,8 @@ static bool join(sk_command_call *call, joining *joining)
     size_t first = joining->operation == INTERSECTION ? joining->smallest : 0;
     size_t end = joining->operation == UNION ? joining->count : first + 1;
     uint64_t looks = 0;
-    for (size_t i = first; i < end; i++) looks += joining->sizes[i] * (joining->operation == UNION ? i + 1 : joining->count);
+    for (size_t i = first; i < end; i++)
+        looks += joining->sizes[i] * (joining->operation == UNION ? i + 1 : joining->count);
     if (!sk_collection_allows(call, looks)) return false;
     for (size_t i = first; i < end; i++) add_from(call, joining, i);
     return true;
@@ -153,7 +154,8 @@ void sk_run_sintercard(sk_command_call *call)
         }
         if (!sk_call_at_least(call, i + 1, 0, "ERR LIMIT can't be negative", &limit)) return;
     }
-    joining joining = {.operation = INTERSECTION, .keys = call->argv + 2, .count = (size_t)count, .limit = (uint64_t)limit};
+    joining joining = {
+        .operation = INTERSECTION, .keys = call->argv + 2, .count = (size_t)count, .limit = (uint64_t)limit};
     if (join(call, &joining)) sk_reply_integer(&call->reply, (int64_t)joining.found);
     sk_free(joining.sizes);
 }

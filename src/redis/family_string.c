@@ -60,8 +60,8 @@ static bool parse_options(sk_command_call *call, size_t at, uint32_t allowed, op
     *out = (options){0};
     for (; at < call->argc; at++) {
         const struct option_row *row = find_option(call->argv[at]);
-        bool fits = row && (row->option & allowed) && !(row->excludes & out->given) &&
-                    (!row->has_value || at + 1 < call->argc);
+        bool fits =
+            row && (row->option & allowed) && !(row->excludes & out->given) && (!row->has_value || at + 1 < call->argc);
         if (!fits) {
             sk_reply_error(&call->reply, SK_ERR_SYNTAX);
             return false;
@@ -69,10 +69,8 @@ static bool parse_options(sk_command_call *call, size_t at, uint32_t allowed, op
         out->given |= row->option;
         if (!row->has_value) continue;
         at++;
-        if (row->option == OPTION_IFEQ)
-            out->expected = at;
-        else
-            out->time = at;
+        if (row->option == OPTION_IFEQ) out->expected = at;
+        else out->time = at;
     }
     return true;
 }
@@ -97,10 +95,8 @@ static bool take_time(sk_command_call *call, size_t index, uint32_t option, uint
 
 static void reply_string(sk_command_call *call, enum sk_found found, const sk_value *value)
 {
-    if (found == SK_FOUND)
-        sk_reply_bulk(&call->reply, value->bytes);
-    else if (found == SK_ABSENT)
-        sk_reply_null(&call->reply);
+    if (found == SK_FOUND) sk_reply_bulk(&call->reply, value->bytes);
+    else if (found == SK_ABSENT) sk_reply_null(&call->reply);
 }
 
 static void put_string(sk_command_call *call, sk_slice key, sk_slice bytes, uint64_t deadline)
@@ -111,8 +107,7 @@ static void put_string(sk_command_call *call, sk_slice key, sk_slice bytes, uint
 // ---- SET and its relatives ----
 
 // Do NX, XX and IFEQ let the value be set?
-static bool condition_holds(const sk_command_call *call, const options *given, bool found,
-                            const sk_value *old)
+static bool condition_holds(const sk_command_call *call, const options *given, bool found, const sk_value *old)
 {
     if (given->given & OPTION_NX) return !found;
     if (given->given & OPTION_XX) return found;

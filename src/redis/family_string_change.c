@@ -14,7 +14,9 @@ static bool may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64
 {
     uint64_t max = call->keyspace->limits.value_size_max, grown = call->context->grown_max;
     if (grown && (size > grown || more > grown - size)) {
-        sk_reply_errorf(&call->reply, "ERR %s makes strings of at most %" PRIu64 " bytes, since every node copies them: SET it anew, or use several keys",
+        sk_reply_errorf(&call->reply,
+                        "ERR %s makes strings of at most %" PRIu64
+                        " bytes, since every node copies them: SET it anew, or use several keys",
                         call->command->name, grown);
         return false;
     }
@@ -102,10 +104,8 @@ void sk_run_getrange(sk_command_call *call)
     if (begin < 0) begin = 0;
     if (end < 0) end = 0;
     if (end >= size) end = size - 1;
-    if (empty || begin > end)
-        sk_reply_text(&call->reply, "");
-    else
-        sk_reply_bulk(&call->reply, sk_slice_make(value.bytes.data + begin, (size_t)(end - begin) + 1));
+    if (empty || begin > end) sk_reply_text(&call->reply, "");
+    else sk_reply_bulk(&call->reply, sk_slice_make(value.bytes.data + begin, (size_t)(end - begin) + 1));
 }
 
 // ---- Numbers ----
@@ -149,10 +149,8 @@ void sk_run_decrby(sk_command_call *call)
 {
     int64_t less;
     if (!sk_call_integer(call, 2, &less)) return;
-    if (less == INT64_MIN)
-        sk_reply_error(&call->reply, "ERR decrement would overflow");
-    else
-        add_integer(call, -less);
+    if (less == INT64_MIN) sk_reply_error(&call->reply, "ERR decrement would overflow");
+    else add_integer(call, -less);
 }
 
 void sk_run_incrbyfloat(sk_command_call *call)
@@ -164,14 +162,9 @@ void sk_run_incrbyfloat(sk_command_call *call)
     sk_buffer *sum = &call->keyspace->scratch;
     sk_buffer_clear(sum);
     switch (sk_decimal_add(number, call->argv[2], sum)) {
-    case SK_DECIMAL_NOT_A_NUMBER:
-        sk_reply_error(&call->reply, SK_ERR_NOT_FLOAT);
-        return;
-    case SK_DECIMAL_INFINITE:
-        sk_reply_error(&call->reply, "ERR increment would produce NaN or Infinity");
-        return;
-    case SK_DECIMAL_OK:
-        break;
+    case SK_DECIMAL_NOT_A_NUMBER: sk_reply_error(&call->reply, SK_ERR_NOT_FLOAT); return;
+    case SK_DECIMAL_INFINITE: sk_reply_error(&call->reply, "ERR increment would produce NaN or Infinity"); return;
+    case SK_DECIMAL_OK: break;
     }
     put_changed(call, sk_buffer_slice(sum), old.meta, SK_FORM_TEXT);
     sk_reply_bulk(&call->reply, sk_buffer_slice(sum));

@@ -9,14 +9,22 @@
 
 // ---- ZADD ----
 
-enum { IF_NONE = 1 << 0, IF_SET = 1 << 1, IF_GREATER = 1 << 2, IF_LESS = 1 << 3, COUNT_CHANGED = 1 << 4, INCREMENT = 1 << 5 };
+enum {
+    IF_NONE = 1 << 0,
+    IF_SET = 1 << 1,
+    IF_GREATER = 1 << 2,
+    IF_LESS = 1 << 3,
+    COUNT_CHANGED = 1 << 4,
+    INCREMENT = 1 << 5
+};
 
 static size_t parse_flags(const sk_command_call *call, uint32_t *flags)
 {
     static const struct {
         const char *name;
         uint32_t flag;
-    } names[] = {{"nx", IF_NONE}, {"xx", IF_SET}, {"gt", IF_GREATER}, {"lt", IF_LESS}, {"ch", COUNT_CHANGED}, {"incr", INCREMENT}};
+    } names[] = {{"nx", IF_NONE}, {"xx", IF_SET},        {"gt", IF_GREATER},
+                 {"lt", IF_LESS}, {"ch", COUNT_CHANGED}, {"incr", INCREMENT}};
     size_t at = 2;
     for (; at < call->argc; at++) {
         uint32_t found = 0;
@@ -33,7 +41,8 @@ static const char *conflict_of(uint32_t flags, size_t pairs)
 {
     bool none = flags & IF_NONE, greater = flags & IF_GREATER, less = flags & IF_LESS;
     if (none && (flags & IF_SET)) return "ERR XX and NX options at the same time are not compatible";
-    if ((none && (greater || less)) || (greater && less)) return "ERR GT, LT, and/or NX options at the same time are not compatible";
+    if ((none && (greater || less)) || (greater && less))
+        return "ERR GT, LT, and/or NX options at the same time are not compatible";
     if ((flags & INCREMENT) && pairs > 1) return "ERR INCR option supports a single increment-element pair";
     return NULL;
 }
@@ -195,7 +204,9 @@ void sk_run_zrandmember(sk_command_call *call)
 {
     sk_branch *set;
     sk_draw draw;
-    if (!sk_draw_parse(call, "withscores", &draw) || sk_call_collection(call, call->argv[1], SK_TYPE_ZSET, &set) == SK_WRONG) return;
+    if (!sk_draw_parse(call, "withscores", &draw) ||
+        sk_call_collection(call, call->argv[1], SK_TYPE_ZSET, &set) == SK_WRONG)
+        return;
     if (!sk_draw_begin(call, &draw, set ? sk_collection_count(set) : 0)) return;
     for (size_t i = 0; i < draw.size && !call->reply.over; i++) {
         sk_slice key;
@@ -257,8 +268,11 @@ void sk_run_zmpop(sk_command_call *call)
     sk_many_pop arguments;
     sk_slice key;
     sk_branch *set;
-    if (!sk_call_many_pop(call, "min", "max", &arguments) || !sk_call_first_filled(call, &arguments, SK_TYPE_ZSET, &key, &set)) return;
-    uint64_t size = sk_collection_count(set), count = (uint64_t)arguments.wanted < size ? (uint64_t)arguments.wanted : size;
+    if (!sk_call_many_pop(call, "min", "max", &arguments) ||
+        !sk_call_first_filled(call, &arguments, SK_TYPE_ZSET, &key, &set))
+        return;
+    uint64_t size = sk_collection_count(set),
+             count = (uint64_t)arguments.wanted < size ? (uint64_t)arguments.wanted : size;
     if (!sk_collection_allows(call, count)) return;
     sk_reply_array(&call->reply, 2);
     sk_reply_bulk(&call->reply, key);

@@ -1,4 +1,5 @@
-// Sorted sets made of several: union, intersection and difference. Plain sets may be among them; their members have score 1.
+// Sorted sets made of several: union, intersection and difference. Plain sets may be among them; their members have
+// score 1.
 //
 // All are walked in order of places, so an entry's key is looked up in the others as it is.
 #include <math.h>
@@ -93,9 +94,11 @@ static bool parse_options(sk_command_call *call, joining *out)
         size_t left = call->argc - i - 1;
         if (weighted && left >= out->count && sk_slice_equal_nocase(option, "weights")) {
             for (size_t k = 0; k < out->count; k++) {
-                if (!sk_call_double(call, ++i, "ERR weight value is not a float", &out->sources[k].weight)) return false;
+                if (!sk_call_double(call, ++i, "ERR weight value is not a float", &out->sources[k].weight))
+                    return false;
             }
-        } else if (weighted && left && sk_slice_equal_nocase(option, "aggregate") && parse_aggregate(call->argv[i + 1], &out->aggregate)) {
+        } else if (weighted && left && sk_slice_equal_nocase(option, "aggregate") &&
+                   parse_aggregate(call->argv[i + 1], &out->aggregate)) {
             i++;
         } else if (!out->store && !out->count_only && sk_slice_equal_nocase(option, "withscores")) {
             out->scored = true;
@@ -117,7 +120,8 @@ static void sort_sources(joining *joining)
     for (size_t i = 1; i < joining->count; i++) {
         source one = joining->sources[i];
         size_t at = i;
-        for (; at > 0 && size_of(&joining->sources[at - 1]) > size_of(&one); at--) joining->sources[at] = joining->sources[at - 1];
+        for (; at > 0 && size_of(&joining->sources[at - 1]) > size_of(&one); at--)
+            joining->sources[at] = joining->sources[at - 1];
         joining->sources[at] = one;
     }
 }
@@ -162,7 +166,8 @@ static void add_source(sk_keyspace *keyspace, const joining *joining, const sour
     while (sk_tree_next(&cursor, &key, &value)) {
         if (joining->operation == UNION) {
             score = weighted(source, &value);
-            if (sk_zset_get(keyspace, result, sk_name_of(key), &before)) score = combine(joining->aggregate, before, score);
+            if (sk_zset_get(keyspace, result, sk_name_of(key), &before))
+                score = combine(joining->aggregate, before, score);
         } else if (!is_wanted(joining, key, &value, &score)) {
             continue;
         }

@@ -26,7 +26,8 @@ static bool parse_options(sk_command_call *call, range_request *out)
             i += 2;
         } else if (!out->back_fixed && sk_slice_equal_nocase(option, "rev")) {
             out->back = out->back_fixed = true;
-        } else if (!out->order_fixed && (sk_slice_equal_nocase(option, "bylex") || sk_slice_equal_nocase(option, "byscore"))) {
+        } else if (!out->order_fixed &&
+                   (sk_slice_equal_nocase(option, "bylex") || sk_slice_equal_nocase(option, "byscore"))) {
             out->order = sk_slice_equal_nocase(option, "bylex") ? SK_BY_NAME : SK_BY_SCORE;
             out->order_fixed = true;
         } else {
@@ -37,7 +38,8 @@ static bool parse_options(sk_command_call *call, range_request *out)
     const char *problem = NULL;
     if (out->limit != -1 && out->order == SK_BY_RANK)
         problem = "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX";
-    else if (out->scored && out->order == SK_BY_NAME) problem = "ERR syntax error, WITHSCORES not supported in combination with BYLEX";
+    else if (out->scored && out->order == SK_BY_NAME)
+        problem = "ERR syntax error, WITHSCORES not supported in combination with BYLEX";
     if (problem) sk_reply_error(&call->reply, problem);
     return !problem;
 }
@@ -53,7 +55,8 @@ static uint64_t limited(const range_request *request, uint64_t count, uint64_t *
     return given;
 }
 
-static void store_range(sk_command_call *call, const range_request *request, sk_branch *set, uint64_t from, uint64_t count)
+static void store_range(sk_command_call *call, const range_request *request, sk_branch *set, uint64_t from,
+                        uint64_t count)
 {
     sk_keyspace *keyspace = call->keyspace;
     if (!sk_collection_allows(call, count)) return;
@@ -74,7 +77,8 @@ static void range(sk_command_call *call, range_request request)
     uint64_t from;
     if (!parse_options(call, &request)) return;
     bool turned = request.back && request.order != SK_BY_RANK; // given as maximum, minimum
-    if (!sk_zset_parse_bounds(call, request.order, request.at + 1 + turned, request.at + 2 - turned, &request.bounds)) return;
+    if (!sk_zset_parse_bounds(call, request.order, request.at + 1 + turned, request.at + 2 - turned, &request.bounds))
+        return;
     if (sk_call_collection(call, call->argv[request.at], SK_TYPE_ZSET, &set) == SK_WRONG) return;
     uint64_t count = sk_zset_resolve(set, &request.bounds, request.back, &from);
     count = limited(&request, count, &from);

@@ -57,11 +57,13 @@ static void give_back_scratch(sk_keyspace *keyspace)
     sk_buffer_reset(&keyspace->expired_key, SCRATCH_KEPT_MAX);
 }
 
-static sk_machine_job *run(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes,
-                           uint32_t forbidden, sk_buffer *out)
+static sk_machine_job *run(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, uint32_t forbidden,
+                           sk_buffer *out)
 {
-    sk_command_call call = {
-        .keyspace = keyspace, .values = &sk_ordered_values, .context = context, .reply = {.out = out, .resp = context->resp}};
+    sk_command_call call = {.keyspace = keyspace,
+                            .values = &sk_ordered_values,
+                            .context = context,
+                            .reply = {.out = out, .resp = context->resp}};
     int argc = decode(keyspace, bytes);
     if (argc <= 0) {
         sk_reply_error(&call.reply, "ERR malformed command");
@@ -113,7 +115,8 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         own.reply_max = used < SK_TRANSACTION_REPLY_MAX ? SK_TRANSACTION_REPLY_MAX - used : 1;
         apply_one(keyspace, &own, command, out);
         if (!each) out->size = before;
-        else if (out->size == before) sk_reply_error(&reply, "ERR its reply is too large for a transaction: ask for it outside of one");
+        else if (out->size == before)
+            sk_reply_error(&reply, "ERR its reply is too large for a transaction: ask for it outside of one");
     }
     if (!each) sk_buffer_append_slice(out, transaction.reply);
 }
@@ -142,8 +145,7 @@ static void advance(sk_machine *machine, uint64_t clock_ms)
     sk_keyspace_remove_expired(keyspace, EXPIRED_PER_ADVANCE);
 }
 
-static sk_machine_job *query(sk_machine *machine, const sk_command_context *context, sk_slice command,
-                             sk_buffer *reply)
+static sk_machine_job *query(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
     sk_machine_job *job = run(keyspace, context, command, SK_COMMAND_WRITE, reply);

@@ -71,8 +71,7 @@ static void move_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t from, ui
         SK_ASSERT(was);
     }
     if (to) {
-        bool new =
-            sk_tree_put(&keyspace->expiries, sk_expiry_key(&keyspace->expiry_key, to, key), (sk_value){0});
+        bool new = sk_tree_put(&keyspace->expiries, sk_expiry_key(&keyspace->expiry_key, to, key), (sk_value){0});
         SK_ASSERT(new);
     }
     keyspace->content += hash_deadline(key, to) - hash_deadline(key, from);

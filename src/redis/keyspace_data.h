@@ -3,8 +3,8 @@
 //     keys      key -> string or branch       value.meta is the deadline (0: none), value.tag the type and how a string is to be shown
 //     expiries  deadline, key -> nothing      deadline in eight bytes, most significant first: the earliest is the first entry
 //
-// Invariants (sk_keyspace_check): expiries has exactly the keys with a deadline; content is the sum over all entries; every
-// tag is known. All of it, `changes` and the clock too, is a function of the applied entries.
+// Invariants (sk_keyspace_check): expiries has exactly the keys with a deadline; content is the sum over all entries;
+// every tag is known. All of it, `changes` and the clock too, is a function of the applied entries.
 #ifndef SK_REDIS_KEYSPACE_DATA_H
 #define SK_REDIS_KEYSPACE_DATA_H
 
@@ -13,7 +13,8 @@
 #include "redis/elements.h"
 #include "redis/keyspace.h"
 
-// A tag: the type in the low four bits, the form of a string in the others. The form only answers OBJECT ENCODING as Redis would.
+// A tag: the type in the low four bits, the form of a string in the others. The form only answers OBJECT ENCODING as
+// Redis would.
 enum sk_string_form {
     SK_FORM_AUTO = 0 << 4, // int when it is one, else by size: what SET leaves
     SK_FORM_TEXT = 1 << 4, // by size, never int: what INCRBYFLOAT leaves
@@ -28,25 +29,26 @@ struct sk_keyspace {
     sk_tree keys;
     sk_tree expiries;
     uint64_t clock_ms;
-    uint64_t changes; // keys added and keys removed since the beginning: SCAN's cursors count with it
-    uint64_t content; // sum of a hash of each entry, modulo 2^64
-    uint64_t collected; // logical bytes of all collections
-    sk_branch *changing;   // by the command that runs (collection.h); `content` and `collected` are without it meanwhile
+    uint64_t changes;    // keys added and keys removed since the beginning: SCAN's cursors count with it
+    uint64_t content;    // sum of a hash of each entry, modulo 2^64
+    uint64_t collected;  // logical bytes of all collections
+    sk_branch *changing; // by the command that runs (collection.h); `content` and `collected` are without it meanwhile
     sk_slice changing_key;
     enum sk_key_type changing_type;
-    sk_slice *argv;   // of the command that runs
+    sk_slice *argv; // of the command that runs
     size_t argv_capacity;
-    sk_buffer scratch;     // free for the command that runs
-    sk_buffer name_key;    // of a member or field
-    sk_buffer expiry_key;  // for expiries, and for the order of sorted sets
+    sk_buffer scratch;    // free for the command that runs
+    sk_buffer name_key;   // of a member or field
+    sk_buffer expiry_key; // for expiries, and for the order of sorted sets
     sk_buffer expired_key;
 };
 
 // A live key's value, borrowed until the next write. False: there is none, or its deadline is not after the clock.
 bool sk_keyspace_find(sk_keyspace *keyspace, sk_slice key, sk_value *out);
-bool sk_keyspace_look(const sk_keyspace *keyspace, sk_slice key, sk_value *out); // the same, not counted as a hit or miss
-// Inserts or replaces value, tag and deadline. `key` and `value.bytes` may be borrowed from the key space. A deadline that
-// is not after the clock removes the key.
+// the same, not counted as a hit or miss
+bool sk_keyspace_look(const sk_keyspace *keyspace, sk_slice key, sk_value *out);
+// Inserts or replaces value, tag and deadline. `key` and `value.bytes` may be borrowed from the key space. A deadline
+// that is not after the clock removes the key.
 void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value);
 // The deadline alone; 0: none. The key is live; a deadline that is not after the clock removes it.
 void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t deadline);
@@ -64,7 +66,7 @@ void sk_keyspace_remove_expired(sk_keyspace *keyspace, size_t budget);
 uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace);
 uint64_t sk_keyspace_expired_count(const sk_keyspace *keyspace); // there, but absent for every command
 uint64_t sk_keyspace_live_count(const sk_keyspace *keyspace);
-uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace); // logical
+uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace);               // logical
 uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value); // one entry's part of it
 // Would `more` bytes go beyond the space's bound?
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more);

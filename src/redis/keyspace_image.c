@@ -23,7 +23,7 @@ struct sk_machine_image {
     sk_tree keys; // a snapshot
     sk_tree_cursor cursor;
     uint64_t clock_ms, changes, content;
-    sk_slice value; // what is left of the entry under way
+    sk_slice value;                 // what is left of the entry under way
     const sk_collection_type *type; // of the collection under way; NULL: none
     const sk_branch *branch;
     uint32_t tree;
@@ -289,7 +289,8 @@ static int end_tree(sk_machine_restore *restore)
     sk_value value = sk_branch_value(branch);
     value.tag = collection->value.tag;
     value.meta = collection->value.meta;
-    bool good = (branch->tree[0].count || collection->type->stays) && add_entry(restore, sk_buffer_slice(&collection->key), &value);
+    bool good = (branch->tree[0].count || collection->type->stays) &&
+                add_entry(restore, sk_buffer_slice(&collection->key), &value);
     drop_unfinished(collection);
     return good ? TAKE_OK : TAKE_BAD;
 }
@@ -299,7 +300,8 @@ static int take_tree(sk_machine_restore *restore, sk_slice *bytes)
     unfinished *collection = &restore->collection;
     int got = sk_unpack(bytes, &collection->left);
     if (got != TAKE_OK) return got;
-    collection->builder = (collection->type->list ? sk_tree_builder_open_list : sk_tree_builder_open)(&restore->keyspace->garbage);
+    collection->builder =
+        (collection->type->list ? sk_tree_builder_open_list : sk_tree_builder_open)(&restore->keyspace->garbage);
     collection->last = 0;
     restore->stage = STAGE_ELEMENTS;
     return collection->left ? TAKE_OK : end_tree(restore);
@@ -367,16 +369,11 @@ static int take(sk_machine_restore *restore, sk_slice *bytes)
 {
     restore->pending_wanted = 0;
     switch (restore->stage) {
-    case STAGE_BEGIN:
-        return take_begin(restore, bytes);
-    case STAGE_ENTRIES:
-        return take_entry(restore, bytes);
-    case STAGE_TREE:
-        return take_tree(restore, bytes);
-    case STAGE_ELEMENTS:
-        return take_element(restore, bytes);
-    default:
-        return TAKE_BAD; // bytes behind the end
+    case STAGE_BEGIN: return take_begin(restore, bytes);
+    case STAGE_ENTRIES: return take_entry(restore, bytes);
+    case STAGE_TREE: return take_tree(restore, bytes);
+    case STAGE_ELEMENTS: return take_element(restore, bytes);
+    default: return TAKE_BAD; // bytes behind the end
     }
 }
 
@@ -396,10 +393,8 @@ int sk_keyspace_restore_add(sk_machine_restore *restore, sk_slice bytes)
         restore->stage = STAGE_BAD;
         return SK_ECORRUPT;
     }
-    if (buffered)
-        sk_buffer_consume(&restore->pending, restore->pending.size - rest.size);
-    else
-        sk_buffer_append_slice(&restore->pending, rest);
+    if (buffered) sk_buffer_consume(&restore->pending, restore->pending.size - rest.size);
+    else sk_buffer_append_slice(&restore->pending, rest);
     return 0;
 }
 

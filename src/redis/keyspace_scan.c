@@ -47,9 +47,7 @@ static uint64_t make_cursor(uint64_t index, uint64_t changes)
     unsigned width = 0;
     while (width < 3 && index >> index_bits[width]) width++;
     unsigned bits = index_bits[width];
-    return (low_bits(changes, CURSOR_BITS - WIDTH_BITS - bits) << bits | low_bits(index, bits))
-               << WIDTH_BITS |
-           width;
+    return (low_bits(changes, CURSOR_BITS - WIDTH_BITS - bits) << bits | low_bits(index, bits)) << WIDTH_BITS | width;
 }
 
 // The index of the cursor, and how many changes lie between it and now.
@@ -136,8 +134,7 @@ static bool is_expired(const sk_keyspace *keyspace, const sk_value *value)
     return value->meta && value->meta <= keyspace->clock_ms;
 }
 
-static bool wanted(const sk_keyspace *keyspace, const sk_scan *scan, sk_slice key, const sk_value *value,
-                   size_t *steps)
+static bool wanted(const sk_keyspace *keyspace, const sk_scan *scan, sk_slice key, const sk_value *value, size_t *steps)
 {
     if (is_expired(keyspace, value)) return false;
     if (scan->has_type && !sk_slice_equal_nocase(scan->type, sk_collection_types[value->tag & SK_TYPE_MASK].name))
@@ -239,8 +236,8 @@ static void keys_close(sk_listing *listing)
 
 static const sk_listing_ops keys_ops = {.find = keys_find, .head = keys_head, .close = keys_close};
 
-sk_machine_job *sk_keys_job_open(const sk_command_call *call, sk_machine *machine, sk_tree *keys, size_t skip, bool tagged,
-                                 uint64_t clock_ms)
+sk_machine_job *sk_keys_job_open(const sk_command_call *call, sk_machine *machine, sk_tree *keys, size_t skip,
+                                 bool tagged, uint64_t clock_ms)
 {
     keys_job *job = sk_alloc_zeroed(sizeof *job);
     sk_slice pattern = call->argv[1];

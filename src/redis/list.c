@@ -5,7 +5,8 @@
 
 // ---- Content ----
 
-// What a neighbour is told by: its size and first bytes, so that a small element beside a large one costs little. Never 0, which is "none".
+// What a neighbour is told by: its size and first bytes, so that a small element beside a large one costs little. Never
+// 0, which is "none".
 static uint64_t brief_of(sk_slice element)
 {
     enum { BRIEF_SIZE = 32 };

@@ -1,6 +1,7 @@
 // Lists: one tree without keys, whose entries are found by their index, at both ends and in between.
 //
-// `content` is a sum over the elements and over each pair of neighbours, so it knows their order, and a change costs no more than its neighbours.
+// `content` is a sum over the elements and over each pair of neighbours, so it knows their order, and a change costs no
+// more than its neighbours.
 #ifndef SK_REDIS_LIST_H
 #define SK_REDIS_LIST_H
 

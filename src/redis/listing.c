@@ -31,7 +31,8 @@ static void close_listing(sk_machine_job *job)
 
 static const sk_machine_job_ops job_ops = {.run = run, .close = close_listing};
 
-sk_machine_job *sk_listing_begin(sk_listing *listing, const sk_listing_ops *ops, const sk_command_call *call, sk_machine *machine)
+sk_machine_job *sk_listing_begin(sk_listing *listing, const sk_listing_ops *ops, const sk_command_call *call,
+                                 sk_machine *machine)
 {
     listing->job.ops = &job_ops;
     listing->ops = ops;

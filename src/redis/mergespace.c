@@ -5,7 +5,13 @@
 #include "base/error.h"
 #include "base/hash.h"
 
-enum { ARGUMENTS_MIN = 64, ARGUMENTS_KEPT_MAX = 4096, SCRATCH_KEPT_MAX = 64 * 1024, CLEARED_PER_CALL = 256, SLICE_BUDGET = 4096 };
+enum {
+    ARGUMENTS_MIN = 64,
+    ARGUMENTS_KEPT_MAX = 4096,
+    SCRATCH_KEPT_MAX = 64 * 1024,
+    CLEARED_PER_CALL = 256,
+    SLICE_BUDGET = 4096
+};
 
 static const sk_mergespace *mergespace_of_const(const sk_machine *machine)
 {
@@ -44,16 +50,19 @@ static void reply_failure(sk_mergespace *space, sk_reply *reply, size_t before)
 {
     reply->out->size = before;
     sk_reply_errorf(reply,
-                    "ERR the values that were written apart here could not be made one: %.*s. SIBLINGS key [field] shows them, a write "
+                    "ERR the values that were written apart here could not be made one: %.*s. SIBLINGS key [field] "
+                    "shows them, a write "
                     "replaces them",
                     (int)space->failure.size, (const char *)space->failure.data);
 }
 
 void sk_merge_refuse(sk_command_call *call, const char *what)
 {
-    sk_reply_errorf(&call->reply,
-                    "ERR %s needs one order of all changes, which a space that always takes writes does not have; use it in a "
-                    "space of PROTOCOL raft", what);
+    sk_reply_errorf(
+        &call->reply,
+        "ERR %s needs one order of all changes, which a space that always takes writes does not have; use it in a "
+        "space of PROTOCOL raft",
+        what);
 }
 
 void sk_merge_none(sk_command_call *call)
@@ -69,7 +78,8 @@ void sk_merge_none(sk_command_call *call)
     sk_merge_refuse(call, what);
 }
 
-static sk_machine_job *run(sk_mergespace *space, const sk_command_context *context, sk_slice bytes, bool may_write, sk_buffer *out)
+static sk_machine_job *run(sk_mergespace *space, const sk_command_context *context, sk_slice bytes, bool may_write,
+                           sk_buffer *out)
 {
     sk_command_call call = {.mergespace = space,
                             .values = &sk_merge_values,
@@ -144,9 +154,7 @@ static void prefetch(sk_machine *machine, const sk_slice *commands, size_t count
     sk_mergeable_prefetch(&sk_mergespace_of(machine)->state, keys, keys_count);
 }
 
-static void advance(sk_machine *machine, uint64_t clock_ms)
-{
-}
+static void advance(sk_machine *machine, uint64_t clock_ms) {}
 
 static uint64_t next_deadline(const sk_machine *machine)
 {

@@ -1,4 +1,5 @@
-// What a register shows that concurrent writes left with several values, and SIBLINGS, which shows the values themselves.
+// What a register shows that concurrent writes left with several values, and SIBLINGS, which shows the values
+// themselves.
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -87,7 +88,8 @@ static bool resolve(sk_mergespace *space)
         return false;
     }
     if (space->options.conflict == SK_CONFLICT_MERGE) return merge_lines(space);
-    return sk_rule_run(space->options.rule, space->values.list, space->values.count, &space->conflict_steps, &space->resolved);
+    return sk_rule_run(space->options.rule, space->values.list, space->values.count, &space->conflict_steps,
+                       &space->resolved);
 }
 
 // NULL: there is none. *failed: there are several, and no one value of them.
@@ -181,8 +183,8 @@ static void reply_of_field(sk_command_call *call, sk_slice field)
     if (there) reply_scalar(call, &space->scalar);
 }
 
-// SIBLINGS key [field]. For each thing the key holds, what is shown first coming first: its kind and its value, or how much there is of
-// it; for a register also the stamp's wall time and the node that wrote it.
+// SIBLINGS key [field]. For each thing the key holds, what is shown first coming first: its kind and its value, or how
+// much there is of it; for a register also the stamp's wall time and the node that wrote it.
 void sk_merge_siblings(sk_command_call *call)
 {
     sk_mergespace *space = call->mergespace;
@@ -216,5 +218,6 @@ void sk_merge_siblings(sk_command_call *call)
 // An ordered key has one value and no siblings.
 void sk_run_siblings(sk_command_call *call)
 {
-    sk_reply_error(&call->reply, "ERR SIBLINGS is for spaces of PROTOCOL crdt or causal: keys of this one have one value");
+    sk_reply_error(&call->reply,
+                   "ERR SIBLINGS is for spaces of PROTOCOL crdt or causal: keys of this one have one value");
 }

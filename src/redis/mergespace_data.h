@@ -20,16 +20,16 @@ struct sk_mergespace {
     sk_machine machine; // first
     sk_mergespace_options options;
     sk_mergeable state;
-    sk_writer writer;   // of the command that runs
+    sk_writer writer; // of the command that runs
     sk_slice *argv;
     size_t argv_capacity;
-    sk_head head;       // scratch, all below
+    sk_head head; // scratch, all below
     sk_scalar scalar;
     sk_buffer text, total, more;
-    sk_buffer rule;     // the text that options.rule is
+    sk_buffer rule; // the text that options.rule is
     sk_slices values, lines;
-    sk_buffer resolved; // what a conflict was made
-    sk_buffer failure;  // why the command that runs fails, whatever it has replied
+    sk_buffer resolved;      // what a conflict was made
+    sk_buffer failure;       // why the command that runs fails, whatever it has replied
     uint64_t conflict_steps; // of the command that runs
 };
 
@@ -54,15 +54,16 @@ enum sk_found sk_merge_string(sk_command_call *call, sk_slice key, sk_slice *out
 
 // ---- mergespace_conflict.c ----
 
-// A register and a counter as the one value they are shown as; something is there. Appends. False: the space's rule gives none; nothing is
-// appended, and the command is answered with that in the end. It must not change anything then.
+// A register and a counter as the one value they are shown as; something is there. Appends. False: the space's rule
+// gives none; nothing is appended, and the command is answered with that in the end. It must not change anything then.
 bool sk_merge_show(sk_mergespace *space, const sk_scalar *scalar, sk_buffer *out);
 
 // A decimal text without exponent, as sk_decimal_add writes it. False: beyond 64 bits of whole.
 bool sk_merge_parse_total(sk_slice text, sk_total *out);
 void sk_merge_format_total(sk_total total, sk_buffer *out);
 // What `shown` (empty: 0) and `more` add up to, and `more` as an amount.
-enum sk_values_sum sk_merge_sum(sk_mergespace *space, sk_slice shown, sk_slice more, bool whole, sk_buffer *sum, sk_total *amount);
+enum sk_values_sum sk_merge_sum(sk_mergespace *space, sk_slice shown, sk_slice more, bool whole, sk_buffer *sum,
+                                sk_total *amount);
 
 // What needs one order of all changes is refused with the reason.
 void sk_merge_refuse(sk_command_call *call, const char *what);

@@ -9,10 +9,11 @@ static void refuse_options(sk_command_call *call)
     static const char *const conditions[] = {"nx", "xx", "gt", "lt"};
     for (size_t i = 3; i < call->argc; i++) {
         bool known = false;
-        for (size_t j = 0; j < sizeof conditions / sizeof *conditions; j++) known = known || sk_slice_equal_nocase(call->argv[i], conditions[j]);
+        for (size_t j = 0; j < sizeof conditions / sizeof *conditions; j++)
+            known = known || sk_slice_equal_nocase(call->argv[i], conditions[j]);
         if (known) continue;
-        sk_reply_errorf(&call->reply, "ERR Unsupported option %.*s", (int)(call->argv[i].size < 128 ? call->argv[i].size : 128),
-                        (const char *)call->argv[i].data);
+        sk_reply_errorf(&call->reply, "ERR Unsupported option %.*s",
+                        (int)(call->argv[i].size < 128 ? call->argv[i].size : 128), (const char *)call->argv[i].data);
         return;
     }
     sk_merge_refuse(call, "a condition on a deadline (NX, XX, GT, LT)");

@@ -27,7 +27,8 @@ void sk_merge_del(sk_command_call *call)
     for (size_t i = 1; i < call->argc; i++) {
         sk_value value;
         bool there = sk_merge_find(call, call->argv[i], &value) != SK_SHOWN_NOTHING;
-        if (there) sk_change_clear(&call->mergespace->writer, call->argv[i]); // else it is nothing, or its deadline's to clear
+        // else it is nothing, or its deadline's to clear
+        if (there) sk_change_clear(&call->mergespace->writer, call->argv[i]);
         count += there;
     }
     sk_reply_integer(&call->reply, count);
@@ -73,7 +74,8 @@ void sk_merge_flush(sk_command_call *call)
 void sk_merge_keys(sk_command_call *call)
 {
     sk_mergeable *state = &call->mergespace->state;
-    call->job = sk_keys_job_open(call, &call->mergespace->machine, &state->keys, SK_PLACE_SIZE, true, sk_merge_wall_ms(call));
+    call->job =
+        sk_keys_job_open(call, &call->mergespace->machine, &state->keys, SK_PLACE_SIZE, true, sk_merge_wall_ms(call));
 }
 
 void sk_merge_randomkey(sk_command_call *call)

@@ -38,7 +38,8 @@ bool sk_merge_parse_total(sk_slice text, sk_total *out)
     return at == text.size;
 }
 
-enum sk_values_sum sk_merge_sum(sk_mergespace *space, sk_slice shown, sk_slice more, bool whole, sk_buffer *sum, sk_total *amount)
+enum sk_values_sum sk_merge_sum(sk_mergespace *space, sk_slice shown, sk_slice more, bool whole, sk_buffer *sum,
+                                sk_total *amount)
 {
     enum sk_values_sum result = sk_values_add(shown.size ? shown : sk_slice_text("0"), more, whole, sum);
     if (result != SK_VALUES_OK) return result;

@@ -2,8 +2,9 @@
 #include "redis/mergespace_data.h"
 #include "redis/number.h"
 
-enum { EMBEDDED_SIZE_MAX = 44, SHARED_INTEGER_MAX = 9999 };                // of strings
-enum { PACKED_SIZE_MAX = 64, PACKED_FIELDS_MAX = 512, PACKED_MEMBERS_MAX = 128, INTEGERS_MAX = 512 }; // of maps and sets
+enum { EMBEDDED_SIZE_MAX = 44, SHARED_INTEGER_MAX = 9999 }; // of strings
+// of maps and sets
+enum { PACKED_SIZE_MAX = 64, PACKED_FIELDS_MAX = 512, PACKED_MEMBERS_MAX = 128, INTEGERS_MAX = 512 };
 
 static enum sk_shown find_object(sk_command_call *call)
 {
@@ -45,8 +46,9 @@ void sk_merge_object_encoding(sk_command_call *call)
     enum sk_shown shown = find_object(call);
     if (shown == SK_SHOWN_NOTHING) return;
     if (shown == SK_SHOWN_STRING) sk_merge_string(call, call->argv[2], &text);
-    sk_reply_text(&call->reply, shown == SK_SHOWN_STRING ? string_encoding(text)
-                                                         : values_encoding(call, shown == SK_SHOWN_SET ? SK_VALUES_SET : SK_VALUES_MAP));
+    sk_reply_text(&call->reply, shown == SK_SHOWN_STRING
+                                    ? string_encoding(text)
+                                    : values_encoding(call, shown == SK_SHOWN_SET ? SK_VALUES_SET : SK_VALUES_MAP));
 }
 
 void sk_merge_object_refcount(sk_command_call *call)
@@ -55,8 +57,8 @@ void sk_merge_object_refcount(sk_command_call *call)
     int64_t number;
     enum sk_shown shown = find_object(call);
     if (shown == SK_SHOWN_NOTHING) return;
-    bool shared = shown == SK_SHOWN_STRING && sk_merge_string(call, call->argv[2], &text) == SK_FOUND && sk_number_parse(text, &number) &&
-                  number >= 0 && number <= SHARED_INTEGER_MAX;
+    bool shared = shown == SK_SHOWN_STRING && sk_merge_string(call, call->argv[2], &text) == SK_FOUND &&
+                  sk_number_parse(text, &number) && number >= 0 && number <= SHARED_INTEGER_MAX;
     sk_reply_integer(&call->reply, shared ? INT32_MAX : 1);
 }
 
@@ -81,7 +83,8 @@ static uint64_t parts_bytes(sk_command_call *call, enum sk_slot slot, uint64_t c
     sk_value part;
     uint64_t looked = 0, bytes = 0;
     sk_part_seek(&cursor, &call->mergespace->state, call->argv[2], slot, 0);
-    for (; looked < samples && sk_part_next(&cursor, &name, &part); looked++) bytes += call->argv[2].size + name.size + part.bytes.size + PART_OVERHEAD;
+    for (; looked < samples && sk_part_next(&cursor, &name, &part); looked++)
+        bytes += call->argv[2].size + name.size + part.bytes.size + PART_OVERHEAD;
     sk_part_deinit(&cursor);
     call->steps += looked * SK_WORK_STEPS / 4;
     return looked ? bytes * count / looked : 0;

@@ -56,7 +56,8 @@ static bool remove_name(sk_command_call *call, sk_slice key, enum sk_values_type
     return sk_change_remove_field(writer, key, name);
 }
 
-static enum sk_values_sum count(sk_command_call *call, sk_slice key, sk_slice field, sk_slice more, bool whole, sk_buffer *sum)
+static enum sk_values_sum count(sk_command_call *call, sk_slice key, sk_slice field, sk_slice more, bool whole,
+                                sk_buffer *sum)
 {
     sk_mergespace *space = call->mergespace;
     sk_slice shown;
@@ -74,14 +75,16 @@ static enum sk_values_sum count(sk_command_call *call, sk_slice key, sk_slice fi
     return sk_change_count_field(&space->writer, key, field, amount) ? SK_VALUES_OK : SK_VALUES_OVERFLOW;
 }
 
-static void seek(sk_values_cursor *cursor, sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t place)
+static void seek(sk_values_cursor *cursor, sk_command_call *call, sk_slice key, enum sk_values_type type,
+                 uint64_t place)
 {
     cursor->call = call;
     cursor->type = type;
     sk_part_seek(&cursor->part, &call->mergespace->state, key, slot_of(type), place);
 }
 
-static void seek_at(sk_values_cursor *cursor, sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t index)
+static void seek_at(sk_values_cursor *cursor, sk_command_call *call, sk_slice key, enum sk_values_type type,
+                    uint64_t index)
 {
     cursor->call = call;
     cursor->type = type;
@@ -161,10 +164,12 @@ static void parts_close(sk_listing *listing)
 
 static const sk_listing_ops parts_ops = {.find = parts_find, .head = parts_head, .close = parts_close};
 
-static sk_machine_job *list(sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t count, bool names, bool values)
+static sk_machine_job *list(sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t count, bool names,
+                            bool values)
 {
     sk_mergespace *space = call->mergespace;
-    // What a rule makes of values may fail, and then the whole command does: such maps have a bound of their own (SK_CONFLICT_STEPS_MAX).
+    // What a rule makes of values may fail, and then the whole command does: such maps have a bound of their own
+    // (SK_CONFLICT_STEPS_MAX).
     if (values && space->options.conflict != SK_CONFLICT_LAST_WRITER) return NULL;
     parts_job *job = sk_alloc_zeroed(sizeof *job);
     job->space = space;

@@ -1,6 +1,7 @@
 // One request of a client: what it asks for, by the row of its command, and with which arguments.
 //
-// It travels (in the log, between nodes, while it waits) as the bytes of its arguments. Whoever needs more than those reads it back, once.
+// It travels (in the log, between nodes, while it waits) as the bytes of its arguments. Whoever needs more than those
+// reads it back, once.
 #ifndef SK_REDIS_REQUEST_H
 #define SK_REDIS_REQUEST_H
 
@@ -24,7 +25,7 @@ enum { SK_REQUEST_FEW = 64 };
 
 typedef struct sk_request_read {
     sk_request request;
-    sk_slice *argv;                // may be changed
+    sk_slice *argv;               // may be changed
     sk_slice few[SK_REQUEST_FEW]; // most have no more arguments
 } sk_request_read;
 

@@ -123,10 +123,8 @@ void sk_reply_double(sk_reply *reply, double value)
 {
     char text[SK_DOUBLE_SIZE_MAX];
     sk_double_format(text, value);
-    if (reply->resp < 3)
-        sk_reply_text(reply, text);
-    else
-        append_line(reply, ',', text);
+    if (reply->resp < 3) sk_reply_text(reply, text);
+    else append_line(reply, ',', text);
 }
 
 void sk_reply_array(sk_reply *reply, size_t count)
@@ -136,10 +134,8 @@ void sk_reply_array(sk_reply *reply, size_t count)
 
 void sk_reply_map(sk_reply *reply, size_t pairs)
 {
-    if (reply->resp < 3)
-        append_header(reply, '*', (int64_t)pairs * 2);
-    else
-        append_header(reply, '%', (int64_t)pairs);
+    if (reply->resp < 3) append_header(reply, '*', (int64_t)pairs * 2);
+    else append_header(reply, '%', (int64_t)pairs);
 }
 
 void sk_reply_set(sk_reply *reply, size_t count)

@@ -86,18 +86,12 @@ static int hex_digit(uint8_t c)
 static uint8_t escaped(uint8_t c)
 {
     switch (c) {
-    case 'n':
-        return '\n';
-    case 'r':
-        return '\r';
-    case 't':
-        return '\t';
-    case 'b':
-        return '\b';
-    case 'a':
-        return '\a';
-    default:
-        return c;
+    case 'n': return '\n';
+    case 'r': return '\r';
+    case 't': return '\t';
+    case 'b': return '\b';
+    case 'a': return '\a';
+    default: return c;
     }
 }
 
@@ -206,10 +200,8 @@ static sk_resp_verdict fail_type(sk_resp_parser *parser, uint8_t got)
 {
     char *text = parser->error_text;
     size_t size = sizeof parser->error_text;
-    if (got >= ' ' && got < 0x7f)
-        snprintf(text, size, "ERR Protocol error: expected '$', got '%c'", got);
-    else
-        snprintf(text, size, "ERR Protocol error: expected '$', got '\\x%02x'", got);
+    if (got >= ' ' && got < 0x7f) snprintf(text, size, "ERR Protocol error: expected '$', got '%c'", got);
+    else snprintf(text, size, "ERR Protocol error: expected '$', got '\\x%02x'", got);
     return fail(parser, parser->error_text);
 }
 
@@ -288,15 +280,11 @@ sk_resp_verdict sk_resp_parse(sk_resp_parser *parser, sk_slice input, size_t *us
         start(parser, input.data[0]);
     }
     switch (parser->state) {
-    case STATE_INLINE:
-        return parse_inline(parser, input, used);
-    case STATE_COUNT:
-        return parse_count(parser, input, used);
+    case STATE_INLINE: return parse_inline(parser, input, used);
+    case STATE_COUNT: return parse_count(parser, input, used);
     case STATE_HEADER:
-    case STATE_BYTES:
-        return parse_arguments(parser, input, used);
-    default:
-        return SK_RESP_ERROR;
+    case STATE_BYTES: return parse_arguments(parser, input, used);
+    default: return SK_RESP_ERROR;
     }
 }
 

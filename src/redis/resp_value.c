@@ -142,32 +142,22 @@ static int read_value(reader *r, uint8_t *type, sk_resp_value *out, uint64_t *le
     if (r->at == r->input.size) return READ_MORE;
     *type = r->input.data[r->at++];
     switch (*type) {
-    case '+':
-        return read_text(r, SK_RESP_SIMPLE, out);
-    case '-':
-        return read_text(r, SK_RESP_FAILURE, out);
-    case '(':
-        return read_text(r, SK_RESP_BIG_NUMBER, out);
-    case ':':
-        return read_integer(r, out);
-    case ',':
-        return read_double(r, out);
-    case '#':
-        return read_bool(r, out);
-    case '_':
-        return read_null(r, out);
+    case '+': return read_text(r, SK_RESP_SIMPLE, out);
+    case '-': return read_text(r, SK_RESP_FAILURE, out);
+    case '(': return read_text(r, SK_RESP_BIG_NUMBER, out);
+    case ':': return read_integer(r, out);
+    case ',': return read_double(r, out);
+    case '#': return read_bool(r, out);
+    case '_': return read_null(r, out);
     case '$':
     case '!':
-    case '=':
-        return read_bulk(r, *type, out);
+    case '=': return read_bulk(r, *type, out);
     case '*':
     case '~':
     case '>':
     case '%':
-    case '|':
-        return read_aggregate(r, *type, out, left);
-    default:
-        return SK_EPROTOCOL;
+    case '|': return read_aggregate(r, *type, out, left);
+    default: return SK_EPROTOCOL;
     }
 }
 

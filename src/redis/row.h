@@ -24,18 +24,19 @@
 #define UPDATE  SK_KEY_UPDATE
 #define DELETE  SK_KEY_DELETE
 
-#define BRACES(...)                 {__VA_ARGS__}
-#define NO_KEYS                     BRACES({0})
-#define KEY(use_)                   BRACES({.first = 1, .last = 1, .step = 1, .use = use_})
-#define SECOND_KEY(use_)            BRACES({.first = 2, .last = 2, .step = 1, .use = use_})
-#define KEYS(use_)                  BRACES({.first = 1, .last = -1, .step = 1, .use = use_})
-#define KEYS_AND_VALUES(use_)       BRACES({.first = 1, .last = -1, .step = 2, .use = use_})
+#define BRACES(...)                  {__VA_ARGS__}
+#define NO_KEYS                      BRACES({0})
+#define KEY(use_)                    BRACES({.first = 1, .last = 1, .step = 1, .use = use_})
+#define SECOND_KEY(use_)             BRACES({.first = 2, .last = 2, .step = 1, .use = use_})
+#define KEYS(use_)                   BRACES({.first = 1, .last = -1, .step = 1, .use = use_})
+#define KEYS_AND_VALUES(use_)        BRACES({.first = 1, .last = -1, .step = 2, .use = use_})
 #define COUNTED_KEYS(counted_, use_) BRACES({.first = counted_ + 1, .step = 1, .counted = counted_, .use = use_})
-#define KEY_AND_COUNTED(first_, counted_, use_)                                                                                  \
-    BRACES({.first = 1, .last = 1, .step = 1, .use = first_}, {.first = counted_ + 1, .step = 1, .counted = counted_, .use = use_})
-#define KEY_AND_MORE(first_, others_)                                                                                            \
+#define KEY_AND_COUNTED(first_, counted_, use_)               \
+    BRACES({.first = 1, .last = 1, .step = 1, .use = first_}, \
+           {.first = counted_ + 1, .step = 1, .counted = counted_, .use = use_})
+#define KEY_AND_MORE(first_, others_) \
     BRACES({.first = 1, .last = 1, .step = 1, .use = first_}, {.first = 2, .last = -1, .step = 1, .use = others_})
-#define TWO_KEYS(first_, second_)                                                                                                \
+#define TWO_KEYS(first_, second_) \
     BRACES({.first = 1, .last = 1, .step = 1, .use = first_}, {.first = 2, .last = 2, .step = 1, .use = second_})
 
 #endif

@@ -97,14 +97,15 @@ static void push_values(lua_State *lua, const evaluation *run)
 static int evaluate(lua_State *lua)
 {
     evaluation *run = evaluation_of(lua);
-    if (luaL_loadbufferx(lua, (const char *)run->text.data, run->text.size, "=rule", "t") != LUA_OK) return lua_error(lua);
+    if (luaL_loadbufferx(lua, (const char *)run->text.data, run->text.size, "=rule", "t") != LUA_OK)
+        return lua_error(lua);
     lua_createtable(lua, 0, 16);
     sk_rule_library(lua);
     run->base = run->held;
     push_values(lua, run);
     lua_pushvalue(lua, -1);
     lua_setfield(lua, 2, "s");
-    lua_insert(lua, 1);         // values, chunk, its globals
+    lua_insert(lua, 1); // values, chunk, its globals
     lua_setupvalue(lua, 2, 1);
     lua_sethook(lua, on_count, LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
     lua_call(lua, 0, 1);
@@ -124,7 +125,8 @@ static int evaluate(lua_State *lua)
 static void tell_failure(lua_State *lua, const evaluation *run, int status)
 {
     if (status == LUA_ERRMEM) {
-        if (run->full) sk_buffer_printf(run->out, "rule: it takes more than %d bytes of memory", (int)SK_RULE_MEMORY_MAX);
+        if (run->full)
+            sk_buffer_printf(run->out, "rule: it takes more than %d bytes of memory", (int)SK_RULE_MEMORY_MAX);
         else sk_buffer_append_text(run->out, no_memory);
         return;
     }
@@ -153,7 +155,8 @@ bool sk_rule_run(sk_slice text, const sk_slice *values, size_t count, uint64_t *
         if (!good) tell_failure(lua, &run, status);
         lua_close(lua);
     } else if (power) {
-        sk_buffer_append_text(out, "rule: '^' is refused, as pow() is not the same everywhere: multiply; in a text write \\94");
+        sk_buffer_append_text(
+            out, "rule: '^' is refused, as pow() is not the same everywhere: multiply; in a text write \\94");
     } else {
         sk_buffer_append_text(out, no_memory);
     }
@@ -165,7 +168,8 @@ bool sk_rule_run(sk_slice text, const sk_slice *values, size_t count, uint64_t *
 
 bool sk_rule_check(sk_slice text, sk_buffer *why)
 {
-    static const char *const samples[][2] = {{"1", "2"}, {"a", "b"}, {"[1,2]", "[2,3]"}, {"{\"a\":1}", "{\"b\":2}"}, {"a,b", "b,c"}};
+    static const char *const samples[][2] = {
+        {"1", "2"}, {"a", "b"}, {"[1,2]", "[2,3]"}, {"{\"a\":1}", "{\"b\":2}"}, {"a,b", "b,c"}};
     if (!text.size || text.size > SK_RULE_SIZE_MAX) {
         sk_buffer_printf(why, "a rule has 1 to %d bytes", (int)SK_RULE_SIZE_MAX);
         return false;

@@ -200,7 +200,8 @@ static int run_pairs(lua_State *lua)
     for (lua_pushnil(lua); lua_next(lua, 1); lua_pop(lua, 1)) {
         int type = lua_type(lua, -2);
         if (type != LUA_TNUMBER && type != LUA_TSTRING)
-            return luaL_error(lua, "pairs goes through keys that are numbers or strings, not a %s", lua_typename(lua, type));
+            return luaL_error(lua, "pairs goes through keys that are numbers or strings, not a %s",
+                              lua_typename(lua, type));
         sk_rule_charge(lua, 4);
         lua_pushvalue(lua, -2);
         lua_rawseti(lua, 2, ++count);
@@ -312,7 +313,8 @@ static int run_rep(lua_State *lua)
 // Where `what` begins in `text` from an index on; SIZE_MAX: nowhere. memmem's time grows with the sum of both sizes.
 static size_t find(lua_State *lua, sk_slice text, size_t from, sk_slice what)
 {
-    const uint8_t *found = what.size ? memmem(text.data + from, text.size - from, what.data, what.size) : text.data + from;
+    const uint8_t *found =
+        what.size ? memmem(text.data + from, text.size - from, what.data, what.size) : text.data + from;
     size_t at = found ? (size_t)(found - text.data) : SIZE_MAX;
     sk_rule_charge(lua, ((found ? at : text.size) - from + what.size) / MADE_PER_STEP);
     return at;
@@ -375,7 +377,8 @@ static int run_concat(lua_State *lua)
     for (lua_Integer i = first; i <= last; i++) {
         int type = lua_rawgeti(lua, 1, i);
         if (type != LUA_TSTRING && type != LUA_TNUMBER)
-            return luaL_error(lua, "concat takes strings and numbers, not a %s (at %I)", lua_typename(lua, type), (LUAI_UACINT)i);
+            return luaL_error(lua, "concat takes strings and numbers, not a %s (at %I)", lua_typename(lua, type),
+                              (LUAI_UACINT)i);
         sk_rule_charge(lua, 2 + lua_rawlen(lua, -1) / COMPARED_PER_STEP);
         luaL_addvalue(&buffer);
         if (i == last) break; // it may be the greatest
@@ -426,7 +429,8 @@ static int run_unpack(lua_State *lua)
     lua_Integer first = luaL_optinteger(lua, 2, 1);
     last = luaL_optinteger(lua, 3, last);
     if (first > last) return 0;
-    if ((uint64_t)last - (uint64_t)first >= UNPACKED_MAX) return luaL_error(lua, "unpack gives at most %d", (int)UNPACKED_MAX);
+    if ((uint64_t)last - (uint64_t)first >= UNPACKED_MAX)
+        return luaL_error(lua, "unpack gives at most %d", (int)UNPACKED_MAX);
     int count = (int)(last - first) + 1;
     luaL_checkstack(lua, count, NULL);
     for (int i = 0; i < count; i++) lua_rawgeti(lua, 1, first + i);

@@ -1,4 +1,5 @@
-// What a rule can use (rule.h): of Lua's library what is pure, the same everywhere, and bounded by what it is given. For rule.c only.
+// What a rule can use (rule.h): of Lua's library what is pure, the same everywhere, and bounded by what it is given.
+// For rule.c only.
 //
 //   globals  assert error ipairs pairs tonumber tostring type      pairs goes through numbers, then strings, ascending; other keys
 //                                                                  are an error. tostring gives no addresses, tonumber takes no base
@@ -7,9 +8,9 @@
 //   table    concat insert remove sort unpack                      sort is stable; unpack gives at most 200
 //   math     abs ceil floor huge max maxinteger min mininteger tointeger type
 //
-// Left out: what reads the world (os, io, require, print), runs text (load), keeps or watches state (metatables, coroutines, debug,
-// collectgarbage, pcall, which would catch the limits), patterns (their time may grow exponentially, inside C), what hashes or addresses
-// order or show (next, string.format), chance, and what libm rounds as it likes.
+// Left out: what reads the world (os, io, require, print), runs text (load), keeps or watches state (metatables,
+// coroutines, debug, collectgarbage, pcall, which would catch the limits), patterns (their time may grow exponentially,
+// inside C), what hashes or addresses order or show (next, string.format), chance, and what libm rounds as it likes.
 #ifndef SK_REDIS_RULE_LIBRARY_H
 #define SK_REDIS_RULE_LIBRARY_H
 

@@ -13,8 +13,8 @@ typedef struct sk_scan {
     bool has_pattern, has_type;
 } sk_scan;
 
-// Cursor at argv[index], then COUNT, MATCH and, for SCAN, TYPE. False: the error has been replied. Of a value, Redis looks at the cursor first, then at
-// the key, then at the options.
+// Cursor at argv[index], then COUNT, MATCH and, for SCAN, TYPE. False: the error has been replied. Of a value, Redis
+// looks at the cursor first, then at the key, then at the options.
 bool sk_scan_parse(sk_command_call *call, size_t index, bool of_space, sk_scan *out);
 bool sk_scan_parse_cursor(sk_command_call *call, size_t index, sk_scan *out);
 bool sk_scan_parse_options(sk_command_call *call, size_t index, bool of_space, sk_scan *out); // from argv[index] on
@@ -22,9 +22,9 @@ enum { SK_SCAN_STEPS_MAX = 1 << 20 }; // what the patterns and the names of one 
 enum { SK_SCAN_UNIT = 4 };            // entries passed in one unit of work
 bool sk_scan_matches(const sk_scan *scan, sk_slice name, size_t *steps); // adds what it cost
 
-// KEYS: a job over the keys as they are now. `skip`: bytes before the key in an entry; tagged: entries with tag 0 are none; an entry
-// whose meta is not after clock_ms has expired. The pattern and the bound of the reply are the call's.
-sk_machine_job *sk_keys_job_open(const sk_command_call *call, sk_machine *machine, sk_tree *keys, size_t skip, bool tagged,
-                                 uint64_t clock_ms);
+// KEYS: a job over the keys as they are now. `skip`: bytes before the key in an entry; tagged: entries with tag 0 are
+// none; an entry whose meta is not after clock_ms has expired. The pattern and the bound of the reply are the call's.
+sk_machine_job *sk_keys_job_open(const sk_command_call *call, sk_machine *machine, sk_tree *keys, size_t skip,
+                                 bool tagged, uint64_t clock_ms);
 
 #endif

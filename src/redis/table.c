@@ -5,15 +5,15 @@
 #include "redis/name_hash.h"
 #include "redis/row.h"
 
-#define COMMAND(name_, arity_, flags_, keys_, family_, ordered_, merged_, since_, summary_)                                     \
-    {.name = name_,                                                                                                              \
-     .arity = arity_,                                                                                                            \
-     .flags = flags_,                                                                                                            \
-     .keys = keys_,                                                                                                              \
-     .family = family_,                                                                                                          \
-     .run = ordered_,                                                                                                            \
-     .merge = merged_,                                                                                                           \
-     .since = since_,                                                                                                            \
+#define COMMAND(name_, arity_, flags_, keys_, family_, ordered_, merged_, since_, summary_) \
+    {.name = name_,                                                                         \
+     .arity = arity_,                                                                       \
+     .flags = flags_,                                                                       \
+     .keys = keys_,                                                                         \
+     .family = family_,                                                                     \
+     .run = ordered_,                                                                       \
+     .merge = merged_,                                                                      \
+     .since = since_,                                                                       \
      .summary = summary_},
 static const sk_command rows[] = {
 #include "redis/commands.def"

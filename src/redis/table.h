@@ -6,7 +6,8 @@
 
 enum { SK_COMMAND_NAME_MAX = 32 };
 
-#define COMMAND(name, arity, flags, keys, family, ordered, merged, since, summary) extern sk_command_run ordered, merged;
+#define COMMAND(name, arity, flags, keys, family, ordered, merged, since, summary) \
+    extern sk_command_run ordered, merged;
 #include "redis/commands.def"
 #undef COMMAND
 

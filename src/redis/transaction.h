@@ -1,12 +1,13 @@
-// Several commands that take effect as one. They travel in the place of a command, in the log and between nodes, and a key space applies
-// them so on every replica, with nothing in between:
+// Several commands that take effect as one. They travel in the place of a command, in the log and between nodes, and a
+// key space applies them so on every replica, with nothing in between:
 //
 //   0           no command begins so, since that is the number of its arguments
 //   commands    each varint-sized, as sk_command_encode writes it; one of size 0 ends them
 //   answer      u8: SK_ANSWER_EACH: the reply is an array of what each command replies (EXEC)
 //                   SK_ANSWER_GIVEN: varint seed, and the reply is the rest (a script has run where these were ordered)
 //
-// A command that fails changes nothing, and those behind it run all the same. Commands with subcommands, reads too, are all allowed.
+// A command that fails changes nothing, and those behind it run all the same. Commands with subcommands, reads too, are
+// all allowed.
 #ifndef SK_REDIS_TRANSACTION_H
 #define SK_REDIS_TRANSACTION_H
 
@@ -14,7 +15,8 @@
 
 enum sk_transaction_answer { SK_ANSWER_EACH, SK_ANSWER_GIVEN };
 
-// Replies of EACH become no larger: what lets them is an error in its place. Every replica makes them, so it never changes.
+// Replies of EACH become no larger: what lets them is an error in its place. Every replica makes them, so it never
+// changes.
 enum { SK_TRANSACTION_REPLY_MAX = 1024 * 1024 };
 
 typedef struct sk_transaction {

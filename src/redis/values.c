@@ -18,7 +18,9 @@ enum sk_values_sum sk_values_add(sk_slice number, sk_slice more, bool whole, sk_
     uint8_t text[SK_NUMBER_SIZE_MAX];
     if (!whole) {
         enum sk_decimal_sum added = sk_decimal_add(number, more, sum);
-        return added == SK_DECIMAL_OK ? SK_VALUES_OK : added == SK_DECIMAL_INFINITE ? SK_VALUES_OVERFLOW : SK_VALUES_NO_NUMBER;
+        return added == SK_DECIMAL_OK         ? SK_VALUES_OK
+               : added == SK_DECIMAL_INFINITE ? SK_VALUES_OVERFLOW
+                                              : SK_VALUES_NO_NUMBER;
     }
     if (!sk_number_parse(number, &before) || !sk_number_parse(more, &step)) return SK_VALUES_NO_NUMBER;
     if (__builtin_add_overflow(before, step, &before)) return SK_VALUES_OVERFLOW;
@@ -26,7 +28,8 @@ enum sk_values_sum sk_values_add(sk_slice number, sk_slice more, bool whole, sk_
     return SK_VALUES_OK;
 }
 
-// A cursor is the place to go on from. What stands at one place is given together, so nothing is missed, and nothing twice that stays.
+// A cursor is the place to go on from. What stands at one place is given together, so nothing is missed, and nothing
+// twice that stays.
 void sk_call_scan_values(sk_command_call *call, enum sk_values_type type)
 {
     sk_scan scan;

@@ -138,12 +138,15 @@ bool sk_zset_parse_bounds(sk_command_call *call, enum sk_zset_order order, size_
     *out = (sk_zset_bounds){.order = order};
     if (order == SK_BY_RANK) return sk_call_integer(call, min, &out->first) && sk_call_integer(call, max, &out->last);
     if (order == SK_BY_SCORE) {
-        if (parse_score_bound(argv[min], &out->min, &out->min_open) && parse_score_bound(argv[max], &out->max, &out->max_open)) return true;
+        if (parse_score_bound(argv[min], &out->min, &out->min_open) &&
+            parse_score_bound(argv[max], &out->max, &out->max_open))
+            return true;
         sk_reply_error(&call->reply, "ERR min or max is not a float");
         return false;
     }
     if (parse_name_bound(argv[min], true, &out->low, &out->min_open, &out->nothing) &&
-        parse_name_bound(argv[max], false, &out->high, &out->max_open, &out->nothing)) return true;
+        parse_name_bound(argv[max], false, &out->high, &out->max_open, &out->nothing))
+        return true;
     sk_reply_error(&call->reply, "ERR min or max not valid string range item");
     return false;
 }

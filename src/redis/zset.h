@@ -55,6 +55,7 @@ uint64_t sk_zset_resolve(const sk_branch *set, const sk_zset_bounds *bounds, boo
 // ---- Replies ----
 
 void sk_give_member(sk_reply *reply, sk_slice key, const sk_value *value);
-void sk_give_scored(sk_reply *reply, sk_slice key, const sk_value *value); // and its score; a pair of their own in RESP3
+// and its score; a pair of their own in RESP3
+void sk_give_scored(sk_reply *reply, sk_slice key, const sk_value *value);
 
 #endif

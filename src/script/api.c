@@ -177,17 +177,32 @@ static int run_nothing(lua_State *lua)
 void sk_script_open_redis(lua_State *lua)
 {
     static const sk_lua_entry entries[] = {
-        {"call", run_call},           {"pcall", run_pcall},          {"error_reply", run_error_reply},
-        {"status_reply", run_status_reply}, {"sha1hex", run_sha1hex}, {"log", run_log},
-        {"setresp", run_setresp},     {"set_repl", run_set_repl},    {"replicate_commands", run_yes},
-        {"breakpoint", run_no},       {"debug", run_nothing},
+        {"call", run_call},
+        {"pcall", run_pcall},
+        {"error_reply", run_error_reply},
+        {"status_reply", run_status_reply},
+        {"sha1hex", run_sha1hex},
+        {"log", run_log},
+        {"setresp", run_setresp},
+        {"set_repl", run_set_repl},
+        {"replicate_commands", run_yes},
+        {"breakpoint", run_no},
+        {"debug", run_nothing},
     };
     static const struct {
         const char *name;
         int value;
     } numbers[] = {
-        {"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2}, {"LOG_WARNING", 3}, {"REPL_NONE", 0}, {"REPL_AOF", 1},
-        {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2}, {"REPL_ALL", REPLICATE_ALL}, {"REDIS_VERSION_NUM", VERSION_NUMBER},
+        {"LOG_DEBUG", 0},
+        {"LOG_VERBOSE", 1},
+        {"LOG_NOTICE", 2},
+        {"LOG_WARNING", 3},
+        {"REPL_NONE", 0},
+        {"REPL_AOF", 1},
+        {"REPL_SLAVE", 2},
+        {"REPL_REPLICA", 2},
+        {"REPL_ALL", REPLICATE_ALL},
+        {"REDIS_VERSION_NUM", VERSION_NUMBER},
     };
     sk_lua.createtable(lua, 0, 24);
     sk_script_register(lua, entries, sizeof entries / sizeof *entries);

@@ -1,6 +1,7 @@
 // One Lua state and what a run has used of its limits. For this folder only.
 //
-// Functions that Lua calls end by a jump when they raise an error, or when memory ends: they own nothing but what is in the engine.
+// Functions that Lua calls end by a jump when they raise an error, or when memory ends: they own nothing but what is in
+// the engine.
 #ifndef SK_SCRIPT_ENGINE_H
 #define SK_SCRIPT_ENGINE_H
 
@@ -18,7 +19,7 @@ enum sk_script_over { SK_SCRIPT_WITHIN, SK_SCRIPT_STEPS, SK_SCRIPT_MEMORY, SK_SC
 
 struct sk_script_engine {
     sk_script_limits limits;
-    lua_State *lua; // NULL: none yet, or the last was given up
+    lua_State *lua;            // NULL: none yet, or the last was given up
     sk_lua_allocate *allocate; // Lua's own, which ours asks
     void *allocate_context;
     size_t held;
@@ -85,7 +86,8 @@ void sk_script_open_redis(lua_State *lua);                            // api.c: 
 // ---- value.c: RESP and Lua ----
 
 void sk_script_push_reply(lua_State *lua, sk_script_engine *engine, sk_slice reply);
-void sk_script_push_error(lua_State *lua, const char *text, size_t size); // "CODE text"; without a space it becomes an ERR
+// "CODE text"; without a space it becomes an ERR
+void sk_script_push_error(lua_State *lua, const char *text, size_t size);
 // The value at the top, as a reply.
 void sk_script_give_reply(lua_State *lua, sk_script_engine *engine, sk_buffer *out);
 

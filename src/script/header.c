@@ -29,7 +29,8 @@ static bool add_flags(sk_slice list, uint32_t *flags, sk_reply *reply)
         size_t i = 0;
         while (i < sizeof known / sizeof *known && !sk_slice_equal(name, sk_slice_text(known[i].name))) i++;
         if (i == sizeof known / sizeof *known) {
-            sk_reply_errorf(reply, "ERR Unexpected flag in script shebang: %.*s", (int)name.size, (const char *)name.data);
+            sk_reply_errorf(reply, "ERR Unexpected flag in script shebang: %.*s", (int)name.size,
+                            (const char *)name.data);
             return false;
         }
         *flags |= known[i].flag;
@@ -51,7 +52,8 @@ bool sk_script_flags(sk_slice text, uint32_t *flags, sk_buffer *out)
     sk_slice line = cut(&text, '\n');
     sk_slice engine = cut(&line, ' ');
     if (!sk_slice_equal(engine, sk_slice_text("#!lua"))) {
-        sk_reply_errorf(&reply, "ERR Unexpected engine in script shebang: %.*s", (int)engine.size, (const char *)engine.data);
+        sk_reply_errorf(&reply, "ERR Unexpected engine in script shebang: %.*s", (int)engine.size,
+                        (const char *)engine.data);
         return false;
     }
     while (line.size) {

@@ -1,5 +1,5 @@
-// The table `cjson`, with the numbers, errors and settings of the one in Redis. Texts are made in the engine's scratch, so that an error
-// loses nothing and a table that has itself many times over ends at the limit of memory.
+// The table `cjson`, with the numbers, errors and settings of the one in Redis. Texts are made in the engine's scratch,
+// so that an error loses nothing and a table that has itself many times over ends at the limit of memory.
 #include "script/json.h"
 
 #include <limits.h>
@@ -85,7 +85,8 @@ static int array_size(writing *to)
         if (key > greatest) greatest = key;
     }
     sk_script_charge(lua, to->engine, (uint64_t)count);
-    bool is_sparse = settings->sparse_ratio > 0 && greatest > (double)count * settings->sparse_ratio && greatest > settings->sparse_safe;
+    bool is_sparse = settings->sparse_ratio > 0 && greatest > (double)count * settings->sparse_ratio &&
+                     greatest > settings->sparse_safe;
     if (is_sparse && !settings->sparse_convert) refuse(to, -1, "excessively sparse array");
     return is_sparse ? ARRAY_NOT : (int)greatest;
 }
@@ -166,9 +167,22 @@ static int run_encode(lua_State *lua)
 
 // ---- Reading ----
 
-enum kind { T_OBJ_BEGIN, T_OBJ_END, T_ARR_BEGIN, T_ARR_END, T_STRING, T_NUMBER, T_BOOLEAN, T_NULL, T_COLON, T_COMMA, T_END, T_ERROR };
+enum kind {
+    T_OBJ_BEGIN,
+    T_OBJ_END,
+    T_ARR_BEGIN,
+    T_ARR_END,
+    T_STRING,
+    T_NUMBER,
+    T_BOOLEAN,
+    T_NULL,
+    T_COLON,
+    T_COMMA,
+    T_END,
+    T_ERROR
+};
 static const char *const kind_names[] = {"T_OBJ_BEGIN", "T_OBJ_END", "T_ARR_BEGIN", "T_ARR_END", "T_STRING", "T_NUMBER",
-                                         "T_BOOLEAN", "T_NULL", "T_COLON", "T_COMMA", "T_END"};
+                                         "T_BOOLEAN",   "T_NULL",    "T_COLON",     "T_COMMA",   "T_END"};
 
 typedef struct token {
     enum kind kind;
@@ -196,7 +210,9 @@ static int read_unit(const char *at)
     int unit = 0;
     for (int i = 0; i < 4; i++) {
         char c = at[i];
-        int digit = c >= '0' && c <= '9' ? c - '0' : (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
+        int digit = c >= '0' && c <= '9'                     ? c - '0'
+                    : (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10
+                                                             : -1;
         if (digit < 0) return -1;
         unit = unit << 4 | digit;
     }
@@ -294,7 +310,8 @@ static token next_token(reading *in)
     const char *mark = strchr(marks, c);
     if (mark) return (token){.kind = kinds[mark - marks], .begin = in->at++ - in->text};
     if (c == '"') return read_text(in);
-    if (c == '-' || (c >= '0' && c <= '9')) return !keeps_invalid && is_invalid_number(in->at) ? broken(in, "invalid number") : read_number(in);
+    if (c == '-' || (c >= '0' && c <= '9'))
+        return !keeps_invalid && is_invalid_number(in->at) ? broken(in, "invalid number") : read_number(in);
     if (strncmp(in->at, "true", 4) == 0) return read_word(in, "true", T_BOOLEAN, 1);
     if (strncmp(in->at, "false", 5) == 0) return read_word(in, "false", T_BOOLEAN, 0);
     if (strncmp(in->at, "null", 4) == 0) return read_word(in, "null", T_NULL, 0);
@@ -318,7 +335,8 @@ static void push_text(reading *in)
 static void descend(reading *in)
 {
     if (++in->depth > in->engine->json.decode_depth_max || !sk_lua.checkstack(in->lua, 4))
-        sk_lua.L_error(in->lua, "Found too many nested data structures (%d) at character %d", in->depth, (int)(in->at - in->text));
+        sk_lua.L_error(in->lua, "Found too many nested data structures (%d) at character %d", in->depth,
+                       (int)(in->at - in->text));
     sk_lua.createtable(in->lua, 0, 0);
 }
 
@@ -379,7 +397,8 @@ static int run_decode(lua_State *lua)
     sk_script_engine *engine = sk_script_engine_of(lua);
     size_t size;
     const char *text = sk_lua.L_checklstring(lua, 1, &size);
-    if (size >= 2 && (!text[0] || !text[1])) return sk_lua.L_error(lua, "JSON parser does not support UTF-16 or UTF-32");
+    if (size >= 2 && (!text[0] || !text[1]))
+        return sk_lua.L_error(lua, "JSON parser does not support UTF-16 or UTF-32");
     sk_script_charge(lua, engine, size / 4);
     reading in = {.lua = lua, .engine = engine, .text = text, .at = text, .unescaped = &engine->scratch};
     token found = next_token(&in);

@@ -11,8 +11,11 @@ typedef struct sk_json_settings {
     int encode_invalid, decode_invalid; // numbers that are none: enum sk_json_invalid
 } sk_json_settings;
 
-#define SK_JSON_DEFAULTS                                                                                                   \
-    (sk_json_settings){.sparse_ratio = 2, .sparse_safe = 10, .encode_depth_max = 1000, .decode_depth_max = 1000,          \
-                       .precision = 14, .encode_invalid = SK_JSON_REFUSE, .decode_invalid = SK_JSON_KEEP}
+#define SK_JSON_DEFAULTS                                                                                           \
+    (sk_json_settings)                                                                                             \
+    {                                                                                                              \
+        .sparse_ratio = 2, .sparse_safe = 10, .encode_depth_max = 1000, .decode_depth_max = 1000, .precision = 14, \
+        .encode_invalid = SK_JSON_REFUSE, .decode_invalid = SK_JSON_KEEP                                           \
+    }
 
 #endif

@@ -60,7 +60,8 @@ static item next_item(layout *in)
     case 'I':
         next.size = read_number(in, 4);
         if (next.size > INTEGER_SIZE_MAX)
-            sk_lua.L_error(in->lua, "integral size %d is larger than limit of %d", (int)next.size, (int)INTEGER_SIZE_MAX);
+            sk_lua.L_error(in->lua, "integral size %d is larger than limit of %d", (int)next.size,
+                           (int)INTEGER_SIZE_MAX);
         break;
     case '<':
     case '>':
@@ -115,7 +116,9 @@ static void write_real(layout *in, sk_buffer *out, int argument, size_t size)
 static void write_integer(layout *in, sk_buffer *out, int argument, size_t size)
 {
     double number = sk_lua.L_checknumber(in->lua, argument);
-    uint64_t bits = number >= 0x1p63 ? number < 0x1p64 ? (uint64_t)number : 0 : number >= -0x1p63 ? (uint64_t)(int64_t)number : (uint64_t)1 << 63;
+    uint64_t bits = number >= 0x1p63    ? number < 0x1p64 ? (uint64_t)number : 0
+                    : number >= -0x1p63 ? (uint64_t)(int64_t)number
+                                        : (uint64_t)1 << 63;
     write_bits(out, bits, number < 0 ? 0xff : 0, size, in->big);
 }
 
@@ -170,7 +173,8 @@ static void push_number(const layout *in, const item *next, const uint8_t *bytes
     memcpy(&number, &bits, sizeof number);
     int unused = next->size < 8 ? 64 - 8 * (int)next->size : 0;
     if (next->option == 'f') number = (double)narrow;
-    else if (next->option != 'd') number = islower((unsigned char)next->option) ? (double)((int64_t)(bits << unused) >> unused) : (double)bits;
+    else if (next->option != 'd')
+        number = islower((unsigned char)next->option) ? (double)((int64_t)(bits << unused) >> unused) : (double)bits;
     sk_lua.pushnumber(in->lua, number);
 }
 
@@ -186,7 +190,8 @@ static void push_text(const layout *in, item *next, const uint8_t *bytes, size_t
         return;
     }
     if (!next->size) {
-        if (sk_lua.gettop(lua) < 3 || !sk_lua.isnumber(lua, -1)) sk_lua.L_error(lua, "format 'c0' needs a previous size");
+        if (sk_lua.gettop(lua) < 3 || !sk_lua.isnumber(lua, -1))
+            sk_lua.L_error(lua, "format 'c0' needs a previous size");
         double size = sk_lua.tonumber(lua, -1);
         sk_lua.settop(lua, -2);
         if (!(size >= 0 && size <= (double)left)) sk_lua.L_argerror(lua, 2, "data string too short");

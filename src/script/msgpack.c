@@ -1,4 +1,5 @@
-// The table `cmsgpack`: MessagePack as the one in Redis writes it (https://github.com/msgpack/msgpack: without its types for bytes, times and extensions).
+// The table `cmsgpack`: MessagePack as the one in Redis writes it (https://github.com/msgpack/msgpack: without its
+// types for bytes, times and extensions).
 #include <limits.h>
 
 #include "script/engine.h"
@@ -19,7 +20,8 @@ static void write_type(sk_buffer *out, uint8_t type, uint64_t value, int size)
     while (size--) sk_buffer_append_byte(out, (uint8_t)(value >> 8 * size));
 }
 
-// The number of what follows: in the type itself if it is small, else behind `wide`, the type with 16 bits; the next one has 32.
+// The number of what follows: in the type itself if it is small, else behind `wide`, the type with 16 bits; the next
+// one has 32.
 static void write_count(sk_buffer *out, size_t count, uint8_t small, size_t small_max, uint8_t wide)
 {
     if (count <= small_max) write_type(out, (uint8_t)(small | count), 0, 0);
@@ -253,8 +255,10 @@ static int unpack(lua_State *lua, ptrdiff_t limit, ptrdiff_t offset, bool tells_
     size_t size;
     const uint8_t *bytes = (const uint8_t *)sk_lua.L_checklstring(lua, 1, &size);
     if (offset < 0 || limit < 0)
-        return sk_lua.L_error(lua, "Invalid request to unpack with offset of %d and limit of %d.", (int)offset, (int)size);
-    if ((size_t)offset > size) return sk_lua.L_error(lua, "Start offset %d greater than input length %d.", (int)offset, (int)size);
+        return sk_lua.L_error(lua, "Invalid request to unpack with offset of %d and limit of %d.", (int)offset,
+                              (int)size);
+    if ((size_t)offset > size)
+        return sk_lua.L_error(lua, "Start offset %d greater than input length %d.", (int)offset, (int)size);
     sk_lua.settop(lua, 1);
     if (tells_place) sk_lua.pushnil(lua);
     reading in = {.lua = lua, .engine = sk_script_engine_of(lua), .at = bytes + offset, .end = bytes + size};
@@ -286,7 +290,10 @@ static int run_unpack_limit(lua_State *lua)
 void sk_script_open_msgpack(lua_State *lua)
 {
     static const sk_lua_entry entries[] = {
-        {"pack", run_pack}, {"unpack", run_unpack}, {"unpack_one", run_unpack_one}, {"unpack_limit", run_unpack_limit},
+        {"pack", run_pack},
+        {"unpack", run_unpack},
+        {"unpack_one", run_unpack_one},
+        {"unpack_limit", run_unpack_limit},
     };
     sk_lua.createtable(lua, 0, 8);
     sk_script_register(lua, entries, sizeof entries / sizeof *entries);

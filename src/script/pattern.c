@@ -43,7 +43,8 @@ static const char *skip_item(sk_pattern *in, const char *item)
     if (*item != '[') return item + 1;
     item++;
     if (item < end && *item == '^') item++;
-    for (const char *first = item; item == first || item >= end || *item != ']'; item++) { // a ']' that comes first is one of the set
+    // a ']' that comes first is one of the set
+    for (const char *first = item; item == first || item >= end || *item != ']'; item++) {
         if (item < end && *item == '%') item++;
         if (item >= end) fail(in, "malformed pattern (missing ']')");
     }
@@ -133,7 +134,8 @@ static const char *close_capture(sk_pattern *in, const char *at, const char *pat
 static const char *match_again(sk_pattern *in, const char *at, int digit)
 {
     int which = digit - '1';
-    if (which < 0 || which >= in->count || in->captures[which].size == SK_CAPTURE_OPEN) fail(in, "invalid capture index");
+    if (which < 0 || which >= in->count || in->captures[which].size == SK_CAPTURE_OPEN)
+        fail(in, "invalid capture index");
     ptrdiff_t size = in->captures[which].size < 0 ? 0 : in->captures[which].size;
     sk_script_charge(in->lua, in->engine, (uint64_t)size / SK_SCRIPT_BYTES_PER_STEP);
     bool same = in->text_end - at >= size && memcmp(in->captures[which].begin, at, (size_t)size) == 0;

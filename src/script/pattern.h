@@ -1,4 +1,5 @@
-// Lua 5.1's patterns, with each character that is looked at counted as a step: some take time that grows exponentially, inside one call.
+// Lua 5.1's patterns, with each character that is looked at counted as a step: some take time that grows exponentially,
+// inside one call.
 // For this folder only.
 #ifndef SK_SCRIPT_PATTERN_H
 #define SK_SCRIPT_PATTERN_H
@@ -21,9 +22,11 @@ typedef struct sk_pattern {
     } captures[SK_PATTERN_CAPTURES_MAX];
 } sk_pattern;
 
-// Where a match that begins at `at` ends, or NULL. `pattern` without its '^'. Captures are those of this match. Raises if it is malformed.
+// Where a match that begins at `at` ends, or NULL. `pattern` without its '^'. Captures are those of this match. Raises
+// if it is malformed.
 const char *sk_pattern_match(sk_pattern *in, const char *at, const char *pattern);
-// Pushes one capture of the match from begin to end; the first is all of it if there are none. Raises if there is no such one.
+// Pushes one capture of the match from begin to end; the first is all of it if there are none. Raises if there is no
+// such one.
 void sk_pattern_push(sk_pattern *in, int index, const char *begin, const char *end);
 // Pushes all captures, or all of the match if there are none. How many.
 int sk_pattern_push_all(sk_pattern *in, const char *begin, const char *end);

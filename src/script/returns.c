@@ -1,6 +1,6 @@
-// LuaJIT forgets who called when a function ends with `return f(x)`: an error in f, or in a command, would tell no line. A script's own
-// returns, those outside of its functions, are nearly always such, so they become `return nil, f(x)`, which is no last call, and the
-// second value is what is returned. No line moves.
+// LuaJIT forgets who called when a function ends with `return f(x)`: an error in f, or in a command, would tell no
+// line. A script's own returns, those outside of its functions, are nearly always such, so they become `return nil,
+// f(x)`, which is no last call, and the second value is what is returned. No line moves.
 //
 // For that it is enough to know words, texts and comments, and what an `end` ends.
 #include <ctype.h>
@@ -11,8 +11,8 @@ enum { DEPTH_MAX = 1000 }; // more than Lua allows
 
 typedef struct scanning {
     const char *at, *end;
-    size_t depth;                // of blocks that an `end` or `until` is to come for
-    size_t functions;            // functions among them
+    size_t depth;     // of blocks that an `end` or `until` is to come for
+    size_t functions; // functions among them
     bool is_function[DEPTH_MAX];
 } scanning;
 

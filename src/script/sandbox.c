@@ -1,7 +1,8 @@
 // What scripts find. All of it is shared between them, so none of it can be changed.
 //
-// Redis's Lua has tables that are read-only; LuaJIT has none. So scripts are given empty tables that show the real ones: reading goes
-// through __index, writing ends in __newindex, and what writes without asking (rawset, table.insert, ...) is ours and asks.
+// Redis's Lua has tables that are read-only; LuaJIT has none. So scripts are given empty tables that show the real
+// ones: reading goes through __index, writing ends in __newindex, and what writes without asking (rawset, table.insert,
+// ...) is ours and asks.
 //
 //     a script's globals: {}  --__index-->  {KEYS, ARGV, redis = {} --> {call, ...}, ...}  --__index-->  an error
 #include "script/engine.h"
@@ -156,7 +157,8 @@ static int run_pcall(lua_State *lua)
     return sk_lua.gettop(lua);
 }
 
-// The handler runs when all is caught: LuaJIT looks at no limit while one runs in the place of an error that came from a limit.
+// The handler runs when all is caught: LuaJIT looks at no limit while one runs in the place of an error that came from
+// a limit.
 static int run_xpcall(lua_State *lua)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
@@ -286,12 +288,18 @@ static void open_library(lua_State *lua, sk_lua_function *open, const char *name
 
 static void take_globals(lua_State *lua)
 {
-    static const char *const names[] = {"assert", "error", "getmetatable", "ipairs", "next", "rawequal", "select",
-                                        "tonumber", "tostring", "type", "unpack", "_VERSION"};
+    static const char *const names[] = {"assert", "error",    "getmetatable", "ipairs", "next",   "rawequal",
+                                        "select", "tonumber", "tostring",     "type",   "unpack", "_VERSION"};
     static const sk_lua_entry entries[] = {
-        {"rawset", run_rawset}, {"rawget", run_rawget}, {"setmetatable", run_setmetatable},
-        {"pcall", run_pcall}, {"xpcall", run_xpcall}, {"loadstring", run_loadstring},
-        {"load", run_load}, {"collectgarbage", run_collectgarbage}, {"gcinfo", run_gcinfo},
+        {"rawset", run_rawset},
+        {"rawget", run_rawget},
+        {"setmetatable", run_setmetatable},
+        {"pcall", run_pcall},
+        {"xpcall", run_xpcall},
+        {"loadstring", run_loadstring},
+        {"load", run_load},
+        {"collectgarbage", run_collectgarbage},
+        {"gcinfo", run_gcinfo},
     };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         sk_lua.getfield(lua, SK_LUA_GLOBALS, names[i]);

@@ -13,7 +13,7 @@ static const char source[] = "@user_script";
 
 enum {
     STRIDE = 1000,
-    STRIDE_LONG = 100,          // once there may be long strings
+    STRIDE_LONG = 100, // once there may be long strings
     LONG_SIZE = 256 * 1024,
     LOOKS_A_TIME = 32,          // between two questions for the time, as long as there are none
     STOPPING_SIZE = 256 * 1024, // memory for what still runs when it has ended
@@ -158,7 +158,8 @@ void sk_script_engine_close(sk_script_engine *engine)
 
 // ---- One run: all that may raise is below enter() ----
 
-// Puts where it happened into the error, as Redis tells it: the script's line, also when a function of the library raised it.
+// Puts where it happened into the error, as Redis tells it: the script's line, also when a function of the library
+// raised it.
 static int on_error(lua_State *lua)
 {
     sk_lua_debug where;
@@ -210,7 +211,8 @@ static bool push_function(lua_State *lua, sk_script_engine *engine, const char *
     uint32_t flags;
     if (!sk_script_flags(text, &flags, answer)) return false;
     const uint8_t *line_end = flags ? memchr(text.data, '\n', text.size) : NULL;
-    size_t header = flags ? (line_end ? (size_t)(line_end - text.data) : text.size) : 0; // the line end stays: lines keep their numbers
+    // the line end stays: lines keep their numbers
+    size_t header = flags ? (line_end ? (size_t)(line_end - text.data) : text.size) : 0;
     sk_slice body = sk_slice_make(text.data + header, text.size - header);
     sk_script_charge(lua, engine, body.size);
     sk_reply reply = {.out = answer, .resp = 2};
@@ -284,16 +286,19 @@ static int enter(lua_State *lua)
 
 static void tell_over(const sk_script_engine *engine, sk_reply *reply)
 {
-    if (engine->over == SK_SCRIPT_LATE)
-        sk_reply_error(reply, "ERR the script was stopped: it takes too long");
+    if (engine->over == SK_SCRIPT_LATE) sk_reply_error(reply, "ERR the script was stopped: it takes too long");
     else if (engine->over == SK_SCRIPT_STEPS)
-        sk_reply_errorf(reply, "ERR the script was stopped: it takes more than %" PRIu64 " steps", engine->limits.steps_max);
+        sk_reply_errorf(reply, "ERR the script was stopped: it takes more than %" PRIu64 " steps",
+                        engine->limits.steps_max);
     else
-        sk_reply_errorf(reply, "ERR the script was stopped: it takes more than %zu bytes of memory", engine->limits.memory_max);
+        sk_reply_errorf(reply, "ERR the script was stopped: it takes more than %zu bytes of memory",
+                        engine->limits.memory_max);
 }
 
-// Calls `function` in a state that is ready, within the limits. What it wrote to `answer`, or why it was stopped, becomes the reply.
-static void run_within(sk_script_engine *engine, sk_lua_function *function, void *argument, uint8_t resp, sk_buffer *out)
+// Calls `function` in a state that is ready, within the limits. What it wrote to `answer`, or why it was stopped,
+// becomes the reply.
+static void run_within(sk_script_engine *engine, sk_lua_function *function, void *argument, uint8_t resp,
+                       sk_buffer *out)
 {
     sk_reply reply = {.out = out, .resp = resp};
     engine->steps = RUN_STEPS;

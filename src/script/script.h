@@ -1,5 +1,5 @@
-// Scripts as Redis has them: a text in Lua 5.1 that calls commands and makes one reply. This folder knows Lua and RESP; what a command
-// is, and on what state it runs, its caller says.
+// Scripts as Redis has them: a text in Lua 5.1 that calls commands and makes one reply. This folder knows Lua and RESP;
+// what a command is, and on what state it runs, its caller says.
 //
 //        text, KEYS, ARGV, seed -> engine -> a reply or an error, in RESP
 //                                   ^  |
@@ -11,9 +11,9 @@
 //   - A script ends. It has limits in steps and in bytes; one that reaches them is stopped, whatever it catches.
 //   - No chance and no address of this process decides anything but the order of pairs() and what tostring() says of a table.
 //
-// A step is an instruction of Lua; a library function takes some by what it looks at, an allocation one for each 16 bytes. Comparing or
-// joining strings is one step however long they are, which with the longest that the memory allows is a millisecond. So there is a last
-// resort beside steps and bytes: who runs scripts may say that one is late.
+// A step is an instruction of Lua; a library function takes some by what it looks at, an allocation one for each 16
+// bytes. Comparing or joining strings is one step however long they are, which with the longest that the memory allows
+// is a millisecond. So there is a last resort beside steps and bytes: who runs scripts may say that one is late.
 #ifndef SK_SCRIPT_SCRIPT_H
 #define SK_SCRIPT_SCRIPT_H
 
@@ -33,7 +33,8 @@ typedef struct sk_script_limits {
 // What a script reaches of the world.
 typedef struct sk_script_world {
     void *context;
-    // Runs one command and appends its reply, in RESP 2 or 3. An error that redis.call raises begins with '-' as any other.
+    // Runs one command and appends its reply, in RESP 2 or 3. An error that redis.call raises begins with '-' as any
+    // other.
     void (*call)(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *reply);
     void (*log)(void *context, int level, sk_slice text); // redis.log: 0 (debug) to 3 (warning)
     // Has it taken so much time that it must end, whatever steps and bytes say? Asked now and then. NULL: never.
@@ -50,7 +51,7 @@ typedef struct sk_script_run {
     sk_script_world world;
 } sk_script_run;
 
-enum sk_script_flag { // "#!lua flags=no-writes,allow-oom" in the first line
+enum sk_script_flag {            // "#!lua flags=no-writes,allow-oom" in the first line
     SK_SCRIPT_DECLARED = 1 << 0, // there is such a line
     SK_SCRIPT_NO_WRITES = 1 << 1,
     SK_SCRIPT_ALLOW_OOM = 1 << 2,
@@ -61,7 +62,8 @@ enum sk_script_flag { // "#!lua flags=no-writes,allow-oom" in the first line
 sk_script_engine *sk_script_engine_open(const sk_script_limits *limits, sk_buffer *why);
 void sk_script_engine_close(sk_script_engine *engine); // NULL is allowed
 
-// Appends exactly one reply. Steps that it took are added to *steps. False: it does not compile. Not from within world.call.
+// Appends exactly one reply. Steps that it took are added to *steps. False: it does not compile. Not from within
+// world.call.
 bool sk_script_run_it(sk_script_engine *engine, const sk_script_run *run, uint64_t *steps, sk_buffer *reply);
 // Would it run at all? False: an error is appended as a reply.
 bool sk_script_compile(sk_script_engine *engine, const char *name, sk_slice text, sk_buffer *reply);

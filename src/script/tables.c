@@ -1,4 +1,5 @@
-// The table `table`: LuaJIT's functions that walk through a table in one step are counted, and none changes what is read-only.
+// The table `table`: LuaJIT's functions that walk through a table in one step are counted, and none changes what is
+// read-only.
 #include "script/engine.h"
 
 static int32_t table_argument(lua_State *lua)
@@ -73,7 +74,8 @@ static int run_maxn(lua_State *lua)
     sk_lua.settop(lua, 1);
     for (sk_lua.pushnil(lua); sk_lua.next(lua, 1); sk_lua.settop(lua, 2)) {
         sk_script_charge(lua, sk_script_engine_of(lua), 1);
-        if (sk_lua.type(lua, 2) == SK_LUA_NUMBER && sk_lua.tonumber(lua, 2) > greatest) greatest = sk_lua.tonumber(lua, 2);
+        if (sk_lua.type(lua, 2) == SK_LUA_NUMBER && sk_lua.tonumber(lua, 2) > greatest)
+            greatest = sk_lua.tonumber(lua, 2);
     }
     sk_lua.pushnumber(lua, greatest);
     return 1;

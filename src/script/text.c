@@ -40,7 +40,8 @@ static size_t start_argument(lua_State *lua, int at, size_t size)
 static int find_plain(lua_State *lua, text subject, text what, size_t start)
 {
     sk_script_charge(lua, sk_script_engine_of(lua), (subject.size - start + what.size) / SK_SCRIPT_BYTES_PER_STEP);
-    const char *found = what.size ? memmem(subject.data + start, subject.size - start, what.data, what.size) : subject.data + start;
+    const char *found =
+        what.size ? memmem(subject.data + start, subject.size - start, what.data, what.size) : subject.data + start;
     if (!found) {
         sk_lua.pushnil(lua);
         return 1;
@@ -121,8 +122,9 @@ static int run_gmatch(lua_State *lua)
 
 // ---- gsub ----
 
-// The text that is made is a part of engine->joined: a function that is asked for a replacement may use gsub too, behind it, and may end
-// by an error that somebody catches. So it is cut to where this part ends before something is added.
+// The text that is made is a part of engine->joined: a function that is asked for a replacement may use gsub too,
+// behind it, and may end by an error that somebody catches. So it is cut to where this part ends before something is
+// added.
 typedef struct joining {
     sk_script_engine *engine;
     lua_State *lua;
@@ -132,7 +134,8 @@ typedef struct joining {
 static void join(joining *to, const char *data, size_t size)
 {
     sk_buffer *joined = &to->engine->joined;
-    if (size > to->engine->limits.memory_max || to->end > to->engine->limits.memory_max) sk_script_stop_memory(to->lua, to->engine);
+    if (size > to->engine->limits.memory_max || to->end > to->engine->limits.memory_max)
+        sk_script_stop_memory(to->lua, to->engine);
     joined->size = to->end;
     sk_buffer_append(joined, data, size);
     to->end = joined->size;
@@ -245,7 +248,8 @@ static int run_rep(lua_State *lua)
     text subject = text_argument(lua, 1);
     ptrdiff_t times = sk_lua.L_checkinteger(lua, 2);
     sk_lua.settop(lua, 2); // 5.1 has no third
-    if (subject.size && times > 0 && (size_t)times > engine->limits.memory_max / subject.size) sk_script_stop_memory(lua, engine);
+    if (subject.size && times > 0 && (size_t)times > engine->limits.memory_max / subject.size)
+        sk_script_stop_memory(lua, engine);
     if (times > 0) sk_script_charge(lua, engine, subject.size * (size_t)times / SK_SCRIPT_BYTES_PER_STEP);
     return engine->repeat(lua);
 }

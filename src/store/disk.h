@@ -22,7 +22,8 @@ typedef struct sk_disk sk_disk;
 typedef struct sk_disk_request sk_disk_request;
 
 enum sk_disk_op {
-    // name, size: a new file of that length reading as zeros, its blocks allocated; replaces an old one. Sets file and which
+    // name, size: a new file of that length reading as zeros, its blocks allocated; replaces an old one. Sets file and
+    // which
     SK_DISK_CREATE,
     // name -> result 0, file, which and size set
     SK_DISK_OPEN,
@@ -51,7 +52,8 @@ enum sk_disk_op {
 
 enum { SK_DISK_NAME_MAX = 80 };
 
-// Which file it is, whatever its name: a rename keeps it, a copy is another one. What the file system does not know is 0.
+// Which file it is, whatever its name: a rename keeps it, a copy is another one. What the file system does not know is
+// 0.
 typedef struct sk_disk_file {
     uint64_t number; // inode
     uint64_t born;   // ns since 1970, by the machine's clock

@@ -109,8 +109,7 @@ static void encode_identity(sk_buffer *out, const void *what, sk_disk_file which
     for (uint32_t i = 0; i < identity->founder_count; i++) {
         const sk_founder *founder = &identity->founders[i];
         sk_write_u32(out, founder->id);
-        sk_write_sized(out,
-                       sk_slice_make(founder->address, strnlen(founder->address, SK_ADDRESS_SIZE_MAX - 1)));
+        sk_write_sized(out, sk_slice_make(founder->address, strnlen(founder->address, SK_ADDRESS_SIZE_MAX - 1)));
     }
     seal(out);
 }

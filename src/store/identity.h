@@ -1,9 +1,10 @@
 // Who this directory belongs to, and which one it is: written when it is founded, read at every start.
 //
-// A number, "node 2", is a seat; what votes is a directory. Each has a mark, 64 random bits, by which its peers know it from another one
-// that says the same number: one founded anew on a new disk, a backup that was put back, a copy. `identity` says which file it is itself (its
-// inode and time of birth). Renaming the file, or the directory, keeps that; copying does not. A directory without a mark, or whose file is
-// another one than it says, takes a new mark before any peer hears of it. (An image of a whole disk is not told from the disk.)
+// A number, "node 2", is a seat; what votes is a directory. Each has a mark, 64 random bits, by which its peers know it
+// from another one that says the same number: one founded anew on a new disk, a backup that was put back, a copy.
+// `identity` says which file it is itself (its inode and time of birth). Renaming the file, or the directory, keeps
+// that; copying does not. A directory without a mark, or whose file is another one than it says, takes a new mark
+// before any peer hears of it. (An image of a whole disk is not told from the disk.)
 //
 //   identity   magic, format version, node id, cluster id, mark, which file, the founding members and their peer addresses, CRC-32C
 //   boot       magic, version, the number of the last boot, CRC; replaced (write, sync, rename, sync folder) at
@@ -41,7 +42,8 @@ typedef struct sk_identity {
 int sk_identity_load(sk_disk *disk, sk_identity *out);
 // Founds a directory. SK_EEXIST if it has an identity, whatever it is; then nothing is changed.
 int sk_identity_found(sk_disk *disk, const sk_identity *identity);
-// Gives a directory its mark, durably, if it has none: `random` is to be from the machine's entropy. 0 or the disk's error.
+// Gives a directory its mark, durably, if it has none: `random` is to be from the machine's entropy. 0 or the disk's
+// error.
 int sk_identity_mark(sk_disk *disk, sk_identity *identity, uint64_t random);
 // Takes a boot number, greater than the boot file's and than `seen_max`, and makes it durable; sets identity->boot.
 // How much greater is drawn by lot (`random`, of which SK_BOOT_RANDOM_BITS count), so that a directory put back from

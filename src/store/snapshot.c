@@ -23,10 +23,8 @@ static int parse_pieces(sk_disk *disk, int file, uint64_t size, sk_snapshot_pars
         sk_disk_request request = {
             .op = SK_DISK_READ, .file = file, .offset = at, .into = bytes, .into_size = READ_PIECE};
         int64_t got = sk_disk_run(disk, &request);
-        if (got > 0)
-            error = sk_snapshot_parser_add(parser, sk_slice_make(bytes, (size_t)got));
-        else
-            error = got < 0 ? (int)got : SK_ECORRUPT;
+        if (got > 0) error = sk_snapshot_parser_add(parser, sk_slice_make(bytes, (size_t)got));
+        else error = got < 0 ? (int)got : SK_ECORRUPT;
         at += got > 0 ? (uint64_t)got : 0;
     }
     sk_free(bytes);
@@ -44,10 +42,8 @@ static int parse_file(sk_disk *disk, const sk_identity *identity, const sk_snaps
     sk_snapshot_parser *parser = sk_snapshot_parser_open(identity, info, chunk, context);
     error = parse_pieces(disk, request.file, request.size, parser);
     sk_snapshot_info said = sk_snapshot_parser_info(parser);
-    if (error)
-        sk_snapshot_parser_abort(parser);
-    else
-        error = sk_snapshot_parser_finish(parser);
+    if (error) sk_snapshot_parser_abort(parser);
+    else error = sk_snapshot_parser_finish(parser);
     if (!error && out) *out = said;
     (void)run(disk, (sk_disk_request){.op = SK_DISK_CLOSE, .file = request.file});
     return error;
@@ -59,8 +55,8 @@ int sk_snapshot_read(sk_disk *disk, const sk_identity *identity, const sk_snapsh
     return parse_file(disk, identity, info, chunk, context, NULL);
 }
 
-// The mark that sk_wal_open finds at this start and every later one (store/wal.h), until all is refilled. A log whose snapshot
-// is gone looks like one that never held anything: whoever started on that would vote with an empty log (D14).
+// The mark that sk_wal_open finds at this start and every later one (store/wal.h), until all is refilled. A log whose
+// snapshot is gone looks like one that never held anything: whoever started on that would vote with an empty log (D14).
 static int mark_damaged(sk_disk *disk)
 {
     int error = run(disk, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "wal"});
@@ -78,9 +74,8 @@ int sk_snapshot_set_aside(sk_disk *disk, const sk_snapshot_info *info, sk_log_si
 {
     int error = mark_damaged(disk);
     if (error) return error;
-    sk_log(sink, SK_LOG_ERROR,
-           "msg=\"damaged snapshot set aside under lost/\" space=%" PRIu32 " position=%" PRIu64, info->space,
-           info->position);
+    sk_log(sink, SK_LOG_ERROR, "msg=\"damaged snapshot set aside under lost/\" space=%" PRIu32 " position=%" PRIu64,
+           info->space, info->position);
     error = run(disk, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "lost"});
     if (error) return error;
     sk_disk_request request = {.op = SK_DISK_RENAME};
@@ -94,8 +89,7 @@ int sk_snapshot_set_aside(sk_disk *disk, const sk_snapshot_info *info, sk_log_si
 }
 
 // The greatest position of the space below `below` (0: none), and unfinished files removed on the way.
-static uint64_t next_older(sk_disk *disk, const sk_buffer *listing, uint32_t space, uint64_t below,
-                           bool *found)
+static uint64_t next_older(sk_disk *disk, const sk_buffer *listing, uint32_t space, uint64_t below, bool *found)
 {
     uint64_t best = 0;
     *found = false;
@@ -166,7 +160,8 @@ int sk_snapshot_glance(sk_disk *disk, const sk_identity *identity, uint32_t spac
         uint8_t header[SK_SNAPSHOT_HEADER_SIZE];
         sk_disk_request read = {.op = SK_DISK_READ, .file = request.file, .into = header, .into_size = sizeof header};
         uint32_t crc;
-        bool whole = sk_disk_run(disk, &read) == sizeof header && sk_snapshot_header_get(header, identity, out, &crc) == 0;
+        bool whole =
+            sk_disk_run(disk, &read) == sizeof header && sk_snapshot_header_get(header, identity, out, &crc) == 0;
         said = whole && out->space == space && out->position == below;
         (void)run(disk, (sk_disk_request){.op = SK_DISK_CLOSE, .file = request.file});
     }

@@ -20,14 +20,15 @@ typedef struct sk_snapshot_info {
     uint64_t epoch;
     uint64_t size; // of the file, bytes
     uint32_t node; // who took it (out only: a new one is this node's)
-    uint16_t protocol; // of the space, as node/catalogue/kind.c numbers them; 0: it was written before snapshots said so
+    // of the space, as node/catalogue/kind.c numbers them; 0: it was written before snapshots said so
+    uint16_t protocol;
 } sk_snapshot_info;
 
 // ---- Finding and reading (synchronous, at start) ----
 
 // The newest whole snapshot of a space. Damaged ones are moved to lost/, after wal/damaged is durable, and an older
-// whole one is taken if there is one. 0, SK_ENOENT (none), SK_ECORRUPT (there were only damaged ones), SK_EFOREIGN, SK_EVERSION,
-// SK_EIO.
+// whole one is taken if there is one. 0, SK_ENOENT (none), SK_ECORRUPT (there were only damaged ones), SK_EFOREIGN,
+// SK_EVERSION, SK_EIO.
 int sk_snapshot_find(sk_disk *disk, const sk_identity *identity, uint32_t space, sk_log_sink *sink,
                      sk_snapshot_info *out);
 // What the newest file of a space says of itself, by its header alone. 0, SK_ENOENT (none with a whole header), SK_EIO.
@@ -43,10 +44,9 @@ int sk_snapshot_read(sk_disk *disk, const sk_identity *identity, const sk_snapsh
 typedef struct sk_snapshot_writer sk_snapshot_writer;
 
 // `done` is called once, on the loop's thread: 0 when the snapshot is durable under its name and older ones
-// are gone, else why; then nothing changed on disk but a .part file to be overwritten, and info->size is what was written in vain. The
-// writer is gone after it.
-sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity,
-                                      const sk_snapshot_info *info,
+// are gone, else why; then nothing changed on disk but a .part file to be overwritten, and info->size is what was
+// written in vain. The writer is gone after it.
+sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
                                       void (*done)(void *context, int error, const sk_snapshot_info *info),
                                       void *context);
 // Bytes handed over and not yet on disk: the caller pauses above a bound of its own.
@@ -65,11 +65,10 @@ typedef struct sk_snapshot_receiver sk_snapshot_receiver;
 
 // Bytes of the sender's file come in order; `info->size` is their number. `done` as above; before it renames,
 // it reads the whole file back and verifies it (SK_ECORRUPT, SK_EFOREIGN otherwise).
-sk_snapshot_receiver *
-sk_snapshot_receive(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
-                    void (*done)(void *context, int error, const sk_snapshot_info *info), void *context);
-uint64_t
-sk_snapshot_receiver_offset(const sk_snapshot_receiver *receiver); // bytes accepted so far: where to resume
+sk_snapshot_receiver *sk_snapshot_receive(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
+                                          void (*done)(void *context, int error, const sk_snapshot_info *info),
+                                          void *context);
+uint64_t sk_snapshot_receiver_offset(const sk_snapshot_receiver *receiver); // bytes accepted so far: where to resume
 size_t sk_snapshot_receiver_pending(const sk_snapshot_receiver *receiver);
 int sk_snapshot_receiver_add(sk_snapshot_receiver *receiver,
                              sk_slice bytes); // copied; SK_ETOOBIG beyond info->size
@@ -90,9 +89,8 @@ sk_snapshot_source *sk_snapshot_source_open(sk_disk *disk, const sk_snapshot_inf
 // One read under way at a time.
 void sk_snapshot_source_read(sk_snapshot_source *source, uint64_t offset, size_t size,
                              void (*done)(void *context, const sk_snapshot_piece *piece), void *context);
-void sk_snapshot_source_close(
-    sk_snapshot_source *source); // safe with a read under way: done is then not called
-void sk_snapshot_source_drop(sk_snapshot_source *source); // as sk_snapshot_writer_drop
+void sk_snapshot_source_close(sk_snapshot_source *source); // safe with a read under way: done is then not called
+void sk_snapshot_source_drop(sk_snapshot_source *source);  // as sk_snapshot_writer_drop
 
 // Takes the bytes of a snapshot file in order, cut anywhere, verifies them and hands out the chunks.
 typedef struct sk_snapshot_parser sk_snapshot_parser;

@@ -135,8 +135,7 @@ static int take_header(sk_snapshot_parser *parser, const uint8_t *at)
     if (error) return error;
     if (parser->info.space != parser->wanted.space || parser->info.position != parser->wanted.position)
         return SK_ECORRUPT;
-    parser->chain =
-        (sk_snapshot_chain){.space = parser->info.space, .position = parser->info.position, .crc = crc};
+    parser->chain = (sk_snapshot_chain){.space = parser->info.space, .position = parser->info.position, .crc = crc};
     parser->state = IN_CHUNKS;
     return 0;
 }
@@ -175,10 +174,8 @@ static int64_t take_part(sk_snapshot_parser *parser, const uint8_t *at, size_t l
         error = take_chunk(parser, at, size);
         return error ? error : SK_SNAPSHOT_CHUNK_HEADER_SIZE + (int64_t)size;
     }
-    case AT_END:
-        return left > 0 ? SK_ECORRUPT : 0;
-    case BROKEN:
-        return parser->error;
+    case AT_END: return left > 0 ? SK_ECORRUPT : 0;
+    case BROKEN: return parser->error;
     }
     SK_UNREACHABLE();
 }
@@ -225,8 +222,7 @@ void sk_snapshot_parser_abort(sk_snapshot_parser *parser)
 void sk_snapshot_name(char out[SK_DISK_NAME_MAX], const char *folder, uint32_t space, uint64_t position,
                       const char *ending)
 {
-    (void)snprintf(out, SK_DISK_NAME_MAX, "%s/%08" PRIx32 "-%016" PRIx64 ".%s", folder, space, position,
-                   ending);
+    (void)snprintf(out, SK_DISK_NAME_MAX, "%s/%08" PRIx32 "-%016" PRIx64 ".%s", folder, space, position, ending);
 }
 
 // Exactly `digits` lower-case hexadecimal digits.

@@ -68,22 +68,16 @@ static void came_back(sk_disk_request *request)
     sk_snapshot_source *source = request->owner;
     source->busy = false;
     if (request->op == SK_DISK_OPEN) {
-        if (request->result < 0)
-            source->error = (int)request->result;
-        else
-            source->file = request->file;
+        if (request->result < 0) source->error = (int)request->result;
+        else source->file = request->file;
     }
     if (source->closing) {
-        if (source->file)
-            close_submit(source);
-        else
-            source_free(source);
+        if (source->file) close_submit(source);
+        else source_free(source);
         return;
     }
-    if (request->op == SK_DISK_OPEN && source->wanted)
-        read_submit(source);
-    else if (request->op == SK_DISK_READ)
-        answer(source, request->result);
+    if (request->op == SK_DISK_OPEN && source->wanted) read_submit(source);
+    else if (request->op == SK_DISK_READ) answer(source, request->result);
 }
 
 sk_snapshot_source *sk_snapshot_source_open(sk_disk *disk, const sk_snapshot_info *info)
@@ -117,10 +111,8 @@ void sk_snapshot_source_close(sk_snapshot_source *source)
     SK_ASSERT(!source->closing);
     source->closing = true;
     if (source->busy) return; // its completion goes on
-    if (source->file)
-        close_submit(source);
-    else
-        source_free(source);
+    if (source->file) close_submit(source);
+    else source_free(source);
 }
 
 void sk_snapshot_source_drop(sk_snapshot_source *source)

@@ -114,10 +114,8 @@ static void on_verified_piece(snapshot_file *file, int64_t got)
         error = sk_snapshot_parser_finish(file->parser);
         file->parser = NULL;
     }
-    if (error)
-        fail(file, error);
-    else
-        file->step = CLOSE;
+    if (error) fail(file, error);
+    else file->step = CLOSE;
 }
 
 static void on_result(snapshot_file *file, int64_t result)
@@ -133,12 +131,8 @@ static void on_result(snapshot_file *file, int64_t result)
         return;
     }
     switch (step) {
-    case MAKE_FOLDER:
-        file->step = SYNC_TOP;
-        break;
-    case SYNC_TOP:
-        file->step = CREATE;
-        break;
+    case MAKE_FOLDER: file->step = SYNC_TOP; break;
+    case SYNC_TOP: file->step = CREATE; break;
     case CREATE:
         file->file = file->request.file;
         file->step = WRITE;
@@ -147,29 +141,17 @@ static void on_result(snapshot_file *file, int64_t result)
         file->offset += file->writing.size;
         sk_buffer_reset(&file->writing, BUFFER_KEEP);
         break;
-    case SYNC:
-        file->step = file->received ? VERIFY : CLOSE;
-        break;
-    case VERIFY:
-        on_verified_piece(file, result);
-        break;
+    case SYNC: file->step = file->received ? VERIFY : CLOSE; break;
+    case VERIFY: on_verified_piece(file, result); break;
     case CLOSE:
         file->file = 0;
         file->step = RENAME;
         break;
-    case RENAME:
-        file->step = SYNC_FOLDER;
-        break;
-    case SYNC_FOLDER:
-        file->step = LIST;
-        break;
-    case LIST:
-        file->step = UNLINK_OLDER;
-        break;
-    case UNLINK_OLDER:
-        break;
-    default:
-        SK_UNREACHABLE();
+    case RENAME: file->step = SYNC_FOLDER; break;
+    case SYNC_FOLDER: file->step = LIST; break;
+    case LIST: file->step = UNLINK_OLDER; break;
+    case UNLINK_OLDER: break;
+    default: SK_UNREACHABLE();
     }
 }
 
@@ -205,8 +187,7 @@ static void submit_named(snapshot_file *file, enum sk_disk_op op, const char *en
 {
     sk_disk_request request = {.op = op};
     sk_snapshot_name(request.name, "snap", file->info.space, file->info.position, ending);
-    if (op == SK_DISK_RENAME)
-        sk_snapshot_name(request.name_new, "snap", file->info.space, file->info.position, "snap");
+    if (op == SK_DISK_RENAME) sk_snapshot_name(request.name_new, "snap", file->info.space, file->info.position, "snap");
     submit(file, request);
 }
 
@@ -266,59 +247,33 @@ static void unlink_next(snapshot_file *file)
 static void advance_step(snapshot_file *file)
 {
     switch (file->step) {
-    case MAKE_FOLDER:
-        submit(file, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "snap"});
-        break;
-    case SYNC_TOP:
-        submit(file, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER});
-        break;
-    case CREATE:
-        submit_named(file, SK_DISK_CREATE, file->ending);
-        break;
-    case SYNC:
-        submit(file, (sk_disk_request){.op = SK_DISK_SYNC, .file = file->file});
-        break;
-    case VERIFY:
-        verify_more(file);
-        break;
+    case MAKE_FOLDER: submit(file, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "snap"}); break;
+    case SYNC_TOP: submit(file, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER}); break;
+    case CREATE: submit_named(file, SK_DISK_CREATE, file->ending); break;
+    case SYNC: submit(file, (sk_disk_request){.op = SK_DISK_SYNC, .file = file->file}); break;
+    case VERIFY: verify_more(file); break;
     case FAILED_CLOSE:
-    case CLOSE:
-        submit(file, (sk_disk_request){.op = SK_DISK_CLOSE, .file = file->file});
-        break;
-    case RENAME:
-        submit_named(file, SK_DISK_RENAME, file->ending);
-        break;
-    case LIST:
-        submit(file, (sk_disk_request){.op = SK_DISK_LIST, .name = "snap", .listing = &file->listing});
-        break;
-    case UNLINK_OLDER:
-        unlink_next(file);
-        break;
+    case CLOSE: submit(file, (sk_disk_request){.op = SK_DISK_CLOSE, .file = file->file}); break;
+    case RENAME: submit_named(file, SK_DISK_RENAME, file->ending); break;
+    case LIST: submit(file, (sk_disk_request){.op = SK_DISK_LIST, .name = "snap", .listing = &file->listing}); break;
+    case UNLINK_OLDER: unlink_next(file); break;
     case SYNC_FOLDER:
-    case SYNC_UNLINKED:
-        submit(file, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "snap"});
-        break;
-    case FAILED_UNLINK:
-        submit_named(file, SK_DISK_UNLINK, file->ending);
-        break;
-    case WRITE:
-        SK_UNREACHABLE();
+    case SYNC_UNLINKED: submit(file, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "snap"}); break;
+    case FAILED_UNLINK: submit_named(file, SK_DISK_UNLINK, file->ending); break;
+    case WRITE: SK_UNREACHABLE();
     }
 }
 
 static void advance(snapshot_file *file)
 {
     while (!file->busy) {
-        if (file->step != WRITE)
-            advance_step(file);
-        else if (!write_more(file))
-            return;
+        if (file->step != WRITE) advance_step(file);
+        else if (!write_more(file)) return;
     }
 }
 
-static void file_init(snapshot_file *file, sk_disk *disk, const sk_identity *identity,
-                      const sk_snapshot_info *info, void (*done)(void *, int, const sk_snapshot_info *),
-                      void *context)
+static void file_init(snapshot_file *file, sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
+                      void (*done)(void *, int, const sk_snapshot_info *), void *context)
 {
     file->disk = disk;
     file->identity = *identity;
@@ -339,8 +294,7 @@ static void abort_file(snapshot_file *file)
 
 // ---- Writer ----
 
-sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity,
-                                      const sk_snapshot_info *info,
+sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
                                       void (*done)(void *context, int error, const sk_snapshot_info *info),
                                       void *context)
 {
@@ -393,9 +347,9 @@ void sk_snapshot_writer_drop(sk_snapshot_writer *writer)
 
 // ---- Receiver ----
 
-sk_snapshot_receiver *
-sk_snapshot_receive(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
-                    void (*done)(void *context, int error, const sk_snapshot_info *info), void *context)
+sk_snapshot_receiver *sk_snapshot_receive(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
+                                          void (*done)(void *context, int error, const sk_snapshot_info *info),
+                                          void *context)
 {
     sk_snapshot_receiver *receiver = sk_alloc_zeroed(sizeof *receiver);
     file_init(&receiver->file, disk, identity, info, done, context);

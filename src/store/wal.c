@@ -76,7 +76,8 @@ void sk_wal_fail(sk_wal *wal, int error)
     SK_ASSERT(error < 0);
     if (!wal->failed)
         sk_log(wal->sink, SK_LOG_WARN,
-               "msg=\"the log cannot be written: what comes waits, and it is tried again\" error=\"%s\" durable=%llu appended=%llu",
+               "msg=\"the log cannot be written: what comes waits, and it is tried again\" error=\"%s\" durable=%llu "
+               "appended=%llu",
                sk_error_text(error), (unsigned long long)wal->durable, (unsigned long long)wal->appended);
     wal->failed = error;
     wal->resting = true;
@@ -87,7 +88,8 @@ void sk_wal_works(sk_wal *wal)
 {
     if (!wal->failed) return;
     wal->failed = 0;
-    sk_log(wal->sink, SK_LOG_WARN, "msg=\"the log is written again\" failures=%llu", (unsigned long long)wal->stats.failures);
+    sk_log(wal->sink, SK_LOG_WARN, "msg=\"the log is written again\" failures=%llu",
+           (unsigned long long)wal->stats.failures);
 }
 
 bool sk_wal_is_failing(const sk_wal *wal)
@@ -185,9 +187,7 @@ uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record)
         SK_ASSERT(record->position > 0);
         note_entry(wal, batch, space, record->position);
         break;
-    case SK_RECORD_STATE:
-        note_state(batch, offset);
-        break;
+    case SK_RECORD_STATE: note_state(batch, offset); break;
     case SK_RECORD_TRUNCATE:
         SK_ASSERT(record->position > 0);
         note_truncate(wal, batch, space, record->position);
@@ -254,7 +254,8 @@ static void seal(sk_wal *wal, uint8_t *bytes, uint64_t size, uint32_t records, u
     wal->stats.batches++;
 }
 
-// What was written is not known to be on disk, and a later sync of this file would not tell (D01): it goes again, into another file.
+// What was written is not known to be on disk, and a later sync of this file would not tell (D01): it goes again, into
+// another file.
 // The number of the batch is passed over there, which says that what may be left of it is void.
 static void take_back(sk_wal *wal)
 {
@@ -315,11 +316,8 @@ static void write_done(sk_disk_request *request)
 
 static void write_at_end(sk_wal *wal, sk_disk_request *request, sk_slice bytes, bool sync)
 {
-    *request = (sk_disk_request){.op = SK_DISK_WRITE,
-                                 .file = wal->current->file,
-                                 .offset = wal->current->used,
-                                 .bytes = bytes,
-                                 .sync = sync};
+    *request = (sk_disk_request){
+        .op = SK_DISK_WRITE, .file = wal->current->file, .offset = wal->current->used, .bytes = bytes, .sync = sync};
     if (wal->writes_left == 0) wal->written_from = wal->current->used;
     wal->current->used += bytes.size;
     SK_ASSERT(wal->current->used <= wal->current->size);
@@ -358,10 +356,8 @@ static bool make_room(sk_wal *wal, uint64_t size, bool empty)
     uint64_t need = SK_WAL_HEADER_SIZE + sk_wal_aligned(carry_size) + size + SK_WAL_TAIL;
     if (!sk_wal_prepare(wal, need)) return false;
     if (!wal->next_said) {
-        if (left >= SK_WAL_BATCH_HEADER_SIZE)
-            wal->batch_wanted = true;
-        else
-            sk_wal_name_next(wal);
+        if (left >= SK_WAL_BATCH_HEADER_SIZE) wal->batch_wanted = true;
+        else sk_wal_name_next(wal);
         return false;
     }
     sk_wal_roll(wal);
@@ -430,8 +426,7 @@ void sk_wal_write_next(sk_wal *wal)
 // ---- Open, close ----
 
 int sk_wal_open(sk_wal **out, sk_disk *disk, const sk_identity *identity, const sk_wal_config *config,
-                sk_wal_owner *owner, sk_log_sink *sink, sk_wal_replay *replay, void *context,
-                sk_wal_found *found)
+                sk_wal_owner *owner, sk_log_sink *sink, sk_wal_replay *replay, void *context, sk_wal_found *found)
 {
     SK_ASSERT(config->segment_size >= 4096);
     sk_wal *wal = sk_alloc_zeroed(sizeof *wal);
@@ -456,8 +451,7 @@ int sk_wal_open(sk_wal **out, sk_disk *disk, const sk_identity *identity, const 
     sk_wal_reserve_at_start(wal);
     sk_wal_spares_at_start(wal);
     wal->stats.records = 0;
-    wal->batch_wanted |=
-        identity->boot > found->boot_max; // the first flush notes it, whatever else it writes
+    wal->batch_wanted |= identity->boot > found->boot_max; // the first flush notes it, whatever else it writes
     sk_wal_check(wal);
     *out = wal;
     return 0;

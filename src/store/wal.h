@@ -55,7 +55,7 @@ typedef struct sk_wal_config {
 } sk_wal_config;
 
 typedef struct sk_wal_found {
-    bool damaged; // interior damage, now or before and not yet healed: every space starts without a vote
+    bool damaged;        // interior damage, now or before and not yet healed: every space starts without a vote
     uint64_t torn_bytes; // cut from the tail
     uint64_t records;
     uint64_t boot_max; // greatest boot number seen in the log
@@ -72,7 +72,7 @@ typedef struct sk_wal_stats {
     uint64_t spares;   // files kept for the next segments now
     uint64_t recycled; // segments that were made of one
     sk_ns sync_last;   // duration of the last write with sync, by the disk's clock (0: none yet)
-    bool full; // the disk has no room for the next segment: spaces are pressed, in the end batches wait
+    bool full;         // the disk has no room for the next segment: spaces are pressed, in the end batches wait
     uint64_t failures; // writes, syncs and segments to come that failed for another reason
 } sk_wal_stats;
 
@@ -84,8 +84,7 @@ typedef void sk_wal_replay(void *context, uint32_t space, const sk_record *recor
 // lost/, syncs what it kept, replays. 0 or SK_EIO, SK_ENOSPC, SK_EFOREIGN (all of it is another cluster's log),
 // SK_EVERSION.
 int sk_wal_open(sk_wal **wal, sk_disk *disk, const sk_identity *identity, const sk_wal_config *config,
-                sk_wal_owner *owner, sk_log_sink *sink, sk_wal_replay *replay, void *context,
-                sk_wal_found *found);
+                sk_wal_owner *owner, sk_log_sink *sink, sk_wal_replay *replay, void *context, sk_wal_found *found);
 // The boot number of this start, once it has been taken: found.boot_max is needed to take it. The next flush
 // notes it in the log, so that it is never taken again even if the boot file is damaged. Before this the log
 // says identity->boot.
@@ -100,24 +99,25 @@ bool sk_wal_busy(const sk_wal *wal);
 uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record);
 // Starts writing what is pending, if anything is and no write is under way.
 void sk_wal_flush(sk_wal *wal);
-// Before a clean end: one more batch tells that the last one was on disk, so that whatever becomes of it later is known to be damage and no torn
-// write. Writes nothing when there is nothing to tell of.
+// Before a clean end: one more batch tells that the last one was on disk, so that whatever becomes of it later is known
+// to be damage and no torn write. Writes nothing when there is nothing to tell of.
 void sk_wal_conclude(sk_wal *wal);
 uint64_t sk_wal_durable(const sk_wal *wal); // the greatest sequence on disk
-// More than a quarter of size_max waits for the disk, or it takes nothing: whoever can do without adding to it should, for what others add,
-// votes too, is written behind it.
+// More than a quarter of size_max waits for the disk, or it takes nothing: whoever can do without adding to it should,
+// for what others add, votes too, is written behind it.
 bool sk_wal_is_behind(const sk_wal *wal);
 // The last write, sync or new segment failed.
 bool sk_wal_is_failing(const sk_wal *wal);
-// ... or the disk is full, and nothing is under way: whoever has a clock calls sk_wal_try_again after a while, ever more seldom.
+// ... or the disk is full, and nothing is under way: whoever has a clock calls sk_wal_try_again after a while, ever
+// more seldom.
 bool sk_wal_is_resting(const sk_wal *wal);
 void sk_wal_try_again(sk_wal *wal);
 
 // A snapshot has made this space's entries up to `position` unnecessary. Segments that nobody needs are
 // freed. The log notes it, so that a snapshot that is gone is missed.
 void sk_wal_release(sk_wal *wal, uint32_t space, uint64_t position);
-// How far the snapshot reached that the log knows of (0: none): who has none that reaches so far has lost it, and says with the second how far the
-// one reaches that is left.
+// How far the snapshot reached that the log knows of (0: none): who has none that reaches so far has lost it, and says
+// with the second how far the one reaches that is left.
 uint64_t sk_wal_snapshot_noted(const sk_wal *wal, uint32_t space);
 void sk_wal_note_snapshot(sk_wal *wal, uint32_t space, uint64_t position);
 // A space that holds back the oldest segment while the log is over size_max (it should snapshot); 0 when
@@ -129,8 +129,8 @@ bool sk_wal_over(const sk_wal *wal);
 bool sk_wal_is_far_over(const sk_wal *wal);
 // Somebody found the disk full: spares are given up, until there is room again.
 void sk_wal_room_wanted(sk_wal *wal);
-// Every space has been refilled after interior damage: forget that it ever was. True while the mark of it may still be there after a power
-// cut: it may fail to be taken away, so call again.
+// Every space has been refilled after interior damage: forget that it ever was. True while the mark of it may still be
+// there after a power cut: it may fail to be taken away, so call again.
 bool sk_wal_healed(sk_wal *wal);
 bool sk_wal_is_marked(const sk_wal *wal);
 // A space was dropped: nothing of it is needed.

@@ -53,9 +53,9 @@ static int copy_pieces(sk_wal_scan *scan, const sk_wal_file *file, int to)
         size_t piece = used - at < COPY_PIECE ? (size_t)(used - at) : COPY_PIECE;
         const uint8_t *bytes = sk_wal_window_get(&scan->window, at, piece);
         SK_ASSERT(bytes != NULL);
-        int error = run(
-            scan, (sk_disk_request){
-                      .op = SK_DISK_WRITE, .file = to, .offset = at, .bytes = sk_slice_make(bytes, piece)});
+        int error =
+            run(scan,
+                (sk_disk_request){.op = SK_DISK_WRITE, .file = to, .offset = at, .bytes = sk_slice_make(bytes, piece)});
         if (error) return error;
     }
     return run(scan, (sk_disk_request){.op = SK_DISK_SYNC, .file = to});
@@ -131,17 +131,16 @@ static int write_zeros(sk_wal_scan *scan, const sk_wal_file *file, uint64_t from
     for (uint64_t at = from; !error && at < to; at += COPY_PIECE) {
         size_t piece = to - at < COPY_PIECE ? (size_t)(to - at) : COPY_PIECE;
         scan->wal->stats.bytes_written += piece;
-        error = run(scan, (sk_disk_request){.op = SK_DISK_WRITE,
-                                            .file = file->file,
-                                            .offset = at,
-                                            .bytes = sk_slice_make(zeros, piece)});
+        error =
+            run(scan, (sk_disk_request){
+                          .op = SK_DISK_WRITE, .file = file->file, .offset = at, .bytes = sk_slice_make(zeros, piece)});
     }
     sk_free(zeros);
     return error ? error : run(scan, (sk_disk_request){.op = SK_DISK_SYNC, .file = file->file});
 }
 
-// Where what was written behind `from` ends. In a recycled file there are always bytes; of this segment are those of batches that
-// parse, and of one whose header does.
+// Where what was written behind `from` ends. In a recycled file there are always bytes; of this segment are those of
+// batches that parse, and of one whose header does.
 static uint64_t used_behind(sk_wal_scan *scan, sk_wal_file *file, uint64_t from)
 {
     if (from > file->size) return from;
@@ -159,7 +158,8 @@ static uint64_t used_behind(sk_wal_scan *scan, sk_wal_file *file, uint64_t from)
     return evidence.end > end ? evidence.end : end;
 }
 
-// A file that came back shorter gets its size again, so that it is whole to the next start. It can do without: then that one finds it cut, too.
+// A file that came back shorter gets its size again, so that it is whole to the next start. It can do without: then
+// that one finds it cut, too.
 static void lengthen(sk_wal_scan *scan, sk_wal_file *file)
 {
     if (file->size >= file->size_said || file->size_said > scan->wal->config.size_max) return;
@@ -185,8 +185,8 @@ static int unlink_file(sk_wal_scan *scan, const sk_wal_file *file)
     return run(scan, request);
 }
 
-// The same bytes in the same place. After a sync that failed the page cache may hold bytes that it counts as clean and that never reached the
-// disk; a sync alone would then say yes and save nothing (D01).
+// The same bytes in the same place. After a sync that failed the page cache may hold bytes that it counts as clean and
+// that never reached the disk; a sync alone would then say yes and save nothing (D01).
 static int write_over(sk_wal_scan *scan, const sk_wal_file *file, uint64_t from, uint64_t to)
 {
     sk_wal_window_open(&scan->window, file->file, file->size);
@@ -195,10 +195,9 @@ static int write_over(sk_wal_scan *scan, const sk_wal_file *file, uint64_t from,
         const uint8_t *bytes = sk_wal_window_get(&scan->window, at, piece);
         SK_ASSERT(bytes != NULL);
         scan->wal->stats.bytes_written += piece;
-        int error = run(scan, (sk_disk_request){.op = SK_DISK_WRITE,
-                                                .file = file->file,
-                                                .offset = at,
-                                                .bytes = sk_slice_make(bytes, piece)});
+        int error =
+            run(scan, (sk_disk_request){
+                          .op = SK_DISK_WRITE, .file = file->file, .offset = at, .bytes = sk_slice_make(bytes, piece)});
         if (error) return error;
     }
     return 0;
@@ -229,7 +228,8 @@ static int keep_next(sk_wal_scan *scan, sk_wal_file *file, uint64_t used)
 {
     sk_wal *wal = scan->wal;
     int error = used > SK_WAL_HEADER_SIZE ? write_zeros(scan, file, SK_WAL_HEADER_SIZE, used) : 0;
-    if (!error) error = write_over(scan, file, file->size - 1, file->size); // its length may be known to nobody but the page cache
+    // its length may be known to nobody but the page cache
+    if (!error) error = write_over(scan, file, file->size - 1, file->size);
     if (!error) error = write_again(scan, file, 0, SK_WAL_HEADER_SIZE);
     if (error) return error;
     wal->next = sk_wal_segment_new(wal, file->number, file->size);
@@ -241,8 +241,8 @@ static int keep_next(sk_wal_scan *scan, sk_wal_file *file, uint64_t used)
     return 0;
 }
 
-// A segment that was prepared goes on being the next one, without what a torn write may have left in it; anything else behind the end is a
-// torn preparation.
+// A segment that was prepared goes on being the next one, without what a torn write may have left in it; anything else
+// behind the end is a torn preparation.
 static int keep_or_unlink_next(sk_wal_scan *scan)
 {
     for (size_t i = scan->end; i < scan->count; i++) {

@@ -40,8 +40,7 @@ int sk_wal_segment_header_get(const uint8_t bytes[SK_WAL_HEADER_SIZE], const sk_
                               sk_wal_segment_header *out)
 {
     if (memcmp(bytes, segment_magic, sizeof segment_magic) != 0) return SK_ECORRUPT;
-    if (sk_get_u32(bytes + SK_WAL_HEADER_SIZE - 4) != sk_crc32c(0, bytes, SK_WAL_HEADER_SIZE - 4))
-        return SK_ECORRUPT;
+    if (sk_get_u32(bytes + SK_WAL_HEADER_SIZE - 4) != sk_crc32c(0, bytes, SK_WAL_HEADER_SIZE - 4)) return SK_ECORRUPT;
     out->version = sk_get_u32(bytes + 8);
     if (out->version < 1 || out->version > SK_WAL_VERSION) return SK_EVERSION;
     if (memcmp(bytes + 16, identity->cluster.bytes, SK_CLUSTER_ID_SIZE) != 0) return SK_EFOREIGN;
@@ -73,8 +72,7 @@ void sk_wal_batch_seal(uint8_t *batch, uint32_t seed, sk_wal_batch_header *heade
     SK_ASSERT(at == batch + SK_WAL_BATCH_HEADER_SIZE);
 }
 
-bool sk_wal_batch_header_get(const uint8_t bytes[SK_WAL_BATCH_HEADER_SIZE], uint32_t seed,
-                             sk_wal_batch_header *out)
+bool sk_wal_batch_header_get(const uint8_t bytes[SK_WAL_BATCH_HEADER_SIZE], uint32_t seed, sk_wal_batch_header *out)
 {
     if (sk_get_u32(bytes) != SK_WAL_BATCH_MAGIC) return false;
     out->header = sk_get_u32(bytes + SK_WAL_BATCH_HEADER_SIZE - 4);
@@ -88,8 +86,8 @@ bool sk_wal_batch_header_get(const uint8_t bytes[SK_WAL_BATCH_HEADER_SIZE], uint
     out->next = sk_get_u32(bytes + 40) >> NEXT_BIT;
     out->chain = sk_get_u32(bytes + 44);
     out->body = sk_get_u32(bytes + 48);
-    return out->size >= SK_WAL_BATCH_HEADER_SIZE && out->size <= SK_WAL_BATCH_SIZE_MAX &&
-           out->number > out->synced && out->oldest > 0;
+    return out->size >= SK_WAL_BATCH_HEADER_SIZE && out->size <= SK_WAL_BATCH_SIZE_MAX && out->number > out->synced &&
+           out->oldest > 0;
 }
 
 bool sk_wal_batch_body_valid(const sk_wal_batch_header *header, uint32_t seed, sk_slice records)
@@ -156,12 +154,9 @@ static uint64_t number_before(const char *name, const char *ending)
     for (int i = 0; i < 16; i++) {
         char c = name[i];
         unsigned digit;
-        if (c >= '0' && c <= '9')
-            digit = (unsigned)(c - '0');
-        else if (c >= 'a' && c <= 'f')
-            digit = (unsigned)(c - 'a' + 10);
-        else
-            return 0;
+        if (c >= '0' && c <= '9') digit = (unsigned)(c - '0');
+        else if (c >= 'a' && c <= 'f') digit = (unsigned)(c - 'a' + 10);
+        else return 0;
         number = number << 4 | digit;
     }
     return number;

@@ -1,5 +1,5 @@
-// The log's bytes: segment header, batch header, record. Little-endian; version 2. In version 1, which is still read, the bit `next` and the
-// protocol of a record are 0.
+// The log's bytes: segment header, batch header, record. Little-endian; version 2. In version 1, which is still read,
+// the bit `next` and the protocol of a record are 0.
 //
 //   segment header, SK_WAL_HEADER_SIZE bytes
 //     magic 8, version u32, node u32, cluster 16, boot u64, segment number u64, file size u64,
@@ -25,9 +25,10 @@
 // one pass (D08).
 //
 // A batch header proves what was durable: up to `synced` by itself; and a segment's header proves that the
-// segment before it has at least one durable batch, because no segment is prepared earlier. No batch goes into a segment before a durable one
-// in the segment before says `next`, or, where a failed write has closed that one, the name of an empty file does (sk_wal_next_name): so a
-// file that is gone, empty or of another size then is damage, and nothing that a power cut leaves.
+// segment before it has at least one durable batch, because no segment is prepared earlier. No batch goes into a
+// segment before a durable one in the segment before says `next`, or, where a failed write has closed that one, the
+// name of an empty file does (sk_wal_next_name): so a file that is gone, empty or of another size then is damage, and
+// nothing that a power cut leaves.
 #ifndef SK_STORE_WAL_FORMAT_H
 #define SK_STORE_WAL_FORMAT_H
 
@@ -41,7 +42,8 @@ enum {
     SK_WAL_BATCH_HEADER_SIZE = 56,
     SK_WAL_BATCH_MAGIC = 0x42574B53, // "SKWB"
     SK_WAL_BATCH_SIZE_MAX = 0x7fffff00,
-    // The log's own record, beside those of sk_record_kind: a snapshot of the space up to `position` is on disk. Repeated as last states are.
+    // The log's own record, beside those of sk_record_kind: a snapshot of the space up to `position` is on disk.
+    // Repeated as last states are.
     SK_WAL_RECORD_SNAPSHOT = 4,
 };
 
@@ -78,8 +80,7 @@ int sk_wal_segment_header_get(const uint8_t bytes[SK_WAL_HEADER_SIZE], const sk_
 // in place.
 void sk_wal_batch_seal(uint8_t *batch, uint32_t seed, sk_wal_batch_header *header);
 // False if these are not a batch header of this segment. Believe the body only after its CRC.
-bool sk_wal_batch_header_get(const uint8_t bytes[SK_WAL_BATCH_HEADER_SIZE], uint32_t seed,
-                             sk_wal_batch_header *out);
+bool sk_wal_batch_header_get(const uint8_t bytes[SK_WAL_BATCH_HEADER_SIZE], uint32_t seed, sk_wal_batch_header *out);
 // Are these the records the header speaks of? CRC, and that exactly header->records of them parse.
 bool sk_wal_batch_body_valid(const sk_wal_batch_header *header, uint32_t seed, sk_slice records);
 

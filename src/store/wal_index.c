@@ -9,10 +9,8 @@ static size_t lower_bound(const sk_wal *wal, uint32_t id)
     size_t low = 0, high = wal->space_count;
     while (low < high) {
         size_t middle = (low + high) / 2;
-        if (wal->spaces[middle]->id < id)
-            low = middle + 1;
-        else
-            high = middle;
+        if (wal->spaces[middle]->id < id) low = middle + 1;
+        else high = middle;
     }
     return low;
 }
@@ -76,8 +74,7 @@ void sk_wal_forget(sk_wal *wal, uint32_t id)
     if (index < wal->space_count && wal->spaces[index]->id == id) {
         space_free(wal->spaces[index]);
         wal->space_count--;
-        memmove(&wal->spaces[index], &wal->spaces[index + 1],
-                (wal->space_count - index) * sizeof *wal->spaces);
+        memmove(&wal->spaces[index], &wal->spaces[index + 1], (wal->space_count - index) * sizeof *wal->spaces);
     }
     if (sk_wal_oldest_needed(wal) > wal->oldest_sealed) wal->batch_wanted = true;
 }
@@ -122,17 +119,13 @@ void sk_wal_index_batch(sk_wal *wal, const sk_wal_batch *batch, uint64_t begin, 
     for (size_t i = 0; i < batch->run_count; i++) {
         const sk_wal_run *run = &batch->runs[i];
         if (run->void_run) continue;
-        sk_wal_point point = {.first = run->first,
-                              .last = run->last,
-                              .segment = wal->current->number,
-                              .begin = begin,
-                              .end = end};
+        sk_wal_point point = {
+            .first = run->first, .last = run->last, .segment = wal->current->number, .begin = begin, .end = end};
         sk_wal_index_run(sk_wal_space_get(wal, run->space), &point);
     }
     for (size_t i = 0; i < batch->state_count; i++) {
         if (batch->states[i] == 0) continue;
-        sk_slice rest =
-            sk_slice_make(batch->bytes.data + batch->states[i], batch->bytes.size - batch->states[i]);
+        sk_slice rest = sk_slice_make(batch->bytes.data + batch->states[i], batch->bytes.size - batch->states[i]);
         uint32_t space;
         sk_record record;
         bool parsed = sk_wal_record_take(&rest, &space, &record);
@@ -147,10 +140,8 @@ const sk_wal_point *sk_wal_index_find(const sk_wal_space *space, uint64_t positi
     while (low < high) {
         size_t middle = (low + high) / 2;
         const sk_wal_point *point = sk_ring_at(&space->points, middle);
-        if (point->last < position)
-            low = middle + 1;
-        else
-            high = middle;
+        if (point->last < position) low = middle + 1;
+        else high = middle;
     }
     if (low == space->points.count) return NULL;
     const sk_wal_point *point = sk_ring_at(&space->points, low);
@@ -191,8 +182,7 @@ void sk_wal_release(sk_wal *wal, uint32_t id, uint64_t position)
     space->released = position;
     if (position > space->snapshot) sk_wal_note_snapshot(wal, id, position);
     size_t gone = 0;
-    while (gone < space->points.count && ((sk_wal_point *)sk_ring_at(&space->points, gone))->last <= position)
-        gone++;
+    while (gone < space->points.count && ((sk_wal_point *)sk_ring_at(&space->points, gone))->last <= position) gone++;
     if (gone == 0) return;
     sk_ring_pop_front(&space->points, gone);
     // The next batch tells the disk what is free; if nobody writes one, an empty batch will.

@@ -48,7 +48,7 @@ typedef struct sk_wal_space {
     uint32_t id;
     uint64_t released;
     uint64_t snapshot; // one that reaches so far is on disk, as the log says
-    sk_ring points; // sk_wal_point, rising in position and in place, not overlapping
+    sk_ring points;    // sk_wal_point, rising in position and in place, not overlapping
     bool has_state;
     sk_record state; // the last one submitted; its payload is state_bytes
     sk_buffer state_bytes;
@@ -119,7 +119,7 @@ struct sk_wal {
     uint64_t number; // of the last batch sealed
     bool told;       // that one is empty: nothing is lost with it
     uint32_t chain;
-    uint64_t synced;        // number of the last batch known synced, and its chain
+    uint64_t synced; // number of the last batch known synced, and its chain
     uint32_t synced_chain;
     bool passed_over;       // the number behind it is of a batch whose write failed
     uint64_t oldest_sealed; // the greatest `oldest` in a sealed batch
@@ -134,12 +134,12 @@ struct sk_wal {
     sk_wal_segment *current; // the last of them
     enum sk_wal_preparing preparing;
     sk_wal_segment *next;
-    uint64_t next_was; // the number in the name that it is made under (sk_wal_spare_name); 0: at once under its own
+    uint64_t next_was;  // the number in the name that it is made under (sk_wal_spare_name); 0: at once under its own
     uint64_t next_need; // bytes that the batch waiting for it takes; 0: none waits
     bool full;          // the last try to prepare met a full disk
-    bool next_said; // the last batch on disk says that the next segment is there
-    bool writing_next; // so does the batch under way
-    uint64_t named;    // the segment that a name says is there (sk_wal_next_name); 0: no such name
+    bool next_said;     // the last batch on disk says that the next segment is there
+    bool writing_next;  // so does the batch under way
+    uint64_t named;     // the segment that a name says is there (sk_wal_next_name); 0: no such name
     bool naming;
     sk_disk_request name_request;
     uint8_t next_header[SK_WAL_HEADER_SIZE];
@@ -164,7 +164,8 @@ struct sk_wal {
 // Hands a request to the disk and counts it; `done` begins with sk_wal_came_back.
 void sk_wal_submit(sk_wal *wal, sk_disk_request *request, void (*done)(sk_disk_request *), void *owner);
 void sk_wal_came_back(sk_wal *wal);
-// The disk did not do what was asked: a batch's write or sync, or the preparation of a segment for any reason but a full disk (I5).
+// The disk did not do what was asked: a batch's write or sync, or the preparation of a segment for any reason but a
+// full disk (I5).
 void sk_wal_fail(sk_wal *wal, int error);
 void sk_wal_works(sk_wal *wal); // ... and now it did
 // Writes the next batch if one is wanted and nothing hinders.
@@ -178,7 +179,8 @@ void sk_wal_segment_unpin(sk_wal_segment *segment); // a reader has gone
 // True if `next` is ready to take `need` bytes; else sees to it and sk_wal_write_next is called again.
 bool sk_wal_prepare(sk_wal *wal, uint64_t need);
 void sk_wal_prepare_early(sk_wal *wal);
-// A name says that `next` is there, as the current segment has no room for that; then sk_wal_write_next is called again.
+// A name says that `next` is there, as the current segment has no room for that; then sk_wal_write_next is called
+// again.
 void sk_wal_name_next(sk_wal *wal);
 void sk_wal_roll(sk_wal *wal); // `next` becomes current
 // A write into the current segment failed: nothing more goes into it.
@@ -187,7 +189,8 @@ void sk_wal_leave_segment(sk_wal *wal);
 uint64_t sk_wal_oldest_needed(const sk_wal *wal);
 void sk_wal_free_segments(sk_wal *wal);
 void sk_wal_sync_folder(sk_wal *wal);
-// Creates the current segment at start, with its first batch, durably; the one before is told of it. 0, SK_EIO, SK_ENOSPC.
+// Creates the current segment at start, with its first batch, durably; the one before is told of it. 0, SK_EIO,
+// SK_ENOSPC.
 int sk_wal_start_segment(sk_wal *wal, uint64_t number);
 void sk_wal_reserve_at_start(sk_wal *wal);
 // At start: spares of an earlier life are kept as far as there is room for them.

@@ -66,8 +66,8 @@ static int take_batches(sk_wal_read_state *state, size_t size)
         if (size - at < SK_WAL_BATCH_HEADER_SIZE) return SK_ECORRUPT;
         if (!sk_wal_batch_header_get(state->bytes + at, state->seed, &header)) return SK_ECORRUPT;
         if (header.size > size - at) return SK_ECORRUPT;
-        sk_slice records = sk_slice_make(state->bytes + at + SK_WAL_BATCH_HEADER_SIZE,
-                                         header.size - SK_WAL_BATCH_HEADER_SIZE);
+        sk_slice records =
+            sk_slice_make(state->bytes + at + SK_WAL_BATCH_HEADER_SIZE, header.size - SK_WAL_BATCH_HEADER_SIZE);
         if (!sk_wal_batch_body_valid(&header, state->seed, records)) return SK_ECORRUPT;
         take_records(state, &header, records);
         at += (size_t)sk_wal_aligned(header.size);
@@ -109,8 +109,7 @@ static void read_done(sk_disk_request *request)
 }
 
 // As many neighbouring points of one segment as bytes_max allows, from the one that holds `from`.
-static void choose_bytes(sk_wal_read_state *state, const sk_wal_space *space, size_t index,
-                         const sk_wal_point *point)
+static void choose_bytes(sk_wal_read_state *state, const sk_wal_space *space, size_t index, const sk_wal_point *point)
 {
     const sk_wal_read *read = state->read;
     uint64_t begin = point->begin, end = point->end, limit = begin + read->bytes_max, last = point->last;

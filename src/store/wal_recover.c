@@ -28,7 +28,8 @@ static int64_t read_at(sk_wal_window *window, uint64_t offset, uint8_t *into, si
     return sk_disk_run(window->disk, &request);
 }
 
-// What cannot be read in one go is read twice, then in pieces that end where sectors do; one that cannot be read is zeros.
+// What cannot be read in one go is read twice, then in pieces that end where sectors do; one that cannot be read is
+// zeros.
 static void load(sk_wal_window *window, uint64_t offset, size_t size)
 {
     sk_buffer_clear(&window->bytes);
@@ -75,8 +76,7 @@ uint64_t sk_wal_window_used(sk_wal_window *window, uint64_t from)
 
 // ---- Batches ----
 
-const uint8_t *sk_wal_scan_batch(sk_wal_window *window, uint32_t seed, uint64_t offset,
-                                 sk_wal_batch_header *out)
+const uint8_t *sk_wal_scan_batch(sk_wal_window *window, uint32_t seed, uint64_t offset, sk_wal_batch_header *out)
 {
     const uint8_t *bytes = sk_wal_window_get(window, offset, SK_WAL_BATCH_HEADER_SIZE);
     if (!bytes || !sk_wal_batch_header_get(bytes, seed, out)) return NULL;
@@ -87,8 +87,8 @@ const uint8_t *sk_wal_scan_batch(sk_wal_window *window, uint32_t seed, uint64_t 
     return sk_wal_batch_body_valid(out, seed, body) ? records : NULL;
 }
 
-// The next place, from `offset` on, where a batch could begin; the end of the file if there is none. Most of what is looked
-// through is zeros.
+// The next place, from `offset` on, where a batch could begin; the end of the file if there is none. Most of what is
+// looked through is zeros.
 static uint64_t next_magic(sk_wal_window *window, uint64_t offset)
 {
     static const uint8_t magic[4] = {'S', 'K', 'W', 'B'};
@@ -112,8 +112,7 @@ static void rescue_states(sk_wal *wal, const sk_wal_batch_header *header, const 
         if (record.kind == SK_RECORD_STATE) sk_wal_index_state(sk_wal_space_get(wal, space), &record);
 }
 
-void sk_wal_scan_evidence(sk_wal_scan *scan, sk_wal_file *file, uint64_t offset, bool rescue,
-                          sk_wal_evidence *out)
+void sk_wal_scan_evidence(sk_wal_scan *scan, sk_wal_file *file, uint64_t offset, bool rescue, sk_wal_evidence *out)
 {
     uint32_t seed = sk_wal_seed(&scan->wal->identity, file->number);
     sk_wal_window *window = &scan->window;
@@ -159,15 +158,14 @@ static void note_record(sk_wal_scan *scan, const sk_wal_file *file, uint64_t beg
         run.last = record->position - 1;
         if (record->position > 0) sk_wal_index_run(space, &run);
         break;
-    case SK_RECORD_STATE:
-        sk_wal_index_state(space, record);
-        break;
+    case SK_RECORD_STATE: sk_wal_index_state(space, record); break;
     }
     scan->found->records++;
     if (scan->replay) scan->replay(scan->context, id, record);
 }
 
-// By number and chain; but a batch whose write failed is void, and the next segment says so: its first batch follows the one before.
+// By number and chain; but a batch whose write failed is void, and the next segment says so: its first batch follows
+// the one before.
 static bool follows(const sk_wal_scan *scan, const sk_wal_file *file, const sk_wal_batch_header *header)
 {
     const sk_wal *wal = scan->wal;
@@ -185,7 +183,8 @@ static void look_ahead(sk_wal_scan *scan, const sk_wal_file *next)
     if (!next || !next->whole) return;
     sk_wal_window_open(&scan->window, next->file, next->size);
     scan->window.ahead = READ_PIECE;
-    if (!sk_wal_scan_batch(&scan->window, sk_wal_seed(&scan->wal->identity, next->number), SK_WAL_HEADER_SIZE, &header)) return;
+    if (!sk_wal_scan_batch(&scan->window, sk_wal_seed(&scan->wal->identity, next->number), SK_WAL_HEADER_SIZE, &header))
+        return;
     scan->next_number = header.number;
     scan->next_chain = header.chain;
 }
@@ -267,7 +266,8 @@ static int list_files(sk_wal_scan *scan)
     return error;
 }
 
-// 0, SK_EFOREIGN (then it is misplaced), SK_EVERSION. Another node's log is damage where there are peers to refill from.
+// 0, SK_EFOREIGN (then it is misplaced), SK_EVERSION. Another node's log is damage where there are peers to refill
+// from.
 static int look_at_header(sk_wal_scan *scan, sk_wal_file *file)
 {
     const sk_identity *identity = &scan->wal->identity;
@@ -289,8 +289,8 @@ static int look_at_header(sk_wal_scan *scan, sk_wal_file *file)
     return 0;
 }
 
-// Opens every file and looks at its header. An error only for what must not be touched: SK_EFOREIGN (nothing here is ours, so it may be the
-// identity that is in the wrong place), SK_EVERSION, SK_EIO.
+// Opens every file and looks at its header. An error only for what must not be touched: SK_EFOREIGN (nothing here is
+// ours, so it may be the identity that is in the wrong place), SK_EVERSION, SK_EIO.
 static int open_files(sk_wal_scan *scan)
 {
     bool foreign = false, own = false;
@@ -350,7 +350,7 @@ static bool was_durable(sk_wal_scan *scan, uint64_t oldest)
         sk_wal_file *last = &scan->files[scan->end - 1];
         number = last->number;
         sk_wal_scan_evidence(scan, last, last->used, false, &evidence);
-        if (last->unreadable) return true;                // E4
+        if (last->unreadable) return true;              // E4
         if (last->size != last->size_said) return true; // E8
         bool said = scan->next_said || scan->named == number + 1;
         if (scan->named > number + 1 || (said && !sk_wal_scan_next_is_there(scan))) return true; // E9
@@ -372,19 +372,15 @@ static void describe(sk_wal_scan *scan)
     sk_wal_found *found = scan->found;
     if (scan->interior) {
         (void)snprintf(found->what, sizeof found->what,
-                       "the log is damaged behind byte %" PRIu64 " of segment %" PRIx64
-                       "; set aside under lost/",
+                       "the log is damaged behind byte %" PRIu64 " of segment %" PRIx64 "; set aside under lost/",
                        scan->stop, scan->stop_segment);
     } else if (scan->marked) {
-        (void)snprintf(found->what, sizeof found->what,
-                       "an earlier start found the log damaged; not refilled yet");
+        (void)snprintf(found->what, sizeof found->what, "an earlier start found the log damaged; not refilled yet");
     } else if (found->torn_bytes > 0) {
-        (void)snprintf(found->what, sizeof found->what, "cut a torn tail of %" PRIu64 " bytes",
-                       found->torn_bytes);
+        (void)snprintf(found->what, sizeof found->what, "cut a torn tail of %" PRIu64 " bytes", found->torn_bytes);
     }
     found->damaged = scan->interior || scan->marked;
-    if (found->what[0])
-        sk_log(scan->wal->sink, found->damaged ? SK_LOG_ERROR : SK_LOG_INFO, "msg=\"%s\"", found->what);
+    if (found->what[0]) sk_log(scan->wal->sink, found->damaged ? SK_LOG_ERROR : SK_LOG_INFO, "msg=\"%s\"", found->what);
 }
 
 static int find_began(sk_wal_scan *scan)

@@ -1,8 +1,8 @@
 // The scan of the log at start: what wal_recover.c finds and wal_cut.c acts on.
 //
 // Words: a segment's file is *whole* if its header is; a batch is *accepted* if it is valid and follows the
-// one before by number and chain, unless the next segment passes over it. The scan stops at the first place where nothing can be accepted; expected
-// number there: k.
+// one before by number and chain, unless the next segment passes over it. The scan stops at the first place where
+// nothing can be accepted; expected number there: k.
 //
 // Was batch k durable, or was something else written where the scan accepted? Then the damage is interior:
 //   E1  a valid batch behind the stop says synced >= k
@@ -38,10 +38,10 @@ typedef struct sk_wal_file {
     bool whole;
     uint32_t version;
     uint64_t size_said; // by its header
-    bool misplaced;  // a whole header of another segment, or of another node's log
-    bool unreadable; // in part
-    bool recycled;   // what lies behind its last batch was another segment
-    uint64_t used;   // end of the last accepted batch
+    bool misplaced;     // a whole header of another segment, or of another node's log
+    bool unreadable;    // in part
+    bool recycled;      // what lies behind its last batch was another segment
+    uint64_t used;      // end of the last accepted batch
     uint64_t accepted;
     uint64_t number_last; // of the last accepted batch
 } sk_wal_file;
@@ -52,7 +52,7 @@ typedef struct sk_wal_evidence {
     uint64_t synced_max;
     uint64_t oldest_max;
     uint64_t end; // of the last of them; 0: none
-    bool next; // a batch with the number that was expected
+    bool next;    // a batch with the number that was expected
 } sk_wal_evidence;
 
 typedef struct sk_wal_scan {
@@ -65,12 +65,12 @@ typedef struct sk_wal_scan {
     size_t begin;                // the first that is part of the log; before it are leftovers
     size_t end;                  // the first with nothing accepted
     uint64_t stop, stop_segment; // behind the last accepted batch; 0, 0: there is none
-    bool next_said; // by the last accepted batch: the segment behind it is there
-    uint64_t named; // by a name: that segment is there; 0: no such name
+    bool next_said;              // by the last accepted batch: the segment behind it is there
+    uint64_t named;              // by a name: that segment is there; 0: no such name
     bool interior;
-    bool marked;      // wal/damaged is there
-    bool began;       // the file `began` is there: a first batch was durable once
-    bool first_batch; // nothing accepted yet
+    bool marked;          // wal/damaged is there
+    bool began;           // the file `began` is there: a first batch was durable once
+    bool first_batch;     // nothing accepted yet
     uint64_t next_number; // of the next file's first batch, and its chain; 0: it has none
     uint32_t next_chain;
     uint64_t synced_max; // the accepted batches say that all up to this one were synced
@@ -84,11 +84,9 @@ const uint8_t *sk_wal_window_get(sk_wal_window *window, uint64_t offset, size_t 
 uint64_t sk_wal_window_used(sk_wal_window *window, uint64_t from);
 
 // The valid batch at offset, whatever its place in the order. NULL: none; else its records.
-const uint8_t *sk_wal_scan_batch(sk_wal_window *window, uint32_t seed, uint64_t offset,
-                                 sk_wal_batch_header *out);
+const uint8_t *sk_wal_scan_batch(sk_wal_window *window, uint32_t seed, uint64_t offset, sk_wal_batch_header *out);
 // Looks for valid batches at every place from `offset` on; `rescue`: takes the spaces' last states from them.
-void sk_wal_scan_evidence(sk_wal_scan *scan, sk_wal_file *file, uint64_t offset, bool rescue,
-                          sk_wal_evidence *out);
+void sk_wal_scan_evidence(sk_wal_scan *scan, sk_wal_file *file, uint64_t offset, bool rescue, sk_wal_evidence *out);
 
 // Behind the last accepted batch, the next segment's file: named, whole and of its size.
 bool sk_wal_scan_next_is_there(const sk_wal_scan *scan);

@@ -1,13 +1,16 @@
 // Segments: the next one prepared ahead, the roll, freeing old ones, and the reserve.
 //
-// Preparing: create (blocks allocated), header with sync, folder sync; only then is it used, and only after a batch on disk, or a name, has said
-// that it is there. It begins once the current segment has a durable batch and is half full, so that a header proves the segment before it (wal_format.h).
+// Preparing: create (blocks allocated), header with sync, folder sync; only then is it used, and only after a batch on
+// disk, or a name, has said that it is there. It begins once the current segment has a durable batch and is half full,
+// so that a header proves the segment before it (wal_format.h).
 //
-// A segment that is freed becomes a spare by another name, and the next to be prepared is made of it: header with sync, rename,
-// folder sync. Its old bytes are of another segment and do not parse (D07). Spares and segments together stay within size_max.
+// A segment that is freed becomes a spare by another name, and the next to be prepared is made of it: header with sync,
+// rename, folder sync. Its old bytes are of another segment and do not parse (D07). Spares and segments together stay
+// within size_max.
 //
-// When the disk is full at that moment the reserve (a file as big as a segment) is given up, so that snapshots can still be
-// written and free old segments; the log goes on in the half that is left. Only when that is used up too do batches wait.
+// When the disk is full at that moment the reserve (a file as big as a segment) is given up, so that snapshots can
+// still be written and free old segments; the log goes on in the half that is left. Only when that is used up too do
+// batches wait.
 #include "store/wal_private.h"
 
 #include <stdio.h>
@@ -42,11 +45,10 @@ sk_wal_segment *sk_wal_segment_find(const sk_wal *wal, uint64_t number)
 
 static void header_put(sk_wal *wal, const sk_wal_segment *segment)
 {
-    sk_wal_segment_header header = {
-        .boot = wal->identity.boot,
-        .segment = segment->number,
-        .file_size = segment->size,
-        .recycled = segment->recycled};
+    sk_wal_segment_header header = {.boot = wal->identity.boot,
+                                    .segment = segment->number,
+                                    .file_size = segment->size,
+                                    .recycled = segment->recycled};
     sk_wal_segment_header_put(wal->next_header, &wal->identity, &header);
 }
 
@@ -67,8 +69,7 @@ static void reserve_done(sk_disk_request *request)
         request->op = SK_DISK_CLOSE;
         sk_wal_submit(wal, request, reserve_done, wal);
         break;
-    default:
-        break;
+    default: break;
     }
 }
 
@@ -115,8 +116,7 @@ static void next_drop(sk_wal *wal)
 static void on_full_disk(sk_wal *wal)
 {
     if (!wal->full)
-        sk_log(wal->sink, SK_LOG_WARN,
-               "msg=\"disk full: no room for the next log segment\" segment=%llu bytes=%llu",
+        sk_log(wal->sink, SK_LOG_WARN, "msg=\"disk full: no room for the next log segment\" segment=%llu bytes=%llu",
                (unsigned long long)wal->next->number, (unsigned long long)wal->next->size);
     next_drop(wal);
     wal->full = true;
@@ -191,19 +191,12 @@ static void prepare_done(sk_disk_request *request)
         write_header(wal);
         break;
     case SK_DISK_WRITE:
-        if (wal->next_was)
-            rename_spare(wal);
-        else
-            sync_name(wal);
+        if (wal->next_was) rename_spare(wal);
+        else sync_name(wal);
         break;
-    case SK_DISK_RENAME:
-        sync_name(wal);
-        break;
-    case SK_DISK_SYNC_FOLDER:
-        on_prepared(wal);
-        break;
-    default:
-        SK_UNREACHABLE();
+    case SK_DISK_RENAME: sync_name(wal); break;
+    case SK_DISK_SYNC_FOLDER: on_prepared(wal); break;
+    default: SK_UNREACHABLE();
     }
 }
 
@@ -229,10 +222,8 @@ static void prepare_start(sk_wal *wal, uint64_t size)
     wal->next_request = (sk_disk_request){.op = SK_DISK_CREATE, .size = size};
     // A file that the log says is there is replaced in one step.
     wal->next_was = wal->next_said || wal->naming || wal->named == number ? number : 0;
-    if (wal->next_was)
-        sk_wal_spare_name(wal->next_request.name, number);
-    else
-        sk_wal_segment_name(wal->next_request.name, "wal", number);
+    if (wal->next_was) sk_wal_spare_name(wal->next_request.name, number);
+    else sk_wal_segment_name(wal->next_request.name, "wal", number);
     sk_wal_submit(wal, &wal->next_request, prepare_done, wal);
 }
 
@@ -291,9 +282,7 @@ static void name_done(sk_disk_request *request)
         return;
     }
     switch (request->op) {
-    case SK_DISK_CREATE:
-        name_do(wal, SK_DISK_CLOSE);
-        break;
+    case SK_DISK_CREATE: name_do(wal, SK_DISK_CLOSE); break;
     case SK_DISK_CLOSE:
     case SK_DISK_RENAME:
         wal->named = wal->current->number + 1;
@@ -332,7 +321,8 @@ void sk_wal_leave_segment(sk_wal *wal)
     sk_wal_segment *left = wal->current;
     left->used = left->size;
     if (wal->written_from > SK_WAL_HEADER_SIZE) return;
-    // It has no durable batch, and the header of the next would promise one (wal_format.h): it is made anew, behind the one before it.
+    // It has no durable batch, and the header of the next would promise one (wal_format.h): it is made anew, behind the
+    // one before it.
     SK_ASSERT(wal->preparing == SK_WAL_UNPREPARED && left->readers == 0);
     sk_list_remove(&left->link);
     wal->stats.segments--;
@@ -375,7 +365,8 @@ static void folder_done(sk_disk_request *request)
     wal->folder_busy = false;
     if (wal->unmark_synced && request->result >= 0) wal->damage_marked = wal->unmarked = false;
     wal->unmark_synced = false;
-    // A failure brings back at worst files that recovery knows to be no part of the log, and the mark, which is taken away again.
+    // A failure brings back at worst files that recovery knows to be no part of the log, and the mark, which is taken
+    // away again.
     sk_wal_sync_folder(wal);
 }
 
@@ -408,10 +399,8 @@ static void drop(sk_wal *wal, sk_wal_segment *segment, bool spare)
 {
     sk_list_push_back(&wal->going, &segment->link);
     segment->request = (sk_disk_request){.op = SK_DISK_UNLINK};
-    if (spare)
-        sk_wal_spare_name(segment->request.name, segment->number);
-    else
-        sk_wal_segment_name(segment->request.name, "wal", segment->number);
+    if (spare) sk_wal_spare_name(segment->request.name, segment->number);
+    else sk_wal_segment_name(segment->request.name, "wal", segment->number);
     sk_wal_submit(wal, &segment->request, unlinked, segment);
 }
 
@@ -468,10 +457,8 @@ void sk_wal_free_segments(sk_wal *wal)
         sk_list_remove(&segment->link);
         wal->stats.segments--;
         wal->stats.size -= segment->size;
-        if (segment->readers == 0 && spare_wanted(wal, segment->size))
-            keep_spare(wal, segment);
-        else
-            drop(wal, segment, false);
+        if (segment->readers == 0 && spare_wanted(wal, segment->size)) keep_spare(wal, segment);
+        else drop(wal, segment, false);
     }
 }
 
@@ -479,11 +466,8 @@ void sk_wal_free_segments(sk_wal *wal)
 
 static int run_write(sk_wal *wal, int file, uint64_t offset, const uint8_t *bytes, size_t size)
 {
-    sk_disk_request request = {.op = SK_DISK_WRITE,
-                               .file = file,
-                               .offset = offset,
-                               .bytes = sk_slice_make(bytes, size),
-                               .sync = true};
+    sk_disk_request request = {
+        .op = SK_DISK_WRITE, .file = file, .offset = offset, .bytes = sk_slice_make(bytes, size), .sync = true};
     wal->stats.bytes_written += size;
     wal->stats.syncs++;
     return (int)sk_disk_run(wal->disk, &request);

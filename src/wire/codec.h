@@ -34,9 +34,9 @@ uint8_t sk_read_u8(sk_reader *reader);
 uint16_t sk_read_u16(sk_reader *reader);
 uint32_t sk_read_u32(sk_reader *reader);
 uint64_t sk_read_u64(sk_reader *reader);
-uint64_t sk_read_varint(sk_reader *reader);          // at most 10 bytes; longer or overflowing is bad
+uint64_t sk_read_varint(sk_reader *reader);             // at most 10 bytes; longer or overflowing is bad
 sk_slice sk_read_bytes(sk_reader *reader, size_t size); // borrowed from the input
-sk_slice sk_read_sized(sk_reader *reader);           // varint length, then that many bytes
+sk_slice sk_read_sized(sk_reader *reader);              // varint length, then that many bytes
 
 enum { SK_VARINT_SIZE_MAX = 10 };
 

@@ -41,8 +41,7 @@ int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used)
     uint8_t kind = sk_read_u8(&reader);
     uint8_t flags = sk_read_u8(&reader);
     uint64_t space = sk_read_varint(&reader);
-    if (kind == 0 || kind >= SK_FRAME_KIND_END || (flags & ~SK_FRAME_TRACED) || space > UINT32_MAX)
-        return SK_EPROTOCOL;
+    if (kind == 0 || kind >= SK_FRAME_KIND_END || (flags & ~SK_FRAME_TRACED) || space > UINT32_MAX) return SK_EPROTOCOL;
     sk_slice trace = {0};
     if (flags & SK_FRAME_TRACED) trace = sk_read_bytes(&reader, SK_TRACE_CONTEXT_SIZE);
     if (reader.bad) return SK_EPROTOCOL;

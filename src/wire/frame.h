@@ -10,7 +10,8 @@
 //   payload
 //
 // The first frame each way is a hello; nothing else is accepted before it. Frames end at SK_FRAME_SIZE_MAX: a greater
-// size, an unknown flag or kind, or a wrong CRC (of the header: as soon as it is there) ends the connection (no resynchronisation).
+// size, an unknown flag or kind, or a wrong CRC (of the header: as soon as it is there) ends the connection (no
+// resynchronisation).
 #ifndef SK_WIRE_FRAME_H
 #define SK_WIRE_FRAME_H
 
@@ -19,16 +20,17 @@
 
 enum sk_frame_kind {
     SK_FRAME_HELLO = 1,
-    SK_FRAME_PROTOCOL = 2,        // a protocol's message of one space
-    SK_FRAME_FORWARD = 3,         // requests for the space's leader
-    SK_FRAME_ANSWER = 4,          // their answers
-    SK_FRAME_SNAPSHOT_OFFER = 5,  // node/space/transfer.h
+    SK_FRAME_PROTOCOL = 2,       // a protocol's message of one space
+    SK_FRAME_FORWARD = 3,        // requests for the space's leader
+    SK_FRAME_ANSWER = 4,         // their answers
+    SK_FRAME_SNAPSHOT_OFFER = 5, // node/space/transfer.h
     SK_FRAME_SNAPSHOT_ACCEPT = 6,
     SK_FRAME_SNAPSHOT_PIECE = 7,
-    SK_FRAME_REFUSED = 8,         // why the hello was not taken, for people; the connection ends behind it
-    SK_FRAME_CLOCK = 9,           // node/space/space_clock.h
-    SK_FRAME_PART = 10,           // a piece of a frame that is too long to hold up others: varint offset, bytes (node/members/send_queue.h)
-    SK_FRAME_MARK = 11,           // varint: so many bytes of bulk have been sent; MARKED says it back at once
+    SK_FRAME_REFUSED = 8, // why the hello was not taken, for people; the connection ends behind it
+    SK_FRAME_CLOCK = 9,   // node/space/space_clock.h
+    // a piece of a frame that is too long to hold up others: varint offset, bytes (node/members/send_queue.h)
+    SK_FRAME_PART = 10,
+    SK_FRAME_MARK = 11, // varint: so many bytes of bulk have been sent; MARKED says it back at once
     SK_FRAME_MARKED = 12,
     SK_FRAME_KIND_END = 13,
 };
@@ -52,8 +54,8 @@ typedef struct sk_frame {
 // Appends one whole frame.
 void sk_frame_write(sk_buffer *out, const sk_frame *frame);
 
-// One frame at the start of `input`: 1 and `*used` (payload borrowed); 0: more bytes are needed; SK_EPROTOCOL or SK_ECORRUPT:
-// end the connection. Sizes are checked before anything is believed; nothing is allocated.
+// One frame at the start of `input`: 1 and `*used` (payload borrowed); 0: more bytes are needed; SK_EPROTOCOL or
+// SK_ECORRUPT: end the connection. Sizes are checked before anything is believed; nothing is allocated.
 int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used);
 
 // ---- Hello ----
@@ -69,13 +71,14 @@ typedef struct sk_hello {
     uint32_t node;
     uint64_t boot;
     char client_address[SK_HELLO_ADDRESS_MAX]; // host:port, terminated
-    uint64_t mark;      // which directory it is (store/identity.h)
-    uint64_t founding;  // of its cluster: drawn when it first served; 0: not known yet
-    uint16_t peer_port; // where it waits for its peers; 0: nowhere
+    uint64_t mark;                             // which directory it is (store/identity.h)
+    uint64_t founding;                         // of its cluster: drawn when it first served; 0: not known yet
+    uint16_t peer_port;                        // where it waits for its peers; 0: nowhere
 } sk_hello;
 
 void sk_hello_write(sk_buffer *out, const sk_hello *hello); // the whole frame
-// From a HELLO frame's payload: 0, SK_EPROTOCOL (not a Skein hello), SK_EVERSION (another than ours: only out->version is set).
+// From a HELLO frame's payload: 0, SK_EPROTOCOL (not a Skein hello), SK_EVERSION (another than ours: only out->version
+// is set).
 // Whether cluster and node are right is the caller's to judge.
 int sk_hello_read(sk_slice payload, sk_hello *out);
 

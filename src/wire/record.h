@@ -21,7 +21,9 @@ typedef struct sk_record {
     uint64_t number; // the replica's own numbering: 1, 2, 3, ...
     uint64_t position;
     uint64_t epoch; // the protocol's own word: term, ballot, view
-    uint8_t protocol; // whose record this is, as node/catalogue/kind.c numbers the protocols, below 16; 0: it was written before records said so
+    // whose record this is, as node/catalogue/kind.c numbers the protocols, below 16; 0: it was written before records
+    // said so
+    uint8_t protocol;
     sk_slice payload;
 } sk_record;
 

@@ -1,5 +1,5 @@
-// What a peer may bring to a mergeable key space: operations and chunks of a real peer with bytes changed, as the input says. They must
-// neither crash it nor break its invariants, whatever is done with it afterwards.
+// What a peer may bring to a mergeable key space: operations and chunks of a real peer with bytes changed, as the input
+// says. They must neither crash it nor break its invariants, whatever is done with it afterwards.
 #include "base/assert.h"
 #include "redis/mergespace_data.h"
 #include "test/support/fuzz.h"
@@ -16,10 +16,10 @@ static uint8_t next_byte(script *s)
 
 static void run_commands(merge_node *node, script *s)
 {
-    static const char *const requests[] = {"set a 1",      "incr a",        "incrbyfloat a 0.5", "sadd a x y",     "srem a x",
-                                           "hset a f v",   "hincrby a f 3", "hdel a f",          "expire a 10",    "del a",
-                                           "set b 2 px 9", "sadd s m",      "incrby b -7",       "hset h f 1 g 2", "persist a",
-                                           "flushdb"};
+    static const char *const requests[] = {"set a 1",     "incr a",         "incrbyfloat a 0.5", "sadd a x y",
+                                           "srem a x",    "hset a f v",     "hincrby a f 3",     "hdel a f",
+                                           "expire a 10", "del a",          "set b 2 px 9",      "sadd s m",
+                                           "incrby b -7", "hset h f 1 g 2", "persist a",         "flushdb"};
     for (int count = next_byte(s) % 16; count; count--) {
         merge_ask(node, requests[next_byte(s) % (sizeof requests / sizeof requests[0])]);
         node->context.clock_ms += next_byte(s) % 16;

@@ -1,7 +1,7 @@
 // Histories from outside: the first byte chooses model and consistency, the rest is the file.
 //
-// Beyond not crashing: a datum's canonical form reads back as itself, no verdict is given on what cannot be read, and a page is
-// made of whatever was found.
+// Beyond not crashing: a datum's canonical form reads back as itself, no verdict is given on what cannot be read, and a
+// page is made of whatever was found.
 #include "base/assert.h"
 #include "check/checker.h"
 #include "check/picture.h"
@@ -52,8 +52,8 @@ static void check(sk_slice input, const sk_checker *checker, bool keyed)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const char *const models[] = {"register", "cas-register", "multi-register", "counter",    "set",
-                                         "queue",    "mutex",        "kv",             "list-append"};
+    static const char *const models[] = {"register", "cas-register", "multi-register", "counter", "set", "queue",
+                                         "mutex",    "kv",           "list-append"};
     enum { MODELS = sizeof models / sizeof *models };
     if (!size) return 0;
     sk_slice input = sk_slice_make(data + 1, size - 1);

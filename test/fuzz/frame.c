@@ -1,5 +1,5 @@
-// A peer's bytes: a stream of frames, and hellos. The first byte chooses: even, the bytes as they are; odd, the rest as the
-// payload of a whole frame with a right checksum (which chance never finds).
+// A peer's bytes: a stream of frames, and hellos. The first byte chooses: even, the bytes as they are; odd, the rest as
+// the payload of a whole frame with a right checksum (which chance never finds).
 //
 // Beyond not crashing: less than a whole frame is never taken for one or for an error that more bytes would mend.
 #include "base/assert.h"
@@ -25,7 +25,8 @@ static void stream(sk_slice input)
 
 static void wrapped(uint8_t choice, sk_slice payload)
 {
-    sk_frame frame = {.kind = (enum sk_frame_kind)(1 + choice / 2 % (SK_FRAME_KIND_END - 1)), .space = choice, .payload = payload};
+    sk_frame frame = {
+        .kind = (enum sk_frame_kind)(1 + choice / 2 % (SK_FRAME_KIND_END - 1)), .space = choice, .payload = payload};
     sk_buffer bytes = {0};
     sk_frame_write(&bytes, &frame);
     sk_frame again;

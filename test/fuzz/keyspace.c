@@ -1,5 +1,5 @@
-// What a key space takes from the log and from a peer's snapshot. The first byte: 0 an image to restore, 1 one encoded command, else inline
-// requests as a client writes them, one a line.
+// What a key space takes from the log and from a peer's snapshot. The first byte: 0 an image to restore, 1 one encoded
+// command, else inline requests as a client writes them, one a line.
 //
 // Beyond not crashing: the invariants hold afterwards, and an image of the result restores to the same digest.
 #include "base/assert.h"
@@ -46,12 +46,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     driver_open(&d, (sk_keyspace_limits){.value_size_max = 4096, .memory_max = 65536});
     sk_slice input = sk_slice_make(data + 1, size - 1);
     size_t consumed;
-    if (data[0] == 0)
-        restore(&d, input, 1 + size % 16);
-    else if (data[0] == 1)
-        d.machine->ops->apply(d.machine, &d.context, input, &d.reply);
-    else
-        driver_feed(&d, input, &consumed);
+    if (data[0] == 0) restore(&d, input, 1 + size % 16);
+    else if (data[0] == 1) d.machine->ops->apply(d.machine, &d.context, input, &d.reply);
+    else driver_feed(&d, input, &consumed);
     d.machine->ops->advance(d.machine, d.context.clock_ms + data[0]);
     sk_keyspace_check(SK_CONTAINER(d.machine, sk_keyspace, machine));
     round_trip(&d);

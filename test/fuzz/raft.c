@@ -1,6 +1,6 @@
-// What a peer may send to a Raft replica, with state: the input is a script of events on one replica of three, each a kind byte, a
-// sender and a sized message (or nothing). A hostile or broken peer must neither crash it nor break its invariants, which are
-// checked after every step; effects are carried out only as far as durability goes.
+// What a peer may send to a Raft replica, with state: the input is a script of events on one replica of three, each a
+// kind byte, a sender and a sized message (or nothing). A hostile or broken peer must neither crash it nor break its
+// invariants, which are checked after every step; effects are carried out only as far as durability goes.
 #include "base/assert.h"
 #include "protocol/protocol.h"
 #include "wire/codec.h"
@@ -17,9 +17,16 @@ static sk_replica *replica_open(uint64_t boot)
                       .member_count = NODES,
                       .boot = boot,
                       .seed = 7,
-                      .limits = {.window_bytes_max = 4096, .message_bytes_max = 1024, .inflight_bytes_max = 4096,
-                                 .inflight_count_max = 4, .pending_max = 8, .log_entries_max = 16, .log_bytes_max = 4096},
-                      .timing = {.heartbeat_active = 100 * SK_MS, .heartbeat_idle = 500 * SK_MS, .election_min = 300 * SK_MS,
+                      .limits = {.window_bytes_max = 4096,
+                                 .message_bytes_max = 1024,
+                                 .inflight_bytes_max = 4096,
+                                 .inflight_count_max = 4,
+                                 .pending_max = 8,
+                                 .log_entries_max = 16,
+                                 .log_bytes_max = 4096},
+                      .timing = {.heartbeat_active = 100 * SK_MS,
+                                 .heartbeat_idle = 500 * SK_MS,
+                                 .election_min = 300 * SK_MS,
                                  .election_max = 600 * SK_MS},
                       .now = SK_S};
     return sk_raft.open(&setup);

@@ -15,8 +15,7 @@ static const sk_resp_limits limits = {.inline_size_max = 64 * 1024,
 static uint64_t add_request(uint64_t hash, const sk_resp_parser *parser)
 {
     hash = sk_hash_mix(hash, parser->argc);
-    for (size_t i = 0; i < parser->argc; i++)
-        hash = sk_hash64(hash, parser->argv[i].data, parser->argv[i].size);
+    for (size_t i = 0; i < parser->argc; i++) hash = sk_hash64(hash, parser->argv[i].data, parser->argv[i].size);
     return hash;
 }
 

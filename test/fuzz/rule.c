@@ -1,7 +1,8 @@
-// Any rule over any values. The first byte: even, the rest up to the first NUL is the text, what lies between NULs behind it are values; odd, each
-// byte of it is a word of Lua, so that more of the texts can be run.
+// Any rule over any values. The first byte: even, the rest up to the first NUL is the text, what lies between NULs
+// behind it are values; odd, each byte of it is a word of Lua, so that more of the texts can be run.
 //
-// Beyond not crashing: it ends within its steps and its memory; twice the same gives the same; a failure is one line; an answer is only appended.
+// Beyond not crashing: it ends within its steps and its memory; twice the same gives the same; a failure is one line;
+// an answer is only appended.
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -11,19 +12,122 @@
 enum { VALUES_MAX = 16, STEPS_HARD_MAX = 8 * 1000 * 1000, NEAR_A_LIMIT = 200 * 1000 };
 
 static const char *const words[] = {
-    "return ", "s", "s[1]", "s[2]", "#", "local ", "a", "b", "t", "=", "==", "~=", "<", ">", "+", "-", "*", "/", "//", "%", "..", "...", ",",
-    ";", "(", ")", "{", "}", "[", "]", ":", ".", "0", "1", "2", "100", "7.5", "1e308", "'x'", "','", "''", "true", "false", "nil", "not ",
-    "and ", "or ", " do ", " end ", "while ", "repeat ", " until ", "for ", " in ", "if ", " then ", " else ", " elseif ", "function ", "break ",
-    "goto a ", "::a:: ", "&", "|", "<<", ">>", "~", "1 << 40", "ipairs(s)", "pairs(t)", "tostring(", "tonumber(", "type(", "error(", "assert(",
-    "string.rep('x', 1000)", ":rep(", ":sub(", ":byte(", ":find(", ":split(", ":upper()", ":reverse()", "table.concat(s)", "table.concat(t, ",
-    "table.insert(t, ", "table.remove(t", "table.sort(t", "table.unpack(t", "math.max(", "math.floor(", "math.huge", "math.mininteger",
-    "for i = 1, 1 << 40 do ", "while true do ", "local function f(...) ", "f(", "return f(..., ...)", "t[#t + 1] = ", "local t = {}", "i", "\n",
-    "function(a, b) return ", "a = a .. a ", "t = {t, t} ", "for k, v in pairs(s) do ", "for _, v in ipairs(s) do ", "v", "k", " local a = ",
+    "return ",
+    "s",
+    "s[1]",
+    "s[2]",
+    "#",
+    "local ",
+    "a",
+    "b",
+    "t",
+    "=",
+    "==",
+    "~=",
+    "<",
+    ">",
+    "+",
+    "-",
+    "*",
+    "/",
+    "//",
+    "%",
+    "..",
+    "...",
+    ",",
+    ";",
+    "(",
+    ")",
+    "{",
+    "}",
+    "[",
+    "]",
+    ":",
+    ".",
+    "0",
+    "1",
+    "2",
+    "100",
+    "7.5",
+    "1e308",
+    "'x'",
+    "','",
+    "''",
+    "true",
+    "false",
+    "nil",
+    "not ",
+    "and ",
+    "or ",
+    " do ",
+    " end ",
+    "while ",
+    "repeat ",
+    " until ",
+    "for ",
+    " in ",
+    "if ",
+    " then ",
+    " else ",
+    " elseif ",
+    "function ",
+    "break ",
+    "goto a ",
+    "::a:: ",
+    "&",
+    "|",
+    "<<",
+    ">>",
+    "~",
+    "1 << 40",
+    "ipairs(s)",
+    "pairs(t)",
+    "tostring(",
+    "tonumber(",
+    "type(",
+    "error(",
+    "assert(",
+    "string.rep('x', 1000)",
+    ":rep(",
+    ":sub(",
+    ":byte(",
+    ":find(",
+    ":split(",
+    ":upper()",
+    ":reverse()",
+    "table.concat(s)",
+    "table.concat(t, ",
+    "table.insert(t, ",
+    "table.remove(t",
+    "table.sort(t",
+    "table.unpack(t",
+    "math.max(",
+    "math.floor(",
+    "math.huge",
+    "math.mininteger",
+    "for i = 1, 1 << 40 do ",
+    "while true do ",
+    "local function f(...) ",
+    "f(",
+    "return f(..., ...)",
+    "t[#t + 1] = ",
+    "local t = {}",
+    "i",
+    "\n",
+    "function(a, b) return ",
+    "a = a .. a ",
+    "t = {t, t} ",
+    "for k, v in pairs(s) do ",
+    "for _, v in ipairs(s) do ",
+    "v",
+    "k",
+    " local a = ",
 };
 
 static void write_words(sk_slice bytes, sk_buffer *text)
 {
-    for (size_t i = 0; i < bytes.size; i++) sk_buffer_append_text(text, words[bytes.data[i] % (sizeof words / sizeof *words)]);
+    for (size_t i = 0; i < bytes.size; i++)
+        sk_buffer_append_text(text, words[bytes.data[i] % (sizeof words / sizeof *words)]);
 }
 
 static int compare(const void *a, const void *b)
@@ -78,7 +182,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint64_t steps, again;
     bool good = run_once(text, values, count, &steps, &first);
     bool good_again = run_once(text, values, count, &again, &second);
-    // Lua's hash seeds differ, and with them a few bytes here and there: they may decide who meets a limit, nothing else.
+    // Lua's hash seeds differ, and with them a few bytes here and there: they may decide who meets a limit, nothing
+    // else.
     if (good != good_again) SK_ASSERT(steps > NEAR_A_LIMIT || again > NEAR_A_LIMIT);
     else if (good || steps < NEAR_A_LIMIT) SK_ASSERT(sk_slice_equal(sk_buffer_slice(&first), sk_buffer_slice(&second)));
     sk_buffer_deinit(&made);

@@ -1,6 +1,8 @@
-// Settings as people write them: `key = value` from a file, a flag or the environment. The input is the key, '=', the value.
+// Settings as people write them: `key = value` from a file, a flag or the environment. The input is the key, '=', the
+// value.
 //
-// Beyond not crashing: what is taken prints as something that is taken again and means the same; what is refused says why.
+// Beyond not crashing: what is taken prints as something that is taken again and means the same; what is refused says
+// why.
 #include <string.h>
 
 #include "base/assert.h"
@@ -35,7 +37,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (sk_settings_check(&settings, problem, sizeof problem) != 0) SK_ASSERT(problem[0]);
     sk_founder founders[SK_FOUNDERS_MAX];
     uint32_t count = 0;
-    if (sk_settings_founders(value, founders, &count, problem, sizeof problem) == 0) SK_ASSERT(count <= SK_FOUNDERS_MAX);
+    if (sk_settings_founders(value, founders, &count, problem, sizeof problem) == 0)
+        SK_ASSERT(count <= SK_FOUNDERS_MAX);
     sk_cluster_id id;
     (void)sk_settings_cluster_id(value, &id);
     return 0;

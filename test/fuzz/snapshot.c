@@ -1,6 +1,7 @@
 // A snapshot file: as it comes from a stranger, or a whole one that is damaged in one place. The first byte chooses.
 //
-// Beyond not crashing: a file that was built is accepted however it is cut; with any one byte changed, or cut short, it is not.
+// Beyond not crashing: a file that was built is accepted however it is cut; with any one byte changed, or cut short, it
+// is not.
 #include "base/assert.h"
 #include "store/snapshot_format.h"
 #include "test/support/fuzz.h"

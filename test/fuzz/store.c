@@ -1,5 +1,5 @@
-// Files that the node may find in its directory: the first byte says which. Whatever they hold the store opens, refuses in words, or
-// sets them aside; nothing is believed without its checksum, no size is taken at its word.
+// Files that the node may find in its directory: the first byte says which. Whatever they hold the store opens, refuses
+// in words, or sets them aside; nothing is believed without its checksum, no size is taken at its word.
 //
 //   0 a log segment    1 a log segment whose second batch is sealed again (so that records are reached)
 //   2 a snapshot       3 the identity and boot files      4 records as they stand in a batch
@@ -87,7 +87,8 @@ static void open_snapshot(sim_disk *disk, sk_slice file)
     bytes = 0;
     sk_snapshot_parser *parser = sk_snapshot_parser_open(&identity, &info, ignore_chunk, &bytes);
     error = sk_snapshot_parser_add(parser, sk_slice_make(file.data, file.size / 2));
-    if (!error) error = sk_snapshot_parser_add(parser, sk_slice_make(file.data + file.size / 2, file.size - file.size / 2));
+    if (!error)
+        error = sk_snapshot_parser_add(parser, sk_slice_make(file.data + file.size / 2, file.size - file.size / 2));
     if (error) sk_snapshot_parser_abort(parser);
     else (void)sk_snapshot_parser_finish(parser);
     SK_ASSERT(bytes <= file.size);
@@ -115,7 +116,8 @@ static void take_records(sk_slice bytes)
         uint32_t space_again;
         sk_record record_again;
         SK_ASSERT(sk_wal_record_take(&rest, &space_again, &record_again) && rest.size == 0);
-        SK_ASSERT(space_again == space && record_again.number == record.number && record_again.position == record.position);
+        SK_ASSERT(space_again == space && record_again.number == record.number &&
+                  record_again.position == record.position);
         SK_ASSERT(sk_slice_equal(record_again.payload, record.payload));
         sk_buffer_deinit(&again);
     }

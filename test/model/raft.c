@@ -1,6 +1,6 @@
-// Exhaustive small runs of Raft (test/support/model.h): agreement, validity, termination; one leader a term; durable before
-// answered. Budgets differ so that each run goes deep in one direction. SKEIN_LONG=1 makes each
-// run over a hundred times longer, within SKEIN_MODEL_SECONDS (600). A word on the command line: only the runs whose name has it.
+// Exhaustive small runs of Raft (test/support/model.h): agreement, validity, termination; one leader a term; durable
+// before answered. Budgets differ so that each run goes deep in one direction. SKEIN_LONG=1 makes each run over a
+// hundred times longer, within SKEIN_MODEL_SECONDS (600). A word on the command line: only the runs whose name has it.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +20,8 @@ static model_limits limits(size_t nodes, model_budget budget)
                           .budget = budget,
                           .depth_max = MODEL_PATH_MAX,
                           .network_max = 6,
-                          .seconds = very_long ? (seconds ? strtod(seconds, NULL) : 600) : 120, // a slow machine sees fewer states, and says so
+                          // a slow machine sees fewer states, and says so
+                          .seconds = very_long ? (seconds ? strtod(seconds, NULL) : 600) : 120,
                           .states_max = very_long ? 20000000 : 150000,
                           .fair_every = 500};
 }
@@ -98,9 +99,11 @@ static void step_wrongly(sk_replica *replica, const sk_event *event, sk_effects 
     size_t kept = 0;
     for (size_t i = 0; i < out->count; i++) {
         sk_effect effect = out->list[i];
-        if (effect.kind == SK_EFFECT_APPLY && how == APPLIES_WHAT_NOBODY_SENT) effect.apply.payload = sk_slice_make(&foreign, 1);
+        if (effect.kind == SK_EFFECT_APPLY && how == APPLIES_WHAT_NOBODY_SENT)
+            effect.apply.payload = sk_slice_make(&foreign, 1);
         // A leader and its followers differ over whose term an entry is of.
-        if (effect.kind == SK_EFFECT_APPLY && how == APPLIES_ITS_OWN) effect.apply.epoch += status.role == SK_ROLE_LEADER;
+        if (effect.kind == SK_EFFECT_APPLY && how == APPLIES_ITS_OWN)
+            effect.apply.epoch += status.role == SK_ROLE_LEADER;
         if (effect.kind == SK_EFFECT_SEND && how == FALLS_SILENT) continue;
         out->list[kept++] = effect;
     }
@@ -127,7 +130,9 @@ static void each_property_of_consensus_can_fail(void **state)
     static const struct {
         void (*step)(sk_replica *replica, const sk_event *event, sk_effects *out);
         enum model_property property;
-    } list[] = {{applies_its_own, MODEL_AGREEMENT}, {applies_what_nobody_sent, MODEL_VALIDITY}, {falls_silent, MODEL_TERMINATION}};
+    } list[] = {{applies_its_own, MODEL_AGREEMENT},
+                {applies_what_nobody_sent, MODEL_VALIDITY},
+                {falls_silent, MODEL_TERMINATION}};
     for (size_t i = 0; i < 3; i++) {
         sk_protocol wrong = sk_raft;
         wrong.step = list[i].step;

@@ -1,18 +1,20 @@
-// Random schedules of the real Raft code in a small scope: three nodes or five, one leader to begin with, a few dozen steps, thousands of
-// schedules a second. What takes two rare faults within the same second is found here, and not by a simulator that runs for hours
-// of simulated time: single messages are delivered and lost with their link, disks lose their newest records, processes are
-// paused between reading the clock and using it, clocks drift as far as the lease allows.
+// Random schedules of the real Raft code in a small scope: three nodes or five, one leader to begin with, a few dozen
+// steps, thousands of schedules a second. What takes two rare faults within the same second is found here, and not by a
+// simulator that runs for hours of simulated time: single messages are delivered and lost with their link, disks lose
+// their newest records, processes are paused between reading the clock and using it, clocks drift as far as the lease
+// allows.
 //
 //   test-model-raft_search                   as many schedules as script/test has time for; SKEIN_LONG=1: for SKEIN_MODEL_SECONDS (600)
 //   test-model-raft_search FIRST LAST        these seeds
 //   test-model-raft_search SEED              this one, with every message
 //
-// After every step test/support/raft_cluster.h checks the replicas' invariants, one leader a term and one entry a position; here is
-// checked that no read misses what had been answered when it was asked, and that in the end, with all nodes back and connected, what
-// was answered is there and the next write reaches everybody. A schedule that fails is shrunk and printed.
+// After every step test/support/raft_cluster.h checks the replicas' invariants, one leader a term and one entry a
+// position; here is checked that no read misses what had been answered when it was asked, and that in the end, with all
+// nodes back and connected, what was answered is there and the next write reaches everybody. A schedule that fails is
+// shrunk and printed.
 //
-// A new fault is a function and a line in `moves`. Every move must do something sensible, or nothing, in any state, because
-// shrinking takes away what came before.
+// A new fault is a function and a line in `moves`. Every move must do something sensible, or nothing, in any state,
+// because shrinking takes away what came before.
 #define CLUSTER_SCOPE 1024
 #include "test/support/raft_cluster.h"
 
@@ -40,9 +42,9 @@ typedef struct schedule {
 
 typedef struct search {
     cluster *c;
-    bool damaged[NODES_MAX + 1]; // lost records and has not been refilled
-    bool paused[NODES_MAX + 1];  // its process does nothing at all
-    uint64_t answered;           // the greatest position of a write that was
+    bool damaged[NODES_MAX + 1];   // lost records and has not been refilled
+    bool paused[NODES_MAX + 1];    // its process does nothing at all
+    uint64_t answered;             // the greatest position of a write that was
     uint64_t read_floor[ENDS_MAX]; // by request: `answered` as the read was asked
     uint64_t losses, refills;
 } search;
@@ -97,8 +99,8 @@ static bool deliver_next(search *s)
     return false;
 }
 
-// All goes well for a while: `deliveries` messages arrive in the order sent, and disks write. When all is quiet, time passes, as often
-// as `waits` says, and so heartbeats follow.
+// All goes well for a while: `deliveries` messages arrive in the order sent, and disks write. When all is quiet, time
+// passes, as often as `waits` says, and so heartbeats follow.
 static void go_on(search *s, size_t deliveries, size_t waits)
 {
     cluster *c = s->c;
@@ -288,7 +290,8 @@ static void move_start(search *s, step how)
     }
 }
 
-// The disk loses what it wrote last, or its snapshot, too; that is found at the start. Never more than a minority at a time.
+// The disk loses what it wrote last, or its snapshot, too; that is found at the start. Never more than a minority at a
+// time.
 static void move_lose_records(search *s, step how)
 {
     cluster *c = s->c;
@@ -401,7 +404,8 @@ static search *search_open(uint64_t seed)
     if (seed % 5 == 0) c->limits.message_bytes_max = 60;
     if (seed % 2) {
         c->lease = (sk_lease){.length = c->timing.election_min, .drift_ppm = 200000};
-        for (sk_node_id id = 1; id <= c->count; id++) c->nodes[id].clock_ppm = (uint32_t)sk_prng_between(&c->prng, 800000, 1200000);
+        for (sk_node_id id = 1; id <= c->count; id++)
+            c->nodes[id].clock_ppm = (uint32_t)sk_prng_between(&c->prng, 800000, 1200000);
     }
     cluster_start_all(c);
     cluster_make_leader(c, 1);
@@ -470,7 +474,9 @@ static void run(const schedule *plan, tally *all, FILE *trace)
     s->c->trace = trace;
     for (size_t i = 0; i < plan->count; i++) {
         step at = plan->steps[i];
-        if (trace) fprintf(trace, "%zu. %s: node %u, other %u, amount %u\n", i + 1, moves[at.move].name, at.node, at.other, at.amount);
+        if (trace)
+            fprintf(trace, "%zu. %s: node %u, other %u, amount %u\n", i + 1, moves[at.move].name, at.node, at.other,
+                    at.amount);
         moves[at.move].make(s, at);
         judge(s);
     }
@@ -577,7 +583,8 @@ static void no_schedule_breaks_raft(void **state)
     for (uint64_t first = FIRST; first == FIRST || time(NULL) < end; first += SCHEDULES) {
         if (!search_and_show(first, first + SCHEDULES - 1, all)) fail();
     }
-    printf("%llu schedules: %llu writes and %llu reads answered, %llu terms, %llu times records lost, %llu refilled, %llu snapshots installed\n",
+    printf("%llu schedules: %llu writes and %llu reads answered, %llu terms, %llu times records lost, %llu refilled, "
+           "%llu snapshots installed\n",
            (unsigned long long)all->schedules, (unsigned long long)all->writes, (unsigned long long)all->reads,
            (unsigned long long)all->terms, (unsigned long long)all->damaged, (unsigned long long)all->refilled,
            (unsigned long long)all->installed);

@@ -1,7 +1,7 @@
 // Memory that ends on command, loaded in front of libc (LD_PRELOAD) by test/nemesis/every_call.py.
 //
-// MEMORY_CONTROL names a file, mapped: `control` below. The n-th allocation of the process fails, or that and all after it;
-// whoever asks for it, the daemon or a library. Allocations from before this library was set up do not count.
+// MEMORY_CONTROL names a file, mapped: `control` below. The n-th allocation of the process fails, or that and all after
+// it; whoever asks for it, the daemon or a library. Allocations from before this library was set up do not count.
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>

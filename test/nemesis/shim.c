@@ -62,8 +62,8 @@ static bool dirty_overflow;
 // The daemon is built with 64-bit offsets: what it calls has that suffix, and so have the functions defined here.
 _Static_assert(sizeof(off_t) == 8, "build with _FILE_OFFSET_BITS=64");
 
-#define REAL_NAMED(function, name)                                                                           \
-    static __typeof__(&function) real;                                                                       \
+#define REAL_NAMED(function, name)     \
+    static __typeof__(&function) real; \
     if (!real) real = (__typeof__(&function))dlsym(RTLD_NEXT, name)
 #define REAL(function)   REAL_NAMED(function, #function)
 #define REAL64(function) REAL_NAMED(function, #function "64")
@@ -144,15 +144,7 @@ static bool is_ours(int fd)
 
 // ---- The undo journal ----
 
-enum undo_kind {
-    UNDO_WRITE = 1,
-    UNDO_SIZE,
-    UNDO_CREATE,
-    UNDO_RENAME,
-    UNDO_UNLINK,
-    UNDO_SYNC,
-    UNDO_SYNC_FOLDER
-};
+enum undo_kind { UNDO_WRITE = 1, UNDO_SIZE, UNDO_CREATE, UNDO_RENAME, UNDO_UNLINK, UNDO_SYNC, UNDO_SYNC_FOLDER };
 
 struct undo {
     uint64_t magic, kind, inode; // of the file; of the folder for names
@@ -191,10 +183,8 @@ static void mark_dirty(uint64_t inode)
     for (size_t i = 0; i < dirty_count; i++) {
         if (dirty[i] == inode) return;
     }
-    if (dirty_count < DIRTY_MAX)
-        dirty[dirty_count++] = inode;
-    else
-        dirty_overflow = true;
+    if (dirty_count < DIRTY_MAX) dirty[dirty_count++] = inode;
+    else dirty_overflow = true;
 }
 
 // All is on disk again: nothing before this point can be lost.
@@ -384,9 +374,9 @@ static int sync_file(int fd, int (*real)(int))
     int result = real(fd), error = errno;
     if (result == 0 && undo_file >= 0) {
         struct stat status = stat_of(fd);
-        undo_write((struct undo){.kind = S_ISDIR(status.st_mode) ? UNDO_SYNC_FOLDER : UNDO_SYNC,
-                                 .inode = status.st_ino},
-                   NULL, NULL);
+        undo_write(
+            (struct undo){.kind = S_ISDIR(status.st_mode) ? UNDO_SYNC_FOLDER : UNDO_SYNC, .inode = status.st_ino}, NULL,
+            NULL);
         mark_clean(status.st_ino);
     }
     pthread_mutex_unlock(&lock);

@@ -1,4 +1,5 @@
-// The causal protocol's rules (src/protocol/causal/causal.h), and the checklist's lines on causal broadcast by name: V01 to V04.
+// The causal protocol's rules (src/protocol/causal/causal.h), and the checklist's lines on causal broadcast by name:
+// V01 to V04.
 #include "protocol/merger/lives.h"
 #include "test/support/causal_cluster.h"
 
@@ -162,8 +163,8 @@ static void V03_the_sender_dies_half_way(void **state)
     run_the_sender_dies_half_way(&sk_causal);
 }
 
-// The sender's last batch came to one node only, and not to its own disk. That node is away while the others learn that the life is
-// over: they must not close it before they have heard from all.
+// The sender's last batch came to one node only, and not to its own disk. That node is away while the others learn that
+// the life is over: they must not close it before they have heard from all.
 static void V03_the_last_word_of_a_life(void **state)
 {
     crdt_cluster c;
@@ -222,7 +223,10 @@ static void V03_who_has_not_heard_is_waited_for(void **state)
         const sk_causal_replica *one = replica_of(&c, 0);
         const sk_causal_peer *peer = &one->peers[0];
         receive(&c, 0, peer->core.id,
-                &(sk_merger_message){.kind = SK_CAUSAL_REPORT, .life = peer->core.life, .heard_life = heard ? one->core.life : old, .seen = peer->core.told});
+                &(sk_merger_message){.kind = SK_CAUSAL_REPORT,
+                                     .life = peer->core.life,
+                                     .heard_life = heard ? one->core.life : old,
+                                     .seen = peer->core.told});
         submit(&c, 0, "incr n");
         assert_int_equal(merger_of(&c, 0)->counts.closed, heard);
     }
@@ -261,8 +265,8 @@ static void V03_the_last_word_of_a_life_is_waited_for(void **state)
     crdt_close(&c);
 }
 
-// As before, but what came to one node only is held there, for it needs what that node does not have. It says that it has all that the
-// others have of the life; it must not deliver more of it behind that.
+// As before, but what came to one node only is held there, for it needs what that node does not have. It says that it
+// has all that the others have of the life; it must not deliver more of it behind that.
 static void V03_the_last_word_of_a_life_is_held(void **state)
 {
     crdt_cluster c;
@@ -319,7 +323,8 @@ static void V04_a_backup_from_within_a_retired_life(void **state)
     run_a_backup_from_within_a_life_that_is_over(&sk_causal);
 }
 
-// A backup, a clock set back and a boot number that begins again make the same life: others know more of it than its node does.
+// A backup, a clock set back and a boot number that begins again make the same life: others know more of it than its
+// node does.
 static void V04_a_life_that_others_know_better(void **state)
 {
     crdt_cluster c;
@@ -342,8 +347,8 @@ static void V04_a_life_that_others_know_better(void **state)
     crdt_close(&c);
 }
 
-// The log is gone, and the clock with it: what is written before anybody is heard from is no part of a life that all know to be over
-// (simulator, seed 2140).
+// The log is gone, and the clock with it: what is written before anybody is heard from is no part of a life that all
+// know to be over (simulator, seed 2140).
 static void V04_a_damaged_log_and_a_clock_set_back(void **state)
 {
     crdt_cluster c;
@@ -393,8 +398,8 @@ static void O08_no_date_ends_the_node(void **state)
     assert_true(sk_life_choose(1, 1, UINT64_MAX, &nothing, 0) > 0);
 }
 
-// A node that knows an earlier life of its own, or of others, to be over must know so again when it comes back: what it wrote then does
-// not wait for it, and what it has told others that it has is there (seed 715).
+// A node that knows an earlier life of its own, or of others, to be over must know so again when it comes back: what it
+// wrote then does not wait for it, and what it has told others that it has is there (seed 715).
 static void V04_a_life_is_closed_by_a_batch(void **state)
 {
     for (size_t writer = 0; writer < 2; writer++) {

@@ -1,5 +1,5 @@
-// The causal protocol's catching up by log and state, its bounds, and what is not honest: the checklist's lines by name from V05 on. Those before
-// are in causal.c.
+// The causal protocol's catching up by log and state, its bounds, and what is not honest: the checklist's lines by name
+// from V05 on. Those before are in causal.c.
 #include "test/support/causal_cluster.h"
 
 // Members are the founders: nobody else is heard, and no vector waits for one.
@@ -13,7 +13,8 @@ static void V05_strangers_are_not_heard(void **state)
     const sk_causal_entry *entry = NULL;
     submit(&c, 1, "set k other");
     entry = sk_ring_at(&replica_of(&c, 1)->log, replica_of(&c, 1)->log.count - 1);
-    receive(&c, 0, 9, &(sk_merger_message){.kind = SK_CAUSAL_BATCHES, .bytes = sk_slice_make(entry->bytes, entry->size)});
+    receive(&c, 0, 9,
+            &(sk_merger_message){.kind = SK_CAUSAL_BATCHES, .bytes = sk_slice_make(entry->bytes, entry->size)});
     assert_int_equal(merger_of(&c, 0)->counts.ignored.not_a_member, 1);
     assert_true(crdt_digest(&c.nodes[0]) == digest);
     crdt_close(&c);
@@ -53,8 +54,8 @@ static void until_state_is_taken(crdt_cluster *c, size_t node)
     }
 }
 
-// A power cut keeps the first records of a state that was taken over, and not the last: what comes behind it in the log is another
-// state's (simulator, seed 4786).
+// A power cut keeps the first records of a state that was taken over, and not the last: what comes behind it in the log
+// is another state's (simulator, seed 4786).
 static void V05_a_state_in_the_log_is_whole_or_nothing(void **state)
 {
     crdt_cluster c;
@@ -83,7 +84,8 @@ static void V05_a_state_in_the_log_is_whole_or_nothing(void **state)
     crdt_close(&c);
 }
 
-// Differences in the log make nothing whole if what they are the difference to is lost with a snapshot (seeds 41, 382, 1422).
+// Differences in the log make nothing whole if what they are the difference to is lost with a snapshot (seeds 41, 382,
+// 1422).
 static void V05_differences_to_what_is_lost(void **state)
 {
     crdt_cluster c;
@@ -136,7 +138,8 @@ static void V05_an_ask_that_comes_twice_is_answered_once(void **state)
     // Nor is the end of a state taken behind parts of a log.
     sk_causal_replica *replica = replica_of(&c, 1);
     replica->core.ask = (sk_merger_ask){.peer = &replica->peers[0].core, .session = 77, .until = SK_NEVER, .parts = 1};
-    receive(&c, 1, 1, &(sk_merger_message){.kind = SK_CAUSAL_DONE, .session = 77, .number = 2, .seen = *seen_of(&c, 0)});
+    receive(&c, 1, 1,
+            &(sk_merger_message){.kind = SK_CAUSAL_DONE, .session = 77, .number = 2, .seen = *seen_of(&c, 0)});
     assert_int_equal(counts(&c, 1)->forged, 1);
     crdt_heal(&c);
     agree(&c);
@@ -145,14 +148,16 @@ static void V05_an_ask_that_comes_twice_is_answered_once(void **state)
 
 static void V06_counters_near_their_ends(void **state)
 {
-    const uint64_t starts[] = {((uint64_t)1 << 32) - 10, SK_COUNTER_MAX - ((uint64_t)1 << 40) - 10, SK_COUNTER_MAX - 10};
+    const uint64_t starts[] = {((uint64_t)1 << 32) - 10, SK_COUNTER_MAX - ((uint64_t)1 << 40) - 10,
+                               SK_COUNTER_MAX - 10};
     for (size_t s = 0; s < sizeof starts / sizeof *starts; s++) {
         crdt_cluster c;
         open_cluster(&c, 3, 6);
         crdt_run(&c, SK_S);
         for (size_t i = 0; i < 3; i++) { // as if so many changes had been seen by all
             sk_mergeable *state_of = &sk_mergespace_of(c.nodes[i].machine)->state;
-            for (size_t k = 0; k < 3; k++) sk_vector_raise(&state_of->seen, sk_causal_self(replica_of(&c, k)), starts[s]);
+            for (size_t k = 0; k < 3; k++)
+                sk_vector_raise(&state_of->seen, sk_causal_self(replica_of(&c, k)), starts[s]);
             replica_of(&c, i)->flushed = starts[s];
             sk_causal_log_restart(replica_of(&c, i));
         }
@@ -350,7 +355,8 @@ static void restarts_do_not_pile_up(void **state)
     crdt_close(&c);
 }
 
-// While a member is silent nobody can know that a life is over: one entry for each, until the first write behind its return.
+// While a member is silent nobody can know that a life is over: one entry for each, until the first write behind its
+// return.
 static void restarts_while_a_member_is_silent(void **state)
 {
     crdt_cluster c;

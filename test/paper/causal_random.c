@@ -9,7 +9,7 @@ enum { SESSIONS = 6, KEYS = 4 };
 typedef struct session {
     int64_t process;
     size_t node;
-    uint64_t boot; // of the node, when it came there
+    uint64_t boot;   // of the node, when it came there
     sk_vector token; // what it brought
 } session;
 
@@ -123,7 +123,8 @@ static void tell_story(story *s, uint64_t seed)
         session *one = &s->sessions[sk_prng_below(&s->prng, SESSIONS)];
         if (sk_prng_chance(&s->prng, 1, 5)) move(s, one);
         else act(s, one);
-        if (sk_prng_chance(&s->prng, 1, 15)) disturb(&s->c, &s->prng, 200); // clocks stay within the drift that is followed
+        // clocks stay within the drift that is followed
+        if (sk_prng_chance(&s->prng, 1, 15)) disturb(&s->c, &s->prng, 200);
         if (sk_prng_chance(&s->prng, 1, 2)) crdt_run(&s->c, sk_prng_below(&s->prng, 20 * SK_MS));
         if (sk_prng_chance(&s->prng, 1, 40)) crdt_run(&s->c, sk_prng_below(&s->prng, 3 * SK_S));
     }
@@ -166,10 +167,13 @@ static void random_schedules_are_causal(void **state)
         crdt_close(&s->c);
         free(s);
     }
-    print_message("figure: %lu schedules: %lu moves of sessions, %lu waits, %lu batches held, %lu asks, %lu served by the log, %lu by the "
+    print_message("figure: %lu schedules: %lu moves of sessions, %lu waits, %lu batches held, %lu asks, %lu served by "
+                  "the log, %lu by the "
                   "state, %lu closings of lives\n",
-                  seeds, total->moved, total->waited, total->held, total->asks, total->log_syncs, total->states, total->closed);
-    if (seeds >= 100) assert_true(total->moved && total->waited && total->held && total->log_syncs && total->states && total->closed);
+                  seeds, total->moved, total->waited, total->held, total->asks, total->log_syncs, total->states,
+                  total->closed);
+    if (seeds >= 100)
+        assert_true(total->moved && total->waited && total->held && total->log_syncs && total->states && total->closed);
     free(total);
 }
 

@@ -1,4 +1,5 @@
-// The crdt protocol's rules (src/protocol/crdt/crdt.h) and the lines of the checklist that need several nodes, on a small cluster.
+// The crdt protocol's rules (src/protocol/crdt/crdt.h) and the lines of the checklist that need several nodes, on a
+// small cluster.
 //
 // SKEIN_LONG=1: ten times the seeds.
 #include "test/support/merger_runs.h"
@@ -29,7 +30,9 @@ static void a_turn_is_one_record(void **state)
         sk_buffer command = {0};
         sk_command_encode(&command, 2, words);
         if (i == 0) n->last_request = c.requests;
-        crdt_step(&c, n, (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = ++c.requests, .command = sk_buffer_slice(&command)}});
+        crdt_step(&c, n,
+                  (sk_event){.kind = SK_EVENT_SUBMIT,
+                             .submit = {.request = ++c.requests, .command = sk_buffer_slice(&command)}});
         sk_buffer_deinit(&command);
     }
     assert_int_equal(n->answered, 0);
@@ -62,7 +65,8 @@ static void mixed_write(crdt_cluster *c, size_t node, sk_prng *prng)
     }
 }
 
-// The criterion: all links cut, every node takes ten thousand writes; healed, all agree within two seconds, and count right.
+// The criterion: all links cut, every node takes ten thousand writes; healed, all agree within two seconds, and count
+// right.
 static void apart_for_ten_thousand_writes(void **state)
 {
     crdt_cluster c;
@@ -77,7 +81,8 @@ static void apart_for_ten_thousand_writes(void **state)
             if (i % 10 == 0) submit(&c, node, "incr total");
         }
     }
-    for (size_t node = 0; node < 3; node++) assert_int_equal(c.nodes[node].answered, (uint64_t)(writes + (writes + 9) / 10));
+    for (size_t node = 0; node < 3; node++)
+        assert_int_equal(c.nodes[node].answered, (uint64_t)(writes + (writes + 9) / 10));
     cut_all(&c, false);
     crdt_run(&c, 2 * SK_S);
     agree(&c);
@@ -109,7 +114,8 @@ static void C01_restored_backup(void **state)
         drop_records(&c.nodes[0], c.nodes[0].snapshot_position); // back to the snapshot
         c.nodes[0].durable = c.nodes[0].snapshot_position;
         c.nodes[0].boot = boot;
-        if (with_clock) c.nodes[0].wall_offset_ms = -5000; // and a clock that went back as far as the first start after the backup
+        // and a clock that went back as far as the first start after the backup
+        if (with_clock) c.nodes[0].wall_offset_ms = -5000;
         crdt_start(&c, &c.nodes[0]);
         if (!with_clock) submit(&c, 0, "incr k"); // before it has heard of anybody
         crdt_run(&c, 5 * SK_S);
@@ -123,8 +129,8 @@ static void C01_restored_backup(void **state)
     }
 }
 
-// C02: crash at each step of a write, with its operations sent or not, its record written or not: no dot is used twice, and what was
-// answered for good is there.
+// C02: crash at each step of a write, with its operations sent or not, its record written or not: no dot is used twice,
+// and what was answered for good is there.
 static void C02_crash_at_each_step(void **state)
 {
     for (int step = 0; step < 6; step++) {
@@ -152,8 +158,9 @@ static void C02_crash_at_each_step(void **state)
     }
 }
 
-// C02: a clock that went back, so that a life cannot be numbered by time; all that it wrote was sent and is not on disk when the power
-// fails. The next life is a later one all the same: nobody hears of a life that is not on disk (seeds 137 and 211 of the simulator).
+// C02: a clock that went back, so that a life cannot be numbered by time; all that it wrote was sent and is not on disk
+// when the power fails. The next life is a later one all the same: nobody hears of a life that is not on disk (seeds
+// 137 and 211 of the simulator).
 static void C02_clock_went_back(void **state)
 {
     crdt_cluster c;
@@ -174,7 +181,8 @@ static void C02_clock_went_back(void **state)
             flight f = *(flight *)sk_ring_at(&c.links[0][1], 0);
             sk_ring_pop_front(&c.links[0][1], 1);
             sk_slice message = sk_slice_make(f.bytes, f.size);
-            crdt_step(&c, &c.nodes[1], (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = 1, .message = message}});
+            crdt_step(&c, &c.nodes[1],
+                      (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = 1, .message = message}});
             sk_free(f.bytes);
         }
         assert_string_equal(crdt_read(&c, &c.nodes[1], "scard s"), i == 0 ? ":3\r\n" : i == 1 ? ":5\r\n" : ":7\r\n");
@@ -256,14 +264,15 @@ static void snapshot_beside_the_log(crdt_cluster *c, computer *n)
         *(disk_record *)sk_ring_push(&log) = copy;
     }
     crdt_snapshot(c, n);
-    for (size_t i = 0; i < n->records.count; i++) *(disk_record *)sk_ring_push(&log) = *(disk_record *)sk_ring_at(&n->records, i);
+    for (size_t i = 0; i < n->records.count; i++)
+        *(disk_record *)sk_ring_push(&log) = *(disk_record *)sk_ring_at(&n->records, i);
     sk_ring_deinit(&n->records);
     n->records = log;
     crdt_sync_disk(c, n);
 }
 
-// C07: a lost snapshot, and records behind it that were differences to it: they are not taken for the whole (seeds 103 and 105 of the
-// simulator). Else what the snapshot held would count as seen and gone, here and then everywhere.
+// C07: a lost snapshot, and records behind it that were differences to it: they are not taken for the whole (seeds 103
+// and 105 of the simulator). Else what the snapshot held would count as seen and gone, here and then everywhere.
 static void C07_records_without_their_snapshot(void **state)
 {
     crdt_cluster c;
@@ -313,8 +322,9 @@ static void C01_backup_from_before_a_retirement(void **state)
     run_a_backup_from_within_a_life_that_is_over(&sk_crdt);
 }
 
-// C01: a node loses the end of a life with its power, after one peer had got it, and told the others of what came before. They must not
-// take the life for over by what that peer said then: it comes back from there (seed 1031378 of the simulator).
+// C01: a node loses the end of a life with its power, after one peer had got it, and told the others of what came
+// before. They must not take the life for over by what that peer said then: it comes back from there (seed 1031378 of
+// the simulator).
 static void C01_the_last_word_of_a_life(void **state)
 {
     crdt_cluster c;
@@ -359,8 +369,8 @@ static void C01_a_walk_is_of_what_is_on_disk(void **state)
     crdt_close(&c);
 }
 
-// C01: a node had sent half of its changes when the link broke, and then its disk went back to a backup. The half is not forgotten with the
-// life that made it.
+// C01: a node had sent half of its changes when the link broke, and then its disk went back to a backup. The half is
+// not forgotten with the life that made it.
 static void C01_what_a_backup_left_half_merged(void **state)
 {
     crdt_cluster c;
@@ -493,7 +503,8 @@ static void C12_a_mark_is_for_who_has_it_all(void **state)
     crdt_close(&c);
 }
 
-// Rule 5: the last operations and the report of them are lost, and nothing is written any more (seed 186 of the simulator).
+// Rule 5: the last operations and the report of them are lost, and nothing is written any more (seed 186 of the
+// simulator).
 static void a_lost_report_is_repeated(void **state)
 {
     crdt_cluster c;
@@ -513,8 +524,8 @@ static void a_lost_report_is_repeated(void **state)
     crdt_close(&c);
 }
 
-// C07: an ask that comes twice is answered once. Its asker would take the chunks of the first walk and the end of the second, and claim what
-// was written between them (seed 197 of the simulator).
+// C07: an ask that comes twice is answered once. Its asker would take the chunks of the first walk and the end of the
+// second, and claim what was written between them (seed 197 of the simulator).
 static void C07_asked_twice(void **state)
 {
     crdt_cluster c;
@@ -556,8 +567,10 @@ static void C11_forged_dots(void **state)
     assert_int_equal(merger_of(&c, 0)->counts.ignored.malformed, 1);
     assert_true(sk_vector_get(sk_crdt_seen(replica), sk_actor_make(1, replica->core.life)) < 1000);
     sk_vector_deinit(&claim);
-    // Chunks that nobody asked for, messages cut anywhere and bits turned: nothing happens, or what an honest message does.
-    receive(&c, 0, 2, &(sk_merger_message){.kind = SK_CRDT_CHUNK, .session = 5, .number = 1, .bytes = sk_slice_text("nonsense")});
+    // Chunks that nobody asked for, messages cut anywhere and bits turned: nothing happens, or what an honest message
+    // does.
+    receive(&c, 0, 2,
+            &(sk_merger_message){.kind = SK_CRDT_CHUNK, .session = 5, .number = 1, .bytes = sk_slice_text("nonsense")});
     assert_int_equal(merger_of(&c, 0)->counts.ignored.other_session, 1);
     receive_nonsense(&c, 0, 2, 3000);
     assert_true(crdt_digest(&c.nodes[0]) == digest);
@@ -578,8 +591,8 @@ static void V03_sender_dies_half_way(void **state)
     run_the_sender_dies_half_way(&sk_crdt);
 }
 
-// The criterion: asleep through a million changes to a thousand registers of 256 bytes, a node is sent at most three times the keys' and
-// values' bytes.
+// The criterion: asleep through a million changes to a thousand registers of 256 bytes, a node is sent at most three
+// times the keys' and values' bytes.
 static void catching_up_costs_the_difference(void **state)
 {
     enum { KEYS = 1000, VALUE = 256 };
@@ -610,8 +623,9 @@ static void catching_up_costs_the_difference(void **state)
     uint64_t sent = c.bytes[0][2] + c.bytes[1][2] - before;
     agree(&c);
     assert_int_equal(merger_of(&c, 0)->counts.full_walks + merger_of(&c, 1)->counts.full_walks, 0);
-    print_message("figure: %d changes to %d registers of %d bytes slept through: %llu bytes sent, %.2f times keys and values\n", changes,
-                  KEYS, VALUE, (unsigned long long)sent, (double)sent / (double)wanted);
+    print_message(
+        "figure: %d changes to %d registers of %d bytes slept through: %llu bytes sent, %.2f times keys and values\n",
+        changes, KEYS, VALUE, (unsigned long long)sent, (double)sent / (double)wanted);
     assert_true(sent <= 3 * wanted);
     crdt_close(&c);
 }
@@ -678,8 +692,8 @@ static void a_difference_is_found_and_mended(void **state)
 
 // ---- Everything at once ----
 
-// A write that was lost with its node, and of which another had merged a part (a walk broken off, a context), leaves something behind that no
-// vector tells of: the digests do, and it goes with the next life.
+// A write that was lost with its node, and of which another had merged a part (a walk broken off, a context), leaves
+// something behind that no vector tells of: the digests do, and it goes with the next life.
 static void next_lives(crdt_cluster *c)
 {
     for (size_t i = 0; i < c->count; i++) submit(c, i, "set last%zu 1", i);
@@ -691,8 +705,8 @@ static void next_lives(crdt_cluster *c)
     crdt_heal(c);
 }
 
-// Writes on all sides while nodes crash, links break, messages vanish or come twice and clocks jump. Healed, all agree; a counter has every
-// increment that was on disk, and none twice.
+// Writes on all sides while nodes crash, links break, messages vanish or come twice and clocks jump. Healed, all agree;
+// a counter has every increment that was on disk, and none twice.
 static void random_seeds(void **state)
 {
     const uint64_t seeds = (getenv("SKEIN_LONG") ? 3000u : 300u) / SLOW;
@@ -734,7 +748,8 @@ static void random_seeds(void **state)
         show_the_same(&c);
         int64_t total = 0;
         sscanf(crdt_read(&c, &c.nodes[0], "get total"), "$%*d\r\n%ld", &total);
-        if (total < least || total > tried) fail_msg("seed %lu: %ld counted, %ld on disk, %ld tried", seed, total, least, tried);
+        if (total < least || total > tried)
+            fail_msg("seed %lu: %ld counted, %ld on disk, %ld tried", seed, total, least, tried);
         for (size_t i = 0; i < c.count; i++) {
             assert_int_equal(sk_mergespace_facts_of(c.nodes[i].machine).index, 0);
         }

@@ -9,7 +9,8 @@ static void D11_a_disk_that_is_behind(void **state)
     run_a_disk_that_stands_still(&sk_crdt);
 }
 
-// A count is dropped by a disk that is behind, then one before it is reset by who had not seen the second, and all report to have all.
+// A count is dropped by a disk that is behind, then one before it is reset by who had not seen the second, and all
+// report to have all.
 // The second counts here, and the first does not.
 static void what_was_dropped_comes_with_its_reset(void **state)
 {
@@ -36,7 +37,8 @@ static void what_was_dropped_comes_with_its_reset(void **state)
     crdt_close(&c);
 }
 
-// The same, and a third, who has the reset and not yet the count, takes everything from there: the count comes to it after that, as it was made.
+// The same, and a third, who has the reset and not yet the count, takes everything from there: the count comes to it
+// after that, as it was made.
 static void C05_what_was_dropped_is_not_settled(void **state)
 {
     enum { MAKER, RESETTER, DROPPER, TAKER };
@@ -56,7 +58,7 @@ static void C05_what_was_dropped_is_not_settled(void **state)
     c.now += SK_S;
     c.nodes[DROPPER].disk_behind = true;
     merger_of(&c, DROPPER)->brought = UINT64_MAX; // so it asks nobody
-    for (size_t i = 0; i < 4; i++) { // all report to it, and hear nothing
+    for (size_t i = 0; i < 4; i++) {              // all report to it, and hear nothing
         crdt_tick(&c, &c.nodes[i]);
         crdt_sync_disk(&c, &c.nodes[i]);
         arrive(&c, i, DROPPER);

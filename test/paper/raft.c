@@ -27,8 +27,7 @@ static void p5_1_a_newer_term_ends_an_office(void **state)
     cluster *c = lab_new(3);
     cluster_make_leader(c, 1);
     uint64_t term = status_of(c, 1).epoch;
-    cluster_inject(c, 1, 2,
-                   &(sk_raft_message){.kind = SK_RAFT_HEARTBEAT_ANSWER, .term = term + 5, .boot = 1});
+    cluster_inject(c, 1, 2, &(sk_raft_message){.kind = SK_RAFT_HEARTBEAT_ANSWER, .term = term + 5, .boot = 1});
     assert_int_equal(status_of(c, 1).role, SK_ROLE_FOLLOWER);
     assert_int_equal(status_of(c, 1).epoch, term + 5);
     cluster_close(c);
@@ -88,8 +87,7 @@ static void p5_4_1_a_shorter_log_gets_no_vote(void **state)
             cluster_durable(c, 2);
             const packet *p = cluster_find(c, 2, 3, real ? SK_RAFT_VOTE_ANSWER : SK_RAFT_PREVOTE_ANSWER);
             assert_non_null(p);
-            assert_int_equal(packet_message(p).flags & SK_RAFT_GRANTED,
-                             table[i].granted ? SK_RAFT_GRANTED : 0);
+            assert_int_equal(packet_message(p).flags & SK_RAFT_GRANTED, table[i].granted ? SK_RAFT_GRANTED : 0);
         }
     }
     cluster_close(c);
@@ -114,8 +112,7 @@ static void t4_2_3_a_loyal_follower_helps_nobody(void **state)
     cluster_make_leader(c, 1);
     uint64_t term = status_of(c, 2).epoch, last = status_of(c, 2).last;
     cluster_drop_all(c);
-    sk_raft_message vote = {
-        .kind = SK_RAFT_VOTE, .term = term + 1, .last_index = last + 5, .last_term = term};
+    sk_raft_message vote = {.kind = SK_RAFT_VOTE, .term = term + 1, .last_index = last + 5, .last_term = term};
     cluster_inject(c, 2, 3, &vote);
     assert_int_equal(status_of(c, 2).epoch, term);
     assert_int_equal(c->packet_count, 0);
@@ -192,8 +189,7 @@ static void p5_3_logs_of_figure_7_converge(void **state)
         cluster_run(c, 5 * SK_S);
         assert_int_equal(status_of(c, 2).last, status_of(c, 1).last);
         for (uint64_t at = 1; at <= status_of(c, 1).last; at++) {
-            assert_int_equal(sk_raft_log_term(&raft_of(c, 2)->log, at),
-                             sk_raft_log_term(&raft_of(c, 1)->log, at));
+            assert_int_equal(sk_raft_log_term(&raft_of(c, 2)->log, at), sk_raft_log_term(&raft_of(c, 1)->log, at));
         }
         assert_int_equal(c->nodes[2].machine.position, status_of(c, 1).committed);
         cluster_close(c);
@@ -469,14 +465,12 @@ static void bytes_from_outside_are_never_believed(void **state)
     cluster_submit(c, 1, "x");
     cluster_settle(c);
     uint64_t before = sk_raft.fingerprint(c->nodes[1].replica);
-    const char *junk[] = {"", "\x05", "\x63\x01", "\x05\x80zzzz",
-                          "\x01\x00\xff\xff\xff\xff\xff\xff\xff\xff\xff\x7f"};
+    const char *junk[] = {"", "\x05", "\x63\x01", "\x05\x80zzzz", "\x01\x00\xff\xff\xff\xff\xff\xff\xff\xff\xff\x7f"};
     for (size_t i = 0; i < 5; i++) cluster_receive(c, 1, 2, sk_slice_text(junk[i]));
     assert_int_equal(raft_of(c, 1)->ignored[SK_RAFT_IGNORE_malformed], 5);
     cluster_inject(c, 1, 1, &(sk_raft_message){.kind = SK_RAFT_VOTE, .term = 99}); // from ourselves
     assert_int_equal(raft_of(c, 1)->ignored[SK_RAFT_IGNORE_not_member], 1);
-    sk_raft_message far = {
-        .kind = SK_RAFT_APPEND_ANSWER, .term = status_of(c, 1).epoch, .match = 1000000, .boot = 1};
+    sk_raft_message far = {.kind = SK_RAFT_APPEND_ANSWER, .term = status_of(c, 1).epoch, .match = 1000000, .boot = 1};
     cluster_inject(c, 1, 2, &far);
     assert_int_equal(raft_of(c, 1)->ignored[SK_RAFT_IGNORE_impossible_index], 1);
     sk_raft_message twin = {.kind = SK_RAFT_HEARTBEAT, .term = status_of(c, 1).epoch, .promise_ms = 10};
@@ -534,8 +528,7 @@ static void commits_reach_followers_within_a_heartbeat(void **state)
     cluster_run(c, 10 * SK_S); // idle
     cluster_submit(c, leader, "x");
     cluster_run(c, c->timing.heartbeat_active + 10 * SK_MS);
-    for (sk_node_id id = 1; id <= 3; id++)
-        assert_int_equal(status_of(c, id).applied, status_of(c, leader).last);
+    for (sk_node_id id = 1; id <= 3; id++) assert_int_equal(status_of(c, id).applied, status_of(c, leader).last);
     cluster_close(c);
 }
 
@@ -551,10 +544,8 @@ static void silence_counts_from_the_promise(void **state)
         assert_true(raft_of(c, 2)->loyal_until == c->now + 400 * SK_MS + c->timing.election_min);
     }
     // Nobody can promise us away.
-    cluster_inject(c, 2, 1,
-                   &(sk_raft_message){.kind = SK_RAFT_HEARTBEAT, .term = 1, .promise_ms = UINT32_MAX});
-    assert_true(raft_of(c, 2)->election_at <=
-                c->now + 2 * c->timing.heartbeat_idle + SK_MS + c->timing.election_max);
+    cluster_inject(c, 2, 1, &(sk_raft_message){.kind = SK_RAFT_HEARTBEAT, .term = 1, .promise_ms = UINT32_MAX});
+    assert_true(raft_of(c, 2)->election_at <= c->now + 2 * c->timing.heartbeat_idle + SK_MS + c->timing.election_max);
     cluster_close(c);
 }
 

@@ -90,13 +90,15 @@ static void R08_one_answer_gives_no_lease(void **state)
 static bool grants(cluster *c, sk_node_id voter, sk_node_id candidate)
 {
     cluster_drop_all(c);
-    cluster_inject(c, voter, candidate,
-                   &(sk_raft_message){.kind = SK_RAFT_PREVOTE, .term = 90, .last_index = 99, .last_term = 90, .attempt = 1});
+    cluster_inject(
+        c, voter, candidate,
+        &(sk_raft_message){.kind = SK_RAFT_PREVOTE, .term = 90, .last_index = 99, .last_term = 90, .attempt = 1});
     cluster_durable(c, voter);
     packet *p = cluster_find(c, voter, candidate, SK_RAFT_PREVOTE_ANSWER);
     assert_true(p != NULL);
     bool pre = packet_message(p).flags & SK_RAFT_GRANTED;
-    cluster_inject(c, voter, candidate, &(sk_raft_message){.kind = SK_RAFT_VOTE, .term = 91, .last_index = 99, .last_term = 90});
+    cluster_inject(c, voter, candidate,
+                   &(sk_raft_message){.kind = SK_RAFT_VOTE, .term = 91, .last_index = 99, .last_term = 90});
     cluster_durable(c, voter);
     p = cluster_find(c, voter, candidate, SK_RAFT_VOTE_ANSWER);
     bool vote = p && packet_message(p).flags & SK_RAFT_GRANTED;
@@ -116,7 +118,8 @@ static void R08_a_pledge_is_kept_whatever_happens(void **state)
         switch (what) {
         case 1: cluster_link(c, 2, 1, false); break;
         case 2: // a vote it never asked for brings a newer term
-            cluster_inject(c, 2, 3, &(sk_raft_message){.kind = SK_RAFT_VOTE_ANSWER, .flags = SK_RAFT_REJECTED, .term = term + 1});
+            cluster_inject(
+                c, 2, 3, &(sk_raft_message){.kind = SK_RAFT_VOTE_ANSWER, .flags = SK_RAFT_REJECTED, .term = term + 1});
             assert_int_equal(status_of(c, 2).epoch, term + 1);
             break;
         case 3:
@@ -138,16 +141,18 @@ static void R08_a_pledge_is_kept_whatever_happens(void **state)
     }
 }
 
-// A process is paused between reading its clock and reading its sockets: the message it then finds is younger than its time.
+// A process is paused between reading its clock and reading its sockets: the message it then finds is younger than its
+// time.
 static void R08_a_pledge_counts_from_a_time_read_after_the_message(void **state)
 {
     (void)state;
     cluster *c = leader_in_the_hand(3);
-    cluster_inject(c, 2, 1, &(sk_raft_message){.kind = SK_RAFT_HEARTBEAT,
-                                               .term = status_of(c, 1).epoch,
-                                               .promise_ms = 10,
-                                               .lease_ms = LEASE_MS,
-                                               .round = 1});
+    cluster_inject(c, 2, 1,
+                   &(sk_raft_message){.kind = SK_RAFT_HEARTBEAT,
+                                      .term = status_of(c, 1).epoch,
+                                      .promise_ms = 10,
+                                      .lease_ms = LEASE_MS,
+                                      .round = 1});
     c->now += 10 * SK_S;
     cluster_turn(c, 2);
     assert_true(raft_of(c, 2)->pledge_until >= c->now + LEASE_MS * SK_MS);
@@ -159,7 +164,8 @@ static void R08_the_first_pledge_waits_for_the_disk(void **state)
     (void)state;
     cluster *c = lab_leased(3);
     lab_freeze(c);
-    sk_raft_message heartbeat = {.kind = SK_RAFT_HEARTBEAT, .term = 1, .promise_ms = 10, .lease_ms = LEASE_MS, .round = 1};
+    sk_raft_message heartbeat = {
+        .kind = SK_RAFT_HEARTBEAT, .term = 1, .promise_ms = 10, .lease_ms = LEASE_MS, .round = 1};
     cluster_inject(c, 2, 1, &heartbeat);
     assert_int_equal(cluster_count(c, 2, 1, SK_RAFT_HEARTBEAT_ANSWER), 0);
     cluster_durable(c, 2);
@@ -168,7 +174,7 @@ static void R08_the_first_pledge_waits_for_the_disk(void **state)
     heartbeat.round = 2;
     cluster_inject(c, 2, 1, &heartbeat);
     assert_int_equal(cluster_count(c, 2, 1, SK_RAFT_HEARTBEAT_ANSWER), 1); // R31: never again
-    heartbeat.lease_ms = SK_RAFT_LEASE_MS_MAX + 1; // more than anybody would keep
+    heartbeat.lease_ms = SK_RAFT_LEASE_MS_MAX + 1;                         // more than anybody would keep
     cluster_drop_all(c);
     cluster_inject(c, 2, 1, &heartbeat);
     assert_int_equal(c->packet_count, 0);
@@ -207,14 +213,16 @@ static void R05_R08_a_new_leader_serves_nothing_before_its_first_commit(void **s
     cluster_close(c);
 }
 
-// By time: the leader is cut off and goes on serving for a while; whatever it serves is older than the next leader's first write.
+// By time: the leader is cut off and goes on serving for a while; whatever it serves is older than the next leader's
+// first write.
 static void R08_no_stale_read_across_a_change_of_leader(void **state)
 {
     (void)state;
     size_t served = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
         cluster *c = cluster_new_idle(3, seed);
-        c->lease = (sk_lease){.length = 1200 * SK_MS, .drift_ppm = 1000}; // longer than patience: the pledge is what holds
+        // longer than patience: the pledge is what holds
+        c->lease = (sk_lease){.length = 1200 * SK_MS, .drift_ppm = 1000};
         c->timing.heartbeat_idle = c->timing.heartbeat_active;
         cluster_start_all(c);
         sk_node_id old = cluster_elect(c);

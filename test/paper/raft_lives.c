@@ -1,5 +1,6 @@
-// Every number that a leader keeps of a peer belongs to one life of it (pitfalls, line O22): a peer that died and came back is
-// asked anew, whatever its earlier lives had said, done or been promised. Three nodes; the disk of node 3 loses its newest records.
+// Every number that a leader keeps of a peer belongs to one life of it (pitfalls, line O22): a peer that died and came
+// back is asked anew, whatever its earlier lives had said, done or been promised. Three nodes; the disk of node 3 loses
+// its newest records.
 #include "test/support/raft_cluster.h"
 
 // Dies and comes back without the records above `kept`; the loss is found.
@@ -7,7 +8,8 @@ static void come_back_without(cluster *c, sk_node_id id, uint64_t kept)
 {
     cluster_kill(c, id);
     member *m = &c->nodes[id];
-    while (m->disk_count && m->disk[m->disk_count - 1].record.number > kept) slice_drop(m->disk[--m->disk_count].record.payload);
+    while (m->disk_count && m->disk[m->disk_count - 1].record.number > kept)
+        slice_drop(m->disk[--m->disk_count].record.payload);
     cluster_start(c, id, true);
     assert_true(status_of(c, id).recovering);
 }
@@ -62,7 +64,8 @@ static uint64_t write_behind_its_back(cluster *c)
     return c->ends[write].position;
 }
 
-// The entry that heals must come after the replica stopped voting: one of its earlier recovery does not, since it voted in between.
+// The entry that heals must come after the replica stopped voting: one of its earlier recovery does not, since it voted
+// in between.
 static void O22_a_second_loss_is_not_healed_by_the_first_ones_entry(void **state)
 {
     (void)state;

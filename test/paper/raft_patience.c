@@ -1,4 +1,5 @@
-// How long a silent leader is borne: learnt patience, doubt (docs/raft.md, "Time"), and what they must leave alone (R10, R13, R31).
+// How long a silent leader is borne: learnt patience, doubt (docs/raft.md, "Time"), and what they must leave alone
+// (R10, R13, R31).
 #include "test/support/raft_cluster.h"
 
 static void waiting(cluster *c, sk_node_id id)
@@ -129,7 +130,7 @@ static void patience_is_learnt_within_its_bounds(void **state)
     sk_node_id leader = cluster_elect(c), follower = 1 + leader % 3;
     cluster_run(c, 5 * SK_S);
     assert_true(sk_raft_patience(raft_of(c, follower)) == 200 * SK_MS); // all is quick
-    c->latency = 100 * SK_MS; // a slow line: eight round trips
+    c->latency = 100 * SK_MS;                                           // a slow line: eight round trips
     cluster_run(c, 60 * SK_S);
     assert_true(raft_of(c, follower)->peers[leader - 1].round_trip >= 190 * SK_MS);
     assert_true(sk_raft_patience(raft_of(c, follower)) == 1500 * SK_MS); // half of the greatest

@@ -1,5 +1,5 @@
-// What bit real systems (pitfalls, section C), each line by its id. R08, R09, R14-R19, R22, R26, R27, R32, R33 belong to parts outside
-// the protocol or not built yet.
+// What bit real systems (pitfalls, section C), each line by its id. R08, R09, R14-R19, R22, R26, R27, R32, R33 belong
+// to parts outside the protocol or not built yet.
 #include "test/support/raft_cluster.h"
 
 static uint8_t flags_of(cluster *c, sk_node_id from, sk_node_id to, enum sk_raft_kind kind)
@@ -10,12 +10,12 @@ static uint8_t flags_of(cluster *c, sk_node_id from, sk_node_id to, enum sk_raft
 
 static void vote_from(cluster *c, sk_node_id to, sk_node_id from, uint64_t term)
 {
-    cluster_inject(
-        c, to, from,
-        &(sk_raft_message){.kind = SK_RAFT_VOTE, .term = term, .last_index = 99, .last_term = term - 1});
+    cluster_inject(c, to, from,
+                   &(sk_raft_message){.kind = SK_RAFT_VOTE, .term = term, .last_index = 99, .last_term = term - 1});
 }
 
-// The voter dies at each step of granting; what it says to the second candidate of the term must fit what the first heard.
+// The voter dies at each step of granting; what it says to the second candidate of the term must fit what the first
+// heard.
 static void R01_vote_is_durable_before_the_reply(void **state)
 {
     (void)state;
@@ -234,8 +234,7 @@ static void R11_a_node_of_a_lower_term_catches_up(void **state)
     raft_inside(c, 1)->election_at = SK_NEVER;
     cluster_inject(c, 1, 2, &(sk_raft_message){.kind = SK_RAFT_HEARTBEAT, .term = 1});
     sk_arena arena = {0};
-    sk_raft_writer w =
-        sk_raft_writer_begin(&arena, &(sk_raft_message){.kind = SK_RAFT_APPEND, .term = 1}, 100);
+    sk_raft_writer w = sk_raft_writer_begin(&arena, &(sk_raft_message){.kind = SK_RAFT_APPEND, .term = 1}, 100);
     sk_raft_writer_add(&w, 1, sk_slice_text("x"));
     cluster_receive(c, 1, 2, sk_raft_writer_end(&w));
     sk_arena_deinit(&arena);
@@ -492,16 +491,14 @@ static void R24_completions_after_a_change_of_role(void **state)
     uint64_t request = cluster_submit(c, 1, "x"), before = status_of(c, 1).committed;
     cluster_settle(c);
     cluster_durable(c, 2); // its acknowledgement is under way
-    cluster_inject(c, 1, 3,
-                   &(sk_raft_message){.kind = SK_RAFT_VOTE_ANSWER, .term = status_of(c, 1).epoch + 1});
+    cluster_inject(c, 1, 3, &(sk_raft_message){.kind = SK_RAFT_VOTE_ANSWER, .term = status_of(c, 1).epoch + 1});
     assert_int_equal(c->ends[request].why, SK_EUNKNOWN);
     cluster_durable(c, 1);
     cluster_settle(c);
     assert_int_equal(status_of(c, 1).committed, before);
     cluster_snapshot_sent(c, 1, 2, c->nodes[1].snapshot, true);
     sk_record record = {.kind = SK_RECORD_ENTRY, .position = 1, .epoch = 1};
-    cluster_step(c, 1,
-                 (sk_event){.kind = SK_EVENT_RECORDS, .records = {.from = 1, .list = &record, .count = 1}});
+    cluster_step(c, 1, (sk_event){.kind = SK_EVENT_RECORDS, .records = {.from = 1, .list = &record, .count = 1}});
     assert_int_equal(raft_of(c, 1)->role, SK_RAFT_FOLLOWER);
     cluster_close(c);
 }
@@ -579,8 +576,7 @@ static void R30_waiters_end_when_a_snapshot_overtakes_them(void **state)
     cluster_inject(c, 1, 2, &all);
     assert_int_equal(status_of(c, 1).committed, last);
     assert_true(status_of(c, 1).applied < last); // a step applies so much and no more
-    cluster_inject(c, 1, 3,
-                   &(sk_raft_message){.kind = SK_RAFT_VOTE_ANSWER, .term = status_of(c, 1).epoch + 1});
+    cluster_inject(c, 1, 3, &(sk_raft_message){.kind = SK_RAFT_VOTE_ANSWER, .term = status_of(c, 1).epoch + 1});
     image from = {.position = last, .epoch = 1};
     cluster_install(c, 1, from);
     size_t applied = 0, unknown = 0;

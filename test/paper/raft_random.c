@@ -63,25 +63,15 @@ static void one_fault(cluster *c, sk_prng *prng)
     sk_node_id id = (sk_node_id)sk_prng_between(prng, 1, c->count);
     sk_node_id other = (sk_node_id)sk_prng_between(prng, 1, c->count);
     switch (sk_prng_below(prng, 11)) {
-    case 0:
-        cluster_kill_keeping(c, id, sk_prng_below(prng, 4));
-        break;
+    case 0: cluster_kill_keeping(c, id, sk_prng_below(prng, 4)); break;
     case 1:
     case 2:
         if (!c->nodes[id].up) cluster_start(c, id, false);
         break;
-    case 3:
-        c->cut[id][other] = id != other;
-        break;
-    case 4:
-        cluster_isolate(c, id, sk_prng_chance(prng, 1, 2));
-        break;
-    case 5:
-        cluster_heal(c);
-        break;
-    case 6:
-        c->nodes[id].disk_latency = sk_prng_below(prng, 3) * sk_prng_below(prng, 800) * SK_MS;
-        break;
+    case 3: c->cut[id][other] = id != other; break;
+    case 4: cluster_isolate(c, id, sk_prng_chance(prng, 1, 2)); break;
+    case 5: cluster_heal(c); break;
+    case 6: c->nodes[id].disk_latency = sk_prng_below(prng, 3) * sk_prng_below(prng, 800) * SK_MS; break;
     case 7:
         if (c->nodes[id].up && id != other) cluster_link(c, id, other, sk_prng_chance(prng, 2, 3));
         break;
@@ -95,9 +85,7 @@ static void one_fault(cluster *c, sk_prng *prng)
         c->duplicate = (uint32_t)sk_prng_below(prng, 3) * 100;
         c->jitter = sk_prng_below(prng, 4) * 20 * SK_MS;
         break;
-    case 10:
-        damage(c, id, prng);
-        break;
+    case 10: damage(c, id, prng); break;
     }
 }
 
@@ -184,10 +172,9 @@ static void random_schedules(void **state)
            (unsigned long long)reached.schedules, (unsigned long long)reached.applied,
            (unsigned long long)reached.queried, (unsigned long long)reached.refused,
            (unsigned long long)reached.unknown, (unsigned long long)reached.snapshots,
-           (unsigned long long)reached.fetches, (unsigned long long)reached.damaged,
-           (unsigned long long)reached.terms);
-    assert_true(reached.applied && reached.queried && reached.unknown && reached.snapshots &&
-                reached.fetches && reached.damaged);
+           (unsigned long long)reached.fetches, (unsigned long long)reached.damaged, (unsigned long long)reached.terms);
+    assert_true(reached.applied && reached.queried && reached.unknown && reached.snapshots && reached.fetches &&
+                reached.damaged);
 }
 
 int main(void)

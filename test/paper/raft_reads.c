@@ -131,7 +131,8 @@ static void R07_a_retried_read_index_has_a_fresh_number(void **state)
     cluster_close(c);
 }
 
-// The follower that asks and the leader are a majority of three: its question confirms the leader, and nobody else is asked.
+// The follower that asks and the leader are a majority of three: its question confirms the leader, and nobody else is
+// asked.
 static void R06_a_followers_question_confirms_the_leader_of_three(void **state)
 {
     (void)state;

@@ -1,4 +1,5 @@
-// What a start finds, what it must have lost, and what comes back from the disk late: lines of the pitfalls (section C) by their ids.
+// What a start finds, what it must have lost, and what comes back from the disk late: lines of the pitfalls (section C)
+// by their ids.
 #include "test/support/raft_cluster.h"
 
 static void forget_record(member *m, size_t at)
@@ -92,7 +93,8 @@ static void D12_a_log_newer_than_its_state_has_no_vote(void **state)
     cluster_start(c, 3, false);
     assert_true(status_of(c, 3).recovering && status_of(c, 3).why);
     assert_int_equal(status_of(c, 3).epoch, term);
-    cluster_inject(c, 3, 2, &(sk_raft_message){.kind = SK_RAFT_VOTE, .term = term, .last_index = 99, .last_term = term});
+    cluster_inject(c, 3, 2,
+                   &(sk_raft_message){.kind = SK_RAFT_VOTE, .term = term, .last_index = 99, .last_term = term});
     cluster_settle(c);
     assert_int_equal(raft_of(c, 3)->vote, 0);
     c->latency = SK_MS;
@@ -101,7 +103,8 @@ static void D12_a_log_newer_than_its_state_has_no_vote(void **state)
     cluster_close(c);
 }
 
-// Only a start loses records: who has been refilled since does not stand aside again because an old heartbeat comes late.
+// Only a start loses records: who has been refilled since does not stand aside again because an old heartbeat comes
+// late.
 static void D06_a_late_refill_changes_nothing(void **state)
 {
     (void)state;
@@ -119,7 +122,8 @@ static void D06_a_late_refill_changes_nothing(void **state)
     assert_true(status_of(c, 3).recovering); // the leader knows better
     cluster_run(c, 5 * SK_S);
     assert_false(status_of(c, 3).recovering);
-    sk_raft_message late = {.kind = SK_RAFT_HEARTBEAT, .flags = SK_RAFT_REFILL, .term = status_of(c, 1).epoch, .boot = raft_of(c, 3)->boot};
+    sk_raft_message late = {
+        .kind = SK_RAFT_HEARTBEAT, .flags = SK_RAFT_REFILL, .term = status_of(c, 1).epoch, .boot = raft_of(c, 3)->boot};
     cluster_inject(c, 3, 1, &late);
     assert_false(status_of(c, 3).recovering);
     cluster_close(c);
@@ -179,7 +183,9 @@ static void R24_a_late_read_is_not_sent(void **state)
     for (uint64_t at = from; at == from || old[count - 1].payload.size == 0; at++) {
         assert_true(count < 4 && at <= status_of(c, 1).committed);
         bool replaced = sk_raft_log_term(&raft_of(c, 1)->log, at) > term;
-        old[count++] = (sk_record){.kind = SK_RECORD_ENTRY, .position = at, .epoch = term,
+        old[count++] = (sk_record){.kind = SK_RECORD_ENTRY,
+                                   .position = at,
+                                   .epoch = term,
                                    .payload = sk_slice_text(replaced ? "replaced" : "")};
     }
     cluster_step(c, 1, (sk_event){.kind = SK_EVENT_RECORDS, .records = {.from = from, .list = old, .count = count}});

@@ -1,4 +1,5 @@
-// Whose the seats are (docs/raft.md, Seats; pitfalls, lines O01 and R18): founding, disks lost and founded again, old copies put back.
+// Whose the seats are (docs/raft.md, Seats; pitfalls, lines O01 and R18): founding, disks lost and founded again, old
+// copies put back.
 #include "test/support/raft_cluster.h"
 
 // Nodes whose directories have marks and nothing else. Nobody is started.
@@ -144,7 +145,8 @@ static void O01_an_old_backup_put_back_loses_nothing(void **state)
         give_seat(c, 2);
         write_all(c, leader, "goes on");
         cluster_run(c, 5 * SK_S);
-        for (sk_node_id id = 1; id <= 3; id++) assert_true(c->nodes[id].machine.position > written && status_of(c, id).seated);
+        for (sk_node_id id = 1; id <= 3; id++)
+            assert_true(c->nodes[id].machine.position > written && status_of(c, id).seated);
         cluster_close(c);
     }
 }
@@ -175,8 +177,8 @@ static void O01_a_cluster_moved_as_a_whole_goes_on(void **state)
     cluster_close(c);
 }
 
-// Node 1 leads without knowing that it was replaced. Node 2, which helped to replace it, has a new disk: neither refilling that one nor giving it
-// the seat makes the two a majority.
+// Node 1 leads without knowing that it was replaced. Node 2, which helped to replace it, has a new disk: neither
+// refilling that one nor giving it the seat makes the two a majority.
 static void O01_a_deposed_leader_and_a_new_disk_commit_nothing(void **state)
 {
     (void)state;
@@ -211,7 +213,8 @@ static void O01_a_deposed_leader_and_a_new_disk_commit_nothing(void **state)
     (void)cluster_elect(c);
     give_seat(c, 2);
     cluster_run(c, 10 * SK_S);
-    for (sk_node_id id = 1; id <= 3; id++) assert_true(c->nodes[id].machine.position >= c->ends[write].position && status_of(c, id).seated);
+    for (sk_node_id id = 1; id <= 3; id++)
+        assert_true(c->nodes[id].machine.position >= c->ends[write].position && status_of(c, id).seated);
     cluster_close(c);
 }
 
@@ -225,7 +228,8 @@ static void O01_another_directory_asks_for_the_same_vote(void **state)
     stop(c, 2);
     stop(c, 1);
     cluster_run(c, 3 * SK_S);
-    sk_raft_message ask = {.kind = SK_RAFT_VOTE, .term = status_of(c, 3).epoch + 5, .last_index = 100, .last_term = status_of(c, 3).epoch};
+    sk_raft_message ask = {
+        .kind = SK_RAFT_VOTE, .term = status_of(c, 3).epoch + 5, .last_index = 100, .last_term = status_of(c, 3).epoch};
     cluster_inject(c, 3, 1, &ask);
     assert_int_equal(raft_of(c, 3)->vote, 1);
     cluster_drop_all(c);
@@ -298,7 +302,8 @@ static void O01_a_log_without_seats_gets_them(void **state)
     }
 }
 
-// ... and a disk that was lost before that does not count for its number, refilled or not, until a leader has healed it.
+// ... and a disk that was lost before that does not count for its number, refilled or not, until a leader has healed
+// it.
 static void O01_a_new_disk_in_a_log_without_seats(void **state)
 {
     (void)state;
@@ -317,7 +322,8 @@ static void O01_a_new_disk_in_a_log_without_seats(void **state)
     cluster_start(c, 1, false);
     write_all(c, cluster_elect(c), "goes on");
     cluster_run(c, 5 * SK_S);
-    for (sk_node_id id = 1; id <= 3; id++) assert_true(status_of(c, id).founding && status_of(c, id).seated && !status_of(c, id).recovering);
+    for (sk_node_id id = 1; id <= 3; id++)
+        assert_true(status_of(c, id).founding && status_of(c, id).seated && !status_of(c, id).recovering);
     cluster_close(c);
 }
 
@@ -355,7 +361,8 @@ static void O01_snapshots_carry_the_seats(void **state)
     cluster_close(c);
 }
 
-// What one directory left in the log never passes for another's, though no list of spaces ever named the one between: each log counts for itself.
+// What one directory left in the log never passes for another's, though no list of spaces ever named the one between:
+// each log counts for itself.
 static void O01_directories_are_counted_along_the_log(void **state)
 {
     (void)state;
@@ -381,7 +388,8 @@ static void O01_directories_are_counted_along_the_log(void **state)
     cluster_close(c);
 }
 
-// Nobody has a log to lead with, and all would stand behind one: but two of them had more than they have, and what they acknowledged is gone.
+// Nobody has a log to lead with, and all would stand behind one: but two of them had more than they have, and what they
+// acknowledged is gone.
 static void R18_a_majority_of_damaged_logs_founds_nothing(void **state)
 {
     (void)state;

@@ -1,5 +1,5 @@
-// Snapshots, compaction, reading back, recovery and damage: pitfalls N01, N02, N04, N05 (N03 waits for membership change) and
-// section 6 of the design, by name.
+// Snapshots, compaction, reading back, recovery and damage: pitfalls N01, N02, N04, N05 (N03 waits for membership
+// change) and section 6 of the design, by name.
 #include "test/support/raft_cluster.h"
 
 static void entries_to(cluster *c, sk_node_id to, sk_node_id from, uint64_t term, sk_raft_position previous,
@@ -368,15 +368,8 @@ static void recovery_takes_the_last_word_on_each_position(void **state)
          .payload = sk_slice_text("B")}, // replaces 2 and 3
         {.kind = SK_RECORD_ENTRY, .number = 7, .position = 5, .epoch = 3, .payload = sk_slice_text("gap")},
         {.kind = SK_RECORD_STATE, .number = 1, .epoch = 1, .payload = {vote_none, 2}}, // carried forward: old
-        {.kind = SK_RECORD_STATE,
-         .number = 4,
-         .epoch = 3,
-         .payload = {vote_none, 2}}, // also of the same term
-        {.kind = SK_RECORD_ENTRY,
-         .number = 3,
-         .position = 2,
-         .epoch = 1,
-         .payload = sk_slice_text("b")}, // again
+        {.kind = SK_RECORD_STATE, .number = 4, .epoch = 3, .payload = {vote_none, 2}}, // also of the same term
+        {.kind = SK_RECORD_ENTRY, .number = 3, .position = 2, .epoch = 1, .payload = sk_slice_text("b")}, // again
         {.kind = SK_RECORD_ENTRY, .number = 8, .position = 3, .epoch = 2, .payload = sk_slice_text("falls")},
     };
     for (size_t i = 0; i < sizeof records / sizeof *records; i++) {
@@ -397,8 +390,8 @@ static void recovery_takes_the_last_word_on_each_position(void **state)
     cluster_close(c);
 }
 
-// C6: an entry that a received snapshot overruled stays on disk below the truncate record. If that snapshot is gone, it must not come
-// back as part of the order, nor may what is left vote.
+// C6: an entry that a received snapshot overruled stays on disk below the truncate record. If that snapshot is gone, it
+// must not come back as part of the order, nor may what is left vote.
 static void N05_a_snapshot_gone_leaves_no_overruled_entries(void **state)
 {
     (void)state;
@@ -468,8 +461,7 @@ static void a_damaged_replica_neither_votes_nor_counts_and_heals(void **state)
     assert_true(status_of(c, 3).recovering && status_of(c, 3).why);
     cluster_run(c, 100 * SK_MS);
     cluster_drop_all(c);
-    cluster_inject(c, 3, 2,
-                   &(sk_raft_message){.kind = SK_RAFT_PREVOTE, .term = 8, .last_index = 99, .last_term = 8});
+    cluster_inject(c, 3, 2, &(sk_raft_message){.kind = SK_RAFT_PREVOTE, .term = 8, .last_index = 99, .last_term = 8});
     assert_true(packet_message(cluster_find(c, 3, 2, SK_RAFT_PREVOTE_ANSWER)).flags & SK_RAFT_REJECTED);
     // Without 2 there is no majority of those that count: neither commits, nor reads, nor office.
     cluster_kill(c, 2);
@@ -498,8 +490,8 @@ static void a_damaged_replica_neither_votes_nor_counts_and_heals(void **state)
     cluster_close(c);
 }
 
-// A recovering replica may have voted in a newer term before it was damaged. It is healed only by an entry appended after the
-// leader knew: the candidate it may have helped cannot have that one (docs/raft.md, C2).
+// A recovering replica may have voted in a newer term before it was damaged. It is healed only by an entry appended
+// after the leader knew: the candidate it may have helped cannot have that one (docs/raft.md, C2).
 static void healing_waits_for_an_entry_committed_since(void **state)
 {
     (void)state;
@@ -615,7 +607,8 @@ static void a_damaged_replica_that_is_alone_serves_what_is_left(void **state)
     cluster_close(c);
 }
 
-// A line so slow that three more snapshots are taken before the first one has come: the log behind that one is still there.
+// A line so slow that three more snapshots are taken before the first one has come: the log behind that one is still
+// there.
 static void O17_the_log_behind_a_snapshot_on_its_way_is_kept(void **state)
 {
     (void)state;
@@ -642,8 +635,9 @@ static void O17_the_log_behind_a_snapshot_on_its_way_is_kept(void **state)
     assert_true(status_of(c, leader).kept <= sent.position + 1);
     assert_true(status_of(c, leader).first > sent.position + 1);
     cluster_install(c, away, sent);
-    cluster_step(c, leader, (sk_event){.kind = SK_EVENT_SNAPSHOT_SENT,
-                                       .snapshot = {.position = sent.position, .epoch = sent.epoch, .peer = away, .ok = true}});
+    cluster_step(c, leader,
+                 (sk_event){.kind = SK_EVENT_SNAPSHOT_SENT,
+                            .snapshot = {.position = sent.position, .epoch = sent.epoch, .peer = away, .ok = true}});
     c->nodes[leader].offers[away] = 0;
     cluster_run(c, 5 * SK_S);
     assert_int_equal(c->nodes[leader].offers[away], 0); // no second one

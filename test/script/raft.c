@@ -28,8 +28,7 @@ static void trace_status(cluster *c)
             continue;
         }
         sk_status s = status_of(c, id);
-        fprintf(c->trace,
-                "%u %s term=%llu leader=%u log=%llu..%llu commit=%llu applied=%llu durable=%llu%s%s\n", id,
+        fprintf(c->trace, "%u %s term=%llu leader=%u log=%llu..%llu commit=%llu applied=%llu durable=%llu%s%s\n", id,
                 roles[s.role], (unsigned long long)s.epoch, s.leader, (unsigned long long)s.first,
                 (unsigned long long)s.last, (unsigned long long)s.committed, (unsigned long long)s.applied,
                 (unsigned long long)raft_of(c, id)->log.durable, s.why ? ": " : "", s.why ? s.why : "");

@@ -29,7 +29,8 @@ static inline void submit_first(crdt_cluster *c, size_t node, const char *reques
 // What is on its way arrives no sooner than that.
 static inline void delay(crdt_cluster *c, size_t from, size_t to, sk_ns time)
 {
-    for (size_t i = 0; i < c->links[from][to].count; i++) ((flight *)sk_ring_at(&c->links[from][to], i))->at = c->now + time;
+    for (size_t i = 0; i < c->links[from][to].count; i++)
+        ((flight *)sk_ring_at(&c->links[from][to], i))->at = c->now + time;
 }
 
 #endif

@@ -1,5 +1,6 @@
-// A small cluster of replicas (crdt's, or another protocol's of the same kind) over real mergeable key spaces: time, links that keep their order but may be cut with what is on them,
-// disks that lose what was not synced, clocks that are wrong, backups restored. One seed decides everything.
+// A small cluster of replicas (crdt's, or another protocol's of the same kind) over real mergeable key spaces: time,
+// links that keep their order but may be cut with what is on them, disks that lose what was not synced, clocks that are
+// wrong, backups restored. One seed decides everything.
 #ifndef SK_TEST_SUPPORT_CRDT_CLUSTER_H
 #define SK_TEST_SUPPORT_CRDT_CLUSTER_H
 
@@ -45,8 +46,8 @@ typedef struct computer {
     sk_machine *machine;
     sk_replica *replica;
     sk_effects effects;
-    sk_ring records; // disk_record: all written, in order
-    uint64_t durable; // those up to this number would survive a power cut
+    sk_ring records;    // disk_record: all written, in order
+    uint64_t durable;   // those up to this number would survive a power cut
     sk_buffer snapshot; // image; empty: none
     uint64_t snapshot_position;
     uint64_t applied;
@@ -155,7 +156,8 @@ static inline void crdt_carry_out(crdt_cluster *c, computer *n)
             break;
         case SK_EFFECT_REFUSE: n->refused++; break;
         case SK_EFFECT_SNAPSHOT_WANTED: n->snapshot_wanted = true; break;
-        case SK_EFFECT_STATUS: case SK_EFFECT_QUERY: break;
+        case SK_EFFECT_STATUS:
+        case SK_EFFECT_QUERY: break;
         default: SK_UNREACHABLE();
         }
     }
@@ -215,7 +217,8 @@ static inline void crdt_snapshot(crdt_cluster *c, computer *n)
         sk_free(first->payload);
         sk_ring_pop_front(&n->records, 1);
     }
-    crdt_step(c, n, (sk_event){.kind = SK_EVENT_SNAPSHOT_TAKEN, .snapshot = {.position = n->snapshot_position, .ok = true}});
+    crdt_step(c, n,
+              (sk_event){.kind = SK_EVENT_SNAPSHOT_TAKEN, .snapshot = {.position = n->snapshot_position, .ok = true}});
 }
 
 // What waits for the disk goes with its link (protocol.h).
@@ -236,7 +239,8 @@ static inline void crdt_link(crdt_cluster *c, size_t a, size_t b, bool up)
     drop_link(c, b, a);
     for (int i = 0; i < 2; i++) {
         drop_held(pair[i], pair[!i]->id);
-        if (pair[i]->up) crdt_step(c, pair[i], (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = pair[!i]->id, .up = up}});
+        if (pair[i]->up)
+            crdt_step(c, pair[i], (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = pair[!i]->id, .up = up}});
     }
 }
 
@@ -259,13 +263,21 @@ static inline void crdt_start(crdt_cluster *c, computer *n)
         status = status < 0 ? status : n->machine->ops->restore_finish(restore);
         SK_ASSERT(status == 0);
     }
-    sk_setup setup = {.self = n->id, .members = members, .member_count = c->count, .boot = ++n->boot, .limits = c->limits,
-                      .recovery = {.snapshot_position = n->snapshot_position}, .now = c->now, .wall_ms = crdt_wall(c, n), .machine = n->machine};
+    sk_setup setup = {.self = n->id,
+                      .members = members,
+                      .member_count = c->count,
+                      .boot = ++n->boot,
+                      .limits = c->limits,
+                      .recovery = {.snapshot_position = n->snapshot_position},
+                      .now = c->now,
+                      .wall_ms = crdt_wall(c, n),
+                      .machine = n->machine};
     n->replica = c->protocol->open(&setup);
     n->applied = n->snapshot_position;
     for (size_t i = 0; i < n->records.count; i++)
         c->protocol->recover(n->replica, &((disk_record *)sk_ring_at(&n->records, i))->record);
-    n->durable = n->records.count ? ((disk_record *)sk_ring_at(&n->records, n->records.count - 1))->record.number : n->snapshot_position;
+    n->durable = n->records.count ? ((disk_record *)sk_ring_at(&n->records, n->records.count - 1))->record.number
+                                  : n->snapshot_position;
     n->last_request = c->requests;
     n->up = true;
     sk_effects_reset(&n->effects);
@@ -353,7 +365,8 @@ static inline void crdt_close(crdt_cluster *c)
 
 static inline void crdt_tick(crdt_cluster *c, computer *n)
 {
-    for (int i = 0; i < 4 && c->protocol->deadline(n->replica) <= c->now; i++) crdt_step(c, n, (sk_event){.kind = SK_EVENT_TICK});
+    for (int i = 0; i < 4 && c->protocol->deadline(n->replica) <= c->now; i++)
+        crdt_step(c, n, (sk_event){.kind = SK_EVENT_TICK});
 }
 
 // A request, words between spaces, submitted at once; its answer comes when its turn ends and its record lasts.
@@ -369,8 +382,11 @@ static inline void crdt_submit(crdt_cluster *c, computer *n, const char *line)
     sk_buffer command = {0};
     sk_command_encode(&command, count, words);
     n->last_request = c->requests++;
-    crdt_step(c, n, (sk_event){.kind = SK_EVENT_SUBMIT,
-                               .submit = {.request = c->requests, .command = sk_buffer_slice(&command), .seed = c->requests, .resp = 2}});
+    crdt_step(
+        c, n,
+        (sk_event){
+            .kind = SK_EVENT_SUBMIT,
+            .submit = {.request = c->requests, .command = sk_buffer_slice(&command), .seed = c->requests, .resp = 2}});
     sk_buffer_deinit(&command);
     crdt_tick(c, n);
 }
@@ -428,8 +444,9 @@ static inline bool crdt_next(crdt_cluster *c, sk_ns until)
     if (link) {
         flight f = *(flight *)sk_ring_at(link, 0);
         sk_ring_pop_front(link, 1);
-        crdt_step(c, node, (sk_event){.kind = SK_EVENT_RECEIVE,
-                                      .receive = {.from = f.from, .message = sk_slice_make(f.bytes, f.size)}});
+        crdt_step(c, node,
+                  (sk_event){.kind = SK_EVENT_RECEIVE,
+                             .receive = {.from = f.from, .message = sk_slice_make(f.bytes, f.size)}});
         sk_free(f.bytes);
     }
     crdt_tick(c, node);
@@ -475,7 +492,9 @@ static inline void arrive(crdt_cluster *c, size_t from, size_t to)
     while (c->links[from][to].count) {
         flight f = *(flight *)sk_ring_at(&c->links[from][to], 0);
         sk_ring_pop_front(&c->links[from][to], 1);
-        crdt_step(c, &c->nodes[to], (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = f.from, .message = sk_slice_make(f.bytes, f.size)}});
+        crdt_step(c, &c->nodes[to],
+                  (sk_event){.kind = SK_EVENT_RECEIVE,
+                             .receive = {.from = f.from, .message = sk_slice_make(f.bytes, f.size)}});
         sk_free(f.bytes);
     }
 }

@@ -33,7 +33,7 @@ struct group {
     size_t count;
     group_node nodes[GROUP_MAX + 1]; // by id
     sk_ns now;
-    sk_ring mail, kept; // of letter
+    sk_ring mail, kept;                           // of letter
     enum post (*post)(group *g, const letter *l); // NULL: all is delivered
     uint64_t seen[GROUP_MAX + 1];                 // for `post` to count in
 };
@@ -119,8 +119,8 @@ static inline void group_start(group *g, sk_node_id id)
     char problem[256];
     n->w.now = g->now;
     assert_int_equal(sk_identity_load(sim_disk_face(n->w.disk), &n->identity), 0);
-    assert_int_equal(sk_node_open(&n->w.node, &n->config, &n->identity, &n->w.host, sim_disk_face(n->w.disk), &n->w.sink,
-                                  g->now, problem, sizeof problem),
+    assert_int_equal(sk_node_open(&n->w.node, &n->config, &n->identity, &n->w.host, sim_disk_face(n->w.disk),
+                                  &n->w.sink, g->now, problem, sizeof problem),
                      0);
     for (sk_node_id peer = 1; peer <= g->count; peer++) group_link(g, id, peer);
 }
@@ -210,7 +210,8 @@ static inline void group_release(group *g)
 }
 
 // A frame of the default space that nobody sent.
-static inline void group_inject(group *g, sk_node_id from, sk_node_id to, enum sk_frame_kind kind, const sk_buffer *payload)
+static inline void group_inject(group *g, sk_node_id from, sk_node_id to, enum sk_frame_kind kind,
+                                const sk_buffer *payload)
 {
     sk_buffer bytes = {0};
     sk_frame frame = {.kind = kind, .space = SK_SPACE_DEFAULT, .payload = sk_buffer_slice(payload)};
@@ -247,10 +248,10 @@ static inline void group_run(group *g, sk_ns time)
 }
 
 // Turns until it holds; fails when it does not within ten seconds.
-#define GROUP_UNTIL(g, condition)                                                                            \
-    do {                                                                                                     \
-        for (int turns_ = 0; turns_ < 10000 && !(condition); turns_++) group_turn(g);                        \
-        if (!(condition)) fail_msg("waited in vain for: %s", #condition);                                    \
+#define GROUP_UNTIL(g, condition)                                                     \
+    do {                                                                              \
+        for (int turns_ = 0; turns_ < 10000 && !(condition); turns_++) group_turn(g); \
+        if (!(condition)) fail_msg("waited in vain for: %s", #condition);             \
     } while (0)
 
 // Who leads the default space, as it says itself; 0: nobody.

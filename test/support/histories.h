@@ -1,5 +1,5 @@
-// Random small histories, and a dumb search over all orders to check the checkers against. Models here are a page of plain C, with
-// nothing in common with check/model.c but their meaning.
+// Random small histories, and a dumb search over all orders to check the checkers against. Models here are a page of
+// plain C, with nothing in common with check/model.c but their meaning.
 #ifndef SK_TEST_SUPPORT_HISTORIES_H
 #define SK_TEST_SUPPORT_HISTORIES_H
 
@@ -44,8 +44,7 @@ static inline dumb_state dumb_initial(enum dumb_model model)
 }
 
 // Does the operation to the state, and says what it sees. False: it cannot happen.
-static inline bool dumb_do(enum dumb_model model, dumb_state *state, const dumb_operation *op, int *out,
-                           char text[16])
+static inline bool dumb_do(enum dumb_model model, dumb_state *state, const dumb_operation *op, int *out, char text[16])
 {
     switch (model) {
     case DUMB_REGISTER:
@@ -59,10 +58,8 @@ static inline bool dumb_do(enum dumb_model model, dumb_state *state, const dumb_
         *out = state->value;
         return true;
     case DUMB_QUEUE:
-        if (op->f == 'e')
-            state->queue[state->end++] = op->a;
-        else
-            *out = state->begin < state->end ? state->queue[state->begin++] : DUMB_NIL;
+        if (op->f == 'e') state->queue[state->end++] = op->a;
+        else *out = state->begin < state->end ? state->queue[state->begin++] : DUMB_NIL;
         return true;
     case DUMB_MUTEX:
         if (state->value != (op->f == 'r')) return false;
@@ -119,8 +116,7 @@ static inline bool dumb_search(const dumb_history *history, unsigned taken, dumb
             may = real_time ? other->ret > op->call : other->process != op->process || other->call > op->call;
         }
         dumb_state next = state;
-        if (may && dumb_fits(history->model, &next, op) &&
-            dumb_search(history, taken | 1u << i, next, real_time))
+        if (may && dumb_fits(history->model, &next, op) && dumb_search(history, taken | 1u << i, next, real_time))
             return true;
     }
     return false;
@@ -151,13 +147,12 @@ static inline void dumb_lie(enum dumb_model model, sk_prng *prng, dumb_operation
     op->out = size > 0;
 }
 
-// Clients of a store that does every operation at a moment between call and return (`stale`: or shows an earlier state), and lies
-// now and then.
+// Clients of a store that does every operation at a moment between call and return (`stale`: or shows an earlier
+// state), and lies now and then.
 static inline void dumb_random(dumb_history *history, enum dumb_model model, sk_prng *prng, bool stale)
 {
     *history = (dumb_history){.model = model};
-    int wanted = (int)sk_prng_between(prng, 1, DUMB_OPERATIONS_MAX),
-        processes = (int)sk_prng_between(prng, 1, 4);
+    int wanted = (int)sk_prng_between(prng, 1, DUMB_OPERATIONS_MAX), processes = (int)sk_prng_between(prng, 1, 4);
     int running[4] = {-1, -1, -1, -1};
     dumb_state state = dumb_initial(model), old = state;
     for (int moment = 0; moment < 200; moment++) {
@@ -184,20 +179,14 @@ static inline void dumb_random(dumb_history *history, enum dumb_model model, sk_
 
 // ---- As a text that check/history reads ----
 
-static inline void dumb_write_value(const dumb_history *history, const dumb_operation *op, bool out,
-                                    sk_buffer *text)
+static inline void dumb_write_value(const dumb_history *history, const dumb_operation *op, bool out, sk_buffer *text)
 {
     bool looks = dumb_looks(history->model, op);
-    if (looks && !out)
-        sk_buffer_append_text(text, "nil");
-    else if (history->model == DUMB_REGISTER && op->f == 'c')
-        sk_buffer_printf(text, "[%d %d]", op->a, op->b);
-    else if (history->model == DUMB_KV && !looks)
-        sk_buffer_printf(text, "\"%c\"", 'a' + op->a);
-    else if (history->model == DUMB_KV && op->out)
-        sk_buffer_printf(text, "\"%s\"", op->text);
-    else if (history->model == DUMB_KV || (looks && op->out == DUMB_NIL))
-        sk_buffer_append_text(text, "nil");
+    if (looks && !out) sk_buffer_append_text(text, "nil");
+    else if (history->model == DUMB_REGISTER && op->f == 'c') sk_buffer_printf(text, "[%d %d]", op->a, op->b);
+    else if (history->model == DUMB_KV && !looks) sk_buffer_printf(text, "\"%c\"", 'a' + op->a);
+    else if (history->model == DUMB_KV && op->out) sk_buffer_printf(text, "\"%s\"", op->text);
+    else if (history->model == DUMB_KV || (looks && op->out == DUMB_NIL)) sk_buffer_append_text(text, "nil");
     else if (history->model == DUMB_SET && looks) {
         sk_buffer_append_text(text, "#{");
         for (int i = 0; i < 3; i++) {
@@ -212,22 +201,14 @@ static inline void dumb_write_value(const dumb_history *history, const dumb_oper
 static inline const char *dumb_f(enum dumb_model model, char letter)
 {
     switch (letter) {
-    case 'r':
-        return model == DUMB_MUTEX ? "release" : "read";
-    case 'w':
-        return "write";
-    case 'c':
-        return "cas";
-    case 'a':
-        return model == DUMB_MUTEX ? "acquire" : model == DUMB_KV ? "append" : "add";
-    case 'e':
-        return "enqueue";
-    case 'd':
-        return model == DUMB_SET ? "remove" : "dequeue";
-    case 'g':
-        return "get";
-    default:
-        return "put";
+    case 'r': return model == DUMB_MUTEX ? "release" : "read";
+    case 'w': return "write";
+    case 'c': return "cas";
+    case 'a': return model == DUMB_MUTEX ? "acquire" : model == DUMB_KV ? "append" : "add";
+    case 'e': return "enqueue";
+    case 'd': return model == DUMB_SET ? "remove" : "dequeue";
+    case 'g': return "get";
+    default: return "put";
     }
 }
 
@@ -239,15 +220,16 @@ static inline void dumb_write(const dumb_history *history, sk_buffer *text)
             const dumb_operation *op = &history->list[i];
             bool call = op->call == moment, end = op->ok && op->ret == moment;
             if (call || end) {
-                sk_buffer_printf(text, "{:process %d, :type %s, :f :%s, :value ", op->process,
-                                 call ? ":invoke" : ":ok", dumb_f(history->model, op->f));
+                sk_buffer_printf(text, "{:process %d, :type %s, :f :%s, :value ", op->process, call ? ":invoke" : ":ok",
+                                 dumb_f(history->model, op->f));
                 dumb_write_value(history, op, end, text);
                 sk_buffer_append_text(text, "}\n");
             }
-            // Its end is told at once: what a failed operation did not do, and how long an open one lasts, is all the same.
+            // Its end is told at once: what a failed operation did not do, and how long an open one lasts, is all the
+            // same.
             if (call && !op->ok) {
-                sk_buffer_printf(text, "{:process %d, :type %s, :f :%s}\n", op->process,
-                                 op->failed ? ":fail" : ":info", dumb_f(history->model, op->f));
+                sk_buffer_printf(text, "{:process %d, :type %s, :f :%s}\n", op->process, op->failed ? ":fail" : ":info",
+                                 dumb_f(history->model, op->f));
             }
         }
     }
@@ -255,8 +237,8 @@ static inline void dumb_write(const dumb_history *history, sk_buffer *text)
 
 // ---- Short texts for known ones ----
 
-// "0 write x 1; 1? write x 2; 2 read x nil" to a history, one operation after the other; '?': its outcome is unknown, '!': it
-// failed. The text is the caller's.
+// "0 write x 1; 1? write x 2; 2 read x nil" to a history, one operation after the other; '?': its outcome is unknown,
+// '!': it failed. The text is the caller's.
 static inline void plain_history(const char *plain, sk_buffer *text)
 {
     sk_buffer_clear(text);
@@ -267,8 +249,8 @@ static inline void plain_history(const char *plain, sk_buffer *text)
         sscanf(plain, "%d%c %15s %15s %n", &process, &mark, f, key, &used);
         const char *type = mark == '?' ? "info" : mark == '!' ? "fail" : "ok";
         for (int end = 0; end < 2; end++) {
-            sk_buffer_printf(text, "{:process %d :type :%s :f :%s :key :%s :value %.*s}\n", process, end ? type : "invoke", f,
-                             key, (int)size - used, plain + used);
+            sk_buffer_printf(text, "{:process %d :type :%s :f :%s :key :%s :value %.*s}\n", process,
+                             end ? type : "invoke", f, key, (int)size - used, plain + used);
         }
         plain += size + (plain[size] == ';');
     }

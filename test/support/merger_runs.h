@@ -27,8 +27,8 @@ static inline void tell_difference(crdt_cluster *c)
         const sk_vector *seen = seen_of(c, i);
         fprintf(stderr, "node %zu, life %llx:", i + 1, (unsigned long long)merger_of(c, i)->life);
         for (size_t k = 0; k < seen->count; k++) {
-            fprintf(stderr, " %u/%llx %lld", sk_actor_node(seen->list[k].actor), (unsigned long long)sk_actor_life(seen->list[k].actor),
-                    (long long)seen->list[k].counter);
+            fprintf(stderr, " %u/%llx %lld", sk_actor_node(seen->list[k].actor),
+                    (unsigned long long)sk_actor_life(seen->list[k].actor), (long long)seen->list[k].counter);
         }
         fprintf(stderr, "\n");
     }
@@ -49,7 +49,8 @@ static inline void agree(crdt_cluster *c)
 {
     show_the_same(c);
     for (size_t i = 0; i < c->count; i++) {
-        if (merger_of(c, i)->counts.mismatches) fail_msg("node %zu had the same vector as another, and another state", i + 1);
+        if (merger_of(c, i)->counts.mismatches)
+            fail_msg("node %zu had the same vector as another, and another state", i + 1);
         if (c->protocol == &sk_causal) assert_int_equal(sk_causal_of(c->nodes[i].replica)->held.count, 0);
     }
 }
@@ -79,7 +80,8 @@ static inline void receive(crdt_cluster *c, size_t node, sk_node_id from, const 
 {
     sk_buffer bytes = {0};
     sk_merger_message_write(merger_of(c, node)->form, message, &bytes);
-    crdt_step(c, &c->nodes[node], (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = from, .message = sk_buffer_slice(&bytes)}});
+    crdt_step(c, &c->nodes[node],
+              (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = from, .message = sk_buffer_slice(&bytes)}});
     sk_buffer_deinit(&bytes);
 }
 
@@ -93,7 +95,9 @@ static inline void receive_nonsense(crdt_cluster *c, size_t node, sk_node_id fro
         size_t size = sk_prng_below(&prng, sizeof bytes) + 1;
         for (size_t k = 0; k < size; k++) bytes[k] = (uint8_t)sk_prng_next(&prng);
         bytes[0] = (uint8_t)(1 + bytes[0] % merger_of(c, node)->form->kind_end);
-        crdt_step(c, &c->nodes[node], (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = from, .message = sk_slice_make(bytes, size)}});
+        crdt_step(
+            c, &c->nodes[node],
+            (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = from, .message = sk_slice_make(bytes, size)}});
     }
 }
 
@@ -297,7 +301,8 @@ static inline void exchange(crdt_cluster *c)
     arrive(c, 1, 0);
 }
 
-// It comes to be behind while it takes what it asked for: as many parts as were under way, the next when these are on disk.
+// It comes to be behind while it takes what it asked for: as many parts as were under way, the next when these are on
+// disk.
 static inline void run_an_answer_waits_for_the_disk(const sk_protocol *protocol)
 {
     crdt_cluster c;
@@ -314,7 +319,8 @@ static inline void run_an_answer_waits_for_the_disk(const sk_protocol *protocol)
     crdt_close(&c);
 }
 
-// The disk takes longer for what waits than anybody has patience with a peer: what was asked for is not given up for that, and comes in the end.
+// The disk takes longer for what waits than anybody has patience with a peer: what was asked for is not given up for
+// that, and comes in the end.
 static inline void run_a_disk_slower_than_patience(const sk_protocol *protocol)
 {
     crdt_cluster c;
@@ -336,7 +342,8 @@ static inline void run_a_disk_slower_than_patience(const sk_protocol *protocol)
     crdt_close(&c);
 }
 
-// The disk stands still, and whatever others go on to write, one answer is brought and no more; the next one when that is on disk.
+// The disk stands still, and whatever others go on to write, one answer is brought and no more; the next one when that
+// is on disk.
 static inline void run_a_disk_that_stands_still(const sk_protocol *protocol)
 {
     crdt_cluster c;
@@ -356,7 +363,8 @@ static inline void run_a_disk_that_stands_still(const sk_protocol *protocol)
         assert_int_equal(merger_of(&c, 1)->counts.asks, 2);
     }
     assert_int_equal(merger_of(&c, 1)->counts.asks, 2);
-    assert_true(n->records.count > records && n->records.count <= records + 2 * (SK_MERGER_PARTS_MAX + 1) + (protocol == &sk_causal ? 200 : 0));
+    assert_true(n->records.count > records &&
+                n->records.count <= records + 2 * (SK_MERGER_PARTS_MAX + 1) + (protocol == &sk_causal ? 200 : 0));
     n->disk_behind = false;
     crdt_run(&c, 20 * SK_S);
     agree(&c);

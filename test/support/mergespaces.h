@@ -1,4 +1,5 @@
-// Nodes with a mergeable key space each, driven by hand: requests as clients write them, operations carried from one to another.
+// Nodes with a mergeable key space each, driven by hand: requests as clients write them, operations carried from one to
+// another.
 #ifndef SK_TEST_SUPPORT_MERGESPACES_H
 #define SK_TEST_SUPPORT_MERGESPACES_H
 

@@ -1,18 +1,22 @@
-// Exhaustive runs of a real protocol in a tiny cluster: every order of message delivery, loss, duplication, timeout, crash and
-// disk completion within stated budgets, over protocol.h alone, so that every consensus protocol runs it unchanged.
+// Exhaustive runs of a real protocol in a tiny cluster: every order of message delivery, loss, duplication, timeout,
+// crash and disk completion within stated budgets, over protocol.h alone, so that every consensus protocol runs it
+// unchanged.
 //
-// Breadth first: a state is known by its fingerprint (replicas, disks, network, history, budgets left) and reached again by
-// replaying its path from the start, so a violation's path is a shortest one and is its own reproduction. Each node has its own
-// clock, which only moves when that node times out: all relative speeds are covered, no timing assumption is made.
-// Symmetry: at the start the nodes are alike, so of those that nothing has happened to yet only the first may act or crash.
+// Breadth first: a state is known by its fingerprint (replicas, disks, network, history, budgets left) and reached
+// again by replaying its path from the start, so a violation's path is a shortest one and is its own reproduction. Each
+// node has its own clock, which only moves when that node times out: all relative speeds are covered, no timing
+// assumption is made.
+// Symmetry: at the start the nodes are alike, so of those that nothing has happened to yet only the first may act or
+// crash.
 //
 // The three properties of consensus are named checks, which every protocol runs (`model_properties`):
 //   agreement    no two nodes apply different entries at one position, now or ever
 //   validity     what is applied was submitted (or is the protocol's own empty entry)
 //   termination  from any state reached (a sample of them), with no more faults, fair delivery and time, whatever is submitted
 //                next is applied everywhere
-// and three more: positions are applied in order; one leader an epoch; what an origin was told is applied is on the disks of a
-// majority. A run says how often it checked each; one that never came to check one of the first three shows nothing of it.
+// and three more: positions are applied in order; one leader an epoch; what an origin was told is applied is on the
+// disks of a majority. A run says how often it checked each; one that never came to check one of the first three shows
+// nothing of it.
 #ifndef TEST_SUPPORT_MODEL_H
 #define TEST_SUPPORT_MODEL_H
 
@@ -27,7 +31,16 @@
 
 enum { MODEL_NODES_MAX = 5, MODEL_PATH_MAX = 64, MODEL_NETWORK_MAX = 64, MODEL_POSITIONS = 32, MODEL_EPOCHS = 32 };
 
-enum model_action { MODEL_DELIVER, MODEL_DUPLICATE, MODEL_DROP, MODEL_TIMEOUT, MODEL_DISK, MODEL_CRASH, MODEL_SUBMIT, MODEL_ACTIONS };
+enum model_action {
+    MODEL_DELIVER,
+    MODEL_DUPLICATE,
+    MODEL_DROP,
+    MODEL_TIMEOUT,
+    MODEL_DISK,
+    MODEL_CRASH,
+    MODEL_SUBMIT,
+    MODEL_ACTIONS
+};
 
 static const char *const model_action_names[] = {"deliver", "duplicate", "drop", "timeout", "disk", "crash", "submit"};
 
@@ -81,8 +94,8 @@ enum model_property {
     MODEL_PROPERTIES
 };
 
-static const char *const model_properties[] = {"agreement", "validity", "termination", "order", "one leader an epoch",
-                                               "durable before answered"};
+static const char *const model_properties[] = {
+    "agreement", "validity", "termination", "order", "one leader an epoch", "durable before answered"};
 
 typedef struct model_sometimes {
     uint64_t checked[MODEL_PROPERTIES];
@@ -179,7 +192,8 @@ static void model_check_agreement(model_world *world, sk_node_id id, uint64_t po
 // Consensus, 2: commands are one byte, the number of their submission; a protocol may add empty entries.
 static void model_check_validity(model_world *world, sk_node_id id, sk_slice payload)
 {
-    bool known = payload.size == 0 || (payload.size == 1 && payload.data[0] >= 1 && payload.data[0] <= world->submitted);
+    bool known =
+        payload.size == 0 || (payload.size == 1 && payload.data[0] >= 1 && payload.data[0] <= world->submitted);
     model_require(world, MODEL_VALIDITY, known, "node %u applied what nobody submitted", id);
 }
 
@@ -188,7 +202,8 @@ static void model_apply(model_world *world, sk_node_id id, const sk_effect *effe
     model_node *node = &world->nodes[id];
     uint64_t position = effect->apply.position;
     sk_slice payload = effect->apply.payload;
-    model_require(world, MODEL_ORDER, position == node->applied + 1, "node %u applied %llu", id, (unsigned long long)position);
+    model_require(world, MODEL_ORDER, position == node->applied + 1, "node %u applied %llu", id,
+                  (unsigned long long)position);
     node->applied = position;
     if (position >= MODEL_POSITIONS) return;
     uint64_t hash = model_entry_hash(effect->apply.epoch, payload);
@@ -210,10 +225,13 @@ static void model_effects(model_world *world, sk_node_id id)
         const sk_effect *effect = &node->out.list[i];
         switch (effect->kind) {
         case SK_EFFECT_SEND:
-            if (effect->send.after && node->disk && (node->durable == 0 || node->disk[node->durable - 1].number < effect->send.after)) {
+            if (effect->send.after && node->disk &&
+                (node->durable == 0 || node->disk[node->durable - 1].number < effect->send.after)) {
                 if (node->held_count < MODEL_NETWORK_MAX)
-                    node->held[node->held_count++] = (model_packet){
-                        .from = id, .to = effect->send.to, .after = effect->send.after, .bytes = model_copy(effect->send.message)};
+                    node->held[node->held_count++] = (model_packet){.from = id,
+                                                                    .to = effect->send.to,
+                                                                    .after = effect->send.after,
+                                                                    .bytes = model_copy(effect->send.message)};
             } else {
                 model_put(world, id, effect->send.to, effect->send.message);
             }
@@ -222,7 +240,8 @@ static void model_effects(model_world *world, sk_node_id id)
             world->sometimes->truncated += effect->persist.record.kind == SK_RECORD_TRUNCATE;
             if (effect->persist.record.kind == SK_RECORD_ENTRY && node->count)
                 for (size_t k = 0; k < node->count; k++)
-                    if (node->disk[k].kind == SK_RECORD_ENTRY && node->disk[k].position == effect->persist.record.position) {
+                    if (node->disk[k].kind == SK_RECORD_ENTRY &&
+                        node->disk[k].position == effect->persist.record.position) {
                         world->sometimes->truncated++;
                         break;
                     }
@@ -275,9 +294,16 @@ static void model_open(model_world *world, sk_node_id id)
                       .member_count = world->limits->nodes,
                       .boot = ++node->boot,
                       .seed = 1,
-                      .limits = {.window_bytes_max = 1 << 20, .message_bytes_max = 1 << 16, .inflight_bytes_max = 1 << 20,
-                                 .inflight_count_max = 8, .pending_max = 16, .log_entries_max = 1000, .log_bytes_max = 1 << 20},
-                      .timing = {.heartbeat_active = 100 * SK_MS, .heartbeat_idle = 100 * SK_MS, .election_min = 300 * SK_MS,
+                      .limits = {.window_bytes_max = 1 << 20,
+                                 .message_bytes_max = 1 << 16,
+                                 .inflight_bytes_max = 1 << 20,
+                                 .inflight_count_max = 8,
+                                 .pending_max = 16,
+                                 .log_entries_max = 1000,
+                                 .log_bytes_max = 1 << 20},
+                      .timing = {.heartbeat_active = 100 * SK_MS,
+                                 .heartbeat_idle = 100 * SK_MS,
+                                 .election_min = 300 * SK_MS,
                                  .election_max = 300 * SK_MS},
                       .now = node->now};
     const sk_protocol *protocol = world->limits->protocol;
@@ -289,7 +315,8 @@ static void model_open(model_world *world, sk_node_id id)
     model_effects(world, id);
     for (size_t peer = 1; peer <= world->limits->nodes; peer++) {
         if (peer == id) continue;
-        model_step_replica(world, id, &(sk_event){.kind = SK_EVENT_LINK, .link = {.peer = (sk_node_id)peer, .up = true}});
+        model_step_replica(world, id,
+                           &(sk_event){.kind = SK_EVENT_LINK, .link = {.peer = (sk_node_id)peer, .up = true}});
     }
 }
 
@@ -333,8 +360,9 @@ static void model_deliver(model_world *world, size_t index, bool keep)
     model_packet packet = world->network[index];
     if (keep) packet.bytes = model_copy(packet.bytes);
     else world->network[index] = world->network[--world->network_count];
-    model_step_replica(world, packet.to,
-                       &(sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = packet.from, .message = packet.bytes}});
+    model_step_replica(
+        world, packet.to,
+        &(sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = packet.from, .message = packet.bytes}});
     sk_free((void *)(uintptr_t)packet.bytes.data);
     world->nodes[packet.to].touched = true;
     model_settle(world, packet.to);
@@ -343,8 +371,9 @@ static void model_deliver(model_world *world, size_t index, bool keep)
 static void model_submit(model_world *world, sk_node_id id)
 {
     uint8_t payload = (uint8_t)++world->submitted;
-    model_step_replica(world, id, &(sk_event){.kind = SK_EVENT_SUBMIT,
-                                              .submit = {.request = payload, .command = sk_slice_make(&payload, 1)}});
+    model_step_replica(
+        world, id,
+        &(sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = payload, .command = sk_slice_make(&payload, 1)}});
 }
 
 static void model_act(model_world *world, model_step step)
@@ -507,8 +536,9 @@ static void model_check_termination(model_world *world)
         uint64_t applied = world->nodes[id].applied;
         if (applied == 0) break;
         for (size_t other = 1; other <= world->limits->nodes; other++) {
-            model_require(world, MODEL_TERMINATION, world->nodes[other].applied == applied, "node %zu applied %llu of %llu", other,
-                          (unsigned long long)world->nodes[other].applied, (unsigned long long)applied);
+            model_require(world, MODEL_TERMINATION, world->nodes[other].applied == applied,
+                          "node %zu applied %llu of %llu", other, (unsigned long long)world->nodes[other].applied,
+                          (unsigned long long)applied);
         }
         return;
     }
@@ -584,8 +614,8 @@ static void model_print_path(const model_path *path, const model_limits *limits)
         model_step step = path->steps[i];
         if (step.action <= MODEL_DROP) {
             const model_packet *packet = &world.network[step.index];
-            printf("  %2zu %s %u -> %u (%zu bytes, kind %u)\n", i + 1, model_action_names[step.action], packet->from, packet->to,
-                   packet->bytes.size, packet->bytes.data[0]);
+            printf("  %2zu %s %u -> %u (%zu bytes, kind %u)\n", i + 1, model_action_names[step.action], packet->from,
+                   packet->to, packet->bytes.size, packet->bytes.data[0]);
         } else {
             printf("  %2zu %s node %u\n", i + 1, model_action_names[step.action], step.index);
         }
@@ -611,7 +641,8 @@ static double model_clock(void)
 }
 
 // The world behind a path, and one more step.
-static void model_replay(model_world *world, const model_limits *limits, const model_path *path, model_sometimes *sometimes)
+static void model_replay(model_world *world, const model_limits *limits, const model_path *path,
+                         model_sometimes *sometimes)
 {
     model_world_open(world, limits, sometimes);
     for (size_t i = 0; i < path->count && !world->violation; i++) model_act(world, path->steps[i]);
@@ -626,10 +657,12 @@ static bool model_report(const model_world *world, const model_path *path, const
 
 static void model_print_result(const model_limits *limits, const model_result *result, double seconds)
 {
-    printf("%s, %zu nodes: %llu states, %llu steps, all up to depth %zu%s, %.0f states/s\n", limits->protocol->name, limits->nodes,
-           (unsigned long long)result->states, (unsigned long long)result->edges, result->depth,
+    printf("%s, %zu nodes: %llu states, %llu steps, all up to depth %zu%s, %.0f states/s\n", limits->protocol->name,
+           limits->nodes, (unsigned long long)result->states, (unsigned long long)result->edges, result->depth,
            result->exhausted ? " (exhausted)" : "", (double)result->states / (seconds > 0 ? seconds : 1));
-    if (result->cut) printf("  %llu states with too many messages or steps were not gone on from\n", (unsigned long long)result->cut);
+    if (result->cut)
+        printf("  %llu states with too many messages or steps were not gone on from\n",
+               (unsigned long long)result->cut);
     printf("  checked:");
     for (int i = 0; i < MODEL_PROPERTIES; i++)
         printf("%s %s %llu%s", i ? "," : "", model_properties[i], (unsigned long long)result->sometimes.checked[i],

@@ -74,7 +74,7 @@ static inline sk_cpu_time on_cpu_time(sk_node_host *host)
 }
 
 static const sk_node_host_ops host_ops = {on_peer_send,     on_peer_cut, on_client_output, on_client_close,
-                                          on_client_resume, on_wall_us,  on_memory_rss, on_cpu_time};
+                                          on_client_resume, on_wall_us,  on_memory_rss,    on_cpu_time};
 
 static inline void on_log(sk_log_sink *sink, enum sk_log_level level, const char *line) {}
 
@@ -99,8 +99,8 @@ static inline void world_open(world *w, const sk_node_config *config)
     identity.founders[0] = (sk_founder){.id = 1, .address = "10.0.0.1:7380"};
     assert_int_equal(sk_identity_found(sim_disk_face(w->disk), &identity), 0);
     char problem[256];
-    assert_int_equal(sk_node_open(&w->node, config, &identity, &w->host, sim_disk_face(w->disk), &w->sink,
-                                  w->now, problem, sizeof problem),
+    assert_int_equal(sk_node_open(&w->node, config, &identity, &w->host, sim_disk_face(w->disk), &w->sink, w->now,
+                                  problem, sizeof problem),
                      0);
 }
 
@@ -123,8 +123,7 @@ static inline void turn(world *w, sk_ns step)
 static inline void feed(world *w, connection *from)
 {
     from->resumed = false;
-    sk_buffer_consume(&from->input,
-                      sk_node_client_receive(w->node, from->client, sk_buffer_slice(&from->input)));
+    sk_buffer_consume(&from->input, sk_node_client_receive(w->node, from->client, sk_buffer_slice(&from->input)));
 }
 
 // Everything sent is taken and answered, in at most a few simulated seconds.
@@ -180,8 +179,7 @@ static inline sk_resp_value ask_value(world *w, connection *from, const char *li
     ask(w, from, line);
     sk_resp_value value;
     size_t used;
-    assert_int_equal(
-        sk_resp_value_parse(sk_slice_make(from->output.data, from->output.size - 1), &value, &used), 1);
+    assert_int_equal(sk_resp_value_parse(sk_slice_make(from->output.data, from->output.size - 1), &value, &used), 1);
     assert_int_equal(used, from->output.size - 1);
     return value;
 }

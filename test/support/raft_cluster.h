@@ -63,7 +63,8 @@ typedef struct member {
     bool snapshot_auto;
     sk_ns disk_latency;
     uint32_t clock_ppm; // its clock runs at so many millionths of the true speed; 0: just right
-    sk_ns clock_read;   // its process was paused when it had read this; it reads anew at the end of its turn. 0: it was not
+    // its process was paused when it had read this; it reads anew at the end of its turn. 0: it was not
+    sk_ns clock_read;
     uint64_t boot;
     sk_mark mark; // of its directory
     stored *disk;
@@ -92,10 +93,10 @@ typedef struct request_end {
 
 typedef struct cluster cluster;
 struct cluster {
-    size_t count;   // of directories
-    size_t members; // of numbers
+    size_t count;                // of directories
+    size_t members;              // of numbers
     member nodes[NODES_MAX + 1]; // by id
-    sk_mark mark_last; // given to a directory; 0: directories have no marks, numbers count
+    sk_mark mark_last;           // given to a directory; 0: directories have no marks, numbers count
     sk_ns now;
     sk_ns latency;
     sk_prng prng;
@@ -189,19 +190,19 @@ static void cluster_start(cluster *c, sk_node_id id, bool damaged)
     member *m = cluster_node(c, id);
     sk_member members[NODES_MAX];
     for (size_t i = 0; i < c->members; i++) members[i] = (sk_member){.id = (sk_node_id)i + 1, .voter = true};
-    sk_setup setup = {
-        .self = m->number,
-        .mark = m->mark,
-        .members = members,
-        .member_count = c->members,
-        .boot = ++m->boot,
-        .seed = sk_prng_next(&c->prng),
-        .limits = c->limits,
-        .timing = c->timing,
-        .lease = c->lease,
-        .recovery = {.snapshot_position = m->snapshot.position, .snapshot_epoch = m->snapshot.epoch,
-                     .snapshot_seats = sk_slice_make(m->snapshot.seats, m->snapshot.seats_size)},
-        .now = cluster_clock(c, m)};
+    sk_setup setup = {.self = m->number,
+                      .mark = m->mark,
+                      .members = members,
+                      .member_count = c->members,
+                      .boot = ++m->boot,
+                      .seed = sk_prng_next(&c->prng),
+                      .limits = c->limits,
+                      .timing = c->timing,
+                      .lease = c->lease,
+                      .recovery = {.snapshot_position = m->snapshot.position,
+                                   .snapshot_epoch = m->snapshot.epoch,
+                                   .snapshot_seats = sk_slice_make(m->snapshot.seats, m->snapshot.seats_size)},
+                      .now = cluster_clock(c, m)};
     m->replica = sk_raft.open(&setup);
     m->machine = m->snapshot;
     m->durable_number = 0;
@@ -324,8 +325,7 @@ static void cluster_check(cluster *c, member *m)
     if (s.role != SK_ROLE_LEADER) return;
     assert_true(s.epoch < TERMS_MAX);
     if (c->leader_of[s.epoch] && c->leader_of[s.epoch] != m->id) {
-        fail_msg("two leaders in term %llu: %u and %u", (unsigned long long)s.epoch, c->leader_of[s.epoch],
-                 m->id);
+        fail_msg("two leaders in term %llu: %u and %u", (unsigned long long)s.epoch, c->leader_of[s.epoch], m->id);
     }
     c->leader_of[s.epoch] = m->id;
 }
@@ -357,8 +357,7 @@ static void on_apply_effect(cluster *c, member *m, const sk_effect *e)
     if (c->digest_at[at]) assert_true(c->digest_at[at] == (m->machine.digest | 1));
     c->digest_at[at] = m->machine.digest | 1;
     m->applies++;
-    if (e->apply.request)
-        end_request(c, e->apply.request, (request_end){.kind = END_APPLIED, .position = at});
+    if (e->apply.request) end_request(c, e->apply.request, (request_end){.kind = END_APPLIED, .position = at});
 }
 
 // ---- Effects ----
@@ -367,11 +366,8 @@ static void network_add(cluster *c, sk_node_id from, sk_node_id to, sk_slice byt
 {
     packet *p = packet_push(&c->network, &c->packet_count, &c->packet_capacity);
     sk_ns jitter = c->jitter ? sk_prng_below(&c->prng, c->jitter) : 0;
-    *p = (packet){.id = ++c->packet_id,
-                  .from = from,
-                  .to = to,
-                  .due = c->now + c->latency + jitter,
-                  .bytes = slice_keep(bytes)};
+    *p = (packet){
+        .id = ++c->packet_id, .from = from, .to = to, .due = c->now + c->latency + jitter, .bytes = slice_keep(bytes)};
     if (c->filter && !c->filter(c, p)) {
         slice_drop(p->bytes);
         c->packet_count--;
@@ -410,38 +406,29 @@ static void cluster_process(cluster *c, member *m)
                 network_add(c, m->id, cluster_linked(c, m->id, e->send.to), e->send.message);
             }
             break;
-        case SK_EFFECT_PERSIST:
-            store_record(c, m, &e->persist.record);
-            break;
+        case SK_EFFECT_PERSIST: store_record(c, m, &e->persist.record); break;
         case SK_EFFECT_FETCH:
             assert_true(m->fetch_count < 64 && e->fetch.from <= e->fetch.to);
             m->fetches[m->fetch_count++] = (want){e->fetch.from, e->fetch.to};
             break;
-        case SK_EFFECT_APPLY:
-            on_apply_effect(c, m, e);
-            break;
+        case SK_EFFECT_APPLY: on_apply_effect(c, m, e); break;
         case SK_EFFECT_QUERY:
             assert_true(e->query.position <= m->machine.position);
             end_request(c, e->query.request,
-                        (request_end){
-                            .kind = END_QUERIED, .position = e->query.position, .digest = m->machine.digest});
+                        (request_end){.kind = END_QUERIED, .position = e->query.position, .digest = m->machine.digest});
             break;
         case SK_EFFECT_REFUSE:
             end_request(c, e->refuse.request,
                         (request_end){.kind = END_REFUSED, .why = e->refuse.why, .leader = e->refuse.leader});
             break;
-        case SK_EFFECT_SNAPSHOT_WANTED:
-            m->snapshots_wanted++;
-            break;
+        case SK_EFFECT_SNAPSHOT_WANTED: m->snapshots_wanted++; break;
         case SK_EFFECT_SNAPSHOT_OFFERED:
             m->snapshots_offered++;
             assert_true(e->snapshot_offered.at_least > 0);
             m->offers[e->snapshot_offered.to] = e->snapshot_offered.at_least;
             break;
         case SK_EFFECT_ANSWER: // a mergeable replica's
-        case SK_EFFECT_STATUS:
-            m->statuses++;
-            break;
+        case SK_EFFECT_STATUS: m->statuses++; break;
         }
     }
     cluster_check(c, m);
@@ -504,7 +491,9 @@ static void cluster_durable(cluster *c, sk_node_id id)
 
 static void cluster_receive(cluster *c, sk_node_id to, sk_node_id from, sk_slice bytes)
 {
-    cluster_step(c, to, (sk_event){.kind = SK_EVENT_RECEIVE, .receive.from = cluster_node(c, from)->number, .receive.message = bytes});
+    cluster_step(
+        c, to,
+        (sk_event){.kind = SK_EVENT_RECEIVE, .receive.from = cluster_node(c, from)->number, .receive.message = bytes});
 }
 
 // A message made by hand.
@@ -539,8 +528,7 @@ static void cluster_drop(cluster *c, sk_node_id from, sk_node_id to)
 {
     for (size_t i = c->packet_count; i > 0; i--) {
         const packet *p = &c->network[i - 1];
-        if ((from == 0 || p->from == from) && (to == 0 || p->to == to))
-            slice_drop(network_take(c, i - 1).bytes);
+        if ((from == 0 || p->from == from) && (to == 0 || p->to == to)) slice_drop(network_take(c, i - 1).bytes);
     }
 }
 
@@ -602,10 +590,9 @@ static void cluster_answer_fetch(cluster *c, sk_node_id id, int error)
         list[count++] = *found;
     }
     if (!count && !error) error = SK_ECOMPACTED;
-    cluster_step(
-        c, id,
-        (sk_event){.kind = SK_EVENT_RECORDS,
-                   .records = {.from = w.from, .list = list, .count = error ? 0 : count, .error = error}});
+    cluster_step(c, id,
+                 (sk_event){.kind = SK_EVENT_RECORDS,
+                            .records = {.from = w.from, .list = list, .count = error ? 0 : count, .error = error}});
 }
 
 static void cluster_take_snapshot(cluster *c, sk_node_id id)
@@ -640,10 +627,9 @@ static void cluster_install(cluster *c, sk_node_id to, image from)
 
 static void cluster_snapshot_sent(cluster *c, sk_node_id id, sk_node_id peer, image sent, bool ok)
 {
-    cluster_step(
-        c, id,
-        (sk_event){.kind = SK_EVENT_SNAPSHOT_SENT,
-                   .snapshot = {.position = sent.position, .epoch = sent.epoch, .peer = peer, .ok = ok}});
+    cluster_step(c, id,
+                 (sk_event){.kind = SK_EVENT_SNAPSHOT_SENT,
+                            .snapshot = {.position = sent.position, .epoch = sent.epoch, .peer = peer, .ok = ok}});
 }
 
 // The snapshot offered to that number goes over whole, or not at all.
@@ -654,8 +640,7 @@ static void cluster_transfer(cluster *c, sk_node_id id, sk_node_id number)
     uint64_t at_least = m->offers[number];
     m->offers[number] = 0;
     if (m->snapshot.position < at_least) cluster_take_snapshot(c, id);
-    bool ok =
-        m->snapshot.position >= at_least && cluster_node(c, to)->up && !c->cut[id][to] && !c->cut[to][id];
+    bool ok = m->snapshot.position >= at_least && cluster_node(c, to)->up && !c->cut[id][to] && !c->cut[to][id];
     image sent = m->snapshot;
     if (ok) cluster_install(c, to, sent);
     cluster_snapshot_sent(c, id, number, sent, ok);
@@ -664,9 +649,8 @@ static void cluster_transfer(cluster *c, sk_node_id id, sk_node_id number)
 static uint64_t cluster_submit(cluster *c, sk_node_id id, const char *text)
 {
     uint64_t request = ++c->next_request;
-    cluster_step(
-        c, id,
-        (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = request, .command = sk_slice_text(text)}});
+    cluster_step(c, id,
+                 (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = request, .command = sk_slice_text(text)}});
     return request;
 }
 

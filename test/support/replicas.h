@@ -1,5 +1,5 @@
-// Replicas of a mergeable state that exchange operations and chunks by hand, and a second version of what they should show: a list of
-// all operations with what each of them had seen, from which the answer follows by definition.
+// Replicas of a mergeable state that exchange operations and chunks by hand, and a second version of what they should
+// show: a list of all operations with what each of them had seen, from which the answer follows by definition.
 #ifndef SK_TEST_SUPPORT_REPLICAS_H
 #define SK_TEST_SUPPORT_REPLICAS_H
 
@@ -10,8 +10,17 @@
 
 enum { REPLICAS = 3, STEPS_MAX = 64, NAMES = 3 };
 
-enum step_kind { STEP_SET, STEP_CLEAR, STEP_COUNT, STEP_ADD, STEP_REMOVE, STEP_SET_FIELD, STEP_COUNT_FIELD, STEP_REMOVE_FIELD,
-                 STEP_EXPIRE };
+enum step_kind {
+    STEP_SET,
+    STEP_CLEAR,
+    STEP_COUNT,
+    STEP_ADD,
+    STEP_REMOVE,
+    STEP_SET_FIELD,
+    STEP_COUNT_FIELD,
+    STEP_REMOVE_FIELD,
+    STEP_EXPIRE
+};
 
 typedef struct step {
     enum step_kind kind;
@@ -123,7 +132,8 @@ static inline bool touches(const step *later, const step *earlier)
     return earlier->kind == STEP_EXPIRE && later->kind == STEP_EXPIRE;
 }
 
-// Does what step i did still stand for somebody who has seen `seen`? Not if a step seen by him had seen i and replaced it.
+// Does what step i did still stand for somebody who has seen `seen`? Not if a step seen by him had seen i and replaced
+// it.
 static inline bool stands(const replicas *r, uint64_t seen, int i)
 {
     if (!(seen >> i & 1)) return false;

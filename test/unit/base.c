@@ -27,8 +27,7 @@ static int sign(int x)
 static void slices_order_as_bytes(void **state)
 {
     (void)state;
-    static const char *const ascending[] = {"",   "a",    "aa",   "ab",   "b",
-                                            "ba", "\x7f", "\x80", "\xff", "\xff\xff"};
+    static const char *const ascending[] = {"", "a", "aa", "ab", "b", "ba", "\x7f", "\x80", "\xff", "\xff\xff"};
     enum { COUNT = sizeof ascending / sizeof ascending[0] };
     for (int i = 0; i < COUNT; i++) {
         for (int j = 0; j < COUNT; j++) {
@@ -176,9 +175,7 @@ static void ring_against_numbers(void **state)
         switch (sk_prng_below(&prng, 5)) {
         case 0:
         case 1:
-        case 2:
-            *(uint64_t *)sk_ring_push(&ring) = next++;
-            break;
+        case 2: *(uint64_t *)sk_ring_push(&ring) = next++; break;
         case 3: {
             uint64_t n = sk_prng_below(&prng, count < 4 ? count + 1 : 4);
             sk_ring_pop_front(&ring, n);
@@ -373,8 +370,7 @@ static void E13_log_escapes_what_is_foreign(void **state)
 {
     (void)state;
     char out[32], small[12];
-    assert_string_equal(sk_log_escape(out, sizeof out, sk_slice_make("a\"\\\n\x80z", 6)),
-                        "a\\x22\\x5c\\x0a\\x80z");
+    assert_string_equal(sk_log_escape(out, sizeof out, sk_slice_make("a\"\\\n\x80z", 6)), "a\\x22\\x5c\\x0a\\x80z");
     assert_string_equal(sk_log_escape(out, sizeof out, (sk_slice){0}), "");
     const char *cut = sk_log_escape(small, sizeof small, sk_slice_text("\x01\x01\x01\x01\x01\x01"));
     assert_true(strlen(cut) < sizeof small && strlen(cut) % 4 == 0);

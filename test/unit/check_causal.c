@@ -1,4 +1,5 @@
-// check/causal and check/convergence: histories with known verdicts, and random ones against the definition, by closure.
+// check/causal and check/convergence: histories with known verdicts, and random ones against the definition, by
+// closure.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -112,12 +113,14 @@ static void convergence(void **state)
     UNKNOWN("convergence", "0 write x 1;0 read x 1");
     UNKNOWN("convergence", "0 write x 1;1 read x 1;2 read x 1;0 write x 2");
     UNKNOWN("convergence", "0 write x 1;2? write x 2;0 read x 1;1 read x 2");
-    assert_int_equal(check("set", "convergence", "0 add x 1;1 add x 2;0 read x [2 1];1 read x #{1 2}"), SK_VERDICT_HOLDS);
+    assert_int_equal(check("set", "convergence", "0 add x 1;1 add x 2;0 read x [2 1];1 read x #{1 2}"),
+                     SK_VERDICT_HOLDS);
     assert_int_equal(check("set", "convergence", "0 add x 1;1 add x 2;0 read x [2];1 read x [2]"), SK_VERDICT_VIOLATED);
     assert_int_equal(check("set", "convergence", "0 add x 1;1 remove x 1;0 read x [];1 read x []"), SK_VERDICT_HOLDS);
     assert_int_equal(check("set", "convergence", "0 add x 1;0 read x [1 3];1 read x [1 3]"), SK_VERDICT_VIOLATED);
     assert_int_equal(check("counter", "convergence", "0 add x 1;1? add x 4;0 read x 5;1 read x 5"), SK_VERDICT_HOLDS);
-    assert_int_equal(check("counter", "convergence", "0 add x 1;1? add x 4;0 read x 6;1 read x 6"), SK_VERDICT_VIOLATED);
+    assert_int_equal(check("counter", "convergence", "0 add x 1;1? add x 4;0 read x 6;1 read x 6"),
+                     SK_VERDICT_VIOLATED);
 }
 
 // ---- Against the definition: closure by Warshall, every triple looked at ----
@@ -136,7 +139,8 @@ static bool dumb_causal(const small *list, int count)
         writer[i] = -1;
         for (int k = 0; k < count; k++) {
             if (k < i && list[k].process == list[i].process) before[k][i] = true;
-            if (!list[i].write && list[i].read && list[k].write == list[i].read && list[k].key == list[i].key) writer[i] = k;
+            if (!list[i].write && list[i].read && list[k].write == list[i].read && list[k].key == list[i].key)
+                writer[i] = k;
         }
         if (!list[i].write && list[i].read && writer[i] < 0) return false;
         if (writer[i] >= 0) before[writer[i]][i] = true;

@@ -1,4 +1,5 @@
-// check/datum, check/history, check/graph, check/picture: formats, what is refused, cycles, and a page that holds what it was given.
+// check/datum, check/history, check/graph, check/picture: formats, what is refused, cycles, and a page that holds what
+// it was given.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -66,14 +67,15 @@ static int read_history(sk_check_history *history, const char *input, bool keyed
 static void outcomes(void **state)
 {
     sk_check_history history;
-    assert_int_equal(read_history(&history,
-                                  "{:process 0 :type :invoke :f :write :value 1}\n{:process :nemesis :type :info :f :kill}\n"
-                                  "{:process 1 :type :invoke :f :write :value 2}\n{:process 0 :type :ok :f :write :value 1}\n"
-                                  "{:process 1 :type :fail :f :write :value 2 :error :timeout :time 17}\n"
-                                  "{:process 2 :type :invoke :f :read}\n{:process 2 :type :info :f :read}\n"
-                                  "{:process 3 :type :invoke :f :read :key :k}",
-                                  false),
-                     0);
+    assert_int_equal(
+        read_history(&history,
+                     "{:process 0 :type :invoke :f :write :value 1}\n{:process :nemesis :type :info :f :kill}\n"
+                     "{:process 1 :type :invoke :f :write :value 2}\n{:process 0 :type :ok :f :write :value 1}\n"
+                     "{:process 1 :type :fail :f :write :value 2 :error :timeout :time 17}\n"
+                     "{:process 2 :type :invoke :f :read}\n{:process 2 :type :info :f :read}\n"
+                     "{:process 3 :type :invoke :f :read :key :k}",
+                     false),
+        0);
     assert_int_equal(history.count, 3);
     assert_int_equal(history.failed_count, 1);
     assert_true(history.list[0].ok && history.list[0].call == 0 && history.list[0].ret == 2);

@@ -26,8 +26,8 @@ static sk_verdict check(const char *model, const char *text, bool sessions, char
     return verdict;
 }
 
-#define DONE(process, key, f, value)                                                                         \
-    "{:process " #process " :type :invoke :f :" #f " :key " #key " :value " #value "}"                         \
+#define DONE(process, key, f, value)                                                   \
+    "{:process " #process " :type :invoke :f :" #f " :key " #key " :value " #value "}" \
     "{:process " #process " :type :ok :f :" #f " :key " #key " :value " #value "}\n"
 
 static void real_time_does_not_count(void **state)
@@ -52,8 +52,8 @@ static void keys_count_together(void **state)
 
 static void readers_agree_on_the_order_of_writes(void **state)
 {
-    const char *text = DONE(0, 1, write, 1) DONE(1, 1, write, 2) DONE(2, 1, read, 1) DONE(2, 1, read, 2) DONE(3, 1, read, 2)
-        DONE(3, 1, read, 1);
+    const char *text = DONE(0, 1, write, 1) DONE(1, 1, write, 2) DONE(2, 1, read, 1) DONE(2, 1, read, 2)
+        DONE(3, 1, read, 2) DONE(3, 1, read, 1);
     char reason[400];
     assert_int_equal(check("register", text, true, reason), SK_VERDICT_VIOLATED);
     assert_non_null(strstr(reason, "nothing explains"));
@@ -75,8 +75,8 @@ static void random_histories_equal_brute_force(void **state)
         char reason[400];
         sk_verdict found = check(dumb_names[history.model], (char *)text.data, true, reason);
         if (found != (right ? SK_VERDICT_HOLDS : SK_VERDICT_VIOLATED)) {
-            print_error("seed %llu, %s: %s, brute force says %s\n%s", (unsigned long long)seed, dumb_names[history.model],
-                        reason, right ? "holds" : "violated", (char *)text.data);
+            print_error("seed %llu, %s: %s, brute force says %s\n%s", (unsigned long long)seed,
+                        dumb_names[history.model], reason, right ? "holds" : "violated", (char *)text.data);
             fail();
         }
         violated += !right;

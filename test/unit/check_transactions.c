@@ -50,16 +50,18 @@ static sk_verdict check(const char *consistency, const char *plain)
     return verdict;
 }
 
-#define EXPECT(consistency, text, verdict, beginning)                                                        \
-    do {                                                                                                     \
-        assert_int_equal(check(consistency, text), verdict);                                                 \
-        assert_memory_equal(reason, beginning, strlen(beginning));                                           \
+#define EXPECT(consistency, text, verdict, beginning)              \
+    do {                                                           \
+        assert_int_equal(check(consistency, text), verdict);       \
+        assert_memory_equal(reason, beginning, strlen(beginning)); \
     } while (0)
 
 static void serial_ones_hold(void **state)
 {
-    EXPECT(NULL, "call 0 [[:append :x 1] [:r :x nil]];ok 0 [[:append :x 1] [:r :x [1]]];call 1 [[:r :x nil]];ok 1 [[:r :x [1]]]",
-           SK_VERDICT_HOLDS, "strictly serializable");
+    EXPECT(
+        NULL,
+        "call 0 [[:append :x 1] [:r :x nil]];ok 0 [[:append :x 1] [:r :x [1]]];call 1 [[:r :x nil]];ok 1 [[:r :x [1]]]",
+        SK_VERDICT_HOLDS, "strictly serializable");
     EXPECT("serializable", "call 0 [[:append :x 1]];ok 0 [[:append :x 1]];call 1 [[:r :x nil]];ok 1 [[:r :x nil]]",
            SK_VERDICT_HOLDS, "serializable");
 }
@@ -67,7 +69,8 @@ static void serial_ones_hold(void **state)
 // Nothing was ever appended: there are lists, and no element anywhere.
 static void empty_lists_hold(void **state)
 {
-    EXPECT("serializable", "call 0 [[:r :x nil]];ok 0 [[:r :x []]];call 1 [[:r :x nil] [:r :y nil]];ok 1 [[:r :x []] [:r :y []]]",
+    EXPECT("serializable",
+           "call 0 [[:r :x nil]];ok 0 [[:r :x []]];call 1 [[:r :x nil] [:r :y nil]];ok 1 [[:r :x []] [:r :y []]]",
            SK_VERDICT_HOLDS, "");
 }
 
@@ -84,18 +87,22 @@ static void stale_reads_are_serializable_but_not_strictly(void **state)
 
 static void aborted_and_intermediate_reads(void **state)
 {
-    EXPECT(NULL, "call 0 [[:append :x 1]];fail 0 [[:append :x 1]];call 1 [[:r :x nil]];ok 1 [[:r :x [1]]]", SK_VERDICT_VIOLATED,
-           "G1a (aborted read): 1 of :x");
-    EXPECT(NULL, "call 0 [[:append :x 1] [:append :x 2]];call 1 [[:r :x nil]];ok 1 [[:r :x [1]]];ok 0 [[:append :x 1] [:append :x 2]]",
+    EXPECT(NULL, "call 0 [[:append :x 1]];fail 0 [[:append :x 1]];call 1 [[:r :x nil]];ok 1 [[:r :x [1]]]",
+           SK_VERDICT_VIOLATED, "G1a (aborted read): 1 of :x");
+    EXPECT(NULL,
+           "call 0 [[:append :x 1] [:append :x 2]];call 1 [[:r :x nil]];ok 1 [[:r :x [1]]];ok 0 [[:append :x 1] "
+           "[:append :x 2]]",
            SK_VERDICT_VIOLATED, "G1b (intermediate read): 1 of :x");
     EXPECT(NULL, "call 1 [[:r :x nil]];ok 1 [[:r :x [9]]]", SK_VERDICT_VIOLATED, "nobody appended 9 of :x");
 }
 
 static void orders_that_do_not_fit(void **state)
 {
-    const char *appends = "call 0 [[:append :x 1]];call 1 [[:append :x 2]];ok 0 [[:append :x 1]];ok 1 [[:append :x 2]];";
+    const char *appends =
+        "call 0 [[:append :x 1]];call 1 [[:append :x 2]];ok 0 [[:append :x 1]];ok 1 [[:append :x 2]];";
     char text[600];
-    snprintf(text, sizeof text, "%scall 2 [[:r :x nil]];ok 2 [[:r :x [1 2]]];call 2 [[:r :x nil]];ok 2 [[:r :x [2 1]]]", appends);
+    snprintf(text, sizeof text, "%scall 2 [[:r :x nil]];ok 2 [[:r :x [1 2]]];call 2 [[:r :x nil]];ok 2 [[:r :x [2 1]]]",
+             appends);
     EXPECT(NULL, text, SK_VERDICT_VIOLATED, "incompatible orders of key :x");
     snprintf(text, sizeof text, "%scall 2 [[:r :x nil]];ok 2 [[:r :x [1 2 1]]]", appends);
     EXPECT(NULL, text, SK_VERDICT_VIOLATED, "1 of :x is there twice");
@@ -105,31 +112,39 @@ static void orders_that_do_not_fit(void **state)
 
 static void cycles_have_their_names(void **state)
 {
-    EXPECT("serializable", "call 0 [[:append :x 1] [:append :y 1]];call 1 [[:append :x 2] [:append :y 2]];"
-                           "ok 0 [[:append :x 1] [:append :y 1]];ok 1 [[:append :x 2] [:append :y 2]];"
-                           "call 2 [[:r :x nil] [:r :y nil]];ok 2 [[:r :x [1 2]] [:r :y [2 1]]]",
+    EXPECT("serializable",
+           "call 0 [[:append :x 1] [:append :y 1]];call 1 [[:append :x 2] [:append :y 2]];"
+           "ok 0 [[:append :x 1] [:append :y 1]];ok 1 [[:append :x 2] [:append :y 2]];"
+           "call 2 [[:r :x nil] [:r :y nil]];ok 2 [[:r :x [1 2]] [:r :y [2 1]]]",
            SK_VERDICT_VIOLATED, "G0 (write cycle): line 1 -ww-> line 2 -ww-> line 1");
-    EXPECT("serializable", "call 0 [[:append :x 1] [:r :y nil]];call 1 [[:append :y 1] [:r :x nil]];"
-                           "ok 0 [[:append :x 1] [:r :y [1]]];ok 1 [[:append :y 1] [:r :x [1]]]",
+    EXPECT("serializable",
+           "call 0 [[:append :x 1] [:r :y nil]];call 1 [[:append :y 1] [:r :x nil]];"
+           "ok 0 [[:append :x 1] [:r :y [1]]];ok 1 [[:append :y 1] [:r :x [1]]]",
            SK_VERDICT_VIOLATED, "G1c (circular information flow)");
-    EXPECT("serializable", "call 0 [[:append :x 1] [:append :y 1]];ok 0 [[:append :x 1] [:append :y 1]];"
-                           "call 1 [[:r :x nil] [:r :y nil]];ok 1 [[:r :x [1]] [:r :y []]]",
+    EXPECT("serializable",
+           "call 0 [[:append :x 1] [:append :y 1]];ok 0 [[:append :x 1] [:append :y 1]];"
+           "call 1 [[:r :x nil] [:r :y nil]];ok 1 [[:r :x [1]] [:r :y []]]",
            SK_VERDICT_VIOLATED, "G-single (read skew)");
-    EXPECT("serializable", "call 0 [[:append :x 1] [:r :y nil]];call 1 [[:append :y 1] [:r :x nil]];"
-                           "ok 0 [[:append :x 1] [:r :y []]];ok 1 [[:append :y 1] [:r :x []]]",
+    EXPECT("serializable",
+           "call 0 [[:append :x 1] [:r :y nil]];call 1 [[:append :y 1] [:r :x nil]];"
+           "ok 0 [[:append :x 1] [:r :y []]];ok 1 [[:append :y 1] [:r :x []]]",
            SK_VERDICT_VIOLATED, "G2 (write skew");
 }
 
 static void unknown_outcomes_count_when_seen(void **state)
 {
-    EXPECT(NULL, "call 0 [[:append :x 1]];info 0 [[:append :x 1]];call 1 [[:r :x nil]];ok 1 [[:r :x []]];call 1 [[:r :x nil]];"
-                 "ok 1 [[:r :x [1]]]",
-           SK_VERDICT_HOLDS, "strictly");
-    EXPECT(NULL, "call 0 [[:append :x 1] [:append :y 2]];info 0 [[:append :x 1] [:append :y 2]];call 1 [[:r :x nil] [:r :y nil]];"
-                 "ok 1 [[:r :x [1]] [:r :y []]]",
+    EXPECT(
+        NULL,
+        "call 0 [[:append :x 1]];info 0 [[:append :x 1]];call 1 [[:r :x nil]];ok 1 [[:r :x []]];call 1 [[:r :x nil]];"
+        "ok 1 [[:r :x [1]]]",
+        SK_VERDICT_HOLDS, "strictly");
+    EXPECT(NULL,
+           "call 0 [[:append :x 1] [:append :y 2]];info 0 [[:append :x 1] [:append :y 2]];call 1 [[:r :x nil] [:r :y "
+           "nil]];"
+           "ok 1 [[:r :x [1]] [:r :y []]]",
            SK_VERDICT_VIOLATED, "G-single");
-    EXPECT(NULL, "call 0 [[:append :x 1]];ok 0 [[:append :x 1]];call 0 [[:append :x 1]];ok 0 [[:append :x 1]]", SK_VERDICT_UNKNOWN,
-           "the same is appended twice");
+    EXPECT(NULL, "call 0 [[:append :x 1]];ok 0 [[:append :x 1]];call 0 [[:append :x 1]];ok 0 [[:append :x 1]]",
+           SK_VERDICT_UNKNOWN, "the same is appended twice");
 }
 
 // ---- Random ones ----
@@ -159,7 +174,8 @@ static bool serial(const txn *txns, int count, unsigned taken, const list *lists
     if (all) return true;
     for (int i = 0; i < count; i++) {
         bool may = !(taken >> i & 1);
-        for (int k = 0; k < count && may && strict; k++) may = taken >> k & 1 || !txns[k].ok || txns[k].ret > txns[i].call;
+        for (int k = 0; k < count && may && strict; k++)
+            may = taken >> k & 1 || !txns[k].ok || txns[k].ret > txns[i].call;
         list next[KEYS];
         memcpy(next, lists, sizeof next);
         for (int p = 0; p < txns[i].count && may; p++) {
@@ -252,8 +268,8 @@ static void random_histories_equal_brute_force(void **state)
         bool right = serial(txns, size, 0, empty, strict);
         sk_verdict found = check_text(sk_buffer_slice(&text), strict ? "strict-serializable" : "serializable");
         if (found != (right ? SK_VERDICT_HOLDS : SK_VERDICT_VIOLATED)) {
-            print_error("seed %llu: %s, brute force says %s\n%.*s", (unsigned long long)seed, reason, right ? "holds" : "violated",
-                        (int)text.size, (char *)text.data);
+            print_error("seed %llu: %s, brute force says %s\n%.*s", (unsigned long long)seed, reason,
+                        right ? "holds" : "violated", (int)text.size, (char *)text.data);
             fail();
         }
         violated += !right;

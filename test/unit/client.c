@@ -12,15 +12,15 @@
 #include "test/support/driver.h"
 #include "test/support/one_node.h"
 
-#define SETUP                                                                                                \
-    sk_node_config config;                                                                                   \
-    world w;                                                                                                 \
-    connection c;                                                                                            \
-    world_prepare(&config);                                                                                  \
-    world_open(&w, &config);                                                                                 \
+#define SETUP                \
+    sk_node_config config;   \
+    world w;                 \
+    connection c;            \
+    world_prepare(&config);  \
+    world_open(&w, &config); \
     connect_client(&w, &c, "10.0.0.9:50000")
-#define DONE                                                                                                 \
-    disconnect(&w, &c);                                                                                      \
+#define DONE            \
+    disconnect(&w, &c); \
     world_close(&w)
 
 static void append(sk_buffer *to, const char *text)
@@ -33,10 +33,9 @@ static void append(sk_buffer *to, const char *text)
 // A random request into `input`, its reply into `want`.
 static void draw_request(sk_prng *prng, driver *model, sk_buffer *input, sk_buffer *want)
 {
-    static const char *const words[] = {"SET %s v%u", "GET %s",        "INCR n%s",       "DEL %s",
-                                        "EXISTS %s",  "APPEND %s x%u", "GET %s",         "GET %s",
-                                        "STRLEN %s",  "KEYS *",        "OBJECT FOO",     "NOSUCH a b",
-                                        "GET",        "TYPE %s",       "SETRANGE %s 3 z"};
+    static const char *const words[] = {"SET %s v%u",    "GET %s",     "INCR n%s", "DEL %s",    "EXISTS %s",
+                                        "APPEND %s x%u", "GET %s",     "GET %s",   "STRLEN %s", "KEYS *",
+                                        "OBJECT FOO",    "NOSUCH a b", "GET",      "TYPE %s",   "SETRANGE %s 3 z"};
     static const char *const keys[] = {"a", "b", "c", "d"};
     char line[64];
     uint64_t kind = sk_prng_below(prng, sizeof words / sizeof words[0] + 2);
@@ -47,8 +46,7 @@ static void draw_request(sk_prng *prng, driver *model, sk_buffer *input, sk_buff
         return;
     }
     // The format's numbers follow its keys; what it does not use is ignored.
-    snprintf(line, sizeof line, words[kind], keys[sk_prng_below(prng, 4)],
-             (unsigned)sk_prng_below(prng, 100));
+    snprintf(line, sizeof line, words[kind], keys[sk_prng_below(prng, 4)], (unsigned)sk_prng_below(prng, 100));
     append(input, line);
     append(input, "\r\n");
     driver_ask(model, line);
@@ -191,8 +189,9 @@ static void put(world *w, connection *c, char key, size_t size)
     settle(w, c);
 }
 
-// A thousand requests for a large value fit in a few packets; their replies must not all be made at once. Reads wait until those before them
-// have been read. The few that have a place among writes cannot: who has more of them than it may leave unread is closed.
+// A thousand requests for a large value fit in a few packets; their replies must not all be made at once. Reads wait
+// until those before them have been read. The few that have a place among writes cannot: who has more of them than it
+// may leave unread is closed.
 static void E08_large_replies_are_bounded(void **state)
 {
     enum { SIZE = 200 * 1024, LIMIT = 4 * 1024 * 1024, ASKED = 1000 };

@@ -98,8 +98,9 @@ static void vectors_are_tables(void **state)
         bool less = covers(&t[1], &t[0]);
         bool greater = covers(&t[0], &t[1]);
         enum sk_order order = sk_vector_compare(&v[0], &v[1]);
-        assert_int_equal(order, less ? greater ? SK_ORDER_EQUAL : SK_ORDER_BEFORE
-                                     : greater ? SK_ORDER_AFTER : SK_ORDER_CONCURRENT);
+        assert_int_equal(order, less      ? greater ? SK_ORDER_EQUAL : SK_ORDER_BEFORE
+                                : greater ? SK_ORDER_AFTER
+                                          : SK_ORDER_CONCURRENT);
         seen[order]++;
         bool lesser = sk_prng_chance(&prng, 1, 2);
         join_tables(&t[0], &t[1], lesser);
@@ -125,14 +126,14 @@ static bool readable(const char *bytes, size_t size, size_t count_max)
 static void bad_vectors_are_refused(void **state)
 {
     assert_true(readable("\2\1\1\5\2\1\5", 7, 2));
-    assert_false(readable("\2\1\1\5\2\1\5", 7, 1));  // too many
-    assert_false(readable("\2\1\1\5\2\1", 6, 2));    // cut off
-    assert_false(readable("\2\2\1\5\1\1\5", 7, 2));  // out of order
-    assert_false(readable("\2\1\1\5\1\1\5", 7, 2));  // twice
-    assert_false(readable("\2\1\1\5\1\2\0", 7, 2));  // retired behind another life
-    assert_true(readable("\2\1\1\0\1\2\5", 7, 2));   // retired before it
-    assert_false(readable("\1\0\1\5", 4, 2));        // nobody
-    assert_false(readable("\1\1\0\5", 4, 2));        // no life
+    assert_false(readable("\2\1\1\5\2\1\5", 7, 1));                            // too many
+    assert_false(readable("\2\1\1\5\2\1", 6, 2));                              // cut off
+    assert_false(readable("\2\2\1\5\1\1\5", 7, 2));                            // out of order
+    assert_false(readable("\2\1\1\5\1\1\5", 7, 2));                            // twice
+    assert_false(readable("\2\1\1\5\1\2\0", 7, 2));                            // retired behind another life
+    assert_true(readable("\2\1\1\0\1\2\5", 7, 2));                             // retired before it
+    assert_false(readable("\1\0\1\5", 4, 2));                                  // nobody
+    assert_false(readable("\1\1\0\5", 4, 2));                                  // no life
     assert_false(readable("\1\1\1\x81\x80\x80\x80\x80\x80\x80\x80\2", 12, 2)); // beyond SK_COUNTER_MAX
     assert_false(readable("\xff\xff\xff\xff\xff\xff\xff\xff\xff\1", 10, SIZE_MAX));
 }

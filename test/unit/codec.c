@@ -155,8 +155,7 @@ static void golden_frames(void **state)
     sk_buffer out = {0};
     uint8_t trace[SK_TRACE_CONTEXT_SIZE];
     for (size_t i = 0; i < sizeof trace; i++) trace[i] = (uint8_t)(0x10 + i);
-    sk_frame_write(&out,
-                   &(sk_frame){.kind = SK_FRAME_PROTOCOL, .space = 300, .payload = sk_slice_text("honk")});
+    sk_frame_write(&out, &(sk_frame){.kind = SK_FRAME_PROTOCOL, .space = 300, .payload = sk_slice_text("honk")});
     assert_hex(&out, "08000000919f324992d074410200ac02686f6e6b");
     sk_buffer_clear(&out);
     sk_frame_write(&out, &(sk_frame){.kind = SK_FRAME_FORWARD,
@@ -204,8 +203,7 @@ static void frames_go_round(void **state)
 static void sample_frame(sk_buffer *out, bool traced)
 {
     static const uint8_t trace[SK_TRACE_CONTEXT_SIZE] = {1, 2, 3};
-    sk_frame frame = {
-        .kind = SK_FRAME_ANSWER, .space = 70000, .payload = sk_slice_text("a payload of some length")};
+    sk_frame frame = {.kind = SK_FRAME_ANSWER, .space = 70000, .payload = sk_slice_text("a payload of some length")};
     if (traced) frame.trace = sk_slice_make(trace, sizeof trace);
     sk_frame_write(out, &frame);
 }
@@ -248,8 +246,8 @@ static void every_flipped_bit_is_refused(void **state)
     }
 }
 
-// A size that grew on the way must not be waited for: it would swallow the frames behind it, for as long as they take to
-// come, and the link would look alive.
+// A size that grew on the way must not be waited for: it would swallow the frames behind it, for as long as they take
+// to come, and the link would look alive.
 static void a_grown_size_is_seen_with_its_header(void **state)
 {
     (void)state;
@@ -286,15 +284,15 @@ static int parse_crafted(const char *body, size_t size)
 static void crafted_frames_are_refused(void **state)
 {
     (void)state;
-    assert_int_equal(parse_crafted("\x02\x00\x01", 3), 1);                 // the least that is one
-    assert_int_equal(parse_crafted("", 0), SK_EPROTOCOL);                  // shorter than a header
-    assert_int_equal(parse_crafted("\x02\x00", 2), SK_EPROTOCOL);          // no space
-    assert_int_equal(parse_crafted("\x00\x00\x01", 3), SK_EPROTOCOL);      // kind 0
-    assert_int_equal(parse_crafted("\x0d\x00\x01", 3), SK_EPROTOCOL);      // unknown kind
-    assert_int_equal(parse_crafted("\x02\x02\x01", 3), SK_EPROTOCOL);      // unknown flag
-    assert_int_equal(parse_crafted("\x02\x01\x01short", 8), SK_EPROTOCOL); // traced, without a trace
-    assert_int_equal(parse_crafted("\x02\x00\x80", 3), SK_EPROTOCOL);      // a varint without an end
-    assert_int_equal(parse_crafted("\x02\x00\xff\xff\xff\xff\x0f", 7), 1); // the last space
+    assert_int_equal(parse_crafted("\x02\x00\x01", 3), 1);                            // the least that is one
+    assert_int_equal(parse_crafted("", 0), SK_EPROTOCOL);                             // shorter than a header
+    assert_int_equal(parse_crafted("\x02\x00", 2), SK_EPROTOCOL);                     // no space
+    assert_int_equal(parse_crafted("\x00\x00\x01", 3), SK_EPROTOCOL);                 // kind 0
+    assert_int_equal(parse_crafted("\x0d\x00\x01", 3), SK_EPROTOCOL);                 // unknown kind
+    assert_int_equal(parse_crafted("\x02\x02\x01", 3), SK_EPROTOCOL);                 // unknown flag
+    assert_int_equal(parse_crafted("\x02\x01\x01short", 8), SK_EPROTOCOL);            // traced, without a trace
+    assert_int_equal(parse_crafted("\x02\x00\x80", 3), SK_EPROTOCOL);                 // a varint without an end
+    assert_int_equal(parse_crafted("\x02\x00\xff\xff\xff\xff\x0f", 7), 1);            // the last space
     assert_int_equal(parse_crafted("\x02\x00\x80\x80\x80\x80\x10", 7), SK_EPROTOCOL); // one more
 }
 
@@ -431,8 +429,8 @@ static void hello_address_too_long(void **state)
     sk_buffer_deinit(&out);
 }
 
-// A frame says how long it is: too long is refused at its first four bytes, and a wrong length as soon as its checksum is there,
-// never waited for.
+// A frame says how long it is: too long is refused at its first four bytes, and a wrong length as soon as its checksum
+// is there, never waited for.
 static void S12_a_length_is_not_believed(void **state)
 {
     (void)state;

@@ -69,7 +69,8 @@ static const char *places(const sk_command *command, const char *request)
         at += size + (at[size] == ' ');
     }
     text[0] = 0;
-    for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key);) snprintf(text + strlen(text), 8, "%zu ", key.at);
+    for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key);)
+        snprintf(text + strlen(text), 8, "%zu ", key.at);
     return text;
 }
 
@@ -91,8 +92,7 @@ static void keys_of_rows(void **state)
     const sk_command *del = sk_command_find(one[0]);
     assert_false(sk_command_needs(del, 2, one) & SK_COMMAND_MULTI_KEY);
     assert_true(sk_command_needs(del, 3, one) & SK_COMMAND_MULTI_KEY);
-    const sk_slice set[] = {sk_slice_text("set"), sk_slice_text("a"), sk_slice_text("nx"),
-                            sk_slice_text("nX")};
+    const sk_slice set[] = {sk_slice_text("set"), sk_slice_text("a"), sk_slice_text("nx"), sk_slice_text("nX")};
     assert_false(sk_command_needs(sk_command_find(set[0]), 3, set) & SK_COMMAND_RMW);
     assert_true(sk_command_needs(sk_command_find(set[0]), 4, set) & SK_COMMAND_RMW);
 }
@@ -141,54 +141,52 @@ static void expect(const answer *answers, size_t count)
     driver_close(&d);
 }
 
-#define EXPECT(...)                                                                                          \
-    do {                                                                                                     \
-        static const answer answers[] = {__VA_ARGS__};                                                       \
-        expect(answers, sizeof answers / sizeof answers[0]);                                                 \
+#define EXPECT(...)                                          \
+    do {                                                     \
+        static const answer answers[] = {__VA_ARGS__};       \
+        expect(answers, sizeof answers / sizeof answers[0]); \
     } while (0)
 
 static void strings(void **state)
 {
-    EXPECT(
-        {"get a", "$-1\r\n"}, {"set a 1", "+OK\r\n"}, {"GET a", "$1\r\n1\r\n"}, {"set a 2 nx", "$-1\r\n"},
-        {"set a 2 xx get", "$1\r\n1\r\n"}, {"set a 3 nx get", "$1\r\n2\r\n"}, {"set a 4 ifeq 3", "$-1\r\n"},
-        {"set a 4 ifeq 2", "+OK\r\n"}, {"set a 5 ifeq 4 get", "$1\r\n4\r\n"}, {"set b 1 ifeq 1", "$-1\r\n"},
-        {"set b 1 nx xx", "-ERR syntax error\r\n"}, {"set b 1 ex 10 px 10", "-ERR syntax error\r\n"},
-        {"set b 1 ex", "-ERR syntax error\r\n"},
-        {"set b 1 ex 0", "-ERR invalid expire time in 'set' command\r\n"},
-        {"set b 1 ex x", "-ERR value is not an integer or out of range\r\n"},
-        {"set b 1 nx ifeq 2", "-ERR syntax error\r\n"}, {"setnx a 1", ":0\r\n"}, {"setnx c 1", ":1\r\n"},
-        {"getset a x", "$1\r\n5\r\n"}, {"getdel a", "$1\r\nx\r\n"}, {"getdel a", "$-1\r\n"},
-        {"mset a 1 b 2 a 3", "+OK\r\n"}, {"mget a b z", "*3\r\n$1\r\n3\r\n$1\r\n2\r\n$-1\r\n"},
-        {"mset a", "-ERR wrong number of arguments for 'mset' command\r\n"},
-        {"mset a 1 b", "-ERR wrong number of arguments for 'mset' command\r\n"}, {"msetnx x 1 a 2", ":0\r\n"},
-        {"exists x", ":0\r\n"}, {"msetnx x 1 y 2", ":1\r\n"}, {"append x 23", ":3\r\n"},
-        {"append n 1", ":1\r\n"}, {"strlen x", ":3\r\n"}, {"getrange x 0 -1", "$3\r\n123\r\n"},
-        {"getrange x -2 -1", "$2\r\n23\r\n"}, {"getrange x 5 9", "$0\r\n\r\n"}, {"setrange x 1 ab", ":3\r\n"},
-        {"setrange x 5 c", ":6\r\n"}, {"get x", "$6\r\n1ab\0\0c\r\n"});
+    EXPECT({"get a", "$-1\r\n"}, {"set a 1", "+OK\r\n"}, {"GET a", "$1\r\n1\r\n"}, {"set a 2 nx", "$-1\r\n"},
+           {"set a 2 xx get", "$1\r\n1\r\n"}, {"set a 3 nx get", "$1\r\n2\r\n"}, {"set a 4 ifeq 3", "$-1\r\n"},
+           {"set a 4 ifeq 2", "+OK\r\n"}, {"set a 5 ifeq 4 get", "$1\r\n4\r\n"}, {"set b 1 ifeq 1", "$-1\r\n"},
+           {"set b 1 nx xx", "-ERR syntax error\r\n"}, {"set b 1 ex 10 px 10", "-ERR syntax error\r\n"},
+           {"set b 1 ex", "-ERR syntax error\r\n"}, {"set b 1 ex 0", "-ERR invalid expire time in 'set' command\r\n"},
+           {"set b 1 ex x", "-ERR value is not an integer or out of range\r\n"},
+           {"set b 1 nx ifeq 2", "-ERR syntax error\r\n"}, {"setnx a 1", ":0\r\n"}, {"setnx c 1", ":1\r\n"},
+           {"getset a x", "$1\r\n5\r\n"}, {"getdel a", "$1\r\nx\r\n"}, {"getdel a", "$-1\r\n"},
+           {"mset a 1 b 2 a 3", "+OK\r\n"}, {"mget a b z", "*3\r\n$1\r\n3\r\n$1\r\n2\r\n$-1\r\n"},
+           {"mset a", "-ERR wrong number of arguments for 'mset' command\r\n"},
+           {"mset a 1 b", "-ERR wrong number of arguments for 'mset' command\r\n"}, {"msetnx x 1 a 2", ":0\r\n"},
+           {"exists x", ":0\r\n"}, {"msetnx x 1 y 2", ":1\r\n"}, {"append x 23", ":3\r\n"}, {"append n 1", ":1\r\n"},
+           {"strlen x", ":3\r\n"}, {"getrange x 0 -1", "$3\r\n123\r\n"}, {"getrange x -2 -1", "$2\r\n23\r\n"},
+           {"getrange x 5 9", "$0\r\n\r\n"}, {"setrange x 1 ab", ":3\r\n"}, {"setrange x 5 c", ":6\r\n"},
+           {"get x", "$6\r\n1ab\0\0c\r\n"});
 }
 
 static void sorted_sets(void **state)
 {
-    EXPECT({"zadd z 1 a 2 b 3 c", ":3\r\n"}, {"zrank z c withscore", "*2\r\n:2\r\n$1\r\n3\r\n"}, {"zrevrank z c WITHSCORE", "*2\r\n:0\r\n$1\r\n3\r\n"},
-           {"zrank z x withscore", "*-1\r\n"}, {"zrank z x", "$-1\r\n"}, {"zadd z -0 d", ":1\r\n"}, {"zscore z d", "$1\r\n0\r\n"},
-           {"zcount z -0 0", ":1\r\n"}, {"zrange z 0 0", "*1\r\n$1\r\nd\r\n"}, {"zunionstore z 2 z z", ":4\r\n"}, {"zscore z c", "$1\r\n6\r\n"},
-           {"zrangestore z z 1 1", ":1\r\n"}, {"zrange z 0 -1", "*1\r\n$1\r\na\r\n"}, {"zrangestore z z 5 9", ":0\r\n"}, {"exists z", ":0\r\n"});
+    EXPECT({"zadd z 1 a 2 b 3 c", ":3\r\n"}, {"zrank z c withscore", "*2\r\n:2\r\n$1\r\n3\r\n"},
+           {"zrevrank z c WITHSCORE", "*2\r\n:0\r\n$1\r\n3\r\n"}, {"zrank z x withscore", "*-1\r\n"},
+           {"zrank z x", "$-1\r\n"}, {"zadd z -0 d", ":1\r\n"}, {"zscore z d", "$1\r\n0\r\n"},
+           {"zcount z -0 0", ":1\r\n"}, {"zrange z 0 0", "*1\r\n$1\r\nd\r\n"}, {"zunionstore z 2 z z", ":4\r\n"},
+           {"zscore z c", "$1\r\n6\r\n"}, {"zrangestore z z 1 1", ":1\r\n"}, {"zrange z 0 -1", "*1\r\n$1\r\na\r\n"},
+           {"zrangestore z z 5 9", ":0\r\n"}, {"exists z", ":0\r\n"});
 }
 
 static void E11_numbers(void **state)
 {
-    EXPECT({"incr a", ":1\r\n"}, {"set a 9223372036854775806", "+OK\r\n"},
-           {"incr a", ":9223372036854775807\r\n"},
-           {"incr a", "-ERR increment or decrement would overflow\r\n"},
-           {"set a -9223372036854775808", "+OK\r\n"},
+    EXPECT({"incr a", ":1\r\n"}, {"set a 9223372036854775806", "+OK\r\n"}, {"incr a", ":9223372036854775807\r\n"},
+           {"incr a", "-ERR increment or decrement would overflow\r\n"}, {"set a -9223372036854775808", "+OK\r\n"},
            {"decr a", "-ERR increment or decrement would overflow\r\n"},
            {"incrby a -1", "-ERR increment or decrement would overflow\r\n"},
-           {"decrby a -9223372036854775808", "-ERR decrement would overflow\r\n"},
-           {"set a \" 1\"", "+OK\r\n"}, {"incr a", "-ERR value is not an integer or out of range\r\n"},
-           {"set a -0", "+OK\r\n"}, {"incr a", "-ERR value is not an integer or out of range\r\n"},
-           {"set a 01", "+OK\r\n"}, {"incr a", "-ERR value is not an integer or out of range\r\n"},
-           {"set a +1", "+OK\r\n"}, {"incr a", "-ERR value is not an integer or out of range\r\n"},
+           {"decrby a -9223372036854775808", "-ERR decrement would overflow\r\n"}, {"set a \" 1\"", "+OK\r\n"},
+           {"incr a", "-ERR value is not an integer or out of range\r\n"}, {"set a -0", "+OK\r\n"},
+           {"incr a", "-ERR value is not an integer or out of range\r\n"}, {"set a 01", "+OK\r\n"},
+           {"incr a", "-ERR value is not an integer or out of range\r\n"}, {"set a +1", "+OK\r\n"},
+           {"incr a", "-ERR value is not an integer or out of range\r\n"},
            {"incrby b 9223372036854775808", "-ERR value is not an integer or out of range\r\n"},
            {"incrbyfloat f 0.1", "$3\r\n0.1\r\n"}, {"incrbyfloat f 0.2", "$3\r\n0.3\r\n"},
            {"incrbyfloat f -0.3", "$1\r\n0\r\n"}, {"incrbyfloat f 5e3", "$4\r\n5000\r\n"},
@@ -198,41 +196,35 @@ static void E11_numbers(void **state)
            {"incrbyfloat f \" 1\"", "-ERR value is not a valid float\r\n"},
            {"incrbyfloat f \"\"", "-ERR value is not a valid float\r\n"},
            {"incrbyfloat f 1e5000", "-ERR value is not a valid float\r\n"},
-           {"incrbyfloat f 1e-5000", "-ERR value is not a valid float\r\n"},
-           {"incrbyfloat f 1e-20", "$4\r\n5000\r\n"}, {"incrbyfloat f .5", "$6\r\n5000.5\r\n"},
-           {"incrbyfloat f -5001.", "$4\r\n-0.5\r\n"},
+           {"incrbyfloat f 1e-5000", "-ERR value is not a valid float\r\n"}, {"incrbyfloat f 1e-20", "$4\r\n5000\r\n"},
+           {"incrbyfloat f .5", "$6\r\n5000.5\r\n"}, {"incrbyfloat f -5001.", "$4\r\n-0.5\r\n"},
            {"incrbyfloat g 1e", "-ERR value is not a valid float\r\n"},
-           {"incrbyfloat g .", "-ERR value is not a valid float\r\n"},
-           {"object encoding f", "$6\r\nembstr\r\n"});
+           {"incrbyfloat g .", "-ERR value is not a valid float\r\n"}, {"object encoding f", "$6\r\nembstr\r\n"});
 }
 
 static void keys(void **state)
 {
-    EXPECT({"del a", ":0\r\n"}, {"mset a 1 b 2 c 3", "+OK\r\n"}, {"del a a z", ":1\r\n"},
-           {"exists b b c", ":3\r\n"}, {"touch b z", ":1\r\n"}, {"unlink c", ":1\r\n"},
-           {"type b", "+string\r\n"}, {"type z", "+none\r\n"}, {"rename z y", "-ERR no such key\r\n"},
-           {"rename b d", "+OK\r\n"}, {"rename d d", "+OK\r\n"}, {"renamenx d d", ":0\r\n"},
-           {"set e 1", "+OK\r\n"}, {"renamenx d e", ":0\r\n"}, {"renamenx d f", ":1\r\n"},
-           {"keys *", "*2\r\n$1\r\ne\r\n$1\r\nf\r\n"}, {"keys [f-z]", "*1\r\n$1\r\nf\r\n"},
-           {"copy e f", ":0\r\n"}, {"copy e f replace", ":1\r\n"},
-           {"copy e e", "-ERR source and destination objects are the same\r\n"},
+    EXPECT({"del a", ":0\r\n"}, {"mset a 1 b 2 c 3", "+OK\r\n"}, {"del a a z", ":1\r\n"}, {"exists b b c", ":3\r\n"},
+           {"touch b z", ":1\r\n"}, {"unlink c", ":1\r\n"}, {"type b", "+string\r\n"}, {"type z", "+none\r\n"},
+           {"rename z y", "-ERR no such key\r\n"}, {"rename b d", "+OK\r\n"}, {"rename d d", "+OK\r\n"},
+           {"renamenx d d", ":0\r\n"}, {"set e 1", "+OK\r\n"}, {"renamenx d e", ":0\r\n"}, {"renamenx d f", ":1\r\n"},
+           {"keys *", "*2\r\n$1\r\ne\r\n$1\r\nf\r\n"}, {"keys [f-z]", "*1\r\n$1\r\nf\r\n"}, {"copy e f", ":0\r\n"},
+           {"copy e f replace", ":1\r\n"}, {"copy e e", "-ERR source and destination objects are the same\r\n"},
            {"copy e g db 1", "-ERR DB index is out of range\r\n"}, {"copy e g db", "-ERR syntax error\r\n"},
            {"copy z g", ":0\r\n"}, {"dbsize", ":2\r\n"}, {"flushall now", "-ERR syntax error\r\n"},
-           {"randomkey", "$1\r\ne\r\n"}, {"flushdb async", "+OK\r\n"}, {"dbsize", ":0\r\n"},
-           {"randomkey", "$-1\r\n"}, {"keys *", "*0\r\n"});
+           {"randomkey", "$1\r\ne\r\n"}, {"flushdb async", "+OK\r\n"}, {"dbsize", ":0\r\n"}, {"randomkey", "$-1\r\n"},
+           {"keys *", "*0\r\n"});
 }
 
 static void objects(void **state)
 {
     EXPECT({"object encoding a", "$-1\r\n"}, {"set a 12345678901234567890", "+OK\r\n"},
-           {"object encoding a", "$6\r\nembstr\r\n"}, {"set a 123", "+OK\r\n"},
-           {"object encoding a", "$3\r\nint\r\n"}, {"object refcount a", ":2147483647\r\n"},
-           {"append a 4", ":4\r\n"}, {"object encoding a", "$3\r\nraw\r\n"}, {"incr a", ":1235\r\n"},
-           {"object encoding a", "$3\r\nint\r\n"}, {"object refcount z", "$-1\r\n"},
+           {"object encoding a", "$6\r\nembstr\r\n"}, {"set a 123", "+OK\r\n"}, {"object encoding a", "$3\r\nint\r\n"},
+           {"object refcount a", ":2147483647\r\n"}, {"append a 4", ":4\r\n"}, {"object encoding a", "$3\r\nraw\r\n"},
+           {"incr a", ":1235\r\n"}, {"object encoding a", "$3\r\nint\r\n"}, {"object refcount z", "$-1\r\n"},
            {"object idletime a", ":0\r\n"}, {"set a 12345678901234567890123456789012345678901234", "+OK\r\n"},
            {"object encoding a", "$6\r\nembstr\r\n"},
-           {"set a 123456789012345678901234567890123456789012345", "+OK\r\n"},
-           {"object encoding a", "$3\r\nraw\r\n"},
+           {"set a 123456789012345678901234567890123456789012345", "+OK\r\n"}, {"object encoding a", "$3\r\nraw\r\n"},
            {"object", "-ERR wrong number of arguments for 'object' command\r\n"},
            {"object encoding", "-ERR wrong number of arguments for 'object|encoding' command\r\n"},
            {"object foo a", "-ERR unknown subcommand 'foo'. Try OBJECT HELP.\r\n"});
@@ -240,12 +232,11 @@ static void objects(void **state)
 
 static void errors_of_a_dispatcher(void **state)
 {
-    EXPECT(
-        {"foo a b", "-ERR unknown command 'foo', with args beginning with: 'a' 'b' \r\n"},
-        {"object|encoding a", "-ERR unknown command 'object|encoding', with args beginning with: 'a' \r\n"},
-        {"get", "-ERR wrong number of arguments for 'get' command\r\n"},
-        {"GET a b", "-ERR wrong number of arguments for 'get' command\r\n"},
-        {"foo \"a\\r\\nb\"", "-ERR unknown command 'foo', with args beginning with: 'a  b' \r\n"});
+    EXPECT({"foo a b", "-ERR unknown command 'foo', with args beginning with: 'a' 'b' \r\n"},
+           {"object|encoding a", "-ERR unknown command 'object|encoding', with args beginning with: 'a' \r\n"},
+           {"get", "-ERR wrong number of arguments for 'get' command\r\n"},
+           {"GET a b", "-ERR wrong number of arguments for 'get' command\r\n"},
+           {"foo \"a\\r\\nb\"", "-ERR unknown command 'foo', with args beginning with: 'a  b' \r\n"});
 }
 
 static void deadlines(void **state)
@@ -253,26 +244,23 @@ static void deadlines(void **state)
     // The driver's clock stands at 1000 and wall time is 1700000000000 later.
     EXPECT({"ttl a", ":-2\r\n"}, {"set a 1", "+OK\r\n"}, {"ttl a", ":-1\r\n"}, {"expiretime a", ":-1\r\n"},
            {"expire a 100", ":1\r\n"}, {"ttl a", ":100\r\n"}, {"pttl a", ":100000\r\n"},
-           {"expiretime a", ":1700000101\r\n"}, {"pexpiretime a", ":1700000101000\r\n"},
-           {"expire a 50 gt", ":0\r\n"}, {"expire a 50 lt", ":1\r\n"}, {"expire a 50 nx", ":0\r\n"},
-           {"expire a 60 xx", ":1\r\n"},
+           {"expiretime a", ":1700000101\r\n"}, {"pexpiretime a", ":1700000101000\r\n"}, {"expire a 50 gt", ":0\r\n"},
+           {"expire a 50 lt", ":1\r\n"}, {"expire a 50 nx", ":0\r\n"}, {"expire a 60 xx", ":1\r\n"},
            {"expire a 60 nx xx", "-ERR NX and XX, GT or LT options at the same time are not compatible\r\n"},
            {"expire a 60 gt lt", "-ERR GT and LT options at the same time are not compatible\r\n"},
-           {"expire a 60 zz", "-ERR Unsupported option zz\r\n"}, {"persist a", ":1\r\n"},
-           {"persist a", ":0\r\n"}, {"expire a 1 gt", ":0\r\n"},
+           {"expire a 60 zz", "-ERR Unsupported option zz\r\n"}, {"persist a", ":1\r\n"}, {"persist a", ":0\r\n"},
+           {"expire a 1 gt", ":0\r\n"},
            {"expire a 9223372036854775807", "-ERR invalid expire time in 'expire' command\r\n"},
            {"pexpire a 9223372036854775807", "-ERR invalid expire time in 'pexpire' command\r\n"},
            {"expire z 1", ":0\r\n"}, {"pexpireat a 1700000001500", ":1\r\n"}, {"pttl a", ":500\r\n"},
-           {"ttl a", ":1\r\n"}, {"set a 2 keepttl", "+OK\r\n"}, {"pttl a", ":500\r\n"},
-           {"set a 2", "+OK\r\n"}, {"pttl a", ":-1\r\n"}, {"set a 2 pxat 1700000002000", "+OK\r\n"},
-           {"pttl a", ":1000\r\n"}, {"getex a persist", "$1\r\n2\r\n"}, {"pttl a", ":-1\r\n"},
-           {"getex a ex 7", "$1\r\n2\r\n"}, {"rename a b", "+OK\r\n"}, {"ttl b", ":7\r\n"},
-           {"copy b c", ":1\r\n"}, {"ttl c", ":7\r\n"}, {"append b x", ":2\r\n"}, {"ttl b", ":7\r\n"},
-           {"getex b exat 1", "$2\r\n2x\r\n"}, {"exists b", ":0\r\n"}, {"set d 1 exat 1", "+OK\r\n"},
-           {"exists d", ":0\r\n"}, {"expire c -1", ":1\r\n"}, {"dbsize", ":0\r\n"},
-           {"getex z foo", "-ERR syntax error\r\n"},
-           {"setex a 0 1", "-ERR invalid expire time in 'setex' command\r\n"}, {"psetex a 5 1", "+OK\r\n"},
-           {"pttl a", ":5\r\n"});
+           {"ttl a", ":1\r\n"}, {"set a 2 keepttl", "+OK\r\n"}, {"pttl a", ":500\r\n"}, {"set a 2", "+OK\r\n"},
+           {"pttl a", ":-1\r\n"}, {"set a 2 pxat 1700000002000", "+OK\r\n"}, {"pttl a", ":1000\r\n"},
+           {"getex a persist", "$1\r\n2\r\n"}, {"pttl a", ":-1\r\n"}, {"getex a ex 7", "$1\r\n2\r\n"},
+           {"rename a b", "+OK\r\n"}, {"ttl b", ":7\r\n"}, {"copy b c", ":1\r\n"}, {"ttl c", ":7\r\n"},
+           {"append b x", ":2\r\n"}, {"ttl b", ":7\r\n"}, {"getex b exat 1", "$2\r\n2x\r\n"}, {"exists b", ":0\r\n"},
+           {"set d 1 exat 1", "+OK\r\n"}, {"exists d", ":0\r\n"}, {"expire c -1", ":1\r\n"}, {"dbsize", ":0\r\n"},
+           {"getex z foo", "-ERR syntax error\r\n"}, {"setex a 0 1", "-ERR invalid expire time in 'setex' command\r\n"},
+           {"psetex a 5 1", "+OK\r\n"}, {"pttl a", ":5\r\n"});
 }
 
 static void a_value_has_a_bound(void **state)
@@ -302,8 +290,7 @@ static void a_space_has_a_bound(void **state)
         if (strcmp(driver_ask(&d, request), "+OK\r\n") != 0) break;
     }
     assert_true(made > 5 && made < 100);
-    assert_string_equal(driver_ask(&d, "incr n"),
-                        "-OOM command not allowed when used memory > 'maxmemory'.\r\n");
+    assert_string_equal(driver_ask(&d, "incr n"), "-OOM command not allowed when used memory > 'maxmemory'.\r\n");
     assert_string_equal(driver_ask(&d, "get key0"), "$5\r\nvalue\r\n");
     assert_string_equal(driver_ask(&d, "del key0 key1"), ":2\r\n");
     assert_string_equal(driver_ask(&d, "incr n"), ":1\r\n");
@@ -314,8 +301,7 @@ static void a_space_has_a_bound(void **state)
 
 static void number_texts(void **state)
 {
-    static const int64_t numbers[] = {
-        0, 1, -1, 10, -10, 99, INT64_MAX, INT64_MIN, INT64_MAX - 1, INT64_MIN + 1};
+    static const int64_t numbers[] = {0, 1, -1, 10, -10, 99, INT64_MAX, INT64_MIN, INT64_MAX - 1, INT64_MIN + 1};
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         uint8_t text[SK_NUMBER_SIZE_MAX];
         int64_t back = 7;
@@ -350,11 +336,9 @@ static void decimal_sums(void **state)
         int64_t b = (int64_t)sk_prng_below(&prng, sk_prng_chance(&prng, 1, 2) ? 2000 : 2000000000000) - 1000;
         char a_text[40], b_text[40], expected[40];
         snprintf(a_text, sizeof a_text, "%lde-6", (long)a);
-        snprintf(b_text, sizeof b_text, "%s%ld.%06ld", b < 0 ? "-" : "+", labs(b) / 1000000,
-                 labs(b) % 1000000);
+        snprintf(b_text, sizeof b_text, "%s%ld.%06ld", b < 0 ? "-" : "+", labs(b) / 1000000, labs(b) % 1000000);
         int64_t c = a + b;
-        snprintf(expected, sizeof expected, "%s%ld.%06ld", c < 0 ? "-" : "", labs(c) / 1000000,
-                 labs(c) % 1000000);
+        snprintf(expected, sizeof expected, "%s%ld.%06ld", c < 0 ? "-" : "", labs(c) / 1000000, labs(c) % 1000000);
         size_t size = strlen(expected);
         while (expected[size - 1] == '0') expected[--size] = 0;
         if (expected[size - 1] == '.') expected[--size] = 0;
@@ -384,14 +368,12 @@ static void decimal_rounds_half_to_even(void **state)
     sk_buffer sum = {0};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         sk_buffer_clear(&sum);
-        assert_int_equal(sk_decimal_add(sk_slice_text(cases[i].a), sk_slice_text(cases[i].b), &sum),
-                         SK_DECIMAL_OK);
+        assert_int_equal(sk_decimal_add(sk_slice_text(cases[i].a), sk_slice_text(cases[i].b), &sum), SK_DECIMAL_OK);
         sk_buffer_append_byte(&sum, 0);
         assert_string_equal((char *)sum.data, cases[i].sum);
     }
     sk_buffer_clear(&sum);
-    assert_int_equal(sk_decimal_add(sk_slice_text("9e4932"), sk_slice_text("9e4932"), &sum),
-                     SK_DECIMAL_INFINITE);
+    assert_int_equal(sk_decimal_add(sk_slice_text("9e4932"), sk_slice_text("9e4932"), &sum), SK_DECIMAL_INFINITE);
     assert_int_equal(sum.size, 0);
     sk_buffer_deinit(&sum);
 }

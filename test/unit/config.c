@@ -47,8 +47,7 @@ static loaded load_words(const char *words, char *const *environment)
         argv[argc++] = word;
     }
     static loaded result;
-    result.status =
-        sk_options_load(&result.options, argc, argv, environment, result.problem, sizeof result.problem);
+    result.status = sk_options_load(&result.options, argc, argv, environment, result.problem, sizeof result.problem);
     return result;
 }
 
@@ -75,8 +74,7 @@ static void words_fail(const char *words, int status, const char *wanted)
 {
     loaded got = load_words(words, no_environment);
     if (got.status != status || !strstr(got.problem, wanted)) {
-        fail_msg("for <%s>: status %d, problem <%s>, wanted %d <%s>", words, got.status, got.problem, status,
-                 wanted);
+        fail_msg("for <%s>: status %d, problem <%s>, wanted %d <%s>", words, got.status, got.problem, status, wanted);
     }
 }
 
@@ -146,11 +144,11 @@ static void defaults_are_valid(void **state)
 static void file_is_read(void **state)
 {
     (void)state;
-    loaded got = load_file(
-        "# a comment\n\n  ; another\n  port = 1234   # behind a "
-        "value\nrequest-timeout=200ms\r\n\tclients-max = 7\n"
-        "cluster-name = a#b\npeers = 2@[::1]:7382, 1@gw.local:7381\nlog-level = DEBUG\nallow-open = no",
-        "", no_environment);
+    loaded got =
+        load_file("# a comment\n\n  ; another\n  port = 1234   # behind a "
+                  "value\nrequest-timeout=200ms\r\n\tclients-max = 7\n"
+                  "cluster-name = a#b\npeers = 2@[::1]:7382, 1@gw.local:7381\nlog-level = DEBUG\nallow-open = no",
+                  "", no_environment);
     assert_string_equal(got.problem, "");
     assert_int_equal(got.status, 0);
     const sk_settings *settings = &got.options.settings;
@@ -161,8 +159,7 @@ static void file_is_read(void **state)
     assert_int_equal(settings->log_level, SK_LOG_DEBUG);
     sk_founder founders[SK_FOUNDERS_MAX];
     uint32_t count;
-    assert_int_equal(sk_settings_founders(settings->peers, founders, &count, got.problem, sizeof got.problem),
-                     0);
+    assert_int_equal(sk_settings_founders(settings->peers, founders, &count, got.problem, sizeof got.problem), 0);
     assert_int_equal(count, 2);
     assert_int_equal(founders[0].id, 1);
     assert_string_equal(founders[0].address, "gw.local:7381");
@@ -172,8 +169,7 @@ static void file_is_read(void **state)
 static void precedence(void **state)
 {
     (void)state;
-    char *const environment[] = {(char *)"SKEIN_PORT=2", (char *)"SKEIN_PEER_PORT=3", (char *)"SKEIN_PORTS=9",
-                                 NULL};
+    char *const environment[] = {(char *)"SKEIN_PORT=2", (char *)"SKEIN_PEER_PORT=3", (char *)"SKEIN_PORTS=9", NULL};
     const char *content = "port = 1\npeer-port = 1\nclients-max = 1\n";
     loaded got = load_file(content, "--port=5 --log-level warn", environment);
     assert_int_equal(got.status, 0);
@@ -213,8 +209,7 @@ static void every_bad_line_is_one_clear_error(void **state)
     file_fails("peers = 1@a:0\n", "is not an address");
     file_fails("peers = 1@a\n", "is not an address");
     file_fails("peers = 1@::1:7380\n", "is not an address");
-    file_fails("peers = 1@a:1,2@b:1,3@c:1,4@d:1,5@e:1,6@f:1,7@g:1,8@h:1,9@i:1,10@j:1\n",
-               "more than 9 founders");
+    file_fails("peers = 1@a:1,2@b:1,3@c:1,4@d:1,5@e:1,6@f:1,7@g:1,8@h:1,9@i:1,10@j:1\n", "more than 9 founders");
     file_fails("node = 4\npeers = 1@a:1,2@b:1\n", "node: 4 is not in peers");
     file_fails("cluster-id = 123\n", "is not 32 hexadecimal digits");
     file_fails("election-min = 5s\nelection-max = 1s\n", "election-min: is greater");
@@ -292,8 +287,7 @@ static void command_line(void **state)
 static void effective_settings_read_back(void **state)
 {
     (void)state;
-    loaded got =
-        load_words("--peers 1@a:1,2@b:2 --log-size-max 96mb --request-timeout 1500ms", no_environment);
+    loaded got = load_words("--peers 1@a:1,2@b:2 --log-size-max 96mb --request-timeout 1500ms", no_environment);
     sk_buffer text = {0};
     sk_options_print(&got.options, &text);
     sk_buffer_append_byte(&text, 0);
@@ -389,8 +383,7 @@ static void founders_derive_the_same_cluster(void **state)
     // Known answer: printf 'skein cluster 1\nsite\n1@a:1\n2@b:2\n' | sha256sum
     sk_found_format(&a.cluster, id);
     assert_string_equal(id, "df93bc1f270ef3718d2cec48135afe22");
-    got = load_words("init --node 2 --peers 1@a:1,2@b:2 --cluster-id 000102030405060708090a0b0c0d0e0f",
-                     no_environment);
+    got = load_words("init --node 2 --peers 1@a:1,2@b:2 --cluster-id 000102030405060708090a0b0c0d0e0f", no_environment);
     assert_int_equal(sk_found_identity(&got.options.settings, &c, problem, sizeof problem), 0);
     assert_int_equal(c.cluster.bytes[15], 15);
 }
@@ -413,7 +406,9 @@ static void the_command_is_for_a_shell(void **state)
         const char *words, *command;
     } cases[] = {{"--node 1 --dir /srv/skein --peers 1@10.0.0.1:7380,2@10.0.0.2:7380",
                   "skeind --dir /srv/skein --bind 10.0.0.1 --peer-bind 10.0.0.1 --peer-port 7380 --allow-open yes"},
-                 {"--node 2 --dir a'b --peers 1@gw1:7380,2@gw2:7000", "skeind --dir 'a'\\''b' --bind 0.0.0.0 --peer-bind 0.0.0.0 --peer-port 7000 --allow-open yes --advertise gw2:7379"},
+                 {"--node 2 --dir a'b --peers 1@gw1:7380,2@gw2:7000",
+                  "skeind --dir 'a'\\''b' --bind 0.0.0.0 --peer-bind 0.0.0.0 --peer-port 7000 --allow-open yes "
+                  "--advertise gw2:7379"},
                  {"--node 1 --dir d --peers 1@127.0.0.1:7001,2@127.0.0.1:7002",
                   "skeind --dir d --bind 127.0.0.1 --peer-bind 127.0.0.1 --peer-port 7001 --port 8001"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -438,13 +433,13 @@ static void another_directory_is_refused(void **state)
     assert_int_equal(sk_found_identity(&got.options.settings, &identity, problem, sizeof problem), 0);
     static const struct {
         const char *words, *problem;
-    } cases[] = {{"", NULL},
-                 {"--node 1", NULL},
-                 {"--peers 1@elsewhere:9,2@b:2 --cluster-name another", NULL}, // addresses may move
-                 {"--node 2", "belongs to node 1"},
-                 {"--peers 1@a:1,3@c:3", "node 3 is not a founder"},
-                 {"--cluster-id 000102030405060708090a0b0c0d0e0f",
-                  "belongs to cluster df93bc1f270ef3718d2cec48135afe22"}};
+    } cases[] = {
+        {"", NULL},
+        {"--node 1", NULL},
+        {"--peers 1@elsewhere:9,2@b:2 --cluster-name another", NULL}, // addresses may move
+        {"--node 2", "belongs to node 1"},
+        {"--peers 1@a:1,3@c:3", "node 3 is not a founder"},
+        {"--cluster-id 000102030405060708090a0b0c0d0e0f", "belongs to cluster df93bc1f270ef3718d2cec48135afe22"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         got = load_words(cases[i].words, no_environment);
         int error = sk_found_check(&got.options.settings, &identity, problem, sizeof problem);

@@ -1,5 +1,5 @@
-// What a mergeable key space shows of values that were written apart (OPTION conflict): the same on all nodes that hold the same values,
-// in whatever order they came; never stored; and when a rule fails nothing is lost.
+// What a mergeable key space shows of values that were written apart (OPTION conflict): the same on all nodes that hold
+// the same values, in whatever order they came; never stored; and when a rule fails nothing is lost.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,8 +24,10 @@ static void ask(merge_node *node, const char *request, const char *expected)
 static void ask_fails(merge_node *node, const char *request, const char *why)
 {
     const char *reply = merge_ask(node, request);
-    if (strncmp(reply, failure, strlen(failure)) != 0 || !strstr(reply, why)) fail_msg("%s: %s, not %s", request, reply, why);
-    if (!strstr(reply, ". SIBLINGS key [field] shows them, a write replaces them\r\n")) fail_msg("%s: %s", request, reply);
+    if (strncmp(reply, failure, strlen(failure)) != 0 || !strstr(reply, why))
+        fail_msg("%s: %s, not %s", request, reply, why);
+    if (!strstr(reply, ". SIBLINGS key [field] shows them, a write replaces them\r\n"))
+        fail_msg("%s: %s", request, reply);
     if (strchr(reply, '\n')[1]) fail_msg("%s: more than an error: %s", request, reply);
 }
 
@@ -86,8 +88,9 @@ static void merge_joins_lines(void **state)
     ask_both(n, "strlen k", ":15\r\n");
     ask_both(n, "getrange k 6 9", "$4\r\neggs\r\n");
     ask_both(n, "mget k none", "*2\r\n$15\r\nbread\neggs\nmilk\r\n$-1\r\n");
-    ask_both(n, "siblings k", "*2\r\n*4\r\n$8\r\nregister\r\n$10\r\nmilk\nbread\r\n:1700000001000\r\n:1\r\n"
-                              "*4\r\n$8\r\nregister\r\n$11\r\nbread\neggs\n\r\n:1700000001000\r\n:2\r\n");
+    ask_both(n, "siblings k",
+             "*2\r\n*4\r\n$8\r\nregister\r\n$10\r\nmilk\nbread\r\n:1700000001000\r\n:1\r\n"
+             "*4\r\n$8\r\nregister\r\n$11\r\nbread\neggs\n\r\n:1700000001000\r\n:2\r\n");
     // Reading, adding a line and writing back, on both sides: nothing doubles.
     write_apart(n, "k", "bread\neggs\nmilk\nsalt", "bread\neggs\nmilk\nrice");
     meet(n);
@@ -100,8 +103,9 @@ static void merge_joins_lines(void **state)
     meet(n);
     ask_both(n, "hget h f", "$3\r\na\nb\r\n");
     ask_both(n, "hgetall h", "*2\r\n$1\r\nf\r\n$3\r\na\nb\r\n");
-    ask_both(n, "siblings h f", "*2\r\n*4\r\n$8\r\nregister\r\n$1\r\na\r\n:1700000001000\r\n:1\r\n"
-                                "*4\r\n$8\r\nregister\r\n$1\r\nb\r\n:1700000001000\r\n:2\r\n");
+    ask_both(n, "siblings h f",
+             "*2\r\n*4\r\n$8\r\nregister\r\n$1\r\na\r\n:1700000001000\r\n:1\r\n"
+             "*4\r\n$8\r\nregister\r\n$1\r\nb\r\n:1700000001000\r\n:2\r\n");
     ask_both(n, "siblings h none", "*0\r\n");
     ask_both(n, "siblings h", "*1\r\n*2\r\n$4\r\nhash\r\n:1\r\n");
     ask(&n[0], "siblings h f x", "-ERR wrong number of arguments for 'siblings' command\r\n");
@@ -139,7 +143,8 @@ static void merge_has_bounds(void **state)
 static void rule_makes_one_of_many(void **state)
 {
     merge_node n[2];
-    open_two(n, custom("return function(s)\n  local sum = 0\n  for _, v in ipairs(s) do sum = sum + tonumber(v) end\n  return tostring(sum)\nend"));
+    open_two(n, custom("return function(s)\n  local sum = 0\n  for _, v in ipairs(s) do sum = sum + tonumber(v) end\n  "
+                       "return tostring(sum)\nend"));
     write_apart(n, "k", "10", "32");
     meet(n);
     ask_both(n, "get k", "$2\r\n42\r\n");
@@ -191,18 +196,22 @@ static void failing_rule_loses_nothing(void **state)
     meet(n);
     uint64_t digest = digest_of(&n[0]);
     size_t operations = n[0].operations.size;
-    static const char *const failing[] = {"get k",     "mget other k none", "strlen k",    "getrange k 0 1",     "incr k",
-                                          "decrby k 3", "incrbyfloat k 1",   "hget h f",    "hmget h g f",        "hgetall h",
-                                          "hvals h",   "hstrlen h f",       "hincrby h f 1", "hincrbyfloat h f 1", "hscan h 0"};
-    for (size_t i = 0; i < sizeof failing / sizeof *failing; i++) ask_fails(&n[0], failing[i], "rule:2: attempt to perform arithmetic");
+    static const char *const failing[] = {"get k",         "mget other k none",  "strlen k",        "getrange k 0 1",
+                                          "incr k",        "decrby k 3",         "incrbyfloat k 1", "hget h f",
+                                          "hmget h g f",   "hgetall h",          "hvals h",         "hstrlen h f",
+                                          "hincrby h f 1", "hincrbyfloat h f 1", "hscan h 0"};
+    for (size_t i = 0; i < sizeof failing / sizeof *failing; i++)
+        ask_fails(&n[0], failing[i], "rule:2: attempt to perform arithmetic");
     assert_true(n[0].operations.size == operations && digest_of(&n[0]) == digest);
-    static const char *const fine[][2] = {{"get other", "$1\r\n1\r\n"}, {"exists k h", ":2\r\n"},     {"type k", "+string\r\n"},
-                                          {"hlen h", ":2\r\n"},         {"hexists h f", ":1\r\n"},    {"hget h g", "$1\r\nx\r\n"},
+    static const char *const fine[][2] = {{"get other", "$1\r\n1\r\n"}, {"exists k h", ":2\r\n"},
+                                          {"type k", "+string\r\n"},    {"hlen h", ":2\r\n"},
+                                          {"hexists h f", ":1\r\n"},    {"hget h g", "$1\r\nx\r\n"},
                                           {"dbsize", ":3\r\n"},         {"object encoding k", "$3\r\nraw\r\n"}};
     for (size_t i = 0; i < sizeof fine / sizeof *fine; i++) ask(&n[0], fine[i][0], fine[i][1]);
     assert_true(strncmp(merge_ask(&n[0], "hkeys h"), "*2\r\n", 4) == 0);
-    ask(&n[0], "siblings k", "*2\r\n*4\r\n$8\r\nregister\r\n$3\r\none\r\n:1700000001000\r\n:1\r\n"
-                             "*4\r\n$8\r\nregister\r\n$3\r\ntwo\r\n:1700000001000\r\n:2\r\n");
+    ask(&n[0], "siblings k",
+        "*2\r\n*4\r\n$8\r\nregister\r\n$3\r\none\r\n:1700000001000\r\n:1\r\n"
+        "*4\r\n$8\r\nregister\r\n$3\r\ntwo\r\n:1700000001000\r\n:2\r\n");
     n[1].context.resp = 3;
     ask_fails(&n[1], "hgetall h", "rule:2");
     ask(&n[1], "set k decided", "+OK\r\n");
@@ -214,7 +223,8 @@ static void failing_rule_loses_nothing(void **state)
     close_two(n);
 }
 
-// What a rule says is in no state and no operation: an image restores to the values, and another rule sees them as they were.
+// What a rule says is in no state and no operation: an image restores to the values, and another rule sees them as they
+// were.
 static void nothing_is_stored(void **state)
 {
     merge_node n[2];
@@ -276,8 +286,8 @@ static void many_conflicts_in_one_command(void **state)
     close_two(n);
 }
 
-// Nodes that write apart and hear of each other in any order, in part and repeatedly: who has the same values shows the same, and it is what
-// the rule says of them. None of these rules is associative, commutative or idempotent.
+// Nodes that write apart and hear of each other in any order, in part and repeatedly: who has the same values shows the
+// same, and it is what the rule says of them. None of these rules is associative, commutative or idempotent.
 static void same_values_same_answer(void **state)
 {
     enum { NODES = 4, ROUNDS = 300 };
@@ -285,8 +295,10 @@ static void same_values_same_answer(void **state)
         "return table.concat(s, '|') .. '!'",
         "local sum = 0 for i, v in ipairs(s) do sum = sum * 3 - tonumber(v) * i end return tostring(sum)",
         "return s[1]:reverse() .. s[#s]",
-        "local t = {} for i, v in ipairs(s) do t[v] = i end local out = '' for k, v in pairs(t) do out = k .. v .. out end return out",
-        "local product = 1.0 for _, v in ipairs(s) do product = product / (tonumber(v) + 0.1) end return tostring(product)",
+        "local t = {} for i, v in ipairs(s) do t[v] = i end local out = '' for k, v in pairs(t) do out = k .. v .. out "
+        "end return out",
+        "local product = 1.0 for _, v in ipairs(s) do product = product / (tonumber(v) + 0.1) end return "
+        "tostring(product)",
     };
     sk_prng prng;
     int conflicts = 0;

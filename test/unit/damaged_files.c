@@ -1,6 +1,7 @@
-// O19, O20: any file of a node's directory comes back shorter, empty, not at all, or is another one. Three whole nodes on simulated disks: the third
-// was away when the last writes were made, so that only the first and the second have them; then a file of the second is harmed. It starts with the
-// third alone, and later with both. No acknowledged write may seem absent from an ordered space or be lost, and the node serves again.
+// O19, O20: any file of a node's directory comes back shorter, empty, not at all, or is another one. Three whole nodes
+// on simulated disks: the third was away when the last writes were made, so that only the first and the second have
+// them; then a file of the second is harmed. It starts with the third alone, and later with both. No acknowledged write
+// may seem absent from an ordered space or be lost, and the node serves again.
 //
 // SKEIN_LONG=1 harms every file in every way, else a third of the ways are tried.
 #include <stdlib.h>
@@ -214,7 +215,8 @@ static void O20_nobody_knows_where_keys_belong(void **state)
     connection c;
     configure(&g);
     g.now = 1000 * SK_S;
-    g.nodes[2].w = (world){.host = {&group_host_ops}, .sink = {.write = on_log, .level = SK_LOG_ERROR}, .disk = disks[2]};
+    g.nodes[2].w =
+        (world){.host = {&group_host_ops}, .sink = {.write = on_log, .level = SK_LOG_ERROR}, .disk = disks[2]};
     assert_true(sim_disk_lose(disks[2], "spaces"));
     group_start(&g, 2);
     group_connect(&g, 2, &c);
@@ -231,7 +233,8 @@ static void O20_nobody_knows_where_keys_belong(void **state)
     sk_ring_deinit(&g.kept);
 }
 
-// The list lost, and a snapshot of the system space from any moment: where it says that a space is being created, what is here of that space stays.
+// The list lost, and a snapshot of the system space from any moment: where it says that a space is being created, what
+// is here of that space stays.
 static void O20_a_catalogue_that_is_older_than_the_data(void **state)
 {
     for (uint64_t entries = 1; entries <= 12; entries++) {
@@ -262,7 +265,8 @@ static void O20_a_catalogue_that_is_older_than_the_data(void **state)
     }
 }
 
-// A space that rests: all of it is in a snapshot that came from a peer, and the log has moved on. Without that file nothing of it is left, but the log knows.
+// A space that rests: all of it is in a snapshot that came from a peer, and the log has moved on. Without that file
+// nothing of it is left, but the log knows.
 static void O19_the_snapshot_of_a_resting_space_is_lost(void **state)
 {
     group g;

@@ -1,4 +1,5 @@
-// One suite, two disks: what disk.h promises holds for real files and for the simulated ones. Then what only one of them can show.
+// One suite, two disks: what disk.h promises holds for real files and for the simulated ones. Then what only one of
+// them can show.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -52,8 +53,8 @@ static void host_up(bench *bench)
     (void)snprintf(bench->path, sizeof bench->path, "/tmp/skein-disk-XXXXXX");
     assert_non_null(mkdtemp(bench->path));
     assert_int_equal(uv_loop_init(&bench->loop), 0);
-    assert_int_equal(
-        sk_host_disk_open(&bench->host, &bench->loop, bench->path, bench->problem, sizeof bench->problem), 0);
+    assert_int_equal(sk_host_disk_open(&bench->host, &bench->loop, bench->path, bench->problem, sizeof bench->problem),
+                     0);
     sk_host_disk_before(bench->host, on_before, bench);
     bench->disk = sk_host_disk_face(bench->host);
 }
@@ -136,17 +137,15 @@ static int64_t open_named(bench *bench, const char *name, int *file, uint64_t *s
 
 static int64_t write_text(bench *bench, int file, uint64_t offset, const char *text, bool sync)
 {
-    return run(
-        bench,
-        (sk_disk_request){
-            .op = SK_DISK_WRITE, .file = file, .offset = offset, .bytes = sk_slice_text(text), .sync = sync});
+    return run(bench,
+               (sk_disk_request){
+                   .op = SK_DISK_WRITE, .file = file, .offset = offset, .bytes = sk_slice_text(text), .sync = sync});
 }
 
 static int64_t read_into(bench *bench, int file, uint64_t offset, void *into, size_t size)
 {
     return run(bench,
-               (sk_disk_request){
-                   .op = SK_DISK_READ, .file = file, .offset = offset, .into = into, .into_size = size});
+               (sk_disk_request){.op = SK_DISK_READ, .file = file, .offset = offset, .into = into, .into_size = size});
 }
 
 // ---- The suite ----
@@ -197,8 +196,7 @@ static void names(bench *bench)
     char bytes[8];
     assert_int_equal(open_named(bench, "none", &file, &size), SK_ENOENT);
     assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_UNLINK, .name = "none"}), SK_ENOENT);
-    assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_RENAME, .name = "none", .name_new = "x"}),
-                     SK_ENOENT);
+    assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_RENAME, .name = "none", .name_new = "x"}), SK_ENOENT);
     sk_disk_request homeless = {.op = SK_DISK_CREATE, .name = "sub/a"};
     assert_int_equal(sk_disk_run(bench->disk, &homeless), SK_ENOENT);
     assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "sub"}), SK_ENOENT);
@@ -212,8 +210,7 @@ static void names(bench *bench)
     assert_int_equal(read_into(bench, file, 0, bytes, sizeof bytes), 5);
     write_text(bench, other, 0, "two", true);
     run(bench, (sk_disk_request){.op = SK_DISK_CLOSE, .file = other});
-    assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_RENAME, .name = "sub/a", .name_new = "b"}),
-                     0);
+    assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_RENAME, .name = "sub/a", .name_new = "b"}), 0);
     assert_int_equal(open_named(bench, "sub/a", &other, &size), SK_ENOENT);
     assert_int_equal(open_named(bench, "b", &other, &size), 0);
     // Unlinked and still open: readable.
@@ -240,8 +237,7 @@ static bool listed(const sk_buffer *listing, const char *name)
 static void listing(bench *bench)
 {
     sk_buffer list = {0};
-    assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_LIST, .name = "sub", .listing = &list}),
-                     SK_ENOENT);
+    assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_LIST, .name = "sub", .listing = &list}), SK_ENOENT);
     run(bench, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "sub"});
     assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_LIST, .name = "sub", .listing = &list}), 0);
     assert_int_equal(list.size, 0);
@@ -317,10 +313,8 @@ static void files_side_by_side(bench *bench)
             list[f][i] = (queued){.bench = bench, .index = i, .last = &last[f]};
             sk_disk_request *request = &list[f][i].request;
             if (i % 2 == 0)
-                *request = (sk_disk_request){
-                    .op = SK_DISK_WRITE, .bytes = sk_slice_make(&byte[i], 1), .sync = f == 1};
-            else
-                *request = (sk_disk_request){.op = SK_DISK_READ, .into = &list[f][i].byte, .into_size = 1};
+                *request = (sk_disk_request){.op = SK_DISK_WRITE, .bytes = sk_slice_make(&byte[i], 1), .sync = f == 1};
+            else *request = (sk_disk_request){.op = SK_DISK_READ, .into = &list[f][i].byte, .into_size = 1};
             request->file = file[f];
             request->done = on_queued;
             request->owner = &list[f][i];
@@ -364,11 +358,8 @@ static void large(bench *bench)
     uint8_t *bytes = malloc(SIZE), *back = malloc(SIZE);
     for (size_t i = 0; i < SIZE; i++) bytes[i] = (uint8_t)(i * 7 + i / 4096);
     int file = create(bench, "big", 8 << 20);
-    sk_disk_request request = {.op = SK_DISK_WRITE,
-                               .file = file,
-                               .offset = 12345,
-                               .bytes = sk_slice_make(bytes, SIZE),
-                               .sync = true};
+    sk_disk_request request = {
+        .op = SK_DISK_WRITE, .file = file, .offset = 12345, .bytes = sk_slice_make(bytes, SIZE), .sync = true};
     assert_int_equal(sk_disk_run(bench->disk, &request), 0);
     assert_int_equal(read_into(bench, file, 12345, back, SIZE), SIZE);
     assert_memory_equal(bytes, back, SIZE);
@@ -473,10 +464,8 @@ static void D11_a_short_write_is_an_error(void **state)
         static uint8_t bytes[20000];
         sk_disk_request make = {.op = SK_DISK_CREATE, .name = "a"};
         if (sk_disk_run(bench.disk, &make)) _exit(2);
-        sk_disk_request request = {.op = SK_DISK_WRITE,
-                                   .file = make.file,
-                                   .bytes = sk_slice_make(bytes, sizeof bytes),
-                                   .sync = true};
+        sk_disk_request request = {
+            .op = SK_DISK_WRITE, .file = make.file, .bytes = sk_slice_make(bytes, sizeof bytes), .sync = true};
         int64_t result = sk_disk_run(bench.disk, &request);
         sk_disk_request big = {.op = SK_DISK_CREATE, .name = "b", .size = 20000};
         int64_t created = sk_disk_run(bench.disk, &big);
@@ -553,10 +542,9 @@ static void a_crash_tears_a_write(void **state)
         int file = create(&bench, "a", 12000);
         run(&bench, (sk_disk_request){.op = SK_DISK_SYNC, .file = file});
         run(&bench, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER});
-        run(&bench, (sk_disk_request){.op = SK_DISK_WRITE,
-                                      .file = file,
-                                      .offset = 1000,
-                                      .bytes = sk_slice_make(bytes, sizeof bytes)});
+        run(&bench,
+            (sk_disk_request){
+                .op = SK_DISK_WRITE, .file = file, .offset = 1000, .bytes = sk_slice_make(bytes, sizeof bytes)});
         sim_disk_crash(bench.sim);
         sk_slice left = sim_disk_file(bench.sim, "a");
         size_t kept = 0;
@@ -685,20 +673,20 @@ static void same_seed_same_disk(void **state)
     assert_true(prints[0] == prints[1]);
 }
 
-#define BOTH(check)                                                                                          \
-    static void check##_simulated(void **state)                                                              \
-    {                                                                                                        \
-        bench bench;                                                                                         \
-        sim_up(&bench);                                                                                      \
-        check(&bench);                                                                                       \
-        down(&bench);                                                                                        \
-    }                                                                                                        \
-    static void check##_real(void **state)                                                                   \
-    {                                                                                                        \
-        bench bench;                                                                                         \
-        host_up(&bench);                                                                                     \
-        check(&bench);                                                                                       \
-        down(&bench);                                                                                        \
+#define BOTH(check)                             \
+    static void check##_simulated(void **state) \
+    {                                           \
+        bench bench;                            \
+        sim_up(&bench);                         \
+        check(&bench);                          \
+        down(&bench);                           \
+    }                                           \
+    static void check##_real(void **state)      \
+    {                                           \
+        bench bench;                            \
+        host_up(&bench);                        \
+        check(&bench);                          \
+        down(&bench);                           \
     }
 
 BOTH(files)

@@ -60,14 +60,16 @@ static void test_probe(void **state)
     assert_int_equal(probe->grouped.sync_ns.count, SK_PROBE_GROUP_SYNCS);
     assert_int_equal(probe->grouped.records, SK_PROBE_GROUP_SYNCS * SK_PROBE_GROUP);
     for (size_t i = 0; i < 2; i++) {
-        uint64_t p50 = sk_histogram_percentile(&all[i]->sync_ns, 500000), p99 = sk_histogram_percentile(&all[i]->sync_ns, 990000);
+        uint64_t p50 = sk_histogram_percentile(&all[i]->sync_ns, 500000),
+                 p99 = sk_histogram_percentile(&all[i]->sync_ns, 990000);
         assert_true(p50 > 0 && p50 <= p99 && p99 <= all[i]->sync_ns.max);
         // Whole pages: a record alone costs at least one, unless this is memory or the kernel does not tell.
         if (i == 0 && all[i]->page_bytes) assert_true(all[i]->page_bytes / all[i]->records >= 4096);
     }
     DIR *folder = opendir(path);
     assert_non_null(folder);
-    for (struct dirent *entry = readdir(folder); entry; entry = readdir(folder)) assert_int_equal(entry->d_name[0], '.');
+    for (struct dirent *entry = readdir(folder); entry; entry = readdir(folder))
+        assert_int_equal(entry->d_name[0], '.');
     closedir(folder);
     assert_int_equal(rmdir(path), 0); // and nothing with a dot either
     sk_free(probe);

@@ -1,5 +1,5 @@
-// crdt and causal spaces and their node's disk: what is answered before it is there (DURABILITY group and volatile), what is not, and how much
-// may wait for it.
+// crdt and causal spaces and their node's disk: what is answered before it is there (DURABILITY group and volatile),
+// what is not, and how much may wait for it.
 #include "base/alloc.h"
 #include "protocol/causal/message.h"
 #include "protocol/crdt/message.h"
@@ -90,7 +90,8 @@ static size_t answers(const connection *c)
     return count;
 }
 
-// The disk stands still, then takes one batch and stands still again: what is answered and not on disk is never more than one window has.
+// The disk stands still, then takes one batch and stands still again: what is answered and not on disk is never more
+// than one window has.
 static void D11_answers_wait_for_a_disk_that_falls_behind(void **state)
 {
     for (int at = 0; at < 2; at++) {
@@ -141,7 +142,8 @@ static char *long_set(size_t size)
     return line;
 }
 
-// The disk stands still within the window, and much is written: a quarter of the log's size may wait, no more, for votes are written behind it.
+// The disk stands still within the window, and much is written: a quarter of the log's size may wait, no more, for
+// votes are written behind it.
 static void D11_no_more_waits_than_a_part_of_the_log(void **state)
 {
     enum { SIZE = 60000, FIT = 96 * 1024 * 1024 / 4 / SIZE, WRITES = FIT + 30, TURN = 20 };
@@ -164,7 +166,8 @@ static void D11_no_more_waits_than_a_part_of_the_log(void **state)
     sk_free(line);
 }
 
-// The disk stands still: what others write is not taken without end, and who asks here for more is told that it was not taken.
+// The disk stands still: what others write is not taken without end, and who asks here for more is told that it was not
+// taken.
 static void D11_a_node_takes_no_more_than_its_disk_does(void **state)
 {
     enum { SIZE = 60000, FIT = 96 * 1024 * 1024 / 4 / SIZE, WRITES = FIT + 100, MORE = 20 };
@@ -180,7 +183,8 @@ static void D11_a_node_takes_no_more_than_its_disk_does(void **state)
         for (int i = 0; i < MORE; i++) group_send(&s->g, 2, &s->two, "INCR m/n");
         group_run(&s->g, s->g.nodes[2].config.request_timeout + 10 * SK_MS);
         size_t refused = 0;
-        for (size_t i = 0; i + 10 < s->two.output.size; i++) refused += memcmp(s->two.output.data + i, "-TRYAGAIN ", 10) == 0;
+        for (size_t i = 0; i + 10 < s->two.output.size; i++)
+            refused += memcmp(s->two.output.data + i, "-TRYAGAIN ", 10) == 0;
         assert_int_equal(refused, MORE);
         s->g.nodes[2].disk_stopped = false;
         group_run(&s->g, 5 * SK_S);
@@ -191,7 +195,8 @@ static void D11_a_node_takes_no_more_than_its_disk_does(void **state)
     sk_free(line);
 }
 
-// A small log: what a peer made is a quarter of it, and would wait for the report to be written. Whoever asks for more must not wait for that.
+// A small log: what a peer made is a quarter of it, and would wait for the report to be written. Whoever asks for more
+// must not wait for that.
 static void D11_what_is_too_much_is_written_at_once(void **state)
 {
     setting *s = sk_alloc_zeroed(sizeof *s);
@@ -223,11 +228,13 @@ static void tell_of_a_lost_future(group *g, sk_space *space)
     sk_merger *merger = (sk_merger *)(void *)space->replica;
     sk_buffer payload = {0};
     sk_buffer bytes = {0};
-    sk_merger_message report = {.kind = SK_CRDT_REPORT, .life = sk_merger_find_peer(merger, 1)->life, .heard_life = merger->life};
+    sk_merger_message report = {
+        .kind = SK_CRDT_REPORT, .life = sk_merger_find_peer(merger, 1)->life, .heard_life = merger->life};
     sk_vector_copy(&report.seen, sk_merger_seen(merger));
     sk_vector_raise(&report.seen, sk_merger_self(merger), sk_vector_get(&report.seen, sk_merger_self(merger)) + 5);
     sk_merger_message_write(merger->form, &report, &payload);
-    sk_frame_write(&bytes, &(sk_frame){.kind = SK_FRAME_PROTOCOL, .space = space->id, .payload = sk_buffer_slice(&payload)});
+    sk_frame_write(&bytes,
+                   &(sk_frame){.kind = SK_FRAME_PROTOCOL, .space = space->id, .payload = sk_buffer_slice(&payload)});
     letter l = letter_make(1, 2, sk_buffer_slice(&bytes));
     group_receive(g, &l);
     sk_buffer_deinit(&l.bytes);

@@ -1,6 +1,7 @@
 // Files of every format version, byte for byte: the newest written the same for ever, all of them read back.
 //
-// test/golden/NAME-VERSION.bin are kept in the repository. `build/test-unit-golden write` makes the newest anew: only for a new format version.
+// test/golden/NAME-VERSION.bin are kept in the repository. `build/test-unit-golden write` makes the newest anew: only
+// for a new format version.
 #include "test/unit/wal_model.h"
 #include "store/snapshot.h"
 
@@ -87,9 +88,7 @@ static const struct {
     {1, {.kind = SK_RECORD_ENTRY, .number = 2, .position = 1, .epoch = 3}, "SET a 1"},
     {1, {.kind = SK_RECORD_ENTRY, .number = 3, .position = 2, .epoch = 3}, ""},
     {1, {.kind = SK_RECORD_TRUNCATE, .number = 4, .position = 2}, ""},
-    {4000000000u,
-     {.kind = SK_RECORD_ENTRY, .number = 300, .position = 1ull << 40, .epoch = 70000},
-     "SET b 2"},
+    {4000000000u, {.kind = SK_RECORD_ENTRY, .number = 300, .position = 1ull << 40, .epoch = 70000}, "SET b 2"},
 };
 enum { RECORDS = sizeof records / sizeof *records };
 
@@ -106,8 +105,7 @@ static void on_record(void *context, uint32_t space, const sk_record *record)
     assert_int_equal(space, records[*count].space);
     assert_int_equal(record->protocol, ((replayed *)context)->protocol);
     assert_int_equal(record->kind, want.kind);
-    assert_true(record->number == want.number && record->position == want.position &&
-                record->epoch == want.epoch);
+    assert_true(record->number == want.number && record->position == want.position && record->epoch == want.epoch);
     assert_true(sk_slice_equal(record->payload, sk_slice_text(records[*count].payload)));
     ++*count;
 }

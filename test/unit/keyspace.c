@@ -140,12 +140,36 @@ static void wall_time_only_translates(void **state)
 // Of few keys, so that some become large; other types are there too, and then it is an error.
 static void collection_request(sk_prng *prng, char *out, size_t size)
 {
-    static const char *const formats[] = {"sadd k%u %u x%u", "sadd k%u %u 7 %u", "srem k%u %u x%u", "spop k%u", "hset k%u %u value%u", "hset k%u f%u %u",
-                                          "hdel k%u %u f%u", "hincrby k%u %u %u", "copy k%u k%u", "sadd k%u %u %u", "hset k%u %u %u",
-                                          "zadd k%u %u %u", "zadd k%u %u %u 3 x", "zadd k%u -%u.%u a", "zincrby k%u 3 %u", "zpopmin k%u", "zrem k%u %u %u",
-                                          "zremrangebyrank k%u 0 0", "zunionstore k%u 2 k%u k3", "zrangestore k%u k%u 0 5",
-                                          "rpush k%u %u a %u", "lpush k%u %u a", "rpush k%u a b c d %u", "lpop k%u", "lset k%u 1 %u", "linsert k%u before a %u",
-                                          "lrem k%u 1 a", "ltrim k%u 1 -2", "ltrim k%u 0 2", "lmove k%u k%u left right"};
+    static const char *const formats[] = {"sadd k%u %u x%u",
+                                          "sadd k%u %u 7 %u",
+                                          "srem k%u %u x%u",
+                                          "spop k%u",
+                                          "hset k%u %u value%u",
+                                          "hset k%u f%u %u",
+                                          "hdel k%u %u f%u",
+                                          "hincrby k%u %u %u",
+                                          "copy k%u k%u",
+                                          "sadd k%u %u %u",
+                                          "hset k%u %u %u",
+                                          "zadd k%u %u %u",
+                                          "zadd k%u %u %u 3 x",
+                                          "zadd k%u -%u.%u a",
+                                          "zincrby k%u 3 %u",
+                                          "zpopmin k%u",
+                                          "zrem k%u %u %u",
+                                          "zremrangebyrank k%u 0 0",
+                                          "zunionstore k%u 2 k%u k3",
+                                          "zrangestore k%u k%u 0 5",
+                                          "rpush k%u %u a %u",
+                                          "lpush k%u %u a",
+                                          "rpush k%u a b c d %u",
+                                          "lpop k%u",
+                                          "lset k%u 1 %u",
+                                          "linsert k%u before a %u",
+                                          "lrem k%u 1 a",
+                                          "ltrim k%u 1 -2",
+                                          "ltrim k%u 0 2",
+                                          "lmove k%u k%u left right"};
     unsigned key = (unsigned)sk_prng_below(prng, 40);
     unsigned one = (unsigned)sk_prng_below(prng, 500);
     unsigned other = (unsigned)sk_prng_below(prng, 500);
@@ -163,42 +187,18 @@ static void random_request(sk_prng *prng, char *out, size_t size)
     unsigned other = (unsigned)sk_prng_below(prng, 300);
     unsigned number = (unsigned)sk_prng_below(prng, 5000);
     switch (sk_prng_below(prng, 12)) {
-    case 0:
-        snprintf(out, size, "del k%u", key);
-        break;
-    case 1:
-        snprintf(out, size, "set k%u %u px %u", key, number, number);
-        break;
-    case 2:
-        snprintf(out, size, "append k%u %u", key, number);
-        break;
-    case 3:
-        snprintf(out, size, "incr k%u", key);
-        break;
-    case 4:
-        snprintf(out, size, "rename k%u k%u", key, other);
-        break;
-    case 5:
-        snprintf(out, size, "pexpire k%u %u", key, number);
-        break;
-    case 6:
-        snprintf(out, size, "persist k%u", key);
-        break;
-    case 7:
-        snprintf(out, size, "setrange k%u %u xyz", key, number);
-        break;
-    case 8:
-        snprintf(out, size, "copy k%u k%u replace", key, other);
-        break;
-    case 9:
-        snprintf(out, size, "incrbyfloat k%u %u.%u", key, other, number);
-        break;
-    case 10:
-        snprintf(out, size, number < 5 ? "flushall" : "getdel k%u", key);
-        break;
-    default:
-        snprintf(out, size, "set k%u value-%u", key, number);
-        break;
+    case 0: snprintf(out, size, "del k%u", key); break;
+    case 1: snprintf(out, size, "set k%u %u px %u", key, number, number); break;
+    case 2: snprintf(out, size, "append k%u %u", key, number); break;
+    case 3: snprintf(out, size, "incr k%u", key); break;
+    case 4: snprintf(out, size, "rename k%u k%u", key, other); break;
+    case 5: snprintf(out, size, "pexpire k%u %u", key, number); break;
+    case 6: snprintf(out, size, "persist k%u", key); break;
+    case 7: snprintf(out, size, "setrange k%u %u xyz", key, number); break;
+    case 8: snprintf(out, size, "copy k%u k%u replace", key, other); break;
+    case 9: snprintf(out, size, "incrbyfloat k%u %u.%u", key, other, number); break;
+    case 10: snprintf(out, size, number < 5 ? "flushall" : "getdel k%u", key); break;
+    default: snprintf(out, size, "set k%u value-%u", key, number); break;
     }
 }
 
@@ -232,11 +232,11 @@ static void same_entries_same_state(void **state)
 
 static void digest_sees_every_part(void **state)
 {
-    static const char *const requests[] = {"set a 1",     "set a 2",    "set b 1",    "expire a 10",
-                                           "expire a 11", "append b 0", "rename b c", "del c",
-                                           "del a",       "set a \"\"", "incr n",     "sadd s 1",
-                                           "sadd s 2",    "srem s 1",   "hset h 1 2", "hset h 1 3",
-                                           "hset h 2 3",  "zadd z 1 a", "zadd z 2 a", "zadd z 1 b", "rpush l a b c", "lmove l l left right", "lset l 0 x", "flushall"};
+    static const char *const requests[] = {
+        "set a 1",    "set a 2",    "set b 1",       "expire a 10",          "expire a 11", "append b 0",
+        "rename b c", "del c",      "del a",         "set a \"\"",           "incr n",      "sadd s 1",
+        "sadd s 2",   "srem s 1",   "hset h 1 2",    "hset h 1 3",           "hset h 2 3",  "zadd z 1 a",
+        "zadd z 2 a", "zadd z 1 b", "rpush l a b c", "lmove l l left right", "lset l 0 x",  "flushall"};
     uint64_t seen[32];
     size_t count = 0;
     driver d;
@@ -315,8 +315,7 @@ static void images_restore_to_the_same(void **state)
             sk_keyspace_check(keyspace_of(&other));
             assert_true(digest_of(&other) == digest_of(&d));
             assert_int_equal(other.machine->ops->memory(other.machine), d.machine->ops->memory(d.machine));
-            assert_true(other.machine->ops->next_deadline(other.machine) ==
-                        d.machine->ops->next_deadline(d.machine));
+            assert_true(other.machine->ops->next_deadline(other.machine) == d.machine->ops->next_deadline(d.machine));
             // And it goes on alike.
             other.context = d.context;
             fill(&other, 99, 50);
@@ -589,8 +588,8 @@ static void L06_what_has_expired_is_not_renewed(void **state)
 // A change in place keeps the deadline, a new value does not.
 static void L04_a_change_keeps_the_deadline(void **state)
 {
-    static const char *const changes[] = {"incr k", "decrby k 2", "incrbyfloat k 1.5", "append k 0", "setrange k 0 7",
-                                          "set k 5 keepttl"};
+    static const char *const changes[] = {"incr k",     "decrby k 2",     "incrbyfloat k 1.5",
+                                          "append k 0", "setrange k 0 7", "set k 5 keepttl"};
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         driver d;
         driver_open(&d, no_limits);
@@ -625,9 +624,8 @@ static void E09_a_hostile_pattern_ends(void **state)
 static void strings_refuse_other_types(void **state)
 {
     static const char *const requests[] = {
-        "get x",           "getset x 1",     "getdel x",      "getex x ex 1", "set x 1 get",
-        "set x 1 ifeq a",  "strlen x",       "append x 1",    "incr x",       "decrby x 1",
-        "incrbyfloat x 1", "setrange x 0 a", "getrange x 0 1"};
+        "get x",      "getset x 1", "getdel x",   "getex x ex 1",    "set x 1 get",    "set x 1 ifeq a", "strlen x",
+        "append x 1", "incr x",     "decrby x 1", "incrbyfloat x 1", "setrange x 0 a", "getrange x 0 1"};
     driver d;
     driver_open(&d, no_limits);
     ask(&d, "sadd x 1", ":1\r\n");
@@ -644,7 +642,8 @@ static void strings_refuse_other_types(void **state)
     driver_close(&d);
 }
 
-// Bytes of format 1: what a build of today writes, every later one must read, and the digests of a running cluster must agree.
+// Bytes of format 1: what a build of today writes, every later one must read, and the digests of a running cluster must
+// agree.
 static void golden_format_1(void **state)
 {
     static const uint8_t golden[] = {
@@ -690,7 +689,8 @@ static void malformed_entries_get_an_error(void **state)
         for (size_t k = 0; k < size; k++) bytes[k] = (uint8_t)sk_prng_below(&prng, i % 2 ? 256 : 6);
         sk_buffer_clear(&d.reply);
         d.machine->ops->apply(d.machine, &d.context, sk_slice_make(bytes, size), &d.reply);
-        bool nothing = sk_transaction_read(sk_slice_make(bytes, size), &(sk_transaction){0}) == 0; // no commands at all are well formed
+        // no commands at all are well formed
+        bool nothing = sk_transaction_read(sk_slice_make(bytes, size), &(sk_transaction){0}) == 0;
         assert_true(d.reply.size > 0 && (nothing || d.reply.data[0] == '-'));
     }
     advance(&d, d.context.clock_ms);
@@ -715,9 +715,10 @@ static void malformed_entries_get_an_error(void **state)
 static void golden_format_2(void **state)
 {
     static const uint8_t golden[] = {
-        0x53, 0x4b, 0x4b, 0x45, 0x59, 0x53, 0x00, 0x02, 0xe8, 0x07, 0x03, 0x03, 0x01, 0x00, 0x01, 0x61, 0x01, 0x31, 0x03, 0x94, 0x0a, 0x01, 0x68, 0x00,
-        0x01, 0x05, 0x1f, 0xff, 0x94, 0x7c, 0x66, 0x00, 0x05, 0x76, 0x61, 0x6c, 0x75, 0x65, 0x02, 0x00, 0x01, 0x73, 0x01, 0x02, 0x05, 0x92, 0xca, 0x52,
-        0x37, 0x31, 0x00, 0x00, 0x05, 0xad, 0xe0, 0xd9, 0x91, 0x78, 0x00, 0x00, 0x00, 0x01, 0xbc, 0x94, 0x7a, 0xb8, 0x23, 0x4b, 0x99,
+        0x53, 0x4b, 0x4b, 0x45, 0x59, 0x53, 0x00, 0x02, 0xe8, 0x07, 0x03, 0x03, 0x01, 0x00, 0x01, 0x61, 0x01, 0x31,
+        0x03, 0x94, 0x0a, 0x01, 0x68, 0x00, 0x01, 0x05, 0x1f, 0xff, 0x94, 0x7c, 0x66, 0x00, 0x05, 0x76, 0x61, 0x6c,
+        0x75, 0x65, 0x02, 0x00, 0x01, 0x73, 0x01, 0x02, 0x05, 0x92, 0xca, 0x52, 0x37, 0x31, 0x00, 0x00, 0x05, 0xad,
+        0xe0, 0xd9, 0x91, 0x78, 0x00, 0x00, 0x00, 0x01, 0xbc, 0x94, 0x7a, 0xb8, 0x23, 0x4b, 0x99,
     };
     driver d, other;
     driver_open(&d, no_limits);
@@ -748,12 +749,24 @@ static void small_collections_are_small(void **state)
         const char *format;
         size_t most;
     } kinds[] = {
-        {"set", "sadd key%05d member0001 member0002 member0003 member0004 member0005 member0006 member0007 member0008 member0009 member0010", 420},
-        {"hash", "hset key%05d field1 value00001 field2 value00002 field3 value00003 field4 value00004 field5 value00005 field6 value00006 field7 "
-                 "value00007 field8 value00008 field9 value00009 field0 value00010", 560},
-        {"sorted set", "zadd key%05d 1 member0001 2 member0002 3 member0003 4 member0004 5 member0005 6 member0006 7 member0007 8 member0008 9 member0009 10 "
-                       "member0010", 900},
-        {"list", "rpush key%05d element001 element002 element003 element004 element005 element006 element007 element008 element009 element010", 420},
+        {"set",
+         "sadd key%05d member0001 member0002 member0003 member0004 member0005 member0006 member0007 member0008 "
+         "member0009 member0010",
+         420},
+        {"hash",
+         "hset key%05d field1 value00001 field2 value00002 field3 value00003 field4 value00004 field5 value00005 "
+         "field6 value00006 field7 "
+         "value00007 field8 value00008 field9 value00009 field0 value00010",
+         560},
+        {"sorted set",
+         "zadd key%05d 1 member0001 2 member0002 3 member0003 4 member0004 5 member0005 6 member0006 7 member0007 8 "
+         "member0008 9 member0009 10 "
+         "member0010",
+         900},
+        {"list",
+         "rpush key%05d element001 element002 element003 element004 element005 element006 element007 element008 "
+         "element009 element010",
+         420},
     };
     for (size_t k = 0; k < sizeof kinds / sizeof kinds[0]; k++) {
         driver d;

@@ -28,11 +28,13 @@ static void with(bool ring)
     }
     sk_load_batch_receive(batch, list, PAIRS);
     for (int i = 0; i < PAIRS; i++) assert_int_equal(list[i].result, -EAGAIN);
-    for (int i = 0; i < PAIRS; i++) list[i] = (sk_load_operation){.socket = pairs[i][0], .bytes = text[i], .size = (size_t)i + 1};
+    for (int i = 0; i < PAIRS; i++)
+        list[i] = (sk_load_operation){.socket = pairs[i][0], .bytes = text[i], .size = (size_t)i + 1};
     sk_load_batch_send(batch, list, PAIRS);
     for (int i = 0; i < PAIRS; i++) assert_int_equal(list[i].result, i + 1);
     close(pairs[0][0]);
-    for (int i = 0; i < PAIRS; i++) list[i] = (sk_load_operation){.socket = pairs[i][1], .bytes = got[i], .size = sizeof got[i]};
+    for (int i = 0; i < PAIRS; i++)
+        list[i] = (sk_load_operation){.socket = pairs[i][1], .bytes = got[i], .size = sizeof got[i]};
     sk_load_batch_receive(batch, list, PAIRS);
     for (int i = 0; i < PAIRS; i++) {
         assert_int_equal(list[i].result, i + 1);

@@ -1,5 +1,5 @@
-// Mergeable values: what they show by definition, the laws of merging byte for byte, differences, tombstones, and the lines of the
-// checklist that hold at this level (C01, C02, C04 to C12).
+// Mergeable values: what they show by definition, the laws of merging byte for byte, differences, tombstones, and the
+// lines of the checklist that hold at this level (C01, C02, C04 to C12).
 //
 // SKEIN_LONG=1: a million triples a type.
 #include <setjmp.h>
@@ -57,8 +57,8 @@ static void expect_all(replicas *r, const char *where)
     }
 }
 
-// As the protocol does: a replica settles by what the others report to have seen, and links keep their order, so it has what they had
-// done before they reported.
+// As the protocol does: a replica settles by what the others report to have seen, and links keep their order, so it has
+// what they had done before they reported.
 static void settle_all(replicas *r)
 {
     sk_vector stable = {0};
@@ -83,11 +83,12 @@ static void collect_all(replicas *r)
     }
 }
 
-// Random steps, operations out of order, differences of any size, tombstones forgotten in the middle of it: every replica shows at all
-// times what the definition says of what it has seen. C07: a gap is never applied over.
+// Random steps, operations out of order, differences of any size, tombstones forgotten in the middle of it: every
+// replica shows at all times what the definition says of what it has seen. C07: a gap is never applied over.
 //
-// An operation may carry what its maker had seen (a CLEAR its context, a new tally the reset of the one before) to somebody who has not
-// seen that yet. So replicas are held against the definition in between only where operations come behind their causes.
+// An operation may carry what its maker had seen (a CLEAR its context, a new tally the reset of the one before) to
+// somebody who has not seen that yet. So replicas are held against the definition in between only where operations come
+// behind their causes.
 static void C07_shows_what_was_seen(void **state)
 {
     sk_prng prng;
@@ -107,7 +108,8 @@ static void C07_shows_what_was_seen(void **state)
                 replicas_sync(&r, to, (to + 1) % REPLICAS, 1 + sk_prng_below(&prng, 100), sk_prng_chance(&prng, 1, 4));
             }
             if (settles && sk_prng_chance(&prng, 1, 4)) settle_all(&r);
-            if (settles && sk_prng_chance(&prng, 1, 2)) sk_mergeable_collect(&r.state[sk_prng_below(&prng, REPLICAS)], 2);
+            if (settles && sk_prng_chance(&prng, 1, 2))
+                sk_mergeable_collect(&r.state[sk_prng_below(&prng, REPLICAS)], 2);
             if (causal && sk_prng_chance(&prng, 1, 4)) expect_all(&r, type_names[type]);
         }
         for (int n = 0; n < 2 * REPLICAS; n++) replicas_sync(&r, n % REPLICAS, (n + 1) % REPLICAS, 50, false);

@@ -161,9 +161,9 @@ static void sets_and_maps(void **state)
 
 static void refused_with_a_reason(void **state)
 {
-    static const char *const requests[] = {"setnx a 1",  "append a 1",    "set a 1 nx",    "set a 1 get", "getdel a", "mset a 1 b 2",
-                                           "rename a b", "expire a 1 gt", "spop s",        "hsetnx h f 1", "copy a b", "getex a",
-                                           "setrange a 0 x"};
+    static const char *const requests[] = {"setnx a 1",    "append a 1", "set a 1 nx",    "set a 1 get", "getdel a",
+                                           "mset a 1 b 2", "rename a b", "expire a 1 gt", "spop s",      "hsetnx h f 1",
+                                           "copy a b",     "getex a",    "setrange a 0 x"};
     merge_node n;
     merge_node_open(&n, 1, plain);
     ask(&n, "set a 1", "+OK\r\n");
@@ -220,8 +220,9 @@ static void siblings_show_what_is_hidden(void **state)
     meet(n);
     for (int i = 0; i < 2; i++) {
         ask(&n[i], "get k", "$3\r\ntwo\r\n");
-        ask(&n[i], "siblings k", "*2\r\n*4\r\n$8\r\nregister\r\n$3\r\none\r\n:1700000001000\r\n:1\r\n"
-                                 "*4\r\n$8\r\nregister\r\n$3\r\ntwo\r\n:1700000001001\r\n:2\r\n");
+        ask(&n[i], "siblings k",
+            "*2\r\n*4\r\n$8\r\nregister\r\n$3\r\none\r\n:1700000001000\r\n:1\r\n"
+            "*4\r\n$8\r\nregister\r\n$3\r\ntwo\r\n:1700000001001\r\n:2\r\n");
     }
     ask(&n[0], "set k both", "+OK\r\n");
     meet(n);
@@ -275,7 +276,8 @@ static void C04_ties_are_the_same_everywhere(void **state)
     close_two(n);
 }
 
-// C09: both scripts. Written again after a delete it is there; what was deleted in a map does not come back with a new field.
+// C09: both scripts. Written again after a delete it is there; what was deleted in a map does not come back with a new
+// field.
 static void C09_deleted_and_made_again(void **state)
 {
     merge_node n[2];
@@ -345,8 +347,8 @@ static void decimal_counters_are_exact(void **state)
         int places = (int)sk_prng_below(&prng, 18);
         char digits[24] = "00000000000000000";
         for (int k = 0; k < places; k++) digits[k] = (char)('0' + sk_prng_below(&prng, 10));
-        snprintf(more, sizeof more, "%s%llu.%s", sk_prng_chance(&prng, 1, 2) ? "-" : "", (unsigned long long)sk_prng_below(&prng, 1000),
-                 digits);
+        snprintf(more, sizeof more, "%s%llu.%s", sk_prng_chance(&prng, 1, 2) ? "-" : "",
+                 (unsigned long long)sk_prng_below(&prng, 1000), digits);
         snprintf(request, sizeof request, "hincrbyfloat h f %s", more);
         merge_ask(&n[i % 2], request);
         sk_buffer next = {0};
@@ -453,8 +455,9 @@ static void scans_never_miss(void **state)
 
 static void random_request(sk_prng *prng, char *out, size_t size)
 {
-    static const char *const forms[] = {"set k%d v%d", "incrby c%d %d",   "sadd s%d m%d",    "srem s%d m%d", "hset h%d f%d x",
-                                        "hdel h%d f%d", "hincrby h%d f%d 3", "pexpire k%d %d0000", "del k%d c%d",  "del s%d h%d"};
+    static const char *const forms[] = {"set k%d v%d",    "incrby c%d %d", "sadd s%d m%d",      "srem s%d m%d",
+                                        "hset h%d f%d x", "hdel h%d f%d",  "hincrby h%d f%d 3", "pexpire k%d %d0000",
+                                        "del k%d c%d",    "del s%d h%d"};
     const char *form = forms[sk_prng_below(prng, sizeof forms / sizeof forms[0])];
     snprintf(out, size, form, (int)sk_prng_below(prng, 30), (int)sk_prng_below(prng, 50));
 }
@@ -526,7 +529,8 @@ static void images_are_the_state(void **state)
     image_of(&copy, &prng, &again);
     assert_true(sk_slice_equal(sk_buffer_slice(&image), sk_buffer_slice(&again)));
     ask(&copy, "set more 1", "+OK\r\n");
-    // Cut off, or one bit wrong: refused, or (a bit of what a context has seen, which nothing seals) whole; the state stays.
+    // Cut off, or one bit wrong: refused, or (a bit of what a context has seen, which nothing seals) whole; the state
+    // stays.
     uint64_t before = digest_of(&copy);
     assert_int_equal(restore_from(&copy, &prng, sk_slice_make(image.data, image.size - 1)), SK_ECORRUPT);
     assert_int_equal(restore_from(&copy, &prng, sk_slice_make(image.data, image.size / 2)), SK_ECORRUPT);
@@ -556,7 +560,8 @@ static void settle_all(merge_node *node)
     }
 }
 
-// Node 2 writes before the deadline and is heard of behind the clearing: nothing comes back, and in the end nothing is left.
+// Node 2 writes before the deadline and is heard of behind the clearing: nothing comes back, and in the end nothing is
+// left.
 static void O09_what_comes_behind_its_deadline_is_due(void **state)
 {
     merge_node n[2];
@@ -612,7 +617,8 @@ static void O09_what_begins_behind_a_deadline_stays(void **state)
     close_two(n);
 }
 
-// Node 1 knows that both have seen the clearing, and has forgotten the key; node 2 keeps its deadline still. That does not end what node 1 begins.
+// Node 1 knows that both have seen the clearing, and has forgotten the key; node 2 keeps its deadline still. That does
+// not end what node 1 begins.
 static void O09_a_deadline_that_others_keep_ends_nothing_new(void **state)
 {
     const char *const made[] = {"incr c", "sadd c a", "hset c f v"};
@@ -642,7 +648,8 @@ static void O09_the_last_word_on_a_deadline_counts(void **state)
 {
     merge_node n[2];
     open_two(n, plain);
-    const char *const made[] = {"set a old ex 1000", "set b old ex 1000", "set c old ex 1000", "sadd d x", "expire d 1000"};
+    const char *const made[] = {"set a old ex 1000", "set b old ex 1000", "set c old ex 1000", "sadd d x",
+                                "expire d 1000"};
     for (size_t k = 0; k < 5; k++) merge_ask(&n[0], made[k]);
     meet(n);
     const char *const earlier[] = {"expire a 8", "expire b 8", "expire c 8", "expire d 8"};
@@ -684,13 +691,15 @@ static void C03_a_deadline_counts_behind_stamps_of_the_future(void **state)
     close_two(n);
 }
 
-// C07: a walk over everything is half merged: what it brought leaves out what its sender's base says, and that base is ours only when the walk is
-// over. What is removed meanwhile is gone all the same (seed 379 of the simulator, where a key that was due was cleared again and again).
+// C07: a walk over everything is half merged: what it brought leaves out what its sender's base says, and that base is
+// ours only when the walk is over. What is removed meanwhile is gone all the same (seed 379 of the simulator, where a
+// key that was due was cleared again and again).
 static void C07_removed_in_the_middle_of_a_walk(void **state)
 {
     merge_node n[2];
     open_two(n, (sk_mergespace_options){0});
-    const char *const made[] = {"set k v", "set due v px 10", "sadd s x y", "hset h f v", "incrby c 5", "hincrby h n 3"};
+    const char *const made[] = {"set k v",    "set due v px 10", "sadd s x y",
+                                "hset h f v", "incrby c 5",      "hincrby h n 3"};
     for (size_t i = 0; i < sizeof made / sizeof made[0]; i++) merge_ask(&n[0], made[i]);
     const sk_mergeable_ops *ops = n[0].machine->mergeable;
     ops->settle(n[0].machine, ops->seen(n[0].machine));

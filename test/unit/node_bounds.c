@@ -1,4 +1,5 @@
-// What one client, or all together, can make a node do: in the log, in time, in memory. Each test is named after its line of the pitfalls.
+// What one client, or all together, can make a node do: in the log, in time, in memory. Each test is named after its
+// line of the pitfalls.
 #include "test/support/group.h"
 
 enum { SIZE = 100 * 1000 };
@@ -66,10 +67,13 @@ static void O10_a_read_has_its_place_among_writes(void **state)
     for (sk_node_id id = 1; id <= 2; id++) {
         connection c;
         group_connect(&g, id, &c);
-        group_send(&g, id, &c, "SET x 1\r\nGET x\r\nSET x 2\r\nGET x\r\nGET x\r\nAPPEND x 3\r\nMGET x x\r\nDEL x\r\nGET x");
+        group_send(&g, id, &c,
+                   "SET x 1\r\nGET x\r\nSET x 2\r\nGET x\r\nGET x\r\nAPPEND x 3\r\nMGET x x\r\nDEL x\r\nGET x");
         until_idle(&g, id, &c);
         sk_buffer_append_byte(&c.output, 0);
-        assert_string_equal((const char *)c.output.data, "+OK\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n$1\r\n2\r\n:2\r\n*2\r\n$2\r\n23\r\n$2\r\n23\r\n:1\r\n$-1\r\n");
+        assert_string_equal(
+            (const char *)c.output.data,
+            "+OK\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n$1\r\n2\r\n:2\r\n*2\r\n$2\r\n23\r\n$2\r\n23\r\n:1\r\n$-1\r\n");
         group_disconnect(&g, id, &c);
     }
     group_close(&g);
@@ -192,7 +196,8 @@ static void O11_much_is_listed_in_slices(void **state)
     }
     settle(&w, &c);
     static const char *const requests[] = {"HGETALL s:h", "HKEYS s:h", "HVALS s:h", "SMEMBERS s:s"};
-    static const size_t entries[] = {2 * FIELDS, FIELDS - 1, FIELDS - 1, FIELDS}; // a field goes while the first is under way
+    // a field goes while the first is under way
+    static const size_t entries[] = {2 * FIELDS, FIELDS - 1, FIELDS - 1, FIELDS};
     for (size_t i = 0; i < 4; i++) {
         sk_buffer_clear(&c.output);
         sk_buffer_printf(&c.input, "PING\r\n%s\r\nHLEN s:h\r\nPING\r\n", requests[i]);
@@ -237,7 +242,8 @@ static void O11_what_is_ordered_is_applied_in_measure(void **state)
     for (int i = 0; i < COPIES; i++) sk_buffer_append_text(&c.input, "COPY v w REPLACE\r\n");
     sk_buffer_append_text(&c.input, "INCR n\r\nGET n\r\n");
     uint64_t greatest = 0, waited = 0;
-    for (int turns = 0; turns < 1000 && (c.input.size || !sk_client_idle(c.client) || group_facts(&g, 3).keys < 3); turns++) {
+    for (int turns = 0; turns < 1000 && (c.input.size || !sk_client_idle(c.client) || group_facts(&g, 3).keys < 3);
+         turns++) {
         uint64_t before[4];
         for (sk_node_id id = 1; id <= 3; id++) before[id] = sk_node_work(g.nodes[id].w.node);
         if (turns == 0 || c.resumed) feed(&g.nodes[1].w, &c);

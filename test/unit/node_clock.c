@@ -50,7 +50,8 @@ static void start_all(group *g)
 
 static void near(int64_t found, int64_t wanted, int64_t apart)
 {
-    if (found < wanted - apart || found > wanted + apart) fail_msg("%lld instead of %lld", (long long)found, (long long)wanted);
+    if (found < wanted - apart || found > wanted + apart)
+        fail_msg("%lld instead of %lld", (long long)found, (long long)wanted);
 }
 
 // Nobody writes; every four seconds whoever leads ends, and starts again.
@@ -102,8 +103,9 @@ static enum post post_without_clocks(group *g, const letter *l)
     return cut || (l->frame.kind == SK_FRAME_CLOCK && l->frame.space == SK_SPACE_DEFAULT) ? POST_LOSE : POST_DELIVER;
 }
 
-// Clocks may differ by a tenth, and nobody tells of his for a minute: whoever follows counts less than the leader. When he leads, his count is right,
-// by which keys are written from then on: the greater one of who led before must not end them.
+// Clocks may differ by a tenth, and nobody tells of his for a minute: whoever follows counts less than the leader. When
+// he leads, his count is right, by which keys are written from then on: the greater one of who led before must not end
+// them.
 static void O06_a_later_leader_is_right(void **state)
 {
     group g;
@@ -150,7 +152,8 @@ static void O07_an_outage_of_all_nodes_counts(void **state)
     group_close(&g);
 }
 
-// Who leads has a clock that is ten years ahead, before the outage, after it, or both: the two others say what time it is.
+// Who leads has a clock that is ten years ahead, before the outage, after it, or both: the two others say what time it
+// is.
 static void O07_one_wrong_clock_ends_nothing(void **state)
 {
     for (int when = 1; when <= 3; when++) {
@@ -171,8 +174,8 @@ static void O07_one_wrong_clock_ends_nothing(void **state)
     }
 }
 
-// Machines without a clock of their own begin in 1970, or where they ended, and are set right some time later. What was written meanwhile must not
-// age by that: so the outage is lost.
+// Machines without a clock of their own begin in 1970, or where they ended, and are set right some time later. What was
+// written meanwhile must not age by that: so the outage is lost.
 static void O07_clocks_that_are_set_late_end_nothing_early(void **state)
 {
     for (int begin = 0; begin < 2; begin++) {
@@ -193,8 +196,9 @@ static void O07_clocks_that_are_set_late_end_nothing_early(void **state)
     }
 }
 
-// After an outage two nodes come back that contradict each other: nobody knows how long it was. What is written then must not age by it later, when the
-// clocks are right and the power fails for a moment more. Nor where only a follower is left that heard the count and not what was written.
+// After an outage two nodes come back that contradict each other: nobody knows how long it was. What is written then
+// must not age by it later, when the clocks are right and the power fails for a moment more. Nor where only a follower
+// is left that heard the count and not what was written.
 static void O07_an_outage_that_nobody_could_measure(void **state)
 {
     for (int entry_lost = 0; entry_lost < 2; entry_lost++) {
@@ -269,7 +273,8 @@ static void all_there(group *g)
 // The clock of one node jumps while it runs, or is wrong when it starts; and is set right again. No date ends the node.
 static void O08_one_wrong_clock_clears_nothing(void **state)
 {
-    static const int64_t errors_ms[] = {10 * 31557600000, 80 * 31557600000, 140 * 31557600000, -1700000000000, 7200 * 1000};
+    static const int64_t errors_ms[] = {10 * 31557600000, 80 * 31557600000, 140 * 31557600000, -1700000000000,
+                                        7200 * 1000};
     for (size_t i = 0; i < 2 * sizeof errors_ms / sizeof *errors_ms; i++) {
         group g;
         open_mergeable(&g, i % 2 ? "causal" : "crdt");
@@ -309,7 +314,8 @@ static void O08_a_clock_that_is_behind_keeps_nothing(void **state)
     group_close(&g);
 }
 
-// A node that was started alone cannot ask what time it is. What it gave deadlines itself does not pile up there; what others did is theirs.
+// A node that was started alone cannot ask what time it is. What it gave deadlines itself does not pile up there; what
+// others did is theirs.
 static void O08_a_node_alone_clears_its_own(void **state)
 {
     group g;

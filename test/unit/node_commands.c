@@ -13,15 +13,15 @@
 
 #define EXPECT(line, reply)  assert_string_equal(ask(&w, &c, line), reply)
 #define CONTAINS(line, part) assert_non_null(strstr(ask(&w, &c, line), part))
-#define SETUP                                                                                                \
-    sk_node_config settings;                                                                                 \
-    world w;                                                                                                 \
-    connection c;                                                                                            \
-    world_prepare(&settings);                                                                                \
-    world_open(&w, &settings);                                                                               \
+#define SETUP                  \
+    sk_node_config settings;   \
+    world w;                   \
+    connection c;              \
+    world_prepare(&settings);  \
+    world_open(&w, &settings); \
     connect_client(&w, &c, "10.0.0.9:50000")
-#define DONE                                                                                                 \
-    disconnect(&w, &c);                                                                                      \
+#define DONE            \
+    disconnect(&w, &c); \
     world_close(&w)
 
 // The value behind a name in a map (or in a flat array of names and values).
@@ -84,8 +84,7 @@ static void every_command_is_documented(void **state)
         char shown[80] = "| `";
         size_t size = strlen(shown);
         for (; *row; row++)
-            shown[size++] =
-                *row == '|' ? ' ' : (char)(*row >= 'a' && *row <= 'z' ? *row - ('a' - 'A') : *row);
+            shown[size++] = *row == '|' ? ' ' : (char)(*row >= 'a' && *row <= 'z' ? *row - ('a' - 'A') : *row);
         shown[size] = 0; // a container is there with its subcommands
         if (!strstr(page, shown)) fail_msg("%s is not in docs/commands.md: run script/commands", shown + 3);
     }
@@ -93,9 +92,9 @@ static void every_command_is_documented(void **state)
 
 // ---- Connection ----
 
-#define HELLO_FIELDS                                                                                         \
-    "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:%d\r\n$2\r\nid\r\n:"     \
-    "1\r\n"                                                                                                  \
+#define HELLO_FIELDS                                                                                     \
+    "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:%d\r\n$2\r\nid\r\n:" \
+    "1\r\n"                                                                                              \
     "$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n"
 
 static void hello(void **state)
@@ -110,10 +109,8 @@ static void hello(void **state)
     // What fails changes nothing.
     EXPECT("HELLO 4", "-NOPROTO unsupported protocol version\r\n");
     EXPECT("HELLO two", "-ERR Protocol version is not an integer or out of range\r\n");
-    EXPECT("HELLO 2 AUTH nobody x SETNAME other",
-           "-WRONGPASS invalid username-password pair or user is disabled.\r\n");
-    EXPECT("HELLO 2 SETNAME \"a b\"",
-           "-ERR Client names cannot contain spaces, newlines or special characters.\r\n");
+    EXPECT("HELLO 2 AUTH nobody x SETNAME other", "-WRONGPASS invalid username-password pair or user is disabled.\r\n");
+    EXPECT("HELLO 2 SETNAME \"a b\"", "-ERR Client names cannot contain spaces, newlines or special characters.\r\n");
     EXPECT("HELLO 2 SETNAME", "-ERR Syntax error in HELLO option 'SETNAME'\r\n");
     EXPECT("HELLO 2 AUTH default", "-ERR Syntax error in HELLO option 'AUTH'\r\n");
     EXPECT("CLIENT GETNAME", "$6\r\nworker\r\n");
@@ -127,9 +124,8 @@ static void hello(void **state)
 static void auth_without_password(void **state)
 {
     SETUP;
-    EXPECT("AUTH x",
-           "-ERR AUTH <password> called without any password configured for the default user. Are you sure "
-           "your configuration is correct?\r\n");
+    EXPECT("AUTH x", "-ERR AUTH <password> called without any password configured for the default user. Are you sure "
+                     "your configuration is correct?\r\n");
     EXPECT("AUTH default x", "+OK\r\n");
     EXPECT("AUTH other x", "-WRONGPASS invalid username-password pair or user is disabled.\r\n");
     EXPECT("AUTH a b c", "-ERR syntax error\r\n");
@@ -170,8 +166,7 @@ static void ping_echo_quit(void **state)
 static void E12_hello_within_a_pipeline(void **state)
 {
     SETUP;
-    const char *replies =
-        ask(&w, &c, "SET k v\r\nGET nosuch\r\nHELLO 3\r\nGET nosuch\r\nDEL k\r\nHELLO 2\r\nGET k");
+    const char *replies = ask(&w, &c, "SET k v\r\nGET nosuch\r\nHELLO 3\r\nGET nosuch\r\nDEL k\r\nHELLO 2\r\nGET k");
     assert_int_equal(strncmp(replies, "+OK\r\n$-1\r\n%9\r\n", 14), 0);
     assert_non_null(strstr(replies, "\r\n_\r\n:1\r\n*18\r\n"));
     assert_string_equal(replies + strlen(replies) - 5, "$-1\r\n");
@@ -205,8 +200,7 @@ static void client_attributes(void **state)
     SETUP;
     EXPECT("CLIENT ID", ":1\r\n");
     EXPECT("CLIENT SETINFO lib-name redis-py(x_v1)", "+OK\r\n");
-    EXPECT("CLIENT SETINFO lib-ver \"1 2\"",
-           "-ERR lib-ver cannot contain spaces, newlines or special characters.\r\n");
+    EXPECT("CLIENT SETINFO lib-ver \"1 2\"", "-ERR lib-ver cannot contain spaces, newlines or special characters.\r\n");
     EXPECT("CLIENT SETINFO lib-foo x", "-ERR Unrecognized option 'lib-foo'\r\n");
     EXPECT("CLIENT SETNAME", "-ERR wrong number of arguments for 'client|setname' command\r\n");
     EXPECT("CLIENT SETNAME 0123456789012345678901234567890123456789012345678901234567890123",
@@ -261,8 +255,7 @@ static void E10_kill_while_under_way(void **state)
     for (int round = 0; round < 2; round++) {
         connection other;
         connect_client(&w, &other, "10.0.0.8:40000");
-        sk_buffer_append_text(&other.input,
-                              round ? "WAIT 5 0\r\nPING\r\n" : "SET k v\r\nSET k w\r\nGET k\r\n");
+        sk_buffer_append_text(&other.input, round ? "WAIT 5 0\r\nPING\r\n" : "SET k v\r\nSET k w\r\nGET k\r\n");
         feed(&w, &other);
         CONTAINS("CLIENT KILL ADDR 10.0.0.8:40000", ":1\r\n");
         for (int i = 0; i < 3000 && other.client; i++) turn(&w, SK_MS);
@@ -296,8 +289,7 @@ static void a_refused_multi_does_nothing(void **state)
 static void reply_modes(void **state)
 {
     SETUP;
-    EXPECT("CLIENT REPLY OFF\r\nPING\r\nSET k v\r\nGET k\r\nNOSUCH\r\nCLIENT REPLY SKIP\r\nCLIENT REPLY ON",
-           "+OK\r\n");
+    EXPECT("CLIENT REPLY OFF\r\nPING\r\nSET k v\r\nGET k\r\nNOSUCH\r\nCLIENT REPLY SKIP\r\nCLIENT REPLY ON", "+OK\r\n");
     EXPECT("PING a\r\nCLIENT REPLY SKIP\r\nPING b\r\nPING c", "$1\r\na\r\n$1\r\nc\r\n");
     EXPECT("CLIENT REPLY SKIP\r\nSET k w\r\nGET k", "$1\r\nw\r\n");
     EXPECT("CLIENT REPLY maybe", "-ERR syntax error\r\n");
@@ -321,7 +313,8 @@ static void unblock(void **state)
         EXPECT(round ? "CLIENT UNBLOCK 2 ERROR" : "CLIENT UNBLOCK 2", ":1\r\n");
         settle(&w, &other);
         sk_buffer_append_byte(&other.output, 0);
-        assert_string_equal((char *)other.output.data, round ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n+PONG\r\n" : ":0\r\n+PONG\r\n");
+        assert_string_equal((char *)other.output.data,
+                            round ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n+PONG\r\n" : ":0\r\n+PONG\r\n");
     }
     EXPECT("CLIENT UNBLOCK 99 TIMEOUT", ":0\r\n");
     EXPECT("CLIENT UNBLOCK 2 x", "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR\r\n");
@@ -369,13 +362,12 @@ static void names_cannot_split_a_reply(void **state)
 static void command_shapes(void **state)
 {
     SETUP;
-    EXPECT(
-        "COMMAND INFO get nosuch",
-        "*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n"
-        "*3\r\n+@string\r\n+@read\r\n+@fast\r\n*0\r\n*1\r\n*6\r\n$5\r\nflags\r\n*2\r\n+RO\r\n+access\r\n"
-        "$12\r\nbegin_search\r\n*4\r\n$4\r\ntype\r\n$5\r\nindex\r\n$4\r\nspec\r\n*2\r\n$5\r\nindex\r\n:1\r\n"
-        "$9\r\nfind_keys\r\n*4\r\n$4\r\ntype\r\n$5\r\nrange\r\n$4\r\nspec\r\n*6\r\n$7\r\nlastkey\r\n:0\r\n"
-        "$7\r\nkeystep\r\n:1\r\n$5\r\nlimit\r\n:0\r\n*0\r\n$-1\r\n");
+    EXPECT("COMMAND INFO get nosuch",
+           "*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n"
+           "*3\r\n+@string\r\n+@read\r\n+@fast\r\n*0\r\n*1\r\n*6\r\n$5\r\nflags\r\n*2\r\n+RO\r\n+access\r\n"
+           "$12\r\nbegin_search\r\n*4\r\n$4\r\ntype\r\n$5\r\nindex\r\n$4\r\nspec\r\n*2\r\n$5\r\nindex\r\n:1\r\n"
+           "$9\r\nfind_keys\r\n*4\r\n$4\r\ntype\r\n$5\r\nrange\r\n$4\r\nspec\r\n*6\r\n$7\r\nlastkey\r\n:0\r\n"
+           "$7\r\nkeystep\r\n:1\r\n$5\r\nlimit\r\n:0\r\n*0\r\n$-1\r\n");
     EXPECT("COMMAND INFO client|setname", "*1\r\n*10\r\n$14\r\nclient|setname\r\n:3\r\n*3\r\n+noscript\r\n+"
                                           "loading\r\n+stale\r\n:0\r\n:0\r\n:0\r\n"
                                           "*2\r\n+@connection\r\n+@slow\r\n*0\r\n*0\r\n*0\r\n");
@@ -392,8 +384,7 @@ static void command_shapes(void **state)
     EXPECT("COMMAND GETKEYS nosuch x", "-ERR Invalid command specified\r\n");
     EXPECT("COMMAND GETKEYS get", "-ERR Invalid number of arguments specified for command\r\n");
     EXPECT("COMMAND GETKEYS", "-ERR wrong number of arguments for 'command|getkeys' command\r\n");
-    EXPECT("COMMAND LIST FILTERBY PATTERN CLIENT|SET*",
-           "*2\r\n$14\r\nclient|setinfo\r\n$14\r\nclient|setname\r\n");
+    EXPECT("COMMAND LIST FILTERBY PATTERN CLIENT|SET*", "*2\r\n$14\r\nclient|setinfo\r\n$14\r\nclient|setname\r\n");
     EXPECT("COMMAND LIST FILTERBY MODULE x", "*0\r\n");
     EXPECT("COMMAND LIST FILTERBY x", "-ERR syntax error\r\n");
     EXPECT("COMMAND FOO", "-ERR unknown subcommand 'FOO'. Try COMMAND HELP.\r\n");
@@ -423,15 +414,15 @@ static void config(void **state)
                               "$17\r\nmaxmemory-clients\r\n$10\r\n1073741824\r\n"
                               "$16\r\nmaxmemory-policy\r\n$10\r\nnoeviction\r\n"
                               "$17\r\nmaxmemory-samples\r\n$1\r\n5\r\n");
-    EXPECT("CONFIG GET databases port port",
-           "*4\r\n$9\r\ndatabases\r\n$1\r\n2\r\n$4\r\nport\r\n$4\r\n7379\r\n");
+    EXPECT("CONFIG GET databases port port", "*4\r\n$9\r\ndatabases\r\n$1\r\n2\r\n$4\r\nport\r\n$4\r\n7379\r\n");
     EXPECT("CONFIG GET bind", "*2\r\n$4\r\nbind\r\n$8\r\n10.0.0.1\r\n");
     EXPECT("CONFIG GET", "-ERR wrong number of arguments for 'config|get' command\r\n");
     EXPECT("SET a 1", "+OK\r\n");
     EXPECT("CONFIG SET maxmemory 64mb", "+OK\r\n");
     EXPECT("CONFIG GET maxmemory", "*2\r\n$9\r\nmaxmemory\r\n$8\r\n67108864\r\n");
     EXPECT("CONFIG SET save \"\" appendonly yes port 7379", "+OK\r\n"); // as it is
-    CONTAINS("CONFIG SET appendonly no", "(possibly related to argument 'appendonly') - it has no other value here\r\n");
+    CONTAINS("CONFIG SET appendonly no",
+             "(possibly related to argument 'appendonly') - it has no other value here\r\n");
     CONTAINS("CONFIG SET port 1", "(possibly related to argument 'port') - this node reads it once, at start\r\n");
     CONTAINS("CONFIG SET daemonize no", "(possibly related to argument 'daemonize') - can't set immutable config\r\n");
     CONTAINS("CONFIG SET save \"\" save \"\"", "(possibly related to argument 'save') - duplicate parameter\r\n");
@@ -456,12 +447,14 @@ static void server(void **state)
     EXPECT("CLIENT SETNAME me\r\nPING\r\nWAIT 1 50", "+OK\r\n+PONG\r\n:0\r\n");
     EXPECT("CONFIG SET slowlog-log-slower-than 1", "+OK\r\n");
     // What WAIT waited for by its own wish is not counted.
-    EXPECT("SLOWLOG GET 1", "*1\r\n*6\r\n:3\r\n:1700000000\r\n:0\r\n*1\r\n$4\r\nwait\r\n$14\r\n10.0.0.9:50000\r\n$2\r\nme\r\n");
+    EXPECT("SLOWLOG GET 1",
+           "*1\r\n*6\r\n:3\r\n:1700000000\r\n:0\r\n*1\r\n$4\r\nwait\r\n$14\r\n10.0.0.9:50000\r\n$2\r\nme\r\n");
     EXPECT("SLOWLOG LEN", ":2\r\n");
     EXPECT("SLOWLOG RESET", "+OK\r\n");
     EXPECT("SLOWLOG LEN", ":0\r\n");
     EXPECT("SLOWLOG GET x", "-ERR count should be greater than or equal to -1\r\n");
-    EXPECT("LATENCY HISTOGRAM ping NOSUCH", "*2\r\n$4\r\nping\r\n*4\r\n$5\r\ncalls\r\n:1\r\n$14\r\nhistogram_usec\r\n*2\r\n:0\r\n:1\r\n");
+    EXPECT("LATENCY HISTOGRAM ping NOSUCH",
+           "*2\r\n$4\r\nping\r\n*4\r\n$5\r\ncalls\r\n:1\r\n$14\r\nhistogram_usec\r\n*2\r\n:0\r\n:1\r\n");
     CONTAINS("LATENCY HISTOGRAM slowlog", "*6\r\n$11\r\nslowlog|get\r\n*4\r\n$5\r\ncalls\r\n:");
     EXPECT("LATENCY LATEST", "*0\r\n");
     EXPECT("LATENCY RESET", ":0\r\n");
@@ -562,7 +555,8 @@ static void statistics(void **state)
     assert_non_null(strstr(text, ",rejected_calls=0,failed_calls=2\r\n"));
     assert_non_null(strstr(text, "\ncmdstat_set:calls=2,usec="));
     assert_null(strstr(text, "cmdstat_set:calls=2,usec=0,"));
-    assert_non_null(strstr(text, "\ncmdstat_client|setname:calls=1,usec=0,usec_per_call=0.00,rejected_calls=1,failed_calls=0\r\n"));
+    assert_non_null(
+        strstr(text, "\ncmdstat_client|setname:calls=1,usec=0,usec_per_call=0.00,rejected_calls=1,failed_calls=0\r\n"));
     assert_null(strstr(text, "nosuch"));
     free(text);
     EXPECT("INFO errorstats", "$64\r\n# Errorstats\r\nerrorstat_ERR:count=6\r\nerrorstat_NOPROTO:count=1\r\n\r\n");
@@ -595,9 +589,8 @@ static void node_list_and_status(void **state)
 {
     SETUP;
     EXPECT("SET a 1", "+OK\r\n");
-    EXPECT("NODE LIST",
-           "*1\r\n*10\r\n$2\r\nid\r\n:1\r\n$12\r\npeer_address\r\n$13\r\n10.0.0.1:7380\r\n"
-           "$14\r\nclient_address\r\n$13\r\n10.0.0.1:7379\r\n$6\r\nlinked\r\n:1\r\n$4\r\nself\r\n:1\r\n");
+    EXPECT("NODE LIST", "*1\r\n*10\r\n$2\r\nid\r\n:1\r\n$12\r\npeer_address\r\n$13\r\n10.0.0.1:7380\r\n"
+                        "$14\r\nclient_address\r\n$13\r\n10.0.0.1:7379\r\n$6\r\nlinked\r\n:1\r\n$4\r\nself\r\n:1\r\n");
     for (int resp = 2; resp <= 3; resp++) {
         ask(&w, &c, resp == 2 ? "HELLO 2" : "HELLO 3");
         sk_resp_value status = ask_value(&w, &c, "NODE STATUS");

@@ -1,5 +1,5 @@
-// Whole nodes against the lines of the pitfalls (section C) that are the node's: what leaves when, retries, forwarding, snapshots on
-// their way, who may be a peer. Each test is named after its line.
+// Whole nodes against the lines of the pitfalls (section C) that are the node's: what leaves when, retries, forwarding,
+// snapshots on their way, who may be a peer. Each test is named after its line.
 #include "store/snapshot_format.h"
 #include "test/support/group.h"
 
@@ -94,7 +94,8 @@ static void D06_who_lost_a_part_of_its_log_has_no_vote(void **state)
     group_close(&g);
 }
 
-// The mark of damage cannot be taken away at first. A power cut later node 2 is not asked to stand aside again (seed 21374 of causal).
+// The mark of damage cannot be taken away at first. A power cut later node 2 is not asked to stand aside again (seed
+// 21374 of causal).
 static void D06_a_mark_that_stays_is_taken_away_later(void **state)
 {
     group g;
@@ -167,8 +168,8 @@ static void R18_an_older_life_is_no_peer(void **state)
     group_close(&g);
 }
 
-// Node 2 runs, and is put back to how it was before that start. It numbers its requests from 1 in both lives: what the second asks
-// for is not taken for what the first has asked.
+// Node 2 runs, and is put back to how it was before that start. It numbers its requests from 1 in both lives: what the
+// second asks for is not taken for what the first has asked.
 static void R18_a_copy_of_one_start_ago_is_another_life(void **state)
 {
     group g;
@@ -183,7 +184,8 @@ static void R18_a_copy_of_one_start_ago_is_another_life(void **state)
     sk_prng_init(&prng, 7);
     sim_disk *copy = sim_disk_crash_image(g.nodes[2].w.disk, prng);
     for (uint64_t life = 1; life <= 3; life++) {
-        // Each start has entropy of its own. Some numbers are lower than one that has been seen: those lives are refused.
+        // Each start has entropy of its own. Some numbers are lower than one that has been seen: those lives are
+        // refused.
         g.nodes[2].config.seed = life * 100;
         group_start(&g, 2);
         group_connect(&g, 2, &c);
@@ -200,8 +202,8 @@ static void R18_a_copy_of_one_start_ago_is_another_life(void **state)
     group_unlink(&g, 1, 2);
     group_node *n = &g.nodes[2];
     char problem[256];
-    assert_int_equal(sk_node_open(&n->w.node, &n->config, &n->identity, &n->w.host, sim_disk_face(n->w.disk), &n->w.sink,
-                                  g.now, problem, sizeof problem),
+    assert_int_equal(sk_node_open(&n->w.node, &n->config, &n->identity, &n->w.host, sim_disk_face(n->w.disk),
+                                  &n->w.sink, g.now, problem, sizeof problem),
                      0);
     sk_node_hello(n->w.node, &hello);
     assert_int_equal(sk_node_peer_judge(g.nodes[1].w.node, &hello, why, sizeof why), SK_EPROTOCOL);
@@ -327,7 +329,8 @@ static enum post node_2_hears_answers_only(group *g, const letter *l)
     return l->to == 2 && of_default(l, SK_FRAME_PROTOCOL) ? POST_LOSE : POST_DELIVER;
 }
 
-// The leader executes what node 2 asked for in its earlier life, and has by then a request of the new one with the same number.
+// The leader executes what node 2 asked for in its earlier life, and has by then a request of the new one with the same
+// number.
 static void R29_an_earlier_life_is_not_answered(void **state)
 {
     group g;
@@ -399,7 +402,8 @@ static void R29_nothing_is_forwarded_twice(void **state)
     group_close(&g);
 }
 
-// Its seat was another directory's for a while: what it had sent before comes late, and bears the number of its first request since.
+// Its seat was another directory's for a while: what it had sent before comes late, and bears the number of its first
+// request since.
 static void R29_a_request_of_an_earlier_life_is_not_ordered(void **state)
 {
     group g;

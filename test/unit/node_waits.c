@@ -126,7 +126,8 @@ static size_t written_batches(const world *w)
     return (size_t)sk_wal_stats_of(w->node->wal).batches;
 }
 
-// commit-delay: a write waits for others as long as that and no longer, nobody is answered before the disk has it, and the disk is asked once.
+// commit-delay: a write waits for others as long as that and no longer, nobody is answered before the disk has it, and
+// the disk is asked once.
 static void writes_wait_for_each_other(void **state)
 {
     sk_node_config config;
@@ -170,8 +171,8 @@ static void run_by_disk(world *w, sk_ns length)
     }
 }
 
-// More is asked than the replica takes at a time: the rest goes on as soon as there is room, not when a timer says so (seeds 1014947 and
-// 1023524 of crdt: a node with little room and late timers answered UNKNOWN beside an idle disk).
+// More is asked than the replica takes at a time: the rest goes on as soon as there is room, not when a timer says so
+// (seeds 1014947 and 1023524 of crdt: a node with little room and late timers answered UNKNOWN beside an idle disk).
 static void what_found_no_room_follows_the_next_answer(void **state)
 {
     sk_node_config config;

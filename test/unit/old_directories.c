@@ -1,7 +1,9 @@
-// Directories of earlier format versions, as their programs left them: everything in them is there, also when the list of spaces is lost.
+// Directories of earlier format versions, as their programs left them: everything in them is there, also when the list
+// of spaces is lost.
 //
-// test/golden/directory-VERSION-*: one node's files, segments without the zeros at their ends. A raft, a crdt and a causal space, and the default one, each
-// with keys 0, 1, ... that hold their own number; all in the log, or most in snapshots.
+// test/golden/directory-VERSION-*: one node's files, segments without the zeros at their ends. A raft, a crdt and a
+// causal space, and the default one, each with keys 0, 1, ... that hold their own number; all in the log, or most in
+// snapshots.
 #include <dirent.h>
 #include <stdlib.h>
 
@@ -46,7 +48,8 @@ static void node_open(world *w, const sk_node_config *config)
     sk_identity identity;
     char problem[256];
     assert_int_equal(sk_identity_load(sim_disk_face(w->disk), &identity), 0);
-    assert_int_equal(sk_node_open(&w->node, config, &identity, &w->host, sim_disk_face(w->disk), &w->sink, w->now, problem, sizeof problem),
+    assert_int_equal(sk_node_open(&w->node, config, &identity, &w->host, sim_disk_face(w->disk), &w->sink, w->now,
+                                  problem, sizeof problem),
                      0);
 }
 

@@ -121,13 +121,13 @@ static void run_loop(world *w, uv_run_mode mode)
     sk_streams_send(&w->streams);
 }
 
-#define RUN_UNTIL(w, condition)                                                                              \
-    do {                                                                                                     \
-        (w)->expired = false;                                                                                \
-        uv_timer_start(&(w)->guard, on_guard, LIMIT_MS, 0);                                                  \
-        while (!(condition) && !(w)->expired) run_loop(w, UV_RUN_ONCE);                                      \
-        uv_timer_stop(&(w)->guard);                                                                          \
-        if (!(condition)) fail_msg("waited in vain for: %s", #condition);                                    \
+#define RUN_UNTIL(w, condition)                                           \
+    do {                                                                  \
+        (w)->expired = false;                                             \
+        uv_timer_start(&(w)->guard, on_guard, LIMIT_MS, 0);               \
+        while (!(condition) && !(w)->expired) run_loop(w, UV_RUN_ONCE);   \
+        uv_timer_stop(&(w)->guard);                                       \
+        if (!(condition)) fail_msg("waited in vain for: %s", #condition); \
     } while (0)
 
 static sk_hello hello_of(uint32_t node)
@@ -174,8 +174,7 @@ static void append_frame(sk_buffer *out, size_t size, uint8_t fill)
 {
     uint8_t *payload = sk_alloc(size);
     for (size_t i = 0; i < size; i++) payload[i] = (uint8_t)(fill + i);
-    sk_frame_write(
-        out, &(sk_frame){.kind = SK_FRAME_PROTOCOL, .space = 1, .payload = sk_slice_make(payload, size)});
+    sk_frame_write(out, &(sk_frame){.kind = SK_FRAME_PROTOCOL, .space = 1, .payload = sk_slice_make(payload, size)});
     sk_free(payload);
 }
 

@@ -21,13 +21,7 @@ typedef struct item {
     sk_slice bytes;
 } item;
 
-#define ITEM(name, text)                                                                                     \
-    {                                                                                                        \
-        name,                                                                                                \
-        {                                                                                                    \
-            (const uint8_t *)(text), sizeof(text) - 1                                                        \
-        }                                                                                                    \
-    }
+#define ITEM(name, text) {name, {(const uint8_t *)(text), sizeof(text) - 1}}
 
 // Whole inputs: any number of requests, perhaps an error, perhaps an unfinished end.
 static const item corpus[] = {
@@ -154,8 +148,7 @@ static void E04_result_does_not_depend_on_cuts(void **state)
         char *whole = described(input, SIZE_MAX);
         for (size_t step = 1; step < input.size; step++) {
             char *cut = described(input, step);
-            if (strcmp(whole, cut) != 0)
-                fail_msg("%s cut every %zu: %s, not %s", corpus[i].name, step, cut, whole);
+            if (strcmp(whole, cut) != 0) fail_msg("%s cut every %zu: %s, not %s", corpus[i].name, step, cut, whole);
             free(cut);
         }
         // One cut, anywhere.
@@ -181,8 +174,7 @@ static void E04_pipelines(void **state)
 {
     for (size_t count = 1; count <= 1000; count = count < 20 ? count + 1 : count * 2 - 7) {
         sk_buffer input = {0};
-        for (size_t i = 0; i < count; i++)
-            sk_buffer_append_slice(&input, corpus[i % 17 == 13 ? 0 : i % 12].bytes);
+        for (size_t i = 0; i < count; i++) sk_buffer_append_slice(&input, corpus[i % 17 == 13 ? 0 : i % 12].bytes);
         char *whole = described(sk_buffer_slice(&input), SIZE_MAX);
         for (size_t step = 1; step < 100; step += 13) {
             char *cut = described(sk_buffer_slice(&input), step);
@@ -199,8 +191,7 @@ static void E01_no_memory_for_a_claim(void **state)
     sk_resp_parser parser;
     sk_resp_parser_init(&parser, &limits);
     size_t used;
-    assert_int_equal(sk_resp_parse(&parser, sk_slice_text("*1048576\r\n$536870912\r\n"), &used),
-                     SK_RESP_MORE);
+    assert_int_equal(sk_resp_parse(&parser, sk_slice_text("*1048576\r\n$536870912\r\n"), &used), SK_RESP_MORE);
     assert_int_equal(parser.argv_capacity, 0);
     assert_int_equal(parser.unquoted.capacity, 0);
     assert_int_equal(sk_resp_parser_wants(&parser), 536870914);
@@ -228,8 +219,7 @@ static void a_request_has_a_bound(void **state)
     sk_resp_parser parser;
     size_t used;
     sk_resp_parser_init(&parser, &small);
-    assert_int_equal(sk_resp_parse(&parser, sk_slice_text("*2\r\n$5\r\nhello\r\n$20\r\n"), &used),
-                     SK_RESP_ERROR);
+    assert_int_equal(sk_resp_parse(&parser, sk_slice_text("*2\r\n$5\r\nhello\r\n$20\r\n"), &used), SK_RESP_ERROR);
     assert_string_equal(parser.error, "ERR Protocol error: too big request");
     // It stays in error: nothing is ever resynchronised.
     assert_int_equal(sk_resp_parse(&parser, sk_slice_text("PING\r\n"), &used), SK_RESP_ERROR);
@@ -336,8 +326,7 @@ static void values(void **state)
     assert_int_equal(value.type, SK_RESP_MAP);
     assert_int_equal(value.count, 2);
     sk_resp_value_deinit(&value);
-    assert_int_equal(parse_value("|1\r\n+ttl\r\n:3\r\n|0\r\n~1\r\n|1\r\n+a\r\n*1\r\n:1\r\n,1.5\r\n", &value),
-                     1);
+    assert_int_equal(parse_value("|1\r\n+ttl\r\n:3\r\n|0\r\n~1\r\n|1\r\n+a\r\n*1\r\n:1\r\n,1.5\r\n", &value), 1);
     assert_int_equal(value.type, SK_RESP_SET);
     assert_true(value.items[0].number == 1.5);
     sk_resp_value_deinit(&value);

@@ -56,14 +56,16 @@ static void both_forms(void **state)
     gives("return function(s) return s[#s] end", "a b c", "c");
     gives("return s[1]", "a b c", "a");
     gives("local function pick(s) return s[2] end\nreturn pick", "a b c", "b");
-    gives("local most = s[1]\nfor _, v in ipairs(s) do if #v > #most then most = v end end\nreturn most", "aaa bbbb c", "bbbb");
+    gives("local most = s[1]\nfor _, v in ipairs(s) do if #v > #most then most = v end end\nreturn most", "aaa bbbb c",
+          "bbbb");
     gives("return table.concat(s, '+') .. #s", "a b c", "a+b+c3");
 }
 
 static void useful_rules(void **state)
 {
     gives("local sum = 0 for _, v in ipairs(s) do sum = sum + tonumber(v) end return tostring(sum)", "10 32", "42");
-    gives("local most for _, v in ipairs(s) do v = tonumber(v) if not most or v > most then most = v end end return tostring(most)",
+    gives("local most for _, v in ipairs(s) do v = tonumber(v) if not most or v > most then most = v end end return "
+          "tostring(most)",
           "10 9 9.5", "10");
     gives("local all = {}\n"
           "for _, list in ipairs(s) do for _, one in ipairs(list:split(',')) do all[one] = true end end\n"
@@ -79,28 +81,40 @@ static void useful_rules(void **state)
 
 static void library(void **state)
 {
-    gives("return ('aBc'):upper() .. ('aBc'):lower() .. ('abc'):reverse() .. ('ab'):rep(3) .. ('ab'):rep(2, '-')", "", "ABCabccbaabababab-ab");
-    gives("return ('hello'):sub(2, 3) .. ('hello'):sub(-3) .. ('hello'):sub(4, 2) .. ('hello'):sub(0) .. ('hello'):sub(2, -2)", "",
-          "elllohelloell");
-    gives("return tostring(('abc'):byte()) .. tostring(('abc'):byte(-1)) .. tostring((('abc'):byte(4))) .. string.char(65, 66)", "",
-          "9799nilAB");
-    gives("local a, b = ('one,two'):find(',') local c = ('a.b'):find('.', 1, true) return a .. ' ' .. b .. ' ' .. c", "", "4 4 2");
-    gives("return tostring(('abc'):find('x')) .. tostring(('abc'):find('a', 2)) .. ('abc'):find('', 4) .. tostring(('abc'):find('', 5))",
+    gives("return ('aBc'):upper() .. ('aBc'):lower() .. ('abc'):reverse() .. ('ab'):rep(3) .. ('ab'):rep(2, '-')", "",
+          "ABCabccbaabababab-ab");
+    gives("return ('hello'):sub(2, 3) .. ('hello'):sub(-3) .. ('hello'):sub(4, 2) .. ('hello'):sub(0) .. "
+          "('hello'):sub(2, -2)",
+          "", "elllohelloell");
+    gives("return tostring(('abc'):byte()) .. tostring(('abc'):byte(-1)) .. tostring((('abc'):byte(4))) .. "
+          "string.char(65, 66)",
+          "", "9799nilAB");
+    gives("local a, b = ('one,two'):find(',') local c = ('a.b'):find('.', 1, true) return a .. ' ' .. b .. ' ' .. c",
+          "", "4 4 2");
+    gives("return tostring(('abc'):find('x')) .. tostring(('abc'):find('a', 2)) .. ('abc'):find('', 4) .. "
+          "tostring(('abc'):find('', 5))",
           "", "nilnil4nil");
     gives("return table.concat(('a,,b,'):split(','), '|')", "", "a||b|");
     gives("local t = {3, 1, 2} table.sort(t) table.insert(t, 9) table.insert(t, 1, 0) "
-          "return table.concat(t, ' ') .. '/' .. table.remove(t) .. table.remove(t, 1) .. #t .. tostring(table.remove({}))",
+          "return table.concat(t, ' ') .. '/' .. table.remove(t) .. table.remove(t, 1) .. #t .. "
+          "tostring(table.remove({}))",
           "", "0 1 2 3 9/903nil");
-    gives("return math.max(3, table.unpack({7, 5})) .. math.min(2, 1.5) .. math.abs(-3) .. math.floor(2.7) .. math.ceil(2.2) .. "
+    gives("return math.max(3, table.unpack({7, 5})) .. math.min(2, 1.5) .. math.abs(-3) .. math.floor(2.7) .. "
+          "math.ceil(2.2) .. "
           "math.type(1) .. math.type(1.0) .. tostring(math.type('1')) .. math.tointeger(3.0)",
           "", "71.5323integerfloatnil3");
-    gives("return tostring(nil) .. tostring(true) .. tostring({}) .. tostring(math.max) .. tostring(1.5) .. type(s) .. 10 // 3", "",
-          "niltruetablefunction1.5table3");
-    gives("return tostring(tonumber('0x10')) .. tostring(tonumber(' 7 ')) .. tostring(tonumber('7x')) .. tostring(tonumber({}))", "",
-          "167nilnil");
-    gives("local t = {b = 1, [3] = 1, a = 1, [1] = 1, [2.5] = 1} local out = '' for k in pairs(t) do out = out .. k .. ' ' end return out", "",
-          "1 2.5 3 a b ");
-    gives("local t = {a = 1, b = 2, c = 3} local out = '' for k, v in pairs(t) do t.b = nil out = out .. k .. v end return out", "", "a1c3");
+    gives("return tostring(nil) .. tostring(true) .. tostring({}) .. tostring(math.max) .. tostring(1.5) .. type(s) .. "
+          "10 // 3",
+          "", "niltruetablefunction1.5table3");
+    gives("return tostring(tonumber('0x10')) .. tostring(tonumber(' 7 ')) .. tostring(tonumber('7x')) .. "
+          "tostring(tonumber({}))",
+          "", "167nilnil");
+    gives("local t = {b = 1, [3] = 1, a = 1, [1] = 1, [2.5] = 1} local out = '' for k in pairs(t) do out = out .. k .. "
+          "' ' end return out",
+          "", "1 2.5 3 a b ");
+    gives("local t = {a = 1, b = 2, c = 3} local out = '' for k, v in pairs(t) do t.b = nil out = out .. k .. v end "
+          "return out",
+          "", "a1c3");
 }
 
 static void stable_sorting(void **state)
@@ -112,7 +126,8 @@ static void stable_sorting(void **state)
     gives("local t = {} for i = 1, 300 do t[i] = (i * 7919) % 1009 end table.sort(t)\n"
           "for i = 2, #t do if t[i - 1] > t[i] then return 'wrong' end end return 'right'",
           "", "right");
-    gives("local t = {} for i = 1, 100 do t[i] = i end table.sort(t, function() return true end) return tostring(#t)", "", "100");
+    gives("local t = {} for i = 1, 100 do t[i] = i end table.sort(t, function() return true end) return tostring(#t)",
+          "", "100");
     fails("local t = {1, 'a'} table.sort(t) return ''", "attempt to compare");
     fails("table.sort({1, 2, 3}, function(a, b) error('no') end) return ''", "rule:1: no");
 }
@@ -136,11 +151,40 @@ static void errors_say_where(void **state)
 // Nothing there that reads the world, runs text, keeps or watches state, or depends on addresses and hashes.
 static void not_there(void **state)
 {
-    static const char *const names[] = {"os",           "io",           "require",   "package",   "debug",      "load",         "loadstring",
-                                        "dofile",       "loadfile",     "print",     "next",      "rawset",     "rawget",       "setmetatable",
-                                        "getmetatable", "collectgarbage", "coroutine", "pcall",   "xpcall",     "select",       "utf8",
-                                        "_G",           "string.format", "string.gsub", "string.match", "string.gmatch", "string.dump",
-                                        "string.pack",  "math.random",  "math.randomseed", "math.sin", "math.sqrt", "table.move", "_VERSION"};
+    static const char *const names[] = {"os",
+                                        "io",
+                                        "require",
+                                        "package",
+                                        "debug",
+                                        "load",
+                                        "loadstring",
+                                        "dofile",
+                                        "loadfile",
+                                        "print",
+                                        "next",
+                                        "rawset",
+                                        "rawget",
+                                        "setmetatable",
+                                        "getmetatable",
+                                        "collectgarbage",
+                                        "coroutine",
+                                        "pcall",
+                                        "xpcall",
+                                        "select",
+                                        "utf8",
+                                        "_G",
+                                        "string.format",
+                                        "string.gsub",
+                                        "string.match",
+                                        "string.gmatch",
+                                        "string.dump",
+                                        "string.pack",
+                                        "math.random",
+                                        "math.randomseed",
+                                        "math.sin",
+                                        "math.sqrt",
+                                        "table.move",
+                                        "_VERSION"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         char text[128];
         snprintf(text, sizeof text, "return tostring(%s)", names[i]);
@@ -183,7 +227,8 @@ static void what_differs_between_processors_fails(void **state)
     fails("return tostring(math.huge - math.huge)", "a number came out that is none");
     fails("return tostring(tonumber('1e999') * 0)", "a number came out that is none");
     fails("for i = '1e999', '1e999' do return tostring(i - i) end", "");
-    gives("return tostring(1/0) .. ' ' .. tostring(-1/0) .. ' ' .. tostring(0.1 + 0.2) .. ' ' .. tostring(2.0 * 3)", "", "inf -inf 0.3 6.0");
+    gives("return tostring(1/0) .. ' ' .. tostring(-1/0) .. ' ' .. tostring(0.1 + 0.2) .. ' ' .. tostring(2.0 * 3)", "",
+          "inf -inf 0.3 6.0");
     gives("return 'x' .. 1/3", "", "x0.33333333333333"); // and an evaluation that failed leaves no mark on the next
 }
 
@@ -194,8 +239,8 @@ static double seconds(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-// Scripts that mean harm: each ends with an error, soon. What instructions do not show (comparing, copying, allocating, work inside
-// one call) counts, too.
+// Scripts that mean harm: each ends with an error, soon. What instructions do not show (comparing, copying, allocating,
+// work inside one call) counts, too.
 static void hostile_scripts_end(void **state)
 {
     static const struct {
@@ -223,12 +268,14 @@ static void hostile_scripts_end(void **state)
         {"local a, b = ('x'):rep(200000) .. 'a', ('x'):rep(200000) .. 'b' while true do local c = a == b end", "steps"},
         {"local a, t = ('x'):rep(200000), {} while true do t[a .. 'b'] = 1 t = {} end", "steps"},
         {"local a, t = ('x'):rep(200000), {} for i = 1, 4000 do t[i] = a end while true do table.sort(t) end", "steps"},
-        {"local a, t = ('x'):rep(1000), {} for i = 1, 500 do t[i] = a .. i end while true do table.sort(t) end", "steps"},
+        {"local a, t = ('x'):rep(1000), {} for i = 1, 500 do t[i] = a .. i end while true do table.sort(t) end",
+         "steps"},
         {"local h, n = ('a'):rep(300000), ('a'):rep(255) .. 'b' while true do h:find(n) end", "steps"},
         {"local h, n = ('a'):rep(300000), 'b' .. ('a'):rep(255) while true do h:find(n, 1, true) end", "steps"},
         {"local h = ('a'):rep(300000) while true do h:split('b') end", ""},
         {"local h = ('a,'):rep(300000) return h:split(',')[1]", "memory"},
-        {"local t = {} for i = 1, 20000 do t[i] = i end while true do table.insert(t, 1, 0) table.remove(t, 1) end", "steps"},
+        {"local t = {} for i = 1, 20000 do t[i] = i end while true do table.insert(t, 1, 0) table.remove(t, 1) end",
+         "steps"},
         {"local t = {} for i = 1, 9000 do t[i] = i end while true do for k in pairs(t) do break end end", ""},
         {"local t = {} for i = 1, 9000 do t[i] = '' end while true do table.concat(t) end", "steps"},
         {"return table.concat({''}, '', 1, math.maxinteger)", "concat takes"},
@@ -238,13 +285,19 @@ static void hostile_scripts_end(void **state)
         {"local function f(...) return f(1, 2, 3, ...) end return f()", ""},
         {"local function f(...) local a = {...} return f(nil, nil, nil, nil, ...) end return f()", ""},
         {"local function f(n) if n == 0 then return end return nil, nil, nil, nil, nil, nil, f(n - 1) end "
-         "while true do local t = {f(2000)} end", ""},
-        {"local function f(n, ...) if n == 0 then while true do local a = {...} end end return f(n - 1, 1, 1, 1, 1, 1, 1, 1, ...) end "
-         "return f(800)", ""},
-        {"local function f(t, a, b) table.sort({3, 2, 1}, function(a, b) return f(t, a, b) end) return a < b end return tostring(f({}, 1, 2))", ""},
+         "while true do local t = {f(2000)} end",
+         ""},
+        {"local function f(n, ...) if n == 0 then while true do local a = {...} end end return f(n - 1, 1, 1, 1, 1, 1, "
+         "1, 1, ...) end "
+         "return f(800)",
+         ""},
+        {"local function f(t, a, b) table.sort({3, 2, 1}, function(a, b) return f(t, a, b) end) return a < b end "
+         "return tostring(f({}, 1, 2))",
+         ""},
         {"table.sort({1, 2, 3}, function() while true do end end)", "steps"},
         {"local t = {} t[1] = t return tostring(t)", ""},
-        {"local c = {} for i = 1, 200 do c[i] = ('x'):rep(4000) .. i end while true do local a = table.concat(c) end", ""},
+        {"local c = {} for i = 1, 200 do c[i] = ('x'):rep(4000) .. i end while true do local a = table.concat(c) end",
+         ""},
         {"local n = ('1'):rep(300000) while true do tonumber(n) end", "steps"},
         {"error(('x'):rep(1 << 30))", "memory"},
         {"local t = {} for i = 1, 8000 do t[i] = {} end while true do local x = ('x'):rep(60000) end", ""},
@@ -261,7 +314,8 @@ static void hostile_scripts_end(void **state)
             fail_msg("%s: gives %s", hostile[i].text, said());
         }
         double took = seconds() - begin;
-        if (getenv("SKEIN_RULE_TIMES")) printf("%7.1f ms %8llu steps  %s\n", took * 1e3, (unsigned long long)steps, hostile[i].text);
+        if (getenv("SKEIN_RULE_TIMES"))
+            printf("%7.1f ms %8llu steps  %s\n", took * 1e3, (unsigned long long)steps, hostile[i].text);
         if (took > slowest) slowest = took;
     }
     printf("figure: rule slowest_hostile_ms=%.1f of=%zu\n", slowest * 1e3, sizeof hostile / sizeof *hostile);
@@ -281,28 +335,35 @@ static void steps_count_what_is_done(void **state)
         {"local h = ('a'):rep(1000):rep(100) for i = 1, 30 do local x = h .. 'b' end return ''", 30 * 100000 / 16},
         {"local h = ('a'):rep(20000) for i = 1, 5 do h:upper() end return ''", 5 * 20000 / 4},
         {"local h = ('1'):rep(20000) for i = 1, 20 do tonumber(h) end return ''", 20 * 20000 / 4},
-        {"local h, t = ('a'):rep(10000), {} for i = 1, 64 do t[i] = h end table.sort(t) return ''", 6 * 32 * 2 * 10000 / 16},
+        {"local h, t = ('a'):rep(10000), {} for i = 1, 64 do t[i] = h end table.sort(t) return ''",
+         6 * 32 * 2 * 10000 / 16},
         {"local t = {} for i = 1, 5000 do t[i] = i end for i = 1, 10 do table.insert(t, 1, 0) end return ''", 50000},
         {"local t = {} for i = 1, 5000 do t[i] = i end for i = 1, 10 do table.remove(t, 1) end return ''", 50000 - 100},
-        {"local t = {} for i = 1, 2000 do t[i] = i end for i = 1, 2 do for k in pairs(t) do break end end return ''", 2 * 2000 * 4},
+        {"local t = {} for i = 1, 2000 do t[i] = i end for i = 1, 2 do for k in pairs(t) do break end end return ''",
+         2 * 2000 * 4},
         {"local h = ('a'):rep(1000):rep(400) for i = 1, 1000 do end return ''", 400000 / 16 + 1000 * (400000 / 4096)},
     };
     for (size_t i = 0; i < sizeof work / sizeof *work; i++) {
         gives(work[i].text, "a b", "");
-        if (steps < work[i].least) fail_msg("%s: %llu steps, not %llu", work[i].text, (unsigned long long)steps, (unsigned long long)work[i].least);
+        if (steps < work[i].least)
+            fail_msg("%s: %llu steps, not %llu", work[i].text, (unsigned long long)steps,
+                     (unsigned long long)work[i].least);
     }
 }
 
 static void deep_texts_end(void **state)
 {
-    static const char *const parts[][3] = {{"return ", "(", ""}, {"", "do ", ""}, {"return ", "{", ""}, {"", "if s then ", ""},
-                                           {"return ", "-", "1"}, {"return ", "not ", "1"}, {"", "return function() ", ""}, {"local ", "a=", "1"},
-                                           {"return ", "[[", ""}, {"return '", "\\z", "'"}, {"--", "[", ""}, {"return 1", "..1", ""}};
+    static const char *const parts[][3] = {
+        {"return ", "(", ""},           {"", "do ", ""},       {"return ", "{", ""},
+        {"", "if s then ", ""},         {"return ", "-", "1"}, {"return ", "not ", "1"},
+        {"", "return function() ", ""}, {"local ", "a=", "1"}, {"return ", "[[", ""},
+        {"return '", "\\z", "'"},       {"--", "[", ""},       {"return 1", "..1", ""}};
     sk_buffer text = {0};
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         sk_buffer_clear(&text);
         sk_buffer_append_text(&text, parts[i][0]);
-        while (text.size + strlen(parts[i][1]) + strlen(parts[i][2]) < SK_RULE_SIZE_MAX) sk_buffer_append_text(&text, parts[i][1]);
+        while (text.size + strlen(parts[i][1]) + strlen(parts[i][2]) < SK_RULE_SIZE_MAX)
+            sk_buffer_append_text(&text, parts[i][1]);
         sk_buffer_append_text(&text, parts[i][2]);
         sk_buffer_append_byte(&text, 0);
         (void)run_on((const char *)text.data, "a b");
@@ -334,7 +395,8 @@ static void what_it_costs(void **state)
     double begin = seconds();
     int times = 2000;
     for (int i = 0; i < times; i++) gives(text, "10 32", "42");
-    printf("figure: rule us_an_evaluation=%.1f steps=%llu\n", (seconds() - begin) / times * 1e6, (unsigned long long)steps);
+    printf("figure: rule us_an_evaluation=%.1f steps=%llu\n", (seconds() - begin) / times * 1e6,
+           (unsigned long long)steps);
 }
 
 static void checked(const char *text, const char *why)
@@ -349,7 +411,8 @@ static void checked(const char *text, const char *why)
 static void checking(void **state)
 {
     checked("return s[1]", "");
-    checked("return function(s) return tostring(tonumber(s[1]) + tonumber(s[2])) end", ""); // fails for words, not for numbers
+    // fails for words, not for numbers
+    checked("return function(s) return tostring(tonumber(s[1]) + tonumber(s[2])) end", "");
     checked("if s[1]:sub(1, 1) ~= '{' then error('JSON') end return s[1]", "");
     checked("return s[1]:gsub('a', 'b')", "rule:1: attempt to call a nil value (method 'gsub')");
     checked("return function(s)\n  return s[1] +\nend", "rule:3: unexpected symbol near 'end'");

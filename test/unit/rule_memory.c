@@ -1,5 +1,6 @@
-// Memory that ends while a rule is asked: at every allocation of it in turn, once and for good. The evaluation fails with a reason, or goes on; nothing
-// leaks, and the process goes on. This program has base/alloc.h's functions for itself.
+// Memory that ends while a rule is asked: at every allocation of it in turn, once and for good. The evaluation fails
+// with a reason, or goes on; nothing leaks, and the process goes on. This program has base/alloc.h's functions for
+// itself.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -84,7 +85,8 @@ static void every_allocation_fails(void **state)
                 else failed++;
                 sk_slice said = sk_buffer_slice(&answer);
                 bool memory = sk_slice_equal(said, sk_slice_text("rule: not enough memory"));
-                if (!same && !memory) fail_msg("allocation %ld of %ld: %.*s", at, all, (int)said.size, (const char *)said.data);
+                if (!same && !memory)
+                    fail_msg("allocation %ld of %ld: %.*s", at, all, (int)said.size, (const char *)said.data);
             }
         }
     }

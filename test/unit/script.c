@@ -1,4 +1,5 @@
-// Scripts beside what Redis replies (script_replies.c): limits, what one script leaves for the next, the two Luas of a process.
+// Scripts beside what Redis replies (script_replies.c): limits, what one script leaves for the next, the two Luas of a
+// process.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +11,8 @@
 #include "redis/rule.h"
 #include "test/support/script_world.h"
 
-static const sk_script_limits limits = {.steps_max = 3 * 1000 * 1000, .memory_max = 8 * 1024 * 1024, .reply_max = 1024 * 1024};
+static const sk_script_limits limits = {
+    .steps_max = 3 * 1000 * 1000, .memory_max = 8 * 1024 * 1024, .reply_max = 1024 * 1024};
 
 static int asked; // by late_scripts_are_stopped
 
@@ -68,7 +70,8 @@ static void endless_scripts_are_stopped(void **state)
         "while true do pcall(function() while true do end end) end",
         "local function f() return pcall(f) end f() while true do end",
         "while true do xpcall(function() while true do end end, function() while true do end end) end",
-        "local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) while true do pcall(function() return t[1] end) end",
+        "local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) while true do pcall(function() "
+        "return t[1] end) end",
         "return ('a'):rep(60):find(('a?'):rep(60) .. ('a'):rep(60) .. 'b')",
         "return ('a'):rep(5000):find('.-.-.-.-b')",
         "while true do ('x'):rep(100000) end",
@@ -103,7 +106,8 @@ static void late_scripts_are_stopped(void **state)
     bench b;
     open_bench(&b);
     asked = 0;
-    sk_script_run script = script_world_run(&b.d, sk_slice_text("local s = ('x'):rep(1000000) while true do pcall(function() return s < s end) end"));
+    sk_script_run script = script_world_run(
+        &b.d, sk_slice_text("local s = ('x'):rep(1000000) while true do pcall(function() return s < s end) end"));
     script.world.is_late = is_late;
     sk_script_run_it(b.engine, &script, &b.steps, &b.reply);
     sk_buffer_append_byte(&b.reply, 0);
@@ -125,9 +129,11 @@ static void greedy_scripts_are_stopped(void **state)
         "local t = 'abcdefgh' for i = 1, 30 do t = {t, t} end return cjson.encode(t)",
         "local t = {'abcdefgh'} for i = 1, 15 do t = {t, t, t, t} end return cmsgpack.pack(t)",
         "return ('x'):rep(1000):gsub('x', ('y'):rep(100000))",
-        "return struct.pack(('c0'):rep(200), unpack((function() local t = {} for i = 1, 200 do t[i] = ('x'):rep(100000) end return t end)()))",
+        "return struct.pack(('c0'):rep(200), unpack((function() local t = {} for i = 1, 200 do t[i] = "
+        "('x'):rep(100000) end return t end)()))",
         "local t = {} for i = 1, 200 do t[i] = ('x'):rep(100000) end return table.concat(t)",
-        "return string.format(('%s'):rep(190), unpack((function() local t = {} for i = 1, 190 do t[i] = ('x'):rep(100000) end return t end)()))",
+        "return string.format(('%s'):rep(190), unpack((function() local t = {} for i = 1, 190 do t[i] = "
+        "('x'):rep(100000) end return t end)()))",
     };
     bench b;
     open_bench(&b);
@@ -147,9 +153,13 @@ static void deep_scripts_end(void **state)
     fails(&b, "local function f() return 1 + f() end return f()", "stack overflow");
     gives(&b, "local function f() return 1 + f() end return pcall(f)", "$-1\r\n");
     gives(&b, "local n = 0 local function f() n = n + 1 pcall(f) end f() return n < 250 and n > 100", ":1\r\n");
-    gives(&b, "local n = 0 local function f() n = n + 1 pcall(string.gsub, 'a', 'a', f) end f() return n > 50", ":1\r\n");
+    gives(&b, "local n = 0 local function f() n = n + 1 pcall(string.gsub, 'a', 'a', f) end f() return n > 50",
+          ":1\r\n");
     gives(&b, "local function f(a, b) table.sort({1, 2}, f) end return pcall(f)", "$-1\r\n");
-    gives(&b, "local t = setmetatable({}, {__tostring = function(t) return string.format('%s', t) end}) return pcall(tostring, t)", "$-1\r\n");
+    gives(&b,
+          "local t = setmetatable({}, {__tostring = function(t) return string.format('%s', t) end}) return "
+          "pcall(tostring, t)",
+          "$-1\r\n");
     gives(&b, "return pcall(string.find, ('x'):rep(500), ('x?'):rep(500))", "$-1\r\n");
     gives(&b, "return pcall(loadstring, ('('):rep(100000))", ":1\r\n");
     fails(&b, "local t = {} t[1] = t return t", "reached lua stack limit");
@@ -178,18 +188,36 @@ static void bytecode_is_no_script(void **state)
 static void nothing_is_left_for_the_next(void **state)
 {
     static const char *const attempts[] = {
-        "string.x = 1", "rawset(string, 'x', 1)", "table.insert(string, 1)", "_G.x = 1", "rawset(_G, 'x', 1)",
-        "getmetatable('').__index = {}", "getmetatable('').x = 1", "setmetatable(string, {})", "setmetatable(_G, nil)",
-        "for k, v in pairs(_G) do rawset(v, 'x', 1) end", "KEYS = {}", "loadstring('x = 1')()", "redis.call = 1",
-        "local f, t = pairs(string) t.x = 1 t.len = nil", "local f, t = pairs(_G) t.x = 1 t.string = nil",
-        "cjson.encode_number_precision(3)", "cjson.encode_sparse_array(true)", "redis.setresp(3)", "KEYS.x = 1", "ARGV[1] = 5",
-        "table.remove(string)", "math.randomseed(7)", "xpcall(function() x = 1 end, function(e) y = 1 end)",
+        "string.x = 1",
+        "rawset(string, 'x', 1)",
+        "table.insert(string, 1)",
+        "_G.x = 1",
+        "rawset(_G, 'x', 1)",
+        "getmetatable('').__index = {}",
+        "getmetatable('').x = 1",
+        "setmetatable(string, {})",
+        "setmetatable(_G, nil)",
+        "for k, v in pairs(_G) do rawset(v, 'x', 1) end",
+        "KEYS = {}",
+        "loadstring('x = 1')()",
+        "redis.call = 1",
+        "local f, t = pairs(string) t.x = 1 t.len = nil",
+        "local f, t = pairs(_G) t.x = 1 t.string = nil",
+        "cjson.encode_number_precision(3)",
+        "cjson.encode_sparse_array(true)",
+        "redis.setresp(3)",
+        "KEYS.x = 1",
+        "ARGV[1] = 5",
+        "table.remove(string)",
+        "math.randomseed(7)",
+        "xpcall(function() x = 1 end, function(e) y = 1 end)",
     };
     bench b;
     open_bench(&b);
     char first[64];
-    static const char look[] = "return {tostring(rawget(_G, 'x')), tostring(string.x), ('abc'):len(), ('abc').x or 0, #KEYS, #ARGV,"
-                               "cjson.encode(1/3), tostring(KEYS.x), redis.call('get', 'nothing') == false, tostring(math.random())}";
+    static const char look[] =
+        "return {tostring(rawget(_G, 'x')), tostring(string.x), ('abc'):len(), ('abc').x or 0, #KEYS, #ARGV,"
+        "cjson.encode(1/3), tostring(KEYS.x), redis.call('get', 'nothing') == false, tostring(math.random())}";
     const char *reply = run(&b, look);
     assert_int_equal(*reply, '*');
     char *wanted = strdup(reply);
@@ -224,7 +252,8 @@ static void unpacking_is_bounded_a12(void **state)
     close_bench(&b);
 }
 
-// Both have functions of the same names. Each evaluation of a rule opens and closes a state of 5.4 between runs of a script in 5.1.
+// Both have functions of the same names. Each evaluation of a rule opens and closes a state of 5.4 between runs of a
+// script in 5.1.
 static void rules_and_scripts_do_not_meet(void **state)
 {
     bench b;
@@ -233,7 +262,8 @@ static void rules_and_scripts_do_not_meet(void **state)
     for (int i = 0; i < 10; i++) {
         sk_buffer answer = {0};
         uint64_t steps = 0;
-        gives(&b, "return {10 / 2 .. '', _VERSION, pcall(error, 'x')}", "*4\r\n$1\r\n5\r\n$7\r\nLua 5.1\r\n$-1\r\n$1\r\nx\r\n");
+        gives(&b, "return {10 / 2 .. '', _VERSION, pcall(error, 'x')}",
+              "*4\r\n$1\r\n5\r\n$7\r\nLua 5.1\r\n$-1\r\n$1\r\nx\r\n");
         assert_true(sk_rule_run(sk_slice_text("return (10 // 2) .. s[2]"), values, 2, &steps, &answer));
         assert_int_equal(answer.size, 2);
         assert_memory_equal(answer.data, "5b", 2);
@@ -275,12 +305,17 @@ static void steps_are_counted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(endless_scripts_are_stopped),  cmocka_unit_test(greedy_scripts_are_stopped),
+        cmocka_unit_test(endless_scripts_are_stopped),
+        cmocka_unit_test(greedy_scripts_are_stopped),
         cmocka_unit_test(late_scripts_are_stopped),
-        cmocka_unit_test(deep_scripts_end),             cmocka_unit_test(bytecode_is_no_script),
-        cmocka_unit_test(nothing_is_left_for_the_next), cmocka_unit_test(chance_comes_from_the_seed),
-        cmocka_unit_test(unpacking_is_bounded_a12),     cmocka_unit_test(rules_and_scripts_do_not_meet),
-        cmocka_unit_test(compiling_says_what_is_wrong), cmocka_unit_test(steps_are_counted),
+        cmocka_unit_test(deep_scripts_end),
+        cmocka_unit_test(bytecode_is_no_script),
+        cmocka_unit_test(nothing_is_left_for_the_next),
+        cmocka_unit_test(chance_comes_from_the_seed),
+        cmocka_unit_test(unpacking_is_bounded_a12),
+        cmocka_unit_test(rules_and_scripts_do_not_meet),
+        cmocka_unit_test(compiling_says_what_is_wrong),
+        cmocka_unit_test(steps_are_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-// Some hundred small scripts reply byte for byte what redis-server does: test/lua/replies.txt has both, recorded by test/lua/record.py.
+// Some hundred small scripts reply byte for byte what redis-server does: test/lua/replies.txt has both, recorded by
+// test/lua/record.py.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +11,8 @@
 #include "test/support/script_world.h"
 
 static const char path[] = "test/lua/replies.txt";
-static const sk_script_limits limits = {.steps_max = 100 * 1000 * 1000, .memory_max = 64 * 1024 * 1024, .reply_max = 1024 * 1024};
+static const sk_script_limits limits = {
+    .steps_max = 100 * 1000 * 1000, .memory_max = 64 * 1024 * 1024, .reply_max = 1024 * 1024};
 
 static char *read_file(void)
 {
@@ -34,7 +36,12 @@ static void quote(const sk_buffer *bytes, sk_buffer *out)
     sk_buffer_clear(out);
     for (size_t i = 0; i < bytes->size; i++) {
         uint8_t c = bytes->data[i];
-        const char *named = c == '\r' ? "\\r" : c == '\n' ? "\\n" : c == '\t' ? "\\t" : c == '"' ? "\\\"" : c == '\\' ? "\\\\" : NULL;
+        const char *named = c == '\r'   ? "\\r"
+                            : c == '\n' ? "\\n"
+                            : c == '\t' ? "\\t"
+                            : c == '"'  ? "\\\""
+                            : c == '\\' ? "\\\\"
+                                        : NULL;
         if (named) sk_buffer_append_text(out, named);
         else if (c >= ' ' && c < 127) sk_buffer_append_byte(out, c);
         else sk_buffer_printf(out, "\\%03o", c);
@@ -90,8 +97,8 @@ static size_t run_example(sk_script_engine *engine, const example *given)
         quote(&reply, &quoted);
         if (strcmp((const char *)quoted.data, given->replies[resp - 2]) != 0) {
             failed++;
-            fprintf(stderr, "%.*s\n  RESP%d: %s\n    Redis: %s\n", (int)given->text.size, (const char *)given->text.data, resp,
-                    (const char *)quoted.data, given->replies[resp - 2]);
+            fprintf(stderr, "%.*s\n  RESP%d: %s\n    Redis: %s\n", (int)given->text.size,
+                    (const char *)given->text.data, resp, (const char *)quoted.data, given->replies[resp - 2]);
         }
         driver_close(&d);
     }

@@ -1,4 +1,5 @@
-// What waits for a peer, over a line with a bandwidth and a length: long frames, and how long urgent ones stand behind them.
+// What waits for a peer, over a line with a bandwidth and a length: long frames, and how long urgent ones stand behind
+// them.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -109,7 +110,8 @@ static void run(line *l, sk_ns length)
             uint8_t stamp[8];
             sk_put_u64(stamp, l->now);
             l->beat_sent = l->now;
-            sk_send_queue_add(&l->queue, &(sk_frame){.kind = SK_FRAME_PROTOCOL, .payload = sk_slice_make(stamp, 8)}, true);
+            sk_send_queue_add(&l->queue, &(sk_frame){.kind = SK_FRAME_PROTOCOL, .payload = sk_slice_make(stamp, 8)},
+                              true);
         }
         flush(l);
     }
@@ -118,8 +120,8 @@ static void run(line *l, sk_ns length)
 static void give(line *l, uint32_t space, size_t size)
 {
     uint8_t *bytes = sk_alloc_zeroed(size);
-    sk_send_queue_add(&l->queue, &(sk_frame){.kind = SK_FRAME_FORWARD, .space = space, .payload = sk_slice_make(bytes, size)},
-                      false);
+    sk_send_queue_add(
+        &l->queue, &(sk_frame){.kind = SK_FRAME_FORWARD, .space = space, .payload = sk_slice_make(bytes, size)}, false);
     sk_free(bytes);
 }
 
@@ -128,7 +130,9 @@ static void O16_heartbeats_pass_a_long_entry(void **state)
     static const struct {
         uint64_t rate;
         sk_ns trip, late_max;
-    } lines[] = {{1000000, 2 * SK_MS, 400 * SK_MS}, {1000000, 100 * SK_MS, 700 * SK_MS}, {200000, 50 * SK_MS, 900 * SK_MS},
+    } lines[] = {{1000000, 2 * SK_MS, 400 * SK_MS},
+                 {1000000, 100 * SK_MS, 700 * SK_MS},
+                 {200000, 50 * SK_MS, 900 * SK_MS},
                  {100000000, SK_MS, 100 * SK_MS}};
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         line l;
@@ -139,8 +143,8 @@ static void O16_heartbeats_pass_a_long_entry(void **state)
         give(&l, 1, size);
         sk_ns began = l.now;
         while (l.bulk[1] < size && l.now < began + 30 * SK_S) run(&l, 10 * SK_MS);
-        print_message("figure: %zu bytes over %llu bytes/s, %llu ms long: %llu ms, an urgent frame at most %llu ms\n", size,
-                      (unsigned long long)lines[i].rate, (unsigned long long)(lines[i].trip / SK_MS),
+        print_message("figure: %zu bytes over %llu bytes/s, %llu ms long: %llu ms, an urgent frame at most %llu ms\n",
+                      size, (unsigned long long)lines[i].rate, (unsigned long long)(lines[i].trip / SK_MS),
                       (unsigned long long)((l.now - began) / SK_MS), (unsigned long long)(l.beat_late / SK_MS));
         assert_true(l.bulk[1] == size);
         assert_true(l.now - began < 15 * SK_S);
@@ -198,7 +202,8 @@ static void a_lost_part_takes_its_frame_along(void **state)
     line_close(&l);
 }
 
-// One frame of a space was lost while another space has always something under way: that the line is busy says nothing of the lost one.
+// One frame of a space was lost while another space has always something under way: that the line is busy says nothing
+// of the lost one.
 static void O16_what_was_lost_is_not_on_its_way(void **state)
 {
     line l;
@@ -225,7 +230,9 @@ static void O16_what_nobody_needs_is_not_sent(void **state)
     give(&l, 2, 4000000);
     run(&l, SK_S);
     uint8_t answer[500] = {0};
-    sk_send_queue_add(&l.queue, &(sk_frame){.kind = SK_FRAME_ANSWER, .space = 1, .payload = sk_slice_make(answer, sizeof answer)}, false);
+    sk_send_queue_add(&l.queue,
+                      &(sk_frame){.kind = SK_FRAME_ANSWER, .space = 1, .payload = sk_slice_make(answer, sizeof answer)},
+                      false);
     give(&l, 1, 3000000);
     sk_send_queue_forget(&l.queue, SK_FRAME_FORWARD, 1);
     run(&l, 5 * SK_S);

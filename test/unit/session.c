@@ -77,7 +77,8 @@ static void R27_a_silent_origin_costs_a_bound(void **state)
         sk_sessions sessions;
         sk_sessions_init(&sessions);
         uint64_t last = most + most / 2;
-        for (uint64_t number = 1; number <= last; number++) execute(&sessions, request(1, 7, number, 0), reply_of[kind]);
+        for (uint64_t number = 1; number <= last; number++)
+            execute(&sessions, request(1, 7, number, 0), reply_of[kind]);
         sk_slice reply;
         assert_int_equal(sk_session_look(&sessions, 1, 7, last - most, &reply), SK_SESSION_FORGOTTEN);
         assert_int_equal(sk_session_look(&sessions, 1, 7, last - most + 1, &reply), SK_SESSION_REPEAT);
@@ -166,11 +167,8 @@ static void random_retries_execute_once(void **state)
                 assert_true(number <= executed);
                 assert_reply(reply, text);
                 break;
-            case SK_SESSION_GAP:
-                assert_true(number > executed + 1);
-                break;
-            default:
-                fail();
+            case SK_SESSION_GAP: assert_true(number > executed + 1); break;
+            default: fail();
             }
             if (executed > answered && sk_prng_chance(&prng, 1, 3)) answered++;
         }

@@ -21,8 +21,8 @@ static void close_over(closure *all, const sk_causality *causality)
     uint32_t count = causality->count;
     for (uint32_t a = 1; a <= count; a++) {
         for (uint32_t b = a + 1; b <= count; b++)
-            all->before[a][b] = causality->events[a].process == causality->events[b].process ||
-                                causality->events[b].sent_by == a;
+            all->before[a][b] =
+                causality->events[a].process == causality->events[b].process || causality->events[b].sent_by == a;
     }
     for (uint32_t k = 1; k <= count; k++) {
         for (uint32_t a = 1; a <= count; a++) {
@@ -77,15 +77,13 @@ static void agrees_with_the_closure(void **state)
             for (uint32_t b = 1; b <= causality.count; b++) {
                 assert_int_equal(sk_causality_before(&causality, a, b), all.before[a][b]);
                 enum sk_causal_order order = sk_causality_order(&causality, a, b);
-                assert_int_equal(order, a == b               ? SK_CAUSAL_SAME
+                assert_int_equal(order, a == b             ? SK_CAUSAL_SAME
                                         : all.before[a][b] ? SK_CAUSAL_BEFORE
                                         : all.before[b][a] ? SK_CAUSAL_AFTER
                                                            : SK_CAUSAL_CONCURRENT);
                 uint32_t unused[2];
-                if (all.before[a][b])
-                    check_chain(&causality, a, b);
-                else
-                    assert_int_equal(sk_causality_chain(&causality, a, b, unused, 2), 0);
+                if (all.before[a][b]) check_chain(&causality, a, b);
+                else assert_int_equal(sk_causality_chain(&causality, a, b, unused, 2), 0);
                 related += all.before[a][b];
                 concurrent += order == SK_CAUSAL_CONCURRENT;
             }

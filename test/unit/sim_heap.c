@@ -32,8 +32,7 @@ static void any_mixture_comes_out_sorted(void **state)
             sk_heap_push(&heap, (sk_heap_event){.time = last.time + sk_prng_below(&prng, 50)});
             pushed++;
         } else if (sk_heap_pop(&heap, &event)) {
-            assert_true(event.time > last.time ||
-                        (event.time == last.time && event.sequence > last.sequence));
+            assert_true(event.time > last.time || (event.time == last.time && event.sequence > last.sequence));
             last = event;
             popped++;
         }

@@ -117,11 +117,9 @@ static void list_known(void **state)
     sk_history_token(text + SK_TOKEN_SIZE, add(&h, SK_OPERATION_APPEND, 30, 40, 2 * SK_TOKEN_SIZE));
     sk_slice both = sk_slice_make(text, 2 * SK_TOKEN_SIZE);
     assert_true(sk_history_check_list(&h, 0, both, problem, sizeof problem));
-    assert_false(
-        sk_history_check_list(&h, 0, sk_slice_make(text, SK_TOKEN_SIZE), problem, sizeof problem)); // lost
-    memcpy(text + 2 * SK_TOKEN_SIZE, text, SK_TOKEN_SIZE);                                          // twice
-    assert_false(
-        sk_history_check_list(&h, 0, sk_slice_make(text, 3 * SK_TOKEN_SIZE), problem, sizeof problem));
+    assert_false(sk_history_check_list(&h, 0, sk_slice_make(text, SK_TOKEN_SIZE), problem, sizeof problem)); // lost
+    memcpy(text + 2 * SK_TOKEN_SIZE, text, SK_TOKEN_SIZE);                                                   // twice
+    assert_false(sk_history_check_list(&h, 0, sk_slice_make(text, 3 * SK_TOKEN_SIZE), problem, sizeof problem));
     add(&h, SK_OPERATION_LIST, 50, 60, SK_TOKEN_SIZE); // misses what was acknowledged before it began
     h.list[2].hash = sk_hash64(0, text, SK_TOKEN_SIZE);
     assert_false(sk_history_check_list(&h, 0, both, problem, sizeof problem));

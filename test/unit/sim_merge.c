@@ -59,9 +59,14 @@ static void judged(book *b, bool expected)
 static void counters(void **state)
 {
     // {second outcome, audit's total, is it right}
-    static const struct { enum sk_outcome second; int64_t total; bool right; } cases[] = {
-        {SK_OUTCOME_OK, 12, true},      {SK_OUTCOME_OK, 5, false},     {SK_OUTCOME_OK, 19, false}, {SK_OUTCOME_UNKNOWN, 12, true},
-        {SK_OUTCOME_UNKNOWN, 5, true}, {SK_OUTCOME_UNKNOWN, 4, false}, {SK_OUTCOME_FAILED, 12, false},
+    static const struct {
+        enum sk_outcome second;
+        int64_t total;
+        bool right;
+    } cases[] = {
+        {SK_OUTCOME_OK, 12, true},      {SK_OUTCOME_OK, 5, false},     {SK_OUTCOME_OK, 19, false},
+        {SK_OUTCOME_UNKNOWN, 12, true}, {SK_OUTCOME_UNKNOWN, 5, true}, {SK_OUTCOME_UNKNOWN, 4, false},
+        {SK_OUTCOME_FAILED, 12, false},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         book b;
@@ -111,7 +116,10 @@ static void sets(void **state)
 static void registers(void **state)
 {
     // Written 1 and 2 at one node: 2 is right, 1 is replaced, none and 9 are wrong.
-    static const struct { uint64_t shown; bool right; } cases[] = {{2, true}, {1, false}, {0, false}, {9, false}};
+    static const struct {
+        uint64_t shown;
+        bool right;
+    } cases[] = {{2, true}, {1, false}, {0, false}, {9, false}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         book b;
         open_book(&b, SK_KEY_MERGE_REGISTER);
@@ -132,7 +140,8 @@ static void registers(void **state)
 
 static void own_writes_over_a_crash(void **state)
 {
-    for (int lost = 0; lost < 2; lost++) { // read where it was written, in the run; unless that disk has lost something since
+    // read where it was written, in the run; unless that disk has lost something since
+    for (int lost = 0; lost < 2; lost++) {
         for (uint32_t amnesia = 0; amnesia < 2; amnesia++) {
             book b;
             open_book(&b, SK_KEY_MERGE_REGISTER);
@@ -143,7 +152,8 @@ static void own_writes_over_a_crash(void **state)
     }
 }
 
-// Answered before it was on disk, and the node ended: it comes back from others, so reads there may lack it for a while; those before may not.
+// Answered before it was on disk, and the node ended: it comes back from others, so reads there may lack it for a
+// while; those before may not.
 static void own_writes_over_a_cut(void **state)
 {
     for (int before = 0; before < 2; before++) {

@@ -51,8 +51,10 @@ static enum sk_verdict run(uint64_t seed, const sk_swarm_wish *wish, sk_lie lie,
 
 static void presets_by_name(void **state)
 {
-    static const char *const good[] = {"synchronous", "asynchronous,crash-stop", "send-omission,partially-synchronous", "unrecoverable"};
-    static const char *const bad[] = {"", "synchronous,asynchronous", "crash-stop,crash-recovery", "sync", "synchronous,", "byzantine"};
+    static const char *const good[] = {"synchronous", "asynchronous,crash-stop", "send-omission,partially-synchronous",
+                                       "unrecoverable"};
+    static const char *const bad[] = {
+        "", "synchronous,asynchronous", "crash-stop,crash-recovery", "sync", "synchronous,", "byzantine"};
     char problem[400];
     sk_preset preset;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
@@ -124,10 +126,8 @@ static void a_liar_breaks_raft(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(same_seed_same_trace),
-        cmocka_unit_test(presets_by_name),
-        cmocka_unit_test(presets_keep_their_word),
-        cmocka_unit_test(ruined_disks_end_in_a_halt),
+        cmocka_unit_test(same_seed_same_trace),    cmocka_unit_test(presets_by_name),
+        cmocka_unit_test(presets_keep_their_word), cmocka_unit_test(ruined_disks_end_in_a_halt),
         cmocka_unit_test(a_liar_breaks_raft),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -155,7 +155,8 @@ static bool one_request_fails(uint32_t n, unsigned ops, uint32_t how_often, int 
     return fired;
 }
 
-// The n-th request of looking for one at a start fails: it is an error, or a whole one is found; and the next start finds a whole one.
+// The n-th request of looking for one at a start fails: it is an error, or a whole one is found; and the next start
+// finds a whole one.
 static bool one_request_of_a_start_fails(uint32_t n, unsigned ops, uint32_t how_often, int with)
 {
     sim_disk *disk = disk_new(n);
@@ -225,8 +226,7 @@ static void N08_every_bit_flipped(void **state)
     sk_slice file = sim_disk_file(disk, "snap/00000005-0000000000000064.snap");
     sk_buffer kept = {0};
     sk_buffer_append_slice(&kept, file);
-    sk_snapshot_writer *writer =
-        sk_snapshot_write(sim_disk_face(disk), &identity, &new_info, on_done, &outcome);
+    sk_snapshot_writer *writer = sk_snapshot_write(sim_disk_face(disk), &identity, &new_info, on_done, &outcome);
     sk_snapshot_writer_add(writer, payload_of(1, 64, bytes));
     sk_snapshot_writer_add(writer, payload_of(2, 17, bytes));
     sk_snapshot_writer_finish(writer);
@@ -265,7 +265,8 @@ static void D14_damage_is_marked_before_it_is_set_aside(void **state)
             sim_disk *disk = disk_new(seed);
             write_whole(disk, &new_info);
             for (size_t i = 0; i < sim_disk_file_count(disk); i++) {
-                if (strstr(sim_disk_file_name(disk, i), "00fa.snap")) sim_disk_flip(disk, sim_disk_file_name(disk, i), 300, 4);
+                if (strstr(sim_disk_file_name(disk, i), "00fa.snap"))
+                    sim_disk_flip(disk, sim_disk_file_name(disk, i), 300, 4);
             }
             sk_identity identity = rig_identity();
             sk_snapshot_info info;
@@ -323,8 +324,7 @@ static int receive_whole(sim_disk *disk, sk_slice file, size_t piece)
     sk_snapshot_info info = new_info;
     info.size = file.size;
     outcome outcome = {0};
-    sk_snapshot_receiver *receiver =
-        sk_snapshot_receive(sim_disk_face(disk), &identity, &info, on_done, &outcome);
+    sk_snapshot_receiver *receiver = sk_snapshot_receive(sim_disk_face(disk), &identity, &info, on_done, &outcome);
     for (size_t at = 0; at < file.size; at += piece) {
         size_t size = file.size - at < piece ? file.size - at : piece;
         assert_true(sk_snapshot_receiver_offset(receiver) == at || outcome.calls);
@@ -380,8 +380,7 @@ static void N05_receiving_crashes_anywhere(void **state)
         sk_snapshot_info info = new_info;
         info.size = file.size;
         outcome outcome = {0};
-        sk_snapshot_receiver *receiver =
-            sk_snapshot_receive(sim_disk_face(disk), &identity, &info, on_done, &outcome);
+        sk_snapshot_receiver *receiver = sk_snapshot_receive(sim_disk_face(disk), &identity, &info, on_done, &outcome);
         sk_snapshot_receiver_add(receiver, sk_buffer_slice(&file));
         for (uint64_t i = 0; i < seed % 20; i++) sim_disk_step(disk);
         sim_disk_crash(disk);
@@ -401,8 +400,7 @@ static void abort_leaves_nothing(void **state)
         sk_identity identity = rig_identity();
         static uint8_t bytes[PAYLOAD_MAX];
         outcome outcome = {0};
-        sk_snapshot_writer *writer =
-            sk_snapshot_write(sim_disk_face(disk), &identity, &new_info, on_done, &outcome);
+        sk_snapshot_writer *writer = sk_snapshot_write(sim_disk_face(disk), &identity, &new_info, on_done, &outcome);
         sk_snapshot_writer_add(writer, payload_of(4, sizeof bytes, bytes));
         for (unsigned i = 0; i < steps; i++) sim_disk_step(disk);
         sk_snapshot_writer_abort(writer);

@@ -48,8 +48,8 @@ static void space_restart(space_world *s, sk_ns later)
     sk_node_close(s->w.node);
     s->w.now += later;
     char problem[256];
-    assert_int_equal(sk_node_open(&s->w.node, &s->config, &identity, &s->w.host, sim_disk_face(s->w.disk),
-                                  &s->w.sink, s->w.now, problem, sizeof problem),
+    assert_int_equal(sk_node_open(&s->w.node, &s->config, &identity, &s->w.host, sim_disk_face(s->w.disk), &s->w.sink,
+                                  s->w.now, problem, sizeof problem),
                      0);
     connect_client(&s->w, &s->c, "10.0.0.9:50000");
 }

@@ -1,4 +1,5 @@
-// O21: a space that every node serves by itself is dropped with every node's word; whatever comes between, it is kept or gone everywhere.
+// O21: a space that every node serves by itself is dropped with every node's word; whatever comes between, it is kept
+// or gone everywhere.
 #include "test/support/group.h"
 
 typedef struct drop_group {

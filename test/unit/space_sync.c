@@ -1,5 +1,5 @@
-// When what others wrote in a mergeable space is synced: with the report of it, or before for whoever waits. Nothing of one's own waits. And
-// what becomes of what waits.
+// When what others wrote in a mergeable space is synced: with the report of it, or before for whoever waits. Nothing of
+// one's own waits. And what becomes of what waits.
 #include "base/alloc.h"
 #include "store/wal.h"
 #include "test/support/group.h"
@@ -61,7 +61,8 @@ static void others_writes_wait_for_the_report(setting *s)
 {
     uint64_t before[3] = {0, syncs(s, 1), syncs(s, 2)};
     write_some(s);
-    assert_true(syncs(s, 1) - before[1] >= WRITES / 4); // it answers each: at most what came during a sync goes together
+    // it answers each: at most what came during a sync goes together
+    assert_true(syncs(s, 1) - before[1] >= WRITES / 4);
     assert_true(syncs(s, 2) - before[2] <= 4);
     assert_true(not_synced(s, 2) > 0);
     group_run(&s->g, 400 * SK_MS);
@@ -96,7 +97,8 @@ static void a_token_does_not_wait(setting *s)
     assert_int_equal(not_synced(s, 2), 0);
 }
 
-// Rule of protocol.h. A chunk that waited while its asker began anew was taken for the answer to its next question (seed 1033366).
+// Rule of protocol.h. A chunk that waited while its asker began anew was taken for the answer to its next question
+// (seed 1033366).
 static void no_message_outlives_its_link(setting *s)
 {
     write_some(s);

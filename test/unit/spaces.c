@@ -1,4 +1,5 @@
-// Spaces: the catalogue and a space's rules by themselves; then on one node, through every crash of a CREATE and a DROP.
+// Spaces: the catalogue and a space's rules by themselves; then on one node, through every crash of a CREATE and a
+// DROP.
 #include <stdlib.h>
 
 #include "base/crc.h"
@@ -31,7 +32,8 @@ static const char *change(sk_catalogue *catalogue, sk_buffer *request)
 static const char *create(sk_catalogue *catalogue, const char *name, const char *prefix, uint32_t number)
 {
     sk_buffer request = {0};
-    sk_space_record record = {.number = number, .protocol = "raft", .phase = SK_PHASE_ACTIVE, .prefix = sk_slice_text(prefix)};
+    sk_space_record record = {
+        .number = number, .protocol = "raft", .phase = SK_PHASE_ACTIVE, .prefix = sk_slice_text(prefix)};
     snprintf(record.name, sizeof record.name, "%s", name);
     sk_catalogue_write_create(&request, &record);
     const char *reply = change(catalogue, &request);
@@ -248,8 +250,8 @@ static void spaces_crash(spaces_world *s)
     sk_identity identity = *sk_node_identity(s->w.node);
     sk_node_close(s->w.node);
     char problem[256];
-    assert_int_equal(sk_node_open(&s->w.node, &s->config, &identity, &s->w.host, sim_disk_face(s->w.disk), &s->w.sink, s->w.now,
-                                  problem, sizeof problem),
+    assert_int_equal(sk_node_open(&s->w.node, &s->config, &identity, &s->w.host, sim_disk_face(s->w.disk), &s->w.sink,
+                                  s->w.now, problem, sizeof problem),
                      0);
     connect_client(&s->w, &s->c, "10.0.0.9:50000");
     for (int i = 0; i < 100; i++) turn(&s->w, 10 * SK_MS);
@@ -385,7 +387,8 @@ static void options_are_checked(void **state)
         {"OPTION conflict merge OPTION rule \"return s[1]\"", "-ERR OPTION 'rule' goes with OPTION conflict custom"},
         {"OPTION conflict custom rule \"return function(s)\\n return s[1] +\\nend\"",
          "-ERR OPTION 'rule': rule:3: unexpected symbol near 'end'"},
-        {"OPTION conflict custom OPTION rule \"return os.time()\"", "-ERR OPTION 'rule': rule:1: attempt to index a nil value"},
+        {"OPTION conflict custom OPTION rule \"return os.time()\"",
+         "-ERR OPTION 'rule': rule:1: attempt to index a nil value"},
         {"OPTION conflict custom OPTION rule \"while true do end\"", "-ERR OPTION 'rule': rule:1: it takes more than"},
         {"OPTION conflict custom OPTION rule \"return 1\"", "-ERR OPTION 'rule': rule: it gives number, not a string"},
         {"OPTION conflict custom OPTION rule \"\"", "-ERR OPTION 'rule': a rule has 1 to 4096 bytes"},
@@ -397,9 +400,15 @@ static void options_are_checked(void **state)
         snprintf(line, sizeof line, "SPACE CREATE s PREFIX s/ PROTOCOL crdt %s", bad[i].options);
         begins(say(&s, line), bad[i].why);
     }
-    begins(say(&s, "SPACE CREATE s PREFIX s/ PROTOCOL raft OPTION conflict merge"), "-ERR OPTION 'conflict': a raft space has one option");
-    is(&s, "SPACE CREATE s PREFIX s/ PROTOCOL crdt OPTION CONFLICT custom OPTION Rule \"return s[1]\" READS local OPTION counter pn", "+OK\r\n");
-    contains(&s, "SPACE INFO s", "*6\r\n$8\r\nconflict\r\n$6\r\ncustom\r\n$4\r\nrule\r\n$11\r\nreturn s[1]\r\n$7\r\ncounter\r\n$2\r\npn\r\n");
+    begins(say(&s, "SPACE CREATE s PREFIX s/ PROTOCOL raft OPTION conflict merge"),
+           "-ERR OPTION 'conflict': a raft space has one option");
+    is(&s,
+       "SPACE CREATE s PREFIX s/ PROTOCOL crdt OPTION CONFLICT custom OPTION Rule \"return s[1]\" READS local OPTION "
+       "counter pn",
+       "+OK\r\n");
+    contains(
+        &s, "SPACE INFO s",
+        "*6\r\n$8\r\nconflict\r\n$6\r\ncustom\r\n$4\r\nrule\r\n$11\r\nreturn s[1]\r\n$7\r\ncounter\r\n$2\r\npn\r\n");
     is(&s, "SPACE CREATE c PREFIX c/ PROTOCOL causal OPTION conflict merge", "+OK\r\n");
     begins(say(&s, "SPACE ALTER c OPTION conflict custom"), "-ERR OPTION 'conflict': custom needs a rule");
     is(&s, "SPACE ALTER c OPTION rule \"return s[2]\" OPTION conflict custom", "+OK\r\n");
@@ -431,8 +440,8 @@ static void altered_options_hold(void **state)
 
 // ---- Crashes ----
 
-// Sends the request and lets the disk die after so many requests. True: it was answered +OK. `*halted`: the disk died before the
-// node had come to rest.
+// Sends the request and lets the disk die after so many requests. True: it was answered +OK. `*halted`: the disk died
+// before the node had come to rest.
 static bool interrupted(spaces_world *s, const char *line, uint64_t after, bool *halted)
 {
     sk_buffer_clear(&s->c.output);
@@ -528,7 +537,8 @@ static void harm_list(sim_disk *disk, enum list_harm harm, sk_slice older)
     sk_buffer_deinit(&other);
 }
 
-// Each space is what it was: its data says under which protocol. With everything in the log, and with everything in snapshots.
+// Each space is what it was: its data says under which protocol. With everything in the log, and with everything in
+// snapshots.
 static void O20_the_list_of_spaces_is_lost(void **state)
 {
     static const char *const protocols[] = {"raft", "crdt", "causal"};
@@ -541,7 +551,8 @@ static void O20_the_list_of_spaces_is_lost(void **state)
         sk_buffer_append_slice(&older, sim_disk_file(s.w.disk, "spaces"));
         char line[100];
         for (int i = 0; i < 3; i++) {
-            snprintf(line, sizeof line, "SPACE CREATE %s PREFIX %s/ PROTOCOL %s", protocols[i], protocols[i], protocols[i]);
+            snprintf(line, sizeof line, "SPACE CREATE %s PREFIX %s/ PROTOCOL %s", protocols[i], protocols[i],
+                     protocols[i]);
             is(&s, line, "+OK\r\n");
             for (int k = 0; k < (run % 2 ? 400 : 3); k++) {
                 snprintf(line, sizeof line, "SET %s/%d 1", protocols[i], k);

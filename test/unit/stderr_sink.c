@@ -69,8 +69,8 @@ static void line_has_both_clocks(void **state)
     unsigned year, month, day, hour, minute, second, ms, boot_ms;
     unsigned long long boot;
     char rest[100];
-    assert_int_equal(sscanf(line, "<4>time=%4u-%2u-%2uT%2u:%2u:%2u.%3uZ boot=%llu.%3u level=warn %99[^\n]",
-                            &year, &month, &day, &hour, &minute, &second, &ms, &boot, &boot_ms, rest),
+    assert_int_equal(sscanf(line, "<4>time=%4u-%2u-%2uT%2u:%2u:%2u.%3uZ boot=%llu.%3u level=warn %99[^\n]", &year,
+                            &month, &day, &hour, &minute, &second, &ms, &boot, &boot_ms, rest),
                      10);
     assert_string_equal(rest, "msg=\"shown\" n=7");
     assert_int_equal(line[size - 1], '\n');
@@ -123,7 +123,7 @@ static void O14_a_log_that_nobody_reads_loses_lines_and_holds_nobody_up(void **s
     int ends[2];
     assert_int_equal(pipe(ends), 0);
     assert_true(fcntl(ends[1], F_SETPIPE_SZ, 4096) > 0); // less than waits in the sink
-    alarm(60); // whoever logs and waits does so for ever
+    alarm(60);                                           // whoever logs and waits does so for ever
     sk_stderr_sink sink;
     assert_int_equal(sk_stderr_sink_open(&sink, ends[1], SK_LOG_INFO, false), 0);
     for (int i = 0; i < 5000; i++) sk_log(&sink.base, SK_LOG_INFO, "msg=\"number %d\" fill=%0100d", i, i);

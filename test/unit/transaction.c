@@ -1,4 +1,5 @@
-// Several commands as one: what they reply, that nothing comes between them, that no bytes can break a part of them off.
+// Several commands as one: what they reply, that nothing comes between them, that no bytes can break a part of them
+// off.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -45,8 +46,9 @@ static void each_replies(void **state)
     add(&bytes, "append a y");
     add(&bytes, "get a");
     sk_transaction_end(&bytes);
-    expect(&d, &bytes, "*5\r\n+OK\r\n-ERR value is not an integer or out of range\r\n"
-                       "-ERR unknown command 'nonsense', with args beginning with: \r\n:2\r\n$2\r\nxy\r\n");
+    expect(&d, &bytes,
+           "*5\r\n+OK\r\n-ERR value is not an integer or out of range\r\n"
+           "-ERR unknown command 'nonsense', with args beginning with: \r\n:2\r\n$2\r\nxy\r\n");
     bytes.size = 0;
     sk_transaction_begin(&bytes);
     sk_transaction_end(&bytes);
@@ -157,8 +159,9 @@ static void a_fork_is_apart(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_replies), cmocka_unit_test(a_given_reply_is_given), cmocka_unit_test(replies_have_a_bound),
-        cmocka_unit_test(what_is_cut_is_refused_whole), cmocka_unit_test(a_fork_is_apart),
+        cmocka_unit_test(each_replies),         cmocka_unit_test(a_given_reply_is_given),
+        cmocka_unit_test(replies_have_a_bound), cmocka_unit_test(what_is_cut_is_refused_whole),
+        cmocka_unit_test(a_fork_is_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

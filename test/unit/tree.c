@@ -95,8 +95,7 @@ static void model_remove(model *m, size_t at)
 
 static model model_snapshot(const model *m)
 {
-    model copy = {
-        .items = malloc((m->count + 1) * sizeof *m->items), .count = m->count, .capacity = m->count + 1};
+    model copy = {.items = malloc((m->count + 1) * sizeof *m->items), .count = m->count, .capacity = m->count + 1};
     assert_non_null(copy.items);
     for (size_t i = 0; i < m->count; i++) {
         copy.items[i] = m->items[i];
@@ -190,11 +189,9 @@ static sk_slice key_of(run *r, uint64_t number)
     sk_prng_init(&shape, number * 7919 + 1);
     size_t size = 0, filled = 0;
     switch (r->profile->kind) {
-    case PLAIN:
-        break;
+    case PLAIN: break;
     case SAME_PREFIX:
-        size = (size_t)snprintf((char *)r->key, sizeof r->key, "telemetry/site-%04u/gateway/",
-                                (unsigned)number % 7);
+        size = (size_t)snprintf((char *)r->key, sizeof r->key, "telemetry/site-%04u/gateway/", (unsigned)number % 7);
         break;
     case LONG_PREFIX: // more than a node can say that its keys have in common
         size = 250 + number % 3 * 20;
@@ -206,8 +203,7 @@ static sk_slice key_of(run *r, uint64_t number)
         return sk_slice_make(r->key, size);
     }
     if (number > 0) {
-        size +=
-            (size_t)snprintf((char *)r->key + size, sizeof r->key - size, "%llx", (unsigned long long)number);
+        size += (size_t)snprintf((char *)r->key + size, sizeof r->key - size, "%llx", (unsigned long long)number);
         filled = sk_prng_below(&shape, r->profile->key_size_max);
     }
     while (size < filled) r->key[size++] = (uint8_t)sk_prng_next(&shape);
@@ -225,8 +221,7 @@ static sk_value random_value(run *r)
     if (sk_prng_chance(&r->prng, 1, 3)) size /= 16;
     for (size_t i = 0; i < size; i++) r->value[i] = (uint8_t)sk_prng_next(&r->prng);
     uint64_t meta = sk_prng_chance(&r->prng, 1, 4) ? sk_prng_next(&r->prng) : 0;
-    uint8_t tag =
-        (uint8_t)(sk_prng_chance(&r->prng, 1, 8) ? sk_prng_below(&r->prng, 256) : sk_prng_below(&r->prng, 8));
+    uint8_t tag = (uint8_t)(sk_prng_chance(&r->prng, 1, 8) ? sk_prng_below(&r->prng, 256) : sk_prng_below(&r->prng, 8));
     return (sk_value){.bytes = sk_slice_make(r->value, size), .meta = meta, .tag = tag};
 }
 
@@ -447,8 +442,7 @@ static void fill(sk_tree *tree, uint64_t count, enum order order)
     char room[32];
     for (uint64_t i = 0; i < count; i++) {
         uint64_t n = order == ASCENDING ? i : order == DESCENDING ? count - 1 - i : i * 7919 % count;
-        assert_true(
-            sk_tree_put(tree, number_key(room, sizeof room, n), text_value("some value of a plain size")));
+        assert_true(sk_tree_put(tree, number_key(room, sizeof room, n), text_value("some value of a plain size")));
     }
 }
 
@@ -570,18 +564,14 @@ static void big_values_are_shared(void **state)
     sk_value a, b;
     sk_tree_put(&tree, sk_slice_text("big"), (sk_value){.bytes = sk_slice_make(big, sizeof big)});
     sk_tree_put(&tree, sk_slice_text("edge"), (sk_value){.bytes = sk_slice_make(big, SK_VALUE_INLINE_MAX)});
-    sk_tree_put(&tree, sk_slice_text("over"),
-                (sk_value){.bytes = sk_slice_make(big, SK_VALUE_INLINE_MAX + 1)});
+    sk_tree_put(&tree, sk_slice_text("over"), (sk_value){.bytes = sk_slice_make(big, SK_VALUE_INLINE_MAX + 1)});
     sk_tree snapshot = sk_tree_snapshot(&tree);
     sk_tree_put(&tree, sk_slice_text("small"), text_value("x"));
-    assert_true(sk_tree_get(&tree, sk_slice_text("big"), &a) &&
-                sk_tree_get(&snapshot, sk_slice_text("big"), &b));
+    assert_true(sk_tree_get(&tree, sk_slice_text("big"), &a) && sk_tree_get(&snapshot, sk_slice_text("big"), &b));
     assert_ptr_equal(a.bytes.data, b.bytes.data);
-    assert_true(sk_tree_get(&tree, sk_slice_text("over"), &a) &&
-                sk_tree_get(&snapshot, sk_slice_text("over"), &b));
+    assert_true(sk_tree_get(&tree, sk_slice_text("over"), &a) && sk_tree_get(&snapshot, sk_slice_text("over"), &b));
     assert_ptr_equal(a.bytes.data, b.bytes.data);
-    assert_true(sk_tree_get(&tree, sk_slice_text("edge"), &a) &&
-                sk_tree_get(&snapshot, sk_slice_text("edge"), &b));
+    assert_true(sk_tree_get(&tree, sk_slice_text("edge"), &a) && sk_tree_get(&snapshot, sk_slice_text("edge"), &b));
     assert_ptr_not_equal(a.bytes.data, b.bytes.data);
     // Meta leaves a big value where it is.
     assert_true(sk_tree_get(&tree, sk_slice_text("big"), &a));

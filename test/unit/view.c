@@ -149,9 +149,11 @@ static void rows_fit_the_screen(void **state)
 static void a_list_is_read(void **state)
 {
     sk_cluster_view cluster;
-    assert_int_equal(read_text("*2\r\n*4\r\n+id\r\n:1\r\n+peer_address\r\n+a:1\r\n*4\r\n+id\r\n:2\r\n+client_address\r\n+b\x01:2\r\n",
-                               NULL, &cluster),
-                     0);
+    assert_int_equal(
+        read_text(
+            "*2\r\n*4\r\n+id\r\n:1\r\n+peer_address\r\n+a:1\r\n*4\r\n+id\r\n:2\r\n+client_address\r\n+b\x01:2\r\n",
+            NULL, &cluster),
+        0);
     assert_int_equal(cluster.count, 2);
     assert_string_equal(cluster.nodes[0].peer_address, "a:1");
     assert_string_equal(cluster.nodes[0].client_address, "");
@@ -161,8 +163,13 @@ static void a_list_is_read(void **state)
 static void what_is_not_a_status_is_refused(void **state)
 {
     static const char *const wrong[] = {
-        "+OK\r\n", ":1\r\n", "*1\r\n+node\r\n", "*2\r\n+spaces\r\n:1\r\n", "*2\r\n+spaces\r\n*1\r\n:1\r\n",
-        "*2\r\n+peers\r\n+x\r\n", "*2\r\n+peers\r\n*1\r\n*1\r\n+id\r\n",
+        "+OK\r\n",
+        ":1\r\n",
+        "*1\r\n+node\r\n",
+        "*2\r\n+spaces\r\n:1\r\n",
+        "*2\r\n+spaces\r\n*1\r\n:1\r\n",
+        "*2\r\n+peers\r\n+x\r\n",
+        "*2\r\n+peers\r\n*1\r\n*1\r\n+id\r\n",
     };
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         sk_node_view node = {0};
@@ -192,8 +199,8 @@ static void sizes_are_short(void **state)
         uint64_t bytes;
         const char *text;
     } table[] = {
-        {0, "0 B"},           {999, "999 B"},           {1000, "1.0 kB"},          {123456, "123 kB"},
-        {999499, "999 kB"},   {999999, "1.0 MB"},       {12345678, "12.3 MB"},     {UINT64_MAX, "18447 PB"},
+        {0, "0 B"},         {999, "999 B"},     {1000, "1.0 kB"},      {123456, "123 kB"},
+        {999499, "999 kB"}, {999999, "1.0 MB"}, {12345678, "12.3 MB"}, {UINT64_MAX, "18447 PB"},
     };
     char out[24];
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {

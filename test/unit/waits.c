@@ -1,4 +1,5 @@
-// The seam of client/wait.h, with toys: a wait for a key, one that hands its slot on, one that replies in slices, and pushes.
+// The seam of client/wait.h, with toys: a wait for a key, one that hands its slot on, one that replies in slices, and
+// pushes.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -276,7 +277,9 @@ static void subscribers_are_found_by_topic(void **state)
     for (int i = 0; i < 500; i++) {
         snprintf(name, sizeof name, "news-%d", i);
         int found = 0;
-        for (sk_interest *one = NULL; (one = sk_interests_next(interests, &(sk_topic){.kind = SK_TOPIC_CHANNEL, .name = sk_slice_text(name)}, one));)
+        for (sk_interest *one = NULL;
+             (one = sk_interests_next(interests, &(sk_topic){.kind = SK_TOPIC_CHANNEL, .name = sk_slice_text(name)},
+                                      one));)
             found += one->client == c.client ? 1 : 10;
         assert_int_equal(found, i % 2 ? 11 : 1);
     }

@@ -347,8 +347,7 @@ static uint64_t entry_hash_of(const model *model, uint32_t space, uint64_t posit
 {
     for (size_t i = model->count; i > 0; i--) {
         const model_record *record = &model->list[i - 1];
-        if (record->space == space && record->record.kind == SK_RECORD_ENTRY &&
-            record->record.position == position)
+        if (record->space == space && record->record.kind == SK_RECORD_ENTRY && record->record.position == position)
             return model_hash(record);
     }
     return 0;
@@ -366,12 +365,12 @@ static void on_read(sk_wal_read *read)
     }
 }
 
-static void start_reading(reading *reading, model *model, rig *rig, uint32_t space, uint64_t from,
-                          uint64_t to, size_t bytes)
+static void start_reading(reading *reading, model *model, rig *rig, uint32_t space, uint64_t from, uint64_t to,
+                          size_t bytes)
 {
     *reading = (struct reading){.model = model, .next = from};
-    reading->read = (sk_wal_read){
-        .space = space, .from = from, .to = to, .bytes_max = bytes, .done = on_read, .owner = reading};
+    reading->read =
+        (sk_wal_read){.space = space, .from = from, .to = to, .bytes_max = bytes, .done = on_read, .owner = reading};
     sk_wal_read_start(rig->wal, &reading->read);
     assert_int_equal(reading->calls, 0);
 }
@@ -400,8 +399,7 @@ static void entries_read_back(void **state)
         uint32_t space = 1 + (uint32_t)sk_prng_below(&prng, 3);
         append_entry(&model, &rig, space, sk_prng_below(&prng, 300));
         // Overwritten tails, in the same batch and in later ones, with and without a truncation before.
-        if (i % 29 == 0 && model.positions[space] > 6)
-            append_truncate(&model, &rig, space, model.positions[space] - 4);
+        if (i % 29 == 0 && model.positions[space] > 6) append_truncate(&model, &rig, space, model.positions[space] - 4);
         if (i % 37 == 0 && model.positions[space] > 6) model.positions[space] -= 3;
         if (sk_prng_chance(&prng, 1, 4)) sk_wal_flush(rig.wal);
         if (sk_prng_chance(&prng, 1, 2)) sim_disk_step(rig.disk);

@@ -23,8 +23,8 @@ static uint64_t from(uint64_t seed)
 
 static void say(const char *what, uint64_t seed, uint64_t step, uint64_t draw, const judge *judge)
 {
-    print_error("%s: seed %llu step %llu draw %llu: %s\n", what, (unsigned long long)seed,
-                (unsigned long long)step, (unsigned long long)draw, judge->why);
+    print_error("%s: seed %llu step %llu draw %llu: %s\n", what, (unsigned long long)seed, (unsigned long long)step,
+                (unsigned long long)draw, judge->why);
 }
 
 // Opens the log on an image, judges what it replays. The judge's `last` says how far the log goes.
@@ -47,8 +47,8 @@ static bool recover(sim_disk *image, const model *model, const rig *of, judge *j
 
 // One image; recovery may itself be cut `deep` times. Afterwards the log must take new records and give all
 // back.
-static void judge_image(const sim_disk *disk, model *model, const rig *of, uint64_t seed, uint64_t step,
-                        uint64_t draw, int deep)
+static void judge_image(const sim_disk *disk, model *model, const rig *of, uint64_t seed, uint64_t step, uint64_t draw,
+                        int deep)
 {
     sk_prng prng;
     sk_prng_init(&prng, seed * 1000003 + step * 1009 + draw);
@@ -109,8 +109,7 @@ static void random_op(sk_prng *prng, model *model, rig *rig)
         uint64_t position = 0;
         for (size_t i = 0; i < rig->durable; i++) {
             const model_record *record = &model->list[i];
-            if (record->space == space && record->record.kind == SK_RECORD_ENTRY)
-                position = record->record.position;
+            if (record->space == space && record->record.kind == SK_RECORD_ENTRY) position = record->record.position;
         }
         if (position > model->positions[space]) position = model->positions[space];
         if (position > model->released[space]) {
@@ -134,8 +133,7 @@ static void crash_script(uint64_t seed, unsigned steps, unsigned draws, int deep
     for (unsigned step = 0; step < steps; step++) {
         random_op(&prng, &model, &rig);
         sk_wal_check(rig.wal);
-        for (uint64_t draw = 0; draw < draws; draw++)
-            judge_image(rig.disk, &model, &rig, seed, step, draw, deep);
+        for (uint64_t draw = 0; draw < draws; draw++) judge_image(rig.disk, &model, &rig, seed, step, draw, deep);
         if (sk_prng_chance(&prng, 1, 2)) sim_disk_step(rig.disk);
     }
     rig_close(&rig);
@@ -158,7 +156,8 @@ static void D14_recovery_itself_crashes(void **state)
     print_message("figure: log: %llu recoveries cut short\n", (unsigned long long)images);
 }
 
-// Everything is released, then the log rolls: a crash in between is a torn tail, and no reason to miss the old segments (I6).
+// Everything is released, then the log rolls: a crash in between is a torn tail, and no reason to miss the old segments
+// (I6).
 static void a_roll_after_everything_was_released(void **state)
 {
     for (uint64_t seed = from(1); seed < from(1) + times(20); seed++) {
@@ -178,8 +177,7 @@ static void a_roll_after_everything_was_released(void **state)
         sk_wal_flush(rig.wal);
         uint64_t step = 0;
         do {
-            for (uint64_t draw = 0; draw < 6; draw++)
-                judge_image(rig.disk, &model, &rig, seed, step, draw, 0);
+            for (uint64_t draw = 0; draw < 6; draw++) judge_image(rig.disk, &model, &rig, seed, step, draw, 0);
             step++;
         } while (sim_disk_step(rig.disk));
         rig_close(&rig);
@@ -208,10 +206,8 @@ static void lives_one_after_another(void **state)
             }
             bool power = sk_prng_chance(&prng, 2, 3);
             struct rig old = rig;
-            if (power)
-                sim_disk_crash(rig.disk);
-            else
-                sim_disk_kill(rig.disk);
+            if (power) sim_disk_crash(rig.disk);
+            else sim_disk_kill(rig.disk);
             sk_wal_close(rig.wal);
             if (!recover(rig.disk, &model, &old, verdict, &rig) || verdict->bad) {
                 say("life", seed, (uint64_t)life, power, verdict);

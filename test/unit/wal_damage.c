@@ -1,4 +1,5 @@
-// The log, line by line of the pitfalls (section C, "WAL and storage"): torn tails, damage, foreign bytes, lost segments.
+// The log, line by line of the pitfalls (section C, "WAL and storage"): torn tails, damage, foreign bytes, lost
+// segments.
 #include "test/unit/wal_model.h"
 #include "wire/codec.h"
 
@@ -56,8 +57,7 @@ static void D05_interior_damage_is_told_and_kept(void **state)
     judge *judge = reopen(rig.disk, &model, &again, 4096);
     assert_true(again.found.damaged);
     assert_non_null(strstr(again.found.what, "damaged"));
-    assert_false(judge->bad &&
-                 strstr(judge->why, "nobody")); // a prefix and the last states: nothing invented
+    assert_false(judge->bad && strstr(judge->why, "nobody")); // a prefix and the last states: nothing invented
     assert_true(there(rig.disk, "lost/0000000000000002.log") && there(rig.disk, "lost/0000000000000003.log"));
     assert_true(there(rig.disk, "wal/damaged"));
     assert_true(judge->state.entry[1][2] != 0);  // what is before it serves
@@ -171,15 +171,15 @@ static void D05_D08_every_bit_flipped(void **state)
             sim_disk_close(image);
         }
     }
-    print_message("%llu damage, %llu torn tails, %llu harmless\n", (unsigned long long)damaged, (unsigned long long)torn,
-                  (unsigned long long)harmless);
+    print_message("%llu damage, %llu torn tails, %llu harmless\n", (unsigned long long)damaged,
+                  (unsigned long long)torn, (unsigned long long)harmless);
     print_message("figure: log: %llu bits flipped\n", (unsigned long long)flips);
     assert_true(damaged > 10000 && torn > 0);
     end(&rig, &model);
 }
 
-// Harm at several places at once: it starts and invents nothing. Each flipped bit can take one batch off the end unnoticed (a torn
-// tail looks the same), never more; a zeroed sector at the very end takes what was in it.
+// Harm at several places at once: it starts and invents nothing. Each flipped bit can take one batch off the end
+// unnoticed (a torn tail looks the same), never more; a zeroed sector at the very end takes what was in it.
 static void D05_random_harm(void **state)
 {
     for (uint64_t seed = 0; seed < 1500; seed++) {
@@ -238,8 +238,8 @@ static void D07_old_bytes_do_not_parse(void **state)
     end(&rig, &model);
 }
 
-// A client's value that is the image of a batch, in a batch that is torn: no evidence of anything. The client knows the layout, and
-// either not the cluster's id or not the segment that its value will be in.
+// A client's value that is the image of a batch, in a batch that is torn: no evidence of anything. The client knows the
+// layout, and either not the cluster's id or not the segment that its value will be in.
 static void D07_a_value_that_looks_like_a_batch(void **state)
 {
     for (int variant = 0; variant < 3; variant++) {
@@ -250,14 +250,12 @@ static void D07_a_value_that_looks_like_a_batch(void **state)
         sk_identity other = rig.identity;
         if (variant == 0) other.cluster.bytes[0] ^= 1;
         static uint8_t batch[64];
-        sk_wal_batch_header header = {
-            .size = SK_WAL_BATCH_HEADER_SIZE, .number = 90, .synced = 89, .oldest = 1};
+        sk_wal_batch_header header = {.size = SK_WAL_BATCH_HEADER_SIZE, .number = 90, .synced = 89, .oldest = 1};
         sk_wal_batch_seal(batch, sk_wal_seed(&other, variant == 1 ? 2 : 1), &header);
         for (uint64_t position = 2; position < 18; position++) { // at every alignment
             sk_slice payload = sk_slice_make(batch, 56);
             sk_record pad = {.kind = SK_RECORD_STATE, .number = position, .payload = sk_slice_make(batch, 1)};
-            sk_record record = {
-                .kind = SK_RECORD_ENTRY, .number = position, .position = position, .payload = payload};
+            sk_record record = {.kind = SK_RECORD_ENTRY, .number = position, .position = position, .payload = payload};
             for (uint64_t i = 2; i < position; i++) sk_wal_append(rig.wal, 3, &pad);
             sk_wal_append(rig.wal, 1, &record);
         }
@@ -267,8 +265,7 @@ static void D07_a_value_that_looks_like_a_batch(void **state)
         sim_disk_flip(rig.disk, segment(1), SK_WAL_HEADER_SIZE + 56 + sk_wal_aligned(56 + 106) + 10,
                       1); // its header
         judge *judge = reopen(rig.disk, &model, &rig, 8192);
-        assert_true(rig.found.damaged ==
-                    (variant == 2)); // who knows both can make a torn tail look worse than it is
+        assert_true(rig.found.damaged == (variant == 2)); // who knows both can make a torn tail look worse than it is
         assert_true(rig.found.damaged || rig.found.torn_bytes > 0);
         sk_free(judge);
         end(&rig, &model);
@@ -330,8 +327,7 @@ static void D09_lost_and_misdirected_writes(void **state)
             assert_false(judge->bad); // never an old or invented record
             assert_non_null(again.wal);
             // Something is missing: it says so. Only the very last write can vanish without a trace.
-            if (judge->last < model.count && !again.found.damaged)
-                assert_true(judge->last >= model.count - 1);
+            if (judge->last < model.count && !again.found.damaged) assert_true(judge->last >= model.count - 1);
             if (!fired) assert_true(judge->last == model.count);
             sk_free(judge);
             rig.wal = again.wal;
@@ -403,18 +399,14 @@ static void harm_segment(sim_disk *disk, uint64_t number, enum harm harm)
 {
     size_t size = sim_disk_file(disk, segment(number)).size;
     switch (harm) {
-    case EMPTY:
-        sim_disk_cut(disk, segment(number), 0);
-        break;
+    case EMPTY: sim_disk_cut(disk, segment(number), 0); break;
     case ZEROED:
         for (size_t at = 0; at < size; at += 512) sim_disk_zero_sector(disk, segment(number), at);
         break;
     case GARBLED:
         for (size_t at = 0; at < size; at += 512) sim_disk_garble_sector(disk, segment(number), at);
         break;
-    case MISSING:
-        sim_disk_lose(disk, segment(number));
-        break;
+    case MISSING: sim_disk_lose(disk, segment(number)); break;
     }
 }
 
@@ -466,8 +458,8 @@ static void D13_swapped_segments(void **state)
     }
 }
 
-// The newest segment is emptied, lost, or changes places with the one prepared behind it: no later batch tells of it, only the
-// prepared segment's header does.
+// The newest segment is emptied, lost, or changes places with the one prepared behind it: no later batch tells of it,
+// only the prepared segment's header does.
 static void D13_the_newest_segment(void **state)
 {
     for (int harm = EMPTY; harm <= GARBLED + 1; harm++) {
@@ -482,10 +474,8 @@ static void D13_the_newest_segment(void **state)
                 newest++;
         }
         rig_close(&rig);
-        if (harm <= GARBLED)
-            harm_segment(rig.disk, newest, (enum harm)harm);
-        else
-            sim_disk_swap(rig.disk, segment(newest), segment(newest + 1));
+        if (harm <= GARBLED) harm_segment(rig.disk, newest, (enum harm)harm);
+        else sim_disk_swap(rig.disk, segment(newest), segment(newest + 1));
         judge *judge = reopen(rig.disk, &model, &again, 4096);
         assert_true(again.wal && again.found.damaged && !judge->bad);
         assert_true(judge->last > 0 && judge->last < model.count);

@@ -1,5 +1,5 @@
-// What tells damage from a torn tail, each piece of evidence (wal_scan.h) alone; and that it outlives a crash. Lines of the pitfalls
-// (section C) by their ids.
+// What tells damage from a torn tail, each piece of evidence (wal_scan.h) alone; and that it outlives a crash. Lines of
+// the pitfalls (section C) by their ids.
 #include "test/unit/wal_model.h"
 
 // ---- A disk with a place that cannot be read ----
@@ -20,7 +20,8 @@ static void spoiled_submit(sk_disk *disk, sk_disk_request *request)
 static int64_t spoiled_run(sk_disk *disk, sk_disk_request *request)
 {
     spoiled *s = SK_CONTAINER(disk, spoiled, face);
-    bool bad = request->op == SK_DISK_READ && request->file == s->file && request->offset + request->into_size > s->from;
+    bool bad =
+        request->op == SK_DISK_READ && request->file == s->file && request->offset + request->into_size > s->from;
     if (bad) return request->result = SK_EIO;
     int64_t result = sk_disk_run(s->under, request);
     if (request->op == SK_DISK_OPEN && strcmp(request->name, s->name) == 0) s->file = request->file;
@@ -39,7 +40,8 @@ static void D05_an_end_that_cannot_be_read_is_damage(void **state)
     assert_int_equal(sk_wal_stats_of(rig.wal).segments, 1);
     rig_close(&rig);
     sim_disk_lose(rig.disk, segment(2)); // what was prepared
-    spoiled disk = {.face = {.ops = &spoiled_ops}, .under = sim_disk_face(rig.disk), .name = segment(1), .from = 4096, .file = -1};
+    spoiled disk = {
+        .face = {.ops = &spoiled_ops}, .under = sim_disk_face(rig.disk), .name = segment(1), .from = 4096, .file = -1};
     judge *judge = sk_alloc_zeroed(sizeof *judge);
     judge->model = &model;
     rig_init(&again, rig.disk, 8192);
@@ -89,8 +91,8 @@ static void D13_another_segment_in_the_newest_ones_place(void **state)
     }
 }
 
-// Only the segment prepared behind it tells that the newest one was lost, and that is moved aside too: a crash anywhere in between
-// must leave the damage, or the mark of it.
+// Only the segment prepared behind it tells that the newest one was lost, and that is moved aside too: a crash anywhere
+// in between must leave the damage, or the mark of it.
 static void D14_damage_is_not_forgotten_by_a_crash(void **state)
 {
     for (uint64_t halt = 1; halt < 40; halt++) {

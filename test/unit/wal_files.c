@@ -1,4 +1,5 @@
-// The log, a snapshot and the identity on real files: what the simulated disk lets through, a file system lets through too.
+// The log, a snapshot and the identity on real files: what the simulated disk lets through, a file system lets through
+// too.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -62,8 +63,8 @@ static void up(files *files)
     files->owner = (sk_wal_owner){.durable = on_durable};
     sk_wal_config config = {.segment_size = 64 << 10, .size_max = 1 << 20};
     files->durable = files->replayed = 0;
-    assert_int_equal(sk_wal_open(&files->wal, files->disk, &files->identity, &config, &files->owner, &sink,
-                                 on_replay, files, &files->found),
+    assert_int_equal(sk_wal_open(&files->wal, files->disk, &files->identity, &config, &files->owner, &sink, on_replay,
+                                 files, &files->found),
                      0);
 }
 

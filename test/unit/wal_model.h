@@ -95,9 +95,7 @@ static inline void model_deinit(model *model)
 static inline void effective_apply(effective *state, uint32_t space, const sk_record *record, uint64_t hash)
 {
     switch (record->kind) {
-    case SK_RECORD_STATE:
-        state->state[space] = hash;
-        break;
+    case SK_RECORD_STATE: state->state[space] = hash; break;
     case SK_RECORD_ENTRY:
     case SK_RECORD_CONFIGURATION:
     case SK_RECORD_TRUNCATE:
@@ -143,8 +141,8 @@ static inline void rig_init(rig *rig, sim_disk *disk, uint64_t segment_size)
 static inline int rig_open(rig *rig, const model *model, sk_wal_replay *replay, void *context)
 {
     rig->base = rig->durable = model ? model->count : 0;
-    return sk_wal_open(&rig->wal, sim_disk_face(rig->disk), &rig->identity, &rig->config, &rig->owner,
-                       &rig_sink, replay, context, &rig->found);
+    return sk_wal_open(&rig->wal, sim_disk_face(rig->disk), &rig->identity, &rig->config, &rig->owner, &rig_sink,
+                       replay, context, &rig->found);
 }
 
 static inline void rig_drain(rig *rig)
@@ -209,8 +207,7 @@ typedef struct judge {
 
 static inline void judge_bad(judge *judge, const char *why, uint64_t at)
 {
-    if (!judge->bad)
-        (void)snprintf(judge->why, sizeof judge->why, "%s (at %llu)", why, (unsigned long long)at);
+    if (!judge->bad) (void)snprintf(judge->why, sizeof judge->why, "%s (at %llu)", why, (unsigned long long)at);
     judge->bad = true;
 }
 
@@ -240,8 +237,8 @@ static inline void judge_replay(void *context, uint32_t space, const sk_record *
     effective_apply(&judge->state, space, record, hash);
 }
 
-// The state must be that after the model's first `last` records, and at least the first `durable`: the records themselves may
-// be gone where nothing needs them any more (released, replaced, or repeated as a last state).
+// The state must be that after the model's first `last` records, and at least the first `durable`: the records
+// themselves may be gone where nothing needs them any more (released, replaced, or repeated as a last state).
 static inline void judge_compare_durable(judge *judge, uint64_t durable)
 {
     if (judge->last < durable) judge->last = durable;
@@ -273,8 +270,7 @@ static inline void model_forget_after(model *model, uint64_t last)
         const model_record *record = &model->list[i];
         model->numbers[record->space] = record->record.number;
         if (record->record.kind == SK_RECORD_ENTRY) model->positions[record->space] = record->record.position;
-        if (record->record.kind == SK_RECORD_TRUNCATE)
-            model->positions[record->space] = record->record.position - 1;
+        if (record->record.kind == SK_RECORD_TRUNCATE) model->positions[record->space] = record->record.position - 1;
     }
 }
 

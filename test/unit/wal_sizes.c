@@ -1,4 +1,5 @@
-// O19: a file that came back shorter, empty, or not at all is known, whatever a power cut can leave is not taken for that.
+// O19: a file that came back shorter, empty, or not at all is known, whatever a power cut can leave is not taken for
+// that.
 #include "test/unit/wal_model.h"
 
 enum { SEGMENT = 4096 };
@@ -15,7 +16,8 @@ static void several_segments(rig *rig, model *model, uint64_t seed, int more)
     rig_close(rig);
 }
 
-// What is left is opened: something is missing and it is known, or nothing is missing. Then it takes records again, and is whole to the start after that.
+// What is left is opened: something is missing and it is known, or nothing is missing. Then it takes records again, and
+// is whole to the start after that.
 static void expect_known(sim_disk *disk, const model *model, const char *what)
 {
     rig rig;
@@ -91,7 +93,8 @@ static void O19_a_segment_lost_zeroed_or_exchanged(void **state)
                     uint8_t header[SK_WAL_HEADER_SIZE];
                     sk_identity other = rig.identity;
                     other.node++;
-                    sk_wal_segment_header_put(header, &other, &(sk_wal_segment_header){.segment = a, .file_size = SEGMENT});
+                    sk_wal_segment_header_put(header, &other,
+                                              &(sk_wal_segment_header){.segment = a, .file_size = SEGMENT});
                     sk_buffer bytes = {0};
                     sk_buffer_append_slice(&bytes, sim_disk_file(image, segment(a)));
                     memcpy(bytes.data, header, sizeof header);
@@ -106,7 +109,8 @@ static void O19_a_segment_lost_zeroed_or_exchanged(void **state)
     }
 }
 
-// What is under way is done, and the power goes at every step of it: nothing acknowledged is missing, and nothing is called damage.
+// What is under way is done, and the power goes at every step of it: nothing acknowledged is missing, and nothing is
+// called damage.
 static void run_through_power_cuts(const rig *rig, const model *model, uint64_t seed)
 {
     do {
@@ -154,11 +158,10 @@ static void O19_a_lost_segment_behind_a_failed_write(void **state)
             for (int way = 0; way < 2; way++) {
                 sim_disk *image = image_of(rig.disk, number);
                 char what[80];
-                (void)snprintf(what, sizeof what, "request %d failed, segment %d gone, way %d", (int)n, (int)number, way);
-                if (way)
-                    zero(image, segment(number));
-                else
-                    sim_disk_lose(image, segment(number));
+                (void)snprintf(what, sizeof what, "request %d failed, segment %d gone, way %d", (int)n, (int)number,
+                               way);
+                if (way) zero(image, segment(number));
+                else sim_disk_lose(image, segment(number));
                 expect_known(image, &model, what);
                 sim_disk_close(image);
             }

@@ -52,8 +52,8 @@ static void D01_a_failed_sync_is_final_for_its_file(void **state)
     }
 }
 
-// A sync fails and the process is started again: the page cache shows bytes that no sync will save any more. What the next
-// life builds on them must survive a power cut all the same.
+// A sync fails and the process is started again: the page cache shows bytes that no sync will save any more. What the
+// next life builds on them must survive a power cut all the same.
 static void D01_what_a_failed_sync_left_is_written_again(void **state)
 {
     for (uint32_t n = 1; n < 600; n++) {
@@ -94,7 +94,8 @@ static uint64_t failed_requests(const sim_disk *disk)
     return counts.errors + counts.syncs_failed;
 }
 
-// The n-th request of a script fails, once or for ever; false: it has fewer than n. Two starts afterwards give what was durable.
+// The n-th request of a script fails, once or for ever; false: it has fewer than n. Two starts afterwards give what was
+// durable.
 static bool one_request_fails(uint32_t n, int error, uint32_t how_often)
 {
     rig rig;
@@ -194,7 +195,8 @@ static void O13_the_log_comes_back_by_itself(void **state)
     assert_true(cases > 200);
 }
 
-// The same for the requests of a start: it is refused, or what cannot be read is told as damage and nothing is invented.
+// The same for the requests of a start: it is refused, or what cannot be read is told as damage and nothing is
+// invented.
 static bool one_request_of_a_start_fails(uint32_t n, int error, uint32_t how_often)
 {
     rig rig, again;
@@ -245,8 +247,8 @@ static void on_snapshot(void *context, int error, const sk_snapshot_info *info)
     *(int *)context = error;
 }
 
-// D25: the disk is full. The log goes on in what it has, gives up its reserve, a snapshot fits into that, segments are freed, and the
-// log has room again: without a restart and without a failure.
+// D25: the disk is full. The log goes on in what it has, gives up its reserve, a snapshot fits into that, segments are
+// freed, and the log has room again: without a restart and without a failure.
 static void D25_a_full_disk_can_be_freed(void **state)
 {
     rig rig;

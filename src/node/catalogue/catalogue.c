@@ -170,7 +170,8 @@ static bool owns_prefix(const sk_space_record *record)
 
 void sk_catalogue_index(sk_catalogue *catalogue)
 {
-    catalogue->by_prefix = sk_realloc((void *)catalogue->by_prefix, (catalogue->count + 1) * sizeof *catalogue->by_prefix);
+    catalogue->by_prefix =
+        sk_realloc((void *)catalogue->by_prefix, (catalogue->count + 1) * sizeof *catalogue->by_prefix);
     catalogue->by_prefix_count = 0;
     for (size_t i = 0; i < catalogue->count; i++) {
         const sk_space_record *record = &catalogue->records[i];
@@ -288,7 +289,8 @@ bool sk_space_record_read(sk_reader *reader, sk_space_record *out)
     *out = (sk_space_record){0};
     uint64_t id = sk_read_varint(reader);
     uint64_t number = sk_read_varint(reader);
-    if (!read_text(reader, out->name, sizeof out->name) || !read_text(reader, out->protocol, sizeof out->protocol)) return false;
+    if (!read_text(reader, out->name, sizeof out->name) || !read_text(reader, out->protocol, sizeof out->protocol))
+        return false;
     uint8_t phase = sk_read_u8(reader);
     uint8_t durability = sk_read_u8(reader);
     uint64_t durability_ms = sk_read_varint(reader);
@@ -308,7 +310,8 @@ bool sk_space_record_read(sk_reader *reader, sk_space_record *out)
     out->reads = (enum sk_reads_mode)reads;
     return !reader->bad && id < UINT32_MAX && number <= SK_SPACE_NUMBER_MAX && phase >= SK_PHASE_CREATING &&
            phase <= SK_PHASE_UNHEARD && durability <= SK_DURABILITY_VOLATILE && durability_ms <= UINT32_MAX &&
-           reads <= SK_READS_LOCAL && out->prefix.size <= SK_SPACE_PREFIX_MAX && out->options.size <= SK_SPACE_OPTIONS_MAX;
+           reads <= SK_READS_LOCAL && out->prefix.size <= SK_SPACE_PREFIX_MAX &&
+           out->options.size <= SK_SPACE_OPTIONS_MAX;
 }
 
 static void write_seats(const sk_catalogue *catalogue, sk_buffer *out)
@@ -330,7 +333,8 @@ static bool read_seats(sk_catalogue *fresh, sk_reader *reader)
         uint64_t node = sk_read_varint(reader);
         sk_mark mark = sk_read_u64(reader);
         uint64_t times = sk_read_varint(reader);
-        if (reader->bad || node > SK_NODE_ID_MAX || node <= (i ? fresh->seats[i - 1].node : 0) || times > UINT32_MAX) return false;
+        if (reader->bad || node > SK_NODE_ID_MAX || node <= (i ? fresh->seats[i - 1].node : 0) || times > UINT32_MAX)
+            return false;
         fresh->seats[fresh->seat_count++] = (sk_seat){.node = (sk_node_id)node, .mark = mark, .times = (uint32_t)times};
         for (size_t k = 0; k < fresh->count; k++) fresh->records[k].marks[i] = sk_read_u64(reader);
     }

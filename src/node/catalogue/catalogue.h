@@ -1,9 +1,9 @@
-// The catalogue: which spaces the cluster has, and what was decided of each. Part of the system space's state, so the same
-// everywhere at the same position; every node also keeps the newest copy it has seen on its own disk (roster.h), to open its spaces
-// and to route by before it has heard from a majority again.
+// The catalogue: which spaces the cluster has, and what was decided of each. Part of the system space's state, so the
+// same everywhere at the same position; every node also keeps the newest copy it has seen on its own disk (roster.h),
+// to open its spaces and to route by before it has heard from a majority again.
 //
-// Life of a space. One space at a time is under way (creating, fenced or dropping); whoever leads the system space takes the
-// steps (driver.h), each an entry of the system space, each harmless when it comes twice:
+// Life of a space. One space at a time is under way (creating, fenced or dropping); whoever leads the system space
+// takes the steps (driver.h), each an entry of the system space, each harmless when it comes twice:
 //
 //     CREATE --> creating --FENCED--> fenced --ACTIVE--> active --DROP--> dropping --DROPPED--> gone
 //                   |                   |                  ^               |   |                 ^
@@ -18,8 +18,8 @@
 //   unheard    dropped with FORCE while a node was away, which may still answer for its keys: so no other space may have its prefix until
 //              all have heard of it, or a second DROP with FORCE says that nobody waits for that node
 //
-// What is left of a dropped space is its fence in the default space; it keeps out only what was routed before the space was there, and is taken
-// away when there is time.
+// What is left of a dropped space is its fence in the default space; it keeps out only what was routed before the space
+// was there, and is taken away when there is time.
 //
 // versions   `version` counts every change; `routing` is the version of the last change of who owns which keys. Entries of the default
 //            space carry the routing version they were routed by (envelope.h). As one space at a time is under way, a router that does not
@@ -29,8 +29,9 @@
 //            other spaces, whose logs follow, and a new one begins with the seats of its creation. `times` counts the directories that a number
 //            has had: a mergeable space's node is another one for each (src/protocol/merger/lives.h).
 //
-// Invariants (sk_catalogue_check): ids ascend and are below next_id; names differ; numbers differ and are used; no prefix begins another's,
-// the default space's empty one apart; at most one space is creating, fenced or dropping. Ids and numbers are never used again.
+// Invariants (sk_catalogue_check): ids ascend and are below next_id; names differ; numbers differ and are used; no
+// prefix begins another's, the default space's empty one apart; at most one space is creating, fenced or dropping. Ids
+// and numbers are never used again.
 #ifndef SK_NODE_CATALOGUE_H
 #define SK_NODE_CATALOGUE_H
 
@@ -41,9 +42,9 @@
 enum {
     SK_SPACE_NAME_MAX = 63,
     SK_SPACE_PREFIX_MAX = 255,
-    SK_SPACE_OPTIONS_MAX = 8192, // bytes, encoded: a rule (redis/rule.h) and others
+    SK_SPACE_OPTIONS_MAX = 8192,     // bytes, encoded: a rule (redis/rule.h) and others
     SK_SPACE_OPTION_WORDS_MAX = 128, // names and values in turn
-    SK_SPACES_CREATED_MAX = 254, // and the system and default spaces
+    SK_SPACES_CREATED_MAX = 254,     // and the system and default spaces
     SK_SPACE_NUMBER_MAX = 1000 * 1000,
     SK_SPACE_FIRST_ID = 2,
     SK_OUTCOMES_MAX = 16,
@@ -72,20 +73,21 @@ typedef struct sk_space_record {
     enum sk_durability durability;
     uint32_t durability_ms;
     enum sk_reads_mode reads;
-    uint64_t version;       // of its last change
-    uint64_t fence_version; // of its creation or, dropping, of the DROP
-    uint64_t limit_version; // when memory_max was last set
-    uint64_t memory_max;    // logical bytes; 0: no bound
-    bool forced;            // dropping: even when it holds keys
-    sk_slice prefix;        // owned
-    sk_slice options;       // owned: names and values in turn, as sk_command_encode writes them
+    uint64_t version;             // of its last change
+    uint64_t fence_version;       // of its creation or, dropping, of the DROP
+    uint64_t limit_version;       // when memory_max was last set
+    uint64_t memory_max;          // logical bytes; 0: no bound
+    bool forced;                  // dropping: even when it holds keys
+    sk_slice prefix;              // owned
+    sk_slice options;             // owned: names and values in turn, as sk_command_encode writes them
     sk_mark marks[SK_VOTERS_MAX]; // whose the seats were when it was created, in the order of `seats`; 0: not known yet
 } sk_space_record;
 
 // Why a DROP without FORCE leaves all as it was.
 #define SK_ERR_SPACE_HOLDS_KEYS "ERR the space holds keys: delete them first, or SPACE DROP name FORCE"
-#define SK_ERR_SPACE_MISSES_NODE                                                                             \
-    "ERR node %u is away, and may hold keys of this space that no other node has: bring it back first, or SPACE DROP name FORCE"
+#define SK_ERR_SPACE_MISSES_NODE                                                                                       \
+    "ERR node %u is away, and may hold keys of this space that no other node has: bring it back first, or SPACE DROP " \
+    "name FORCE"
 
 // How the way of a space ended, for whoever waits for it.
 enum sk_outcome_kind { SK_OUTCOME_ACTIVE = 1, SK_OUTCOME_REFUSED = 2, SK_OUTCOME_KEPT = 3, SK_OUTCOME_DROPPED = 4 };
@@ -150,7 +152,8 @@ void sk_catalogue_apply(sk_catalogue *catalogue, size_t argc, const sk_slice *ar
 
 enum sk_alter { SK_ALTER_READS = 1, SK_ALTER_MEMORY = 2, SK_ALTER_DURABILITY = 4, SK_ALTER_OPTIONS = 8 };
 
-// Options by name: those given replace those there were. Names and values in turn, as in a record. False: too many, or malformed.
+// Options by name: those given replace those there were. Names and values in turn, as in a record. False: too many, or
+// malformed.
 bool sk_catalogue_merge_options(sk_slice old, sk_slice given, sk_buffer *out);
 
 // The requests: commands of the system space, which no client reaches.
@@ -158,7 +161,8 @@ bool sk_catalogue_merge_options(sk_slice old, sk_slice given, sk_buffer *out);
 void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max); // decides the default space's bound, once
 void sk_catalogue_write_seat(sk_buffer *out, sk_node_id node, sk_mark mark);
 void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record); // id 0; number 0: the lowest free
-void sk_catalogue_write_alter(sk_buffer *out, const sk_space_record *record, uint32_t what); // name, and what is to be set
+// name, and what is to be set
+void sk_catalogue_write_alter(sk_buffer *out, const sk_space_record *record, uint32_t what);
 void sk_catalogue_write_drop(sk_buffer *out, sk_slice name, bool force);
 // A step of the way of a space: "FENCED", "REFUSED", "ACTIVE", "KEPT", "DROPPED", "LEFT", "HEARD".
 void sk_catalogue_write_step(sk_buffer *out, const char *step, uint32_t id, uint64_t fence_version);

@@ -134,7 +134,8 @@ static void on_seat(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
     }
     for (size_t i = catalogue->seat_count++; i > at; i--) {
         catalogue->seats[i] = catalogue->seats[i - 1];
-        for (size_t k = 0; k < catalogue->count; k++) catalogue->records[k].marks[i] = catalogue->records[k].marks[i - 1];
+        for (size_t k = 0; k < catalogue->count; k++)
+            catalogue->records[k].marks[i] = catalogue->records[k].marks[i - 1];
     }
     catalogue->seats[at] = (sk_seat){.node = (sk_node_id)node, .mark = mark};
     for (size_t k = 0; k < catalogue->count; k++) catalogue->records[k].marks[at] = 0;
@@ -145,15 +146,16 @@ static bool busy(const sk_catalogue *catalogue, sk_buffer *reply)
     const sk_space_record *other = sk_catalogue_under_way(catalogue);
     if (!other) return false;
     sk_reply_errorf(&(sk_reply){.out = reply, .resp = 2},
-                    "TRYAGAIN space '%s' is %s: one space is created or dropped at a time, nothing was changed", other->name,
-                    other->phase == SK_PHASE_DROPPING ? "being dropped" : "being created");
+                    "TRYAGAIN space '%s' is %s: one space is created or dropped at a time, nothing was changed",
+                    other->name, other->phase == SK_PHASE_DROPPING ? "being dropped" : "being created");
     return true;
 }
 
 static void unheard(const sk_space_record *record, sk_reply *reply)
 {
     sk_reply_errorf(reply,
-                    "ERR space '%s' was dropped, and a node that was away still answers for its keys ('%.*s...'): bring it back (SPACE LIST says which), "
+                    "ERR space '%s' was dropped, and a node that was away still answers for its keys ('%.*s...'): "
+                    "bring it back (SPACE LIST says which), "
                     "or give it up with SPACE DROP %s FORCE",
                     record->name, (int)record->prefix.size, (const char *)record->prefix.data, record->name);
 }
@@ -168,12 +170,14 @@ static bool collides(const sk_catalogue *catalogue, const sk_space_record *wante
         return true;
     }
     if (named) {
-        sk_reply_errorf(&reply, "ERR there is a space '%s' already: SPACE INFO %s shows it", wanted->name, wanted->name);
+        sk_reply_errorf(&reply, "ERR there is a space '%s' already: SPACE INFO %s shows it", wanted->name,
+                        wanted->name);
         return true;
     }
     if (wanted->number && (wanted->number == 1 || sk_catalogue_number_used(catalogue, wanted->number))) {
         sk_reply_errorf(&reply,
-                        "ERR number %u is or was a space's, and numbers are never used again: leave NUMBER out to get the lowest free "
+                        "ERR number %u is or was a space's, and numbers are never used again: leave NUMBER out to get "
+                        "the lowest free "
                         "one, %u",
                         wanted->number, sk_catalogue_number_lowest(catalogue));
         return true;
@@ -181,10 +185,12 @@ static bool collides(const sk_catalogue *catalogue, const sk_space_record *wante
     for (size_t i = 0; i < catalogue->count; i++) {
         const sk_space_record *other = &catalogue->records[i];
         if (other->id < SK_SPACE_FIRST_ID) continue;
-        if (!sk_prefix_begins(other->prefix, wanted->prefix) && !sk_prefix_begins(wanted->prefix, other->prefix)) continue;
+        if (!sk_prefix_begins(other->prefix, wanted->prefix) && !sk_prefix_begins(wanted->prefix, other->prefix))
+            continue;
         if (other->phase == SK_PHASE_UNHEARD) unheard(other, &reply);
-        else sk_reply_errorf(&reply, "ERR no prefix may begin another's: space '%s' has '%.*s'", other->name, (int)other->prefix.size,
-                        (const char *)other->prefix.data);
+        else
+            sk_reply_errorf(&reply, "ERR no prefix may begin another's: space '%s' has '%.*s'", other->name,
+                            (int)other->prefix.size, (const char *)other->prefix.data);
         return true;
     }
     return false;
@@ -271,7 +277,8 @@ static bool alter_options(sk_catalogue *catalogue, const sk_space_record *record
 
 static void no_such_space(sk_slice name, sk_buffer *reply)
 {
-    sk_reply_errorf(&(sk_reply){.out = reply, .resp = 2}, "ERR there is no space '%.*s': SPACE LIST shows those there are",
+    sk_reply_errorf(&(sk_reply){.out = reply, .resp = 2},
+                    "ERR there is no space '%.*s': SPACE LIST shows those there are",
                     (int)(name.size < 64 ? name.size : 64), (const char *)name.data);
 }
 
@@ -345,7 +352,8 @@ static void note_outcome(sk_catalogue *catalogue, const sk_space_record *record,
 {
     if (catalogue->outcome_count == SK_OUTCOMES_MAX) {
         catalogue->outcome_count--;
-        memmove(&catalogue->outcomes[0], &catalogue->outcomes[1], catalogue->outcome_count * sizeof catalogue->outcomes[0]);
+        memmove(&catalogue->outcomes[0], &catalogue->outcomes[1],
+                catalogue->outcome_count * sizeof catalogue->outcomes[0]);
     }
     catalogue->outcomes[catalogue->outcome_count++] =
         (sk_outcome){.id = record->id, .kind = kind, .version = record->fence_version};

@@ -1,5 +1,5 @@
-// The system space's machine: a key space that holds what the nodes say of themselves (node/N), and the catalogue, which is one value
-// of it: so both travel in the same snapshots and count in the same digest.
+// The system space's machine: a key space that holds what the nodes say of themselves (node/N), and the catalogue,
+// which is one value of it: so both travel in the same snapshots and count in the same digest.
 #ifndef SK_NODE_CATALOGUE_MACHINE_H
 #define SK_NODE_CATALOGUE_MACHINE_H
 

@@ -17,10 +17,12 @@ static const char *quorum_durability_refused(enum sk_durability durability)
     switch (durability) {
     case SK_DURABILITY_ALWAYS: return NULL;
     case SK_DURABILITY_GROUP:
-        return "a raft space answers when a majority has the write on disk; replicas that may lose their last milliseconds would "
+        return "a raft space answers when a majority has the write on disk; replicas that may lose their last "
+               "milliseconds would "
                "make that majority a guess. Use DURABILITY always";
     case SK_DURABILITY_VOLATILE:
-        return "a raft space without a disk would forget its votes with its power and could choose two leaders. Use DURABILITY "
+        return "a raft space without a disk would forget its votes with its power and could choose two leaders. Use "
+               "DURABILITY "
                "always";
     }
     return "unknown";
@@ -49,8 +51,9 @@ static const sk_space_kind raft_kind = {
 static const uint64_t drift_max_ms = 500; // of stamps; decides no outcome (clock/hlc.h)
 
 static const char *const mergespace_options[] = {"register", "counter", "conflict", "rule", NULL};
-static const char mergespace_options_help[] = "a crdt or causal space has the options register (lww or mv), counter (pn or g), conflict (last-writer, "
-                                              "merge or custom), rule and memory-max";
+static const char mergespace_options_help[] =
+    "a crdt or causal space has the options register (lww or mv), counter (pn or g), conflict (last-writer, "
+    "merge or custom), rule and memory-max";
 
 static bool take_conflict(enum sk_conflict *out, sk_slice value)
 {
@@ -94,15 +97,16 @@ static bool take_options(sk_mergespace_options *out, sk_slice options, sk_slice 
     return good;
 }
 
-// A rule may be given ahead of `conflict custom`, but hardly on purpose when the space is created. (A refusal by this node's catalogue, which may
-// be old, would be wrong for whoever has just altered the other option elsewhere.)
+// A rule may be given ahead of `conflict custom`, but hardly on purpose when the space is created. (A refusal by this
+// node's catalogue, which may be old, would be wrong for whoever has just altered the other option elsewhere.)
 static bool mergespace_options_ok(sk_slice options, sk_slice given, bool created, sk_buffer *why)
 {
     sk_mergespace_options all = {0}, fresh = {0};
     sk_slice name;
     if (!take_options(&all, options, &name)) {
         sk_buffer_printf(why, "OPTION '%.*s' has no such value: ", (int)name.size, (const char *)name.data);
-        sk_buffer_append_text(why, "register is lww or mv, counter pn or g, conflict last-writer, merge or custom (with a rule)");
+        sk_buffer_append_text(
+            why, "register is lww or mv, counter pn or g, conflict last-writer, merge or custom (with a rule)");
         return false;
     }
     (void)take_options(&fresh, given, &name);
@@ -111,7 +115,8 @@ static bool mergespace_options_ok(sk_slice options, sk_slice given, bool created
         return false;
     }
     if (all.conflict == SK_CONFLICT_CUSTOM && !all.rule.data) {
-        sk_buffer_append_text(why, "OPTION 'conflict': custom needs a rule, such as OPTION rule \"return function(s) return s[1] end\"");
+        sk_buffer_append_text(
+            why, "OPTION 'conflict': custom needs a rule, such as OPTION rule \"return function(s) return s[1] end\"");
         return false;
     }
     sk_buffer said = {0};
@@ -143,8 +148,8 @@ static sk_keyspace_facts mergespace_facts(const sk_machine *machine)
     return (sk_keyspace_facts){.keys = facts.keys, .expires = facts.expires, .bytes = facts.bytes};
 }
 
-// Its writes need no other node, so what is answered early can be lost here alone; and a node numbers nothing again that it has lost: every
-// start is another life (node/space/space.h, "Durability").
+// Its writes need no other node, so what is answered early can be lost here alone; and a node numbers nothing again
+// that it has lost: every start is another life (node/space/space.h, "Durability").
 static const char *any_durability(enum sk_durability durability)
 {
     (void)durability;

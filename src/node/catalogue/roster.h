@@ -2,8 +2,8 @@
 //
 //   spaces   magic, format version, node, cluster, the catalogue (catalogue.h), CRC-32C; replaced as .part, sync, rename, sync of folder
 //
-// Why beside the system space's log: applied state comes back only after a quorum has been heard, and before that the records of
-// every space must already be replayed to its replica, and spaces that need no quorum must serve.
+// Why beside the system space's log: applied state comes back only after a quorum has been heard, and before that the
+// records of every space must already be replayed to its replica, and spaces that need no quorum must serve.
 //
 // Order of things, and what a crash leaves:
 //   opening   the file names the space, durably, before its replica writes its first record. A crash between leaves a space without
@@ -12,12 +12,13 @@
 //             snapshots that nobody asks for: records of unknown spaces are passed over at replay, ids are never used again, and
 //             leftover snapshots are removed at the next start
 //
-// May a replica that this node never had vote? Yes: the file says that no replica of that space was ever opened here, so nothing was
-// promised here in its name, and an empty log without a vote is the truth. That stands on the file: when it is damaged, or gone while the
-// log has records of created spaces, every space found in the log or opened in this life begins as after damage, without a vote, and
-// refills (sk_roster.damaged). Which protocol a space has its records and snapshots say too; what the list alone says (names, prefixes) is not known
-// until the catalogue is heard, and no key is routed before: a key that belongs elsewhere would seem to be absent. A node whose whole disk was lost has no say before the
-// log gives its new directory the seat.
+// May a replica that this node never had vote? Yes: the file says that no replica of that space was ever opened here,
+// so nothing was promised here in its name, and an empty log without a vote is the truth. That stands on the file: when
+// it is damaged, or gone while the log has records of created spaces, every space found in the log or opened in this
+// life begins as after damage, without a vote, and refills (sk_roster.damaged). Which protocol a space has its records
+// and snapshots say too; what the list alone says (names, prefixes) is not known until the catalogue is heard, and no
+// key is routed before: a key that belongs elsewhere would seem to be absent. A node whose whole disk was lost has no
+// say before the log gives its new directory the seat.
 #ifndef SK_NODE_ROSTER_H
 #define SK_NODE_ROSTER_H
 
@@ -29,11 +30,11 @@
 enum { SK_ROSTER_PASSED_OVER_MAX = 256 };
 
 typedef struct sk_roster {
-    sk_catalogue known;     // what this node routes by: from the file, then from the system space; never an older one
-    uint64_t durable;       // version of the catalogue in the file
-    bool absent;            // there was no file at start
+    sk_catalogue known; // what this node routes by: from the file, then from the system space; never an older one
+    uint64_t durable;   // version of the catalogue in the file
+    bool absent;        // there was no file at start
     bool damaged;
-    bool heard;             // a catalogue came since the start
+    bool heard; // a catalogue came since the start
     // Spaces that left something here which does not say their protocol: neither read nor opened in this life.
     uint32_t passed_over[SK_ROSTER_PASSED_OVER_MAX];
     size_t passed_over_count;
@@ -46,9 +47,9 @@ typedef struct sk_roster {
     const sk_identity *identity;
     sk_disk_request request;
     sk_buffer bytes;
-    uint64_t writing;  // version under way; 0: none
+    uint64_t writing; // version under way; 0: none
     int step;
-    int error;         // of the last try
+    int error; // of the last try
     sk_ns retry_at;
 } sk_roster;
 

@@ -11,7 +11,7 @@
 #include "node/state.h"
 
 typedef struct slot {
-    sk_buffer reply; // only when it is finished before those in front of it
+    sk_buffer reply;           // only when it is finished before those in front of it
     const sk_command *command; // NULL: none ran
     sk_ns since;
     bool done, silent;
@@ -29,7 +29,8 @@ enum {
     HEAVY_MIN = 64 * 1024,  // bytes that a write costs every node beyond its own: one at a time of each client
 };
 
-static const char no_room_reply[] = "-CLUSTERDOWN too many requests wait for this space's leader: certainly not applied, try again\r\n";
+static const char no_room_reply[] =
+    "-CLUSTERDOWN too many requests wait for this space's leader: certainly not applied, try again\r\n";
 
 // ---- Life ----
 
@@ -162,15 +163,18 @@ void sk_client_learn_cost(sk_client *client, uint64_t units)
 void sk_client_reply_too_large(const sk_client *client, sk_buffer *out)
 {
     sk_reply reply = {.out = out, .resp = client->resp};
-    sk_reply_errorf(&reply, "ERR the reply would be larger than %zu bytes, as much as this node makes at once: ask for less at a time",
-                    client->node->config.reply_size_max);
+    sk_reply_errorf(
+        &reply,
+        "ERR the reply would be larger than %zu bytes, as much as this node makes at once: ask for less at a time",
+        client->node->config.reply_size_max);
 }
 
 sk_buffer *sk_client_reply_at(sk_client *client, uint64_t number)
 {
     slot *at = slot_at(client, number);
     SK_ASSERT(!at->done);
-    // Looked at before each reply and not only at the end of the turn: one turn may answer a thousand requests for a large value.
+    // Looked at before each reply and not only at the end of the turn: one turn may answer a thousand requests for a
+    // large value.
     if (client->out.size + client->held > client->node->config.client_output_max) client->flooded = true;
     if (at->silent || client->flooded || !client->handle) {
         sk_buffer_reset(&client->node->silent, OUTPUT_KEPT);
@@ -213,7 +217,8 @@ static void land_pushes(sk_client *client)
 static void reconsider(sk_client *client)
 {
     if (!client->stalled || client->draining) return;
-    bool half = !client->exclusive && client->ordered && client->slots.count < client->node->config.client_pending_max / 2;
+    bool half =
+        !client->exclusive && client->ordered && client->slots.count < client->node->config.client_pending_max / 2;
     if (client->slots.count && !(half && client->slots.count + 1 < client->stalled_at)) return;
     client->resume = true;
     sk_client_touch(client);
@@ -281,7 +286,8 @@ static void error_reply(sk_client *client, const char *text)
     sk_client_complete(client, number);
 }
 
-// The error in `refusal` to this command (NULL: there is none of that name), unless something exclusive is under way: then false, it must wait.
+// The error in `refusal` to this command (NULL: there is none of that name), unless something exclusive is under way:
+// then false, it must wait.
 static bool refuse(sk_client *client, const sk_command *command, const sk_buffer *refusal)
 {
     if (client->exclusive) return false;
@@ -517,14 +523,19 @@ static void hang_up(sk_client *client)
 void sk_client_evict(sk_client *client)
 {
     sk_node *node = client->node;
-    sk_log(node->sink, SK_LOG_WARN, "msg=\"client closed: clients hold too much memory together, and it holds most\" client=%s bytes=%zu limit=%zu",
-           client->address, client->memory, node->config.clients_memory_max);
+    sk_log(
+        node->sink, SK_LOG_WARN,
+        "msg=\"client closed: clients hold too much memory together, and it holds most\" client=%s bytes=%zu limit=%zu",
+        client->address, client->memory, node->config.clients_memory_max);
     bool hears = !client->out.size; // else it has not read what it was told before
     sk_buffer_deinit(&client->out);
     sk_reply reply = {.out = &client->out, .resp = client->resp};
     if (hears)
-        sk_reply_errorf(&reply, "ERR clients of this node hold more than clients-memory-max (%zu bytes) together, and this one holds most: "
-                                "send smaller requests, or fewer at once", node->config.clients_memory_max);
+        sk_reply_errorf(
+            &reply,
+            "ERR clients of this node hold more than clients-memory-max (%zu bytes) together, and this one holds most: "
+            "send smaller requests, or fewer at once",
+            node->config.clients_memory_max);
     hang_up(client);
 }
 
@@ -537,8 +548,9 @@ static void flush(sk_client *client)
         if (!client->draining) sk_buffer_reset(&client->out, OUTPUT_KEPT);
     }
     if (client->flooded || client->out.size > node->config.client_output_max) {
-        sk_log(node->sink, SK_LOG_WARN, "msg=\"client closed: it does not read its replies\" client=%s bytes=%zu limit=%zu",
-               client->address, client->out.size + client->held, node->config.client_output_max);
+        sk_log(node->sink, SK_LOG_WARN,
+               "msg=\"client closed: it does not read its replies\" client=%s bytes=%zu limit=%zu", client->address,
+               client->out.size + client->held, node->config.client_output_max);
         sk_buffer_deinit(&client->out);
         hang_up(client);
         return;

@@ -1,7 +1,7 @@
 // One client connection: bytes in, requests in order, replies in order.
 //
-// Every request gets a slot. Replies leave in the order of slots, whoever finishes first. The rules that keep "commands of one
-// connection take effect in the order sent" (design.md section 7):
+// Every request gets a slot. Replies leave in the order of slots, whoever finishes first. The rules that keep "commands
+// of one connection take effect in the order sent" (design.md section 7):
 //
 //     nothing under way            a read asks its space (one round shared with others); a write is ordered
 //     writes under way, one space  another write of that space follows at once; a read of that space that is quick takes a place behind
@@ -39,9 +39,9 @@ struct sk_client {
     uint32_t selected; // space number bound by SELECT; 0: the routed view
     uint32_t bound;    // that space's id; 0: none
     enum sk_reads_mode read_mode;
-    sk_seen_spaces seen;  // what a token of this connection is about
-    uint32_t written;     // the ordered space that it has last written to; 0: none
-    uint32_t tries;    // how often what is under way was routed again
+    sk_seen_spaces seen; // what a token of this connection is about
+    uint32_t written;    // the ordered space that it has last written to; 0: none
+    uint32_t tries;      // how often what is under way was routed again
     enum sk_client_reply_mode reply_mode;
     sk_gate *gates[SK_GATES]; // NULL: open
     const sk_command *last_command;
@@ -50,21 +50,21 @@ struct sk_client {
     sk_buffer out;
     const sk_buffer *reply_in; // where the reply that is being made goes, and where it begins there
     size_t reply_from;
-    bool writing;     // the last reply in it is not whole yet:
-    sk_buffer pushes; // these wait for that
-    bool draining;  // the host has left something in `out` and will say when it is gone
-    bool closing;   // close once all is written
-    bool stalled;   // input waits: until the slots are empty, half of them are, or `out` has gone
-    bool resume;    // tell the host in this turn
-    size_t stalled_at; // slots under way when it stalled
+    bool writing;        // the last reply in it is not whole yet:
+    sk_buffer pushes;    // these wait for that
+    bool draining;       // the host has left something in `out` and will say when it is gone
+    bool closing;        // close once all is written
+    bool stalled;        // input waits: until the slots are empty, half of them are, or `out` has gone
+    bool resume;         // tell the host in this turn
+    size_t stalled_at;   // slots under way when it stalled
     sk_ns blocked_since; // its next request has found no room since; 0: it has not been tried, or it found some
-    sk_list link;   // node->clients
-    sk_list dirty;  // node->dirty
-    sk_list working; // node->working or node->idle
-    sk_list blocked; // node->blocked
+    sk_list link;        // node->clients
+    sk_list dirty;       // node->dirty
+    sk_list working;     // node->working or node->idle
+    sk_list blocked;     // node->blocked
 
-    size_t input_left;   // bytes that have come and wait at the host
-    size_t memory;       // client_memory.h
+    size_t input_left; // bytes that have come and wait at the host
+    size_t memory;     // client_memory.h
 
     // Slots: requests without a reply yet, oldest first.
     sk_ring slots;
@@ -73,10 +73,11 @@ struct sk_client {
     bool flooded;        // more replies than it may leave unread: the rest is dropped, it is to be closed
     uint32_t space;      // of all slots under way
     bool ordered;        // they are being ordered (else: read)
-    size_t placed, placed_max; // reads behind writes under way. They cannot wait for their client's share of time, so how many there may be
-                               // is learnt from what its reads cost
-    bool exclusive;      // nothing may follow before they are answered (a sliced command, a wait)
-    sk_wait *wait;       // of the only slot; NULL: none
+    // reads behind writes under way. They cannot wait for their client's share of time, so how many there may be is
+    // learnt from what its reads cost
+    size_t placed, placed_max;
+    bool exclusive; // nothing may follow before they are answered (a sliced command, a wait)
+    sk_wait *wait;  // of the only slot; NULL: none
     sk_share share;
 };
 
@@ -85,12 +86,12 @@ sk_buffer *sk_client_reply_at(sk_client *client, uint64_t slot);
 void sk_client_complete(sk_client *client, uint64_t slot);
 void sk_client_waited(sk_client *client, uint64_t slot); // because it was asked to: until now nothing took any time
 void sk_client_answer(sk_client *client, uint64_t slot, sk_slice reply); // both at once
-bool sk_client_hears(const sk_client *client, uint64_t slot); // does anybody want this reply?
-bool sk_client_is_behind(const sk_client *client); // with reading: no more replies for now
-void sk_client_learn_cost(sk_client *client, uint64_t units); // of a read
+bool sk_client_hears(const sk_client *client, uint64_t slot);            // does anybody want this reply?
+bool sk_client_is_behind(const sk_client *client);                       // with reading: no more replies for now
+void sk_client_learn_cost(sk_client *client, uint64_t units);            // of a read
 void sk_client_reply_too_large(const sk_client *client, sk_buffer *out);
-void sk_client_touch(sk_client *client); // has output for the end of the turn
-void sk_client_close(sk_client *client); // after what is in `out`
+void sk_client_touch(sk_client *client);      // has output for the end of the turn
+void sk_client_close(sk_client *client);      // after what is in `out`
 bool sk_client_idle(const sk_client *client); // no slot under way
 
 // End of turn: output, resumptions.

@@ -2,7 +2,8 @@
 
 #include "node/state.h"
 
-enum { OF_EACH = 2048, LARGE = 64 * 1024 }; // bytes that every connection needs; buffers above that may be twice as large as what is in them
+// bytes that every connection needs; buffers above that may be twice as large as what is in them
+enum { OF_EACH = 2048, LARGE = 64 * 1024 };
 
 static size_t held_by(const sk_client *client)
 {

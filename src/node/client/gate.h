@@ -4,9 +4,10 @@
 //                    |           |               |
 //                 NOPERM     only PING ...    QUEUED
 //
-// Each is a state of the connection that keeps requests back for a time: a transaction that gathers them until EXEC, a subscriber that may only
-// subscribe, a user who may not do everything. What it has to remember is its own (embed sk_gate), from when it is set until it is opened, the connection
-// ends, or RESET. There is no other place for such a state in the way of a request.
+// Each is a state of the connection that keeps requests back for a time: a transaction that gathers them until EXEC, a
+// subscriber that may only subscribe, a user who may not do everything. What it has to remember is its own (embed
+// sk_gate), from when it is set until it is opened, the connection ends, or RESET. There is no other place for such a
+// state in the way of a request.
 #ifndef SK_NODE_CLIENT_GATE_H
 #define SK_NODE_CLIENT_GATE_H
 
@@ -19,7 +20,8 @@ enum sk_gate_kind { SK_GATE_RIGHTS, SK_GATE_SUBSCRIBER, SK_GATE_TRANSACTION, SK_
 
 typedef struct sk_gate_ops {
     // True: the request ends here, answered by what was appended to `reply`. One that it let pass may come
-    // again, if there was no room for it yet. A request without a command is wrong: it is answered with its error unless a gate answers it.
+    // again, if there was no room for it yet. A request without a command is wrong: it is answered with its error
+    // unless a gate answers it.
     bool (*keeps)(sk_gate *gate, sk_client *client, const sk_request *request, sk_reply *reply);
     void (*close)(sk_gate *gate); // frees it
 } sk_gate_ops;

@@ -56,7 +56,11 @@ static void add(sk_interests *interests, sk_client *client, sk_wait *wait, sk_li
 {
     if (interests->count == interests->bucket_count) grow(interests);
     sk_interest *one = sk_alloc(sizeof *one + topic->name.size);
-    *one = (sk_interest){.client = client, .wait = wait, .kind = topic->kind, .space = topic->space, .hash = hash_of(interests, topic),
+    *one = (sk_interest){.client = client,
+                         .wait = wait,
+                         .kind = topic->kind,
+                         .space = topic->space,
+                         .hash = hash_of(interests, topic),
                          .size = topic->name.size};
     if (one->size) memcpy(one->name, topic->name.data, one->size);
     sk_list_push_back(bucket_of(interests, one->hash), &one->link);

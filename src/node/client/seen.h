@@ -1,4 +1,5 @@
-// The spaces that a connection has used, oldest first: those with a mergeable replica, which its tokens are about (command/token.h).
+// The spaces that a connection has used, oldest first: those with a mergeable replica, which its tokens are about
+// (command/token.h).
 #ifndef SK_NODE_CLIENT_SEEN_H
 #define SK_NODE_CLIENT_SEEN_H
 

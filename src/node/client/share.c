@@ -56,7 +56,8 @@ static void begin_round(sk_node *node)
 
 bool sk_share_may_run(const sk_client *client)
 {
-    return !client->share.queue.count && !client->wait && sk_share_is_left(client) && !all_taken(client->node) && !sk_client_is_behind(client);
+    return !client->share.queue.count && !client->wait && sk_share_is_left(client) && !all_taken(client->node) &&
+           !sk_client_is_behind(client);
 }
 
 // ---- What waits ----
@@ -75,7 +76,8 @@ void sk_share_drop(sk_client *client)
 {
     sk_share share = client->share;
     sk_share_init(&client->share);
-    for (size_t i = 0; i < share.queue.count; i++) sk_client_complete(client, read_at(&share, i)->slot); // the last may free the client
+    // the last may free the client
+    for (size_t i = 0; i < share.queue.count; i++) sk_client_complete(client, read_at(&share, i)->slot);
     sk_share_deinit(&share);
 }
 
@@ -89,7 +91,8 @@ void sk_share_leave(sk_space *space)
         sk_share_init(&client->share);
         for (size_t i = 0; i < share.queue.count; i++) {
             const sk_share_read *one = read_at(&share, i);
-            sk_route_leave(space, client, one->slot, one->resp, false, sk_slice_make(one->command, one->size), one->deadline);
+            sk_route_leave(space, client, one->slot, one->resp, false, sk_slice_make(one->command, one->size),
+                           one->deadline);
         }
         sk_share_deinit(&share);
     }
@@ -104,7 +107,9 @@ static void run_next(sk_client *client)
     sk_space *space = sk_node_space(client->node, client->space);
     SK_ASSERT(space && !space->closing); // else it has left
     if (space->status.loading) sk_client_answer(client, one.slot, sk_slice_text(loading));
-    else sk_reads_run_now(space, client, one.slot, one.resp, one.routing, sk_slice_make(one.command, one.size), one.deadline);
+    else
+        sk_reads_run_now(space, client, one.slot, one.resp, one.routing, sk_slice_make(one.command, one.size),
+                         one.deadline);
     sk_free(one.command);
 }
 

@@ -4,9 +4,11 @@
 //                         --(it has not, or others of its own wait)--------> waits in the client's queue
 //                         <--(a later round; clients take turns)-------------+
 //
-// A round is the time between two looks at the queues: the inputs and the turn up to them, or the work on them. All clients together have
-// turn_work_max of it, and one alone a quarter of that; who has had its share waits for the next round, whoever asks for little does not.
-// So a thousand costly requests of one client hold up itself. The last command of a share may go beyond it: each has a bound of its own.
+// A round is the time between two looks at the queues: the inputs and the turn up to them, or the work on them. All
+// clients together have turn_work_max of it, and one alone a quarter of that; who has had its share waits for the next
+// round, whoever asks for little does not.
+// So a thousand costly requests of one client hold up itself. The last command of a share may go beyond it: each has a
+// bound of its own.
 //
 // A client that does not read its replies has none made for it: its queue waits until they have gone.
 #ifndef SK_NODE_SHARE_H

@@ -92,7 +92,8 @@ void sk_client_push(sk_client *client, sk_slice message)
 {
     if (!client->handle || client->flooded) return;
     sk_client_touch(client);
-    client->flooded = client->out.size + client->held + client->pushes.size + message.size > client->node->config.client_output_max;
+    client->flooded =
+        client->out.size + client->held + client->pushes.size + message.size > client->node->config.client_output_max;
     if (client->flooded) return;
     sk_buffer_append_slice(client->writing ? &client->pushes : &client->out, message);
     sk_client_memory_count(client);

@@ -1,9 +1,9 @@
-// Whoever leads the system space takes the next step of the space under way, and sees to it that every space's log says the bound that the
-// catalogue says.
+// Whoever leads the system space takes the next step of the space under way, and sees to it that every space's log says
+// the bound that the catalogue says.
 //
-// Nothing is remembered here but when a step was last asked for: what is to be done next follows from the applied state of the
-// system, default and created spaces on this node. So a new leader goes on wherever the one before stopped, and two who both
-// believe that they lead do no harm: every step is judged once where it is applied (rules.h, catalogue.h).
+// Nothing is remembered here but when a step was last asked for: what is to be done next follows from the applied state
+// of the system, default and created spaces on this node. So a new leader goes on wherever the one before stopped, and
+// two who both believe that they lead do no harm: every step is judged once where it is applied (rules.h, catalogue.h).
 //
 //     creating   fence judged in the default space?  no: order FENCE there.   refused: REFUSED.   stands: FENCED
 //     fenced     a leader seen here, the bound in its log?  order LIMIT there.   then: ACTIVE
@@ -127,7 +127,8 @@ static bool drive_fences(sk_node *node, const sk_catalogue *catalogue)
     sk_space *space = node->spaces[SK_SPACE_DEFAULT];
     for (size_t i = 0; i < space->rules.fence_count; i++) {
         uint32_t id = space->rules.fences[i].id;
-        if (id >= catalogue->next_id || sk_catalogue_by_id(catalogue, id)) continue; // the first: a leader of the past knows less than this space
+        // the first: a leader of the past knows less than this space
+        if (id >= catalogue->next_id || sk_catalogue_by_id(catalogue, id)) continue;
         sk_buffer what = {0};
         sk_rules_write_unfence(&what, id);
         order(node, space, &what);

@@ -1,8 +1,10 @@
-// Spaces that left something here and that the list of spaces does not name: it is damaged, gone, or older than the data.
+// Spaces that left something here and that the list of spaces does not name: it is damaged, gone, or older than the
+// data.
 //
-// Which protocol a space had its records and snapshots say. Those of format version 1 do not: then it is looked up in what the system space ordered, as
-// far as that is here. Where nothing tells, the space is neither read nor opened in this life, so that nothing of it is harmed; its keys are answered with
-// an error until the next start, which has the list again.
+// Which protocol a space had its records and snapshots say. Those of format version 1 do not: then it is looked up in
+// what the system space ordered, as far as that is here. Where nothing tells, the space is neither read nor opened in
+// this life, so that nothing of it is harmed; its keys are answered with an error until the next start, which has the
+// list again.
 #include <stdio.h>
 
 #include "base/error.h"
@@ -44,7 +46,9 @@ void sk_spaces_ordered(sk_node *node, const sk_record *record)
     sk_envelope envelope;
     sk_slice argv[3];
     if (roster->ordered_doubtful || sk_envelope_read(record->payload, &envelope) < 0 || !envelope.command.size) return;
-    if (sk_command_decode(envelope.command, argv, 3) != 3 || !sk_slice_equal(argv[0], sk_slice_text(SK_CATALOGUE_COMMAND))) return;
+    if (sk_command_decode(envelope.command, argv, 3) != 3 ||
+        !sk_slice_equal(argv[0], sk_slice_text(SK_CATALOGUE_COMMAND)))
+        return;
     sk_buffer reply = {0};
     sk_catalogue_apply(&roster->ordered, 3, argv, &reply);
     sk_buffer_deinit(&reply);
@@ -66,12 +70,14 @@ static const sk_space_kind *ordered_kind(const sk_node *node, uint32_t id)
 static sk_space *add_found(sk_node *node, uint32_t id, const sk_space_kind *kind)
 {
     if (!node->roster.damaged)
-        sk_log(node->sink, SK_LOG_ERROR, "msg=\"the list of spaces is gone, or older than the data: spaces found here refill from peers\"");
+        sk_log(node->sink, SK_LOG_ERROR,
+               "msg=\"the list of spaces is gone, or older than the data: spaces found here refill from peers\"");
     node->roster.damaged = true;
     if (!kind || node->space_count >= SK_SPACES_MAX) {
         if (sk_roster_pass_over(&node->roster, id))
             sk_log(node->sink, SK_LOG_ERROR,
-                   "msg=\"space not opened: nothing here says which protocol it had. Start this node again once it is linked to the others\" space=%u",
+                   "msg=\"space not opened: nothing here says which protocol it had. Start this node again once it is "
+                   "linked to the others\" space=%u",
                    id);
         return NULL;
     }
@@ -87,7 +93,8 @@ static sk_space *open_found(sk_node *node, uint32_t id, const sk_space_kind *kin
     sk_space *space = add_found(node, id, kind);
     if (!space) return NULL;
     if (sk_snapshot_job_restore(space))
-        sk_log(node->sink, SK_LOG_ERROR, "msg=\"snapshot damaged and set aside: refilling from peers\" space=%s", space->name);
+        sk_log(node->sink, SK_LOG_ERROR, "msg=\"snapshot damaged and set aside: refilling from peers\" space=%s",
+               space->name);
     sk_space_open_replica(space, false);
     return space;
 }

@@ -34,7 +34,8 @@ void sk_spaces_add(sk_node *node, sk_space *space)
     renumber(node, at);
 }
 
-// A bound that decides outcomes is in the log of an ordered space. In a mergeable one every node decides for itself: by the catalogue.
+// A bound that decides outcomes is in the log of an ordered space. In a mergeable one every node decides for itself: by
+// the catalogue.
 static void take_limit(sk_space *space, const sk_space_record *record)
 {
     if (space->protocol->mergeable) space->kind->set_memory_max(space->machine, record->memory_max);
@@ -51,8 +52,9 @@ static sk_space *add_recorded(sk_node *node, const sk_space_record *record)
 {
     const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(record->protocol));
     if (!kind) {
-        sk_log(node->sink, SK_LOG_ERROR, "msg=\"space not opened: this version does not know its protocol\" space=%s protocol=%s",
-               record->name, record->protocol);
+        sk_log(node->sink, SK_LOG_ERROR,
+               "msg=\"space not opened: this version does not know its protocol\" space=%s protocol=%s", record->name,
+               record->protocol);
         return NULL;
     }
     sk_space *space = sk_space_open(node, record->id, record->name, kind, record->options);
@@ -69,7 +71,8 @@ static sk_space *add_recorded(sk_node *node, const sk_space_record *record)
 void sk_spaces_at_start(sk_node *node)
 {
     sk_spaces_add(node, sk_space_open(node, SK_SPACE_SYSTEM, "system", &sk_space_kind_system, (sk_slice){0}));
-    sk_spaces_add(node, sk_space_open(node, SK_SPACE_DEFAULT, "default", sk_space_kind_find(sk_slice_text("raft")), (sk_slice){0}));
+    sk_spaces_add(node, sk_space_open(node, SK_SPACE_DEFAULT, "default", sk_space_kind_find(sk_slice_text("raft")),
+                                      (sk_slice){0}));
     node->spaces[SK_SPACE_DEFAULT]->number = 1;
     const sk_catalogue *known = &node->roster.known;
     for (size_t i = 0; i < known->count; i++) {
@@ -88,17 +91,19 @@ static void open_recorded(sk_node *node, const sk_space_record *record)
 {
     sk_space *space = add_recorded(node, record);
     if (!space) return;
-    // One of the nodes stands a little before the others; the one that leads the system space, so that what is led together idles together.
+    // One of the nodes stands a little before the others; the one that leads the system space, so that what is led
+    // together idles together.
     sk_space_open_replica(space, sk_space_leads(node->spaces[SK_SPACE_SYSTEM]));
     sk_space_start(space, node->roster.damaged);
     for (size_t i = 0; i < node->peer_count; i++) {
         if (!node->peers[i].linked) continue;
         sk_forward_peer_up(space, node->peers[i].id);
-        sk_space_step(space, (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = node->peers[i].id, .up = true, .mark = node->peers[i].mark}});
+        sk_space_step(space, (sk_event){.kind = SK_EVENT_LINK,
+                                        .link = {.peer = node->peers[i].id, .up = true, .mark = node->peers[i].mark}});
     }
     sk_seats_tell(space);
-    sk_log(node->sink, SK_LOG_INFO, "msg=\"space opened\" space=%s protocol=%s number=%u", record->name, record->protocol,
-           record->number);
+    sk_log(node->sink, SK_LOG_INFO, "msg=\"space opened\" space=%s protocol=%s number=%u", record->name,
+           record->protocol, record->number);
 }
 
 // ---- Closing: what is with the disk comes back first ----
@@ -115,7 +120,8 @@ static void begin_closing(sk_space *space)
     if (space->job.writer) sk_snapshot_writer_abort(space->job.writer);
     for (sk_list *at = node->clients.next; at != &node->clients; at = at->next) {
         sk_client *client = SK_CONTAINER(at, sk_client, link);
-        if (client->wait && client->wait->when == SK_WAIT_SLICES && client->space == space->id) sk_client_close(client); // a reply cut in the middle cannot be mended
+        // a reply cut in the middle cannot be mended
+        if (client->wait && client->wait->when == SK_WAIT_SLICES && client->space == space->id) sk_client_close(client);
     }
     sk_log(node->sink, SK_LOG_INFO, "msg=\"space dropped\" space=%s", space->name);
 }
@@ -202,7 +208,8 @@ static void learn(sk_node *node)
     }
 }
 
-// A catalogue older than the data may not have come to the space yet: its id was not given by then, or it was still being created.
+// A catalogue older than the data may not have come to the space yet: its id was not given by then, or it was still
+// being created.
 static bool is_dropped(const sk_catalogue *known, uint32_t id)
 {
     const sk_space_record *record = sk_catalogue_by_id(known, id);
@@ -237,7 +244,8 @@ void sk_spaces_look(sk_node *node)
     node->spaces_look = node->parked_look = node->driver_look = true;
 }
 
-// A cluster that never had a space has no catalogue to tell: then the word of whoever leads the system space is that there is none.
+// A cluster that never had a space has no catalogue to tell: then the word of whoever leads the system space is that
+// there is none.
 static void hear(sk_node *node)
 {
     const sk_space *system = node->spaces[SK_SPACE_SYSTEM];

@@ -47,7 +47,8 @@ static bool word_to_give(const sk_node *node, sk_word *out)
     for (size_t i = 0; i < known->count; i++) {
         const sk_space_record *record = &known->records[i];
         wanted |= record->phase == SK_PHASE_UNHEARD;
-        const sk_space *space = record->phase == SK_PHASE_DROPPING ? sk_node_space((sk_node *)(uintptr_t)node, record->id) : NULL;
+        const sk_space *space =
+            record->phase == SK_PHASE_DROPPING ? sk_node_space((sk_node *)(uintptr_t)node, record->id) : NULL;
         if (!space || !space->closed_for || space->status.loading) continue;
         out->drop = space->closed_for;
         out->keys = space->kind->facts(space->machine).keys;

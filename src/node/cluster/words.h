@@ -1,9 +1,10 @@
 // What every node says of a space that is being dropped, where no log can say that all have stopped.
 //
-// In a space that every node serves by itself (crdt, causal) nothing has one order in which its end could stand. So each node that learns of a DROP
-// closes the space, has that on its disk (roster.h), and then gives its word in the system space: that it has closed, and what it holds. The word comes
-// after all that was ever answered there; so a space of which every node says that it holds nothing has nothing to lose. It opens again with
-// the catalogue, when that says that the space was kept.
+// In a space that every node serves by itself (crdt, causal) nothing has one order in which its end could stand. So
+// each node that learns of a DROP closes the space, has that on its disk (roster.h), and then gives its word in the
+// system space: that it has closed, and what it holds. The word comes after all that was ever answered there; so a
+// space of which every node says that it holds nothing has nothing to lose. It opens again with the catalogue, when
+// that says that the space was kept.
 //
 //   word/N   in the system space, written by node N alone; varints: heard, drop, keys, digest
 #ifndef SK_NODE_WORDS_H
@@ -33,6 +34,7 @@ void sk_words_turn(sk_node *node);
 sk_ns sk_words_deadline(const sk_node *node);
 
 sk_words sk_words_of_drop(const sk_node *node, uint64_t drop);
-sk_node_id sk_words_unheard(const sk_node *node, uint64_t version); // the first whose disk has no catalogue as new as that; 0: all have
+// the first whose disk has no catalogue as new as that; 0: all have
+sk_node_id sk_words_unheard(const sk_node *node, uint64_t version);
 
 #endif

@@ -48,16 +48,11 @@ void sk_call_speak(sk_node_call *call)
 const char *sk_role_name(enum sk_role role)
 {
     switch (role) {
-    case SK_ROLE_FOLLOWER:
-        return "follower";
-    case SK_ROLE_CANDIDATE:
-        return "candidate";
-    case SK_ROLE_LEADER:
-        return "leader";
-    case SK_ROLE_LEARNER:
-        return "learner";
-    case SK_ROLE_HALTED:
-        return "halted";
+    case SK_ROLE_FOLLOWER: return "follower";
+    case SK_ROLE_CANDIDATE: return "candidate";
+    case SK_ROLE_LEADER: return "leader";
+    case SK_ROLE_LEARNER: return "learner";
+    case SK_ROLE_HALTED: return "halted";
     }
     return "unknown";
 }
@@ -85,8 +80,8 @@ void sk_node_run_container(sk_node_call *call)
     if (!found) {
         char title[32];
         container_title(container->row.name, title, sizeof title);
-        sk_reply_errorf(&call->reply, "ERR unknown subcommand '%.*s'. Try %s HELP.",
-                        SK_CALL_TEXT(call->argv[1]), title);
+        sk_reply_errorf(&call->reply, "ERR unknown subcommand '%.*s'. Try %s HELP.", SK_CALL_TEXT(call->argv[1]),
+                        title);
         call->rejected = true;
         return;
     }
@@ -107,8 +102,7 @@ void sk_node_run_help(sk_node_call *call)
     size_t prefix = strlen(container->row.name);
     size_t lines = 1;
     for (size_t i = 0; i < count; i++) {
-        if (!strncmp(rows[i].row.name, container->row.name, prefix) && rows[i].row.name[prefix] == '|')
-            lines += 2;
+        if (!strncmp(rows[i].row.name, container->row.name, prefix) && rows[i].row.name[prefix] == '|') lines += 2;
     }
     sk_reply_array(&call->reply, lines);
     char title[32], line[160];
@@ -116,8 +110,7 @@ void sk_node_run_help(sk_node_call *call)
     snprintf(line, sizeof line, "%s <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", title);
     sk_reply_simple(&call->reply, line);
     for (size_t i = 0; i < count; i++) {
-        if (strncmp(rows[i].row.name, container->row.name, prefix) || rows[i].row.name[prefix] != '|')
-            continue;
+        if (strncmp(rows[i].row.name, container->row.name, prefix) || rows[i].row.name[prefix] != '|') continue;
         container_title(rows[i].row.name + prefix + 1, title, sizeof title);
         sk_reply_simple(&call->reply, title);
         snprintf(line, sizeof line, "    %s", rows[i].row.summary);

@@ -10,13 +10,11 @@
 bool sk_client_name_ok(sk_node_call *call, sk_slice name)
 {
     if (!sk_call_printable(name)) {
-        sk_reply_error(&call->reply,
-                       "ERR Client names cannot contain spaces, newlines or special characters.");
+        sk_reply_error(&call->reply, "ERR Client names cannot contain spaces, newlines or special characters.");
         return false;
     }
     if (name.size >= SK_CLIENT_NAME_MAX) {
-        sk_reply_errorf(&call->reply, "ERR Client names cannot be longer than %d characters.",
-                        SK_CLIENT_NAME_MAX - 1);
+        sk_reply_errorf(&call->reply, "ERR Client names cannot be longer than %d characters.", SK_CLIENT_NAME_MAX - 1);
         return false;
     }
     return true;
@@ -83,7 +81,10 @@ void sk_node_run_client_tracking(sk_node_call *call)
 {
     if (sk_slice_equal_nocase(call->argv[2], "off")) sk_reply_simple(&call->reply, "OK");
     else if (!sk_slice_equal_nocase(call->argv[2], "on")) sk_reply_error(&call->reply, SK_ERR_SYNTAX);
-    else sk_reply_error(&call->reply, "ERR CLIENT TRACKING is not supported: this server does not tell clients which keys have changed");
+    else
+        sk_reply_error(
+            &call->reply,
+            "ERR CLIENT TRACKING is not supported: this server does not tell clients which keys have changed");
 }
 
 void sk_node_run_client_trackinginfo(sk_node_call *call)
@@ -100,7 +101,9 @@ void sk_node_run_client_trackinginfo(sk_node_call *call)
 
 void sk_node_run_client_caching(sk_node_call *call)
 {
-    sk_reply_error(&call->reply, "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled");
+    sk_reply_error(
+        &call->reply,
+        "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled");
 }
 
 void sk_node_run_client_getredir(sk_node_call *call)
@@ -145,7 +148,8 @@ static void append_text(sk_buffer *out, const char *name, const char *value)
     sk_buffer_append_text(out, value);
 }
 
-// Redis's fields, and only those: some clients refuse a name that they do not know. fd, qbuf-free and the peak rbp are not known here.
+// Redis's fields, and only those: some clients refuse a name that they do not know. fd, qbuf-free and the peak rbp are
+// not known here.
 // Not printf: ten thousand clients are shown in one go.
 static void append_client(const sk_client *client, sk_buffer *out)
 {

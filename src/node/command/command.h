@@ -1,5 +1,5 @@
-// The families that need the node: connection, server, NODE. Each row of redis/command.h with a function that runs at once,
-// where the client is, when nothing of this client is under way.
+// The families that need the node: connection, server, NODE. Each row of redis/command.h with a function that runs at
+// once, where the client is, when nothing of this client is under way.
 #ifndef SK_NODE_COMMAND_COMMAND_H
 #define SK_NODE_COMMAND_COMMAND_H
 
@@ -33,6 +33,7 @@ const sk_command *sk_row_at(size_t number);
 size_t sk_row_number(const sk_command *row);
 const sk_command *sk_row_find(sk_slice name); // by its whole name: "get", "client|setname"
 const sk_command *sk_row_find_sub(const sk_command *container, sk_slice name);
-const sk_command *sk_row_of_request(size_t argc, const sk_slice *argv); // whatever its number of arguments; NULL: there is no such command
+// whatever its number of arguments; NULL: there is no such command
+const sk_command *sk_row_of_request(size_t argc, const sk_slice *argv);
 
 #endif

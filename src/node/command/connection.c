@@ -34,9 +34,8 @@ void sk_node_run_auth(sk_node_call *call)
     if (call->argc > 3) {
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
     } else if (call->argc == 2) {
-        sk_reply_error(&call->reply,
-                       "ERR AUTH <password> called without any password configured for the default user. "
-                       "Are you sure your configuration is correct?");
+        sk_reply_error(&call->reply, "ERR AUTH <password> called without any password configured for the default user. "
+                                     "Are you sure your configuration is correct?");
     } else if (user_ok(call->argv[1])) {
         sk_reply_simple(&call->reply, "OK");
     } else {
@@ -99,8 +98,7 @@ void sk_node_run_hello(sk_node_call *call)
             if (!sk_client_name_ok(call, *name)) return;
             i += 2;
         } else {
-            sk_reply_errorf(&call->reply, "ERR Syntax error in HELLO option '%.*s'",
-                            SK_CALL_TEXT(call->argv[i]));
+            sk_reply_errorf(&call->reply, "ERR Syntax error in HELLO option '%.*s'", SK_CALL_TEXT(call->argv[i]));
             return;
         }
     }
@@ -126,7 +124,8 @@ void sk_node_run_select(sk_node_call *call)
         if (sk_space_record_is_open(record)) id = record->id;
     }
     if (number > 1 && !id && sk_roster_lost(&call->node->roster)) {
-        sk_reply_error(&call->reply, "TRYAGAIN this node lost its list of spaces and has not heard it from the others yet");
+        sk_reply_error(&call->reply,
+                       "TRYAGAIN this node lost its list of spaces and has not heard it from the others yet");
         return;
     }
     if (number < 0 || (number > 0 && !id)) {

@@ -43,7 +43,8 @@ static void append_human(const char *name, uint64_t bytes, sk_buffer *out)
 static uint64_t count_bytes(const sk_node *node)
 {
     uint64_t bytes = 0;
-    for (size_t i = 0; i < node->space_count; i++) bytes += node->spaces[i]->kind->facts(node->spaces[i]->machine).bytes;
+    for (size_t i = 0; i < node->space_count; i++)
+        bytes += node->spaces[i]->kind->facts(node->spaces[i]->machine).bytes;
     return bytes;
 }
 
@@ -92,8 +93,7 @@ static void section_memory(sk_node *node, sk_buffer *out)
         sk_buffer_printf(out, "used_memory_rss:%" PRIu64 "\r\n", rss);
         append_human("used_memory_rss_human", rss, out);
     }
-    sk_buffer_printf(out, "used_memory_dataset:%" PRIu64 "\r\nmaxmemory:%" PRIu64 "\r\n", used,
-                     memory_max);
+    sk_buffer_printf(out, "used_memory_dataset:%" PRIu64 "\r\nmaxmemory:%" PRIu64 "\r\n", used, memory_max);
     append_human("maxmemory_human", memory_max, out);
     if (node->config.memory_total) {
         sk_buffer_printf(out, "total_system_memory:%" PRIu64 "\r\n", node->config.memory_total);
@@ -108,12 +108,12 @@ static void section_persistence(sk_node *node, sk_buffer *out)
     bool saving = false;
     for (size_t i = 0; i < node->space_count; i++) saving = saving || node->spaces[i]->job.writer;
     const char *write_status = sk_wal_is_failing(node->wal) ? "err" : "ok";
-    sk_buffer_printf(
-        out,
-        "loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:%d\r\n"
-        "rdb_last_save_time:%" PRIu64 "\r\nrdb_last_bgsave_status:ok\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
-        "aof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:ok\r\naof_last_write_status:%s\r\n",
-        saving, sk_node_wall_ms(node) / 1000, write_status); // as LASTSAVE: what was acknowledged is saved
+    sk_buffer_printf(out,
+                     "loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:%d\r\n"
+                     "rdb_last_save_time:%" PRIu64
+                     "\r\nrdb_last_bgsave_status:ok\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
+                     "aof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:ok\r\naof_last_write_status:%s\r\n",
+                     saving, sk_node_wall_ms(node) / 1000, write_status); // as LASTSAVE: what was acknowledged is saved
 }
 
 // "12.34" of bytes a second, as Redis counts a kilobyte.
@@ -134,14 +134,16 @@ static void section_stats(sk_node *node, sk_buffer *out)
         expired += machine->expired;
     }
     sk_buffer_printf(out,
-                     "total_connections_received:%" PRIu64 "\r\ntotal_commands_processed:%" PRIu64 "\r\ninstantaneous_ops_per_sec:%" PRIu64
-                     "\r\ntotal_net_input_bytes:%" PRIu64 "\r\ntotal_net_output_bytes:%" PRIu64 "\r\n",
+                     "total_connections_received:%" PRIu64 "\r\ntotal_commands_processed:%" PRIu64
+                     "\r\ninstantaneous_ops_per_sec:%" PRIu64 "\r\ntotal_net_input_bytes:%" PRIu64
+                     "\r\ntotal_net_output_bytes:%" PRIu64 "\r\n",
                      node->connections, total->commands, rate.commands, total->input_bytes, total->output_bytes);
     append_kbps("instantaneous_input_kbps", rate.input_bytes, out);
     append_kbps("instantaneous_output_kbps", rate.output_bytes, out);
     sk_buffer_printf(out,
-                     "rejected_connections:%" PRIu64 "\r\nexpired_keys:%" PRIu64 "\r\nevicted_keys:0\r\nevicted_clients:%" PRIu64
-                     "\r\nkeyspace_hits:%" PRIu64 "\r\nkeyspace_misses:%" PRIu64 "\r\npubsub_channels:0\r\npubsub_patterns:0\r\n"
+                     "rejected_connections:%" PRIu64 "\r\nexpired_keys:%" PRIu64
+                     "\r\nevicted_keys:0\r\nevicted_clients:%" PRIu64 "\r\nkeyspace_hits:%" PRIu64
+                     "\r\nkeyspace_misses:%" PRIu64 "\r\npubsub_channels:0\r\npubsub_patterns:0\r\n"
                      "total_error_replies:%" PRIu64 "\r\neventloop_cycles:%" PRIu64 "\r\n",
                      node->rejected, expired, node->shed, hits, misses, node->statistics.error_replies, node->turns);
 }
@@ -153,9 +155,10 @@ static void section_commandstats(sk_node *node, sk_buffer *out)
         if (!counts) continue;
         uint64_t each = counts->calls ? counts->took / (SK_US / 100) / counts->calls : 0; // hundredths of a microsecond
         sk_buffer_printf(out,
-                         "cmdstat_%s:calls=%" PRIu64 ",usec=%" PRIu64 ",usec_per_call=%" PRIu64 ".%02" PRIu64 ",rejected_calls=%" PRIu64
-                         ",failed_calls=%" PRIu64 "\r\n",
-                         sk_row_at(i)->name, counts->calls, counts->took / SK_US, each / 100, each % 100, counts->rejected, counts->failed);
+                         "cmdstat_%s:calls=%" PRIu64 ",usec=%" PRIu64 ",usec_per_call=%" PRIu64 ".%02" PRIu64
+                         ",rejected_calls=%" PRIu64 ",failed_calls=%" PRIu64 "\r\n",
+                         sk_row_at(i)->name, counts->calls, counts->took / SK_US, each / 100, each % 100,
+                         counts->rejected, counts->failed);
     }
 }
 
@@ -163,7 +166,8 @@ static void section_errorstats(sk_node *node, sk_buffer *out)
 {
     const sk_statistics *statistics = &node->statistics;
     for (size_t i = 0; i < SK_ERROR_CODES_MAX && statistics->errors[i].count; i++)
-        sk_buffer_printf(out, "errorstat_%s:count=%" PRIu64 "\r\n", statistics->errors[i].code, statistics->errors[i].count);
+        sk_buffer_printf(out, "errorstat_%s:count=%" PRIu64 "\r\n", statistics->errors[i].code,
+                         statistics->errors[i].count);
 }
 
 static void section_latencystats(sk_node *node, sk_buffer *out)
@@ -171,9 +175,13 @@ static void section_latencystats(sk_node *node, sk_buffer *out)
     for (size_t i = 0; i < sk_row_count(); i++) {
         const sk_command_counts *counts = node->statistics.commands[i];
         if (!counts || !counts->calls) continue;
-        sk_ns half = sk_latency_percentile(counts, 500000), most = sk_latency_percentile(counts, 990000), nearly_all = sk_latency_percentile(counts, 999000);
-        sk_buffer_printf(out, "latency_percentiles_usec_%s:p50=%" PRIu64 ".%03" PRIu64 ",p99=%" PRIu64 ".%03" PRIu64 ",p99.9=%" PRIu64 ".%03" PRIu64 "\r\n",
-                         sk_row_at(i)->name, half / SK_US, half % SK_US, most / SK_US, most % SK_US, nearly_all / SK_US, nearly_all % SK_US);
+        sk_ns half = sk_latency_percentile(counts, 500000), most = sk_latency_percentile(counts, 990000),
+              nearly_all = sk_latency_percentile(counts, 999000);
+        sk_buffer_printf(out,
+                         "latency_percentiles_usec_%s:p50=%" PRIu64 ".%03" PRIu64 ",p99=%" PRIu64 ".%03" PRIu64
+                         ",p99.9=%" PRIu64 ".%03" PRIu64 "\r\n",
+                         sk_row_at(i)->name, half / SK_US, half % SK_US, most / SK_US, most % SK_US, nearly_all / SK_US,
+                         nearly_all % SK_US);
     }
 }
 
@@ -182,16 +190,14 @@ static void section_replication(sk_node *node, sk_buffer *out)
     const sk_space *space = sk_node_space(node, SK_SPACE_DEFAULT);
     sk_buffer_append_text(out, "role:master\r\nconnected_slaves:0\r\nmaster_failover_state:no-failover\r\n");
     append_run_id(node, "master_replid", 0, out);
-    sk_buffer_printf(out,
-                     "master_repl_offset:%" PRIu64 "\r\nsecond_repl_offset:-1\r\nrepl_backlog_active:0\r\n",
+    sk_buffer_printf(out, "master_repl_offset:%" PRIu64 "\r\nsecond_repl_offset:-1\r\nrepl_backlog_active:0\r\n",
                      space ? space->applied : 0);
 }
 
 static void section_cpu(sk_node *node, sk_buffer *out)
 {
     sk_cpu_time cpu = node->host->ops->cpu_time(node->host);
-    sk_buffer_printf(out,
-                     "used_cpu_sys:%" PRIu64 ".%06" PRIu64 "\r\nused_cpu_user:%" PRIu64 ".%06" PRIu64 "\r\n",
+    sk_buffer_printf(out, "used_cpu_sys:%" PRIu64 ".%06" PRIu64 "\r\nused_cpu_user:%" PRIu64 ".%06" PRIu64 "\r\n",
                      cpu.system / SK_S, cpu.system % SK_S / SK_US, cpu.user / SK_S, cpu.user % SK_S / SK_US);
 }
 
@@ -217,8 +223,8 @@ static void section_keyspace(sk_node *node, sk_buffer *out)
         sk_keyspace_facts facts = space->kind->facts(space->machine);
         bool created = space->id >= SK_SPACE_FIRST_ID;
         if (!facts.keys || (created && !record)) continue;
-        sk_buffer_printf(out, "db%" PRIu32 ":keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=0\r\n", created ? record->number : 0,
-                         facts.keys, facts.expires);
+        sk_buffer_printf(out, "db%" PRIu32 ":keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=0\r\n",
+                         created ? record->number : 0, facts.keys, facts.expires);
     }
 }
 
@@ -226,17 +232,17 @@ static void append_space(const sk_space *space, sk_buffer *out)
 {
     const sk_status *status = &space->status;
     char loss[48];
-    sk_buffer_printf(out,
-                     "space%" PRIu32 ":name=%s,protocol=%s,role=%s,leader=%" PRIu32 ",epoch=%" PRIu64
-                     ",committed=%" PRIu64 ",applied=%" PRIu64 ",last=%" PRIu64 ",snapshot=%" PRIu64
-                     ",recovering=%d,resends=%" PRIu64 ",repeats=%" PRIu64 ",gaps=%" PRIu64
-                     ",snapshots_taken=%" PRIu64 ",snapshots_installed=%" PRIu64
-                     ",snapshot_bytes_wasted=%" PRIu64 ",loss_window=%s,not_synced=%zu\r\n",
-                     space->id, space->name, space->protocol->name, sk_role_name(status->role),
-                     status->leader, status->epoch, status->committed, space->applied, status->last,
-                     space->snapshot.position, status->recovering, space->origin.resends, space->repeats,
-                     space->gaps, space->snapshots_taken, space->snapshots_installed, space->job.wasted,
-                     sk_durability_loss(space->durability, space->durability_ms, loss, sizeof loss), space->marks.count);
+    sk_buffer_printf(
+        out,
+        "space%" PRIu32 ":name=%s,protocol=%s,role=%s,leader=%" PRIu32 ",epoch=%" PRIu64 ",committed=%" PRIu64
+        ",applied=%" PRIu64 ",last=%" PRIu64 ",snapshot=%" PRIu64 ",recovering=%d,resends=%" PRIu64 ",repeats=%" PRIu64
+        ",gaps=%" PRIu64 ",snapshots_taken=%" PRIu64 ",snapshots_installed=%" PRIu64 ",snapshot_bytes_wasted=%" PRIu64
+        ",loss_window=%s,not_synced=%zu\r\n",
+        space->id, space->name, space->protocol->name, sk_role_name(status->role), status->leader, status->epoch,
+        status->committed, space->applied, status->last, space->snapshot.position, status->recovering,
+        space->origin.resends, space->repeats, space->gaps, space->snapshots_taken, space->snapshots_installed,
+        space->job.wasted, sk_durability_loss(space->durability, space->durability_ms, loss, sizeof loss),
+        space->marks.count);
 }
 
 static void section_skein(sk_node *node, sk_buffer *out)
@@ -247,22 +253,21 @@ static void section_skein(sk_node *node, sk_buffer *out)
     sk_buffer_printf(out,
                      "node:%" PRIu32 "\r\nboot:%" PRIu64 "\r\nmembers:%" PRIu32 "\r\npeers_linked:%" PRIu32
                      "\r\nwakeups:%" PRIu64 "\r\nhealing:%d\r\n",
-                     node->identity.node, node->identity.boot, node->identity.founder_count, linked,
-                     node->turns, node->healing);
+                     node->identity.node, node->identity.boot, node->identity.founder_count, linked, node->turns,
+                     node->healing);
     sk_troubles_look(node);
     sk_buffer_append_text(out, "troubles:");
     sk_troubles_names(node, out);
     sk_buffer_append_text(out, "\r\n");
     sk_buffer_printf(out, "clients_memory:%zu\r\nclients_memory_max:%zu\r\nclients_closed_for_memory:%" PRIu64 "\r\n",
                      node->clients_memory, node->config.clients_memory_max, node->shed);
-    sk_buffer_printf(out,
-                     "disk_bytes_written:%" PRIu64 "\r\ndisk_syncs:%" PRIu64 "\r\nlog_bytes_written:%" PRIu64
-                     "\r\nlog_syncs:%" PRIu64 "\r\nlog_batches:%" PRIu64 "\r\nlog_records:%" PRIu64
-                     "\r\nlog_segments:%" PRIu64 "\r\nlog_size:%" PRIu64 "\r\nlog_sync_last_us:%" PRIu64
-                     "\r\nlog_failed:%d\r\nlog_failures:%" PRIu64 "\r\n",
-                     node->disk->bytes_written, node->disk->syncs, wal.bytes_written, wal.syncs, wal.batches,
-                     wal.records, wal.segments, wal.size, wal.sync_last / SK_US, sk_wal_is_failing(node->wal),
-                     wal.failures);
+    sk_buffer_printf(
+        out,
+        "disk_bytes_written:%" PRIu64 "\r\ndisk_syncs:%" PRIu64 "\r\nlog_bytes_written:%" PRIu64
+        "\r\nlog_syncs:%" PRIu64 "\r\nlog_batches:%" PRIu64 "\r\nlog_records:%" PRIu64 "\r\nlog_segments:%" PRIu64
+        "\r\nlog_size:%" PRIu64 "\r\nlog_sync_last_us:%" PRIu64 "\r\nlog_failed:%d\r\nlog_failures:%" PRIu64 "\r\n",
+        node->disk->bytes_written, node->disk->syncs, wal.bytes_written, wal.syncs, wal.batches, wal.records,
+        wal.segments, wal.size, wal.sync_last / SK_US, sk_wal_is_failing(node->wal), wal.failures);
     for (size_t i = 0; i < node->space_count; i++) append_space(node->spaces[i], out);
 }
 
@@ -295,7 +300,8 @@ static bool section_wanted(const sk_node_call *call, const struct section *secti
     for (size_t i = 1; i < call->argc; i++) {
         sk_slice asked = call->argv[i];
         if (sk_slice_equal_nocase(asked, section->name) || sk_slice_equal_nocase(asked, "all") ||
-            sk_slice_equal_nocase(asked, "everything") || (!section->asked && sk_slice_equal_nocase(asked, "default"))) {
+            sk_slice_equal_nocase(asked, "everything") ||
+            (!section->asked && sk_slice_equal_nocase(asked, "default"))) {
             return true;
         }
     }
@@ -330,7 +336,9 @@ void sk_node_run_slowlog_get(sk_node_call *call)
 {
     int64_t count = 10;
     if (call->argc > 3) {
-        sk_reply_errorf(&call->reply, "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try SLOWLOG HELP.", SK_CALL_TEXT(call->argv[1]));
+        sk_reply_errorf(&call->reply,
+                        "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try SLOWLOG HELP.",
+                        SK_CALL_TEXT(call->argv[1]));
         return;
     }
     if (call->argc == 3 && (!sk_number_parse(call->argv[2], &count) || count < -1)) {
@@ -398,7 +406,8 @@ static bool is_asked_for(const sk_node_call *call, const sk_command *row)
     char container[SK_COMMAND_NAME_MAX + 1];
     snprintf(container, sizeof container, "%.*s", bar ? (int)(bar - row->name) : 0, row->name);
     for (size_t i = 2; i < call->argc; i++) {
-        if (sk_slice_equal_nocase(call->argv[i], row->name) || (bar && sk_slice_equal_nocase(call->argv[i], container))) return true;
+        if (sk_slice_equal_nocase(call->argv[i], row->name) || (bar && sk_slice_equal_nocase(call->argv[i], container)))
+            return true;
     }
     return call->argc == 2;
 }
@@ -408,10 +417,12 @@ void sk_node_run_latency_histogram(sk_node_call *call)
     if (sk_call_too_many(call, 2)) return;
     size_t shown = 0;
     sk_command_counts *const *commands = call->node->statistics.commands;
-    for (size_t i = 0; i < sk_row_count(); i++) shown += commands[i] && commands[i]->calls && is_asked_for(call, sk_row_at(i));
+    for (size_t i = 0; i < sk_row_count(); i++)
+        shown += commands[i] && commands[i]->calls && is_asked_for(call, sk_row_at(i));
     sk_reply_map(&call->reply, shown);
     for (size_t i = 0; i < sk_row_count(); i++) {
-        if (commands[i] && commands[i]->calls && is_asked_for(call, sk_row_at(i))) reply_histogram(&call->reply, sk_row_at(i), commands[i]);
+        if (commands[i] && commands[i]->calls && is_asked_for(call, sk_row_at(i)))
+            reply_histogram(&call->reply, sk_row_at(i), commands[i]);
     }
 }
 
@@ -428,7 +439,8 @@ void sk_node_run_latency_reset(sk_node_call *call)
 
 void sk_node_run_latency_doctor(sk_node_call *call)
 {
-    static const char text[] = "LATENCY HISTOGRAM and INFO latencystats have how long each command took, SLOWLOG GET the slowest requests, INFO skein the "
+    static const char text[] = "LATENCY HISTOGRAM and INFO latencystats have how long each command took, SLOWLOG GET "
+                               "the slowest requests, INFO skein the "
                                "duration of the last disk sync, NODE STATUS the round trips to the peers.\n";
     sk_reply_verbatim(&call->reply, "txt", sk_slice_text(text));
 }

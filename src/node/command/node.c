@@ -119,7 +119,8 @@ void sk_node_run_node_status(sk_node_call *call)
     pair_integer(reply, "clients_memory", node->clients_memory);
     pair_integer(reply, "clients_memory_max", node->config.clients_memory_max);
     char cluster[2 * SK_CLUSTER_ID_SIZE + 1];
-    for (size_t i = 0; i < SK_CLUSTER_ID_SIZE; i++) snprintf(cluster + 2 * i, 3, "%02x", node->identity.cluster.bytes[i]);
+    for (size_t i = 0; i < SK_CLUSTER_ID_SIZE; i++)
+        snprintf(cluster + 2 * i, 3, "%02x", node->identity.cluster.bytes[i]);
     pair_text(reply, "cluster", cluster);
     sk_reply_text(reply, "troubles");
     sk_troubles_reply(node, reply);

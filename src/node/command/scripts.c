@@ -1,4 +1,5 @@
-// SCRIPT. Which scripts are known is a part of the state of the space where they run (node/space/scripts.h): the default one, or that of SELECT.
+// SCRIPT. Which scripts are known is a part of the state of the space where they run (node/space/scripts.h): the
+// default one, or that of SELECT.
 #include "node/command/family.h"
 #include "node/router/route.h"
 #include "node/space/space.h"
@@ -15,8 +16,10 @@ static sk_space *find_space(sk_node_call *call)
     case SK_ROUTE_REFUSED: return NULL;
     }
     if (!route.space->protocol->mergeable) return route.space;
-    sk_reply_errorf(&call->reply, "ERR scripts need one order of all changes, which space '%s' does not have: use one of PROTOCOL raft",
-                    route.space->name);
+    sk_reply_errorf(
+        &call->reply,
+        "ERR scripts need one order of all changes, which space '%s' does not have: use one of PROTOCOL raft",
+        route.space->name);
     return NULL;
 }
 
@@ -24,7 +27,8 @@ static sk_space *find_space(sk_node_call *call)
 static void order(sk_node_call *call, sk_space *space)
 {
     if (sk_origin_full(space)) {
-        sk_reply_error(&call->reply, "CLUSTERDOWN too many requests wait for this space: certainly not applied, try again");
+        sk_reply_error(&call->reply,
+                       "CLUSTERDOWN too many requests wait for this space: certainly not applied, try again");
         return;
     }
     call->deferred = true;
@@ -45,7 +49,8 @@ void sk_node_run_script_load(sk_node_call *call)
 
 void sk_node_run_script_flush(sk_node_call *call)
 {
-    bool how = call->argc == 3 && (sk_slice_equal_nocase(call->argv[2], "sync") || sk_slice_equal_nocase(call->argv[2], "async"));
+    bool how = call->argc == 3 &&
+               (sk_slice_equal_nocase(call->argv[2], "sync") || sk_slice_equal_nocase(call->argv[2], "async"));
     sk_space *space = call->argc == 2 || how ? find_space(call) : NULL;
     if (space) order(call, space);
     else if (call->argc != 2 && !how) sk_reply_error(&call->reply, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");

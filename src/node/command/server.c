@@ -10,8 +10,9 @@
 
 // ---- CONFIG ----
 
-// A node's settings in Redis's words. What is read at start or cannot be otherwise here is shown as it is; the rest is what Redis has
-// where nobody has set it, and has no effect. Tools ask for these names, and programs set them without looking.
+// A node's settings in Redis's words. What is read at start or cannot be otherwise here is shown as it is; the rest is
+// what Redis has where nobody has set it, and has no effect. Tools ask for these names, and programs set them without
+// looking.
 enum { VALUE_SIZE_MAX = 96 };
 
 typedef struct parameter {
@@ -98,10 +99,10 @@ static void set_slow_length(sk_node *node, int64_t length)
     sk_slow_log_set_length(&node->slow_log, length);
 }
 
-#define FIXED(name_, value_)          {.name = name_, .fixed = value_}
-#define FIXED_FOR_ALL(name_, value_)  {.name = name_, .fixed = value_, .immutable = true}
-#define SHOWN(name_, write_)          {.name = name_, .write = write_}
-#define SHOWN_FOR_ALL(name_, write_)  {.name = name_, .write = write_, .immutable = true}
+#define FIXED(name_, value_)         {.name = name_, .fixed = value_}
+#define FIXED_FOR_ALL(name_, value_) {.name = name_, .fixed = value_, .immutable = true}
+#define SHOWN(name_, write_)         {.name = name_, .write = write_}
+#define SHOWN_FOR_ALL(name_, write_) {.name = name_, .write = write_, .immutable = true}
 
 static const parameter parameters[] = {
     FIXED("activedefrag", "no"),
@@ -240,10 +241,12 @@ static bool all_good(sk_node_call *call)
     for (size_t i = 2; i < call->argc; i += 2) {
         const parameter *what = find(call->argv[i]);
         if (!what) {
-            sk_reply_errorf(&call->reply, "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'", SK_CALL_TEXT(call->argv[i]));
+            sk_reply_errorf(&call->reply, "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
+                            SK_CALL_TEXT(call->argv[i]));
             return false;
         }
-        const char *why = given[what - parameters] ? "duplicate parameter" : why_not(call->node, what, call->argv[i + 1]);
+        const char *why =
+            given[what - parameters] ? "duplicate parameter" : why_not(call->node, what, call->argv[i + 1]);
         if (why) {
             refuse(call, what, why);
             return false;

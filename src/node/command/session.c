@@ -47,7 +47,8 @@ static bool capture(sk_node *node, sk_token *token)
         sk_token_part *part = &token->parts[kept++];
         part->space = space->id;
         part->number = space->protocol->status(space->replica).last;
-        // While a peer's state is merged by halves reads show more than V says. (A causal space shows none of that before it is whole.)
+        // While a peer's state is merged by halves reads show more than V says. (A causal space shows none of that
+        // before it is whole.)
         if (space->status.loading) sk_vector_copy(&part->seen, space->machine->mergeable->seen(space->machine));
         else space->machine->mergeable->shown(space->machine, &part->seen);
     }
@@ -85,8 +86,10 @@ void sk_node_run_session_token(sk_node_call *call)
 {
     const sk_seen_spaces *seen = &call->client->seen;
     if (seen->more) {
-        sk_reply_errorf(&call->reply, "ERR a token is about %d spaces at most, and this connection has used more: use one connection a space",
-                        SK_SEEN_SPACES_MAX);
+        sk_reply_errorf(
+            &call->reply,
+            "ERR a token is about %d spaces at most, and this connection has used more: use one connection a space",
+            SK_SEEN_SPACES_MAX);
         return;
     }
     sk_token *token = &begin(call, &token_ops, call->node->config.request_timeout)->token;
@@ -114,7 +117,8 @@ static enum sk_wait_result poll_use(sk_wait *wait, sk_reply *reply, bool late)
         for (size_t i = 0; i < token->count; i++) sk_seen_spaces_add(&wait->client->seen, token->parts[i].space);
         sk_reply_simple(reply, "OK");
     } else {
-        sk_reply_error(reply, "TRYAGAIN this node has not yet all that the session has seen: wait longer, or go on at the node that gave the "
+        sk_reply_error(reply, "TRYAGAIN this node has not yet all that the session has seen: wait longer, or go on at "
+                              "the node that gave the "
                               "token");
     }
     return SK_WAIT_DONE;
@@ -151,6 +155,10 @@ void sk_node_run_session_use(sk_node_call *call)
     }
     sk_token_deinit(&read);
     if (status == SK_EFOREIGN) sk_reply_error(&call->reply, "ERR this token is of another cluster");
-    else if (status == SK_EVERSION) sk_reply_error(&call->reply, "ERR this token is of a later version: upgrade this node first");
-    else sk_reply_error(&call->reply, "ERR this is no token, or it was cut or changed on its way: give it back as SESSION TOKEN returned it");
+    else if (status == SK_EVERSION)
+        sk_reply_error(&call->reply, "ERR this token is of a later version: upgrade this node first");
+    else
+        sk_reply_error(
+            &call->reply,
+            "ERR this is no token, or it was cut or changed on its way: give it back as SESSION TOKEN returned it");
 }

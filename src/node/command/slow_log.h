@@ -1,4 +1,5 @@
-// Requests whose replies took long, the newest of them, for SLOWLOG: which command, how long, from whom. Not their arguments, which may be secret.
+// Requests whose replies took long, the newest of them, for SLOWLOG: which command, how long, from whom. Not their
+// arguments, which may be secret.
 #ifndef SK_NODE_COMMAND_SLOW_LOG_H
 #define SK_NODE_COMMAND_SLOW_LOG_H
 

@@ -16,7 +16,7 @@ typedef struct arguments {
     uint32_t what; // of enum sk_alter
     bool prefix, protocol, number;
     sk_slice options[SK_SPACE_OPTION_WORDS_MAX]; // names and values in turn
-    size_t option_count;                // of both together
+    size_t option_count;                         // of both together
 } arguments;
 
 // "64mb", "1gb", "5000": bytes.
@@ -71,8 +71,8 @@ static bool read_protocol(sk_node_call *call, sk_slice name, arguments *out)
     const sk_space_kind *const *kinds = sk_space_kinds(&count);
     sk_buffer known = {0};
     for (size_t i = 0; i < count; i++) sk_buffer_printf(&known, "%s%s", i ? ", " : "", kinds[i]->protocol->name);
-    sk_reply_errorf(&call->reply, "ERR there is no protocol '%.*s': use one of %.*s", SK_CALL_TEXT(name), (int)known.size,
-                    (const char *)known.data);
+    sk_reply_errorf(&call->reply, "ERR there is no protocol '%.*s': use one of %.*s", SK_CALL_TEXT(name),
+                    (int)known.size, (const char *)known.data);
     sk_buffer_deinit(&known);
     return false;
 }
@@ -87,8 +87,9 @@ static bool read_durability(sk_node_call *call, size_t *at, arguments *out)
         out->record.durability = SK_DURABILITY_ALWAYS;
     } else if (sk_slice_equal_nocase(value, "volatile")) {
         out->record.durability = SK_DURABILITY_VOLATILE;
-    } else if (sk_slice_equal_nocase(value, "group") && *at + 1 < call->argc && sk_slice_equal_nocase(call->argv[*at], "ms") &&
-               sk_number_parse(call->argv[*at + 1], &ms) && ms > 0 && ms <= 60 * 1000) {
+    } else if (sk_slice_equal_nocase(value, "group") && *at + 1 < call->argc &&
+               sk_slice_equal_nocase(call->argv[*at], "ms") && sk_number_parse(call->argv[*at + 1], &ms) && ms > 0 &&
+               ms <= 60 * 1000) {
         out->record.durability = SK_DURABILITY_GROUP;
         out->record.durability_ms = (uint32_t)ms;
         *at += 2;
@@ -144,7 +145,8 @@ static bool read_pair(sk_node_call *call, size_t *at, arguments *out)
         out->record.number = (uint32_t)number;
         return true;
     }
-    sk_reply_errorf(&call->reply, "ERR NUMBER is from 2 to %d: 0 is the routed view, 1 the default space", SK_SPACE_NUMBER_MAX);
+    sk_reply_errorf(&call->reply, "ERR NUMBER is from 2 to %d: 0 is the routed view, 1 the default space",
+                    SK_SPACE_NUMBER_MAX);
     return false;
 }
 
@@ -193,13 +195,14 @@ static bool read_options(sk_node_call *call, const sk_space_kind *kind, argument
 }
 
 // Those of `space`, NULL: one to be created. What is given is in `given`, what the space then has in `all`.
-static bool options_ok(sk_node_call *call, const sk_space_kind *kind, arguments *args, const sk_space_record *space, sk_buffer *given,
-                       sk_buffer *all)
+static bool options_ok(sk_node_call *call, const sk_space_kind *kind, arguments *args, const sk_space_record *space,
+                       sk_buffer *given, sk_buffer *all)
 {
     if (!read_options(call, kind, args, given)) return false;
     if (!given->size) return true;
     if (!sk_catalogue_merge_options(space ? space->options : (sk_slice){0}, sk_buffer_slice(given), all)) {
-        sk_reply_errorf(&call->reply, "ERR the options are too long: %d bytes at most, together", (int)SK_SPACE_OPTIONS_MAX);
+        sk_reply_errorf(&call->reply, "ERR the options are too long: %d bytes at most, together",
+                        (int)SK_SPACE_OPTIONS_MAX);
         return false;
     }
     sk_buffer why = {0};
@@ -214,7 +217,8 @@ static bool durability_and_reads_ok(sk_node_call *call, const sk_space_kind *kin
     const char *why = kind->durability_refused(args->record.durability);
     if (why) sk_reply_errorf(&call->reply, "ERR DURABILITY %s: %s", sk_durability_name(args->record.durability), why);
     if (why || !kind->protocol->mergeable || args->record.reads != SK_READS_LINEARIZABLE) return !why;
-    sk_reply_errorf(&call->reply, "ERR READS linearizable: a %s space has no one order of its writes. Use READS local", kind->protocol->name);
+    sk_reply_errorf(&call->reply, "ERR READS linearizable: a %s space has no one order of its writes. Use READS local",
+                    kind->protocol->name);
     return false;
 }
 
@@ -224,7 +228,8 @@ static void submit(sk_node_call *call, const sk_buffer *request)
 {
     sk_space *system = call->node->spaces[SK_SPACE_SYSTEM];
     if (sk_origin_full(system)) {
-        sk_reply_error(&call->reply, "CLUSTERDOWN too many requests wait for the system space: certainly not applied, try again");
+        sk_reply_error(&call->reply,
+                       "CLUSTERDOWN too many requests wait for the system space: certainly not applied, try again");
         return;
     }
     call->deferred = true;
@@ -236,7 +241,8 @@ void sk_node_run_space_create(sk_node_call *call)
     arguments args;
     if (!read_arguments(call, &args)) return;
     if (!args.prefix || !args.protocol) {
-        sk_reply_error(&call->reply, "ERR a space needs a PREFIX and a PROTOCOL: SPACE CREATE name PREFIX p PROTOCOL raft");
+        sk_reply_error(&call->reply,
+                       "ERR a space needs a PREFIX and a PROTOCOL: SPACE CREATE name PREFIX p PROTOCOL raft");
         return;
     }
     const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(args.record.protocol));
@@ -257,7 +263,8 @@ static const sk_space_record *find_named(sk_node_call *call, sk_slice name)
 {
     const sk_space_record *record = sk_catalogue_by_name(&call->node->roster.known, name);
     if (!record)
-        sk_reply_errorf(&call->reply, "ERR there is no space '%.*s': SPACE LIST shows those there are", SK_CALL_TEXT(name));
+        sk_reply_errorf(&call->reply, "ERR there is no space '%.*s': SPACE LIST shows those there are",
+                        SK_CALL_TEXT(name));
     return record;
 }
 
@@ -268,7 +275,8 @@ void sk_node_run_space_alter(sk_node_call *call)
     const sk_space_record *record = find_named(call, call->argv[2]);
     if (!record) return;
     if (args.prefix || args.protocol || args.number) {
-        sk_reply_error(&call->reply, "ERR prefix, protocol and number of a space never change: create another one and copy its keys");
+        sk_reply_error(&call->reply,
+                       "ERR prefix, protocol and number of a space never change: create another one and copy its keys");
         return;
     }
     const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(record->protocol));
@@ -288,7 +296,8 @@ void sk_node_run_space_alter(sk_node_call *call)
     sk_buffer_deinit(&request);
 }
 
-// What speaks against a DROP at first sight. Where every node answers by itself the space would have to be closed everywhere to find out.
+// What speaks against a DROP at first sight. Where every node answers by itself the space would have to be closed
+// everywhere to find out.
 static bool drop_refused(sk_node_call *call)
 {
     const sk_node *node = call->node;
@@ -389,7 +398,8 @@ static void list_one(sk_node_call *call, const sk_space_record *record)
     char text[96];
     const char *why = ability(call->node, record, &facts);
     if (record->phase == SK_PHASE_UNHEARD) {
-        snprintf(text, sizeof text, "it was dropped, and node %u, which is away, still answers for its keys", sk_words_unheard(call->node, record->version));
+        snprintf(text, sizeof text, "it was dropped, and node %u, which is away, still answers for its keys",
+                 sk_words_unheard(call->node, record->version));
         why = text;
     }
     sk_reply_map(&call->reply, RECORD_PAIRS + 5);
@@ -462,7 +472,8 @@ void sk_node_run_space_info(sk_node_call *call)
     pair_text(reply, "loss_window", sk_durability_loss(record->durability, record->durability_ms, loss, sizeof loss));
     pair_integer(reply, "not_synced", facts.not_synced);
     reply_options(reply, record);
-    pair_integer(reply, "memory_max", space && !space->protocol->mergeable ? space->rules.memory_max : record->memory_max);
+    pair_integer(reply, "memory_max",
+                 space && !space->protocol->mergeable ? space->rules.memory_max : record->memory_max);
     pair_integer(reply, "keys", facts.keys);
     pair_integer(reply, "bytes", facts.bytes);
     pair_integer(reply, "version", record->version);

@@ -59,7 +59,8 @@ static __attribute__((noinline)) sk_command_counts *begin_counts(sk_command_coun
 static sk_command_counts *counts_of(const sk_statistics *statistics, const sk_command *command)
 {
     bool data = !(command->flags & SK_COMMAND_NODE);
-    sk_command_counts **counts = &statistics->commands[data ? (size_t)(command - statistics->data_rows) : sk_row_number(command)];
+    sk_command_counts **counts =
+        &statistics->commands[data ? (size_t)(command - statistics->data_rows) : sk_row_number(command)];
     return *counts ? *counts : begin_counts(counts);
 }
 
@@ -82,7 +83,8 @@ void sk_statistics_rejected(sk_statistics *statistics, const sk_command *command
 
 static bool is_code(uint8_t byte)
 {
-    return (byte >= 'A' && byte <= 'Z') || (byte >= 'a' && byte <= 'z') || (byte >= '0' && byte <= '9') || byte == '_' || byte == '-';
+    return (byte >= 'A' && byte <= 'Z') || (byte >= 'a' && byte <= 'z') || (byte >= '0' && byte <= '9') ||
+           byte == '_' || byte == '-';
 }
 
 // "WRONGTYPE" of "-WRONGTYPE Operation ..."; a text without a code counts as "ERR", as in Redis.

@@ -1,7 +1,9 @@
-// What the clients of this node asked, how long they waited for it and which errors they were told: for INFO and LATENCY.
+// What the clients of this node asked, how long they waited for it and which errors they were told: for INFO and
+// LATENCY.
 //
-// A command's time is from when its request was read until its reply was ready, so it includes the disk and the other nodes. It is taken from
-// the turn's clock (sk_node_time): what is answered at once counts as 0. Memory is taken when a command is first used.
+// A command's time is from when its request was read until its reply was ready, so it includes the disk and the other
+// nodes. It is taken from the turn's clock (sk_node_time): what is answered at once counts as 0. Memory is taken when a
+// command is first used.
 #ifndef SK_NODE_COMMAND_STATISTICS_H
 #define SK_NODE_COMMAND_STATISTICS_H
 
@@ -10,7 +12,7 @@
 
 enum {
     SK_LATENCY_UNIT_BITS = 10, // of 1024 ns
-    SK_LATENCY_BUCKETS = 104,  // each unit has its own below 8, then there are four to every doubling, up to two minutes
+    SK_LATENCY_BUCKETS = 104, // each unit has its own below 8, then there are four to every doubling, up to two minutes
     SK_ERROR_CODES_MAX = 32,  // counted each for itself; total_error_replies has all
     SK_ERROR_CODE_SIZE = 32,
 };

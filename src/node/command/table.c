@@ -4,19 +4,19 @@
 #include "base/list.h"
 #include "redis/row.h"
 
-#define OPEN       (SK_COMMAND_NODE | SK_COMMAND_STALE | SK_COMMAND_LOADING)
-#define QUICK      (OPEN | SK_COMMAND_FAST)
-#define ADMIN      (OPEN | SK_COMMAND_ADMIN)
+#define OPEN        (SK_COMMAND_NODE | SK_COMMAND_STALE | SK_COMMAND_LOADING)
+#define QUICK       (OPEN | SK_COMMAND_FAST)
+#define ADMIN       (OPEN | SK_COMMAND_ADMIN)
 #define UNKNOWN_TOO (QUICK | SK_COMMAND_NO_AUTH) // before it is known who asks
 
-#define COMMAND(name_, arity_, flags_, keys_, family_, run_, since_, summary_)                                                  \
-    {.row = {.name = name_,                                                                                                      \
-             .arity = arity_,                                                                                                    \
-             .flags = flags_,                                                                                                    \
-             .keys = keys_,                                                                                                      \
-             .family = family_,                                                                                                  \
-             .since = since_,                                                                                                    \
-             .summary = summary_},                                                                                               \
+#define COMMAND(name_, arity_, flags_, keys_, family_, run_, since_, summary_) \
+    {.row = {.name = name_,                                                    \
+             .arity = arity_,                                                  \
+             .flags = flags_,                                                  \
+             .keys = keys_,                                                    \
+             .family = family_,                                                \
+             .since = since_,                                                  \
+             .summary = summary_},                                             \
      .run = run_},
 static const sk_node_command rows[] = {
 #include "node/command/commands.def"
@@ -101,7 +101,8 @@ const sk_command *sk_row_find_sub(const sk_command *container, sk_slice name)
     size_t size = strlen(container->name);
     for (size_t i = 0, count = sk_row_count(); i < count; i++) {
         const char *row = sk_row_at(i)->name;
-        if (!strncmp(row, container->name, size) && row[size] == '|' && sk_slice_equal_nocase(name, row + size + 1)) return sk_row_at(i);
+        if (!strncmp(row, container->name, size) && row[size] == '|' && sk_slice_equal_nocase(name, row + size + 1))
+            return sk_row_at(i);
     }
     return NULL;
 }

@@ -1,5 +1,6 @@
-// Transactions are not there yet. Clients send MULTI, its commands and EXEC in one go, without waiting for an answer: if only MULTI and EXEC were
-// refused, the commands between them would be done one by one. So MULTI sets a gate (client/gate.h) that answers them.
+// Transactions are not there yet. Clients send MULTI, its commands and EXEC in one go, without waiting for an answer:
+// if only MULTI and EXEC were refused, the commands between them would be done one by one. So MULTI sets a gate
+// (client/gate.h) that answers them.
 #include "node/command/family.h"
 
 #include "base/alloc.h"
@@ -50,7 +51,8 @@ static bool end(sk_client *client)
 
 void sk_node_run_exec(sk_node_call *call)
 {
-    sk_reply_error(&call->reply, end(call->client) ? "EXECABORT Transaction discarded because of previous errors." : "ERR EXEC without MULTI");
+    sk_reply_error(&call->reply, end(call->client) ? "EXECABORT Transaction discarded because of previous errors."
+                                                   : "ERR EXEC without MULTI");
 }
 
 void sk_node_run_discard(sk_node_call *call)

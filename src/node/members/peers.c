@@ -104,7 +104,8 @@ static const sk_peer *peer_of(const sk_node *node, sk_node_id id)
     return NULL;
 }
 
-// Only a node that holds nothing yet is told to begin anew: a newcomer's log must not lead anybody to empty a cluster that serves.
+// Only a node that holds nothing yet is told to begin anew: a newcomer's log must not lead anybody to empty a cluster
+// that serves.
 static void say_foreign(const sk_node *node, const sk_hello *hello, char *why, size_t why_size)
 {
     bool replaces = node->spaces[SK_SPACE_SYSTEM]->status.founding && !hello->founding && peer_of(node, hello->node);
@@ -112,7 +113,8 @@ static void say_foreign(const sk_node *node, const sk_hello *hello, char *why, s
     if (!replaces || (size_t)used >= why_size) return;
     char id[2 * SK_CLUSTER_ID_SIZE + 1];
     for (size_t i = 0; i < SK_CLUSTER_ID_SIZE; i++) snprintf(id + 2 * i, 3, "%02x", node->identity.cluster.bytes[i]);
-    snprintf(why + used, why_size - (size_t)used, " and holds nothing yet: to replace node %u, start it on an empty directory with --cluster-id %s",
+    snprintf(why + used, why_size - (size_t)used,
+             " and holds nothing yet: to replace node %u, start it on an empty directory with --cluster-id %s",
              hello->node, id);
 }
 
@@ -124,8 +126,10 @@ int sk_node_peer_judge(const sk_node *node, const sk_hello *hello, char *why, si
     }
     uint64_t founding = node->spaces[SK_SPACE_SYSTEM]->status.founding;
     if (hello->founding && founding && hello->founding != founding) {
-        snprintf(why, why_size, "its cluster was founded apart from ours, with the same name: one of the two is left from another time; see "
-                                "which has your data before you touch either");
+        snprintf(why, why_size,
+                 "its cluster was founded apart from ours, with the same name: one of the two is left from another "
+                 "time; see "
+                 "which has your data before you touch either");
         return SK_EFOREIGN;
     }
     if (hello->boot > SK_BOOT_MAX) { // nothing greater would be left for the true one
@@ -133,7 +137,8 @@ int sk_node_peer_judge(const sk_node *node, const sk_hello *hello, char *why, si
         return SK_EPROTOCOL;
     }
     if (hello->node == node->identity.node) {
-        snprintf(why, why_size, "it calls itself node %u, as we do: two nodes have one identity, stop one", hello->node);
+        snprintf(why, why_size, "it calls itself node %u, as we do: two nodes have one identity, stop one",
+                 hello->node);
         return SK_EFOREIGN;
     }
     const sk_peer *peer = peer_of(node, hello->node);
@@ -142,11 +147,15 @@ int sk_node_peer_judge(const sk_node *node, const sk_hello *hello, char *why, si
         return SK_EFOREIGN;
     }
     if (peer->linked && hello->mark != peer->mark) {
-        snprintf(why, why_size, "node %u lives in another directory (clients: %s): stop one of the two", hello->node, peer->client_address);
+        snprintf(why, why_size, "node %u lives in another directory (clients: %s): stop one of the two", hello->node,
+                 peer->client_address);
         return SK_EFOREIGN;
     }
     if (hello->mark == peer->mark && hello->boot < peer->boot) { // of another directory no number is kept
-        snprintf(why, why_size, "node %u was there in a later life: its disk is of some time ago: start it on an empty directory, and it is refilled", hello->node);
+        snprintf(why, why_size,
+                 "node %u was there in a later life: its disk is of some time ago: start it on an empty directory, and "
+                 "it is refilled",
+                 hello->node);
         return SK_EPROTOCOL;
     }
     return 0;
@@ -168,7 +177,8 @@ void sk_node_peer_up(sk_node *node, const sk_hello *hello)
         node->spaces[i]->clock.told[peer - node->peers] = 0;
         if (i == SK_SPACE_SYSTEM) sk_space_clock_tell(node->spaces[i], peer, true);
         sk_forward_peer_up(node->spaces[i], peer->id);
-        sk_space_step(node->spaces[i], (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = peer->id, .up = true, .mark = peer->mark}});
+        sk_space_step(node->spaces[i],
+                      (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = peer->id, .up = true, .mark = peer->mark}});
     }
 }
 

@@ -40,7 +40,8 @@ sk_ns sk_seats_drive(sk_node *node)
         const sk_peer *peer = &node->peers[i];
         sk_ns when = due(node, peer);
         if (when <= node->now) {
-            sk_log(node->sink, SK_LOG_INFO, "msg=\"its number is to be another directory's: the one before is silent\" peer=%u", peer->id);
+            sk_log(node->sink, SK_LOG_INFO,
+                   "msg=\"its number is to be another directory's: the one before is silent\" peer=%u", peer->id);
             sk_space_step(system, (sk_event){.kind = SK_EVENT_SEAT, .seat = {.peer = peer->id, .mark = peer->mark}});
             when = again;
         }
@@ -66,7 +67,8 @@ uint64_t sk_seats_own_life(const sk_space *space)
 
 bool sk_seats_may_send(const sk_space *space)
 {
-    return space->protocol->mergeable || !space->protocol->seats || space->node->identity.founder_count == 1 || space->status.seated;
+    return space->protocol->mergeable || !space->protocol->seats || space->node->identity.founder_count == 1 ||
+           space->status.seated;
 }
 
 void sk_seats_tell(sk_space *space)
@@ -75,6 +77,7 @@ void sk_seats_tell(sk_space *space)
     if (space->id == SK_SPACE_SYSTEM) return;
     for (size_t i = 0; i < known->seat_count; i++) {
         const sk_seat *seat = &known->seats[i];
-        sk_space_step(space, (sk_event){.kind = SK_EVENT_SEAT, .seat = {.peer = seat->node, .mark = seat->mark, .times = seat->times}});
+        sk_space_step(space, (sk_event){.kind = SK_EVENT_SEAT,
+                                        .seat = {.peer = seat->node, .mark = seat->mark, .times = seat->times}});
     }
 }

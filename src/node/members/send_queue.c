@@ -121,9 +121,11 @@ void sk_send_queue_forget(sk_send_queue *queue, enum sk_frame_kind kind, uint32_
     stream *from = find_stream(queue, space);
     if (!from) return;
     uint8_t *frames = from->frames.data;
-    if (from->part && frame_kind(frames + from->next) == kind) { // the other side drops what it has of it when another begins
+    // the other side drops what it has of it when another begins
+    if (from->part && frame_kind(frames + from->next) == kind) {
         uint8_t nothing = 0;
-        sk_frame_write(&queue->urgent, &(sk_frame){.kind = SK_FRAME_PART, .space = space, .payload = sk_slice_make(&nothing, 1)});
+        sk_frame_write(&queue->urgent,
+                       &(sk_frame){.kind = SK_FRAME_PART, .space = space, .payload = sk_slice_make(&nothing, 1)});
         queue->waiting += from->part;
         from->part = 0;
     }
@@ -237,14 +239,16 @@ void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
     queue->check_sent = queue->sent;
 }
 
-// From one mark to another, as long as there is always something under way. What comes in bursts is measured over some of them.
+// From one mark to another, as long as there is always something under way. What comes in bursts is measured over some
+// of them.
 static void measure(sk_send_queue *queue, sk_ns now)
 {
     if (now - queue->since < measure_min) return;
     uint64_t rate = (queue->mark - queue->base) * SK_S / (now - queue->since);
     queue->base = queue->mark;
     queue->since = now;
-    queue->rate = queue->rate ? (3 * queue->rate + rate) / 4 : rate; // a busy machine takes at once what had come long before
+    // a busy machine takes at once what had come long before
+    queue->rate = queue->rate ? (3 * queue->rate + rate) / 4 : rate;
     uint64_t window = queue->rate * ((queue->delay + 6 * queue->trip) / SK_US) / (SK_S / SK_US);
     uint64_t least = window_min(queue), most = WINDOW_MAX_CHUNKS * queue->chunk;
     queue->window = (size_t)(window < least ? least : window > most ? most : window);

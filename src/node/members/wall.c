@@ -52,7 +52,8 @@ static void warn(sk_node *node, uint64_t own_ms, uint64_t now_ms)
     const sk_ns pause = 600 * SK_S;
     if (node->wall.warned && node->now < node->wall.warned + pause) return;
     node->wall.warned = node->now;
-    sk_log(node->sink, SK_LOG_WARN, "msg=\"this machine's clock is wrong, most others say so: going by theirs; set it\" ahead_s=%lld",
+    sk_log(node->sink, SK_LOG_WARN,
+           "msg=\"this machine's clock is wrong, most others say so: going by theirs; set it\" ahead_s=%lld",
            ((long long)own_ms - (long long)now_ms) / 1000);
 }
 

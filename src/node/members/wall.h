@@ -1,7 +1,7 @@
 // What time of day it is, as far as the members' clocks can tell.
 //
-// A wall clock may be wrong by years (a dead battery: 1970, 2036, 2106), and may be set while its node runs. So nodes tell each other what theirs
-// show (SK_FRAME_CLOCK), and no single clock decides anything that others keep:
+// A wall clock may be wrong by years (a dead battery: 1970, 2036, 2106), and may be set while its node runs. So nodes
+// tell each other what theirs show (SK_FRAME_CLOCK), and no single clock decides anything that others keep:
 //
 //   now    this node's own clock, unless a majority of all members' clocks says that it is wrong: then the nearest time that they allow
 //   sure   a majority has come to it: what is due by then is due for certain
@@ -9,8 +9,8 @@
 //
 // Members that were not heard of since this node's start do not count as having come to any time.
 //
-// What is kept of a peer's clock is how far it is ahead of ours; a frame that was long under way makes that less, never more. So the greatest
-// difference counts until the peer says that its clock was set.
+// What is kept of a peer's clock is how far it is ahead of ours; a frame that was long under way makes that less, never
+// more. So the greatest difference counts until the peer says that its clock was set.
 #ifndef SK_NODE_WALL_H
 #define SK_NODE_WALL_H
 
@@ -23,8 +23,9 @@ typedef struct sk_node sk_node;
 typedef struct sk_peer sk_peer;
 
 enum {
-    SK_WALL_APART_MS = 5000, // clocks that are no further apart are taken for equal: messages may be under way for so long
-    SK_WALL_SET_MS = 1000,   // a clock that went on by so much more or less than the time that passed was set
+    // clocks that are no further apart are taken for equal: messages may be under way for so long
+    SK_WALL_APART_MS = 5000,
+    SK_WALL_SET_MS = 1000, // a clock that went on by so much more or less than the time that passed was set
 };
 
 // Clocks that show an earlier time have never been set, and those that show a later one have lost it.
@@ -49,7 +50,7 @@ typedef struct sk_wall {
     uint64_t now_ms;
     uint64_t sure_ms; // 0: fewer than a majority are known
     uint64_t most_ms;
-    bool agreed;      // a majority is known, and these two are not apart, nor out of the range above
+    bool agreed; // a majority is known, and these two are not apart, nor out of the range above
 } sk_wall;
 
 sk_wall sk_wall_look(sk_node *node);

@@ -18,7 +18,8 @@ static void flush_peer(sk_space *space, size_t index)
 {
     sk_forwarding *peer = &space->origins[index];
     if (!peer->answers.size) return;
-    sk_peer_queue(space->node, space->node->peers[index].id, SK_FRAME_ANSWER, space->id, sk_buffer_slice(&peer->answers), false);
+    sk_peer_queue(space->node, space->node->peers[index].id, SK_FRAME_ANSWER, space->id,
+                  sk_buffer_slice(&peer->answers), false);
     sk_buffer_reset(&peer->answers, ANSWER_BYTES_KEPT);
 }
 
@@ -30,7 +31,8 @@ void sk_forward_flush(sk_space *space)
 void sk_forward_answer(sk_space *space, sk_node_id origin, uint64_t life, uint64_t number, int verdict, sk_slice reply)
 {
     SK_ASSERT(verdict <= 0);
-    // Its origin applies the entry too: an answer through us is only sooner, which is not worth the link to a large one.
+    // Its origin applies the entry too: an answer through us is only sooner, which is not worth the link to a large
+    // one.
     if (reply.size > ANSWER_BYTES_MAX) return;
     sk_forwarding *peer = forwarding(space, origin);
     if (!peer || peer->life != life) return; // its numbers began anew: this would answer another request
@@ -86,8 +88,10 @@ void sk_forward_receive(sk_space *space, sk_node_id from, sk_slice payload)
         uint8_t flags = sk_read_u8(&reader);
         uint64_t routing = flags & SK_FORWARD_ROUTED ? sk_read_varint(&reader) : 0;
         sk_slice command = sk_read_sized(&reader);
-        if (reader.bad || number <= answered || number >> 40 || (flags & 3) < 2 || flags > SK_FORWARD_FLAGS) return; // not one of ours
-        // A merging space's requests run where they came in. Whose number is another directory's is told, by that log, to wait.
+        // not one of ours
+        if (reader.bad || number <= answered || number >> 40 || (flags & 3) < 2 || flags > SK_FORWARD_FLAGS) return;
+        // A merging space's requests run where they came in. Whose number is another directory's is told, by that log,
+        // to wait.
         if (!sk_space_leads(space) || space->protocol->mergeable || !seated) {
             sk_forward_answer(space, from, life, number, SK_ENOTLEADER, sk_slice_make(NULL, 0));
             return;
@@ -96,8 +100,8 @@ void sk_forward_receive(sk_space *space, sk_node_id from, sk_slice payload)
             sk_forward_answer(space, from, life, number, SK_EPROTOCOL, sk_slice_make(NULL, 0));
             return;
         }
-        // Submitted in this term of office already, so in the log: another copy would only make the log longer, most of all
-        // when it is slow. The origin gets its answer when the entry is applied, here or there.
+        // Submitted in this term of office already, so in the log: another copy would only make the log longer, most of
+        // all when it is slow. The origin gets its answer when the entry is applied, here or there.
         if (forward->accept && number < forward->accept) continue;
         forward->accept = number + 1;
         sk_envelope envelope = {.origin = from,

@@ -5,7 +5,8 @@
 //   ANSWER    varint: that life; then items: varint number, varint verdict (0: answered, else minus the SK_E* code), and for an answered one the
 //             sized reply
 //
-// A life can end while its node runs: its seat was another's for a while. What is on its way then is of numbers that mean something else by now.
+// A life can end while its node runs: its seat was another's for a while. What is on its way then is of numbers that
+// mean something else by now.
 //
 // A number is submitted once in a term of office, however often it comes, unless the log refused it.
 // Nothing is forwarded twice: who receives a FORWARD and does not lead refuses it, and the origin looks for the leader.
@@ -27,7 +28,7 @@ typedef struct sk_forwarding {
     sk_buffer answers; // items of this turn's ANSWER
 } sk_forwarding;
 
-void sk_forward_receive(sk_space *space, sk_node_id from, sk_slice payload); // FORWARD
+void sk_forward_receive(sk_space *space, sk_node_id from, sk_slice payload);  // FORWARD
 void sk_forward_answered(sk_space *space, sk_node_id from, sk_slice payload); // ANSWER
 // To who asked: an answer for an earlier life is dropped.
 void sk_forward_answer(sk_space *space, sk_node_id origin, uint64_t life, uint64_t number, int verdict, sk_slice reply);

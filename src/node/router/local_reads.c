@@ -6,8 +6,8 @@
 #include "node/router/route.h"
 #include "node/state.h"
 
-static const char behind[] =
-    "-CLUSTERDOWN this node has not yet applied what was answered here before: try again, or READMODE local or linearizable\r\n";
+static const char behind[] = "-CLUSTERDOWN this node has not yet applied what was answered here before: try again, or "
+                             "READMODE local or linearizable\r\n";
 
 static const char loading[] = "-LOADING this node is taking over the state of another: try again\r\n";
 
@@ -50,8 +50,8 @@ static bool is_ready(const sk_space *space, uint64_t needs)
     return needs <= applied_of_ours(space) && !space->status.loading;
 }
 
-void sk_local_reads_add(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, size_t argc, const sk_slice *argv,
-                        bool session)
+void sk_local_reads_add(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, size_t argc,
+                        const sk_slice *argv, bool session)
 {
     sk_node *node = space->node;
     sk_buffer *bytes = &node->scratch;
@@ -69,7 +69,12 @@ void sk_local_reads_add(sk_space *space, sk_client *client, uint64_t slot, uint8
         return;
     }
     waiting *one = sk_alloc(sizeof *one + bytes->size);
-    *one = (waiting){.client = client, .slot = slot, .needs = needs, .routing = routing, .deadline = deadline, .resp = resp,
+    *one = (waiting){.client = client,
+                     .slot = slot,
+                     .needs = needs,
+                     .routing = routing,
+                     .deadline = deadline,
+                     .resp = resp,
                      .size = bytes->size};
     memcpy(one->command, bytes->data, bytes->size);
     sk_list_push_back(&space->local_reads.waiting, &one->link);
@@ -106,7 +111,8 @@ void sk_local_reads_leave(sk_space *space)
     while (!sk_list_empty(&space->local_reads.waiting)) {
         waiting *one = SK_CONTAINER(space->local_reads.waiting.next, waiting, link);
         take(space, one);
-        sk_route_leave(space, one->client, one->slot, one->resp, false, sk_slice_make(one->command, one->size), one->deadline);
+        sk_route_leave(space, one->client, one->slot, one->resp, false, sk_slice_make(one->command, one->size),
+                       one->deadline);
         sk_free(one);
     }
 }

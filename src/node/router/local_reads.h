@@ -20,10 +20,11 @@ typedef struct sk_local_reads {
 
 void sk_local_reads_init(sk_local_reads *reads);
 void sk_local_reads_deinit(sk_local_reads *reads);
-// `session`: else local. The reply arrives in the client's slot, perhaps at once. Counts towards sk_reads_full while it waits.
-void sk_local_reads_add(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, size_t argc, const sk_slice *argv,
-                        bool session);
-void sk_local_reads_turn(sk_space *space); // those whose state has come, or whose time is over
+// `session`: else local. The reply arrives in the client's slot, perhaps at once. Counts towards sk_reads_full while it
+// waits.
+void sk_local_reads_add(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, size_t argc,
+                        const sk_slice *argv, bool session);
+void sk_local_reads_turn(sk_space *space);  // those whose state has come, or whose time is over
 void sk_local_reads_leave(sk_space *space); // the space has been dropped
 sk_ns sk_local_reads_deadline(const sk_space *space);
 

@@ -10,7 +10,8 @@
 
 enum {
     FORWARD_BYTES_MAX = 1024 * 1024,
-    LARGE_MIN = 256 * 1024, // a command that takes so long to copy, write and send that heartbeats go before it, and others in the next turn
+    // a command that takes so long to copy, write and send that heartbeats go before it, and others in the next turn
+    LARGE_MIN = 256 * 1024,
 };
 
 static const sk_ns refused_pause = 5 * SK_MS;
@@ -18,12 +19,17 @@ static const sk_ns refused_pause = 5 * SK_MS;
 static const char not_ordered[] = "-CLUSTERDOWN no leader within request-timeout: certainly not applied, try again\r\n";
 static const char maybe_ordered[] = "-UNKNOWN may or may not have been applied: no answer within request-timeout\r\n";
 
-static const char not_taken[] = "-TRYAGAIN this node did not come to it within request-timeout: certainly not applied, try again\r\n";
-static const char halted[] = "-CLUSTERDOWN this node's disk has failed: certainly not applied, restart it or go elsewhere\r\n";
-static const char loading[] = "-LOADING this node is taking over the state of another: certainly not applied, try again\r\n";
+static const char not_taken[] =
+    "-TRYAGAIN this node did not come to it within request-timeout: certainly not applied, try again\r\n";
+static const char halted[] =
+    "-CLUSTERDOWN this node's disk has failed: certainly not applied, restart it or go elsewhere\r\n";
+static const char loading[] =
+    "-LOADING this node is taking over the state of another: certainly not applied, try again\r\n";
 
-static const char passed_by[] = "-CLUSTERDOWN this node took over the state of another before it came to this read: try again\r\n";
-static const char maybe_outlived[] = "-UNKNOWN may or may not have been applied: this node's disk had lost something that others have of it\r\n";
+static const char passed_by[] =
+    "-CLUSTERDOWN this node took over the state of another before it came to this read: try again\r\n";
+static const char maybe_outlived[] =
+    "-UNKNOWN may or may not have been applied: this node's disk had lost something that others have of it\r\n";
 static const char maybe_before_drop[] = "-UNKNOWN may or may not have been applied: its space has been dropped\r\n";
 
 void sk_origin_init(sk_origin *origin)
@@ -117,7 +123,8 @@ static void pop_answered(sk_space *space);
 static void run_read(sk_space *space, sk_origin_item *item)
 {
     if (item->client)
-        sk_reads_run_now(space, item->client, item->slot, item->resp, item->routing, item_command(item), item->deadline);
+        sk_reads_run_now(space, item->client, item->slot, item->resp, item->routing, item_command(item),
+                         item->deadline);
     empty_item(&space->origin, item);
 }
 
@@ -179,7 +186,8 @@ static void deliver(sk_space *space)
                 size_t index = origin->sent_count++;
                 const sk_origin_item *item = item_at(&origin->sent, index);
                 sk_write_varint(frame, number_at(origin, index));
-                uint8_t flags = (uint8_t)((item->routing ? SK_FORWARD_ROUTED : 0) | (item->control ? SK_FORWARD_CONTROL : 0));
+                uint8_t flags =
+                    (uint8_t)((item->routing ? SK_FORWARD_ROUTED : 0) | (item->control ? SK_FORWARD_CONTROL : 0));
                 sk_write_u8(frame, item->resp | flags);
                 if (item->routing) sk_write_varint(frame, item->routing);
                 sk_write_sized(frame, item_ordered(item));
@@ -226,16 +234,18 @@ static void submit(sk_space *space, sk_client *client, uint64_t slot, uint8_t re
     origin->bytes += command.size;
     *(sk_origin_item *)sk_ring_push(&origin->waiting) = item;
     sk_space_touch(space);
-    // As leader, with everything before it already ordered: no need to wait for the end of the turn. What runs as it is submitted does, to
-    // wait for memory together.
-    if (!space->protocol->mergeable && origin->leader == node->identity.node && origin->epoch == space->status.epoch && sk_space_leads(space) &&
-        origin->waiting.count == 1 && origin->sent_count == origin->sent.count && command.size < LARGE_MIN) {
+    // As leader, with everything before it already ordered: no need to wait for the end of the turn. What runs as it is
+    // submitted does, to wait for memory together.
+    if (!space->protocol->mergeable && origin->leader == node->identity.node && origin->epoch == space->status.epoch &&
+        sk_space_leads(space) && origin->waiting.count == 1 && origin->sent_count == origin->sent.count &&
+        command.size < LARGE_MIN) {
         move_waiting(origin);
         deliver(space);
     }
 }
 
-void sk_origin_submit(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, bool read, size_t argc, const sk_slice *argv)
+void sk_origin_submit(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, bool read, size_t argc,
+                      const sk_slice *argv)
 {
     sk_buffer *bytes = &space->node->scratch;
     sk_buffer_clear(bytes);
@@ -258,7 +268,8 @@ void sk_origin_submit_control(sk_space *space, sk_slice order)
 
 static void leave(sk_space *space, sk_origin_item *item)
 {
-    if (item->client) sk_route_leave(space, item->client, item->slot, item->resp, true, item_command(item), item->deadline);
+    if (item->client)
+        sk_route_leave(space, item->client, item->slot, item->resp, true, item_command(item), item->deadline);
     empty_item(&space->origin, item);
 }
 
@@ -313,7 +324,8 @@ void sk_origin_answer(sk_space *space, uint64_t number, sk_slice reply)
 {
     sk_origin *origin = &space->origin;
     sk_origin_item *item = find(origin, number);
-    if (!item || (item->read && item->command)) return; // a read runs when its position has come here, whoever knows of it before
+    // a read runs when its position has come here, whoever knows of it before
+    if (!item || (item->read && item->command)) return;
     if (number > origin->answered_max) origin->answered_max = number;
     settle(origin, item, reply);
     item->answered = true;
@@ -346,8 +358,8 @@ void sk_origin_installed(sk_space *space)
     for (size_t i = 0; i < origin->sent.count; i++) {
         sk_origin_item *item = item_at(&origin->sent, i);
         sk_slice reply = {0};
-        enum sk_session_verdict verdict = sk_session_look(&space->sessions, node->identity.node, origin->life,
-                                                          number_at(origin, i), &reply);
+        enum sk_session_verdict verdict =
+            sk_session_look(&space->sessions, node->identity.node, origin->life, number_at(origin, i), &reply);
         if (verdict != SK_SESSION_REPEAT || item->answered) continue;
         settle(origin, item, item->read ? sk_slice_text(passed_by) : reply);
         item->answered = true;
@@ -383,7 +395,8 @@ static void expire(sk_space *space)
     }
 }
 
-// A mergeable replica has run what it was given, and does not run it again in another life; but what it did in the one before may be lost.
+// A mergeable replica has run what it was given, and does not run it again in another life; but what it did in the one
+// before may be lost.
 static void doubt_sent(sk_origin *origin)
 {
     for (size_t i = 0; i < origin->sent_count; i++) {
@@ -399,7 +412,8 @@ static void send_again(sk_origin *origin)
     origin->sent_count = 0;
 }
 
-// Our number was another directory's for a while: sessions count from 1 again, and know nothing of what was sent before.
+// Our number was another directory's for a while: sessions count from 1 again, and know nothing of what was sent
+// before.
 static void begin_numbers(sk_space *space)
 {
     sk_origin *origin = &space->origin;
@@ -434,7 +448,8 @@ void sk_origin_turn(sk_space *space)
         if (space->protocol->mergeable) doubt_sent(origin);
         else send_again(origin);
     } else if (origin->resend_at <= now) {
-        // Frames to a leader elsewhere may be lost, or wait their turn; what we order ourselves is in the log until we lose office.
+        // Frames to a leader elsewhere may be lost, or wait their turn; what we order ourselves is in the log until we
+        // lose office.
         bool elsewhere = leader != space->node->identity.node;
         bool busy = elsewhere && sk_peer_arrived(space->node, leader) <= origin->sent_at;
         if (!origin->paused && elsewhere && !busy) send_again(origin);

@@ -4,9 +4,10 @@
 //     its space is not open here yet           --> parked --(it is)-----------------------------> routed again
 //     SPACE CREATE, SPACE DROP: begun          --> waiting --(its outcome is in the catalogue)--> answered
 //
-// All end within request-timeout. A parked request has certainly not been applied. Its connection gives nothing more to be run until
-// all it has under way is answered, so what came behind it in the same space stays behind it. How many there can be: what the origin
-// and the reads of a space held when it was fenced or closed, and one for each connection.
+// All end within request-timeout. A parked request has certainly not been applied. Its connection gives nothing more to
+// be run until all it has under way is answered, so what came behind it in the same space stays behind it. How many
+// there can be: what the origin and the reads of a space held when it was fenced or closed, and one for each
+// connection.
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/catalogue/verdict.h"
@@ -16,12 +17,12 @@
 
 enum { TRIES_MAX = 8 };
 
-static const char try_again[] =
-    "-TRYAGAIN the spaces are being changed and this node does not know enough yet: certainly not applied, try again\r\n";
+static const char try_again[] = "-TRYAGAIN the spaces are being changed and this node does not know enough yet: "
+                                "certainly not applied, try again\r\n";
 
-static const char lost_list[] =
-    "-TRYAGAIN this node lost its list of spaces and has not heard it from the others yet, so it cannot tell where a key belongs: certainly not "
-    "applied, try again\r\n";
+static const char lost_list[] = "-TRYAGAIN this node lost its list of spaces and has not heard it from the others yet, "
+                                "so it cannot tell where a key belongs: certainly not "
+                                "applied, try again\r\n";
 
 typedef struct parked {
     sk_list link;
@@ -51,7 +52,12 @@ void sk_route_park(sk_client *client, uint64_t slot, uint8_t resp, bool ordered,
 {
     sk_node *node = client->node;
     parked *one = sk_alloc(sizeof *one + command.size);
-    *one = (parked){.client = client, .slot = slot, .version = version, .deadline = deadline, .resp = resp, .ordered = ordered,
+    *one = (parked){.client = client,
+                    .slot = slot,
+                    .version = version,
+                    .deadline = deadline,
+                    .resp = resp,
+                    .ordered = ordered,
                     .size = command.size};
     memcpy(one->command, command.data, command.size);
     sk_list_push_back(&node->parked, &one->link);
@@ -67,7 +73,8 @@ static void restore_prefix(const sk_space *space, sk_slice command, sk_buffer *o
     SK_ASSERT(good);
     sk_buffer keys = {0};
     size_t total = 0;
-    for (sk_key key = {0}; sk_request_next_key(&read.request, &key);) total += space->prefix.size + read.argv[key.at].size;
+    for (sk_key key = {0}; sk_request_next_key(&read.request, &key);)
+        total += space->prefix.size + read.argv[key.at].size;
     sk_buffer_reserve(&keys, total + 1); // so that it does not move
     for (sk_key key = {0}; sk_request_next_key(&read.request, &key);) {
         size_t from = keys.size;
@@ -94,7 +101,8 @@ void sk_route_again(sk_space *space, sk_client *client, uint64_t slot, uint8_t r
     sk_buffer_deinit(&whole);
 }
 
-void sk_route_leave(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, bool ordered, sk_slice command, sk_ns deadline)
+void sk_route_leave(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, bool ordered, sk_slice command,
+                    sk_ns deadline)
 {
     sk_route_again(space, client, slot, resp, ordered, command, 0, deadline);
 }
@@ -104,8 +112,9 @@ void sk_route_verdict(sk_space *space, sk_client *client, uint64_t slot, uint8_t
 {
     sk_verdict verdict;
     if (!sk_verdict_read(reply, &verdict)) {
-        sk_client_answer(client, slot, sk_slice_text("-ERR this node does not know what became of the request: it is older than the "
-                                                     "others, update it\r\n"));
+        sk_client_answer(client, slot,
+                         sk_slice_text("-ERR this node does not know what became of the request: it is older than the "
+                                       "others, update it\r\n"));
         return;
     }
     sk_node *node = space->node;
@@ -114,7 +123,10 @@ void sk_route_verdict(sk_space *space, sk_client *client, uint64_t slot, uint8_t
         return;
     }
     waiter *one = sk_alloc(sizeof *one);
-    *one = (waiter){.client = client, .slot = slot, .id = verdict.id, .version = verdict.version,
+    *one = (waiter){.client = client,
+                    .slot = slot,
+                    .id = verdict.id,
+                    .version = verdict.version,
                     .deadline = node->now + node->config.request_timeout};
     sk_list_push_back(&node->waiting, &one->link);
     node->parked_look = true;
@@ -132,7 +144,8 @@ static void run(sk_node *node, parked *one)
     sk_buffer refusal = {0};
     sk_reply reply = {.out = &refusal, .resp = one->resp};
     sk_route route;
-    enum sk_route_result result = sk_route_find(one->client, request->command, request->argc, request->argv, &route, &reply);
+    enum sk_route_result result =
+        sk_route_find(one->client, request->command, request->argc, request->argv, &route, &reply);
     bool full = result == SK_ROUTE_GO && (one->ordered ? sk_origin_full(route.space) : sk_reads_full(route.space));
     bool stays = full || result == SK_ROUTE_WAIT;
     node->parked_look |= full;
@@ -140,7 +153,8 @@ static void run(sk_node *node, parked *one)
         sk_list_remove(&one->link);
         bool read_only = request->command->flags & SK_COMMAND_READ;
         if (result == SK_ROUTE_REFUSED) sk_client_answer(one->client, one->slot, sk_buffer_slice(&refusal));
-        else if (one->ordered) sk_origin_submit(route.space, one->client, one->slot, one->resp, read_only, request->argc, route.argv);
+        else if (one->ordered)
+            sk_origin_submit(route.space, one->client, one->slot, one->resp, read_only, request->argc, route.argv);
         else sk_reads_add(route.space, one->client, one->slot, one->resp, request->argc, route.argv);
         sk_free(one);
     }
@@ -155,8 +169,7 @@ static void write_kept(const sk_node *node, const sk_outcome *outcome, sk_reply 
     sk_words words = sk_words_of_drop(node, outcome->version);
     if (space && space->protocol->mergeable && words.missing)
         sk_reply_errorf(reply, SK_ERR_SPACE_MISSES_NODE, words.missing);
-    else
-        sk_reply_error(reply, SK_ERR_SPACE_HOLDS_KEYS);
+    else sk_reply_error(reply, SK_ERR_SPACE_HOLDS_KEYS);
 }
 
 static void write_dropped(const sk_node *node, const sk_outcome *outcome, sk_reply *reply)
@@ -166,7 +179,9 @@ static void write_dropped(const sk_node *node, const sk_outcome *outcome, sk_rep
     sk_buffer text = {0};
     sk_buffer_append_text(&text, "OK");
     if (missing)
-        sk_buffer_printf(&text, ", but node %u is away: what only it holds is lost, and what it answers with this prefix until it hears of this",
+        sk_buffer_printf(&text,
+                         ", but node %u is away: what only it holds is lost, and what it answers with this prefix "
+                         "until it hears of this",
                          missing);
     sk_buffer_append_byte(&text, 0);
     sk_reply_simple(reply, (const char *)text.data);
@@ -179,11 +194,14 @@ static void write_outcome(const sk_node *node, const sk_outcome *outcome, sk_rep
     case SK_OUTCOME_ACTIVE: sk_reply_simple(reply, "OK"); return;
     case SK_OUTCOME_DROPPED: write_dropped(node, outcome, reply); return;
     case SK_OUTCOME_REFUSED:
-        sk_reply_error(reply, "ERR the default space has keys with this prefix: copy and delete them first, or choose another prefix");
+        sk_reply_error(
+            reply,
+            "ERR the default space has keys with this prefix: copy and delete them first, or choose another prefix");
         return;
     case SK_OUTCOME_KEPT: write_kept(node, outcome, reply); return;
     }
-    sk_reply_error(reply, "ERR this node does not know what became of the request: it is older than the others, update it");
+    sk_reply_error(reply,
+                   "ERR this node does not know what became of the request: it is older than the others, update it");
 }
 
 static void answer(sk_node *node, waiter *one)
@@ -195,7 +213,9 @@ static void answer(sk_node *node, waiter *one)
     sk_reply reply = {.out = sk_client_reply_at(one->client, one->slot), .resp = one->client->resp};
     if (outcome) write_outcome(node, outcome, &reply);
     else
-        sk_reply_error(&reply, "UNKNOWN begun, and not over within request-timeout: it goes on by itself, SPACE LIST shows how far it is");
+        sk_reply_error(
+            &reply,
+            "UNKNOWN begun, and not over within request-timeout: it goes on by itself, SPACE LIST shows how far it is");
     sk_client_complete(one->client, one->slot);
     sk_free(one);
 }
@@ -211,7 +231,8 @@ void sk_parked_turn(sk_node *node)
         at = at->next;
         if (one->deadline <= node->now) {
             sk_list_remove(&one->link);
-            sk_client_answer(one->client, one->slot, sk_slice_text(sk_roster_lost(&node->roster) ? lost_list : try_again));
+            sk_client_answer(one->client, one->slot,
+                             sk_slice_text(sk_roster_lost(&node->roster) ? lost_list : try_again));
             sk_free(one);
         } else if (look) {
             run(node, one);

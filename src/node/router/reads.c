@@ -111,8 +111,8 @@ static sk_read_group *find(sk_reads *reads, uint64_t id)
     return NULL;
 }
 
-void sk_reads_run_now(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, uint64_t routing, sk_slice command,
-                  sk_ns deadline)
+void sk_reads_run_now(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, uint64_t routing,
+                      sk_slice command, sk_ns deadline)
 {
     uint64_t elsewhere = sk_space_turns_away(space, routing, command);
     if (elsewhere) {
@@ -146,7 +146,8 @@ void sk_reads_run(sk_space *space, sk_client *client, uint64_t slot, uint8_t res
         sk_reads_run_now(space, client, slot, resp, routing, command, deadline);
         return;
     }
-    sk_share_queue(client, &(sk_share_read){.slot = slot, .resp = resp, .routing = routing, .deadline = deadline}, command);
+    sk_share_queue(client, &(sk_share_read){.slot = slot, .resp = resp, .routing = routing, .deadline = deadline},
+                   command);
 }
 
 void sk_reads_query(sk_space *space, uint64_t id)

@@ -36,7 +36,7 @@ typedef struct sk_reads {
     sk_read_group *gathering; // NULL: none this turn
     sk_list groups;           // asked or to be asked again, oldest first
     uint64_t next_id;
-    size_t count, bytes;      // of items in groups, of their commands
+    size_t count, bytes; // of items in groups, of their commands
 } sk_reads;
 
 // Marks a request number as a read group's (others are origins' submits).
@@ -48,13 +48,13 @@ void sk_reads_deinit(sk_reads *reads);
 // True when it should take no more for now: as many bytes of commands wait as an origin may hold.
 bool sk_reads_full(const sk_space *space);
 void sk_reads_add(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, size_t argc, const sk_slice *argv);
-// One read on what is applied here, now or, if its client has had its share of the processor, later (share.h). Nothing that its client
-// asked for behind it is in the state before it is answered.
+// One read on what is applied here, now or, if its client has had its share of the processor, later (share.h). Nothing
+// that its client asked for behind it is in the state before it is answered.
 void sk_reads_run(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, uint64_t routing, sk_slice command,
                   sk_ns deadline);
 // The same, now: the state will not be the right one later.
-void sk_reads_run_now(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, uint64_t routing, sk_slice command,
-                      sk_ns deadline);
+void sk_reads_run_now(sk_space *space, sk_client *client, uint64_t slot, uint8_t resp, uint64_t routing,
+                      sk_slice command, sk_ns deadline);
 void sk_reads_query(sk_space *space, uint64_t id);            // the protocol says: run it now
 void sk_reads_refused(sk_space *space, uint64_t id, int why); // ask again soon
 // The space has been dropped: all are routed again.

@@ -19,12 +19,14 @@ uint64_t sk_route_stamp(const sk_space *space)
 static void refuse_need(const sk_command *command, const char *need, const sk_space *space, sk_reply *refusal)
 {
     sk_reply_errorf(refusal,
-                    "ERR '%s' with these arguments needs %s, which space '%s' cannot give, since %s spaces promise less order: keep this "
+                    "ERR '%s' with these arguments needs %s, which space '%s' cannot give, since %s spaces promise "
+                    "less order: keep this "
                     "key in a raft space",
                     command->name, need, space->name, space->protocol->name);
 }
 
-static bool honoured(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv, sk_reply *refusal)
+static bool honoured(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv,
+                     sk_reply *refusal)
 {
     const sk_protocol *protocol = space->protocol;
     if (protocol->read_modify_write && protocol->multi_key) return true;
@@ -45,7 +47,8 @@ static bool honoured(const sk_space *space, const sk_command *command, size_t ar
 
 void sk_route_reply_dropped(const sk_client *client, sk_reply *reply)
 {
-    sk_reply_errorf(reply, "ERR the space that SELECT %u chose has been dropped: SELECT another, or 0 for the routed view",
+    sk_reply_errorf(reply,
+                    "ERR the space that SELECT %u chose has been dropped: SELECT another, or 0 for the routed view",
                     client->selected);
 }
 
@@ -53,7 +56,8 @@ static enum sk_route_result bound_space(const sk_client *client, sk_route *out, 
 {
     sk_node *node = client->node;
     sk_space *space = sk_node_space(node, client->bound);
-    if (client->bound >= SK_SPACE_FIRST_ID && !sk_space_record_is_open(sk_catalogue_by_id(&node->roster.known, client->bound))) {
+    if (client->bound >= SK_SPACE_FIRST_ID &&
+        !sk_space_record_is_open(sk_catalogue_by_id(&node->roster.known, client->bound))) {
         sk_route_reply_dropped(client, refusal);
         return SK_ROUTE_REFUSED;
     }
@@ -63,13 +67,15 @@ static enum sk_route_result bound_space(const sk_client *client, sk_route *out, 
 }
 
 // The default space keeps no keys of other spaces, whichever way they come.
-static bool own_keys(const sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv, sk_reply *refusal)
+static bool own_keys(const sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv,
+                     sk_reply *refusal)
 {
     const sk_catalogue *known = &client->node->roster.known;
     for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key);) {
         const sk_space_record *owner = sk_catalogue_owner(known, argv[key.at]);
         if (!owner) continue;
-        sk_reply_errorf(refusal, "ERR this key belongs to space '%s', not to the default one: SELECT 0 routes it there", owner->name);
+        sk_reply_errorf(refusal, "ERR this key belongs to space '%s', not to the default one: SELECT 0 routes it there",
+                        owner->name);
         return false;
     }
     return true;
@@ -77,7 +83,8 @@ static bool own_keys(const sk_client *client, const sk_command *command, size_t 
 
 // ---- The routed view ----
 
-static const sk_slice *cut(sk_node *node, const sk_command *command, size_t argc, const sk_slice *argv, size_t prefix_size)
+static const sk_slice *cut(sk_node *node, const sk_command *command, size_t argc, const sk_slice *argv,
+                           size_t prefix_size)
 {
     if (argc > node->route_argv_capacity) {
         node->route_argv = sk_realloc(node->route_argv, argc * sizeof *node->route_argv);
@@ -96,7 +103,8 @@ static bool whole_refused(const sk_catalogue *known, const sk_command *command, 
 {
     if (strcmp(command->name, "flushall") != 0) return false;
     sk_reply_errorf(refusal,
-                    "ERR FLUSHALL would mean %zu other spaces too: FLUSHDB empties the default space, SELECT n and FLUSHDB another, "
+                    "ERR FLUSHALL would mean %zu other spaces too: FLUSHDB empties the default space, SELECT n and "
+                    "FLUSHDB another, "
                     "SPACE DROP name FORCE drops one",
                     sk_catalogue_created(known));
     return true;
@@ -104,12 +112,14 @@ static bool whole_refused(const sk_catalogue *known, const sk_command *command, 
 
 static void cross_space(const sk_space_record *one, const sk_space_record *other, sk_reply *refusal)
 {
-    sk_reply_errorf(refusal, "CROSSSPACE keys of spaces '%s' and '%s' in one command: each space agrees by itself, send one command a space",
-                    one ? one->name : "default", other ? other->name : "default");
+    sk_reply_errorf(
+        refusal,
+        "CROSSSPACE keys of spaces '%s' and '%s' in one command: each space agrees by itself, send one command a space",
+        one ? one->name : "default", other ? other->name : "default");
 }
 
-static enum sk_route_result routed_space(const sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv,
-                                         sk_route *out, sk_reply *refusal)
+static enum sk_route_result routed_space(const sk_client *client, const sk_command *command, size_t argc,
+                                         const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
     sk_node *node = client->node;
     const sk_catalogue *known = &node->roster.known;
@@ -126,7 +136,8 @@ static enum sk_route_result routed_space(const sk_client *client, const sk_comma
     if (!owner) return SK_ROUTE_GO; // the default space
     if (!strcmp(command->family, "scripting")) {
         sk_reply_errorf(refusal,
-                        "ERR a script names keys by itself, which would be without the prefix of space '%s' there: SELECT that space (SPACE LIST has its "
+                        "ERR a script names keys by itself, which would be without the prefix of space '%s' there: "
+                        "SELECT that space (SPACE LIST has its "
                         "number), then %s",
                         owner->name, command->name);
         return SK_ROUTE_REFUSED;
@@ -138,8 +149,8 @@ static enum sk_route_result routed_space(const sk_client *client, const sk_comma
     return SK_ROUTE_GO;
 }
 
-enum sk_route_result sk_route_find(const sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv,
-                                   sk_route *out, sk_reply *refusal)
+enum sk_route_result sk_route_find(const sk_client *client, const sk_command *command, size_t argc,
+                                   const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
     sk_node *node = client->node;
     *out = (sk_route){.space = node->spaces[SK_SPACE_DEFAULT], .argv = argv};
@@ -147,13 +158,15 @@ enum sk_route_result sk_route_find(const sk_client *client, const sk_command *co
     const sk_catalogue *known = &node->roster.known;
     if (!client->bound && !sk_catalogue_created(known)) return SK_ROUTE_GO;
     if (sk_catalogue_created(known) && whole_refused(known, command, refusal)) return SK_ROUTE_REFUSED;
-    enum sk_route_result result = client->bound ? bound_space(client, out, refusal)
-                                                : routed_space(client, command, argc, argv, out, refusal);
+    enum sk_route_result result =
+        client->bound ? bound_space(client, out, refusal) : routed_space(client, command, argc, argv, out, refusal);
     if (result != SK_ROUTE_GO) return result;
     if (client->bound == SK_SPACE_DEFAULT && !own_keys(client, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;
-    if (out->space->protocol->mergeable && client->read_mode == SK_READS_LINEARIZABLE && (command->flags & SK_COMMAND_READ)) {
+    if (out->space->protocol->mergeable && client->read_mode == SK_READS_LINEARIZABLE &&
+        (command->flags & SK_COMMAND_READ)) {
         sk_reply_errorf(refusal,
-                        "ERR READMODE linearizable: space '%s' has no one order of its writes. READMODE default reads what this node has merged",
+                        "ERR READMODE linearizable: space '%s' has no one order of its writes. READMODE default reads "
+                        "what this node has merged",
                         out->space->name);
         return SK_ROUTE_REFUSED;
     }

@@ -1,7 +1,7 @@
 // Which space a request belongs to, and whether that space can honour it.
 //
-// A connection sees either the routed view (a key's prefix picks its space and is cut off there; requests without keys mean
-// the default space), or, after SELECT n, one space alone with keys as they are.
+// A connection sees either the routed view (a key's prefix picks its space and is cut off there; requests without keys
+// mean the default space), or, after SELECT n, one space alone with keys as they are.
 #ifndef SK_NODE_ROUTE_H
 #define SK_NODE_ROUTE_H
 
@@ -13,7 +13,8 @@ typedef struct sk_space_record sk_space_record;
 
 typedef struct sk_route {
     sk_space *space;
-    const sk_slice *argv; // as the space sees it: the request's own, or cut in node->route_argv, valid until the next routing
+    // as the space sees it: the request's own, or cut in node->route_argv, valid until the next routing
+    const sk_slice *argv;
 } sk_route;
 
 enum sk_route_result {
@@ -22,8 +23,8 @@ enum sk_route_result {
     SK_ROUTE_REFUSED, // the error has been replied
 };
 
-enum sk_route_result sk_route_find(const sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv,
-                                   sk_route *out, sk_reply *refusal);
+enum sk_route_result sk_route_find(const sk_client *client, const sk_command *command, size_t argc,
+                                   const sk_slice *argv, sk_route *out, sk_reply *refusal);
 // The routing version that requests are routed by now (catalogue.h); entries of the default space carry it.
 uint64_t sk_route_version(const sk_node *node);
 // What a request for this space carries: only the default space has fences.

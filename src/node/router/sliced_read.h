@@ -1,4 +1,5 @@
-// A read that makes its reply in slices (KEYS, SMEMBERS of a large set): a wait of its client (client/wait.h) over a job of its space's machine.
+// A read that makes its reply in slices (KEYS, SMEMBERS of a large set): a wait of its client (client/wait.h) over a
+// job of its space's machine.
 #ifndef SK_NODE_ROUTER_SLICED_READ_H
 #define SK_NODE_ROUTER_SLICED_READ_H
 

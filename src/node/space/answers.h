@@ -1,5 +1,5 @@
-// Answers of a mergeable space (crdt, causal): its replica runs a request at once, and says which record must be durable before the
-// client may hear of it. They leave in the order in which they came.
+// Answers of a mergeable space (crdt, causal): its replica runs a request at once, and says which record must be
+// durable before the client may hear of it. They leave in the order in which they came.
 #ifndef SK_NODE_ANSWERS_H
 #define SK_NODE_ANSWERS_H
 

@@ -55,7 +55,8 @@ bool sk_backlog_next(sk_space *space, sk_effect *out)
 {
     sk_backlog *backlog = &space->backlog;
     // An installed snapshot has them.
-    while (backlog->waiting.count && first(backlog)->kind == SK_EFFECT_APPLY && first(backlog)->apply.position <= space->applied)
+    while (backlog->waiting.count && first(backlog)->kind == SK_EFFECT_APPLY &&
+           first(backlog)->apply.position <= space->applied)
         drop_first(backlog);
     if (!backlog->waiting.count || !sk_backlog_has_time(space->node)) return false;
     *out = *first(backlog);

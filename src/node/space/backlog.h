@@ -1,8 +1,10 @@
 // What is ordered is run here whatever it costs; what a turn cannot take of it waits for the next ones.
 //
-// A replica gives out what is committed in runs of thousands. Each entry has a bound, all together would hold up heartbeats and everybody
-// else. So beyond a turn's measure of work the rest is copied and applied later, in order; reads that wait for a position wait behind it.
-// For the replica these entries are applied: `handed` says how far that is, `applied` where the machine stands, and snapshots are of the latter.
+// A replica gives out what is committed in runs of thousands. Each entry has a bound, all together would hold up
+// heartbeats and everybody else. So beyond a turn's measure of work the rest is copied and applied later, in order;
+// reads that wait for a position wait behind it.
+// For the replica these entries are applied: `handed` says how far that is, `applied` where the machine stands, and
+// snapshots are of the latter.
 #ifndef SK_NODE_BACKLOG_H
 #define SK_NODE_BACKLOG_H
 

@@ -20,7 +20,8 @@ void sk_changes_note(sk_changes *changes, uint32_t space, sk_slice command)
     for (sk_key key = {0}; sk_request_next_key(&read.request, &key);) {
         if ((key.use & SK_KEY_HOW) != SK_KEY_LOOK) note(changes, space, false, read.argv[key.at]);
     }
-    if (row && (row->flags & SK_COMMAND_WHOLE_SPACE) && (row->flags & SK_COMMAND_WRITE)) note(changes, space, true, (sk_slice){0});
+    if (row && (row->flags & SK_COMMAND_WHOLE_SPACE) && (row->flags & SK_COMMAND_WRITE))
+        note(changes, space, true, (sk_slice){0});
     sk_request_read_end(&read);
 }
 

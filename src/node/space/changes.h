@@ -1,4 +1,5 @@
-// Which keys have changed in ordered spaces, for those who wait for that: noted as entries are applied, taken up once a turn (node.c).
+// Which keys have changed in ordered spaces, for those who wait for that: noted as entries are applied, taken up once a
+// turn (node.c).
 #ifndef SK_NODE_SPACE_CHANGES_H
 #define SK_NODE_SPACE_CHANGES_H
 

@@ -43,7 +43,8 @@ int sk_envelope_read(sk_slice payload, sk_envelope *out)
         envelope.boot = sk_read_varint(&reader);
         envelope.number = sk_read_varint(&reader);
         uint64_t behind = sk_read_varint(&reader);
-        if (origin == 0 || origin > SK_NODE_ID_MAX || envelope.number == 0 || behind > envelope.number) return SK_EPROTOCOL;
+        if (origin == 0 || origin > SK_NODE_ID_MAX || envelope.number == 0 || behind > envelope.number)
+            return SK_EPROTOCOL;
         envelope.origin = (sk_node_id)origin;
         envelope.answered = envelope.number - behind;
     }

@@ -45,7 +45,8 @@ static void fence_add(sk_rules *rules, uint32_t id, uint64_t version, sk_slice p
     memcpy(owned, prefix.data, prefix.size);
     rules->fences = sk_realloc(rules->fences, (rules->fence_count + 1) * sizeof *rules->fences);
     size_t at = rules->fence_count++;
-    for (; at > 0 && sk_slice_compare(rules->fences[at - 1].prefix, prefix) > 0; at--) rules->fences[at] = rules->fences[at - 1];
+    for (; at > 0 && sk_slice_compare(rules->fences[at - 1].prefix, prefix) > 0; at--)
+        rules->fences[at] = rules->fences[at - 1];
     rules->fences[at] = (sk_fence){.id = id, .version = version, .prefix = sk_slice_make(owned, prefix.size)};
     note_newest(rules);
 }
@@ -212,9 +213,11 @@ static void on_fence(sk_space *space, sk_reader *order)
     rules->fence_judged = (uint32_t)id;
     rules->fence_refused = space->kind->has_prefix(space->machine, prefix);
     if (rules->fence_refused) return;
-    for (size_t i = rules->fence_count; i-- > 0;) { // of a space that was dropped, else the catalogue would have refused
+    // of a space that was dropped, else the catalogue would have refused
+    for (size_t i = rules->fence_count; i-- > 0;) {
         const sk_fence *other = &rules->fences[i];
-        if (sk_prefix_begins(other->prefix, prefix) || sk_prefix_begins(prefix, other->prefix)) fence_remove(rules, other->id);
+        if (sk_prefix_begins(other->prefix, prefix) || sk_prefix_begins(prefix, other->prefix))
+            fence_remove(rules, other->id);
     }
     fence_add(rules, (uint32_t)id, version, prefix);
 }

@@ -5,10 +5,11 @@
 //   closed      (a created space) it is being dropped: nothing is executed any more
 //   memory_max  the bound on its logical size: decides outcomes, so it is no node's own setting
 //
-// Why a version and not only the prefix: it says in one comparison that an entry needs no look at its keys. Every entry of a router that
-// knows of the newest fence is past it.
+// Why a version and not only the prefix: it says in one comparison that an entry needs no look at its keys. Every entry
+// of a router that knows of the newest fence is past it.
 //
-// Each order is judged once: what comes again, or late, is not obeyed (FENCE by its space's id, the others by version, which rise).
+// Each order is judged once: what comes again, or late, is not obeyed (FENCE by its space's id, the others by version,
+// which rise).
 #ifndef SK_NODE_RULES_H
 #define SK_NODE_RULES_H
 
@@ -27,8 +28,8 @@ typedef struct sk_rules {
     sk_fence *fences; // by prefix; none begins another
     size_t fence_count;
     uint64_t fence_newest;
-    uint32_t fence_judged; // greatest id for which a fence was asked for
-    bool fence_refused;    // that one was
+    uint32_t fence_judged;      // greatest id for which a fence was asked for
+    bool fence_refused;         // that one was
     bool closed, close_refused; // the last one asked for
     uint64_t close_judged;      // its version
     uint64_t memory_max, limit_version;

@@ -75,7 +75,8 @@ static bool is_next(const sk_script_batch *batch, size_t at, const sk_sessions *
 {
     sk_slice reply;
     if (at == batch->count)
-        return sk_session_look(sessions, envelope->origin, envelope->boot, envelope->number, &reply) == SK_SESSION_EXECUTE;
+        return sk_session_look(sessions, envelope->origin, envelope->boot, envelope->number, &reply) ==
+               SK_SESSION_EXECUTE;
     uint64_t boot = batch->last[at].boot;
     return envelope->number == (envelope->boot > boot ? 1 : batch->last[at].number + 1) && envelope->boot >= boot;
 }
@@ -103,7 +104,9 @@ void sk_script_batch_end(sk_script_batch *batch)
 static bool find_text(const sk_scripts *scripts, const char *name, sk_slice *text)
 {
     sk_value value;
-    if (!sk_tree_get(&scripts->loaded, sk_slice_text(name), &value) && !sk_tree_get(&scripts->seen, sk_slice_text(name), &value)) return false;
+    if (!sk_tree_get(&scripts->loaded, sk_slice_text(name), &value) &&
+        !sk_tree_get(&scripts->seen, sk_slice_text(name), &value))
+        return false;
     *text = value.bytes;
     return true;
 }
@@ -135,8 +138,8 @@ typedef struct running {
     uint64_t seed, late_at;
     size_t writes;
     bool read_only;
-    sk_buffer *entry;   // the transaction
-    sk_buffer command;  // scratch
+    sk_buffer *entry;  // the transaction
+    sk_buffer command; // scratch
 } running;
 
 // What needs no key space. False: it is none of these.
@@ -163,7 +166,8 @@ static bool call_clock(const running *run, size_t argc, const sk_slice *argv, sk
 static bool may_write(const running *run, sk_reply *reply)
 {
     if (run->read_only) sk_reply_error(reply, "ERR Write commands are not allowed from read-only scripts.");
-    else if (run->entry->size > SK_SCRIPT_WRITES_MAX) sk_reply_error(reply, "ERR the script writes too much in one step");
+    else if (run->entry->size > SK_SCRIPT_WRITES_MAX)
+        sk_reply_error(reply, "ERR the script writes too much in one step");
     else return true;
     return false;
 }
@@ -178,7 +182,8 @@ static void run_read(const running *run, const sk_command_context *context, sk_b
         }
         job->ops->close(job);
     }
-    if (out->size == before) sk_reply_error(&(sk_reply){.out = out, .resp = 2}, "ERR the reply is too large for a script");
+    if (out->size == before)
+        sk_reply_error(&(sk_reply){.out = out, .resp = 2}, "ERR the reply is too large for a script");
 }
 
 static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *out)
@@ -284,7 +289,8 @@ static bool read_flags(request *asked, sk_reply *reply)
 static void run_script(sk_scripts *scripts, running *run, size_t argc, const sk_slice *argv, sk_reply *reply)
 {
     request asked;
-    if (!find_script(scripts, argc, argv, &asked, reply) || !open_engine(scripts, reply) || !read_flags(&asked, reply)) return;
+    if (!find_script(scripts, argc, argv, &asked, reply) || !open_engine(scripts, reply) || !read_flags(&asked, reply))
+        return;
     run->read_only = asked.read_only;
     sk_script_run script = {
         .text = asked.text,
@@ -319,7 +325,10 @@ void sk_scripts_run(sk_scripts *scripts, const sk_script_place *place, sk_slice 
     int argc = sk_command_decode(command, argv, command.size);
     sk_buffer answer = {0};
     sk_reply reply = {.out = &answer, .resp = place->context.resp};
-    running run = {.place = place, .seed = place->context.seed, .late_at = place->cpu_ms(place->of) + SK_SCRIPT_CPU_MAX_MS, .entry = out};
+    running run = {.place = place,
+                   .seed = place->context.seed,
+                   .late_at = place->cpu_ms(place->of) + SK_SCRIPT_CPU_MAX_MS,
+                   .entry = out};
     sk_buffer_clear(out);
     sk_transaction_begin(out);
     if (argc < 2) sk_reply_error(&reply, "ERR malformed command");
@@ -347,7 +356,8 @@ static void load(sk_scripts *scripts, sk_slice text, sk_reply *reply)
     sk_sha1_hex(text, name);
     bool known = sk_tree_get(&scripts->loaded, sk_slice_text(name), &(sk_value){0});
     if (!known && scripts->loaded.bytes + text.size > SK_SCRIPTS_LOADED_MAX) {
-        sk_reply_errorf(reply, "ERR there are more than %d bytes of scripts: SCRIPT FLUSH forgets them", (int)SK_SCRIPTS_LOADED_MAX);
+        sk_reply_errorf(reply, "ERR there are more than %d bytes of scripts: SCRIPT FLUSH forgets them",
+                        (int)SK_SCRIPTS_LOADED_MAX);
         return;
     }
     if (!known) sk_tree_put(&scripts->loaded, sk_slice_text(name), (sk_value){.bytes = text});

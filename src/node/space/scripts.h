@@ -1,18 +1,21 @@
-// Scripts of an ordered space. One runs once, where the space is led, on a copy of the state that has all that was ordered before it. What is
-// ordered then is what it wrote and what it replies (redis/transaction.h), which every replica applies as one.
+// Scripts of an ordered space. One runs once, where the space is led, on a copy of the state that has all that was
+// ordered before it. What is ordered then is what it wrote and what it replies (redis/transaction.h), which every
+// replica applies as one.
 //
 //     EVAL --> waits until all that was ordered is applied --> runs on a fork --> its writes and reply, one entry --> applied everywhere
 //                |
 //                +-- what comes behind it waits with it: requests take effect in the order they came
 //
-// An entry's position says that the state before it was the one that its script saw: its leader appended it behind nothing else, and whoever
-// leads next has the same log or not the entry. A script whose entry is lost with an office runs again where its origin sends it next;
-// nobody has seen what it did.
+// An entry's position says that the state before it was the one that its script saw: its leader appended it behind
+// nothing else, and whoever leads next has the same log or not the entry. A script whose entry is lost with an office
+// runs again where its origin sends it next; nobody has seen what it did.
 //
-// Texts. Those of SCRIPT LOAD are a part of the space's state and stay until SCRIPT FLUSH. Those of EVAL are known where they have run, to
-// EVALSHA and SCRIPT EXISTS, until there are too many or another node leads: clients that send EVAL have them.
+// Texts. Those of SCRIPT LOAD are a part of the space's state and stay until SCRIPT FLUSH. Those of EVAL are known
+// where they have run, to EVALSHA and SCRIPT EXISTS, until there are too many or another node leads: clients that send
+// EVAL have them.
 //
-// Invariants: what waits was taken in this term of office; it is bounded by what the nodes may have under way (origin.h).
+// Invariants: what waits was taken in this term of office; it is bounded by what the nodes may have under way
+// (origin.h).
 #ifndef SK_NODE_SCRIPTS_H
 #define SK_NODE_SCRIPTS_H
 
@@ -30,7 +33,7 @@ enum {
     SK_SCRIPT_STEPS_MAX = 20 * 1000 * 1000,
     SK_SCRIPT_MEMORY_MAX = 32 * 1024 * 1024,
     SK_SCRIPT_REPLY_MAX = 4 * 1024 * 1024,
-    SK_SCRIPT_CPU_MAX_MS = 200, // less than what followers wait for their leader
+    SK_SCRIPT_CPU_MAX_MS = 200,              // less than what followers wait for their leader
     SK_SCRIPT_WRITES_MAX = 16 * 1024 * 1024, // bytes of one's writes: an entry has to travel
     SK_SCRIPTS_LOADED_MAX = 4 * 1024 * 1024, // bytes of texts; part of the state: never changes
     SK_SCRIPTS_SEEN_MAX = 8 * 1024 * 1024,
@@ -85,7 +88,7 @@ void sk_script_batch_end(sk_script_batch *batch);
 // SCRIPT LOAD and SCRIPT FLUSH: appends the reply. False: it is another command.
 bool sk_scripts_apply(sk_scripts *scripts, sk_slice command, sk_buffer *reply);
 void sk_scripts_write(const sk_scripts *scripts, sk_buffer *out); // nothing when none are loaded
-int sk_scripts_read(sk_scripts *scripts, sk_slice bytes);          // replaces; 0 or SK_ECORRUPT (then unchanged)
+int sk_scripts_read(sk_scripts *scripts, sk_slice bytes);         // replaces; 0 or SK_ECORRUPT (then unchanged)
 uint64_t sk_scripts_digest(const sk_scripts *scripts);
 
 // Does this text compile here? Else the error is replied.

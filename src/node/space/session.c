@@ -109,7 +109,8 @@ enum sk_session_verdict sk_session_judge(sk_sessions *sessions, const sk_envelop
     return look(session, envelope->boot, envelope->number, reply);
 }
 
-static const char not_kept[] = "-UNKNOWN it was applied, but its reply was too large to be kept for a second answer\r\n";
+static const char not_kept[] =
+    "-UNKNOWN it was applied, but its reply was too large to be kept for a second answer\r\n";
 
 sk_slice sk_session_not_kept(void)
 {

@@ -5,8 +5,8 @@
 
 enum { SLICE_BYTES = 64 * 1024, SLICES_A_TURN = 4, PENDING_BYTES_MAX = 512 * 1024 };
 
-// A trouble that passes costs little, one that stays wears no disk out: the pause after a failure is as long as the try took, doubled with
-// every one that follows. It ends where a try costs less than so many bytes a second.
+// A trouble that passes costs little, one that stays wears no disk out: the pause after a failure is as long as the try
+// took, doubled with every one that follows. It ends where a try costs less than so many bytes a second.
 static const sk_ns pause_min = 1 * SK_S, pause_max = 10 * SK_S;
 enum { WASTE_A_SECOND = 32 * 1024 };
 
@@ -52,7 +52,8 @@ int sk_snapshot_head_read(sk_snapshot_head *head, sk_slice chunk, const sk_snaps
     uint8_t word = sk_read_u8(&reader);
     head->offset = (sk_wall_offset){(int64_t)sk_read_u64(&reader), (enum sk_offset_word)word};
     int error = sk_sessions_read(&head->sessions, &reader);
-    if (!error && sk_reader_left(&reader)) error = sk_rules_read(&head->rules, &reader); // none: written before there were any
+    // none: written before there were any
+    if (!error && sk_reader_left(&reader)) error = sk_rules_read(&head->rules, &reader);
     if (!error && sk_reader_left(&reader)) sk_buffer_append_slice(&head->seats, sk_read_sized(&reader)); // likewise
     if (!error) sk_buffer_append_slice(&head->scripts, sk_read_bytes(&reader, sk_reader_left(&reader)));
     if (error || !sk_reader_done(&reader) || word > SK_OFFSET_AGREED) return SK_ECORRUPT;
@@ -155,7 +156,8 @@ static void start(sk_space *space)
     sk_node *node = space->node;
     space->job.began = node->now;
     space->snapshot_wanted = false;
-    sk_snapshot_info info = {.space = space->id, .position = space->applied, .epoch = space->applied_epoch, .protocol = space->kind->number};
+    sk_snapshot_info info = {
+        .space = space->id, .position = space->applied, .epoch = space->applied_epoch, .protocol = space->kind->number};
     space->job.image = space->machine->ops->image_open(space->machine);
     space->job.writer = sk_snapshot_write(node->disk, &node->identity, &info, on_written, space);
     sk_buffer_clear(&node->scratch);

@@ -27,8 +27,8 @@ typedef struct fetch {
 } fetch;
 
 enum { TICKS_A_TURN_MAX = 4, REPLY_BYTES_KEPT = 64 * 1024 };
-// Bytes of records that nobody waits for: more than those are written by themselves, so that who is in a hurry is not behind many. At
-// 10 MB/s so many take 26 ms.
+// Bytes of records that nobody waits for: more than those are written by themselves, so that who is in a hurry is not
+// behind many. At 10 MB/s so many take 26 ms.
 enum { UNHURRIED_MAX = 256 * 1024 };
 enum { LARGE_MIN = 256 * 1024 }; // a message that takes long to copy: what is urgent goes before it
 
@@ -87,7 +87,8 @@ void sk_space_open_replica(sk_space *space, bool first_choice)
     sk_member members[SK_FOUNDERS_MAX];
     for (uint32_t i = 0; i < node->identity.founder_count; i++) {
         sk_node_id id = node->identity.founders[i].id;
-        members[i] = (sk_member){.id = id, .voter = true, .mark = sk_catalogue_first_mark(&node->roster.known, space->id, id)};
+        members[i] =
+            (sk_member){.id = id, .voter = true, .mark = sk_catalogue_first_mark(&node->roster.known, space->id, id)};
     }
     const sk_seat *seat = sk_catalogue_seat(&node->roster.known, node->identity.node);
     sk_setup setup = {.self = node->identity.node,
@@ -189,7 +190,8 @@ static void on_send(sk_space *space, const sk_effect *effect)
     memcpy(held->message, effect->send.message.data, held->size);
 }
 
-// How long a record may stay in memory. Raft's votes and terms go at once: an election waits for them, and they are few.
+// How long a record may stay in memory. Raft's votes and terms go at once: an election waits for them, and they are
+// few.
 static sk_ns may_wait(const sk_space *space, enum sk_record_kind kind)
 {
     if (sk_space_answers_early(space)) return space->sync_within;
@@ -209,7 +211,8 @@ static void on_persist(sk_space *space, const sk_effect *effect)
     space->persisted_epoch = epoch;
     if (!space->protocol->mergeable) sk_space_clock_logged(space, &effect->persist.record);
     sk_ns within = may_wait(space, effect->persist.record.kind);
-    bool unhurried = space->durability == SK_DURABILITY_ALWAYS && space->node->unsynced < UNHURRIED_MAX; // else the window rules
+    // else the window rules
+    bool unhurried = space->durability == SK_DURABILITY_ALWAYS && space->node->unsynced < UNHURRIED_MAX;
     if (unhurried && within < effect->persist.within) within = effect->persist.within;
     sk_node_log_grew(space->node, effect->persist.record.payload.size, within);
     if (sk_list_empty(&space->marked)) sk_list_push_back(&space->node->marked, &space->marked);
@@ -219,11 +222,10 @@ static void on_fetched(sk_wal_read *read)
 {
     fetch *one = SK_CONTAINER(read, fetch, read);
     sk_list_remove(&one->link);
-    sk_space_step(read->owner, (sk_event){.kind = SK_EVENT_RECORDS,
-                                          .records = {.from = read->from,
-                                                      .list = read->list,
-                                                      .count = read->count,
-                                                      .error = read->error}});
+    sk_space_step(
+        read->owner,
+        (sk_event){.kind = SK_EVENT_RECORDS,
+                   .records = {.from = read->from, .list = read->list, .count = read->count, .error = read->error}});
     sk_free(one);
 }
 
@@ -276,7 +278,8 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
     sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &context);
     context.clock_ms = space->clock.applied_ms;
     context.seed = sk_hash_mix(effect->apply.position, effect->apply.epoch);
-    // Older logs hold reads. Nobody waits for what they say; what the session keeps of it is the same, however large it was.
+    // Older logs hold reads. Nobody waits for what they say; what the session keeps of it is the same, however large it
+    // was.
     context.reply_max = SK_SESSION_REPLY_MAX;
     context.grown_max = envelope->flags & SK_ENVELOPE_GROWN ? SK_GROWN_MAX : 0;
     if (sk_scripts_apply(&space->scripts, envelope->command, &space->reply)) {
@@ -331,7 +334,8 @@ static void execute(sk_space *space, const sk_effect *effect, const sk_envelope 
 static void on_apply(sk_space *space, const sk_effect *effect)
 {
     // A mergeable replica's positions only say how far its log goes: after recovery one stands for all.
-    SK_ASSERT(effect->apply.position == space->applied + 1 || (space->protocol->mergeable && effect->apply.position > space->applied));
+    SK_ASSERT(effect->apply.position == space->applied + 1 ||
+              (space->protocol->mergeable && effect->apply.position > space->applied));
     space->applied = effect->apply.position;
     space->applied_epoch = effect->apply.epoch;
     space->applies++;
@@ -387,14 +391,18 @@ static void refuse_waiting(sk_space *space, int why)
 static void on_status(sk_space *space)
 {
     sk_status status = space->protocol->status(space->replica);
-    bool elected = status.role == SK_ROLE_LEADER && (space->status.role != SK_ROLE_LEADER || status.epoch != space->status.epoch);
-    if (status.leader != space->status.leader || status.epoch != space->status.epoch || status.role != space->status.role) {
+    bool elected =
+        status.role == SK_ROLE_LEADER && (space->status.role != SK_ROLE_LEADER || status.epoch != space->status.epoch);
+    if (status.leader != space->status.leader || status.epoch != space->status.epoch ||
+        status.role != space->status.role) {
         static const char *const roles[] = {"follower", "candidate", "leader", "learner", "halted"};
         sk_log(space->node->sink, space->id == SK_SPACE_DEFAULT ? SK_LOG_INFO : SK_LOG_DEBUG,
-               "msg=\"status\" space=%s role=%s leader=%u epoch=%llu%s%s", space->name, roles[status.role], status.leader,
-               (unsigned long long)status.epoch, status.why ? " why=" : "", status.why ? status.why : "");
+               "msg=\"status\" space=%s role=%s leader=%u epoch=%llu%s%s", space->name, roles[status.role],
+               status.leader, (unsigned long long)status.epoch, status.why ? " why=" : "",
+               status.why ? status.why : "");
     }
-    if (sk_space_leads(space) && status.role != SK_ROLE_LEADER) sk_peers_forget(space->node, SK_FRAME_PROTOCOL, space->id);
+    if (sk_space_leads(space) && status.role != SK_ROLE_LEADER)
+        sk_peers_forget(space->node, SK_FRAME_PROTOCOL, space->id);
     space->status = status;
     space->node->driver_look = true;
     bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;
@@ -571,8 +579,8 @@ static bool disk_is_behind(const sk_space *space)
 
 bool sk_space_answers_early(const sk_space *space)
 {
-    return space->durability != SK_DURABILITY_ALWAYS && space->persisted_epoch && space->durable_epoch == space->persisted_epoch &&
-           !disk_is_behind(space);
+    return space->durability != SK_DURABILITY_ALWAYS && space->persisted_epoch &&
+           space->durable_epoch == space->persisted_epoch && !disk_is_behind(space);
 }
 
 bool sk_space_wants_sync(const sk_space *space)
@@ -587,7 +595,8 @@ bool sk_space_is_durable(const sk_space *space, uint64_t number)
 
 // ---- Ordering ----
 
-// A mergeable space's request runs on this node's replica; nobody forwards one, nor orders anything there: what the catalogue says is enough.
+// A mergeable space's request runs on this node's replica; nobody forwards one, nor orders anything there: what the
+// catalogue says is enough.
 static void run_here(sk_space *space, const sk_envelope *envelope)
 {
     SK_ASSERT(envelope->origin == space->node->identity.node && !(envelope->flags & SK_ENVELOPE_CONTROL));
@@ -615,13 +624,15 @@ static uint64_t cpu_ms(void *of)
     return (used.user + used.system) / SK_MS;
 }
 
-// What it wrote and replies takes its place. Not of one that its session or a fence keeps from being executed: those judge it when it is applied.
+// What it wrote and replies takes its place. Not of one that its session or a fence keeps from being executed: those
+// judge it when it is applied.
 static void run_script(sk_space *space, sk_script_batch *batch, sk_envelope *envelope)
 {
     if (sk_space_turns_away(space, envelope->routing, envelope->command)) return;
     if (!sk_script_batch_takes(batch, &space->sessions, envelope)) return;
     sk_node *node = space->node;
-    sk_script_place place = {.machine = batch->machine, .rules = &space->rules, .sink = node->sink, .cpu_ms = cpu_ms, .of = node};
+    sk_script_place place = {
+        .machine = batch->machine, .rules = &space->rules, .sink = node->sink, .cpu_ms = cpu_ms, .of = node};
     sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &place.context);
     bool ahead = envelope->clock_ms > space->clock.applied_ms;
     place.context.clock_ms = ahead ? envelope->clock_ms : space->clock.applied_ms;
@@ -665,7 +676,8 @@ static bool is_script(const sk_envelope *envelope)
     return !(envelope->flags & SK_ENVELOPE_CONTROL) && sk_scripts_is_run(envelope->command);
 }
 
-// Scripts, and what came behind them. Those that follow each other run together; behind another request they wait again.
+// Scripts, and what came behind them. Those that follow each other run together; behind another request they wait
+// again.
 static void order_waiting(sk_space *space)
 {
     sk_script_batch batch = {0};
@@ -703,7 +715,8 @@ void sk_space_order(sk_space *space, sk_envelope *envelope)
 
 void sk_space_context(const sk_space *space, uint8_t resp, sk_command_context *out)
 {
-    *out = (sk_command_context){.clock_ms = space->protocol->mergeable ? sk_wall_look(space->node).now_ms : sk_space_clock_now(space),
+    *out = (sk_command_context){.clock_ms = space->protocol->mergeable ? sk_wall_look(space->node).now_ms
+                                                                       : sk_space_clock_now(space),
                                 .wall_offset_ms = space->clock.offset.ms,
                                 .seed = sk_prng_next(&space->node->prng),
                                 .resp = resp};
@@ -713,11 +726,13 @@ void sk_space_context(const sk_space *space, uint8_t resp, sk_command_context *o
 
 void sk_space_beat(sk_space *space)
 {
-    if (space->protocol->deadline(space->replica) <= space->node->now) sk_space_step(space, (sk_event){.kind = SK_EVENT_TICK});
+    if (space->protocol->deadline(space->replica) <= space->node->now)
+        sk_space_step(space, (sk_event){.kind = SK_EVENT_TICK});
     sk_peers_hurry(space->node);
 }
 
-// What the replica no longer keeps, the log need not keep either; for a slow peer it does, until it is twice as long as it should be.
+// What the replica no longer keeps, the log need not keep either; for a slow peer it does, until it is twice as long as
+// it should be.
 static void release_log(sk_space *space)
 {
     uint64_t first = space->status.first, kept = space->status.kept;

@@ -32,7 +32,8 @@ uint64_t sk_space_clock_now(const sk_space *space)
     const sk_space_clock *clock = &space->clock;
     const uint64_t million = 1000000, drift = space->node->config.lease.drift_ppm;
     sk_ns passed = space->node->now - clock->heard_at;
-    if (!clock->leading) passed = passed / (million + drift) * (million - drift); // its clock may be slow, and ours fast
+    // its clock may be slow, and ours fast
+    if (!clock->leading) passed = passed / (million + drift) * (million - drift);
     uint64_t now_ms = clock->heard_ms + passed / SK_MS;
     return now_ms > clock->applied_ms ? now_ms : clock->applied_ms;
 }
@@ -88,7 +89,8 @@ void sk_space_clock_logged(sk_space *space, const sk_record *record)
 {
     sk_envelope envelope;
     if (record->kind != SK_RECORD_STATE) forget_offsets_from(&space->clock, record->position); // what was there is void
-    if (record->kind != SK_RECORD_ENTRY || !record->payload.size || sk_envelope_read(record->payload, &envelope) < 0) return;
+    if (record->kind != SK_RECORD_ENTRY || !record->payload.size || sk_envelope_read(record->payload, &envelope) < 0)
+        return;
     hear(space, record->epoch, envelope.clock_ms);
     if (!(envelope.flags & SK_ENVELOPE_OFFSET) || record->position <= space->applied) return;
     *(logged_offset *)sk_ring_push(&space->clock.offsets) = (logged_offset){record->position, offset_of(&envelope)};
@@ -101,14 +103,15 @@ void sk_space_clock_apply(sk_space *space, const sk_envelope *envelope)
     if (envelope->clock_ms > clock->applied_ms) clock->applied_ms = envelope->clock_ms;
     if (envelope->flags & SK_ENVELOPE_OFFSET) clock->offset = offset_of(envelope);
     forget_offsets_to(clock, space->applied);
-    if (clock->leading && space->applied_epoch == clock->heard_epoch) clock->whole = true; // our own, and what it went by
+    // our own, and what it went by
+    if (clock->leading && space->applied_epoch == clock->heard_epoch) clock->whole = true;
     if (!(envelope->flags & SK_ENVELOPE_ORIGIN)) clock->advancing = false;
 }
 
 // ---- Office ----
 
-// How long an outage was, if nobody has told us of a count that went through it. What the offset may be wrong by, and a moment's drift, is left
-// out. Later than now we may not ask: keys would age that were written since.
+// How long an outage was, if nobody has told us of a count that went through it. What the offset may be wrong by, and a
+// moment's drift, is left out. Later than now we may not ask: keys would age that were written since.
 static void count_outage(sk_space *space)
 {
     sk_space_clock *clock = &space->clock;
@@ -132,15 +135,15 @@ void sk_space_clock_office(sk_space *space, bool leads, uint64_t epoch)
     clock->proposed_ms = clock->applied_ms;
     clock->advancing = clock->entry_wanted = false;
     clock->look_again = 0;
-    memset(clock->told, 0, sizeof clock->told); // whose count it is now, before any entry
+    memset(clock->told, 0, sizeof clock->told);            // whose count it is now, before any entry
     clock->astray = !clock->whole || clock->offsets.count; // such a one may be of somebody else's count
     if (!clock->whole) count_outage(space);
 }
 
 // ---- Entries ----
 
-// What the offset should be, if it is known to be another. One clock alone moves none that a majority agreed on. Of two times that it may be the later one
-// counts: it makes an outage shorter.
+// What the offset should be, if it is known to be another. One clock alone moves none that a majority agreed on. Of two
+// times that it may be the later one counts: it makes an outage shorter.
 static bool is_offset_wrong(const sk_space *space, uint64_t clock_ms, sk_wall_offset *out)
 {
     sk_wall_offset last = last_offset(&space->clock);
@@ -203,7 +206,8 @@ static bool counts(const sk_space *space)
     return !space->protocol->mergeable && space->machine->ops->next_deadline(space->machine) != UINT64_MAX;
 }
 
-// Wall clocks that were set while nobody writes are to be in the log before an outage comes, which would be taken for a longer one.
+// Wall clocks that were set while nobody writes are to be in the log before an outage comes, which would be taken for a
+// longer one.
 static void look_at_offset(sk_space *space)
 {
     sk_wall_offset offset;

@@ -1,18 +1,20 @@
 // The clock of an ordered space: milliseconds since it was founded, by which its keys' deadlines count.
 //
-// What a key's deadline has to do with it is decided by entries alone: a key is gone when one that has passed its deadline is applied (applied_ms,
-// part of the state). Beside that every node counts on, so that a time to live runs on while nobody writes, and whoever leads next goes on
-// where the last one was. No wall clock has a part in that.
+// What a key's deadline has to do with it is decided by entries alone: a key is gone when one that has passed its
+// deadline is applied (applied_ms, part of the state). Beside that every node counts on, so that a time to live runs on
+// while nobody writes, and whoever leads next goes on where the last one was. No wall clock has a part in that.
 //
 //   The leader counts by its boot-time clock, and tells its count with what it sends anyway (SK_FRAME_CLOCK), as its entries do.
 //   The others count on from there, less what clocks may differ: so never beyond the leader's count, and a new leader's keys end late, not early.
 //   Of two counts that of the later epoch is right, even if it is less: by that one keys were written since. Of one epoch's the greater is.
 //
-// An outage of all nodes is what nobody has counted. Then, and only then, wall clocks say how long it was: the time that a majority of them has come
-// to when somebody is elected, against the time of day of the last entries, if a majority agreed on that when they were written.
+// An outage of all nodes is what nobody has counted. Then, and only then, wall clocks say how long it was: the time
+// that a majority of them has come to when somebody is elected, against the time of day of the last entries, if a
+// majority agreed on that when they were written.
 //
-// Invariants: applied_ms never goes back; nobody but a leader counts beyond the leader of the same epoch; what an entry says of the clock goes by the
-// last offset in the log up to there, if a majority agreed on that. (Else the next outage would be taken for longer than it was, and keys end early.)
+// Invariants: applied_ms never goes back; nobody but a leader counts beyond the leader of the same epoch; what an entry
+// says of the clock goes by the last offset in the log up to there, if a majority agreed on that. (Else the next outage
+// would be taken for longer than it was, and keys end early.)
 #ifndef SK_NODE_SPACE_CLOCK_H
 #define SK_NODE_SPACE_CLOCK_H
 
@@ -27,7 +29,8 @@ typedef struct sk_peer sk_peer;
 
 enum { SK_CLOCK_OFFSET_MS = 250 }; // an offset that is wrong by more is replaced
 
-// Wall time = clock + ms, for deadlines that are given as a time of day. On whose word: one clock's alone, or a majority's.
+// Wall time = clock + ms, for deadlines that are given as a time of day. On whose word: one clock's alone, or a
+// majority's.
 enum sk_offset_word { SK_OFFSET_NONE, SK_OFFSET_ALONE, SK_OFFSET_AGREED };
 typedef struct sk_wall_offset {
     int64_t ms;
@@ -38,13 +41,13 @@ typedef struct sk_space_clock {
     uint64_t applied_ms;
     sk_wall_offset offset;
 
-    uint64_t heard_epoch; // whose count ours follows,
-    uint64_t heard_ms;    // the latest that we have heard of it
-    sk_ns heard_at;       // and when
-    bool leading;         // it is our own
-    bool whole;           // it goes by the offset that is committed: no outage is missing in it
-    bool astray;          // it may go by none in the log: our next entry has one
-    sk_ring offsets;      // those in the log that are not applied, by position
+    uint64_t heard_epoch;        // whose count ours follows,
+    uint64_t heard_ms;           // the latest that we have heard of it
+    sk_ns heard_at;              // and when
+    bool leading;                // it is our own
+    bool whole;                  // it goes by the offset that is committed: no outage is missing in it
+    bool astray;                 // it may go by none in the log: our next entry has one
+    sk_ring offsets;             // those in the log that are not applied, by position
     sk_ns told[SK_FOUNDERS_MAX]; // when each of node->peers was told; 0: not on this link
 
     // While we lead.
@@ -65,7 +68,8 @@ void sk_space_clock_apply(sk_space *space, const sk_envelope *envelope);
 void sk_space_clock_office(sk_space *space, bool leads, uint64_t epoch); // we were elected, or lead no longer
 void sk_space_clock_refused(sk_space *space);                            // an entry that only tells of the clock
 void sk_space_clock_stamp(sk_space *space, sk_envelope *envelope);       // of the entry that is submitted next
-int64_t sk_space_clock_offset_ms(const sk_space *space, const sk_envelope *envelope); // by which it will be applied, once stamped
+// by which it will be applied, once stamped
+int64_t sk_space_clock_offset_ms(const sk_space *space, const sk_envelope *envelope);
 
 // Orders an entry when something is due and nothing else tells of it.
 void sk_space_clock_turn(sk_space *space);

@@ -4,8 +4,8 @@
 #include "base/assert.h"
 #include "node/state.h"
 
-// Above RECEIVED_PENDING_MAX that the disk has not taken yet, accepts wait; above RECEIVED_HELD_MAX, which no sender reaches that
-// waits for them (but by a snapshot-inflight-max out of all proportion), pieces are dropped.
+// Above RECEIVED_PENDING_MAX that the disk has not taken yet, accepts wait; above RECEIVED_HELD_MAX, which no sender
+// reaches that waits for them (but by a snapshot-inflight-max out of all proportion), pieces are dropped.
 enum { READ_BACK_BYTES = 256 * 1024, RECEIVED_PENDING_MAX = 512 * 1024, RECEIVED_HELD_MAX = 16 * 1024 * 1024 };
 #define NUMBER_MAX ((uint64_t)1 << 62)
 enum accept_verdict { ACCEPT_GO = 0, ACCEPT_DONE = 1, ACCEPT_FAILED = 2 };
@@ -62,8 +62,9 @@ static void drop_outgoing(sk_outgoing *out)
 static void end_outgoing(sk_outgoing *out, bool ok)
 {
     sk_space *space = out->space;
-    sk_event event = {.kind = SK_EVENT_SNAPSHOT_SENT,
-                      .snapshot = {.position = out->info.position, .epoch = out->info.epoch, .peer = out->peer, .ok = ok}};
+    sk_event event = {
+        .kind = SK_EVENT_SNAPSHOT_SENT,
+        .snapshot = {.position = out->info.position, .epoch = out->info.epoch, .peer = out->peer, .ok = ok}};
     drop_outgoing(out);
     sk_space_step(space, event);
 }
@@ -124,8 +125,9 @@ static void on_piece(void *context, const sk_snapshot_piece *piece)
     sk_space *space = out->space;
     out->reading = false;
     if (piece->error || !piece->bytes.size) {
-        sk_log(space->node->sink, SK_LOG_WARN, "msg=\"snapshot cannot be read for a peer\" space=%s peer=%u error=\"%s\"",
-               space->name, out->peer, sk_error_text(piece->error));
+        sk_log(space->node->sink, SK_LOG_WARN,
+               "msg=\"snapshot cannot be read for a peer\" space=%s peer=%u error=\"%s\"", space->name, out->peer,
+               sk_error_text(piece->error));
         end_outgoing(out, false);
         return;
     }
@@ -150,8 +152,8 @@ static void pump(sk_outgoing *out)
     if (out->next - out->accepted >= out->space->node->config.snapshot_inflight_max) return;
     uint64_t left = out->info.size - out->next;
     out->reading = true;
-    sk_snapshot_source_read(out->source, out->next, left < SK_TRANSFER_PIECE_SIZE ? (size_t)left : SK_TRANSFER_PIECE_SIZE,
-                            on_piece, out);
+    sk_snapshot_source_read(out->source, out->next,
+                            left < SK_TRANSFER_PIECE_SIZE ? (size_t)left : SK_TRANSFER_PIECE_SIZE, on_piece, out);
 }
 
 static void on_accept(sk_space *space, sk_node_id from, sk_slice payload)
@@ -162,7 +164,8 @@ static void on_accept(sk_space *space, sk_node_id from, sk_slice payload)
     uint8_t verdict = sk_read_u8(&reader);
     uint64_t offset = sk_read_varint(&reader);
     sk_outgoing *out = outgoing_to(space, from);
-    if (!sk_reader_done(&reader) || !out || boot != space->node->identity.boot || position != out->info.position || !position)
+    if (!sk_reader_done(&reader) || !out || boot != space->node->identity.boot || position != out->info.position ||
+        !position)
         return;
     if (verdict == ACCEPT_DONE || verdict == ACCEPT_FAILED) {
         end_outgoing(out, verdict == ACCEPT_DONE);
@@ -218,8 +221,8 @@ static void fail_incoming(sk_incoming *in, int error)
     sk_log(in->space->node->sink, SK_LOG_WARN, "msg=\"snapshot from a peer refused\" space=%s peer=%u error=\"%s\"",
            in->space->name, in->from, sk_error_text(error));
     sk_transfers *transfers = &in->space->transfers;
-    transfers->refuse_until =
-        in->space->node->now + sk_snapshot_pause(transfers->failures++, in->space->node->now - in->began, in->info.size);
+    transfers->refuse_until = in->space->node->now +
+                              sk_snapshot_pause(transfers->failures++, in->space->node->now - in->began, in->info.size);
     accept(in, ACCEPT_FAILED);
     drop_incoming(in);
 }
@@ -252,7 +255,8 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     in->restore = space->machine->ops->restore_open(space->machine);
 }
 
-// Else the machine would jump ahead of its replica: one that has halted takes nothing more, and who leads holds all that is committed.
+// Else the machine would jump ahead of its replica: one that has halted takes nothing more, and who leads holds all
+// that is committed.
 static bool would_follow(const sk_space *space)
 {
     return space->status.role != SK_ROLE_HALTED && !sk_space_leads(space);
@@ -328,7 +332,8 @@ static void on_offer(sk_space *space, sk_node_id from, sk_slice payload)
     info.epoch = sk_read_varint(&reader);
     info.size = sk_read_varint(&reader);
     if (!sk_reader_done(&reader) || !info.position || !info.size) return;
-    if (info.position >= NUMBER_MAX || info.epoch >= NUMBER_MAX || info.size >= NUMBER_MAX) return; // nobody counts so far
+    // nobody counts so far
+    if (info.position >= NUMBER_MAX || info.epoch >= NUMBER_MAX || info.size >= NUMBER_MAX) return;
     if (info.position <= sk_backlog_handed(space)) {
         send_accept(space, from, info.position, boot, ACCEPT_DONE, 0);
         return;
@@ -338,7 +343,8 @@ static void on_offer(sk_space *space, sk_node_id from, sk_slice payload)
         return;
     }
     sk_incoming *in = space->transfers.incoming;
-    if (in && in->from == from && in->boot == boot && in->info.position == info.position && in->info.size == info.size) {
+    if (in && in->from == from && in->boot == boot && in->info.position == info.position &&
+        in->info.size == info.size) {
         in->progress_at = space->node->now;
         accept(in, ACCEPT_GO);
         return;
@@ -350,7 +356,12 @@ static void on_offer(sk_space *space, sk_node_id from, sk_slice payload)
     }
     if (in) abandon_incoming(space);
     in = sk_alloc_zeroed(sizeof *in);
-    *in = (sk_incoming){.space = space, .from = from, .boot = boot, .info = info, .began = space->node->now, .progress_at = space->node->now};
+    *in = (sk_incoming){.space = space,
+                        .from = from,
+                        .boot = boot,
+                        .info = info,
+                        .began = space->node->now,
+                        .progress_at = space->node->now};
     sk_snapshot_head_init(&in->head);
     sk_list_push_back(&space->transfers.incomings, &in->link);
     space->transfers.incoming = in;
@@ -427,7 +438,8 @@ static bool work_incoming(sk_space *space)
     }
     uint64_t left = in->info.size - in->next;
     in->reading = true;
-    sk_snapshot_source_read(in->source, in->next, left < READ_BACK_BYTES ? (size_t)left : READ_BACK_BYTES, on_read_back, in);
+    sk_snapshot_source_read(in->source, in->next, left < READ_BACK_BYTES ? (size_t)left : READ_BACK_BYTES, on_read_back,
+                            in);
     return false;
 }
 
@@ -470,7 +482,8 @@ sk_ns sk_transfer_deadline(const sk_space *space)
 void sk_transfers_abort(sk_space *space)
 {
     sk_transfers *transfers = &space->transfers;
-    while (!sk_list_empty(&transfers->outgoing)) drop_outgoing(SK_CONTAINER(transfers->outgoing.next, sk_outgoing, link));
+    while (!sk_list_empty(&transfers->outgoing))
+        drop_outgoing(SK_CONTAINER(transfers->outgoing.next, sk_outgoing, link));
     if (transfers->incoming) abandon_incoming(space);
 }
 

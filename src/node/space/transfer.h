@@ -7,9 +7,9 @@
 //       (at most snapshot-inflight-max ahead)  <-------   ACCEPT offset
 //                                              <-------   DONE (verified, durable, restored) or FAILED
 //
-// All frames name position and the sender's boot, so that a late one of an older transfer is recognised. An offer that nobody
-// answers is repeated every SK_TRANSFER_REPEAT. A transfer that makes no progress for SK_TRANSFER_SILENCE is given up; the
-// protocol asks again when it still needs it.
+// All frames name position and the sender's boot, so that a late one of an older transfer is recognised. An offer that
+// nobody answers is repeated every SK_TRANSFER_REPEAT. A transfer that makes no progress for SK_TRANSFER_SILENCE is
+// given up; the protocol asks again when it still needs it.
 #ifndef SK_NODE_TRANSFER_H
 #define SK_NODE_TRANSFER_H
 
@@ -32,8 +32,8 @@ typedef struct sk_incoming sk_incoming; // the one that we are being sent
 typedef struct sk_transfers {
     sk_list outgoing;
     sk_incoming *incoming;
-    sk_list incomings; // it, and those given up whose file is not closed yet
-    uint32_t failures; // of snapshots that came, and could not be written or restored, since one was
+    sk_list incomings;  // it, and those given up whose file is not closed yet
+    uint32_t failures;  // of snapshots that came, and could not be written or restored, since one was
     sk_ns refuse_until; // because of them: each costs the disk its size
 } sk_transfers;
 
@@ -50,6 +50,7 @@ sk_ns sk_transfer_deadline(const sk_space *space);
 void sk_transfers_abort(sk_space *space);
 bool sk_transfers_quiet(const sk_space *space);
 bool sk_transfer_installing(const sk_space *space);
-size_t sk_transfer_held(const sk_space *space); // bytes of the one that we are being sent, in memory until the disk takes them
+// bytes of the one that we are being sent, in memory until the disk takes them
+size_t sk_transfer_held(const sk_space *space);
 
 #endif

@@ -41,8 +41,8 @@ static void close_replica(sk_replica *replica)
         sk_causal_entries_clear(rings[i]);
         sk_ring_deinit(rings[i]);
     }
-    sk_vector *const vectors[] = {&causal->announced, &causal->floor, &causal->join_since, &causal->join_seen, &causal->join_base,
-                                  &causal->needs};
+    sk_vector *const vectors[] = {&causal->announced, &causal->floor,     &causal->join_since,
+                                  &causal->join_seen, &causal->join_base, &causal->needs};
     for (size_t i = 0; i < sizeof vectors / sizeof *vectors; i++) sk_vector_deinit(vectors[i]);
     sk_free(causal->peers);
     sk_free(causal);
@@ -61,7 +61,8 @@ static void recover(sk_replica *replica, const sk_record *record)
     if (!sk_merger_recover(&causal->core, record)) return;
     sk_slice bytes = sk_slice_make(record->payload.data + 1, record->payload.size - 1);
     switch ((enum sk_causal_record)record->payload.data[0]) {
-    case SK_CAUSAL_RECORD_BATCH: sk_causal_recover_batch(causal, bytes); break; // behind damage a gap stays: peers have what was sent
+    // behind damage a gap stays: peers have what was sent
+    case SK_CAUSAL_RECORD_BATCH: sk_causal_recover_batch(causal, bytes); break;
     case SK_CAUSAL_RECORD_CHUNK: sk_causal_recover_chunk(causal, record->number, bytes); break;
     case SK_CAUSAL_RECORD_JOINED: sk_causal_recover_joined(causal, record->number, bytes); break;
     }

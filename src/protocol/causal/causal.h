@@ -1,9 +1,10 @@
-// Causal broadcast of a mergeable machine's changes: every node takes writes at once, and no node shows a change before what it followed.
+// Causal broadcast of a mergeable machine's changes: every node takes writes at once, and no node shows a change before
+// what it followed.
 //
-// Words. An actor is a node in one of its lives (clock/vector.h). A *batch* is a run of one actor's changes with what it *needs*: a
-// vector. To *deliver* a batch is to apply it to the machine. `seen` (V) is the machine's vector: of each actor, what was delivered. A
-// *causal* set of changes holds with each change all that its node had delivered before making it. `base` (B): what every member is known
-// to have seen, below which the machine cannot tell differences.
+// Words. An actor is a node in one of its lives (clock/vector.h). A *batch* is a run of one actor's changes with what
+// it *needs*: a vector. To *deliver* a batch is to apply it to the machine. `seen` (V) is the machine's vector: of each
+// actor, what was delivered. A *causal* set of changes holds with each change all that its node had delivered before
+// making it. `base` (B): what every member is known to have seen, below which the machine cannot tell differences.
 //
 // Rules, and the function for each:
 //   1  A submit runs on the machine inside step. What a turn changes is one batch (or a few, when it is much), which needs what was
@@ -27,13 +28,14 @@
 //   9  Our own batches are sent at once, behind a life's first, which waits for our disk: a life that was heard of must be known here after a
 //      power cut, or a later one could have a lesser number, and be closed with it (C02). What others made is handed on only from our disk: so
 //      whoever brings it to somebody has it for good, and rule 8 can know that nobody has more of a life.    sync.c: send_parts
-// V, retired lives included, is thus made by what was delivered, and by nothing else: the same V means the same everywhere, and after a
-// recovery too.
-// Members are the founders, for now: no vector has a slot for anybody else (V05). They are trusted: any may hand on what others made.
+// V, retired lives included, is thus made by what was delivered, and by nothing else: the same V means the same
+// everywhere, and after a recovery too.
+// Members are the founders, for now: no vector has a slot for anybody else (V05). They are trusted: any may hand on
+// what others made.
 // What a crdt replica does in the same way is in merger/merger.h.
 //
-// Invariants (sk_causal_check): the merger's; the log begins right behind `floor` <= V; held, log and staged bytes are bounded; what is held
-// is not deliverable.
+// Invariants (sk_causal_check): the merger's; the log begins right behind `floor` <= V; held, log and staged bytes are
+// bounded; what is held is not deliverable.
 #ifndef SK_PROTOCOL_CAUSAL_CAUSAL_H
 #define SK_PROTOCOL_CAUSAL_CAUSAL_H
 
@@ -67,7 +69,7 @@ typedef struct sk_causal_peer {
 typedef struct sk_causal_counts {
     uint64_t batches_sent, batches_received, delivered, repeated, held;
     uint64_t log_syncs, state_syncs, loads;
-    uint64_t needs_entries; // entries of `needs` in our batches
+    uint64_t needs_entries;                              // entries of `needs` in our batches
     uint64_t forged, while_loading, stale, asked_before; // messages or batches ignored
 } sk_causal_counts;
 
@@ -75,9 +77,9 @@ typedef struct sk_causal_replica {
     sk_merger core; // send_after: 0, batches wait for life_record
     sk_causal_peer *peers;
 
-    uint64_t flushed;   // counter of our life: batches tell all up to there
+    uint64_t flushed;     // counter of our life: batches tell all up to there
     uint64_t life_record; // the first of our life; 0: it has done nothing
-    sk_vector announced; // what batches of our life said that they need
+    sk_vector announced;  // what batches of our life said that they need
 
     sk_ring held; // sk_causal_entry
     size_t held_bytes;
@@ -92,7 +94,7 @@ typedef struct sk_causal_replica {
     size_t staged_bytes;
     size_t join_chunks; // of them, at first
     // core.loading: all of them are here, and some are in the log and merged.
-    bool join_full; // what they make whole
+    bool join_full;                             // what they make whole
     sk_vector join_since, join_seen, join_base; // since: V when we asked
 
     sk_ns again_at, again_pause; // a peer has not reported the V that we have: when to ask it to
@@ -109,12 +111,12 @@ void sk_causal_on_submit(sk_causal_replica *causal, const sk_event *event);
 void sk_causal_on_batches(sk_causal_replica *causal, sk_causal_peer *peer, sk_slice batches);
 void sk_causal_deliver_held(sk_causal_replica *causal);
 void sk_causal_drop_held(sk_causal_replica *causal);
-void sk_causal_flush(sk_causal_replica *causal); // the end of a turn
+void sk_causal_flush(sk_causal_replica *causal);                         // the end of a turn
 bool sk_causal_recover_batch(sk_causal_replica *causal, sk_slice bytes); // false: it does not follow what is here
 
 // log.c
 void sk_causal_log_add(sk_causal_replica *causal, const sk_causal_batch *batch);
-void sk_causal_log_trim(sk_causal_replica *causal); // what all members have
+void sk_causal_log_trim(sk_causal_replica *causal);                                 // what all members have
 bool sk_causal_log_reaches(const sk_causal_replica *causal, const sk_vector *seen); // it has all that is beyond
 void sk_causal_log_restart(sk_causal_replica *causal); // V came without batches: the log begins here
 void sk_causal_entries_clear(sk_ring *ring);

@@ -20,8 +20,8 @@ void sk_causal_on_submit(sk_causal_replica *causal, const sk_event *event)
     sk_merger_run(&causal->core, event);
 }
 
-// What was delivered since our last batch. Of a retired life nothing need be said: what closed it is of a life that is still counted here
-// (or was closed in turn by a later one that is), so whoever has the rest has closed it too.
+// What was delivered since our last batch. Of a retired life nothing need be said: what closed it is of a life that is
+// still counted here (or was closed in turn by a later one that is), so whoever has the rest has closed it too.
 static void gather_needs(sk_causal_replica *causal)
 {
     const sk_vector *seen = sk_causal_seen(causal);
@@ -36,7 +36,8 @@ static void gather_needs(sk_causal_replica *causal)
     causal->counts.needs_entries += causal->needs.count;
 }
 
-// Rule 8. The same on every node at the same V: a batch that has been delivered has closed what it closes, and nothing else does.
+// Rule 8. The same on every node at the same V: a batch that has been delivered has closed what it closes, and nothing
+// else does.
 static void close_lives(sk_causal_replica *causal, const sk_causal_batch *batch)
 {
     if (batch->closes == 0) return;
@@ -256,8 +257,8 @@ void sk_causal_on_batches(sk_causal_replica *causal, sk_causal_peer *peer, sk_sl
     if (delivered) sk_causal_deliver_held(causal);
 }
 
-// Retirement is not recorded: while records are replayed a life that was retired when a batch was made is known by its counter only. Who
-// retired it had all of it on disk, so the records in front of this one have that.
+// Retirement is not recorded: while records are replayed a life that was retired when a batch was made is known by its
+// counter only. Who retired it had all of it on disk, so the records in front of this one have that.
 static void forget_retired(sk_vector *needs)
 {
     size_t kept = 0;

@@ -51,9 +51,10 @@ typedef struct sk_causal_batch {
     sk_slice bytes; // all of it
 } sk_causal_batch;
 
-void sk_causal_batch_write(const sk_causal_batch *batch, const sk_vector *needs, sk_buffer *out); // from all but batch->bytes
-// The next batch of a run; `needs` is replaced. Makes the reader bad when it is not what an honest replica writes: operations of that
-// actor alone, numbered without a gap from first to last; it closes lives before its own.
+// from all but batch->bytes
+void sk_causal_batch_write(const sk_causal_batch *batch, const sk_vector *needs, sk_buffer *out);
+// The next batch of a run; `needs` is replaced. Makes the reader bad when it is not what an honest replica writes:
+// operations of that actor alone, numbered without a gap from first to last; it closes lives before its own.
 void sk_causal_batch_read(sk_reader *reader, sk_causal_batch *out, sk_vector *needs);
 
 #endif

@@ -26,8 +26,10 @@ void sk_causal_report_to(sk_causal_replica *causal, sk_causal_peer *peer, bool w
     sk_merger_report(&causal->core, peer->core.id, &message);
 }
 
-// What somebody changed before it had seen a reset, and is not merged here yet, must not find the tally forgotten that was reset.
-// Whoever had seen the reset when it reported had told all that it changed before: so we wait until we have what all have told.
+// What somebody changed before it had seen a reset, and is not merged here yet, must not find the tally forgotten that
+// was reset.
+// Whoever had seen the reset when it reported had told all that it changed before: so we wait until we have what all
+// have told.
 void sk_causal_settle(sk_causal_replica *causal)
 {
     bool all = !causal->core.loading;
@@ -39,12 +41,14 @@ void sk_causal_settle(sk_causal_replica *causal)
     sk_causal_log_trim(causal);
 }
 
-// Our lives before this one are over when nobody has more of them than we have: so said all, when they had heard of our present life
-// from us. Why that: A sends c to B and is cut off before its disk has it. Back, A knows nothing of c, and neither does C; nor B, by its
-// last report, which is from before c. Had A closed the life now, nobody would ever take c from B. And what B holds, and has not
-// delivered, is on no disk: it drops it before it says so. Who has less than we gets the rest first, for our batch needs it.
-// Why a node closes its own lives, by a batch: what it has heard when is on no disk. Once each judged the lives of all by itself; one that
-// had judged, and written batches that said so, did not take them back from its own disk (test: V04_a_life_is_closed_by_a_batch).
+// Our lives before this one are over when nobody has more of them than we have: so said all, when they had heard of our
+// present life from us. Why that: A sends c to B and is cut off before its disk has it. Back, A knows nothing of c, and
+// neither does C; nor B, by its last report, which is from before c. Had A closed the life now, nobody would ever take
+// c from B. And what B holds, and has not delivered, is on no disk: it drops it before it says so. Who has less than we
+// gets the rest first, for our batch needs it.
+// Why a node closes its own lives, by a batch: what it has heard when is on no disk. Once each judged the lives of all
+// by itself; one that had judged, and written batches that said so, did not take them back from its own disk (test:
+// V04_a_life_is_closed_by_a_batch).
 uint64_t sk_causal_life_over(const sk_causal_replica *causal)
 {
     const sk_vector *seen = sk_causal_seen(causal);
@@ -93,7 +97,9 @@ static void report_again(sk_causal_replica *causal)
     bool any = false;
     for (size_t i = 0; i < causal->core.peer_count; i++) {
         sk_causal_peer *peer = &causal->peers[i];
-        if (!peer->core.linked || (peer->core.reported && sk_vector_compare(&peer->core.told, sk_causal_seen(causal)) == SK_ORDER_EQUAL)) continue;
+        if (!peer->core.linked ||
+            (peer->core.reported && sk_vector_compare(&peer->core.told, sk_causal_seen(causal)) == SK_ORDER_EQUAL))
+            continue;
         sk_causal_report_to(causal, peer, true);
         any = true;
     }

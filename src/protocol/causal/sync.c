@@ -26,7 +26,8 @@ void sk_causal_ask_somebody(sk_causal_replica *causal)
 {
     if (causal->core.loading || !sk_merger_may_ask(&causal->core)) return;
     for (size_t n = 0; n < causal->core.peer_count; n++) {
-        sk_causal_peer *peer = &causal->peers[(causal->core.session + n) % causal->core.peer_count]; // another one each time
+        // another one each time
+        sk_causal_peer *peer = &causal->peers[(causal->core.session + n) % causal->core.peer_count];
         if (!peer->core.linked) continue;
         bool mend = sk_merger_may_mend(&causal->core, &peer->core);
         bool gap = peer->held_of && causal->core.now >= causal->gap_at;
@@ -65,7 +66,8 @@ void sk_causal_on_logged(sk_causal_replica *causal, sk_causal_peer *peer, const 
 {
     if (!sk_merger_is_asked(&causal->core, &peer->core, message)) return;
     sk_causal_on_batches(causal, peer, message->bytes);
-    sk_merger_grant(&causal->core, &peer->core, SK_CAUSAL_GRANT, message); // behind what it brought, should it wait for the disk
+    // behind what it brought, should it wait for the disk
+    sk_merger_grant(&causal->core, &peer->core, SK_CAUSAL_GRANT, message);
 }
 
 void sk_causal_on_logged_all(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message)
@@ -105,7 +107,8 @@ static bool merge_staged(sk_causal_replica *causal, uint64_t wall_ms, size_t bud
     size_t merged = 0;
     while (causal->staged.count && merged < budget) {
         sk_causal_entry *entry = sk_ring_at(&causal->staged, 0);
-        if (causal->core.ops->merge(causal->core.machine, wall_ms, sk_slice_make(entry->bytes, entry->size)) < 0) return false;
+        if (causal->core.ops->merge(causal->core.machine, wall_ms, sk_slice_make(entry->bytes, entry->size)) < 0)
+            return false;
         merged += entry->size;
         causal->staged_bytes -= entry->size;
         sk_free(entry->bytes);
@@ -120,7 +123,8 @@ static void join(sk_causal_replica *causal)
     sk_causal_log_restart(causal);
 }
 
-// Some of it to the disk, then into the machine. Nothing else is recorded between, and no snapshot is taken before the end.
+// Some of it to the disk, then into the machine. Nothing else is recorded between, and no snapshot is taken before the
+// end.
 static bool merge_slice(sk_causal_replica *causal)
 {
     size_t bytes = 0, count = 0;
@@ -134,7 +138,8 @@ static bool merge_slice(sk_causal_replica *causal)
 
 void sk_causal_load_tick(sk_causal_replica *causal)
 {
-    if (!causal->core.loading || causal->core.disk_behind) return; // as fast as the disk takes it: a state may be of any size
+    // as fast as the disk takes it: a state may be of any size
+    if (!causal->core.loading || causal->core.disk_behind) return;
     bool good = merge_slice(causal);
     if (good && causal->staged.count) return;
     causal->core.loading = false;
@@ -160,7 +165,8 @@ void sk_causal_on_done(sk_causal_replica *causal, sk_causal_peer *peer, const sk
 {
     if (!sk_merger_is_asked(&causal->core, &peer->core, message)) return;
     bool other = causal->core.ask.parts != causal->staged.count; // parts of a log are no part of a state
-    if (other || sk_merger_claims_ours(&causal->core, &message->seen) || !sk_vector_covers(&message->seen, &message->base)) {
+    if (other || sk_merger_claims_ours(&causal->core, &message->seen) ||
+        !sk_vector_covers(&message->seen, &message->base)) {
         causal->counts.forged++;
         forget_ask(causal);
         return;
@@ -215,8 +221,8 @@ void sk_causal_recover_joined(sk_causal_replica *causal, uint64_t number, sk_sli
 
 // ---- Being asked ----
 
-// The next batches that the peer does not have, about a message full. False: there are no more, or the log was cut behind our back:
-// whoever asks again is told what to do then.
+// The next batches that the peer does not have, about a message full. False: there are no more, or the log was cut
+// behind our back: whoever asks again is told what to do then.
 static bool gather_log(sk_causal_replica *causal, sk_causal_peer *peer, sk_buffer *out)
 {
     if (peer->cursor < causal->log_first) return false;
@@ -234,9 +240,14 @@ static void send_parts(sk_causal_replica *causal, sk_causal_peer *peer)
     while (sk_merger_has_room(&peer->core)) {
         sk_machine_walk *walk = peer->core.walk;
         sk_buffer_clear(part);
-        bool more = walk ? causal->core.ops->walk_next(walk, part, SK_MERGER_PART_SIZE) : gather_log(causal, peer, part);
-        if (part->size) sk_merger_send_part(&causal->core, &peer->core, walk ? SK_CAUSAL_CHUNK : SK_CAUSAL_LOGGED, causal->core.number);
-        if (!more) sk_merger_send_end(&causal->core, &peer->core, walk ? SK_CAUSAL_DONE : SK_CAUSAL_LOGGED_ALL, causal->core.number);
+        bool more =
+            walk ? causal->core.ops->walk_next(walk, part, SK_MERGER_PART_SIZE) : gather_log(causal, peer, part);
+        if (part->size)
+            sk_merger_send_part(&causal->core, &peer->core, walk ? SK_CAUSAL_CHUNK : SK_CAUSAL_LOGGED,
+                                causal->core.number);
+        if (!more)
+            sk_merger_send_end(&causal->core, &peer->core, walk ? SK_CAUSAL_DONE : SK_CAUSAL_LOGGED_ALL,
+                               causal->core.number);
     }
 }
 

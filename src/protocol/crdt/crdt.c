@@ -44,10 +44,10 @@ static sk_crdt_peer *own_peer(sk_merger_peer *peer)
 
 // ---- Recovery: records are merged again; what the snapshot has already is passed over ----
 //
-// Behind a gap in their numbers (a lost snapshot, damage) only operations are: they say themselves what they follow. A chunk is the
-// difference to a state that is not there, and what it says to have been seen of a key would be taken for overwritten, here and then
-// everywhere; a vector behind it would claim it. Peers are asked for that again. What is older than the snapshot is in it, or was passed over
-// for that reason when the snapshot was taken.
+// Behind a gap in their numbers (a lost snapshot, damage) only operations are: they say themselves what they follow. A
+// chunk is the difference to a state that is not there, and what it says to have been seen of a key would be taken for
+// overwritten, here and then everywhere; a vector behind it would claim it. Peers are asked for that again. What is
+// older than the snapshot is in it, or was passed over for that reason when the snapshot was taken.
 
 static void recover_life(sk_crdt_replica *crdt, sk_slice bytes)
 {
@@ -77,7 +77,8 @@ static void recover(sk_replica *replica, const sk_record *record)
     crdt->gap |= record->number > before + 1;
     enum sk_crdt_record kind = (enum sk_crdt_record)record->payload.data[0];
     sk_slice bytes = sk_slice_make(record->payload.data + 1, record->payload.size - 1);
-    bool in_snapshot = record->number <= crdt->core.number, difference = kind == SK_CRDT_RECORD_CHUNK || kind == SK_CRDT_RECORD_JOINED;
+    bool in_snapshot = record->number <= crdt->core.number,
+         difference = kind == SK_CRDT_RECORD_CHUNK || kind == SK_CRDT_RECORD_JOINED;
     if (kind == SK_CRDT_RECORD_LIFE) recover_life(crdt, bytes);
     if (in_snapshot) return;
     if (crdt->gap && difference) {
@@ -159,7 +160,8 @@ static void give_back(sk_crdt_replica *crdt)
 static void on_snapshot(sk_crdt_replica *crdt, const sk_event *event)
 {
     sk_merger_on_snapshot(&crdt->core, event);
-    if (event->snapshot.ok && crdt->life_again <= event->snapshot.position) persist_life(crdt); // a snapshot does not tell it
+    // a snapshot does not tell it
+    if (event->snapshot.ok && crdt->life_again <= event->snapshot.position) persist_life(crdt);
     give_back(crdt);
 }
 

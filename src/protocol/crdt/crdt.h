@@ -1,8 +1,9 @@
-// Replication of a mergeable machine: every node takes writes at once and tells the others; what was missed is caught up by differences.
+// Replication of a mergeable machine: every node takes writes at once and tells the others; what was missed is caught
+// up by differences.
 //
-// Words. An actor is a node in one of its lives (clock/vector.h). `seen` (V) is the machine's vector: of each actor, all changes up to
-// the counter are in the state. `base` (B) is what every member is known to have seen: the machine has forgotten how to tell differences
-// below it.
+// Words. An actor is a node in one of its lives (clock/vector.h). `seen` (V) is the machine's vector: of each actor,
+// all changes up to the counter are in the state. `base` (B) is what every member is known to have seen: the machine
+// has forgotten how to tell differences below it.
 //
 // Rules, and the function for each:
 //   1  A submit runs on the machine inside step. Its operations are persisted in one record with all others of the turn, and sent to every
@@ -63,7 +64,8 @@ typedef struct sk_crdt_replica {
     uint64_t life_again; // the last record that says our life
 
     sk_vector closed; // what we had of our earlier lives when we closed them
-    sk_vector torn;   // what those had told from whom we got half a walk: until it is covered, the state has more than V says
+    // what those had told from whom we got half a walk: until it is covered, the state has more than V says
+    sk_vector torn;
     sk_ns repeat_at, repeat_pause; // of reports to peers that are not known to have seen the same
     sk_crdt_counts counts;
 } sk_crdt_replica;

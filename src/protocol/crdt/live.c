@@ -6,7 +6,8 @@ static void send_operations(sk_crdt_replica *crdt)
     sk_reader reader = sk_reader_make(sk_buffer_slice(&crdt->core.operations));
     while (sk_reader_left(&reader)) {
         sk_operation_head last;
-        sk_merger_message message = {.kind = SK_CRDT_OPERATIONS, .bytes = sk_operations_take(&reader, SK_MERGER_PART_SIZE, &last)};
+        sk_merger_message message = {.kind = SK_CRDT_OPERATIONS,
+                                     .bytes = sk_operations_take(&reader, SK_MERGER_PART_SIZE, &last)};
         crdt->counts.operations_sent += sk_merger_send_to_linked(&crdt->core, &message, 0);
     }
 }
@@ -42,7 +43,8 @@ static void apply(sk_crdt_replica *crdt, sk_crdt_peer *peer, sk_slice operations
     size_t taken;
     int status = crdt->core.ops->apply(crdt->core.machine, crdt->core.wall_ms, operations, &taken);
     if (taken) {
-        sk_merger_persist(&crdt->core, SK_CRDT_RECORD_OPERATIONS, sk_slice_make(operations.data, taken), SK_MERGER_REPORT_PAUSE);
+        sk_merger_persist(&crdt->core, SK_CRDT_RECORD_OPERATIONS, sk_slice_make(operations.data, taken),
+                          SK_MERGER_REPORT_PAUSE);
         sk_merger_changed(&crdt->core);
     }
     if (status == SK_EPROTOCOL) crdt->core.counts.ignored.malformed++;
@@ -67,7 +69,8 @@ void sk_crdt_on_operations(sk_crdt_replica *crdt, sk_crdt_peer *peer, sk_slice o
     apply(crdt, peer, operations, true);
 }
 
-// A gap has been filled, perhaps: once more. What still does not fit is dropped; the next report or operation tells of it.
+// A gap has been filled, perhaps: once more. What still does not fit is dropped; the next report or operation tells of
+// it.
 void sk_crdt_apply_held(sk_crdt_replica *crdt)
 {
     for (size_t i = 0; i < crdt->core.peer_count; i++) {

@@ -22,12 +22,13 @@ enum sk_crdt_kind {
     SK_CRDT_KIND_END,
 };
 
-enum { SK_CRDT_EXACT = 1, SK_CRDT_BACK = 2 }; // no walk is half merged; the receiver's disk went back, as far as the sender knows
+// no walk is half merged; the receiver's disk went back, as far as the sender knows
+enum { SK_CRDT_EXACT = 1, SK_CRDT_BACK = 2 };
 
 enum sk_crdt_record { SK_CRDT_RECORD_OPERATIONS = 1, SK_CRDT_RECORD_CHUNK, SK_CRDT_RECORD_JOINED, SK_CRDT_RECORD_LIFE };
 
-// flag: of REPORT SK_CRDT_EXACT and SK_CRDT_BACK; of ASK everything; of DONE full. base: of DONE the walk's; of REPORT the sender's lives
-// before it closed them.
+// flag: of REPORT SK_CRDT_EXACT and SK_CRDT_BACK; of ASK everything; of DONE full. base: of DONE the walk's; of REPORT
+// the sender's lives before it closed them.
 extern const sk_merger_form sk_crdt_form;
 
 #endif

@@ -1,21 +1,24 @@
 // Rules 5 to 7: who has seen what, whether it is the same, and what may be forgotten.
 #include "protocol/crdt/crdt.h"
 
-static const sk_ns repeat_min = SK_S, repeat_max = 8 * SK_S; // between reports to who is not known to have seen the same
+// between reports to who is not known to have seen the same
+static const sk_ns repeat_min = SK_S, repeat_max = 8 * SK_S;
 
 // Is what V tells all that the state has?
 static bool is_exact(const sk_crdt_replica *crdt)
 {
-    return crdt->core.ask.peer == NULL && crdt->core.operations.size == 0 && sk_vector_covers(sk_crdt_seen(crdt), &crdt->torn);
+    return crdt->core.ask.peer == NULL && crdt->core.operations.size == 0 &&
+           sk_vector_covers(sk_crdt_seen(crdt), &crdt->torn);
 }
 
 static void report_to(sk_crdt_replica *crdt, sk_crdt_peer *peer, bool wanted)
 {
-    sk_merger_message message = {.kind = SK_CRDT_REPORT,
-                                 .heard_life = peer->core.life,
-                                 .wanted = wanted,
-                                 .flag = (uint8_t)((is_exact(crdt) ? SK_CRDT_EXACT : 0) | (peer->went_back ? SK_CRDT_BACK : 0)),
-                                 .base = crdt->closed};
+    sk_merger_message message = {
+        .kind = SK_CRDT_REPORT,
+        .heard_life = peer->core.life,
+        .wanted = wanted,
+        .flag = (uint8_t)((is_exact(crdt) ? SK_CRDT_EXACT : 0) | (peer->went_back ? SK_CRDT_BACK : 0)),
+        .base = crdt->closed};
     sk_merger_report(&crdt->core, peer->core.id, &message);
     if (wanted) return;
     crdt->repeat_pause = repeat_min;
@@ -58,9 +61,9 @@ static bool has_its_own(const sk_crdt_replica *crdt, const sk_merger_peer *peer)
     return true;
 }
 
-// What a peer made before it had seen a reset, and we have not merged yet, must not find the tally forgotten that was reset: neither here, nor
-// where somebody takes all this from us. Links keep their order, so it came before the report; but it may be held behind a gap, or dropped, or
-// a walk is half merged.
+// What a peer made before it had seen a reset, and we have not merged yet, must not find the tally forgotten that was
+// reset: neither here, nor where somebody takes all this from us. Links keep their order, so it came before the report;
+// but it may be held behind a gap, or dropped, or a walk is half merged.
 void sk_crdt_settle(sk_crdt_replica *crdt)
 {
     bool all = crdt->core.ask.peer == NULL;
@@ -70,7 +73,8 @@ void sk_crdt_settle(sk_crdt_replica *crdt)
     }
     if (all) sk_merger_settle(&crdt->core);
     const sk_vector *closed = &crdt->closed;
-    if (closed->count && sk_vector_get(crdt->core.ops->base(crdt->core.machine), closed->list[closed->count - 1].actor) == SK_RETIRED)
+    if (closed->count &&
+        sk_vector_get(crdt->core.ops->base(crdt->core.machine), closed->list[closed->count - 1].actor) == SK_RETIRED)
         sk_vector_clear(&crdt->closed); // all have taken it over
 }
 
@@ -88,10 +92,11 @@ static sk_actor lives_before(const sk_vector *vector, sk_actor present, sk_vecto
     return last;
 }
 
-// Our lives before this one are over when nobody has more of them than we: so said all, since they heard of our present one. Why each closes
-// its own: A sends c to B and is cut off before its disk has it. Back, A knows nothing of c, and neither does C; nor B, by what C last heard
-// from it. Had C closed the life now, it would never take c from B. But what B told us it told on a link that is newer than our last lives';
-// what it got of them later it has from a disk (rule 8), whose node says so itself; and what it held behind a gap went with the old link.
+// Our lives before this one are over when nobody has more of them than we: so said all, since they heard of our present
+// one. Why each closes its own: A sends c to B and is cut off before its disk has it. Back, A knows nothing of c, and
+// neither does C; nor B, by what C last heard from it. Had C closed the life now, it would never take c from B. But
+// what B told us it told on a link that is newer than our last lives'; what it got of them later it has from a disk
+// (rule 8), whose node says so itself; and what it held behind a gap went with the old link.
 // When it had heard of our life it also said whether our disk went back (rule 9).
 static bool has_nobody_more(const sk_crdt_replica *crdt, sk_actor self)
 {
@@ -100,7 +105,8 @@ static bool has_nobody_more(const sk_crdt_replica *crdt, sk_actor self)
         if (!peer->core.reported || peer->heard_life != crdt->core.life || peer->owed) return false;
         for (size_t i = 0; i < peer->core.told.count; i++) {
             sk_dot told = peer->core.told.list[i];
-            if (sk_actor_node(told.actor) == sk_actor_node(self) && !sk_vector_has(sk_crdt_seen(crdt), told)) return false;
+            if (sk_actor_node(told.actor) == sk_actor_node(self) && !sk_vector_has(sk_crdt_seen(crdt), told))
+                return false;
         }
     }
     return true;
@@ -130,13 +136,15 @@ void sk_crdt_close_lives(sk_crdt_replica *crdt)
     sk_vector_deinit(&before);
 }
 
-// The peer says what it had of its lives when it closed them. Who has all of that has all there ever will be; anybody else asks.
+// The peer says what it had of its lives when it closed them. Who has all of that has all there ever will be; anybody
+// else asks.
 static void adopt(sk_crdt_replica *crdt, const sk_crdt_peer *peer, const sk_vector *closed)
 {
     sk_vector before = {0};
     sk_actor last = lives_before(closed, sk_actor_make(peer->core.id, peer->core.life), &before);
     bool its_own = sk_vector_compare(&before, closed) == SK_ORDER_EQUAL;
-    bool fresh = last && sk_vector_get(sk_crdt_seen(crdt), last) != SK_RETIRED && sk_vector_get(&peer->core.told, last) == SK_RETIRED;
+    bool fresh = last && sk_vector_get(sk_crdt_seen(crdt), last) != SK_RETIRED &&
+                 sk_vector_get(&peer->core.told, last) == SK_RETIRED;
     if (its_own && fresh && sk_vector_covers(sk_crdt_seen(crdt), closed)) take_mark(crdt, last);
     sk_vector_deinit(&before);
 }
@@ -180,7 +188,8 @@ sk_ns sk_crdt_report_deadline(const sk_crdt_replica *crdt)
     return crdt->core.report_at < crdt->repeat_at ? crdt->core.report_at : crdt->repeat_at;
 }
 
-// A report may be lost, and no other may ever be due: who is not known to have seen the same is told again, and asked to answer.
+// A report may be lost, and no other may ever be due: who is not known to have seen the same is told again, and asked
+// to answer.
 static void repeat(sk_crdt_replica *crdt)
 {
     if (crdt->core.now < crdt->repeat_at) return;

@@ -91,7 +91,8 @@ static void send_chunks(sk_crdt_replica *crdt, sk_crdt_peer *peer)
     }
 }
 
-// One that comes twice is answered once: the chunks of one walk and the end of a later one would make the asker claim what lies between.
+// One that comes twice is answered once: the chunks of one walk and the end of a later one would make the asker claim
+// what lies between.
 void sk_crdt_on_ask(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_message *message)
 {
     if (!sk_merger_begin_answer(&crdt->core, &peer->core, message)) {

@@ -6,7 +6,8 @@ uint64_t sk_life_choose(uint32_t node, uint64_t boot, uint64_t wall_ms, const sk
 {
     enum { BOOT_BITS = 7, SPREAD = 512 };
     const uint64_t begin_ms = 1577836800000; // 2020
-    const uint64_t end_ms = (uint64_t)1 << (SK_LIFE_TIME_BITS - 1 - BOOT_BITS); // 34 years later: see sk_life_beyond_time
+    // 34 years later: see sk_life_beyond_time
+    const uint64_t end_ms = (uint64_t)1 << (SK_LIFE_TIME_BITS - 1 - BOOT_BITS);
     for (size_t i = 0; i < seen->count; i++) {
         sk_actor actor = seen->list[i].actor;
         bool ours = sk_actor_node(actor) == node && sk_life_times(sk_actor_life(actor)) == sk_life_times(beyond);
@@ -17,7 +18,8 @@ uint64_t sk_life_choose(uint32_t node, uint64_t boot, uint64_t wall_ms, const sk
     uint64_t low = boot & (((uint64_t)1 << BOOT_BITS) - 1);
     const uint64_t times = beyond & ~(((uint64_t)1 << SK_LIFE_TIME_BITS) - 1);
     beyond = sk_life_time(beyond);
-    // Not the next number: a life may be lost that had it, its operations being sent before they are on disk. Another start, another boot.
+    // Not the next number: a life may be lost that had it, its operations being sent before they are on disk. Another
+    // start, another boot.
     if ((time_ms << BOOT_BITS | low) <= beyond) time_ms = (beyond >> BOOT_BITS) + 1 + (boot >> BOOT_BITS) % SPREAD;
     uint64_t life = time_ms << BOOT_BITS | low;
     SK_ASSERT(sk_life_times(life) == 0); // behind any number that a clock gave there are 2^31 starts left

@@ -117,7 +117,8 @@ void sk_merger_persist(sk_merger *merger, uint8_t kind, sk_slice bytes, sk_ns wi
     effect = sk_effects_add(merger->out, SK_EFFECT_APPLY); // the machine has it already: only the position moves
     effect->apply.position = merger->number;
     effect->apply.epoch = merger->life;
-    bool full = merger->number - merger->first >= merger->limits.log_entries_max || merger->bytes >= merger->limits.log_bytes_max;
+    bool full = merger->number - merger->first >= merger->limits.log_entries_max ||
+                merger->bytes >= merger->limits.log_bytes_max;
     if (full && !merger->snapshot_asked) {
         sk_effects_add(merger->out, SK_EFFECT_SNAPSHOT_WANTED);
         merger->snapshot_asked = true;
@@ -276,7 +277,8 @@ sk_status sk_merger_status(const sk_merger *merger)
 
 sk_peer_status sk_merger_peer_status(const sk_merger *merger, sk_node_id id)
 {
-    if (id == merger->self) return (sk_peer_status){.matched = sk_vector_get(sk_merger_seen(merger), sk_merger_self(merger))};
+    if (id == merger->self)
+        return (sk_peer_status){.matched = sk_vector_get(sk_merger_seen(merger), sk_merger_self(merger))};
     const sk_merger_peer *peer = sk_merger_find_peer(merger, id);
     if (!peer) return (sk_peer_status){0};
     return (sk_peer_status){.matched = sk_vector_get(&peer->told, sk_merger_self(merger)),

@@ -5,21 +5,23 @@
 //            first member: sk_merger             a life and its number, records and their positions, a turn's submits and answers,
 //                                                asks and answers to asks, reports, what all have seen
 //
-// It knows no protocol and calls none: a protocol calls from its own step, in the order that its rules want. Words: an actor is a node in
-// one of its lives (clock/vector.h); `seen` (V) is the machine's vector, `base` (B) what every member is known to have seen.
+// It knows no protocol and calls none: a protocol calls from its own step, in the order that its rules want. Words: an
+// actor is a node in one of its lives (clock/vector.h); `seen` (V) is the machine's vector, `base` (B) what every
+// member is known to have seen.
 //
-// Left to each, for its rules differ: what a life's beginning writes (crdt a record, causal its first batch); what others bring (crdt applies
-// what fits, causal waits for what a batch needs); whom to ask, and what comes back (a state, merged as it comes; a log, or a state put
-// aside); whom to tell again; when what all have seen may be settled; how a node's earlier lives are closed.
+// Left to each, for its rules differ: what a life's beginning writes (crdt a record, causal its first batch); what
+// others bring (crdt applies what fits, causal waits for what a batch needs); whom to ask, and what comes back (a
+// state, merged as it comes; a log, or a state put aside); whom to tell again; when what all have seen may be settled;
+// how a node's earlier lives are closed.
 //
-// Memory: a protocol owns its sk_merger and its peers, which do not move; it deinits before the machine is closed. What is sent or recorded
-// is copied to the step's arena. What has effects is called within start or step only, while `out` is set. Nothing here fails: what others
-// sent and is wrong is ignored and counted.
+// Memory: a protocol owns its sk_merger and its peers, which do not move; it deinits before the machine is closed. What
+// is sent or recorded is copied to the step's arena. What has effects is called within start or step only, while `out`
+// is set. Nothing here fails: what others sent and is wrong is ignored and counted.
 //
-// A disk that is behind. What a replica records waits in memory, and other spaces' votes wait behind it. So while too much waits, submits are
-// refused, and what peers send of themselves is dropped. A report tells of all that was dropped, and it is asked for, once what the last
-// answer brought is on disk; parts of an answer are taken, but the next one is granted when they are on disk. So it comes as fast as the disk
-// takes it, whoever else writes here.
+// A disk that is behind. What a replica records waits in memory, and other spaces' votes wait behind it. So while too
+// much waits, submits are refused, and what peers send of themselves is dropped. A report tells of all that was
+// dropped, and it is asked for, once what the last answer brought is on disk; parts of an answer are taken, but the
+// next one is granted when they are on disk. So it comes as fast as the disk takes it, whoever else writes here.
 //
 // Invariants (sk_merger_check): B <= V; we ask, and answer, linked peers only; parts under way are bounded.
 #ifndef SK_PROTOCOL_MERGER_MERGER_H
@@ -34,8 +36,8 @@ enum {
     SK_MERGER_PARTS_MAX = 4,         // of an answer to an ask: sent and not acknowledged
 };
 
-// From a change to the report of it. What others made is on their disks, and nobody takes it from us, or forgets it, before it is on ours: so
-// its sync waits for the report, or for a sync that is asked for before.
+// From a change to the report of it. What others made is on their disks, and nobody takes it from us, or forgets it,
+// before it is on ours: so its sync waits for the report, or for a sync that is asked for before.
 #define SK_MERGER_REPORT_PAUSE (200 * SK_MS)
 
 typedef struct sk_merger_peer {
@@ -50,8 +52,8 @@ typedef struct sk_merger_peer {
     sk_ns mended;   // when it was last asked for everything
     // What it asked us for.
     bool asking;
-    sk_machine_walk *walk;       // NULL: nothing, or something else than the state
-    uint64_t session;            // the last one that we answered: none is answered twice, or out of order. 0: none on this link
+    sk_machine_walk *walk; // NULL: nothing, or something else than the state
+    uint64_t session; // the last one that we answered: none is answered twice, or out of order. 0: none on this link
     uint64_t sent, acknowledged; // parts
     sk_ns until;                 // given up when nothing is acknowledged: a walk holds on to a state that is past
 } sk_merger_peer;
@@ -99,7 +101,7 @@ typedef struct sk_merger {
 
     sk_ns now, started_at;
     uint64_t wall_ms, sure_ms; // as in the event
-    bool disk_behind; // as in the event
+    bool disk_behind;          // as in the event
     sk_effects *out;
 
     uint64_t number;    // last record
@@ -149,7 +151,8 @@ bool sk_merger_recover(sk_merger *merger, const sk_record *record);
 void sk_merger_begin_life(sk_merger *merger, uint64_t beyond);
 // Recovery is over: begins a life, and gives one position to all that was recovered.
 void sk_merger_start(sk_merger *merger, sk_ns now, uint64_t beyond, sk_effects *out);
-// The cluster says whose a number is. A life beyond which to begin ours, since our directory has got the number now; 0: go on.
+// The cluster says whose a number is. A life beyond which to begin ours, since our directory has got the number now; 0:
+// go on.
 uint64_t sk_merger_on_seat(sk_merger *merger, const sk_event *event);
 // A step begins.
 void sk_merger_step(sk_merger *merger, const sk_event *event, sk_effects *out);
@@ -163,10 +166,12 @@ sk_merger_peer *sk_merger_on_receive(sk_merger *merger, const sk_event *event, s
 bool sk_merger_declines(sk_merger *merger);
 sk_merger_peer *sk_merger_find_peer(const sk_merger *merger, sk_node_id id); // NULL: no peer of that number
 void sk_merger_send(sk_merger *merger, sk_node_id to, const sk_merger_message *message, uint64_t after);
-size_t sk_merger_send_to_linked(sk_merger *merger, const sk_merger_message *message, uint64_t after); // how many they are
+// how many they are
+size_t sk_merger_send_to_linked(sk_merger *merger, const sk_merger_message *message, uint64_t after);
 
-// What deadlines are certainly over: by a majority of the clocks. A node that has not heard so many since it started goes by its own after a
-// minute, for what it did itself: else what expires on a node that is alone would pile up there.
+// What deadlines are certainly over: by a majority of the clocks. A node that has not heard so many since it started
+// goes by its own after a minute, for what it did itself: else what expires on a node that is alone would pile up
+// there.
 #define SK_MERGER_ALONE (60 * SK_S)
 sk_due sk_merger_due(const sk_merger *merger);
 // When the machine or this turn wants a tick, or at `at`, whichever is earlier.
@@ -188,44 +193,56 @@ void sk_merger_answer_all(sk_merger *merger);
 
 // ---- sync.c: asks for what is missed, and answers to them ----
 
-bool sk_merger_may_ask(sk_merger *merger); // nobody is asked yet, and the disk has what was brought before, if it is behind
+// nobody is asked yet, and the disk has what was brought before, if it is behind
+bool sk_merger_may_ask(sk_merger *merger);
 bool sk_merger_may_mend(const sk_merger *merger, const sk_merger_peer *peer); // ask it for everything now
 bool sk_merger_is_ahead(const sk_merger *merger, const sk_merger_peer *peer); // it has seen something that we have not
 void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, bool everything); // kind: of the message
-bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message); // it is the next part; else ignored
+// it is the next part; else ignored
+bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message);
 // Records are on disk. True: somebody is to be asked now, for it could not be before.
 bool sk_merger_on_durable(sk_merger *merger, const sk_event *event);
 void sk_merger_grant(sk_merger *merger, const sk_merger_peer *peer, uint8_t kind, const sk_merger_message *message);
-bool sk_merger_claims_ours(const sk_merger *merger, const sk_vector *vector); // nobody but we know how far our present life has come
-// A life that no honest node has (C11), unless its node said so itself, or it is in V: were it believed, nothing greater would be left for its node to begin.
+// nobody but we know how far our present life has come
+bool sk_merger_claims_ours(const sk_merger *merger, const sk_vector *vector);
+// A life that no honest node has (C11), unless its node said so itself, or it is in V: were it believed, nothing
+// greater would be left for its node to begin.
 bool sk_merger_is_absurd(const sk_merger *merger, sk_actor actor);
 
-// False: such an ask was answered before. Else what the peer asked for before is over, and the protocol may open a walk.
+// False: such an ask was answered before. Else what the peer asked for before is over, and the protocol may open a
+// walk.
 bool sk_merger_begin_answer(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message);
-void sk_merger_open_walk(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message); // of the state, as asked
-bool sk_merger_on_grant(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message); // false: of an answer that is over
-bool sk_merger_has_room(const sk_merger_peer *peer); // for another part
+// of the state, as asked
+void sk_merger_open_walk(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message);
+// false: of an answer that is over
+bool sk_merger_on_grant(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message);
+bool sk_merger_has_room(const sk_merger_peer *peer);                                             // for another part
 void sk_merger_send_part(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, uint64_t after); // what is in scratch
-void sk_merger_send_end(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, uint64_t after); // of a walk with its vectors
+// of a walk with its vectors
+void sk_merger_send_end(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, uint64_t after);
 void sk_merger_stop_answering(sk_merger *merger, sk_merger_peer *peer);
 
-// Ends what is not acknowledged any more. True: whom we asked sends nothing any more, either; the protocol gives that up.
+// Ends what is not acknowledged any more. True: whom we asked sends nothing any more, either; the protocol gives that
+// up.
 bool sk_merger_sync_tick(sk_merger *merger);
 sk_ns sk_merger_sync_deadline(const sk_merger *merger);
 
 // ---- report.c: who has seen what ----
 
-void sk_merger_changed(sk_merger *merger); // V has grown: it is to be reported
+void sk_merger_changed(sk_merger *merger);    // V has grown: it is to be reported
 bool sk_merger_report_due(sk_merger *merger); // now; and it is taken to be told
-// The protocol gives the kind and what only its reports have. It leaves when all of V is on disk: others forget what everybody has.
+// The protocol gives the kind and what only its reports have. It leaves when all of V is on disk: others forget what
+// everybody has.
 void sk_merger_report(sk_merger *merger, sk_node_id to, sk_merger_message *message);
 void sk_merger_hear(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report);
-// A life beyond which to begin another: the peer knows more of our present one than we do, so it had changes before, of a backup's future.
+// A life beyond which to begin another: the peer knows more of our present one than we do, so it had changes before, of
+// a backup's future.
 // 0: it does not.
 uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer);
 // The same V and another digest: counted, to be mended. exact: on neither side a change is under way.
 void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report, bool exact);
-// All members, ourselves included, have seen it: nobody will ask for differences below. When that may be said is the protocol's.
+// All members, ourselves included, have seen it: nobody will ask for differences below. When that may be said is the
+// protocol's.
 void sk_merger_settle(sk_merger *merger);
 
 #endif

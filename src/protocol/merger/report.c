@@ -39,7 +39,8 @@ uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer)
     uint64_t beyond = merger->life;
     for (size_t i = 0; i < peer->told.count; i++) {
         sk_actor actor = peer->told.list[i].actor;
-        bool ours = sk_actor_node(actor) == merger->self && sk_life_times(sk_actor_life(actor)) == sk_life_times(beyond);
+        bool ours =
+            sk_actor_node(actor) == merger->self && sk_life_times(sk_actor_life(actor)) == sk_life_times(beyond);
         if (ours && sk_actor_life(actor) > beyond) beyond = sk_actor_life(actor);
     }
     merger->counts.reborn++;

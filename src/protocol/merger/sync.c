@@ -2,9 +2,10 @@
 #include "base/assert.h"
 #include "protocol/merger/merger.h"
 
-static const sk_ns patience = 10 * SK_S;        // with a peer that was asked: its parts wait for its disk
-static const sk_ns answer_patience = 60 * SK_S; // with a peer that asked: longer than it has with us, though its disk be slow
-static const sk_ns mend_pause = 60 * SK_S;      // between two walks over everything with one peer
+static const sk_ns patience = 10 * SK_S; // with a peer that was asked: its parts wait for its disk
+// with a peer that asked: longer than it has with us, though its disk be slow
+static const sk_ns answer_patience = 60 * SK_S;
+static const sk_ns mend_pause = 60 * SK_S; // between two walks over everything with one peer
 
 // ---- Asking ----
 
@@ -38,7 +39,8 @@ void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, b
 
 bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message)
 {
-    bool asked = merger->ask.peer == peer && merger->ask.session == message->session && merger->ask.parts + 1 == message->number;
+    bool asked =
+        merger->ask.peer == peer && merger->ask.session == message->session && merger->ask.parts + 1 == message->number;
     if (!asked) merger->counts.ignored.other_session++;
     return asked;
 }
@@ -76,7 +78,8 @@ bool sk_merger_is_absurd(const sk_merger *merger, sk_actor actor)
     uint64_t known = sk_actor_node(actor) == merger->self ? merger->life : peer ? peer->life : 0;
     uint64_t life = sk_actor_life(actor), times = peer ? peer->times : merger->times;
     bool accepted = life <= known || sk_vector_get(sk_merger_seen(merger), actor);
-    return (sk_life_time(life) >= SK_LIFE_HONEST_MAX || sk_life_times(life) > times + 1) && !accepted; // we may not have heard of the last
+    // we may not have heard of the last
+    return (sk_life_time(life) >= SK_LIFE_HONEST_MAX || sk_life_times(life) > times + 1) && !accepted;
 }
 
 // ---- Being asked ----

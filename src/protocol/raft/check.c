@@ -61,8 +61,7 @@ static void check_window(const sk_raft_replica *raft)
 void sk_raft_check(const sk_raft_replica *raft, bool whole)
 {
     const sk_raft_log *log = &raft->log;
-    SK_ASSERT(log->base.index <= raft->applied && raft->applied <= raft->commit &&
-              raft->commit <= log->last); // I2
+    SK_ASSERT(log->base.index <= raft->applied && raft->applied <= raft->commit && raft->commit <= log->last); // I2
     SK_ASSERT(raft->verified <= log->last);
     SK_ASSERT(sk_raft_log_last_term(log) <= raft->term); // I3, with L2
     SK_ASSERT(raft->record_durable <= raft->record_last && raft->state_record <= raft->record_last);
@@ -70,16 +69,18 @@ void sk_raft_check(const sk_raft_replica *raft, bool whole)
     if (raft->role == SK_RAFT_LEADER) {
         SK_ASSERT(raft->leader == raft->self && raft->vote == raft->self);
         SK_ASSERT(raft->record_durable >= raft->state_record || sk_raft_chartering(raft)); // I1
-        SK_ASSERT(raft->term_start > log->floor.index ? sk_raft_log_term(log, raft->term_start) == raft->term
-                                                      : true);
+        SK_ASSERT(raft->term_start > log->floor.index ? sk_raft_log_term(log, raft->term_start) == raft->term : true);
         check_peers(raft);
     } else {
         SK_ASSERT(raft->leader != raft->self);
     }
     if (raft->role == SK_RAFT_PRECANDIDATE || raft->role == SK_RAFT_CANDIDATE) SK_ASSERT(!raft->leader);
     if (raft->doubt_at != SK_NEVER) SK_ASSERT(raft->role == SK_RAFT_FOLLOWER && raft->leader && !raft->doubted);
-    if (raft->role == SK_RAFT_PRECANDIDATE) SK_ASSERT(raft->now >= raft->pledge_until || raft->pledged_to == raft->self);
-    if (raft->recovering) SK_ASSERT(raft->role == SK_RAFT_FOLLOWER || raft->role == SK_RAFT_HALTED || sk_raft_founding(raft)); // I9
+    if (raft->role == SK_RAFT_PRECANDIDATE)
+        SK_ASSERT(raft->now >= raft->pledge_until || raft->pledged_to == raft->self);
+    // I9
+    if (raft->recovering)
+        SK_ASSERT(raft->role == SK_RAFT_FOLLOWER || raft->role == SK_RAFT_HALTED || sk_raft_founding(raft));
     check_reads(raft);
     if (!whole) return;
     sk_raft_log_check(log);
@@ -106,8 +107,7 @@ static uint64_t mix_log(uint64_t hash, const sk_raft_log *log)
     for (size_t i = 0; i < log->window.count; i++) {
         const sk_raft_entry *entry = sk_ring_at(&log->window, i);
         hash = sk_hash_mix(hash, entry->request);
-        hash = sk_hash64(hash, entry->payload.size ? (const void *)entry->payload.data : "",
-                         entry->payload.size);
+        hash = sk_hash64(hash, entry->payload.size ? (const void *)entry->payload.data : "", entry->payload.size);
     }
     return hash;
 }
@@ -116,11 +116,22 @@ static uint64_t mix_peer(uint64_t hash, const sk_raft_replica *raft, const sk_ra
 {
     hash = sk_hash_mix(hash, peer->down);
     if (raft->role != SK_RAFT_LEADER) return hash;
-    const uint64_t words[] = {peer->progress,    peer->matched,        peer->next,
-                              peer->received,    peer->inflight.count, peer->inflight_bytes,
-                              peer->probing,     peer->fetching,       ahead(raft, peer->blocked_until),
-                              peer->round,       peer->boot,           raft->now - peer->answered, raft->lease.length ? raft->now - peer->pledged : 0,
-                              peer->recovering,  peer->lost,           peer->heal_index,
+    const uint64_t words[] = {peer->progress,
+                              peer->matched,
+                              peer->next,
+                              peer->received,
+                              peer->inflight.count,
+                              peer->inflight_bytes,
+                              peer->probing,
+                              peer->fetching,
+                              ahead(raft, peer->blocked_until),
+                              peer->round,
+                              peer->boot,
+                              raft->now - peer->answered,
+                              raft->lease.length ? raft->now - peer->pledged : 0,
+                              peer->recovering,
+                              peer->lost,
+                              peer->heal_index,
                               peer->acknowledged};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) hash = sk_hash_mix(hash, words[i]);
     return hash;

@@ -11,9 +11,9 @@ uint64_t sk_raft_majority(const sk_raft_replica *raft,
                           uint64_t (*value)(const sk_raft_replica *raft, const sk_raft_peer *peer))
 {
     uint64_t values[SK_VOTERS_MAX];
-    for (size_t i = 0; i < raft->peer_count; i++)
-        values[i] = raft->seated >> i & 1 ? value(raft, &raft->peers[i]) : 0;
-    return sk_quorum_reached(values, raft->peer_count, sk_raft_chartering(raft) ? raft->peer_count : sk_quorum_majority(raft->peer_count));
+    for (size_t i = 0; i < raft->peer_count; i++) values[i] = raft->seated >> i & 1 ? value(raft, &raft->peers[i]) : 0;
+    return sk_quorum_reached(values, raft->peer_count,
+                             sk_raft_chartering(raft) ? raft->peer_count : sk_quorum_majority(raft->peer_count));
 }
 
 // Our own vote is what our own disk has (R20).
@@ -28,8 +28,8 @@ void sk_raft_commit_advance(sk_raft_replica *raft)
     SK_ASSERT(raft->role == SK_RAFT_LEADER);
     uint64_t index = sk_raft_majority(raft, durable_at);
     if (index <= raft->commit) return;
-    if (index < raft->term_start) return; // an earlier term's entries are not counted (paper 5.4.2, R04)
-    if (sk_raft_chartering(raft)) { // it is on all their disks: from here on a majority will do
+    if (index < raft->term_start) return;      // an earlier term's entries are not counted (paper 5.4.2, R04)
+    if (sk_raft_chartering(raft)) {            // it is on all their disks: from here on a majority will do
         raft->term_start = raft->log.last + 1; // nothing is committed but with what follows
         sk_raft_append(raft, 0, sk_slice_make(NULL, 0));
         return;
@@ -121,11 +121,11 @@ void sk_raft_apply_records(sk_raft_replica *raft, const sk_event *event)
     for (size_t i = 0; i < event->records.count && raft->applied < raft->commit; i++) {
         const sk_record *record = &event->records.list[i];
         if (record->position != raft->applied + 1) break;
-        if (record->epoch != sk_raft_log_term(&raft->log, record->position))
-            break; // read before it was replaced
+        if (record->epoch != sk_raft_log_term(&raft->log, record->position)) break; // read before it was replaced
         // The event's bytes are borrowed for the step; effects last until the next.
         bool own = record->kind == SK_RECORD_CONFIGURATION;
-        apply_one(raft, record->epoch, 0, own ? sk_slice_make(NULL, 0) : sk_arena_copy(&raft->out->arena, record->payload));
+        apply_one(raft, record->epoch, 0,
+                  own ? sk_slice_make(NULL, 0) : sk_arena_copy(&raft->out->arena, record->payload));
     }
     if (raft->applied > before) applied_more(raft);
     raft->flush = true;

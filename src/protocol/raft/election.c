@@ -135,8 +135,7 @@ static void campaign(sk_raft_replica *raft)
     // Held until our own vote is durable: elected by others' votes alone, we could be elected twice
     // (docs/raft.md, C1).
     for (size_t i = 0; i < raft->peer_count; i++) {
-        if (i != raft->self_slot)
-            sk_raft_send(raft, raft->peers[i].id, &ask, raft->state_record, SK_SEND_URGENT);
+        if (i != raft->self_slot) sk_raft_send(raft, raft->peers[i].id, &ask, raft->state_record, SK_SEND_URGENT);
     }
 }
 
@@ -169,7 +168,8 @@ static bool enough(const sk_raft_replica *raft)
     if (!sk_raft_founding(raft)) return sk_quorum_granted(raft->grants & raft->seated, raft->peer_count);
     // Of every majority that may have acknowledged something, one has lost nothing.
     size_t whole = (size_t)__builtin_popcount(raft->grants & raft->whole);
-    return (size_t)__builtin_popcount(raft->grants) == raft->peer_count && whole > raft->peer_count - sk_quorum_majority(raft->peer_count);
+    return (size_t)__builtin_popcount(raft->grants) == raft->peer_count &&
+           whole > raft->peer_count - sk_quorum_majority(raft->peer_count);
 }
 
 static void count_grants(sk_raft_replica *raft)
@@ -190,8 +190,7 @@ void sk_raft_election_tick(sk_raft_replica *raft)
         if (!sk_raft_pledged(raft, raft->self)) {
             precampaign(raft);
         } else { // as soon as it may, and not all together
-            raft->election_at =
-                raft->pledge_until + sk_prng_between(&raft->prng, 1, raft->timing.election_min / 4 + 1);
+            raft->election_at = raft->pledge_until + sk_prng_between(&raft->prng, 1, raft->timing.election_min / 4 + 1);
         }
         return;
     }
@@ -234,15 +233,13 @@ static bool may_lead(const sk_raft_replica *raft, const sk_raft_peer *from, cons
 // Granting one changes nothing here: neither term, nor timer, nor loyalty (R11).
 void sk_raft_on_prevote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
-    bool grant = message->term + 1 > raft->term && may_lead(raft, from, message) &&
-                 !sk_raft_loyal(raft, from->id);
+    bool grant = message->term + 1 > raft->term && may_lead(raft, from, message) && !sk_raft_loyal(raft, from->id);
     sk_raft_message answer = {.kind = SK_RAFT_PREVOTE_ANSWER,
                               .flags = (grant ? SK_RAFT_GRANTED : SK_RAFT_REJECTED) | sk_raft_answer_flags(raft),
                               .term = raft->term,
                               .attempt = message->attempt};
     sk_raft_send(raft, from->id, &answer, 0, SK_SEND_URGENT);
-    if (raft->role == SK_RAFT_LEADER)
-        sk_raft_heartbeat_to(raft, from); // it has lost sight of us: no need to wait
+    if (raft->role == SK_RAFT_LEADER) sk_raft_heartbeat_to(raft, from); // it has lost sight of us: no need to wait
 }
 
 // A newer term in the answer has already made us a follower of it: so a replica left behind catches up (R11).
@@ -262,7 +259,8 @@ void sk_raft_on_vote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
 {
     SK_ASSERT(message->term == raft->term);
     bool grant = raft->role != SK_RAFT_LEADER && !raft->leader &&
-                 (raft->vote == 0 || (raft->vote == from->id && raft->vote_mark == from->mark)) && may_lead(raft, from, message);
+                 (raft->vote == 0 || (raft->vote == from->id && raft->vote_mark == from->mark)) &&
+                 may_lead(raft, from, message);
     if (grant && raft->vote == 0) {
         raft->vote = from->id;
         raft->vote_mark = from->mark;
@@ -270,8 +268,9 @@ void sk_raft_on_vote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
         sk_raft_state_changed(raft);
     }
     if (grant) raft->election_at = raft->now + sk_raft_silence(raft);
-    sk_raft_message answer = {
-        .kind = SK_RAFT_VOTE_ANSWER, .flags = (grant ? SK_RAFT_GRANTED : SK_RAFT_REJECTED) | sk_raft_answer_flags(raft), .term = raft->term};
+    sk_raft_message answer = {.kind = SK_RAFT_VOTE_ANSWER,
+                              .flags = (grant ? SK_RAFT_GRANTED : SK_RAFT_REJECTED) | sk_raft_answer_flags(raft),
+                              .term = raft->term};
     sk_raft_send(raft, from->id, &answer, 0, SK_SEND_URGENT); // held until the state is durable (R01)
 }
 

@@ -144,8 +144,9 @@ bool sk_raft_round_answered(const sk_raft_replica *raft, uint64_t round)
     return sk_raft_majority(raft, answered_round) >= round;
 }
 
-// It has started again. What it acknowledged it should still have; only what it acknowledges anew counts, and only an entry
-// appended from now on heals it: it may have voted since it was healed before, and lost that vote (docs/raft.md, C7).
+// It has started again. What it acknowledged it should still have; only what it acknowledges anew counts, and only an
+// entry appended from now on heals it: it may have voted since it was healed before, and lost that vote (docs/raft.md,
+// C7).
 static void new_life(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     bool first = from->boot == 0;
@@ -173,8 +174,7 @@ bool sk_raft_heard(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_mess
     sk_ns contact = sk_raft_majority(raft, answered_at);
     sk_ns promised = raft->heartbeat_at > raft->now ? raft->heartbeat_at - raft->now : 0;
     if (raft->quorum_until != SK_NEVER) {
-        raft->quorum_until =
-            sk_raft_later(raft->quorum_until, contact + promised + sk_raft_patience_max(raft));
+        raft->quorum_until = sk_raft_later(raft->quorum_until, contact + promised + sk_raft_patience_max(raft));
     }
     return true;
 }

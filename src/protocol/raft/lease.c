@@ -5,9 +5,10 @@
 //             new life keeps a pledge of that length from its start
 //   lease     the leader counts from when it sent the heartbeat, which is earlier, less the drift of both clocks
 //
-// Why that is safe: whoever is elected had the vote of somebody in every majority that could give the leader its lease. That
-// voter's pledge came before its vote (later it is in a newer term and answers no more), so it had run out, and the lease, begun
-// earlier and shorter, with it. Clocks that stop (a paused virtual machine) break the bound: docs/raft.md.
+// Why that is safe: whoever is elected had the vote of somebody in every majority that could give the leader its lease.
+// That voter's pledge came before its vote (later it is in a newer term and answers no more), so it had run out, and
+// the lease, begun earlier and shorter, with it. Clocks that stop (a paused virtual machine) break the bound:
+// docs/raft.md.
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 
@@ -55,7 +56,8 @@ void sk_raft_pledge(sk_raft_replica *raft, sk_node_id leader, uint64_t lease_ms)
     }
     raft->pledged_to = leader;
     raft->pledge_until = sk_raft_later(raft->pledge_until, raft->now + lease_ms * SK_MS);
-    // The time of this event may have been read before the message came, and long before if the process was paused in between.
+    // The time of this event may have been read before the message came, and long before if the process was paused in
+    // between.
     raft->pledge_fresh_ms = sk_raft_later(raft->pledge_fresh_ms, lease_ms);
     raft->flush = true;
 }

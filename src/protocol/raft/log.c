@@ -212,8 +212,7 @@ void sk_raft_log_truncate(sk_raft_log *log, uint64_t index)
         log->last--;
     }
     if (log->last >= index) log->last = index - 1; // below the window: on disk only
-    while (log->runs.count && run_at(log, log->runs.count - 1)->first >= index)
-        sk_ring_pop_back(&log->runs, 1);
+    while (log->runs.count && run_at(log, log->runs.count - 1)->first >= index) sk_ring_pop_back(&log->runs, 1);
     release_newest(log, index, payload);
     if (log->durable > log->last) log->durable = log->last;
 }

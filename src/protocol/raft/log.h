@@ -32,9 +32,9 @@ typedef struct sk_raft_position {
 typedef struct sk_raft_entry {
     uint64_t term : 63;
     uint64_t configuration : 1; // raft's own (seats.h), not the machine's
-    uint64_t record;  // the record that puts it on disk
-    uint64_t request; // whom its apply answers here; 0: nobody
-    sk_slice payload; // in a chunk
+    uint64_t record;            // the record that puts it on disk
+    uint64_t request;           // whom its apply answers here; 0: nobody
+    sk_slice payload;           // in a chunk
 } sk_raft_entry;
 
 typedef struct sk_raft_run {
@@ -47,7 +47,8 @@ typedef struct sk_raft_chunk sk_raft_chunk;
 typedef struct sk_raft_log {
     sk_raft_position base;
     sk_raft_position floor;
-    uint64_t kept; // entries above it stay on disk though a snapshot covers them, for a slow peer; UINT64_MAX: for nobody
+    // entries above it stay on disk though a snapshot covers them, for a slow peer; UINT64_MAX: for nobody
+    uint64_t kept;
     uint64_t last;
     uint64_t durable;
     sk_ring window; // sk_raft_entry, the last one is `last`

@@ -14,10 +14,9 @@ static const uint32_t fields_of[SK_RAFT_KIND_END] = {
     [SK_RAFT_APPEND] = BIT(term) | BIT(previous_index) | BIT(previous_term) | BIT(commit) | BIT(promise_ms),
     [SK_RAFT_APPEND_ANSWER] = BIT(term) | BIT(previous_index) | BIT(boot) | BIT(recovered) | BIT(match) |
                               BIT(conflict_index) | BIT(conflict_term),
-    [SK_RAFT_HEARTBEAT] =
-        BIT(term) | BIT(commit) | BIT(promise_ms) | BIT(lease_ms) | BIT(trip_us) | BIT(round) | BIT(stamp) | BIT(heal) | BIT(boot),
-    [SK_RAFT_HEARTBEAT_ANSWER] =
-        BIT(term) | BIT(round) | BIT(stamp) | BIT(boot) | BIT(recovered) | BIT(received),
+    [SK_RAFT_HEARTBEAT] = BIT(term) | BIT(commit) | BIT(promise_ms) | BIT(lease_ms) | BIT(trip_us) | BIT(round) |
+                          BIT(stamp) | BIT(heal) | BIT(boot),
+    [SK_RAFT_HEARTBEAT_ANSWER] = BIT(term) | BIT(round) | BIT(stamp) | BIT(boot) | BIT(recovered) | BIT(received),
     [SK_RAFT_READ] = BIT(term) | BIT(boot) | BIT(request),
     [SK_RAFT_READ_ANSWER] = BIT(term) | BIT(boot) | BIT(request) | BIT(read_index),
     [SK_RAFT_DOUBT] = BIT(term),
@@ -45,7 +44,7 @@ sk_raft_writer sk_raft_writer_begin(sk_arena *arena, const sk_raft_message *mess
     uint8_t *at = writer.start;
     *at++ = (uint8_t)message->kind;
     *at++ = message->flags;
-#define X(name)                                                                                              \
+#define X(name) \
     if (fields & BIT(name)) at = sk_put_varint(at, message->name);
     SK_RAFT_FIELDS(X)
 #undef X
@@ -117,11 +116,10 @@ bool sk_raft_message_decode(sk_slice bytes, sk_raft_message *out)
     uint32_t fields = fields_of[kind];
     uint64_t greatest = 0;
     // Stamp and boot are only compared, never added to.
-#define X(name)                                                                                              \
-    if (fields & BIT(name)) {                                                                                \
-        out->name = sk_read_varint(&reader);                                                                 \
-        if (!(BIT(name) & (BIT(stamp) | BIT(boot) | BIT(request))) && out->name > greatest)                  \
-            greatest = out->name;                                                                            \
+#define X(name)                                                                                                   \
+    if (fields & BIT(name)) {                                                                                     \
+        out->name = sk_read_varint(&reader);                                                                      \
+        if (!(BIT(name) & (BIT(stamp) | BIT(boot) | BIT(request))) && out->name > greatest) greatest = out->name; \
     }
     SK_RAFT_FIELDS(X)
 #undef X

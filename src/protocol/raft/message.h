@@ -10,27 +10,27 @@
 #include "base/arena.h"
 #include "wire/codec.h"
 
-#define SK_RAFT_FIELDS(X)                                                                                    \
-    X(term)       /* the sender's current term */                                                            \
-    X(last_index) /* a candidate's last entry */                                                             \
-    X(last_term)                                                                                             \
-    X(attempt)        /* numbers the pre-votes of one life */                                                \
-    X(previous_index) /* the entry just before those sent; in a rejection: the one that did not match */     \
-    X(previous_term)                                                                                         \
-    X(commit)         /* the leader's commit index */                                                        \
-    X(promise_ms)     /* the next message from this leader comes within so long */                           \
-    X(lease_ms)       /* help nobody else to office for so long from when this is received; 0: not asked for */   \
-    X(trip_us)        /* the round trip to the receiver, as its leader measured it; 0: not known */          \
-    X(round)          /* numbers the heartbeat rounds of a term */                                           \
-    X(stamp)          /* the leader's clock, echoed */                                                       \
-    X(heal)           /* a recovering replica is healed once its durable log reaches here; 0: not yet */     \
-    X(boot)           /* the follower's life: its own in answers, whom the leader means in heartbeats */     \
-    X(recovered)      /* last index that the follower's life began with */                                   \
-    X(received)       /* the follower's log equals the leader's up to here, in memory */                     \
-    X(match)          /* ... and on disk (the answer waited for it) */                                       \
-    X(conflict_index) /* first index of the conflicting term, or one past the follower's last */             \
-    X(conflict_term)  /* 0: the follower has no entry there */                                               \
-    X(request)        /* numbers the read requests of one life */                                            \
+#define SK_RAFT_FIELDS(X)                                                                                       \
+    X(term)       /* the sender's current term */                                                               \
+    X(last_index) /* a candidate's last entry */                                                                \
+    X(last_term)                                                                                                \
+    X(attempt)        /* numbers the pre-votes of one life */                                                   \
+    X(previous_index) /* the entry just before those sent; in a rejection: the one that did not match */        \
+    X(previous_term)                                                                                            \
+    X(commit)         /* the leader's commit index */                                                           \
+    X(promise_ms)     /* the next message from this leader comes within so long */                              \
+    X(lease_ms)       /* help nobody else to office for so long from when this is received; 0: not asked for */ \
+    X(trip_us)        /* the round trip to the receiver, as its leader measured it; 0: not known */             \
+    X(round)          /* numbers the heartbeat rounds of a term */                                              \
+    X(stamp)          /* the leader's clock, echoed */                                                          \
+    X(heal)           /* a recovering replica is healed once its durable log reaches here; 0: not yet */        \
+    X(boot)           /* the follower's life: its own in answers, whom the leader means in heartbeats */        \
+    X(recovered)      /* last index that the follower's life began with */                                      \
+    X(received)       /* the follower's log equals the leader's up to here, in memory */                        \
+    X(match)          /* ... and on disk (the answer waited for it) */                                          \
+    X(conflict_index) /* first index of the conflicting term, or one past the follower's last */                \
+    X(conflict_term)  /* 0: the follower has no entry there */                                                  \
+    X(request)        /* numbers the read requests of one life */                                               \
     X(read_index)     /* reads asked for may be served once this is applied */
 
 enum sk_raft_field {
@@ -40,9 +40,9 @@ enum sk_raft_field {
         SK_RAFT_FIELD_COUNT
 };
 
-#define SK_RAFT_KINDS(X)                                                                                     \
-    X(PREVOTE)                                                                                               \
-    X(PREVOTE_ANSWER)                                                                                        \
+#define SK_RAFT_KINDS(X) \
+    X(PREVOTE)           \
+    X(PREVOTE_ANSWER)    \
     X(VOTE) X(VOTE_ANSWER) X(APPEND) X(APPEND_ANSWER) X(HEARTBEAT) X(HEARTBEAT_ANSWER) X(READ) X(READ_ANSWER) X(DOUBT)
 
 enum sk_raft_kind {
@@ -59,7 +59,8 @@ enum sk_raft_flag {
     SK_RAFT_RECOVERING = 4, // an answer from a replica that must not be counted
     SK_RAFT_REFILL = 8,     // a heartbeat: you have lost what you had acknowledged
     SK_RAFT_EVERYBODY = 16, // a candidate that needs every vote: it founds the cluster, or founds it anew
-    SK_RAFT_UNSAVED = 32,   // its sender may not have its term on disk, nor what it speaks of: it says how things are and promises nothing
+    // its sender may not have its term on disk, nor what it speaks of: it says how things are and promises nothing
+    SK_RAFT_UNSAVED = 32,
     SK_RAFT_FLAGS_ALL = 63,
 };
 

@@ -16,7 +16,8 @@ static const uint64_t TRIP_US_MAX = 60 * 1000 * 1000;
 
 // ---- Measuring ----
 
-// Up at once, down by a part. Nothing above election_max changes what follows from it, and it would take long to forget.
+// Up at once, down by a part. Nothing above election_max changes what follows from it, and it would take long to
+// forget.
 static void learn(const sk_raft_replica *raft, sk_ns *value, sk_ns sample, sk_ns part)
 {
     sample = sk_raft_earlier(sample, raft->timing.election_max);
@@ -60,7 +61,8 @@ static sk_ns disk_patience(const sk_raft_replica *raft)
 
 bool sk_raft_disk_hangs(const sk_raft_replica *raft)
 {
-    return raft->disk_record && raft->now >= raft->disk_since + sk_raft_later(raft->timing.election_max, 2 * raft->disk);
+    return raft->disk_record &&
+           raft->now >= raft->disk_since + sk_raft_later(raft->timing.election_max, 2 * raft->disk);
 }
 
 sk_ns sk_raft_disk_given_up_at(const sk_raft_replica *raft)

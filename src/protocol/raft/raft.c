@@ -92,8 +92,7 @@ void sk_raft_refuse(sk_raft_replica *raft, uint64_t request, int why)
 static sk_replica *open_replica(const sk_setup *setup)
 {
     SK_ASSERT(setup->member_count > 0 && setup->member_count <= SK_VOTERS_MAX);
-    SK_ASSERT(setup->timing.heartbeat_active > 0 &&
-              setup->timing.heartbeat_idle >= setup->timing.heartbeat_active);
+    SK_ASSERT(setup->timing.heartbeat_active > 0 && setup->timing.heartbeat_idle >= setup->timing.heartbeat_active);
     SK_ASSERT(setup->timing.election_min > 0 && setup->timing.election_max >= setup->timing.election_min);
     SK_ASSERT(setup->limits.inflight_count_max > 0);
     SK_ASSERT(setup->lease.length <= SK_RAFT_LEASE_MS_MAX * SK_MS && setup->lease.drift_ppm < 1000000);
@@ -247,21 +246,15 @@ static void on_older_term(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
 {
     sk_raft_message answer = {.flags = SK_RAFT_REJECTED | sk_raft_answer_flags(raft), .term = raft->term};
     switch (message->kind) {
-    case SK_RAFT_VOTE:
-        answer.kind = SK_RAFT_VOTE_ANSWER;
-        break;
+    case SK_RAFT_VOTE: answer.kind = SK_RAFT_VOTE_ANSWER; break;
     case SK_RAFT_APPEND:
-    case SK_RAFT_HEARTBEAT:
-        answer.kind = SK_RAFT_HEARTBEAT_ANSWER;
-        break;
+    case SK_RAFT_HEARTBEAT: answer.kind = SK_RAFT_HEARTBEAT_ANSWER; break;
     case SK_RAFT_READ:
         answer.kind = SK_RAFT_READ_ANSWER;
         answer.boot = message->boot;
         answer.request = message->request;
         break;
-    default:
-        sk_raft_ignore(raft, SK_RAFT_IGNORE_old_term);
-        return;
+    default: sk_raft_ignore(raft, SK_RAFT_IGNORE_old_term); return;
     }
     answer.boot = message->kind == SK_RAFT_READ ? message->boot : raft->boot;
     sk_raft_send(raft, from->id, &answer, 0, SK_SEND_URGENT);
@@ -270,42 +263,19 @@ static void on_older_term(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
 static void dispatch(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     switch (message->kind) {
-    case SK_RAFT_PREVOTE:
-        sk_raft_on_prevote(raft, from, message);
-        break;
-    case SK_RAFT_PREVOTE_ANSWER:
-        sk_raft_on_prevote_answer(raft, from, message);
-        break;
-    case SK_RAFT_VOTE:
-        sk_raft_on_vote(raft, from, message);
-        break;
-    case SK_RAFT_VOTE_ANSWER:
-        sk_raft_on_vote_answer(raft, from, message);
-        break;
-    case SK_RAFT_APPEND:
-        sk_raft_on_append(raft, from, message);
-        break;
-    case SK_RAFT_APPEND_ANSWER:
-        sk_raft_on_append_answer(raft, from, message);
-        break;
-    case SK_RAFT_HEARTBEAT:
-        sk_raft_on_heartbeat(raft, from, message);
-        break;
-    case SK_RAFT_HEARTBEAT_ANSWER:
-        sk_raft_on_heartbeat_answer(raft, from, message);
-        break;
-    case SK_RAFT_READ:
-        sk_raft_on_read(raft, from, message);
-        break;
-    case SK_RAFT_READ_ANSWER:
-        sk_raft_on_read_answer(raft, from, message);
-        break;
-    case SK_RAFT_DOUBT:
-        sk_raft_on_doubt(raft, from, message);
-        break;
+    case SK_RAFT_PREVOTE: sk_raft_on_prevote(raft, from, message); break;
+    case SK_RAFT_PREVOTE_ANSWER: sk_raft_on_prevote_answer(raft, from, message); break;
+    case SK_RAFT_VOTE: sk_raft_on_vote(raft, from, message); break;
+    case SK_RAFT_VOTE_ANSWER: sk_raft_on_vote_answer(raft, from, message); break;
+    case SK_RAFT_APPEND: sk_raft_on_append(raft, from, message); break;
+    case SK_RAFT_APPEND_ANSWER: sk_raft_on_append_answer(raft, from, message); break;
+    case SK_RAFT_HEARTBEAT: sk_raft_on_heartbeat(raft, from, message); break;
+    case SK_RAFT_HEARTBEAT_ANSWER: sk_raft_on_heartbeat_answer(raft, from, message); break;
+    case SK_RAFT_READ: sk_raft_on_read(raft, from, message); break;
+    case SK_RAFT_READ_ANSWER: sk_raft_on_read_answer(raft, from, message); break;
+    case SK_RAFT_DOUBT: sk_raft_on_doubt(raft, from, message); break;
     case SK_RAFT_KIND_NONE:
-    case SK_RAFT_KIND_END:
-        SK_UNREACHABLE();
+    case SK_RAFT_KIND_END: SK_UNREACHABLE();
     }
 }
 
@@ -329,8 +299,7 @@ static void on_receive(sk_raft_replica *raft, sk_node_id id, sk_slice bytes, sk_
     from->heard = raft->now;
     if (arrived && arrived <= from->sent) from->busy = raft->now;
     // A pre-vote is of no term yet: asking changes nobody's, and a voter's may be older than the candidate's.
-    if (message.kind == SK_RAFT_PREVOTE ||
-        (message.kind == SK_RAFT_PREVOTE_ANSWER && message.term <= raft->term)) {
+    if (message.kind == SK_RAFT_PREVOTE || (message.kind == SK_RAFT_PREVOTE_ANSWER && message.term <= raft->term)) {
         dispatch(raft, from, &message);
         return;
     }
@@ -358,27 +327,13 @@ static void on_receive(sk_raft_replica *raft, sk_node_id id, sk_slice bytes, sk_
 static void on_event(sk_raft_replica *raft, const sk_event *event)
 {
     switch (event->kind) {
-    case SK_EVENT_TICK:
-        on_tick(raft);
-        break;
-    case SK_EVENT_LINK:
-        on_link(raft, event);
-        break;
-    case SK_EVENT_RECEIVE:
-        on_receive(raft, event->receive.from, event->receive.message, event->receive.arrived);
-        break;
-    case SK_EVENT_SUBMIT:
-        on_submit(raft, event->submit.request, event->submit.command);
-        break;
-    case SK_EVENT_READ:
-        on_read(raft, event->read.request);
-        break;
-    case SK_EVENT_WAITING:
-        sk_raft_asked(raft);
-        break;
-    case SK_EVENT_DURABLE:
-        on_durable(raft, event->durable.number);
-        break;
+    case SK_EVENT_TICK: on_tick(raft); break;
+    case SK_EVENT_LINK: on_link(raft, event); break;
+    case SK_EVENT_RECEIVE: on_receive(raft, event->receive.from, event->receive.message, event->receive.arrived); break;
+    case SK_EVENT_SUBMIT: on_submit(raft, event->submit.request, event->submit.command); break;
+    case SK_EVENT_READ: on_read(raft, event->read.request); break;
+    case SK_EVENT_WAITING: sk_raft_asked(raft); break;
+    case SK_EVENT_DURABLE: on_durable(raft, event->durable.number); break;
     case SK_EVENT_RECORDS:
         sk_raft_peer_records(raft, event);
         sk_raft_apply_records(raft, event);
@@ -388,7 +343,7 @@ static void on_event(sk_raft_replica *raft, const sk_event *event)
         break;
     case SK_EVENT_SNAPSHOT_RECEIVED:
         sk_raft_snapshot_received(raft, (sk_raft_position){event->snapshot.position, event->snapshot.epoch},
-                                   event->snapshot.seats);
+                                  event->snapshot.seats);
         break;
     case SK_EVENT_SNAPSHOT_SENT: {
         sk_raft_peer *peer = sk_raft_peer_find(raft, event->snapshot.peer);
@@ -445,7 +400,8 @@ static void step_end(sk_raft_replica *raft)
     sk_raft_state_write(raft);
     sk_status now = status((const sk_replica *)(const void *)raft);
     if (now.role != raft->shown.role || now.leader != raft->shown.leader || now.epoch != raft->shown.epoch ||
-        now.recovering != raft->shown.recovering || now.seated != raft->shown.seated || now.founding != raft->shown.founding) {
+        now.recovering != raft->shown.recovering || now.seated != raft->shown.seated ||
+        now.founding != raft->shown.founding) {
         sk_effects_add(raft->out, SK_EFFECT_STATUS);
         raft->shown = now;
     }

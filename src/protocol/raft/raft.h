@@ -62,19 +62,19 @@ enum sk_raft_role {
 };
 
 // Why a message (or an event) was ignored; counted each.
-#define SK_RAFT_REASONS(X)                                                                                   \
-    X(malformed)             /* not a message, or a field that cannot be */                                  \
-    X(not_member)            /* from nobody of the configuration, or from ourselves */                       \
-    X(old_term)              /* an answer to an earlier term */                                              \
-    X(wrong_role)            /* an answer to an office we no longer hold */                                  \
-    X(loyal)                 /* a candidate while the leader is well */                                      \
-    X(second_leader)         /* two leaders in one term */                                                   \
-    X(conflict_below_commit) /* an append that would change what is committed */                             \
-    X(impossible_index)      /* an answer about entries that we never sent */                                \
-    X(stale)                 /* repeated or overtaken */                                                     \
-    X(old_life)              /* an answer from before the peer's last start */                               \
-    X(read_full)             /* more read requests than we keep */                                           \
-    X(snapshot_old)          /* a snapshot not newer than what is applied */                                 \
+#define SK_RAFT_REASONS(X)                                                             \
+    X(malformed)             /* not a message, or a field that cannot be */            \
+    X(not_member)            /* from nobody of the configuration, or from ourselves */ \
+    X(old_term)              /* an answer to an earlier term */                        \
+    X(wrong_role)            /* an answer to an office we no longer hold */            \
+    X(loyal)                 /* a candidate while the leader is well */                \
+    X(second_leader)         /* two leaders in one term */                             \
+    X(conflict_below_commit) /* an append that would change what is committed */       \
+    X(impossible_index)      /* an answer about entries that we never sent */          \
+    X(stale)                 /* repeated or overtaken */                               \
+    X(old_life)              /* an answer from before the peer's last start */         \
+    X(read_full)             /* more read requests than we keep */                     \
+    X(snapshot_old)          /* a snapshot not newer than what is applied */           \
     X(halted)
 
 enum sk_raft_reason {
@@ -101,8 +101,8 @@ typedef struct sk_raft_peer {
     sk_node_id id;
     sk_mark mark; // the directory there, as last linked; all below is of that one
     sk_mark heir; // the cluster wants its seat to go there; 0: nothing said
-    bool linked; // as last told
-    bool down;   // told down and not up since: nothing is sent
+    bool linked;  // as last told
+    bool down;    // told down and not up since: nothing is sent
     sk_ns heard;
     sk_ns round_trip; // smoothed
 
@@ -113,25 +113,25 @@ typedef struct sk_raft_peer {
     uint64_t received; // as last told: verified there, in memory
     sk_ring inflight;  // sk_raft_inflight
     size_t inflight_bytes;
-    sk_ns sent;       // last append
-    sk_ns busy;       // when what had been sent to it was last known to be on its way still
-    sk_ns progressed; // when matched or received last rose
-    bool probing;     // PROBE: one is out
-    sk_ns pace; // recent time from an append to its acknowledgement, line and disk together; 0: not known
-    uint32_t retries;    // since progress was last made
-    uint64_t fetching;   // first index of a fetch under way for it; 0: none
-    uint64_t needs;      // behind a snapshot on its way to it, or taken over: the log from there on is kept for it; 0: nothing is
+    sk_ns sent;        // last append
+    sk_ns busy;        // when what had been sent to it was last known to be on its way still
+    sk_ns progressed;  // when matched or received last rose
+    bool probing;      // PROBE: one is out
+    sk_ns pace;        // recent time from an append to its acknowledgement, line and disk together; 0: not known
+    uint32_t retries;  // since progress was last made
+    uint64_t fetching; // first index of a fetch under way for it; 0: none
+    // behind a snapshot on its way to it, or taken over: the log from there on is kept for it; 0: nothing is
+    uint64_t needs;
     sk_ns blocked_until; // after a failed snapshot
     uint32_t snapshot_failures;
-    uint64_t round; // the last one answered
-    sk_ns answered; // when it last answered in this term (election counts)
-    sk_ns pledged;  // when the newest heartbeat of this term that it has answered was sent; 0: none
-    uint64_t boot;  // its life; 0: not known yet
-    uint64_t
-        acknowledged;    // greatest matched of its earlier lives in this term: less on its disk now is a loss
-    bool recovering;     // not counted
-    bool lost;           // has to be told that it lost what it had acknowledged
-    uint64_t heal_index; // an entry appended after it said that it is recovering; 0: none yet
+    uint64_t round;        // the last one answered
+    sk_ns answered;        // when it last answered in this term (election counts)
+    sk_ns pledged;         // when the newest heartbeat of this term that it has answered was sent; 0: none
+    uint64_t boot;         // its life; 0: not known yet
+    uint64_t acknowledged; // greatest matched of its earlier lives in this term: less on its disk now is a loss
+    bool recovering;       // not counted
+    bool lost;             // has to be told that it lost what it had acknowledged
+    uint64_t heal_index;   // an entry appended after it said that it is recovering; 0: none yet
 } sk_raft_peer;
 
 // A read waiting here, or a peer's request for a read index.
@@ -139,10 +139,9 @@ typedef struct sk_raft_read {
     uint64_t request; // ours (node's number), or the peer's
     sk_node_id peer;  // 0: ours
     uint64_t boot;    // the peer's life
-    uint64_t
-        round; // leader: the round that must be answered; follower: the ask that carries it; 0: not begun
-    uint64_t index; // to be applied before it is served
-    bool answered;  // index holds: only apply is waited for
+    uint64_t round;   // leader: the round that must be answered; follower: the ask that carries it; 0: not begun
+    uint64_t index;   // to be applied before it is served
+    bool answered;    // index holds: only apply is waited for
     sk_ns since;
 } sk_raft_read;
 
@@ -160,11 +159,11 @@ typedef struct sk_raft_replica {
     // State, and the numbering of records.
     uint64_t term;
     sk_node_id vote;
-    sk_mark vote_mark; // the directory that got it; 0: voted before there were marks
+    sk_mark vote_mark;  // the directory that got it; 0: voted before there were marks
     bool founded_by_us; // in this life we gave this term's vote to somebody who needs everybody
-    bool by_number;    // it has answered for its number before there were marks
+    bool by_number;     // it has answered for its number before there were marks
     bool recovering;
-    uint64_t pledge_ms; // the longest pledge ever made: a new life keeps it from its start
+    uint64_t pledge_ms;    // the longest pledge ever made: a new life keeps it from its start
     uint64_t state_record; // the record that holds them
     uint64_t record_last;
     uint64_t record_durable;
@@ -178,8 +177,8 @@ typedef struct sk_raft_replica {
     const char *why;
     bool started;
     bool first_choice; // stands early, once
-    bool flush;      // something waits for the tick at the end of the turn
-    sk_status shown; // as of the last status effect
+    bool flush;        // something waits for the tick at the end of the turn
+    sk_status shown;   // as of the last status effect
 
     sk_raft_log log;
     uint64_t commit;
@@ -200,8 +199,8 @@ typedef struct sk_raft_replica {
     uint32_t seated; // a bit a place: who counts, by our log now
 
     // Measured (patience.c): up at once, down slowly.
-    sk_ns lateness;    // of the leader's promised messages
-    sk_ns disk;        // from a record to its being durable
+    sk_ns lateness;       // of the leader's promised messages
+    sk_ns disk;           // from a record to its being durable
     uint64_t disk_record; // the record that is being measured; 0: none
     sk_ns disk_since;
 
@@ -209,13 +208,13 @@ typedef struct sk_raft_replica {
     sk_ns election_at;
     sk_ns loyal_until;
     sk_ns pledge_until;
-    sk_node_id pledged_to; // 0: to whomever an earlier life knew
+    sk_node_id pledged_to;    // 0: to whomever an earlier life knew
     uint64_t pledge_fresh_ms; // made in this turn: counted again from its end
-    sk_ns spoke;    // when the leader was last heard
-    sk_ns word_due; // and its next message is due; 0: it has promised none yet
-    sk_ns asked_at; // the first thing asked of it since; of use while doubt_at is set
-    sk_ns doubt_at; // look then whether it has spoken; SK_NEVER: nothing asked
-    bool doubted;   // and it has not spoken since
+    sk_ns spoke;              // when the leader was last heard
+    sk_ns word_due;           // and its next message is due; 0: it has promised none yet
+    sk_ns asked_at;           // the first thing asked of it since; of use while doubt_at is set
+    sk_ns doubt_at;           // look then whether it has spoken; SK_NEVER: nothing asked
+    bool doubted;             // and it has not spoken since
     uint64_t attempt;
     uint32_t grants; // a bit a slot
     uint32_t whole;  // ... of those who have lost nothing
@@ -313,7 +312,8 @@ void sk_raft_measure_record(sk_raft_replica *raft); // record_last is on its way
 void sk_raft_measure_durable(sk_raft_replica *raft);
 // It has not answered for long: others are told how far we have come without it, so that we stay of use (O15).
 bool sk_raft_disk_hangs(const sk_raft_replica *raft);
-// When a leader steps down because its own disk has not answered, and others' have; SK_NEVER: it does, or theirs have not either.
+// When a leader steps down because its own disk has not answered, and others' have; SK_NEVER: it does, or theirs have
+// not either.
 sk_ns sk_raft_disk_given_up_at(const sk_raft_replica *raft);
 // Something waits for the leader.
 void sk_raft_asked(sk_raft_replica *raft);
@@ -362,7 +362,8 @@ bool sk_raft_founding(const sk_raft_replica *raft);
 void sk_raft_seating_changed(sk_raft_replica *raft); // the seats, or who is there
 // The directory at a peer's end is another one: what was known is not of it.
 void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark mark);
-// Where our log ends for `candidate`: a charter that names it and that it lacks is not everywhere, and counts for nothing.
+// Where our log ends for `candidate`: a charter that names it and that it lacks is not everywhere, and counts for
+// nothing.
 sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer *candidate);
 void sk_raft_term_begin(sk_raft_replica *raft);   // leader: the entry that begins its term, or a charter
 void sk_raft_seating_tick(sk_raft_replica *raft); // leader: whoever waits for a seat
@@ -372,7 +373,7 @@ void sk_raft_seating_tick(sk_raft_replica *raft); // leader: whoever waits for a
 void sk_raft_append(sk_raft_replica *raft, uint64_t request, sk_slice payload); // leader: one more entry
 void sk_raft_append_seats(sk_raft_replica *raft, sk_slice payload);             // ... of raft's own
 void sk_raft_truncate(sk_raft_replica *raft, uint64_t index);                   // entries from `index` on are void
-void sk_raft_replicate(sk_raft_replica *raft); // to all, what each may have now
+void sk_raft_replicate(sk_raft_replica *raft);                                  // to all, what each may have now
 void sk_raft_peer_restart(sk_raft_replica *raft, sk_raft_peer *peer, uint64_t next);
 void sk_raft_peer_records(sk_raft_replica *raft, const sk_event *event);
 void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
@@ -396,13 +397,14 @@ void sk_raft_submits_abandon(sk_raft_replica *raft);
 void sk_raft_read_add(sk_raft_replica *raft, uint64_t request);
 void sk_raft_reads_tick(sk_raft_replica *raft); // follower: ask; retry; give up
 void sk_raft_reads_begin_round(sk_raft_replica *raft);
-void sk_raft_reads_by_lease(sk_raft_replica *raft); // leader: serve all that wait, if the lease holds
+void sk_raft_reads_by_lease(sk_raft_replica *raft);      // leader: serve all that wait, if the lease holds
 bool sk_raft_reads_waiting(const sk_raft_replica *raft); // leader: some need a round answered
 bool sk_raft_reads_new(const sk_raft_replica *raft);     // ... and some need one begun
 void sk_raft_reads_settle(sk_raft_replica *raft);        // serve what can be served
-void sk_raft_reads_abandon(sk_raft_replica *raft); // the office or the leader changed: those not answered
-void sk_raft_reads_refuse(sk_raft_replica *raft);  // all
-void sk_raft_reads_forget(sk_raft_replica *raft, sk_node_id peer); // who asked is gone: nobody takes the answer for its own
+void sk_raft_reads_abandon(sk_raft_replica *raft);       // the office or the leader changed: those not answered
+void sk_raft_reads_refuse(sk_raft_replica *raft);        // all
+// who asked is gone: nobody takes the answer for its own
+void sk_raft_reads_forget(sk_raft_replica *raft, sk_node_id peer);
 sk_ns sk_raft_reads_deadline(const sk_raft_replica *raft);
 void sk_raft_on_read(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 void sk_raft_on_read_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);

@@ -106,14 +106,13 @@ void sk_raft_reads_by_lease(sk_raft_replica *raft)
 
 void sk_raft_on_read(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
-    sk_raft_read read = {
-        .request = message->request, .peer = from->id, .boot = message->boot, .since = raft->now};
+    sk_raft_read read = {.request = message->request, .peer = from->id, .boot = message->boot, .since = raft->now};
     if (raft->role != SK_RAFT_LEADER) {
         answer_read(raft, &read, SK_RAFT_REJECTED);
         return;
     }
-    // Its question says that after the read came it still followed this term: it counts like an answer to a round begun then, if
-    // this life of it has said in an answer that it counts at all.
+    // Its question says that after the read came it still followed this term: it counts like an answer to a round begun
+    // then, if this life of it has said in an answer that it counts at all.
     bool counts = message->boot == from->boot && !from->recovering && !(message->flags & SK_RAFT_UNSAVED);
     uint32_t confirmed = raft->seated & (1u << raft->self_slot | sk_raft_place(raft, from));
     if (counts && raft->commit >= raft->term_start && sk_quorum_granted(confirmed, raft->peer_count)) {
@@ -192,8 +191,7 @@ void sk_raft_reads_tick(sk_raft_replica *raft)
         if (!read->round || retry) read->round = raft->ask;
     }
     raft->ask_retry_at = raft->now + 2 * raft->timing.heartbeat_active;
-    sk_raft_message ask = {
-        .kind = SK_RAFT_READ, .term = raft->term, .boot = raft->boot, .request = raft->ask};
+    sk_raft_message ask = {.kind = SK_RAFT_READ, .term = raft->term, .boot = raft->boot, .request = raft->ask};
     sk_raft_send_unsaved(raft, raft->leader, &ask);
     sk_raft_asked(raft);
 }
@@ -228,7 +226,7 @@ void sk_raft_on_read_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
         read->answered = true;
         raft->reads_answered++;
     }
-    sk_raft_commit_learn(
-        raft, message->read_index); // the leader has committed it: no need to wait for its next message
+    sk_raft_commit_learn(raft,
+                         message->read_index); // the leader has committed it: no need to wait for its next message
     sk_raft_reads_settle(raft);
 }

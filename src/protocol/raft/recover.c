@@ -9,7 +9,8 @@
 
 enum { STATE_RECOVERING = 1, STATE_BY_NUMBER = 2, STATE_SIZE = 12 };
 
-// State record: vote u8, flags u8; once there was one, the longest pledge in ms, u16; if the directory has a mark, that of whom it voted for, u64.
+// State record: vote u8, flags u8; once there was one, the longest pledge in ms, u16; if the directory has a mark, that
+// of whom it voted for, u64.
 void sk_raft_state_write(sk_raft_replica *raft)
 {
     if (!raft->state_dirty) return;
@@ -51,7 +52,7 @@ static void recover_entry(sk_raft_replica *raft, const sk_record *record)
     truncate_above_base(raft, record->position);
     if (record->position == log->base.index) raft->void_tail = record->epoch != log->base.term;
     if (record->position <= log->base.index) return;
-    if (raft->void_tail) return; // N01
+    if (raft->void_tail) return;            // N01
     if (record->position > log->last + 1) { // N05: unless it is replaced by what comes
         raft->hole = true;
         return;
@@ -71,16 +72,15 @@ void sk_raft_recover(sk_raft_replica *raft, const sk_record *record)
     bool again = record->number <= raft->record_last;
     if (!again) raft->record_last = record->number;
     switch (record->kind) {
-    case SK_RECORD_STATE:
-        recover_state(raft, record);
-        break;
+    case SK_RECORD_STATE: recover_state(raft, record); break;
     case SK_RECORD_ENTRY:
     case SK_RECORD_CONFIGURATION:
         if (!again) recover_entry(raft, record);
         break;
     case SK_RECORD_TRUNCATE:
         if (again) break;
-        // Written behind a snapshot that came from a peer. If that is gone, what stands below is no part of the order (C6).
+        // Written behind a snapshot that came from a peer. If that is gone, what stands below is no part of the order
+        // (C6).
         if (record->position > raft->log.base.index + 1) {
             raft->hole = true;
             truncate_above_base(raft, 0);
@@ -158,8 +158,7 @@ void sk_raft_peer_recovering(sk_raft_replica *raft, sk_raft_peer *peer, bool say
         sk_raft_active(raft);
         return;
     }
-    bool healed =
-        peer->recovering && !peer->lost && sk_raft_heal_of(raft, peer) && peer->matched >= peer->heal_index;
+    bool healed = peer->recovering && !peer->lost && sk_raft_heal_of(raft, peer) && peer->matched >= peer->heal_index;
     if (!healed) return;
     peer->recovering = false;
     peer->heal_index = 0;
@@ -172,8 +171,8 @@ uint64_t sk_raft_heal_of(const sk_raft_replica *raft, const sk_raft_peer *peer)
 
 // ---- Follower ----
 
-// Into an empty log came one without seats, where numbers count: this directory may be in the place of another that has answered for
-// its number. (With seats it needs no such care: it has none before the log says so.)
+// Into an empty log came one without seats, where numbers count: this directory may be in the place of another that has
+// answered for its number. (With seats it needs no such care: it has none before the log says so.)
 void sk_raft_recovery_begun(sk_raft_replica *raft, bool was_new)
 {
     if (!was_new || raft->log.last == 0 || sk_raft_seats_now(&raft->seats)->known) return;
@@ -182,7 +181,8 @@ void sk_raft_recovery_begun(sk_raft_replica *raft, bool was_new)
     sk_raft_state_changed(raft);
 }
 
-// Everybody stands behind this term's charter, whole or not: no vote that was lost elects anybody else any more, and no log is better.
+// Everybody stands behind this term's charter, whole or not: no vote that was lost elects anybody else any more, and no
+// log is better.
 void sk_raft_recovery_chartered(sk_raft_replica *raft)
 {
     if (!raft->recovering) return;

@@ -209,8 +209,8 @@ static uint64_t record_of(const sk_raft_replica *raft, uint64_t index)
     return sk_raft_log_entry(&raft->log, index)->record;
 }
 
-// Held until `after` is on disk. While the disk hangs the leader also hears at once how far we have come: else it would send nothing more,
-// and our clients would read nothing (O15).
+// Held until `after` is on disk. While the disk hangs the leader also hears at once how far we have come: else it would
+// send nothing more, and our clients would read nothing (O15).
 static void send_answer(sk_raft_replica *raft, sk_raft_peer *to, sk_raft_message *answer, uint64_t after)
 {
     sk_raft_send(raft, to->id, answer, after, SK_SEND_URGENT);
@@ -219,8 +219,7 @@ static void send_answer(sk_raft_replica *raft, sk_raft_peer *to, sk_raft_message
     sk_raft_send_unsaved(raft, to->id, answer);
 }
 
-static void answer_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message,
-                          uint64_t match)
+static void answer_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message, uint64_t match)
 {
     sk_raft_message answer = {.kind = SK_RAFT_APPEND_ANSWER,
                               .flags = sk_raft_answer_flags(raft),
@@ -251,7 +250,8 @@ static void reject_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
     send_answer(raft, from, &answer, 0);
 }
 
-// Walks entries that we hold equal already. False: one contradicts what is committed, or what this leader itself sent before.
+// Walks entries that we hold equal already. False: one contradicts what is committed, or what this leader itself sent
+// before.
 static bool skip_equal(const sk_raft_replica *raft, uint64_t *index, sk_slice *entries)
 {
     uint64_t settled = sk_raft_later(raft->commit, raft->verified);
@@ -330,9 +330,8 @@ static void measure_pace(const sk_raft_replica *raft, sk_raft_peer *peer, sk_ns 
 
 static void on_rejected(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
-    bool expected = from->progress == SK_RAFT_PROBE
-                        ? from->probing && message->previous_index == from->next - 1
-                        : message->previous_index < from->next;
+    bool expected = from->progress == SK_RAFT_PROBE ? from->probing && message->previous_index == from->next - 1
+                                                    : message->previous_index < from->next;
     if (from->progress == SK_RAFT_SNAPSHOT || message->previous_index <= from->matched || !expected) {
         sk_raft_ignore(raft, SK_RAFT_IGNORE_stale); // R25
         return;

@@ -1,8 +1,9 @@
 // Whose word counts, and who gets a seat (docs/raft.md, Seats).
 //
-// A cluster is founded, and a majority that was moved or restored goes on, when all members stand behind one of them: it writes a *charter* that
-// names their directories, and when that is on all their disks an empty entry behind it. Only then is anything committed. From there on a seat
-// changes hands in two entries: it is emptied, and when that is committed and the newcomer has refilled itself up to it, given.
+// A cluster is founded, and a majority that was moved or restored goes on, when all members stand behind one of them:
+// it writes a *charter* that names their directories, and when that is on all their disks an empty entry behind it.
+// Only then is anything committed. From there on a seat changes hands in two entries: it is emptied, and when that is
+// committed and the newcomer has refilled itself up to it, given.
 #include "base/assert.h"
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
@@ -114,7 +115,8 @@ static bool all_are_there(const sk_raft_replica *raft)
 static bool answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
     if (sk_raft_is_self(raft, peer)) return true;
-    return peer->answered && !peer->recovering && raft->now - peer->answered < raft->timing.heartbeat_idle + raft->timing.election_max;
+    return peer->answered && !peer->recovering &&
+           raft->now - peer->answered < raft->timing.heartbeat_idle + raft->timing.election_max;
 }
 
 // Is there a majority without it?

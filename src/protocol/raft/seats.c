@@ -61,7 +61,8 @@ static void read_word(const sk_raft_seats *seats, sk_slice payload, sk_raft_word
 
 static bool read_all(const sk_raft_seats *seats, sk_slice payload, sk_raft_word *word)
 {
-    if (payload.size < HEAD_SIZE || payload.data[8] != ENTRY_SAYS_ALL || (payload.size - HEAD_SIZE) % SEAT_SIZE_ALL) return false;
+    if (payload.size < HEAD_SIZE || payload.data[8] != ENTRY_SAYS_ALL || (payload.size - HEAD_SIZE) % SEAT_SIZE_ALL)
+        return false;
     sk_reader reader = sk_reader_make(payload);
     word->founding = sk_read_u64(&reader);
     (void)sk_read_u8(&reader);
@@ -107,11 +108,13 @@ void sk_raft_seats_reset(sk_raft_seats *seats, uint64_t index, sk_slice payload)
 {
     sk_ring_deinit(&seats->later);
     seats->applied = (sk_raft_word){.index = index};
-    if (!read_all(seats, payload, &seats->applied) && sk_raft_seats_valid(payload)) read_word(seats, payload, &seats->applied);
+    if (!read_all(seats, payload, &seats->applied) && sk_raft_seats_valid(payload))
+        read_word(seats, payload, &seats->applied);
     seats->applied.charter = false; // it would not be in a snapshot, had nothing followed it
 }
 
-sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_word *word, uint32_t places, uint8_t bytes[SK_RAFT_WORD_SIZE_MAX])
+sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_word *word, uint32_t places,
+                              uint8_t bytes[SK_RAFT_WORD_SIZE_MAX])
 {
     uint8_t *at = sk_put_u64(bytes, word->founding);
     *at++ = word->charter;
@@ -123,7 +126,8 @@ sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_word *wo
     return sk_slice_make(bytes, (size_t)(at - bytes));
 }
 
-sk_slice sk_raft_seats_encode_all(const sk_raft_seats *seats, const sk_raft_word *word, uint8_t bytes[SK_RAFT_WORD_SIZE_MAX])
+sk_slice sk_raft_seats_encode_all(const sk_raft_seats *seats, const sk_raft_word *word,
+                                  uint8_t bytes[SK_RAFT_WORD_SIZE_MAX])
 {
     uint8_t *at = sk_put_u64(bytes, word->founding);
     *at++ = ENTRY_SAYS_ALL;

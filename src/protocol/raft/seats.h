@@ -1,12 +1,14 @@
-// Whose the seats are. A number ("node 2") is a seat; what votes is a directory, known by its mark. The log says which directory has which seat:
-// an entry of the protocol's own, a *configuration entry*, gives some seats anew, from when it is appended until it is truncated.
+// Whose the seats are. A number ("node 2") is a seat; what votes is a directory, known by its mark. The log says which
+// directory has which seat: an entry of the protocol's own, a *configuration entry*, gives some seats anew, from when
+// it is appended until it is truncated.
 //
 //   configuration entry   founding u64, charter u8, then for each seat that it gives: number u8, mark u64 (0: nobody's)
 //
 // A log without any (written before there were marks) has no seats: there, numbers count.
 //
-// Each seat's directories are counted along the log: whoever had it before counts as one less, so that nothing they left passes for the present
-// one's. One that gets its seat back is no other. A snapshot says how far the count is, too:
+// Each seat's directories are counted along the log: whoever had it before counts as one less, so that nothing they
+// left passes for the present one's. One that gets its seat back is no other. A snapshot says how far the count is,
+// too:
 //
 //   seats of a snapshot   founding u64, 2 u8, then for each seat: number u8, mark u64, the last mark that it had u64, times u8
 //
@@ -21,14 +23,16 @@
 typedef struct sk_raft_word {
     uint64_t index; // of the entry; 0: said before the log began
     bool known;     // false: there are no seats
-    bool charter;   // it names those who founded the cluster: for good only when something follows it (docs/raft.md, Seats)
-    uint64_t founding; // drawn by the first charter, kept by all that follow
+    // it names those who founded the cluster: for good only when something follows it (docs/raft.md, Seats)
+    bool charter;
+    uint64_t founding;            // drawn by the first charter, kept by all that follow
     sk_mark marks[SK_VOTERS_MAX]; // by place among the members
     sk_mark last[SK_VOTERS_MAX];  // the same, but that who left an empty seat still stands here
     uint8_t times[SK_VOTERS_MAX]; // other directories that had it before `last`; it ends at 255
 } sk_raft_word;
 
-enum { SK_RAFT_WORD_SIZE_MAX = 9 + 18 * SK_VOTERS_MAX }; // bytes of a configuration entry that we write, or of a snapshot's seats
+// bytes of a configuration entry that we write, or of a snapshot's seats
+enum { SK_RAFT_WORD_SIZE_MAX = 9 + 18 * SK_VOTERS_MAX };
 
 typedef struct sk_raft_seats {
     sk_node_id numbers[SK_VOTERS_MAX];
@@ -56,8 +60,10 @@ void sk_raft_seats_settle(sk_raft_seats *seats, uint64_t applied); // those up t
 void sk_raft_seats_reset(sk_raft_seats *seats, uint64_t index, sk_slice payload);
 
 // The entry that gives the seats of `places` (a bit each) as `word` has them, in `bytes`.
-sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_word *word, uint32_t places, uint8_t bytes[SK_RAFT_WORD_SIZE_MAX]);
+sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_word *word, uint32_t places,
+                              uint8_t bytes[SK_RAFT_WORD_SIZE_MAX]);
 // All that is known, for a snapshot.
-sk_slice sk_raft_seats_encode_all(const sk_raft_seats *seats, const sk_raft_word *word, uint8_t bytes[SK_RAFT_WORD_SIZE_MAX]);
+sk_slice sk_raft_seats_encode_all(const sk_raft_seats *seats, const sk_raft_word *word,
+                                  uint8_t bytes[SK_RAFT_WORD_SIZE_MAX]);
 
 #endif

@@ -11,8 +11,7 @@ void sk_raft_base_show(sk_raft_replica *raft)
 void sk_raft_snapshot_want(sk_raft_replica *raft)
 {
     uint64_t entries = raft->applied - raft->log.base.index;
-    bool is_long =
-        entries > raft->limits.log_entries_max || raft->log.bytes_since_base > raft->limits.log_bytes_max;
+    bool is_long = entries > raft->limits.log_entries_max || raft->log.bytes_since_base > raft->limits.log_bytes_max;
     if (!is_long || !entries) return;
     // Asked once, and again if long after none has come.
     if (raft->wanted_at && raft->applied - raft->wanted_at <= raft->limits.log_entries_max / 4) return;
@@ -34,8 +33,8 @@ void sk_raft_snapshot_taken(sk_raft_replica *raft, sk_raft_position position)
 
 // ---- Leader ----
 
-// By the time that a slow line has brought a snapshot there are newer ones. If the log behind it were gone, another would have to be sent,
-// and so for ever (O17). The node says how much is kept so.
+// By the time that a slow line has brought a snapshot there are newer ones. If the log behind it were gone, another
+// would have to be sent, and so for ever (O17). The node says how much is kept so.
 void sk_raft_keep_for_peers(sk_raft_replica *raft)
 {
     uint64_t kept = UINT64_MAX;

@@ -1,0 +1,2 @@
+// rule: format
+int   sk_crooked( void ) ;
