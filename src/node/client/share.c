@@ -64,6 +64,7 @@ bool sk_share_may_run(const sk_client *client)
 
 void sk_share_queue(sk_client *client, const sk_share_read *read, sk_slice command)
 {
+    SK_ASSERT(client->handle);
     sk_share_read *kept = sk_ring_push(&client->share.queue);
     *kept = *read;
     kept->command = sk_alloc(command.size);

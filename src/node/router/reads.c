@@ -146,6 +146,10 @@ void sk_reads_run(sk_space *space, sk_client *client, uint64_t slot, uint8_t res
         sk_reads_run_now(space, client, slot, resp, routing, command, deadline);
         return;
     }
+    if (!client->handle) { // nobody would hear it, and its last answer frees the client
+        sk_client_complete(client, slot);
+        return;
+    }
     sk_share_queue(client, &(sk_share_read){.slot = slot, .resp = resp, .routing = routing, .deadline = deadline},
                    command);
 }
