@@ -9,7 +9,7 @@
 #include "node/members/seats.h"
 #include "node/router/route.h"
 #include "node/state.h"
-#include "redis/keyspace.h"
+#include "redis/keyspace/keyspace.h"
 
 void sk_node_config_default(sk_node_config *config)
 {

@@ -2,7 +2,7 @@
 #ifndef SK_REDIS_ARGUMENTS_H
 #define SK_REDIS_ARGUMENTS_H
 
-#include "redis/collection.h"
+#include "redis/keyspace/collection.h"
 
 // Each: false if the error has been replied.
 

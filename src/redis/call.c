@@ -1,6 +1,6 @@
 // What all families need of a call.
 #include "base/assert.h"
-#include "redis/keyspace_data.h"
+#include "redis/keyspace/data.h"
 #include "redis/number.h"
 #include "redis/table.h"
 

@@ -2,7 +2,7 @@
 // function behind it is in the file of its family.
 //
 // Two kinds of function, two tables of the same row:
-//   data families   (src/redis/family_*.c)      run on a key space alone, inside apply or query
+//   data families   (src/redis/family/*.c)      run on a key space alone, inside apply or query
 //   node families   (src/node/command/*.c)      need the node: run at once where the client is
 #ifndef SK_REDIS_COMMAND_H
 #define SK_REDIS_COMMAND_H

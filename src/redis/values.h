@@ -1,4 +1,4 @@
-// Sets and maps as the families need them (family_set.c, family_hash.c), whatever key space keeps them: each family is
+// Sets and maps as the families need them (family/set.c, family/hash.c), whatever key space keeps them: each family is
 // written once.
 #ifndef SK_REDIS_VALUES_H
 #define SK_REDIS_VALUES_H

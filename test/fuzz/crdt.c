@@ -1,7 +1,7 @@
 // What a peer may bring to a mergeable key space: operations and chunks of a real peer with bytes changed, as the input
 // says. They must neither crash it nor break its invariants, whatever is done with it afterwards.
 #include "base/assert.h"
-#include "redis/mergespace_data.h"
+#include "redis/mergespace/data.h"
 #include "test/support/fuzz.h"
 #include "test/support/mergespaces.h"
 

@@ -4,7 +4,7 @@
 // Beyond not crashing: the invariants hold afterwards, and an image of the result restores to the same digest.
 #include "base/assert.h"
 #include "base/list.h"
-#include "redis/keyspace_data.h"
+#include "redis/keyspace/data.h"
 #include "test/support/driver.h"
 #include "test/support/fuzz.h"
 

@@ -13,7 +13,7 @@
 #include "protocol/causal/causal.h"
 #include "protocol/crdt/crdt.h"
 #include "redis/command.h"
-#include "redis/mergespace_data.h"
+#include "redis/mergespace/data.h"
 
 enum { CRDT_NODES_MAX = 5, CRDT_REQUESTS_MAX = 4096 };
 

@@ -3,7 +3,7 @@
 #define SK_TEST_SUPPORT_DRIVER_H
 
 #include "redis/command.h"
-#include "redis/keyspace.h"
+#include "redis/keyspace/keyspace.h"
 #include "redis/resp.h"
 
 typedef struct driver {

@@ -4,7 +4,7 @@
 #define SK_TEST_SUPPORT_MERGESPACES_H
 
 #include "redis/command.h"
-#include "redis/mergespace.h"
+#include "redis/mergespace/mergespace.h"
 #include "redis/resp.h"
 
 typedef struct merge_node {

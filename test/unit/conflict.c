@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
-#include "redis/mergespace_data.h"
-#include "redis/rule.h"
+#include "redis/mergespace/data.h"
+#include "redis/rule/rule.h"
 #include "test/support/mergespaces.h"
 
 static const char failure[] = "-ERR the values that were written apart here could not be made one: ";

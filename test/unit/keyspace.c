@@ -11,7 +11,7 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "base/prng.h"
-#include "redis/keyspace_data.h"
+#include "redis/keyspace/data.h"
 #include "redis/transaction.h"
 #include "test/support/driver.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "redis/mergespace_data.h"
+#include "redis/mergespace/data.h"
 #include "redis/number.h"
 #include "test/support/mergespaces.h"
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/alloc.h"
-#include "redis/rule.h"
+#include "redis/rule/rule.h"
 
 enum { VALUES_MAX = 64 };
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "redis/rule.h"
+#include "redis/rule/rule.h"
 #include "test/support/script_world.h"
 
 static const sk_script_limits limits = {

@@ -5,8 +5,8 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "redis/command.h"
-#include "redis/keyspace_data.h"
-#include "redis/keyspace_image.h"
+#include "redis/keyspace/data.h"
+#include "redis/keyspace/image.h"
 
 static const char catalogue_key[] = "catalogue";
 

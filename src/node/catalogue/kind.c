@@ -4,8 +4,8 @@
 
 #include "node/catalogue/catalogue_machine.h"
 #include "redis/command.h"
-#include "redis/mergespace.h"
-#include "redis/rule.h"
+#include "redis/mergespace/mergespace.h"
+#include "redis/rule/rule.h"
 
 static sk_machine *open_keyspace(sk_node_id node, sk_slice options)
 {

@@ -5,7 +5,7 @@
 
 #include "protocol/machine.h"
 #include "protocol/protocol.h"
-#include "redis/keyspace.h"
+#include "redis/keyspace/keyspace.h"
 
 enum sk_durability { SK_DURABILITY_ALWAYS, SK_DURABILITY_GROUP, SK_DURABILITY_VOLATILE };
 enum { SK_VOLATILE_WRITTEN_MS = 1000 };

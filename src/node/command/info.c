@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "base/version.h"
 #include "node/state.h"
-#include "redis/keyspace.h"
+#include "redis/keyspace/keyspace.h"
 #include "redis/number.h"
 #include "redis/table.h"
 

@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "node/catalogue/catalogue.h"
 #include "node/space/space.h"
-#include "redis/keyspace.h"
+#include "redis/keyspace/keyspace.h"
 #include "redis/request.h"
 #include "redis/transaction.h"
 

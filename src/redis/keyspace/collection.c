@@ -1,0 +1,142 @@
+#include "redis/keyspace/collection.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "base/list.h"
+#include "redis/listing.h"
+#include "redis/scan.h"
+#include "redis/values.h"
+
+// ---- At a key ----
+
+enum sk_found sk_call_collection(sk_command_call *call, sk_slice key, enum sk_key_type type, sk_branch **out)
+{
+    sk_value value;
+    *out = NULL;
+    if (!sk_keyspace_find(call->keyspace, key, &value)) return SK_ABSENT;
+    if ((value.tag & SK_TYPE_MASK) == type) {
+        *out = sk_value_branch(&value);
+        return SK_FOUND;
+    }
+    sk_reply_error(&call->reply, SK_ERR_WRONGTYPE);
+    return SK_WRONG;
+}
+
+sk_branch *sk_collection_open(sk_keyspace *keyspace, enum sk_key_type type)
+{
+    return sk_branch_open(sk_collection_types[type].trees, &keyspace->garbage);
+}
+
+void sk_collection_replace(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch)
+{
+    sk_value value = sk_branch_value(branch);
+    value.tag = (uint8_t)type;
+    if (sk_collection_count(branch) || sk_collection_types[type].stays) sk_keyspace_put(keyspace, key, value);
+    else sk_keyspace_remove(keyspace, key);
+    sk_branch_release(branch);
+}
+
+sk_branch *sk_collection_begin(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type)
+{
+    sk_value value;
+    SK_ASSERT(!keyspace->changing);
+    if (!sk_keyspace_look(keyspace, key, &value)) {
+        sk_branch *branch = sk_collection_open(keyspace, type);
+        value = sk_branch_value(branch);
+        value.tag = (uint8_t)type;
+        sk_keyspace_put(keyspace, key, value);
+        sk_branch_release(branch);
+    }
+    SK_ASSERT((value.tag & SK_TYPE_MASK) == type);
+    keyspace->changing = sk_keyspace_take_branch(keyspace, key);
+    keyspace->changing_key = key;
+    keyspace->changing_type = type;
+    return keyspace->changing;
+}
+
+void sk_collection_end(sk_keyspace *keyspace)
+{
+    SK_ASSERT(keyspace->changing);
+    bool empty = !sk_collection_count(keyspace->changing) && !sk_collection_types[keyspace->changing_type].stays;
+    sk_keyspace_give_branch(keyspace, keyspace->changing_key, keyspace->changing_type, keyspace->changing);
+    keyspace->changing = NULL;
+    if (empty) sk_keyspace_remove(keyspace, keyspace->changing_key);
+}
+
+bool sk_collection_allows(sk_command_call *call, uint64_t elements)
+{
+    if (elements <= SK_COLLECTION_STEPS_MAX) {
+        call->steps += (size_t)elements * (SK_WORK_STEPS / SK_SCAN_UNIT);
+        return true;
+    }
+    sk_reply_errorf(
+        &call->reply,
+        "ERR '%s' would look at %llu elements, and every node would wait for it: at most %d, do it in parts",
+        call->command->name, (unsigned long long)elements, SK_COLLECTION_STEPS_MAX);
+    return false;
+}
+
+// ---- Replies ----
+
+typedef struct range_job {
+    sk_listing listing; // first
+    sk_range range;
+    sk_tree tree; // a snapshot
+    sk_tree_cursor cursor;
+} range_job;
+
+static bool range_step(const sk_range *range, sk_tree_cursor *cursor, sk_reply *reply)
+{
+    sk_slice key;
+    sk_value value;
+    if (!(range->back ? sk_tree_previous : sk_tree_next)(cursor, &key, &value)) return false;
+    range->entry(reply, key, &value);
+    return true;
+}
+
+static void range_seek(sk_tree_cursor *cursor, const sk_tree *tree, const sk_range *range)
+{
+    sk_tree_seek_at(cursor, tree, range->index + range->back);
+}
+
+static size_t range_find(sk_listing *listing, sk_reply *body, size_t budget)
+{
+    range_job *job = SK_CONTAINER(listing, range_job, listing);
+    size_t looked = 0;
+    for (; looked < budget && !body->over && listing->given < job->range.count; looked++, listing->given++) {
+        bool there = range_step(&job->range, &job->cursor, body);
+        SK_ASSERT(there);
+    }
+    listing->found_all = listing->given == job->range.count;
+    return looked;
+}
+
+static void range_head(const sk_listing *listing, sk_reply *reply)
+{
+    const range_job *job = SK_CONTAINER(listing, range_job, listing);
+    job->range.head(reply, (size_t)job->range.count);
+}
+
+static void range_close(sk_listing *listing)
+{
+    sk_tree_drop(&SK_CONTAINER(listing, range_job, listing)->tree);
+}
+
+static const sk_listing_ops range_ops = {.find = range_find, .head = range_head, .close = range_close};
+
+void sk_call_reply_range(sk_command_call *call, const sk_range *range)
+{
+    if (range->count > SK_VALUES_AT_ONCE && (call->command->flags & SK_COMMAND_READ)) {
+        range_job *job = sk_alloc_zeroed(sizeof *job);
+        job->range = *range;
+        job->tree = sk_tree_snapshot(range->tree);
+        range_seek(&job->cursor, &job->tree, range);
+        call->job = sk_listing_begin(&job->listing, &range_ops, call, &call->keyspace->machine);
+        return;
+    }
+    sk_tree_cursor cursor;
+    range->head(&call->reply, (size_t)range->count);
+    range_seek(&cursor, range->tree, range);
+    for (uint64_t i = 0; i < range->count && !call->reply.over; i++) range_step(range, &cursor, &call->reply);
+    call->steps += (size_t)range->count * (SK_WORK_STEPS / SK_SCAN_UNIT);
+}

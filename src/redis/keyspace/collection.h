@@ -1,0 +1,47 @@
+// Collections at the keys of an ordered space: what families read and change them with. What they are made of is in
+// elements.h.
+//
+// To add a type: a number in enum sk_key_type, a row in sk_collection_types (elements.c), and functions that read what
+// sk_call_collection gives and change what sk_collection_begin gives. Of trees that are kept (in images), entries are
+// changed through sk_collection_put and _remove alone, which keep `content`; the other trees are made from these by the
+// row's `add`.
+//
+// Bounds. A command that is ordered runs on every node, so it looks at SK_COLLECTION_STEPS_MAX elements at most beyond
+// its arguments, and is refused else (sk_collection_allows). A read of many replies in slices (sk_call_reply_range).
+#ifndef SK_REDIS_COLLECTION_H
+#define SK_REDIS_COLLECTION_H
+
+#include "redis/keyspace/data.h"
+
+// The collection at a key, to be read, until the next write. ABSENT: *out is NULL. WRONG: WRONGTYPE has been replied.
+enum sk_found sk_call_collection(sk_command_call *call, sk_slice key, enum sk_key_type type, sk_branch **out);
+// To be changed; made if there is none. The key is of that type or absent. Until sk_collection_end nothing else of the
+// key space is written. What has become empty is gone then, with its key.
+sk_branch *sk_collection_begin(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type);
+void sk_collection_end(sk_keyspace *keyspace);
+// One that hangs from no key yet: fill it, then replace what is at a key by it (an empty one: by nothing). Takes the
+// reference over.
+sk_branch *sk_collection_open(sk_keyspace *keyspace, enum sk_key_type type);
+void sk_collection_replace(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
+
+enum { SK_COLLECTION_STEPS_MAX = 16384 };
+// False: the command would look at too many; the error has been replied.
+bool sk_collection_allows(sk_command_call *call, uint64_t elements);
+
+// ---- Replies ----
+
+// Entries of a tree from an index on, in order or backwards: at once if they are few, else as a job in slices, on the
+// state as it is now.
+typedef struct sk_range {
+    sk_tree *tree;
+    uint64_t index; // of the first that is given
+    uint64_t count; // there are so many
+    bool back;
+    void (*head)(sk_reply *reply, size_t count); // sk_reply_array, ...
+    void (*entry)(sk_reply *reply, sk_slice key, const sk_value *value);
+} sk_range;
+void sk_call_reply_range(sk_command_call *call, const sk_range *range);
+
+extern const sk_values_ops sk_ordered_values; // sets and maps, as family/set.c and family/hash.c need them
+
+#endif

@@ -1,0 +1,151 @@
+#include "redis/keyspace/elements.h"
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "data/mergeable.h"
+#include "redis/keyspace/list.h"
+#include "redis/number.h"
+#include "redis/keyspace/zset.h"
+
+// In the logical size, beyond an element's own bytes: about what the tree really needs.
+enum { BRANCH_OVERHEAD = 96, ELEMENT_OVERHEAD = 12 };
+
+bool sk_name_valid(sk_slice key)
+{
+    if (key.size < SK_NAME_PLACE_SIZE) return false;
+    sk_slice name = sk_name_of(key);
+    return sk_name_place(key) == sk_place(name) >> (SK_PLACE_BITS - 32);
+}
+
+static bool valid_member(uint32_t tree, sk_slice key, const sk_value *value)
+{
+    return sk_name_valid(key) && !value->bytes.size && !value->meta && !value->tag;
+}
+
+static bool valid_field(uint32_t tree, sk_slice key, const sk_value *value)
+{
+    return sk_name_valid(key) && !value->meta && !value->tag;
+}
+
+const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
+    [SK_TYPE_STRING] = {.name = "string"},
+    [SK_TYPE_SET] = {.name = "set",
+                     .encoding = {"intset", "hashtable"},
+                     .small_max = 512,
+                     .trees = 1,
+                     .kept = 1,
+                     .valid = valid_member},
+    [SK_TYPE_HASH] = {.name = "hash",
+                      .encoding = {"listpack", "hashtable"},
+                      .small_max = 512,
+                      .trees = 1,
+                      .kept = 1,
+                      .valid = valid_field},
+    [SK_TYPE_ZSET] = {.name = "zset",
+                      .encoding = {"listpack", "skiplist"},
+                      .small_max = 128,
+                      .trees = 2,
+                      .kept = 1,
+                      .valid = sk_zset_valid,
+                      .add = sk_zset_add},
+    [SK_TYPE_LIST] = {.name = "list",
+                      .encoding = {"quicklist", "quicklist"},
+                      .list = true,
+                      .trees = 1,
+                      .kept = 1,
+                      .valid = sk_list_valid,
+                      .hash = sk_list_hash},
+};
+
+// ---- Elements ----
+
+uint64_t sk_element_hash(sk_slice key, const sk_value *value)
+{
+    uint64_t hash = sk_hash64(value->tag, key.data, key.size);
+    if (value->meta) hash = sk_hash_mix(hash, value->meta);
+    return sk_hash64(hash, value->bytes.data, value->bytes.size);
+}
+
+bool sk_collection_put(sk_branch *branch, uint32_t tree, sk_slice key, sk_value value)
+{
+    sk_tree_place place;
+    sk_value old;
+    bool had = sk_tree_look(&branch->tree[tree], key, &place, &old);
+    branch->content += sk_element_hash(key, &value) - (had ? sk_element_hash(key, &old) : 0);
+    return sk_tree_put_at(&branch->tree[tree], &place, key, value);
+}
+
+void sk_collection_note(sk_branch *branch, enum sk_key_type type, sk_slice name, size_t size_max)
+{
+    enum { SMALL_SIZE_MAX = 64 };
+    int64_t number;
+    bool small = branch->tree[0].count <= sk_collection_types[type].small_max && size_max <= SMALL_SIZE_MAX;
+    if (type == SK_TYPE_SET) small = small && sk_number_parse(name, &number);
+    if (!small) branch->form |= SK_FORM_LARGE;
+}
+
+bool sk_collection_remove(sk_branch *branch, uint32_t tree, sk_slice key)
+{
+    sk_tree_place place;
+    sk_value old;
+    if (!sk_tree_look(&branch->tree[tree], key, &place, &old)) return false;
+    branch->content -= sk_element_hash(key, &old);
+    sk_tree_remove_at(&branch->tree[tree], &place);
+    return true;
+}
+
+uint64_t sk_collection_count(const sk_branch *branch)
+{
+    return branch->tree[0].count;
+}
+
+uint64_t sk_collection_bytes(const sk_branch *branch)
+{
+    uint64_t bytes = BRANCH_OVERHEAD;
+    for (uint32_t i = 0; i < branch->count; i++)
+        bytes += branch->tree[i].bytes + branch->tree[i].count * ELEMENT_OVERHEAD;
+    return bytes;
+}
+
+uint64_t sk_collection_hash(const sk_branch *branch)
+{
+    uint64_t hash = sk_hash_mix(branch->form, branch->content);
+    for (uint32_t i = 0; i < branch->count; i++) hash = sk_hash_mix(hash, branch->tree[i].count);
+    return hash;
+}
+
+void sk_collection_check(const sk_branch *branch, const sk_collection_type *type)
+{
+    uint64_t content = 0;
+    SK_ASSERT(branch->tree[0].count > 0 || type->stays);
+    for (uint32_t i = 0; i < type->kept; i++) {
+        sk_tree_cursor cursor;
+        sk_slice key;
+        sk_value value;
+        uint64_t last = 0;
+        sk_tree_seek(&cursor, &branch->tree[i], (sk_slice){0});
+        while (sk_tree_next(&cursor, &key, &value)) {
+            SK_ASSERT(!type->valid || type->valid(i, key, &value));
+            content += type->hash ? type->hash(key, &value, &last) : sk_element_hash(key, &value);
+        }
+    }
+    SK_ASSERT(content == branch->content);
+}
+
+// ---- Names ----
+
+sk_slice sk_name_key(sk_buffer *buffer, sk_slice name)
+{
+    uint32_t place = (uint32_t)(sk_place(name) >> (SK_PLACE_BITS - 32));
+    sk_buffer_clear(buffer);
+    uint8_t *at = sk_buffer_reserve(buffer, SK_NAME_PLACE_SIZE + name.size);
+    for (int i = 0; i < SK_NAME_PLACE_SIZE; i++) at[i] = (uint8_t)(place >> (24 - 8 * i));
+    if (name.size) memcpy(at + SK_NAME_PLACE_SIZE, name.data, name.size);
+    return sk_slice_make(at, SK_NAME_PLACE_SIZE + name.size);
+}
+
+uint32_t sk_name_place(sk_slice key)
+{
+    SK_ASSERT(key.size >= SK_NAME_PLACE_SIZE);
+    return (uint32_t)key.data[0] << 24 | (uint32_t)key.data[1] << 16 | (uint32_t)key.data[2] << 8 | key.data[3];
+}

@@ -1,0 +1,283 @@
+#include "redis/keyspace/keyspace.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "base/error.h"
+#include "base/hash.h"
+#include "base/list.h"
+#include "redis/keyspace/collection.h"
+#include "redis/keyspace/data.h"
+#include "redis/keyspace/image.h"
+#include "redis/number.h"
+#include "redis/table.h"
+#include "redis/transaction.h"
+
+// Expired entries removed by one ordered command, and by one advance, which has nothing else to do.
+enum { EXPIRED_PER_APPLY = 32, EXPIRED_PER_ADVANCE = 1024 };
+enum { ARGUMENTS_MIN = 64, ARGUMENTS_KEPT_MAX = 4096, SCRATCH_KEPT_MAX = 64 * 1024 };
+enum { SLICE_BUDGET = 4096 };
+
+static sk_keyspace *keyspace_of(sk_machine *machine)
+{
+    return SK_CONTAINER(machine, sk_keyspace, machine);
+}
+
+static const sk_keyspace *keyspace_of_const(const sk_machine *machine)
+{
+    return SK_CONTAINER(machine, sk_keyspace, machine);
+}
+
+static void tell_clock(sk_keyspace *keyspace, uint64_t clock_ms)
+{
+    if (clock_ms > keyspace->clock_ms) keyspace->clock_ms = clock_ms;
+}
+
+// Into keyspace->argv. Grows only as far as the bytes can hold arguments. Negative: malformed.
+static int decode(sk_keyspace *keyspace, sk_slice bytes)
+{
+    int argc;
+    while ((argc = sk_command_decode(bytes, keyspace->argv, keyspace->argv_capacity)) == SK_ETOOBIG) {
+        size_t capacity = keyspace->argv_capacity ? keyspace->argv_capacity * 4 : ARGUMENTS_MIN;
+        keyspace->argv = sk_realloc(keyspace->argv, capacity * sizeof *keyspace->argv);
+        keyspace->argv_capacity = capacity;
+    }
+    return argc;
+}
+
+static void give_back_scratch(sk_keyspace *keyspace)
+{
+    if (keyspace->argv_capacity > ARGUMENTS_KEPT_MAX) {
+        sk_free(keyspace->argv);
+        keyspace->argv = NULL;
+        keyspace->argv_capacity = 0;
+    }
+    sk_buffer_reset(&keyspace->scratch, SCRATCH_KEPT_MAX);
+    sk_buffer_reset(&keyspace->name_key, SCRATCH_KEPT_MAX);
+    sk_buffer_reset(&keyspace->expiry_key, SCRATCH_KEPT_MAX);
+    sk_buffer_reset(&keyspace->expired_key, SCRATCH_KEPT_MAX);
+}
+
+static sk_machine_job *run(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, uint32_t forbidden,
+                           sk_buffer *out)
+{
+    sk_command_call call = {.keyspace = keyspace,
+                            .values = &sk_ordered_values,
+                            .context = context,
+                            .reply = {.out = out, .resp = context->resp}};
+    int argc = decode(keyspace, bytes);
+    if (argc <= 0) {
+        sk_reply_error(&call.reply, "ERR malformed command");
+        return NULL;
+    }
+    call.argc = (size_t)argc;
+    call.argv = keyspace->argv;
+    call.command = sk_command_select(call.argc, call.argv, &call.reply);
+    if (!call.command) return NULL;
+    if (call.command->flags & forbidden) {
+        sk_reply_errorf(&call.reply, "ERR command '%s' cannot run here", call.command->name);
+        return NULL;
+    }
+    if ((call.command->flags & SK_COMMAND_DENY_OOM) && sk_keyspace_is_full(keyspace, 0)) {
+        sk_reply_error(&call.reply, SK_ERR_OOM);
+        return NULL;
+    }
+    size_t before = out->size;
+    sk_call_run(&call, &keyspace->machine, call.command->run);
+    SK_ASSERT(call.job || out->size > before || call.reply.over);
+    return call.job;
+}
+
+static void apply_one(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command, sk_buffer *reply)
+{
+    sk_machine_job *job = run(keyspace, context, command, 0, reply);
+    if (!job) return;
+    while (job->ops->run(job, reply, SLICE_BUDGET)) { // a protocol that orders its reads: no slices
+    }
+    job->ops->close(job);
+}
+
+static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, sk_buffer *out)
+{
+    sk_transaction transaction;
+    sk_reply reply = {.out = out, .resp = context->resp};
+    if (sk_transaction_read(bytes, &transaction) < 0) {
+        sk_reply_error(&reply, "ERR malformed command");
+        return;
+    }
+    bool each = transaction.answer == SK_ANSWER_EACH;
+    uint64_t seed = each ? context->seed : transaction.seed;
+    size_t begin = out->size;
+    if (each) sk_reply_array(&reply, transaction.count);
+    sk_slice command;
+    for (size_t i = 0; sk_transaction_next(&transaction, &command); i++) {
+        size_t before = out->size, used = before - begin;
+        sk_command_context own = sk_transaction_context(context, seed, i);
+        own.reply_max = used < SK_TRANSACTION_REPLY_MAX ? SK_TRANSACTION_REPLY_MAX - used : 1;
+        apply_one(keyspace, &own, command, out);
+        if (!each) out->size = before;
+        else if (out->size == before)
+            sk_reply_error(&reply, "ERR its reply is too large for a transaction: ask for it outside of one");
+    }
+    if (!each) sk_buffer_append_slice(out, transaction.reply);
+}
+
+static void apply(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
+{
+    sk_keyspace *keyspace = keyspace_of(machine);
+    tell_clock(keyspace, context->clock_ms);
+    sk_keyspace_remove_expired(keyspace, EXPIRED_PER_APPLY);
+    if (sk_is_transaction(command)) apply_all(keyspace, context, command, reply);
+    else apply_one(keyspace, context, command, reply);
+    give_back_scratch(keyspace);
+}
+
+static void prefetch(sk_machine *machine, const sk_slice *commands, size_t count)
+{
+    sk_slice keys[SK_MACHINE_TOGETHER];
+    size_t keys_count = sk_command_peek_keys(commands, count, keys);
+    sk_tree_prefetch(&keyspace_of(machine)->keys, keys, keys_count);
+}
+
+static void advance(sk_machine *machine, uint64_t clock_ms)
+{
+    sk_keyspace *keyspace = keyspace_of(machine);
+    tell_clock(keyspace, clock_ms);
+    sk_keyspace_remove_expired(keyspace, EXPIRED_PER_ADVANCE);
+}
+
+static sk_machine_job *query(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
+{
+    sk_keyspace *keyspace = keyspace_of(machine);
+    sk_machine_job *job = run(keyspace, context, command, SK_COMMAND_WRITE, reply);
+    give_back_scratch(keyspace);
+    return job;
+}
+
+static uint64_t next_deadline(const sk_machine *machine)
+{
+    return sk_keyspace_next_deadline(keyspace_of_const(machine));
+}
+
+static uint64_t digest(const sk_machine *machine)
+{
+    const sk_keyspace *keyspace = keyspace_of_const(machine);
+    uint64_t hash = sk_hash_mix(0x5eed, keyspace->content);
+    hash = sk_hash_mix(hash, keyspace->keys.count);
+    hash = sk_hash_mix(hash, keyspace->expiries.count);
+    hash = sk_hash_mix(hash, keyspace->changes);
+    return sk_hash_mix(hash, keyspace->clock_ms);
+}
+
+static size_t memory(const sk_machine *machine)
+{
+    return (size_t)sk_keyspace_bytes(keyspace_of_const(machine));
+}
+
+static bool collect(sk_machine *machine, size_t budget)
+{
+    return sk_tree_collect(&keyspace_of(machine)->garbage, budget);
+}
+
+uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    uint32_t needs = argc > 3 ? sk_command_needs(command, argc, argv) : command->flags;
+    if (!(needs & SK_COMMAND_RMW)) return 0;
+    sk_value value;
+    int64_t offset;
+    bool found = sk_tree_get(&keyspace_of_const(machine)->keys, argv[command->keys[0].first], &value);
+    uint64_t weight = found ? value.bytes.size : 0;
+    bool makes = command->run == sk_run_setrange && sk_number_parse(argv[2], &offset) && offset > 0;
+    return makes && (uint64_t)offset > weight ? (uint64_t)offset : weight;
+}
+
+// It has garbage of its own: what it gives back is what it alone had.
+static sk_machine *fork_keyspace(sk_machine *machine)
+{
+    sk_keyspace *keyspace = keyspace_of(machine);
+    SK_ASSERT(!keyspace->changing);
+    sk_keyspace *fork = sk_alloc_zeroed(sizeof *fork);
+    fork->machine.ops = machine->ops;
+    fork->limits = keyspace->limits;
+    fork->keys = sk_tree_snapshot(&keyspace->keys);
+    fork->expiries = sk_tree_snapshot(&keyspace->expiries);
+    fork->keys.garbage = fork->expiries.garbage = &fork->garbage;
+    fork->clock_ms = keyspace->clock_ms;
+    fork->changes = keyspace->changes;
+    fork->content = keyspace->content;
+    fork->collected = keyspace->collected;
+    return &fork->machine;
+}
+
+static void close_keyspace(sk_machine *machine)
+{
+    sk_keyspace *keyspace = keyspace_of(machine);
+    sk_tree_drop(&keyspace->keys);
+    sk_tree_drop(&keyspace->expiries);
+    sk_tree_garbage_deinit(&keyspace->garbage);
+    sk_free(keyspace->argv);
+    sk_buffer_deinit(&keyspace->scratch);
+    sk_buffer_deinit(&keyspace->name_key);
+    sk_buffer_deinit(&keyspace->expiry_key);
+    sk_buffer_deinit(&keyspace->expired_key);
+    sk_free(keyspace);
+}
+
+static const sk_machine_ops keyspace_ops = {
+    .apply = apply,
+    .prefetch = prefetch,
+    .advance = advance,
+    .query = query,
+    .fork = fork_keyspace,
+    .next_deadline = next_deadline,
+    .digest = digest,
+    .memory = memory,
+    .image_open = sk_keyspace_image_open,
+    .image_next = sk_keyspace_image_next,
+    .image_close = sk_keyspace_image_close,
+    .restore_open = sk_keyspace_restore_open,
+    .restore_add = sk_keyspace_restore_add,
+    .restore_finish = sk_keyspace_restore_finish,
+    .restore_abort = sk_keyspace_restore_abort,
+    .collect = collect,
+    .close = close_keyspace,
+};
+
+sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits)
+{
+    sk_keyspace *keyspace = sk_alloc_zeroed(sizeof *keyspace);
+    keyspace->machine.ops = &keyspace_ops;
+    keyspace->limits = *limits;
+    if (!keyspace->limits.value_size_max) keyspace->limits.value_size_max = SK_VALUE_SIZE_MAX_DEFAULT;
+    sk_tree_init(&keyspace->keys, &keyspace->garbage);
+    sk_tree_init(&keyspace->expiries, &keyspace->garbage);
+    return &keyspace->machine;
+}
+
+sk_keyspace_facts sk_keyspace_facts_of(const sk_machine *machine)
+{
+    const sk_keyspace *keyspace = keyspace_of_const(machine);
+    uint64_t expired = sk_keyspace_expired_count(keyspace);
+    return (sk_keyspace_facts){.keys = keyspace->keys.count - expired,
+                               .expires = keyspace->expiries.count - expired,
+                               .bytes = sk_keyspace_bytes(keyspace)};
+}
+
+void sk_keyspace_set_memory_max(sk_machine *machine, uint64_t bytes)
+{
+    keyspace_of(machine)->limits.memory_max = bytes;
+}
+
+bool sk_keyspace_has_prefix(const sk_machine *machine, sk_slice prefix)
+{
+    enum { EXPIRED_MAX = 1000 };
+    const sk_keyspace *keyspace = keyspace_of_const(machine);
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, &keyspace->keys, prefix);
+    sk_slice key;
+    sk_value value;
+    for (int i = 0; sk_tree_next(&cursor, &key, &value); i++) {
+        if (key.size < prefix.size || memcmp(key.data, prefix.data, prefix.size) != 0) return false;
+        if (!value.meta || value.meta > keyspace->clock_ms || i == EXPIRED_MAX) return true;
+    }
+    return false;
+}
