@@ -67,7 +67,7 @@ client_sources = run_command(sources, 'src/client', check: true).stdout().split(
 client = static_library('client', client_sources, include_directories: include)
 client_dep = declare_dependency(link_with: client, include_directories: include, dependencies: core_dep)
 
-sim_sources = run_command(sources, '--depth1', 'sim', check: true).stdout().split()
+sim_sources = run_command(sources, 'sim', check: true).stdout().split()
 sim_main = []
 sim_parts = []
 foreach file : sim_sources

@@ -1,7 +1,7 @@
 // The disk as a peer: a request goes out, a completion comes back, possibly late, possibly failed, possibly
 // never.
 //
-// Two implementations, one conformance suite: src/host/disk.c (files and a thread) and sim/disk.c (one seed).
+// Two implementations, one conformance suite: src/host/disk.c (files and a thread) and sim/disk/disk.c (one seed).
 // All names are relative to the node's directory; "/" separates at most one sub-folder. Requests on one
 // file's handles complete in the order submitted; between files there is no order, nor for requests that name
 // a file: who needs one waits. A request and its bytes belong to the disk from submit until `done` is called

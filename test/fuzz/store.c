@@ -4,7 +4,7 @@
 //   0 a log segment    1 a log segment whose second batch is sealed again (so that records are reached)
 //   2 a snapshot       3 the identity and boot files      4 records as they stand in a batch
 #include "base/assert.h"
-#include "sim/disk.h"
+#include "sim/disk/disk.h"
 #include "store/snapshot.h"
 #include "store/wal.h"
 #include "store/wal_format.h"

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 #include "node/client/client.h"
 #include "node/node.h"
-#include "sim/disk.h"
+#include "sim/disk/disk.h"
 
 typedef struct connection {
     sk_client *client; // NULL: closed

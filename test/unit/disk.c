@@ -18,7 +18,7 @@
 
 #include "base/error.h"
 #include "host/disk.h"
-#include "sim/disk.h"
+#include "sim/disk/disk.h"
 
 // ---- The two disks ----
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/crc.h"
-#include "sim/disk.h"
+#include "sim/disk/disk.h"
 #include "store/identity.h"
 
 static sk_identity sample(void)

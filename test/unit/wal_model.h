@@ -20,7 +20,7 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
-#include "sim/disk.h"
+#include "sim/disk/disk.h"
 #include "store/wal.h"
 #include "store/wal_format.h"
 

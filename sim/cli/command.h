@@ -1,0 +1,11 @@
+// `skein-sim trace` and `skein-sim shrink`: see --help.
+#ifndef SIM_CLI_COMMAND_H
+#define SIM_CLI_COMMAND_H
+
+#include "sim/cli/options.h"
+
+// Both return the process's exit status.
+int sim_command_trace(const sim_options *options);
+int sim_command_shrink(const sim_options *options, uint64_t seed);
+
+#endif

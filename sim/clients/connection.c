@@ -1,0 +1,132 @@
+#include "sim/clients/connection.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "sim/world/computer.h"
+#include "sim/world/recorder.h"
+
+void sim_connections_init(sim_connections *connections, sim_world *world)
+{
+    *connections = (sim_connections){.world = world};
+    sk_list_init(&connections->all);
+}
+
+static void release(sim_connection *connection)
+{
+    sk_list_remove(&connection->link);
+    sk_buffer_deinit(&connection->input);
+    sk_buffer_deinit(&connection->replies);
+    sk_free(connection);
+}
+
+void sim_connections_deinit(sim_connections *connections)
+{
+    while (!sk_list_empty(&connections->all)) release(SK_CONTAINER(connections->all.next, sim_connection, link));
+}
+
+sim_connection *sim_connection_open(sim_connections *connections, uint32_t client, sk_node_id to)
+{
+    sim_connection *made = sk_alloc_zeroed(sizeof *made);
+    made->number = ++connections->count;
+    made->client = client;
+    made->to = to;
+    made->client_open = true;
+    sk_list_push_back(&connections->all, &made->link);
+    return made;
+}
+
+sim_connection *sim_connection_find(sim_connections *connections, uint64_t number)
+{
+    for (sk_list *at = connections->all.previous; at != &connections->all; at = at->previous) {
+        sim_connection *one = SK_CONTAINER(at, sim_connection, link);
+        if (one->number == number) return one;
+    }
+    return NULL;
+}
+
+void sim_connection_let_go(sim_connection *connection)
+{
+    if (!connection->client_open && !connection->node_open) release(connection);
+}
+
+void sim_connection_send(sim_connections *connections, sim_connection *connection, bool to_node, sk_slice bytes,
+                         bool end, sk_ns delay)
+{
+    sim_packet *packet = sk_alloc(sizeof *packet + bytes.size);
+    *packet =
+        (sim_packet){.connection = connection->number, .end = end, .event = connections->event, .size = bytes.size};
+    if (bytes.size) memcpy(packet->bytes, bytes.data, bytes.size);
+    sk_ns *last = to_node ? &connection->last_request : &connection->last_reply;
+    sk_ns time = connections->world->now + delay;
+    if (time <= *last) time = *last + 1;
+    *last = time;
+    sim_world_push(connections->world, time, to_node ? SIM_WORLD_REQUEST : SIM_WORLD_REPLY, connection->to,
+                   connection->client, 0, packet);
+}
+
+// The node's end does not exist, or no more: what comes is answered by a reset.
+static void reset(sim_connections *connections, sim_connection *connection)
+{
+    connection->refused = true;
+    connection->node_open = false;
+    connection->side = NULL;
+    if (connection->client_open) sim_connection_send(connections, connection, false, (sk_slice){0}, true, 100 * SK_US);
+    sim_connection_let_go(connection);
+}
+
+static void node_end_gone(sim_connection *connection, sim_computer *computer)
+{
+    connection->node_open = false;
+    sk_client *side = connection->side;
+    connection->side = NULL;
+    connection->waiting = NULL;
+    sk_node_client_gone(computer->node, side);
+    sim_connection_let_go(connection);
+}
+
+// False: the node takes no more clients, and the connection is gone.
+static bool node_end_opens(sim_connections *connections, sim_connection *connection, sim_computer *computer)
+{
+    char address[32];
+    snprintf(address, sizeof address, "10.1.0.%" PRIu32 ":%" PRIu64, connection->client,
+             20000 + connection->number % 40000);
+    connection->side = sk_node_client_open(computer->node, connection, address);
+    connection->node_open = connection->side != NULL;
+    bool taken = connection->side != NULL;
+    if (!taken) reset(connections, connection);
+    return taken;
+}
+
+void sim_connection_feed(sim_connections *connections, sim_connection *connection)
+{
+    sim_computer *computer = &connections->world->computers[connection->to];
+    if (connection->refused || !sim_computer_running(computer)) return;
+    if (!connection->node_open && !connection->input.size) return;
+    sim_computer_input(computer);
+    if (!connection->node_open && !node_end_opens(connections, connection, computer)) return;
+    if (connection->input.size) {
+        size_t used = sk_node_client_receive(computer->node, connection->side, sk_buffer_slice(&connection->input));
+        SK_ASSERT(used <= connection->input.size);
+        sk_buffer_consume(&connection->input, used);
+    }
+    if (connection->client_left) node_end_gone(connection, computer);
+}
+
+void sim_connection_arrive(sim_connections *connections, sim_connection *connection, const sim_packet *packet)
+{
+    sim_computer *computer = &connections->world->computers[connection->to];
+    uint64_t number = connection->number;
+    if (packet->end) connection->client_left = true;
+    if (!connection->refused && !sim_computer_up(computer)) {
+        reset(connections, connection);
+    } else if (!connection->refused) {
+        sim_recorder *recorder = connections->world->recorder;
+        if (recorder) sim_recorder_arrive(recorder, connection->to, connection->client, true, packet->event);
+        sk_buffer_append(&connection->input, packet->bytes, packet->size);
+        sim_connection_feed(connections, connection);
+    }
+    connection = sim_connection_find(connections, number);
+    if (connection && connection->client_left && !computer->paused) sim_connection_let_go(connection);
+}

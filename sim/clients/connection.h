@@ -1,0 +1,55 @@
+// One client's connection to a node: bytes both ways, each way in order, with delays. It lives until both
+// ends let go.
+#ifndef SIM_CLIENTS_CONNECTION_H
+#define SIM_CLIENTS_CONNECTION_H
+
+#include "base/list.h"
+#include "sim/world/world.h"
+
+typedef struct sim_connection {
+    sk_list link;
+    uint64_t number;
+    uint32_t client;
+    sk_node_id to;
+    bool client_open; // the client still uses it
+    bool node_open;   // the node still knows it (side is set)
+    sk_client *side;  // the node's end
+    bool refused;     // never got through; nothing that comes is looked at
+    bool greedy;      // sim/clients/greedy.h: what comes back is not looked at
+    bool deaf;        // and not taken either
+    bool client_left; // the end of its bytes has come (waits while the computer is paused)
+    sk_ns last_request, last_reply;
+    sk_buffer input;    // come to the computer, not yet taken by the node
+    sk_buffer *waiting; // the node's output that the client has not taken yet (slow reader); NULL: none
+    sk_buffer replies;  // come to the client, not yet read
+} sim_connection;
+
+// Bytes under way; `end`: the sender closed behind them.
+typedef struct sim_packet {
+    uint64_t connection;
+    bool end;
+    uint32_t event; // recorder: its SEND; 0: none
+    size_t size;
+    uint8_t bytes[];
+} sim_packet;
+
+typedef struct sim_connections {
+    sim_world *world;
+    sk_list all;
+    uint64_t count; // opened so far
+    uint32_t event; // recorder: the SEND of what is being sent; 0: no message
+} sim_connections;
+
+void sim_connections_init(sim_connections *connections, sim_world *world);
+void sim_connections_deinit(sim_connections *connections);
+sim_connection *sim_connection_open(sim_connections *connections, uint32_t client, sk_node_id to);
+sim_connection *sim_connection_find(sim_connections *connections, uint64_t number); // NULL: gone
+void sim_connection_let_go(sim_connection *connection);                             // freed if neither end is open
+
+void sim_connection_send(sim_connections *connections, sim_connection *connection, bool to_node, sk_slice bytes,
+                         bool end, sk_ns delay);
+// A REQUEST packet has arrived, or the node can take more.
+void sim_connection_arrive(sim_connections *connections, sim_connection *connection, const sim_packet *packet);
+void sim_connection_feed(sim_connections *connections, sim_connection *connection);
+
+#endif

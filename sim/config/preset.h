@@ -1,0 +1,66 @@
+// The models of the theory, by name: what may happen to time, and how a process may fail. A run has one timing model
+// and one failure model, or neither (then the seed draws from every kind of fault).
+//
+//   timing    synchronous             delays and drift have bounds that the nodes know; the network loses nothing
+//             partially-synchronous   no bound holds at first; later one does that nobody knew (Dwork, Lynch, Stockmeyer 1988)
+//             asynchronous            no bound ever; every message that is not omitted arrives in the end
+//   failure   crash-stop              a minority ends, for good
+//             crash-recovery          any process ends and starts again with what its disk has synced
+//             send-omission           a process loses messages that it sends
+//             receive-omission        ... or that it should receive
+//             replaced-disks          ... or on another directory: its disk is replaced, a backup put back, a copy started
+//             long-values             nothing fails; at the end a value takes seconds over slow lines, and no leader may change for it
+//             byzantine               a process may do anything; only for a protocol whose row below says that it can
+//             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
+//
+// A timing model alone means that no process fails; a failure model alone goes with partial synchrony.
+#ifndef SIM_CONFIG_PRESET_H
+#define SIM_CONFIG_PRESET_H
+
+#include <stdbool.h>
+#include "base/bytes.h"
+#include "base/prng.h"
+#include "sim/config/fault.h"
+
+enum sim_preset_timing {
+    SIM_TIMING_DRAWN, // no preset
+    SIM_TIMING_SYNCHRONOUS,
+    SIM_TIMING_PARTIAL,
+    SIM_TIMING_ASYNCHRONOUS,
+};
+
+enum sim_preset_failure {
+    SIM_FAILURE_DRAWN, // no preset
+    SIM_FAILURE_NONE,
+    SIM_FAILURE_CRASH_STOP,
+    SIM_FAILURE_CRASH_RECOVERY,
+    SIM_FAILURE_REPLACED_DISKS,
+    SIM_FAILURE_LONG_VALUES,
+    SIM_FAILURE_SEND_OMISSION,
+    SIM_FAILURE_RECEIVE_OMISSION,
+    SIM_FAILURE_BYZANTINE,
+    SIM_FAILURE_UNRECOVERABLE,
+};
+
+typedef struct sim_preset {
+    enum sim_preset_timing timing;
+    enum sim_preset_failure failure;
+} sim_preset;
+
+struct sim_world;
+
+// What a member that lies makes of a frame on its way out: it may alter it, or withhold it (false). Every protocol that
+// bears lies brings one of its own, since a good lie knows what it lies about.
+typedef bool (*sim_lie)(struct sim_world *world, sk_prng *prng, uint32_t from, uint32_t to, sk_buffer *frame);
+
+sim_lie sim_preset_lie(const char *protocol); // NULL: it bears none
+
+// "synchronous,crash-stop" for that protocol. False: `problem` (size bytes) says what is wrong and what could be asked
+// instead.
+bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, char *problem, size_t size);
+// May this kind of fault happen at all?
+bool sim_preset_allows(const sim_preset *preset, enum sim_fault fault);
+// "synchronous,crash-stop", "drawn" when there is none. Static text of the parts in `out`.
+void sim_preset_name(const sim_preset *preset, char *out, size_t size);
+
+#endif

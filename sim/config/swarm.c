@@ -1,0 +1,246 @@
+#include "sim/config/swarm.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+sk_ns sim_swarm_around(sk_prng *prng, sk_ns mean)
+{
+    uint64_t bits = sk_prng_next(prng);
+    uint64_t halvings = (uint64_t)__builtin_ctzll(bits | (1ull << 20));
+    uint64_t fraction = (bits >> 40) & 1023;
+    return (halvings * 1024 + fraction) * (mean / 1024) * 2 / 3;
+}
+
+static sk_ns pick_time(sk_prng *prng, const uint32_t *list_us, size_t count)
+{
+    return list_us[sk_prng_below(prng, count)] * SK_US;
+}
+
+static uint64_t pick(sk_prng *prng, const uint32_t *list, size_t count)
+{
+    return list[sk_prng_below(prng, count)];
+}
+
+#define PICK(...) pick(&prng, (const uint32_t[]){__VA_ARGS__}, sizeof(const uint32_t[]){__VA_ARGS__} / sizeof(uint32_t))
+#define PICK_US(...) \
+    pick_time(&prng, (const uint32_t[]){__VA_ARGS__}, sizeof(const uint32_t[]){__VA_ARGS__} / sizeof(uint32_t))
+
+static void draw_phases(sim_swarm *swarm, sk_prng prng)
+{
+    swarm->phase_count = (uint32_t)sk_prng_between(&prng, 3, SIM_SWARM_PHASES_MAX);
+    bool storm = sk_prng_chance(&prng, 1, 2);
+    bool always = swarm->preset.timing == SIM_TIMING_ASYNCHRONOUS; // nothing is ever calm
+    for (uint32_t i = 0; i < swarm->phase_count; i++, storm = !storm) {
+        swarm->phases[i].storm = storm || always;
+        swarm->phases[i].length =
+            storm ? sk_prng_between(&prng, 2 * SK_S, 12 * SK_S) : sk_prng_between(&prng, SK_S / 2, 4 * SK_S);
+    }
+    swarm->fault_mean = PICK_US(100000, 300000, 300000, 1000000, 2000000);
+    swarm->fault_hold = PICK_US(50000, 300000, 1000000, 3000000);
+}
+
+static void draw_network(sim_swarm *swarm, sk_prng prng)
+{
+    const bool *on = swarm->fault;
+    swarm->delay_min = PICK_US(20, 100, 500, 2000);
+    swarm->delay_mean = on[SIM_FAULT_NET_DELAY] ? PICK_US(1000, 5000, 20000, 60000) : PICK_US(50, 200, 500);
+    swarm->loss = on[SIM_FAULT_NET_LOSS] ? (uint32_t)PICK(1000, 10000, 50000, 200000) : 0;
+    swarm->duplicate = on[SIM_FAULT_NET_DUPLICATE] ? (uint32_t)PICK(1000, 20000, 100000) : 0;
+    swarm->replay = on[SIM_FAULT_NET_REPLAY] ? (uint32_t)PICK(1000, 10000, 100000) : 0;
+    swarm->reorder = on[SIM_FAULT_NET_REORDER] ? (uint32_t)PICK(1000, 50000, 300000) : 0;
+    swarm->corrupt = on[SIM_FAULT_NET_CORRUPT] || on[SIM_FAULT_NET_TRUNCATE] ? (uint32_t)PICK(100, 1000, 5000) : 0;
+    swarm->tail = on[SIM_FAULT_NET_TAIL] ? (uint32_t)PICK(100, 1000, 10000) : 0;
+    swarm->hostile_frames = sk_prng_chance(&prng, 1, 4);
+    swarm->notice_max = PICK_US(1000, 50000, 500000, 3000000);
+    swarm->redial_max = PICK_US(10000, 100000, 1000000);
+}
+
+static void draw_node(sim_swarm *swarm, sk_prng prng)
+{
+    sk_timing *timing = &swarm->timing;
+    timing->heartbeat_active = PICK_US(20000, 50000, 100000);
+    timing->heartbeat_idle = timing->heartbeat_active * PICK(1, 2, 5);
+    timing->election_min = PICK_US(100000, 200000, 400000);
+    timing->election_max = timing->election_min * 2;
+    sk_limits *limits = &swarm->limits;
+    limits->window_bytes_max = PICK(600, 2000, 8000, 65536, 1048576);
+    limits->message_bytes_max = PICK(300, 1000, 4096, 65536);
+    limits->inflight_bytes_max = limits->message_bytes_max * PICK(1, 2, 8);
+    limits->inflight_count_max = (uint32_t)PICK(1, 2, 8, 64);
+    limits->pending_max = (uint32_t)PICK(4, 16, 64, 1024);
+    limits->log_entries_max = PICK(8, 20, 100, 500, 100000);
+    limits->log_bytes_max = PICK(1000, 4000, 20000, 1048576);
+    swarm->request_timeout = PICK_US(300000, 1000000, 2000000);
+    swarm->segment_size = PICK(4096, 8192, 16384, 65536, 1048576);
+    swarm->wal_size_max = swarm->segment_size * PICK(3, 4, 8);
+    swarm->space_memory_max = sk_prng_chance(&prng, 1, 8) ? PICK(2000, 10000) : 0;
+    swarm->snapshot_inflight_max = PICK(200, 1000, 65536);
+    swarm->origin_pending_max = PICK(4, 16, 1024);
+    swarm->origin_bytes_max = PICK(20000, 1048576);
+    swarm->client_pending_max = PICK(1, 4, 128);
+    swarm->disk_mean = PICK_US(20, 100, 1000, 5000);
+    swarm->turn_cost_max = PICK_US(1, 50, 300);
+    swarm->turn_work_max = PICK(400, 2000, 16384);
+    swarm->unit_cost = 2 * SK_MS / swarm->turn_work_max; // whatever the processor, its measure fits it
+    swarm->drift_ppm_max = swarm->fault[SIM_FAULT_CLOCK_DRIFT] ? (uint32_t)PICK(1000, 50000, 200000) : 0;
+}
+
+// How patient followers are, and whether leaders hold leases. The bounds of healing follow from it.
+static void draw_patience(sim_swarm *swarm, sk_prng prng)
+{
+    sk_timing *timing = &swarm->timing;
+    if (sk_prng_chance(&prng, 1, 2)) timing->election_max = timing->election_min * PICK(3, 5, 10);
+    bool leases = sk_prng_chance(&prng, 1, 2);
+    swarm->lease = (sk_lease){.length = leases ? timing->election_min * PICK(1, 1, 2, 4) : 0,
+                              .drift_ppm = swarm->drift_ppm_max + (uint32_t)PICK(0, 100)};
+}
+
+static void draw_workload(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    static const uint32_t usual[] = {8, 8, 8, 12, 4, 4, 1, 8, 8, 8, 8, 4}; // by the order of the table
+    uint32_t from = swarm->mergeable ? SIM_WORKLOADS_MERGE_FIRST : 0, total = 0;
+    uint32_t known = swarm->mergeable ? sizeof usual / sizeof *usual : SIM_WORKLOADS_MERGE_FIRST;
+    for (uint32_t i = from; i < known; i++) {
+        bool in = sk_prng_chance(&prng, 2, 3); // always drawn, so that a given changes nothing else
+        swarm->weights[i] = in ? usual[i] : 0;
+        total += swarm->weights[i];
+    }
+    if (!total) swarm->weights[from + sk_prng_below(&prng, known - from)] = 1;
+    swarm->reads = (uint32_t)PICK(15, 30, 50);
+    bool causal = !strcmp(swarm->protocol, "causal");
+    if (swarm->mergeable && sk_prng_chance(&prng, causal ? 2 : 1, 3)) swarm->weights[SIM_WORKLOADS_SESSION] = 16;
+    if (swarm->mergeable && sk_prng_chance(&prng, 1, 3)) swarm->weights[SIM_WORKLOADS_OPERATOR] = 16;
+    swarm->operator_forces = sk_prng_chance(&prng, 1, 4);
+    if (!given->workload) return;
+    memset(swarm->weights, 0, sizeof swarm->weights);
+    swarm->weights[given->workload - 1] = 1;
+}
+
+static void draw_clients(sim_swarm *swarm, sk_prng prng)
+{
+    swarm->client_count = (uint32_t)(sk_prng_chance(&prng, 1, 16) ? PICK(24, 40, 64) : sk_prng_between(&prng, 2, 12));
+    swarm->pipeline_max = swarm->fault[SIM_FAULT_CLIENT_PIPELINE] ? (uint32_t)PICK(2, 4, 16) : 1;
+    swarm->think_mean = PICK_US(1000, 10000, 50000, 200000);
+    swarm->client_timeout = swarm->request_timeout + PICK_US(100000, 1000000);
+    if (swarm->fault[SIM_FAULT_CLIENT_TIMEOUT]) swarm->client_timeout = PICK_US(50000, 200000, 500000);
+    swarm->operations_max = (uint32_t)PICK(600, 1000, 1500, 3000);
+    swarm->keys = (uint32_t)PICK(1, 2, 5);
+    swarm->value_size_max = swarm->fault[SIM_FAULT_CLIENT_HUGE] ? (uint32_t)PICK(1500, 6000) : (uint32_t)PICK(16, 100);
+}
+
+// The disks of a majority or of all are destroyed at the end: one seed in twenty, or by given.
+static void draw_disaster(sim_swarm *swarm, sk_prng prng)
+{
+    bool drawn = sk_prng_chance(&prng, 1, 20) && swarm->preset.timing == SIM_TIMING_DRAWN;
+    enum sim_disaster disaster = (enum sim_disaster)sk_prng_between(&prng, SIM_DISASTER_NONE + 1, SIM_DISASTER_END - 1);
+    uint32_t majority = swarm->node_count / 2 + 1;
+    uint32_t destroyed = (uint32_t)sk_prng_between(&prng, majority, swarm->node_count);
+    if (!drawn && swarm->preset.failure != SIM_FAILURE_UNRECOVERABLE) return;
+    if (swarm->mergeable) return;      // each serves what it has: there is no majority to lose
+    if (swarm->node_count < 2) return; // a node without peers serves what is left of its log, and says so
+    swarm->disaster = disaster;
+    swarm->destroyed = disaster == SIM_DISASTER_HELIX ? swarm->node_count : destroyed;
+}
+
+// Drawn last, so that `always` leaves everything else of a seed as it is. Who loses what was answered must not also be
+// given an old disk, or end for good: then others may hold the only copy, and the run would have to tell whose loss it
+// was.
+static void draw_durability(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    enum sk_durability drawn = (enum sk_durability)PICK(0, 0, 1, 1, 2);
+    swarm->group_ms = (uint32_t)PICK(1, 20, 100, 500, 2000);
+    if (!swarm->mergeable || (swarm->preset.failure == SIM_FAILURE_CRASH_STOP && !given->durability)) return;
+    swarm->durability = given->durability ? (enum sk_durability)(given->durability - 1) : drawn;
+    if (swarm->durability != SK_DURABILITY_ALWAYS) swarm->fault[SIM_FAULT_RESTORE] = false;
+}
+
+// What only clocks notice: nobody writes for a while, and the power is off for a while.
+static void draw_quiet(sim_swarm *swarm, sk_prng prng)
+{
+    bool idle = sk_prng_chance(&prng, 1, 3), long_outage = sk_prng_chance(&prng, 1, 2);
+    sk_ns idle_for = sk_prng_between(&prng, 12 * SK_S, 24 * SK_S),
+          off_for = sk_prng_between(&prng, 5 * SK_S, 50 * SK_S);
+    swarm->idle = idle ? idle_for : 0;
+    swarm->outage = long_outage ? off_for : 10 * SK_MS;
+}
+
+// What a timing model promises, kept by the drawn numbers.
+static void keep_promises(sim_swarm *swarm)
+{
+    if (swarm->preset.timing == SIM_TIMING_SYNCHRONOUS) {
+        swarm->delay_bound = swarm->timing.heartbeat_active / 4;
+        if (swarm->delay_min > swarm->delay_bound / 4) swarm->delay_min = swarm->delay_bound / 4;
+        if (swarm->disk_mean > SK_MS) swarm->disk_mean = SK_MS;
+        swarm->unit_cost = 0;
+        swarm->drift_ppm_max = 1000; // known, too: a bound of zero would be no clock
+    }
+    if (swarm->preset.timing == SIM_TIMING_ASYNCHRONOUS && swarm->delay_mean < 5 * SK_MS) swarm->delay_mean = 5 * SK_MS;
+}
+
+// How long a healed cluster may take. Silence of one election timeout (drawn up to election_max, by a clock that may be
+// slow by the drift) starts a campaign; who collides draws again. Nine collisions in a row have a chance of less than
+// one in a million: ten it is. Messages of that time are short and pass a calm network; disks are as they were drawn.
+static void set_bounds(sim_swarm *swarm)
+{
+    sk_ns slowest = swarm->timing.election_max / 1000000 * (1000000 + 2 * swarm->drift_ppm_max);
+    // Before that, connections that broke in the storm are noticed and dialled again.
+    swarm->lead_max = 10 * slowest + 2 * (swarm->notice_max + swarm->redial_max);
+    swarm->heal_max = 60 * SK_S;
+}
+
+static void draw_faults(sim_swarm *swarm, sk_prng prng)
+{
+    // One seed in thirty has no faults at all: what fails there is plainly broken.
+    uint64_t density = PICK(10, 20, 20, 30, 30, 30, 50, 50, 70, 10);
+    if (sk_prng_chance(&prng, 1, 30)) density = 0;
+    if (swarm->preset.timing != SIM_TIMING_DRAWN) density = 60; // few kinds are left
+    for (int i = 0; i < SIM_FAULT_END; i++) {
+        bool drawn = sk_prng_chance(&prng, density, 100);
+        swarm->fault[i] = drawn && sim_preset_allows(&swarm->preset, (enum sim_fault)i);
+        if (sim_fault_class_of((enum sim_fault)i) == SIM_CLASS_LOSS) swarm->fault[i] &= swarm->mergeable;
+        if (sim_fault_class_of((enum sim_fault)i) == SIM_CLASS_OPERATOR)
+            swarm->fault[i] = swarm->preset.failure == SIM_FAILURE_REPLACED_DISKS && !swarm->mergeable;
+    }
+    // An old backup and a clock that went back: what is written then may be lost, as docs/crdt.md says. So never both.
+    if (swarm->fault[SIM_FAULT_RESTORE])
+        for (int i = 0; i < SIM_FAULT_END; i++)
+            swarm->fault[i] &= sim_fault_class_of((enum sim_fault)i) != SIM_CLASS_WALL;
+    enum sim_preset_failure failure = swarm->preset.failure;
+    if (failure == SIM_FAILURE_CRASH_STOP) swarm->fault[SIM_FAULT_KILL] = true;
+    if (failure == SIM_FAILURE_CRASH_RECOVERY) swarm->fault[SIM_FAULT_POWER] = true;
+    if (failure == SIM_FAILURE_SEND_OMISSION) swarm->fault[SIM_FAULT_SEND_OMISSION] = true;
+    if (failure == SIM_FAILURE_RECEIVE_OMISSION) swarm->fault[SIM_FAULT_RECEIVE_OMISSION] = true;
+    if (swarm->preset.timing == SIM_TIMING_ASYNCHRONOUS)
+        swarm->fault[SIM_FAULT_NET_DELAY] = swarm->fault[SIM_FAULT_NET_TAIL] = true;
+}
+
+void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given)
+{
+    memset(swarm, 0, sizeof *swarm);
+    swarm->seed = seed;
+    swarm->preset = given->preset;
+    swarm->protocol = given->protocol ? given->protocol : "raft";
+    swarm->mergeable = sk_protocol_find(swarm->protocol)->mergeable;
+    sk_prng prng;
+    sk_prng_init(&prng, seed);
+    uint32_t drawn = (uint32_t)PICK(3, 3, 3, 3, 3, 3, 5, 5, 4, 2, 1);
+    swarm->node_count = given->nodes ? given->nodes : drawn;
+    draw_faults(swarm, sk_prng_split(&prng));
+    draw_phases(swarm, sk_prng_split(&prng));
+    draw_network(swarm, sk_prng_split(&prng));
+    draw_node(swarm, sk_prng_split(&prng));
+    draw_clients(swarm, sk_prng_split(&prng));
+    draw_patience(swarm, sk_prng_split(&prng));
+    draw_workload(swarm, sk_prng_split(&prng), given);
+    draw_disaster(swarm, sk_prng_split(&prng));
+    draw_durability(swarm, sk_prng_split(&prng), given);
+    draw_quiet(swarm, sk_prng_split(&prng));
+    keep_promises(swarm);
+    set_bounds(swarm);
+}
+
+int64_t sim_swarm_window(const sim_swarm *swarm)
+{
+    if (swarm->durability == SK_DURABILITY_VOLATILE) return -1;
+    return swarm->durability == SK_DURABILITY_GROUP ? swarm->group_ms : 0;
+}

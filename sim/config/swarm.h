@@ -1,0 +1,115 @@
+// What one seed draws before its run begins: a subset of the fault kinds with rates of its own, the shape of
+// the cluster, its limits (small, so that windows overflow, segments roll and snapshots happen all the time)
+// and the workload. A run never draws all kinds at once: faults hide one another.
+#ifndef SIM_CONFIG_SWARM_H
+#define SIM_CONFIG_SWARM_H
+
+#include <stdbool.h>
+#include <stdio.h>
+#include "base/prng.h"
+#include "base/time.h"
+#include "node/catalogue/kind.h"
+#include "protocol/protocol.h"
+#include "sim/config/preset.h"
+
+enum { SIM_SWARM_IDLE_LEADERS = 3 }; // that end while nobody writes
+enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX = 24 };
+
+// Rows of the table of workloads (sim/workload/workload.h) that a seed's draw refers to.
+enum {
+    SIM_WORKLOADS_REGISTER = 0,
+    SIM_WORKLOADS_MERGE_FIRST = 7, // from here to the operator's they need a mergeable space
+    SIM_WORKLOADS_SESSION = 12,
+    SIM_WORKLOADS_RULE = 13,
+    SIM_WORKLOADS_OPERATOR = 14,
+};
+
+typedef struct sim_swarm_phase {
+    sk_ns length;
+    bool storm;
+} sim_swarm_phase;
+
+// How the disks of an unrecoverable run are destroyed, all at once, while nobody runs.
+enum sim_disaster {
+    SIM_DISASTER_NONE,
+    SIM_DISASTER_WIPE,    // empty directories
+    SIM_DISASTER_NO_LOG,  // logs and snapshots are gone, who the node is stays
+    SIM_DISASTER_GARBAGE, // every byte of logs and snapshots is another
+    SIM_DISASTER_HELIX,   // every datum is bad somewhere, and each node has another part of it
+    SIM_DISASTER_END
+};
+
+// What a run must keep to, whatever its seed draws.
+typedef struct sim_swarm_options {
+    uint32_t nodes;       // 0: drawn
+    uint32_t workload;    // index and 1; 0: a drawn mixture
+    const char *protocol; // of the data; NULL: raft
+    uint32_t durability;  // enum sk_durability and 1; 0: drawn
+    sim_preset preset;
+} sim_swarm_options;
+
+typedef struct sim_swarm {
+    uint64_t seed;
+    const char *protocol; // of the data
+    bool mergeable;       // it is: the data is in a space of its own
+    sim_preset preset;
+    enum sim_disaster disaster;
+    uint32_t destroyed; // so many nodes, from 1 on: a majority at least
+    uint32_t node_count;
+    bool fault[SIM_FAULT_END]; // may fire in this run
+
+    sim_swarm_phase phases[SIM_SWARM_PHASES_MAX];
+    uint32_t phase_count;
+    sk_ns lead_max;   // healed and all up: how long until most nodes follow a leader
+    sk_ns idle;       // when all is healed: how long nobody writes, while leaders end; 0: not at all
+    sk_ns outage;     // and how long all are without power, after that
+    sk_ns heal_max;   // how long each stage of the healed end may take until all is well
+    sk_ns fault_mean; // between two faults of a storm
+    sk_ns fault_hold; // mean length of a fault that lasts
+
+    sk_ns delay_min, delay_mean;                              // of a frame
+    sk_ns delay_bound;                                        // never longer; 0: no bound
+    uint32_t loss, duplicate, replay, reorder, corrupt, tail; // of a million frames
+    bool hostile_frames; // loss and reordering hit forwarded requests and snapshots too, not the protocol's
+                         // messages alone
+    sk_ns notice_max;    // until a side notices that its connection is gone
+    sk_ns redial_max;
+
+    sk_ns disk_mean;     // of one request
+    sk_ns turn_cost_max; // between an input and its turn
+    sk_ns unit_cost;     // of a unit of work (protocol/machine.h)
+    size_t turn_work_max;
+    uint32_t drift_ppm_max;
+
+    sk_timing timing;
+    sk_lease lease;
+    sk_limits limits;
+    sk_ns request_timeout;
+    uint64_t segment_size, wal_size_max;
+    uint64_t space_memory_max;
+    enum sk_durability durability; // of the mergeable space
+    uint32_t group_ms;
+    size_t snapshot_inflight_max;
+    size_t origin_pending_max, origin_bytes_max, client_pending_max;
+
+    uint32_t client_count, pipeline_max;
+    sk_ns think_mean, client_timeout;
+    uint32_t operations_max;             // after so many in all, clients think much longer
+    uint32_t keys;                       // of each kind
+    uint32_t value_size_max;             // bytes
+    uint32_t weights[SIM_WORKLOADS_MAX]; // of the table of workloads
+    uint32_t reads;                      // of a hundred operations
+    bool operator_forces;                // some spaces are dropped with FORCE
+
+    // Never drawn: set by sim_overrides_apply.
+    bool operations_end; // after operations_max no more operations, until healing
+    uint64_t vary;       // other delays and clients' choices
+} sim_swarm;
+
+void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given);
+// What the durability says in one number: 0 always, -1 volatile, else the milliseconds of group.
+int64_t sim_swarm_window(const sim_swarm *swarm);
+// About exponential around `mean`, in whole numbers so that it is the same everywhere.
+sk_ns sim_swarm_around(sk_prng *prng, sk_ns mean);
+
+#endif

@@ -1,0 +1,34 @@
+// Reading the few kinds of reply that the workload's commands have. Written apart from src/redis, so that a
+// bug there is not mirrored here.
+#ifndef SIM_HISTORY_ANSWER_H
+#define SIM_HISTORY_ANSWER_H
+
+#include "sim/history/history.h"
+
+enum sim_answer_kind {
+    SIM_ANSWER_OK, // +OK
+    SIM_ANSWER_NULL,
+    SIM_ANSWER_NUMBER,
+    SIM_ANSWER_TEXT,
+    SIM_ANSWER_ARRAY, // of texts: `text` is all of it, to be parsed item by item
+    // an error that means: certainly not done, since too few others can be reached, or this node cannot
+    SIM_ANSWER_DOWN,
+    SIM_ANSWER_REFUSED, // an error that means: certainly not done
+    SIM_ANSWER_FULL,    // likewise, because the space is full
+    SIM_ANSWER_UNKNOWN, // an error that means: may or may not be done
+    SIM_ANSWER_ODD,     // anything else; text says what
+};
+
+typedef struct sim_answer {
+    enum sim_answer_kind kind;
+    sk_slice text; // borrowed
+    int64_t number;
+    bool late; // an error that says that this node did not come to it in time
+} sim_answer;
+
+// 1 and `*used`, 0: more is needed, -1: not a reply.
+int sim_answer_parse(sk_slice input, sim_answer *out, size_t *used);
+// Outcome and result of the operation that it answers. False: it is no possible answer; `problem` says why.
+bool sim_answer_settle(const sim_answer *answer, sim_operation *operation, char *problem, size_t size);
+
+#endif

@@ -1,0 +1,60 @@
+#include "sim/history/churn.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+void sim_churn_write_change(const sim_operation *op, sk_buffer *out)
+{
+    static const char *const protocols[] = {"raft", "crdt", "causal"};
+    char letter = sim_churn_letter(op->cell);
+    if (op->expect >= SIM_CHURN_DROP)
+        sk_buffer_printf(out, "SPACE DROP o%c%s\r\n", letter, op->expect == SIM_CHURN_FORCE ? " FORCE" : "");
+    else sk_buffer_printf(out, "SPACE CREATE o%c PREFIX o%c PROTOCOL %s\r\n", letter, letter, protocols[op->expect]);
+}
+
+// ---- What came of it ----
+
+// Has a DROP with FORCE perhaps taken what was written then? Until a space was created after it that every node knows
+// of, one that was away may have answered for the old one.
+static bool forced_away(const sim_history *history, uint32_t prefix, const sim_operation *written)
+{
+    const sim_operation *forced = NULL;
+    for (size_t i = 0; i < history->count; i++) {
+        const sim_operation *op = &history->list[i];
+        if (op->kind != SIM_OPERATION_OPERATE || op->cell != prefix || op->outcome == SIM_OUTCOME_FAILED) continue;
+        if (op->expect == SIM_CHURN_FORCE) {
+            if (op->outcome != SIM_OUTCOME_OK) return true; // it may come about at any time
+            forced = op;
+        } else if (op->expect < SIM_CHURN_DROP && op->outcome == SIM_OUTCOME_OK && forced && op->start > forced->end) {
+            if (written->start < op->end) return true;
+            forced = NULL;
+        }
+    }
+    return forced != NULL;
+}
+
+bool sim_churn_check(const sim_history *history, uint32_t key, char *problem, size_t size)
+{
+    const sim_operation *written = NULL;
+    size_t number = 0;
+    for (size_t i = 0; i < history->count; i++) {
+        const sim_operation *op = &history->list[i];
+        if (op->key != key) continue;
+        if (op->kind == SIM_OPERATION_FORGET && op->outcome != SIM_OUTCOME_FAILED) return true;
+        if (op->kind != SIM_OPERATION_KEEP) continue;
+        written = op;
+        number = i + 1;
+    }
+    if (!written || written->outcome != SIM_OUTCOME_OK || written->doubtful) return true;
+    for (size_t i = 0; i < history->count; i++) {
+        const sim_operation *op = &history->list[i];
+        if (op->key != key || op->kind != SIM_OPERATION_LOOK || !op->quiet || op->outcome != SIM_OUTCOME_OK) continue;
+        if (op->result == written->value || forced_away(history, sim_churn_prefix(key), written)) continue;
+        snprintf(problem, size,
+                 "operation #%zu at node %" PRIu32 " wrote o%c%" PRIu32
+                 ", which is gone with a space that was dropped without FORCE",
+                 number, written->node, sim_churn_letter(sim_churn_prefix(key)), key);
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,120 @@
+// Every operation of every client: when it began and ended as the client saw it, and what came of it. The
+// checks at the end of a run are complete for what the workload uses, not samples:
+//
+//   registers   SET of values never repeated, GET, compare-and-set: linearizable iff the zones of the values
+//   do not
+//               contradict one another (Gibbons and Korach, Testing shared memories, 1997)
+//   counters    INCR returns each number once, in an order that real time allows, with no more gaps than
+//   unknown outcomes lists       APPEND of tokens never repeated: every read is a prefix of the longest; each
+//   acknowledged token is there once,
+//               where its reply said; the order is one that real time allows
+//   sets        APPEND of elements that a client may ask for again: as lists, but an element may be there more than once
+//   leases      one SET with PX or PXAT a key: gone not before its time (drift allowed for), nor long after it, and never there again
+//               once gone; PTTL says what is left
+//
+// An operation whose reply said "certainly not ordered" must never show; one of unknown outcome may, once.
+#ifndef SIM_HISTORY_HISTORY_H
+#define SIM_HISTORY_HISTORY_H
+
+#include <stdbool.h>
+#include "base/bytes.h"
+#include "base/time.h"
+
+enum sim_operation_kind {
+    SIM_OPERATION_SET,
+    SIM_OPERATION_GET,
+    SIM_OPERATION_CAS,
+    SIM_OPERATION_INCREMENT,
+    SIM_OPERATION_COUNT,
+    SIM_OPERATION_APPEND,
+    SIM_OPERATION_LIST,
+    SIM_OPERATION_ADD,     // APPEND of an element that may be asked for again
+    SIM_OPERATION_MEMBERS, // GET of them
+    SIM_OPERATION_LEND,    // SET with PX: once a key; amount 1: with PXAT
+    SIM_OPERATION_LEFT,    // PTTL of it
+    SIM_OPERATION_SPACE,   // SPACE CREATE or DROP: whatever it comes to, no key may be lost by it
+    // SPACE CREATE or DROP of spaces that come and go, and with their prefixes (sim/history/churn.h):
+    SIM_OPERATION_OPERATE,
+    SIM_OPERATION_KEEP,          // SET, once a key
+    SIM_OPERATION_LOOK,          // GET
+    SIM_OPERATION_FORGET,        // DEL
+    SIM_OPERATION_SESSION_TOKEN, // sim/workload/sessions.h
+    SIM_OPERATION_SESSION_USE,
+    // In a mergeable space (sim/invariants/merge_check.h):
+    SIM_OPERATION_FOUND,         // SPACE CREATE of it; amount 1: with a rule
+    SIM_OPERATION_MERGE_SET,     // SET
+    SIM_OPERATION_MERGE_LEND,    // SET with PX
+    SIM_OPERATION_MERGE_EXPIRE,  // PEXPIRE
+    SIM_OPERATION_MERGE_DEL,     // DEL
+    SIM_OPERATION_MERGE_GET,     // GET of a register
+    SIM_OPERATION_MERGE_COUNT,   // INCR, DECR, INCRBY, DECRBY
+    SIM_OPERATION_MERGE_TOTAL,   // GET of a counter
+    SIM_OPERATION_MERGE_ADD,     // SADD
+    SIM_OPERATION_MERGE_REMOVE,  // SREM
+    SIM_OPERATION_MERGE_MEMBERS, // SMEMBERS
+    SIM_OPERATION_MERGE_HSET,    // HSET
+    SIM_OPERATION_MERGE_HDEL,    // HDEL
+    SIM_OPERATION_MERGE_HCOUNT,  // HINCRBY
+    SIM_OPERATION_MERGE_FIELDS,  // HGETALL
+    SIM_OPERATION_END
+};
+
+enum sim_outcome { SIM_OUTCOME_PENDING, SIM_OUTCOME_OK, SIM_OUTCOME_FAILED, SIM_OUTCOME_UNKNOWN, SIM_OUTCOME_END };
+
+enum { SIM_CELLS_MAX = 8 }; // of a key of a mergeable space: elements, or fields
+
+typedef struct sim_operation {
+    enum sim_operation_kind kind;
+    enum sim_outcome outcome;
+    uint32_t client, key;
+    uint64_t connection;
+    bool scripted;   // INCREMENT, APPEND: by a script that reads and sets
+    bool led;        // when it was asked, the node asked led the default space
+    uint64_t value;  // what a write writes: its own number + 1, so never repeated; ADD: maybe that of an earlier one
+    uint64_t expect; // CAS: the value it must find
+    // GET: value found (0: none); INCREMENT, COUNT: number; APPEND, ADD, LIST, MEMBERS: length; CAS: 1 if it took place
+    uint64_t result;
+    uint64_t hash;    // LIST, MEMBERS: of what was read
+    sk_ns length;     // LEND: the time to live asked for
+    sk_ns start, end; // end: SK_NEVER unless OK or FAILED
+    // In a mergeable space:
+    uint32_t node;          // it was asked
+    uint32_t session;       // sim/workload/sessions.h
+    uint32_t cell;          // element or field
+    int64_t amount;         // of a count
+    uint32_t before, after; // views of the node (sim/invariants/merging.h): before it ran, when its reply left; 0: none
+    uint32_t amnesia;       // how often the node's disk had lost something before
+    sk_ns arrived;          // when `before` was taken
+    sk_ns cut;        // when its node ended and had not written it down; 0: it had. What others have comes back to it
+    bool disk_busy;   // its node's disk had something to do when its reply, or a part of it, left
+    bool quiet;       // the audit's: all has been healed, and every node has seen the same
+    uint64_t wall_ms; // the true time of day, when its reply left; LEND: when it was asked for
+    bool doubtful;    // acknowledged, but its node's disk was lost before anybody else had it
+    // HGETALL: values by field (`result`: those that are there, as bits; so for SMEMBERS)
+    uint64_t cells[SIM_CELLS_MAX];
+} sim_operation;
+
+typedef struct sim_history {
+    sim_operation *list;
+    size_t count, capacity;
+} sim_history;
+
+enum { SIM_TOKEN_SIZE = 12 }; // of a list's tokens, bytes
+
+// The new operation's index.
+size_t sim_history_add(sim_history *history, sim_operation operation);
+void sim_history_deinit(sim_history *history);
+void sim_history_token(char out[SIM_TOKEN_SIZE + 1], uint64_t value);
+
+// All operations on one key. True, or false with what is wrong in `problem`. For a list: `longest` is the
+// longest read.
+bool sim_history_check_register(const sim_history *history, uint32_t key, char *problem, size_t size);
+bool sim_history_check_counter(const sim_history *history, uint32_t key, char *problem, size_t size);
+// drift_ppm: how much faster or slower than the world a clock may run. storms: how long all of them took; a space's
+// clock stands while nobody leads.
+bool sim_history_check_lease(const sim_history *history, uint32_t key, uint32_t drift_ppm, sk_ns storms, char *problem,
+                             size_t size);
+bool sim_history_check_list(const sim_history *history, uint32_t key, sk_slice longest, char *problem, size_t size);
+bool sim_history_check_set(const sim_history *history, uint32_t key, sk_slice longest, char *problem, size_t size);
+
+#endif

@@ -1,0 +1,24 @@
+// What of a mergeable replica is on its own disk, followed from outside: its vector as of the last record that is
+// durable. In spaces of DURABILITY group and volatile that is less than what it has answered; of what others wrote it
+// may be less in any space.
+#ifndef SIM_INVARIANTS_SYNCED_H
+#define SIM_INVARIANTS_SYNCED_H
+
+#include "base/ring.h"
+#include "clock/vector.h"
+
+typedef struct sim_synced {
+    sk_vector vector; // surely on disk
+    sk_ring pending;  // {record, vector}: what is on disk when that record is, in order
+} sim_synced;
+
+void sim_synced_init(sim_synced *synced);
+void sim_synced_deinit(sim_synced *synced);
+// The replica has `seen` this, all of it in records up to `number`; those up to `durable` are on disk.
+void sim_synced_look(sim_synced *synced, uint64_t number, uint64_t durable, const sk_vector *seen);
+// Another process: nothing that was only in memory will be on disk.
+void sim_synced_restart(sim_synced *synced);
+// The disk has lost something.
+void sim_synced_lose(sim_synced *synced);
+
+#endif

@@ -1,0 +1,112 @@
+// What people do to a node's directory (see sim/nemesis/nemesis.h): its disk is lost and the node founded again with
+// its number; an old backup of it is put back; it is moved to another disk by copying; and the directory that was there
+// before is started after all.
+//
+// Two directories of one number never run at once here: they take turns, as often as it happens, and what each has
+// forgotten by then is what a process forgets that ends. All may be restarted with it, in any order, so that those who
+// know least may be alone for a while.
+//
+// Such a run must end well. So a node's directory is only touched while those of a majority of the others are whole:
+// never replaced, or back in their seats and refilled (sim/nemesis/damage.c).
+#include "sim/nemesis/private.h"
+
+#include "base/assert.h"
+#include "sim/host/process.h"
+#include "sim/nemesis/damage.h"
+
+static bool may_touch(const sim_world *world, const sim_computer *computer)
+{
+    uint32_t whole = 0;
+    if (world->healed || world->computer_count < 3) return false;
+    for (sk_node_id id = 1; id <= world->computer_count; id++)
+        whole += id != computer->id && !world->computers[id].damaged_boot;
+    return whole > world->computer_count / 2;
+}
+
+void sim_nemesis_keep_backup(sim_nemesis *nemesis)
+{
+    sim_nemesis_shelf *shelf = &nemesis->shelf;
+    if (!nemesis->world->swarm.fault[SIM_FAULT_OPERATOR_BACKUP] ||
+        (shelf->backup && !sk_prng_chance(&nemesis->prng, 1, 8)))
+        return;
+    if (shelf->backup) sim_disk_close(shelf->backup);
+    shelf->backup_of = sim_nemesis_some(nemesis);
+    shelf->backup =
+        sim_disk_crash_image(nemesis->world->computers[shelf->backup_of].drive, sk_prng_split(&nemesis->prng));
+}
+
+// Whose directory it would be; 0: nothing can be done.
+static sk_node_id pick(sim_nemesis *nemesis, enum sim_fault fault)
+{
+    const sim_nemesis_shelf *shelf = &nemesis->shelf;
+    if (fault == SIM_FAULT_OPERATOR_BACKUP) return shelf->backup ? shelf->backup_of : 0;
+    if (fault == SIM_FAULT_OPERATOR_SWAP) return shelf->other ? shelf->other_of : 0;
+    return sim_nemesis_some(nemesis);
+}
+
+// Until it happens another node may be away, and miss what is acknowledged meanwhile.
+bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault)
+{
+    sim_world *world = nemesis->world;
+    sk_node_id id = pick(nemesis, fault), away = sim_nemesis_some(nemesis);
+    sk_ns wait = sk_prng_below(&nemesis->prng, 2 * SK_S);
+    if (!id || !may_touch(world, &world->computers[id])) return false;
+    if (away != id && world->computers[away].node && sk_prng_chance(&nemesis->prng, 1, 2)) {
+        sim_computer_kill(&world->computers[away], false);
+        sim_computer_restart_at(&world->computers[away], world->now + wait + sk_prng_below(&nemesis->prng, SK_S));
+    }
+    sim_nemesis_mend_later(nemesis, fault, id, sk_prng_next(&nemesis->prng), wait);
+    return true;
+}
+
+static void found_again(sim_computer *computer)
+{
+    sk_identity identity = computer->world->founding;
+    identity.node = computer->id;
+    sim_disk_wipe(computer->drive);
+    int error = sk_identity_found(computer->disk, &identity);
+    SK_ASSERT(error == 0);
+}
+
+static void put_aside(sim_nemesis *nemesis, sim_computer *computer, sk_prng prng)
+{
+    sim_nemesis_shelf *shelf = &nemesis->shelf;
+    if (shelf->other) sim_disk_close(shelf->other);
+    shelf->other = sim_disk_crash_image(computer->drive, prng);
+    shelf->other_of = computer->id;
+}
+
+static void change_directory(sim_nemesis *nemesis, enum sim_fault fault, sim_computer *computer, sk_prng *prng)
+{
+    sim_nemesis_shelf *shelf = &nemesis->shelf;
+    sim_disk *before = fault == SIM_FAULT_OPERATOR_SWAP ? shelf->other : NULL;
+    if (before) shelf->other = NULL;
+    if (before || sk_prng_chance(prng, 1, 2)) put_aside(nemesis, computer, sk_prng_split(prng));
+    if (fault == SIM_FAULT_OPERATOR_REPLACE) found_again(computer);
+    if (fault == SIM_FAULT_OPERATOR_BACKUP) sim_disk_roll_back(computer->drive, shelf->backup);
+    if (fault == SIM_FAULT_OPERATOR_BACKUP || fault == SIM_FAULT_OPERATOR_COPY) sim_disk_copied(computer->drive);
+    if (!before) return;
+    sim_disk_roll_back(computer->drive, before);
+    sim_disk_close(before);
+}
+
+void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id id, uint64_t seed)
+{
+    sim_world *world = nemesis->world;
+    sim_computer *computer = &world->computers[id];
+    sk_prng prng;
+    sk_prng_init(&prng, seed);
+    bool shelved = fault == SIM_FAULT_OPERATOR_BACKUP || fault == SIM_FAULT_OPERATOR_SWAP;
+    if (shelved && id != pick(nemesis, fault)) return; // another took its place
+    if (!may_touch(world, computer)) return;
+    bool all = sk_prng_chance(&prng, 2, 3);
+    sk_ns longest = sk_prng_chance(&prng, 1, 3) ? SK_S / 10 : 6 * world->swarm.timing.election_max;
+    for (sk_node_id other = 1; other <= world->computer_count; other++) {
+        if (other != id && !all) continue;
+        sim_computer_kill(&world->computers[other], sk_prng_chance(&prng, 1, 2));
+        sim_computer_restart_at(&world->computers[other], world->now + SK_MS + sk_prng_below(&prng, longest));
+    }
+    change_directory(nemesis, fault, computer, &prng);
+    sim_damage_note(computer);
+    SIM_TRACE(&world->trace, "node %u: %s", (unsigned)id, sim_fault_name(fault));
+}

@@ -1,0 +1,73 @@
+// What the parts of the nemesis share: nemesis.c draws and mends, nemesis_network.c, nemesis_disk.c and
+// nemesis_process.c strike.
+#ifndef SIM_NEMESIS_PRIVATE_H
+#define SIM_NEMESIS_PRIVATE_H
+
+#include "sim/nemesis/nemesis.h"
+
+// A copy of a computer's disk, as a backup would have it, and how the quorum spaces stood.
+typedef struct sim_nemesis_backup {
+    sim_disk *disk; // NULL: none
+    sk_node_id of;
+    sk_ns taken;
+    uint64_t last[2], epoch[2];
+} sim_nemesis_backup;
+
+// Directories that are not in use.
+typedef struct sim_nemesis_shelf {
+    sim_disk *backup; // of some time ago; NULL: none
+    sk_node_id backup_of;
+    sim_disk *other; // a second directory with a node's number, as it was when it last ran; NULL: none
+    sk_node_id other_of;
+} sim_nemesis_shelf;
+
+struct sim_nemesis {
+    sim_world *world;
+    sk_prng prng;
+    uint64_t phase; // of the FAULT events that count
+    sk_ns phase_began;
+    uint32_t looks;     // for something to break, so far
+    uint64_t partition; // the newest; its MEND ends it
+    uint32_t flaps;     // left of a flapping partition
+    sk_node_id flapping;
+    sim_disk_config knobs; // as drawn, to come back to
+    uint32_t stopped;      // crash-stop: ended for good
+    bool storm;
+    uint32_t asleep; // bits by id: nodes that are away for weeks
+    sim_nemesis_backup backup;
+    sim_nemesis_shelf shelf;
+    sim_disk *older; // planted bug: what a computer's disk held some time ago
+    sk_node_id older_of;
+};
+
+sk_node_id sim_nemesis_some(sim_nemesis *nemesis);
+sk_node_id sim_nemesis_leader_or_some(sim_nemesis *nemesis);
+sk_ns sim_nemesis_hold(sim_nemesis *nemesis); // how long a lasting fault lasts
+void sim_nemesis_mend_later(sim_nemesis *nemesis, enum sim_fault fault, uint32_t argument, uint64_t token, sk_ns wait);
+
+// One fault of a kind of theirs. False: not possible now.
+bool sim_nemesis_strike_network(sim_nemesis *nemesis, enum sim_fault fault);
+bool sim_nemesis_strike_disk(sim_nemesis *nemesis, enum sim_fault fault);
+bool sim_nemesis_strike_process(sim_nemesis *nemesis, enum sim_fault fault);
+
+void sim_nemesis_unblock(sim_nemesis *nemesis); // the newest partition ends
+void sim_nemesis_mend_way(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id from, sk_node_id to);
+void sim_nemesis_flap(sim_nemesis *nemesis); // the flapping one goes on
+// The process dies, by power or not, and starts again later (not in a crash-stop run, where at most a minority dies).
+// False: it does not run, or may not die.
+bool sim_nemesis_kill(sim_nemesis *nemesis, sim_computer *computer, bool power);
+// its wall clock may become wrong
+bool sim_nemesis_may_mislead(const sim_nemesis *nemesis, const sim_computer *computer);
+void sim_nemesis_forget_disk(sim_nemesis *nemesis); // a planted bug
+
+// nemesis_operator.c: what people do to a node's directory.
+bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault); // begins: it follows some time later
+void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id id, uint64_t seed);
+void sim_nemesis_keep_backup(sim_nemesis *nemesis);
+
+// nemesis_loss.c: what only mergeable spaces must bear.
+bool sim_nemesis_strike_loss(sim_nemesis *nemesis, enum sim_fault fault);
+void sim_nemesis_back_up(sim_nemesis *nemesis); // takes a backup, if it is time for one
+void sim_nemesis_awake(sim_nemesis *nemesis, sk_node_id id);
+
+#endif

@@ -1,0 +1,358 @@
+#include "sim/run/run.h"
+
+#include <inttypes.h>
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "base/hash.h"
+#include "sim/clients/clients.h"
+#include "sim/clients/connection.h"
+#include "sim/host/network.h"
+#include "sim/host/process.h"
+#include "sim/invariants/checks.h"
+#include "sim/invariants/halt.h"
+#include "sim/invariants/merging.h"
+#include "sim/nemesis/damage.h"
+#include "sim/nemesis/disaster.h"
+#include "sim/nemesis/nemesis.h"
+#include "sim/world/recorder.h"
+
+// The healed end of a run, stage by stage. Each must be over within the swarm's heal_max.
+enum stage {
+    STAGE_WORK,       // the drawn phases
+    STAGE_PROVE,      // healed: every client gets a write through, all nodes become equal
+    STAGE_AUDIT,      // every key is read
+    STAGE_AFTER,      // all power fails once more; every client gets a write through again
+    STAGE_LAST_AUDIT, // and every key is still there
+    STAGE_DISASTER,   // unrecoverable runs, instead of the last two: nothing may work any more
+    STAGE_FOUND,      // before all others, where the data is in a mergeable space: it is created
+    STAGE_HANG,       // some runs, before the power fails: the disk of whoever leads hangs, and clients go on
+    STAGE_DESPITE,    // every client gets a write through all the same
+    STAGE_NARROW,     // some other runs: the links are slow, and a long value is written; whoever leads stays
+    STAGE_IDLE,       // behind PROVE: nobody asks for anything, while leaders end
+    STAGE_END,
+};
+
+#define HANG_BEFORE (5 * SK_S)
+enum { NARROW_BANDWIDTH = 100000 };
+
+static const char *const stage_names[] = {"work",
+                                          "healed: every client writes once, all nodes become equal",
+                                          "every key is read",
+                                          "all power fails once more; every client writes once",
+                                          "every key is read again",
+                                          "disks are destroyed: nothing may work any more",
+                                          "the space is created",
+                                          "the leader's disk hangs",
+                                          "every client writes once, though a disk hangs",
+                                          "a long value over slow links",
+                                          "nobody writes, while leaders end",
+                                          "the end"};
+
+typedef struct course {
+    uint32_t phase; // the next of the swarm's
+    enum stage stage;
+    sk_ns since;
+    sk_node_id hung; // whose disk hangs
+    uint64_t epoch;  // when the links became slow
+} course;
+
+sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t events_max, FILE *lines)
+{
+    sim_world *world = sk_alloc_zeroed(sizeof *world);
+    world->swarm = *swarm;
+    world->plant = plant;
+    sim_plant_swarm(plant, &world->swarm);
+    world->events_max = events_max;
+    world->computer_count = swarm->node_count;
+    world->trace.now = &world->now;
+    world->trace.lines = lines;
+    sk_prng prng;
+    sk_prng_init(&prng, swarm->seed ^ 0x736b65696e ^ sk_hash_mix(0, swarm->vary) * (swarm->vary > 0));
+    world->founding.founder_count = swarm->node_count;
+    uint64_t cluster = sk_prng_next(&prng);
+    memcpy(world->founding.cluster.bytes, &cluster, sizeof cluster);
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        sk_founder *founder = &world->founding.founders[id - 1];
+        founder->id = id;
+        snprintf(founder->address, sizeof founder->address, "10.0.0.%" PRIu32 ":7379", id);
+    }
+    if (swarm->preset.failure == SIM_FAILURE_BYZANTINE) {
+        world->lie = sim_preset_lie(swarm->protocol);
+        world->liars = (swarm->node_count - 1) / 3;
+    }
+    world->network = sim_network_open(world, sk_prng_split(&prng));
+    world->checks = sim_checks_open(world);
+    if (swarm->mergeable) world->merging = sim_merging_open(world);
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        world->computers[id].prng = sk_prng_split(&prng);
+        sim_computer_init(&world->computers[id], world, id);
+        sim_computer_restart_at(&world->computers[id], sk_prng_below(&prng, 300 * SK_MS));
+    }
+    world->clients = sim_clients_open(world, sk_prng_split(&prng));
+    world->nemesis = sim_nemesis_open(world, sk_prng_split(&prng));
+    return world;
+}
+
+void sim_world_close(sim_world *world)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) sim_computer_deinit(&world->computers[id]);
+    sim_event event;
+    while (sim_queue_pop(&world->queue, &event)) sk_free(event.pointer);
+    sim_queue_deinit(&world->queue);
+    sim_nemesis_close(world->nemesis);
+    sim_clients_close(world->clients);
+    sim_checks_close(world->checks);
+    sim_merging_close(world->merging);
+    sim_network_close(world->network);
+    sk_free(world);
+}
+
+// ---- The course of a run ----
+
+static uint64_t epoch_of_leader(const sim_world *world)
+{
+    const sim_computer *leader = &world->computers[sim_checks_leader(world->checks)];
+    return leader->node ? sk_node_space_facts(leader->node, SK_SPACE_DEFAULT, false).status.epoch : 0;
+}
+
+// Half of it is the long value's: long enough for two elections.
+static sk_ns narrow_length(const sim_world *world)
+{
+    return 8 * world->swarm.timing.election_max;
+}
+
+static void enter(sim_world *world, course *at, enum stage stage)
+{
+    at->stage = stage;
+    at->since = world->now;
+    SIM_TRACE(&world->trace, "stage %d", (int)stage);
+    if (world->recorder) sim_recorder_mark(world->recorder, SIM_MARK_STAGE, 0, 0, "%s", stage_names[stage]);
+    switch (stage) {
+    case STAGE_PROVE:
+        sim_nemesis_heal(world->nemesis);
+        sim_checks_healed(world->checks);
+        sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE);
+        break;
+    case STAGE_AFTER:
+        sim_nemesis_power_all(world->nemesis, world->swarm.outage);
+        at->since += world->swarm.outage;
+        sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE);
+        break;
+    case STAGE_DISASTER:
+        sim_disaster_strike(world);
+        sim_clients_stage_set(world->clients, SIM_CLIENTS_WORK);
+        break;
+    case STAGE_AUDIT:
+    case STAGE_LAST_AUDIT: sim_clients_stage_set(world->clients, SIM_CLIENTS_AUDIT); break;
+    case STAGE_FOUND: sim_nemesis_storm(world->nemesis, false); break;
+    case STAGE_HANG:
+        at->hung = sim_checks_leader(world->checks);
+        sim_disk_stall(world->computers[at->hung].drive, SK_NEVER);
+        sim_clients_stage_set(world->clients, SIM_CLIENTS_WORK);
+        break;
+    case STAGE_DESPITE: sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE); break;
+    case STAGE_NARROW:
+        at->epoch = epoch_of_leader(world);
+        sim_network_narrow(world->network, NARROW_BANDWIDTH);
+        sim_clients_write_long(world->clients, (size_t)(narrow_length(world) / 2 * NARROW_BANDWIDTH / SK_S));
+        sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE);
+        break;
+    case STAGE_IDLE: break;
+    case STAGE_WORK:
+        sim_clients_stage_set(world->clients, SIM_CLIENTS_WORK);
+        sim_world_push(world, world->now, SIM_WORLD_PHASE, 0, 0, 0, NULL);
+        return;
+    case STAGE_END:
+        world->over = true;
+        sim_clients_check(world->clients);
+        return;
+    }
+    sim_world_push(world, world->now + 20 * SK_MS, SIM_WORLD_PROBE, 0, 0, 0, NULL);
+}
+
+static void on_phase(sim_world *world, course *at)
+{
+    if (at->phase == world->swarm.phase_count) {
+        enter(world, at, STAGE_PROVE);
+        return;
+    }
+    const sim_swarm_phase *phase = &world->swarm.phases[at->phase++];
+    SIM_TRACE(&world->trace, "%s for %" PRIu64 " ms", phase->storm ? "storm" : "calm", phase->length / SK_MS);
+    if (world->recorder)
+        sim_recorder_mark(world->recorder, SIM_MARK_STAGE, 0, 0, "%s", phase->storm ? "storm" : "calm");
+    sim_nemesis_storm(world->nemesis, phase->storm);
+    sim_world_push(world, world->now + phase->length, SIM_WORLD_PHASE, 0, 0, 0, NULL);
+}
+
+// Two others are sound. In a mergeable space every write waits for its own node's disk, and has to.
+static bool may_hang(const sim_world *world)
+{
+    return world->computer_count > 2 && !world->merging && sim_checks_leader(world->checks) &&
+           world->swarm.seed % 4 == 0;
+}
+
+static bool may_narrow(const sim_world *world)
+{
+    return world->swarm.preset.failure == SIM_FAILURE_LONG_VALUES && world->computer_count > 1 && !world->merging &&
+           sim_checks_leader(world->checks);
+}
+
+// What comes after a stage that is done. Who has stopped for good does not come back for a second proof.
+static enum stage next_stage(const sim_world *world, enum stage stage)
+{
+    if (stage == STAGE_FOUND) return STAGE_WORK;
+    if (stage == STAGE_PROVE && world->swarm.idle) return STAGE_IDLE;
+    if (stage == STAGE_PROVE || stage == STAGE_IDLE) return STAGE_AUDIT;
+    if (stage == STAGE_AUDIT && world->swarm.disaster) return STAGE_DISASTER;
+    if (stage == STAGE_AUDIT && world->swarm.preset.failure == SIM_FAILURE_CRASH_STOP) return STAGE_END;
+    if (stage == STAGE_AUDIT && may_hang(world)) return STAGE_HANG;
+    if (stage == STAGE_AUDIT && may_narrow(world)) return STAGE_NARROW;
+    if (stage == STAGE_DESPITE || stage == STAGE_NARROW) return STAGE_AFTER;
+    return stage == STAGE_LAST_AUDIT || stage == STAGE_DISASTER ? STAGE_END : (enum stage)(stage + 1);
+}
+
+static bool all_up(const sim_world *world)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        const sim_computer *computer = &world->computers[id];
+        if (!computer->gone && !sim_computer_running(computer)) return false;
+    }
+    return true;
+}
+
+// Liveness: once all is healed and up, a leader within the swarm's lead_max.
+static void check_lead(sim_world *world)
+{
+    char why[120];
+    if (world->led_after) return;
+    if (!all_up(world)) {
+        world->up_at = 0;
+        return;
+    }
+    if (!world->up_at) world->up_at = world->now;
+    sk_ns since = world->now - world->up_at;
+    if (sim_checks_led(world->checks, why, sizeof why)) world->led_after = since + 1;
+    else if (since > world->swarm.lead_max)
+        sim_world_fail(world, SIM_VERDICT_STUCK, "%" PRIu64 " ms after all was healed and up: %s", since / SK_MS, why);
+}
+
+// The disaster lasts long enough for every node to try what it could.
+static bool probe_disaster(sim_world *world, const course *at)
+{
+    sim_halt_check(world);
+    if (sim_clients_acknowledged_since(world->clients, world->disaster_at))
+        sim_world_fail(world, SIM_VERDICT_WRONG,
+                       "an answer although the disks of %" PRIu32 " of %" PRIu32 " nodes were destroyed",
+                       world->swarm.destroyed, world->computer_count);
+    return world->now > at->since + 20 * world->swarm.timing.election_max + 2 * world->swarm.request_timeout;
+}
+
+// True: it is over.
+static bool probe_narrow(sim_world *world, const course *at)
+{
+    if (epoch_of_leader(world) != at->epoch)
+        sim_world_fail(world, SIM_VERDICT_WRONG, "a new term, though only a long value is on its way over slow links");
+    if (world->now - at->since < narrow_length(world)) return false;
+    sim_network_narrow(world->network, 0);
+    return true;
+}
+
+// Every few seconds whoever leads ends, and starts again. True: it has lasted long enough.
+static bool idle(sim_world *world, const course *at)
+{
+    sk_ns probe = 20 * SK_MS, since = world->now - at->since, every = world->swarm.idle / SIM_SWARM_IDLE_LEADERS;
+    bool due = since / every != (since - probe) / every && since + every / 2 < world->swarm.idle;
+    if (since >= probe && due) sim_nemesis_end_leader(world->nemesis);
+    return since >= world->swarm.idle;
+}
+
+static void on_probe(sim_world *world, course *at)
+{
+    char why[240] = "";
+    // its memory fills with what its disk does not take
+    if (at->stage == STAGE_HANG && world->now - at->since < HANG_BEFORE) {
+        sim_world_push(world, world->now + 20 * SK_MS, SIM_WORLD_PROBE, 0, 0, 0, NULL);
+        return;
+    }
+    bool proving = at->stage == STAGE_PROVE || at->stage == STAGE_AFTER, disaster = at->stage == STAGE_DISASTER;
+    if (at->stage == STAGE_PROVE) sim_nemesis_tend(world->nemesis);
+    if (at->stage == STAGE_PROVE) check_lead(world);
+    bool done = disaster ? probe_disaster(world, at)
+                : at->stage == STAGE_NARROW
+                    ? probe_narrow(world, at)
+                    : sim_clients_stage_done(world->clients, at->stage == STAGE_DESPITE ? at->hung : 0);
+    if (at->stage == STAGE_IDLE) done = idle(world, at);
+    if (!done && !disaster) sim_clients_describe(world->clients, why, sizeof why);
+    if (done && at->stage == STAGE_FOUND) done = sim_merging_founded(world->merging, why, sizeof why);
+    proving |= at->stage == STAGE_IDLE;
+    if (done && proving) done = sim_checks_converged(world->checks, why, sizeof why);
+    if (world->over) return;
+    if (done) {
+        if (at->stage == STAGE_DESPITE) sim_computer_hurry_disk(&world->computers[at->hung]);
+        enter(world, at, next_stage(world, at->stage));
+        return;
+    }
+    if (world->now > at->since + world->swarm.heal_max && !disaster) {
+        sim_world_fail(world, SIM_VERDICT_STUCK, "%" PRIu64 " s after all was healed (stage %d): %s",
+                       world->swarm.heal_max / SK_S, (int)at->stage, why);
+        return;
+    }
+    sim_world_push(world, world->now + 20 * SK_MS, SIM_WORLD_PROBE, 0, 0, 0, NULL);
+}
+
+static void on_restart(sim_world *world, sim_computer *computer, uint64_t boots)
+{
+    if (computer->node || computer->gone || computer->boots != boots) return;
+    sim_computer_start(computer);
+    if (computer->node) sim_nemesis_started(world->nemesis, computer);
+}
+
+static void dispatch(sim_world *world, course *at, const sim_event *event)
+{
+    sim_computer *computer = &world->computers[event->a <= world->computer_count ? event->a : 0];
+    switch ((enum sim_world_event)event->kind) {
+    case SIM_WORLD_TURN:
+        if (event->c == computer->turn_number) sim_computer_turn(computer);
+        break;
+    case SIM_WORLD_DISK:
+        if (event->time == computer->disk_at) sim_computer_disk(computer);
+        break;
+    case SIM_WORLD_RESTART: on_restart(world, computer, event->c); break;
+    case SIM_WORLD_RESUME:
+        if (event->c == computer->pauses) sim_computer_resume(computer);
+        break;
+    case SIM_WORLD_DELIVER:
+    case SIM_WORLD_DRAIN:
+    case SIM_WORLD_DIAL:
+    case SIM_WORLD_NOTICE: sim_network_event(world->network, event); break;
+    case SIM_WORLD_CLIENT:
+    case SIM_WORLD_REQUEST:
+    case SIM_WORLD_REPLY:
+    case SIM_WORLD_SLOW_READ: sim_clients_event(world->clients, event); break;
+    case SIM_WORLD_FAULT:
+    case SIM_WORLD_MEND: sim_nemesis_event(world->nemesis, event); break;
+    case SIM_WORLD_PHASE: on_phase(world, at); break;
+    case SIM_WORLD_PROBE: on_probe(world, at); break;
+    case SIM_WORLD_EVENT_END: SK_UNREACHABLE();
+    }
+}
+
+enum sim_verdict sim_world_run(sim_world *world)
+{
+    course at = {0};
+    if (world->merging) enter(world, &at, STAGE_FOUND);
+    else sim_world_push(world, world->now, SIM_WORLD_PHASE, 0, 0, 0, NULL);
+    sim_event event;
+    while (!world->over && sim_queue_pop(&world->queue, &event)) {
+        world->now = event.time;
+        world->events++;
+        dispatch(world, &at, &event);
+        if (world->verdict) sim_checks_describe(world->checks);
+        if (world->events == world->events_max) {
+            sim_world_fail(world, SIM_VERDICT_STUCK, "not over after %" PRIu64 " events", world->events);
+        }
+    }
+    SK_ASSERT(world->over);
+    for (sk_node_id id = 1; id <= world->computer_count; id++) sim_computer_gather(&world->computers[id]);
+    return world->verdict;
+}

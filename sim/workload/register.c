@@ -1,0 +1,17 @@
+#include "sim/workload/workload.h"
+
+sim_operation sim_workload_register(const sim_workload_draw *draw)
+{
+    uint32_t key = draw->keys->current[SIM_KEY_REGISTER][draw->slot];
+    return (sim_operation){.kind = draw->read ? SIM_OPERATION_GET : SIM_OPERATION_SET, .key = key};
+}
+
+// Half of the writes expect the value that somebody saw last; they fail when another client was faster.
+sim_operation sim_workload_cas(const sim_workload_draw *draw)
+{
+    uint32_t key = draw->keys->current[SIM_KEY_REGISTER][draw->slot];
+    uint64_t seen = draw->keys->list[key].seen;
+    if (draw->read) return (sim_operation){.kind = SIM_OPERATION_GET, .key = key};
+    if (!seen || sk_prng_chance(draw->prng, 1, 4)) return (sim_operation){.kind = SIM_OPERATION_SET, .key = key};
+    return (sim_operation){.kind = SIM_OPERATION_CAS, .key = key, .expect = seen};
+}

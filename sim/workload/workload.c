@@ -1,0 +1,60 @@
+#include "sim/workload/workload.h"
+
+#include <string.h>
+#include "base/assert.h"
+
+static const sim_workload table[] = {
+    {"register", "SET and GET", sim_workload_register},
+    {"cas", "compare-and-set, SET and GET", sim_workload_cas},
+    {"counter", "INCR and GET", sim_workload_counter},
+    {"append", "APPEND to lists, GET", sim_workload_append},
+    {"set", "APPEND of elements that may be asked for twice, GET", sim_workload_set},
+    {"expiry", "SET with PX, GET", sim_workload_expiry},
+    {"space", "SPACE CREATE and DROP over the others' keys", sim_workload_space},
+    {"merge-register", "SET, DEL and GET in a mergeable space", sim_workload_merge_register},
+    {"merge-counter", "INCRBY, DECRBY, DEL and GET in a mergeable space", sim_workload_merge_counter},
+    {"merge-set", "SADD, SREM, DEL and SMEMBERS in a mergeable space", sim_workload_merge_set},
+    {"merge-map", "HSET, HINCRBY, HDEL, DEL and HGETALL in a mergeable space", sim_workload_merge_map},
+    {"merge-expiry", "SET with PX, PEXPIRE, GET, SADD and SMEMBERS in a mergeable space", sim_workload_merge_expiry},
+    {"merge-session", "SET and GET in a mergeable space, in sessions that move", sim_workload_merge_session},
+    {"merge-rule", "SET, DEL and GET in a mergeable space with a rule (OPTION conflict custom)",
+     sim_workload_merge_register},
+    {"operator", "SPACE CREATE and DROP of every protocol, and SET, DEL and GET of keys with their prefixes",
+     sim_workload_operator},
+    {"script", "EVAL of scripts that increment and append, INCR, APPEND and GET", sim_workload_script},
+};
+
+_Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");
+
+const sim_workload *sim_workload_at(uint32_t index)
+{
+    return index < sizeof table / sizeof *table ? &table[index] : NULL;
+}
+
+uint32_t sim_workload_find(const char *name)
+{
+    for (uint32_t i = 0; sim_workload_at(i); i++) {
+        if (!strcmp(table[i].name, name)) return i;
+    }
+    return SIM_WORKLOADS_MAX;
+}
+
+bool sim_workload_merges(uint32_t index)
+{
+    return index >= SIM_WORKLOADS_MERGE_FIRST && index <= SIM_WORKLOADS_OPERATOR;
+}
+
+sim_operation sim_workload_next(sim_keys *keys, sk_prng *prng, const sim_swarm *swarm)
+{
+    uint64_t total = 0;
+    for (uint32_t i = 0; i < SIM_WORKLOADS_MAX; i++) total += swarm->weights[i];
+    SK_ASSERT(total > 0);
+    uint64_t lot = sk_prng_below(prng, total);
+    uint32_t index = 0;
+    while (lot >= swarm->weights[index]) lot -= swarm->weights[index++];
+    sim_workload_draw draw = {.keys = keys, .prng = prng, .swarm = swarm};
+    bool hot = swarm->fault[SIM_FAULT_CLIENT_HOT_KEY] && sk_prng_chance(prng, 9, 10);
+    draw.slot = hot ? 0 : (uint32_t)sk_prng_below(prng, swarm->keys);
+    draw.read = sk_prng_chance(prng, swarm->reads, 100);
+    return table[index].draw(&draw);
+}

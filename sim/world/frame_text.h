@@ -1,0 +1,9 @@
+// A peer frame in words: "VOTE term 5 last 12@4". For people; what it cannot read it calls by its size.
+#ifndef SIM_WORLD_FRAME_TEXT_H
+#define SIM_WORLD_FRAME_TEXT_H
+
+#include "sim/world/recorder.h"
+
+enum sim_topic sim_frame_text(const sk_frame *frame, sk_buffer *out);
+
+#endif

@@ -1,0 +1,156 @@
+// The simulated world: computers with clocks and disks, the network between them, clients, one queue of
+// events, one seed. It is a host for src/node just as src/host is: the node code cannot tell the difference.
+//
+//      clients ---- bytes ----> [ computer: sk_node + simulated disk + clock ] <---- frames ---- other
+//      computers
+//         ^                             ^          ^
+//         |                             |          | kill, power cut, pause, slow clock, damaged files
+//      history                       checks     nemesis (what the seed's swarm allows, phase by phase)
+//
+// One world, one thread, no globals: a process may run many one after another.
+#ifndef SIM_WORLD_WORLD_H
+#define SIM_WORLD_WORLD_H
+
+#include "node/node.h"
+#include "sim/base/queue.h"
+#include "sim/base/sometimes.h"
+#include "sim/base/trace.h"
+#include "sim/config/fault.h"
+#include "sim/config/plan.h"
+#include "sim/config/plant.h"
+#include "sim/config/swarm.h"
+#include "sim/disk/disk.h"
+#include "sim/history/history.h"
+
+typedef struct sim_world sim_world;
+
+enum sim_verdict { SIM_VERDICT_OK = 0, SIM_VERDICT_CRASH = 3, SIM_VERDICT_STUCK = 4, SIM_VERDICT_WRONG = 5 };
+
+// Kinds of events in the heap. `a` is a computer's id unless said otherwise; `c` tells stale events from live
+// ones.
+enum sim_world_event {
+    SIM_WORLD_TURN,      // the computer's node turns; c: turn number
+    SIM_WORLD_DISK,      // its disk has a completion due
+    SIM_WORLD_RESTART,   // c: boots
+    SIM_WORLD_RESUME,    // c: pauses
+    SIM_WORLD_DELIVER,   // pointer: a message
+    SIM_WORLD_DRAIN,     // a, b: from, to: what stalled there flows again
+    SIM_WORLD_DIAL,      // a, b
+    SIM_WORLD_NOTICE,    // a: who notices that the connection to b is gone; c: its generation
+    SIM_WORLD_CLIENT,    // a: client; it does what it next does; c: its wake number
+    SIM_WORLD_REQUEST,   // pointer: bytes on their way to a node
+    SIM_WORLD_REPLY,     // pointer: bytes on their way to a client
+    SIM_WORLD_SLOW_READ, // a: client; it takes more of what waits
+    SIM_WORLD_FAULT,     // the nemesis looks for something to break; c: phase
+    SIM_WORLD_MEND,      // a: fault, b: its argument; a lasting fault ends
+    SIM_WORLD_PHASE,     // the next phase begins
+    SIM_WORLD_PROBE,     // healed phase: is all well yet? (mergeable: also before the first phase: is the space there?)
+    SIM_WORLD_EVENT_END,
+};
+
+// One simulated computer.
+typedef struct sim_computer {
+    sk_node_host host; // first: the node's way back
+    sk_log_sink sink;
+    sim_world *world;
+    sk_node_id id;
+    sk_node *node; // NULL: no process runs
+    sk_disk *disk; // what the node sees
+    sim_disk *drive;
+    uint64_t boots; // processes started here
+    uint64_t input_bytes;
+    sk_prng prng;
+
+    bool turning;
+    uint64_t turn_number; // of the turn event that counts
+    sk_ns turn_at;        // world time of it
+    sk_ns disk_at;        // world time of the disk event that counts; SK_NEVER: none
+    bool paused;
+    uint64_t pauses;
+    sk_ns slow;                       // extra cost of a turn (slow CPU)
+    uint64_t work;                    // of its node, as last seen
+    sk_ns busy_until;                 // with that
+    uint32_t crash_loops;             // so many more times it dies soon after its start
+    uint64_t halt_after;              // the next start's disk dies after so many requests (crash in recovery); 0: not
+    bool stopping;                    // a clean stop has begun
+    bool gone;                        // crash-stop: it never starts again
+    bool destroyed;                   // its disk was destroyed: it must never vote again
+    uint32_t omit_send, omit_receive; // of a million frames, it loses so many
+    bool boot_clock_zero;             // a power cut restarts its boot clock
+
+    // local = boot_offset + world time * (1 + drift_ppm / 10^6)
+    uint64_t boot_offset;
+    int64_t drift_ppm;
+    sk_ns local_last;
+    int64_t wall_error_ms;  // what its wall clock shows more than is right
+    int64_t wall_strobe_ms; // added at every other look; 0: none
+    bool wall_odd;
+    sk_ns wall_set; // when it was last set right; 0: never
+
+    // For the damage policy: what its log held when its process died, by space; and whether its disk has lost some of
+    // it since.
+    uint64_t held_last[2], held_epoch[2];
+    uint64_t damaged_boot; // number of the process during or before which the disk was damaged; 0: it is whole
+
+    // For the check that a mergeable space always answers: from when on nothing kept the node from it.
+    sk_ns steady_since, trouble_until;
+    uint32_t amnesia;       // how often its disk lost what was synced
+    bool restored;          // an old backup has been put back, or what is like one
+    uint64_t restored_boot; // boot of the life before an old backup was put back: peers refuse lesser ones; 0: none
+} sim_computer;
+
+typedef struct sim_network sim_network;
+typedef struct sim_clients sim_clients;
+typedef struct sim_checks sim_checks;
+typedef struct sim_nemesis sim_nemesis;
+typedef struct sim_merging sim_merging;
+typedef struct sim_trace_tla sim_trace_tla;
+typedef struct sim_recorder sim_recorder;
+
+struct sim_world {
+    sim_swarm swarm;
+    sk_ns now;
+    sim_queue queue;
+    sim_trace trace;
+    uint64_t events, events_max;
+    uint64_t faults[SIM_FAULT_END];
+    bool sometimes[SIM_SOMETIMES_END];         // reached
+    sk_ns disaster_at;                         // when the disks were destroyed; 0: not
+    sk_ns up_at;                               // healed, and all run since then; 0: not yet
+    sk_ns led_after;                           // and a leader had committed so long after that
+    uint64_t checked;                          // positions whose digests were compared between nodes
+    sim_computer computers[SK_VOTERS_MAX + 1]; // by id; 0 unused
+    uint32_t computer_count;
+    sk_identity founding;
+
+    sim_history *history; // what the clients asked and got; they own it
+    sim_network *network;
+    sim_clients *clients;
+    sim_checks *checks;
+    sim_nemesis *nemesis;
+    sim_merging *merging;   // NULL: the data's protocol is not mergeable. See sim/invariants/merging.h
+    sk_ns slept;            // how far all clocks were set on at once: weeks that passed
+    sim_trace_tla *tla;     // NULL: not wanted. See sim/invariants/trace_tla.h
+    sim_recorder *recorder; // NULL: not wanted. See sim/world/recorder.h
+    const sim_plan *plan;   // NULL: the nemesis draws faults. See sim/config/plan.h
+    FILE *plan_notes;       // where it notes what it drew; NULL: nowhere
+    enum sim_plant plant;
+    sim_lie lie; // byzantine runs: what the first `liars` computers do to what they send; NULL: nobody lies
+    uint32_t liars;
+    bool healed; // the last phase: no more faults
+    bool over;
+
+    enum sim_verdict verdict;
+    char problem[400];
+};
+
+// The first failure of a run counts; it ends the run.
+void sim_world_fail(sim_world *world, enum sim_verdict verdict, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void sim_world_push(sim_world *world, sk_ns time, enum sim_world_event kind, uint32_t a, uint32_t b, uint64_t c,
+                    void *pointer);
+void sim_world_count(sim_world *world, enum sim_fault fault);
+uint64_t sim_world_wall_ms(const sim_world *world); // the true time of day
+void sim_world_reach(sim_world *world, enum sim_sometimes what);
+
+#endif

@@ -1,0 +1,2 @@
+// rule: sim-room
+#include "sim/nemesis/nemesis.h"
