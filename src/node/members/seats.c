@@ -14,7 +14,7 @@ static sk_mark seat_of(const sk_node *node, sk_node_id id)
 static sk_ns due(const sk_node *node, const sk_peer *peer)
 {
     sk_mark seat = peer->linked ? seat_of(node, peer->id) : 0;
-    return seat && seat != peer->mark ? peer->others_until + SK_SEAT_SILENCE : SK_NEVER;
+    return seat && seat != peer->mark ? peer->others_until + node->config.seat_timeout : SK_NEVER;
 }
 
 // The catalogue follows the log. True: it was told to.

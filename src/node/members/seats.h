@@ -14,8 +14,6 @@
 typedef struct sk_node sk_node;
 typedef struct sk_space sk_space;
 
-#define SK_SEAT_SILENCE (10 * SK_S) // of a seat's holder, before another directory may have it
-
 // For the driver (spaces.h): what is to be asked for now is. When to look again; SK_NEVER: when something changes.
 sk_ns sk_seats_drive(sk_node *node);
 // What the sessions of a space's log (session.h) know a life of the directory by that has the seat there: greater than
