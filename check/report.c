@@ -32,7 +32,7 @@ void sk_report_set(sk_report *report, sk_verdict verdict, const char *format, ..
     sk_buffer_append_text(&report->reason, text);
 }
 
-uint32_t sk_report_add(sk_report *report, const sk_check_operation *operation, enum sk_mark mark, uint32_t place)
+uint32_t sk_report_add(sk_report *report, const sk_check_operation *operation, enum sk_report_mark mark, uint32_t place)
 {
     if (report->operation_count == report->operation_capacity) {
         report->operation_capacity = report->operation_capacity ? report->operation_capacity * 2 : 16;

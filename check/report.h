@@ -18,7 +18,7 @@ typedef struct sk_check_limits {
     void *context;
 } sk_check_limits;
 
-enum sk_mark {
+enum sk_report_mark {
     SK_MARK_CULPRIT,    // what nothing explains; or: on the cycle
     SK_MARK_CONCURRENT, // overlaps the culprit in time, or bears on it
     SK_MARK_PLACED,     // before it, with its place in the best order that was found
@@ -26,7 +26,7 @@ enum sk_mark {
 
 typedef struct sk_report_operation {
     const sk_check_operation *operation; // of the history, which must outlive the report
-    enum sk_mark mark;
+    enum sk_report_mark mark;
     uint32_t place; // in the best order found, from 1; 0: none
 } sk_report_operation;
 
@@ -51,7 +51,8 @@ void sk_report_init(sk_report *report); // "unknown" until somebody says otherwi
 void sk_report_deinit(sk_report *report);
 void sk_report_set(sk_report *report, sk_verdict verdict, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-uint32_t sk_report_add(sk_report *report, const sk_check_operation *operation, enum sk_mark mark, uint32_t place);
+uint32_t sk_report_add(sk_report *report, const sk_check_operation *operation, enum sk_report_mark mark,
+                       uint32_t place);
 void sk_report_add_edge(sk_report *report, uint32_t from, uint32_t to, const char *label);
 // "  process 3, line 17: read 4" and a newline, into `detail`.
 void sk_report_line(sk_report *report, const char *before, const sk_check_operation *operation);

@@ -23,14 +23,6 @@ void sk_histogram_add(sk_histogram *histogram, uint64_t value)
     if (value > histogram->max) histogram->max = value;
 }
 
-void sk_histogram_merge(sk_histogram *into, const sk_histogram *from)
-{
-    for (size_t i = 0; i < SK_HISTOGRAM_BUCKETS; i++) into->counts[i] += from->counts[i];
-    into->count += from->count;
-    into->sum += from->sum;
-    if (from->max > into->max) into->max = from->max;
-}
-
 uint64_t sk_histogram_percentile(const sk_histogram *histogram, uint64_t parts)
 {
     if (!histogram->count) return 0;

@@ -14,7 +14,6 @@ typedef struct sk_histogram {
 } sk_histogram;
 
 void sk_histogram_add(sk_histogram *histogram, uint64_t value);
-void sk_histogram_merge(sk_histogram *into, const sk_histogram *from);
 // The value below which `parts` of a million samples lie (the upper edge of its bucket, at most the maximum); 0 when
 // empty.
 uint64_t sk_histogram_percentile(const sk_histogram *histogram, uint64_t parts);

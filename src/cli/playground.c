@@ -78,7 +78,7 @@ static void probe(playground *ground, sk_ns now)
     if (ground->written || ground->probe_deadline || !leader) return;
     const playground_node *node = &ground->nodes[leader->id - 1];
     sk_remote_close(&ground->prober);
-    if (sk_remote_start(&ground->prober, &node->asker.endpoint)) return;
+    if (sk_remote_start(&ground->prober, &node->poller.endpoint)) return;
     sk_slice argv[] = {sk_slice_text("DEL"), sk_slice_text("skein:playground:probe")};
     sk_remote_request(&ground->prober, 2, argv);
     ground->probe_deadline = now + 2 * SK_S;
@@ -154,7 +154,7 @@ static void look(playground *ground, sk_ns now)
 {
     for (uint32_t i = 0; i < ground->node_count; i++) {
         playground_node *node = &ground->nodes[i];
-        if (node->pid) sk_asker_ask(&node->asker, now, ANSWER_MS * SK_MS);
+        if (node->pid) sk_poller_ask(&node->poller, now, ANSWER_MS * SK_MS);
     }
 }
 
@@ -170,13 +170,13 @@ static sk_ns on_time(playground *ground, sk_ns now, sk_ns *look_at)
     if (*look_at < due) due = *look_at;
     for (uint32_t i = 0; i < ground->node_count; i++) {
         playground_node *node = &ground->nodes[i];
-        sk_asker_expire(&node->asker, now);
+        sk_poller_expire(&node->poller, now);
         if (node->restart_at && !node->pid && now >= node->restart_at) {
             node->restart_at = 0;
             if (sk_playground_start_node(ground, node)) node->restart_at = now + SK_S;
         }
         if (node->restart_at && node->restart_at < due) due = node->restart_at;
-        if (node->asker.waiting && node->asker.deadline < due) due = node->asker.deadline;
+        if (node->poller.waiting && node->poller.deadline < due) due = node->poller.deadline;
     }
     return due;
 }
@@ -189,7 +189,7 @@ static size_t gather(playground *ground, struct pollfd *items)
     items[3] = (struct pollfd){.fd = ground->prober.socket, .events = sk_remote_events(&ground->prober)};
     size_t count = FIXED_ITEMS;
     for (uint32_t i = 0; i < ground->node_count; i++) {
-        const sk_remote *remote = &ground->nodes[i].asker.remote;
+        const sk_remote *remote = &ground->nodes[i].poller.remote;
         items[count++] = (struct pollfd){.fd = remote->socket, .events = sk_remote_events(remote)};
     }
     for (size_t i = 0; i < SK_PLAYGROUND_CLIENTS_MAX; i++) {
@@ -203,7 +203,7 @@ static void dispatch(playground *ground, const struct pollfd *items)
     // Answers before ends: what a node said before it died still counts, and its asker is reset only after that.
     for (uint32_t i = 0; i < ground->node_count; i++) {
         const struct pollfd *item = &items[FIXED_ITEMS + i];
-        if (item->fd >= 0 && item->revents) sk_asker_ready(&ground->nodes[i].asker, item->revents);
+        if (item->fd >= 0 && item->revents) sk_poller_ready(&ground->nodes[i].poller, item->revents);
     }
     if (items[3].fd >= 0 && items[3].revents) on_probe(ground, items[3].revents);
     for (size_t i = 0; i < SK_PLAYGROUND_CLIENTS_MAX; i++) {
@@ -302,7 +302,7 @@ static int start_all(playground *ground)
         snprintf(view->why, sizeof view->why, "starting");
         sk_endpoint endpoint;
         if (sk_endpoint_parse(view->client_address, 0, &endpoint)) return SK_EXIT_SOFTWARE;
-        sk_asker_init(&node->asker, &endpoint, view);
+        sk_poller_init(&node->poller, &endpoint, view);
         if (sk_playground_start_node(ground, node)) return SK_EXIT_FAILED;
     }
     ground->view->count = ground->node_count;
@@ -379,7 +379,7 @@ static int run(const sk_arguments *arguments)
                                      : read_flags(arguments, ground);
     if (!code) code = play(ground);
     for (uint32_t i = 0; i < SK_PLAYGROUND_NODES_MAX; i++) {
-        if (ground->nodes[i].asker.view) sk_asker_deinit(&ground->nodes[i].asker);
+        if (ground->nodes[i].poller.view) sk_poller_deinit(&ground->nodes[i].poller);
     }
     sk_remote_deinit(&ground->prober);
     sk_free(ground->view);

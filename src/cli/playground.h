@@ -13,7 +13,7 @@
 
 #include <sys/types.h>
 #include <termios.h>
-#include "cli/asker.h"
+#include "cli/poller.h"
 #include "cli/cli.h"
 #include "cli/links.h"
 
@@ -34,7 +34,7 @@ typedef struct playground_node {
     uint16_t port, peer_port;
     int end_status;   // of waitpid, once it has ended
     sk_ns restart_at; // 0: not by itself
-    sk_asker asker;
+    sk_poller poller;
 } playground_node;
 
 // Somebody who has connected to the control socket: sends one line, gets lines, is closed.

@@ -311,7 +311,7 @@ void sk_playground_reap(playground *ground)
         sk_playground_end_text(node, text, sizeof text);
         char why[64];
         snprintf(why, sizeof why, "dead (%s)", text);
-        sk_asker_reset(&node->asker, why);
+        sk_poller_reset(&node->poller, why);
         // Whoever stopped it wants it stopped (exit 0; the signal itself, if it came before the daemon listened to it);
         // all else counts as an accident.
         bool stopped = WIFEXITED(status) ? WEXITSTATUS(status) == 0 : WTERMSIG(status) == SIGTERM;

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "cli/asker.h"
+#include "cli/poller.h"
 #include "cli/cli.h"
 #include "cli/consumption.h"
 
@@ -47,34 +47,34 @@ static int ask_list(const sk_endpoint *entry, sk_cluster_view *cluster)
 // NODE STATUS from every node that has an address; returns when all have answered or their time is over.
 static void ask_all(sk_cluster_view *cluster)
 {
-    sk_asker askers[SK_VIEW_NODES_MAX];
+    sk_poller pollers[SK_VIEW_NODES_MAX];
     struct pollfd items[SK_VIEW_NODES_MAX];
     sk_ns deadline = sk_client_now() + ANSWER_MS * SK_MS;
     for (size_t i = 0; i < cluster->count; i++) {
         sk_node_view *node = &cluster->nodes[i];
         sk_endpoint endpoint = {0};
         bool known = sk_endpoint_parse(node->client_address, 0, &endpoint) == 0;
-        sk_asker_init(&askers[i], &endpoint, node);
-        if (known) sk_asker_ask(&askers[i], sk_client_now(), ANSWER_MS * SK_MS);
-        else sk_asker_reset(&askers[i], "its address for clients is not known: the node asked has not met it");
+        sk_poller_init(&pollers[i], &endpoint, node);
+        if (known) sk_poller_ask(&pollers[i], sk_client_now(), ANSWER_MS * SK_MS);
+        else sk_poller_reset(&pollers[i], "its address for clients is not known: the node asked has not met it");
     }
     for (;;) {
         size_t waiting = 0;
         sk_ns now = sk_client_now();
         for (size_t i = 0; i < cluster->count; i++) {
-            sk_asker_expire(&askers[i], now);
-            waiting += askers[i].waiting;
-            items[i] = (struct pollfd){.fd = askers[i].waiting ? askers[i].remote.socket : -1,
-                                       .events = sk_remote_events(&askers[i].remote)};
+            sk_poller_expire(&pollers[i], now);
+            waiting += pollers[i].waiting;
+            items[i] = (struct pollfd){.fd = pollers[i].waiting ? pollers[i].remote.socket : -1,
+                                       .events = sk_remote_events(&pollers[i].remote)};
         }
         if (!waiting) break;
         sk_ns left = deadline > now ? (deadline - now) / SK_MS + 1 : 0;
         poll(items, cluster->count, (int)left);
         for (size_t i = 0; i < cluster->count; i++) {
-            if (items[i].fd >= 0 && items[i].revents) sk_asker_ready(&askers[i], items[i].revents);
+            if (items[i].fd >= 0 && items[i].revents) sk_poller_ready(&pollers[i], items[i].revents);
         }
     }
-    for (size_t i = 0; i < cluster->count; i++) sk_asker_deinit(&askers[i]);
+    for (size_t i = 0; i < cluster->count; i++) sk_poller_deinit(&pollers[i]);
 }
 
 // Who answers at a node's address may be somebody else: a cluster that was there before, or the same node under two

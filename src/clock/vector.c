@@ -70,12 +70,6 @@ void sk_vector_raise(sk_vector *vector, sk_actor actor, uint64_t counter)
     else insert(vector, at, (sk_dot){.actor = actor, .counter = counter});
 }
 
-void sk_vector_remove(sk_vector *vector, sk_actor actor)
-{
-    size_t at = find(vector, actor);
-    if (at < vector->count && vector->list[at].actor == actor) erase(vector, at, at + 1);
-}
-
 void sk_vector_join(sk_vector *into, const sk_vector *other)
 {
     for (size_t i = 0; i < other->count; i++) sk_vector_raise(into, other->list[i].actor, other->list[i].counter);

@@ -55,7 +55,6 @@ typedef struct sk_vector {
 
 uint64_t sk_vector_get(const sk_vector *vector, sk_actor actor); // 0: nothing; SK_RETIRED: all there ever will be
 void sk_vector_raise(sk_vector *vector, sk_actor actor, uint64_t counter); // to at least counter
-void sk_vector_remove(sk_vector *vector, sk_actor actor);                  // the entry, if it stands there by itself
 void sk_vector_retire(sk_vector *vector, sk_actor actor);                  // this and all earlier lives of its node
 void sk_vector_join(sk_vector *into, const sk_vector *other);              // the greater of each
 void sk_vector_meet(sk_vector *into, const sk_vector *other);              // the lesser of each

@@ -98,7 +98,7 @@ static int open_directory(daemon_state *daemon, bool threaded)
     uv_loop_t *loop = threaded ? sk_host_loop(daemon->host) : NULL;
     int error = sk_host_disk_open(&daemon->disk, loop, dir, daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
-    daemon->face = sk_host_disk_face(daemon->disk);
+    daemon->face = sk_host_disk_interface(daemon->disk);
     if (threaded) sk_host_disk_before(daemon->disk, before_completions, daemon->host);
     return 0;
 }
@@ -222,7 +222,7 @@ static int open_node(daemon_state *daemon)
 {
     sk_node_config config;
     node_config(daemon, &config);
-    int error = sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_face(daemon->host), daemon->face,
+    int error = sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_interface(daemon->host), daemon->face,
                              daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
     sk_host_serve(daemon->host, daemon->node);

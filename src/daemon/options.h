@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "daemon/settings.h"
 
-enum sk_exit {
+enum sk_daemon_exit {
     SK_EXIT_OK = 0,
     SK_EXIT_FAILED = 1,
     SK_EXIT_USAGE = 2,
@@ -19,10 +19,10 @@ enum sk_exit {
     SK_EXIT_CONFIG = 78,
 };
 
-enum sk_verb { SK_VERB_RUN, SK_VERB_INIT, SK_VERB_CHECK_CONFIG, SK_VERB_HELP, SK_VERB_VERSION };
+enum sk_daemon_verb { SK_VERB_RUN, SK_VERB_INIT, SK_VERB_CHECK_CONFIG, SK_VERB_HELP, SK_VERB_VERSION };
 
 typedef struct sk_options {
-    enum sk_verb verb;
+    enum sk_daemon_verb verb;
     const char *config; // the file's name, from argv; NULL: none
     sk_settings settings;
 } sk_options;

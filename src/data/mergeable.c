@@ -496,11 +496,6 @@ void sk_key_seek(sk_tree_cursor *cursor, const sk_mergeable *state, uint64_t pla
     sk_tree_seek(cursor, &state->keys, sk_slice_make(from, sizeof from));
 }
 
-void sk_key_seek_at(sk_tree_cursor *cursor, const sk_mergeable *state, uint64_t index)
-{
-    sk_tree_seek_at(cursor, &state->keys, index);
-}
-
 bool sk_key_next(sk_tree_cursor *cursor, sk_slice *key, sk_value *value)
 {
     sk_slice entry;

@@ -112,7 +112,6 @@ enum { SK_PLACE_BITS = 52, SK_PLACE_SIZE = 8 };
 uint64_t sk_place(sk_slice name);
 // Keys, tombstones and what has expired included, from a place on, or from the one at an index of state->keys.
 void sk_key_seek(sk_tree_cursor *cursor, const sk_mergeable *state, uint64_t place);
-void sk_key_seek_at(sk_tree_cursor *cursor, const sk_mergeable *state, uint64_t index);
 bool sk_key_next(sk_tree_cursor *cursor, sk_slice *key, sk_value *value);
 // Members or fields of a key from a place on, or from the one at an index (of all of that slot, dead fields included).
 typedef struct sk_part_cursor {

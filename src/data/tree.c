@@ -205,7 +205,7 @@ static void replace(sk_tree *tree, sk_path *path, sk_entry *entry)
     if (sk_leaf_overwrite(leaf, index, entry)) {
         leaf = sk_leaf_shrink(leaf);
         set_node(tree, path, level, &leaf->node);
-        if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_mend(tree, path, level);
+        if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_rebalance(tree, path, level);
     } else {
         sk_leaf_cut(leaf, index);
         insert(tree, path, entry);
@@ -279,7 +279,7 @@ bool sk_tree_set_meta(sk_tree *tree, sk_slice key, uint64_t meta)
     sk_cell_read(cell, &entry);
     entry.value.meta = meta;
     if (sk_leaf_overwrite(leaf, index, &entry)) {
-        if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_mend(tree, &path, level);
+        if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_rebalance(tree, &path, level);
     } else {
         sk_leaf_cut(leaf, index);
         insert(tree, &path, &entry);
@@ -312,7 +312,7 @@ void sk_tree_remove_at(sk_tree *tree, const sk_tree_place *place)
     sk_entry_release(&entry);
     leaf = sk_leaf_shrink(leaf);
     set_node(tree, &path, level, &leaf->node);
-    if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_mend(tree, &path, level);
+    if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_rebalance(tree, &path, level);
 }
 
 // Child `at` of an owned parent, itself owned.
@@ -371,7 +371,7 @@ static void join(sk_tree *tree, sk_inner *parent, uint32_t at)
     }
 }
 
-void sk_tree_mend(sk_tree *tree, sk_path *path, uint32_t level)
+void sk_tree_rebalance(sk_tree *tree, sk_path *path, uint32_t level)
 {
     for (; level > 0; level--) {
         const sk_tree_node *node = path->node[level];

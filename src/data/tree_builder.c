@@ -90,14 +90,14 @@ static sk_tree_node *close_all(sk_tree_builder *builder)
     return root;
 }
 
-static void mend_right_edge(sk_tree *tree)
+static void rebalance_right_edge(sk_tree *tree)
 {
     sk_path path = {.depth = 1, .node = {tree->root}};
     while (path.node[path.depth - 1]->level > 0) {
         const sk_inner *inner = sk_inner_of(path.node[path.depth - 1]);
         path.at[path.depth - 1] = inner->node.count - 1u;
         path.node[path.depth] = inner->child[inner->node.count - 1];
-        sk_tree_mend(tree, &path, path.depth);
+        sk_tree_rebalance(tree, &path, path.depth);
         path.at[path.depth - 1] = inner->node.count - 1u;
         path.node[path.depth] = inner->child[inner->node.count - 1];
         path.depth++;
@@ -110,7 +110,7 @@ void sk_tree_builder_finish(sk_tree_builder *builder, sk_tree *tree)
     tree->root = close_all(builder);
     tree->count = builder->count;
     tree->bytes = builder->bytes;
-    if (tree->root) mend_right_edge(tree);
+    if (tree->root) rebalance_right_edge(tree);
     sk_tree_builder_drop(builder);
 }
 

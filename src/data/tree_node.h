@@ -255,6 +255,6 @@ void sk_tree_own(sk_tree *tree, sk_path *path); // copies what is shared on it
 
 // The node at `level` of the path (0: the root) may be too empty: joins it with a sibling, and so on up. The
 // path must be owned.
-void sk_tree_mend(sk_tree *tree, sk_path *path, uint32_t level);
+void sk_tree_rebalance(sk_tree *tree, sk_path *path, uint32_t level);
 
 #endif

@@ -80,11 +80,6 @@ bool sk_address_is_loopback(const char *host)
     return IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr);
 }
 
-bool sk_address_is_any(const char *host)
-{
-    return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
-}
-
 void sk_address_join(const char *host, uint16_t port, char out[SK_ADDRESS_TEXT_MAX])
 {
     bool v6 = strchr(host, ':') != NULL;

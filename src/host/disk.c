@@ -27,7 +27,7 @@ typedef struct lane {
 // Invariants: a request is on a lane's `submitted`, or in its thread's hands, or on `completed`, or not ours; these
 // lists and `stopping` are touched only under the lock; everything else belongs to the loop's thread.
 struct sk_host_disk {
-    sk_disk face;
+    sk_disk interface;
     int directory;
     int lock_file;
     uv_loop_t *loop;
@@ -42,19 +42,19 @@ struct sk_host_disk {
     void *before_context;
 };
 
-static sk_host_disk *disk_of(sk_disk *face)
+static sk_host_disk *disk_of(sk_disk *interface)
 {
-    return SK_CONTAINER(face, sk_host_disk, face);
+    return SK_CONTAINER(interface, sk_host_disk, interface);
 }
 
 // ---- Loop's side ----
 
 static void count(sk_host_disk *disk, const sk_disk_request *request)
 {
-    if (request->op == SK_DISK_WRITE && request->result >= 0) disk->face.bytes_written += request->bytes.size;
+    if (request->op == SK_DISK_WRITE && request->result >= 0) disk->interface.bytes_written += request->bytes.size;
     if (request->op == SK_DISK_SYNC || request->op == SK_DISK_SYNC_FOLDER ||
         (request->op == SK_DISK_WRITE && request->sync))
-        disk->face.syncs++;
+        disk->interface.syncs++;
 }
 
 // ---- Lanes ----
@@ -88,9 +88,9 @@ static void note_handle(sk_host_disk *disk, const sk_disk_request *request)
     disk->lane_of.data[handle] = of_snapshots(request->name) ? SNAPSHOT_LANE : LOG_LANE;
 }
 
-static void submit(sk_disk *face, sk_disk_request *request)
+static void submit(sk_disk *interface, sk_disk_request *request)
 {
-    sk_host_disk *disk = disk_of(face);
+    sk_host_disk *disk = disk_of(interface);
     SK_ASSERT(disk->loop != NULL && request->done != NULL);
     request->took = uv_hrtime(); // until it is done: when it came
     if (disk->under_way++ == 0) uv_ref((uv_handle_t *)&disk->async);
@@ -101,9 +101,9 @@ static void submit(sk_disk *face, sk_disk_request *request)
     pthread_mutex_unlock(&disk->lock);
 }
 
-static int64_t run(sk_disk *face, sk_disk_request *request)
+static int64_t run(sk_disk *interface, sk_disk_request *request)
 {
-    sk_host_disk *disk = disk_of(face);
+    sk_host_disk *disk = disk_of(interface);
     SK_ASSERT(disk->under_way == 0);
     sk_ns begin = uv_hrtime();
     request->result = sk_host_disk_execute(disk->directory, request);
@@ -263,7 +263,7 @@ int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory
     int error = take_lock(fd, directory, &lock_file, problem, problem_size);
     if (error) goto err_after_directory;
     sk_host_disk *disk = sk_alloc_zeroed(sizeof *disk);
-    disk->face.ops = &face_ops;
+    disk->interface.ops = &face_ops;
     disk->directory = fd;
     disk->lock_file = lock_file;
     disk->loop = loop;
@@ -303,9 +303,9 @@ void sk_host_disk_close(sk_host_disk *disk)
     else sk_free(disk);
 }
 
-sk_disk *sk_host_disk_face(sk_host_disk *disk)
+sk_disk *sk_host_disk_interface(sk_host_disk *disk)
 {
-    return &disk->face;
+    return &disk->interface;
 }
 
 void sk_host_disk_before(sk_host_disk *disk, void (*before)(void *context), void *context)

@@ -25,7 +25,7 @@ int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory
 // Lets the threads do what was submitted, and ends them; completions not delivered by then never are. The memory goes
 // with the loop's next turn (uv_close).
 void sk_host_disk_close(sk_host_disk *disk);
-sk_disk *sk_host_disk_face(sk_host_disk *disk);
+sk_disk *sk_host_disk_interface(sk_host_disk *disk);
 
 // Called on the loop's thread before completions are delivered, once for each run of them.
 void sk_host_disk_before(sk_host_disk *disk, void (*before)(void *context), void *context);

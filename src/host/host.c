@@ -16,47 +16,47 @@
 
 // ---- The node's calls ----
 
-static sk_host *host_of(sk_node_host *face)
+static sk_host *host_of(sk_node_host *interface)
 {
-    return (sk_host *)face;
+    return (sk_host *)interface;
 }
 
-static void face_peer_send(sk_node_host *face, sk_node_id peer, sk_slice frames)
+static void face_peer_send(sk_node_host *interface, sk_node_id peer, sk_slice frames)
 {
-    sk_peers_send(&host_of(face)->peers, peer, frames);
+    sk_peers_send(&host_of(interface)->peers, peer, frames);
 }
 
-static void face_peer_cut(sk_node_host *face, sk_node_id peer, const char *why)
+static void face_peer_cut(sk_node_host *interface, sk_node_id peer, const char *why)
 {
-    sk_peers_cut(&host_of(face)->peers, peer, why);
+    sk_peers_cut(&host_of(interface)->peers, peer, why);
 }
 
-static void face_client_output(sk_node_host *face, void *handle, sk_buffer *out)
+static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
 {
     sk_client_port_output(handle, out);
 }
 
-static void face_client_close(sk_node_host *face, void *handle, sk_buffer *out)
+static void face_client_close(sk_node_host *interface, void *handle, sk_buffer *out)
 {
     sk_client_port_close_client(handle, out);
 }
 
-static void face_client_resume(sk_node_host *face, void *handle)
+static void face_client_resume(sk_node_host *interface, void *handle)
 {
     sk_client_port_resume_client(handle);
 }
 
-static uint64_t face_wall_us(sk_node_host *face)
+static uint64_t face_wall_us(sk_node_host *interface)
 {
     return sk_clock_wall_us();
 }
 
-static size_t face_memory_rss(sk_node_host *face)
+static size_t face_memory_rss(sk_node_host *interface)
 {
     return sk_memory_rss();
 }
 
-static sk_cpu_time face_cpu_time(sk_node_host *face)
+static sk_cpu_time face_cpu_time(sk_node_host *interface)
 {
     return sk_clock_cpu();
 }
@@ -201,7 +201,7 @@ int sk_host_watch_signals(sk_host *host)
 int sk_host_open(sk_host **out, sk_log_sink *sink)
 {
     sk_host *host = sk_alloc_zeroed(sizeof *host);
-    host->face.ops = &face_ops;
+    host->interface.ops = &face_ops;
     host->sink = sink;
     host->armed = SK_NEVER;
     if (uv_loop_init(&host->loop)) goto err_after_host;
@@ -282,9 +282,9 @@ uv_loop_t *sk_host_loop(sk_host *host)
     return &host->loop;
 }
 
-sk_node_host *sk_host_face(sk_host *host)
+sk_node_host *sk_host_interface(sk_host *host)
 {
-    return &host->face;
+    return &host->interface;
 }
 
 void sk_host_serve(sk_host *host, sk_node *node)

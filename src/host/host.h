@@ -43,8 +43,8 @@ void sk_host_close(sk_host *host);
 
 uint16_t sk_host_client_port(const sk_host *host); // those really listened on
 uint16_t sk_host_peer_port(const sk_host *host);
-uv_loop_t *sk_host_loop(sk_host *host);    // for the disk's completions
-sk_node_host *sk_host_face(sk_host *host); // for sk_node_open
+uv_loop_t *sk_host_loop(sk_host *host);         // for the disk's completions
+sk_node_host *sk_host_interface(sk_host *host); // for sk_node_open
 
 // Whom clients and peers talk to; before run.
 void sk_host_serve(sk_host *host, sk_node *node);

@@ -7,7 +7,7 @@
 #include "host/state.h"
 
 enum {
-    STRANGERS_MAX = 16,
+    HANDSHAKES_MAX = 16,
     BACKOFF_MIN_MS = 50,
     BACKOFF_MAX_MS = 1000,
     SECOND_BACKOFF_MIN_MS = 1000, // of who dials second
@@ -115,7 +115,7 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
         sk_link_cut(other, quietly);
     }
     peer->trying = NULL;
-    if (!link->dialled) peers->strangers--;
+    if (!link->dialled) peers->handshakes--;
     uv_timer_stop(&peer->retry);
     peer->link = link;
     link->peer = peer->id;
@@ -160,7 +160,7 @@ static void on_closed(sk_link *link, const char *why)
         if (!told) say_no_link(peer, link->address, why);
         schedule(peer);
     } else if (!link->dialled && link->since == 0) {
-        peers->strangers--;
+        peers->handshakes--;
         if (!told)
             sk_log(sink, SK_LOG_WARN, "msg=\"connection to the peer port refused\" from=%s why=\"%s\"", link->address,
                    why);
@@ -264,13 +264,13 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         sk_node_lacks_descriptors(peers->host->node);
         return;
     }
-    if (peers->strangers >= STRANGERS_MAX) crowd_out(peers);
+    if (peers->handshakes >= HANDSHAKES_MAX) crowd_out(peers);
     sk_hello own;
     own_hello(peers, &own);
     sk_link *link = sk_link_accepted(&peers->setup, fd, from, &own);
     if (!link) return;
     sk_list_push_back(&peers->links, &link->siblings);
-    peers->strangers++;
+    peers->handshakes++;
 }
 
 // ---- Life ----

@@ -44,8 +44,8 @@ struct sk_peers {
     sk_link_setup setup;
     sk_prng prng;
     bool closing;
-    uint32_t strangers; // accepted, no hello yet
-    sk_list links;      // all
+    uint32_t handshakes; // accepted, no hello yet
+    sk_list links;       // all
     size_t count;
     sk_host_peer list[SK_FOUNDERS_MAX];
     char why[SK_LINK_WHY_MAX];

@@ -27,11 +27,6 @@ void sk_socket_batch_close(sk_socket_batch *batch)
     sk_free(batch);
 }
 
-bool sk_socket_batch_is_ring(const sk_socket_batch *batch)
-{
-    return batch->is_ring;
-}
-
 static void one_by_one(sk_socket_operation *list, size_t count, bool send)
 {
     for (size_t i = 0; i < count; i++) {

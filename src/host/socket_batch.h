@@ -24,7 +24,6 @@ typedef struct sk_socket_operation {
 // Never NULL. Without io_uring (an old kernel, a forbidding one) it does the same with one call each.
 sk_socket_batch *sk_socket_batch_open(void);
 void sk_socket_batch_close(sk_socket_batch *batch);
-bool sk_socket_batch_is_ring(const sk_socket_batch *batch);
 
 // At most SK_SOCKET_BATCH_MAX.
 void sk_socket_batch_send(sk_socket_batch *batch, sk_socket_operation *list, size_t count);

@@ -8,7 +8,7 @@
 #include "host/peers.h"
 
 struct sk_host {
-    sk_node_host face; // first: the node's pointer to it is a pointer to this
+    sk_node_host interface; // first: the node's pointer to it is a pointer to this
     sk_host_config config;
     sk_log_sink *sink;
     uv_loop_t loop;

@@ -51,8 +51,6 @@ sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity
                                       void *context);
 // Bytes handed over and not yet on disk: the caller pauses above a bound of its own.
 size_t sk_snapshot_writer_pending(const sk_snapshot_writer *writer);
-// Called whenever pending falls (so that a paused caller goes on). May be NULL.
-void sk_snapshot_writer_on_progress(sk_snapshot_writer *writer, void (*progress)(void *context));
 void sk_snapshot_writer_add(sk_snapshot_writer *writer, sk_slice bytes); // one chunk; copied
 void sk_snapshot_writer_finish(sk_snapshot_writer *writer);              // no more chunks; done follows
 void sk_snapshot_writer_abort(sk_snapshot_writer *writer);               // done follows with SK_EFAILED

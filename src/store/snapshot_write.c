@@ -55,7 +55,6 @@ typedef struct snapshot_file {
     sk_buffer listing;
     size_t listed;
     void (*done)(void *context, int error, const sk_snapshot_info *info);
-    void (*progress)(void *context);
     void *context;
 } snapshot_file;
 
@@ -164,11 +163,8 @@ static void came_back(sk_disk_request *request)
         finish(file);
         return;
     }
-    bool wrote = file->step == WRITE;
     on_result(file, request->result);
     advance(file);
-    // The owner may add, finish or abort from here: nothing may follow.
-    if (wrote && file->step == WRITE && file->progress) file->progress(file->context);
 }
 
 // ---- The next request ----
@@ -309,11 +305,6 @@ sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity
 size_t sk_snapshot_writer_pending(const sk_snapshot_writer *writer)
 {
     return pending(&writer->file);
-}
-
-void sk_snapshot_writer_on_progress(sk_snapshot_writer *writer, void (*progress)(void *context))
-{
-    writer->file.progress = progress;
 }
 
 void sk_snapshot_writer_add(sk_snapshot_writer *writer, sk_slice bytes)

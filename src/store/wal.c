@@ -15,7 +15,7 @@ void sk_wal_submit(sk_wal *wal, sk_disk_request *request, void (*done)(sk_disk_r
     sk_disk_submit(wal->disk, request);
 }
 
-void sk_wal_came_back(sk_wal *wal)
+void sk_wal_request_done(sk_wal *wal)
 {
     SK_ASSERT(wal->under_way > 0);
     wal->under_way--;
@@ -84,7 +84,7 @@ void sk_wal_fail(sk_wal *wal, int error)
     wal->stats.failures++;
 }
 
-void sk_wal_works(sk_wal *wal)
+void sk_wal_clear_failure(sk_wal *wal)
 {
     if (!wal->failed) return;
     wal->failed = 0;
@@ -287,14 +287,14 @@ static void settle_written(sk_wal *wal)
     wal->synced = wal->number;
     wal->synced_chain = wal->chain;
     wal->oldest_durable = wal->written_oldest;
-    wal->next_said = wal->writing_next;
-    sk_wal_works(wal);
+    wal->next_announced = wal->writing_next;
+    sk_wal_clear_failure(wal);
 }
 
 static void write_done(sk_disk_request *request)
 {
     sk_wal *wal = request->owner;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     if (request->result < 0 && !wal->write_error) wal->write_error = (int)request->result;
     if (request->sync) wal->stats.sync_last = request->took;
     SK_ASSERT(wal->writing && wal->writes_left > 0);
@@ -347,7 +347,7 @@ static uint32_t carry_build(sk_wal *wal)
 static bool make_room(sk_wal *wal, uint64_t size, bool empty)
 {
     uint64_t left = wal->current->size - wal->current->used;
-    bool says_next = wal->preparing == SK_WAL_PREPARED && !wal->next_said;
+    bool says_next = wal->preparing == SK_WAL_PREPARED && !wal->next_announced;
     // An empty batch leaves room for the one that says that the next segment is there.
     uint64_t kept = !empty ? SK_WAL_TAIL : says_next ? 0 : SK_WAL_BATCH_HEADER_SIZE;
     if (size + kept <= left) return true;
@@ -355,7 +355,7 @@ static bool make_room(sk_wal *wal, uint64_t size, bool empty)
     uint64_t carry_size = wal->carry.size;
     uint64_t need = SK_WAL_HEADER_SIZE + sk_wal_aligned(carry_size) + size + SK_WAL_TAIL;
     if (!sk_wal_prepare(wal, need)) return false;
-    if (!wal->next_said) {
+    if (!wal->next_announced) {
         if (left >= SK_WAL_BATCH_HEADER_SIZE) wal->batch_wanted = true;
         else sk_wal_name_next(wal);
         return false;
@@ -513,7 +513,7 @@ sk_wal_stats sk_wal_stats_of(const sk_wal *wal)
 static void heal_done(sk_disk_request *request)
 {
     sk_wal *wal = request->owner;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     wal->heal_busy = false;
     if (request->result < 0 && request->result != SK_ENOENT) return; // whoever asked asks again
     wal->unmarked = true; // and gone for good with the next sync of the folder

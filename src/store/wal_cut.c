@@ -162,9 +162,9 @@ static uint64_t used_behind(sk_wal_scan *scan, sk_wal_file *file, uint64_t from)
 // that one finds it cut, too.
 static void lengthen(sk_wal_scan *scan, sk_wal_file *file)
 {
-    if (file->size >= file->size_said || file->size_said > scan->wal->config.size_max) return;
-    int error = run(scan, (sk_disk_request){.op = SK_DISK_TRUNCATE, .file = file->file, .size = file->size_said});
-    if (!error) file->size = file->size_said;
+    if (file->size >= file->size_declared || file->size_declared > scan->wal->config.size_max) return;
+    int error = run(scan, (sk_disk_request){.op = SK_DISK_TRUNCATE, .file = file->file, .size = file->size_declared});
+    if (!error) file->size = file->size_declared;
 }
 
 static int cut_last(sk_wal_scan *scan)
@@ -236,7 +236,7 @@ static int keep_next(sk_wal_scan *scan, sk_wal_file *file, uint64_t used)
     wal->next->recycled = file->recycled;
     wal->next->file = file->file;
     wal->preparing = SK_WAL_PREPARED;
-    wal->next_said = scan->next_said || scan->named == file->number;
+    wal->next_announced = scan->next_announced || scan->named == file->number;
     file->file = 0;
     return 0;
 }

@@ -134,12 +134,12 @@ struct sk_wal {
     sk_wal_segment *current; // the last of them
     enum sk_wal_preparing preparing;
     sk_wal_segment *next;
-    uint64_t next_was;  // the number in the name that it is made under (sk_wal_spare_name); 0: at once under its own
-    uint64_t next_need; // bytes that the batch waiting for it takes; 0: none waits
-    bool full;          // the last try to prepare met a full disk
-    bool next_said;     // the last batch on disk says that the next segment is there
-    bool writing_next;  // so does the batch under way
-    uint64_t named;     // the segment that a name says is there (sk_wal_next_name); 0: no such name
+    uint64_t next_was;   // the number in the name that it is made under (sk_wal_spare_name); 0: at once under its own
+    uint64_t next_need;  // bytes that the batch waiting for it takes; 0: none waits
+    bool full;           // the last try to prepare met a full disk
+    bool next_announced; // the last batch on disk says that the next segment is there
+    bool writing_next;   // so does the batch under way
+    uint64_t named;      // the segment that a name says is there (sk_wal_next_name); 0: no such name
     bool naming;
     sk_disk_request name_request;
     uint8_t next_header[SK_WAL_HEADER_SIZE];
@@ -161,13 +161,13 @@ struct sk_wal {
 
 // ---- wal.c ----
 
-// Hands a request to the disk and counts it; `done` begins with sk_wal_came_back.
+// Hands a request to the disk and counts it; `done` begins with sk_wal_request_done.
 void sk_wal_submit(sk_wal *wal, sk_disk_request *request, void (*done)(sk_disk_request *), void *owner);
-void sk_wal_came_back(sk_wal *wal);
+void sk_wal_request_done(sk_wal *wal);
 // The disk did not do what was asked: a batch's write or sync, or the preparation of a segment for any reason but a
 // full disk (I5).
 void sk_wal_fail(sk_wal *wal, int error);
-void sk_wal_works(sk_wal *wal); // ... and now it did
+void sk_wal_clear_failure(sk_wal *wal); // ... and now it did
 // Writes the next batch if one is wanted and nothing hinders.
 void sk_wal_write_next(sk_wal *wal);
 

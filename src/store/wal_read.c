@@ -93,7 +93,7 @@ static void read_done(sk_disk_request *request)
     sk_wal_read_state *state = request->owner;
     sk_wal *wal = state->wal;
     sk_wal_read *read = state->read;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     int error = state->error;
     if (!error && request->result < 0) error = request->result == SK_ECORRUPT ? SK_ECORRUPT : SK_EIO;
     if (!error) error = take_batches(state, (size_t)request->result);

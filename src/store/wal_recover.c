@@ -205,7 +205,7 @@ static uint64_t accept(sk_wal_scan *scan, sk_wal_file *file, uint64_t offset)
     if (header.boot > scan->found->boot_max) scan->found->boot_max = header.boot;
     if (header.synced > scan->synced_max) scan->synced_max = header.synced;
     file->number_last = header.number;
-    scan->next_said = header.next;
+    scan->next_announced = header.next;
     uint64_t end = offset + sk_wal_aligned(header.size);
     if (end > file->size) end = file->size; // only padding is missing: the file was cut there
     sk_slice rest = sk_slice_make(records, header.size - SK_WAL_BATCH_HEADER_SIZE);
@@ -284,7 +284,7 @@ static int look_at_header(sk_wal_scan *scan, sk_wal_file *file)
     file->whole = !file->misplaced;
     file->recycled = header.recycled;
     file->version = header.version;
-    file->size_said = header.file_size;
+    file->size_declared = header.file_size;
     if (!other_node && header.boot > scan->found->boot_max) scan->found->boot_max = header.boot;
     return 0;
 }
@@ -338,7 +338,7 @@ bool sk_wal_scan_next_is_there(const sk_wal_scan *scan)
 {
     if (scan->end == scan->begin || scan->end == scan->count) return false;
     const sk_wal_file *next = &scan->files[scan->end];
-    return next->whole && next->size == next->size_said && next->number == scan->files[scan->end - 1].number + 1;
+    return next->whole && next->size == next->size_declared && next->number == scan->files[scan->end - 1].number + 1;
 }
 
 static bool was_durable(sk_wal_scan *scan, uint64_t oldest)
@@ -350,9 +350,9 @@ static bool was_durable(sk_wal_scan *scan, uint64_t oldest)
         sk_wal_file *last = &scan->files[scan->end - 1];
         number = last->number;
         sk_wal_scan_evidence(scan, last, last->used, false, &evidence);
-        if (last->unreadable) return true;              // E4
-        if (last->size != last->size_said) return true; // E8
-        bool said = scan->next_said || scan->named == number + 1;
+        if (last->unreadable) return true;                  // E4
+        if (last->size != last->size_declared) return true; // E8
+        bool said = scan->next_announced || scan->named == number + 1;
         if (scan->named > number + 1 || (said && !sk_wal_scan_next_is_there(scan))) return true; // E9
     } else if (oldest != 0 || scan->began) {
         return true; // E6; or there are batches, and the one that all begin with is not among them

@@ -37,11 +37,11 @@ typedef struct sk_wal_file {
     int file;
     bool whole;
     uint32_t version;
-    uint64_t size_said; // by its header
-    bool misplaced;     // a whole header of another segment, or of another node's log
-    bool unreadable;    // in part
-    bool recycled;      // what lies behind its last batch was another segment
-    uint64_t used;      // end of the last accepted batch
+    uint64_t size_declared; // by its header
+    bool misplaced;         // a whole header of another segment, or of another node's log
+    bool unreadable;        // in part
+    bool recycled;          // what lies behind its last batch was another segment
+    uint64_t used;          // end of the last accepted batch
     uint64_t accepted;
     uint64_t number_last; // of the last accepted batch
 } sk_wal_file;
@@ -65,7 +65,7 @@ typedef struct sk_wal_scan {
     size_t begin;                // the first that is part of the log; before it are leftovers
     size_t end;                  // the first with nothing accepted
     uint64_t stop, stop_segment; // behind the last accepted batch; 0, 0: there is none
-    bool next_said;              // by the last accepted batch: the segment behind it is there
+    bool next_announced;         // by the last accepted batch: the segment behind it is there
     uint64_t named;              // by a name: that segment is there; 0: no such name
     bool interior;
     bool marked;          // wal/damaged is there

@@ -55,7 +55,7 @@ static void header_put(sk_wal *wal, const sk_wal_segment *segment)
 static void reserve_done(sk_disk_request *request)
 {
     sk_wal *wal = request->owner;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     wal->reserve_busy = false;
     switch (request->op) {
     case SK_DISK_UNLINK:
@@ -138,7 +138,7 @@ static void on_prepared(sk_wal *wal)
     if (!wal->next->recycled) wal->scarce = false;
     if (!wal->reserve_there) reserve_do(wal, SK_DISK_CREATE);
     sk_wal_write_next(wal);
-    if (!wal->writing) sk_wal_works(wal);
+    if (!wal->writing) sk_wal_clear_failure(wal);
 }
 
 static void prepare_done(sk_disk_request *request);
@@ -173,7 +173,7 @@ static void sync_name(sk_wal *wal)
 static void prepare_done(sk_disk_request *request)
 {
     sk_wal *wal = request->owner;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     SK_ASSERT(wal->preparing == SK_WAL_PREPARING && wal->next != NULL);
     if (request->op == SK_DISK_CREATE && request->result == SK_ENOSPC) {
         on_full_disk(wal);
@@ -221,7 +221,7 @@ static void prepare_start(sk_wal *wal, uint64_t size)
     wal->next = sk_wal_segment_new(wal, number, size);
     wal->next_request = (sk_disk_request){.op = SK_DISK_CREATE, .size = size};
     // A file that the log says is there is replaced in one step.
-    wal->next_was = wal->next_said || wal->naming || wal->named == number ? number : 0;
+    wal->next_was = wal->next_announced || wal->naming || wal->named == number ? number : 0;
     if (wal->next_was) sk_wal_spare_name(wal->next_request.name, number);
     else sk_wal_segment_name(wal->next_request.name, "wal", number);
     sk_wal_submit(wal, &wal->next_request, prepare_done, wal);
@@ -271,7 +271,7 @@ static void name_do(sk_wal *wal, enum sk_disk_op op)
 static void name_done(sk_disk_request *request)
 {
     sk_wal *wal = request->owner;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     if (request->op == SK_DISK_RENAME && request->result == SK_ENOENT) {
         name_do(wal, SK_DISK_CREATE);
         return;
@@ -290,7 +290,7 @@ static void name_done(sk_disk_request *request)
         break;
     default:
         wal->naming = false;
-        wal->next_said = true;
+        wal->next_announced = true;
         sk_wal_write_next(wal);
         break;
     }
@@ -310,7 +310,7 @@ void sk_wal_roll(sk_wal *wal)
     wal->current = wal->next;
     wal->next = NULL;
     wal->preparing = SK_WAL_UNPREPARED;
-    wal->next_said = false;
+    wal->next_announced = false;
     sk_list_push_back(&wal->segments, &wal->current->link);
     wal->stats.segments++;
     wal->stats.size += wal->current->size;
@@ -329,7 +329,7 @@ void sk_wal_leave_segment(sk_wal *wal)
     wal->stats.size -= left->size;
     wal->current = SK_CONTAINER(wal->segments.previous, sk_wal_segment, link);
     wal->current->used = wal->current->size;
-    wal->next_said = true; // of the one that is made anew
+    wal->next_announced = true; // of the one that is made anew
     left->unlinked = true;
     sk_list_push_back(&wal->going, &left->link);
     sk_wal_segment_unpin(left);
@@ -340,7 +340,7 @@ void sk_wal_leave_segment(sk_wal *wal)
 static void closed(sk_disk_request *request)
 {
     sk_wal_segment *segment = request->owner;
-    sk_wal_came_back(segment->wal);
+    sk_wal_request_done(segment->wal);
     sk_list_remove(&segment->link);
     sk_free(segment);
 }
@@ -361,7 +361,7 @@ void sk_wal_segment_unpin(sk_wal_segment *segment)
 static void folder_done(sk_disk_request *request)
 {
     sk_wal *wal = request->owner;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     wal->folder_busy = false;
     if (wal->unmark_synced && request->result >= 0) wal->damage_marked = wal->unmarked = false;
     wal->unmark_synced = false;
@@ -385,7 +385,7 @@ static void unlinked(sk_disk_request *request)
 {
     sk_wal_segment *segment = request->owner;
     sk_wal *wal = segment->wal;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     segment->unlinked = true;
     close_if_idle(segment);
     wal->folder_dirty = true;
@@ -415,7 +415,7 @@ static void spared(sk_disk_request *request)
 {
     sk_wal_segment *segment = request->owner;
     sk_wal *wal = segment->wal;
-    sk_wal_came_back(wal);
+    sk_wal_request_done(wal);
     wal->spares_coming--;
     if (request->result < 0) { // it stays under its old name, no part of the log, and goes at the next start
         segment->unlinked = true;

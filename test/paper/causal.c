@@ -15,7 +15,7 @@ static void D11_a_disk_that_is_behind(void **state)
 {
     run_a_disk_that_is_behind(&sk_causal);
     run_an_answer_waits_for_the_disk(&sk_causal);
-    run_a_disk_slower_than_patience(&sk_causal);
+    run_a_disk_slower_than_the_timeout(&sk_causal);
     run_a_disk_that_stands_still(&sk_causal);
 }
 
@@ -339,7 +339,7 @@ static void V04_a_life_that_others_know_better(void **state)
     crdt_start(&c, &c.nodes[0]);
     assert_true(merger_of(&c, 0)->life == life);
     crdt_run(&c, SK_S);
-    assert_int_equal(merger_of(&c, 0)->counts.reborn, 1);
+    assert_int_equal(merger_of(&c, 0)->counts.lives_restarted, 1);
     submit(&c, 0, "incr n");
     crdt_heal(&c);
     agree(&c);

@@ -451,8 +451,8 @@ static void C11_absurd_lives(void **state)
     // Pushed so far, a node is heard itself, with all the lives it had there; and then others may tell of them.
     sk_vector_clear(&report.base);
     sk_vector_copy(&report.seen, sk_crdt_seen(other));
-    sk_actor far = sk_actor_make(2, SK_LIFE_HONEST_MAX);
-    report.life = SK_LIFE_HONEST_MAX + 2;
+    sk_actor far = sk_actor_make(2, SK_LIFE_PLAUSIBLE_MAX);
+    report.life = SK_LIFE_PLAUSIBLE_MAX + 2;
     sk_vector_raise(&report.seen, far, 1);
     sk_vector_raise(&report.seen, far + 2, 1);
     uint64_t heard = other->core.counts.reports_received;

@@ -5,7 +5,7 @@ static void D11_a_disk_that_is_behind(void **state)
 {
     run_a_disk_that_is_behind(&sk_crdt);
     run_an_answer_waits_for_the_disk(&sk_crdt);
-    run_a_disk_slower_than_patience(&sk_crdt);
+    run_a_disk_slower_than_the_timeout(&sk_crdt);
     run_a_disk_that_stands_still(&sk_crdt);
 }
 
@@ -65,7 +65,7 @@ static void C05_what_was_dropped_is_not_settled(void **state)
     }
     sk_crdt_replica *taker = sk_crdt_of(c.nodes[TAKER].replica);
     sk_merger_peer *dropper = sk_merger_find_peer(&taker->core, DROPPER + 1);
-    dropper->mend = true;
+    dropper->needs_repair = true;
     arrive(&c, DROPPER, TAKER); // its report, so it is asked
     assert_ptr_equal(taker->core.ask.peer, dropper);
     c.nodes[DROPPER].disk_behind = false;

@@ -21,7 +21,7 @@ static void p5_2_one_leader_is_elected(void **state)
     }
 }
 
-static void p5_1_a_newer_term_ends_an_office(void **state)
+static void p5_1_a_newer_term_deposes_a_leader(void **state)
 {
     (void)state;
     cluster *c = lab_new(3);
@@ -105,7 +105,7 @@ static void t9_6_without_pre_votes_the_term_stays(void **state)
     cluster_close(c);
 }
 
-static void t4_2_3_a_loyal_follower_helps_nobody(void **state)
+static void t4_2_3_a_sticky_follower_helps_nobody(void **state)
 {
     (void)state;
     cluster *c = lab_new(3);
@@ -541,7 +541,7 @@ static void silence_counts_from_the_promise(void **state)
         sk_ns at = raft_of(c, 2)->election_at;
         assert_true(at >= c->now + 400 * SK_MS + c->timing.election_min);
         assert_true(at <= c->now + 400 * SK_MS + c->timing.election_max);
-        assert_true(raft_of(c, 2)->loyal_until == c->now + 400 * SK_MS + c->timing.election_min);
+        assert_true(raft_of(c, 2)->sticky_until == c->now + 400 * SK_MS + c->timing.election_min);
     }
     // Nobody can promise us away.
     cluster_inject(c, 2, 1, &(sk_raft_message){.kind = SK_RAFT_HEARTBEAT, .term = 1, .promise_ms = UINT32_MAX});
@@ -587,12 +587,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(p5_2_one_leader_is_elected),
-        cmocka_unit_test(p5_1_a_newer_term_ends_an_office),
+        cmocka_unit_test(p5_1_a_newer_term_deposes_a_leader),
         cmocka_unit_test(p5_1_an_older_term_is_told),
         cmocka_unit_test(p5_2_timeouts_are_random),
         cmocka_unit_test(p5_4_1_a_shorter_log_gets_no_vote),
         cmocka_unit_test(t9_6_without_pre_votes_the_term_stays),
-        cmocka_unit_test(t4_2_3_a_loyal_follower_helps_nobody),
+        cmocka_unit_test(t4_2_3_a_sticky_follower_helps_nobody),
         cmocka_unit_test(p5_3_a_gap_is_rejected_with_a_hint),
         cmocka_unit_test(p5_3_logs_of_figure_7_converge),
         cmocka_unit_test(t3_5_back_off_skips_whole_terms),

@@ -107,13 +107,13 @@ static bool grants(cluster *c, sk_node_id voter, sk_node_id candidate)
 }
 
 // Nothing ends a pledge early: not the link's breaking, not a newer term, not a restart.
-static void R08_a_pledge_is_kept_whatever_happens(void **state)
+static void R08_a_lease_grant_is_kept_whatever_happens(void **state)
 {
     (void)state;
     for (int what = 0; what < 4; what++) {
         cluster *c = leader_in_the_hand(3);
         uint64_t term = status_of(c, 2).epoch;
-        sk_ns until = raft_of(c, 2)->pledge_until;
+        sk_ns until = raft_of(c, 2)->lease_granted_until;
         assert_true(until >= c->now + LEASE_MS * SK_MS);
         switch (what) {
         case 1: cluster_link(c, 2, 1, false); break;
@@ -130,7 +130,7 @@ static void R08_a_pledge_is_kept_whatever_happens(void **state)
         default: break;
         }
         c->now = until - 1;
-        raft_inside(c, 2)->loyal_until = 0;
+        raft_inside(c, 2)->sticky_until = 0;
         raft_inside(c, 2)->election_at = c->now;
         cluster_turn(c, 2);
         assert_int_equal(raft_of(c, 2)->role, SK_RAFT_FOLLOWER); // it does not stand either
@@ -143,7 +143,7 @@ static void R08_a_pledge_is_kept_whatever_happens(void **state)
 
 // A process is paused between reading its clock and reading its sockets: the message it then finds is younger than its
 // time.
-static void R08_a_pledge_counts_from_a_time_read_after_the_message(void **state)
+static void R08_a_lease_grant_counts_from_a_time_read_after_the_message(void **state)
 {
     (void)state;
     cluster *c = leader_in_the_hand(3);
@@ -155,11 +155,11 @@ static void R08_a_pledge_counts_from_a_time_read_after_the_message(void **state)
                                       .round = 1});
     c->now += 10 * SK_S;
     cluster_turn(c, 2);
-    assert_true(raft_of(c, 2)->pledge_until >= c->now + LEASE_MS * SK_MS);
+    assert_true(raft_of(c, 2)->lease_granted_until >= c->now + LEASE_MS * SK_MS);
     cluster_close(c);
 }
 
-static void R08_the_first_pledge_waits_for_the_disk(void **state)
+static void R08_the_first_lease_grant_waits_for_the_disk(void **state)
 {
     (void)state;
     cluster *c = lab_leased(3);
@@ -254,9 +254,9 @@ int main(void)
         cmocka_unit_test(a_lease_serves_without_a_message),
         cmocka_unit_test(R08_a_lease_runs_from_when_its_round_was_sent),
         cmocka_unit_test(R08_one_answer_gives_no_lease),
-        cmocka_unit_test(R08_a_pledge_is_kept_whatever_happens),
-        cmocka_unit_test(R08_a_pledge_counts_from_a_time_read_after_the_message),
-        cmocka_unit_test(R08_the_first_pledge_waits_for_the_disk),
+        cmocka_unit_test(R08_a_lease_grant_is_kept_whatever_happens),
+        cmocka_unit_test(R08_a_lease_grant_counts_from_a_time_read_after_the_message),
+        cmocka_unit_test(R08_the_first_lease_grant_waits_for_the_disk),
         cmocka_unit_test(R05_R08_a_new_leader_serves_nothing_before_its_first_commit),
         cmocka_unit_test(R08_no_stale_read_across_a_change_of_leader),
     };

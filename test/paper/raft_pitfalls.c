@@ -641,7 +641,7 @@ static void R31_heartbeats_do_not_wait_for_disks(void **state)
 }
 
 // It commits by the others' disks until its memory is full; long before that one of them leads.
-static void O15_a_leader_whose_disk_hangs_gives_up_its_office(void **state)
+static void O15_a_leader_whose_disk_hangs_steps_down(void **state)
 {
     (void)state;
     cluster *c = cluster_new(3, 1);
@@ -799,7 +799,7 @@ int main(void)
         cmocka_unit_test(R30_waiters_end_when_a_snapshot_overtakes_them),
         cmocka_unit_test(R31_a_stalled_disk_causes_no_election),
         cmocka_unit_test(R31_heartbeats_do_not_wait_for_disks),
-        cmocka_unit_test(O15_a_leader_whose_disk_hangs_gives_up_its_office),
+        cmocka_unit_test(O15_a_leader_whose_disk_hangs_steps_down),
         cmocka_unit_test(O15_a_node_whose_disk_hangs_still_reads),
         cmocka_unit_test(O15_a_full_node_whose_disk_hangs_costs_the_others_little),
         cmocka_unit_test(O15_while_all_disks_hang_nobody_stands),

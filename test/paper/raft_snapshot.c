@@ -136,7 +136,7 @@ static void N02_old_and_repeated_snapshots_do_nothing(void **state)
     cluster_close(c);
 }
 
-static void N04_a_failed_transfer_is_tried_again_with_patience(void **state)
+static void N04_a_failed_transfer_is_tried_again_with_backoff(void **state)
 {
     (void)state;
     cluster *c = one_far_behind(30);
@@ -653,7 +653,7 @@ int main(void)
         cmocka_unit_test(N01_a_tail_of_newer_terms_is_void_too),
         cmocka_unit_test(N01_a_tail_that_follows_from_the_snapshot_stays),
         cmocka_unit_test(N02_old_and_repeated_snapshots_do_nothing),
-        cmocka_unit_test(N04_a_failed_transfer_is_tried_again_with_patience),
+        cmocka_unit_test(N04_a_failed_transfer_is_tried_again_with_backoff),
         cmocka_unit_test(N04_a_broken_link_ends_the_transfer),
         cmocka_unit_test(N05_no_gap_between_snapshot_and_log),
         cmocka_unit_test(N05_entries_behind_a_snapshot_stay_while_memory_allows),

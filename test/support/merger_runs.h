@@ -321,7 +321,7 @@ static inline void run_an_answer_waits_for_the_disk(const sk_protocol *protocol)
 
 // The disk takes longer for what waits than anybody has patience with a peer: what was asked for is not given up for
 // that, and comes in the end.
-static inline void run_a_disk_slower_than_patience(const sk_protocol *protocol)
+static inline void run_a_disk_slower_than_the_timeout(const sk_protocol *protocol)
 {
     crdt_cluster c;
     open_while_much_is_brought(&c, protocol);

@@ -36,7 +36,7 @@ typedef struct stored {
 
 typedef struct image {
     uint64_t position, epoch, digest;
-    uint8_t seats[SK_RAFT_WORD_SIZE_MAX];
+    uint8_t seats[SK_RAFT_CONFIGURATION_SIZE_MAX];
     size_t seats_size;
 } image;
 

@@ -56,7 +56,7 @@ static void host_up(bench *bench)
     assert_int_equal(sk_host_disk_open(&bench->host, &bench->loop, bench->path, bench->problem, sizeof bench->problem),
                      0);
     sk_host_disk_before(bench->host, on_before, bench);
-    bench->disk = sk_host_disk_face(bench->host);
+    bench->disk = sk_host_disk_interface(bench->host);
 }
 
 static void remove_below(const char *path, const char *folder)
@@ -68,7 +68,7 @@ static void remove_below(const char *path, const char *folder)
     sk_buffer names = {0};
     if (sk_host_disk_open(&disk, NULL, command, problem, sizeof problem)) return;
     sk_disk_request list = {.op = SK_DISK_LIST, .listing = &names};
-    sk_disk_run(sk_host_disk_face(disk), &list);
+    sk_disk_run(sk_host_disk_interface(disk), &list);
     for (size_t at = 0; at < names.size;) {
         const char *name = (const char *)names.data + at;
         at += strlen(name) + 1;

@@ -52,7 +52,7 @@ static void up(files *files)
     char problem[256];
     assert_int_equal(uv_loop_init(&files->loop), 0);
     assert_int_equal(sk_host_disk_open(&files->host, &files->loop, files->path, problem, sizeof problem), 0);
-    files->disk = sk_host_disk_face(files->host);
+    files->disk = sk_host_disk_interface(files->host);
     int error = sk_identity_load(files->disk, &files->identity);
     if (error) {
         assert_int_equal(error, SK_ENOENT);

@@ -156,7 +156,7 @@ static void on_event(sk_causal_replica *causal, const sk_event *event)
     case SK_EVENT_SUBMIT: sk_causal_on_submit(causal, event); break;
     case SK_EVENT_READ: sk_merger_on_read(&causal->core, event); break;
     case SK_EVENT_DURABLE:
-        if (sk_merger_on_durable(&causal->core, event)) sk_causal_ask_somebody(causal);
+        if (sk_merger_on_durable(&causal->core, event)) sk_causal_catch_up(causal);
         break;
     case SK_EVENT_SNAPSHOT_TAKEN: sk_merger_on_snapshot(&causal->core, event); break;
     case SK_EVENT_SEAT: on_seat(causal, event); break;

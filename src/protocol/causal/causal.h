@@ -129,7 +129,7 @@ void sk_causal_on_logged_all(sk_causal_replica *causal, sk_causal_peer *peer, co
 void sk_causal_on_chunk(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message);
 void sk_causal_on_grant(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message);
 void sk_causal_on_done(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message);
-void sk_causal_ask_somebody(sk_causal_replica *causal); // somebody who has seen more, if nobody is asked yet
+void sk_causal_catch_up(sk_causal_replica *causal); // somebody who has seen more, if nobody is asked yet
 void sk_causal_sync_tick(sk_causal_replica *causal);
 sk_ns sk_causal_sync_deadline(const sk_causal_replica *causal);
 void sk_causal_sync_drop(sk_causal_replica *causal, sk_causal_peer *peer); // its link is gone

@@ -65,7 +65,7 @@ uint64_t sk_causal_life_over(const sk_causal_replica *causal)
     return over;
 }
 
-static void rebirth(sk_causal_replica *causal, const sk_causal_peer *peer)
+static void restart_life(sk_causal_replica *causal, const sk_causal_peer *peer)
 {
     uint64_t beyond = sk_merger_outlived(&causal->core, &peer->core);
     if (beyond) sk_causal_begin_life(causal, beyond);
@@ -81,15 +81,15 @@ void sk_causal_on_report(sk_causal_replica *causal, sk_causal_peer *peer, const 
         return;
     }
     bool born = peer->core.life != message->life; // it wants to know what we have, as who knows of its new life
-    sk_merger_hear(&causal->core, &peer->core, message);
+    sk_merger_on_report(&causal->core, &peer->core, message);
     peer->heard_life = message->heard_life;
     if (born) sk_causal_drop_held(causal);
     if (born || message->wanted) sk_causal_report_to(causal, peer, false);
-    rebirth(causal, peer);
+    restart_life(causal, peer);
     if (!causal->core.loading) sk_causal_settle(causal);
     bool exact = message->flag && !causal->core.loading && causal->core.operations.size == 0;
     sk_merger_compare(&causal->core, &peer->core, message, exact);
-    sk_causal_ask_somebody(causal);
+    sk_causal_catch_up(causal);
 }
 
 static void report_again(sk_causal_replica *causal)

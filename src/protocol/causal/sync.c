@@ -22,17 +22,17 @@ static void ask_peer(sk_causal_replica *causal, sk_causal_peer *peer, bool every
     sk_merger_ask_peer(&causal->core, &peer->core, SK_CAUSAL_ASK, everything);
 }
 
-void sk_causal_ask_somebody(sk_causal_replica *causal)
+void sk_causal_catch_up(sk_causal_replica *causal)
 {
     if (causal->core.loading || !sk_merger_may_ask(&causal->core)) return;
     for (size_t n = 0; n < causal->core.peer_count; n++) {
         // another one each time
         sk_causal_peer *peer = &causal->peers[(causal->core.session + n) % causal->core.peer_count];
         if (!peer->core.linked) continue;
-        bool mend = sk_merger_may_mend(&causal->core, &peer->core);
+        bool needs_repair = sk_merger_may_repair(&causal->core, &peer->core);
         bool gap = peer->held_of && causal->core.now >= causal->gap_at;
-        if (mend || gap || sk_merger_is_ahead(&causal->core, &peer->core)) {
-            ask_peer(causal, peer, mend);
+        if (needs_repair || gap || sk_merger_is_ahead(&causal->core, &peer->core)) {
+            ask_peer(causal, peer, needs_repair);
             return;
         }
     }
@@ -48,17 +48,17 @@ void sk_causal_sync_tick(sk_causal_replica *causal)
 {
     if (sk_merger_sync_tick(&causal->core)) {
         forget_ask(causal);
-        sk_causal_ask_somebody(causal);
+        sk_causal_catch_up(causal);
     }
     if (causal->core.now < causal->gap_at) return;
-    sk_causal_ask_somebody(causal);
+    sk_causal_catch_up(causal);
     causal->gap_at = causal->held.count ? causal->core.now + retry_pause : SK_NEVER;
 }
 
 // More may be missing: what was held, what was dropped, what came to the peer meanwhile.
 static void ask_again(sk_causal_replica *causal, bool progress)
 {
-    if (progress) sk_causal_ask_somebody(causal);
+    if (progress) sk_causal_catch_up(causal);
     if (!causal->core.ask.peer && causal->gap_at == SK_NEVER) causal->gap_at = causal->core.now + retry_pause;
 }
 
@@ -281,5 +281,5 @@ void sk_causal_sync_drop(sk_causal_replica *causal, sk_causal_peer *peer)
     peer->held_of = false;
     if (causal->core.ask.peer != &peer->core) return;
     forget_ask(causal);
-    sk_causal_ask_somebody(causal);
+    sk_causal_catch_up(causal);
 }

@@ -190,7 +190,7 @@ static void on_event(sk_crdt_replica *crdt, const sk_event *event)
         break;
     case SK_EVENT_READ: sk_merger_on_read(&crdt->core, event); break;
     case SK_EVENT_DURABLE:
-        if (sk_merger_on_durable(&crdt->core, event)) sk_crdt_ask_somebody(crdt);
+        if (sk_merger_on_durable(&crdt->core, event)) sk_crdt_catch_up(crdt);
         give_back(crdt);
         break;
     case SK_EVENT_SNAPSHOT_TAKEN: on_snapshot(crdt, event); break;

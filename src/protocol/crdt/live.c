@@ -55,7 +55,7 @@ static void apply(sk_crdt_replica *crdt, sk_crdt_peer *peer, sk_slice operations
     } else {
         crdt->core.counts.ignored.held_full++;
     }
-    sk_crdt_ask_somebody(crdt);
+    sk_crdt_catch_up(crdt);
 }
 
 void sk_crdt_on_operations(sk_crdt_replica *crdt, sk_crdt_peer *peer, sk_slice operations)

@@ -149,7 +149,7 @@ static void adopt(sk_crdt_replica *crdt, const sk_crdt_peer *peer, const sk_vect
     sk_vector_deinit(&before);
 }
 
-static void rebirth(sk_crdt_replica *crdt, const sk_crdt_peer *peer)
+static void restart_life(sk_crdt_replica *crdt, const sk_crdt_peer *peer)
 {
     uint64_t beyond = sk_merger_outlived(&crdt->core, &peer->core);
     if (!beyond) return;
@@ -169,18 +169,18 @@ void sk_crdt_on_report(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merge
 {
     bool born = peer->core.life != message->life; // it wants to know what we have, as who knows of its new life
     notice_back(crdt, peer, &message->seen);
-    sk_merger_hear(&crdt->core, &peer->core, message);
+    sk_merger_on_report(&crdt->core, &peer->core, message);
     peer->told_here = true;
     peer->heard_life = message->heard_life;
     peer->owed |= (message->flag & SK_CRDT_BACK) != 0;
-    rebirth(crdt, peer);
+    restart_life(crdt, peer);
     adopt(crdt, peer, &message->base);
     sk_crdt_settle(crdt);
     sk_crdt_close_lives(crdt);
     sk_merger_compare(&crdt->core, &peer->core, message, (message->flag & SK_CRDT_EXACT) && is_exact(crdt));
     if (born || message->wanted) sk_crdt_report_to(crdt, peer);
     if (all_satisfied(crdt)) crdt->repeat_at = SK_NEVER;
-    sk_crdt_ask_somebody(crdt);
+    sk_crdt_catch_up(crdt);
 }
 
 sk_ns sk_crdt_report_deadline(const sk_crdt_replica *crdt)

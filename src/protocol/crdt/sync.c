@@ -10,16 +10,16 @@ static void forget_ask(sk_crdt_replica *crdt)
     crdt->core.ask = (sk_merger_ask){0};
 }
 
-void sk_crdt_ask_somebody(sk_crdt_replica *crdt)
+void sk_crdt_catch_up(sk_crdt_replica *crdt)
 {
     if (!sk_merger_may_ask(&crdt->core)) return;
     for (size_t n = 0; n < crdt->core.peer_count; n++) {
         sk_crdt_peer *peer = &crdt->peers[(crdt->core.session + n) % crdt->core.peer_count]; // another one each time
         if (!peer->core.linked) continue;
-        bool mend = sk_merger_may_mend(&crdt->core, &peer->core);
-        if (!mend) peer->core.mend = false;
-        if (mend || peer->owed || peer->held.size || sk_merger_is_ahead(&crdt->core, &peer->core)) {
-            sk_merger_ask_peer(&crdt->core, &peer->core, SK_CRDT_ASK, mend);
+        bool needs_repair = sk_merger_may_repair(&crdt->core, &peer->core);
+        if (!needs_repair) peer->core.needs_repair = false;
+        if (needs_repair || peer->owed || peer->held.size || sk_merger_is_ahead(&crdt->core, &peer->core)) {
+            sk_merger_ask_peer(&crdt->core, &peer->core, SK_CRDT_ASK, needs_repair);
             return;
         }
     }
@@ -29,7 +29,7 @@ void sk_crdt_sync_tick(sk_crdt_replica *crdt)
 {
     if (!sk_merger_sync_tick(&crdt->core)) return;
     forget_ask(crdt);
-    sk_crdt_ask_somebody(crdt);
+    sk_crdt_catch_up(crdt);
 }
 
 void sk_crdt_on_chunk(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_message *message)
@@ -73,7 +73,7 @@ void sk_crdt_on_done(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_
     sk_crdt_apply_held(crdt);
     sk_crdt_settle(crdt);
     sk_crdt_close_lives(crdt);
-    sk_crdt_ask_somebody(crdt);
+    sk_crdt_catch_up(crdt);
 }
 
 // ---- Being asked ----
@@ -117,5 +117,5 @@ void sk_crdt_sync_drop(sk_crdt_replica *crdt, sk_crdt_peer *peer)
     sk_buffer_reset(&peer->held, 0);
     if (crdt->core.ask.peer != &peer->core) return;
     forget_ask(crdt);
-    sk_crdt_ask_somebody(crdt);
+    sk_crdt_catch_up(crdt);
 }

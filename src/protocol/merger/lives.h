@@ -23,8 +23,8 @@ static inline uint64_t sk_life_time(uint64_t life)
 // life's), and below it some of the boot number, which no other start of this directory has: so hardly ever do two
 // starts have the same life, even if all that the first one wrote is lost. Boot numbers are no order by themselves: a
 // directory restored from a backup uses them again, and of great ones there is room for a part only.
-// of its time; who claims a greater one of another node lies: see sk_merger_is_absurd
-#define SK_LIFE_HONEST_MAX (((uint64_t)7 << SK_LIFE_TIME_BITS) / 8)
+// of its time; who claims a greater one of another node lies: see sk_merger_is_implausible
+#define SK_LIFE_PLAUSIBLE_MAX (((uint64_t)7 << SK_LIFE_TIME_BITS) / 8)
 uint64_t sk_life_choose(uint32_t node, uint64_t boot, uint64_t wall_ms, const sk_vector *seen, uint64_t beyond);
 
 // The `beyond` of a start behind damage, with this boot number: our own lives may be lost there, and what is written in

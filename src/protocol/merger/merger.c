@@ -148,7 +148,7 @@ static bool has_absurd(const sk_merger *merger, const sk_vector *vector, sk_acto
     for (size_t i = 0; i < vector->count; i++) {
         sk_actor actor = vector->list[i].actor;
         bool its_own = sk_actor_node(actor) == sk_actor_node(sender) && actor <= sender;
-        if (!its_own && sk_merger_is_absurd(merger, actor)) return true;
+        if (!its_own && sk_merger_is_implausible(merger, actor)) return true;
     }
     return false;
 }

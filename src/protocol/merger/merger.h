@@ -44,12 +44,12 @@ typedef struct sk_merger_peer {
     sk_node_id id;
     bool linked;
     sk_ns round_trip, heard;
-    bool reported;  // `told` and the life are what it said
-    sk_vector told; // its V, durable there
-    uint64_t life;  // its present one
-    uint64_t times; // so many other directories had its number, as the cluster says
-    bool mend;      // its digest differs: ask it for everything
-    sk_ns mended;   // when it was last asked for everything
+    bool reported;     // `told` and the life are what it said
+    sk_vector told;    // its V, durable there
+    uint64_t life;     // its present one
+    uint64_t times;    // so many other directories had its number, as the cluster says
+    bool needs_repair; // its digest differs: ask it for everything
+    sk_ns repaired_at; // when it was last asked for everything
     // What it asked us for.
     bool asking;
     sk_machine_walk *walk; // NULL: nothing, or something else than the state
@@ -74,7 +74,7 @@ typedef struct sk_merger_answer {
 
 typedef struct sk_merger_counts {
     uint64_t asks, given_up, full_walks;
-    uint64_t reports_sent, reports_received, mismatches, closed, reborn;
+    uint64_t reports_sent, reports_received, mismatches, closed, lives_restarted;
     struct { // messages, or parts of one, by why
         uint64_t malformed, not_a_member, not_linked, other_session, held_full, disk_behind;
     } ignored;
@@ -195,7 +195,7 @@ void sk_merger_answer_all(sk_merger *merger);
 
 // nobody is asked yet, and the disk has what was brought before, if it is behind
 bool sk_merger_may_ask(sk_merger *merger);
-bool sk_merger_may_mend(const sk_merger *merger, const sk_merger_peer *peer); // ask it for everything now
+bool sk_merger_may_repair(const sk_merger *merger, const sk_merger_peer *peer); // ask it for everything now
 bool sk_merger_is_ahead(const sk_merger *merger, const sk_merger_peer *peer); // it has seen something that we have not
 void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, bool everything); // kind: of the message
 // it is the next part; else ignored
@@ -207,7 +207,7 @@ void sk_merger_grant(sk_merger *merger, const sk_merger_peer *peer, uint8_t kind
 bool sk_merger_claims_ours(const sk_merger *merger, const sk_vector *vector);
 // A life that no honest node has (C11), unless its node said so itself, or it is in V: were it believed, nothing
 // greater would be left for its node to begin.
-bool sk_merger_is_absurd(const sk_merger *merger, sk_actor actor);
+bool sk_merger_is_implausible(const sk_merger *merger, sk_actor actor);
 
 // False: such an ask was answered before. Else what the peer asked for before is over, and the protocol may open a
 // walk.
@@ -234,7 +234,7 @@ bool sk_merger_report_due(sk_merger *merger); // now; and it is taken to be told
 // The protocol gives the kind and what only its reports have. It leaves when all of V is on disk: others forget what
 // everybody has.
 void sk_merger_report(sk_merger *merger, sk_node_id to, sk_merger_message *message);
-void sk_merger_hear(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report);
+void sk_merger_on_report(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report);
 // A life beyond which to begin another: the peer knows more of our present one than we do, so it had changes before, of
 // a backup's future.
 // 0: it does not.

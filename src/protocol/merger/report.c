@@ -25,7 +25,7 @@ void sk_merger_report(sk_merger *merger, sk_node_id to, sk_merger_message *messa
     merger->counts.reports_sent++;
 }
 
-void sk_merger_hear(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report)
+void sk_merger_on_report(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report)
 {
     merger->counts.reports_received++;
     sk_vector_copy(&peer->told, &report->seen);
@@ -43,7 +43,7 @@ uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer)
             sk_actor_node(actor) == merger->self && sk_life_times(sk_actor_life(actor)) == sk_life_times(beyond);
         if (ours && sk_actor_life(actor) > beyond) beyond = sk_actor_life(actor);
     }
-    merger->counts.reborn++;
+    merger->counts.lives_restarted++;
     return beyond;
 }
 
@@ -52,7 +52,7 @@ void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, const sk_merger_
     if (!exact || sk_vector_compare(&report->seen, sk_merger_seen(merger)) != SK_ORDER_EQUAL) return;
     if (report->digest == merger->machine->ops->digest(merger->machine)) return;
     merger->counts.mismatches++;
-    peer->mend = true;
+    peer->needs_repair = true;
 }
 
 void sk_merger_settle(sk_merger *merger)

@@ -2,10 +2,10 @@
 #include "base/assert.h"
 #include "protocol/merger/merger.h"
 
-static const sk_ns patience = 10 * SK_S; // with a peer that was asked: its parts wait for its disk
+static const sk_ns timeout = 10 * SK_S; // with a peer that was asked: its parts wait for its disk
 // with a peer that asked: longer than it has with us, though its disk be slow
-static const sk_ns answer_patience = 60 * SK_S;
-static const sk_ns mend_pause = 60 * SK_S; // between two walks over everything with one peer
+static const sk_ns answer_timeout = 60 * SK_S;
+static const sk_ns repair_pause = 60 * SK_S; // between two walks over everything with one peer
 
 // ---- Asking ----
 
@@ -15,9 +15,9 @@ bool sk_merger_may_ask(sk_merger *merger)
     return !merger->ask.peer && !merger->owed;
 }
 
-bool sk_merger_may_mend(const sk_merger *merger, const sk_merger_peer *peer)
+bool sk_merger_may_repair(const sk_merger *merger, const sk_merger_peer *peer)
 {
-    return peer->mend && (peer->mended == 0 || merger->now - peer->mended >= mend_pause);
+    return peer->needs_repair && (peer->repaired_at == 0 || merger->now - peer->repaired_at >= repair_pause);
 }
 
 bool sk_merger_is_ahead(const sk_merger *merger, const sk_merger_peer *peer)
@@ -28,9 +28,9 @@ bool sk_merger_is_ahead(const sk_merger *merger, const sk_merger_peer *peer)
 void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, bool everything)
 {
     SK_ASSERT(!merger->ask.peer);
-    if (everything) peer->mended = merger->now;
-    peer->mend = false;
-    merger->ask = (sk_merger_ask){.peer = peer, .session = ++merger->session, .until = merger->now + patience};
+    if (everything) peer->repaired_at = merger->now;
+    peer->needs_repair = false;
+    merger->ask = (sk_merger_ask){.peer = peer, .session = ++merger->session, .until = merger->now + timeout};
     merger->counts.asks++;
     sk_merger_message message = {
         .kind = kind, .session = merger->ask.session, .flag = everything, .seen = *sk_merger_seen(merger)};
@@ -51,7 +51,7 @@ void sk_merger_grant(sk_merger *merger, const sk_merger_peer *peer, uint8_t kind
     merger->ask.parts++;
     merger->brought = merger->number;
     merger->ask.held = held ? merger->number : 0;
-    merger->ask.until = held ? SK_NEVER : merger->now + patience;
+    merger->ask.until = held ? SK_NEVER : merger->now + timeout;
     sk_merger_message grant = {.kind = kind, .session = message->session, .number = message->number};
     sk_merger_send(merger, peer->id, &grant, merger->ask.held);
 }
@@ -61,7 +61,7 @@ bool sk_merger_on_durable(sk_merger *merger, const sk_event *event)
     merger->durable = event->durable.number;
     if (merger->ask.held && merger->durable >= merger->ask.held) {
         merger->ask.held = 0;
-        merger->ask.until = merger->now + patience;
+        merger->ask.until = merger->now + timeout;
     }
     return merger->owed && merger->durable >= merger->brought;
 }
@@ -72,14 +72,14 @@ bool sk_merger_claims_ours(const sk_merger *merger, const sk_vector *vector)
     return sk_vector_get(vector, self) > sk_vector_get(sk_merger_seen(merger), self);
 }
 
-bool sk_merger_is_absurd(const sk_merger *merger, sk_actor actor)
+bool sk_merger_is_implausible(const sk_merger *merger, sk_actor actor)
 {
     const sk_merger_peer *peer = sk_merger_find_peer(merger, sk_actor_node(actor));
     uint64_t known = sk_actor_node(actor) == merger->self ? merger->life : peer ? peer->life : 0;
     uint64_t life = sk_actor_life(actor), times = peer ? peer->times : merger->times;
     bool accepted = life <= known || sk_vector_get(sk_merger_seen(merger), actor);
     // we may not have heard of the last
-    return (sk_life_time(life) >= SK_LIFE_HONEST_MAX || sk_life_times(life) > times + 1) && !accepted;
+    return (sk_life_time(life) >= SK_LIFE_PLAUSIBLE_MAX || sk_life_times(life) > times + 1) && !accepted;
 }
 
 // ---- Being asked ----
@@ -98,7 +98,7 @@ bool sk_merger_begin_answer(sk_merger *merger, sk_merger_peer *peer, const sk_me
     peer->asking = true;
     peer->session = message->session;
     peer->sent = peer->acknowledged = 0;
-    peer->until = merger->now + answer_patience;
+    peer->until = merger->now + answer_timeout;
     return true;
 }
 
@@ -114,7 +114,7 @@ bool sk_merger_on_grant(sk_merger *merger, sk_merger_peer *peer, const sk_merger
                 message->number > peer->acknowledged;
     if (!ours) return false;
     peer->acknowledged = message->number;
-    peer->until = merger->now + answer_patience;
+    peer->until = merger->now + answer_timeout;
     return true;
 }
 

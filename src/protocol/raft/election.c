@@ -18,11 +18,11 @@ void sk_raft_set_role(sk_raft_replica *raft, enum sk_raft_role role)
     raft->role = role;
 }
 
-bool sk_raft_loyal(const sk_raft_replica *raft, sk_node_id candidate)
+bool sk_raft_sticky(const sk_raft_replica *raft, sk_node_id candidate)
 {
     if (raft->role == SK_RAFT_LEADER) return true; // check-quorum bounds it
-    if (sk_raft_pledged(raft, candidate)) return true;
-    return raft->leader && raft->leader != candidate && raft->now < raft->loyal_until;
+    if (sk_raft_lease_forbids_vote(raft, candidate)) return true;
+    return raft->leader && raft->leader != candidate && raft->now < raft->sticky_until;
 }
 
 void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id leader)
@@ -42,19 +42,19 @@ void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id le
         sk_raft_state_changed(raft);
     }
     if (changed) {
-        raft->loyal_until = raft->word_due = 0;
-        raft->doubt_at = SK_NEVER;
-        raft->doubted = false;
+        raft->sticky_until = raft->message_due = 0;
+        raft->suspect_at = SK_NEVER;
+        raft->suspected = false;
         sk_raft_reads_abandon(raft);
     }
     if (led) {
         sk_raft_submits_abandon(raft);
         raft->heartbeat_at = raft->quorum_until = SK_NEVER;
     }
-    if (led || raft->election_at == SK_NEVER) raft->election_at = raft->now + sk_raft_silence(raft);
+    if (led || raft->election_at == SK_NEVER) raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
 }
 
-void sk_raft_heed(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms)
+void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms)
 {
     SK_ASSERT(raft->role != SK_RAFT_LEADER && (!raft->leader || raft->leader == leader));
     if (raft->role != SK_RAFT_FOLLOWER || raft->leader != leader) {
@@ -63,14 +63,14 @@ void sk_raft_heed(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms)
     // No promise holds us longer than an idle leader of our own would be silent.
     uint64_t bound_ms = 2 * raft->timing.heartbeat_idle / SK_MS + 1;
     sk_ns promise = (promise_ms < bound_ms ? promise_ms : bound_ms) * SK_MS;
-    sk_raft_measure_word(raft, promise);
-    raft->loyal_until = raft->now + promise + sk_raft_patience(raft);
-    raft->election_at = raft->now + promise + sk_raft_silence(raft);
+    sk_raft_measure_message(raft, promise);
+    raft->sticky_until = raft->now + promise + sk_raft_election_timeout(raft);
+    raft->election_at = raft->now + promise + sk_raft_election_timeout_random(raft);
 }
 
 void sk_raft_leader_link_down(sk_raft_replica *raft)
 {
-    raft->loyal_until = raft->now;
+    raft->sticky_until = raft->now;
     // A little later than at once, and not all together.
     sk_ns soon = raft->now + sk_prng_between(&raft->prng, 1, raft->timing.election_min / 4 + 1);
     raft->election_at = sk_raft_earlier(raft->election_at, soon);
@@ -83,7 +83,7 @@ static void become_leader(sk_raft_replica *raft)
     SK_ASSERT(raft->record_durable >= raft->state_record && raft->vote == raft->self);
     SK_ASSERT(!raft->recovering || sk_raft_founding(raft));
     sk_raft_set_role(raft, SK_RAFT_LEADER);
-    SK_ASSERT(raft->doubt_at == SK_NEVER);
+    SK_ASSERT(raft->suspect_at == SK_NEVER);
     raft->leader = raft->self;
     raft->grants = 0;
     raft->election_at = SK_NEVER;
@@ -98,7 +98,7 @@ static void become_leader(sk_raft_replica *raft)
         peer->snapshot_failures = 0;
         peer->retries = 0;
         peer->answered = raft->now;
-        peer->pledged = 0;
+        peer->lease_from = 0;
         sk_raft_peer_restart(raft, peer, raft->log.last + 1);
     }
     raft->round = 0;
@@ -126,7 +126,7 @@ static void campaign(sk_raft_replica *raft)
     raft->grants = 0;
     sk_raft_state_changed(raft);
     sk_raft_state_write(raft);
-    raft->election_at = raft->now + sk_raft_silence(raft);
+    raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
     sk_raft_message ask = {.kind = SK_RAFT_VOTE,
                            .flags = sk_raft_founding(raft) ? SK_RAFT_EVERYBODY : 0,
                            .term = raft->term,
@@ -143,14 +143,14 @@ static void precampaign(sk_raft_replica *raft)
 {
     if (raft->role != SK_RAFT_PRECANDIDATE) sk_raft_set_role(raft, SK_RAFT_PRECANDIDATE);
     raft->leader = 0;
-    raft->loyal_until = raft->word_due = 0;
-    raft->doubt_at = SK_NEVER;
-    raft->doubted = false;
+    raft->sticky_until = raft->message_due = 0;
+    raft->suspect_at = SK_NEVER;
+    raft->suspected = false;
     sk_raft_reads_abandon(raft);
     raft->attempt++;
     raft->grants = 0;
     count_grant(raft, &raft->peers[raft->self_slot], raft->recovering);
-    raft->election_at = raft->now + sk_raft_silence(raft);
+    raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
     sk_raft_message ask = {.kind = SK_RAFT_PREVOTE,
                            .flags = sk_raft_founding(raft) ? SK_RAFT_EVERYBODY : 0,
                            .term = raft->term,
@@ -187,10 +187,11 @@ void sk_raft_election_tick(sk_raft_replica *raft)
     if (raft->now < raft->election_at) return;
     SK_ASSERT(raft->role != SK_RAFT_LEADER);
     if (!raft->recovering || sk_raft_founding(raft)) {
-        if (!sk_raft_pledged(raft, raft->self)) {
+        if (!sk_raft_lease_forbids_vote(raft, raft->self)) {
             precampaign(raft);
         } else { // as soon as it may, and not all together
-            raft->election_at = raft->pledge_until + sk_prng_between(&raft->prng, 1, raft->timing.election_min / 4 + 1);
+            raft->election_at =
+                raft->lease_granted_until + sk_prng_between(&raft->prng, 1, raft->timing.election_min / 4 + 1);
         }
         return;
     }
@@ -233,7 +234,7 @@ static bool may_lead(const sk_raft_replica *raft, const sk_raft_peer *from, cons
 // Granting one changes nothing here: neither term, nor timer, nor loyalty (R11).
 void sk_raft_on_prevote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
-    bool grant = message->term + 1 > raft->term && may_lead(raft, from, message) && !sk_raft_loyal(raft, from->id);
+    bool grant = message->term + 1 > raft->term && may_lead(raft, from, message) && !sk_raft_sticky(raft, from->id);
     sk_raft_message answer = {.kind = SK_RAFT_PREVOTE_ANSWER,
                               .flags = (grant ? SK_RAFT_GRANTED : SK_RAFT_REJECTED) | sk_raft_answer_flags(raft),
                               .term = raft->term,
@@ -267,7 +268,7 @@ void sk_raft_on_vote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
         raft->founded_by_us = message->flags & SK_RAFT_EVERYBODY;
         sk_raft_state_changed(raft);
     }
-    if (grant) raft->election_at = raft->now + sk_raft_silence(raft);
+    if (grant) raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
     sk_raft_message answer = {.kind = SK_RAFT_VOTE_ANSWER,
                               .flags = (grant ? SK_RAFT_GRANTED : SK_RAFT_REJECTED) | sk_raft_answer_flags(raft),
                               .term = raft->term};

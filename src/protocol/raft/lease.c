@@ -19,10 +19,10 @@ uint64_t sk_raft_lease_ms(const sk_raft_replica *raft)
     return raft->lease.length / SK_MS;
 }
 
-static sk_ns pledged_at(const sk_raft_replica *raft, const sk_raft_peer *peer)
+static sk_ns lease_from_of(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
     if (sk_raft_is_self(raft, peer)) return raft->now;
-    return peer->recovering ? 0 : peer->pledged;
+    return peer->recovering ? 0 : peer->lease_from;
 }
 
 // A slow clock here and a fast one there: what is left of a length for certain.
@@ -36,41 +36,41 @@ bool sk_raft_lease_holds(const sk_raft_replica *raft)
 {
     SK_ASSERT(raft->role == SK_RAFT_LEADER);
     if (!raft->lease.length) return false;
-    sk_ns since = sk_raft_majority(raft, pledged_at);
+    sk_ns since = sk_raft_majority(raft, lease_from_of);
     SK_ASSERT(since <= raft->now);
     return since && raft->now - since < certain(raft, sk_raft_lease_ms(raft) * SK_MS);
 }
 
-bool sk_raft_pledged(const sk_raft_replica *raft, sk_node_id candidate)
+bool sk_raft_lease_forbids_vote(const sk_raft_replica *raft, sk_node_id candidate)
 {
-    return raft->now < raft->pledge_until && raft->pledged_to != candidate;
+    return raft->now < raft->lease_granted_until && raft->lease_holder != candidate;
 }
 
-void sk_raft_pledge(sk_raft_replica *raft, sk_node_id leader, uint64_t lease_ms)
+void sk_raft_lease_grant(sk_raft_replica *raft, sk_node_id leader, uint64_t lease_ms)
 {
     SK_ASSERT(raft->leader == leader && lease_ms <= SK_RAFT_LEASE_MS_MAX);
     if (!lease_ms) return;
-    if (lease_ms > raft->pledge_ms) { // on disk before the answer leaves
-        raft->pledge_ms = lease_ms;
+    if (lease_ms > raft->lease_granted_ms) { // on disk before the answer leaves
+        raft->lease_granted_ms = lease_ms;
         sk_raft_state_changed(raft);
     }
-    raft->pledged_to = leader;
-    raft->pledge_until = sk_raft_later(raft->pledge_until, raft->now + lease_ms * SK_MS);
+    raft->lease_holder = leader;
+    raft->lease_granted_until = sk_raft_later(raft->lease_granted_until, raft->now + lease_ms * SK_MS);
     // The time of this event may have been read before the message came, and long before if the process was paused in
     // between.
-    raft->pledge_fresh_ms = sk_raft_later(raft->pledge_fresh_ms, lease_ms);
+    raft->lease_fresh_ms = sk_raft_later(raft->lease_fresh_ms, lease_ms);
     raft->flush = true;
 }
 
-void sk_raft_pledge_tick(sk_raft_replica *raft)
+void sk_raft_lease_grant_tick(sk_raft_replica *raft)
 {
-    if (!raft->pledge_fresh_ms) return;
-    raft->pledge_until = sk_raft_later(raft->pledge_until, raft->now + raft->pledge_fresh_ms * SK_MS);
-    raft->pledge_fresh_ms = 0;
+    if (!raft->lease_fresh_ms) return;
+    raft->lease_granted_until = sk_raft_later(raft->lease_granted_until, raft->now + raft->lease_fresh_ms * SK_MS);
+    raft->lease_fresh_ms = 0;
 }
 
-void sk_raft_pledge_start(sk_raft_replica *raft)
+void sk_raft_lease_grant_start(sk_raft_replica *raft)
 {
-    raft->pledged_to = 0;
-    if (raft->pledge_ms) raft->pledge_until = raft->now + raft->pledge_ms * SK_MS;
+    raft->lease_holder = 0;
+    if (raft->lease_granted_ms) raft->lease_granted_until = raft->now + raft->lease_granted_ms * SK_MS;
 }

@@ -14,17 +14,6 @@ static const sk_raft_replica *own_const(const sk_replica *replica)
     return (const sk_raft_replica *)(const void *)replica;
 }
 
-const char *sk_raft_reason_name(enum sk_raft_reason reason)
-{
-    static const char *const names[] = {
-#define X(name) #name,
-        SK_RAFT_REASONS(X)
-#undef X
-    };
-    SK_ASSERT((unsigned)reason < SK_RAFT_REASON_COUNT);
-    return names[reason];
-}
-
 void sk_raft_ignore(sk_raft_replica *raft, enum sk_raft_reason reason)
 {
     SK_ASSERT((unsigned)reason < SK_RAFT_REASON_COUNT);
@@ -123,7 +112,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     sk_raft_seats_init(&raft->seats, setup->members, setup->member_count);
     if (base.index) sk_raft_seats_reset(&raft->seats, base.index, setup->recovery.snapshot_seats);
     sk_ring_init(&raft->reads, sizeof(sk_raft_read));
-    raft->election_at = raft->heartbeat_at = raft->quorum_until = raft->doubt_at = SK_NEVER;
+    raft->election_at = raft->heartbeat_at = raft->quorum_until = raft->suspect_at = SK_NEVER;
     return (sk_replica *)(void *)raft;
 }
 
@@ -218,7 +207,7 @@ void sk_raft_halt(sk_raft_replica *raft, const char *why)
     sk_raft_reads_refuse(raft);
     sk_raft_set_role(raft, SK_RAFT_HALTED);
     raft->why = why;
-    raft->election_at = raft->doubt_at = SK_NEVER;
+    raft->election_at = raft->suspect_at = SK_NEVER;
     raft->flush = false;
 }
 
@@ -226,8 +215,8 @@ static void on_tick(sk_raft_replica *raft)
 {
     raft->flush = false;
     sk_raft_apply(raft);
-    sk_raft_pledge_tick(raft);
-    sk_raft_doubt_tick(raft);
+    sk_raft_lease_grant_tick(raft);
+    sk_raft_suspect_tick(raft);
     sk_raft_election_tick(raft);
     if (raft->role == SK_RAFT_LEADER) {
         sk_raft_heartbeat_tick(raft);
@@ -273,7 +262,7 @@ static void dispatch(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
     case SK_RAFT_HEARTBEAT_ANSWER: sk_raft_on_heartbeat_answer(raft, from, message); break;
     case SK_RAFT_READ: sk_raft_on_read(raft, from, message); break;
     case SK_RAFT_READ_ANSWER: sk_raft_on_read_answer(raft, from, message); break;
-    case SK_RAFT_DOUBT: sk_raft_on_doubt(raft, from, message); break;
+    case SK_RAFT_SUSPECT: sk_raft_on_suspect(raft, from, message); break;
     case SK_RAFT_KIND_NONE:
     case SK_RAFT_KIND_END: SK_UNREACHABLE();
     }
@@ -303,8 +292,8 @@ static void on_receive(sk_raft_replica *raft, sk_node_id id, sk_slice bytes, sk_
         dispatch(raft, from, &message);
         return;
     }
-    if (message.kind == SK_RAFT_VOTE && message.term >= raft->term && sk_raft_loyal(raft, id)) {
-        sk_raft_ignore(raft, SK_RAFT_IGNORE_loyal);
+    if (message.kind == SK_RAFT_VOTE && message.term >= raft->term && sk_raft_sticky(raft, id)) {
+        sk_raft_ignore(raft, SK_RAFT_IGNORE_leader_alive);
         return;
     }
     if (message.term < raft->term) {
@@ -317,7 +306,7 @@ static void on_receive(sk_raft_replica *raft, sk_node_id id, sk_slice bytes, sk_
             sk_raft_ignore(raft, SK_RAFT_IGNORE_second_leader);
             return;
         }
-        sk_raft_heed(raft, id, message.promise_ms);
+        sk_raft_leader_heard(raft, id, message.promise_ms);
     }
     dispatch(raft, from, &message);
 }
@@ -332,7 +321,7 @@ static void on_event(sk_raft_replica *raft, const sk_event *event)
     case SK_EVENT_RECEIVE: on_receive(raft, event->receive.from, event->receive.message, event->receive.arrived); break;
     case SK_EVENT_SUBMIT: on_submit(raft, event->submit.request, event->submit.command); break;
     case SK_EVENT_READ: on_read(raft, event->read.request); break;
-    case SK_EVENT_WAITING: sk_raft_asked(raft); break;
+    case SK_EVENT_WAITING: sk_raft_await_leader(raft); break;
     case SK_EVENT_DURABLE: on_durable(raft, event->durable.number); break;
     case SK_EVENT_RECORDS:
         sk_raft_peer_records(raft, event);
@@ -354,7 +343,7 @@ static void on_event(sk_raft_replica *raft, const sk_event *event)
     }
     case SK_EVENT_SEAT: {
         sk_raft_peer *peer = sk_raft_peer_find(raft, event->seat.peer);
-        if (peer) peer->heir = event->seat.mark;
+        if (peer) peer->successor = event->seat.mark;
         raft->flush = true;
         break;
     }
@@ -448,7 +437,7 @@ static sk_ns deadline(const sk_replica *replica)
     if (raft->role == SK_RAFT_HALTED) return SK_NEVER;
     if (raft->flush) return 0;
     sk_ns at = sk_raft_earlier(raft->election_at, sk_raft_reads_deadline(raft));
-    at = sk_raft_earlier(at, raft->doubt_at);
+    at = sk_raft_earlier(at, raft->suspect_at);
     if (raft->role != SK_RAFT_LEADER) return at;
     at = sk_raft_earlier(at, sk_raft_earlier(raft->heartbeat_at, raft->quorum_until));
     for (size_t i = 0; i < raft->peer_count; i++) {
@@ -469,7 +458,7 @@ static sk_peer_status peer_status(const sk_replica *replica, sk_node_id id)
     for (size_t i = 0; i < raft->peer_count; i++) {
         const sk_raft_peer *peer = &raft->peers[i];
         if (peer->id != id) continue;
-        const sk_raft_word *now = sk_raft_seats_now(&raft->seats);
+        const sk_raft_configuration *now = sk_raft_seats_now(&raft->seats);
         if (sk_raft_is_self(raft, peer)) return (sk_peer_status){.seat = now->marks[i], .times = now->times[i]};
         bool leads = raft->role == SK_RAFT_LEADER;
         return (sk_peer_status){.matched = leads ? peer->matched : 0,
@@ -487,8 +476,8 @@ static sk_peer_status peer_status(const sk_replica *replica, sk_node_id id)
 static void seats(const sk_replica *replica, sk_buffer *out)
 {
     const sk_raft_replica *raft = own_const(replica);
-    const sk_raft_word *applied = &raft->seats.applied;
-    uint8_t bytes[SK_RAFT_WORD_SIZE_MAX];
+    const sk_raft_configuration *applied = &raft->seats.applied;
+    uint8_t bytes[SK_RAFT_CONFIGURATION_SIZE_MAX];
     if (applied->known) sk_buffer_append_slice(out, sk_raft_seats_encode_all(&raft->seats, applied, bytes));
 }
 

@@ -67,7 +67,7 @@ enum sk_raft_role {
     X(not_member)            /* from nobody of the configuration, or from ourselves */ \
     X(old_term)              /* an answer to an earlier term */                        \
     X(wrong_role)            /* an answer to an office we no longer hold */            \
-    X(loyal)                 /* a candidate while the leader is well */                \
+    X(leader_alive)          /* a candidate while the leader is well */                \
     X(second_leader)         /* two leaders in one term */                             \
     X(conflict_below_commit) /* an append that would change what is committed */       \
     X(impossible_index)      /* an answer about entries that we never sent */          \
@@ -99,10 +99,10 @@ typedef struct sk_raft_inflight {
 
 typedef struct sk_raft_peer {
     sk_node_id id;
-    sk_mark mark; // the directory there, as last linked; all below is of that one
-    sk_mark heir; // the cluster wants its seat to go there; 0: nothing said
-    bool linked;  // as last told
-    bool down;    // told down and not up since: nothing is sent
+    sk_mark mark;      // the directory there, as last linked; all below is of that one
+    sk_mark successor; // the cluster wants its seat to go there; 0: nothing said
+    bool linked;       // as last told
+    bool down;         // told down and not up since: nothing is sent
     sk_ns heard;
     sk_ns round_trip; // smoothed
 
@@ -126,7 +126,7 @@ typedef struct sk_raft_peer {
     uint32_t snapshot_failures;
     uint64_t round;        // the last one answered
     sk_ns answered;        // when it last answered in this term (election counts)
-    sk_ns pledged;         // when the newest heartbeat of this term that it has answered was sent; 0: none
+    sk_ns lease_from;      // when the newest heartbeat of this term that it has answered was sent; 0: none
     uint64_t boot;         // its life; 0: not known yet
     uint64_t acknowledged; // greatest matched of its earlier lives in this term: less on its disk now is a loss
     bool recovering;       // not counted
@@ -163,8 +163,8 @@ typedef struct sk_raft_replica {
     bool founded_by_us; // in this life we gave this term's vote to somebody who needs everybody
     bool by_number;     // it has answered for its number before there were marks
     bool recovering;
-    uint64_t pledge_ms;    // the longest pledge ever made: a new life keeps it from its start
-    uint64_t state_record; // the record that holds them
+    uint64_t lease_granted_ms; // the longest pledge ever made: a new life keeps it from its start
+    uint64_t state_record;     // the record that holds them
     uint64_t record_last;
     uint64_t record_durable;
     bool state_dirty;    // to be written yet
@@ -206,15 +206,15 @@ typedef struct sk_raft_replica {
 
     // Follower, candidate
     sk_ns election_at;
-    sk_ns loyal_until;
-    sk_ns pledge_until;
-    sk_node_id pledged_to;    // 0: to whomever an earlier life knew
-    uint64_t pledge_fresh_ms; // made in this turn: counted again from its end
-    sk_ns spoke;              // when the leader was last heard
-    sk_ns word_due;           // and its next message is due; 0: it has promised none yet
-    sk_ns asked_at;           // the first thing asked of it since; of use while doubt_at is set
-    sk_ns doubt_at;           // look then whether it has spoken; SK_NEVER: nothing asked
-    bool doubted;             // and it has not spoken since
+    sk_ns sticky_until;
+    sk_ns lease_granted_until;
+    sk_node_id lease_holder; // 0: to whomever an earlier life knew
+    uint64_t lease_fresh_ms; // made in this turn: counted again from its end
+    sk_ns leader_heard_at;   // when the leader was last heard
+    sk_ns message_due;       // and its next message is due; 0: it has promised none yet
+    sk_ns asked_at;          // the first thing asked of it since; of use while suspect_at is set
+    sk_ns suspect_at;        // look then whether it has spoken; SK_NEVER: nothing asked
+    bool suspected;          // and it has not spoken since
     uint64_t attempt;
     uint32_t grants; // a bit a slot
     uint32_t whole;  // ... of those who have lost nothing
@@ -234,8 +234,6 @@ typedef struct sk_raft_replica {
     bool hole;             // while recovering from disk: entries are missing that a snapshot must have held
     uint64_t ignored[SK_RAFT_REASON_COUNT];
 } sk_raft_replica;
-
-const char *sk_raft_reason_name(enum sk_raft_reason reason);
 
 static inline sk_raft_peer *sk_raft_peer_find(sk_raft_replica *raft, sk_node_id id)
 {
@@ -287,11 +285,11 @@ void sk_raft_set_role(sk_raft_replica *raft, enum sk_raft_role role);
 // To a newer term (persisted) or within this one; what only an office holder keeps is given up.
 void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id leader);
 // The leader of this term spoke: a promise of the next message.
-void sk_raft_heed(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms);
+void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms);
 void sk_raft_election_tick(sk_raft_replica *raft);
 // Our own vote has become durable.
 void sk_raft_election_durable(sk_raft_replica *raft);
-bool sk_raft_loyal(const sk_raft_replica *raft, sk_node_id candidate);
+bool sk_raft_sticky(const sk_raft_replica *raft, sk_node_id candidate);
 void sk_raft_leader_link_down(sk_raft_replica *raft);
 void sk_raft_on_prevote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 void sk_raft_on_prevote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
@@ -301,11 +299,11 @@ void sk_raft_on_vote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
 // ---- patience.c ----
 
 // The silence that is borne, and the longest that is drawn.
-sk_ns sk_raft_patience(const sk_raft_replica *raft);
-sk_ns sk_raft_patience_max(const sk_raft_replica *raft);
-sk_ns sk_raft_silence(sk_raft_replica *raft); // a fresh random one between them
+sk_ns sk_raft_election_timeout(const sk_raft_replica *raft);
+sk_ns sk_raft_election_timeout_max(const sk_raft_replica *raft);
+sk_ns sk_raft_election_timeout_random(sk_raft_replica *raft); // a fresh random one between them
 // The leader spoke and promised to do so again.
-void sk_raft_measure_word(sk_raft_replica *raft, sk_ns promise);
+void sk_raft_measure_message(sk_raft_replica *raft, sk_ns promise);
 // ... in a heartbeat, which also says what it measured.
 void sk_raft_measure_heartbeat(sk_raft_replica *raft, sk_raft_peer *leader, uint64_t trip_us);
 void sk_raft_measure_record(sk_raft_replica *raft); // record_last is on its way to the disk
@@ -316,9 +314,9 @@ bool sk_raft_disk_hangs(const sk_raft_replica *raft);
 // not either.
 sk_ns sk_raft_disk_given_up_at(const sk_raft_replica *raft);
 // Something waits for the leader.
-void sk_raft_asked(sk_raft_replica *raft);
-void sk_raft_doubt_tick(sk_raft_replica *raft);
-void sk_raft_on_doubt(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
+void sk_raft_await_leader(sk_raft_replica *raft);
+void sk_raft_suspect_tick(sk_raft_replica *raft);
+void sk_raft_on_suspect(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 
 // ---- lease.c ----
 
@@ -326,11 +324,11 @@ void sk_raft_on_doubt(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_m
 bool sk_raft_lease_holds(const sk_raft_replica *raft);
 uint64_t sk_raft_lease_ms(const sk_raft_replica *raft); // what a heartbeat asks for
 // Follower: asked for a pledge; and counted again at the end of the turn, when the time is newer than the message.
-void sk_raft_pledge(sk_raft_replica *raft, sk_node_id leader, uint64_t lease_ms);
-void sk_raft_pledge_tick(sk_raft_replica *raft);
-void sk_raft_pledge_start(sk_raft_replica *raft); // what an earlier life pledged
+void sk_raft_lease_grant(sk_raft_replica *raft, sk_node_id leader, uint64_t lease_ms);
+void sk_raft_lease_grant_tick(sk_raft_replica *raft);
+void sk_raft_lease_grant_start(sk_raft_replica *raft); // what an earlier life pledged
 // Nobody but `candidate`'s rival may be helped to office.
-bool sk_raft_pledged(const sk_raft_replica *raft, sk_node_id candidate);
+bool sk_raft_lease_forbids_vote(const sk_raft_replica *raft, sk_node_id candidate);
 
 // ---- heartbeat.c: a leader's rounds, and being heard ----
 
@@ -355,7 +353,7 @@ static inline uint32_t sk_raft_place(const sk_raft_replica *raft, const sk_raft_
 // Our log ends with a charter: it holds for good only when all whom it names have it and something follows.
 static inline bool sk_raft_chartering(const sk_raft_replica *raft)
 {
-    const sk_raft_word *now = sk_raft_seats_now(&raft->seats);
+    const sk_raft_configuration *now = sk_raft_seats_now(&raft->seats);
     return now->charter && now->index == raft->log.last;
 }
 bool sk_raft_founding(const sk_raft_replica *raft);

@@ -16,9 +16,9 @@ static sk_raft_read *read_at(const sk_raft_replica *raft, size_t i)
     return sk_ring_at(&raft->reads, i);
 }
 
-static sk_ns patience(const sk_raft_replica *raft)
+static sk_ns timeout(const sk_raft_replica *raft)
 {
-    return 2 * sk_raft_patience_max(raft);
+    return 2 * sk_raft_election_timeout_max(raft);
 }
 
 void sk_raft_read_add(sk_raft_replica *raft, uint64_t request)
@@ -173,7 +173,7 @@ void sk_raft_reads_forget(sk_raft_replica *raft, sk_node_id peer)
 
 static void drop_impatient(sk_raft_replica *raft)
 {
-    while (raft->reads.count && raft->now - read_at(raft, 0)->since >= patience(raft)) drop_first(raft);
+    while (raft->reads.count && raft->now - read_at(raft, 0)->since >= timeout(raft)) drop_first(raft);
 }
 
 void sk_raft_reads_tick(sk_raft_replica *raft)
@@ -193,13 +193,13 @@ void sk_raft_reads_tick(sk_raft_replica *raft)
     raft->ask_retry_at = raft->now + 2 * raft->timing.heartbeat_active;
     sk_raft_message ask = {.kind = SK_RAFT_READ, .term = raft->term, .boot = raft->boot, .request = raft->ask};
     sk_raft_send_unsaved(raft, raft->leader, &ask);
-    sk_raft_asked(raft);
+    sk_raft_await_leader(raft);
 }
 
 sk_ns sk_raft_reads_deadline(const sk_raft_replica *raft)
 {
     if (raft->role == SK_RAFT_LEADER || !raft->reads.count) return SK_NEVER;
-    sk_ns at = read_at(raft, 0)->since + patience(raft);
+    sk_ns at = read_at(raft, 0)->since + timeout(raft);
     if (raft->reads.count > raft->reads_answered) at = sk_raft_earlier(at, raft->ask_retry_at);
     return at;
 }

@@ -17,8 +17,8 @@ void sk_raft_state_write(sk_raft_replica *raft)
     raft->state_dirty = false;
     uint8_t bytes[STATE_SIZE] = {(uint8_t)raft->vote, raft->recovering && !raft->healing ? STATE_RECOVERING : 0};
     if (raft->by_number && raft->mark) bytes[1] |= STATE_BY_NUMBER;
-    (void)sk_put_u64(sk_put_u16(bytes + 2, (uint16_t)raft->pledge_ms), raft->vote_mark);
-    size_t size = raft->mark ? STATE_SIZE : raft->pledge_ms ? 4 : 2;
+    (void)sk_put_u64(sk_put_u16(bytes + 2, (uint16_t)raft->lease_granted_ms), raft->vote_mark);
+    size_t size = raft->mark ? STATE_SIZE : raft->lease_granted_ms ? 4 : 2;
     sk_slice payload = sk_arena_copy(&raft->out->arena, sk_slice_make(bytes, size));
     sk_raft_persist(raft, SK_RECORD_STATE, 0, raft->term, payload);
     raft->state_record = raft->record_last;
@@ -32,7 +32,7 @@ static void recover_state(sk_raft_replica *raft, const sk_record *record)
     raft->state_record = record->number;
     raft->recovering = payload.data[1] & STATE_RECOVERING;
     raft->by_number = payload.size < STATE_SIZE || payload.data[1] & STATE_BY_NUMBER;
-    if (payload.size >= 4) raft->pledge_ms = payload.data[2] | (uint64_t)payload.data[3] << 8;
+    if (payload.size >= 4) raft->lease_granted_ms = payload.data[2] | (uint64_t)payload.data[3] << 8;
     if (record->epoch < raft->term) return; // below the snapshot's term: no vote of that matters
     raft->term = record->epoch;
     raft->vote = payload.data[0];
@@ -98,7 +98,7 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
     raft->recovered = raft->log.last;
     raft->verified = raft->commit;
     sk_raft_seating_changed(raft);
-    sk_raft_pledge_start(raft);
+    sk_raft_lease_grant_start(raft);
     raft->attempt = (raft->boot & UINT32_MAX) << 24; // no answer to an earlier life's pre-vote counts
     uint64_t last_term = sk_raft_log_last_term(&raft->log);
     bool behind = last_term > raft->term; // an entry outlived its term's state record
@@ -119,13 +119,13 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
     if (newly) raft->recovering = true;
     if (newly || behind) sk_raft_state_changed(raft);
     if (raft->recovering) {
-        if (sk_raft_founding(raft)) raft->election_at = raft->now + sk_raft_silence(raft);
+        if (sk_raft_founding(raft)) raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
         raft->why = damaged      ? "its log was damaged"
                     : raft->hole ? "a snapshot that its log goes on from is gone"
                                  : "it lost records that it had answered for";
         return; // else election_at stays at never until a leader is heard
     }
-    sk_ns silence = sk_raft_silence(raft);
+    sk_ns silence = sk_raft_election_timeout_random(raft);
     if (raft->first_choice) silence = raft->timing.election_min / 2;
     raft->election_at = alone ? raft->now : raft->now + silence;
 }
@@ -212,5 +212,5 @@ void sk_raft_recovery_durable(sk_raft_replica *raft)
     raft->recovering = false;
     raft->refilled = true;
     raft->why = NULL;
-    if (raft->election_at == SK_NEVER) raft->election_at = raft->now + sk_raft_silence(raft);
+    if (raft->election_at == SK_NEVER) raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
 }

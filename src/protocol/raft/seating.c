@@ -8,7 +8,7 @@
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
 
-static const sk_raft_word *word_now(const sk_raft_replica *raft)
+static const sk_raft_configuration *word_now(const sk_raft_replica *raft)
 {
     return sk_raft_seats_now(&raft->seats);
 }
@@ -22,7 +22,7 @@ bool sk_raft_founding(const sk_raft_replica *raft)
 
 void sk_raft_seating_changed(sk_raft_replica *raft)
 {
-    const sk_raft_word *now = word_now(raft);
+    const sk_raft_configuration *now = word_now(raft);
     raft->seated = 0;
     for (size_t i = 0; i < raft->peer_count; i++) {
         bool seated = !now->known || (now->marks[i] && now->marks[i] == raft->peers[i].mark);
@@ -35,11 +35,11 @@ void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark ma
     SK_ASSERT(!sk_raft_is_self(raft, peer));
     peer->mark = mark;
     peer->linked = false; // not to this one
-    peer->heard = peer->round_trip = peer->answered = peer->pledged = 0;
+    peer->heard = peer->round_trip = peer->answered = peer->lease_from = 0;
     peer->matched = peer->received = peer->round = peer->boot = peer->acknowledged = peer->heal_index = 0;
     peer->recovering = peer->lost = false;
     raft->grants &= ~sk_raft_place(raft, peer);
-    if (raft->pledged_to == peer->id) raft->pledged_to = 0; // what was pledged to the one is not the other's
+    if (raft->lease_holder == peer->id) raft->lease_holder = 0; // what was pledged to the one is not the other's
     if (raft->leader == peer->id) sk_raft_become_follower(raft, raft->term, 0);
     if (raft->role == SK_RAFT_LEADER) sk_raft_peer_restart(raft, peer, raft->log.last + 1);
     sk_raft_reads_forget(raft, peer->id);
@@ -53,8 +53,8 @@ sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer
     uint64_t end = log->last;
     bool named = sk_raft_chartering(raft) && word_now(raft)->marks[candidate - raft->peers] == candidate->mark;
     for (size_t i = seats->later.count; named && i > 0 && end > log->floor.index; i--) {
-        const sk_raft_word *word = sk_ring_at(&seats->later, i - 1);
-        if (!word->charter || word->index != end) break;
+        const sk_raft_configuration *configuration = sk_ring_at(&seats->later, i - 1);
+        if (!configuration->charter || configuration->index != end) break;
         end--;
     }
     return (sk_raft_position){end, sk_raft_log_term(log, end)};
@@ -67,19 +67,19 @@ static uint32_t all_places(const sk_raft_replica *raft)
     return (1u << raft->peer_count) - 1;
 }
 
-static void say(sk_raft_replica *raft, const sk_raft_word *word, uint32_t places)
+static void say(sk_raft_replica *raft, const sk_raft_configuration *configuration, uint32_t places)
 {
-    uint8_t bytes[SK_RAFT_WORD_SIZE_MAX];
-    sk_raft_append_seats(raft, sk_raft_seats_encode(&raft->seats, word, places, bytes));
+    uint8_t bytes[SK_RAFT_CONFIGURATION_SIZE_MAX];
+    sk_raft_append_seats(raft, sk_raft_seats_encode(&raft->seats, configuration, places, bytes));
 }
 
 // All seats go to those who are there.
 static void say_all(sk_raft_replica *raft, bool charter)
 {
-    sk_raft_word word = {.charter = charter, .founding = word_now(raft)->founding};
-    while (!word.founding) word.founding = sk_prng_next(&raft->prng);
-    for (size_t i = 0; i < raft->peer_count; i++) word.marks[i] = raft->peers[i].mark;
-    say(raft, &word, all_places(raft));
+    sk_raft_configuration configuration = {.charter = charter, .founding = word_now(raft)->founding};
+    while (!configuration.founding) configuration.founding = sk_prng_next(&raft->prng);
+    for (size_t i = 0; i < raft->peer_count; i++) configuration.marks[i] = raft->peers[i].mark;
+    say(raft, &configuration, all_places(raft));
 }
 
 void sk_raft_term_begin(sk_raft_replica *raft)
@@ -95,10 +95,10 @@ void sk_raft_term_begin(sk_raft_replica *raft)
 
 static void say_one(sk_raft_replica *raft, size_t place, sk_mark mark)
 {
-    sk_raft_word word = *word_now(raft);
-    word.charter = false;
-    word.marks[place] = mark;
-    say(raft, &word, 1u << place);
+    sk_raft_configuration configuration = *word_now(raft);
+    configuration.charter = false;
+    configuration.marks[place] = mark;
+    say(raft, &configuration, 1u << place);
 }
 
 // A log from before there were marks gets its seats when all founders are there with theirs.
@@ -131,7 +131,7 @@ static bool dispensable(const sk_raft_replica *raft, const sk_raft_peer *peer)
 
 void sk_raft_seating_tick(sk_raft_replica *raft)
 {
-    const sk_raft_word *now = word_now(raft);
+    const sk_raft_configuration *now = word_now(raft);
     if (!raft->mark || (now->known && raft->seated == all_places(raft))) return;
     if (raft->commit < raft->term_start || now->index > raft->commit) return; // I10
     if (!now->known) {
@@ -141,7 +141,7 @@ void sk_raft_seating_tick(sk_raft_replica *raft)
     for (size_t i = 0; i < raft->peer_count; i++) {
         const sk_raft_peer *peer = &raft->peers[i];
         if (raft->seated >> i & 1 || !peer->mark || !peer->linked || !answers(raft, peer)) continue;
-        if (now->marks[i] && peer->heir == peer->mark && dispensable(raft, peer)) {
+        if (now->marks[i] && peer->successor == peer->mark && dispensable(raft, peer)) {
             say_one(raft, i, 0);
             return;
         }

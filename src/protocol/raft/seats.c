@@ -10,7 +10,7 @@ void sk_raft_seats_init(sk_raft_seats *seats, const sk_member *members, size_t c
 {
     SK_ASSERT(count <= SK_VOTERS_MAX);
     *seats = (sk_raft_seats){.count = count};
-    sk_ring_init(&seats->later, sizeof(sk_raft_word));
+    sk_ring_init(&seats->later, sizeof(sk_raft_configuration));
     for (size_t i = 0; i < count; i++) {
         seats->numbers[i] = members[i].id;
         seats->applied.marks[i] = seats->applied.last[i] = members[i].mark;
@@ -36,56 +36,56 @@ static size_t place_of(const sk_raft_seats *seats, sk_node_id number)
     return i;
 }
 
-static void give(sk_raft_word *word, size_t place, sk_mark mark)
+static void give(sk_raft_configuration *configuration, size_t place, sk_mark mark)
 {
-    word->marks[place] = mark;
-    if (!mark || mark == word->last[place]) return;
-    if (word->last[place] && word->times[place] < UINT8_MAX) word->times[place]++;
-    word->last[place] = mark;
+    configuration->marks[place] = mark;
+    if (!mark || mark == configuration->last[place]) return;
+    if (configuration->last[place] && configuration->times[place] < UINT8_MAX) configuration->times[place]++;
+    configuration->last[place] = mark;
 }
 
-static void read_word(const sk_raft_seats *seats, sk_slice payload, sk_raft_word *word)
+static void read_word(const sk_raft_seats *seats, sk_slice payload, sk_raft_configuration *configuration)
 {
     sk_reader reader = sk_reader_make(payload);
-    word->founding = sk_read_u64(&reader);
-    word->charter = sk_read_u8(&reader) != 0;
-    word->known = true;
+    configuration->founding = sk_read_u64(&reader);
+    configuration->charter = sk_read_u8(&reader) != 0;
+    configuration->known = true;
     while (sk_reader_left(&reader)) {
         sk_node_id number = sk_read_u8(&reader);
         sk_mark mark = sk_read_u64(&reader);
         size_t place = place_of(seats, number);
-        if (place < seats->count) give(word, place, mark);
+        if (place < seats->count) give(configuration, place, mark);
     }
     SK_ASSERT(sk_reader_done(&reader));
 }
 
-static bool read_all(const sk_raft_seats *seats, sk_slice payload, sk_raft_word *word)
+static bool read_all(const sk_raft_seats *seats, sk_slice payload, sk_raft_configuration *configuration)
 {
     if (payload.size < HEAD_SIZE || payload.data[8] != ENTRY_SAYS_ALL || (payload.size - HEAD_SIZE) % SEAT_SIZE_ALL)
         return false;
     sk_reader reader = sk_reader_make(payload);
-    word->founding = sk_read_u64(&reader);
+    configuration->founding = sk_read_u64(&reader);
     (void)sk_read_u8(&reader);
-    word->known = true;
+    configuration->known = true;
     while (sk_reader_left(&reader)) {
         size_t place = place_of(seats, sk_read_u8(&reader));
         sk_mark mark = sk_read_u64(&reader), last = sk_read_u64(&reader);
         uint8_t times = sk_read_u8(&reader);
         if (place == seats->count) continue;
-        word->marks[place] = mark;
-        word->last[place] = last;
-        word->times[place] = times;
+        configuration->marks[place] = mark;
+        configuration->last[place] = last;
+        configuration->times[place] = times;
     }
     return true;
 }
 
 void sk_raft_seats_add(sk_raft_seats *seats, uint64_t index, sk_slice payload)
 {
-    sk_raft_word word = *sk_raft_seats_now(seats);
-    SK_ASSERT(sk_raft_seats_valid(payload) && index > word.index);
-    word.index = index;
-    read_word(seats, payload, &word);
-    *(sk_raft_word *)sk_ring_push(&seats->later) = word;
+    sk_raft_configuration configuration = *sk_raft_seats_now(seats);
+    SK_ASSERT(sk_raft_seats_valid(payload) && index > configuration.index);
+    configuration.index = index;
+    read_word(seats, payload, &configuration);
+    *(sk_raft_configuration *)sk_ring_push(&seats->later) = configuration;
 }
 
 void sk_raft_seats_truncate(sk_raft_seats *seats, uint64_t index)
@@ -97,8 +97,8 @@ void sk_raft_seats_truncate(sk_raft_seats *seats, uint64_t index)
 void sk_raft_seats_settle(sk_raft_seats *seats, uint64_t applied)
 {
     if (!seats->later.count) return;
-    while (seats->later.count && ((const sk_raft_word *)sk_ring_at(&seats->later, 0))->index <= applied) {
-        seats->applied = *(const sk_raft_word *)sk_ring_at(&seats->later, 0);
+    while (seats->later.count && ((const sk_raft_configuration *)sk_ring_at(&seats->later, 0))->index <= applied) {
+        seats->applied = *(const sk_raft_configuration *)sk_ring_at(&seats->later, 0);
         sk_ring_pop_front(&seats->later, 1);
     }
     if (!seats->later.count) sk_ring_deinit(&seats->later); // it is needed a few times in years
@@ -107,34 +107,34 @@ void sk_raft_seats_settle(sk_raft_seats *seats, uint64_t applied)
 void sk_raft_seats_reset(sk_raft_seats *seats, uint64_t index, sk_slice payload)
 {
     sk_ring_deinit(&seats->later);
-    seats->applied = (sk_raft_word){.index = index};
+    seats->applied = (sk_raft_configuration){.index = index};
     if (!read_all(seats, payload, &seats->applied) && sk_raft_seats_valid(payload))
         read_word(seats, payload, &seats->applied);
     seats->applied.charter = false; // it would not be in a snapshot, had nothing followed it
 }
 
-sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_word *word, uint32_t places,
-                              uint8_t bytes[SK_RAFT_WORD_SIZE_MAX])
+sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_configuration *configuration, uint32_t places,
+                              uint8_t bytes[SK_RAFT_CONFIGURATION_SIZE_MAX])
 {
-    uint8_t *at = sk_put_u64(bytes, word->founding);
-    *at++ = word->charter;
+    uint8_t *at = sk_put_u64(bytes, configuration->founding);
+    *at++ = configuration->charter;
     for (size_t i = 0; i < seats->count; i++) {
         if (!(places >> i & 1)) continue;
         *at++ = (uint8_t)seats->numbers[i];
-        at = sk_put_u64(at, word->marks[i]);
+        at = sk_put_u64(at, configuration->marks[i]);
     }
     return sk_slice_make(bytes, (size_t)(at - bytes));
 }
 
-sk_slice sk_raft_seats_encode_all(const sk_raft_seats *seats, const sk_raft_word *word,
-                                  uint8_t bytes[SK_RAFT_WORD_SIZE_MAX])
+sk_slice sk_raft_seats_encode_all(const sk_raft_seats *seats, const sk_raft_configuration *configuration,
+                                  uint8_t bytes[SK_RAFT_CONFIGURATION_SIZE_MAX])
 {
-    uint8_t *at = sk_put_u64(bytes, word->founding);
+    uint8_t *at = sk_put_u64(bytes, configuration->founding);
     *at++ = ENTRY_SAYS_ALL;
     for (size_t i = 0; i < seats->count; i++) {
         *at++ = (uint8_t)seats->numbers[i];
-        at = sk_put_u64(sk_put_u64(at, word->marks[i]), word->last[i]);
-        *at++ = word->times[i];
+        at = sk_put_u64(sk_put_u64(at, configuration->marks[i]), configuration->last[i]);
+        *at++ = configuration->times[i];
     }
     return sk_slice_make(bytes, (size_t)(at - bytes));
 }

@@ -20,7 +20,7 @@
 #include "protocol/protocol.h"
 
 // What one entry left the seats as.
-typedef struct sk_raft_word {
+typedef struct sk_raft_configuration {
     uint64_t index; // of the entry; 0: said before the log began
     bool known;     // false: there are no seats
     // it names those who founded the cluster: for good only when something follows it (docs/raft.md, Seats)
@@ -29,23 +29,23 @@ typedef struct sk_raft_word {
     sk_mark marks[SK_VOTERS_MAX]; // by place among the members
     sk_mark last[SK_VOTERS_MAX];  // the same, but that who left an empty seat still stands here
     uint8_t times[SK_VOTERS_MAX]; // other directories that had it before `last`; it ends at 255
-} sk_raft_word;
+} sk_raft_configuration;
 
 // bytes of a configuration entry that we write, or of a snapshot's seats
-enum { SK_RAFT_WORD_SIZE_MAX = 9 + 18 * SK_VOTERS_MAX };
+enum { SK_RAFT_CONFIGURATION_SIZE_MAX = 9 + 18 * SK_VOTERS_MAX };
 
 typedef struct sk_raft_seats {
     sk_node_id numbers[SK_VOTERS_MAX];
     size_t count;
-    sk_raft_word applied; // as of what is applied, or an entry before
-    sk_ring later;        // sk_raft_word: what entries behind it say; the last one holds now
+    sk_raft_configuration applied; // as of what is applied, or an entry before
+    sk_ring later;                 // sk_raft_configuration: what entries behind it say; the last one holds now
 } sk_raft_seats;
 
 // Nobody's, or as the members' marks say if there are any.
 void sk_raft_seats_init(sk_raft_seats *seats, const sk_member *members, size_t count);
 void sk_raft_seats_deinit(sk_raft_seats *seats);
 
-static inline const sk_raft_word *sk_raft_seats_now(const sk_raft_seats *seats)
+static inline const sk_raft_configuration *sk_raft_seats_now(const sk_raft_seats *seats)
 {
     return seats->later.count ? sk_ring_at(&seats->later, seats->later.count - 1) : &seats->applied;
 }
@@ -60,10 +60,10 @@ void sk_raft_seats_settle(sk_raft_seats *seats, uint64_t applied); // those up t
 void sk_raft_seats_reset(sk_raft_seats *seats, uint64_t index, sk_slice payload);
 
 // The entry that gives the seats of `places` (a bit each) as `word` has them, in `bytes`.
-sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_word *word, uint32_t places,
-                              uint8_t bytes[SK_RAFT_WORD_SIZE_MAX]);
+sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_configuration *configuration, uint32_t places,
+                              uint8_t bytes[SK_RAFT_CONFIGURATION_SIZE_MAX]);
 // All that is known, for a snapshot.
-sk_slice sk_raft_seats_encode_all(const sk_raft_seats *seats, const sk_raft_word *word,
-                                  uint8_t bytes[SK_RAFT_WORD_SIZE_MAX]);
+sk_slice sk_raft_seats_encode_all(const sk_raft_seats *seats, const sk_raft_configuration *configuration,
+                                  uint8_t bytes[SK_RAFT_CONFIGURATION_SIZE_MAX]);
 
 #endif

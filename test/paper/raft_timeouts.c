@@ -19,7 +19,7 @@ static cluster *idle_cluster(size_t count, sk_node_id *leader)
     return c;
 }
 
-static void doubt_shortens_an_idle_leaders_promise(void **state)
+static void suspicion_shortens_an_idle_leaders_promise(void **state)
 {
     (void)state;
     sk_node_id old;
@@ -36,7 +36,7 @@ static void doubt_shortens_an_idle_leaders_promise(void **state)
     cluster_close(c);
 }
 
-static void a_live_leader_answers_a_doubt_at_once(void **state)
+static void a_live_leader_answers_a_suspicion_at_once(void **state)
 {
     (void)state;
     sk_node_id leader;
@@ -46,9 +46,9 @@ static void a_live_leader_answers_a_doubt_at_once(void **state)
     sk_ns promised = raft_of(c, third)->election_at;
     waiting(c, asks);
     cluster_run(c, c->timing.heartbeat_active + 10 * SK_MS);
-    assert_true(raft_of(c, asks)->spoke > raft_of(c, asks)->asked_at);
-    assert_false(raft_of(c, asks)->doubted);
-    assert_false(raft_of(c, third)->doubted); // it has asked for itself
+    assert_true(raft_of(c, asks)->leader_heard_at > raft_of(c, asks)->asked_at);
+    assert_false(raft_of(c, asks)->suspected);
+    assert_false(raft_of(c, third)->suspected); // it has asked for itself
     assert_true(raft_of(c, third)->election_at >= promised - c->timing.election_max);
     cluster_run(c, 10 * c->timing.election_max);
     assert_int_equal(status_of(c, leader).role, SK_ROLE_LEADER);
@@ -57,34 +57,34 @@ static void a_live_leader_answers_a_doubt_at_once(void **state)
 }
 
 // Who has heard the leader since it asked asks nothing more, and its timer is not set anew for every request.
-static void an_answered_question_raises_no_doubt(void **state)
+static void an_answered_question_raises_no_suspicion(void **state)
 {
     (void)state;
     cluster *c = lab_new(3);
     cluster_make_leader(c, 1);
     waiting(c, 2);
-    sk_ns at = raft_of(c, 2)->doubt_at;
+    sk_ns at = raft_of(c, 2)->suspect_at;
     assert_true(at != SK_NEVER && sk_raft.deadline(c->nodes[2].replica) <= at);
     c->now += SK_MS;
     cluster_submit(c, 1, "x");
     cluster_settle(c); // the leader's append is its word
     waiting(c, 2);
-    assert_true(raft_of(c, 2)->doubt_at == at);
+    assert_true(raft_of(c, 2)->suspect_at == at);
     c->now = at;
     cluster_turn(c, 2);
-    assert_int_equal(cluster_count(c, 2, 0, SK_RAFT_DOUBT), 0);
-    assert_true(raft_of(c, 2)->doubt_at > at && raft_of(c, 2)->doubt_at != SK_NEVER); // for what was asked later
+    assert_int_equal(cluster_count(c, 2, 0, SK_RAFT_SUSPECT), 0);
+    assert_true(raft_of(c, 2)->suspect_at > at && raft_of(c, 2)->suspect_at != SK_NEVER); // for what was asked later
     c->latency = SK_MS;
-    c->now = raft_of(c, 2)->doubt_at;
+    c->now = raft_of(c, 2)->suspect_at;
     cluster_turn(c, 2);
-    assert_int_equal(cluster_count(c, 2, 0, SK_RAFT_DOUBT), 2);
-    assert_true(raft_of(c, 2)->loyal_until <= c->now + c->timing.election_min);
-    assert_true(raft_of(c, 2)->doubt_at == SK_NEVER);
+    assert_int_equal(cluster_count(c, 2, 0, SK_RAFT_SUSPECT), 2);
+    assert_true(raft_of(c, 2)->sticky_until <= c->now + c->timing.election_min);
+    assert_true(raft_of(c, 2)->suspect_at == SK_NEVER);
     cluster_close(c);
 }
 
 // Cut off from the leader alone, a node may doubt as it likes: the others ask for themselves and stay loyal.
-static void R13_a_bridged_nodes_doubt_leaves_the_leader_alone(void **state)
+static void R13_a_bridged_nodes_suspicion_leaves_the_leader_alone(void **state)
 {
     (void)state;
     for (size_t count = 3; count <= 5; count += 2) {
@@ -103,7 +103,7 @@ static void R13_a_bridged_nodes_doubt_leaves_the_leader_alone(void **state)
     }
 }
 
-static void R31_doubt_does_not_count_a_stalled_disk(void **state)
+static void R31_suspicion_does_not_count_a_stalled_disk(void **state)
 {
     (void)state;
     cluster *c = cluster_new(3, 1);
@@ -120,7 +120,7 @@ static void R31_doubt_does_not_count_a_stalled_disk(void **state)
     cluster_close(c);
 }
 
-static void patience_is_learnt_within_its_bounds(void **state)
+static void the_timeout_is_learnt_within_its_bounds(void **state)
 {
     (void)state;
     cluster *c = cluster_new_idle(3, 1);
@@ -129,31 +129,31 @@ static void patience_is_learnt_within_its_bounds(void **state)
     cluster_start_all(c);
     sk_node_id leader = cluster_elect(c), follower = 1 + leader % 3;
     cluster_run(c, 5 * SK_S);
-    assert_true(sk_raft_patience(raft_of(c, follower)) == 200 * SK_MS); // all is quick
-    c->latency = 100 * SK_MS;                                           // a slow line: eight round trips
+    assert_true(sk_raft_election_timeout(raft_of(c, follower)) == 200 * SK_MS); // all is quick
+    c->latency = 100 * SK_MS;                                                   // a slow line: eight round trips
     cluster_run(c, 60 * SK_S);
     assert_true(raft_of(c, follower)->peers[leader - 1].round_trip >= 190 * SK_MS);
-    assert_true(sk_raft_patience(raft_of(c, follower)) == 1500 * SK_MS); // half of the greatest
+    assert_true(sk_raft_election_timeout(raft_of(c, follower)) == 1500 * SK_MS); // half of the greatest
     c->latency = SK_MS;
     cluster_run(c, 300 * SK_S);
-    assert_true(sk_raft_patience(raft_of(c, follower)) == 200 * SK_MS);
+    assert_true(sk_raft_election_timeout(raft_of(c, follower)) == 200 * SK_MS);
     c->cut[leader][follower] = true; // one message 150 ms late
-    sk_ns due = raft_of(c, follower)->word_due;
+    sk_ns due = raft_of(c, follower)->message_due;
     cluster_run(c, due + 150 * SK_MS - c->now);
     c->cut[leader][follower] = false;
     sk_raft_message heartbeat = {.kind = SK_RAFT_HEARTBEAT, .term = status_of(c, leader).epoch, .promise_ms = 500};
     cluster_inject(c, follower, leader, &heartbeat);
-    sk_ns learnt = sk_raft_patience(raft_of(c, follower));
+    sk_ns learnt = sk_raft_election_timeout(raft_of(c, follower));
     assert_true(learnt > 500 * SK_MS && learnt <= 600 * SK_MS);
     for (int i = 0; i < 200; i++) { // a hundred heartbeats in time, and it is forgotten
         c->now += 400 * SK_MS;
         cluster_inject(c, follower, leader, &heartbeat);
     }
-    assert_true(sk_raft_patience(raft_of(c, follower)) == 200 * SK_MS);
+    assert_true(sk_raft_election_timeout(raft_of(c, follower)) == 200 * SK_MS);
     cluster_close(c);
 }
 
-static void patience_covers_an_election_on_slow_disks(void **state)
+static void the_timeout_covers_an_election_on_slow_disks(void **state)
 {
     (void)state;
     cluster *c = cluster_new_idle(3, 1);
@@ -167,8 +167,8 @@ static void patience_covers_an_election_on_slow_disks(void **state)
         cluster_run(c, SK_S);
     }
     for (sk_node_id id = 1; id <= 3; id++) {
-        assert_true(sk_raft_patience(raft_of(c, id)) >= 1200 * SK_MS);
-        assert_true(sk_raft_patience(raft_of(c, id)) <= 2 * SK_S);
+        assert_true(sk_raft_election_timeout(raft_of(c, id)) >= 1200 * SK_MS);
+        assert_true(sk_raft_election_timeout(raft_of(c, id)) <= 2 * SK_S);
     }
     uint64_t term = status_of(c, leader).epoch;
     cluster_kill(c, leader);
@@ -181,13 +181,13 @@ static void patience_covers_an_election_on_slow_disks(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(doubt_shortens_an_idle_leaders_promise),
-        cmocka_unit_test(a_live_leader_answers_a_doubt_at_once),
-        cmocka_unit_test(an_answered_question_raises_no_doubt),
-        cmocka_unit_test(R13_a_bridged_nodes_doubt_leaves_the_leader_alone),
-        cmocka_unit_test(R31_doubt_does_not_count_a_stalled_disk),
-        cmocka_unit_test(patience_is_learnt_within_its_bounds),
-        cmocka_unit_test(patience_covers_an_election_on_slow_disks),
+        cmocka_unit_test(suspicion_shortens_an_idle_leaders_promise),
+        cmocka_unit_test(a_live_leader_answers_a_suspicion_at_once),
+        cmocka_unit_test(an_answered_question_raises_no_suspicion),
+        cmocka_unit_test(R13_a_bridged_nodes_suspicion_leaves_the_leader_alone),
+        cmocka_unit_test(R31_suspicion_does_not_count_a_stalled_disk),
+        cmocka_unit_test(the_timeout_is_learnt_within_its_bounds),
+        cmocka_unit_test(the_timeout_covers_an_election_on_slow_disks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

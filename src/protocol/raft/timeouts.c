@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 
-static const sk_ns DOUBT_AFTER_MIN = 20 * SK_MS; // a live leader may be busy for so long
+static const sk_ns SUSPECT_AFTER_MIN = 20 * SK_MS; // a live leader may be busy for so long
 static const uint64_t TRIP_US_MAX = 60 * 1000 * 1000;
 
 // ---- Measuring ----
@@ -24,13 +24,13 @@ static void learn(const sk_raft_replica *raft, sk_ns *value, sk_ns sample, sk_ns
     *value = sample >= *value ? sample : *value - (*value - sample) / part;
 }
 
-void sk_raft_measure_word(sk_raft_replica *raft, sk_ns promise)
+void sk_raft_measure_message(sk_raft_replica *raft, sk_ns promise)
 {
-    if (raft->word_due && raft->now > raft->word_due + raft->lateness)
-        learn(raft, &raft->lateness, raft->now - raft->word_due, 1);
-    raft->spoke = raft->now;
-    raft->word_due = raft->now + promise;
-    raft->doubted = false;
+    if (raft->message_due && raft->now > raft->message_due + raft->lateness)
+        learn(raft, &raft->lateness, raft->now - raft->message_due, 1);
+    raft->leader_heard_at = raft->now;
+    raft->message_due = raft->now + promise;
+    raft->suspected = false;
 }
 
 void sk_raft_measure_heartbeat(sk_raft_replica *raft, sk_raft_peer *leader, uint64_t trip_us)
@@ -54,7 +54,7 @@ void sk_raft_measure_durable(sk_raft_replica *raft)
 }
 
 // Longer than any stall that it has shown: no election for a disk that is only slow (R31).
-static sk_ns disk_patience(const sk_raft_replica *raft)
+static sk_ns disk_timeout(const sk_raft_replica *raft)
 {
     return sk_raft_later(4 * raft->timing.election_max, 6 * raft->disk);
 }
@@ -68,7 +68,7 @@ bool sk_raft_disk_hangs(const sk_raft_replica *raft)
 sk_ns sk_raft_disk_given_up_at(const sk_raft_replica *raft)
 {
     bool others_have_more = raft->commit > raft->log.durable;
-    return raft->disk_record && others_have_more ? raft->disk_since + disk_patience(raft) : SK_NEVER;
+    return raft->disk_record && others_have_more ? raft->disk_since + disk_timeout(raft) : SK_NEVER;
 }
 
 // ---- Patience ----
@@ -85,7 +85,7 @@ static sk_ns round_trip(const sk_raft_replica *raft)
     return trip;
 }
 
-sk_ns sk_raft_patience(const sk_raft_replica *raft)
+sk_ns sk_raft_election_timeout(const sk_raft_replica *raft)
 {
     sk_ns trip = round_trip(raft);
     sk_ns election = 2 * (trip + 2 * raft->disk);
@@ -94,75 +94,75 @@ sk_ns sk_raft_patience(const sk_raft_replica *raft)
     return sk_raft_later(learnt, raft->timing.election_min);
 }
 
-sk_ns sk_raft_patience_max(const sk_raft_replica *raft)
+sk_ns sk_raft_election_timeout_max(const sk_raft_replica *raft)
 {
-    return sk_raft_earlier(2 * sk_raft_patience(raft), raft->timing.election_max);
+    return sk_raft_earlier(2 * sk_raft_election_timeout(raft), raft->timing.election_max);
 }
 
-sk_ns sk_raft_silence(sk_raft_replica *raft)
+sk_ns sk_raft_election_timeout_random(sk_raft_replica *raft)
 {
-    return sk_prng_between(&raft->prng, sk_raft_patience(raft), sk_raft_patience_max(raft));
+    return sk_prng_between(&raft->prng, sk_raft_election_timeout(raft), sk_raft_election_timeout_max(raft));
 }
 
 // ---- Doubt ----
 
-static sk_ns doubt_after(const sk_raft_replica *raft)
+static sk_ns suspect_after(const sk_raft_replica *raft)
 {
-    sk_ns after = sk_raft_later(DOUBT_AFTER_MIN, 4 * round_trip(raft));
+    sk_ns after = sk_raft_later(SUSPECT_AFTER_MIN, 4 * round_trip(raft));
     return sk_raft_earlier(after, raft->timing.heartbeat_active);
 }
 
 // The deadline stays where it is while answers come: one look a while, not a timer set anew for every request.
-void sk_raft_asked(sk_raft_replica *raft)
+void sk_raft_await_leader(sk_raft_replica *raft)
 {
-    if (raft->role != SK_RAFT_FOLLOWER || !raft->leader || raft->doubted) return;
-    bool armed = raft->doubt_at != SK_NEVER;
-    if (!armed || raft->spoke > raft->asked_at) raft->asked_at = raft->now;
-    if (!armed) raft->doubt_at = raft->now + doubt_after(raft);
+    if (raft->role != SK_RAFT_FOLLOWER || !raft->leader || raft->suspected) return;
+    bool armed = raft->suspect_at != SK_NEVER;
+    if (!armed || raft->leader_heard_at > raft->asked_at) raft->asked_at = raft->now;
+    if (!armed) raft->suspect_at = raft->now + suspect_after(raft);
 }
 
-static void send_doubt(sk_raft_replica *raft, sk_node_id to)
+static void send_suspect(sk_raft_replica *raft, sk_node_id to)
 {
-    sk_raft_message doubt = {.kind = SK_RAFT_DOUBT, .term = raft->term};
-    sk_raft_send_unsaved(raft, to, &doubt);
+    sk_raft_message suspicion = {.kind = SK_RAFT_SUSPECT, .term = raft->term};
+    sk_raft_send_unsaved(raft, to, &suspicion);
 }
 
 static void suspect(sk_raft_replica *raft)
 {
-    raft->doubted = true;
-    raft->doubt_at = SK_NEVER;
-    raft->loyal_until = sk_raft_earlier(raft->loyal_until, raft->now + sk_raft_patience(raft));
-    raft->election_at = sk_raft_earlier(raft->election_at, raft->now + sk_raft_silence(raft));
+    raft->suspected = true;
+    raft->suspect_at = SK_NEVER;
+    raft->sticky_until = sk_raft_earlier(raft->sticky_until, raft->now + sk_raft_election_timeout(raft));
+    raft->election_at = sk_raft_earlier(raft->election_at, raft->now + sk_raft_election_timeout_random(raft));
 }
 
-void sk_raft_doubt_tick(sk_raft_replica *raft)
+void sk_raft_suspect_tick(sk_raft_replica *raft)
 {
-    if (raft->now < raft->doubt_at) return;
-    SK_ASSERT(raft->role == SK_RAFT_FOLLOWER && raft->leader && !raft->doubted);
-    raft->doubt_at = SK_NEVER;
-    if (raft->spoke > raft->asked_at) return;
-    sk_ns due = raft->asked_at + doubt_after(raft);
+    if (raft->now < raft->suspect_at) return;
+    SK_ASSERT(raft->role == SK_RAFT_FOLLOWER && raft->leader && !raft->suspected);
+    raft->suspect_at = SK_NEVER;
+    if (raft->leader_heard_at > raft->asked_at) return;
+    sk_ns due = raft->asked_at + suspect_after(raft);
     if (raft->now < due) { // asked again since it last spoke
-        raft->doubt_at = due;
+        raft->suspect_at = due;
         return;
     }
     suspect(raft);
     for (size_t i = 0; i < raft->peer_count; i++) {
-        if (i != raft->self_slot) send_doubt(raft, raft->peers[i].id);
+        if (i != raft->self_slot) send_suspect(raft, raft->peers[i].id);
     }
 }
 
-void sk_raft_on_doubt(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
+void sk_raft_on_suspect(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     SK_ASSERT(message->term == raft->term);
     if (raft->role == SK_RAFT_LEADER) {
         sk_raft_heartbeat_to(raft, from);
         return;
     }
-    if (raft->role != SK_RAFT_FOLLOWER || !raft->leader || raft->leader == from->id || raft->doubted) {
+    if (raft->role != SK_RAFT_FOLLOWER || !raft->leader || raft->leader == from->id || raft->suspected) {
         sk_raft_ignore(raft, SK_RAFT_IGNORE_wrong_role);
         return;
     }
     suspect(raft);
-    send_doubt(raft, raft->leader);
+    send_suspect(raft, raft->leader);
 }
