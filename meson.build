@@ -59,13 +59,17 @@ check_sources = run_command(sources, 'check', check: true).stdout().split()
 check = static_library('check', check_sources, include_directories: include)
 check_dep = declare_dependency(link_with: check, include_directories: include, dependencies: core_dep)
 
+net_sources = run_command(sources, 'src/net', check: true).stdout().split()
+net = static_library('net', net_sources, include_directories: include, dependencies: uring)
+net_dep = declare_dependency(link_with: net, include_directories: include, dependencies: [core_dep, uring])
+
 host_sources = run_command(sources, 'src/host', check: true).stdout().split()
-host = static_library('host', host_sources, include_directories: include, dependencies: [core_dep, uv, uring])
-host_dep = declare_dependency(link_with: host, include_directories: include, dependencies: [core_dep, uv, uring, threads])
+host = static_library('host', host_sources, include_directories: include, dependencies: [net_dep, uv])
+host_dep = declare_dependency(link_with: host, include_directories: include, dependencies: [net_dep, uv, threads])
 
 client_sources = run_command(sources, 'src/client', check: true).stdout().split()
 client = static_library('client', client_sources, include_directories: include)
-client_dep = declare_dependency(link_with: client, include_directories: include, dependencies: core_dep)
+client_dep = declare_dependency(link_with: client, include_directories: include, dependencies: net_dep)
 
 sim_sources = run_command(sources, 'sim', check: true).stdout().split()
 sim_main = []
@@ -103,8 +107,8 @@ foreach file : run_command(sources, 'src/cli', check: true).stdout().split()
         cli_parts += file
     endif
 endforeach
-cli = static_library('cli', cli_parts, include_directories: include, dependencies: [jansson, uring])
-cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [client_dep, check_dep, core_dep, jansson, uring])
+cli = static_library('cli', cli_parts, include_directories: include, dependencies: jansson)
+cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [client_dep, check_dep, core_dep, jansson])
 executable('skein', cli_main, include_directories: include, dependencies: cli_dep)
 # The load generator over other systems' wires, for script/bench compare.
 if not get_option('fuzz')

@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/error.h"
+#include "net/socket.h"
 #include "base/assert.h"
 
 // Bytes on their way in one direction: read from one side, not yet taken by the other.
@@ -130,8 +132,8 @@ static void accept_one(sk_links *links, size_t index)
 static int flush(direction *way, int to)
 {
     while (way->begin < way->end) {
-        ssize_t sent = send(to, way->bytes + way->begin, way->end - way->begin, MSG_NOSIGNAL);
-        if (sent < 0) return errno == EAGAIN || errno == EINTR ? 0 : -1;
+        ssize_t sent = sk_socket_send(to, way->bytes + way->begin, way->end - way->begin);
+        if (sent < 0) return sent == SK_EAGAIN ? 0 : -1;
         way->begin += (size_t)sent;
     }
     way->begin = way->end = 0;
@@ -142,8 +144,8 @@ static void pass_on(sk_links *links, connection *link, size_t side)
 {
     direction *way = &link->ways[side];
     if (way->end) return; // the other side is slow
-    ssize_t got = recv(link->sides[side], way->bytes, sizeof way->bytes, 0);
-    if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    ssize_t got = sk_socket_receive(link->sides[side], way->bytes, sizeof way->bytes);
+    if (got == SK_EAGAIN) return;
     if (got <= 0) {
         lost(links, link, side);
         return;

@@ -13,9 +13,10 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "cli/load_batch.h"
+#include "net/socket.h"
+#include "net/socket_batch.h"
 
-enum { READ_SIZE = 16 * 1024, EVENTS_MAX = SK_LOAD_BATCH_MAX, READY_S = 10 };
+enum { READ_SIZE = 16 * 1024, EVENTS_MAX = SK_SOCKET_BATCH_MAX, READY_S = 10 };
 
 typedef struct request {
     sk_ns since;
@@ -54,10 +55,11 @@ typedef struct load {
     uint64_t done;
     uint64_t due; // open loop: requests that have fallen due and were sent
     uint32_t next_idle;
-    sk_load_batch *batch;
-    sk_buffer out;                              // what is about to be sent, one connection's behind the other's
-    sk_load_operation sends[SK_LOAD_BATCH_MAX]; // of `out`; offsets until the batch leaves, because `out` may move
-    sk_load_link *senders[SK_LOAD_BATCH_MAX];
+    sk_socket_batch *batch;
+    sk_buffer out; // what is about to be sent, one connection's behind the other's
+    sk_socket_operation sends[SK_SOCKET_BATCH_MAX];
+    size_t offsets[SK_SOCKET_BATCH_MAX]; // of each send in `out`, which may move until the batch is sent
+    sk_load_link *senders[SK_SOCKET_BATCH_MAX];
     size_t send_count, out_taken; // the first bytes of `out` are in `sends`
     uint8_t *input;               // READ_SIZE for each of a batch
     uint8_t *value;
@@ -166,8 +168,8 @@ static void watch(sk_load_link *link, bool out)
 // Sends what the socket takes of link->out.
 static void push_late(sk_load_link *link)
 {
-    ssize_t sent = send(link->socket, link->out.data, link->out.size, MSG_NOSIGNAL);
-    if (sent < 0 && errno != EAGAIN && errno != EINTR) {
+    ssize_t sent = sk_socket_send(link->socket, link->out.data, link->out.size);
+    if (sent == SK_EIO) {
         lose(link);
         return;
     }
@@ -177,7 +179,7 @@ static void push_late(sk_load_link *link)
 
 static void sent(sk_load_link *link, const uint8_t *bytes, size_t size, ssize_t result)
 {
-    if (result < 0 && result != -EAGAIN && result != -EINTR) {
+    if (result < 0 && result != SK_EAGAIN) {
         lose(link);
         return;
     }
@@ -190,8 +192,8 @@ static void sent(sk_load_link *link, const uint8_t *bytes, size_t size, ssize_t 
 // Sends all that was gathered.
 static void flush(load *load)
 {
-    for (size_t i = 0; i < load->send_count; i++) load->sends[i].bytes = load->out.data + load->sends[i].offset;
-    sk_load_batch_send(load->batch, load->sends, load->send_count);
+    for (size_t i = 0; i < load->send_count; i++) load->sends[i].bytes = load->out.data + load->offsets[i];
+    sk_socket_batch_send(load->batch, load->sends, load->send_count);
     for (size_t i = 0; i < load->send_count; i++) {
         load->senders[i]->sending = false;
         sent(load->senders[i], load->sends[i].bytes, load->sends[i].size, load->sends[i].result);
@@ -215,10 +217,10 @@ static void push(sk_load_link *link)
     SK_ASSERT(!link->sending); // two sends of one connection in a batch would not wait for each other
     link->sending = true;
     load->senders[load->send_count] = link;
-    load->sends[load->send_count++] =
-        (sk_load_operation){.socket = link->socket, .offset = load->out_taken, .size = size};
+    load->offsets[load->send_count] = load->out_taken;
+    load->sends[load->send_count++] = (sk_socket_operation){.fd = link->socket, .size = size};
     load->out_taken = load->out.size;
-    if (load->send_count == SK_LOAD_BATCH_MAX) flush(load);
+    if (load->send_count == SK_SOCKET_BATCH_MAX) flush(load);
 }
 
 static void add_request(sk_load_link *link, sk_ns since)
@@ -294,7 +296,7 @@ static void take_input(sk_load_link *link, const uint8_t *data, size_t size)
 
 static void received(sk_load_link *link, const uint8_t *data, ssize_t result)
 {
-    if (result == -EAGAIN || result == -EINTR) return;
+    if (result == SK_EAGAIN) return;
     if (result <= 0) lose(link);
     else take_input(link, data, (size_t)result);
 }
@@ -306,7 +308,7 @@ static void received(sk_load_link *link, const uint8_t *data, ssize_t result)
 static void turn(load *load, int wait_ms, bool send)
 {
     struct epoll_event events[EVENTS_MAX];
-    sk_load_operation reads[EVENTS_MAX];
+    sk_socket_operation reads[EVENTS_MAX];
     sk_load_link *readers[EVENTS_MAX];
     size_t read_count = 0;
     int count = epoll_wait(load->epoll, events, EVENTS_MAX, wait_ms);
@@ -316,11 +318,11 @@ static void turn(load *load, int wait_ms, bool send)
         if (link->socket >= 0 && (events[i].events & EPOLLOUT)) push_late(link);
         if (link->socket < 0 || !(events[i].events & (EPOLLIN | EPOLLHUP | EPOLLERR))) continue;
         readers[read_count] = link;
-        reads[read_count] = (sk_load_operation){
-            .socket = link->socket, .bytes = load->input + read_count * READ_SIZE, .size = READ_SIZE};
+        reads[read_count] =
+            (sk_socket_operation){.fd = link->socket, .bytes = load->input + read_count * READ_SIZE, .size = READ_SIZE};
         read_count++;
     }
-    sk_load_batch_receive(load->batch, reads, read_count);
+    sk_socket_batch_receive(load->batch, reads, read_count);
     for (size_t i = 0; i < read_count; i++) {
         received(readers[i], reads[i].bytes, reads[i].result);
         if (send) refill(readers[i]);
@@ -501,7 +503,7 @@ int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progre
     load.links = sk_alloc_zeroed(plan->connections * sizeof *load.links);
     for (uint32_t i = 0; i < plan->connections; i++) load.links[i].socket = -1;
     load.epoll = epoll_create1(EPOLL_CLOEXEC);
-    load.batch = sk_load_batch_open(true);
+    load.batch = sk_socket_batch_open(true);
     load.input = sk_alloc((size_t)EVENTS_MAX * READ_SIZE);
     load.value = sk_alloc(plan->value_size);
     sk_prng_init(&load.prng, plan->seed);
@@ -511,7 +513,7 @@ int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progre
     if (!error) run(&load);
     disconnect_all(&load);
     close(load.epoll);
-    sk_load_batch_close(load.batch);
+    sk_socket_batch_close(load.batch);
     sk_buffer_deinit(&load.out);
     sk_free(load.links);
     sk_free(load.input);

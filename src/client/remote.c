@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "net/socket.h"
 
 enum { READ_SIZE = 64 * 1024, KEPT_SIZE = 256 * 1024 };
 
@@ -163,9 +164,7 @@ short sk_remote_events(const sk_remote *remote)
 
 static int finish_connecting(sk_remote *remote)
 {
-    int error = 0;
-    socklen_t size = sizeof error;
-    if (getsockopt(remote->socket, SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+    int error = sk_socket_error(remote->socket);
     if (error) {
         close(remote->socket);
         remote->socket = -1;
@@ -180,9 +179,8 @@ static int finish_connecting(sk_remote *remote)
 static int send_queued(sk_remote *remote)
 {
     while (remote->out.size) {
-        ssize_t sent = send(remote->socket, remote->out.data, remote->out.size, MSG_NOSIGNAL);
-        if (sent < 0 && errno == EINTR) continue;
-        if (sent < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return 0;
+        ssize_t sent = sk_socket_send(remote->socket, remote->out.data, remote->out.size);
+        if (sent == SK_EAGAIN) return 0;
         if (sent < 0) return fail(remote, SK_ECONNECT, "connection lost: %s", strerror(errno));
         sk_buffer_consume(&remote->out, (size_t)sent);
     }
@@ -197,9 +195,8 @@ static int receive_some(sk_remote *remote)
     bool received = false;
     for (int round = 0; round < 16; round++) { // bounded, so that a loop of many connections stays fair
         uint8_t *at = sk_buffer_reserve(&remote->in, READ_SIZE);
-        ssize_t got = recv(remote->socket, at, READ_SIZE, 0);
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return 0;
+        ssize_t got = sk_socket_receive(remote->socket, at, READ_SIZE);
+        if (got == SK_EAGAIN) return 0;
         if (got < 0) return fail(remote, SK_ECONNECT, "connection lost: %s", strerror(errno));
         if (got == 0) {
             if (received) return 0; // what came before the end is still good; the end is met again in the next call

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "crypto/sha256.h"
-#include "host/address.h"
+#include "net/address.h"
 
 void sk_found_format(const sk_cluster_id *id, char out[SK_CLUSTER_TEXT_MAX])
 {

@@ -15,7 +15,7 @@
 #include "daemon/node_config.h"
 #include "daemon/notify.h"
 #include "daemon/options.h"
-#include "host/address.h"
+#include "net/address.h"
 #include "host/clock.h"
 #include "host/disk.h"
 #include "host/host.h"

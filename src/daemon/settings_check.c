@@ -7,7 +7,7 @@
 #include "base/error.h"
 #include "daemon/settings.h"
 #include "daemon/units.h"
-#include "host/address.h"
+#include "net/address.h"
 #include "protocol/protocol.h"
 
 static int refuse(char *problem, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));

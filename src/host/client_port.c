@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "host/address.h"
-#include "host/socket.h"
+#include "net/address.h"
+#include "net/socket.h"
 #include "host/state.h"
 
 #define HALF_CLOSED_MAX (10 * SK_S)

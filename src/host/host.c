@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "host/clock.h"
-#include "host/socket.h"
+#include "net/socket.h"
 #include "host/state.h"
 
 // While turns follow each other this closely, a deadline that moves back is left where it is: one wake-up too

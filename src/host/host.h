@@ -13,7 +13,7 @@
 #define SK_HOST_HOST_H
 
 #include <uv.h>
-#include "host/address.h"
+#include "net/address.h"
 #include "node/node.h"
 
 typedef struct sk_host sk_host;

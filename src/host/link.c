@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
-#include "host/socket.h"
+#include "net/socket.h"
 #include "wire/codec.h"
 
 enum { HELLO_FRAME_MAX = 256 };

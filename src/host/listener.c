@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "host/socket.h"
+#include "net/socket.h"
 
 enum { BURST = 64, PAUSE_MS = 200 };
 

@@ -5,7 +5,7 @@
 
 #include <uv.h>
 #include "base/log.h"
-#include "host/address.h"
+#include "net/address.h"
 
 typedef struct sk_listener {
     int fd; // -1: closed

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "host/clock.h"
-#include "host/socket.h"
+#include "net/socket.h"
 
 enum {
     SWEEP_MS = 500,
@@ -399,7 +399,7 @@ bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops 
 
 void sk_streams_open(sk_streams *streams, uv_loop_t *loop)
 {
-    *streams = (sk_streams){.loop = loop, .batch = sk_socket_batch_open(), .inputs = sk_alloc(INPUTS_SIZE)};
+    *streams = (sk_streams){.loop = loop, .batch = sk_socket_batch_open(true), .inputs = sk_alloc(INPUTS_SIZE)};
     sk_list_init(&streams->reads);
     sk_list_init(&streams->sends);
     sk_list_init(&streams->offers);

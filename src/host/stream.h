@@ -20,8 +20,8 @@
 #include "base/bytes.h"
 #include "base/list.h"
 #include "base/time.h"
-#include "host/address.h"
-#include "host/socket_batch.h"
+#include "net/address.h"
+#include "net/socket_batch.h"
 
 typedef struct sk_stream sk_stream;
 

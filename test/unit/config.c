@@ -12,7 +12,7 @@
 #include "daemon/found.h"
 #include "daemon/options.h"
 #include "daemon/units.h"
-#include "host/address.h"
+#include "net/address.h"
 
 enum { WORDS_MAX = 24 };
 

@@ -12,7 +12,7 @@
 #include "base/crc.h"
 #include "base/prng.h"
 #include "host/link.h"
-#include "host/socket.h"
+#include "net/socket.h"
 #include "wire/codec.h"
 
 enum { LIMIT_MS = 5000, HELLO_SIZE_ROOM = 256 };

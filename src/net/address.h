@@ -1,7 +1,7 @@
 // Addresses as people write them: host:port, a name, an IPv4 address or an IPv6 address in brackets. Parsing
 // does no I/O; names are looked up by the event loop (peers.c), never here.
-#ifndef SK_HOST_ADDRESS_H
-#define SK_HOST_ADDRESS_H
+#ifndef SK_NET_ADDRESS_H
+#define SK_NET_ADDRESS_H
 
 #include <stdbool.h>
 #include <stddef.h>

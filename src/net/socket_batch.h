@@ -2,8 +2,8 @@
 //
 // Nothing is left under way: each operation is tried once without waiting, exactly as sk_socket_send and
 // sk_socket_receive would, and its result is there when the call returns.
-#ifndef SK_HOST_SOCKET_BATCH_H
-#define SK_HOST_SOCKET_BATCH_H
+#ifndef SK_NET_SOCKET_BATCH_H
+#define SK_NET_SOCKET_BATCH_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,7 +22,7 @@ typedef struct sk_socket_operation {
 } sk_socket_operation;
 
 // Never NULL. Without io_uring (an old kernel, a forbidding one) it does the same with one call each.
-sk_socket_batch *sk_socket_batch_open(void);
+sk_socket_batch *sk_socket_batch_open(bool ring);
 void sk_socket_batch_close(sk_socket_batch *batch);
 
 // At most SK_SOCKET_BATCH_MAX.

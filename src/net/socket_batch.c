@@ -1,4 +1,4 @@
-#include "host/socket_batch.h"
+#include "net/socket_batch.h"
 
 #include <errno.h>
 #include <liburing.h>
@@ -7,17 +7,17 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "host/socket.h"
+#include "net/socket.h"
 
 struct sk_socket_batch {
     bool is_ring;
     struct io_uring ring;
 };
 
-sk_socket_batch *sk_socket_batch_open(void)
+sk_socket_batch *sk_socket_batch_open(bool ring)
 {
     sk_socket_batch *batch = sk_alloc_zeroed(sizeof *batch);
-    batch->is_ring = io_uring_queue_init(SK_SOCKET_BATCH_MAX, &batch->ring, 0) == 0;
+    batch->is_ring = ring && io_uring_queue_init(SK_SOCKET_BATCH_MAX, &batch->ring, 0) == 0;
     return batch;
 }
 

@@ -1,4 +1,4 @@
-#include "host/socket.h"
+#include "net/socket.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -106,7 +106,7 @@ void sk_socket_tune_peer(int fd)
 ssize_t sk_socket_send(int fd, const void *data, size_t size)
 {
     for (;;) {
-        ssize_t sent = send(fd, data, size, MSG_NOSIGNAL);
+        ssize_t sent = send(fd, data, size, MSG_NOSIGNAL | MSG_DONTWAIT);
         if (sent >= 0) return sent;
         if (errno == EINTR) continue;
         return errno == EAGAIN || errno == EWOULDBLOCK ? SK_EAGAIN : SK_EIO;
@@ -116,7 +116,7 @@ ssize_t sk_socket_send(int fd, const void *data, size_t size)
 ssize_t sk_socket_receive(int fd, void *into, size_t size)
 {
     for (;;) {
-        ssize_t got = recv(fd, into, size, 0);
+        ssize_t got = recv(fd, into, size, MSG_DONTWAIT);
         if (got >= 0) return got;
         if (errno == EINTR) continue;
         return errno == EAGAIN || errno == EWOULDBLOCK ? SK_EAGAIN : SK_EIO;

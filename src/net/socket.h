@@ -1,11 +1,11 @@
 // TCP sockets, without blocking. Descriptors are plain ints so that the loop polls them and writes go out
 // directly.
-#ifndef SK_HOST_SOCKET_H
-#define SK_HOST_SOCKET_H
+#ifndef SK_NET_SOCKET_H
+#define SK_NET_SOCKET_H
 
 #include <sys/types.h>
 #include "base/bytes.h"
-#include "host/address.h"
+#include "net/address.h"
 
 // A listening descriptor, or SK_EBUSY (the address is taken), SK_EINVAL or SK_EIO; then `problem` says it in
 // plain words. `port` 0 takes a free one; the one taken is left there.
