@@ -16,9 +16,16 @@ typedef struct sim_event {
     void *pointer;
 } sim_event;
 
-typedef struct sim_queue {
+typedef struct sim_heap {
     sim_event *list;
     size_t count, capacity;
+} sim_heap;
+
+// Most events in the queue are timers far ahead, and most that pass through it are due soon. Those have a heap of their
+// own, which stays small. Zero-initialised is empty.
+typedef struct sim_queue {
+    sim_heap soon, later;
+    sk_ns now; // of the last event popped
     uint64_t sequence;
 } sim_queue;
 

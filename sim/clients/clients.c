@@ -120,7 +120,7 @@ static void ask(sim_clients *clients, client *one, sim_operation op)
         padding.more = clients->long_value;
         clients->long_value = 0;
     }
-    if (op.kind == SIM_OPERATION_FOUND) snprintf(name, sizeof name, "%s", clients->world->swarm.protocol);
+    if (op.kind == SIM_OPERATION_FOUND) snprintf(name, sizeof name, "%s", clients->world->swarm.protocol->name);
     const char *argument = name;
     if (op.kind == SIM_OPERATION_SESSION_USE) {
         sk_buffer_append_byte(&one->session.token, 0);

@@ -11,10 +11,14 @@ void sim_connections_init(sim_connections *connections, sim_world *world)
 {
     *connections = (sim_connections){.world = world};
     sk_list_init(&connections->all);
+    for (int i = 0; i <= SK_VOTERS_MAX; i++) sk_list_init(&connections->buffered[i]);
+    sk_ring_init(&connections->by_number, sizeof(sim_connection *));
 }
 
 static void release(sim_connection *connection)
 {
+    *(sim_connection **)sk_ring_at(&connection->owner->by_number, (size_t)connection->number - 1) = NULL;
+    sk_list_remove(&connection->buffered);
     sk_list_remove(&connection->link);
     sk_buffer_deinit(&connection->input);
     sk_buffer_deinit(&connection->replies);
@@ -24,6 +28,7 @@ static void release(sim_connection *connection)
 void sim_connections_deinit(sim_connections *connections)
 {
     while (!sk_list_empty(&connections->all)) release(SK_CONTAINER(connections->all.next, sim_connection, link));
+    sk_ring_deinit(&connections->by_number);
 }
 
 sim_connection *sim_connection_open(sim_connections *connections, uint32_t client, sk_node_id to)
@@ -34,16 +39,21 @@ sim_connection *sim_connection_open(sim_connections *connections, uint32_t clien
     made->to = to;
     made->client_open = true;
     sk_list_push_back(&connections->all, &made->link);
+    made->owner = connections;
+    sk_list_init(&made->buffered);
+    *(sim_connection **)sk_ring_push(&connections->by_number) = made;
     return made;
 }
 
 sim_connection *sim_connection_find(sim_connections *connections, uint64_t number)
 {
-    for (sk_list *at = connections->all.previous; at != &connections->all; at = at->previous) {
-        sim_connection *one = SK_CONTAINER(at, sim_connection, link);
-        if (one->number == number) return one;
-    }
-    return NULL;
+    return *(sim_connection **)sk_ring_at(&connections->by_number, (size_t)number - 1);
+}
+
+void sim_connection_note_buffered(sim_connection *connection)
+{
+    if (sk_list_empty(&connection->buffered))
+        sk_list_push_back(&connection->owner->buffered[connection->to], &connection->buffered);
 }
 
 void sim_connection_let_go(sim_connection *connection)
@@ -125,6 +135,7 @@ void sim_connection_arrive(sim_connections *connections, sim_connection *connect
         sim_recorder *recorder = connections->world->recorder;
         if (recorder) sim_recorder_arrive(recorder, connection->to, connection->client, true, packet->event);
         sk_buffer_append(&connection->input, packet->bytes, packet->size);
+        sim_connection_note_buffered(connection);
         sim_connection_feed(connections, connection);
     }
     connection = sim_connection_find(connections, number);

@@ -4,10 +4,13 @@
 #define SIM_CLIENTS_CONNECTION_H
 
 #include "base/list.h"
+#include "base/ring.h"
 #include "sim/world/world.h"
 
 typedef struct sim_connection {
     sk_list link;
+    sk_list buffered; // in its node's list of that name, or in none
+    struct sim_connections *owner;
     uint64_t number;
     uint32_t client;
     sk_node_id to;
@@ -36,8 +39,10 @@ typedef struct sim_packet {
 typedef struct sim_connections {
     sim_world *world;
     sk_list all;
-    uint64_t count; // opened so far
-    uint32_t event; // recorder: the SEND of what is being sent; 0: no message
+    sk_list buffered[SK_VOTERS_MAX + 1]; // by node: at least those whose `input` or `waiting` is in use
+    sk_ring by_number;                   // pointers, the first for number 1; NULL: gone
+    uint64_t count;                      // opened so far
+    uint32_t event;                      // recorder: the SEND of what is being sent; 0: no message
 } sim_connections;
 
 void sim_connections_init(sim_connections *connections, sim_world *world);
@@ -51,5 +56,7 @@ void sim_connection_send(sim_connections *connections, sim_connection *connectio
 // A REQUEST packet has arrived, or the node can take more.
 void sim_connection_arrive(sim_connections *connections, sim_connection *connection, const sim_packet *packet);
 void sim_connection_feed(sim_connections *connections, sim_connection *connection);
+// Called when its `input` grows or its `waiting` is set.
+void sim_connection_note_buffered(sim_connection *connection);
 
 #endif

@@ -45,13 +45,16 @@ static void come(sim_connections *connections, uint32_t client, sk_node_id to, s
     sim_connection_send(connections, made, true, bytes, false, 100 * SK_US);
 }
 
-void sim_greedy_check(const sim_connections *connections, const sim_computer *computer)
+void sim_greedy_check(sim_connections *connections, const sim_computer *computer)
 {
     enum { UNIT = 1024, BEGUN = 2 * 1024 * 1024 };
     size_t held = 0, made = 2 * connections->world->swarm.turn_work_max * UNIT + BEGUN;
-    for (const sk_list *at = connections->all.next; at != &connections->all; at = at->next) {
-        const sim_connection *connection = SK_CONTAINER(at, sim_connection, link);
-        if (connection->to != computer->id || !connection->node_open) continue;
+    sk_list *buffered = &connections->buffered[computer->id];
+    for (sk_list *at = buffered->next, *next; at != buffered; at = next) {
+        next = at->next;
+        const sim_connection *connection = SK_CONTAINER(at, sim_connection, buffered);
+        if (connection->refused || (!connection->input.size && !connection->waiting)) sk_list_remove(at);
+        if (!connection->node_open) continue;
         held += connection->input.size + (connection->waiting ? connection->waiting->size : 0);
     }
     if (held > SIM_GREEDY_MEMORY_MAX + made)
@@ -104,4 +107,5 @@ void sim_greedy_output(sim_connection *connection, sk_buffer *out)
 {
     if (connection->deaf) connection->waiting = out;
     else sk_buffer_consume(out, out->size);
+    sim_connection_note_buffered(connection);
 }

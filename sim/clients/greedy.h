@@ -13,7 +13,7 @@
 // What all clients together may hold of a node's memory. Those of the workload need less than a half.
 enum { SIM_GREEDY_MEMORY_MAX = 2 * 1024 * 1024 };
 // Do they hold more, after a turn? What was made in that turn is not counted: nobody could read it yet.
-void sim_greedy_check(const sim_connections *connections, const sim_computer *computer);
+void sim_greedy_check(sim_connections *connections, const sim_computer *computer);
 // Perhaps one more of them. `client`: in whose name they connect.
 void sim_greedy_act(sim_connections *connections, uint32_t client, sk_prng *prng);
 void sim_greedy_leave(sim_connections *connections);

@@ -68,6 +68,7 @@ void sim_clients_output(sim_clients *clients, void *handle, sk_buffer *out)
     if (!out->size) return;
     sim_world_count(clients->world, SIM_FAULT_CLIENT_SLOW_READ);
     connection->waiting = out;
+    sim_connection_note_buffered(connection);
     sim_world_push(clients->world, clients->world->now + sim_swarm_around(&clients->prng, 100 * SK_MS),
                    SIM_WORLD_SLOW_READ, connection->client, 0, connection->number, NULL);
 }

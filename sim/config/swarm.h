@@ -50,8 +50,8 @@ typedef struct sim_swarm_options {
 
 typedef struct sim_swarm {
     uint64_t seed;
-    const char *protocol; // of the data
-    bool mergeable;       // it is: the data is in a space of its own
+    const sk_protocol *protocol; // of the data
+    bool mergeable;              // it is: the data is in a space of its own
     sim_preset preset;
     enum sim_disaster disaster;
     uint32_t destroyed; // so many nodes, from 1 on: a majority at least

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "base/assert.h"
 #include "base/hash.h"
+#include "redis/number.h"
 #include "sim/history/churn.h"
 
 typedef struct verb {
@@ -72,13 +73,29 @@ size_t sim_request_padding_of(const sim_request_padding *padding, uint64_t value
     return (size_t)((mixed >> 20) % (padding->size_max + 1));
 }
 
+static void write_header(sk_buffer *out, uint8_t type, int64_t count)
+{
+    sk_buffer_append_byte(out, type);
+    uint8_t digits[24];
+    sk_buffer_append(out, digits, sk_number_format(digits, count));
+    sk_buffer_append_text(out, "\r\n");
+}
+
 static void write_argument(sk_buffer *out, const char *text, size_t padding)
 {
     size_t size = strlen(text);
-    sk_buffer_printf(out, "$%zu\r\n%s", size + padding, text);
+    write_header(out, '$', (int64_t)(size + padding));
+    sk_buffer_append(out, text, size);
     memset(sk_buffer_reserve(out, padding + 2), 'x', padding);
     out->size += padding;
     sk_buffer_append_text(out, "\r\n");
+}
+
+static void write_number(sk_buffer *out, const char *prefix, int64_t number)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%s%" PRId64, prefix, number);
+    write_argument(out, text, 0);
 }
 
 static void write_value(sk_buffer *out, const sim_request_padding *padding, uint64_t value)
@@ -96,7 +113,7 @@ static void write_space(sk_buffer *out, uint64_t lot)
     bool drop = lot % 2;
     char name[8];
     snprintf(name, sizeof name, "s%s", prefix);
-    sk_buffer_printf(out, "*%d\r\n", drop ? 3 : 7);
+    write_header(out, '*', drop ? 3 : 7);
     write_argument(out, "SPACE", 0);
     write_argument(out, drop ? "DROP" : "CREATE", 0);
     write_argument(out, name, 0);
@@ -140,7 +157,7 @@ static void write_found(sk_buffer *out, const char *protocol, int64_t window, bo
     for (int i = 0; i < (window < 0 ? 2 : window > 0 ? 4 : 0); i++) words[count++] = durability[i];
     const char *conflict[] = {"OPTION", "conflict", "custom", "rule", "return function(s) return s[1] end"};
     for (int i = 0; i < (rule ? 5 : 0); i++) words[count++] = conflict[i];
-    sk_buffer_printf(out, "*%d\r\n", count);
+    write_header(out, '*', count);
     for (int i = 0; i < count; i++) write_argument(out, words[i], 0);
 }
 
@@ -167,7 +184,6 @@ static void write_count(sk_buffer *out, const char *key, int64_t amount)
 
 static void write_merging(const sim_operation *op, const char *key, const sim_request_padding *padding, sk_buffer *out)
 {
-    char text[24];
     bool value = op->kind == SIM_OPERATION_MERGE_SET || op->kind == SIM_OPERATION_MERGE_LEND ||
                  op->kind == SIM_OPERATION_MERGE_HSET;
     bool member = op->kind == SIM_OPERATION_MERGE_ADD || op->kind == SIM_OPERATION_MERGE_REMOVE;
@@ -178,24 +194,21 @@ static void write_merging(const sim_operation *op, const char *key, const sim_re
         write_count(out, key, op->amount);
         return;
     }
-    sk_buffer_printf(out, "*%d\r\n", 2 + value + member + field + count + expire + 2 * lend);
+    write_header(out, '*', 2 + value + member + field + count + expire + 2 * lend);
     write_argument(out, verbs[op->kind].command, 0);
     write_argument(out, key, 0);
-    snprintf(text, sizeof text, "%s%" PRIu32, member ? "e" : "f", op->cell);
-    if (member || field) write_argument(out, text, 0);
+    if (member || field) write_number(out, member ? "e" : "f", op->cell);
     if (value) write_value(out, padding, op->value);
     if (lend) write_argument(out, "PX", 0);
-    snprintf(text, sizeof text, "%" PRIu64, op->length / SK_MS);
-    if (lend || expire) write_argument(out, text, 0);
-    snprintf(text, sizeof text, "%" PRId64, op->amount);
-    if (count) write_argument(out, text, 0);
+    if (lend || expire) write_number(out, "", (int64_t)(op->length / SK_MS));
+    if (count) write_number(out, "", op->amount);
 }
 
 // The same replies as INCR's and APPEND's, if nothing comes between what it reads and what it sets.
 static void write_script(const sim_operation *op, const char *key, sk_buffer *out)
 {
     bool append = op->kind == SIM_OPERATION_APPEND;
-    sk_buffer_printf(out, "*%d\r\n", append ? 5 : 4);
+    write_header(out, '*', append ? 5 : 4);
     write_argument(out, "EVAL", 0);
     write_argument(
         out,
@@ -240,7 +253,7 @@ void sim_request_write(const sim_operation *op, const char *key, const sim_reque
         write_script(op, key, out);
         return;
     }
-    sk_buffer_printf(out, "*%d\r\n", swap || lend ? 5 : value || token ? 3 : 2);
+    write_header(out, '*', swap || lend ? 5 : value || token ? 3 : 2);
     write_argument(out, verbs[op->kind].command, 0);
     write_argument(out, key, 0);
     if (token) {

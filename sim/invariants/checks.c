@@ -150,9 +150,9 @@ static void check_digest(sim_checks *checks, const sim_computer *computer, uint3
                        computer->id, at->seen_by, position);
 }
 
-static void check_order(sim_checks *checks, const sim_computer *computer, const sk_space_facts *facts, last_look *look)
+static void check_order(sim_checks *checks, const sim_computer *computer, const sk_space_progress *facts,
+                        const sk_status *status, last_look *look)
 {
-    const sk_status *status = &facts->status;
     const char *wrong = NULL;
     if (facts->applied > status->applied) wrong = "the machine is ahead of what was applied";
     else if (status->applied > status->committed) wrong = "applied what is not committed";
@@ -174,10 +174,10 @@ static void check_order(sim_checks *checks, const sim_computer *computer, const 
 }
 
 // What the run may be proud of having seen.
-static void note_reached(sim_checks *checks, const sk_space_facts *facts, last_look *look, bool failing)
+static void note_reached(sim_checks *checks, const sk_space_progress *facts, const sk_status *status, last_look *look,
+                         bool failing)
 {
     sim_world *world = checks->world;
-    const sk_status *status = &facts->status;
     if (look->known && status->last < look->last) sim_world_reach(world, SIM_SOMETIMES_LOG_TRUNCATED);
     if (facts->repeats > look->repeats) sim_world_reach(world, SIM_SOMETIMES_RETRY_FROM_KEPT);
     if (facts->fetches > look->fetches) sim_world_reach(world, SIM_SOMETIMES_WINDOW_FETCHED);
@@ -201,33 +201,34 @@ static void note_reached(sim_checks *checks, const sk_space_facts *facts, last_l
 
 static void look_at(sim_checks *checks, const sim_computer *computer, size_t index)
 {
-    sk_space_facts facts = sk_node_space_facts(computer->node, index, false);
+    sk_space_progress facts = sk_node_space_progress(computer->node, index);
+    sk_status status = facts.protocol->status(facts.replica);
     if (facts.id >= SPACES_MAX) return;
     last_look *look = &checks->looks[computer->id][facts.id];
     space_memory *memory = &checks->spaces[facts.id];
-    check_order(checks, computer, &facts, look);
-    note_reached(checks, &facts, look, sk_node_is_log_failing(computer->node));
-    if (sk_protocol_find(facts.protocol)->mergeable) { // positions, epochs and who leads are its own affair
-        sim_trace_mix(&checks->world->trace, facts.status.epoch, facts.status.last, facts.applied);
+    check_order(checks, computer, &facts, &status, look);
+    note_reached(checks, &facts, &status, look, sk_node_is_log_failing(computer->node));
+    if (facts.protocol->mergeable) { // positions, epochs and who leads are its own affair
+        sim_trace_mix(&checks->world->trace, status.epoch, status.last, facts.applied);
         return;
     }
-    if (facts.status.role == SK_ROLE_LEADER) {
-        check_office(checks, computer, facts.id, &facts.status);
-        if (facts.id == SK_SPACE_DEFAULT && facts.status.epoch >= checks->leader_epoch) {
+    if (status.role == SK_ROLE_LEADER) {
+        check_office(checks, computer, facts.id, &status);
+        if (facts.id == SK_SPACE_DEFAULT && status.epoch >= checks->leader_epoch) {
             checks->leader = computer->id;
-            checks->leader_epoch = facts.status.epoch;
+            checks->leader_epoch = status.epoch;
         }
     }
-    if (facts.status.committed > memory->committed) {
-        memory->committed = facts.status.committed;
-        if (facts.status.epoch > memory->committed_epoch) memory->committed_epoch = facts.status.epoch;
+    if (status.committed > memory->committed) {
+        memory->committed = status.committed;
+        if (status.epoch > memory->committed_epoch) memory->committed_epoch = status.epoch;
     }
     if (facts.applied != look->looked) {
         look->looked = facts.applied;
         sk_space_facts full = sk_node_space_facts(computer->node, index, true);
         check_digest(checks, computer, facts.id, full.digest_position, full.digest);
     }
-    sim_trace_mix(&checks->world->trace, facts.status.epoch, facts.status.last, facts.applied);
+    sim_trace_mix(&checks->world->trace, status.epoch, status.last, facts.applied);
 }
 
 void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
@@ -267,7 +268,8 @@ static bool same(const sk_space_facts *facts, const sk_space_facts *first, sk_no
 bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
 {
     sim_world *world = checks->world;
-    sk_space_facts first[SPACES_MAX] = {0}; // by id
+    sk_space_facts first[SPACES_MAX]; // by id
+    bool seen[SPACES_MAX] = {0};
     size_t spaces = 0;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *computer = &world->computers[id];
@@ -283,9 +285,11 @@ bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
             return false;
         }
         for (size_t i = 0; i < count; i++) {
+            if (sk_node_space_progress(computer->node, i).protocol->mergeable) continue;
             sk_space_facts facts = sk_node_space_facts(computer->node, i, true);
-            if (facts.id >= SPACES_MAX || sk_protocol_find(facts.protocol)->mergeable) continue;
-            if (!first[facts.id].name) first[facts.id] = facts;
+            if (facts.id >= SPACES_MAX) continue;
+            if (!seen[facts.id]) first[facts.id] = facts;
+            seen[facts.id] = true;
             if (!same(&facts, &first[facts.id], id, why, size)) return false;
         }
     }

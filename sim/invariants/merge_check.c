@@ -84,6 +84,20 @@ static void relate(book *book)
     }
 }
 
+// Eight relations at a time.
+static void add_indirect(uint8_t *into, const uint8_t *row, size_t count)
+{
+    size_t j = 0;
+    for (; j + 8 <= count; j += 8) {
+        uint64_t own, other;
+        memcpy(&own, into + j, 8);
+        memcpy(&other, row + j, 8);
+        own |= other & INDIRECTLY * 0x0101010101010101u;
+        memcpy(into + j, &own, 8);
+    }
+    for (; j < count; j++) into[j] |= row[j] & INDIRECTLY;
+}
+
 static void relate_indirectly(book *book)
 {
     size_t count = book->count;
@@ -93,7 +107,8 @@ static void relate_indirectly(book *book)
         for (size_t i = 0; i < count; i++) {
             uint8_t *own = &book->relations[i * count];
             if (i == via || !(own[via] & INDIRECTLY)) continue;
-            for (size_t j = 0; j < count; j++) own[j] |= j == i ? 0 : row[j] & INDIRECTLY;
+            add_indirect(own, row, count);
+            own[i] = 0;
         }
     }
 }

@@ -54,13 +54,14 @@ void sim_merging_close(sim_merging *merging)
     sk_free(merging);
 }
 
-// The space's facts. False: the node has it not.
-static bool facts_of(const sim_computer *computer, sk_space_facts *out)
+// The space that holds the workload's data. False: the node does not have it.
+static bool facts_of(const sim_computer *computer, sk_space_progress *out)
 {
     size_t count = computer->node ? sk_node_space_count(computer->node) : 0;
     for (size_t i = 0; i < count; i++) {
-        *out = sk_node_space_facts(computer->node, i, false);
-        if (!strcmp(out->protocol, computer->world->swarm.protocol)) return true;
+        if (sk_node_space_progress(computer->node, i).protocol != computer->world->swarm.protocol) continue;
+        *out = sk_node_space_progress(computer->node, i);
+        return true;
     }
     return false;
 }
@@ -84,7 +85,7 @@ static bool look_into(const sim_computer *computer, uint32_t space, look *out)
 
 static bool look_at(const sim_computer *computer, look *out)
 {
-    sk_space_facts facts;
+    sk_space_progress facts;
     return facts_of(computer, &facts) && look_into(computer, facts.id, out);
 }
 
@@ -144,11 +145,11 @@ static bool equal(const sk_vector *a, const sk_vector *b)
 
 uint32_t sim_merging_view(sim_merging *merging, const sim_computer *computer)
 {
-    sk_space_facts facts;
+    sk_space_progress facts;
     look now;
     if (!facts_of(computer, &facts) || !look_at(computer, &now)) return 0;
     sim_merging_look(merging, computer);
-    sk_actor self = sk_actor_make(computer->id, facts.status.epoch);
+    sk_actor self = sk_actor_make(computer->id, facts.protocol->status(facts.replica).epoch);
     uint64_t true_ms = sim_world_wall_ms(merging->world), own_ms = sim_computer_wall_ms(computer);
     uint64_t wall_min_ms = own_ms < true_ms ? own_ms : true_ms;
     uint64_t wall_max_ms = (own_ms > true_ms ? own_ms : true_ms) + (uint64_t)computer->wall_strobe_ms;
@@ -179,9 +180,10 @@ bool sim_merging_founded(const sim_merging *merging, char *why, size_t size)
 {
     const sim_world *world = merging->world;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
-        sk_space_facts facts;
-        if (facts_of(&world->computers[id], &facts) && facts.status.role == SK_ROLE_LEADER) continue;
-        snprintf(why, size, "node %" PRIu32 " has no space of protocol %s yet", id, world->swarm.protocol);
+        sk_space_progress facts;
+        if (facts_of(&world->computers[id], &facts) && facts.protocol->status(facts.replica).role == SK_ROLE_LEADER)
+            continue;
+        snprintf(why, size, "node %" PRIu32 " has no space of protocol %s yet", id, world->swarm.protocol->name);
         return false;
     }
     return true;
@@ -238,7 +240,7 @@ bool sim_merging_converged(const sim_merging *merging, char *why, size_t size)
 
 bool sim_merging_alone(const sim_merging *merging, const sim_computer *computer)
 {
-    sk_space_facts facts;
+    sk_space_progress facts;
     if (merging->world->computer_count < 2 || !facts_of(computer, &facts)) return false;
     const sk_protocol *protocol;
     const sk_replica *replica = sk_node_replica(computer->node, facts.id, &protocol);

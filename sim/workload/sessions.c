@@ -122,7 +122,7 @@ bool sim_sessions_check(const sim_history *history, const sim_keys *keys, const 
     static const char *const of_causal[] = {"causal", NULL}, *const of_crdt[] = {"read-your-writes", "monotonic-reads",
                                                                                  NULL};
     bool fine = true;
-    for (const char *const *promise = strcmp(swarm->protocol, "causal") ? of_crdt : of_causal;
+    for (const char *const *promise = strcmp(swarm->protocol->name, "causal") ? of_crdt : of_causal;
          fine && text.size && *promise; promise++)
         fine = judge(sk_buffer_slice(&text), *promise, clocks_differ(swarm), problem, size);
     sk_buffer_deinit(&text);

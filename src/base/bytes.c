@@ -71,11 +71,13 @@ void sk_buffer_printf(sk_buffer *buffer, const char *format, ...)
     va_list list, again;
     va_start(list, format);
     va_copy(again, list);
-    int size = vsnprintf(NULL, 0, format, list);
+    char small[256]; // most texts fit, and are formatted only once
+    int size = vsnprintf(small, sizeof small, format, list);
     va_end(list);
     SK_ASSERT(size >= 0);
     uint8_t *at = sk_buffer_reserve(buffer, (size_t)size + 1);
-    vsnprintf((char *)at, (size_t)size + 1, format, again);
+    if ((size_t)size < sizeof small) memcpy(at, small, (size_t)size + 1);
+    else vsnprintf((char *)at, (size_t)size + 1, format, again);
     va_end(again);
     buffer->size += (size_t)size;
 }

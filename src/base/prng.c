@@ -37,10 +37,10 @@ uint64_t sk_prng_next(sk_prng *prng)
 uint64_t sk_prng_below(sk_prng *prng, uint64_t bound)
 {
     SK_ASSERT(bound > 0);
-    uint64_t limit = UINT64_MAX - UINT64_MAX % bound;
+    // Values from the last whole multiple of `bound` on are drawn again. The first comparison saves a division.
     uint64_t x;
     do x = sk_prng_next(prng);
-    while (x >= limit);
+    while (x > UINT64_MAX - bound && x >= UINT64_MAX - UINT64_MAX % bound);
     return x % bound;
 }
 

@@ -70,9 +70,17 @@ void sk_vector_raise(sk_vector *vector, sk_actor actor, uint64_t counter)
     else insert(vector, at, (sk_dot){.actor = actor, .counter = counter});
 }
 
+// Vectors that meet usually list the same actors, so the entry at the same index saves most searches.
+static bool has_at(const sk_vector *vector, size_t at, sk_dot dot)
+{
+    return at < vector->count && vector->list[at].actor == dot.actor && vector->list[at].counter >= dot.counter;
+}
+
 void sk_vector_join(sk_vector *into, const sk_vector *other)
 {
-    for (size_t i = 0; i < other->count; i++) sk_vector_raise(into, other->list[i].actor, other->list[i].counter);
+    for (size_t i = 0; i < other->count; i++) {
+        if (!has_at(into, i, other->list[i])) sk_vector_raise(into, other->list[i].actor, other->list[i].counter);
+    }
 }
 
 void sk_vector_meet(sk_vector *into, const sk_vector *other)
@@ -115,7 +123,7 @@ void sk_vector_deinit(sk_vector *vector)
 bool sk_vector_covers(const sk_vector *vector, const sk_vector *other)
 {
     for (size_t i = 0; i < other->count; i++) {
-        if (!sk_vector_has(vector, other->list[i])) return false;
+        if (!has_at(vector, i, other->list[i]) && !sk_vector_has(vector, other->list[i])) return false;
     }
     return true;
 }

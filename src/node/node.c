@@ -538,6 +538,21 @@ sk_space_facts sk_node_space_facts(const sk_node *node, size_t index, bool with_
     return facts;
 }
 
+sk_space_progress sk_node_space_progress(const sk_node *node, size_t index)
+{
+    SK_ASSERT(index < node->space_count);
+    const sk_space *space = node->spaces[index];
+    return (sk_space_progress){.id = space->id,
+                               .protocol = space->protocol,
+                               .replica = space->replica,
+                               .applied = space->applied,
+                               .snapshot_position = space->snapshot.position,
+                               .clock_ms = space->clock.applied_ms,
+                               .repeats = space->repeats,
+                               .fetches = space->fetched,
+                               .snapshots_installed = space->snapshots_installed};
+}
+
 const sk_replica *sk_node_replica(const sk_node *node, uint32_t id, const sk_protocol **protocol)
 {
     for (size_t i = 0; i < node->space_count; i++) {

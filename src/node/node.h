@@ -158,6 +158,16 @@ typedef struct sk_space_facts {
     uint64_t not_synced; // records that a power cut would take now
 } sk_space_facts;
 
+// The part of the facts that is cheap enough to ask for after every turn.
+typedef struct sk_space_progress {
+    uint32_t id;
+    const sk_protocol *protocol;
+    const sk_replica *replica;
+    uint64_t applied, snapshot_position, clock_ms;
+    uint64_t repeats, fetches, snapshots_installed;
+} sk_space_progress;
+
+sk_space_progress sk_node_space_progress(const sk_node *node, size_t index);
 size_t sk_node_space_count(const sk_node *node);
 sk_space_facts sk_node_space_facts(const sk_node *node, size_t index, bool with_digest);
 const sk_replica *sk_node_replica(const sk_node *node, uint32_t space, const sk_protocol **protocol);

@@ -68,6 +68,9 @@ uint64_t sk_wal_window_used(sk_wal_window *window, uint64_t from)
     for (uint64_t at = from; at < window->size; at += READ_PIECE) {
         size_t piece = window->size - at < READ_PIECE ? (size_t)(window->size - at) : READ_PIECE;
         const uint8_t *bytes = sk_wal_window_get(window, at, piece);
+        static const uint8_t zeros[256];
+        while (piece >= sizeof zeros && !memcmp(bytes + piece - sizeof zeros, zeros, sizeof zeros))
+            piece -= sizeof zeros;
         while (piece > 0 && bytes[piece - 1] == 0) piece--;
         if (piece > 0) used = at + piece;
     }

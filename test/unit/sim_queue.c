@@ -29,7 +29,7 @@ static void any_mixture_comes_out_sorted(void **state)
     size_t pushed = 0, popped = 0;
     for (int i = 0; i < 20000; i++) {
         if (sk_prng_chance(&prng, 3, 5)) {
-            sim_queue_push(&queue, (sim_event){.time = last.time + sk_prng_below(&prng, 50)});
+            sim_queue_push(&queue, (sim_event){.time = last.time + sk_prng_below(&prng, 50) * SK_MS});
             pushed++;
         } else if (sim_queue_pop(&queue, &event)) {
             assert_true(event.time > last.time || (event.time == last.time && event.sequence > last.sequence));

@@ -42,6 +42,10 @@ static bool word_to_give(const sk_node *node, sk_word *out)
     const sk_catalogue *known = &node->roster.known;
     bool wanted = false;
     if (!sk_roster_current(&node->roster)) return false;
+    bool dropping = false;
+    for (size_t i = 0; i < known->count; i++)
+        dropping |= known->records[i].phase == SK_PHASE_DROPPING || known->records[i].phase == SK_PHASE_UNHEARD;
+    if (!dropping) return false;
     *out = word_of(node, node->identity.node); // of the last DROP it stays: somebody may still be told how that ended
     out->heard = known->version;
     for (size_t i = 0; i < known->count; i++) {
