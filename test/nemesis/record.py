@@ -1,7 +1,6 @@
-"""Results: a table for people, and counters that add up over runs (docs/nemesis.tsv, shown in docs/proof.md)."""
+"""Results: a table for people, and counters that add up over runs (docs/nemesis.tsv)."""
 import os
 
-BEGIN, END = "<!-- nemesis:begin -->", "<!-- nemesis:end -->"
 COLUMNS = ("workload", "nemesis", "runs", "holds", "violated", "unknown", "caught", "missed", "seconds", "acked", "open", "faults", "p99_ms_max")
 VERDICTS = ("holds", "violated", "unknown", "caught", "missed")
 
@@ -49,30 +48,13 @@ def add(root, result):
         file.write("\t".join(COLUMNS) + "\n")
         file.writelines("\t".join(str(rows[key][name]) for name in COLUMNS) + "\n" for key in sorted(rows))
     os.rename(path + ".new", path)
-    show(root, rows)
 
 
-def show(root, rows):
-    """The block of docs/proof.md between the two marks; nothing else of that page is touched."""
-    page = os.path.join(root, "docs", "proof.md")
-    text = open(page).read() if os.path.exists(page) else f"# Proof\n\n{BEGIN}\n{END}\n"
-    if BEGIN not in text:
-        text += f"\n{BEGIN}\n{END}\n"
-    head, rest = text.split(BEGIN, 1)
-    tail = rest.split(END, 1)[1]
-    with open(page, "w") as file:
-        file.write(head + BEGIN + "\n" + block(rows) + END + tail)
-
-
-def block(rows):
+def totals(rows):
     total = {name: sum(row[name] for row in rows.values()) for name in COLUMNS[2:]}
     workloads = sorted({row["workload"] for row in rows.values()})
     names = sorted({row["nemesis"] for row in rows.values()})
-    lines = ["## Real processes under a nemesis", "",
-             "Written by `script/nemesis --record`. A cell is a workload under a nemesis, on a fresh cluster of real processes; it says how many runs",
-             "held, and `!` how many did not: v violated, u unknown. The canary `liar` must be caught, not hold. Counters add up over all recorded",
-             "runs, those from before a repair too: `append:dribble` found a frame size that was believed without a check, on bytes that the proxy",
-             "itself had lost; both are mended.", "",
+    lines = ["A cell shows how many runs held and, after `!`, how many did not (v violated, u unknown, m missed canary).", "",
              f"{len(rows)} cells, {total['runs']} runs, {total['seconds'] / 3600:.1f} hours: {total['holds']} held, {total['violated']} violated, "
              f"{total['unknown']} unknown; canaries {total['caught']} caught, {total['missed']} missed. "
              f"{total['acked']} operations acknowledged, {total['open']} of unknown outcome, {total['faults']} faults that fired.", "",
