@@ -1,3 +1,4 @@
+# all: needs Node.js clients
 """Clients that people have: each works, unchanged, with every node."""
 import re
 import subprocess

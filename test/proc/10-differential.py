@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# needs: debug test-unit-commands
 """The same requests to redis-server 7.0 and to us: the replies must be the same bytes.
 
     test/proc/10-differential.py [--seed N] [--count N] [--server HOST:PORT] [--only NAME]
@@ -547,13 +548,12 @@ def run_parts(connect, options, count, report):
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--count", type=int, default=2000000 if os.environ.get("SKEIN_LONG") == "1" else 150000)
+    parser.add_argument("--count", type=int, default=2000000 if os.environ.get("SKEIN_LONG") == "1" else 150000 if os.environ.get("SKEIN_ALL") else 30000)
     parser.add_argument("--server")
     parser.add_argument("--only", choices=["rows", "frames", "scan", "random", "corners"])
     options = parser.parse_args()
     if not shutil.which("redis-server"):
-        print("skipped: no redis-server")
-        return
+        harness.cannot_run("redis-server is not installed")
     print(f"seed {options.seed}", flush=True)
     folder = tempfile.mkdtemp(prefix="skein-differential-")
     process, path = start_redis(folder)

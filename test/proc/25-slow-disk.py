@@ -1,3 +1,5 @@
+# all: runs under load for a long time
+# alone: a starved node would start an election
 """A disk that stalls 200 ms every second, a follower's and then the leader's, under load: nobody stands for election."""
 import os
 import random

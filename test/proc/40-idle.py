@@ -1,3 +1,5 @@
+# all: a measurement
+# alone: counts wake-ups
 """What a node costs when nothing happens: wake-ups, bytes written, memory; and the size of the binary."""
 import os
 import shutil

@@ -1,3 +1,5 @@
+# all: a measurement
+# alone: compares latencies
 """skein bench and skein doctor: what they count is what happened."""
 import json
 import socket

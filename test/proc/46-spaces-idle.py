@@ -1,3 +1,5 @@
+# all: a measurement
+# alone: counts wake-ups
 """What idle spaces cost: memory and wake-ups of a node with many, beside what it took with one."""
 import glob
 import time

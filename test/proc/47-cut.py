@@ -1,3 +1,5 @@
+# all: needs Node.js clients
+# alone: the nodes must converge within two seconds
 """A crdt space (and a causal one) whose nodes are all cut off from each other: each takes its writes, and once healed all agree on what the algebra says.
 
 The same through three clients: the plain one, redis-py and ioredis, bound to the space by redis://host:port/n alone. What must come out is

@@ -1,3 +1,5 @@
+# all: moves gigabytes
+# alone: a starved node would start an election
 """Clients that ask for as much as they can: nodes stay, their memory is bounded, others are answered, nobody stands for election."""
 import socket
 import threading

@@ -1,3 +1,5 @@
+# all: a million keys
+# alone: a starved node would start an election
 """A million keys, and a node that must be given a large snapshot. Figures; what fails is loss and long silence."""
 import json
 import select

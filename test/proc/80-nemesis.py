@@ -1,3 +1,5 @@
+# all: takes a minute
+# alone: every cell must get enough operations through
 """Real nodes behind a proxy, on disks and clocks that misbehave: first that the tools do what they say, then a few short cells.
 
 The cells are script/nemesis's `smoke`; one of them is a canary, which must be caught. All cells: script/nemesis --cells all.

@@ -1,3 +1,4 @@
+# all: starts a node hundreds of times
 """A node whose k-th allocation or disk call fails: a sample of all k, evenly spread (test/nemesis/every_call.py; the long form, and
 `script/proof --only calls`, take every k)."""
 import os

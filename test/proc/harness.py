@@ -3,6 +3,7 @@
 A test is a program NN-topic.py: exit code 0 is success; what it prints is shown when it fails, and lines that begin with
 `figure: ` always. script/test gives it a process group of its own and a time limit.
 """
+import functools
 import glob
 import json
 import os
@@ -31,6 +32,11 @@ class Failure(Exception):
 def check(condition, text):
     if not condition:
         raise Failure(text)
+
+
+def cannot_run(reason):
+    print(f"could not run: {reason}")
+    sys.exit(77)
 
 
 def figure(name, value):
@@ -85,6 +91,8 @@ def wakeups(pid):
 def node_clients():
     """The folder with the Node.js programs, in which their client libraries are installed."""
     folder = os.path.join(ROOT, "test", "proc", "node")
+    if not shutil.which("node") or not shutil.which("npm"):
+        cannot_run("Node.js or npm is not installed; script/bootstrap installs them")
     # Debian's Node.js is 18; the clients' newest majors want 20.
     major = int(subprocess.run(["node", "-p", "process.versions.node.split('.')[0]"], capture_output=True, text=True, timeout=60).stdout)
     older = [] if major >= 20 else ["--no-save", "ioredis@5.11.1", "redis@5.12.1"]
@@ -215,10 +223,23 @@ def can_bind(port):
         return True
 
 
+@functools.cache
+def port_range():
+    """The first of 1000 ports that no other test uses, and the socket that reserves them until this process ends."""
+    for first in random.sample(range(12000, 32000, 1000), 20):
+        holder = socket.socket()
+        try:
+            holder.bind(("127.0.0.1", first))
+            return first, holder
+        except OSError:
+            holder.close()
+    raise Failure("no free range of ports")
+
+
 def free_base(nodes):
     """A base below the ports that the kernel hands out by itself, with room for nodes' clients and peers."""
     for _ in range(1000):
-        base = random.randrange(12000, 31000)
+        base = port_range()[0] + random.randrange(900 - nodes)
         if all(can_bind(base + i) and can_bind(base + 100 + i) for i in range(1, nodes + 1)):
             return base
     raise Failure("no free ports")

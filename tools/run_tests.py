@@ -1,0 +1,209 @@
+"""Builds and runs the tests; ends with `N passed, N failed`.
+
+    script/test             the quick set, to run before every commit
+    script/test --all       also more seeds, models, planted bugs, the nemesis, benchmarks and Node.js clients
+    script/test NAME...     tests whose name contains NAME (wal, unit/codec, proc/20); builds only what they need
+    script/test --list      list all tests
+    script/test --no-build  use the programs that are already built
+
+A Python test may start with these comments:
+
+    # all: REASON           run it only with --all or by name
+    # alone: REASON         run nothing else at the same time
+    # needs: KIND TARGET    it also needs this program of script/build
+
+A test that cannot run here exits with status 77 and counts as neither passed nor failed. SKEIN_LONG=1 selects the long
+forms. The output of every test is kept in build-debug/log/.
+"""
+import glob
+import os
+import re
+import subprocess
+import sys
+import threading
+import time
+
+from tools.common import PYTHON, ROOT, in_parallel, kill_group, read
+
+LOGS = os.path.join("build-debug", "log")
+LONG = os.environ.get("SKEIN_LONG") == "1"
+FOLDERS = {"release": "build", "debug": "build-debug", "verify": "build-verify"}
+CORES = len(os.sched_getaffinity(0))
+CLUSTERS = 3  # process tests at a time; they mostly wait
+BACKGROUND = ["nice", "-n", "15"]  # for CPU-bound work that runs beside them
+SLOW = set()  # C tests left to --all
+
+
+class Test:
+    def __init__(self, name, needs, command, quick=True, alone=False, limit_s=600):
+        self.name = name
+        self.needs = needs  # (kind of build, target)
+        self.command = command
+        self.quick = quick and all(kind != "verify" for kind, _ in needs)  # a third build would take too long
+        self.alone = alone
+        self.limit_s = limit_s * 6 if LONG else limit_s
+        self.status = None
+
+
+def program_test(name, kind, target, *arguments, **options):
+    return Test(name, [(kind, target)], [f"{FOLDERS[kind]}/{target}", *arguments], **options)
+
+
+def python_test(name, kind, *targets):
+    path = f"test/{name}.py"
+    marks = dict(re.findall(r"^# (all|alone|needs): (.*)", read(path), re.M))
+    needs = [(kind, target) for target in targets] + ([tuple(marks["needs"].split())] if "needs" in marks else [])
+    return Test(name, needs, [PYTHON, path], quick="all" not in marks, alone="alone" in marks)
+
+
+def names(pattern):
+    return [os.path.splitext(path)[0] for path in sorted(glob.glob(pattern, root_dir="test"))]
+
+
+def simulations(protocol):
+    def run(suffix, kind, *arguments, quick=True):
+        return program_test(f"sim/{protocol}{suffix}", kind, "skein-sim", "--protocol", protocol, *arguments, quick=quick, limit_s=1800)
+
+    times = 30 if LONG else 1
+    yield run("", "release", "--seeds", "1..25")
+    yield run("-regressions", "verify", "--seed-file", f"test/sim/seeds/{protocol}")
+    yield run("-verify", "verify", "--seeds", f"1..{400 * times}")
+    yield run("-debug", "debug", "--seeds", f"1..{20 * times}", quick=False)
+    if protocol in ("crdt", "causal"):  # the default workloads have no conflict rules
+        yield run("-rule", "verify", "--workload", "merge-rule", "--seeds", f"1..{50 * times}")
+
+
+def discover():
+    """Tests are found by their sources, so a program that was not built counts as failed."""
+    for folder, kind in (("paper", "debug"), ("unit", "debug"), ("script", "debug"), ("model", "verify")):
+        for name in names(f"{folder}/*.c"):
+            yield program_test(name, kind, "test-" + name.replace("/", "-"), quick=name not in SLOW)
+    for name in names("fuzz/*.c"):
+        target, corpus = "test-" + name.replace("/", "-"), "test/fuzz/corpus/" + os.path.basename(name)
+        yield program_test(name, "debug", target, "-m", "300", corpus)
+        yield program_test(name + "-more", "debug", target, "-m", "1000000" if LONG else "10000", corpus, quick=False)
+    for name in names("sim/seeds/*"):
+        yield from simulations(os.path.basename(name))
+    for name in names("sim/*.py"):
+        yield python_test(name, "verify", "skein-sim")
+    for name in names("check/[0-9][0-9]-*.py"):
+        yield python_test(name, "release", "skein")
+    for name in names("proc/[0-9][0-9]-*.py"):
+        yield python_test(name, "release", "skeind", "skein", "nemesis-shim.so", "memory-shim.so")
+    # Alone, because these two start builds of their own.
+    yield Test("sim/hashes", [(kind, "skein-sim") for kind in FOLDERS], ["script/sim", "hashes", "1..10"], alone=True)
+    yield Test("mutants/apply-and-sample", [("verify", "skein-sim")], ["script/mutants", "--quick"], alone=True)
+
+
+def build(kind, tests, prefix=()):
+    targets = sorted({target for test in tests for its_kind, target in test.needs if its_kind == kind})
+    if targets:
+        began = time.monotonic()
+        subprocess.run([*prefix, "script/build", kind, *targets], check=True)
+        print(f"built {kind} ({time.monotonic() - began:.0f} s)", flush=True)
+
+
+class Runner:
+    """Runs each test in its own process group, so that nothing it starts outlives it."""
+
+    def __init__(self):
+        self.running, self.stopped, self.lock = set(), False, threading.Lock()
+
+    def stop(self):
+        with self.lock:
+            self.stopped = True
+            for process in self.running:
+                kill_group(process)
+
+    def run(self, test, prefix=("env",)):
+        began = time.monotonic()
+        with open(os.path.join(LOGS, test.name.replace("/", "-") + ".log"), "a+", errors="replace") as log:
+            log.truncate(0)
+            with self.lock:
+                if self.stopped:
+                    return
+                process = subprocess.Popen([*prefix, *test.command], stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
+                self.running.add(process)
+            timer = threading.Timer(test.limit_s, process.kill)
+            timer.daemon = True
+            timer.start()
+            _, status, usage = os.wait4(process.pid, 0)
+            timer.cancel()
+            test.status = os.waitstatus_to_exitcode(status)
+            with self.lock:
+                self.running.remove(process)
+                kill_group(process)
+                log.seek(0)
+                report(test, log.read().splitlines(), time.monotonic() - began, usage.ru_utime + usage.ru_stime)
+
+
+def report(test, lines, seconds, cpu_seconds):
+    verdict = {0: "ok  ", 77: "none"}.get(test.status, "FAIL")
+    print(f"{verdict} {test.name} ({seconds:.1f} s, CPU {cpu_seconds:.1f} s)")
+    if test.status:
+        print(f"    {' '.join(test.command)}: {'timed out' if seconds >= test.limit_s else f'status {test.status}'}")
+    for line in lines[-80:] if test.status else [line for line in lines if line.startswith("figure: ")]:
+        print("    " + line)
+    sys.stdout.flush()
+
+
+def run_all(runner, tests, to_build):
+    """Process tests start as soon as the daemon is built. The other builds and tests use the CPU that they leave."""
+    shared = [test for test in tests if not test.alone]
+    clusters = [test for test in shared if test.name.startswith("proc/") and all(kind == "release" for kind, _ in test.needs)]
+    others = sorted((test for test in shared if test not in clusters), key=lambda test: not test.name.startswith("proc/"))
+
+    def run_others():
+        for kind in ("debug", "verify"):
+            build(kind, to_build, BACKGROUND if clusters else ())
+        in_parallel(lambda test: runner.run(test) if test.name.startswith("proc/") else runner.run(test, BACKGROUND), others, CORES)
+
+    build("release", to_build)
+    in_parallel(lambda lane: lane(), [run_others, lambda: in_parallel(runner.run, clusters, CLUSTERS)], 2)
+    for test in tests:
+        if test.alone:
+            runner.run(test)
+
+
+def main():
+    os.chdir(ROOT)
+    wanted = [argument for argument in sys.argv[1:] if not argument.startswith("--")]
+    options = set(sys.argv[1:]) - set(wanted)
+    if options - {"--all", "--list", "--no-build"}:
+        print(__doc__, file=sys.stderr)
+        return 64
+    tests = [test for test in discover()
+             if (any(name in test.name for name in wanted) if wanted else test.quick or options & {"--all", "--list"})]
+    if not tests:
+        print(f"no test is called {' or '.join(wanted)}; script/test --list shows them", file=sys.stderr)
+        return 64
+    if "--list" in options:
+        print("\n".join(test.name + ("" if test.quick else "  (--all)") for test in tests))
+        return 0
+    os.makedirs(LOGS, exist_ok=True)
+    if "--all" in options:
+        os.environ["SKEIN_ALL"] = "1"  # tests may do more rounds
+    runner = Runner()
+    try:
+        if "--no-build" not in options and not os.environ.get("SKEIN_NO_BOOTSTRAP"):
+            subprocess.run(["script/bootstrap", *([] if "--all" in options else ["test"])], check=True)
+        run_all(runner, tests, [] if "--no-build" in options else tests)
+    except subprocess.CalledProcessError:
+        print("the build failed\n0 passed, 1 failed")
+        return 1
+    except KeyboardInterrupt:
+        return 130
+    finally:
+        runner.stop()
+    lacking = [test.name for test in tests if test.status == 77]
+    failed = [test.name for test in tests if test.status not in (0, 77)]
+    if lacking:
+        print("could not run: " + " ".join(lacking))
+    if failed:
+        print("failed: " + " ".join(failed))
+    print(f"{len(tests) - len(failed) - len(lacking)} passed, {len(failed)} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
