@@ -1,8 +1,16 @@
 #include "redis/arguments.h"
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/prng.h"
 #include "redis/number.h"
+
+bool sk_call_fail_subcommand(sk_command_call *call, const char *container)
+{
+    sk_reply_errorf(&call->reply, "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try %s HELP.",
+                    SK_QUOTED(call->argv[1]), container);
+    return false;
+}
 
 bool sk_call_at_least(sk_command_call *call, size_t index, int64_t least, const char *error, int64_t *out)
 {
@@ -124,4 +132,17 @@ void sk_draw_end(sk_draw *draw)
 void sk_reply_pairs(sk_reply *reply, size_t count)
 {
     sk_reply_array(reply, reply->resp > 2 ? count : count * 2);
+}
+
+void sk_reply_insert_head(sk_reply *reply, size_t begin, void (*head)(sk_reply *, size_t), size_t count)
+{
+    sk_buffer *out = reply->out;
+    uint8_t text[SK_NUMBER_SIZE_MAX + 3];
+    size_t end = out->size;
+    head(reply, count);
+    size_t size = out->size - end;
+    SK_ASSERT(begin <= end && size <= sizeof text);
+    memcpy(text, out->data + end, size);
+    memmove(out->data + begin + size, out->data + begin, end - begin);
+    memcpy(out->data + begin, text, size);
 }

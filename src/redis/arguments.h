@@ -4,6 +4,30 @@
 
 #include "redis/keyspace/collection.h"
 
+// Is there an argument at this index, and is it this word? Case does not matter.
+static inline bool sk_call_is(const sk_command_call *call, size_t index, const char *word)
+{
+    return index < call->argc && sk_slice_equal_nocase(call->argv[index], word);
+}
+
+// The same, with at least so many arguments after it.
+static inline bool sk_call_option(const sk_command_call *call, size_t index, const char *word, size_t values)
+{
+    return index + values < call->argc && sk_call_is(call, index, word);
+}
+
+// Replies an error and returns false.
+static inline bool sk_call_fail(sk_command_call *call, const char *error)
+{
+    sk_reply_error(&call->reply, error);
+    return false;
+}
+// The same with Redis's error for a subcommand with wrong options.
+bool sk_call_fail_subcommand(sk_command_call *call, const char *container);
+
+// An argument for "%.*s" in an error, cut to a length that can be read.
+#define SK_QUOTED(slice) (int)((slice).size < 256 ? (slice).size : 256), (const char *)(slice).data
+
 // Each: false if the error has been replied.
 
 // A whole number that is at least `least`. `error`: whatever is wrong; NULL: Redis's own words for `least` 0.
@@ -35,5 +59,7 @@ bool sk_draw_begin(sk_command_call *call, sk_draw *draw, uint64_t elements);
 void sk_draw_end(sk_draw *draw);
 // The head of so many pairs: in RESP3 each is an array of its own.
 void sk_reply_pairs(sk_reply *reply, size_t count);
+// For elements that were counted while they were replied: puts their head at `begin`, the output's size before them.
+void sk_reply_insert_head(sk_reply *reply, size_t begin, void (*head)(sk_reply *, size_t), size_t count);
 
 #endif

@@ -71,19 +71,47 @@ static uint32_t counted(const sk_key_range *range, size_t argc, const sk_slice *
     return count > (int64_t)argc ? (uint32_t)argc : (uint32_t)count;
 }
 
+// How many values an option has: these are skipped, since a group or a pattern may be called "streams" or "store".
+static size_t option_values(sk_slice option)
+{
+    if (sk_slice_equal_nocase(option, "group") || sk_slice_equal_nocase(option, "limit")) return 2;
+    return sk_slice_equal_nocase(option, "by") || sk_slice_equal_nocase(option, "get");
+}
+
+// Where a range's keys begin; *count, if it depends on the arguments, how many they are.
+static size_t first_key(const sk_key_range *range, size_t argc, const sk_slice *argv, uint32_t *count)
+{
+    size_t first = (size_t)range->first;
+    *count = range->counted ? counted(range, argc, argv) : 0;
+    for (size_t at = first; range->word && at + 1 < argc; at++) {
+        if (range->word == SK_KEY_WORD_STREAMS && sk_slice_equal_nocase(argv[at], "streams")) {
+            *count = (uint32_t)((argc - at - 1) / 2);
+            return at + 1;
+        }
+        if (range->word == SK_KEY_WORD_STORE &&
+            (sk_slice_equal_nocase(argv[at], "store") || sk_slice_equal_nocase(argv[at], "storedist"))) {
+            *count = 1;
+            first = ++at;
+        } else {
+            at += option_values(argv[at]);
+        }
+    }
+    return first;
+}
+
 bool sk_command_next_key(const sk_command *command, size_t argc, const sk_slice *argv, sk_key *key)
 {
     for (; key->range < 2; key->range++, key->at = 0) {
         const sk_key_range *range = &command->keys[key->range];
         if (!range->first) return false;
-        if (!key->at && range->counted) key->left = counted(range, argc, argv);
-        size_t next = key->at ? key->at + (size_t)range->step : (size_t)range->first;
+        bool movable = sk_key_range_is_movable(range);
+        size_t next = key->at ? key->at + (size_t)range->step : first_key(range, argc, argv, &key->left);
         size_t end = range->last < 0 ? argc + 1 - (size_t)-range->last : (size_t)range->last + 1;
-        if (range->counted) end = key->left ? argc : 0;
+        if (movable) end = key->left ? argc : 0;
         if (next >= end || next >= argc) continue;
         key->at = next;
         key->use = range->use;
-        if (range->counted) key->left--;
+        if (movable) key->left--;
         return true;
     }
     return false;
@@ -93,8 +121,8 @@ sk_key_range sk_command_old_range(const sk_command *command)
 {
     sk_key_range range = command->keys[0];
     const sk_key_range *second = &command->keys[1];
-    if (range.counted) return (sk_key_range){0};
-    if (second->first && !second->counted) range.last = second->last;
+    if (sk_key_range_is_movable(&range)) return (sk_key_range){0};
+    if (second->first && !sk_key_range_is_movable(second)) range.last = second->last;
     return range;
 }
 

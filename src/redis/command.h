@@ -47,6 +47,13 @@ enum sk_key_use {
     SK_KEY_DELETE = 1 << 5,
 };
 
+// Keys that follow a keyword.
+enum sk_key_word {
+    SK_KEY_WORD_NONE,
+    SK_KEY_WORD_STREAMS, // the first half of what follows STREAMS
+    SK_KEY_WORD_STORE,   // the one after the last STORE or STOREDIST
+};
+
 // Arguments that are keys: first, first + step, ... up to last.
 typedef struct sk_key_range {
     int8_t first;
@@ -54,7 +61,13 @@ typedef struct sk_key_range {
     int8_t step;
     uint8_t counted; // not 0: the argument there says how many keys there are, and last is not looked at
     uint8_t use;     // enum sk_key_use
+    uint8_t word;    // enum sk_key_word; if there is one, `first` is where the options begin
 } sk_key_range;
+
+static inline bool sk_key_range_is_movable(const sk_key_range *range)
+{
+    return range->counted || range->word;
+}
 
 typedef struct sk_command_call sk_command_call;
 typedef struct sk_command sk_command;

@@ -59,7 +59,7 @@ static words flags_of(const sk_command *row)
     add_if(&found, row->flags & SK_COMMAND_STALE, "stale");
     add_if(&found, row->flags & SK_COMMAND_FAST, "fast");
     add_if(&found, row->flags & SK_COMMAND_NO_AUTH, "no_auth");
-    add_if(&found, row->keys[0].counted || row->keys[1].counted, "movablekeys");
+    add_if(&found, sk_key_range_is_movable(&row->keys[0]) || sk_key_range_is_movable(&row->keys[1]), "movablekeys");
     return found;
 }
 
@@ -135,7 +135,7 @@ static void reply_range(sk_reply *reply, const sk_key_range *range)
     sk_reply_text(reply, "keystep");
     sk_reply_integer(reply, range->step);
     sk_reply_text(reply, "limit");
-    sk_reply_integer(reply, 0);
+    sk_reply_integer(reply, range->word == SK_KEY_WORD_STREAMS ? 2 : 0);
 }
 
 static void reply_key_specs(sk_reply *reply, const sk_command *row)
@@ -150,10 +150,14 @@ static void reply_key_specs(sk_reply *reply, const sk_command *row)
         sk_reply_text(reply, "begin_search");
         sk_reply_map(reply, 2);
         sk_reply_text(reply, "type");
-        sk_reply_text(reply, "index");
+        sk_reply_text(reply, range->word ? "keyword" : "index");
         sk_reply_text(reply, "spec");
-        sk_reply_map(reply, 1);
-        sk_reply_text(reply, "index");
+        sk_reply_map(reply, range->word ? 2 : 1);
+        if (range->word) {
+            sk_reply_text(reply, "keyword");
+            sk_reply_text(reply, range->word == SK_KEY_WORD_STREAMS ? "STREAMS" : "STORE");
+        }
+        sk_reply_text(reply, range->word ? "startfrom" : "index");
         sk_reply_integer(reply, range->counted ? range->counted : range->first);
         reply_range(reply, range);
     }

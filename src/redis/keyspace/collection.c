@@ -63,10 +63,17 @@ void sk_collection_end(sk_keyspace *keyspace)
     if (empty) sk_keyspace_remove(keyspace, keyspace->changing_key);
 }
 
+// ---- Bounds ----
+
+void sk_collection_charge(sk_command_call *call, uint64_t elements, uint64_t bytes)
+{
+    call->steps += (size_t)(elements * (SK_WORK_STEPS / SK_SCAN_UNIT) + bytes / SK_WORK_BYTES * SK_WORK_STEPS);
+}
+
 bool sk_collection_allows(sk_command_call *call, uint64_t elements)
 {
     if (elements <= SK_COLLECTION_STEPS_MAX) {
-        call->steps += (size_t)elements * (SK_WORK_STEPS / SK_SCAN_UNIT);
+        sk_collection_charge(call, elements, 0);
         return true;
     }
     sk_reply_errorf(
@@ -74,6 +81,47 @@ bool sk_collection_allows(sk_command_call *call, uint64_t elements)
         "ERR '%s' would look at %llu elements, and every node would wait for it: at most %d, do it in parts",
         call->command->name, (unsigned long long)elements, SK_COLLECTION_STEPS_MAX);
     return false;
+}
+
+bool sk_collection_allows_bytes(sk_command_call *call, uint64_t bytes)
+{
+    if (bytes <= SK_COLLECTION_BYTES_MAX) {
+        sk_collection_charge(call, 0, bytes);
+        return true;
+    }
+    sk_reply_errorf(&call->reply,
+                    "ERR '%s' would handle more than %d bytes, and every node would wait for it: do it in parts",
+                    call->command->name, SK_COLLECTION_BYTES_MAX);
+    return false;
+}
+
+// As sk_collection_fit. *bytes: of the entries that fit, and of the first that does not.
+static uint64_t measure(const sk_tree *tree, uint64_t from, uint64_t count, uint64_t *bytes)
+{
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_value value;
+    uint64_t fit = 0;
+    sk_tree_seek_at(&cursor, tree, from);
+    for (*bytes = 0; fit < count && fit < SK_COLLECTION_STEPS_MAX && sk_tree_next(&cursor, &key, &value); fit++) {
+        *bytes += key.size + value.bytes.size;
+        if (fit && *bytes > SK_COLLECTION_BYTES_MAX) break;
+    }
+    return fit;
+}
+
+uint64_t sk_collection_fit(const sk_tree *tree, uint64_t from, uint64_t count)
+{
+    uint64_t bytes;
+    return count < 2 ? count : measure(tree, from, count, &bytes);
+}
+
+bool sk_collection_allows_range(sk_command_call *call, const sk_tree *tree, uint64_t from, uint64_t count)
+{
+    uint64_t bytes = 0;
+    if (!sk_collection_allows(call, count)) return false;
+    if (count > 1) measure(tree, from, count, &bytes);
+    return sk_collection_allows_bytes(call, bytes);
 }
 
 // ---- Replies ----

@@ -24,9 +24,17 @@ void sk_collection_end(sk_keyspace *keyspace);
 sk_branch *sk_collection_open(sk_keyspace *keyspace, enum sk_key_type type);
 void sk_collection_replace(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
 
-enum { SK_COLLECTION_STEPS_MAX = 16384 };
+enum { SK_COLLECTION_STEPS_MAX = 16384, SK_COLLECTION_BYTES_MAX = 16 * 1024 * 1024 };
 // False: the command would look at too many; the error has been replied.
 bool sk_collection_allows(sk_command_call *call, uint64_t elements);
+// The same for the bytes of the elements that it would copy, hash or reply.
+bool sk_collection_allows_bytes(sk_command_call *call, uint64_t bytes);
+// Both, for `count` entries of a tree from an index on. A single entry is allowed whatever its size.
+bool sk_collection_allows_range(sk_command_call *call, const sk_tree *tree, uint64_t from, uint64_t count);
+// How many of such entries would be allowed: for commands that may stop early.
+uint64_t sk_collection_fit(const sk_tree *tree, uint64_t from, uint64_t count);
+// Counts work that is bounded in another way. What is allowed above has been counted.
+void sk_collection_charge(sk_command_call *call, uint64_t elements, uint64_t bytes);
 
 // ---- Replies ----
 

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "data/mergeable.h"
 #include "redis/keyspace/list.h"
+#include "redis/keyspace/stream.h"
 #include "redis/number.h"
 #include "redis/keyspace/zset.h"
 
@@ -55,6 +56,13 @@ const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
                       .kept = 1,
                       .valid = sk_list_valid,
                       .hash = sk_list_hash},
+    [SK_TYPE_STREAM] = {.name = "stream",
+                        .encoding = {"stream", "stream"},
+                        .stays = true,
+                        .trees = SK_STREAM_TREES,
+                        .kept = SK_STREAM_OWNED,
+                        .valid = sk_stream_valid,
+                        .add = sk_stream_index},
 };
 
 // ---- Elements ----

@@ -5,6 +5,7 @@
 //     hash          place, field -> value
 //     sorted set    place, member -> score               and, made from that: score in sortable bytes, member -> nothing
 //     list          (no keys) -> element, found by its index
+//     stream        see stream.h
 //
 // A place is the beginning of a hash of the name: names are in order of it, so SSCAN, HSCAN and ZSCAN go on from a
 // number, and miss nothing.
@@ -20,6 +21,7 @@ enum sk_key_type {
     SK_TYPE_HASH = 2,
     SK_TYPE_ZSET = 3,
     SK_TYPE_LIST = 4,
+    SK_TYPE_STREAM = 5,
     SK_TYPE_MASK = 15
 };
 
