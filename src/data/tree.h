@@ -129,6 +129,8 @@ void sk_tree_builder_drop(sk_tree_builder *builder);
 
 // Gives back up to `budget` nodes. True: there is more.
 bool sk_tree_collect(sk_tree_garbage *garbage, size_t budget);
+// Gives back all that was dropped since garbage->count was `count`. For callers who know that it is little.
+void sk_tree_collect_since(sk_tree_garbage *garbage, size_t count);
 void sk_tree_garbage_deinit(sk_tree_garbage *garbage); // collects all
 
 uint64_t sk_tree_digest(const sk_tree *tree); // O(n): for tests and snapshots

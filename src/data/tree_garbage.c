@@ -40,6 +40,11 @@ bool sk_tree_collect(sk_tree_garbage *garbage, size_t budget)
     return garbage->count > 0;
 }
 
+void sk_tree_collect_since(sk_tree_garbage *garbage, size_t count)
+{
+    while (garbage->count > count) sk_tree_collect(garbage, 1);
+}
+
 void sk_tree_garbage_deinit(sk_tree_garbage *garbage)
 {
     while (sk_tree_collect(garbage, SIZE_MAX)) {

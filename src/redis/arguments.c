@@ -19,6 +19,22 @@ bool sk_call_at_least(sk_command_call *call, size_t index, int64_t least, const 
     return false;
 }
 
+uint32_t sk_expiry_condition_of(sk_slice word)
+{
+    if (sk_slice_equal_nocase(word, "nx")) return SK_IF_NONE;
+    if (sk_slice_equal_nocase(word, "xx")) return SK_IF_SET;
+    if (sk_slice_equal_nocase(word, "gt")) return SK_IF_LATER;
+    return sk_slice_equal_nocase(word, "lt") ? SK_IF_EARLIER : 0;
+}
+
+bool sk_expiry_conditions_hold(uint32_t conditions, uint64_t old, uint64_t new)
+{
+    if ((conditions & SK_IF_NONE) && old) return false;
+    if ((conditions & SK_IF_SET) && !old) return false;
+    if ((conditions & SK_IF_LATER) && (!old || new <= old)) return false;
+    return !((conditions & SK_IF_EARLIER) && old && new >= old);
+}
+
 bool sk_call_double(sk_command_call *call, size_t index, const char *error, double *out)
 {
     if (sk_double_parse(call->argv[index], out)) return true;

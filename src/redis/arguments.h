@@ -34,6 +34,12 @@ bool sk_call_fail_subcommand(sk_command_call *call, const char *container);
 bool sk_call_at_least(sk_command_call *call, size_t index, int64_t least, const char *error, int64_t *out);
 bool sk_call_double(sk_command_call *call, size_t index, const char *error, double *out);
 
+// NX, XX, GT and LT of EXPIRE and HEXPIRE.
+enum sk_expiry_condition { SK_IF_NONE = 1 << 0, SK_IF_SET = 1 << 1, SK_IF_LATER = 1 << 2, SK_IF_EARLIER = 1 << 3 };
+uint32_t sk_expiry_condition_of(sk_slice word); // 0: none of them
+// No deadline (0) counts as one infinitely far away.
+bool sk_expiry_conditions_hold(uint32_t conditions, uint64_t old, uint64_t new);
+
 // numkeys key... FIRST|LAST [COUNT count], from argv[1] on: LMPOP and ZMPOP.
 typedef struct sk_many_pop {
     size_t keys;

@@ -29,6 +29,19 @@ uint64_t sk_call_deadline(const sk_command_call *call, int64_t wall_ms)
     return deadline < 1 ? 1 : (uint64_t)deadline;
 }
 
+int64_t sk_call_wall_of(const sk_command_call *call, uint64_t deadline)
+{
+    int64_t wall;
+    return __builtin_add_overflow((int64_t)deadline, call->context->wall_offset_ms, &wall) ? INT64_MAX : wall;
+}
+
+int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline)
+{
+    uint64_t now = call->context->clock_ms;
+    if (now < call->keyspace->clock_ms) now = call->keyspace->clock_ms;
+    return deadline > now ? (int64_t)(deadline - now) : 0;
+}
+
 enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out)
 {
     *out = (sk_value){0};

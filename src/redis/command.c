@@ -140,7 +140,7 @@ static bool set_reads(size_t argc, const sk_slice *argv)
     for (size_t i = 3; i < argc; i++) {
         if (sk_slice_equal_nocase(argv[i], "nx") || sk_slice_equal_nocase(argv[i], "xx")) return true;
         if (sk_slice_equal_nocase(argv[i], "get") || sk_slice_equal_nocase(argv[i], "keepttl")) return true;
-        if (sk_slice_equal_nocase(argv[i], "ifeq")) return true;
+        if (sk_slice_equal_nocase(argv[i], "ifeq") || sk_slice_equal_nocase(argv[i], "ifne")) return true;
     }
     return false;
 }

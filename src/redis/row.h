@@ -28,6 +28,8 @@
 #define NO_KEYS                      BRACES({0})
 #define KEY(use_)                    BRACES({.first = 1, .last = 1, .step = 1, .use = use_})
 #define SECOND_KEY(use_)             BRACES({.first = 2, .last = 2, .step = 1, .use = use_})
+#define KEY_PAIR(use_)               BRACES({.first = 1, .last = 2, .step = 1, .use = use_})
+#define COUNTED_PAIRS(use_)          BRACES({.first = 2, .step = 2, .counted = 1, .use = use_})
 #define KEYS(use_)                   BRACES({.first = 1, .last = -1, .step = 1, .use = use_})
 #define KEYS_AND_VALUES(use_)        BRACES({.first = 1, .last = -1, .step = 2, .use = use_})
 #define COUNTED_KEYS(counted_, use_) BRACES({.first = counted_ + 1, .step = 1, .counted = counted_, .use = use_})

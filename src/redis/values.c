@@ -36,8 +36,13 @@ void sk_call_scan_values(sk_command_call *call, enum sk_values_type type)
     uint64_t count;
     if (!sk_scan_parse_cursor(call, 2, &scan) || !sk_call_values(call, type, &count)) return;
     if (count && !sk_scan_parse_options(call, 3, false, &scan)) return;
+    if (scan.no_values && type != SK_VALUES_MAP) {
+        sk_reply_error(&call->reply, "ERR NOVALUES option can only be used in HSCAN");
+        return;
+    }
     sk_buffer found = {0};
     sk_reply body = {.out = &found, .resp = call->reply.resp};
+    bool values = type != SK_VALUES_SET && !scan.no_values;
     size_t given = 0;
     uint64_t looked = 0;
     uint64_t next = 0;
@@ -55,11 +60,11 @@ void sk_call_scan_values(sk_command_call *call, enum sk_values_type type)
             }
             looked++;
             last = place;
-            if (!sk_scan_matches(&scan, name, &call->steps)) continue;
+            if (cursor.expired || !sk_scan_matches(&scan, name, &call->steps)) continue;
             sk_reply_bulk(&body, name);
-            if (type != SK_VALUES_SET) sk_reply_bulk(&body, value);
+            if (values) sk_reply_bulk(&body, value);
             call->steps += value.size / (SK_WORK_BYTES / SK_WORK_STEPS);
-            given += type == SK_VALUES_SET ? 1 : 2;
+            given += values ? 2 : 1;
         }
         call->values->end(&cursor);
     }

@@ -13,6 +13,7 @@ enum sk_values_type { SK_VALUES_SET, SK_VALUES_MAP, SK_VALUES_SCORES };
 typedef struct sk_values_cursor {
     sk_command_call *call;
     uint64_t place;      // of the last that next gave: no two calls go down
+    bool expired;        // the last that next gave is a field that waits to be removed: pass over it
     sk_part_cursor part; // in a mergeable space
     sk_tree_cursor tree; // in an ordered one
     enum sk_values_type type;

@@ -11,7 +11,7 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "base/prng.h"
-#include "redis/keyspace/data.h"
+#include "redis/keyspace/recent.h"
 #include "redis/transaction.h"
 #include "test/support/driver.h"
 
@@ -752,21 +752,21 @@ static void small_collections_are_small(void **state)
         {"set",
          "sadd key%05d member0001 member0002 member0003 member0004 member0005 member0006 member0007 member0008 "
          "member0009 member0010",
-         420},
+         190},
         {"hash",
          "hset key%05d field1 value00001 field2 value00002 field3 value00003 field4 value00004 field5 value00005 "
          "field6 value00006 field7 "
          "value00007 field8 value00008 field9 value00009 field0 value00010",
-         560},
+         270},
         {"sorted set",
          "zadd key%05d 1 member0001 2 member0002 3 member0003 4 member0004 5 member0005 6 member0006 7 member0007 8 "
          "member0008 9 member0009 10 "
          "member0010",
-         900},
+         220},
         {"list",
          "rpush key%05d element001 element002 element003 element004 element005 element006 element007 element008 "
          "element009 element010",
-         420},
+         190},
     };
     for (size_t k = 0; k < sizeof kinds / sizeof kinds[0]; k++) {
         driver d;
@@ -780,6 +780,15 @@ static void small_collections_are_small(void **state)
         size_t logical = d.machine->ops->memory(d.machine) / KEYS;
         printf("a %s of ten: %zu bytes, %zu logical\n", kinds[k].name, real, logical);
         assert_in_range(real, 100, kinds[k].most);
+        // The logical size is that of the trees, which any of them may become at any time.
+        for (int i = 0; i < KEYS; i++) {
+            char key[16];
+            sk_value value;
+            snprintf(key, sizeof key, "key%05d", i);
+            assert_true(sk_keyspace_look(keyspace_of(&d), sk_slice_text(key), &value));
+            if (!sk_value_branch(&value)) sk_recent_unpack(keyspace_of(&d), sk_slice_text(key), &value);
+        }
+        real = sk_tree_memory(&keyspace_of(&d)->keys) / KEYS;
         assert_in_range(logical, real * 3 / 4, real * 4 / 3);
         driver_close(&d);
     }

@@ -1,6 +1,7 @@
 // Keys, whatever their type. KEYS and SCAN are in keyspace/scan.c.
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
+#include "redis/keyspace/packed.h"
 #include "redis/number.h"
 #include "redis/table.h"
 
@@ -159,15 +160,16 @@ enum { EMBEDDED_SIZE_MAX = 44, SHARED_INTEGER_MAX = 9999 };
 
 static bool is_integer(const sk_value *value, int64_t *number)
 {
-    return !sk_value_branch(value) && (value->tag & SK_FORM_MASK) == SK_FORM_AUTO &&
+    return (value->tag & SK_TYPE_MASK) == SK_TYPE_STRING && (value->tag & SK_FORM_MASK) == SK_FORM_AUTO &&
            sk_number_parse(value->bytes, number);
 }
 
 static const char *encoding_of(const sk_value *value)
 {
     int64_t number;
-    const sk_branch *branch = sk_value_branch(value);
-    if (branch) return sk_collection_types[value->tag & SK_TYPE_MASK].encoding[branch->form & SK_FORM_LARGE];
+    sk_summary collection;
+    if (sk_value_summary(value, &collection))
+        return sk_collection_types[value->tag & SK_TYPE_MASK].encoding[collection.form & SK_FORM_LARGE];
     if (is_integer(value, &number)) return "int";
     bool raw = (value->tag & SK_FORM_MASK) == SK_FORM_RAW || value->bytes.size > EMBEDDED_SIZE_MAX;
     return raw ? "raw" : "embstr";

@@ -1,5 +1,6 @@
 // Maps of fields to strings: Redis's hashes.
 #include "redis/arguments.h"
+#include "redis/keyspace/hash.h"
 #include "redis/number.h"
 #include "redis/table.h"
 #include "redis/values.h"
@@ -103,7 +104,9 @@ static void reply_all(sk_command_call *call, bool names, bool values)
 {
     uint64_t count;
     if (!sk_call_values(call, MAP, &count)) return;
-    if (count > SK_VALUES_AT_ONCE) call->job = call->values->list(call, call->argv[1], MAP, count, names, values);
+    // In an ordered space a few fields may stand among many expired ones.
+    if (count > (call->keyspace ? 0 : SK_VALUES_AT_ONCE))
+        call->job = call->values->list(call, call->argv[1], MAP, count, names, values);
     if (call->job) return;
     if (names && values) sk_reply_map(&call->reply, (size_t)count);
     else sk_reply_array(&call->reply, (size_t)count);
@@ -113,6 +116,7 @@ static void reply_all(sk_command_call *call, bool names, bool values)
     sk_slice value;
     call->values->seek_at(&cursor, call, call->argv[1], MAP, 0);
     while (!call->reply.over && call->values->next(&cursor, &name, values ? &value : NULL)) {
+        if (cursor.expired) continue;
         if (names) sk_reply_bulk(&call->reply, name);
         if (values) sk_reply_bulk(&call->reply, value);
     }
@@ -139,23 +143,46 @@ void sk_run_hscan(sk_command_call *call)
     sk_call_scan_values(call, MAP);
 }
 
+static void draw_fields(sk_command_call *call, sk_draw *draw, const sk_tree *fields)
+{
+    if (!sk_draw_begin(call, draw, fields->count)) return;
+    for (size_t i = 0; i < draw->size && !call->reply.over; i++) {
+        sk_slice key;
+        sk_value value;
+        sk_tree_at(fields, draw->index[i], &key, &value);
+        if (draw->pairs && call->reply.resp > 2) sk_reply_array(&call->reply, 2);
+        sk_reply_bulk(&call->reply, sk_name_of(key));
+        if (draw->pairs) sk_reply_bulk(&call->reply, value.bytes);
+    }
+    sk_draw_end(draw);
+}
+
+// The live fields among the first SK_COLLECTION_STEPS_MAX.
+static void copy_live_fields(sk_command_call *call, const sk_branch *map, sk_tree *live)
+{
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_value value;
+    sk_tree_seek_at(&cursor, &map->tree[0], 0);
+    for (size_t i = 0; i < SK_COLLECTION_STEPS_MAX && sk_tree_next(&cursor, &key, &value); i++) {
+        if (!sk_expired(value.meta, call->keyspace->clock_ms)) sk_tree_put(live, key, value);
+        call->steps += SK_WORK_STEPS;
+    }
+}
+
 void sk_run_hrandfield(sk_command_call *call)
 {
     sk_branch *map;
     sk_draw draw;
+    sk_tree live;
     if (!sk_draw_parse(call, "withvalues", &draw) ||
         sk_call_collection(call, call->argv[1], SK_TYPE_HASH, &map) == SK_WRONG)
         return;
-    if (!sk_draw_begin(call, &draw, map ? sk_collection_count(map) : 0)) return;
-    for (size_t i = 0; i < draw.size && !call->reply.over; i++) {
-        sk_slice key;
-        sk_value value;
-        sk_tree_at(&map->tree[0], draw.index[i], &key, &value);
-        if (draw.pairs && call->reply.resp > 2) sk_reply_array(&call->reply, 2);
-        sk_reply_bulk(&call->reply, sk_name_of(key));
-        if (draw.pairs) sk_reply_bulk(&call->reply, value.bytes);
-    }
-    sk_draw_end(&draw);
+    sk_tree_init(&live, &call->keyspace->garbage);
+    if (sk_hash_expired_count(call->keyspace, map)) copy_live_fields(call, map, &live);
+    else if (map) live = sk_tree_snapshot(&map->tree[0]);
+    draw_fields(call, &draw, &live);
+    sk_tree_drop(&live);
 }
 
 void sk_run_hincrby(sk_command_call *call)

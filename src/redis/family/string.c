@@ -1,5 +1,5 @@
 // Strings: reading and setting. Numbers and parts of strings are in family/string_change.c.
-#include "redis/keyspace/data.h"
+#include "redis/arguments.h"
 #include "redis/number.h"
 #include "redis/table.h"
 
@@ -16,8 +16,11 @@ enum option {
     OPTION_EXAT = 1 << 7,
     OPTION_PXAT = 1 << 8,
     OPTION_IFEQ = 1 << 9,
+    OPTION_IFNE = 1 << 10,
+    OPTIONS_OF_VALUE = OPTION_IFEQ | OPTION_IFNE,
     OPTIONS_OF_TIME = OPTION_EX | OPTION_PX | OPTION_EXAT | OPTION_PXAT,
-    OPTIONS_OF_SET = OPTION_NX | OPTION_XX | OPTION_GET | OPTION_KEEPTTL | OPTIONS_OF_TIME | OPTION_IFEQ,
+    OPTIONS_OF_MSETEX = OPTION_NX | OPTION_XX | OPTION_KEEPTTL | OPTIONS_OF_TIME,
+    OPTIONS_OF_SET = OPTIONS_OF_MSETEX | OPTION_GET | OPTIONS_OF_VALUE,
     OPTIONS_OF_GETEX = OPTION_PERSIST | OPTIONS_OF_TIME,
 };
 
@@ -28,8 +31,8 @@ static const struct option_row {
     uint32_t excludes;
     bool has_value;
 } option_rows[] = {
-    {"nx", OPTION_NX, OPTION_XX | OPTION_IFEQ, false},
-    {"xx", OPTION_XX, OPTION_NX | OPTION_IFEQ, false},
+    {"nx", OPTION_NX, OPTION_XX | OPTIONS_OF_VALUE, false},
+    {"xx", OPTION_XX, OPTION_NX | OPTIONS_OF_VALUE, false},
     {"get", OPTION_GET, 0, false},
     {"keepttl", OPTION_KEEPTTL, OPTION_PERSIST | OPTIONS_OF_TIME, false},
     {"persist", OPTION_PERSIST, OPTION_KEEPTTL | OPTIONS_OF_TIME, false},
@@ -37,13 +40,14 @@ static const struct option_row {
     {"px", OPTION_PX, OPTION_KEEPTTL | OPTION_PERSIST | (OPTIONS_OF_TIME & ~OPTION_PX), true},
     {"exat", OPTION_EXAT, OPTION_KEEPTTL | OPTION_PERSIST | (OPTIONS_OF_TIME & ~OPTION_EXAT), true},
     {"pxat", OPTION_PXAT, OPTION_KEEPTTL | OPTION_PERSIST | (OPTIONS_OF_TIME & ~OPTION_PXAT), true},
-    {"ifeq", OPTION_IFEQ, OPTION_NX | OPTION_XX | OPTION_IFEQ, true},
+    {"ifeq", OPTION_IFEQ, OPTION_NX | OPTION_XX | OPTIONS_OF_VALUE, true},
+    {"ifne", OPTION_IFNE, OPTION_NX | OPTION_XX | OPTIONS_OF_VALUE, true},
 };
 
 typedef struct options {
     uint32_t given;
     size_t time;     // index in argv of the time; 0: none
-    size_t expected; // of IFEQ's value
+    size_t expected; // of the value of IFEQ or IFNE
 } options;
 
 static const struct option_row *find_option(sk_slice word)
@@ -69,7 +73,7 @@ static bool parse_options(sk_command_call *call, size_t at, uint32_t allowed, op
         out->given |= row->option;
         if (!row->has_value) continue;
         at++;
-        if (row->option == OPTION_IFEQ) out->expected = at;
+        if (row->option & OPTIONS_OF_VALUE) out->expected = at;
         else out->time = at;
     }
     return true;
@@ -106,12 +110,13 @@ static void put_string(sk_command_call *call, sk_slice key, sk_slice bytes, uint
 
 // ---- SET and its relatives ----
 
-// Do NX, XX and IFEQ let the value be set?
+// Do NX, XX, IFEQ and IFNE let the value be set?
 static bool condition_holds(const sk_command_call *call, const options *given, bool found, const sk_value *old)
 {
     if (given->given & OPTION_NX) return !found;
     if (given->given & OPTION_XX) return found;
     if (given->given & OPTION_IFEQ) return found && sk_slice_equal(old->bytes, call->argv[given->expected]);
+    if (given->given & OPTION_IFNE) return !found || !sk_slice_equal(old->bytes, call->argv[given->expected]);
     return true;
 }
 
@@ -123,11 +128,11 @@ void sk_run_set(sk_command_call *call)
     if (given.time && !take_time(call, given.time, given.given, &deadline)) return;
     sk_slice key = call->argv[1];
     bool get = given.given & OPTION_GET;
-    if (given.given & (OPTION_NX | OPTION_XX | OPTION_GET | OPTION_KEEPTTL | OPTION_IFEQ)) {
+    if (given.given & (OPTION_NX | OPTION_XX | OPTION_GET | OPTION_KEEPTTL | OPTIONS_OF_VALUE)) {
         sk_value old = {0};
         bool found = sk_keyspace_find(call->keyspace, key, &old);
         bool string = found && (old.tag & SK_TYPE_MASK) == SK_TYPE_STRING;
-        if (found && !string && (given.given & (OPTION_GET | OPTION_IFEQ))) {
+        if (found && !string && (given.given & (OPTION_GET | OPTIONS_OF_VALUE))) {
             sk_reply_error(&call->reply, SK_ERR_WRONGTYPE);
             return;
         }
@@ -215,6 +220,33 @@ void sk_run_strlen(sk_command_call *call)
     sk_reply_integer(&call->reply, (int64_t)value.bytes.size);
 }
 
+// ---- Deleting by value ----
+
+static void delete_if(sk_command_call *call, bool condition)
+{
+    sk_reply_integer(&call->reply, condition && sk_keyspace_remove(call->keyspace, call->argv[1]));
+}
+
+void sk_run_delifeq(sk_command_call *call)
+{
+    sk_value value;
+    enum sk_found found = sk_call_string(call, call->argv[1], &value);
+    if (found != SK_WRONG) delete_if(call, found == SK_FOUND && sk_slice_equal(value.bytes, call->argv[2]));
+}
+
+void sk_run_delex(sk_command_call *call)
+{
+    sk_value value;
+    if (call->argc == 2) delete_if(call, true);
+    else if (call->argc != 4) sk_command_reply_arity(&call->reply, call->command);
+    else if (!sk_keyspace_find(call->keyspace, call->argv[1], &value)) delete_if(call, false);
+    else if ((value.tag & SK_TYPE_MASK) != SK_TYPE_STRING)
+        sk_reply_error(&call->reply, "ERR Key should be of string type if conditions are specified");
+    else if (sk_slice_equal_nocase(call->argv[2], "ifeq")) delete_if(call, sk_slice_equal(value.bytes, call->argv[3]));
+    else if (sk_slice_equal_nocase(call->argv[2], "ifne")) delete_if(call, !sk_slice_equal(value.bytes, call->argv[3]));
+    else sk_reply_error(&call->reply, "ERR Invalid condition. Use IFEQ or IFNE");
+}
+
 // ---- Several keys ----
 
 void sk_run_mget(sk_command_call *call)
@@ -245,6 +277,30 @@ void sk_run_mset(sk_command_call *call)
     if (!even_pairs(call)) return;
     put_pairs(call);
     sk_reply_simple(&call->reply, "OK");
+}
+
+void sk_run_msetex(sk_command_call *call)
+{
+    int64_t count;
+    options given;
+    sk_value old;
+    uint64_t deadline = 0;
+    if (!sk_call_at_least(call, 1, 1, "ERR invalid numkeys value", &count)) return;
+    if ((uint64_t)count > (call->argc - 2) / 2) {
+        sk_reply_error(&call->reply, "ERR wrong number of key-value pairs");
+        return;
+    }
+    size_t end = 2 + 2 * (size_t)count;
+    if (!parse_options(call, end, OPTIONS_OF_MSETEX, &given)) return;
+    if (given.time && !take_time(call, given.time, given.given, &deadline)) return;
+    bool allowed = true;
+    for (size_t i = 2; allowed && i < end; i += 2)
+        allowed = condition_holds(call, &given, sk_keyspace_find(call->keyspace, call->argv[i], &old), &old);
+    for (size_t i = 2; allowed && i < end; i += 2) {
+        bool keep = (given.given & OPTION_KEEPTTL) && sk_keyspace_find(call->keyspace, call->argv[i], &old);
+        put_string(call, call->argv[i], call->argv[i + 1], keep ? old.meta : deadline);
+    }
+    sk_reply_integer(&call->reply, allowed);
 }
 
 void sk_run_msetnx(sk_command_call *call)

@@ -8,6 +8,7 @@
 #include "redis/arguments.h"
 #include "redis/number.h"
 #include "redis/table.h"
+#include "redis/keyspace/recent.h"
 #include "redis/keyspace/zset.h"
 
 enum operation { UNION, INTERSECTION, DIFFERENCE };
@@ -48,7 +49,7 @@ static bool find_source(sk_command_call *call, sk_slice key, source *out)
     *out = (source){.weight = 1};
     if (!sk_keyspace_find(call->keyspace, key, &value)) return true;
     enum sk_key_type type = value.tag & SK_TYPE_MASK;
-    out->set = sk_value_branch(&value);
+    out->set = sk_recent_branch(call->keyspace, key, &value);
     out->scored = type == SK_TYPE_ZSET;
     if (out->scored || type == SK_TYPE_SET) return true;
     sk_reply_error(&call->reply, SK_ERR_WRONGTYPE);

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/list.h"
+#include "redis/keyspace/recent.h"
 #include "redis/listing.h"
 #include "redis/scan.h"
 #include "redis/values.h"
@@ -15,7 +16,7 @@ enum sk_found sk_call_collection(sk_command_call *call, sk_slice key, enum sk_ke
     *out = NULL;
     if (!sk_keyspace_find(call->keyspace, key, &value)) return SK_ABSENT;
     if ((value.tag & SK_TYPE_MASK) == type) {
-        *out = sk_value_branch(&value);
+        *out = sk_recent_branch(call->keyspace, key, &value);
         return SK_FOUND;
     }
     sk_reply_error(&call->reply, SK_ERR_WRONGTYPE);
@@ -133,11 +134,14 @@ typedef struct range_job {
     sk_tree_cursor cursor;
 } range_job;
 
+// False: the entry was passed over.
 static bool range_step(const sk_range *range, sk_tree_cursor *cursor, sk_reply *reply)
 {
     sk_slice key;
     sk_value value;
-    if (!(range->back ? sk_tree_previous : sk_tree_next)(cursor, &key, &value)) return false;
+    bool there = (range->back ? sk_tree_previous : sk_tree_next)(cursor, &key, &value);
+    SK_ASSERT(there);
+    if (sk_expired(value.meta, range->clock_ms)) return false;
     range->entry(reply, key, &value);
     return true;
 }
@@ -151,10 +155,8 @@ static size_t range_find(sk_listing *listing, sk_reply *body, size_t budget)
 {
     range_job *job = SK_CONTAINER(listing, range_job, listing);
     size_t looked = 0;
-    for (; looked < budget && !body->over && listing->given < job->range.count; looked++, listing->given++) {
-        bool there = range_step(&job->range, &job->cursor, body);
-        SK_ASSERT(there);
-    }
+    for (; looked < budget && !body->over && listing->given < job->range.count; looked++)
+        listing->given += range_step(&job->range, &job->cursor, body);
     listing->found_all = listing->given == job->range.count;
     return looked;
 }
@@ -174,7 +176,8 @@ static const sk_listing_ops range_ops = {.find = range_find, .head = range_head,
 
 void sk_call_reply_range(sk_command_call *call, const sk_range *range)
 {
-    if (range->count > SK_VALUES_AT_ONCE && (call->command->flags & SK_COMMAND_READ)) {
+    uint64_t entries = range->clock_ms ? range->tree->count : range->count;
+    if (entries > SK_VALUES_AT_ONCE && (call->command->flags & SK_COMMAND_READ)) {
         range_job *job = sk_alloc_zeroed(sizeof *job);
         job->range = *range;
         job->tree = sk_tree_snapshot(range->tree);
@@ -185,6 +188,6 @@ void sk_call_reply_range(sk_command_call *call, const sk_range *range)
     sk_tree_cursor cursor;
     range->head(&call->reply, (size_t)range->count);
     range_seek(&cursor, range->tree, range);
-    for (uint64_t i = 0; i < range->count && !call->reply.over; i++) range_step(range, &cursor, &call->reply);
+    for (uint64_t i = 0; i < range->count && !call->reply.over;) i += range_step(range, &cursor, &call->reply);
     call->steps += (size_t)range->count * (SK_WORK_STEPS / SK_SCAN_UNIT);
 }

@@ -45,6 +45,7 @@ typedef struct sk_range {
     uint64_t index; // of the first that is given
     uint64_t count; // there are so many
     bool back;
+    uint64_t clock_ms; // not 0: an entry's meta is a deadline, and expired entries are passed over
     void (*head)(sk_reply *reply, size_t count); // sk_reply_array, ...
     void (*entry)(sk_reply *reply, sk_slice key, const sk_value *value);
 } sk_range;

@@ -1,5 +1,7 @@
 // Sets and maps of an ordered space, as their families need them (values.h).
-#include "redis/keyspace/collection.h"
+#include "redis/keyspace/hash.h"
+#include "redis/keyspace/packed.h"
+#include "redis/keyspace/recent.h"
 #include "redis/scan.h"
 #include "redis/number.h"
 #include "redis/values.h"
@@ -13,7 +15,7 @@ static enum sk_key_type type_of(enum sk_values_type type)
 static sk_branch *branch_at(sk_command_call *call, sk_slice key)
 {
     sk_value value;
-    return sk_keyspace_look(call->keyspace, key, &value) ? sk_value_branch(&value) : NULL;
+    return sk_keyspace_look(call->keyspace, key, &value) ? sk_recent_branch(call->keyspace, key, &value) : NULL;
 }
 
 static enum sk_found find(sk_command_call *call, sk_slice key, enum sk_values_type type, uint64_t *count)
@@ -22,25 +24,45 @@ static enum sk_found find(sk_command_call *call, sk_slice key, enum sk_values_ty
     *count = 0;
     if (!sk_keyspace_find(call->keyspace, key, &value)) return SK_ABSENT;
     if ((value.tag & SK_TYPE_MASK) != type_of(type)) return SK_WRONG;
-    *count = sk_collection_count(sk_value_branch(&value));
+    sk_summary collection = {0};
+    sk_value_summary(&value, &collection);
+    *count = collection.count;
+    if (type == SK_VALUES_MAP) *count -= sk_hash_expired_count(call->keyspace, sk_value_branch(&value));
     return SK_FOUND;
+}
+
+// A packed collection is searched as it is.
+static bool get_element(sk_keyspace *keyspace, sk_slice key, enum sk_values_type type, sk_slice name, sk_value *out)
+{
+    sk_value value;
+    if (!sk_keyspace_look(keyspace, key, &value)) return false;
+    if (sk_is_packed(&value)) return sk_packed_get(&value, name, out);
+    if (type == SK_VALUES_MAP) return sk_hash_get(keyspace, sk_value_branch(&value), name, out);
+    return sk_tree_get(&sk_value_branch(&value)->tree[0], sk_name_key(&keyspace->name_key, name), out);
 }
 
 static bool get(sk_command_call *call, sk_slice key, enum sk_values_type type, sk_slice name, sk_slice *value)
 {
-    sk_value found = {0};
-    const sk_branch *branch = branch_at(call, key);
-    bool there = branch && sk_tree_get(&branch->tree[0], sk_name_key(&call->keyspace->name_key, name), &found);
-    if (value) *value = found.bytes;
+    sk_value found;
+    bool there = get_element(call->keyspace, key, type, name, &found);
+    if (value) *value = there ? found.bytes : (sk_slice){0};
     return there;
+}
+
+static bool put_field(sk_keyspace *keyspace, sk_slice key, sk_slice field, sk_value value)
+{
+    bool new = sk_hash_put(keyspace, sk_collection_begin(keyspace, key, SK_TYPE_HASH), field, value);
+    sk_collection_end(keyspace);
+    return new;
 }
 
 static bool put(sk_command_call *call, sk_slice key, enum sk_values_type type, sk_slice name, sk_slice value)
 {
     sk_keyspace *keyspace = call->keyspace;
-    sk_branch *branch = sk_collection_begin(keyspace, key, type_of(type));
-    bool new = sk_collection_put(branch, 0, sk_name_key(&keyspace->name_key, name), (sk_value){.bytes = value});
-    sk_collection_note(branch, type_of(type), name, name.size > value.size ? name.size : value.size);
+    if (type == SK_VALUES_MAP) return put_field(keyspace, key, name, (sk_value){.bytes = value});
+    sk_branch *set = sk_collection_begin(keyspace, key, SK_TYPE_SET);
+    bool new = sk_collection_put(set, 0, sk_name_key(&keyspace->name_key, name), (sk_value){0});
+    sk_collection_note(set, SK_TYPE_SET, name, name.size);
     sk_collection_end(keyspace);
     return new;
 }
@@ -50,18 +72,21 @@ static bool remove_name(sk_command_call *call, sk_slice key, enum sk_values_type
     sk_keyspace *keyspace = call->keyspace;
     if (!get(call, key, type, name, NULL)) return false;
     sk_branch *branch = sk_collection_begin(keyspace, key, type_of(type));
-    sk_collection_remove(branch, 0, sk_name_key(&keyspace->name_key, name));
+    if (type == SK_VALUES_MAP) sk_hash_remove(keyspace, branch, name);
+    else sk_collection_remove(branch, 0, sk_name_key(&keyspace->name_key, name));
     sk_collection_end(keyspace);
     return true;
 }
 
+// The field keeps its deadline.
 static enum sk_values_sum count(sk_command_call *call, sk_slice key, sk_slice field, sk_slice more, bool whole,
                                 sk_buffer *sum)
 {
-    sk_slice value;
-    bool there = get(call, key, SK_VALUES_MAP, field, &value);
-    enum sk_values_sum result = sk_values_add(there ? value : sk_slice_text("0"), more, whole, sum);
-    if (result == SK_VALUES_OK) put(call, key, SK_VALUES_MAP, field, sk_buffer_slice(sum));
+    sk_value old;
+    if (!get_element(call->keyspace, key, SK_VALUES_MAP, field, &old)) old = (sk_value){.bytes = sk_slice_text("0")};
+    enum sk_values_sum result = sk_values_add(old.bytes, more, whole, sum);
+    if (result == SK_VALUES_OK)
+        put_field(call->keyspace, key, field, (sk_value){.bytes = sk_buffer_slice(sum), .meta = old.meta});
     return result;
 }
 
@@ -94,6 +119,7 @@ static bool next(sk_values_cursor *cursor, sk_slice *name, sk_slice *value)
     cursor->call->steps += SK_WORK_STEPS / SK_SCAN_UNIT;
     if (!sk_tree_next(&cursor->tree, &key, &found)) return false;
     cursor->place = sk_name_place(key);
+    cursor->expired = cursor->type == SK_VALUES_MAP && sk_expired(found.meta, cursor->call->keyspace->clock_ms);
     *name = sk_name_of(key);
     if (value) *value = found.bytes;
     if (value && cursor->type == SK_VALUES_SCORES) {
@@ -130,6 +156,8 @@ static sk_machine_job *list(sk_command_call *call, sk_slice key, enum sk_values_
                             bool values)
 {
     sk_range range = {.tree = &branch_at(call, key)->tree[0], .count = count};
+    if (range.tree->count <= SK_VALUES_AT_ONCE) return NULL;
+    if (type == SK_VALUES_MAP) range.clock_ms = call->keyspace->clock_ms;
     range.head = type == SK_VALUES_SET ? sk_reply_set : names && values ? sk_reply_map : sk_reply_array;
     range.entry = names && values ? give_both : names ? give_name : give_value;
     sk_call_reply_range(call, &range);

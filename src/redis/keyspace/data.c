@@ -2,16 +2,19 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "redis/keyspace/hash.h"
+#include "redis/keyspace/packed.h"
+#include "redis/keyspace/recent.h"
 
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.
-enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32, DEADLINE_SIZE = 8 };
+enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32 };
 
 // Two hashes, summed apart, so that a deadline changes without a look at the value.
 static uint64_t hash_value(sk_slice key, const sk_value *value)
 {
     uint64_t hash = sk_hash64(value->tag, key.data, key.size);
-    const sk_branch *branch = sk_value_branch(value);
-    if (branch) return sk_hash_mix(hash, sk_collection_hash(branch));
+    sk_summary collection;
+    if (sk_value_summary(value, &collection)) return sk_hash_mix(hash, collection.hash);
     return sk_hash64(hash, value->bytes.data, value->bytes.size);
 }
 
@@ -27,8 +30,14 @@ uint64_t sk_keyspace_entry_hash(sk_slice key, const sk_value *value)
 
 static uint64_t collected_in(const sk_value *value)
 {
-    const sk_branch *branch = sk_value_branch(value);
-    return branch ? sk_collection_bytes(branch) : 0;
+    sk_summary collection;
+    return sk_value_summary(value, &collection) ? collection.bytes - value->bytes.size : 0;
+}
+
+// Bytes that count as work. Those of a packed value do not: work must not depend on the form.
+static size_t work_bytes(const sk_value *value)
+{
+    return sk_is_packed(value) ? 0 : value->bytes.size;
 }
 
 uint64_t sk_value_weight(const sk_value *value)
@@ -38,7 +47,7 @@ uint64_t sk_value_weight(const sk_value *value)
 
 static bool is_live(const sk_keyspace *keyspace, const sk_value *value)
 {
-    return value->meta == 0 || value->meta > keyspace->clock_ms;
+    return !sk_expired(value->meta, keyspace->clock_ms);
 }
 
 bool sk_keyspace_look(const sk_keyspace *keyspace, sk_slice key, sk_value *out)
@@ -54,35 +63,37 @@ bool sk_keyspace_find(sk_keyspace *keyspace, sk_slice key, sk_value *out)
     return found;
 }
 
-sk_slice sk_expiry_key(sk_buffer *buffer, uint64_t deadline, sk_slice key)
-{
-    sk_buffer_clear(buffer);
-    uint8_t *at = sk_buffer_reserve(buffer, DEADLINE_SIZE + key.size);
-    for (int i = 0; i < DEADLINE_SIZE; i++) at[i] = (uint8_t)(deadline >> (56 - 8 * i));
-    if (key.size) memcpy(at + DEADLINE_SIZE, key.data, key.size);
-    return sk_slice_make(at, DEADLINE_SIZE + key.size);
-}
-
 static void move_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t from, uint64_t to)
 {
     if (from == to) return;
-    if (from) {
-        bool was = sk_tree_remove(&keyspace->expiries, sk_expiry_key(&keyspace->expiry_key, from, key));
-        SK_ASSERT(was);
-    }
-    if (to) {
-        bool new = sk_tree_put(&keyspace->expiries, sk_expiry_key(&keyspace->expiry_key, to, key), (sk_value){0});
-        SK_ASSERT(new);
-    }
+    sk_expiry_move(&keyspace->expiries, &keyspace->expiry_key, key, from, to);
     keyspace->content += hash_deadline(key, to) - hash_deadline(key, from);
+}
+
+// A value enters the sums and indexes of the key space, or leaves them.
+static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+{
+    keyspace->content += hash_value(key, value);
+    if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
+    keyspace->collected += collected_in(value);
+    sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, 0, sk_hash_first_deadline(value));
+    sk_recent_note(keyspace, key, value);
+}
+
+static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+{
+    keyspace->content -= hash_value(key, value);
+    if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
+    keyspace->collected -= collected_in(value);
+    sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, sk_hash_first_deadline(value), 0);
+    sk_recent_forget(keyspace, key, value);
 }
 
 static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
     bool live = is_live(keyspace, value);
-    keyspace->machine.work += value->bytes.size / SK_WORK_BYTES;
-    keyspace->content -= hash_value(key, value);
-    keyspace->collected -= collected_in(value);
+    keyspace->machine.work += work_bytes(value) / SK_WORK_BYTES;
+    count_out(keyspace, key, value);
     move_deadline(keyspace, key, value->meta, 0);
     bool was = sk_tree_remove(&keyspace->keys, key);
     SK_ASSERT(was);
@@ -100,9 +111,9 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     sk_tree_place place;
     bool had = sk_tree_look(&keyspace->keys, key, &place, &old);
     uint64_t deadline = had ? old.meta : 0;
-    keyspace->machine.work += (value.bytes.size + (had ? old.bytes.size : 0)) / SK_WORK_BYTES;
-    keyspace->content += hash_value(key, &value) - (had ? hash_value(key, &old) : 0);
-    keyspace->collected += collected_in(&value) - (had ? collected_in(&old) : 0);
+    keyspace->machine.work += (work_bytes(&value) + (had ? work_bytes(&old) : 0)) / SK_WORK_BYTES;
+    if (had) count_out(keyspace, key, &old);
+    count_in(keyspace, key, &value);
     move_deadline(keyspace, key, deadline, value.meta);
     bool new = sk_tree_put_at(&keyspace->keys, &place, key, value);
     SK_ASSERT(new == !had);
@@ -115,8 +126,11 @@ sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key)
     sk_tree_place place;
     bool had = sk_tree_look(&keyspace->keys, key, &place, &value);
     SK_ASSERT(had);
-    keyspace->content -= hash_value(key, &value);
-    keyspace->collected -= collected_in(&value);
+    if (sk_is_packed(&value)) {
+        sk_recent_unpack(keyspace, key, &value);
+        sk_tree_look(&keyspace->keys, key, &place, &value);
+    }
+    count_out(keyspace, key, &value);
     return sk_tree_own_branch(&keyspace->keys, &place);
 }
 
@@ -124,8 +138,7 @@ void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_ty
 {
     sk_value value = sk_branch_value(branch);
     value.tag = (uint8_t)type;
-    keyspace->content += hash_value(key, &value);
-    keyspace->collected += collected_in(&value);
+    count_in(keyspace, key, &value);
 }
 
 void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t deadline)
@@ -154,47 +167,31 @@ void sk_keyspace_remove_all(sk_keyspace *keyspace)
     keyspace->collected = 0;
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
-}
-
-static uint64_t deadline_of(sk_slice expiry)
-{
-    SK_ASSERT(expiry.size >= DEADLINE_SIZE);
-    uint64_t deadline = 0;
-    for (int i = 0; i < DEADLINE_SIZE; i++) deadline = deadline << 8 | expiry.data[i];
-    return deadline;
+    sk_tree_drop(&keyspace->field_expiries);
+    sk_tree_drop(&keyspace->recent);
 }
 
 uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace)
 {
-    sk_slice first;
-    sk_value nothing;
-    if (!sk_tree_at(&keyspace->expiries, 0, &first, &nothing)) return UINT64_MAX;
-    uint64_t deadline = deadline_of(first);
+    uint64_t deadline = sk_expiry_first(&keyspace->expiries);
+    uint64_t of_field = sk_expiry_first(&keyspace->field_expiries);
+    if (of_field < deadline) deadline = of_field;
     return deadline > keyspace->clock_ms ? deadline : keyspace->clock_ms;
 }
 
 void sk_keyspace_remove_expired(sk_keyspace *keyspace, size_t budget)
 {
-    for (; budget; budget--) {
-        sk_slice first;
-        sk_value value;
-        if (!sk_tree_at(&keyspace->expiries, 0, &first, &value)) return;
-        if (deadline_of(first) > keyspace->clock_ms) return;
-        sk_buffer_clear(&keyspace->expired_key);
-        sk_buffer_append(&keyspace->expired_key, first.data + DEADLINE_SIZE, first.size - DEADLINE_SIZE);
+    for (; budget && sk_expiry_due(&keyspace->expiries, keyspace->clock_ms, &keyspace->expired_key); budget--) {
         bool live = sk_keyspace_remove(keyspace, sk_buffer_slice(&keyspace->expired_key));
         SK_ASSERT(!live);
         keyspace->machine.expired++;
     }
+    if (keyspace->field_expiries.count) sk_hash_remove_expired(keyspace, budget);
 }
 
 uint64_t sk_keyspace_expired_count(const sk_keyspace *keyspace)
 {
-    if (keyspace->expiries.count == 0) return 0;
-    uint8_t bound[DEADLINE_SIZE];
-    uint64_t later = keyspace->clock_ms + 1;
-    for (int i = 0; i < DEADLINE_SIZE; i++) bound[i] = (uint8_t)(later >> (56 - 8 * i));
-    return sk_tree_rank(&keyspace->expiries, sk_slice_make(bound, sizeof bound));
+    return sk_expiry_due_count(&keyspace->expiries, keyspace->clock_ms);
 }
 
 uint64_t sk_keyspace_live_count(const sk_keyspace *keyspace)
@@ -205,7 +202,7 @@ uint64_t sk_keyspace_live_count(const sk_keyspace *keyspace)
 uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value)
 {
     uint64_t bytes = key.size + sk_value_weight(value) + KEY_OVERHEAD;
-    return value->meta ? bytes + DEADLINE_SIZE + key.size + EXPIRY_OVERHEAD : bytes;
+    return value->meta ? bytes + SK_DEADLINE_SIZE + key.size + EXPIRY_OVERHEAD : bytes;
 }
 
 uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
@@ -223,10 +220,13 @@ bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more)
 
 static void check_value(const sk_value *value)
 {
-    const sk_branch *branch = sk_value_branch(value);
+    sk_tree_garbage garbage = {0};
+    sk_branch *branch = sk_is_packed(value) ? sk_packed_unpack(value, &garbage) : sk_value_branch(value);
     const sk_collection_type *type = &sk_collection_types[value->tag & SK_TYPE_MASK];
     SK_ASSERT(type->name && (branch ? branch->count : 0) == type->trees);
     if (branch) sk_collection_check(branch, type);
+    if (sk_is_packed(value)) sk_branch_release(branch);
+    sk_tree_garbage_deinit(&garbage);
 }
 
 void sk_keyspace_check(const sk_keyspace *keyspace)
@@ -234,7 +234,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     sk_tree_check(&keyspace->keys);
     sk_tree_check(&keyspace->expiries);
     uint64_t content = 0;
-    uint64_t expiries = 0;
+    uint64_t expiries = 0, field_expiries = 0;
     uint64_t collected = 0;
     SK_ASSERT(!keyspace->changing);
     sk_tree_cursor cursor;
@@ -246,13 +246,16 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
         content += sk_keyspace_entry_hash(key, &value);
         collected += collected_in(&value);
         check_value(&value);
+        sk_value nothing;
+        uint64_t first = sk_hash_first_deadline(&value);
+        field_expiries += first != 0;
+        SK_ASSERT(!first || sk_tree_get(&keyspace->field_expiries, sk_expiry_key(&buffer, first, key), &nothing));
         if (!value.meta) continue;
         expiries++;
-        sk_value nothing;
         SK_ASSERT(sk_tree_get(&keyspace->expiries, sk_expiry_key(&buffer, value.meta, key), &nothing));
     }
     sk_buffer_deinit(&buffer);
     SK_ASSERT(content == keyspace->content);
     SK_ASSERT(collected == keyspace->collected);
-    SK_ASSERT(expiries == keyspace->expiries.count);
+    SK_ASSERT(expiries == keyspace->expiries.count && field_expiries == keyspace->field_expiries.count);
 }

@@ -1,6 +1,6 @@
 // Inside a key space: what the families of commands work with.
 //
-//     keys      key -> string or branch       value.meta is the deadline (0: none), value.tag the type and how a string is to be shown
+//     keys      key -> string or collection   value.meta is the deadline (0: none), value.tag the type and how a string is to be shown
 //     expiries  deadline, key -> nothing      deadline in eight bytes, most significant first: the earliest is the first entry
 //
 // Invariants (sk_keyspace_check): expiries has exactly the keys with a deadline; content is the sum over all entries;
@@ -11,6 +11,7 @@
 #include "data/tree.h"
 #include "redis/command.h"
 #include "redis/keyspace/elements.h"
+#include "redis/keyspace/expiry.h"
 #include "redis/keyspace/keyspace.h"
 
 // A tag: the type in the low four bits, the form of a string in the others. The form only answers OBJECT ENCODING as
@@ -28,10 +29,13 @@ struct sk_keyspace {
     sk_tree_garbage garbage;
     sk_tree keys;
     sk_tree expiries;
+    sk_tree field_expiries; // the earliest deadline among a hash's fields, its key -> nothing
+    sk_tree recent;         // no part of the state: see recent.h
+    uint32_t recent_commands;
     uint64_t clock_ms;
     uint64_t changes;    // keys added and keys removed since the beginning: SCAN's cursors count with it
     uint64_t content;    // sum of a hash of each entry, modulo 2^64
-    uint64_t collected;  // logical bytes of all collections
+    uint64_t collected;  // logical bytes of all collections, less the packed bytes that `keys` counts
     sk_branch *changing; // by the command that runs (collection.h); `content` and `collected` are without it meanwhile
     sk_slice changing_key;
     enum sk_key_type changing_type;
@@ -60,9 +64,9 @@ sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key);
 void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
 uint64_t sk_value_weight(const sk_value *value); // logical bytes, of a collection all that is in it
 
-// Removes at most `budget` entries whose deadline is not after the clock.
+// Removes at most `budget` keys and hash fields whose deadline is not after the clock.
 void sk_keyspace_remove_expired(sk_keyspace *keyspace, size_t budget);
-// The clock itself when entries wait to be removed; UINT64_MAX: no key has a deadline.
+// The clock itself when entries wait to be removed; UINT64_MAX: no key or field has a deadline.
 uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace);
 uint64_t sk_keyspace_expired_count(const sk_keyspace *keyspace); // there, but absent for every command
 uint64_t sk_keyspace_live_count(const sk_keyspace *keyspace);
@@ -71,8 +75,6 @@ uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value); // one en
 // Would `more` bytes go beyond the space's bound?
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more);
 
-// The key of a deadline's entry in `expiries`, built in `buffer`.
-sk_slice sk_expiry_key(sk_buffer *buffer, uint64_t deadline, sk_slice key);
 uint64_t sk_keyspace_entry_hash(sk_slice key, const sk_value *value); // what `content` sums
 void sk_keyspace_check(const sk_keyspace *keyspace);                  // aborts; O(n)
 
@@ -83,6 +85,9 @@ static inline int64_t sk_call_wall_ms(const sk_command_call *call)
 }
 // Wall time to a deadline. Not after the clock: in the past. Never 0, so never "none".
 uint64_t sk_call_deadline(const sk_command_call *call, int64_t wall_ms);
+int64_t sk_call_wall_of(const sk_command_call *call, uint64_t deadline); // and back
+// The time until a deadline. 0 if it is due but the entry that says so has not been applied yet.
+int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline);
 
 // The string at `key`: FOUND, or ABSENT, or WRONG when it is of another type (WRONGTYPE has been replied).
 enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out);

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "data/mergeable.h"
+#include "redis/keyspace/hash.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
 #include "redis/number.h"
@@ -23,11 +24,6 @@ static bool valid_member(uint32_t tree, sk_slice key, const sk_value *value)
     return sk_name_valid(key) && !value->bytes.size && !value->meta && !value->tag;
 }
 
-static bool valid_field(uint32_t tree, sk_slice key, const sk_value *value)
-{
-    return sk_name_valid(key) && !value->meta && !value->tag;
-}
-
 const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
     [SK_TYPE_STRING] = {.name = "string"},
     [SK_TYPE_SET] = {.name = "set",
@@ -35,18 +31,22 @@ const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
                      .small_max = 512,
                      .trees = 1,
                      .kept = 1,
+                     .packs = SK_PACKS_NAME,
                      .valid = valid_member},
     [SK_TYPE_HASH] = {.name = "hash",
                       .encoding = {"listpack", "hashtable"},
                       .small_max = 512,
-                      .trees = 1,
+                      .trees = 2,
                       .kept = 1,
-                      .valid = valid_field},
+                      .packs = SK_PACKS_NAME | SK_PACKS_VALUE,
+                      .valid = sk_hash_valid,
+                      .add = sk_hash_add},
     [SK_TYPE_ZSET] = {.name = "zset",
                       .encoding = {"listpack", "skiplist"},
                       .small_max = 128,
                       .trees = 2,
                       .kept = 1,
+                      .packs = SK_PACKS_NAME | SK_PACKS_SCORE,
                       .valid = sk_zset_valid,
                       .add = sk_zset_add},
     [SK_TYPE_LIST] = {.name = "list",
@@ -54,6 +54,7 @@ const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
                       .list = true,
                       .trees = 1,
                       .kept = 1,
+                      .packs = SK_PACKS_VALUE,
                       .valid = sk_list_valid,
                       .hash = sk_list_hash},
     [SK_TYPE_STREAM] = {.name = "stream",
@@ -118,7 +119,9 @@ uint64_t sk_collection_bytes(const sk_branch *branch)
 uint64_t sk_collection_hash(const sk_branch *branch)
 {
     uint64_t hash = sk_hash_mix(branch->form, branch->content);
-    for (uint32_t i = 0; i < branch->count; i++) hash = sk_hash_mix(hash, branch->tree[i].count);
+    for (uint32_t i = 0; i < branch->count; i++) {
+        if (branch->tree[i].count) hash = sk_hash_mix(hash, branch->tree[i].count);
+    }
     return hash;
 }
 
@@ -144,9 +147,13 @@ void sk_collection_check(const sk_branch *branch, const sk_collection_type *type
 
 sk_slice sk_name_key(sk_buffer *buffer, sk_slice name)
 {
-    uint32_t place = (uint32_t)(sk_place(name) >> (SK_PLACE_BITS - 32));
     sk_buffer_clear(buffer);
-    uint8_t *at = sk_buffer_reserve(buffer, SK_NAME_PLACE_SIZE + name.size);
+    return sk_name_write(sk_buffer_reserve(buffer, SK_NAME_PLACE_SIZE + name.size), name);
+}
+
+sk_slice sk_name_write(uint8_t *at, sk_slice name)
+{
+    uint32_t place = (uint32_t)(sk_place(name) >> (SK_PLACE_BITS - 32));
     for (int i = 0; i < SK_NAME_PLACE_SIZE; i++) at[i] = (uint8_t)(place >> (24 - 8 * i));
     if (name.size) memcpy(at + SK_NAME_PLACE_SIZE, name.data, name.size);
     return sk_slice_make(at, SK_NAME_PLACE_SIZE + name.size);

@@ -2,7 +2,7 @@
 // a DEL are O(1) whatever is in them, and memory is given back in slices.
 //
 //     set           place, member -> nothing
-//     hash          place, field -> value
+//     hash          place, field -> value, deadline      and, made from that: deadline, field -> nothing
 //     sorted set    place, member -> score               and, made from that: score in sortable bytes, member -> nothing
 //     list          (no keys) -> element, found by its index
 //     stream        see stream.h
@@ -29,12 +29,16 @@ enum sk_key_type {
 // collection stays so.
 enum { SK_FORM_LARGE = 1 };
 
+// What an element has in the packed form (packed.h).
+enum { SK_PACKS_NAME = 1, SK_PACKS_VALUE = 2, SK_PACKS_SCORE = 4 };
+
 typedef struct sk_collection_type {
     const char *name;        // as TYPE says; NULL: no such type
     const char *encoding[2]; // small, large
     uint16_t small_max;      // elements of a small one
     bool stays;              // when it is empty, too
     bool list;               // without keys
+    uint8_t packs;           // SK_PACKS_*; 0: it is never packed
     uint8_t trees;
     uint8_t kept; // the first so many are in images
     // May an image have this entry in that tree? NULL: any.
@@ -64,6 +68,7 @@ void sk_collection_check(const sk_branch *branch, const sk_collection_type *type
 enum { SK_NAME_PLACE_SIZE = 4 };
 // The key of a member or field, built in `buffer`; and back.
 sk_slice sk_name_key(sk_buffer *buffer, sk_slice name);
+sk_slice sk_name_write(uint8_t *at, sk_slice name); // the same, where there is room for it
 uint32_t sk_name_place(sk_slice key);
 bool sk_name_valid(sk_slice key); // has it the place of its name?
 static inline sk_slice sk_name_of(sk_slice key)

@@ -6,6 +6,8 @@
 #include "base/hash.h"
 #include "base/list.h"
 #include "redis/keyspace/data.h"
+#include "redis/keyspace/hash.h"
+#include "redis/keyspace/packed.h"
 #include "redis/pack.h"
 
 static const uint8_t magic[7] = {'S', 'K', 'K', 'E', 'Y', 'S', 0};
@@ -25,7 +27,8 @@ struct sk_machine_image {
     uint64_t clock_ms, changes, content;
     sk_slice value;                 // what is left of the entry under way
     const sk_collection_type *type; // of the collection under way; NULL: none
-    const sk_branch *branch;
+    const sk_branch *branch;        // NULL: it is packed
+    sk_packed_cursor packed;
     uint32_t tree;
     sk_tree_cursor elements;
     bool began;
@@ -72,25 +75,32 @@ static void begin_tree(sk_machine_image *image, sk_buffer *out)
 
 static void begin_value(sk_machine_image *image, sk_buffer *out, const sk_value *value)
 {
-    image->value = value->bytes;
-    image->branch = sk_value_branch(value);
-    if (!image->branch) {
+    sk_summary collection;
+    if (!sk_value_summary(value, &collection)) {
+        image->value = value->bytes;
         sk_pack_append(out, value->bytes.size);
         return;
     }
     image->type = &sk_collection_types[value->tag & SK_TYPE_MASK];
     image->tree = 0;
-    sk_pack_append(out, image->branch->form);
-    begin_tree(image, out);
+    image->branch = sk_value_branch(value);
+    sk_pack_append(out, collection.form);
+    if (image->branch) {
+        begin_tree(image, out);
+        return;
+    }
+    sk_pack_append(out, collection.count);
+    sk_packed_seek(&image->packed, value);
 }
 
 static void next_element(sk_machine_image *image, sk_buffer *out)
 {
     sk_slice key;
     sk_value value;
-    if (!sk_tree_next(&image->elements, &key, &value)) {
+    if (!(image->branch ? sk_tree_next(&image->elements, &key, &value)
+                        : sk_packed_next(&image->packed, &key, &value))) {
         if (++image->tree < image->type->kept) begin_tree(image, out);
-        else image->branch = NULL;
+        else image->type = NULL;
         return;
     }
     sk_pack_append(out, key.size);
@@ -120,7 +130,7 @@ bool sk_keyspace_image_next(sk_machine_image *image, sk_buffer *out, size_t budg
             image->value = sk_slice_make(image->value.data + part, image->value.size - part);
             continue;
         }
-        if (image->branch) {
+        if (image->type) {
             next_element(image, out);
             continue;
         }
@@ -161,7 +171,7 @@ typedef struct unfinished {
 struct sk_machine_restore {
     sk_keyspace *keyspace;
     sk_tree_builder *builder;
-    sk_tree expiries;
+    sk_tree expiries, field_expiries;
     unfinished collection;
     enum stage stage;
     uint8_t version;
@@ -177,6 +187,7 @@ sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine)
 {
     sk_machine_restore *restore = sk_alloc_zeroed(sizeof *restore);
     restore->keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
+    sk_tree_init(&restore->field_expiries, &restore->keyspace->garbage);
     restore->builder = sk_tree_builder_open(&restore->keyspace->garbage);
     sk_tree_init(&restore->expiries, &restore->keyspace->garbage);
     return restore;
@@ -229,7 +240,8 @@ static bool add_entry(sk_machine_restore *restore, sk_slice key, const sk_value 
 {
     if (!sk_tree_builder_add(restore->builder, key, *value)) return false;
     restore->content += sk_keyspace_entry_hash(key, value);
-    restore->collected += sk_value_branch(value) ? sk_value_weight(value) : 0;
+    restore->collected += sk_value_weight(value) - value->bytes.size;
+    sk_expiry_move(&restore->field_expiries, &restore->expiry_key, key, 0, sk_hash_first_deadline(value));
     restore->count++;
     if (!value->meta) return true;
     sk_slice expiry = sk_expiry_key(&restore->expiry_key, value->meta, key);
@@ -289,9 +301,13 @@ static int end_tree(sk_machine_restore *restore)
     sk_value value = sk_branch_value(branch);
     value.tag = collection->value.tag;
     value.meta = collection->value.meta;
+    uint8_t room[SK_PACKED_SIZE_MAX];
+    bool packed = sk_packed_make(&value, room);
     bool good = (branch->tree[0].count || collection->type->stays) &&
                 add_entry(restore, sk_buffer_slice(&collection->key), &value);
+    size_t garbage = restore->keyspace->garbage.count;
     drop_unfinished(collection);
+    if (packed) sk_tree_collect_since(&restore->keyspace->garbage, garbage);
     return good ? TAKE_OK : TAKE_BAD;
 }
 
@@ -403,6 +419,7 @@ void sk_keyspace_restore_abort(sk_machine_restore *restore)
     if (restore->builder) sk_tree_builder_drop(restore->builder);
     sk_tree_drop(&restore->expiries);
     drop_unfinished(&restore->collection);
+    sk_tree_drop(&restore->field_expiries);
     sk_buffer_deinit(&restore->collection.key);
     sk_buffer_deinit(&restore->pending);
     sk_buffer_deinit(&restore->expiry_key);
@@ -420,6 +437,9 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
     sk_tree_drop(&keyspace->expiries);
     sk_tree_builder_finish(restore->builder, &keyspace->keys);
     restore->builder = NULL;
+    sk_tree_drop(&keyspace->recent);
+    sk_tree_drop(&keyspace->field_expiries);
+    keyspace->field_expiries = sk_tree_snapshot(&restore->field_expiries);
     keyspace->expiries = restore->expiries;
     sk_tree_init(&restore->expiries, &keyspace->garbage);
     keyspace->clock_ms = restore->clock_ms;

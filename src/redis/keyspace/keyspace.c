@@ -8,6 +8,7 @@
 #include "redis/keyspace/collection.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/image.h"
+#include "redis/keyspace/recent.h"
 #include "redis/number.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
@@ -51,6 +52,7 @@ static void give_back_scratch(sk_keyspace *keyspace)
         keyspace->argv = NULL;
         keyspace->argv_capacity = 0;
     }
+    sk_recent_pack(keyspace);
     sk_buffer_reset(&keyspace->scratch, SCRATCH_KEPT_MAX);
     sk_buffer_reset(&keyspace->name_key, SCRATCH_KEPT_MAX);
     sk_buffer_reset(&keyspace->expiry_key, SCRATCH_KEPT_MAX);
@@ -200,7 +202,9 @@ static sk_machine *fork_keyspace(sk_machine *machine)
     fork->limits = keyspace->limits;
     fork->keys = sk_tree_snapshot(&keyspace->keys);
     fork->expiries = sk_tree_snapshot(&keyspace->expiries);
-    fork->keys.garbage = fork->expiries.garbage = &fork->garbage;
+    fork->field_expiries = sk_tree_snapshot(&keyspace->field_expiries);
+    sk_tree_init(&fork->recent, &fork->garbage);
+    fork->keys.garbage = fork->field_expiries.garbage = fork->expiries.garbage = &fork->garbage;
     fork->clock_ms = keyspace->clock_ms;
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
@@ -211,6 +215,8 @@ static sk_machine *fork_keyspace(sk_machine *machine)
 static void close_keyspace(sk_machine *machine)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
+    sk_tree_drop(&keyspace->recent);
+    sk_tree_drop(&keyspace->field_expiries);
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
     sk_tree_garbage_deinit(&keyspace->garbage);
@@ -248,6 +254,8 @@ sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits)
     keyspace->machine.ops = &keyspace_ops;
     keyspace->limits = *limits;
     if (!keyspace->limits.value_size_max) keyspace->limits.value_size_max = SK_VALUE_SIZE_MAX_DEFAULT;
+    sk_tree_init(&keyspace->recent, &keyspace->garbage);
+    sk_tree_init(&keyspace->field_expiries, &keyspace->garbage);
     sk_tree_init(&keyspace->keys, &keyspace->garbage);
     sk_tree_init(&keyspace->expiries, &keyspace->garbage);
     return &keyspace->machine;

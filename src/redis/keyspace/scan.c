@@ -110,6 +110,9 @@ bool sk_scan_parse_options(sk_command_call *call, size_t index, bool of_space, s
         } else if (paired && of_space && sk_slice_equal_nocase(call->argv[i], "type")) {
             out->type = call->argv[i + 1];
             out->has_type = true;
+        } else if (!of_space && sk_slice_equal_nocase(call->argv[i], "novalues")) {
+            out->no_values = true;
+            i--; // it has no argument
         } else {
             count = 0;
         }

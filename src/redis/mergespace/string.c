@@ -94,13 +94,13 @@ static bool take_options(sk_command_call *call, uint64_t *deadline)
         const char *name;
         bool seconds, relative;
     } times[] = {{"ex", true, true}, {"px", false, true}, {"exat", true, false}, {"pxat", false, false}};
-    static const char *const ordered[] = {"nx", "xx", "get", "keepttl", "ifeq"};
+    static const char *const ordered[] = {"nx", "xx", "get", "keepttl", "ifeq", "ifne"};
     size_t used = SIZE_MAX;
     for (size_t i = 3; i < call->argc; i++) {
         size_t which = SIZE_MAX;
         for (size_t n = 0; n < sizeof ordered / sizeof *ordered; n++) {
             if (!sk_slice_equal_nocase(call->argv[i], ordered[n])) continue;
-            sk_merge_refuse(call, "SET with NX, XX, GET, KEEPTTL or IFEQ");
+            sk_merge_refuse(call, "SET with NX, XX, GET, KEEPTTL, IFEQ or IFNE");
             return false;
         }
         for (size_t n = 0; n < sizeof times / sizeof *times; n++) {
