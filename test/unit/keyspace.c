@@ -17,7 +17,7 @@
 
 static const sk_keyspace_limits no_limits = {0};
 
-static const sk_keyspace *keyspace_of(const driver *d)
+static sk_keyspace *keyspace_of(const driver *d)
 {
     return SK_CONTAINER(d->machine, sk_keyspace, machine);
 }
