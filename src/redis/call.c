@@ -51,6 +51,14 @@ enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out)
     return SK_WRONG;
 }
 
+bool sk_call_has_memory(sk_command_call *call)
+{
+    if (!(call->command->flags & SK_COMMAND_DENY_OOM) || call->context->admitted) return true;
+    if (!sk_keyspace_is_full(call->keyspace, 0)) return true;
+    sk_reply_error(&call->reply, SK_ERR_OOM);
+    return false;
+}
+
 bool sk_call_integer(sk_command_call *call, size_t index, int64_t *out)
 {
     if (sk_number_parse(call->argv[index], out)) return true;

@@ -99,8 +99,42 @@ static size_t first_key(const sk_key_range *range, size_t argc, const sk_slice *
     return first;
 }
 
+const sk_command *sk_command_fenced(size_t argc, const sk_slice *argv, sk_reply *reply)
+{
+    const sk_command *command = sk_command_select(argc - SK_FENCED_AT, argv + SK_FENCED_AT, reply);
+    if (!command) return NULL;
+    if ((command->flags & SK_COMMAND_WRITE) && strcmp(command->family, "scripting") != 0 &&
+        command->run != sk_run_iftoken)
+        return command;
+    sk_reply_errorf(reply, "ERR IFTOKEN takes one plain write: put IFTOKEN and '%s' between MULTI and EXEC",
+                    command->name);
+    return NULL;
+}
+
+static const sk_command *find_fenced(size_t argc, const sk_slice *argv)
+{
+    if (argc <= SK_FENCED_AT) return NULL;
+    sk_buffer ignored = {0};
+    const sk_command *command = sk_command_fenced(argc, argv, &(sk_reply){.out = &ignored, .resp = 2});
+    sk_buffer_deinit(&ignored);
+    return command;
+}
+
+// After the lock's name come the keys of the fenced command.
+static bool next_fenced_key(size_t argc, const sk_slice *argv, sk_key *key)
+{
+    const sk_command *fenced = find_fenced(argc, argv);
+    if (!fenced) return false;
+    if (key->at < SK_FENCED_AT) *key = (sk_key){0};
+    else key->at -= SK_FENCED_AT;
+    bool found = sk_command_next_key(fenced, argc - SK_FENCED_AT, argv + SK_FENCED_AT, key);
+    key->at += SK_FENCED_AT;
+    return found;
+}
+
 bool sk_command_next_key(const sk_command *command, size_t argc, const sk_slice *argv, sk_key *key)
 {
+    if (command->run == sk_run_iftoken && key->at) return next_fenced_key(argc, argv, key);
     for (; key->range < 2; key->range++, key->at = 0) {
         const sk_key_range *range = &command->keys[key->range];
         if (!range->first) return false;
@@ -147,7 +181,8 @@ static bool set_reads(size_t argc, const sk_slice *argv)
 
 uint32_t sk_command_needs(const sk_command *command, size_t argc, const sk_slice *argv)
 {
-    uint32_t needs = command->flags;
+    const sk_command *fenced = command->run == sk_run_iftoken ? find_fenced(argc, argv) : NULL;
+    uint32_t needs = command->flags | (fenced ? fenced->flags & SK_COMMAND_DENY_OOM : 0);
     sk_key key = {0};
     bool several = sk_command_next_key(command, argc, argv, &key) && sk_command_next_key(command, argc, argv, &key);
     if (!several) needs &= ~(uint32_t)SK_COMMAND_MULTI_KEY;

@@ -120,6 +120,10 @@ const sk_command *sk_command_select_in(const sk_command *command, size_t argc, c
 // The row's flags and what these arguments need on top: SET with NX, XX, GET, IFEQ or KEEPTTL is RMW, SET without is
 // not; DEL of two keys is MULTI_KEY, of one is not.
 uint32_t sk_command_needs(const sk_command *command, size_t argc, const sk_slice *argv);
+// The write that an IFTOKEN has from argv[SK_FENCED_AT] on. NULL: it is none that can be fenced; the error has been
+// replied.
+enum { SK_FENCED_AT = 3 };
+const sk_command *sk_command_fenced(size_t argc, const sk_slice *argv, sk_reply *reply);
 // The errors of a dispatcher, in Redis's words.
 void sk_command_reply_unknown(sk_reply *reply, size_t argc, const sk_slice *argv);
 void sk_command_reply_unknown_subcommand(sk_reply *reply, const sk_slice *argv); // argv[0] and argv[1]

@@ -25,6 +25,17 @@ void sk_transaction_end(sk_buffer *out)
     sk_buffer_append_byte(out, SK_ANSWER_EACH);
 }
 
+void sk_transaction_add_ticket(sk_buffer *out, uint64_t ticket)
+{
+    sk_pack_append(out, ticket);
+}
+
+void sk_transaction_end_watch(sk_buffer *out)
+{
+    sk_buffer_append_byte(out, 0);
+    sk_buffer_append_byte(out, SK_ANSWER_TICKET);
+}
+
 void sk_transaction_end_given(sk_buffer *out, uint64_t seed, sk_slice reply)
 {
     sk_buffer_append_byte(out, 0);
@@ -48,6 +59,21 @@ bool sk_transaction_next(sk_transaction *transaction, sk_slice *command)
     return take_sized(&transaction->commands, command) && command->size;
 }
 
+bool sk_transaction_next_watch(sk_transaction *transaction, sk_slice *command, uint64_t *ticket)
+{
+    if (sk_unpack(&transaction->tickets, ticket) != 1) return false;
+    transaction->count--;
+    return sk_transaction_next(transaction, command);
+}
+
+static bool are_tickets(sk_slice bytes, size_t count_max)
+{
+    for (uint64_t ticket; bytes.size; count_max--) {
+        if (!count_max || sk_unpack(&bytes, &ticket) != 1) return false;
+    }
+    return true;
+}
+
 int sk_transaction_read(sk_slice bytes, sk_transaction *out)
 {
     if (!sk_is_transaction(bytes)) return SK_EPROTOCOL;
@@ -59,12 +85,14 @@ int sk_transaction_read(sk_slice bytes, sk_transaction *out)
         found.count += command.size > 0;
     } while (command.size);
     found.commands = sk_slice_make(begin, (size_t)(rest.data - begin));
-    if (!rest.size || rest.data[0] > SK_ANSWER_GIVEN) return SK_EPROTOCOL;
+    if (!rest.size || rest.data[0] > SK_ANSWER_TICKET) return SK_EPROTOCOL;
     found.answer = (enum sk_transaction_answer)rest.data[0];
     rest = sk_slice_make(rest.data + 1, rest.size - 1);
-    if (found.answer == SK_ANSWER_EACH && rest.size) return SK_EPROTOCOL;
+    if (found.answer == SK_ANSWER_EACH && !are_tickets(rest, found.count)) return SK_EPROTOCOL;
+    if (found.answer == SK_ANSWER_TICKET && (rest.size || found.count != 1)) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN && (sk_unpack(&rest, &found.seed) != 1 || !rest.size)) return SK_EPROTOCOL;
-    found.reply = rest;
+    if (found.answer == SK_ANSWER_GIVEN) found.reply = rest;
+    else found.tickets = rest;
     *out = found;
     return 0;
 }
@@ -73,5 +101,6 @@ sk_command_context sk_transaction_context(const sk_command_context *context, uin
 {
     sk_command_context own = *context;
     own.seed = sk_hash_mix(seed, index + 1);
+    own.admitted = true;
     return own;
 }

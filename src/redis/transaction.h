@@ -3,8 +3,12 @@
 //
 //   0           no command begins so, since that is the number of its arguments
 //   commands    each varint-sized, as sk_command_encode writes it; one of size 0 ends them
-//   answer      u8: SK_ANSWER_EACH: the reply is an array of what each command replies (EXEC)
+//   answer      u8: SK_ANSWER_EACH: the reply is an array of what each command replies (EXEC). The rest are
+//                                   varint tickets: so many commands at the front are watches, which do not run
+//                   SK_ANSWER_TICKET: the one command is a watch that begins; the reply is its ticket (WATCH)
 //                   SK_ANSWER_GIVEN: varint seed, and the reply is the rest (a script has run where these were ordered)
+//
+// A watch (keyspace/watch.h) is written as EXISTS of its keys, so whatever looks at an entry's keys finds them.
 //
 // A command that fails changes nothing, and those behind it run all the same. Commands with subcommands, reads too, are
 // all allowed.
@@ -13,11 +17,12 @@
 
 #include "protocol/machine.h"
 
-enum sk_transaction_answer { SK_ANSWER_EACH, SK_ANSWER_GIVEN };
+enum sk_transaction_answer { SK_ANSWER_EACH, SK_ANSWER_GIVEN, SK_ANSWER_TICKET };
 
 // Replies of EACH become no larger: what lets them is an error in its place. Every replica makes them, so it never
 // changes.
 enum { SK_TRANSACTION_REPLY_MAX = 1024 * 1024 };
+#define SK_ERR_TRANSACTION_REPLY "ERR its reply is too large for a transaction: ask for it outside of one"
 
 typedef struct sk_transaction {
     enum sk_transaction_answer answer;
@@ -25,6 +30,7 @@ typedef struct sk_transaction {
     size_t count;      // of commands
     sk_slice commands; // sk_transaction_next takes them off
     sk_slice reply;    // GIVEN
+    sk_slice tickets;  // EACH
 } sk_transaction;
 
 static inline bool sk_is_transaction(sk_slice command)
@@ -36,11 +42,15 @@ static inline bool sk_is_transaction(sk_slice command)
 void sk_transaction_begin(sk_buffer *out);
 void sk_transaction_add(sk_buffer *out, size_t argc, const sk_slice *argv);
 void sk_transaction_end(sk_buffer *out);
+void sk_transaction_add_ticket(sk_buffer *out, uint64_t ticket); // after sk_transaction_end
+void sk_transaction_end_watch(sk_buffer *out);
 void sk_transaction_end_given(sk_buffer *out, uint64_t seed, sk_slice reply);
 
 // Borrowed. 0 or SK_EPROTOCOL.
 int sk_transaction_read(sk_slice bytes, sk_transaction *out);
 bool sk_transaction_next(sk_transaction *transaction, sk_slice *command);
+// Takes a watch off the front, and off `count`. False: there are no more.
+bool sk_transaction_next_watch(sk_transaction *transaction, sk_slice *command, uint64_t *ticket);
 // What its number `index` (from 0) runs with, in a transaction whose entry has `context`.
 sk_command_context sk_transaction_context(const sk_command_context *context, uint64_t seed, size_t index);
 

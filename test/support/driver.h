@@ -88,4 +88,24 @@ static inline const char *driver_ask(driver *d, const char *line)
     return (const char *)d->reply.data;
 }
 
+// Replaces the machine by one restored from its image, which is passed in small pieces. False: that failed, or the
+// digest changed.
+static inline bool driver_reload(driver *d)
+{
+    const sk_machine_ops *ops = d->machine->ops;
+    sk_machine *fresh = sk_keyspace_open(&(sk_keyspace_limits){0});
+    sk_machine_image *image = ops->image_open(d->machine);
+    sk_machine_restore *restore = ops->restore_open(fresh);
+    for (bool more = true; more;) {
+        sk_buffer_clear(&d->command);
+        more = ops->image_next(image, &d->command, 7);
+        ops->restore_add(restore, sk_buffer_slice(&d->command));
+    }
+    ops->image_close(image);
+    bool same = ops->restore_finish(restore) == 0 && ops->digest(fresh) == ops->digest(d->machine);
+    ops->close(d->machine);
+    d->machine = fresh;
+    return same;
+}
+
 #endif

@@ -267,20 +267,20 @@ static void E10_kill_while_under_way(void **state)
     DONE;
 }
 
-// Clients send all of a transaction at once: nothing of one that is refused may be done.
-static void a_refused_multi_does_nothing(void **state)
+static void transactions(void **state)
 {
     SETUP;
-    const char *refused = "-ERR MULTI is not supported yet: commands up to EXEC or DISCARD are not done\r\n"
-                          "-ERR not done, for it is part of a MULTI that was refused: EXEC or DISCARD ends it\r\n";
-    char want[512];
-    snprintf(want, sizeof want, "%s-EXECABORT Transaction discarded because of previous errors.\r\n$-1\r\n", refused);
-    assert_string_equal(ask(&w, &c, "MULTI\r\nSET k v\r\nEXEC\r\nGET k"), want);
-    snprintf(want, sizeof want, "%s+OK\r\n$-1\r\n", refused);
-    assert_string_equal(ask(&w, &c, "MULTI\r\nSET k v\r\nDISCARD\r\nGET k"), want);
+    EXPECT("MULTI\r\nINCR n\r\nPING\r\nINCR n\r\nEXEC",
+           "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n:1\r\n+PONG\r\n:2\r\n");
+    EXPECT("MULTI\r\nINCR n\r\nDISCARD\r\nINCR n", "+OK\r\n+QUEUED\r\n+OK\r\n:3\r\n");
+    CONTAINS("MULTI\r\nINCR n\r\nGET\r\nEXEC\r\nINCR n", "previous errors.\r\n:4\r\n");
+    CONTAINS("MULTI\r\nINCR n\r\nWAIT 1 0\r\nEXEC\r\nINCR n", "previous errors.\r\n:5\r\n");
+    EXPECT("WATCH n\r\nMULTI\r\nUNWATCH\r\nINCR n\r\nEXEC", "+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:6\r\n");
+    CONTAINS("WATCH n\r\nINCR n\r\nMULTI\r\nCLIENT SETNAME x\r\nEXEC\r\nCLIENT GETNAME", "*-1\r\n$-1\r\n");
+    CONTAINS("WATCH n\r\nINCR n\r\nUNWATCH\r\nMULTI\r\nEXEC", "*0\r\n");
     EXPECT("EXEC", "-ERR EXEC without MULTI\r\n");
     EXPECT("DISCARD", "-ERR DISCARD without MULTI\r\n");
-    EXPECT("MULTI", "-ERR MULTI is not supported yet: commands up to EXEC or DISCARD are not done\r\n");
+    EXPECT("MULTI", "+OK\r\n");
     EXPECT("RESET", "+RESET\r\n");
     EXPECT("SET k v", "+OK\r\n");
     DONE;
@@ -648,7 +648,7 @@ int main(void)
         cmocka_unit_test(client_attributes),
         cmocka_unit_test(client_list_and_kill),
         cmocka_unit_test(E10_kill_while_under_way),
-        cmocka_unit_test(a_refused_multi_does_nothing),
+        cmocka_unit_test(transactions),
         cmocka_unit_test(reply_modes),
         cmocka_unit_test(unblock),
         cmocka_unit_test(E13_no_argument_is_shown),

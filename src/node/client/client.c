@@ -265,7 +265,10 @@ void sk_client_waited(sk_client *client, uint64_t number)
 
 void sk_client_answer(sk_client *client, uint64_t number, sk_slice reply)
 {
-    sk_buffer_append_slice(sk_client_reply_at(client, number), reply);
+    sk_gate *gate = client->gates[SK_GATE_TRANSACTION];
+    sk_buffer *out = sk_client_reply_at(client, number);
+    if (gate) gate->ops->answer(gate, client, reply, &(sk_reply){.out = out, .resp = client->resp});
+    else sk_buffer_append_slice(out, reply);
     sk_client_complete(client, number);
 }
 

@@ -9,7 +9,9 @@ static size_t held_by(const sk_client *client)
 {
     size_t input = client->input_left > LARGE ? 2 * client->input_left : client->input_left;
     size_t arguments = client->parser.argv_capacity * (sizeof *client->parser.argv + sizeof *client->parser.offsets);
-    return OF_EACH + client->out.capacity + client->pushes.capacity + client->held + input + arguments;
+    size_t gates = 0;
+    for (size_t i = 0; i < SK_GATES; i++) gates += client->gates[i] ? client->gates[i]->memory : 0;
+    return OF_EACH + gates + client->out.capacity + client->pushes.capacity + client->held + input + arguments;
 }
 
 void sk_client_memory_count(sk_client *client)

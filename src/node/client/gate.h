@@ -23,11 +23,14 @@ typedef struct sk_gate_ops {
     // again, if there was no room for it yet. A request without a command is wrong: it is answered with its error
     // unless a gate answers it.
     bool (*keeps)(sk_gate *gate, sk_client *client, const sk_request *request, sk_reply *reply);
+    // The transaction gate only: makes the client's reply from a space's answer. It may remove the gate.
+    void (*answer)(sk_gate *gate, sk_client *client, sk_slice answer, sk_reply *reply);
     void (*close)(sk_gate *gate); // frees it
 } sk_gate_ops;
 
 struct sk_gate {
     const sk_gate_ops *ops;
+    size_t memory; // bytes it holds, counted as its client's
 };
 
 // In place of the one that was there, which is closed. NULL: open.

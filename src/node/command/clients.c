@@ -160,9 +160,10 @@ static void append_client(const sk_client *client, sk_buffer *out)
     append_text(out, " fd=-1 name=", client->name);
     append_number(out, " age=", (node->now - client->opened) / SK_S);
     append_number(out, " idle=", (node->now - client->active) / SK_S);
-    append_text(out, " flags=", client->wait ? "b" : "N");
+    append_text(out, " flags=", client->wait ? "b" : sk_client_queued(client) >= 0 ? "x" : "N");
     append_number(out, " db=", client->selected);
-    append_number(out, " sub=0 psub=0 ssub=0 multi=-1 qbuf=", client->input_left);
+    sk_buffer_printf(out, " sub=0 psub=0 ssub=0 multi=%d", (int)sk_client_queued(client));
+    append_number(out, " qbuf=", client->input_left);
     append_number(out, " qbuf-free=0 argv-mem=", client->parser.argv_capacity * sizeof *client->parser.argv);
     append_number(out, " multi-mem=0 rbs=", client->out.capacity);
     append_number(out, " rbp=", client->out.capacity);

@@ -36,6 +36,10 @@ const sk_node_command *sk_node_command_find_sub(const char *container, sk_slice 
 // May this be a name? Else answered why not. Empty: no name.
 bool sk_client_name_ok(sk_node_call *call, sk_slice name);
 
+// ---- transactions.c ----
+
+int64_t sk_client_queued(const sk_client *client); // commands since MULTI; -1 outside of one
+
 // ---- All that commands.def names ----
 
 #define COMMAND(name, arity, flags, keys, family, run, since, summary) void run(sk_node_call *call);

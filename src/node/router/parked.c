@@ -14,6 +14,7 @@
 #include "node/router/route.h"
 #include "node/state.h"
 #include "redis/request.h"
+#include "redis/transaction.h"
 
 enum { TRIES_MAX = 8 };
 
@@ -91,7 +92,7 @@ void sk_route_again(sk_space *space, sk_client *client, uint64_t slot, uint8_t r
                     uint64_t version, sk_ns deadline)
 {
     bool prefixed = space->id >= SK_SPACE_FIRST_ID && client->bound != space->id;
-    if (++client->tries > TRIES_MAX) {
+    if (++client->tries > TRIES_MAX || sk_is_transaction(command)) { // its keys may be in several spaces now
         sk_client_answer(client, slot, sk_slice_text(try_again));
         return;
     }

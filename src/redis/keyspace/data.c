@@ -5,6 +5,7 @@
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
+#include "redis/keyspace/watch.h"
 
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.
 enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32 };
@@ -114,6 +115,7 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     keyspace->machine.work += (work_bytes(&value) + (had ? work_bytes(&old) : 0)) / SK_WORK_BYTES;
     if (had) count_out(keyspace, key, &old);
     count_in(keyspace, key, &value);
+    sk_watch_touch(keyspace, key);
     move_deadline(keyspace, key, deadline, value.meta);
     bool new = sk_tree_put_at(&keyspace->keys, &place, key, value);
     SK_ASSERT(new == !had);
@@ -130,6 +132,7 @@ sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key)
         sk_recent_unpack(keyspace, key, &value);
         sk_tree_look(&keyspace->keys, key, &place, &value);
     }
+    keyspace->content_before = keyspace->content;
     count_out(keyspace, key, &value);
     return sk_tree_own_branch(&keyspace->keys, &place);
 }
@@ -139,6 +142,7 @@ void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_ty
     sk_value value = sk_branch_value(branch);
     value.tag = (uint8_t)type;
     count_in(keyspace, key, &value);
+    if (keyspace->content != keyspace->content_before) sk_watch_touch(keyspace, key);
 }
 
 void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t deadline)
@@ -150,6 +154,7 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
         remove_entry(keyspace, key, &old);
         return;
     }
+    sk_watch_touch(keyspace, key);
     move_deadline(keyspace, key, old.meta, deadline);
     sk_tree_set_meta(&keyspace->keys, key, deadline);
 }

@@ -13,6 +13,7 @@
 #include "redis/keyspace/elements.h"
 #include "redis/keyspace/expiry.h"
 #include "redis/keyspace/keyspace.h"
+#include "redis/keyspace/metadata.h"
 
 // A tag: the type in the low four bits, the form of a string in the others. The form only answers OBJECT ENCODING as
 // Redis would.
@@ -32,12 +33,14 @@ struct sk_keyspace {
     sk_tree field_expiries; // the earliest deadline among a hash's fields, its key -> nothing
     sk_tree recent;         // no part of the state: see recent.h
     uint32_t recent_commands;
+    sk_metadata metadata;
     uint64_t clock_ms;
     uint64_t changes;    // keys added and keys removed since the beginning: SCAN's cursors count with it
     uint64_t content;    // sum of a hash of each entry, modulo 2^64
     uint64_t collected;  // logical bytes of all collections, less the packed bytes that `keys` counts
     sk_branch *changing; // by the command that runs (collection.h); `content` and `collected` are without it meanwhile
     sk_slice changing_key;
+    uint64_t content_before; // shows whether it did change
     enum sk_key_type changing_type;
     sk_slice *argv; // of the command that runs
     size_t argv_capacity;
@@ -91,6 +94,8 @@ int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline);
 
 // The string at `key`: FOUND, or ABSENT, or WRONG when it is of another type (WRONGTYPE has been replied).
 enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out);
+// False: the space is full and the command may add memory; the error has been replied.
+bool sk_call_has_memory(sk_command_call *call);
 // A whole number argument. False: the error has been replied.
 bool sk_call_integer(sk_command_call *call, size_t index, int64_t *out);
 

@@ -12,6 +12,7 @@
 
 static const uint8_t magic[7] = {'S', 'K', 'K', 'E', 'Y', 'S', 0};
 enum { VERSION_STRINGS = 1, VERSION = 2 };
+enum { TYPE_METADATA = 15, TABLE_SHIFT = 4 }; // a tag that no key has
 
 // What the end of an image must say.
 static uint64_t seal(uint64_t content, uint64_t clock_ms, uint64_t changes)
@@ -24,6 +25,8 @@ static uint64_t seal(uint64_t content, uint64_t clock_ms, uint64_t changes)
 struct sk_machine_image {
     sk_tree keys; // a snapshot
     sk_tree_cursor cursor;
+    sk_metadata metadata; // a snapshot
+    uint64_t metadata_index;
     uint64_t clock_ms, changes, content;
     sk_slice value;                 // what is left of the entry under way
     const sk_collection_type *type; // of the collection under way; NULL: none
@@ -43,8 +46,9 @@ sk_machine_image *sk_keyspace_image_open(sk_machine *machine)
     sk_tree_seek(&image->cursor, &image->keys, sk_slice_make(NULL, 0));
     image->clock_ms = keyspace->clock_ms;
     image->changes = keyspace->changes;
-    image->content = keyspace->content;
-    image->version = keyspace->collected ? VERSION : VERSION_STRINGS;
+    image->metadata = sk_metadata_snapshot(&keyspace->metadata, &keyspace->garbage);
+    image->content = keyspace->content + sk_metadata_digest(&keyspace->metadata);
+    image->version = keyspace->collected || sk_metadata_count(&keyspace->metadata) ? VERSION : VERSION_STRINGS;
     return image;
 }
 
@@ -118,6 +122,16 @@ static void write_end(const sk_machine_image *image, sk_buffer *out)
     for (int i = 0; i < 8; i++) sk_buffer_append_byte(out, (uint8_t)(sealed >> (8 * i)));
 }
 
+// The keys, then the metadata.
+static bool next_entry(sk_machine_image *image, sk_slice *key, sk_value *value)
+{
+    enum sk_table table;
+    if (!image->metadata_index && sk_tree_next(&image->cursor, key, value)) return true;
+    if (!sk_metadata_at(&image->metadata, image->metadata_index++, &table, key, value)) return false;
+    value->tag = (uint8_t)(TYPE_METADATA | table << TABLE_SHIFT);
+    return true;
+}
+
 bool sk_keyspace_image_next(sk_machine_image *image, sk_buffer *out, size_t budget)
 {
     size_t end = out->size + (budget ? budget : 1);
@@ -136,7 +150,7 @@ bool sk_keyspace_image_next(sk_machine_image *image, sk_buffer *out, size_t budg
         }
         sk_slice key;
         sk_value value;
-        if (!sk_tree_next(&image->cursor, &key, &value)) {
+        if (!next_entry(image, &key, &value)) {
             write_end(image, out);
             return false;
         }
@@ -149,6 +163,7 @@ bool sk_keyspace_image_next(sk_machine_image *image, sk_buffer *out, size_t budg
 void sk_keyspace_image_close(sk_machine_image *image)
 {
     sk_tree_drop(&image->keys);
+    sk_metadata_drop(&image->metadata);
     sk_free(image);
 }
 
@@ -172,6 +187,7 @@ struct sk_machine_restore {
     sk_keyspace *keyspace;
     sk_tree_builder *builder;
     sk_tree expiries, field_expiries;
+    sk_metadata metadata;
     unfinished collection;
     enum stage stage;
     uint8_t version;
@@ -190,6 +206,7 @@ sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine)
     sk_tree_init(&restore->field_expiries, &restore->keyspace->garbage);
     restore->builder = sk_tree_builder_open(&restore->keyspace->garbage);
     sk_tree_init(&restore->expiries, &restore->keyspace->garbage);
+    sk_metadata_init(&restore->metadata, &restore->keyspace->garbage);
     return restore;
 }
 
@@ -253,7 +270,8 @@ static int take_end(sk_machine_restore *restore, sk_slice *rest)
     if (rest->size < 8) return TAKE_MORE;
     uint64_t sealed = 0;
     for (int i = 0; i < 8; i++) sealed |= (uint64_t)rest->data[i] << (8 * i);
-    if (sealed != seal(restore->content, restore->clock_ms, restore->changes)) return TAKE_BAD;
+    uint64_t content = restore->content + sk_metadata_digest(&restore->metadata);
+    if (sealed != seal(content, restore->clock_ms, restore->changes)) return TAKE_BAD;
     if (restore->count != restore->count_wanted) return TAKE_BAD;
     restore->stage = STAGE_END;
     *rest = sk_slice_make(rest->data + 8, rest->size - 8);
@@ -356,6 +374,19 @@ static int take_element(sk_machine_restore *restore, sk_slice *bytes)
     return --restore->collection.left ? TAKE_OK : end_tree(restore);
 }
 
+static int take_metadata(sk_machine_restore *restore, const uint8_t *element, sk_slice *rest, uint64_t table)
+{
+    sk_slice key, bytes;
+    uint64_t number;
+    int got;
+    if (table >= SK_TABLES || restore->version == VERSION_STRINGS) return TAKE_BAD;
+    if ((got = sk_unpack(rest, &number)) != TAKE_OK) return got;
+    if ((got = take_sized(restore, element, rest, &key)) != TAKE_OK) return got;
+    if ((got = take_sized(restore, element, rest, &bytes)) != TAKE_OK) return got;
+    sk_metadata_put(&restore->metadata, (enum sk_table)table, key, bytes, number);
+    return TAKE_OK;
+}
+
 static int take_entry(sk_machine_restore *restore, sk_slice *bytes)
 {
     sk_slice rest = *bytes;
@@ -364,6 +395,8 @@ static int take_entry(sk_machine_restore *restore, sk_slice *bytes)
     if (got != TAKE_OK) return got;
     if (tag == 0) {
         got = take_end(restore, &rest);
+    } else if (((tag - 1) & SK_TYPE_MASK) == TYPE_METADATA) {
+        got = take_metadata(restore, bytes->data, &rest, (tag - 1) >> TABLE_SHIFT);
     } else {
         sk_value value = {.tag = (uint8_t)(tag - 1)};
         sk_slice key;
@@ -418,6 +451,7 @@ void sk_keyspace_restore_abort(sk_machine_restore *restore)
 {
     if (restore->builder) sk_tree_builder_drop(restore->builder);
     sk_tree_drop(&restore->expiries);
+    sk_metadata_drop(&restore->metadata);
     drop_unfinished(&restore->collection);
     sk_tree_drop(&restore->field_expiries);
     sk_buffer_deinit(&restore->collection.key);
@@ -442,6 +476,8 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
     keyspace->field_expiries = sk_tree_snapshot(&restore->field_expiries);
     keyspace->expiries = restore->expiries;
     sk_tree_init(&restore->expiries, &keyspace->garbage);
+    sk_metadata_drop(&keyspace->metadata);
+    keyspace->metadata = sk_metadata_snapshot(&restore->metadata, &keyspace->garbage);
     keyspace->clock_ms = restore->clock_ms;
     keyspace->changes = restore->changes;
     keyspace->content = restore->content;

@@ -5,10 +5,12 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/list.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/collection.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/image.h"
 #include "redis/keyspace/recent.h"
+#include "redis/keyspace/watch.h"
 #include "redis/number.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
@@ -79,10 +81,7 @@ static sk_machine_job *run(sk_keyspace *keyspace, const sk_command_context *cont
         sk_reply_errorf(&call.reply, "ERR command '%s' cannot run here", call.command->name);
         return NULL;
     }
-    if ((call.command->flags & SK_COMMAND_DENY_OOM) && sk_keyspace_is_full(keyspace, 0)) {
-        sk_reply_error(&call.reply, SK_ERR_OOM);
-        return NULL;
-    }
+    if (!sk_call_has_memory(&call)) return NULL;
     size_t before = out->size;
     sk_call_run(&call, &keyspace->machine, call.command->run);
     SK_ASSERT(call.job || out->size > before || call.reply.over);
@@ -98,6 +97,14 @@ static void apply_one(sk_keyspace *keyspace, const sk_command_context *context, 
     job->ops->close(job);
 }
 
+static void apply_watch(sk_keyspace *keyspace, sk_transaction *transaction, sk_reply *reply)
+{
+    sk_slice command;
+    int argc = sk_transaction_next(transaction, &command) ? decode(keyspace, command) : 0;
+    if (argc <= 0) sk_reply_error(reply, "ERR malformed command");
+    else sk_reply_integer(reply, (int64_t)sk_watch_begin(keyspace, keyspace->argv + 1, (size_t)argc - 1));
+}
+
 static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, sk_buffer *out)
 {
     sk_transaction transaction;
@@ -106,7 +113,12 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         sk_reply_error(&reply, "ERR malformed command");
         return;
     }
+    if (transaction.answer == SK_ANSWER_TICKET) {
+        apply_watch(keyspace, &transaction, &reply);
+        return;
+    }
     bool each = transaction.answer == SK_ANSWER_EACH;
+    if (each && !sk_keyspace_admit(keyspace, &transaction, &reply)) return;
     uint64_t seed = each ? context->seed : transaction.seed;
     size_t begin = out->size;
     if (each) sk_reply_array(&reply, transaction.count);
@@ -117,8 +129,7 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         own.reply_max = used < SK_TRANSACTION_REPLY_MAX ? SK_TRANSACTION_REPLY_MAX - used : 1;
         apply_one(keyspace, &own, command, out);
         if (!each) out->size = before;
-        else if (out->size == before)
-            sk_reply_error(&reply, "ERR its reply is too large for a transaction: ask for it outside of one");
+        else if (out->size == before) sk_reply_error(&reply, SK_ERR_TRANSACTION_REPLY);
     }
     if (!each) sk_buffer_append_slice(out, transaction.reply);
 }
@@ -163,7 +174,7 @@ static uint64_t next_deadline(const sk_machine *machine)
 static uint64_t digest(const sk_machine *machine)
 {
     const sk_keyspace *keyspace = keyspace_of_const(machine);
-    uint64_t hash = sk_hash_mix(0x5eed, keyspace->content);
+    uint64_t hash = sk_hash_mix(0x5eed, keyspace->content + sk_metadata_digest(&keyspace->metadata));
     hash = sk_hash_mix(hash, keyspace->keys.count);
     hash = sk_hash_mix(hash, keyspace->expiries.count);
     hash = sk_hash_mix(hash, keyspace->changes);
@@ -205,6 +216,7 @@ static sk_machine *fork_keyspace(sk_machine *machine)
     fork->field_expiries = sk_tree_snapshot(&keyspace->field_expiries);
     sk_tree_init(&fork->recent, &fork->garbage);
     fork->keys.garbage = fork->field_expiries.garbage = fork->expiries.garbage = &fork->garbage;
+    fork->metadata = sk_metadata_snapshot(&keyspace->metadata, &fork->garbage);
     fork->clock_ms = keyspace->clock_ms;
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
@@ -219,6 +231,7 @@ static void close_keyspace(sk_machine *machine)
     sk_tree_drop(&keyspace->field_expiries);
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
+    sk_metadata_drop(&keyspace->metadata);
     sk_tree_garbage_deinit(&keyspace->garbage);
     sk_free(keyspace->argv);
     sk_buffer_deinit(&keyspace->scratch);
@@ -258,6 +271,7 @@ sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits)
     sk_tree_init(&keyspace->field_expiries, &keyspace->garbage);
     sk_tree_init(&keyspace->keys, &keyspace->garbage);
     sk_tree_init(&keyspace->expiries, &keyspace->garbage);
+    sk_metadata_init(&keyspace->metadata, &keyspace->garbage);
     return &keyspace->machine;
 }
 

@@ -1,0 +1,43 @@
+// The state of a key space that is not its keys: a few tables that are replicated, forked and saved with the keys, but
+// that no key names and FLUSHDB does not touch. Each table is bounded by the module that uses it; none counts towards
+// the space's memory bound.
+#ifndef SK_REDIS_KEYSPACE_METADATA_H
+#define SK_REDIS_KEYSPACE_METADATA_H
+
+#include "data/tree.h"
+
+// The numbers are stored in images.
+enum sk_table {
+    SK_TABLE_COUNTERS = 0,       // name -> meta
+    SK_TABLE_WATCHED = 1,        // see watch.h
+    SK_TABLE_WATCHED_OLD = 2,    //
+    SK_TABLE_SCRIPTS = 3,        // SHA-1 -> text, from SCRIPT LOAD
+    SK_TABLE_SCRIPTS_CACHED = 4, // the same, from EVAL
+    SK_TABLE_LIBRARIES = 5,      // name -> text, from FUNCTION LOAD
+    SK_TABLE_FUNCTIONS = 6,      // name -> its library, flags and description
+    SK_TABLES
+};
+
+typedef struct sk_metadata {
+    sk_tree tables[SK_TABLES];   // read them directly, write them with the functions below
+    uint64_t content[SK_TABLES]; // sum of a hash of each entry
+} sk_metadata;
+
+void sk_metadata_init(sk_metadata *metadata, sk_tree_garbage *garbage);
+void sk_metadata_drop(sk_metadata *metadata);                                      // empty afterwards
+sk_metadata sk_metadata_snapshot(sk_metadata *metadata, sk_tree_garbage *garbage); // O(1)
+uint64_t sk_metadata_count(const sk_metadata *metadata);                           // entries of all tables
+uint64_t sk_metadata_digest(const sk_metadata *metadata);                          // 0 when it is empty
+
+// An entry has bytes and a number (sk_value.meta). Neither `key` nor `bytes` may be borrowed from the same table.
+void sk_metadata_put(sk_metadata *metadata, enum sk_table table, sk_slice key, sk_slice bytes, uint64_t number);
+void sk_metadata_remove(sk_metadata *metadata, enum sk_table table, sk_slice key);  // if it is there
+void sk_metadata_clear(sk_metadata *metadata, enum sk_table table);                 // O(1)
+void sk_metadata_move(sk_metadata *metadata, enum sk_table from, enum sk_table to); // replaces `to`; O(1)
+// The entry with this index, counting through all tables. False: there are not so many.
+bool sk_metadata_at(const sk_metadata *metadata, uint64_t index, enum sk_table *table, sk_slice *key, sk_value *value);
+
+// Raises a counter by one, or to `least` if that is more, and returns it.
+uint64_t sk_metadata_next(sk_metadata *metadata, const char *counter, uint64_t least);
+
+#endif

@@ -1,0 +1,160 @@
+// Locks on a key space whose clock the test moves. test/proc/36-locks.py has them on a cluster that fails.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+#include "test/support/driver.h"
+
+#define STALE              "-STALE this token does not hold the lock\r\n"
+#define NIL                "$-1\r\n"
+#define EXPECT(reply, ...) assert_string_equal(ask(&d, __VA_ARGS__), reply)
+#define SETUP \
+    driver d; \
+    driver_open(&d, (sk_keyspace_limits){0})
+
+__attribute__((format(printf, 2, 3))) static const char *ask(driver *d, const char *format, ...)
+{
+    char line[200];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    return driver_ask(d, line);
+}
+
+static long long take(driver *d, const char *line)
+{
+    const char *reply = driver_ask(d, line);
+    if (*reply != ':') fail_msg("%s: %s", line, reply);
+    return strtoll(reply + 1, NULL, 10);
+}
+
+static void a_former_holder_can_do_nothing(void **state)
+{
+    SETUP;
+    long long first = take(&d, "lock l 100");
+    EXPECT(":1\r\n", "iftoken l %lld incr n", first);
+    d.context.clock_ms += 101;
+    EXPECT(STALE, "iftoken l %lld incr n", first);
+    long long second = take(&d, "lock l 100");
+    EXPECT(STALE, "iftoken l %lld incr n", first);
+    EXPECT(":0\r\n", "renew l %lld 100", first);
+    EXPECT(":0\r\n", "unlock l %lld", first);
+    EXPECT(":2\r\n", "iftoken l %lld incr n", second);
+    EXPECT(":1\r\n", "unlock l %lld", second);
+    EXPECT(":0\r\n", "exists l");
+    driver_close(&d);
+}
+
+static void tokens_only_rise(void **state)
+{
+    SETUP;
+    long long last = 0;
+    for (int i = 0; i < 4; i++) {
+        long long token = take(&d, "lock l 100");
+        assert_true(token > last && token < 1LL << 53);
+        last = token;
+        driver_ask(&d, i % 2 ? "del l" : "flushdb");
+        assert_true(driver_reload(&d));
+        d.context.wall_offset_ms -= 288000;
+    }
+    driver_close(&d);
+    driver_open(&d, (sk_keyspace_limits){0}); // all is lost but the time of day
+    d.context.clock_ms++;
+    assert_true(take(&d, "lock l 100") > last);
+    driver_close(&d);
+}
+
+static void an_acknowledged_renewal_gives_the_whole_time(void **state)
+{
+    SETUP;
+    long long token = take(&d, "lock l 100");
+    d.context.clock_ms += 100;
+    EXPECT(":1\r\n", "renew l %lld 50", token);
+    EXPECT(":1\r\n", "renew l %lld 1", token);
+    d.context.clock_ms += 50;
+    EXPECT(NIL, "lock l 100");
+    d.context.clock_ms++;
+    EXPECT(":0\r\n", "renew l %lld 50", token);
+    driver_close(&d);
+}
+
+static void the_time_of_day_ends_no_lease(void **state)
+{
+    SETUP;
+    take(&d, "lock l 100");
+    for (int i = 0; i < 4; i++) {
+        d.context.wall_offset_ms += (i % 3 ? -1 : 1) * 288000;
+        EXPECT(NIL, "lock l 100");
+    }
+    driver_close(&d);
+}
+
+static void a_retry_gets_the_same_token(void **state)
+{
+    SETUP;
+    long long token = take(&d, "lock l 100 owner a limit 2");
+    assert_true(take(&d, "lock l 100 owner a limit 2") == token);
+    assert_true(take(&d, "lock l 100 owner b limit 2") > token);
+    assert_true(take(&d, "lock l 100 owner a limit 2") == token);
+    EXPECT(NIL, "lock l 100 owner c limit 2");
+    driver_close(&d);
+}
+
+static void holders_of_a_semaphore_expire_apart(void **state)
+{
+    SETUP;
+    d.context.wall_offset_ms = -1000000; // tokens count from 1
+    EXPECT(":1\r\n:2\r\n" NIL, "lock l 10 limit 2\nlock l 100 limit 2 owner b\nlock l 10 limit 2");
+    EXPECT("-ERR this lock is held with LIMIT 2\r\n", "lock l 10 limit 3");
+    d.context.clock_ms += 11;
+    EXPECT(STALE "+OK\r\n", "iftoken l 1\niftoken l 2");
+    EXPECT("*1\r\n*3\r\n:2\r\n$1\r\nb\r\n:89\r\n", "holders l");
+    EXPECT(":3\r\n:1\r\n+OK\r\n", "lock l 10 limit 2\nunlock l 2\niftoken l 3");
+    driver_close(&d);
+}
+
+static void bad_input_is_refused(void **state)
+{
+    static const char *const bad[] = {"lock x 0",
+                                      "lock x 9223372036854775807",
+                                      "lock x 1 limit 257",
+                                      "lock x 1 owner",
+                                      "lock x 1 owner \"\"",
+                                      "renew l 1 0",
+                                      "unlock l x",
+                                      "lock s 1",
+                                      "holders s",
+                                      "iftoken s 1",
+                                      "iftoken l 1 get k",
+                                      "iftoken l 1 set k",
+                                      "iftoken l 1 iftoken l 1",
+                                      "iftoken l 1 eval x 0"};
+    SETUP;
+    d.context.wall_offset_ms = -1000000;
+    EXPECT(":1\r\n+OK\r\n", "lock l 100\nset s \"LOCK\\x01\\x01\\x01\\x7f\"");
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        if (*driver_ask(&d, bad[i]) != '-') fail_msg("%s", bad[i]);
+    }
+    sk_keyspace_set_memory_max(d.machine, 1);
+    EXPECT("-" SK_ERR_OOM "\r\n:1\r\n:1\r\n", "iftoken l 1 set k v\niftoken l 1 del s\nrenew l 1 100");
+    driver_close(&d);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_former_holder_can_do_nothing),
+        cmocka_unit_test(tokens_only_rise),
+        cmocka_unit_test(an_acknowledged_renewal_gives_the_whole_time),
+        cmocka_unit_test(the_time_of_day_ends_no_lease),
+        cmocka_unit_test(a_retry_gets_the_same_token),
+        cmocka_unit_test(holders_of_a_semaphore_expire_apart),
+        cmocka_unit_test(bad_input_is_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
