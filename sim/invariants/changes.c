@@ -1,11 +1,11 @@
 #include "sim/invariants/changes.h"
 
 #include <inttypes.h>
-#include "node/state.h"
+#include "node/command/command.h"
 
 bool sim_changes_are_over(const sim_computer *computer, char *why, size_t size)
 {
-    const sk_catalogue *known = &computer->node->roster.known;
+    const sk_catalogue *known = &computer->node->spaces.cache.known;
     bool all = true;
     for (sk_node_id id = 1; id <= computer->world->computer_count; id++) all &= !computer->world->computers[id].gone;
     for (size_t i = 0; i < known->count; i++) {

@@ -15,7 +15,9 @@
 
 #include "base/log.h"
 #include "base/time.h"
-#include "node/catalogue/kind.h"
+#include "node/env/config.h"
+#include "node/env/host.h"
+#include "node/space/facts.h"
 #include "protocol/protocol.h"
 #include "store/disk.h"
 #include "store/identity.h"
@@ -24,60 +26,6 @@
 
 typedef struct sk_node sk_node;
 typedef struct sk_client sk_client;
-typedef struct sk_node_host sk_node_host;
-
-typedef struct sk_node_host_ops {
-    // Whole frames for a linked peer, borrowed during the call. Dropped without a word when the link has gone.
-    void (*peer_send)(sk_node_host *host, sk_node_id peer, sk_slice frames);
-    // The link to this peer is to be cut, for the reason said (static text).
-    void (*peer_cut)(sk_node_host *host, sk_node_id peer, const char *why);
-    // Replies wait in `out`: write what goes, consume it from the front; what stays is yours to come back for
-    // (when writable, write and consume again; tell sk_node_client_drained when it got empty).
-    void (*client_output)(sk_node_host *host, void *handle, sk_buffer *out);
-    // Close the connection once `out` is written. The node is done with it and has forgotten handle and `out` is handed
-    // over (the host frees it).
-    void (*client_close)(sk_node_host *host, void *handle, sk_buffer *out);
-    // The node can take more from this client: call sk_node_client_receive again with what is left, even if nothing new
-    // came.
-    void (*client_resume)(sk_node_host *host, void *handle);
-    uint64_t (*wall_us)(sk_node_host *host);     // UTC since 1970, whatever this machine believes
-    size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
-    sk_cpu_time (*cpu_time)(sk_node_host *host); // that the process has used, for INFO and status; zeros: unknown
-} sk_node_host_ops;
-
-struct sk_node_host {
-    const sk_node_host_ops *ops;
-};
-
-typedef struct sk_node_config {
-    sk_timing timing;
-    sk_lease lease; // of the default space
-    sk_limits limits;
-    sk_wal_config wal;
-    sk_ns request_timeout;
-    sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it
-    sk_ns commit_delay;        // how long an entry may wait for others before the disk is given them together
-    uint64_t space_memory_max; // logical bytes of a space's data; 0: no bound
-    size_t request_size_max;   // one client request
-    size_t client_output_max;  // unread replies of one client; beyond: it is closed, with a log line
-    size_t client_pending_max; // requests of one client in flight; beyond: its input waits
-    size_t reply_size_max;     // of a read; beyond: an error
-    size_t turn_work_max;      // units of work for clients' reads in one round (node/client/share.h)
-    size_t clients_memory_max; // bytes that all clients together may hold here (node/client/client_memory.h)
-    uint32_t clients_max;
-    size_t origin_pending_max; // requests of this node in flight in one space
-    size_t origin_bytes_max;
-    size_t snapshot_inflight_max;             // bytes of a snapshot sent to a peer and not yet accepted
-    size_t peer_output_max;                   // bytes that wait for a peer; beyond: its link is cut
-    size_t send_chunk;                        // of bulk to a peer: heartbeats go between two of them
-    uint64_t seed;                            // from the host's entropy
-    char client_address[SK_ADDRESS_SIZE_MAX]; // told to peers and shown by NODE LIST
-    uint32_t resp_port, process_id;           // for INFO
-    uint64_t memory_total;                    // that the process may come to use, for INFO; 0: unknown
-} sk_node_config;
-
-// Sensible defaults for all fields (timing, limits, ...); identity-like ones are left zero.
-void sk_node_config_default(sk_node_config *config);
 
 // Recovers everything in the directory behind `disk` (synchronously) and is ready to turn. `identity` has been loaded;
 // its boot is taken here. 0, or the store's error: then `problem` (size bytes) says in plain words what is wrong and
@@ -133,31 +81,6 @@ void sk_node_client_gone(sk_node *node, sk_client *client);
 
 // ---- For the simulator, status and tests: facts, never ways to change them ----
 
-enum { SK_SPACE_SYSTEM = 0, SK_SPACE_DEFAULT = 1 };
-
-typedef struct sk_space_facts {
-    uint32_t id;
-    const char *name;
-    const char *protocol;
-    uint32_t number; // for SELECT; 0: none (the system space)
-    sk_slice prefix; // borrowed
-    sk_status status;
-    uint64_t applied;                 // by the machine
-    uint64_t digest_position, digest; // of the machine at its last applied position (O(n): only when asked)
-    uint64_t snapshot_position;
-    uint64_t clock_ms;
-    uint64_t keys, bytes;
-    uint64_t repeats;             // requests answered once more from the kept replies
-    uint64_t fetches;             // runs of entries read back from the log
-    uint64_t snapshots_installed; // from a peer
-    bool serving;                 // it can be expected to take writes, and reads in every mode that its protocol has
-    bool readable;                // by connections that chose no mode: session and local reads ask nobody
-    const char *why_not;          // static text when not serving
-    enum sk_durability durability;
-    uint32_t durability_ms;
-    uint64_t not_synced; // records that a power cut would take now
-} sk_space_facts;
-
 // The part of the facts that is cheap enough to ask for after every turn.
 typedef struct sk_space_progress {
     uint32_t id;
@@ -171,7 +94,6 @@ sk_space_progress sk_node_space_progress(const sk_node *node, size_t index);
 size_t sk_node_space_count(const sk_node *node);
 sk_space_facts sk_node_space_facts(const sk_node *node, size_t index, bool with_digest);
 const sk_replica *sk_node_replica(const sk_node *node, uint32_t space, const sk_protocol **protocol);
-uint64_t sk_node_fingerprint(const sk_node *node);
 // units that the machines of its spaces have done so far (protocol/machine.h)
 uint64_t sk_node_work(const sk_node *node);
 void sk_node_check(const sk_node *node); // invariants; aborts

@@ -5,7 +5,7 @@
 #ifndef SK_TEST_SUPPORT_GROUP_H
 #define SK_TEST_SUPPORT_GROUP_H
 
-#include "node/state.h"
+#include "node/command/command.h"
 #include "test/support/one_node.h"
 
 enum { GROUP_MAX = 5 };
@@ -83,7 +83,7 @@ static const sk_node_host_ops group_host_ops = {group_peer_send,  on_peer_cut,  
 
 static inline sk_space *group_space(group *g, sk_node_id id)
 {
-    return g->nodes[id].w.node->spaces[SK_SPACE_DEFAULT];
+    return g->nodes[id].w.node->spaces.list[SK_SPACE_DEFAULT];
 }
 
 static inline sk_space_facts group_facts(group *g, sk_node_id id)
@@ -187,7 +187,7 @@ static inline void group_close(group *g)
 static inline void group_receive(group *g, const letter *l)
 {
     sk_node *to = g->nodes[l->to].w.node;
-    if (to && sk_peer_linked(to, l->from)) sk_node_peer_receive(to, l->from, &l->frame);
+    if (to && sk_peer_linked(&to->members, l->from)) sk_node_peer_receive(to, l->from, &l->frame);
 }
 
 static inline void group_deliver(group *g)

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include "base/prng.h"
-#include "node/state.h"
+#include "node/command/command.h"
 #include "test/support/driver.h"
 #include "test/support/one_node.h"
 
@@ -213,7 +213,7 @@ static void E08_large_replies_are_bounded(void **state)
             if (i == 0 || c.resumed) feed(&w, &c);
             turn(&w, SK_MS);
             if (c.client) assert_true(c.client->out.capacity + c.client->held < 4 * LIMIT);
-            assert_true(sk_sessions_memory(&w.node->spaces[SK_SPACE_DEFAULT]->sessions) < 2 * SIZE);
+            assert_true(sk_dedup_memory(&w.node->spaces.list[SK_SPACE_DEFAULT]->dedup) < 2 * SIZE);
         }
         if (kind < 2) assert_true(c.output.size > (size_t)SIZE * ASKED);
         else assert_null(c.client);
@@ -253,7 +253,7 @@ static void E10_gone_while_a_job_is_paused(void **state)
             other.client = NULL;
         }
         turn(&w, SK_MS);
-        assert_int_equal(w.node->client_count, 1);
+        assert_int_equal(w.node->clients.count, 1);
         disconnect(&w, &other);
     }
     // Paused and read again it comes to its end.
@@ -281,7 +281,7 @@ static void what_a_gone_client_asked_takes_effect(void **state)
     other.client = NULL;
     for (int i = 0; i < 100 && strcmp(ask(&w, &c, "GET a"), "$1\r\n2\r\n"); i++) turn(&w, SK_MS);
     assert_string_equal(ask(&w, &c, "GET a"), "$1\r\n2\r\n");
-    assert_int_equal(w.node->client_count, 1);
+    assert_int_equal(w.node->clients.count, 1);
     disconnect(&w, &other);
     DONE;
 }

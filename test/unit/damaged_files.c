@@ -185,7 +185,7 @@ static void O19_O20_every_file_harmed_in_every_way(void **state)
 {
     sim_disk *disks[4] = {NULL};
     make_directories(disks);
-    size_t share = getenv("SKEIN_LONG") ? 1 : 3, turn = 0, done = 0;
+    size_t quota = getenv("SKEIN_LONG") ? 1 : 3, turn = 0, done = 0;
     for (size_t i = 0; i < sim_disk_file_count(disks[2]); i++) {
         const char *name = sim_disk_file_name(disks[2], i);
         if (!strcmp(name, "identity")) continue; // without it nobody knows whose directory this is
@@ -193,7 +193,7 @@ static void O19_O20_every_file_harmed_in_every_way(void **state)
             sim_disk *harmed = image(disks[2], i);
             char what[200];
             bool more = harm(harmed, disks[1], name, way, what, sizeof what);
-            if (more && turn++ % share == 0) {
+            if (more && turn++ % quota == 0) {
                 expect_nothing_lost(disks, harmed, what);
                 done++;
             } else {

@@ -125,9 +125,9 @@ static void D11_what_waits_is_written_in_time(void **state)
         setting *s = open_all("crdt", durabilities[at]);
         sk_node *node = s->g.nodes[2].w.node;
         assert_string_equal(group_ask(&s->g, 2, &s->two, "INCR m/n"), ":1\r\n");
-        assert_true(sk_node_space_facts(node, node->space_count - 1, false).not_synced > 0);
+        assert_true(sk_node_space_facts(node, node->spaces.count - 1, false).not_synced > 0);
         group_run(&s->g, windows[at]);
-        assert_int_equal(sk_node_space_facts(node, node->space_count - 1, false).not_synced, 0);
+        assert_int_equal(sk_node_space_facts(node, node->spaces.count - 1, false).not_synced, 0);
         close_all(s);
     }
 }
@@ -177,7 +177,7 @@ static void D11_a_node_takes_no_more_than_its_disk_does(void **state)
         s->g.nodes[2].disk_stopped = true;
         for (int i = 0; i < WRITES; i++) assert_string_equal(group_ask(&s->g, 1, &s->one, line), "+OK\r\n");
         sk_node *node = s->g.nodes[2].w.node;
-        uint64_t waiting = sk_node_space_facts(node, node->space_count - 1, false).not_synced;
+        uint64_t waiting = sk_node_space_facts(node, node->spaces.count - 1, false).not_synced;
         assert_true(waiting >= FIT - 10 && waiting <= FIT + 10);
         sk_buffer_clear(&s->two.output);
         for (int i = 0; i < MORE; i++) group_send(&s->g, 2, &s->two, "INCR m/n");
@@ -249,7 +249,7 @@ static void C01_begun_again_runs_nothing_twice(void **state)
 {
     setting *s = open_all(protocols[0], durabilities[0]);
     const sk_node *node = s->g.nodes[2].w.node;
-    sk_space *space = node->spaces[node->space_count - 1];
+    sk_space *space = node->spaces.list[node->spaces.count - 1];
     uint64_t life = space->protocol->status(space->replica).epoch;
     s->g.nodes[2].disk_stopped = true;
     sk_buffer_clear(&s->two.output);

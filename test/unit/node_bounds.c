@@ -97,7 +97,7 @@ static void O10_an_ordered_read_of_an_older_log_is_bounded(void **state)
     sk_command_encode(&command, 1001, argv);
     sk_space *space = group_space(&g, 1);
     uint64_t applied = group_space(&g, 3)->applied;
-    sk_origin_submit_encoded(space, NULL, 0, 2, sk_buffer_slice(&command));
+    sk_engine_submit_encoded(sk_engine_of(space), NULL, 0, 2, sk_buffer_slice(&command));
     GROUP_UNTIL(&g, group_space(&g, 3)->applied > applied);
     for (sk_node_id id = 1; id <= 3; id++) assert_true(group_space(&g, id)->reply.capacity < SIZE);
     assert_int_equal(group_facts(&g, 1).digest, group_facts(&g, 3).digest);
@@ -251,7 +251,7 @@ static void O11_what_is_ordered_is_applied_in_measure(void **state)
         for (sk_node_id id = 1; id <= 3; id++) {
             uint64_t done = sk_node_work(g.nodes[id].w.node) - before[id];
             if (done > greatest) greatest = done;
-            waited += group_space(&g, id)->backlog.waiting.count;
+            waited += sk_engine_of(group_space(&g, id))->backlog.waiting.count;
         }
     }
     assert_in_range(greatest, PART / 1024, 4 * MEASURE + 4 * PART / 1024);
@@ -285,10 +285,10 @@ static void close_crowd(world *w, connection *crowd, connection *other)
 {
     assert_string_equal(ask(w, other, "PING"), "+PONG\r\n");
     assert_int_equal(ask(w, other, "GET v")[0], '$');
-    assert_true(w->node->clients_memory <= 20 * SIZE + 4 * SIZE);
+    assert_true(w->node->clients.memory <= 20 * SIZE + 4 * SIZE);
     for (int i = 0; i < MANY; i++) disconnect(w, &crowd[i]);
     disconnect(w, other);
-    assert_int_equal(w->node->clients_memory, 0);
+    assert_int_equal(w->node->clients.memory, 0);
     world_close(w);
 }
 

@@ -117,7 +117,8 @@ static void O06_a_later_leader_is_right(void **state)
     GROUP_UNTIL(&g, group_leader(&g) == 1);
     ask_node(&g, 1, "SET first v PX 600000");
     group_run(&g, 60 * SK_S);
-    int64_t ahead = (int64_t)sk_space_clock_now(group_space(&g, 1)) - (int64_t)sk_space_clock_now(group_space(&g, 2));
+    int64_t ahead = (int64_t)sk_space_clock_now(&group_space(&g, 1)->clock) -
+                    (int64_t)sk_space_clock_now(&group_space(&g, 2)->clock);
     near(ahead, 60000 * 2 / 11, 300);
     node_1_is_cut_off = true;
     GROUP_UNTIL(&g, group_leader(&g) > 1);
@@ -330,7 +331,7 @@ static void O08_a_node_alone_clears_its_own(void **state)
     group_run(&g, 30 * SK_S);
     assert_string_equal(ask_node(&g, 1, "GET m/own"), "$-1\r\n");
     assert_string_equal(ask_node(&g, 1, "GET m/other"), "$-1\r\n");
-    const sk_space *space = g.nodes[1].w.node->spaces[2];
+    const sk_space *space = g.nodes[1].w.node->spaces.list[2];
     assert_int_equal(space->kind->facts(space->machine).keys, 2); // still there, should its clock be wrong
     group_run(&g, 50 * SK_S);
     assert_int_equal(space->kind->facts(space->machine).keys, 1);

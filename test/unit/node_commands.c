@@ -8,7 +8,6 @@
 #include <string.h>
 #include <cmocka.h>
 #include "node/command/family.h"
-#include "node/state.h"
 #include "test/support/one_node.h"
 
 #define EXPECT(line, reply)  assert_string_equal(ask(&w, &c, line), reply)
@@ -39,7 +38,8 @@ static const sk_resp_value *member(const sk_resp_value *map, const char *name)
 static void table_is_whole(void **state)
 {
     size_t count;
-    const sk_node_command *rows = sk_node_command_rows(&count);
+    const sk_node_command *rows = sk_node_commands.rows;
+    count = sk_node_commands.count;
     for (size_t i = 0; i < count; i++) {
         const sk_command *row = &rows[i].row;
         assert_non_null(rows[i].run);
@@ -53,19 +53,19 @@ static void table_is_whole(void **state)
         snprintf(name, sizeof name, "%s", row->name);
         char *bar = strchr(name, '|');
         if (!bar) {
-            assert_ptr_equal(sk_node_command_find(sk_slice_text(name)), &rows[i]);
+            assert_ptr_equal(sk_node_command_find(&sk_node_commands, sk_slice_text(name)), &rows[i]);
             for (char *at = name; *at; at++) *at = (char)(*at - ('a' - 'A'));
-            assert_ptr_equal(sk_node_command_find(sk_slice_text(name)), &rows[i]);
+            assert_ptr_equal(sk_node_command_find(&sk_node_commands, sk_slice_text(name)), &rows[i]);
             continue;
         }
-        assert_null(sk_node_command_find(sk_slice_text(name)));
+        assert_null(sk_node_command_find(&sk_node_commands, sk_slice_text(name)));
         *bar = 0;
-        assert_non_null(sk_node_command_find(sk_slice_text(name)));
-        assert_ptr_equal(sk_node_command_find_sub(name, sk_slice_text(bar + 1)), &rows[i]);
+        assert_non_null(sk_node_command_find(&sk_node_commands, sk_slice_text(name)));
+        assert_ptr_equal(sk_node_command_find_sub(&sk_node_commands, name, sk_slice_text(bar + 1)), &rows[i]);
     }
-    assert_null(sk_node_command_find(sk_slice_text("")));
-    assert_null(sk_node_command_find(sk_slice_text("pin")));
-    assert_null(sk_node_command_find(sk_slice_text("pings")));
+    assert_null(sk_node_command_find(&sk_node_commands, sk_slice_text("")));
+    assert_null(sk_node_command_find(&sk_node_commands, sk_slice_text("pin")));
+    assert_null(sk_node_command_find(&sk_node_commands, sk_slice_text("pings")));
 }
 
 // docs/commands.md is written by script/commands: a row that is not there was added since.
@@ -78,7 +78,8 @@ static void every_command_is_documented(void **state)
     fclose(file);
     size_t data, node;
     const sk_command *data_rows = sk_command_rows(&data);
-    const sk_node_command *node_rows = sk_node_command_rows(&node);
+    const sk_node_command *node_rows = sk_node_commands.rows;
+    node = sk_node_commands.count;
     for (size_t i = 0; i < data + node; i++) {
         const char *row = i < data ? data_rows[i].name : node_rows[i - data].row.name;
         char shown[80] = "| `";
@@ -521,12 +522,12 @@ static void info(void **state)
 static void latency_buckets(void **state)
 {
     static const sk_command *get;
-    get = sk_row_find(sk_slice_text("get"));
+    get = sk_row_find(&sk_node_commands, sk_slice_text("get"));
     for (sk_ns took = 1024; took < 100 * SK_S; took += 1 + took / 7) {
         sk_statistics statistics = {0};
         sk_statistics_init(&statistics, 0);
         sk_statistics_called(&statistics, get, took, false);
-        sk_ns shown = sk_latency_percentile(statistics.commands[sk_row_number(get)], 500000);
+        sk_ns shown = sk_latency_percentile(sk_statistics_of(&statistics, get), 500000);
         assert_in_range(shown, took, took + (took < 8 * 1024 ? 1024 : took / 4));
         sk_statistics_deinit(&statistics);
     }
@@ -573,7 +574,7 @@ static void statistics(void **state)
     turn(&w, SK_S);
     for (int i = 0; i < 100; i++) EXPECT("PING", "+PONG\r\n");
     turn(&w, 2 * SK_S - 101 * SK_MS);
-    sk_traffic rate = sk_statistics_rate(&w.node->statistics, w.now);
+    sk_traffic rate = sk_statistics_rate(&w.node->clients.statistics, w.now);
     assert_in_range(rate.commands, 45, 55);
     assert_in_range(rate.input_bytes, 45 * 6, 55 * 6);
     assert_in_range(rate.output_bytes, 45 * 7, 55 * 7);

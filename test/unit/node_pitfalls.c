@@ -1,6 +1,7 @@
 // Whole nodes against the lines of the pitfalls (section C) that are the node's: what leaves when, retries, forwarding,
 // snapshots on their way, who may be a peer. Each test is named after its line.
 #include "store/snapshot_format.h"
+#include "node/engine/transfer.h"
 #include "test/support/group.h"
 
 static bool of_default(const letter *l, enum sk_frame_kind kind)
@@ -43,7 +44,7 @@ static void R20_what_is_held_leaves_with_its_own_record(void **state)
     }
     assert_int_equal(c.output.size, 0);
     sk_space *space = group_space(&g, 2);
-    for (uint64_t before = space->durable_number; space->durable_number == before;) {
+    for (uint64_t before = sk_engine_of(space)->durable_number; sk_engine_of(space)->durable_number == before;) {
         assert_true(sim_disk_step(g.nodes[2].w.disk));
     }
     group_run(&g, 20 * SK_MS);
@@ -456,7 +457,8 @@ static void left_behind(group *g, connection *c, carried *snapshot)
     g->post = node_3_is_left_behind;
     for (int i = 0; i < 40; i++) group_ask(g, 1, c, "INCR n");
     group_run(g, 100 * SK_MS);
-    *snapshot = (carried){.info = group_space(g, 2)->snapshot, .boot = sk_node_identity(g->nodes[2].w.node)->boot};
+    *snapshot = (carried){.info = sk_engine_of(group_space(g, 2))->snapshot,
+                          .boot = sk_node_identity(g->nodes[2].w.node)->boot};
     assert_true(snapshot->info.position > group_facts(g, 3).applied);
     char name[SK_DISK_NAME_MAX];
     sk_snapshot_name(name, "snap", SK_SPACE_DEFAULT, snapshot->info.position, "snap");
@@ -523,8 +525,8 @@ static void N02_a_snapshot_that_the_log_overtook_changes_nothing(void **state)
     GROUP_UNTIL(&g, group_facts(&g, 3).applied > snapshot.info.position);
     hand_piece(&g, &snapshot, snapshot.file.size - 1, 1);
     group_run(&g, 100 * SK_MS);
-    assert_null(group_space(&g, 3)->transfers.incoming);
-    assert_int_equal(group_space(&g, 3)->snapshots_installed, 0);
+    assert_null(sk_engine_of(group_space(&g, 3))->transfers.incoming);
+    assert_int_equal(sk_engine_of(group_space(&g, 3))->snapshots_installed, 0);
     assert_true(group_facts(&g, 3).applied > snapshot.info.position);
     in_step_again(&g, &c);
     sk_buffer_deinit(&snapshot.file);
@@ -541,7 +543,7 @@ static void N02_a_halted_replica_takes_no_snapshot(void **state)
     enum sk_role role = space->status.role;
     space->status.role = SK_ROLE_HALTED;
     hand_offer(&g, &snapshot);
-    assert_null(space->transfers.incoming);
+    assert_null(sk_engine_of(space)->transfers.incoming);
     space->status.role = role;
     in_step_again(&g, &c);
     sk_buffer_deinit(&snapshot.file);
@@ -562,7 +564,7 @@ static void N02_pieces_repeated_and_in_the_wrong_order(void **state)
         group_turn(&g);
     }
     group_run(&g, 100 * SK_MS);
-    assert_int_equal(group_space(&g, 3)->snapshots_installed, 1);
+    assert_int_equal(sk_engine_of(group_space(&g, 3))->snapshots_installed, 1);
     assert_int_equal(group_facts(&g, 3).applied, snapshot.info.position);
     in_step_again(&g, &c);
     sk_buffer_deinit(&snapshot.file);
@@ -592,8 +594,8 @@ static void N02_pieces_that_nobody_asked_for_are_not_held(void **state)
         sk_buffer_deinit(&payload);
         group_turn(&g);
     }
-    assert_true(sk_transfer_held(space) > 1024 * 1024);
-    assert_true(sk_transfer_held(space) < 20 * 1024 * 1024);
+    assert_true(sk_transfer_held(sk_engine_of(space)) > 1024 * 1024);
+    assert_true(sk_transfer_held(sk_engine_of(space)) < 20 * 1024 * 1024);
     g.nodes[3].disk_stopped = false;
     in_step_again(&g, &c);
     sk_buffer_deinit(&snapshot.file);
@@ -709,7 +711,7 @@ static void O25_a_snapshot_that_does_not_fit_is_taken_ever_more_seldom(void **st
     sim_disk *disk = g.nodes[3].w.disk;
     sim_disk_knobs(disk)->capacity = sim_disk_used(disk) + 200000;
     group_run(&g, 120 * SK_S);
-    const sk_transfers *transfers = &group_space(&g, 3)->transfers;
+    const sk_transfers *transfers = &sk_engine_of(group_space(&g, 3))->transfers;
     print_message("figure: a snapshot that does not fit was taken %u times in 120 s\n", transfers->failures);
     assert_in_range(transfers->failures, 2, 15);
     sim_disk_knobs(disk)->capacity = 0;

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "node/state.h"
+#include "node/command/command.h"
 #include "test/support/one_node.h"
 
 // Turns only when the node or the disk wants one.
@@ -123,7 +123,7 @@ static void no_room_is_an_answer_too(void **state)
 
 static size_t written_batches(const world *w)
 {
-    return (size_t)sk_wal_stats_of(w->node->wal).batches;
+    return (size_t)sk_wal_stats_of(w->node->engines.wal).batches;
 }
 
 // commit-delay: a write waits for others as long as that and no longer, nobody is answered before the disk has it, and

@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/ring.h"
+#include "node/env/config.h"
 #include "node/members/send_queue.h"
 #include "wire/codec.h"
 

@@ -1,6 +1,6 @@
 // SESSION TOKEN and USE: on one node; the text of tokens, whole and damaged.
 #include "node/command/token.h"
-#include "node/state.h"
+#include "node/command/command.h"
 #include "redis/command.h"
 #include "test/support/one_node.h"
 
@@ -92,7 +92,7 @@ static void V07_what_is_not_here_is_waited_for_and_then_refused(void **state)
     connection c;
     open_all(&w, &c);
     sk_token wait = {.count = 1};
-    sk_space *space = w.node->spaces[w.node->space_count - 1];
+    sk_space *space = w.node->spaces.list[w.node->spaces.count - 1];
     assert_string_equal(space->name, "shadows");
     wait.parts[0].space = space->id;
     sk_vector_raise(&wait.parts[0].seen, sk_actor_make(2, 7), 3);
@@ -106,7 +106,7 @@ static void V07_what_is_not_here_is_waited_for_and_then_refused(void **state)
     snprintf(line, sizeof line, "SESSION USE %.*s", (int)text.size, (const char *)text.data);
     before = w.now;
     begins(ask(&w, &c, line), "-TRYAGAIN");
-    assert_true(w.now - before >= w.node->config.request_timeout);
+    assert_true(w.now - before >= w.node->env.config.request_timeout);
     sk_vector_deinit(&wait.parts[0].seen);
     sk_buffer_deinit(&text);
     disconnect(&w, &c);
@@ -119,7 +119,7 @@ static void a_client_that_goes_while_it_waits(void **state)
     connection c;
     open_all(&w, &c);
     sk_token wait = {.count = 1};
-    wait.parts[0].space = w.node->spaces[w.node->space_count - 1]->id;
+    wait.parts[0].space = w.node->spaces.list[w.node->spaces.count - 1]->id;
     sk_vector_raise(&wait.parts[0].seen, sk_actor_make(2, 7), 3);
     sk_buffer text = {0};
     sk_token_write(w.node, &wait, &text);
@@ -155,10 +155,10 @@ static void damaged_tokens(void **state)
         snprintf(line, sizeof line, "SESSION USE %.*s", (int)i, i ? token : "\"\"");
         if (i) begins(ask(&w, &c, line), "-ERR this is no token");
     }
-    w.node->identity.cluster.bytes[0] ^= 1;
+    w.node->env.identity.cluster.bytes[0] ^= 1;
     snprintf(line, sizeof line, "SESSION USE %s", token);
     begins(ask(&w, &c, line), "-ERR this token is of another cluster");
-    w.node->identity.cluster.bytes[0] ^= 1;
+    w.node->env.identity.cluster.bytes[0] ^= 1;
     begins(ask(&w, &c, "SESSION USE 00 WAIT x"), "-ERR WAIT");
     begins(ask(&w, &c, "SESSION USE 00 STAY 1"), "-ERR syntax error");
     disconnect(&w, &c);

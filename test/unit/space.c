@@ -1,5 +1,5 @@
 // A space on one node: its clock, and what its snapshots and its log give back after a restart.
-#include "node/state.h"
+#include "node/command/command.h"
 #include "test/support/one_node.h"
 
 typedef struct space_world {
@@ -109,7 +109,7 @@ static void L07_the_clock_never_goes_back(void **state)
     space_open(&s, 0);
     ask(&s.w, &s.c, "INCR counter");
     wait_for(&s, 5 * SK_S);
-    sk_space *space = s.w.node->spaces[SK_SPACE_DEFAULT];
+    sk_space *space = s.w.node->spaces.list[SK_SPACE_DEFAULT];
     uint64_t applied = default_space(&s).clock_ms;
     for (int i = 0; i < 2; i++) {
         sk_buffer_append_text(&s.c.input, "INCR counter\r\n");

@@ -113,8 +113,8 @@ static void O21_a_word_waits_for_the_disk(void **state)
 
 static bool is_closed(drop_group *d, sk_node_id id)
 {
-    const sk_space *space = sk_node_space(d->g.nodes[id].w.node, SK_SPACE_FIRST_ID);
-    return space && space->closed_for && sk_roster_current(&d->g.nodes[id].w.node->roster);
+    const sk_space *space = sk_spaces_find(&d->g.nodes[id].w.node->spaces, SK_SPACE_FIRST_ID);
+    return space && space->closed_for && sk_catalogue_cache_current(&d->g.nodes[id].w.node->spaces.cache);
 }
 
 // What node 3 asks the leader for gets lost, its word too.
@@ -138,7 +138,7 @@ static void O21_who_has_closed_opens_again(void **state)
     group_connect(&d.g, 3, &d.c[3]);
     begins(&d, 3, "SET m/k v", "-TRYAGAIN");
     begins(&d, 1, "SET m/k v", "+OK");
-    assert_non_null(sk_node_space(d.g.nodes[1].w.node, SK_SPACE_FIRST_ID));
+    assert_non_null(sk_spaces_find(&d.g.nodes[1].w.node->spaces, SK_SPACE_FIRST_ID));
     heal(&d);
     is_usable(&d);
     begins(&d, 3, "GET m/k", "$1\r\nv\r\n");

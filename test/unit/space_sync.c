@@ -38,7 +38,7 @@ static void close_all(setting *s)
 
 static uint64_t syncs(setting *s, sk_node_id id)
 {
-    return sk_wal_stats_of(s->g.nodes[id].w.node->wal).syncs;
+    return sk_wal_stats_of(s->g.nodes[id].w.node->engines.wal).syncs;
 }
 
 static void write_some(setting *s)
@@ -54,7 +54,7 @@ static void write_some(setting *s)
 static uint64_t not_synced(setting *s, sk_node_id id)
 {
     sk_node *node = s->g.nodes[id].w.node;
-    return sk_node_space_facts(node, node->space_count - 1, false).not_synced;
+    return sk_node_space_facts(node, node->spaces.count - 1, false).not_synced;
 }
 
 static void others_writes_wait_for_the_report(setting *s)
@@ -103,12 +103,12 @@ static void no_message_outlives_its_link(setting *s)
 {
     write_some(s);
     group_run(&s->g, 250 * SK_MS); // a report is due, and waits for the disk
-    sk_space *space = s->g.nodes[2].w.node->spaces[s->g.nodes[2].w.node->space_count - 1];
-    assert_true(space->held.count >= 2);
+    sk_space *space = s->g.nodes[2].w.node->spaces.list[s->g.nodes[2].w.node->spaces.count - 1];
+    assert_true(sk_engine_of(space)->held.count >= 2);
     group_unlink(&s->g, 2, 1);
-    assert_true(space->held.count > 0); // to the third
+    assert_true(sk_engine_of(space)->held.count > 0); // to the third
     group_unlink(&s->g, 2, 3);
-    assert_int_equal(space->held.count, 0);
+    assert_int_equal(sk_engine_of(space)->held.count, 0);
     group_link(&s->g, 2, 1);
     group_link(&s->g, 2, 3);
 }

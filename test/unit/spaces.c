@@ -5,9 +5,9 @@
 #include "base/crc.h"
 #include "base/error.h"
 #include "node/catalogue/catalogue.h"
-#include "node/catalogue/verdict.h"
-#include "node/space/rules.h"
-#include "node/state.h"
+#include "node/catalogue/internal_reply.h"
+#include "node/space/controls.h"
+#include "node/command/command.h"
 #include "redis/command.h"
 #include "test/support/one_node.h"
 

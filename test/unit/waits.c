@@ -6,7 +6,8 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "node/state.h"
+#include "node/client/wait.h"
+#include "node/command/command.h"
 #include "test/support/one_node.h"
 
 typedef struct toy {
@@ -32,7 +33,8 @@ static enum sk_wait_result poll_toy(sk_wait *wait, sk_reply *reply, bool late)
         return SK_WAIT_ON;
     } else if (one->hands_on) {
         sk_slice argv[] = {sk_slice_text("GET"), sk_slice_text("k")};
-        sk_origin_submit(one->node->spaces[SK_SPACE_DEFAULT], wait->client, wait->slot, 2, true, 2, argv);
+        sk_engine_submit(sk_engine_of(one->node->spaces.list[SK_SPACE_DEFAULT]), wait->client, wait->slot, 2, true, 2,
+                         argv);
         return SK_WAIT_HANDED;
     } else {
         sk_reply_text(reply, "there");
@@ -74,7 +76,7 @@ static void begin(world *w, connection *c, toy *one, enum sk_wait_when when, sk_
 static void interested(world *w, toy *one, enum sk_topic_kind kind, const char *key)
 {
     sk_topic topic = {.kind = kind, .space = SK_SPACE_DEFAULT, .name = sk_slice_text(key)};
-    sk_interests_add_wait(&w->node->interests, &one->wait, &topic);
+    sk_interests_add_wait(&w->node->clients.interests, &one->wait, &topic);
 }
 
 static void output_is(connection *c, const char *text)
@@ -88,7 +90,7 @@ static void close_two(world *w, connection *a, connection *b)
 {
     disconnect(w, a);
     disconnect(w, b);
-    assert_int_equal(w->node->interests.count, 0);
+    assert_int_equal(w->node->clients.interests.count, 0);
     world_close(w);
 }
 
@@ -262,7 +264,7 @@ static void subscribers_are_found_by_topic(void **state)
     world w;
     connection c, other;
     open_two(&w, &c, &other);
-    sk_interests *interests = &w.node->interests;
+    sk_interests *interests = &w.node->clients.interests;
     sk_list own, others;
     sk_list_init(&own);
     sk_list_init(&others);

@@ -1,6 +1,6 @@
 // The catalogue: which spaces the cluster has, and what was decided of each. Part of the system space's state, so the
-// same everywhere at the same position; every node also keeps the newest copy it has seen on its own disk (roster.h),
-// to open its spaces and to route by before it has heard from a majority again.
+// same everywhere at the same position; every node also keeps the newest copy it has seen on its own disk
+// (catalogue_cache.h), to open its spaces and to route by before it has heard from a majority again.
 //
 // Life of a space. One space at a time is under way (creating, fenced or dropping); whoever leads the system space
 // takes the steps (driver.h), each an entry of the system space, each harmless when it comes twice:
@@ -13,7 +13,7 @@
 //              refused while keys under the prefix exist
 //   fenced     keys with its prefix are its own; every node opens a replica
 //   active     a replica of it has been seen to lead (CREATE is answered now)
-//   dropping   it is being closed, in its own log or, where every node answers by itself, on every node (words.h). Refused while it holds
+//   dropping   it is being closed, in its own log or, where every node answers by itself, on every node (drop_reports.c). Refused while it holds
 //              keys or a node is away, unless forced. KEPT opens it again
 //   unheard    dropped with FORCE while a node was away, which may still answer for its keys: so no other space may have its prefix until
 //              all have heard of it, or a second DROP with FORCE says that nobody waits for that node
@@ -42,13 +42,13 @@
 enum {
     SK_SPACE_NAME_MAX = 63,
     SK_SPACE_PREFIX_MAX = 255,
-    SK_SPACE_OPTIONS_MAX = 8192,     // bytes, encoded: a rule (redis/rule/rule.h) and others
-    SK_SPACE_OPTION_WORDS_MAX = 128, // names and values in turn
-    SK_SPACES_CREATED_MAX = 254,     // and the system and default spaces
+    SK_SPACE_OPTIONS_MAX = 8192, // bytes, encoded: a rule (redis/rule/rule.h) and others
+    SK_SPACES_CREATED_MAX = 254, // and the system and default spaces
     SK_SPACE_NUMBER_MAX = 1000 * 1000,
-    SK_SPACE_FIRST_ID = 2,
     SK_OUTCOMES_MAX = 16,
 };
+
+enum { SK_SPACE_SYSTEM = 0, SK_SPACE_DEFAULT = 1, SK_SPACE_FIRST_ID = 2 }; // ids
 
 enum sk_space_phase {
     SK_PHASE_CREATING = 1,
@@ -147,7 +147,7 @@ const char *sk_space_name_refused(sk_slice name);
 
 // ---- Changes (catalogue_change.c): applied in the order of the system space's log ----
 
-// One change, as encoded below. Appends one reply: an error, +OK, or a verdict to wait for (verdict.h).
+// One change, as encoded below. Appends one reply: an error, +OK, or a verdict to wait for (internal_reply.h).
 void sk_catalogue_apply(sk_catalogue *catalogue, size_t argc, const sk_slice *argv, sk_buffer *reply);
 
 enum sk_alter { SK_ALTER_READS = 1, SK_ALTER_MEMORY = 2, SK_ALTER_DURABILITY = 4, SK_ALTER_OPTIONS = 8 };

@@ -2,10 +2,8 @@
 #include "node/catalogue/catalogue.h"
 
 #include <string.h>
-
 #include "base/assert.h"
-#include "node/catalogue/verdict.h"
-#include "node/node.h"
+#include "node/catalogue/internal_reply.h"
 #include "redis/command.h"
 
 // ---- Requests ----
@@ -198,7 +196,8 @@ static bool collides(const sk_catalogue *catalogue, const sk_space_record *wante
 
 static void begun(const sk_space_record *record, sk_buffer *reply)
 {
-    sk_verdict_write(reply, &(sk_verdict){.kind = SK_VERDICT_WAIT, .id = record->id, .version = record->fence_version});
+    sk_internal_reply_write(
+        reply, &(sk_internal_reply){.kind = SK_INTERNAL_WAIT, .id = record->id, .version = record->fence_version});
 }
 
 static void on_create(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)

@@ -2,9 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "base/error.h"
 #include "base/list.h"
-#include "redis/command.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/image.h"
 
@@ -213,3 +211,18 @@ bool sk_catalogue_machine_find(const sk_machine *base, sk_slice key, sk_slice *o
     if (found) *out = value.bytes;
     return found;
 }
+
+static sk_machine *open_catalogue(sk_node_id node, sk_slice options)
+{
+    return sk_catalogue_machine_open();
+}
+
+const sk_space_kind sk_space_kind_system = {
+    .protocol = &sk_raft,
+    .number = 1,
+    .promise = "linearizable",
+    .writable = "a majority of the nodes",
+    .open = open_catalogue,
+    .facts = sk_catalogue_machine_facts,
+    .reads = SK_READS_LINEARIZABLE,
+};

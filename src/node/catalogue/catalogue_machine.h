@@ -6,6 +6,8 @@
 #include "node/catalogue/catalogue.h"
 #include "protocol/machine.h"
 
+extern const sk_space_kind sk_space_kind_system;
+
 sk_machine *sk_catalogue_machine_open(void);
 sk_keyspace_facts sk_catalogue_machine_facts(const sk_machine *machine);
 // As of what the machine has applied. `*changes` counts its changes in this life: a snapshot that was installed is one.

@@ -1,8 +1,6 @@
 #include "node/catalogue/kind.h"
 
 #include <stdio.h>
-
-#include "node/catalogue/catalogue_machine.h"
 #include "redis/command.h"
 #include "redis/mergespace/mergespace.h"
 #include "redis/rule/rule.h"
@@ -188,21 +186,6 @@ static const sk_space_kind causal_kind = {
     .options_ok = mergespace_options_ok,
     .set_options = set_mergespace_options,
     .reads = SK_READS_SESSION,
-};
-
-static sk_machine *open_catalogue(sk_node_id node, sk_slice options)
-{
-    return sk_catalogue_machine_open();
-}
-
-const sk_space_kind sk_space_kind_system = {
-    .protocol = &sk_raft,
-    .number = 1,
-    .promise = "linearizable",
-    .writable = "a majority of the nodes",
-    .open = open_catalogue,
-    .facts = sk_catalogue_machine_facts,
-    .reads = SK_READS_LINEARIZABLE,
 };
 
 static const sk_space_kind *const kinds[] = {&raft_kind, &crdt_kind, &causal_kind};

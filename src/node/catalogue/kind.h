@@ -8,6 +8,7 @@
 #include "redis/keyspace/keyspace.h"
 
 enum sk_durability { SK_DURABILITY_ALWAYS, SK_DURABILITY_GROUP, SK_DURABILITY_VOLATILE };
+enum { SK_SPACE_OPTION_WORDS_MAX = 128 }; // names plus values
 enum { SK_VOLATILE_WRITTEN_MS = 1000 };
 enum sk_reads_mode { SK_READS_DEFAULT, SK_READS_LINEARIZABLE, SK_READS_SESSION, SK_READS_LOCAL };
 
@@ -42,8 +43,6 @@ const sk_space_kind *sk_space_kind_find(sk_slice name);
 const sk_space_kind *sk_space_kind_numbered(unsigned number);
 // All rows, for errors that say what there is.
 const sk_space_kind *const *sk_space_kinds(size_t *count);
-// The system space's: the catalogue over raft.
-extern const sk_space_kind sk_space_kind_system;
 
 const char *sk_durability_name(enum sk_durability durability);
 // The window of what is answered and not on disk, in milliseconds: 0 for always, N for group; volatile promises

@@ -1,34 +1,154 @@
-// One client connection: bytes in, requests in order, replies in order.
+// Client connections. Every request gets a *slot*, and replies leave in slot order, whichever is ready first. This room
+// knows nothing about spaces or commands: the rooms above open slots and fill them.
 //
-// Every request gets a slot. Replies leave in the order of slots, whoever finishes first. The rules that keep "commands
-// of one connection take effect in the order sent" (design.md section 7):
+//   connection.c   opening and freeing a client, its gates, the memory it holds
+//   slots.c        replies in order
+//   output.c       the end of a turn: hands replies to the host, resumes input, closes connections
+//   quota.c        how processor time is divided among clients
+//   wait.h         commands that reply later, and pushed messages
+//   interest.h     who wants to hear about which key or channel
+//   statistics.h, slow_log.h   for INFO, LATENCY and SLOWLOG
 //
-//     nothing under way            a read asks its space (one round shared with others); a write is ordered
-//     writes under way, one space  another write of that space follows at once; a read of that space that is quick takes a place behind
-//                                  them (origin.h: an empty log entry, which saves a round for each change of kind)
-//     reads under way              other reads follow; of those that may cost much, a few
-//     anything else under way      the input waits until all is answered
-//
-// A client whose connection has gone lives on, without a handle, until its last slot is filled.
-#ifndef SK_NODE_CLIENT_H
-#define SK_NODE_CLIENT_H
+// A client whose connection has gone lives on, without a handle, until its last slot is completed. So whoever holds an
+// open slot holds a valid client, and must not use the client after completing the slot.
+#ifndef SK_NODE_CLIENT_CLIENT_H
+#define SK_NODE_CLIENT_CLIENT_H
 
+#include "base/hash.h"
 #include "base/list.h"
 #include "base/ring.h"
 #include "node/catalogue/kind.h"
-#include "node/client/gate.h"
-#include "node/client/seen.h"
-#include "node/client/share.h"
-#include "node/client/wait.h"
-#include "node/node.h"
-#include "redis/command.h"
-#include "redis/resp.h"
+#include "node/client/slow_log.h"
+#include "node/client/statistics.h"
+#include "node/client/used_spaces.h"
+#include "node/env/env.h"
+#include "redis/request.h"
 
-enum { SK_CLIENT_NAME_MAX = 64 };
-enum sk_client_reply_mode { SK_REPLY_ON, SK_REPLY_OFF, SK_REPLY_SKIP }; // SKIP: the next one
+typedef struct sk_client sk_client;
+typedef struct sk_gate sk_gate;
+typedef struct sk_wait sk_wait;
+
+// ---- Gates ----
+//
+//     request --> rights --> subscriber --> transaction --> runs
+//                    |           |               |
+//                 NOPERM     only PING ...    QUEUED
+//
+// A gate is a state of the connection that intercepts requests. Embed sk_gate in a struct that holds that state. It
+// lasts until it is replaced, the connection ends, or RESET.
+
+enum sk_gate_kind { SK_GATE_RIGHTS, SK_GATE_SUBSCRIBER, SK_GATE_TRANSACTION, SK_GATES };
+
+typedef struct sk_gate_ops {
+    // True: the request ends here, answered by what was appended to `reply`. One that it let pass may come
+    // again, if there was no room for it yet. A request without a command is wrong: it is answered with its error
+    // unless a gate answers it.
+    bool (*keeps)(sk_gate *gate, sk_client *client, const sk_request *request, sk_reply *reply);
+    // The transaction gate only: makes the client's reply from a space's answer. It may remove the gate.
+    void (*answer)(sk_gate *gate, sk_client *client, sk_slice answer, sk_reply *reply);
+    void (*close)(sk_gate *gate); // frees it
+} sk_gate_ops;
+
+struct sk_gate {
+    const sk_gate_ops *ops;
+    size_t memory; // bytes it holds, counted as its client's
+};
+
+// ---- Waits: see wait.h ----
+
+enum sk_wait_result { SK_WAIT_ON, SK_WAIT_DONE, SK_WAIT_HANDED };
+
+typedef struct sk_wait_ops {
+    // Is it there? `late`: the deadline has come, and it must be DONE (with nil, an error, a count) or HANDED now.
+    // Appends one whole reply, or nothing; only one that works in slices may leave its reply unfinished.
+    enum sk_wait_result (*poll)(sk_wait *wait, sk_reply *reply, bool late);
+    void (*close)(sk_wait *wait); // frees it: once, however it ended
+} sk_wait_ops;
+
+// When it is asked, besides at its beginning and its deadline.
+enum sk_wait_when {
+    SK_WAIT_TOLD,  // when a topic of it has changed, or sk_wait_look says so
+    SK_WAIT_TURNS, // in every turn: what it waits for has no topic. Not for waits that many clients have at a time
+    // as often as its client's share of time allows (quota.c): it is not idle, but makes a long reply piece by piece
+    SK_WAIT_SLICES,
+};
+
+struct sk_wait {
+    const sk_wait_ops *ops;
+    sk_ns deadline; // SK_NEVER: none
+    enum sk_wait_when when;
+    // From here on the room's own.
+    sk_client *client;
+    uint64_t slot;
+    bool replied;      // it has appended something
+    sk_list interests; // of sk_interest
+};
+
+// The table of interest.h.
+typedef struct sk_interests {
+    sk_hash_key key;
+    sk_list *buckets;
+    size_t bucket_count; // a power of two, or 0
+    size_t count;
+    size_t in_keys; // those that SK_TOPIC_KEY and SK_TOPIC_SPACE are told for
+} sk_interests;
+
+// ---- A client ----
+
+typedef struct sk_reply_slot {
+    sk_buffer reply;           // only used if the reply is ready before those in front of it
+    const sk_command *command; // for the statistics; NULL: none ran
+    sk_ns since;
+    bool done, silent;
+    bool placed; // a read that is ordered behind writes
+} sk_reply_slot;
+
+// A request for a space, from when it is routed until it has a reply.
+typedef struct sk_task {
+    sk_client *client; // NULL: nobody waits for the reply
+    uint64_t slot;
+    sk_ns deadline;
+    uint64_t routing; // the catalogue version that it was routed by; 0: irrelevant
+    sk_slice command; // as sk_command_encode writes it. A queue that keeps a task owns a copy
+    uint8_t resp;
+} sk_task;
+
+typedef struct sk_quota {
+    uint64_t round, taken; // units of work used in that round
+    sk_ring queue;         // of sk_task: reads that wait for a later round, all for the client's current space
+} sk_quota;
+
+// All clients of a node.
+typedef struct sk_clients {
+    sk_env *env;
+    sk_list list;
+    uint32_t count;
+    uint64_t next_id;
+    sk_list dirty;    // have output, or are to be closed or resumed
+    sk_list working;  // have a wait to poll in this turn, or queued reads
+    sk_list idle;     // have a wait that sleeps until a change or its deadline
+    sk_ns idle_until; // no later than the earliest of those deadlines
+    sk_list blocked;  // their next request waits for room in a space
+    sk_interests interests;
+    uint64_t round, round_work; // quota.c
+    size_t memory;              // held by all clients together
+    sk_buffer silent;           // takes replies that nobody will read
+
+    uint64_t connections, rejected, shed; // for INFO; shed: closed for holding too much memory
+    sk_statistics statistics;
+    sk_slow_log slow_log;
+} sk_clients;
+
+enum {
+    SK_CLIENT_OUTPUT_SOFT_MAX = 1024 * 1024, // with more unread output than this, a client's input waits
+    SK_CLIENT_OUTPUT_KEPT = 16 * 1024,       // capacity that an empty output buffer may keep
+};
+
+enum sk_client_reply_mode { SK_REPLY_ON, SK_REPLY_OFF, SK_REPLY_SKIP }; // SKIP: only the next reply
 
 struct sk_client {
-    sk_node *node;
+    sk_env *env;
+    sk_clients *all;
     void *handle; // the host's; NULL: gone
     uint64_t id;
     char address[SK_ADDRESS_SIZE_MAX];
@@ -39,7 +159,7 @@ struct sk_client {
     uint32_t selected; // space number bound by SELECT; 0: the routed view
     uint32_t bound;    // that space's id; 0: none
     enum sk_reads_mode read_mode;
-    sk_seen_spaces seen; // what a token of this connection is about
+    sk_used_spaces used; // what a token of this connection is about
     uint32_t written;    // the ordered space that it has last written to; 0: none
     uint32_t tries;      // how often what is under way was routed again
     enum sk_client_reply_mode reply_mode;
@@ -58,13 +178,13 @@ struct sk_client {
     bool resume;         // tell the host in this turn
     size_t stalled_at;   // slots under way when it stalled
     sk_ns blocked_since; // its next request has found no room since; 0: it has not been tried, or it found some
-    sk_list link;        // node->clients
-    sk_list dirty;       // node->dirty
-    sk_list working;     // node->working or node->idle
-    sk_list blocked;     // node->blocked
+    sk_list link;        // all->list
+    sk_list dirty;       // all->dirty
+    sk_list working;     // all->working or all->idle
+    sk_list blocked;     // all->blocked
 
     size_t input_left; // bytes that have come and wait at the host
-    size_t memory;     // client_memory.h
+    size_t memory;     // its part of all->memory
 
     // Slots: requests without a reply yet, oldest first.
     sk_ring slots;
@@ -78,26 +198,64 @@ struct sk_client {
     size_t placed, placed_max;
     bool exclusive; // nothing may follow before they are answered (a sliced command, a wait)
     sk_wait *wait;  // of the only slot; NULL: none
-    sk_share share;
+    sk_quota quota;
 };
 
-// Where the reply of a slot is to be appended; then complete it. Exactly one RESP value.
+void sk_clients_init(sk_clients *clients, sk_env *env);
+void sk_clients_deinit(sk_clients *clients); // frees every client
+
+sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address); // NULL: too many, or stopping
+void sk_client_free(sk_client *client);
+void sk_client_touch(sk_client *client);                                           // flush it at the end of the turn
+void sk_client_close(sk_client *client);                                           // once its replies are written
+void sk_client_set_gate(sk_client *client, enum sk_gate_kind kind, sk_gate *gate); // closes the old one; NULL: none
+void sk_wait_end(sk_client *client);            // closes its wait, if any; the slot stays open
+void sk_client_memory_count(sk_client *client); // call when its buffers have grown or shrunk
+void sk_client_memory_forget(sk_client *client);
+
+// ---- Slots ----
+
+uint64_t sk_client_open_slot(sk_client *client, const sk_command *command);
+sk_reply_slot *sk_client_slot(const sk_client *client, uint64_t slot);
+// Append exactly one RESP value to this buffer, then complete the slot.
 sk_buffer *sk_client_reply_at(sk_client *client, uint64_t slot);
 void sk_client_complete(sk_client *client, uint64_t slot);
-void sk_client_waited(sk_client *client, uint64_t slot); // because it was asked to: until now nothing took any time
 void sk_client_answer(sk_client *client, uint64_t slot, sk_slice reply); // both at once
-bool sk_client_hears(const sk_client *client, uint64_t slot);            // does anybody want this reply?
-bool sk_client_is_behind(const sk_client *client);                       // with reading: no more replies for now
-void sk_client_learn_cost(sk_client *client, uint64_t units);            // of a read
+// Answers a request without running it; `command` (or NULL) counts as rejected. False: the request must come again
+// later.
+bool sk_client_refuse(sk_client *client, const sk_command *command, const sk_buffer *refusal);
+void sk_client_waited(sk_client *client, uint64_t slot);      // the time so far does not count as latency
+bool sk_client_hears(const sk_client *client, uint64_t slot); // will anybody read this reply?
+bool sk_client_idle(const sk_client *client);                 // no slot is open
+bool sk_client_is_behind(const sk_client *client);            // too much output is unread: make no more for now
+void sk_client_reconsider(sk_client *client);                 // resumes stalled input if there is room again
 void sk_client_reply_too_large(const sk_client *client, sk_buffer *out);
-void sk_client_touch(sk_client *client);      // has output for the end of the turn
-void sk_client_close(sk_client *client);      // after what is in `out`
-bool sk_client_idle(const sk_client *client); // no slot under way
 
-// End of turn: output, resumptions.
-void sk_clients_flush(sk_node *node);
-void sk_client_evict(sk_client *client); // closed now, for the memory it holds
-sk_ns sk_clients_deadline(const sk_node *node);
-void sk_client_free(sk_client *client);
+// ---- Quotas ----
+
+void sk_quota_take(sk_client *client, uint64_t units);
+bool sk_quota_is_left(const sk_client *client);
+bool sk_quota_all_taken(const sk_clients *clients);
+void sk_quota_begin_round(sk_clients *clients);
+bool sk_quota_may_run(const sk_client *client);               // may a read of this client run now?
+void sk_quota_queue(const sk_task *read);                     // keeps a copy for a later round
+bool sk_quota_next(sk_client *client, sk_task *out);          // takes the oldest queued read; free it with sk_task_free
+void sk_client_learn_cost(sk_client *client, uint64_t units); // adapts placed_max to what a read has cost
+
+// ---- Tasks ----
+
+sk_task sk_task_copy(const sk_task *task); // with its own copy of the command
+void sk_task_free(sk_task *task);          // frees such a copy and forgets the client
+
+// ---- Output ----
+
+bool sk_clients_crowd(const sk_clients *clients); // they hold more than clients_memory_max together
+void sk_clients_shed(sk_clients *clients);        // closes the largest clients until the rest fit
+// Resumes blocked clients: all if the spaces have room again, else those whose request has timed out.
+void sk_clients_unblock(sk_clients *clients, bool all);
+void sk_clients_flush(sk_clients *clients);
+sk_ns sk_clients_deadline(const sk_clients *clients);
+void sk_client_drained(sk_client *client); // the host has written all of `out`
+void sk_client_gone(sk_client *client);    // the connection has ended; may free the client
 
 #endif

@@ -1,7 +1,8 @@
 // Who is interested in which topic: a table of lists.
+#include "node/client/interest.h"
+
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "node/client/wait.h"
 
 enum { BUCKETS_MIN = 64 };
 
@@ -110,11 +111,4 @@ sk_interest *sk_interests_next(const sk_interests *interests, const sk_topic *to
             return one;
     }
     return NULL;
-}
-
-void sk_waits_told(const sk_interests *interests, const sk_topic *topic)
-{
-    for (sk_interest *one = NULL; (one = sk_interests_next(interests, topic, one));) {
-        if (one->wait && one->wait->client) sk_wait_look(one->wait);
-    }
 }

@@ -1,8 +1,6 @@
 #include "node/client/wait.h"
 
 #include "base/assert.h"
-#include "node/client/client_memory.h"
-#include "node/state.h"
 
 void sk_wait_init(sk_wait *wait, const sk_wait_ops *ops, enum sk_wait_when when, sk_ns deadline)
 {
@@ -27,21 +25,18 @@ void sk_wait_begin(sk_wait *wait, sk_client *client, uint64_t slot)
     }
 }
 
-void sk_wait_end(sk_client *client)
-{
-    sk_wait *wait = client->wait;
-    if (!wait) return;
-    client->wait = NULL;
-    sk_list_remove(&client->working);
-    sk_interests_drop(&client->node->interests, &wait->interests);
-    wait->ops->close(wait);
-}
-
 void sk_wait_look(sk_wait *wait)
 {
     sk_client *client = wait->client;
     sk_list_remove(&client->working);
-    sk_list_push_back(&client->node->working, &client->working);
+    sk_list_push_back(&client->all->working, &client->working);
+}
+
+void sk_waits_told(const sk_interests *interests, const sk_topic *topic)
+{
+    for (sk_interest *one = NULL; (one = sk_interests_next(interests, topic, one));) {
+        if (one->wait && one->wait->client) sk_wait_look(one->wait);
+    }
 }
 
 void sk_wait_poll(sk_client *client)
@@ -50,13 +45,13 @@ void sk_wait_poll(sk_client *client)
     uint64_t slot = wait->slot;
     sk_reply reply = {.out = sk_client_reply_at(client, slot), .resp = client->resp};
     size_t size = reply.out->size;
-    bool late = wait->deadline <= client->node->now;
+    bool late = wait->deadline <= client->env->now;
     enum sk_wait_result result = wait->ops->poll(wait, &reply, late);
     wait->replied |= reply.out->size > size;
     if (result == SK_WAIT_ON) {
         SK_ASSERT(wait->when == SK_WAIT_SLICES || (!late && !wait->replied));
         client->writing &= wait->replied;
-        client->node->statistics.total.output_bytes += reply.out->size - size;
+        client->all->statistics.total.output_bytes += reply.out->size - size;
         if (wait->when == SK_WAIT_SLICES) sk_client_touch(client);
         return;
     }
@@ -68,22 +63,17 @@ void sk_wait_poll(sk_client *client)
 
 // ---- Deadlines of those who are asked only when they are told ----
 
-void sk_waits_due(sk_node *node)
+void sk_waits_due(sk_clients *clients)
 {
-    if (node->now < node->idle_until) return;
-    node->idle_until = SK_NEVER;
-    sk_list *at = node->idle.next;
-    while (at != &node->idle) {
+    if (clients->env->now < clients->idle_until) return;
+    clients->idle_until = SK_NEVER;
+    sk_list *at = clients->idle.next;
+    while (at != &clients->idle) {
         sk_wait *wait = SK_CONTAINER(at, sk_client, working)->wait;
         at = at->next;
-        if (wait->deadline <= node->now) sk_wait_look(wait);
-        else if (wait->deadline < node->idle_until) node->idle_until = wait->deadline;
+        if (wait->deadline <= clients->env->now) sk_wait_look(wait);
+        else if (wait->deadline < clients->idle_until) clients->idle_until = wait->deadline;
     }
-}
-
-sk_ns sk_waits_deadline(const sk_node *node)
-{
-    return node->idle_until;
 }
 
 // ---- Pushes ----
@@ -93,7 +83,7 @@ void sk_client_push(sk_client *client, sk_slice message)
     if (!client->handle || client->flooded) return;
     sk_client_touch(client);
     client->flooded =
-        client->out.size + client->held + client->pushes.size + message.size > client->node->config.client_output_max;
+        client->out.size + client->held + client->pushes.size + message.size > client->env->config.client_output_max;
     if (client->flooded) return;
     sk_buffer_append_slice(client->writing ? &client->pushes : &client->out, message);
     sk_client_memory_count(client);

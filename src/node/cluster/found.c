@@ -5,19 +5,18 @@
 // what the system space ordered, as far as that is here. Where nothing tells, the space is neither read nor opened in
 // this life, so that nothing of it is harmed; its keys are answered with an error until the next start, which has the
 // list again.
-#include <stdio.h>
+#include "node/cluster/cluster.h"
 
-#include "base/error.h"
+#include <stdio.h>
 #include "node/catalogue/catalogue_machine.h"
-#include "node/state.h"
-#include "redis/command.h"
+#include "node/engine/snapshot_job.h"
 #include "store/snapshot_format.h"
 
 // Did the list ever come so far? Ids are given in order, and never again.
-static bool may_be_dropped(const sk_node *node, uint32_t id)
+static bool may_be_dropped(const sk_cluster *cluster, uint32_t id)
 {
-    const sk_roster *roster = &node->roster;
-    return !roster->damaged && !roster->absent && id < roster->known.next_id;
+    const sk_catalogue_cache *cache = &cluster->spaces->cache;
+    return !cache->damaged && !cache->absent && id < cache->known.next_id;
 }
 
 // ---- What the system space ordered ----
@@ -31,51 +30,51 @@ static void copy_catalogue(sk_catalogue *to, const sk_catalogue *from)
 }
 
 // Committed or not: an entry that was replaced makes all later ids doubtful, so nothing is said any more.
-void sk_spaces_ordered(sk_node *node, const sk_record *record)
+void sk_found_system_record(sk_cluster *cluster, const sk_record *record)
 {
-    sk_roster *roster = &node->roster;
-    const sk_space *system = node->spaces[SK_SPACE_SYSTEM];
-    if ((!roster->damaged && !roster->absent) || record->kind != SK_RECORD_ENTRY) return;
-    if (record->position <= system->snapshot.position || roster->ordered_doubtful) return;
-    if (!roster->ordered_to) {
+    sk_catalogue_cache *cache = &cluster->spaces->cache;
+    const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
+    if ((!cache->damaged && !cache->absent) || record->kind != SK_RECORD_ENTRY) return;
+    if (record->position <= sk_engine_of(system)->snapshot.position || cache->ordered_doubtful) return;
+    if (!cache->ordered_to) {
         uint64_t changes;
-        copy_catalogue(&roster->ordered, sk_catalogue_machine_get(system->machine, &changes));
-        roster->ordered_to = system->snapshot.position;
+        copy_catalogue(&cache->ordered, sk_catalogue_machine_get(system->machine, &changes));
+        cache->ordered_to = sk_engine_of(system)->snapshot.position;
     }
-    roster->ordered_doubtful = record->position != ++roster->ordered_to;
+    cache->ordered_doubtful = record->position != ++cache->ordered_to;
     sk_envelope envelope;
     sk_slice argv[3];
-    if (roster->ordered_doubtful || sk_envelope_read(record->payload, &envelope) < 0 || !envelope.command.size) return;
+    if (cache->ordered_doubtful || sk_envelope_read(record->payload, &envelope) < 0 || !envelope.command.size) return;
     if (sk_command_decode(envelope.command, argv, 3) != 3 ||
         !sk_slice_equal(argv[0], sk_slice_text(SK_CATALOGUE_COMMAND)))
         return;
     sk_buffer reply = {0};
-    sk_catalogue_apply(&roster->ordered, 3, argv, &reply);
+    sk_catalogue_apply(&cache->ordered, 3, argv, &reply);
     sk_buffer_deinit(&reply);
 }
 
-static const sk_space_kind *ordered_kind(const sk_node *node, uint32_t id)
+static const sk_space_kind *ordered_kind(const sk_cluster *cluster, uint32_t id)
 {
     uint64_t changes;
-    const sk_roster *roster = &node->roster;
-    const sk_catalogue *applied = sk_catalogue_machine_get(node->spaces[SK_SPACE_SYSTEM]->machine, &changes);
+    const sk_catalogue_cache *cache = &cluster->spaces->cache;
+    const sk_catalogue *applied = sk_catalogue_machine_get(cluster->spaces->list[SK_SPACE_SYSTEM]->machine, &changes);
     const sk_space_record *record = sk_catalogue_by_id(applied, id);
-    if (!record && !roster->ordered_doubtful) record = sk_catalogue_by_id(&roster->ordered, id);
+    if (!record && !cache->ordered_doubtful) record = sk_catalogue_by_id(&cache->ordered, id);
     return record ? sk_space_kind_find(sk_slice_text(record->protocol)) : NULL;
 }
 
 // ---- Opening ----
 
 // Its name, prefix and options the catalogue will say; it refills, since nothing tells whether all of it is here.
-static sk_space *add_found(sk_node *node, uint32_t id, const sk_space_kind *kind)
+static sk_space *add_found(sk_cluster *cluster, uint32_t id, const sk_space_kind *kind)
 {
-    if (!node->roster.damaged)
-        sk_log(node->sink, SK_LOG_ERROR,
+    if (!cluster->spaces->cache.damaged)
+        sk_log(cluster->env->sink, SK_LOG_ERROR,
                "msg=\"the list of spaces is gone, or older than the data: spaces found here refill from peers\"");
-    node->roster.damaged = true;
-    if (!kind || node->space_count >= SK_SPACES_MAX) {
-        if (sk_roster_pass_over(&node->roster, id))
-            sk_log(node->sink, SK_LOG_ERROR,
+    cluster->spaces->cache.damaged = true;
+    if (!kind || cluster->spaces->count >= SK_SPACES_MAX) {
+        if (sk_catalogue_cache_pass_over(&cluster->spaces->cache, id))
+            sk_log(cluster->env->sink, SK_LOG_ERROR,
                    "msg=\"space not opened: nothing here says which protocol it had. Start this node again once it is "
                    "linked to the others\" space=%u",
                    id);
@@ -83,45 +82,45 @@ static sk_space *add_found(sk_node *node, uint32_t id, const sk_space_kind *kind
     }
     char name[SK_SPACE_NAME_MAX + 1];
     snprintf(name, sizeof name, "space-%u", id);
-    sk_space *space = sk_space_open(node, id, name, kind, (sk_slice){0});
-    sk_spaces_add(node, space);
-    return space;
+    return sk_engine_open(cluster->engines, id, name, kind, (sk_slice){0});
 }
 
-static sk_space *open_found(sk_node *node, uint32_t id, const sk_space_kind *kind)
+static sk_space *open_found(sk_cluster *cluster, uint32_t id, const sk_space_kind *kind)
 {
-    sk_space *space = add_found(node, id, kind);
+    sk_space *space = add_found(cluster, id, kind);
     if (!space) return NULL;
-    if (sk_snapshot_job_restore(space))
-        sk_log(node->sink, SK_LOG_ERROR, "msg=\"snapshot damaged and set aside: refilling from peers\" space=%s",
-               space->name);
-    sk_space_open_replica(space, false);
+    if (sk_snapshot_job_restore(sk_engine_of(space)))
+        sk_log(cluster->env->sink, SK_LOG_ERROR,
+               "msg=\"snapshot damaged and set aside: refilling from peers\" space=%s", space->name);
+    sk_engine_open_replica(sk_engine_of(space), false);
     return space;
 }
 
-sk_space *sk_spaces_found_in_log(sk_node *node, uint32_t id, const sk_record *record)
+sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *record)
 {
-    if (id < SK_SPACE_FIRST_ID || may_be_dropped(node, id) || sk_roster_passes_over(&node->roster, id)) return NULL;
-    const sk_space_kind *kind = record->protocol ? sk_space_kind_numbered(record->protocol) : ordered_kind(node, id);
+    if (id < SK_SPACE_FIRST_ID || may_be_dropped(cluster, id) ||
+        sk_catalogue_cache_passes_over(&cluster->spaces->cache, id))
+        return NULL;
+    const sk_space_kind *kind = record->protocol ? sk_space_kind_numbered(record->protocol) : ordered_kind(cluster, id);
     // Who votes writes states, and of those protocols version 1 had one.
     if (!kind && !record->protocol && record->kind == SK_RECORD_STATE) kind = sk_space_kind_find(sk_slice_text("raft"));
-    return open_found(node, id, kind);
+    return open_found(cluster, id, kind);
 }
 
 // ---- Snapshots ----
 
-static void remove_snapshot(sk_node *node, uint32_t id, uint64_t position, const char *ending)
+static void remove_snapshot(sk_cluster *cluster, uint32_t id, uint64_t position, const char *ending)
 {
     sk_disk_request request = {.op = SK_DISK_UNLINK};
     sk_snapshot_name(request.name, "snap", id, position, ending);
-    (void)sk_disk_run(node->disk, &request);
+    (void)sk_disk_run(cluster->env->disk, &request);
 }
 
-void sk_spaces_found_in_snapshots(sk_node *node, bool replayed)
+void sk_found_in_snapshots(sk_cluster *cluster, bool replayed)
 {
     sk_buffer listing = {0};
     sk_disk_request list = {.op = SK_DISK_LIST, .name = "snap", .listing = &listing};
-    int64_t result = sk_disk_run(node->disk, &list);
+    int64_t result = sk_disk_run(cluster->env->disk, &list);
     for (size_t at = 0; result >= 0 && at < listing.size;) {
         const char *name = (const char *)listing.data + at;
         at += strlen(name) + 1;
@@ -130,11 +129,13 @@ void sk_spaces_found_in_snapshots(sk_node *node, bool replayed)
         const char *ending;
         sk_snapshot_info info;
         if (!sk_snapshot_name_parse(name, &id, &position, &ending)) continue;
-        if (id < SK_SPACE_FIRST_ID || sk_node_space(node, id) || sk_roster_passes_over(&node->roster, id)) continue;
-        if (may_be_dropped(node, id)) remove_snapshot(node, id, position, ending);
-        else if (sk_snapshot_glance(node->disk, &node->identity, id, &info) < 0) continue;
-        else if (replayed) (void)open_found(node, id, ordered_kind(node, id));
-        else if (info.protocol) (void)add_found(node, id, sk_space_kind_numbered(info.protocol));
+        if (id < SK_SPACE_FIRST_ID || sk_spaces_find(cluster->spaces, id) ||
+            sk_catalogue_cache_passes_over(&cluster->spaces->cache, id))
+            continue;
+        if (may_be_dropped(cluster, id)) remove_snapshot(cluster, id, position, ending);
+        else if (sk_snapshot_glance(cluster->env->disk, &cluster->env->identity, id, &info) < 0) continue;
+        else if (replayed) (void)open_found(cluster, id, ordered_kind(cluster, id));
+        else if (info.protocol) (void)add_found(cluster, id, sk_space_kind_numbered(info.protocol));
     }
     sk_buffer_deinit(&listing);
 }

@@ -1,9 +1,7 @@
 #include "node/command/family.h"
 
 #include <stdio.h>
-
 #include "base/glob.h"
-#include "node/state.h"
 
 enum { PATTERN_SIZE_MAX = 64 };
 
@@ -71,12 +69,12 @@ static size_t container_title(const char *name, char *out, size_t out_size)
 
 void sk_node_run_container(sk_node_call *call)
 {
-    const sk_node_command *container = sk_node_command_find(call->argv[0]);
+    const sk_node_command *container = sk_node_command_find(call->node->commands, call->argv[0]);
     if (call->argc < 2) {
         sk_command_reply_arity(&call->reply, &container->row);
         return;
     }
-    const sk_node_command *found = sk_node_command_find_sub(container->row.name, call->argv[1]);
+    const sk_node_command *found = sk_node_command_find_sub(call->node->commands, container->row.name, call->argv[1]);
     if (!found) {
         char title[32];
         container_title(container->row.name, title, sizeof title);
@@ -96,9 +94,9 @@ void sk_node_run_container(sk_node_call *call)
 
 void sk_node_run_help(sk_node_call *call)
 {
-    size_t count;
-    const sk_node_command *rows = sk_node_command_rows(&count);
-    const sk_node_command *container = sk_node_command_find(call->argv[0]);
+    size_t count = call->node->commands->count;
+    const sk_node_command *rows = call->node->commands->rows;
+    const sk_node_command *container = sk_node_command_find(call->node->commands, call->argv[0]);
     size_t prefix = strlen(container->row.name);
     size_t lines = 1;
     for (size_t i = 0; i < count; i++) {

@@ -3,8 +3,7 @@
 #include "node/command/family.h"
 
 #include <stdlib.h>
-
-#include "node/state.h"
+#include "node/client/wait.h"
 #include "redis/number.h"
 
 bool sk_client_name_ok(sk_node_call *call, sk_slice name)
@@ -153,13 +152,12 @@ static void append_text(sk_buffer *out, const char *name, const char *value)
 // Not printf: ten thousand clients are shown in one go.
 static void append_client(const sk_client *client, sk_buffer *out)
 {
-    const sk_node *node = client->node;
     append_number(out, "id=", client->id);
     append_text(out, " addr=", client->address);
-    append_text(out, " laddr=", node->config.client_address);
+    append_text(out, " laddr=", client->env->config.client_address);
     append_text(out, " fd=-1 name=", client->name);
-    append_number(out, " age=", (node->now - client->opened) / SK_S);
-    append_number(out, " idle=", (node->now - client->active) / SK_S);
+    append_number(out, " age=", (client->env->now - client->opened) / SK_S);
+    append_number(out, " idle=", (client->env->now - client->active) / SK_S);
     append_text(out, " flags=", client->wait ? "b" : sk_client_queued(client) >= 0 ? "x" : "N");
     append_number(out, " db=", client->selected);
     sk_buffer_printf(out, " sub=0 psub=0 ssub=0 multi=%d", (int)sk_client_queued(client));
@@ -240,7 +238,7 @@ void sk_node_run_client_list(sk_node_call *call)
     }
     sk_buffer text = {0};
     sk_node *node = call->node;
-    for (sk_list *at = node->clients.next; normal && at != &node->clients; at = at->next) {
+    for (sk_list *at = node->clients.list.next; normal && at != &node->clients.list; at = at->next) {
         const sk_client *client = SK_CONTAINER(at, sk_client, link);
         if (!present(client)) continue;
         if (id_count && !bsearch(&client->id, ids, id_count, sizeof ids[0], compare_id)) continue;
@@ -303,7 +301,7 @@ static bool kill_wanted(const kill_filter *filter, const sk_client *client)
     if (filter->id && client->id != filter->id) return false;
     if (filter->address && !sk_slice_equal(*filter->address, sk_slice_text(client->address))) return false;
     return !filter->own_address ||
-           sk_slice_equal(*filter->own_address, sk_slice_text(client->node->config.client_address));
+           sk_slice_equal(*filter->own_address, sk_slice_text(client->env->config.client_address));
 }
 
 // Closing waits for the end of the turn, so the list does not change under the walk.
@@ -319,7 +317,7 @@ void sk_node_run_client_kill(sk_node_call *call)
     }
     int64_t killed = 0;
     sk_node *node = call->node;
-    for (sk_list *at = node->clients.next; at != &node->clients; at = at->next) {
+    for (sk_list *at = node->clients.list.next; at != &node->clients.list; at = at->next) {
         sk_client *client = SK_CONTAINER(at, sk_client, link);
         if (!kill_wanted(&filter, client) || (client == call->client && filter.skip_me)) continue;
         sk_client_close(client);
@@ -338,7 +336,7 @@ void sk_node_run_client_kill(sk_node_call *call)
 
 static sk_client *client_by_id(sk_node *node, uint64_t id)
 {
-    for (sk_list *at = node->clients.next; at != &node->clients; at = at->next) {
+    for (sk_list *at = node->clients.list.next; at != &node->clients.list; at = at->next) {
         sk_client *client = SK_CONTAINER(at, sk_client, link);
         if (client->id == id && present(client)) return client;
     }
@@ -370,7 +368,7 @@ void sk_node_run_client_unblock(sk_node_call *call)
         sk_client_waited(client, slot);
         sk_client_answer(client, slot, sk_slice_text("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"));
     } else if (blocked) {
-        wait->deadline = call->node->now;
+        wait->deadline = call->node->env.now;
         sk_wait_look(wait);
     }
     sk_reply_integer(&call->reply, blocked);

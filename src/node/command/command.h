@@ -1,10 +1,19 @@
-// The families that need the node: connection, server, NODE. Each row of redis/command.h with a function that runs at
-// once, where the client is, when nothing of this client is under way.
+// The top room: reads a client's requests, hands data commands to the router, and runs the commands that need the node
+// itself (connection, server, NODE, SPACE). Those run at once, when nothing else of their client is unanswered. They
+// may look into every room, which is why the node is put together here.
+//
+//   dispatch.c     bytes --> request --> gates --> router, or the command's function
+//   commands.def   one row per command. To add one: a row there, and its function in the family's file (family.h)
+//   rows.c         looks rows up
+//   facts.c, trouble.h   how the spaces and the node are doing
 #ifndef SK_NODE_COMMAND_COMMAND_H
 #define SK_NODE_COMMAND_COMMAND_H
 
-#include "node/client/client.h"
-#include "redis/command.h"
+#include "node/cluster/cluster.h"
+#include "node/router/router.h"
+#include "node/space/facts.h"
+
+typedef struct sk_node sk_node;
 
 typedef struct sk_node_call {
     sk_node *node;
@@ -22,18 +31,52 @@ typedef struct sk_node_command {
     void (*run)(sk_node_call *call);
 } sk_node_command;
 
-// NULL when there is none of that name (case does not matter).
-const sk_node_command *sk_node_command_find(sk_slice name);
-const sk_node_command *sk_node_command_rows(size_t *count);
+// The rows of commands.def. Commands that list or look up other commands get the table from the node.
+typedef struct sk_command_table {
+    const sk_node_command *rows;
+    size_t count;
+} sk_command_table;
 
-// ---- The rows of both tables as one: the data families' first ----
+extern const sk_command_table sk_node_commands;
 
-size_t sk_row_count(void);
-const sk_command *sk_row_at(size_t number);
-size_t sk_row_number(const sk_command *row);
-const sk_command *sk_row_find(sk_slice name); // by its whole name: "get", "client|setname"
-const sk_command *sk_row_find_sub(const sk_command *container, sk_slice name);
-// whatever its number of arguments; NULL: there is no such command
-const sk_command *sk_row_of_request(size_t argc, const sk_slice *argv);
+typedef struct sk_troubles {
+    uint32_t now; // a bit for each
+    sk_ns look_at;
+    sk_ns descriptors_at; // the host had none left; 0: never
+    sk_ns disk_since;     // it has had something to do, without an answer
+    uint64_t disk_durable;
+} sk_troubles;
+
+// The rooms, lowest first. Each points only to rooms before it.
+struct sk_node {
+    sk_env env;
+    sk_members members;
+    sk_clients clients;
+    sk_spaces spaces;
+    sk_parking parking;
+    sk_engines engines;
+    sk_router router;
+    sk_cluster cluster;
+
+    const sk_command_table *commands;
+    sk_troubles troubles;
+    uint64_t turns; // for INFO
+};
+
+// Starts as many requests from `input` as may run now. Returns the number of bytes consumed.
+size_t sk_dispatch(sk_node *node, sk_client *client, sk_slice input);
+sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_digest);
+
+// ---- Rows. Names match in any case; NULL: there is no such row ----
+
+const sk_node_command *sk_node_command_find(const sk_command_table *table, sk_slice name);
+const sk_node_command *sk_node_command_find_sub(const sk_command_table *table, const char *container, sk_slice name);
+// These cover the data commands (redis/command.h) as well, which come first.
+size_t sk_row_count(const sk_command_table *table);
+const sk_command *sk_row_at(const sk_command_table *table, size_t number);
+// by its full name: "get", "client|setname"
+const sk_command *sk_row_find(const sk_command_table *table, sk_slice name);
+const sk_command *sk_row_find_sub(const sk_command_table *table, const sk_command *container, sk_slice name);
+const sk_command *sk_row_of_request(const sk_command_table *table, size_t argc, const sk_slice *argv); // ignores arity
 
 #endif

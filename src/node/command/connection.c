@@ -2,7 +2,6 @@
 #include "node/command/family.h"
 
 #include "base/version.h"
-#include "node/state.h"
 #include "redis/number.h"
 
 #define WRONGPASS "WRONGPASS invalid username-password pair or user is disabled."
@@ -70,7 +69,7 @@ static void hello_reply(sk_node_call *call)
     sk_reply_text(reply, "skein");
     sk_reply_text(reply, SK_VERSION);
     sk_reply_text(reply, "node");
-    sk_reply_integer(reply, call->node->identity.node);
+    sk_reply_integer(reply, call->node->env.identity.node);
 }
 
 // HELLO [protocol [AUTH user password] [SETNAME name]]: nothing changes unless all of it is right.
@@ -120,10 +119,10 @@ void sk_node_run_select(sk_node_call *call)
     }
     uint32_t id = number == 1 ? SK_SPACE_DEFAULT : 0; // 0 is the routed view
     if (number > 1) {
-        const sk_space_record *record = sk_catalogue_by_number(&call->node->roster.known, (uint32_t)number);
+        const sk_space_record *record = sk_catalogue_by_number(&call->node->spaces.cache.known, (uint32_t)number);
         if (sk_space_record_is_open(record)) id = record->id;
     }
-    if (number > 1 && !id && sk_roster_lost(&call->node->roster)) {
+    if (number > 1 && !id && sk_catalogue_cache_lost(&call->node->spaces.cache)) {
         sk_reply_error(&call->reply,
                        "TRYAGAIN this node lost its list of spaces and has not heard it from the others yet");
         return;
@@ -150,7 +149,7 @@ void sk_node_run_reset(sk_node_call *call)
     memset(client->name, 0, sizeof client->name);
     client->selected = client->bound = 0;
     client->read_mode = SK_READS_DEFAULT;
-    client->seen = (sk_seen_spaces){0};
+    client->used = (sk_used_spaces){0};
     client->reply_mode = SK_REPLY_ON;
     sk_client_set_gate(client, SK_GATE_SUBSCRIBER, NULL);
     sk_client_set_gate(client, SK_GATE_TRANSACTION, NULL);

@@ -26,11 +26,6 @@ void sk_call_speak(sk_node_call *call);
 
 const char *sk_role_name(enum sk_role role);
 
-// ---- table.c ----
-
-// "client|setname" for "client" and "SetName"; NULL when there is none.
-const sk_node_command *sk_node_command_find_sub(const char *container, sk_slice name);
-
 // ---- clients.c ----
 
 // May this be a name? Else answered why not. Empty: no name.

@@ -4,18 +4,16 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-
-#include "base/hash.h"
 #include "base/version.h"
-#include "node/state.h"
-#include "redis/keyspace/keyspace.h"
+#include "node/command/trouble.h"
+#include "node/members/wall.h"
 #include "redis/number.h"
 #include "redis/table.h"
 
 // Forty hexadecimal digits that differ from start to start.
 static void append_run_id(const sk_node *node, const char *name, uint64_t salt, sk_buffer *out)
 {
-    uint64_t hash = sk_hash64(salt, node->identity.cluster.bytes, sizeof node->identity.cluster.bytes);
+    uint64_t hash = sk_hash64(salt, node->env.identity.cluster.bytes, sizeof node->env.identity.cluster.bytes);
     uint64_t words[3];
     for (size_t i = 0; i < 3; i++) words[i] = hash = sk_hash_mix(hash, i + 1);
     sk_buffer_printf(out, "%s:%016" PRIx64 "%016" PRIx64 "%08" PRIx32 "\r\n", name, words[0], words[1],
@@ -43,8 +41,8 @@ static void append_human(const char *name, uint64_t bytes, sk_buffer *out)
 static uint64_t count_bytes(const sk_node *node)
 {
     uint64_t bytes = 0;
-    for (size_t i = 0; i < node->space_count; i++)
-        bytes += node->spaces[i]->kind->facts(node->spaces[i]->machine).bytes;
+    for (size_t i = 0; i < node->spaces.count; i++)
+        bytes += node->spaces.list[i]->kind->facts(node->spaces.list[i]->machine).bytes;
     return bytes;
 }
 
@@ -52,7 +50,7 @@ static uint64_t count_bytes(const sk_node *node)
 
 static void section_server(sk_node *node, sk_buffer *out)
 {
-    uint64_t up_s = (node->now - node->started) / SK_S;
+    uint64_t up_s = (node->env.now - node->env.started) / SK_S;
     sk_buffer_printf(out,
                      "redis_version:%s\r\nredis_git_sha1:00000000\r\nredis_git_dirty:0\r\n"
                      "redis_mode:standalone\r\nos:%s\r\narch_bits:%zu\r\nprocess_id:%" PRIu32 "\r\n",
@@ -62,31 +60,31 @@ static void section_server(sk_node *node, sk_buffer *out)
 #else
                      "unknown",
 #endif
-                     sizeof(void *) * 8, node->config.process_id);
-    append_run_id(node, "run_id", sk_hash_mix(node->identity.node, node->identity.boot), out);
+                     sizeof(void *) * 8, node->env.config.process_id);
+    append_run_id(node, "run_id", sk_hash_mix(node->env.identity.node, node->env.identity.boot), out);
     sk_buffer_printf(out,
                      "tcp_port:%" PRIu32 "\r\nserver_time_usec:%" PRIu64 "\r\nuptime_in_seconds:%" PRIu64
                      "\r\nuptime_in_days:%" PRIu64 "\r\nskein_version:%s\r\n",
-                     node->config.resp_port, sk_node_wall_ms(node) * 1000, up_s, up_s / 86400, SK_VERSION);
+                     node->env.config.resp_port, sk_wall_own_ms(&node->members) * 1000, up_s, up_s / 86400, SK_VERSION);
 }
 
 static void section_clients(sk_node *node, sk_buffer *out)
 {
     uint32_t blocked = 0;
-    for (sk_list *at = node->clients.next; at != &node->clients; at = at->next) {
+    for (sk_list *at = node->clients.list.next; at != &node->clients.list; at = at->next) {
         const sk_wait *wait = SK_CONTAINER(at, sk_client, link)->wait;
         blocked += wait && wait->when != SK_WAIT_SLICES;
     }
     sk_buffer_printf(out,
                      "connected_clients:%" PRIu32 "\r\ncluster_connections:0\r\nmaxclients:%" PRIu32
                      "\r\nblocked_clients:%" PRIu32 "\r\ntracking_clients:0\r\n",
-                     node->client_count, node->config.clients_max, blocked);
+                     node->clients.count, node->env.config.clients_max, blocked);
 }
 
 static void section_memory(sk_node *node, sk_buffer *out)
 {
-    uint64_t memory_max = node->spaces[SK_SPACE_DEFAULT]->rules.memory_max;
-    uint64_t used = count_bytes(node), rss = node->host->ops->memory_rss(node->host);
+    uint64_t memory_max = node->spaces.list[SK_SPACE_DEFAULT]->controls.memory_max;
+    uint64_t used = count_bytes(node), rss = node->env.host->ops->memory_rss(node->env.host);
     sk_buffer_printf(out, "used_memory:%" PRIu64 "\r\n", used);
     append_human("used_memory_human", used, out);
     if (rss) {
@@ -95,25 +93,26 @@ static void section_memory(sk_node *node, sk_buffer *out)
     }
     sk_buffer_printf(out, "used_memory_dataset:%" PRIu64 "\r\nmaxmemory:%" PRIu64 "\r\n", used, memory_max);
     append_human("maxmemory_human", memory_max, out);
-    if (node->config.memory_total) {
-        sk_buffer_printf(out, "total_system_memory:%" PRIu64 "\r\n", node->config.memory_total);
-        append_human("total_system_memory_human", node->config.memory_total, out);
+    if (node->env.config.memory_total) {
+        sk_buffer_printf(out, "total_system_memory:%" PRIu64 "\r\n", node->env.config.memory_total);
+        append_human("total_system_memory_human", node->env.config.memory_total, out);
     }
-    sk_buffer_printf(out, "mem_clients_normal:%zu\r\n", node->clients_memory);
+    sk_buffer_printf(out, "mem_clients_normal:%zu\r\n", node->clients.memory);
     sk_buffer_append_text(out, "maxmemory_policy:noeviction\r\nmem_allocator:libc\r\n");
 }
 
 static void section_persistence(sk_node *node, sk_buffer *out)
 {
     bool saving = false;
-    for (size_t i = 0; i < node->space_count; i++) saving = saving || node->spaces[i]->job.writer;
-    const char *write_status = sk_wal_is_failing(node->wal) ? "err" : "ok";
+    for (size_t i = 0; i < node->spaces.count; i++) saving = saving || sk_engine_of(node->spaces.list[i])->job.writer;
+    const char *write_status = sk_wal_is_failing(node->engines.wal) ? "err" : "ok";
     sk_buffer_printf(out,
                      "loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:%d\r\n"
                      "rdb_last_save_time:%" PRIu64
                      "\r\nrdb_last_bgsave_status:ok\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
+                     // as LASTSAVE: what was acknowledged is saved
                      "aof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:ok\r\naof_last_write_status:%s\r\n",
-                     saving, sk_node_wall_ms(node) / 1000, write_status); // as LASTSAVE: what was acknowledged is saved
+                     saving, sk_wall_own_ms(&node->members) / 1000, write_status);
 }
 
 // "12.34" of bytes a second, as Redis counts a kilobyte.
@@ -124,11 +123,11 @@ static void append_kbps(const char *name, uint64_t bytes, sk_buffer *out)
 
 static void section_stats(sk_node *node, sk_buffer *out)
 {
-    const sk_traffic *total = &node->statistics.total;
-    sk_traffic rate = sk_statistics_rate(&node->statistics, node->now);
+    const sk_traffic *total = &node->clients.statistics.total;
+    sk_traffic rate = sk_statistics_rate(&node->clients.statistics, node->env.now);
     uint64_t hits = 0, misses = 0, expired = 0;
-    for (size_t i = SK_SPACE_DEFAULT; i < node->space_count; i++) {
-        const sk_machine *machine = node->spaces[i]->machine;
+    for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) {
+        const sk_machine *machine = node->spaces.list[i]->machine;
         hits += machine->hits;
         misses += machine->misses;
         expired += machine->expired;
@@ -137,7 +136,8 @@ static void section_stats(sk_node *node, sk_buffer *out)
                      "total_connections_received:%" PRIu64 "\r\ntotal_commands_processed:%" PRIu64
                      "\r\ninstantaneous_ops_per_sec:%" PRIu64 "\r\ntotal_net_input_bytes:%" PRIu64
                      "\r\ntotal_net_output_bytes:%" PRIu64 "\r\n",
-                     node->connections, total->commands, rate.commands, total->input_bytes, total->output_bytes);
+                     node->clients.connections, total->commands, rate.commands, total->input_bytes,
+                     total->output_bytes);
     append_kbps("instantaneous_input_kbps", rate.input_bytes, out);
     append_kbps("instantaneous_output_kbps", rate.output_bytes, out);
     sk_buffer_printf(out,
@@ -145,26 +145,27 @@ static void section_stats(sk_node *node, sk_buffer *out)
                      "\r\nevicted_keys:0\r\nevicted_clients:%" PRIu64 "\r\nkeyspace_hits:%" PRIu64
                      "\r\nkeyspace_misses:%" PRIu64 "\r\npubsub_channels:0\r\npubsub_patterns:0\r\n"
                      "total_error_replies:%" PRIu64 "\r\neventloop_cycles:%" PRIu64 "\r\n",
-                     node->rejected, expired, node->shed, hits, misses, node->statistics.error_replies, node->turns);
+                     node->clients.rejected, expired, node->clients.shed, hits, misses,
+                     node->clients.statistics.error_replies, node->turns);
 }
 
 static void section_commandstats(sk_node *node, sk_buffer *out)
 {
-    for (size_t i = 0; i < sk_row_count(); i++) {
-        const sk_command_counts *counts = node->statistics.commands[i];
+    for (size_t i = 0; i < sk_row_count(node->commands); i++) {
+        const sk_command_counts *counts = sk_statistics_of(&node->clients.statistics, sk_row_at(node->commands, i));
         if (!counts) continue;
         uint64_t each = counts->calls ? counts->took / (SK_US / 100) / counts->calls : 0; // hundredths of a microsecond
         sk_buffer_printf(out,
                          "cmdstat_%s:calls=%" PRIu64 ",usec=%" PRIu64 ",usec_per_call=%" PRIu64 ".%02" PRIu64
                          ",rejected_calls=%" PRIu64 ",failed_calls=%" PRIu64 "\r\n",
-                         sk_row_at(i)->name, counts->calls, counts->took / SK_US, each / 100, each % 100,
+                         counts->command->name, counts->calls, counts->took / SK_US, each / 100, each % 100,
                          counts->rejected, counts->failed);
     }
 }
 
 static void section_errorstats(sk_node *node, sk_buffer *out)
 {
-    const sk_statistics *statistics = &node->statistics;
+    const sk_statistics *statistics = &node->clients.statistics;
     for (size_t i = 0; i < SK_ERROR_CODES_MAX && statistics->errors[i].count; i++)
         sk_buffer_printf(out, "errorstat_%s:count=%" PRIu64 "\r\n", statistics->errors[i].code,
                          statistics->errors[i].count);
@@ -172,22 +173,22 @@ static void section_errorstats(sk_node *node, sk_buffer *out)
 
 static void section_latencystats(sk_node *node, sk_buffer *out)
 {
-    for (size_t i = 0; i < sk_row_count(); i++) {
-        const sk_command_counts *counts = node->statistics.commands[i];
+    for (size_t i = 0; i < sk_row_count(node->commands); i++) {
+        const sk_command_counts *counts = sk_statistics_of(&node->clients.statistics, sk_row_at(node->commands, i));
         if (!counts || !counts->calls) continue;
         sk_ns half = sk_latency_percentile(counts, 500000), most = sk_latency_percentile(counts, 990000),
               nearly_all = sk_latency_percentile(counts, 999000);
         sk_buffer_printf(out,
                          "latency_percentiles_usec_%s:p50=%" PRIu64 ".%03" PRIu64 ",p99=%" PRIu64 ".%03" PRIu64
                          ",p99.9=%" PRIu64 ".%03" PRIu64 "\r\n",
-                         sk_row_at(i)->name, half / SK_US, half % SK_US, most / SK_US, most % SK_US, nearly_all / SK_US,
-                         nearly_all % SK_US);
+                         counts->command->name, half / SK_US, half % SK_US, most / SK_US, most % SK_US,
+                         nearly_all / SK_US, nearly_all % SK_US);
     }
 }
 
 static void section_replication(sk_node *node, sk_buffer *out)
 {
-    const sk_space *space = sk_node_space(node, SK_SPACE_DEFAULT);
+    const sk_space *space = sk_spaces_find(&node->spaces, SK_SPACE_DEFAULT);
     sk_buffer_append_text(out, "role:master\r\nconnected_slaves:0\r\nmaster_failover_state:no-failover\r\n");
     append_run_id(node, "master_replid", 0, out);
     sk_buffer_printf(out, "master_repl_offset:%" PRIu64 "\r\nsecond_repl_offset:-1\r\nrepl_backlog_active:0\r\n",
@@ -196,7 +197,7 @@ static void section_replication(sk_node *node, sk_buffer *out)
 
 static void section_cpu(sk_node *node, sk_buffer *out)
 {
-    sk_cpu_time cpu = node->host->ops->cpu_time(node->host);
+    sk_cpu_time cpu = node->env.host->ops->cpu_time(node->env.host);
     sk_buffer_printf(out, "used_cpu_sys:%" PRIu64 ".%06" PRIu64 "\r\nused_cpu_user:%" PRIu64 ".%06" PRIu64 "\r\n",
                      cpu.system / SK_S, cpu.system % SK_S / SK_US, cpu.user / SK_S, cpu.user % SK_S / SK_US);
 }
@@ -217,9 +218,9 @@ static void section_cluster(sk_node *node, sk_buffer *out)
 // db0 is the routed view, whose DBSIZE is the default space's; each created space has the line of its number.
 static void section_keyspace(sk_node *node, sk_buffer *out)
 {
-    for (size_t i = SK_SPACE_DEFAULT; i < node->space_count; i++) {
-        const sk_space *space = node->spaces[i];
-        const sk_space_record *record = sk_catalogue_by_id(&node->roster.known, space->id);
+    for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) {
+        const sk_space *space = node->spaces.list[i];
+        const sk_space_record *record = sk_catalogue_by_id(&node->spaces.cache.known, space->id);
         sk_keyspace_facts facts = space->kind->facts(space->machine);
         bool created = space->id >= SK_SPACE_FIRST_ID;
         if (!facts.keys || (created && !record)) continue;
@@ -230,6 +231,7 @@ static void section_keyspace(sk_node *node, sk_buffer *out)
 
 static void append_space(const sk_space *space, sk_buffer *out)
 {
+    const sk_engine *engine = sk_engine_of(space);
     const sk_status *status = &space->status;
     char loss[48];
     sk_buffer_printf(
@@ -239,36 +241,35 @@ static void append_space(const sk_space *space, sk_buffer *out)
         ",gaps=%" PRIu64 ",snapshots_taken=%" PRIu64 ",snapshots_installed=%" PRIu64 ",snapshot_bytes_wasted=%" PRIu64
         ",loss_window=%s,not_synced=%zu\r\n",
         space->id, space->name, space->protocol->name, sk_role_name(status->role), status->leader, status->epoch,
-        status->committed, space->applied, status->last, space->snapshot.position, status->recovering,
-        space->origin.resends, space->repeats, space->gaps, space->snapshots_taken, space->snapshots_installed,
-        space->job.wasted, sk_durability_loss(space->durability, space->durability_ms, loss, sizeof loss),
-        space->marks.count);
+        status->committed, space->applied, status->last, engine->snapshot.position, status->recovering,
+        engine->pending.proposals.resends, space->repeats, space->gaps, engine->snapshots_taken,
+        engine->snapshots_installed, engine->job.wasted,
+        sk_durability_loss(engine->durability, engine->durability_ms, loss, sizeof loss), engine->marks.count);
 }
 
 static void section_skein(sk_node *node, sk_buffer *out)
 {
-    uint32_t linked = 0;
-    for (size_t i = 0; i < node->peer_count; i++) linked += node->peers[i].linked;
-    sk_wal_stats wal = sk_wal_stats_of(node->wal);
+    uint32_t linked = sk_members_linked(&node->members);
+    sk_wal_stats wal = sk_wal_stats_of(node->engines.wal);
     sk_buffer_printf(out,
                      "node:%" PRIu32 "\r\nboot:%" PRIu64 "\r\nmembers:%" PRIu32 "\r\npeers_linked:%" PRIu32
                      "\r\nwakeups:%" PRIu64 "\r\nhealing:%d\r\n",
-                     node->identity.node, node->identity.boot, node->identity.founder_count, linked, node->turns,
-                     node->healing);
+                     node->env.identity.node, node->env.identity.boot, node->members.count, linked, node->turns,
+                     node->engines.healing);
     sk_troubles_look(node);
     sk_buffer_append_text(out, "troubles:");
     sk_troubles_names(node, out);
     sk_buffer_append_text(out, "\r\n");
     sk_buffer_printf(out, "clients_memory:%zu\r\nclients_memory_max:%zu\r\nclients_closed_for_memory:%" PRIu64 "\r\n",
-                     node->clients_memory, node->config.clients_memory_max, node->shed);
+                     node->clients.memory, node->env.config.clients_memory_max, node->clients.shed);
     sk_buffer_printf(
         out,
         "disk_bytes_written:%" PRIu64 "\r\ndisk_syncs:%" PRIu64 "\r\nlog_bytes_written:%" PRIu64
         "\r\nlog_syncs:%" PRIu64 "\r\nlog_batches:%" PRIu64 "\r\nlog_records:%" PRIu64 "\r\nlog_segments:%" PRIu64
         "\r\nlog_size:%" PRIu64 "\r\nlog_sync_last_us:%" PRIu64 "\r\nlog_failed:%d\r\nlog_failures:%" PRIu64 "\r\n",
-        node->disk->bytes_written, node->disk->syncs, wal.bytes_written, wal.syncs, wal.batches, wal.records,
-        wal.segments, wal.size, wal.sync_last / SK_US, sk_wal_is_failing(node->wal), wal.failures);
-    for (size_t i = 0; i < node->space_count; i++) append_space(node->spaces[i], out);
+        node->env.disk->bytes_written, node->env.disk->syncs, wal.bytes_written, wal.syncs, wal.batches, wal.records,
+        wal.segments, wal.size, wal.sync_last / SK_US, sk_wal_is_failing(node->engines.wal), wal.failures);
+    for (size_t i = 0; i < node->spaces.count; i++) append_space(node->spaces.list[i], out);
 }
 
 // ---- INFO ----
@@ -345,13 +346,13 @@ void sk_node_run_slowlog_get(sk_node_call *call)
         sk_reply_error(&call->reply, "ERR count should be greater than or equal to -1");
         return;
     }
-    const sk_ring *entries = &call->node->slow_log.entries;
+    const sk_ring *entries = &call->node->clients.slow_log.entries;
     size_t shown = count < 0 || (uint64_t)count > entries->count ? entries->count : (size_t)count;
-    uint64_t wall_ms = sk_node_wall_ms(call->node);
+    uint64_t wall_ms = sk_wall_own_ms(&call->node->members);
     sk_reply_array(&call->reply, shown);
     for (size_t i = 0; i < shown; i++) {
         const sk_slow_entry *at = sk_ring_at(entries, entries->count - 1 - i);
-        uint64_t ago_ms = (call->node->now - at->ended) / SK_MS;
+        uint64_t ago_ms = (call->node->env.now - at->ended) / SK_MS;
         sk_reply_array(&call->reply, 6);
         sk_reply_integer(&call->reply, (int64_t)at->id);
         sk_reply_integer(&call->reply, wall_ms > ago_ms ? (int64_t)((wall_ms - ago_ms) / 1000) : 0);
@@ -364,12 +365,12 @@ void sk_node_run_slowlog_get(sk_node_call *call)
 
 void sk_node_run_slowlog_len(sk_node_call *call)
 {
-    sk_reply_integer(&call->reply, (int64_t)call->node->slow_log.entries.count);
+    sk_reply_integer(&call->reply, (int64_t)call->node->clients.slow_log.entries.count);
 }
 
 void sk_node_run_slowlog_reset(sk_node_call *call)
 {
-    sk_slow_log_shorten(&call->node->slow_log, 0);
+    sk_slow_log_shorten(&call->node->clients.slow_log, 0);
     sk_reply_simple(&call->reply, "OK");
 }
 
@@ -412,17 +413,22 @@ static bool is_asked_for(const sk_node_call *call, const sk_command *row)
     return call->argc == 2;
 }
 
+static const sk_command_counts *shown_counts(const sk_node_call *call, const sk_command *row)
+{
+    const sk_command_counts *counts = sk_statistics_of(&call->node->clients.statistics, row);
+    return counts && counts->calls && is_asked_for(call, row) ? counts : NULL;
+}
+
 void sk_node_run_latency_histogram(sk_node_call *call)
 {
     if (sk_call_too_many(call, 2)) return;
     size_t shown = 0;
-    sk_command_counts *const *commands = call->node->statistics.commands;
-    for (size_t i = 0; i < sk_row_count(); i++)
-        shown += commands[i] && commands[i]->calls && is_asked_for(call, sk_row_at(i));
+    const sk_command_table *table = call->node->commands;
+    for (size_t i = 0; i < sk_row_count(table); i++) shown += shown_counts(call, sk_row_at(table, i)) != NULL;
     sk_reply_map(&call->reply, shown);
-    for (size_t i = 0; i < sk_row_count(); i++) {
-        if (commands[i] && commands[i]->calls && is_asked_for(call, sk_row_at(i)))
-            reply_histogram(&call->reply, sk_row_at(i), commands[i]);
+    for (size_t i = 0; i < sk_row_count(table); i++) {
+        const sk_command_counts *counts = shown_counts(call, sk_row_at(table, i));
+        if (counts) reply_histogram(&call->reply, counts->command, counts);
     }
 }
 

@@ -12,17 +12,17 @@ static bool is_sub_of(const sk_command *row, const sk_command *container)
     return !strncmp(row->name, container->name, size) && row->name[size] == '|';
 }
 
-static size_t top_count(void)
+static size_t top_count(const sk_command_table *table)
 {
     size_t found = 0;
-    for (size_t i = 0, count = sk_row_count(); i < count; i++) found += !is_sub(sk_row_at(i));
+    for (size_t i = 0, count = sk_row_count(table); i < count; i++) found += !is_sub(sk_row_at(table, i));
     return found;
 }
 
-static size_t sub_count(const sk_command *container)
+static size_t sub_count(const sk_command_table *table, const sk_command *container)
 {
     size_t found = 0;
-    for (size_t i = 0, count = sk_row_count(); i < count; i++) found += is_sub_of(sk_row_at(i), container);
+    for (size_t i = 0, count = sk_row_count(table); i < count; i++) found += is_sub_of(sk_row_at(table, i), container);
     return found;
 }
 
@@ -46,10 +46,10 @@ static void reply_words(sk_reply *reply, const words *from)
     for (size_t i = 0; i < from->count; i++) sk_reply_simple(reply, from->list[i]);
 }
 
-static words flags_of(const sk_command *row)
+static words flags_of(const sk_command_table *table, const sk_command *row)
 {
     words found = {0};
-    if (row->arity < -1 && sub_count(row)) return found; // it does nothing itself
+    if (row->arity < -1 && sub_count(table, row)) return found; // it does nothing itself
     add_if(&found, row->flags & SK_COMMAND_WRITE, "write");
     add_if(&found, row->flags & SK_COMMAND_READ, "readonly");
     add_if(&found, row->flags & SK_COMMAND_DENY_OOM, "denyoom");
@@ -164,12 +164,12 @@ static void reply_key_specs(sk_reply *reply, const sk_command *row)
 }
 
 // All but the last of the ten fields: the subcommands.
-static void reply_row(sk_reply *reply, const sk_command *row)
+static void reply_row(const sk_command_table *table, sk_reply *reply, const sk_command *row)
 {
     sk_reply_array(reply, 10);
     sk_reply_text(reply, row->name);
     sk_reply_integer(reply, row->arity);
-    words flags = flags_of(row), categories = categories_of(row);
+    words flags = flags_of(table, row), categories = categories_of(row);
     reply_words(reply, &flags);
     sk_key_range range = sk_command_old_range(row);
     sk_reply_integer(reply, range.first);
@@ -180,51 +180,53 @@ static void reply_row(sk_reply *reply, const sk_command *row)
     reply_key_specs(reply, row);
 }
 
-static void reply_info(sk_reply *reply, const sk_command *row)
+static void reply_info(const sk_command_table *table, sk_reply *reply, const sk_command *row)
 {
-    reply_row(reply, row);
-    size_t subs = sub_count(row);
+    reply_row(table, reply, row);
+    size_t subs = sub_count(table, row);
     if (!subs) {
         sk_reply_set(reply, 0);
         return;
     }
     sk_reply_array(reply, subs);
-    for (size_t i = 0, count = sk_row_count(); i < count; i++) {
-        if (!is_sub_of(sk_row_at(i), row)) continue;
-        reply_row(reply, sk_row_at(i));
+    for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
+        if (!is_sub_of(sk_row_at(table, i), row)) continue;
+        reply_row(table, reply, sk_row_at(table, i));
         sk_reply_set(reply, 0);
     }
 }
 
-static void reply_info_all(sk_reply *reply)
+static void reply_info_all(const sk_command_table *table, sk_reply *reply)
 {
-    sk_reply_array(reply, top_count());
-    for (size_t i = 0, count = sk_row_count(); i < count; i++) {
-        if (!is_sub(sk_row_at(i))) reply_info(reply, sk_row_at(i));
+    sk_reply_array(reply, top_count(table));
+    for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
+        if (!is_sub(sk_row_at(table, i))) reply_info(table, reply, sk_row_at(table, i));
     }
 }
 
 void sk_node_run_command(sk_node_call *call)
 {
+    const sk_command_table *table = call->node->commands;
     if (call->argc > 1) {
         sk_node_run_container(call);
     } else {
-        reply_info_all(&call->reply);
+        reply_info_all(table, &call->reply);
     }
 }
 
 void sk_node_run_command_info(sk_node_call *call)
 {
+    const sk_command_table *table = call->node->commands;
     if (sk_call_too_many(call, 2)) return;
     if (call->argc == 2) {
-        reply_info_all(&call->reply);
+        reply_info_all(table, &call->reply);
         return;
     }
     sk_reply_array(&call->reply, call->argc - 2);
     for (size_t i = 2; i < call->argc; i++) {
-        const sk_command *row = sk_row_find(call->argv[i]);
+        const sk_command *row = sk_row_find(table, call->argv[i]);
         if (row) {
-            reply_info(&call->reply, row);
+            reply_info(table, &call->reply, row);
         } else {
             sk_reply_null(&call->reply);
         }
@@ -233,14 +235,15 @@ void sk_node_run_command_info(sk_node_call *call)
 
 void sk_node_run_command_count(sk_node_call *call)
 {
-    sk_reply_integer(&call->reply, (int64_t)top_count());
+    const sk_command_table *table = call->node->commands;
+    sk_reply_integer(&call->reply, (int64_t)top_count(table));
 }
 
 // ---- COMMAND DOCS ----
 
-static void reply_docs(sk_reply *reply, const sk_command *row)
+static void reply_docs(const sk_command_table *table, sk_reply *reply, const sk_command *row)
 {
-    size_t subs = is_sub(row) ? 0 : sub_count(row);
+    size_t subs = is_sub(row) ? 0 : sub_count(table, row);
     sk_reply_text(reply, row->name);
     sk_reply_map(reply, subs ? 4 : 3);
     sk_reply_text(reply, "summary");
@@ -252,8 +255,8 @@ static void reply_docs(sk_reply *reply, const sk_command *row)
     if (!subs) return;
     sk_reply_text(reply, "subcommands");
     sk_reply_map(reply, subs);
-    for (size_t i = 0, count = sk_row_count(); i < count; i++) {
-        const sk_command *sub = sk_row_at(i);
+    for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
+        const sk_command *sub = sk_row_at(table, i);
         if (!is_sub_of(sub, row)) continue;
         sk_reply_text(reply, sub->name);
         sk_reply_map(reply, 3);
@@ -269,20 +272,21 @@ static void reply_docs(sk_reply *reply, const sk_command *row)
 // Unknown names are left out of the map.
 void sk_node_run_command_docs(sk_node_call *call)
 {
+    const sk_command_table *table = call->node->commands;
     if (sk_call_too_many(call, 2)) return;
     if (call->argc == 2) {
-        sk_reply_map(&call->reply, top_count());
-        for (size_t i = 0, count = sk_row_count(); i < count; i++) {
-            if (!is_sub(sk_row_at(i))) reply_docs(&call->reply, sk_row_at(i));
+        sk_reply_map(&call->reply, top_count(table));
+        for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
+            if (!is_sub(sk_row_at(table, i))) reply_docs(table, &call->reply, sk_row_at(table, i));
         }
         return;
     }
     size_t known = 0;
-    for (size_t i = 2; i < call->argc; i++) known += sk_row_find(call->argv[i]) != NULL;
+    for (size_t i = 2; i < call->argc; i++) known += sk_row_find(table, call->argv[i]) != NULL;
     sk_reply_map(&call->reply, known);
     for (size_t i = 2; i < call->argc; i++) {
-        const sk_command *row = sk_row_find(call->argv[i]);
-        if (row) reply_docs(&call->reply, row);
+        const sk_command *row = sk_row_find(table, call->argv[i]);
+        if (row) reply_docs(table, &call->reply, row);
     }
 }
 
@@ -303,6 +307,7 @@ static bool listed(const sk_command *row, enum list_filter filter, sk_slice valu
 
 void sk_node_run_command_list(sk_node_call *call)
 {
+    const sk_command_table *table = call->node->commands;
     enum list_filter filter = LIST_ALL;
     sk_slice value = {0};
     if (call->argc == 5 && sk_slice_equal_nocase(call->argv[2], "filterby")) {
@@ -315,11 +320,11 @@ void sk_node_run_command_list(sk_node_call *call)
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
         return;
     }
-    size_t found = 0, count = sk_row_count();
-    for (size_t i = 0; i < count; i++) found += listed(sk_row_at(i), filter, value);
+    size_t found = 0, count = sk_row_count(table);
+    for (size_t i = 0; i < count; i++) found += listed(sk_row_at(table, i), filter, value);
     sk_reply_array(&call->reply, found);
     for (size_t i = 0; i < count; i++) {
-        if (listed(sk_row_at(i), filter, value)) sk_reply_text(&call->reply, sk_row_at(i)->name);
+        if (listed(sk_row_at(table, i), filter, value)) sk_reply_text(&call->reply, sk_row_at(table, i)->name);
     }
 }
 
@@ -327,9 +332,10 @@ void sk_node_run_command_list(sk_node_call *call)
 
 static void reply_keys(sk_node_call *call, bool with_flags)
 {
+    const sk_command_table *table = call->node->commands;
     size_t argc = call->argc - 2;
     const sk_slice *argv = call->argv + 2;
-    const sk_command *row = sk_row_of_request(argc, argv);
+    const sk_command *row = sk_row_of_request(table, argc, argv);
     if (!row) {
         sk_reply_error(&call->reply, "ERR Invalid command specified");
         return;

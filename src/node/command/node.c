@@ -2,27 +2,26 @@
 #include "node/command/family.h"
 
 #include <stdio.h>
-
 #include "base/version.h"
-#include "node/state.h"
+#include "node/command/trouble.h"
 
 // A flat array of names and values for each node, the same in RESP2 and RESP3.
 void sk_node_run_node_list(sk_node_call *call)
 {
     const sk_node *node = call->node;
     sk_reply *reply = &call->reply;
-    sk_reply_array(reply, node->identity.founder_count);
-    for (uint32_t i = 0; i < node->identity.founder_count; i++) {
-        const sk_founder *founder = &node->identity.founders[i];
-        bool self = founder->id == node->identity.node;
-        const sk_peer *peer = self ? NULL : sk_node_peer(call->node, founder->id);
+    sk_reply_array(reply, node->members.count);
+    for (uint32_t i = 0; i < node->members.count; i++) {
+        const sk_founder *founder = &node->members.list[i];
+        bool self = founder->id == node->env.identity.node;
+        const sk_peer *peer = self ? NULL : sk_members_peer(&call->node->members, founder->id);
         sk_reply_array(reply, 10);
         sk_reply_text(reply, "id");
         sk_reply_integer(reply, founder->id);
         sk_reply_text(reply, "peer_address");
         sk_reply_text(reply, founder->address);
         sk_reply_text(reply, "client_address");
-        sk_reply_text(reply, self ? node->config.client_address : peer ? peer->client_address : "");
+        sk_reply_text(reply, self ? node->env.config.client_address : peer ? peer->client_address : "");
         sk_reply_text(reply, "linked");
         sk_reply_integer(reply, self || (peer && peer->linked));
         sk_reply_text(reply, "self");
@@ -76,22 +75,16 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
 static void reply_peers(sk_node_call *call)
 {
     const sk_node *node = call->node;
-    const sk_protocol *protocol = NULL;
-    const sk_replica *replica = sk_node_replica(node, SK_SPACE_DEFAULT, &protocol);
-    size_t others = 0;
-    for (uint32_t i = 0; i < node->identity.founder_count; i++) {
-        others += node->identity.founders[i].id != node->identity.node;
-    }
-    sk_reply_array(&call->reply, others);
-    for (uint32_t i = 0; i < node->identity.founder_count; i++) {
-        uint32_t id = node->identity.founders[i].id;
-        if (id == node->identity.node) continue;
-        sk_peer_status status = {0};
-        if (replica) status = protocol->peer_status(replica, id);
-        const sk_peer *peer = sk_node_peer(call->node, id);
+    const sk_space *space = node->spaces.list[SK_SPACE_DEFAULT];
+    sk_reply_array(&call->reply, node->members.peer_count);
+    for (uint32_t i = 0; i < node->members.count; i++) {
+        uint32_t id = node->members.list[i].id;
+        if (id == node->env.identity.node) continue;
+        sk_peer_status status = space->protocol->peer_status(space->replica, id);
+        const sk_peer *peer = sk_members_peer(&call->node->members, id);
         sk_reply_map(&call->reply, 5);
         pair_integer(&call->reply, "id", id);
-        pair_integer(&call->reply, "linked", sk_peer_linked(node, id));
+        pair_integer(&call->reply, "linked", sk_peer_linked(&node->members, id));
         pair_integer(&call->reply, "round_trip_us", status.round_trip / SK_US);
         pair_integer(&call->reply, "matched", status.matched);
         pair_text(&call->reply, "why", peer && !peer->linked ? peer->why : "");
@@ -102,33 +95,33 @@ void sk_node_run_node_status(sk_node_call *call)
 {
     sk_node *node = call->node;
     sk_reply *reply = &call->reply;
-    sk_cpu_time cpu = node->host->ops->cpu_time(node->host);
+    sk_cpu_time cpu = node->env.host->ops->cpu_time(node->env.host);
     sk_troubles_look(node);
     sk_reply_map(reply, 17);
-    pair_integer(reply, "node", node->identity.node);
-    pair_integer(reply, "boot", node->identity.boot);
-    pair_integer(reply, "uptime_ms", (node->now - node->started) / SK_MS);
+    pair_integer(reply, "node", node->env.identity.node);
+    pair_integer(reply, "boot", node->env.identity.boot);
+    pair_integer(reply, "uptime_ms", (node->env.now - node->env.started) / SK_MS);
     pair_text(reply, "version", SK_VERSION);
-    pair_integer(reply, "rss_bytes", node->host->ops->memory_rss(node->host));
+    pair_integer(reply, "rss_bytes", node->env.host->ops->memory_rss(node->env.host));
     pair_integer(reply, "cpu_us", (cpu.user + cpu.system) / SK_US);
-    pair_integer(reply, "commands", node->statistics.total.commands);
-    pair_integer(reply, "disk_bytes_written", node->disk->bytes_written);
-    pair_integer(reply, "disk_syncs", node->disk->syncs);
+    pair_integer(reply, "commands", node->clients.statistics.total.commands);
+    pair_integer(reply, "disk_bytes_written", node->env.disk->bytes_written);
+    pair_integer(reply, "disk_syncs", node->env.disk->syncs);
     pair_integer(reply, "wakeups", node->turns);
-    pair_integer(reply, "clients", node->client_count);
-    pair_integer(reply, "clients_memory", node->clients_memory);
-    pair_integer(reply, "clients_memory_max", node->config.clients_memory_max);
+    pair_integer(reply, "clients", node->clients.count);
+    pair_integer(reply, "clients_memory", node->clients.memory);
+    pair_integer(reply, "clients_memory_max", node->env.config.clients_memory_max);
     char cluster[2 * SK_CLUSTER_ID_SIZE + 1];
     for (size_t i = 0; i < SK_CLUSTER_ID_SIZE; i++)
-        snprintf(cluster + 2 * i, 3, "%02x", node->identity.cluster.bytes[i]);
+        snprintf(cluster + 2 * i, 3, "%02x", node->env.identity.cluster.bytes[i]);
     pair_text(reply, "cluster", cluster);
     sk_reply_text(reply, "troubles");
     sk_troubles_reply(node, reply);
     sk_reply_text(reply, "spaces");
-    size_t spaces = sk_node_space_count(node);
+    size_t spaces = node->spaces.count;
     sk_reply_array(reply, spaces);
     for (size_t i = 0; i < spaces; i++) {
-        sk_space_facts facts = sk_node_space_facts(node, i, false);
+        sk_space_facts facts = sk_facts_of_space(node, i, false);
         reply_space(reply, &facts);
     }
     sk_reply_text(reply, "peers");

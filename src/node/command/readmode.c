@@ -1,8 +1,6 @@
 // READMODE: how fresh the reads of this connection must be (docs/guarantees.md).
 #include "node/command/family.h"
 
-#include "node/state.h"
-
 void sk_node_run_readmode(sk_node_call *call)
 {
     sk_client *client = call->client;

@@ -1,14 +1,13 @@
 // SCRIPT. Which scripts are known is a part of the state of the space where they run (node/space/scripts.h): the
 // default one, or that of SELECT.
 #include "node/command/family.h"
-#include "node/router/route.h"
-#include "node/space/space.h"
 
 // Where the scripts of this connection run. NULL: it has been replied why there are none.
 static sk_space *find_space(sk_node_call *call)
 {
     sk_route route;
-    switch (sk_route_find(call->client, call->client->last_command, call->argc, call->argv, &route, &call->reply)) {
+    switch (sk_route_find(&call->node->router, call->client, call->client->last_command, call->argc, call->argv, &route,
+                          &call->reply)) {
     case SK_ROUTE_GO: break;
     case SK_ROUTE_WAIT:
         sk_reply_error(&call->reply, "TRYAGAIN the space of this connection is not open here yet");
@@ -26,13 +25,13 @@ static sk_space *find_space(sk_node_call *call)
 // Its slot is answered by the space.
 static void order(sk_node_call *call, sk_space *space)
 {
-    if (sk_origin_full(space)) {
+    if (sk_proposals_full(&sk_engine_of(space)->pending.proposals)) {
         sk_reply_error(&call->reply,
                        "CLUSTERDOWN too many requests wait for this space: certainly not applied, try again");
         return;
     }
     call->deferred = true;
-    sk_origin_submit(space, call->client, call->slot, call->client->resp, false, call->argc, call->argv);
+    sk_engine_submit(sk_engine_of(space), call->client, call->slot, call->client->resp, false, call->argc, call->argv);
 }
 
 void sk_node_run_script_exists(sk_node_call *call)

@@ -3,9 +3,10 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-
 #include "base/alloc.h"
-#include "node/state.h"
+#include "node/client/wait.h"
+#include "node/command/acks.h"
+#include "node/members/wall.h"
 #include "redis/number.h"
 
 // ---- CONFIG ----
@@ -32,7 +33,7 @@ static void write_number(char *out, uint64_t value)
 // The host part of the address that clients are told.
 static void write_bind(const sk_node *node, char *out)
 {
-    const char *address = node->config.client_address;
+    const char *address = node->env.config.client_address;
     const char *colon = strrchr(address, ':');
     snprintf(out, VALUE_SIZE_MAX, "%.*s", colon ? (int)(colon - address) : (int)strlen(address), address);
 }
@@ -40,7 +41,7 @@ static void write_bind(const sk_node *node, char *out)
 static void write_databases(const sk_node *node, char *out)
 {
     uint32_t greatest = 1; // the default space's
-    const sk_catalogue *known = &node->roster.known;
+    const sk_catalogue *known = &node->spaces.cache.known;
     for (size_t i = 0; i < known->count; i++) {
         if (known->records[i].number > greatest) greatest = known->records[i].number;
     }
@@ -49,54 +50,54 @@ static void write_databases(const sk_node *node, char *out)
 
 static void write_request_size(const sk_node *node, char *out)
 {
-    write_number(out, node->config.request_size_max);
+    write_number(out, node->env.config.request_size_max);
 }
 
 static void write_maxclients(const sk_node *node, char *out)
 {
-    write_number(out, node->config.clients_max);
+    write_number(out, node->env.config.clients_max);
 }
 
 // What was decided, even if the default space has not been told yet.
 static void write_maxmemory(const sk_node *node, char *out)
 {
-    const sk_space_record *record = sk_catalogue_by_id(&node->roster.known, SK_SPACE_DEFAULT);
-    write_number(out, record ? record->memory_max : node->spaces[SK_SPACE_DEFAULT]->rules.memory_max);
+    const sk_space_record *record = sk_catalogue_by_id(&node->spaces.cache.known, SK_SPACE_DEFAULT);
+    write_number(out, record ? record->memory_max : node->spaces.list[SK_SPACE_DEFAULT]->controls.memory_max);
 }
 
 static void write_maxmemory_clients(const sk_node *node, char *out)
 {
-    write_number(out, node->config.clients_memory_max);
+    write_number(out, node->env.config.clients_memory_max);
 }
 
 static void write_output_limit(const sk_node *node, char *out)
 {
-    snprintf(out, VALUE_SIZE_MAX, "normal %zu 0 0", node->config.client_output_max);
+    snprintf(out, VALUE_SIZE_MAX, "normal %zu 0 0", node->env.config.client_output_max);
 }
 
 static void write_port(const sk_node *node, char *out)
 {
-    write_number(out, node->config.resp_port);
+    write_number(out, node->env.config.resp_port);
 }
 
 static void write_slower_than(const sk_node *node, char *out)
 {
-    snprintf(out, VALUE_SIZE_MAX, "%" PRId64, sk_slow_log_threshold(&node->slow_log));
+    snprintf(out, VALUE_SIZE_MAX, "%" PRId64, sk_slow_log_threshold(&node->clients.slow_log));
 }
 
 static void write_slow_length(const sk_node *node, char *out)
 {
-    write_number(out, node->slow_log.length_max);
+    write_number(out, node->clients.slow_log.length_max);
 }
 
 static void set_slower_than(sk_node *node, int64_t us)
 {
-    sk_slow_log_set_threshold(&node->slow_log, us);
+    sk_slow_log_set_threshold(&node->clients.slow_log, us);
 }
 
 static void set_slow_length(sk_node *node, int64_t length)
 {
-    sk_slow_log_set_length(&node->slow_log, length);
+    sk_slow_log_set_length(&node->clients.slow_log, length);
 }
 
 #define FIXED(name_, value_)         {.name = name_, .fixed = value_}
@@ -296,10 +297,10 @@ void sk_node_run_config_rewrite(sk_node_call *call)
 void sk_node_run_config_resetstat(sk_node_call *call)
 {
     sk_node *node = call->node;
-    node->connections = node->rejected = 0;
-    sk_statistics_reset(&node->statistics, node->now);
-    for (size_t i = 0; i < node->space_count; i++) {
-        sk_machine *machine = node->spaces[i]->machine;
+    node->clients.connections = node->clients.rejected = 0;
+    sk_statistics_reset(&node->clients.statistics, node->env.now);
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        sk_machine *machine = node->spaces.list[i]->machine;
         machine->hits = machine->misses = machine->expired = 0;
     }
     sk_reply_simple(&call->reply, "OK");
@@ -309,7 +310,7 @@ void sk_node_run_config_resetstat(sk_node_call *call)
 
 void sk_node_run_time(sk_node_call *call)
 {
-    uint64_t us = call->node->host->ops->wall_us(call->node->host);
+    uint64_t us = call->node->env.host->ops->wall_us(call->node->env.host);
     char text[24];
     sk_reply_array(&call->reply, 2);
     snprintf(text, sizeof text, "%" PRIu64, us / 1000000);
@@ -320,7 +321,7 @@ void sk_node_run_time(sk_node_call *call)
 
 void sk_node_run_lastsave(sk_node_call *call)
 {
-    sk_reply_integer(&call->reply, (int64_t)(sk_node_wall_ms(call->node) / 1000));
+    sk_reply_integer(&call->reply, (int64_t)(sk_wall_own_ms(&call->node->members) / 1000));
 }
 
 typedef struct replicas_wait {
@@ -331,7 +332,7 @@ typedef struct replicas_wait {
 static enum sk_wait_result poll_replicas(sk_wait *wait, sk_reply *reply, bool late)
 {
     const sk_acks *acks = SK_CONTAINER(wait, replicas_wait, wait)->acks;
-    int64_t count = sk_acks_count(wait->client->node, acks);
+    int64_t count = sk_acks_count(acks);
     if (count < acks->wanted && !late) return SK_WAIT_ON;
     sk_reply_integer(reply, count);
     return SK_WAIT_DONE;
@@ -357,19 +358,20 @@ void sk_node_run_wait(sk_node_call *call)
     } else if (timeout_ms > INT64_MAX / 2) { // Redis adds its clock to it
         sk_reply_error(&call->reply, "ERR timeout is out of range");
     } else {
-        sk_acks *acks = sk_acks_begin(call->client, replicas);
-        int64_t count = sk_acks_count(call->node, acks);
+        sk_acks *acks = sk_acks_begin(call->node, call->client, replicas);
+        int64_t count = sk_acks_count(acks);
         if (count >= replicas) {
             sk_free(acks);
             sk_reply_integer(&call->reply, count);
             return;
         }
-        sk_ns most = call->node->config.request_timeout;
+        sk_ns most = call->node->env.config.request_timeout;
         bool bounded = timeout_ms > 0 && (uint64_t)timeout_ms < most / SK_MS;
         static const sk_wait_ops ops = {.poll = poll_replicas, .close = close_replicas};
         replicas_wait *waits = sk_alloc_zeroed(sizeof *waits);
         waits->acks = acks;
-        sk_wait_init(&waits->wait, &ops, SK_WAIT_TURNS, call->node->now + (bounded ? (sk_ns)timeout_ms * SK_MS : most));
+        sk_wait_init(&waits->wait, &ops, SK_WAIT_TURNS,
+                     call->node->env.now + (bounded ? (sk_ns)timeout_ms * SK_MS : most));
         sk_wait_begin(&waits->wait, call->client, call->slot);
     }
 }
@@ -391,7 +393,7 @@ void sk_node_run_module_list(sk_node_call *call)
 // Every node answers for the whole, as a standalone master without replicas.
 void sk_node_run_role(sk_node_call *call)
 {
-    const sk_space *space = sk_node_space(call->node, SK_SPACE_DEFAULT);
+    const sk_space *space = sk_spaces_find(&call->node->spaces, SK_SPACE_DEFAULT);
     sk_reply_array(&call->reply, 3);
     sk_reply_text(&call->reply, "master");
     sk_reply_integer(&call->reply, space ? (int64_t)space->applied : 0);

@@ -2,9 +2,9 @@
 #include "node/command/family.h"
 
 #include "base/alloc.h"
-#include "base/error.h"
+#include "node/client/wait.h"
 #include "node/command/token.h"
-#include "node/state.h"
+#include "node/engine/durability.h"
 #include "redis/number.h"
 
 typedef struct session_wait {
@@ -26,7 +26,7 @@ static session_wait *begin(sk_node_call *call, const sk_wait_ops *ops, sk_ns tim
 {
     session_wait *session = sk_alloc_zeroed(sizeof *session);
     session->node = call->node;
-    sk_wait_init(&session->wait, ops, SK_WAIT_TURNS, call->node->now + time);
+    sk_wait_init(&session->wait, ops, SK_WAIT_TURNS, call->node->env.now + time);
     sk_wait_begin(&session->wait, call->client, call->slot);
     return session;
 }
@@ -37,12 +37,12 @@ static session_wait *begin(sk_node_call *call, const sk_wait_ops *ops, sk_ns tim
 static bool capture(sk_node *node, sk_token *token)
 {
     for (size_t i = 0; i < token->count; i++) {
-        const sk_space *space = sk_node_space(node, token->parts[i].space);
+        const sk_space *space = sk_spaces_find(&node->spaces, token->parts[i].space);
         if (space && !space->closing && space->protocol->deadline(space->replica) == 0) return false;
     }
     size_t kept = 0;
     for (size_t i = 0; i < token->count; i++) {
-        const sk_space *space = sk_node_space(node, token->parts[i].space);
+        const sk_space *space = sk_spaces_find(&node->spaces, token->parts[i].space);
         if (!space || space->closing) continue; // dropped: nothing is left to be seen
         sk_token_part *part = &token->parts[kept++];
         part->space = space->id;
@@ -64,9 +64,9 @@ static enum sk_wait_result poll_token(sk_wait *wait, sk_reply *reply, bool late)
     if (!session->captured) session->captured = capture(node, token);
     bool durable = session->captured;
     for (size_t i = 0; durable && i < token->count; i++) {
-        sk_space *space = sk_node_space(node, token->parts[i].space);
-        durable = !space || sk_space_is_durable(space, token->parts[i].number);
-        if (!durable) sk_space_ask_sync(space);
+        sk_space *space = sk_spaces_find(&node->spaces, token->parts[i].space);
+        durable = !space || sk_engine_is_durable(sk_engine_of(space), token->parts[i].number);
+        if (!durable) sk_engine_ask_sync(sk_engine_of(space));
     }
     if (!durable) {
         if (!late) return SK_WAIT_ON;
@@ -84,15 +84,15 @@ static const sk_wait_ops token_ops = {.poll = poll_token, .close = close_wait};
 
 void sk_node_run_session_token(sk_node_call *call)
 {
-    const sk_seen_spaces *seen = &call->client->seen;
+    const sk_used_spaces *seen = &call->client->used;
     if (seen->more) {
         sk_reply_errorf(
             &call->reply,
             "ERR a token is about %d spaces at most, and this connection has used more: use one connection a space",
-            SK_SEEN_SPACES_MAX);
+            SK_USED_SPACES_MAX);
         return;
     }
-    sk_token *token = &begin(call, &token_ops, call->node->config.request_timeout)->token;
+    sk_token *token = &begin(call, &token_ops, call->node->env.config.request_timeout)->token;
     token->count = seen->count;
     for (uint32_t i = 0; i < seen->count; i++) token->parts[i].space = seen->list[i];
 }
@@ -101,7 +101,7 @@ void sk_node_run_session_token(sk_node_call *call)
 
 static bool is_here(sk_node *node, const sk_token_part *part)
 {
-    const sk_space *space = sk_node_space(node, part->space);
+    const sk_space *space = sk_spaces_find(&node->spaces, part->space);
     if (!space || space->closing || !space->machine->mergeable || space->status.loading) return false;
     return sk_vector_covers(space->machine->mergeable->seen(space->machine), &part->seen);
 }
@@ -114,7 +114,7 @@ static enum sk_wait_result poll_use(sk_wait *wait, sk_reply *reply, bool late)
     for (size_t i = 0; i < token->count; i++) here &= is_here(session->node, &token->parts[i]);
     if (!here && !late) return SK_WAIT_ON;
     if (here) {
-        for (size_t i = 0; i < token->count; i++) sk_seen_spaces_add(&wait->client->seen, token->parts[i].space);
+        for (size_t i = 0; i < token->count; i++) sk_used_spaces_add(&wait->client->used, token->parts[i].space);
         sk_reply_simple(reply, "OK");
     } else {
         sk_reply_error(reply, "TRYAGAIN this node has not yet all that the session has seen: wait longer, or go on at "
@@ -129,7 +129,7 @@ static const sk_wait_ops use_ops = {.poll = poll_use, .close = close_wait};
 static bool read_wait(sk_node_call *call, sk_ns *time)
 {
     int64_t milliseconds;
-    sk_ns most = call->node->config.request_timeout;
+    sk_ns most = call->node->env.config.request_timeout;
     *time = most;
     if (call->argc == 3) return true;
     if (call->argc != 5 || !sk_slice_equal_nocase(call->argv[3], "wait")) {

@@ -3,10 +3,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-
-#include "node/catalogue/catalogue.h"
-#include "node/router/route.h"
-#include "node/state.h"
 #include "redis/number.h"
 
 // ---- Arguments ----
@@ -226,14 +222,15 @@ static bool durability_and_reads_ok(sk_node_call *call, const sk_space_kind *kin
 
 static void submit(sk_node_call *call, const sk_buffer *request)
 {
-    sk_space *system = call->node->spaces[SK_SPACE_SYSTEM];
-    if (sk_origin_full(system)) {
+    sk_space *system = call->node->spaces.list[SK_SPACE_SYSTEM];
+    if (sk_proposals_full(&sk_engine_of(system)->pending.proposals)) {
         sk_reply_error(&call->reply,
                        "CLUSTERDOWN too many requests wait for the system space: certainly not applied, try again");
         return;
     }
     call->deferred = true;
-    sk_origin_submit_encoded(system, call->client, call->slot, call->client->resp, sk_buffer_slice(request));
+    sk_engine_submit_encoded(sk_engine_of(system), call->client, call->slot, call->client->resp,
+                             sk_buffer_slice(request));
 }
 
 void sk_node_run_space_create(sk_node_call *call)
@@ -246,7 +243,7 @@ void sk_node_run_space_create(sk_node_call *call)
         return;
     }
     const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(args.record.protocol));
-    args.record.memory_max = call->node->config.space_memory_max;
+    args.record.memory_max = call->node->env.config.space_memory_max;
     if (!(args.what & SK_ALTER_READS)) args.record.reads = kind->reads;
     sk_buffer given = {0}, options = {0}, request = {0};
     if (durability_and_reads_ok(call, kind, &args) && options_ok(call, kind, &args, NULL, &given, &options)) {
@@ -261,7 +258,7 @@ void sk_node_run_space_create(sk_node_call *call)
 
 static const sk_space_record *find_named(sk_node_call *call, sk_slice name)
 {
-    const sk_space_record *record = sk_catalogue_by_name(&call->node->roster.known, name);
+    const sk_space_record *record = sk_catalogue_by_name(&call->node->spaces.cache.known, name);
     if (!record)
         sk_reply_errorf(&call->reply, "ERR there is no space '%.*s': SPACE LIST shows those there are",
                         SK_CALL_TEXT(name));
@@ -301,16 +298,16 @@ void sk_node_run_space_alter(sk_node_call *call)
 static bool drop_refused(sk_node_call *call)
 {
     const sk_node *node = call->node;
-    const sk_space_record *record = sk_catalogue_by_name(&node->roster.known, call->argv[2]);
-    const sk_space *space = record ? sk_node_space(call->node, record->id) : NULL;
+    const sk_space_record *record = sk_catalogue_by_name(&node->spaces.cache.known, call->argv[2]);
+    const sk_space *space = record ? sk_spaces_find(&call->node->spaces, record->id) : NULL;
     if (!space || !space->protocol->mergeable) return false;
     if (space->kind->facts(space->machine).keys) {
         sk_reply_error(&call->reply, SK_ERR_SPACE_HOLDS_KEYS);
         return true;
     }
-    for (size_t i = 0; i < node->peer_count; i++) {
-        if (node->peers[i].linked) continue;
-        sk_reply_errorf(&call->reply, SK_ERR_SPACE_MISSES_NODE, node->peers[i].id);
+    for (size_t i = 0; i < node->members.peer_count; i++) {
+        if (node->members.peers[i].linked) continue;
+        sk_reply_errorf(&call->reply, SK_ERR_SPACE_MISSES_NODE, node->members.peers[i].id);
         return true;
     }
     return false;
@@ -383,10 +380,10 @@ static const sk_space_record undecided = {.id = SK_SPACE_DEFAULT,
 
 static const char *ability(const sk_node *node, const sk_space_record *record, sk_space_facts *facts)
 {
-    for (size_t i = 0; i < node->space_count; i++) {
-        if (node->spaces[i]->id != record->id || node->spaces[i]->closing) continue;
-        *facts = sk_node_space_facts(node, i, false);
-        return node->spaces[i]->closed_for ? "it is being dropped" : facts->why_not;
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        if (node->spaces.list[i]->id != record->id || node->spaces.list[i]->closing) continue;
+        *facts = sk_facts_of_space(node, i, false);
+        return node->spaces.list[i]->closed_for ? "it is being dropped" : facts->why_not;
     }
     *facts = (sk_space_facts){0};
     return record->phase == SK_PHASE_CREATING ? "it is being created" : "it is not open on this node yet";
@@ -399,7 +396,7 @@ static void list_one(sk_node_call *call, const sk_space_record *record)
     const char *why = ability(call->node, record, &facts);
     if (record->phase == SK_PHASE_UNHEARD) {
         snprintf(text, sizeof text, "it was dropped, and node %u, which is away, still answers for its keys",
-                 sk_words_unheard(call->node, record->version));
+                 sk_drop_reports_unheard(&call->node->cluster, record->version));
         why = text;
     }
     sk_reply_map(&call->reply, RECORD_PAIRS + 5);
@@ -413,7 +410,7 @@ static void list_one(sk_node_call *call, const sk_space_record *record)
 
 void sk_node_run_space_list(sk_node_call *call)
 {
-    const sk_catalogue *known = &call->node->roster.known;
+    const sk_catalogue *known = &call->node->spaces.cache.known;
     bool decided = sk_catalogue_by_id(known, SK_SPACE_DEFAULT) != NULL;
     sk_reply_array(&call->reply, known->count + !decided);
     if (!decided) list_one(call, &undecided);
@@ -448,7 +445,7 @@ static void reply_positions(sk_reply *reply, const sk_space_facts *facts)
 void sk_node_run_space_info(sk_node_call *call)
 {
     const sk_node *node = call->node;
-    const sk_space_record *record = sk_catalogue_by_name(&node->roster.known, call->argv[2]);
+    const sk_space_record *record = sk_catalogue_by_name(&node->spaces.cache.known, call->argv[2]);
     if (!record && sk_slice_equal_nocase(call->argv[2], "default")) record = &undecided;
     if (!record) {
         (void)find_named(call, call->argv[2]);
@@ -456,9 +453,9 @@ void sk_node_run_space_info(sk_node_call *call)
     }
     sk_space_facts facts;
     const char *why = ability(node, record, &facts);
-    const sk_space *space = sk_node_space(call->node, record->id);
-    for (size_t i = 0; facts.name && i < node->space_count; i++) {
-        if (node->spaces[i] == space) facts = sk_node_space_facts(node, i, true);
+    const sk_space *space = sk_spaces_find(&call->node->spaces, record->id);
+    for (size_t i = 0; facts.name && i < node->spaces.count; i++) {
+        if (node->spaces.list[i] == space) facts = sk_facts_of_space(node, i, true);
     }
     const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(record->protocol));
     char loss[48];
@@ -473,7 +470,7 @@ void sk_node_run_space_info(sk_node_call *call)
     pair_integer(reply, "not_synced", facts.not_synced);
     reply_options(reply, record);
     pair_integer(reply, "memory_max",
-                 space && !space->protocol->mergeable ? space->rules.memory_max : record->memory_max);
+                 space && !space->protocol->mergeable ? space->controls.memory_max : record->memory_max);
     pair_integer(reply, "keys", facts.keys);
     pair_integer(reply, "bytes", facts.bytes);
     pair_integer(reply, "version", record->version);
@@ -485,7 +482,7 @@ void sk_node_run_space_info(sk_node_call *call)
 
 void sk_node_run_space_route(sk_node_call *call)
 {
-    const sk_catalogue *known = &call->node->roster.known;
+    const sk_catalogue *known = &call->node->spaces.cache.known;
     sk_slice key = call->argv[2];
     const sk_space_record *owner = sk_catalogue_owner(known, key);
     char why[SK_SPACE_PREFIX_MAX * 4 + 64];

@@ -1,14 +1,12 @@
 #include "node/command/token.h"
 
 #include "base/crc.h"
-#include "base/error.h"
-#include "node/state.h"
 
 enum { VERSION = 1, CHECKSUM_SIZE = 4, VECTOR_MAX = 4096 };
 
 void sk_token_deinit(sk_token *token)
 {
-    for (size_t i = 0; i < SK_SEEN_SPACES_MAX; i++) sk_vector_deinit(&token->parts[i].seen);
+    for (size_t i = 0; i < SK_USED_SPACES_MAX; i++) sk_vector_deinit(&token->parts[i].seen);
 }
 
 // ---- Text ----
@@ -18,7 +16,7 @@ void sk_token_write(const sk_node *node, const sk_token *token, sk_buffer *text)
     static const char digits[] = "0123456789abcdef";
     sk_buffer bytes = {0};
     sk_write_u8(&bytes, VERSION);
-    sk_buffer_append(&bytes, node->identity.cluster.bytes, sizeof node->identity.cluster.bytes);
+    sk_buffer_append(&bytes, node->env.identity.cluster.bytes, sizeof node->env.identity.cluster.bytes);
     sk_write_varint(&bytes, token->count);
     for (size_t i = 0; i < token->count; i++) {
         sk_write_varint(&bytes, token->parts[i].space);
@@ -57,11 +55,11 @@ static int read_parts(const sk_node *node, sk_slice bytes, sk_token *out)
 {
     sk_reader reader = sk_reader_make(bytes);
     if (sk_read_u8(&reader) != VERSION) return SK_EVERSION;
-    size_t id_size = sizeof node->identity.cluster.bytes;
+    size_t id_size = sizeof node->env.identity.cluster.bytes;
     sk_slice cluster = sk_read_bytes(&reader, id_size);
     uint64_t count = sk_read_varint(&reader);
-    if (reader.bad || count > SK_SEEN_SPACES_MAX) return SK_EPROTOCOL;
-    if (memcmp(cluster.data, node->identity.cluster.bytes, id_size) != 0) return SK_EFOREIGN;
+    if (reader.bad || count > SK_USED_SPACES_MAX) return SK_EPROTOCOL;
+    if (memcmp(cluster.data, node->env.identity.cluster.bytes, id_size) != 0) return SK_EFOREIGN;
     for (out->count = 0; out->count < count; out->count++) {
         sk_token_part *part = &out->parts[out->count];
         uint64_t space = sk_read_varint(&reader);

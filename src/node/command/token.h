@@ -11,10 +11,8 @@
 #define SK_NODE_TOKEN_H
 
 #include "clock/vector.h"
-#include "node/client/seen.h"
+#include "node/command/command.h"
 #include "redis/resp.h"
-
-typedef struct sk_node sk_node;
 
 enum { SK_TOKEN_SIZE_MAX = 64 * 1024 };
 
@@ -25,7 +23,7 @@ typedef struct sk_token_part {
 } sk_token_part;
 
 typedef struct sk_token {
-    sk_token_part parts[SK_SEEN_SPACES_MAX];
+    sk_token_part parts[SK_USED_SPACES_MAX];
     size_t count;
 } sk_token;
 

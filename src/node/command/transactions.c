@@ -1,6 +1,6 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH. docs/transactions.md says what they promise.
 //
-// From its first WATCH or MULTI on a connection has a gate (client/gate.h), which keeps what it watches and queues.
+// From its first WATCH or MULTI on a connection has a gate (client/client.h), which keeps what it watches and queues.
 // EXEC routes the data commands, which must all go to one space, and submits them as one entry (redis/transaction.h).
 // Queued node commands (PING, SELECT, INFO) run here when that entry has been answered, unless it was aborted, and
 // their replies are put in their places.
@@ -8,9 +8,6 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "base/list.h"
-#include "node/router/route.h"
-#include "node/state.h"
 #include "redis/number.h"
 #include "redis/transaction.h"
 
@@ -34,6 +31,7 @@ enum state { WATCHING, WATCH_SENT, QUEUEING, EXEC_SENT };
 
 typedef struct transaction {
     sk_gate gate;
+    sk_node *node;
     enum state state;
     bool failed;   // a WATCH or a command was refused: EXEC does nothing
     sk_ring items; // the watches, then the commands
@@ -89,10 +87,10 @@ static const char *const local_commands[] = {
     NULL};
 
 // NULL: the error has been replied.
-static const sk_command *queueable(const sk_request *request, sk_reply *reply)
+static const sk_command *queueable(const sk_node *node, const sk_request *request, sk_reply *reply)
 {
     if (!(request->command->flags & SK_COMMAND_NODE)) return request->command;
-    const sk_command *row = sk_row_of_request(request->argc, request->argv);
+    const sk_command *row = sk_row_of_request(node->commands, request->argc, request->argv);
     if (!sk_command_arity_ok(row, request->argc)) sk_command_reply_arity(reply, row);
     else if (!is_among(row, local_commands)) sk_reply_error(reply, "ERR Command not allowed inside a transaction");
     else return row;
@@ -101,17 +99,17 @@ static const sk_command *queueable(const sk_request *request, sk_reply *reply)
 
 static bool enqueue(transaction *multi, const sk_node *node, const sk_request *request, sk_reply *reply)
 {
-    const sk_command *row = queueable(request, reply);
+    const sk_command *row = queueable(node, request, reply);
     if (!row) return false;
     if (!multi->failed) {
         add_item(multi, row, request->argc, request->argv);
         multi->local_count += (row->flags & SK_COMMAND_NODE) != 0;
     }
     if (multi->items.count - multi->watch_count > QUEUED_MAX || multi->local_count > QUEUED_LOCAL_MAX ||
-        multi->bytes.size > node->config.request_size_max) {
+        multi->bytes.size > node->env.config.request_size_max) {
         sk_reply_errorf(
             reply, "ERR a transaction has at most %zu bytes and %d commands, %d of them about the connection or server",
-            node->config.request_size_max, QUEUED_MAX, QUEUED_LOCAL_MAX);
+            node->env.config.request_size_max, QUEUED_MAX, QUEUED_LOCAL_MAX);
         return false;
     }
     sk_reply_simple(reply, "QUEUED");
@@ -131,7 +129,7 @@ static bool keeps(sk_gate *gate, sk_client *client, const sk_request *request, s
         return true;
     }
     if ((request->command->flags & SK_COMMAND_NODE) && is_among(request->command, never_queued)) return false;
-    if (!enqueue(multi, client->node, request, reply)) multi->failed = true;
+    if (!enqueue(multi, multi->node, request, reply)) multi->failed = true;
     return true;
 }
 
@@ -141,14 +139,14 @@ static void run_local(const transaction *multi, const item *one, sk_client *clie
 {
     sk_request_read read;
     read_item(multi, one, &read);
-    sk_node_call call = {.node = client->node,
+    sk_node_call call = {.node = multi->node,
                          .client = client,
                          .argc = read.request.argc,
                          .argv = read.argv,
                          .reply = {.out = out, .resp = client->resp}};
     const sk_command *running = client->last_command;
     client->last_command = one->row;
-    sk_node_command_find(read.argv[0])->run(&call);
+    sk_node_command_find(multi->node->commands, read.argv[0])->run(&call);
     client->last_command = running;
     SK_ASSERT(!call.deferred && !client->wait);
     sk_request_read_end(&read);
@@ -172,7 +170,7 @@ static void pass_reply(sk_slice *replies, sk_reply *reply)
 static void reply_each(const transaction *multi, sk_client *client, sk_slice replies, sk_reply *reply)
 {
     sk_buffer *out = reply->out;
-    sk_statistics *statistics = &client->node->statistics;
+    sk_statistics *statistics = &multi->node->clients.statistics;
     size_t size_max = out->size + replies.size + SK_TRANSACTION_REPLY_MAX;
     sk_reply_array(reply, multi->items.count - multi->watch_count);
     for (size_t i = multi->watch_count; i < multi->items.count; i++) {
@@ -225,10 +223,11 @@ static void close_transaction(sk_gate *gate)
 
 static const sk_gate_ops ops = {.keeps = keeps, .answer = on_answer, .close = close_transaction};
 
-static transaction *begin(sk_client *client)
+static transaction *begin(sk_node *node, sk_client *client)
 {
     if (transaction_of(client)) return transaction_of(client);
     transaction *multi = sk_alloc_zeroed(sizeof *multi);
+    multi->node = node;
     multi->gate.ops = &ops;
     sk_ring_init(&multi->items, sizeof(item));
     sk_client_set_gate(client, SK_GATE_TRANSACTION, &multi->gate);
@@ -263,7 +262,7 @@ static bool accepts(const entry *made, const sk_space *space, sk_reply *reply)
                         "ERR transactions need one order of all changes, which space '%s' does not have: nothing was "
                         "done. Send the commands without MULTI and WATCH, or use a raft space",
                         space->name);
-    else if (sk_origin_full(space))
+    else if (sk_proposals_full(&sk_engine_of(space)->pending.proposals))
         sk_reply_error(reply, "CLUSTERDOWN too many requests wait for this space: certainly not applied, try again");
     else return true;
     return false;
@@ -276,7 +275,7 @@ static bool add_routed(entry *made, const transaction *multi, const item *one, s
     sk_route route;
     read_item(multi, one, &read);
     enum sk_route_result result =
-        sk_route_find(call->client, one->row, read.request.argc, read.argv, &route, &call->reply);
+        sk_route_find(&call->node->router, call->client, one->row, read.request.argc, read.argv, &route, &call->reply);
     if (result == SK_ROUTE_WAIT)
         sk_reply_error(&call->reply,
                        "TRYAGAIN the space is not open on this node yet: certainly not applied, try again");
@@ -322,7 +321,8 @@ static void submit(sk_node_call *call, const entry *made)
 {
     call->deferred = true;
     call->client->written = made->space->id;
-    sk_origin_submit_encoded(made->space, call->client, call->slot, call->client->resp, sk_buffer_slice(&made->bytes));
+    sk_engine_submit_encoded(sk_engine_of(made->space), call->client, call->slot, call->client->resp,
+                             sk_buffer_slice(&made->bytes));
 }
 
 static void execute(transaction *multi, sk_node_call *call)
@@ -355,7 +355,7 @@ int64_t sk_client_queued(const sk_client *client)
 
 void sk_node_run_multi(sk_node_call *call)
 {
-    transaction *multi = begin(call->client);
+    transaction *multi = begin(call->node, call->client);
     if (multi->state == QUEUEING) sk_reply_error(&call->reply, "ERR MULTI calls can not be nested");
     else sk_reply_simple(&call->reply, "OK");
     multi->state = QUEUEING;
@@ -399,14 +399,15 @@ static item *add_watch(transaction *multi, const sk_node_call *call)
 // A WATCH that fails makes the next EXEC fail: a pipeline has sent that already, and relies on the watch.
 void sk_node_run_watch(sk_node_call *call)
 {
-    transaction *multi = begin(call->client);
+    transaction *multi = begin(call->node, call->client);
     if (multi->state == QUEUEING) {
         sk_reply_error(&call->reply, "ERR WATCH inside MULTI is not allowed");
         return;
     }
-    if (multi->watched_keys + call->argc - 1 > WATCHED_MAX || multi->bytes.size > call->node->config.request_size_max) {
+    if (multi->watched_keys + call->argc - 1 > WATCHED_MAX ||
+        multi->bytes.size > call->node->env.config.request_size_max) {
         sk_reply_errorf(&call->reply, "ERR a connection watches at most %d keys of %zu bytes together", WATCHED_MAX,
-                        call->node->config.request_size_max);
+                        call->node->env.config.request_size_max);
         multi->failed = true;
         return;
     }

@@ -20,8 +20,6 @@
 #include "base/time.h"
 #include "wire/frame.h"
 
-enum { SK_SEND_CHUNK = 64 * 1024 };
-
 typedef struct sk_send_queue {
     size_t chunk;
     sk_ns delay;

@@ -1,42 +1,41 @@
 #include "node/members/wall.h"
 
 #include "base/assert.h"
-#include "node/state.h"
 
 // This node's clock. When it was set, peers' clocks stay where they are.
-uint64_t sk_node_wall_ms(sk_node *node)
+uint64_t sk_wall_own_ms(sk_members *members)
 {
-    uint64_t wall_ms = node->host->ops->wall_us(node->host) / 1000;
-    sk_own_wall *own = &node->wall;
-    int64_t ahead_ms = (int64_t)wall_ms - (int64_t)(node->now / SK_MS);
+    uint64_t wall_ms = members->env->host->ops->wall_us(members->env->host) / 1000;
+    sk_own_wall *own = &members->wall;
+    int64_t ahead_ms = (int64_t)wall_ms - (int64_t)(members->env->now / SK_MS);
     int64_t more = ahead_ms - own->ahead_ms;
     if (own->known && (more > SK_WALL_SET_MS || more < -SK_WALL_SET_MS)) {
         own->sets++;
-        for (size_t i = 0; i < node->peer_count; i++) node->peers[i].wall.ahead_ms -= more;
+        for (size_t i = 0; i < members->peer_count; i++) members->peers[i].wall.ahead_ms -= more;
     }
     own->known = true;
     own->ahead_ms = ahead_ms;
     return wall_ms;
 }
 
-void sk_wall_heard(sk_node *node, sk_peer *peer, uint64_t wall_ms, uint32_t sets)
+void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets)
 {
     const uint64_t absurd_ms = (uint64_t)1 << 52; // such a clock is none
     sk_peer_wall *wall = &peer->wall;
     uint64_t number = (uint64_t)sets + 1;
     if (wall_ms >= absurd_ms || number < wall->sets) return;
-    int64_t ahead_ms = (int64_t)wall_ms - (int64_t)sk_node_wall_ms(node);
+    int64_t ahead_ms = (int64_t)wall_ms - (int64_t)sk_wall_own_ms(members);
     if (number == wall->sets && ahead_ms < wall->ahead_ms) ahead_ms = wall->ahead_ms - 1; // clocks do drift apart
     *wall = (sk_peer_wall){.known = true, .ahead_ms = ahead_ms, .sets = number};
 }
 
 // The members' clocks that are known, descending. How many they are.
-static size_t gather(const sk_node *node, uint64_t own_ms, uint64_t *out)
+static size_t gather(const sk_members *members, uint64_t own_ms, uint64_t *out)
 {
     size_t count = 0;
     out[count++] = own_ms;
-    for (size_t i = 0; i < node->peer_count; i++) {
-        const sk_peer_wall *wall = &node->peers[i].wall;
+    for (size_t i = 0; i < members->peer_count; i++) {
+        const sk_peer_wall *wall = &members->peers[i].wall;
         if (!wall->known) continue;
         int64_t ms = (int64_t)own_ms + wall->ahead_ms;
         uint64_t one = ms > 0 ? (uint64_t)ms : 0;
@@ -47,27 +46,27 @@ static size_t gather(const sk_node *node, uint64_t own_ms, uint64_t *out)
     return count;
 }
 
-static void warn(sk_node *node, uint64_t own_ms, uint64_t now_ms)
+static void warn(sk_members *members, uint64_t own_ms, uint64_t now_ms)
 {
     const sk_ns pause = 600 * SK_S;
-    if (node->wall.warned && node->now < node->wall.warned + pause) return;
-    node->wall.warned = node->now;
-    sk_log(node->sink, SK_LOG_WARN,
+    if (members->wall.warned && members->env->now < members->wall.warned + pause) return;
+    members->wall.warned = members->env->now;
+    sk_log(members->env->sink, SK_LOG_WARN,
            "msg=\"this machine's clock is wrong, most others say so: going by theirs; set it\" ahead_s=%lld",
            ((long long)own_ms - (long long)now_ms) / 1000);
 }
 
-sk_wall sk_wall_look(sk_node *node)
+sk_wall sk_wall_look(sk_members *members)
 {
-    uint64_t own_ms = sk_node_wall_ms(node);
+    uint64_t own_ms = sk_wall_own_ms(members);
     uint64_t clocks[SK_FOUNDERS_MAX];
-    size_t count = gather(node, own_ms, clocks), majority = (node->peer_count + 1) / 2 + 1;
+    size_t count = gather(members, own_ms, clocks), majority = sk_members_majority(members);
     if (count < majority) return (sk_wall){.now_ms = own_ms, .most_ms = own_ms};
     sk_wall wall = {.now_ms = own_ms, .sure_ms = clocks[majority - 1], .most_ms = clocks[count - majority]};
     SK_ASSERT(wall.sure_ms <= wall.most_ms);
     if (own_ms > wall.most_ms + SK_WALL_APART_MS) wall.now_ms = wall.most_ms;
     if (own_ms + SK_WALL_APART_MS < wall.sure_ms) wall.now_ms = wall.sure_ms;
-    if (wall.now_ms != own_ms) warn(node, own_ms, wall.now_ms);
+    if (wall.now_ms != own_ms) warn(members, own_ms, wall.now_ms);
     bool apart = wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
     wall.agreed = !apart && wall.sure_ms >= SK_WALL_BEGIN_MS && wall.most_ms < SK_WALL_END_MS;
     return wall;

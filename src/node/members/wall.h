@@ -14,13 +14,7 @@
 #ifndef SK_NODE_WALL_H
 #define SK_NODE_WALL_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/time.h"
-
-typedef struct sk_node sk_node;
-typedef struct sk_peer sk_peer;
+#include "node/members/members.h"
 
 enum {
     // clocks that are no further apart are taken for equal: messages may be under way for so long
@@ -32,20 +26,6 @@ enum {
 #define SK_WALL_BEGIN_MS ((uint64_t)1577836800000) // 2020
 #define SK_WALL_END_MS   ((uint64_t)4102444800000) // 2100
 
-typedef struct sk_own_wall {
-    bool known;
-    int64_t ahead_ms; // of the boot-time clock, when it was last looked at
-    uint32_t sets;    // how often it was set since the start
-    sk_ns warned;     // when it was last said that it is wrong; 0: never
-} sk_own_wall;
-
-// Of a peer, as far as it told.
-typedef struct sk_peer_wall {
-    bool known;
-    int64_t ahead_ms; // of ours
-    uint64_t sets;    // and 1; 0: nothing was heard on this link
-} sk_peer_wall;
-
 typedef struct sk_wall {
     uint64_t now_ms;
     uint64_t sure_ms; // 0: fewer than a majority are known
@@ -53,7 +33,8 @@ typedef struct sk_wall {
     bool agreed; // a majority is known, and these two are not apart, nor out of the range above
 } sk_wall;
 
-sk_wall sk_wall_look(sk_node *node);
-void sk_wall_heard(sk_node *node, sk_peer *peer, uint64_t wall_ms, uint32_t sets);
+uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or wrong
+sk_wall sk_wall_look(sk_members *members);
+void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets);
 
 #endif

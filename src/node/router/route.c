@@ -1,17 +1,16 @@
-#include "node/router/route.h"
+#include "node/router/router.h"
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "node/state.h"
 
-uint64_t sk_route_version(const sk_node *node)
+void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking)
 {
-    return node->roster.known.routing;
+    *router = (sk_router){.env = clients->env, .clients = clients, .spaces = spaces, .parking = parking};
 }
 
-uint64_t sk_route_stamp(const sk_space *space)
+void sk_router_deinit(sk_router *router)
 {
-    return space->id == SK_SPACE_DEFAULT ? sk_route_version(space->node) : 0;
+    sk_free(router->argv);
 }
 
 // ---- What a space can honour ----
@@ -52,12 +51,11 @@ void sk_route_reply_dropped(const sk_client *client, sk_reply *reply)
                     client->selected);
 }
 
-static enum sk_route_result bound_space(const sk_client *client, sk_route *out, sk_reply *refusal)
+static enum sk_route_result bound_space(sk_router *router, const sk_client *client, sk_route *out, sk_reply *refusal)
 {
-    sk_node *node = client->node;
-    sk_space *space = sk_node_space(node, client->bound);
+    sk_space *space = sk_spaces_find(router->spaces, client->bound);
     if (client->bound >= SK_SPACE_FIRST_ID &&
-        !sk_space_record_is_open(sk_catalogue_by_id(&node->roster.known, client->bound))) {
+        !sk_space_record_is_open(sk_catalogue_by_id(&router->spaces->cache.known, client->bound))) {
         sk_route_reply_dropped(client, refusal);
         return SK_ROUTE_REFUSED;
     }
@@ -67,10 +65,10 @@ static enum sk_route_result bound_space(const sk_client *client, sk_route *out, 
 }
 
 // The default space keeps no keys of other spaces, whichever way they come.
-static bool own_keys(const sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv,
+static bool own_keys(const sk_router *router, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {
-    const sk_catalogue *known = &client->node->roster.known;
+    const sk_catalogue *known = &router->spaces->cache.known;
     for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key);) {
         const sk_space_record *owner = sk_catalogue_owner(known, argv[key.at]);
         if (!owner) continue;
@@ -83,20 +81,20 @@ static bool own_keys(const sk_client *client, const sk_command *command, size_t 
 
 // ---- The routed view ----
 
-static const sk_slice *cut(sk_node *node, const sk_command *command, size_t argc, const sk_slice *argv,
+static const sk_slice *cut(sk_router *router, const sk_command *command, size_t argc, const sk_slice *argv,
                            size_t prefix_size)
 {
-    if (argc > node->route_argv_capacity) {
-        node->route_argv = sk_realloc(node->route_argv, argc * sizeof *node->route_argv);
-        node->route_argv_capacity = argc;
+    if (argc > router->argv_capacity) {
+        router->argv = sk_realloc(router->argv, argc * sizeof *router->argv);
+        router->argv_capacity = argc;
     }
-    memcpy(node->route_argv, argv, argc * sizeof *argv);
+    memcpy(router->argv, argv, argc * sizeof *argv);
     for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key);) {
         sk_slice whole = argv[key.at];
         SK_ASSERT(whole.size >= prefix_size);
-        node->route_argv[key.at] = sk_slice_make(whole.data + prefix_size, whole.size - prefix_size);
+        router->argv[key.at] = sk_slice_make(whole.data + prefix_size, whole.size - prefix_size);
     }
-    return node->route_argv;
+    return router->argv;
 }
 
 static bool whole_refused(const sk_catalogue *known, const sk_command *command, sk_reply *refusal)
@@ -118,11 +116,10 @@ static void cross_space(const sk_space_record *one, const sk_space_record *other
         one ? one->name : "default", other ? other->name : "default");
 }
 
-static enum sk_route_result routed_space(const sk_client *client, const sk_command *command, size_t argc,
+static enum sk_route_result routed_space(sk_router *router, const sk_command *command, size_t argc,
                                          const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
-    sk_node *node = client->node;
-    const sk_catalogue *known = &node->roster.known;
+    const sk_catalogue *known = &router->spaces->cache.known;
     const sk_space_record *owner = NULL;
     bool first = true;
     for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key); first = false) {
@@ -142,26 +139,25 @@ static enum sk_route_result routed_space(const sk_client *client, const sk_comma
                         owner->name, command->name);
         return SK_ROUTE_REFUSED;
     }
-    sk_space *space = sk_node_space(node, owner->id);
+    sk_space *space = sk_spaces_find(router->spaces, owner->id);
     if (!space || space->closing) return SK_ROUTE_WAIT;
     out->space = space;
-    out->argv = cut(node, command, argc, argv, owner->prefix.size);
+    out->argv = cut(router, command, argc, argv, owner->prefix.size);
     return SK_ROUTE_GO;
 }
 
-enum sk_route_result sk_route_find(const sk_client *client, const sk_command *command, size_t argc,
+enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, const sk_command *command, size_t argc,
                                    const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
-    sk_node *node = client->node;
-    *out = (sk_route){.space = node->spaces[SK_SPACE_DEFAULT], .argv = argv};
-    if (sk_roster_lost(&node->roster)) return SK_ROUTE_WAIT;
-    const sk_catalogue *known = &node->roster.known;
+    *out = (sk_route){.space = router->spaces->list[SK_SPACE_DEFAULT], .argv = argv};
+    if (sk_catalogue_cache_lost(&router->spaces->cache)) return SK_ROUTE_WAIT;
+    const sk_catalogue *known = &router->spaces->cache.known;
     if (!client->bound && !sk_catalogue_created(known)) return SK_ROUTE_GO;
     if (sk_catalogue_created(known) && whole_refused(known, command, refusal)) return SK_ROUTE_REFUSED;
-    enum sk_route_result result =
-        client->bound ? bound_space(client, out, refusal) : routed_space(client, command, argc, argv, out, refusal);
+    enum sk_route_result result = client->bound ? bound_space(router, client, out, refusal)
+                                                : routed_space(router, command, argc, argv, out, refusal);
     if (result != SK_ROUTE_GO) return result;
-    if (client->bound == SK_SPACE_DEFAULT && !own_keys(client, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;
+    if (client->bound == SK_SPACE_DEFAULT && !own_keys(router, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;
     if (out->space->protocol->mergeable && client->read_mode == SK_READS_LINEARIZABLE &&
         (command->flags & SK_COMMAND_READ)) {
         sk_reply_errorf(refusal,

@@ -9,7 +9,7 @@
 //   behind    varint  number minus the greatest number below which all are answered
 //   routing   varint  (SK_ENVELOPE_ROUTED) version of the catalogue by which it was routed here (catalogue.h); absent: 0
 //   command   the rest, as sk_command_encode writes it; empty: only the clock moves (or a number is used up);
-//             SK_ENVELOPE_CONTROL: not for the machine, an order of rules.h;
+//             SK_ENVELOPE_CONTROL: not for the machine, an order of controls.h;
 //             SK_ENVELOPE_GROWN: strings that it makes longer have at most SK_GROWN_MAX bytes, since every node copies them (an entry without it
 //             is of an older version, and is run as that ran it)
 #ifndef SK_NODE_ENVELOPE_H

@@ -1,12 +1,10 @@
 #include "node/space/scripts.h"
 
 #include "base/alloc.h"
-#include "base/error.h"
 #include "base/hash.h"
 #include "redis/command.h"
 #include "redis/number.h"
 #include "redis/transaction.h"
-#include "wire/codec.h"
 
 enum { TEXT_ARGUMENT = 1, COUNT_ARGUMENT = 2, KEYS_ARGUMENT = 3, STEPS_OF_UNIT = 100, LOGGED_MAX = 1000 };
 
@@ -70,22 +68,21 @@ bool sk_scripts_take_last(sk_scripts *scripts, sk_envelope *out)
 
 // ---- One behind the other ----
 
-// As its session will judge it (session.h).
-static bool is_next(const sk_script_batch *batch, size_t at, const sk_sessions *sessions, const sk_envelope *envelope)
+// As its session will judge it (dedup.h).
+static bool is_next(const sk_script_batch *batch, size_t at, const sk_dedup *dedup, const sk_envelope *envelope)
 {
     sk_slice reply;
     if (at == batch->count)
-        return sk_session_look(sessions, envelope->origin, envelope->boot, envelope->number, &reply) ==
-               SK_SESSION_EXECUTE;
+        return sk_dedup_look(dedup, envelope->origin, envelope->boot, envelope->number, &reply) == SK_DEDUP_EXECUTE;
     uint64_t boot = batch->last[at].boot;
     return envelope->number == (envelope->boot > boot ? 1 : batch->last[at].number + 1) && envelope->boot >= boot;
 }
 
-bool sk_script_batch_takes(sk_script_batch *batch, const sk_sessions *sessions, const sk_envelope *envelope)
+bool sk_script_batch_takes(sk_script_batch *batch, const sk_dedup *dedup, const sk_envelope *envelope)
 {
     size_t i = 0;
     while (i < batch->count && batch->last[i].origin != envelope->origin) i++;
-    if (i == SK_FOUNDERS_MAX || !is_next(batch, i, sessions, envelope)) return false;
+    if (i == SK_FOUNDERS_MAX || !is_next(batch, i, dedup, envelope)) return false;
     batch->last[i].origin = envelope->origin;
     batch->last[i].boot = envelope->boot;
     batch->last[i].number = envelope->number;
@@ -196,7 +193,7 @@ static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *ar
     if (!command) return;
     sk_buffer_clear(&run->command);
     sk_command_encode(&run->command, argc, argv);
-    if (place->rules->fence_count && sk_rules_turn_away(place->rules, 0, sk_buffer_slice(&run->command))) {
+    if (place->controls->fence_count && sk_controls_turn_away(place->controls, 0, sk_buffer_slice(&run->command))) {
         sk_reply_error(&reply, "ERR the script calls for a key that belongs to another space");
         return;
     }

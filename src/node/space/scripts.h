@@ -15,7 +15,7 @@
 // EVAL have them.
 //
 // Invariants: what waits was taken in this term of office; it is bounded by what the nodes may have under way
-// (origin.h).
+// (proposals.h).
 #ifndef SK_NODE_SCRIPTS_H
 #define SK_NODE_SCRIPTS_H
 
@@ -23,8 +23,8 @@
 #include "base/ring.h"
 #include "data/tree.h"
 #include "node/space/envelope.h"
-#include "node/space/rules.h"
-#include "node/space/session.h"
+#include "node/space/controls.h"
+#include "node/space/dedup.h"
 #include "protocol/machine.h"
 #include "script/script.h"
 #include "store/identity.h"
@@ -49,7 +49,7 @@ typedef struct sk_scripts {
 // Where one runs.
 typedef struct sk_script_place {
     sk_machine *machine; // a fork
-    const sk_rules *rules;
+    const sk_controls *controls;
     sk_command_context context; // of the entry that it will be
     sk_log_sink *sink;
     uint64_t (*cpu_ms)(void *of); // that the process has used; its own time beside steps and memory
@@ -80,7 +80,7 @@ typedef struct sk_script_batch {
 } sk_script_batch;
 
 // Will its session let it be executed when it is applied? If so it counts as ordered.
-bool sk_script_batch_takes(sk_script_batch *batch, const sk_sessions *sessions, const sk_envelope *envelope);
+bool sk_script_batch_takes(sk_script_batch *batch, const sk_dedup *dedup, const sk_envelope *envelope);
 void sk_script_batch_end(sk_script_batch *batch);
 
 // ---- Applied on every replica ----

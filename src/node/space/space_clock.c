@@ -1,12 +1,10 @@
 #include "node/space/space_clock.h"
 
 #include <string.h>
-
 #include "base/assert.h"
-#include "node/state.h"
+#include "node/catalogue/catalogue.h"
+#include "node/members/wall.h"
 
-// The request number of entries that only move the clock: origin 0, so never mixed up with a client's.
-static const uint64_t advance_number = 1;
 static const sk_ns advance_pause = 5 * SK_MS;
 static const sk_ns tell_pause = 500 * SK_MS;
 static const sk_ns look_pause = 1 * SK_S;
@@ -16,22 +14,29 @@ typedef struct logged_offset {
     sk_wall_offset offset;
 } logged_offset;
 
-void sk_space_clock_init(sk_space *space)
+typedef struct told_peer {
+    sk_node_id id;
+    sk_ns at; // 0: not on this link
+} told_peer;
+
+void sk_space_clock_init(sk_space_clock *clock, sk_members *members, const sk_machine *machine, uint32_t id)
 {
-    space->clock.heard_at = space->node->now; // nothing counts from before
-    sk_ring_init(&space->clock.offsets, sizeof(logged_offset));
+    *clock = (sk_space_clock){.env = members->env, .members = members, .machine = machine, .id = id};
+    sk_ring_init(&clock->told, sizeof(told_peer));
+    clock->heard_at = clock->env->now; // nothing counts from before
+    sk_ring_init(&clock->offsets, sizeof(logged_offset));
 }
 
-void sk_space_clock_deinit(sk_space *space)
+void sk_space_clock_deinit(sk_space_clock *clock)
 {
-    sk_ring_deinit(&space->clock.offsets);
+    sk_ring_deinit(&clock->told);
+    sk_ring_deinit(&clock->offsets);
 }
 
-uint64_t sk_space_clock_now(const sk_space *space)
+uint64_t sk_space_clock_now(const sk_space_clock *clock)
 {
-    const sk_space_clock *clock = &space->clock;
-    const uint64_t million = 1000000, drift = space->node->config.lease.drift_ppm;
-    sk_ns passed = space->node->now - clock->heard_at;
+    const uint64_t million = 1000000, drift = clock->env->config.lease.drift_ppm;
+    sk_ns passed = clock->env->now - clock->heard_at;
     // its clock may be slow, and ours fast
     if (!clock->leading) passed = passed / (million + drift) * (million - drift);
     uint64_t now_ms = clock->heard_ms + passed / SK_MS;
@@ -39,16 +44,15 @@ uint64_t sk_space_clock_now(const sk_space *space)
 }
 
 // False: we know better. Our own time may be that at which this turn began.
-static bool hear(sk_space *space, uint64_t epoch, uint64_t clock_ms)
+static bool hear(sk_space_clock *clock, uint64_t epoch, uint64_t clock_ms)
 {
     const uint64_t turn_ms = 5;
-    sk_space_clock *clock = &space->clock;
     if (epoch < clock->heard_epoch || (clock->leading && epoch == clock->heard_epoch)) return false;
-    if (epoch == clock->heard_epoch && clock_ms <= sk_space_clock_now(space) + turn_ms) return true;
+    if (epoch == clock->heard_epoch && clock_ms <= sk_space_clock_now(clock) + turn_ms) return true;
     if (epoch != clock->heard_epoch) clock->whole = false; // until its leader says so
     clock->heard_epoch = epoch;
     clock->heard_ms = clock_ms > turn_ms ? clock_ms - turn_ms : 0;
-    clock->heard_at = space->node->now;
+    clock->heard_at = clock->env->now;
     return true;
 }
 
@@ -73,10 +77,10 @@ static void forget_offsets_to(sk_space_clock *clock, uint64_t position)
         sk_ring_pop_front(&clock->offsets, 1);
 }
 
-void sk_space_clock_restored(sk_space *space)
+void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t epoch)
 {
-    hear(space, space->applied_epoch, space->clock.applied_ms);
-    forget_offsets_to(&space->clock, space->applied);
+    hear(clock, epoch, clock->applied_ms);
+    forget_offsets_to(clock, position);
 }
 
 static sk_wall_offset offset_of(const sk_envelope *envelope)
@@ -85,26 +89,25 @@ static sk_wall_offset offset_of(const sk_envelope *envelope)
     return (sk_wall_offset){envelope->wall_offset_ms, alone ? SK_OFFSET_ALONE : SK_OFFSET_AGREED};
 }
 
-void sk_space_clock_logged(sk_space *space, const sk_record *record)
+void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_record *record)
 {
     sk_envelope envelope;
-    if (record->kind != SK_RECORD_STATE) forget_offsets_from(&space->clock, record->position); // what was there is void
+    if (record->kind != SK_RECORD_STATE) forget_offsets_from(clock, record->position); // what was there is void
     if (record->kind != SK_RECORD_ENTRY || !record->payload.size || sk_envelope_read(record->payload, &envelope) < 0)
         return;
-    hear(space, record->epoch, envelope.clock_ms);
-    if (!(envelope.flags & SK_ENVELOPE_OFFSET) || record->position <= space->applied) return;
-    *(logged_offset *)sk_ring_push(&space->clock.offsets) = (logged_offset){record->position, offset_of(&envelope)};
-    if (record->epoch == space->clock.heard_epoch) space->clock.astray = false;
+    hear(clock, record->epoch, envelope.clock_ms);
+    if (!(envelope.flags & SK_ENVELOPE_OFFSET) || record->position <= applied) return;
+    *(logged_offset *)sk_ring_push(&clock->offsets) = (logged_offset){record->position, offset_of(&envelope)};
+    if (record->epoch == clock->heard_epoch) clock->astray = false;
 }
 
-void sk_space_clock_apply(sk_space *space, const sk_envelope *envelope)
+void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epoch, const sk_envelope *envelope)
 {
-    sk_space_clock *clock = &space->clock;
     if (envelope->clock_ms > clock->applied_ms) clock->applied_ms = envelope->clock_ms;
     if (envelope->flags & SK_ENVELOPE_OFFSET) clock->offset = offset_of(envelope);
-    forget_offsets_to(clock, space->applied);
+    forget_offsets_to(clock, position);
     // our own, and what it went by
-    if (clock->leading && space->applied_epoch == clock->heard_epoch) clock->whole = true;
+    if (clock->leading && epoch == clock->heard_epoch) clock->whole = true;
     if (!(envelope->flags & SK_ENVELOPE_ORIGIN)) clock->advancing = false;
 }
 
@@ -112,140 +115,152 @@ void sk_space_clock_apply(sk_space *space, const sk_envelope *envelope)
 
 // How long an outage was, if nobody has told us of a count that went through it. What the offset may be wrong by, and a
 // moment's drift, is left out. Later than now we may not ask: keys would age that were written since.
-static void count_outage(sk_space *space)
+static void count_outage(sk_space_clock *clock)
 {
-    sk_space_clock *clock = &space->clock;
-    sk_wall wall = sk_wall_look(space->node);
+    sk_wall wall = sk_wall_look(clock->members);
     sk_wall_offset last = last_offset(clock);
-    if (last.word != SK_OFFSET_AGREED || !wall.agreed) return;
+    if (last.source != SK_OFFSET_AGREED || !wall.agreed) return;
     int64_t now_ms = (int64_t)wall.sure_ms - last.ms - 2 * SK_CLOCK_OFFSET_MS;
     if (now_ms <= (int64_t)clock->heard_ms) return;
     clock->heard_ms = (uint64_t)now_ms;
     clock->entry_wanted = true; // what is due may not be applied yet
 }
 
-void sk_space_clock_office(sk_space *space, bool leads, uint64_t epoch)
+void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch)
 {
-    sk_space_clock *clock = &space->clock;
-    clock->heard_ms = sk_space_clock_now(space);
-    clock->heard_at = space->node->now;
+    clock->heard_ms = sk_space_clock_now(clock);
+    clock->heard_at = clock->env->now;
     clock->leading = leads;
     if (!leads) return;
     clock->heard_epoch = epoch;
     clock->proposed_ms = clock->applied_ms;
     clock->advancing = clock->entry_wanted = false;
     clock->look_again = 0;
-    memset(clock->told, 0, sizeof clock->told);            // whose count it is now, before any entry
+    sk_ring_pop_front(&clock->told, clock->told.count);    // whose count it is now, before any entry
     clock->astray = !clock->whole || clock->offsets.count; // such a one may be of somebody else's count
-    if (!clock->whole) count_outage(space);
+    if (!clock->whole) count_outage(clock);
 }
 
 // ---- Entries ----
 
 // What the offset should be, if it is known to be another. One clock alone moves none that a majority agreed on. Of two
 // times that it may be the later one counts: it makes an outage shorter.
-static bool is_offset_wrong(const sk_space *space, uint64_t clock_ms, sk_wall_offset *out)
+static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_wall_offset *out)
 {
-    sk_wall_offset last = last_offset(&space->clock);
-    sk_wall wall = sk_wall_look(space->node);
+    sk_wall_offset last = last_offset(clock);
+    sk_wall wall = sk_wall_look(clock->members);
     *out = (sk_wall_offset){(int64_t)(wall.agreed ? wall.most_ms : wall.now_ms) - (int64_t)clock_ms,
                             wall.agreed ? SK_OFFSET_AGREED : SK_OFFSET_ALONE};
     int64_t more = out->ms - last.ms;
-    if (space->clock.astray) return true;
-    if (last.word == SK_OFFSET_AGREED && out->word == SK_OFFSET_ALONE) return false;
-    return last.word != out->word || more > SK_CLOCK_OFFSET_MS || more < -SK_CLOCK_OFFSET_MS;
+    if (clock->astray) return true;
+    if (last.source == SK_OFFSET_AGREED && out->source == SK_OFFSET_ALONE) return false;
+    return last.source != out->source || more > SK_CLOCK_OFFSET_MS || more < -SK_CLOCK_OFFSET_MS;
 }
 
-void sk_space_clock_stamp(sk_space *space, sk_envelope *envelope)
+void sk_space_clock_stamp(sk_space_clock *clock, sk_envelope *envelope)
 {
-    sk_space_clock *clock = &space->clock;
     sk_wall_offset offset;
-    envelope->clock_ms = sk_space_clock_now(space);
+    envelope->clock_ms = sk_space_clock_now(clock);
     if (envelope->clock_ms > clock->proposed_ms) clock->proposed_ms = envelope->clock_ms;
-    if (!is_offset_wrong(space, envelope->clock_ms, &offset)) return;
+    if (!is_offset_wrong(clock, envelope->clock_ms, &offset)) return;
     envelope->flags |= SK_ENVELOPE_OFFSET;
-    if (offset.word == SK_OFFSET_ALONE) envelope->flags |= SK_ENVELOPE_ALONE;
+    if (offset.source == SK_OFFSET_ALONE) envelope->flags |= SK_ENVELOPE_ALONE;
     envelope->wall_offset_ms = offset.ms;
 }
 
-int64_t sk_space_clock_offset_ms(const sk_space *space, const sk_envelope *envelope)
+int64_t sk_space_clock_offset_ms(const sk_space_clock *clock, const sk_envelope *envelope)
 {
-    return envelope->flags & SK_ENVELOPE_OFFSET ? envelope->wall_offset_ms : last_offset(&space->clock).ms;
+    return envelope->flags & SK_ENVELOPE_OFFSET ? envelope->wall_offset_ms : last_offset(clock).ms;
 }
 
-void sk_space_clock_refused(sk_space *space)
+void sk_space_clock_refused(sk_space_clock *clock)
 {
-    space->clock.advancing = false;
-    space->clock.entry_wanted = true;
-    space->clock.advance_again = space->node->now + advance_pause;
+    clock->advancing = false;
+    clock->entry_wanted = true;
+    clock->advance_again = clock->env->now + advance_pause;
 }
 
-static sk_ns advance_wanted(const sk_space *space)
+static sk_ns advance_wanted(const sk_space_clock *clock)
 {
-    const sk_space_clock *clock = &space->clock;
-    if (clock->entry_wanted) return space->node->now;
-    uint64_t deadline = space->machine->ops->next_deadline(space->machine);
+    if (clock->entry_wanted) return clock->env->now;
+    uint64_t deadline = clock->machine->ops->next_deadline(clock->machine);
     if (deadline == UINT64_MAX) return SK_NEVER;
-    if (deadline <= clock->applied_ms) return space->node->now; // removal work is left over
-    if (deadline <= clock->proposed_ms) return SK_NEVER;        // an entry under way will do
-    if (deadline <= clock->heard_ms) return space->node->now;
+    if (deadline <= clock->applied_ms) return clock->env->now; // removal work is left over
+    if (deadline <= clock->proposed_ms) return SK_NEVER;       // an entry under way will do
+    if (deadline <= clock->heard_ms) return clock->env->now;
     uint64_t wait_ms = deadline - clock->heard_ms;
     return wait_ms > SK_NEVER / SK_MS / 2 ? SK_NEVER : clock->heard_at + wait_ms * SK_MS;
 }
 
-sk_ns sk_space_clock_deadline(const sk_space *space)
+sk_ns sk_space_clock_deadline(const sk_space_clock *clock)
 {
-    if (!space->clock.leading || space->clock.advancing) return SK_NEVER;
-    sk_ns at = advance_wanted(space);
-    return at < space->clock.advance_again ? space->clock.advance_again : at;
+    if (!clock->leading || clock->advancing) return SK_NEVER;
+    sk_ns at = advance_wanted(clock);
+    return at < clock->advance_again ? clock->advance_again : at;
 }
 
 // Somebody's deadline counts by this clock.
-static bool counts(const sk_space *space)
+static bool counts(const sk_space_clock *clock)
 {
-    return !space->protocol->mergeable && space->machine->ops->next_deadline(space->machine) != UINT64_MAX;
+    return !clock->machine->mergeable && clock->machine->ops->next_deadline(clock->machine) != UINT64_MAX;
 }
 
 // Wall clocks that were set while nobody writes are to be in the log before an outage comes, which would be taken for a
 // longer one.
-static void look_at_offset(sk_space *space)
+static void look_at_offset(sk_space_clock *clock)
 {
     sk_wall_offset offset;
-    if (space->node->now < space->clock.look_again) return;
-    space->clock.look_again = space->node->now + look_pause;
-    if (counts(space) && is_offset_wrong(space, sk_space_clock_now(space), &offset)) space->clock.entry_wanted = true;
+    if (clock->env->now < clock->look_again) return;
+    clock->look_again = clock->env->now + look_pause;
+    if (counts(clock) && is_offset_wrong(clock, sk_space_clock_now(clock), &offset)) clock->entry_wanted = true;
 }
 
-void sk_space_clock_turn(sk_space *space)
+bool sk_space_clock_turn(sk_space_clock *clock)
 {
-    if (!space->clock.leading) return;
-    look_at_offset(space);
-    if (sk_space_clock_deadline(space) > space->node->now) return;
-    space->clock.advancing = true;
-    space->clock.entry_wanted = false;
-    sk_space_order(space, &(sk_envelope){.number = advance_number});
+    if (!clock->leading) return false;
+    look_at_offset(clock);
+    if (sk_space_clock_deadline(clock) > clock->env->now) return false;
+    clock->advancing = true;
+    clock->entry_wanted = false;
+    return true;
 }
 
 // ---- Peers ----
 
-void sk_space_clock_tell(sk_space *space, sk_peer *peer, bool now)
+static sk_ns *told_at(sk_space_clock *clock, sk_node_id peer)
 {
-    sk_node *node = space->node;
-    sk_ns *told = &space->clock.told[peer - node->peers];
-    if (!now && *told && node->now < *told + tell_pause) return;
-    *told = node->now;
-    if (space->id != SK_SPACE_SYSTEM && !counts(space)) return; // the system space always tells: of the time of day
-    uint8_t bytes[5 * SK_VARINT_SIZE_MAX];
-    uint8_t *at = sk_put_varint(bytes, sk_node_wall_ms(node));
-    at = sk_put_varint(at, node->wall.sets);
-    *at++ = space->clock.whole;
-    at = sk_put_varint(at, space->clock.heard_epoch);
-    at = sk_put_varint(at, sk_space_clock_now(space));
-    peer->told_sets = node->wall.sets;
-    sk_peer_queue(node, peer->id, SK_FRAME_CLOCK, space->id, sk_slice_make(bytes, (size_t)(at - bytes)), true);
+    for (size_t i = 0; i < clock->told.count; i++) {
+        told_peer *told = sk_ring_at(&clock->told, i);
+        if (told->id == peer) return &told->at;
+    }
+    told_peer *told = sk_ring_push(&clock->told);
+    *told = (told_peer){.id = peer};
+    return &told->at;
 }
 
-void sk_space_clock_told(sk_space *space, sk_peer *peer, sk_slice payload)
+void sk_space_clock_link_up(sk_space_clock *clock, sk_node_id peer)
+{
+    *told_at(clock, peer) = 0;
+}
+
+void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now)
+{
+    sk_ns *told = told_at(clock, peer->id);
+    if (!now && *told && clock->env->now < *told + tell_pause) return;
+    *told = clock->env->now;
+    if (clock->id != SK_SPACE_SYSTEM && !counts(clock)) return; // the system space always tells: of the time of day
+    uint8_t bytes[5 * SK_VARINT_SIZE_MAX];
+    uint8_t *at = sk_put_varint(bytes, sk_wall_own_ms(clock->members));
+    at = sk_put_varint(at, clock->members->wall.sets);
+    *at++ = clock->whole;
+    at = sk_put_varint(at, clock->heard_epoch);
+    at = sk_put_varint(at, sk_space_clock_now(clock));
+    peer->told_sets = clock->members->wall.sets;
+    sk_peer_queue(clock->members, peer->id, SK_FRAME_CLOCK, clock->id, sk_slice_make(bytes, (size_t)(at - bytes)),
+                  true);
+}
+
+void sk_space_clock_told(sk_space_clock *clock, sk_peer *peer, sk_slice payload)
 {
     sk_reader reader = sk_reader_make(payload);
     uint64_t wall_ms = sk_read_varint(&reader), sets = sk_read_varint(&reader);
@@ -253,6 +268,6 @@ void sk_space_clock_told(sk_space *space, sk_peer *peer, sk_slice payload)
     uint64_t epoch = sk_read_varint(&reader), clock_ms = sk_read_varint(&reader);
     const uint64_t absurd_ms = (uint64_t)1 << 52;
     if (!sk_reader_done(&reader) || sets > UINT32_MAX || whole > 1 || clock_ms >= absurd_ms) return;
-    sk_wall_heard(space->node, peer, wall_ms, (uint32_t)sets);
-    if (!space->protocol->mergeable && hear(space, epoch, clock_ms)) space->clock.whole |= whole;
+    sk_wall_heard(clock->members, peer, wall_ms, (uint32_t)sets);
+    if (!clock->machine->mergeable && hear(clock, epoch, clock_ms)) clock->whole |= whole;
 }

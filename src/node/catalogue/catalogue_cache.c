@@ -1,0 +1,185 @@
+#include "node/catalogue/catalogue_cache.h"
+
+#include <stdio.h>
+#include <string.h>
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "base/crc.h"
+
+static const char magic[8] = {'S', 'K', 'E', 'I', 'N', 'S', 'P', '\n'};
+static const char name[] = "spaces", part[] = "spaces.part";
+
+enum { FILE_SIZE_MAX = 4 * 1024 * 1024 };
+enum step { STEP_CREATE, STEP_WRITE, STEP_CLOSE, STEP_RENAME, STEP_SYNC_FOLDER, STEP_DONE, STEP_GIVE_UP };
+
+static const sk_ns retry_pause = 1 * SK_S;
+
+// ---- Reading ----
+
+static int64_t read_file(sk_disk *disk, sk_buffer *into)
+{
+    sk_disk_request request = {.op = SK_DISK_OPEN};
+    (void)snprintf(request.name, sizeof request.name, "%s", name);
+    int64_t result = sk_disk_run(disk, &request);
+    if (result < 0) return result;
+    result = SK_ECORRUPT;
+    if (request.size && request.size <= FILE_SIZE_MAX) {
+        request.op = SK_DISK_READ;
+        request.offset = 0;
+        request.into_size = (size_t)request.size;
+        request.into = sk_buffer_reserve(into, request.into_size);
+        result = sk_disk_run(disk, &request);
+        if (result > 0) into->size = (size_t)result;
+    }
+    request.op = SK_DISK_CLOSE;
+    (void)sk_disk_run(disk, &request);
+    return result;
+}
+
+static int decode(sk_catalogue_cache *cache, sk_slice file)
+{
+    if (file.size < 16 || memcmp(file.data, magic, sizeof magic) != 0) return SK_ECORRUPT;
+    if (sk_get_u32(file.data + file.size - 4) != sk_crc32c(0, file.data, file.size - 4)) return SK_ECORRUPT;
+    sk_reader reader = sk_reader_make(sk_slice_make(file.data + 8, file.size - 12));
+    if (sk_read_u32(&reader) != SK_FORMAT_VERSION) return SK_EVERSION;
+    uint32_t node = sk_read_u32(&reader);
+    sk_slice cluster = sk_read_bytes(&reader, SK_CLUSTER_ID_SIZE);
+    sk_slice catalogue = sk_read_sized(&reader);
+    if (!sk_reader_done(&reader)) return SK_ECORRUPT;
+    const sk_identity *identity = cache->identity;
+    if (node != identity->node || memcmp(cluster.data, identity->cluster.bytes, cluster.size) != 0) return SK_EFOREIGN;
+    return sk_catalogue_decode(&cache->known, catalogue);
+}
+
+int sk_catalogue_cache_load(sk_catalogue_cache *cache, sk_disk *disk, const sk_identity *identity)
+{
+    *cache = (sk_catalogue_cache){.disk = disk, .identity = identity};
+    sk_catalogue_init(&cache->known);
+    sk_catalogue_init(&cache->ordered);
+    sk_buffer file = {0};
+    int64_t result = read_file(disk, &file);
+    int error = result < 0 ? (int)result : decode(cache, sk_buffer_slice(&file));
+    sk_buffer_deinit(&file);
+    cache->absent = error == SK_ENOENT;
+    cache->damaged = error == SK_ECORRUPT || error == SK_EFOREIGN; // another node's is no better than none
+    if (!error) cache->durable = cache->known.version;
+    return cache->absent || cache->damaged ? 0 : error;
+}
+
+void sk_catalogue_cache_deinit(sk_catalogue_cache *cache)
+{
+    sk_catalogue_deinit(&cache->known);
+    sk_catalogue_deinit(&cache->ordered);
+    sk_buffer_deinit(&cache->bytes);
+}
+
+bool sk_catalogue_cache_learn(sk_catalogue_cache *cache, const sk_catalogue *catalogue)
+{
+    if (catalogue->version <= cache->known.version) return false;
+    sk_buffer bytes = {0};
+    sk_catalogue_encode(catalogue, &bytes);
+    int error = sk_catalogue_decode(&cache->known, sk_buffer_slice(&bytes));
+    SK_ASSERT(!error);
+    sk_buffer_deinit(&bytes);
+    cache->heard = true;
+    return true;
+}
+
+bool sk_catalogue_cache_passes_over(const sk_catalogue_cache *cache, uint32_t space)
+{
+    for (size_t i = 0; i < cache->passed_over_count; i++) {
+        if (cache->passed_over[i] == space) return true;
+    }
+    return false;
+}
+
+bool sk_catalogue_cache_pass_over(sk_catalogue_cache *cache, uint32_t space)
+{
+    if (sk_catalogue_cache_passes_over(cache, space) || cache->passed_over_count == SK_CATALOGUE_CACHE_PASSED_OVER_MAX)
+        return false;
+    cache->passed_over[cache->passed_over_count++] = space;
+    return true;
+}
+
+// ---- Writing ----
+
+static void advance(sk_catalogue_cache *cache);
+
+static void on_step(sk_disk_request *request)
+{
+    sk_catalogue_cache *cache = request->owner;
+    if (request->result < 0) { // what was there before stands
+        cache->error = (int)request->result;
+        bool open = cache->step == STEP_WRITE;
+        cache->step = open ? STEP_GIVE_UP : STEP_DONE;
+        if (open) advance(cache);
+        else cache->writing = 0;
+        return;
+    }
+    if (cache->step == STEP_GIVE_UP) {
+        cache->writing = 0;
+        return;
+    }
+    cache->step++;
+    if (cache->step == STEP_DONE) {
+        cache->durable = cache->writing;
+        cache->writing = 0;
+        cache->error = 0;
+        return;
+    }
+    advance(cache);
+}
+
+static void advance(sk_catalogue_cache *cache)
+{
+    sk_disk_request *request = &cache->request;
+    int file = request->file;
+    *request = (sk_disk_request){.file = file, .done = on_step, .owner = cache};
+    switch (cache->step) {
+    case STEP_CREATE:
+        request->op = SK_DISK_CREATE;
+        request->size = cache->bytes.size;
+        memcpy(request->name, part, sizeof part);
+        break;
+    case STEP_WRITE:
+        request->op = SK_DISK_WRITE;
+        request->bytes = sk_buffer_slice(&cache->bytes);
+        request->sync = true;
+        break;
+    case STEP_GIVE_UP: // the file that could not be written
+    case STEP_CLOSE: request->op = SK_DISK_CLOSE; break;
+    case STEP_RENAME:
+        request->op = SK_DISK_RENAME;
+        memcpy(request->name, part, sizeof part);
+        memcpy(request->name_new, name, sizeof name);
+        break;
+    case STEP_SYNC_FOLDER: request->op = SK_DISK_SYNC_FOLDER; break;
+    default: SK_UNREACHABLE();
+    }
+    sk_disk_submit(cache->disk, request);
+}
+
+void sk_catalogue_cache_write(sk_catalogue_cache *cache, sk_ns now)
+{
+    if (cache->writing || sk_catalogue_cache_current(cache) || (cache->error && now < cache->retry_at)) return;
+    cache->retry_at = now + retry_pause; // counts when this try fails
+    sk_buffer *out = &cache->bytes;
+    sk_buffer catalogue = {0};
+    sk_catalogue_encode(&cache->known, &catalogue);
+    sk_buffer_clear(out);
+    sk_buffer_append(out, magic, sizeof magic);
+    sk_write_u32(out, SK_FORMAT_VERSION);
+    sk_write_u32(out, cache->identity->node);
+    sk_buffer_append(out, cache->identity->cluster.bytes, SK_CLUSTER_ID_SIZE);
+    sk_write_sized(out, sk_buffer_slice(&catalogue));
+    sk_write_u32(out, sk_crc32c(0, out->data, out->size));
+    sk_buffer_deinit(&catalogue);
+    cache->writing = cache->known.version;
+    cache->step = STEP_CREATE;
+    advance(cache);
+}
+
+sk_ns sk_catalogue_cache_deadline(const sk_catalogue_cache *cache)
+{
+    return cache->error && !cache->writing && !sk_catalogue_cache_current(cache) ? cache->retry_at : SK_NEVER;
+}

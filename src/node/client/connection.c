@@ -1,0 +1,141 @@
+// Opening and freeing clients, and counting the memory that they hold.
+#include "node/client/client.h"
+
+#include <stdio.h>
+#include "base/alloc.h"
+#include "data/mergeable.h"
+#include "node/client/interest.h"
+
+enum { PLACED_AT_FIRST = 16 }; // see sk_client.placed_max
+
+void sk_clients_init(sk_clients *clients, sk_env *env)
+{
+    *clients = (sk_clients){.env = env, .next_id = 1, .idle_until = SK_NEVER};
+    sk_list_init(&clients->list);
+    sk_list_init(&clients->dirty);
+    sk_list_init(&clients->working);
+    sk_list_init(&clients->idle);
+    sk_list_init(&clients->blocked);
+    sk_interests_init(&clients->interests, env->config.seed);
+    sk_statistics_init(&clients->statistics, env->now);
+    sk_slow_log_init(&clients->slow_log);
+}
+
+void sk_clients_deinit(sk_clients *clients)
+{
+    while (!sk_list_empty(&clients->list)) sk_client_free(SK_CONTAINER(clients->list.next, sk_client, link));
+    sk_interests_deinit(&clients->interests);
+    sk_statistics_deinit(&clients->statistics);
+    sk_slow_log_deinit(&clients->slow_log);
+    sk_buffer_deinit(&clients->silent);
+}
+
+sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address)
+{
+    if (clients->count >= clients->env->config.clients_max || clients->env->stopping) {
+        clients->rejected++;
+        return NULL;
+    }
+    sk_client *client = sk_alloc_zeroed(sizeof *client);
+    client->env = clients->env;
+    client->all = clients;
+    client->handle = handle;
+    client->id = clients->next_id++;
+    snprintf(client->address, sizeof client->address, "%s", address);
+    client->opened = client->active = clients->env->now;
+    client->resp = 2;
+    client->slot_first = 1;
+    client->placed_max = PLACED_AT_FIRST;
+    sk_resp_limits limits = {.inline_size_max = 64 * 1024,
+                             .bulk_size_max = clients->env->config.request_size_max,
+                             .argument_max = 1024 * 1024,
+                             .request_size_max = clients->env->config.request_size_max};
+    sk_resp_parser_init(&client->parser, &limits);
+    sk_ring_init(&client->slots, sizeof(sk_reply_slot));
+    sk_list_init(&client->dirty);
+    sk_list_init(&client->working);
+    sk_list_init(&client->blocked);
+    sk_ring_init(&client->quota.queue, sizeof(sk_task));
+    sk_list_push_back(&clients->list, &client->link);
+    clients->count++;
+    clients->connections++;
+    sk_client_memory_count(client);
+    return client;
+}
+
+void sk_client_free(sk_client *client)
+{
+    sk_client_memory_forget(client);
+    sk_wait_end(client);
+    for (int kind = 0; kind < SK_GATES; kind++) sk_client_set_gate(client, (enum sk_gate_kind)kind, NULL);
+    for (size_t i = 0; i < client->slots.count; i++)
+        sk_buffer_deinit(&((sk_reply_slot *)sk_ring_at(&client->slots, i))->reply);
+    sk_ring_deinit(&client->slots);
+    for (size_t i = 0; i < client->quota.queue.count; i++) sk_task_free(sk_ring_at(&client->quota.queue, i));
+    sk_ring_deinit(&client->quota.queue);
+    sk_resp_parser_deinit(&client->parser);
+    sk_buffer_deinit(&client->out);
+    sk_buffer_deinit(&client->pushes);
+    sk_list_remove(&client->link);
+    sk_list_remove(&client->dirty);
+    sk_list_remove(&client->working);
+    sk_list_remove(&client->blocked);
+    client->all->count--;
+    sk_free(client);
+}
+
+void sk_client_touch(sk_client *client)
+{
+    if (client->handle && sk_list_empty(&client->dirty)) sk_list_push_back(&client->all->dirty, &client->dirty);
+}
+
+void sk_client_close(sk_client *client)
+{
+    client->closing = true;
+    sk_client_touch(client);
+}
+
+void sk_client_set_gate(sk_client *client, enum sk_gate_kind kind, sk_gate *gate)
+{
+    sk_gate *before = client->gates[kind];
+    client->gates[kind] = gate;
+    if (before) before->ops->close(before);
+}
+
+void sk_wait_end(sk_client *client)
+{
+    sk_wait *wait = client->wait;
+    if (!wait) return;
+    client->wait = NULL;
+    sk_list_remove(&client->working);
+    sk_interests_drop(&client->all->interests, &wait->interests);
+    wait->ops->close(wait);
+}
+
+// ---- Memory: unfinished or waiting requests, and unread replies ----
+
+// bytes that every connection needs; buffers above that may be twice as large as what is in them
+enum { OF_EACH = 2048, LARGE = 64 * 1024 };
+
+static size_t held_by(const sk_client *client)
+{
+    size_t input = client->input_left > LARGE ? 2 * client->input_left : client->input_left;
+    size_t arguments = client->parser.argv_capacity * (sizeof *client->parser.argv + sizeof *client->parser.offsets);
+    size_t gates = 0;
+    for (size_t i = 0; i < SK_GATES; i++) gates += client->gates[i] ? client->gates[i]->memory : 0;
+    return OF_EACH + gates + client->out.capacity + client->pushes.capacity + client->held + input + arguments;
+}
+
+void sk_client_memory_count(sk_client *client)
+{
+    if (!client->handle) return;
+    size_t now = held_by(client);
+    client->all->memory += now - client->memory;
+    client->memory = now;
+}
+
+void sk_client_memory_forget(sk_client *client)
+{
+    client->all->memory -= client->memory;
+    client->memory = 0;
+}

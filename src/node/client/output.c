@@ -1,0 +1,161 @@
+// The end of a turn for clients, and the end of their connections.
+#include "node/client/client.h"
+
+#include "base/assert.h"
+
+static void drop_queued_reads(sk_client *client)
+{
+    sk_task read;
+    // Counted beforehand, because completing the last slot frees the client.
+    for (size_t left = client->quota.queue.count; left && sk_quota_next(client, &read); left--) {
+        sk_client_complete(client, read.slot);
+        sk_task_free(&read);
+    }
+}
+
+// The handle is gone (or given up): what is under way ends on its own, what only runs for this client ends now.
+void sk_client_gone(sk_client *client)
+{
+    client->handle = NULL;
+    sk_client_memory_forget(client);
+    sk_list_remove(&client->blocked);
+    sk_list_remove(&client->dirty);
+    bool waits = client->wait, queued = client->quota.queue.count;
+    uint64_t slot = waits ? client->wait->slot : 0;
+    sk_wait_end(client);
+    sk_list_remove(&client->working);
+    sk_buffer_deinit(&client->out);
+    client->reply_in = &client->out; // none is being made
+    client->reply_from = 0;
+    sk_buffer_deinit(&client->pushes);
+    if (client->slots.count == 0) sk_client_free(client);
+    // The last of these frees it.
+    else if (waits) sk_client_complete(client, slot);
+    if (queued) drop_queued_reads(client);
+}
+
+void sk_clients_unblock(sk_clients *clients, bool all)
+{
+    sk_list *at = clients->blocked.next;
+    while (at != &clients->blocked) {
+        sk_client *client = SK_CONTAINER(at, sk_client, blocked);
+        at = at->next;
+        if (!all && clients->env->now - client->blocked_since < clients->env->config.request_timeout) continue;
+        sk_list_remove(&client->blocked);
+        client->resume = true;
+        sk_client_touch(client);
+    }
+}
+
+static void hang_up(sk_client *client)
+{
+    client->env->host->ops->client_close(client->env->host, client->handle, &client->out);
+    client->out = (sk_buffer){0};
+    sk_client_gone(client);
+}
+
+static void evict(sk_client *client)
+{
+    sk_log(
+        client->env->sink, SK_LOG_WARN,
+        "msg=\"client closed: clients hold too much memory together, and it holds most\" client=%s bytes=%zu limit=%zu",
+        client->address, client->memory, client->env->config.clients_memory_max);
+    bool hears = !client->out.size; // else it has not read what it was told before
+    sk_buffer_deinit(&client->out);
+    sk_reply reply = {.out = &client->out, .resp = client->resp};
+    if (hears)
+        sk_reply_errorf(
+            &reply,
+            "ERR clients of this node hold more than clients-memory-max (%zu bytes) together, and this one holds most: "
+            "send smaller requests, or fewer at once",
+            client->env->config.clients_memory_max);
+    hang_up(client);
+}
+
+bool sk_clients_crowd(const sk_clients *clients)
+{
+    return clients->memory > clients->env->config.clients_memory_max;
+}
+
+static sk_client *greatest(sk_clients *clients)
+{
+    sk_client *found = NULL;
+    for (sk_list *at = clients->list.next; at != &clients->list; at = at->next) {
+        sk_client *client = SK_CONTAINER(at, sk_client, link);
+        sk_client_memory_count(client);
+        if (!found || client->memory > found->memory) found = client;
+    }
+    return found;
+}
+
+void sk_clients_shed(sk_clients *clients)
+{
+    while (sk_clients_crowd(clients)) {
+        sk_client *client = greatest(clients);
+        if (!sk_clients_crowd(clients)) return; // some had read what they were given
+        clients->shed++;
+        evict(client);
+    }
+}
+
+static void flush(sk_client *client)
+{
+    if (client->out.size && !client->draining && !client->flooded) {
+        client->env->host->ops->client_output(client->env->host, client->handle, &client->out);
+        client->draining = client->out.size > 0;
+        if (!client->draining) sk_buffer_reset(&client->out, SK_CLIENT_OUTPUT_KEPT);
+    }
+    if (client->flooded || client->out.size > client->env->config.client_output_max) {
+        sk_log(client->env->sink, SK_LOG_WARN,
+               "msg=\"client closed: it does not read its replies\" client=%s bytes=%zu limit=%zu", client->address,
+               client->out.size + client->held, client->env->config.client_output_max);
+        sk_buffer_deinit(&client->out);
+        hang_up(client);
+        return;
+    }
+    // Closed by another (CLIENT KILL): what runs for this client alone need not come to its end.
+    if (client->closing && (!client->slots.count || client->wait)) {
+        hang_up(client);
+        return;
+    }
+    if (client->stalled && !client->draining) sk_client_reconsider(client);
+    if (client->resume) {
+        client->resume = false;
+        client->env->host->ops->client_resume(client->env->host, client->handle);
+    }
+}
+
+void sk_clients_flush(sk_clients *clients)
+{
+    while (!sk_list_empty(&clients->dirty)) {
+        sk_client *client = SK_CONTAINER(clients->dirty.next, sk_client, dirty);
+        flush(client);
+        // Closing frees it; else reconsidering may have put it there again, and nothing is left to do.
+        if (!sk_list_empty(&clients->dirty) && clients->dirty.next == &client->dirty) sk_list_remove(&client->dirty);
+    }
+}
+
+void sk_client_drained(sk_client *client)
+{
+    SK_ASSERT(client->handle && client->out.size == 0);
+    client->draining = false;
+    sk_buffer_reset(&client->out, SK_CLIENT_OUTPUT_KEPT);
+    sk_client_memory_count(client);
+    if (client->stalled || client->closing) sk_client_touch(client);
+}
+
+sk_ns sk_clients_deadline(const sk_clients *clients)
+{
+    sk_ns at = clients->idle_until;
+    for (const sk_list *link = clients->working.next; link != &clients->working; link = link->next) {
+        const sk_wait *wait = SK_CONTAINER(link, sk_client, working)->wait;
+        sk_ns wanted = wait ? wait->deadline : 0;
+        if (wanted < at) at = wanted;
+    }
+    for (const sk_list *link = clients->blocked.next; link != &clients->blocked; link = link->next) {
+        const sk_client *client = SK_CONTAINER(link, sk_client, blocked);
+        sk_ns answer_at = client->blocked_since + clients->env->config.request_timeout;
+        if (answer_at < at) at = answer_at;
+    }
+    return at;
+}

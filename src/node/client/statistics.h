@@ -1,0 +1,71 @@
+// What the clients of this node asked, how long they waited for it and which errors they were told: for INFO and
+// LATENCY.
+//
+// A command's time is from when its request was read until its reply was ready, so it includes the disk and the other
+// nodes. It is taken from the turn's clock (sk_node_time): what is answered at once counts as 0. Memory is taken when a
+// command is first used.
+#ifndef SK_NODE_CLIENT_STATISTICS_H
+#define SK_NODE_CLIENT_STATISTICS_H
+
+#include "base/time.h"
+#include "redis/command.h"
+
+enum {
+    SK_LATENCY_UNIT_BITS = 10, // of 1024 ns
+    SK_LATENCY_BUCKETS = 104, // each unit has its own below 8, then there are four to every doubling, up to two minutes
+    SK_ERROR_CODES_MAX = 32,  // counted each for itself; total_error_replies has all
+    SK_ERROR_CODE_SIZE = 32,
+    SK_COUNTED_COMMANDS_MAX = 1024,
+};
+
+typedef struct sk_command_counts {
+    const sk_command *command;
+    uint64_t calls;
+    sk_ns took;
+    uint64_t failed;   // of these calls: answered with an error
+    uint64_t rejected; // never ran
+    uint64_t latency[SK_LATENCY_BUCKETS];
+} sk_command_counts;
+
+typedef struct sk_traffic {
+    sk_ns at;
+    uint64_t commands, input_bytes, output_bytes;
+} sk_traffic;
+
+typedef struct sk_statistics {
+    sk_command_counts *commands[SK_COUNTED_COMMANDS_MAX]; // a hash table by the row's address; NULL: free
+    struct {
+        char code[SK_ERROR_CODE_SIZE];
+        uint64_t count;
+    } errors[SK_ERROR_CODES_MAX];
+    uint64_t error_replies;
+    sk_traffic total;          // `at` is not used
+    sk_traffic before, latest; // the totals as they were, at least a second apart
+} sk_statistics;
+
+void sk_statistics_init(sk_statistics *statistics, sk_ns now);
+void sk_statistics_deinit(sk_statistics *statistics);
+void sk_statistics_reset(sk_statistics *statistics, sk_ns now);
+
+void sk_statistics_called(sk_statistics *statistics, const sk_command *command, sk_ns took, bool failed);
+void sk_statistics_rejected(sk_statistics *statistics, const sk_command *command);
+void sk_statistics_error(sk_statistics *statistics, sk_slice reply); // one that begins with '-'
+
+// Once a turn: remembers the totals of a second ago.
+static inline void sk_statistics_turn(sk_statistics *statistics, sk_ns now)
+{
+    if (now - statistics->latest.at < SK_S) return;
+    statistics->before = statistics->latest;
+    statistics->latest = statistics->total;
+    statistics->latest.at = now;
+}
+// NULL: the command has not been used.
+const sk_command_counts *sk_statistics_of(const sk_statistics *statistics, const sk_command *command);
+// What came in the last second or two, for each second.
+sk_traffic sk_statistics_rate(const sk_statistics *statistics, sk_ns now);
+
+// What `parts` of a million calls did not exceed: the end of their bucket.
+sk_ns sk_latency_percentile(const sk_command_counts *counts, uint64_t parts);
+sk_ns sk_latency_bucket_end(size_t bucket); // the greatest time in it
+
+#endif

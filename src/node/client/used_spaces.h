@@ -1,0 +1,26 @@
+// The spaces that a connection has used, oldest first: those with a mergeable replica, which its tokens are about
+// (command/token.h).
+#ifndef SK_NODE_CLIENT_USED_SPACES_H
+#define SK_NODE_CLIENT_USED_SPACES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { SK_USED_SPACES_MAX = 8 };
+
+typedef struct sk_used_spaces {
+    uint32_t list[SK_USED_SPACES_MAX];
+    uint32_t count;
+    bool more; // than fit: there can be no token
+} sk_used_spaces;
+
+static inline void sk_used_spaces_add(sk_used_spaces *spaces, uint32_t id)
+{
+    for (uint32_t i = 0; i < spaces->count; i++) {
+        if (spaces->list[i] == id) return;
+    }
+    if (spaces->count == SK_USED_SPACES_MAX) spaces->more = true;
+    else spaces->list[spaces->count++] = id;
+}
+
+#endif

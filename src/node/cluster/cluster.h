@@ -1,0 +1,83 @@
+// Makes this node follow what the system space has decided, and on its leader takes those decisions step by step.
+//
+//   recovery.c       start: boot number, snapshots, log replay
+//   found.c          start: spaces that have data here but are missing from the cached catalogue
+//   spaces.c         opens, alters and closes spaces as the catalogue says
+//   driver.c         the leader's next step of a SPACE CREATE or SPACE DROP
+//   seats.c          which data directory stands for which node id
+//   drop_reports.c   what each node reports when a mergeable space is dropped
+//   outcomes.c       answers the clients that wait for a CREATE or DROP
+//   turn.c           runs these once a turn
+#ifndef SK_NODE_CLUSTER_CLUSTER_H
+#define SK_NODE_CLUSTER_CLUSTER_H
+
+#include "node/engine/engine.h"
+
+typedef struct sk_drop_report {
+    uint64_t heard;        // the catalogue version on the node's disk
+    uint64_t drop;         // the version of the last DROP for which it closed a space; 0: none
+    uint64_t keys, digest; // of that space on that node
+} sk_drop_report;
+
+// The reports of all members about one DROP.
+typedef struct sk_drop_reports {
+    sk_node_id missing; // the first member that has not closed the space; 0: all have
+    uint64_t keys;      // the most that any of them holds
+    bool alike;         // all reports have the same digest
+} sk_drop_reports;
+
+typedef struct sk_cluster {
+    sk_env *env;
+    sk_members *members;
+    sk_clients *clients;
+    sk_spaces *spaces;
+    sk_parking *parking;
+    sk_engines *engines;
+
+    bool announced;                // this boot has been proposed to the system space
+    uint64_t catalogue_changes;    // the system machine's change counter, when we last looked
+    uint64_t opened_version;       // the catalogue version on disk, when we last looked
+    bool spaces_look, driver_look; // spaces.c and driver.c may have something to do
+    sk_list unlinking;             // disk requests that remove the files of dropped spaces
+
+    sk_ns driver_at;       // when the driver tries again
+    uint64_t dropping;     // the version of the DROP whose reports the driver waits for,
+    sk_ns dropping_since;  // and since when
+    sk_drop_report report; // the last one that this node proposed
+    sk_ns reported_at, report_again_at;
+} sk_cluster;
+
+void sk_cluster_init(sk_cluster *cluster, sk_engines *engines, sk_clients *clients);
+void sk_cluster_deinit(sk_cluster *cluster); // the disk must be gone or idle
+// Opens every space from the disk, synchronously. 0, or the store's error with an explanation in `problem`.
+int sk_cluster_recover(sk_cluster *cluster, char *problem, size_t problem_size);
+void sk_cluster_turn(sk_cluster *cluster); // before the engines' turn
+void sk_cluster_answer_waiters(sk_cluster *cluster);
+sk_ns sk_cluster_deadline(const sk_cluster *cluster);
+bool sk_cluster_is_idle(const sk_cluster *cluster); // it has no request at the disk
+
+sk_drop_reports sk_drop_reports_of(const sk_cluster *cluster, uint64_t drop);
+// The first member whose disk has an older catalogue than `version`; 0: none.
+sk_node_id sk_drop_reports_unheard(const sk_cluster *cluster, uint64_t version);
+
+// ---- Between the files of this room ----
+
+void sk_cluster_open_cached(sk_cluster *cluster); // the system and default spaces, and those of the cached catalogue
+// caches a newer catalogue, applies its settings, frees dropped spaces
+void sk_cluster_follow_catalogue(sk_cluster *cluster);
+void sk_cluster_open_and_close(sk_cluster *cluster);
+
+// A replayed record of a space that is not open. Opens the space, or returns NULL if it was dropped or cannot be
+// opened.
+sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *record);
+// call for every replayed record of the system space
+void sk_found_system_record(sk_cluster *cluster, const sk_record *record);
+// Removes the snapshots of dropped spaces and opens the spaces of the others. Call before and after the log is
+// replayed.
+void sk_found_in_snapshots(sk_cluster *cluster, bool replayed);
+
+void sk_driver_turn(sk_cluster *cluster);
+sk_ns sk_seats_drive(sk_cluster *cluster); // returns when to call it again; SK_NEVER: when something changes
+void sk_drop_reports_turn(sk_cluster *cluster);
+
+#endif

@@ -1,0 +1,120 @@
+// A node's start: takes a new boot number, opens the spaces, restores their snapshots and replays the log.
+#include "node/cluster/cluster.h"
+
+#include <stdio.h>
+#include "node/engine/snapshot_job.h"
+
+static void on_replay(void *context, uint32_t id, const sk_record *record)
+{
+    sk_cluster *cluster = context;
+    sk_space *space = sk_spaces_find(cluster->spaces, id);
+    if (id == SK_SPACE_SYSTEM) sk_found_system_record(cluster, record);
+    if (!space) space = sk_found_in_log(cluster, id, record);
+    if (space) sk_engine_recover(sk_engine_of(space), record); // else it has been dropped
+}
+
+static int make_folders(sk_cluster *cluster)
+{
+    static const char *const folders[] = {"wal", "snap", "lost"};
+    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
+        sk_disk_request request = {.op = SK_DISK_MAKE_FOLDER};
+        snprintf(request.name, sizeof request.name, "%s", folders[i]);
+        int64_t result = sk_disk_run(cluster->env->disk, &request);
+        if (result < 0) return (int)result;
+    }
+    return 0;
+}
+
+static int restore_spaces(sk_cluster *cluster, bool *lost)
+{
+    for (size_t i = 0; i < cluster->spaces->count; i++) {
+        int error = sk_snapshot_job_restore(sk_engine_of(cluster->spaces->list[i]));
+        if (error == SK_ECORRUPT) {
+            // Nothing whole was left: start empty, without a vote, and refill.
+            *lost = true;
+            sk_log(cluster->env->sink, SK_LOG_ERROR,
+                   "msg=\"snapshot damaged and set aside: refilling from peers\" space=%s",
+                   cluster->spaces->list[i]->name);
+            continue;
+        }
+        if (error) return error;
+    }
+    return 0;
+}
+
+// What is left of the space says nothing of what was in it: without this it would begin as a new one, and vote. The
+// replica notes that it refills; what the log says of the snapshot goes to the disk together with that.
+static bool misses_snapshot(sk_cluster *cluster, const sk_space *space)
+{
+    if (sk_wal_snapshot_noted(cluster->engines->wal, space->id) <= sk_engine_of(space)->snapshot.position) return false;
+    sk_log(cluster->env->sink, SK_LOG_ERROR, "msg=\"a snapshot is gone: refilling from peers\" space=%s", space->name);
+    sk_wal_note_snapshot(cluster->engines->wal, space->id, sk_engine_of(space)->snapshot.position);
+    return true;
+}
+
+static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
+{
+    bool lost = false;
+    int error = make_folders(cluster);
+    if (!error) error = restore_spaces(cluster, &lost);
+    if (error) {
+        snprintf(problem, problem_size, "the directory cannot be used: %s", sk_error_text(error));
+        return error;
+    }
+    for (size_t i = 0; i < cluster->spaces->count; i++)
+        sk_engine_open_replica(sk_engine_of(cluster->spaces->list[i]), false);
+    error = sk_wal_open(&cluster->engines->wal, cluster->env->disk, &cluster->env->identity, &cluster->env->config.wal,
+                        &cluster->engines->wal_owner, cluster->env->sink, on_replay, cluster, &cluster->engines->found);
+    if (error) {
+        snprintf(problem, problem_size, "the log cannot be opened: %s", sk_error_text(error));
+        return error;
+    }
+    if (cluster->engines->found.what[0])
+        sk_log(cluster->env->sink, SK_LOG_WARN, "msg=\"log recovered\" found=\"%s\"", cluster->engines->found.what);
+    cluster->engines->healing = cluster->engines->found.damaged;
+    sk_found_in_snapshots(cluster, true);
+    for (size_t i = 0; i < cluster->spaces->count; i++) {
+        bool found = cluster->spaces->cache.damaged && cluster->spaces->list[i]->id >= SK_SPACE_FIRST_ID;
+        bool gone = misses_snapshot(cluster, cluster->spaces->list[i]);
+        sk_engine_start(sk_engine_of(cluster->spaces->list[i]),
+                        cluster->engines->found.damaged || lost || found || gone);
+        sk_engine_tell_seats(sk_engine_of(cluster->spaces->list[i]));
+    }
+    return 0;
+}
+
+// A boot number above `boot_seen`, then everything that the disk holds.
+static int start(sk_cluster *cluster, uint64_t boot_seen, char *problem, size_t problem_size)
+{
+    int error = sk_identity_mark(cluster->env->disk, &cluster->env->identity,
+                                 sk_hash_mix(cluster->env->config.seed, cluster->env->identity.node));
+    if (error) {
+        snprintf(problem, problem_size, "the identity cannot be written: %s", sk_error_text(error));
+        return error;
+    }
+    error = sk_identity_boot(cluster->env->disk, &cluster->env->identity, boot_seen, cluster->env->config.seed);
+    if (error) {
+        snprintf(problem, problem_size, "the boot number cannot be written: %s", sk_error_text(error));
+        return error;
+    }
+    error = sk_catalogue_cache_load(&cluster->spaces->cache, cluster->env->disk, &cluster->env->identity);
+    if (error) {
+        snprintf(problem, problem_size, "the file 'spaces' cannot be used: %s", sk_error_text(error));
+        return error;
+    }
+    sk_cluster_open_cached(cluster);
+    return recover(cluster, problem, problem_size);
+}
+
+int sk_cluster_recover(sk_cluster *cluster, char *problem, size_t problem_size)
+{
+    int error = start(cluster, 0, problem, problem_size);
+    if (!error && cluster->engines->found.boot_max >= cluster->env->identity.boot) {
+        // The log has a later boot than the boot file: start again, above that one.
+        sk_engines_close_all(cluster->engines);
+        sk_catalogue_cache_deinit(&cluster->spaces->cache);
+        error = start(cluster, cluster->engines->found.boot_max, problem, problem_size);
+    }
+    if (!error) sk_wal_boot(cluster->engines->wal, cluster->env->identity.boot);
+    return error;
+}

@@ -1,0 +1,62 @@
+// Decides which data directory holds each node id's seat (protocol.h), and passes that on to all spaces.
+//
+//     a new directory links, and the    the system space's log     the catalogue     other spaces' logs follow;
+//     old one has been silent 10 s   -> gives it the seat       -> records it     -> mergeable replicas begin a new life
+//
+// Only the system space's leader does this. It keeps no state: the next step follows from the links, the log and the
+// catalogue.
+#include "node/cluster/cluster.h"
+
+#include "node/catalogue/catalogue_machine.h"
+
+// Whose seat the system space's log says it is; 0: nobody's, or it says nothing yet.
+static sk_mark seat_of(const sk_cluster *cluster, sk_node_id id)
+{
+    const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
+    return system->protocol->peer_status(system->replica, id).seat;
+}
+
+// When the directory at that link may have the seat; SK_NEVER: it has it, or there is none to be had.
+static sk_ns due(const sk_cluster *cluster, const sk_peer *peer)
+{
+    sk_mark seat = peer->linked ? seat_of(cluster, peer->id) : 0;
+    return seat && seat != peer->mark ? peer->others_until + cluster->env->config.seat_timeout : SK_NEVER;
+}
+
+// The catalogue follows the log. True: it was told to.
+static bool write_down(sk_cluster *cluster, sk_node_id id)
+{
+    sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
+    const sk_seat *known = sk_catalogue_seat(sk_catalogue_machine_get(system->machine, NULL), id);
+    sk_mark seat = seat_of(cluster, id);
+    if (!seat || (known && known->mark == seat)) return false;
+    sk_buffer what = {0};
+    sk_catalogue_write_seat(&what, id, seat);
+    sk_engine_submit_encoded(sk_engine_of(system), NULL, 0, 2, sk_buffer_slice(&what));
+    sk_buffer_deinit(&what);
+    return true;
+}
+
+sk_ns sk_seats_drive(sk_cluster *cluster)
+{
+    const sk_ns again = cluster->env->now + SK_S;
+    sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
+    sk_ns at = SK_NEVER;
+    for (size_t i = 0; i < cluster->members->peer_count; i++) {
+        const sk_peer *peer = &cluster->members->peers[i];
+        sk_ns when = due(cluster, peer);
+        if (when <= cluster->env->now) {
+            sk_log(cluster->env->sink, SK_LOG_INFO,
+                   "msg=\"its number is to be another directory's: the one before is silent\" peer=%u", peer->id);
+            sk_engine_step(sk_engine_of(system),
+                           (sk_event){.kind = SK_EVENT_SEAT, .seat = {.peer = peer->id, .mark = peer->mark}});
+            when = again;
+        }
+        if (when < at) at = when;
+    }
+    if (system->status.committed != system->status.last) return again < at ? again : at; // a seat may still change back
+    for (uint32_t i = 0; i < cluster->members->count; i++) {
+        if (write_down(cluster, cluster->members->list[i].id) && again < at) at = again;
+    }
+    return at;
+}

@@ -1,0 +1,69 @@
+#include "node/cluster/cluster.h"
+
+#include <stdio.h>
+
+void sk_cluster_init(sk_cluster *cluster, sk_engines *engines, sk_clients *clients)
+{
+    *cluster = (sk_cluster){.env = engines->env,
+                            .members = engines->members,
+                            .clients = clients,
+                            .spaces = engines->spaces,
+                            .parking = engines->parking,
+                            .engines = engines};
+    cluster->spaces_look = cluster->driver_look = true;
+    cluster->driver_at = cluster->report_again_at = SK_NEVER;
+    sk_list_init(&cluster->unlinking);
+}
+
+// Each start is written down in the system space: who is a member, with which boot and where it serves.
+static void announce(sk_cluster *cluster)
+{
+    sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
+    if (cluster->announced || cluster->members->count < 2 || !system->status.leader || system->status.recovering)
+        return;
+    if (system->status.leader != cluster->env->identity.node &&
+        !sk_peer_linked(cluster->members, system->status.leader))
+        return;
+    cluster->announced = true;
+    char key[32], value[SK_ADDRESS_SIZE_MAX + 64];
+    snprintf(key, sizeof key, "node/%u", cluster->env->identity.node);
+    snprintf(value, sizeof value, "boot=%llu level=%d address=%s", (unsigned long long)cluster->env->identity.boot,
+             SK_FEATURE_LEVEL, cluster->env->config.client_address);
+    sk_slice argv[] = {sk_slice_text("SET"), sk_slice_text(key), sk_slice_text(value)};
+    sk_engine_submit(sk_engine_of(system), NULL, 0, 2, false, 3, argv);
+}
+
+// Passes what has happened in the spaces on to the parts that act on it.
+static void notice_changes(sk_cluster *cluster)
+{
+    sk_spaces *spaces = cluster->spaces;
+    if (spaces->layout_changed) cluster->spaces_look = cluster->parking->look = true;
+    if (spaces->layout_changed || spaces->status_changed) cluster->driver_look = true;
+    spaces->layout_changed = spaces->status_changed = false;
+}
+
+void sk_cluster_turn(sk_cluster *cluster)
+{
+    announce(cluster);
+    sk_cluster_follow_catalogue(cluster);
+    notice_changes(cluster);
+    if (cluster->spaces_look && sk_catalogue_cache_current(&cluster->spaces->cache)) {
+        cluster->spaces_look = false;
+        sk_cluster_open_and_close(cluster);
+        cluster->parking->look = true;
+    }
+    sk_drop_reports_turn(cluster);
+    notice_changes(cluster);
+    sk_driver_turn(cluster);
+}
+
+sk_ns sk_cluster_deadline(const sk_cluster *cluster)
+{
+    return sk_earlier(sk_catalogue_cache_deadline(&cluster->spaces->cache),
+                      sk_earlier(cluster->driver_at, cluster->report_again_at));
+}
+
+bool sk_cluster_is_idle(const sk_cluster *cluster)
+{
+    return !cluster->spaces->cache.writing && sk_list_empty(&cluster->unlinking);
+}

@@ -1,0 +1,60 @@
+#include "node/command/acks.h"
+
+#include "base/alloc.h"
+
+static uint64_t position_now(const sk_node *node, const sk_space *space)
+{
+    if (space->protocol->mergeable)
+        return space->protocol->peer_status(space->replica, node->env.identity.node).matched;
+    return space->protocol->status(space->replica).committed;
+}
+
+static void add(sk_acks *acks, uint32_t id)
+{
+    const sk_space *space = sk_spaces_find(&acks->node->spaces, id);
+    if (space && !space->closing)
+        acks->parts[acks->count++] = (sk_acks_part){.space = id, .position = position_now(acks->node, space)};
+}
+
+sk_acks *sk_acks_begin(const sk_node *node, const sk_client *client, int64_t wanted)
+{
+    const sk_used_spaces *merging = &client->used;
+    sk_acks *acks = sk_alloc_zeroed(sizeof *acks + (merging->count + 1) * sizeof *acks->parts);
+    acks->node = node;
+    acks->wanted = wanted;
+    for (uint32_t i = 0; i < merging->count; i++) add(acks, merging->list[i]);
+    if (client->written || !merging->count) add(acks, client->written ? client->written : SK_SPACE_DEFAULT);
+    return acks;
+}
+
+static bool has(const sk_node *node, const sk_peer *peer, const sk_acks_part *part)
+{
+    const sk_space *space = sk_spaces_find(&node->spaces, part->space);
+    if (!space || space->closing) return true;                              // dropped: nothing is left to be kept
+    if (!space->protocol->mergeable && !sk_space_leads(space)) return true; // certain() says how many
+    return space->protocol->peer_status(space->replica, peer->id).matched >= part->position;
+}
+
+// Of an ordered space that another node leads.
+static int64_t certain(const sk_node *node, const sk_acks_part *part)
+{
+    const sk_space *space = sk_spaces_find(&node->spaces, part->space);
+    if (!space || space->closing || space->protocol->mergeable || sk_space_leads(space)) return INT64_MAX;
+    return sk_peer_linked(&node->members, space->status.leader) ? sk_members_majority(&node->members) - 1 : 0;
+}
+
+int64_t sk_acks_count(const sk_acks *acks)
+{
+    const sk_node *node = acks->node;
+    int64_t count = 0;
+    for (size_t i = 0; i < node->members.peer_count; i++) {
+        bool all = node->members.peers[i].linked;
+        for (size_t k = 0; all && k < acks->count; k++) all = has(node, &node->members.peers[i], &acks->parts[k]);
+        count += all;
+    }
+    for (size_t k = 0; k < acks->count; k++) {
+        int64_t most = certain(node, &acks->parts[k]);
+        if (most < count) count = most;
+    }
+    return count;
+}

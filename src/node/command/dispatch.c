@@ -1,0 +1,127 @@
+// From a client's bytes to running commands.
+#include "node/command/command.h"
+
+#include "base/assert.h"
+
+enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
+
+static void error_reply(sk_client *client, const char *text)
+{
+    uint64_t number = sk_client_open_slot(client, NULL);
+    sk_reply reply = {.out = sk_client_reply_at(client, number), .resp = client->resp};
+    sk_reply_error(&reply, text);
+    sk_client_complete(client, number);
+}
+
+static void node_request(sk_node *node, sk_client *client, const sk_node_command *command, size_t argc,
+                         const sk_slice *argv)
+{
+    client->last_command = &command->row;
+    uint64_t number = sk_client_open_slot(client, &command->row);
+    sk_node_call call = {.node = node,
+                         .client = client,
+                         .argc = argc,
+                         .argv = argv,
+                         .slot = number,
+                         .reply = {.out = sk_client_reply_at(client, number), .resp = client->resp}};
+    size_t size = call.reply.out->size;
+    command->run(&call);
+    // of a container the subcommand
+    sk_client_slot(client, number)->command = call.rejected ? NULL : client->last_command;
+    if (call.rejected) sk_statistics_rejected(&node->clients.statistics, client->last_command);
+    if (call.reply.out->size > size) sk_quota_take(client, (call.reply.out->size - size) / REPLY_BYTES_OF_UNIT);
+    if (call.deferred || client->wait) {
+        client->exclusive = true;
+        client->writing = false;
+        return;
+    }
+    sk_client_complete(client, number);
+}
+
+// True: one of its gates has answered it.
+static bool is_kept(sk_client *client, const sk_request *request, sk_reply *reply)
+{
+    for (size_t i = 0; i < SK_GATES; i++) {
+        sk_gate *gate = client->gates[i];
+        if (gate && gate->ops->keeps(gate, client, request, reply)) return true;
+    }
+    return false;
+}
+
+// False when it must wait for what is under way.
+static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv)
+{
+    if (client->exclusive || client->slots.count >= node->env.config.client_pending_max) return false;
+    const sk_command *row = sk_command_find(argv[0]);
+    const sk_node_command *own = row ? NULL : sk_node_command_find(node->commands, argv[0]);
+    if (own && client->slots.count) return false;
+    sk_buffer *refusal = &node->env.scratch;
+    sk_buffer_clear(refusal);
+    sk_reply reply = {.out = refusal, .resp = client->resp};
+    sk_request asked = {.argc = argc, .argv = argv};
+    if (!own) asked.command = sk_command_select_in(row, argc, argv, &reply);
+    else if (sk_command_arity_ok(&own->row, argc)) asked.command = &own->row;
+    else sk_command_reply_arity(&reply, &own->row);
+    size_t wrong = refusal->size;
+    if (is_kept(client, &asked, &reply)) {
+        sk_buffer_consume(refusal, wrong);
+        return sk_client_refuse(client, NULL, refusal);
+    }
+    if (!asked.command)
+        return sk_client_refuse(client, own ? &own->row : sk_row_of_request(node->commands, argc, argv), refusal);
+    if (!own) return sk_router_admit(&node->router, client, &asked);
+    node_request(node, client, own, argc, argv);
+    return true;
+}
+
+size_t sk_dispatch(sk_node *node, sk_client *client, sk_slice input)
+{
+    SK_ASSERT(client->env == &node->env && client->handle);
+    client->stalled = false;
+    client->active = node->env.now;
+    size_t consumed = 0;
+    while (!client->closing && consumed < input.size) {
+        if (client->out.size > SK_CLIENT_OUTPUT_SOFT_MAX || node->env.stopping) {
+            client->stalled = true;
+            break;
+        }
+        if (!sk_quota_is_left(client)) { // goes on in the next turn
+            client->stalled = client->resume = true;
+            sk_client_touch(client);
+            break;
+        }
+        size_t used = 0;
+        sk_resp_verdict verdict =
+            sk_resp_parse(&client->parser, sk_slice_make(input.data + consumed, input.size - consumed), &used);
+        if (verdict == SK_RESP_MORE) break;
+        if (verdict == SK_RESP_ERROR) {
+            if (client->slots.count) {
+                client->stalled = true;
+                break;
+            }
+            error_reply(client, client->parser.error);
+            consumed = input.size;
+            sk_client_close(client);
+            break;
+        }
+        if (client->parser.argc && sk_resp_is_http(client->parser.argv[0])) {
+            char shown[SK_ADDRESS_SIZE_MAX];
+            sk_log(node->env.sink, SK_LOG_WARN, "msg=\"HTTP on the RESP port: closed\" client=%s",
+                   sk_log_escape(shown, sizeof shown, sk_slice_text(client->address)));
+            consumed = input.size;
+            sk_client_close(client);
+            break;
+        }
+        if (client->parser.argc && !request(node, client, client->parser.argc, client->parser.argv)) {
+            client->stalled = true;
+            client->stalled_at = client->slots.count;
+            break;
+        }
+        consumed += used;
+        sk_quota_take(client, 1 + used / SK_WORK_BYTES);
+    }
+    client->input_left = input.size - consumed;
+    node->clients.statistics.total.input_bytes += consumed;
+    sk_client_memory_count(client);
+    return consumed;
+}

@@ -1,0 +1,65 @@
+// How one space is doing on this node, and why it cannot serve.
+#include "node/command/command.h"
+
+#include "base/assert.h"
+#include "node/command/trouble.h"
+
+// What only this node's disk can take waits for it; of an ordered space that another node leads the others' disks do.
+static const char *why_disk(const sk_node *node, const sk_space *space)
+{
+    if (!space->protocol->mergeable && !sk_space_leads(space)) return NULL;
+    if (node->troubles.now & 1u << SK_TROUBLE_disk_full && sk_wal_is_resting(node->engines.wal))
+        return "cannot be written: this node's disk is full";
+    if (sk_wal_is_failing(node->engines.wal)) return "cannot be written: this node's disk refuses it";
+    if (node->troubles.now & 1u << SK_TROUBLE_disk_hanging)
+        return "cannot be written: this node's disk does not answer";
+    return NULL;
+}
+
+static const char *why_not_serving(const sk_node *node, const sk_space *space, const sk_status *status)
+{
+    const char *disk = why_disk(node, space);
+    if (disk) return disk;
+    if (status->why) return status->why;
+    if (!status->leader && !status->last && !space->protocol->mergeable)
+        return "it begins once all nodes of the cluster have been up together";
+    if (!status->leader) return "no leader is known";
+    if (!sk_space_is_seated(space))
+        return "another directory had this node's number: it gets it when that has been silent for 10 s";
+    if (status->leader != node->env.identity.node && !sk_peer_linked(&node->members, status->leader))
+        return "the leader is out of reach";
+    return NULL;
+}
+
+sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_digest)
+{
+    SK_ASSERT(index < node->spaces.count);
+    const sk_space *space = node->spaces.list[index];
+    const sk_engine *engine = sk_engine_of(space);
+    sk_keyspace_facts keys = space->kind->facts(space->machine);
+    sk_space_facts facts = {.id = space->id,
+                            .name = space->name,
+                            .protocol = space->protocol->name,
+                            .number = space->number,
+                            .prefix = sk_buffer_slice(&space->prefix),
+                            .status = space->protocol->status(space->replica),
+                            .applied = space->applied,
+                            .snapshot_position = engine->snapshot.position,
+                            .clock_ms = space->clock.applied_ms,
+                            .keys = keys.keys,
+                            .bytes = keys.bytes,
+                            .repeats = space->repeats,
+                            .fetches = engine->fetched,
+                            .snapshots_installed = engine->snapshots_installed,
+                            .durability = engine->durability,
+                            .durability_ms = engine->durability_ms,
+                            .not_synced = engine->marks.count};
+    facts.why_not = why_not_serving(node, space, &facts.status);
+    facts.serving = !facts.why_not;
+    facts.readable = facts.serving || space->read_mode == SK_READS_SESSION || space->read_mode == SK_READS_LOCAL;
+    if (with_digest) {
+        facts.digest_position = space->applied;
+        facts.digest = sk_space_digest(space);
+    }
+    return facts;
+}

@@ -1,0 +1,118 @@
+#include "node/command/trouble.h"
+
+#include "node/engine/durability.h"
+#include "node/members/wall.h"
+
+static const sk_ns look_pause = 1 * SK_S, disk_patience = 2 * SK_S, descriptors_shown = 60 * SK_S;
+static const sk_ns start_patience = 5 * SK_S; // for nodes that start together
+
+static const struct {
+    const char *name, *text;
+} table[] = {
+#define X(name, text) {#name, text},
+    SK_TROUBLES(X)
+#undef X
+};
+
+static bool disk_hangs(const sk_node *node)
+{
+    return sk_wal_busy(node->engines.wal) && node->env.now >= node->troubles.disk_since + disk_patience;
+}
+
+static bool any_space(const sk_node *node, bool (*is)(const sk_space *space))
+{
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        if (!node->spaces.list[i]->closing && is(node->spaces.list[i])) return true;
+    }
+    return false;
+}
+
+static bool is_recovering(const sk_space *space)
+{
+    return space->status.recovering;
+}
+
+static bool keeps_log(const sk_space *space)
+{
+    return sk_engine_keeps_log(sk_engine_of(space));
+}
+
+static bool is_full(const sk_space *space)
+{
+    const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
+    uint64_t most = space->protocol->mergeable ? (record ? record->memory_max : 0) : space->controls.memory_max;
+    return most && space->kind->facts(space->machine).bytes >= most - most / 32;
+}
+
+static bool reaches_majority(const sk_node *node)
+{
+    return sk_members_linked(&node->members) + 1 >= sk_members_majority(&node->members);
+}
+
+static bool is_there(sk_node *node, enum sk_trouble trouble)
+{
+    switch (trouble) {
+    case SK_TROUBLE_disk_full: return sk_wal_stats_of(node->engines.wal).full;
+    case SK_TROUBLE_disk_failing:
+        return sk_wal_is_failing(node->engines.wal) && !sk_wal_stats_of(node->engines.wal).full;
+    case SK_TROUBLE_disk_hanging: return disk_hangs(node);
+    case SK_TROUBLE_refilling:
+        return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
+    case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;
+    case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).now_ms != sk_wall_own_ms(&node->members);
+    case SK_TROUBLE_clients_memory:
+        return node->clients.memory >= node->env.config.clients_memory_max - node->env.config.clients_memory_max / 8;
+    case SK_TROUBLE_clients_max: return node->clients.count >= node->env.config.clients_max;
+    case SK_TROUBLE_no_descriptors:
+        return node->troubles.descriptors_at && node->env.now < node->troubles.descriptors_at + descriptors_shown;
+    case SK_TROUBLE_log_unread: return node->env.sink->losing;
+    case SK_TROUBLE_space_full: return any_space(node, is_full);
+    case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);
+    case SK_TROUBLE_COUNT: break;
+    }
+    return false;
+}
+
+void sk_troubles_look(sk_node *node)
+{
+    sk_troubles *troubles = &node->troubles;
+    for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
+        uint32_t bit = 1u << i;
+        bool there = is_there(node, (enum sk_trouble)i), was = troubles->now & bit;
+        if (there == was) continue;
+        troubles->now ^= bit;
+        if (there) sk_log(node->env.sink, SK_LOG_WARN, "msg=\"trouble: %s\" trouble=%s", table[i].text, table[i].name);
+        else sk_log(node->env.sink, SK_LOG_INFO, "msg=\"trouble is over\" trouble=%s", table[i].name);
+    }
+}
+
+void sk_troubles_turn(sk_node *node)
+{
+    sk_troubles *troubles = &node->troubles;
+    uint64_t durable = sk_wal_durable(node->engines.wal);
+    if (!sk_wal_busy(node->engines.wal) || durable != troubles->disk_durable) {
+        troubles->disk_durable = durable;
+        troubles->disk_since = node->env.now;
+    }
+    if (node->env.now < troubles->look_at) return;
+    troubles->look_at = node->env.now + look_pause;
+    sk_troubles_look(node);
+}
+
+void sk_troubles_names(const sk_node *node, sk_buffer *out)
+{
+    const char *between = "";
+    for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
+        if (!(node->troubles.now & 1u << i)) continue;
+        sk_buffer_printf(out, "%s%s", between, table[i].name);
+        between = ",";
+    }
+}
+
+void sk_troubles_reply(const sk_node *node, sk_reply *reply)
+{
+    sk_reply_array(reply, (size_t)__builtin_popcount(node->troubles.now));
+    for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
+        if (node->troubles.now & 1u << i) sk_reply_text(reply, table[i].text);
+    }
+}

@@ -1,0 +1,40 @@
+// What is wrong with this node that people can mend, found in one place and shown in three: INFO names it, `skein
+// status` and the log say what to do. It is looked for once a second at most, in turns that come anyway: no node wakes
+// for it.
+#ifndef SK_NODE_TROUBLE_H
+#define SK_NODE_TROUBLE_H
+
+#include "node/command/command.h"
+
+// Name, and what is said: what is wrong, what to do, what happens then.
+#define SK_TROUBLES(X)                                                                                                 \
+    X(disk_full, "its disk is full: make room there; it goes on by itself then")                                       \
+    X(disk_failing, "its disk refuses writes: see what the kernel says (dmesg); it keeps trying; replace the disk if " \
+                    "that does not end")                                                                               \
+    X(disk_hanging, "its disk does not answer: see what the kernel says (dmesg); replace it if that does not end")     \
+    X(refilling, "it has lost records and takes them from the others: leave them running")                             \
+    X(no_majority, "it reaches too few of the other nodes for a majority: start them, or mend the network")            \
+    X(clock_wrong, "its clock is wrong, most others say so: set it, best by NTP")                                      \
+    X(clients_memory,                                                                                                  \
+      "its clients hold nearly as much memory as they may: find them with CLIENT LIST, or raise clients-memory-max")   \
+    X(clients_max, "it has as many clients as it may: close some, or raise clients-max")                               \
+    X(no_descriptors,                                                                                                  \
+      "it had no file descriptor left for a client: close some, or raise the limit (LimitNOFILE, ulimit -n)")          \
+    X(log_unread, "nobody reads its log (standard error): lines are lost; read it, or write it to a file")             \
+    X(space_full, "a space is as large as it may be: delete keys, or SPACE ALTER name OPTION memory-max size")         \
+    X(peer_behind,                                                                                                     \
+      "a node is so far behind that log is kept for it: see to its link; it gets a snapshot if this grows too long")
+
+enum sk_trouble {
+#define X(name, text) SK_TROUBLE_##name,
+    SK_TROUBLES(X)
+#undef X
+        SK_TROUBLE_COUNT
+};
+
+void sk_troubles_turn(sk_node *node);
+void sk_troubles_look(sk_node *node);                         // now, for who asks
+void sk_troubles_names(const sk_node *node, sk_buffer *out);  // with commas between them
+void sk_troubles_reply(const sk_node *node, sk_reply *reply); // an array of texts
+
+#endif

@@ -1,0 +1,126 @@
+#include "node/engine/durability.h"
+
+#include "base/assert.h"
+
+typedef struct mark {
+    uint64_t number, sequence, epoch;
+    sk_ns at; // when it was appended
+} mark;
+
+// Records that nobody waits for are flushed when they reach this size, so that they do not slow down the next urgent
+// sync.
+// At 10 MB/s this takes 26 ms.
+enum { UNHURRIED_MAX = 256 * 1024 };
+
+void sk_engine_durability_init(sk_engine *engine)
+{
+    sk_ring_init(&engine->marks, sizeof(mark));
+    sk_list_init(&engine->marked);
+}
+
+static void log_grew(sk_engines *engines, size_t bytes, sk_ns within)
+{
+    sk_ns at = engines->env->now + within;
+    if (at < engines->sync_at) engines->sync_at = at;
+    engines->unsynced += bytes;
+}
+
+// How long a record may stay in memory. Raft's votes and terms go at once: an election waits for them, and they are
+// few.
+static sk_ns may_wait(const sk_engine *engine, enum sk_record_kind kind)
+{
+    if (sk_engine_answers_early(engine)) return engine->sync_within;
+    return sk_record_is_entry(kind) ? engine->env->config.commit_delay : 0;
+}
+
+void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
+{
+    sk_space *space = &engine->space;
+    sk_record record = effect->persist.record;
+    record.protocol = space->kind->number;
+    uint64_t sequence = sk_wal_append(engine->all->wal, space->id, &record);
+    mark *last = engine->marks.count ? sk_ring_at(&engine->marks, engine->marks.count - 1) : NULL;
+    SK_ASSERT(!last || (effect->persist.record.number > last->number && sequence > last->sequence));
+    uint64_t epoch = effect->persist.record.epoch;
+    *(mark *)sk_ring_push(&engine->marks) =
+        (mark){.number = effect->persist.record.number, .sequence = sequence, .epoch = epoch, .at = engine->env->now};
+    engine->persisted_epoch = epoch;
+    if (!space->protocol->mergeable) sk_space_clock_logged(&space->clock, space->applied, &effect->persist.record);
+    sk_ns within = may_wait(engine, effect->persist.record.kind);
+    // else the window rules
+    bool unhurried = engine->durability == SK_DURABILITY_ALWAYS && engine->all->unsynced < UNHURRIED_MAX;
+    if (unhurried && within < effect->persist.within) within = effect->persist.within;
+    log_grew(engine->all, effect->persist.record.payload.size, within);
+    if (sk_list_empty(&engine->marked)) sk_list_push_back(&engine->all->marked, &engine->marked);
+}
+
+uint64_t sk_engine_synced(sk_engine *engine, uint64_t sequence)
+{
+    uint64_t number = 0;
+    while (engine->marks.count) {
+        mark *first = sk_ring_at(&engine->marks, 0);
+        if (first->sequence > sequence) break;
+        number = first->number;
+        engine->durable_epoch = first->epoch;
+        sk_ring_pop_front(&engine->marks, 1);
+    }
+    if (number) engine->durable_number = number;
+    return number;
+}
+
+void sk_engine_set_durability(sk_engine *engine, enum sk_durability durability, uint32_t group_ms)
+{
+    if (engine->durability == durability && engine->durability_ms == group_ms) return;
+    engine->durability = durability;
+    engine->durability_ms = group_ms;
+    engine->window = sk_durability_window_ms(durability, group_ms) * SK_MS;
+    engine->sync_within = engine->window / 2;
+    log_grew(engine->all, 0, 0); // what waits has waited by another rule
+}
+
+void sk_engine_ask_sync(sk_engine *engine)
+{
+    if (engine->marks.count) log_grew(engine->all, 0, may_wait(engine, SK_RECORD_ENTRY));
+}
+
+// The oldest record that is not on disk is a window old, or there is too much: more is written than the disk takes.
+static bool disk_is_behind(const sk_engine *engine)
+{
+    if (sk_wal_is_behind(engine->all->wal)) return true;
+    return engine->marks.count &&
+           engine->env->now >= ((const mark *)sk_ring_at(&engine->marks, 0))->at + engine->window;
+}
+
+bool sk_engine_answers_early(const sk_engine *engine)
+{
+    return engine->durability != SK_DURABILITY_ALWAYS && engine->persisted_epoch &&
+           engine->durable_epoch == engine->persisted_epoch && !disk_is_behind(engine);
+}
+
+bool sk_engine_wants_sync(const sk_engine *engine)
+{
+    return engine->marks.count && (engine->snapshot_wanted || engine->job.writer);
+}
+
+bool sk_engine_is_durable(const sk_engine *engine, uint64_t number)
+{
+    return engine->marks.count == 0 || ((const mark *)sk_ring_at(&engine->marks, 0))->number > number;
+}
+
+// What the replica no longer keeps, the log need not keep either; for a slow peer it does, until it is twice as long as
+// it should be.
+void sk_engine_release_log(sk_engine *engine)
+{
+    uint64_t first = engine->space.status.first, kept = engine->space.status.kept;
+    if (kept && kept < first && !sk_wal_is_far_over(engine->all->wal)) first = kept;
+    if (first > 1 && first - 1 > engine->released) {
+        engine->released = first - 1;
+        sk_wal_release(engine->all->wal, engine->space.id, engine->released);
+    }
+}
+
+bool sk_engine_keeps_log(const sk_engine *engine)
+{
+    const sk_space *space = &engine->space;
+    return space->status.kept && space->status.kept < space->status.first && engine->released + 1 < space->status.first;
+}

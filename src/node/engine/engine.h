@@ -1,0 +1,162 @@
+// An engine runs one space: it feeds events to the replica and carries out the effects. step.c is that loop, and the
+// only place where a replica is stepped.
+//
+//     submit.c --> order.c ----+                     +--> persist --> the shared log (durability.h, log.c)
+//     peers.c -----------------+                     +--> send    --> a peer, at once or when its records are durable
+//     turn.c: ticks, reads ----+--> step.c: replica -+--> apply   --> (backlog.h) --> space --> pending --> client
+//     log.c: durable ----------+                     +--> query   --> pending reads
+//     snapshot_job.h ----------+                     +--> answer  --> answers.h (mergeable spaces)
+//     transfer.h --------------+                     +--> snapshot offered --> offer.h
+//
+// Invariants: no step begins inside another, of whichever space; held messages leave in order; marks ascend in both
+// number and sequence.
+#ifndef SK_NODE_ENGINE_ENGINE_H
+#define SK_NODE_ENGINE_ENGINE_H
+
+#include "node/engine/backlog.h"
+#include "node/pending/pending.h"
+#include "store/snapshot.h"
+
+// What all engines of a node share.
+typedef struct sk_engines {
+    sk_env *env;
+    sk_members *members;
+    sk_spaces *spaces;
+    sk_parking *parking;
+
+    sk_space *active[SK_SPACES_MAX]; // take part in this turn
+    size_t active_count;
+    uint64_t ordered_work; // units spent on applying entries in this turn
+    sk_effects effects;    // of the current step
+    bool stepping;
+    sk_list spare_read_groups;
+
+    // The write-ahead log.
+    sk_wal *wal;
+    sk_wal_owner wal_owner;
+    sk_wal_found found; // by recovery
+    sk_ns sync_at;      // when the records appended since the last flush must go to the disk; SK_NEVER: there are none
+    size_t unsynced;    // their bytes
+    sk_list marked;     // engines with records that are not durable yet
+    sk_ns log_again_at, log_pause; // backoff after a failed write
+    bool healing;                  // the log was damaged and some space is still being refilled
+    sk_ns unmark_at;               // when to remove the log's damage mark
+} sk_engines;
+
+typedef struct sk_snapshot_job {
+    sk_snapshot_writer *writer; // NULL: none under way
+    sk_machine_image *image;    // NULL: all handed over
+    sk_ns began;
+    uint64_t wasted;   // bytes written for those that failed
+    uint32_t failures; // since one was written
+    sk_ns retry_at;    // after a failure
+} sk_snapshot_job;
+
+typedef struct sk_transfers {
+    sk_list outgoing;             // one for each peer that is being sent a snapshot
+    struct sk_incoming *incoming; // the one that we are receiving; private to transfer.c
+    sk_list incomings;            // that one, and abandoned ones whose files are still open
+    uint32_t failures;            // received snapshots in a row that could not be written or restored
+    sk_ns refuse_until;           // backoff after those
+} sk_transfers;
+
+typedef struct sk_engine {
+    sk_env *env;
+    sk_members *members;
+    sk_engines *all;
+    sk_space space;
+    sk_pending pending;
+
+    sk_ring held;    // messages that wait for the disk
+    sk_ring own;     // messages to ourselves
+    sk_ring answers; // answers.h
+    sk_list fetches; // reads of the log in progress
+    sk_backlog backlog;
+    sk_buffer envelope; // scratch
+    uint64_t refused;   // the last submit that the replica refused
+
+    // durability.h
+    enum sk_durability durability;
+    uint32_t durability_ms;
+    sk_ns window, sync_within; // 0: sync at once
+    sk_ring marks;             // records that are not durable yet
+    sk_list marked;            // in all->marked while there are any
+    uint64_t durable_number;
+    uint64_t persisted_epoch, durable_epoch; // of the last record appended, and synced, since the start
+    uint64_t released;                       // the log may drop entries up to here
+
+    sk_snapshot_info snapshot; // the newest on disk; position 0: none
+    sk_buffer seats;           // the protocol's part of the last snapshot restored or installed
+    bool snapshot_wanted;
+    sk_snapshot_job job;
+    sk_transfers transfers;
+
+    uint64_t snapshots_taken, snapshots_installed, fetched; // for INFO
+} sk_engine;
+
+// Every space is embedded in its engine.
+static inline sk_engine *sk_engine_of(const sk_space *space)
+{
+    return SK_CONTAINER(space, sk_engine, space);
+}
+
+// May this turn apply more? Entries get four times the budget of reads, because every node has to run them.
+static inline bool sk_engines_have_time(const sk_engines *engines)
+{
+    return engines->ordered_work < 4 * engines->env->config.turn_work_max;
+}
+
+// ---- Opening and closing (open.c) ----
+
+void sk_engines_init(sk_engines *engines, sk_members *members, sk_spaces *spaces, sk_parking *parking);
+void sk_engines_close_all(sk_engines *engines); // the log and every space
+void sk_engines_deinit(sk_engines *engines);
+
+// Adds a space to the table. Then, in this order: sk_snapshot_job_restore, open_replica, recover for each record,
+// start.
+sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, const sk_space_kind *kind,
+                         sk_slice options);
+void sk_engine_open_replica(sk_engine *engine, bool first_choice); // see sk_setup
+void sk_engine_recover(sk_engine *engine, const sk_record *record);
+// The space has been dropped: ends its requests, snapshots and transfers. Close it once it is quiet.
+void sk_engine_abort(sk_engine *engine);
+bool sk_engine_is_quiet(const sk_engine *engine); // it has no request at the disk
+void sk_engine_close(sk_engine *engine);          // removes the space from the table
+void sk_engine_check(const sk_engine *engine);
+
+// ---- Stepping (step.c) ----
+
+void sk_engine_start(sk_engine *engine, bool damaged);
+void sk_engine_step(sk_engine *engine, sk_event event); // fills in the time, and carries out all effects
+
+// ---- Requests of this node (submit.c). The reply arrives in the slot within request-timeout; `client` may be NULL ----
+
+// `read`: only a place is ordered, and the command runs on this node.
+void sk_engine_submit(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, bool read, size_t argc,
+                      const sk_slice *argv);
+void sk_engine_submit_encoded(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, sk_slice command);
+void sk_engine_submit_control(sk_engine *engine, sk_slice order); // space/controls.h
+void sk_engine_deliver(sk_engine *engine);                        // gives queued proposals to the leader
+
+// Puts a request in the log, as leader (order.c). A refusal goes to the request's origin.
+void sk_engine_order(sk_engine *engine, sk_envelope *envelope);
+void sk_engine_order_waiting(sk_engine *engine);    // scripts, and the requests behind them
+bool sk_engine_is_settled(const sk_engine *engine); // it leads, and has applied its whole log
+
+// ---- Peers (peers.c) ----
+
+void sk_engine_link_up(sk_engine *engine, sk_peer *peer);
+void sk_engine_link_down(sk_engine *engine, sk_node_id peer);
+void sk_engine_receive(sk_engine *engine, sk_peer *peer, const sk_frame *frame);
+void sk_engine_tell_seats(sk_engine *engine); // passes the catalogue's seats to the replica
+
+// ---- A turn (turn.c), in this order ----
+
+void sk_engines_turn(sk_engines *engines);  // picks the active spaces, and runs what is due in them
+bool sk_engines_work(sk_engines *engines);  // a slice of snapshots, transfers and garbage; true: there is more
+void sk_engines_flush(sk_engines *engines); // to the disk and the peers
+// When the next turn is wanted. `again`: the active spaces take part in it whatever their deadlines.
+sk_ns sk_engines_end_turn(sk_engines *engines, bool again);
+bool sk_engines_are_idle(const sk_engines *engines); // no request, record or snapshot is unfinished
+
+#endif

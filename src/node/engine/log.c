@@ -1,0 +1,98 @@
+#include "node/engine/log.h"
+
+#include "node/engine/durability.h"
+#include "node/engine/step.h"
+
+enum { UNSYNCED_MAX = 1 << 20 }; // bytes that may wait in memory
+
+// Between two tries to write a log that could not be written: soon at first, in the end so seldom that trying costs the
+// disk nothing.
+static const sk_ns log_pause_min = 100 * SK_MS, log_pause_max = 5 * SK_S;
+
+static void on_durable(sk_wal_owner *owner, uint64_t sequence)
+{
+    sk_engines *engines = SK_CONTAINER(owner, sk_engines, wal_owner);
+    engines->log_pause = log_pause_min;
+    sk_list some;
+    sk_list_init(&some);
+    while (!sk_list_empty(&engines->marked)) {
+        sk_list *first = engines->marked.next;
+        sk_list_remove(first);
+        sk_list_push_back(&some, first);
+    }
+    while (!sk_list_empty(&some)) {
+        sk_engine *engine = SK_CONTAINER(some.next, sk_engine, marked);
+        sk_list_remove(&engine->marked);
+        sk_engine_durable(engine, sequence);
+        if (engine->marks.count && sk_list_empty(&engine->marked)) sk_list_push_back(&engines->marked, &engine->marked);
+    }
+}
+
+void sk_engines_log_init(sk_engines *engines)
+{
+    engines->sync_at = engines->unmark_at = engines->log_again_at = SK_NEVER;
+    engines->log_pause = log_pause_min;
+    engines->wal_owner = (sk_wal_owner){.durable = on_durable};
+    sk_list_init(&engines->marked);
+}
+
+// What every space lets wait goes on waiting; all that is there goes with the first that does not.
+void sk_engines_log_flush(sk_engines *engines)
+{
+    bool wait = engines->sync_at != SK_NEVER && engines->env->now < engines->sync_at &&
+                engines->unsynced < UNSYNCED_MAX && !engines->env->stopping;
+    wait = wait && !sk_wal_is_behind(engines->wal); // else who is refused because of that would wait for nothing
+    for (size_t i = 0; wait && i < engines->active_count; i++)
+        wait = !sk_engine_wants_sync(sk_engine_of(engines->active[i]));
+    if (wait) return;
+    sk_wal_flush(engines->wal);
+    engines->sync_at = SK_NEVER;
+    engines->unsynced = 0;
+}
+
+static const sk_ns unmark_pause = 10 * SK_S;
+
+// A mark that could not be taken away is tried again: it would make this node stand aside at its next start, when the
+// others may need it.
+static void take_mark_away(sk_engines *engines)
+{
+    if (engines->env->now < engines->unmark_at) return;
+    bool marked = sk_wal_healed(engines->wal);
+    engines->unmark_at = marked ? engines->env->now + unmark_pause : SK_NEVER;
+}
+
+// A disk that was full, a lack of descriptors, a write that failed: all of it may pass.
+static void try_log_again(sk_engines *engines)
+{
+    if (!sk_wal_is_resting(engines->wal)) {
+        engines->log_again_at = SK_NEVER;
+    } else if (engines->log_again_at == SK_NEVER) {
+        engines->log_again_at = engines->env->now + engines->log_pause;
+        engines->log_pause = 2 * engines->log_pause < log_pause_max ? 2 * engines->log_pause : log_pause_max;
+    } else if (engines->env->now >= engines->log_again_at) {
+        engines->log_again_at = SK_NEVER;
+        sk_wal_try_again(engines->wal);
+    }
+}
+
+static void watch_healing(sk_engines *engines)
+{
+    if (!engines->healing) return;
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        if (engines->spaces->list[i]->status.recovering) return;
+    }
+    engines->healing = false;
+    engines->unmark_at = engines->env->now;
+    if (engines->members->peer_count)
+        sk_log(engines->env->sink, SK_LOG_INFO, "msg=\"refilled from peers: this node votes again\"");
+    else
+        sk_log(engines->env->sink, SK_LOG_ERROR,
+               "msg=\"the log was damaged and there is no peer to refill it from: serving what is left\"");
+}
+
+void sk_engines_log_repair(sk_engines *engines)
+{
+    watch_healing(engines);
+    take_mark_away(engines);
+    try_log_again(engines);
+}

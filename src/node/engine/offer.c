@@ -1,0 +1,41 @@
+#include "node/engine/offer.h"
+
+#include "base/alloc.h"
+
+sk_outgoing *sk_outgoing_to(sk_engine *engine, sk_node_id peer)
+{
+    for (sk_list *at = engine->transfers.outgoing.next; at != &engine->transfers.outgoing; at = at->next) {
+        sk_outgoing *out = SK_CONTAINER(at, sk_outgoing, link);
+        if (out->peer == peer) return out;
+    }
+    return NULL;
+}
+
+void sk_outgoing_offer(sk_outgoing *out)
+{
+    sk_engine *engine = out->engine;
+    out->info = engine->snapshot;
+    out->next = out->accepted = 0;
+    out->offered_at = engine->env->now;
+    sk_buffer frame = {0};
+    sk_write_varint(&frame, out->info.position);
+    sk_write_varint(&frame, engine->env->identity.boot);
+    sk_write_varint(&frame, out->info.epoch);
+    sk_write_varint(&frame, out->info.size);
+    sk_peer_queue(engine->members, out->peer, SK_FRAME_SNAPSHOT_OFFER, engine->space.id, sk_buffer_slice(&frame),
+                  false);
+    sk_buffer_deinit(&frame);
+}
+
+void sk_transfer_offer(sk_engine *engine, sk_node_id to, uint64_t at_least)
+{
+    if (sk_outgoing_to(engine, to)) return;
+    sk_outgoing *out = sk_alloc_zeroed(sizeof *out);
+    out->engine = engine;
+    out->peer = to;
+    out->at_least = at_least;
+    out->progress_at = engine->env->now;
+    sk_list_push_back(&engine->transfers.outgoing, &out->link);
+    if (engine->snapshot.position >= at_least && engine->snapshot.position) sk_outgoing_offer(out);
+    else engine->snapshot_wanted = true;
+}

@@ -1,0 +1,24 @@
+// The start of a snapshot transfer to a peer, which the replica asks for during a step. transfer.h does the rest.
+#ifndef SK_NODE_ENGINE_OFFER_H
+#define SK_NODE_ENGINE_OFFER_H
+
+#include "node/engine/engine.h"
+
+typedef struct sk_outgoing {
+    sk_list link;
+    sk_engine *engine;
+    sk_node_id peer;
+    uint64_t at_least;
+    sk_snapshot_info info; // position 0: waits for a snapshot to be taken
+    sk_snapshot_source *source;
+    uint64_t next, accepted;
+    bool reading;
+    sk_ns progress_at, offered_at;
+} sk_outgoing;
+
+// Offers the peer a snapshot of at least that position, after taking a new one if need be.
+void sk_transfer_offer(sk_engine *engine, sk_node_id to, uint64_t at_least);
+sk_outgoing *sk_outgoing_to(sk_engine *engine, sk_node_id peer); // NULL: none
+void sk_outgoing_offer(sk_outgoing *out);                        // sends an OFFER of the newest snapshot
+
+#endif

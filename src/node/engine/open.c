@@ -1,0 +1,124 @@
+// Opening and closing engines.
+#include "node/engine/engine.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "node/engine/durability.h"
+#include "node/engine/log.h"
+#include "node/engine/step.h"
+#include "node/engine/transfer.h"
+#include "node/members/wall.h"
+
+void sk_engines_init(sk_engines *engines, sk_members *members, sk_spaces *spaces, sk_parking *parking)
+{
+    *engines = (sk_engines){.env = members->env, .members = members, .spaces = spaces, .parking = parking};
+    sk_list_init(&engines->spare_read_groups);
+    sk_engines_log_init(engines);
+}
+
+void sk_engines_close_all(sk_engines *engines)
+{
+    sk_wal_close(engines->wal); // first, because it runs its disk requests synchronously
+    engines->wal = NULL;
+    while (engines->spaces->count) sk_engine_close(sk_engine_of(engines->spaces->list[0]));
+}
+
+void sk_engines_deinit(sk_engines *engines)
+{
+    sk_engines_close_all(engines);
+    sk_effects_deinit(&engines->effects);
+    sk_reads_spare_free(&engines->spare_read_groups);
+}
+
+sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, const sk_space_kind *kind,
+                         sk_slice options)
+{
+    sk_engine *engine = sk_alloc(sizeof *engine);
+    *engine = (sk_engine){.env = engines->env, .members = engines->members, .all = engines, .snapshot.space = id};
+    sk_space_init(&engine->space, engines->members, id, kind, options);
+    sk_space_rename(&engine->space, name);
+    sk_pending_init(&engine->pending, &engine->space, engines->parking, &engines->spare_read_groups);
+    sk_engine_durability_init(engine);
+    sk_engine_step_init(engine);
+    sk_transfers_init(&engine->transfers);
+    sk_spaces_add(engines->spaces, &engine->space);
+    return &engine->space;
+}
+
+void sk_engine_open_replica(sk_engine *engine, bool first_choice)
+{
+    sk_space *space = &engine->space;
+    sk_member members[SK_FOUNDERS_MAX];
+    for (uint32_t i = 0; i < engine->members->count; i++) {
+        sk_node_id id = engine->members->list[i].id;
+        members[i] = (sk_member){
+            .id = id, .voter = true, .mark = sk_catalogue_first_mark(&engine->all->spaces->cache.known, space->id, id)};
+    }
+    const sk_seat *seat = sk_catalogue_seat(&engine->all->spaces->cache.known, engine->env->identity.node);
+    sk_setup setup = {.self = engine->env->identity.node,
+                      .mark = engine->env->identity.mark,
+                      .times = seat && seat->mark == engine->env->identity.mark ? seat->times : 0,
+                      .members = members,
+                      .member_count = engine->members->count,
+                      .boot = engine->env->identity.boot,
+                      .seed = sk_prng_next(&engine->env->prng),
+                      .limits = engine->env->config.limits,
+                      .timing = engine->env->config.timing,
+                      .lease = space->id == SK_SPACE_DEFAULT ? engine->env->config.lease : (sk_lease){0},
+                      .first_choice = first_choice,
+                      .recovery = {.snapshot_position = engine->snapshot.position,
+                                   .snapshot_epoch = engine->snapshot.epoch,
+                                   .snapshot_seats = sk_buffer_slice(&engine->seats)},
+                      .now = engine->env->now,
+                      .wall_ms = sk_wall_look(engine->members).now_ms,
+                      .machine = space->machine->mergeable ? space->machine : NULL};
+    space->replica = space->protocol->open(&setup);
+}
+
+void sk_engine_recover(sk_engine *engine, const sk_record *record)
+{
+    sk_space *space = &engine->space;
+    space->protocol->recover(space->replica, record);
+    if (!space->protocol->mergeable) sk_space_clock_logged(&space->clock, space->applied, record);
+    if (record->number > engine->durable_number) engine->durable_number = record->number;
+}
+
+void sk_engine_abort(sk_engine *engine)
+{
+    engine->space.closing = true;
+    sk_pending_leave(&engine->pending);
+    sk_transfers_abort(engine);
+    if (engine->job.writer) sk_snapshot_writer_abort(engine->job.writer);
+}
+
+bool sk_engine_is_quiet(const sk_engine *engine)
+{
+    return !engine->job.writer && sk_transfers_quiet(engine) && sk_list_empty(&engine->fetches);
+}
+
+void sk_engine_close(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    sk_spaces_remove(engine->all->spaces, space);
+    sk_transfers_deinit(engine);
+    if (engine->job.writer) sk_snapshot_writer_drop(engine->job.writer);
+    if (engine->job.image) space->machine->ops->image_close(engine->job.image);
+    if (space->replica) space->protocol->close(space->replica);
+    sk_engine_step_deinit(engine);
+    sk_ring_deinit(&engine->marks);
+    sk_list_remove(&engine->marked);
+    sk_buffer_deinit(&engine->envelope);
+    sk_buffer_deinit(&engine->seats);
+    sk_pending_deinit(&engine->pending);
+    sk_space_deinit(space);
+    sk_free(engine);
+}
+
+void sk_engine_check(const sk_engine *engine)
+{
+    const sk_space *space = &engine->space;
+    space->protocol->check(space->replica);
+    sk_proposals_check(&engine->pending.proposals);
+    sk_status status = space->protocol->status(space->replica);
+    SK_ASSERT(space->applied <= status.committed || status.committed == 0);
+}

@@ -1,0 +1,132 @@
+// The leader's side of a write: wraps it in an envelope and submits it to the replica. Scripts run here first
+// (space/scripts.h).
+#include "node/engine/engine.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "node/catalogue/internal_reply.h"
+#include "node/engine/answers.h"
+#include "node/engine/step.h"
+
+// A mergeable space's request runs on this node's replica; nobody forwards one, nor orders anything there: what the
+// catalogue says is enough.
+static void run_here(sk_engine *engine, const sk_envelope *envelope)
+{
+    sk_space *space = &engine->space;
+    SK_ASSERT(envelope->origin == engine->env->identity.node && !(envelope->flags & SK_ENVELOPE_CONTROL));
+    uint64_t elsewhere = sk_space_turns_away(space, envelope->routing, envelope->command);
+    if (elsewhere) {
+        space->turned_away++;
+        sk_buffer_reset(&space->reply, SK_SPACE_SCRATCH_KEPT);
+        sk_internal_reply_write(&space->reply, &(sk_internal_reply){.kind = SK_INTERNAL_AGAIN, .version = elsewhere});
+        sk_answers_hold(engine, 0, envelope->number, sk_buffer_slice(&space->reply));
+        return;
+    }
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT,
+                                      .submit = {.request = sk_submit_id(envelope),
+                                                 .command = envelope->command,
+                                                 .seed = sk_prng_next(&engine->env->prng),
+                                                 .resp = envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2}});
+}
+
+// ---- Scripts ----
+
+static uint64_t cpu_ms(void *of)
+{
+    sk_node_host *host = of;
+    sk_cpu_time used = host->ops->cpu_time(host);
+    return (used.user + used.system) / SK_MS;
+}
+
+// What it wrote and replies takes its place. Not of one that its session or a fence keeps from being executed: those
+// judge it when it is applied.
+static void run_script(sk_engine *engine, sk_script_batch *batch, sk_envelope *envelope)
+{
+    sk_space *space = &engine->space;
+    if (sk_space_turns_away(space, envelope->routing, envelope->command)) return;
+    if (!sk_script_batch_takes(batch, &space->dedup, envelope)) return;
+    sk_script_place place = {.machine = batch->machine,
+                             .controls = &space->controls,
+                             .sink = engine->env->sink,
+                             .cpu_ms = cpu_ms,
+                             .of = engine->env->host};
+    sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &place.context);
+    bool ahead = envelope->clock_ms > space->clock.applied_ms;
+    place.context.clock_ms = ahead ? envelope->clock_ms : space->clock.applied_ms;
+    place.context.wall_offset_ms = sk_space_clock_offset_ms(&space->clock, envelope);
+    place.context.grown_max = SK_GROWN_MAX;
+    uint64_t work = batch->machine->work;
+    sk_scripts_run(&space->scripts, &place, envelope->command, &space->reply);
+    engine->all->ordered_work += batch->machine->work - work;
+    envelope->command = sk_buffer_slice(&space->reply);
+}
+
+// False: the replica refused it.
+static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *batch)
+{
+    if (envelope->origin) envelope->flags |= SK_ENVELOPE_ORIGIN;
+    if (envelope->command.size && !(envelope->flags & SK_ENVELOPE_CONTROL)) envelope->flags |= SK_ENVELOPE_GROWN;
+    if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
+    uint64_t proposed_ms = engine->space.clock.proposed_ms;
+    sk_space_clock_stamp(&engine->space.clock, envelope);
+    if (batch) run_script(engine, batch, envelope);
+    sk_buffer_reset(&engine->envelope, SK_SPACE_SCRATCH_KEPT);
+    sk_envelope_write(&engine->envelope, envelope);
+    uint64_t request = sk_submit_id(envelope);
+    engine->refused = 0;
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT,
+                                      .submit = {.request = request, .command = sk_buffer_slice(&engine->envelope)}});
+    if (engine->refused != request) return true;
+    engine->space.clock.proposed_ms = proposed_ms; // nothing under way moves the clock so far
+    return false;
+}
+
+// All that was ordered is applied here, so that a script sees it.
+bool sk_engine_is_settled(const sk_engine *engine)
+{
+    sk_status status = engine->space.protocol->status(engine->space.replica);
+    return status.role == SK_ROLE_LEADER && status.last == engine->space.applied && !engine->backlog.waiting.count;
+}
+
+static bool is_script(const sk_envelope *envelope)
+{
+    return !(envelope->flags & SK_ENVELOPE_CONTROL) && sk_scripts_is_run(envelope->command);
+}
+
+// Scripts, and what came behind them. Those that follow each other run together; behind another request they wait
+// again.
+void sk_engine_order_waiting(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    sk_script_batch batch = {0};
+    sk_envelope next;
+    bool good = true;
+    while (good && space->scripts.waiting.count) {
+        bool runs = is_script(sk_ring_at(&space->scripts.waiting, 0));
+        if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;
+        if (runs && !sk_engines_have_time(engine->all)) break;
+        if (runs && !batch.machine) batch.machine = space->machine->ops->fork(space->machine);
+        if (!runs) sk_script_batch_end(&batch);
+        sk_scripts_take(&space->scripts, &next);
+        sk_slice command = next.command;
+        good = submit(engine, &next, runs ? &batch : NULL);
+        sk_free((void *)(uintptr_t)command.data);
+    }
+    sk_script_batch_end(&batch);
+    if (good) return;
+    sk_engine_refuse_waiting(engine, SK_EBUSY); // what comes behind one that was refused would be out of turn
+    sk_engine_refuse(engine, &next, SK_EBUSY);
+}
+
+void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
+{
+    sk_space *space = &engine->space;
+    if (space->protocol->mergeable) {
+        run_here(engine, envelope);
+    } else if (space->scripts.waiting.count || is_script(envelope)) {
+        sk_scripts_wait(&space->scripts, envelope);
+        sk_space_touch(space);
+    } else {
+        submit(engine, envelope, NULL);
+    }
+}

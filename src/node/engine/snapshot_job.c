@@ -1,0 +1,240 @@
+#include "node/engine/snapshot_job.h"
+
+#include "base/assert.h"
+#include "node/engine/durability.h"
+#include "node/engine/transfer.h"
+
+enum { SLICE_BYTES = 64 * 1024, SLICES_A_TURN = 4, PENDING_BYTES_MAX = 512 * 1024 };
+
+// A trouble that passes costs little, one that stays wears no disk out: the pause after a failure is as long as the try
+// took, doubled with every one that follows. It ends where a try costs less than so many bytes a second.
+static const sk_ns pause_min = 1 * SK_S, pause_max = 10 * SK_S;
+enum { WASTE_A_SECOND = 32 * 1024 };
+
+// ---- Head ----
+
+static void write_head(const sk_engine *engine, sk_buffer *out)
+{
+    const sk_space *space = &engine->space;
+    sk_write_varint(out, space->applied);
+    sk_write_varint(out, space->applied_epoch);
+    sk_write_varint(out, space->clock.applied_ms);
+    sk_write_u8(out, (uint8_t)space->clock.offset.source);
+    sk_write_u64(out, (uint64_t)space->clock.offset.ms);
+    sk_dedup_write(&space->dedup, out);
+    sk_controls_write(&space->controls, out);
+    if (!space->protocol->seats) return;
+    sk_buffer seats = {0};
+    space->protocol->seats(space->replica, &seats);
+    sk_write_sized(out, sk_buffer_slice(&seats));
+    sk_buffer_deinit(&seats);
+    sk_scripts_write(&space->scripts, out);
+}
+
+void sk_snapshot_head_init(sk_snapshot_head *head)
+{
+    *head = (sk_snapshot_head){0};
+    sk_dedup_init(&head->dedup);
+}
+
+void sk_snapshot_head_deinit(sk_snapshot_head *head)
+{
+    sk_dedup_deinit(&head->dedup);
+    sk_controls_deinit(&head->controls);
+    sk_buffer_deinit(&head->seats);
+    sk_buffer_deinit(&head->scripts);
+}
+
+int sk_snapshot_head_read(sk_snapshot_head *head, sk_slice chunk, const sk_snapshot_info *info)
+{
+    sk_reader reader = sk_reader_make(chunk);
+    head->position = sk_read_varint(&reader);
+    head->epoch = sk_read_varint(&reader);
+    head->clock_ms = sk_read_varint(&reader);
+    uint8_t source = sk_read_u8(&reader);
+    head->offset = (sk_wall_offset){(int64_t)sk_read_u64(&reader), (enum sk_offset_source)source};
+    int error = sk_dedup_read(&head->dedup, &reader);
+    // none: written before there were any
+    if (!error && sk_reader_left(&reader)) error = sk_controls_read(&head->controls, &reader);
+    if (!error && sk_reader_left(&reader)) sk_buffer_append_slice(&head->seats, sk_read_sized(&reader)); // likewise
+    if (!error) sk_buffer_append_slice(&head->scripts, sk_read_bytes(&reader, sk_reader_left(&reader)));
+    if (error || !sk_reader_done(&reader) || source > SK_OFFSET_AGREED) return SK_ECORRUPT;
+    return head->position == info->position && head->epoch == info->epoch ? 0 : SK_ECORRUPT;
+}
+
+void sk_snapshot_head_take(sk_snapshot_head *head, sk_engine *engine)
+{
+    engine->space.applied = head->position;
+    engine->space.applied_epoch = head->epoch;
+    engine->space.clock.applied_ms = head->clock_ms;
+    engine->space.clock.offset = head->offset;
+    if (!engine->space.protocol->mergeable) sk_space_clock_restored(&engine->space.clock, head->position, head->epoch);
+    sk_dedup_deinit(&engine->space.dedup);
+    engine->space.dedup = head->dedup;
+    sk_dedup_init(&head->dedup);
+    sk_controls_deinit(&engine->space.controls);
+    engine->space.controls = head->controls;
+    head->controls = (sk_controls){0};
+    sk_buffer_deinit(&engine->seats);
+    engine->seats = head->seats;
+    head->seats = (sk_buffer){0};
+    sk_scripts_read(&engine->space.scripts, sk_buffer_slice(&head->scripts));
+    if (engine->space.kind->set_memory_max && !engine->space.protocol->mergeable)
+        engine->space.kind->set_memory_max(engine->space.machine, engine->space.controls.memory_max);
+    engine->all->spaces->layout_changed = true;
+}
+
+// ---- Taking ----
+
+sk_ns sk_snapshot_pause(uint32_t failures, sk_ns took, uint64_t wasted)
+{
+    sk_ns pause = (took > pause_min ? took : pause_min) << (failures < 16 ? failures : 16);
+    sk_ns most = pause_max + wasted / WASTE_A_SECOND * SK_S;
+    return pause < most ? pause : most;
+}
+
+static void on_failed(sk_engine *engine, int error, const sk_snapshot_info *info)
+{
+    sk_ns now = engine->env->now, pause = sk_snapshot_pause(engine->job.failures, now - engine->job.began, info->size);
+    if (error == SK_ENOSPC) sk_wal_room_wanted(engine->all->wal);
+    sk_log(engine->env->sink, SK_LOG_WARN,
+           "msg=\"snapshot failed\" space=%s position=%llu error=\"%s\" bytes=%llu again_after_ms=%llu",
+           engine->space.name, (unsigned long long)info->position, sk_error_text(error), (unsigned long long)info->size,
+           (unsigned long long)(pause / SK_MS));
+    engine->job.retry_at = now + pause;
+    engine->job.failures++;
+    engine->job.wasted += info->size;
+    engine->snapshot_wanted = true; // whoever asked does not ask again soon
+}
+
+// One more may begin: whoever waits for that is to look.
+static void wake_others(sk_engines *engines)
+{
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        if (sk_engine_of(engines->spaces->list[i])->snapshot_wanted) sk_space_touch(engines->spaces->list[i]);
+    }
+}
+
+static void on_written(void *context, int error, const sk_snapshot_info *info)
+{
+    sk_engine *engine = context;
+    if (engine->job.image) {
+        engine->space.machine->ops->image_close(engine->job.image);
+        engine->job.image = NULL;
+    }
+    engine->job.writer = NULL;
+    wake_others(engine->all);
+    if (error) {
+        on_failed(engine, error, info);
+        return;
+    }
+    engine->job.failures = 0;
+    sk_log(engine->env->sink, SK_LOG_DEBUG, "msg=\"snapshot taken\" space=%s position=%llu bytes=%llu",
+           engine->space.name, (unsigned long long)info->position, (unsigned long long)info->size);
+    if (info->position > engine->snapshot.position) engine->snapshot = *info;
+    engine->snapshots_taken++;
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SNAPSHOT_TAKEN,
+                                      .snapshot = {.position = info->position, .epoch = info->epoch, .ok = true}});
+}
+
+// Each takes a descriptor and its share of the disk: a few at a time, however many spaces there are.
+static bool is_room(const sk_engines *engines)
+{
+    unsigned under_way = 0;
+    for (size_t i = 0; i < engines->spaces->count; i++)
+        under_way += sk_engine_of(engines->spaces->list[i])->job.writer != NULL;
+    return under_way < SK_SNAPSHOTS_AT_A_TIME;
+}
+
+static bool wanted(const sk_engine *engine)
+{
+    if (engine->job.writer || engine->job.retry_at > engine->env->now || sk_transfer_installing(engine)) return false;
+    if (engine->space.applied <= engine->snapshot.position || engine->space.status.loading) return false;
+    bool pressed = sk_wal_pressed(engine->all->wal, engine->space.id) && !sk_engine_keeps_log(engine);
+    return (engine->snapshot_wanted || pressed) && is_room(engine->all);
+}
+
+static void start(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    engine->job.began = engine->env->now;
+    engine->snapshot_wanted = false;
+    sk_snapshot_info info = {
+        .space = space->id, .position = space->applied, .epoch = space->applied_epoch, .protocol = space->kind->number};
+    engine->job.image = space->machine->ops->image_open(space->machine);
+    engine->job.writer = sk_snapshot_write(engine->env->disk, &engine->env->identity, &info, on_written, engine);
+    sk_buffer_clear(&engine->env->scratch);
+    write_head(engine, &engine->env->scratch);
+    sk_snapshot_writer_add(engine->job.writer, sk_buffer_slice(&engine->env->scratch));
+}
+
+bool sk_snapshot_job_work(sk_engine *engine)
+{
+    if (wanted(engine)) start(engine);
+    if (!engine->job.image) return false;
+    sk_buffer *chunk = &engine->env->scratch;
+    for (int i = 0; i < SLICES_A_TURN; i++) {
+        if (sk_snapshot_writer_pending(engine->job.writer) >= PENDING_BYTES_MAX) return false; // the disk's turn
+        sk_buffer_clear(chunk);
+        bool more = engine->space.machine->ops->image_next(engine->job.image, chunk, SLICE_BYTES);
+        if (chunk->size) sk_snapshot_writer_add(engine->job.writer, sk_buffer_slice(chunk));
+        if (more) continue;
+        engine->space.machine->ops->image_close(engine->job.image);
+        engine->job.image = NULL;
+        sk_snapshot_writer_finish(engine->job.writer);
+        return false;
+    }
+    return true;
+}
+
+sk_ns sk_snapshot_job_deadline(const sk_engine *engine)
+{
+    return engine->snapshot_wanted && !engine->job.writer && engine->job.retry_at > engine->env->now
+               ? engine->job.retry_at
+               : SK_NEVER;
+}
+
+// ---- Restoring at start ----
+
+typedef struct restoring {
+    sk_engine *engine;
+    const sk_snapshot_info *info;
+    sk_machine_restore *restore;
+    sk_snapshot_head head;
+    bool head_seen;
+} restoring;
+
+static int on_chunk(void *context, sk_slice bytes)
+{
+    restoring *state = context;
+    if (state->head_seen) return state->engine->space.machine->ops->restore_add(state->restore, bytes);
+    state->head_seen = true;
+    return sk_snapshot_head_read(&state->head, bytes, state->info);
+}
+
+int sk_snapshot_job_restore(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    sk_snapshot_info info = {0};
+    int error = sk_snapshot_find(engine->env->disk, &engine->env->identity, space->id, engine->env->sink, &info);
+    if (error == SK_ENOENT) return 0;
+    if (error) return error;
+    // A mergeable space's is never sent: another node's is not what this one had answered for.
+    if (space->protocol->mergeable && info.node != engine->env->identity.node) {
+        error = sk_snapshot_set_aside(engine->env->disk, &info, engine->env->sink);
+        return error ? error : SK_ECORRUPT;
+    }
+    restoring state = {.engine = engine, .info = &info};
+    sk_snapshot_head_init(&state.head);
+    state.restore = space->machine->ops->restore_open(space->machine);
+    error = sk_snapshot_read(engine->env->disk, &engine->env->identity, &info, on_chunk, &state);
+    if (!error && !state.head_seen) error = SK_ECORRUPT;
+    if (error) space->machine->ops->restore_abort(state.restore);
+    else error = space->machine->ops->restore_finish(state.restore);
+    if (!error) {
+        sk_snapshot_head_take(&state.head, engine);
+        engine->snapshot = info;
+    }
+    sk_snapshot_head_deinit(&state.head);
+    return error;
+}

@@ -1,0 +1,323 @@
+#include "node/engine/step.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "node/engine/answers.h"
+#include "node/engine/durability.h"
+#include "node/engine/offer.h"
+#include "node/members/wall.h"
+
+typedef struct held_send {
+    uint64_t after;
+    sk_node_id to;
+    bool urgent;
+    uint8_t *message;
+    size_t size;
+} held_send;
+
+// A read of the log under way.
+typedef struct fetch {
+    sk_wal_read read;
+    sk_list link;
+} fetch;
+
+// A submit's request: origin, the low bits of its boot (a peer's earlier life may have submits in flight), number.
+enum { SUBMIT_NUMBER_BITS = 40, SUBMIT_BOOT_BITS = SK_BOOT_COUNT_BITS };
+
+uint64_t sk_submit_id(const sk_envelope *envelope)
+{
+    SK_ASSERT(envelope->number < (uint64_t)1 << SUBMIT_NUMBER_BITS);
+    uint64_t boot_bits = envelope->boot & (((uint64_t)1 << SUBMIT_BOOT_BITS) - 1);
+    return ((uint64_t)envelope->origin << SUBMIT_BOOT_BITS | boot_bits) << SUBMIT_NUMBER_BITS | envelope->number;
+}
+
+void sk_engine_step_init(sk_engine *engine)
+{
+    sk_ring_init(&engine->held, sizeof(held_send));
+    sk_ring_init(&engine->own, sizeof(held_send));
+    sk_list_init(&engine->fetches);
+    sk_backlog_init(&engine->backlog);
+}
+
+static void drop_messages(sk_ring *ring)
+{
+    for (size_t i = 0; i < ring->count; i++) sk_free(((held_send *)sk_ring_at(ring, i))->message);
+    sk_ring_deinit(ring);
+}
+
+void sk_engine_step_deinit(sk_engine *engine)
+{
+    while (!sk_list_empty(&engine->fetches)) {
+        fetch *one = SK_CONTAINER(engine->fetches.next, fetch, link);
+        sk_list_remove(&one->link);
+        sk_free(one);
+    }
+    drop_messages(&engine->held);
+    drop_messages(&engine->own);
+    sk_answers_deinit(engine);
+    sk_backlog_deinit(&engine->backlog);
+}
+
+// ---- Effects ----
+
+static void send_now(sk_engine *engine, sk_node_id to, sk_slice message, bool urgent)
+{
+    if (to == engine->env->identity.node) {
+        held_send *own = sk_ring_push(&engine->own);
+        *own = (held_send){.to = to, .message = sk_alloc(message.size), .size = message.size};
+        memcpy(own->message, message.data, message.size);
+        return;
+    }
+    sk_peer *peer = sk_members_peer(engine->members, to);
+    if (urgent && peer && peer->linked) sk_space_clock_tell(&engine->space.clock, peer, false);
+    if (!urgent && message.size >= SK_ENGINE_LARGE_MIN) sk_peers_hurry(engine->members);
+    sk_peer_queue(engine->members, to, SK_FRAME_PROTOCOL, engine->space.id, message, urgent);
+}
+
+static void on_send(sk_engine *engine, const sk_effect *effect)
+{
+    bool urgent = effect->send.class == SK_SEND_URGENT;
+    if (effect->send.after <= engine->durable_number) {
+        send_now(engine, effect->send.to, effect->send.message, urgent);
+        return;
+    }
+    sk_engine_ask_sync(engine);
+    held_send *held = sk_ring_push(&engine->held);
+    *held = (held_send){.after = effect->send.after,
+                        .to = effect->send.to,
+                        .urgent = urgent,
+                        .message = sk_alloc(effect->send.message.size),
+                        .size = effect->send.message.size};
+    memcpy(held->message, effect->send.message.data, held->size);
+}
+
+static void on_fetched(sk_wal_read *read)
+{
+    fetch *one = SK_CONTAINER(read, fetch, read);
+    sk_list_remove(&one->link);
+    sk_engine_step(
+        read->owner,
+        (sk_event){.kind = SK_EVENT_RECORDS,
+                   .records = {.from = read->from, .list = read->list, .count = read->count, .error = read->error}});
+    sk_free(one);
+}
+
+static void on_fetch(sk_engine *engine, const sk_effect *effect)
+{
+    fetch *one = sk_alloc_zeroed(sizeof *one);
+    engine->fetched++;
+    sk_list_push_back(&engine->fetches, &one->link);
+    one->read.space = engine->space.id;
+    one->read.from = effect->fetch.from;
+    one->read.to = effect->fetch.to;
+    one->read.bytes_max = engine->env->config.limits.message_bytes_max;
+    one->read.done = on_fetched;
+    one->read.owner = engine;
+    sk_wal_read_start(engine->all->wal, &one->read);
+}
+
+static void on_refuse(sk_engine *engine, const sk_effect *effect)
+{
+    uint64_t request = effect->refuse.request;
+    if (request & SK_READ_REQUEST) {
+        sk_reads_refused(&engine->pending.reads, request, effect->refuse.why);
+        return;
+    }
+    engine->refused = request;
+    sk_node_id origin = (sk_node_id)(request >> (SUBMIT_NUMBER_BITS + SUBMIT_BOOT_BITS));
+    uint64_t boot_bits = request >> SUBMIT_NUMBER_BITS & (((uint64_t)1 << SUBMIT_BOOT_BITS) - 1);
+    uint64_t number = request & (((uint64_t)1 << SUBMIT_NUMBER_BITS) - 1);
+    if (origin == 0) {
+        sk_space_clock_refused(&engine->space.clock);
+    } else if (origin == engine->env->identity.node) {
+        sk_proposals_refused(&engine->pending.proposals, number, effect->refuse.why);
+    } else {
+        const sk_peer *peer = sk_members_peer(engine->members, origin);
+        if (peer && (peer->boot & (((uint64_t)1 << SUBMIT_BOOT_BITS) - 1)) == boot_bits)
+            sk_forward_refuse(&engine->pending.forwards, origin, number, effect->refuse.why);
+    }
+}
+
+void sk_engine_refuse(sk_engine *engine, const sk_envelope *envelope, int why)
+{
+    on_refuse(engine, &(sk_effect){.refuse = {.request = sk_submit_id(envelope), .why = why}});
+}
+
+// All that waits with scripts. The last first, for what is refused last is where its origin goes on.
+void sk_engine_refuse_waiting(sk_engine *engine, int why)
+{
+    sk_envelope waiting;
+    while (sk_scripts_take_last(&engine->space.scripts, &waiting)) {
+        sk_engine_refuse(engine, &waiting, why);
+        sk_free((void *)(uintptr_t)waiting.command.data);
+    }
+}
+
+static void on_status(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    sk_status status = space->protocol->status(space->replica);
+    bool elected =
+        status.role == SK_ROLE_LEADER && (space->status.role != SK_ROLE_LEADER || status.epoch != space->status.epoch);
+    if (status.leader != space->status.leader || status.epoch != space->status.epoch ||
+        status.role != space->status.role) {
+        static const char *const roles[] = {"follower", "candidate", "leader", "learner", "halted"};
+        sk_log(engine->env->sink, space->id == SK_SPACE_DEFAULT ? SK_LOG_INFO : SK_LOG_DEBUG,
+               "msg=\"status\" space=%s role=%s leader=%u epoch=%llu%s%s", space->name, roles[status.role],
+               status.leader, (unsigned long long)status.epoch, status.why ? " why=" : "",
+               status.why ? status.why : "");
+    }
+    if (sk_space_leads(space) && status.role != SK_ROLE_LEADER)
+        sk_peers_forget(engine->members, SK_FRAME_PROTOCOL, space->id);
+    space->status = status;
+    engine->all->spaces->status_changed = true;
+    bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;
+    if ((elected || resigned) && !space->protocol->mergeable)
+        sk_space_clock_office(&space->clock, elected, status.epoch);
+    if (elected || status.role != SK_ROLE_LEADER) sk_engine_refuse_waiting(engine, SK_ENOTLEADER);
+    if (elected) sk_forward_elected(&engine->pending.forwards);
+}
+
+static void on_answer(sk_engine *engine, const sk_effect *effect)
+{
+    uint64_t number = effect->answer.request & (((uint64_t)1 << SUBMIT_NUMBER_BITS) - 1);
+    if (effect->answer.after > engine->durable_number) sk_engine_ask_sync(engine);
+    sk_answers_hold(engine, effect->answer.after, number, effect->answer.reply);
+}
+
+static void apply_or_query(sk_engine *engine, const sk_effect *effect)
+{
+    if (effect->kind == SK_EFFECT_QUERY) {
+        sk_reads_query(&engine->pending.reads, effect->query.request);
+        return;
+    }
+    uint64_t work = engine->space.machine->work;
+    sk_applied applied;
+    if (sk_space_apply(&engine->space, effect, &applied))
+        sk_pending_applied(&engine->pending, &applied, effect->apply.request != 0);
+    engine->all->ordered_work += engine->space.machine->work - work;
+}
+
+// What earlier turns had no time for.
+void sk_engine_catch_up(sk_engine *engine)
+{
+    sk_effect effect;
+    while (sk_backlog_next(&engine->backlog, engine->space.applied, sk_engines_have_time(engine->all), &effect)) {
+        apply_or_query(engine, &effect);
+        if (effect.kind == SK_EFFECT_APPLY) sk_free((void *)(uintptr_t)effect.apply.payload.data);
+    }
+}
+
+static void carry_out(sk_engine *engine, const sk_effect *effect)
+{
+    switch (effect->kind) {
+    case SK_EFFECT_SEND: on_send(engine, effect); break;
+    case SK_EFFECT_PERSIST: sk_engine_persist(engine, effect); break;
+    case SK_EFFECT_FETCH: on_fetch(engine, effect); break;
+    case SK_EFFECT_APPLY:
+    case SK_EFFECT_QUERY:
+        // A mergeable replica has already run what it applies.
+        if (engine->space.protocol->mergeable ||
+            !sk_backlog_takes(&engine->backlog, effect, sk_engines_have_time(engine->all)))
+            apply_or_query(engine, effect);
+        break;
+    case SK_EFFECT_REFUSE: on_refuse(engine, effect); break;
+    case SK_EFFECT_SNAPSHOT_WANTED: engine->snapshot_wanted = true; break;
+    case SK_EFFECT_SNAPSHOT_OFFERED:
+        sk_transfer_offer(engine, effect->snapshot_offered.to, effect->snapshot_offered.at_least);
+        break;
+    case SK_EFFECT_STATUS: on_status(engine); break;
+    case SK_EFFECT_ANSWER: on_answer(engine, effect); break;
+    }
+}
+
+// What the next effects will apply is asked for together: each alone would wait for memory on its own.
+static void prefetch(const sk_engine *engine, size_t from)
+{
+    sk_slice commands[SK_MACHINE_TOGETHER];
+    size_t count = 0;
+    for (size_t i = from; i < engine->all->effects.count && i < from + SK_MACHINE_TOGETHER; i++) {
+        const sk_effect *effect = &engine->all->effects.list[i];
+        sk_envelope envelope;
+        if (effect->kind == SK_EFFECT_APPLY && sk_envelope_read(effect->apply.payload, &envelope) == 0)
+            commands[count++] = envelope.command;
+    }
+    engine->space.machine->ops->prefetch(engine->space.machine, commands, count);
+}
+
+static void step_once(sk_engine *engine, sk_event *event)
+{
+    sk_space *space = &engine->space;
+    SK_ASSERT(!engine->all->stepping); // effects are the node's: no step within a step, of whichever space
+    engine->all->stepping = true;
+    event->now = engine->env->now;
+    if (space->protocol->mergeable) {
+        sk_wall wall = sk_wall_look(engine->members);
+        event->wall_ms = wall.now_ms;
+        event->sure_ms = wall.sure_ms;
+        event->disk_behind = sk_wal_is_behind(engine->all->wal);
+    }
+    sk_effects_reset(&engine->all->effects);
+    space->protocol->step(space->replica, event, &engine->all->effects);
+    bool together = engine->all->effects.count > 2 && space->machine->ops->prefetch && !space->protocol->mergeable;
+    for (size_t i = 0; i < engine->all->effects.count; i++) {
+        if (i % SK_MACHINE_TOGETHER == 0 && together) prefetch(engine, i);
+        carry_out(engine, &engine->all->effects.list[i]);
+    }
+    engine->all->stepping = false;
+#ifdef SK_VERIFY
+    space->protocol->check(space->replica);
+#endif
+}
+
+void sk_engine_step(sk_engine *engine, sk_event event)
+{
+    sk_space_touch(&engine->space);
+    step_once(engine, &event);
+    while (engine->own.count) {
+        held_send own = *(held_send *)sk_ring_at(&engine->own, 0);
+        sk_ring_pop_front(&engine->own, 1);
+        sk_event received = {.kind = SK_EVENT_RECEIVE,
+                             .receive = {.from = own.to, .message = sk_slice_make(own.message, own.size)}};
+        step_once(engine, &received);
+        sk_free(own.message);
+    }
+}
+
+void sk_engine_start(sk_engine *engine, bool damaged)
+{
+    sk_space *space = &engine->space;
+    sk_effects_reset(&engine->all->effects);
+    space->protocol->start(space->replica, engine->env->now, damaged, &engine->all->effects);
+    engine->all->stepping = true;
+    for (size_t i = 0; i < engine->all->effects.count; i++) carry_out(engine, &engine->all->effects.list[i]);
+    engine->all->stepping = false;
+    space->status = space->protocol->status(space->replica);
+}
+
+// ---- The log ----
+
+void sk_engine_durable(sk_engine *engine, uint64_t sequence)
+{
+    uint64_t number = sk_engine_synced(engine, sequence);
+    if (!number) return;
+    while (engine->held.count) {
+        held_send held = *(held_send *)sk_ring_at(&engine->held, 0);
+        if (held.after > number) break;
+        sk_ring_pop_front(&engine->held, 1);
+        send_now(engine, held.to, sk_slice_make(held.message, held.size), held.urgent);
+        sk_free(held.message);
+    }
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_DURABLE, .durable.number = number});
+    sk_answers_release(engine);
+}
+
+void sk_engine_drop_held(sk_engine *engine, sk_node_id peer)
+{
+    for (size_t left = engine->held.count; left; left--) {
+        held_send held = *(held_send *)sk_ring_at(&engine->held, 0);
+        sk_ring_pop_front(&engine->held, 1);
+        if (held.to == peer) sk_free(held.message);
+        else *(held_send *)sk_ring_push(&engine->held) = held;
+    }
+}

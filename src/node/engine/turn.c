@@ -1,0 +1,122 @@
+// The engines' part of a turn. Only spaces that were touched or are due take part.
+#include "node/engine/engine.h"
+
+#include "node/engine/answers.h"
+#include "node/engine/durability.h"
+#include "node/engine/log.h"
+#include "node/engine/snapshot_job.h"
+#include "node/engine/step.h"
+#include "node/engine/transfer.h"
+
+enum { TICKS_A_TURN_MAX = 4 };
+
+// ---- One space ----
+
+static void turn(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    if (space->closing) return;
+    sk_engine_catch_up(engine);
+    // Expiry comes before this turn's reads. The entry has no origin, so its number cannot clash with a client's.
+    if (sk_space_clock_turn(&space->clock)) sk_engine_order(engine, &(sk_envelope){.number = 1});
+    if (sk_proposals_turn(&engine->pending.proposals)) sk_engine_deliver(engine);
+    sk_engine_order_waiting(engine);
+    for (uint64_t request; (request = sk_reads_next(&engine->pending.reads));)
+        sk_engine_step(engine, (sk_event){.kind = SK_EVENT_READ, .read.request = request});
+    sk_local_reads_turn(&engine->pending.local_reads);
+    for (int i = 0; i < TICKS_A_TURN_MAX && space->protocol->deadline(space->replica) <= engine->env->now; i++) {
+        sk_engine_step(engine, (sk_event){.kind = SK_EVENT_TICK});
+    }
+    sk_answers_release(engine);
+    space->status = space->protocol->status(space->replica);
+    sk_engine_release_log(engine);
+    sk_forward_flush(&engine->pending.forwards);
+}
+
+static sk_ns deadline(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    if (space->closing) return SK_NEVER;
+    if (sk_answers_ready(engine) || engine->backlog.waiting.count) return engine->env->now;
+    if (space->scripts.waiting.count && sk_engine_is_settled(engine)) return engine->env->now;
+    sk_ns at = space->protocol->deadline(space->replica);
+    at = sk_earlier(at, sk_pending_deadline(&engine->pending));
+    at = sk_earlier(at, sk_space_clock_deadline(&space->clock));
+    at = sk_earlier(at, sk_snapshot_job_deadline(engine));
+    return sk_earlier(at, sk_transfer_deadline(engine));
+}
+
+static bool work(sk_engine *engine)
+{
+    if (engine->space.closing) return false;
+    bool more = sk_snapshot_job_work(engine);
+    more |= sk_transfer_work(engine);
+    more |= engine->space.machine->ops->collect(engine->space.machine, 2000);
+    return more;
+}
+
+// ---- All spaces ----
+
+// Spaces to which something has happened, whose time has come, or that work with the disk; all of them when the log is
+// to be shortened.
+static void choose_active(sk_engines *engines)
+{
+    bool all = sk_wal_over(engines->wal);
+    engines->active_count = 0;
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        if (all || engines->spaces->wake[i] <= engines->env->now || engines->spaces->watched[i])
+            engines->active[engines->active_count++] = engines->spaces->list[i];
+    }
+}
+
+void sk_engines_turn(sk_engines *engines)
+{
+    choose_active(engines);
+    for (size_t i = 0; i < engines->active_count; i++) turn(sk_engine_of(engines->active[i]));
+    sk_engines_flush(engines);
+}
+
+bool sk_engines_work(sk_engines *engines)
+{
+    bool more = false;
+    for (size_t i = 0; i < engines->active_count; i++) more |= work(sk_engine_of(engines->active[i]));
+    sk_engines_log_repair(engines);
+    return more;
+}
+
+void sk_engines_flush(sk_engines *engines)
+{
+    for (size_t i = 0; i < engines->active_count; i++)
+        sk_forward_flush(&sk_engine_of(engines->active[i])->pending.forwards);
+    sk_engines_log_flush(engines);
+    // When our wall clock has jumped, peers must stop using its old reading.
+    for (size_t i = 0; i < engines->members->peer_count; i++) {
+        sk_peer *peer = &engines->members->peers[i];
+        if (peer->linked && peer->told_sets != engines->members->wall.sets)
+            sk_space_clock_tell(&engines->spaces->list[SK_SPACE_SYSTEM]->clock, peer, false);
+    }
+    sk_peers_flush(engines->members);
+}
+
+sk_ns sk_engines_end_turn(sk_engines *engines, bool again)
+{
+    sk_spaces *spaces = engines->spaces;
+    engines->ordered_work = 0;
+    for (size_t i = 0; i < engines->active_count; i++) {
+        sk_engine *engine = sk_engine_of(engines->active[i]);
+        spaces->wake[engine->space.index] = again ? 0 : deadline(engine);
+        spaces->watched[engine->space.index] = engine->job.writer || !sk_transfers_quiet(engine);
+    }
+    sk_ns at = sk_earlier(engines->sync_at, sk_earlier(engines->unmark_at, engines->log_again_at));
+    for (size_t i = 0; i < spaces->count; i++) at = sk_earlier(at, spaces->wake[i]);
+    return at;
+}
+
+bool sk_engines_are_idle(const sk_engines *engines)
+{
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        const sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
+        if (!sk_pending_is_empty(&engine->pending) || engine->job.writer) return false;
+    }
+    return engines->sync_at == SK_NEVER && !sk_wal_busy(engines->wal);
+}

@@ -1,0 +1,34 @@
+#include "node/env/config.h"
+
+void sk_node_config_default(sk_node_config *config)
+{
+    *config = (sk_node_config){
+        .timing = {.heartbeat_active = 100 * SK_MS,
+                   .heartbeat_idle = 1 * SK_S,
+                   .election_min = 300 * SK_MS,
+                   .election_max = 2 * SK_S},
+        .lease = {.length = 0, .drift_ppm = 1000},
+        .limits = {.window_bytes_max = 16 * 1024 * 1024,
+                   .message_bytes_max = 1024 * 1024,
+                   .inflight_bytes_max = 4 * 1024 * 1024,
+                   .inflight_count_max = 256,
+                   .pending_max = 32 * 1024,
+                   .log_entries_max = 1000 * 1000,
+                   .log_bytes_max = 48 * 1024 * 1024},
+        .wal = {.segment_size = 8 * 1024 * 1024, .size_max = 96 * 1024 * 1024},
+        .seat_timeout = 10 * SK_S,
+        .request_timeout = 2 * SK_S,
+        .request_size_max = 64 * 1024 * 1024,
+        .client_output_max = 256 * 1024 * 1024,
+        .client_pending_max = 1024,
+        .reply_size_max = 64 * 1024 * 1024,
+        .turn_work_max = 8 * 1024,
+        .clients_memory_max = 1024 * 1024 * 1024,
+        .clients_max = 10000,
+        .origin_pending_max = 8 * 1024,
+        .origin_bytes_max = 4 * 1024 * 1024,
+        .snapshot_inflight_max = 512 * 1024,
+        .peer_output_max = 64 * 1024 * 1024,
+        .send_chunk = SK_SEND_CHUNK,
+    };
+}

@@ -1,0 +1,80 @@
+#include "node/members/handshake.h"
+
+#include <stdio.h>
+
+void sk_handshake_hello(const sk_members *members, uint64_t founding, sk_hello *out)
+{
+    *out = (sk_hello){.version = SK_WIRE_VERSION,
+                      .feature_level = SK_FEATURE_LEVEL,
+                      .node = members->env->identity.node,
+                      .boot = members->env->identity.boot,
+                      .mark = members->env->identity.mark,
+                      .founding = founding};
+    memcpy(out->cluster, members->env->identity.cluster.bytes, sizeof out->cluster);
+    snprintf(out->client_address, sizeof out->client_address, "%s", members->env->config.client_address);
+}
+
+static const sk_peer *peer_of(const sk_members *members, sk_node_id id)
+{
+    for (size_t i = 0; i < members->peer_count; i++) {
+        if (members->peers[i].id == id) return &members->peers[i];
+    }
+    return NULL;
+}
+
+// Only a node that holds nothing yet is told to begin anew: a newcomer's log must not lead anybody to empty a cluster
+// that serves.
+static void say_foreign(const sk_members *members, uint64_t founding, const sk_hello *hello, char *why, size_t why_size)
+{
+    bool replaces = founding && !hello->founding && peer_of(members, hello->node);
+    int used = snprintf(why, why_size, "it belongs to another cluster");
+    if (!replaces || (size_t)used >= why_size) return;
+    char id[2 * SK_CLUSTER_ID_SIZE + 1];
+    for (size_t i = 0; i < SK_CLUSTER_ID_SIZE; i++)
+        snprintf(id + 2 * i, 3, "%02x", members->env->identity.cluster.bytes[i]);
+    snprintf(why + used, why_size - (size_t)used,
+             " and holds nothing yet: to replace node %u, start it on an empty directory with --cluster-id %s",
+             hello->node, id);
+}
+
+int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_hello *hello, char *why, size_t why_size)
+{
+    if (memcmp(hello->cluster, members->env->identity.cluster.bytes, sizeof hello->cluster) != 0) {
+        say_foreign(members, founding, hello, why, why_size);
+        return SK_EFOREIGN;
+    }
+    if (hello->founding && founding && hello->founding != founding) {
+        snprintf(why, why_size,
+                 "its cluster was founded apart from ours, with the same name: one of the two is left from another "
+                 "time; see "
+                 "which has your data before you touch either");
+        return SK_EFOREIGN;
+    }
+    if (hello->boot > SK_BOOT_MAX) { // nothing greater would be left for the true one
+        snprintf(why, why_size, "no node has been started as often as it says");
+        return SK_EPROTOCOL;
+    }
+    if (hello->node == members->env->identity.node) {
+        snprintf(why, why_size, "it calls itself node %u, as we do: two nodes have one identity, stop one",
+                 hello->node);
+        return SK_EFOREIGN;
+    }
+    const sk_peer *peer = peer_of(members, hello->node);
+    if (!peer) {
+        snprintf(why, why_size, "node %u is not a member of this cluster, and none can be added yet", hello->node);
+        return SK_EFOREIGN;
+    }
+    if (peer->linked && hello->mark != peer->mark) {
+        snprintf(why, why_size, "node %u lives in another directory (clients: %s): stop one of the two", hello->node,
+                 peer->client_address);
+        return SK_EFOREIGN;
+    }
+    if (hello->mark == peer->mark && hello->boot < peer->boot) { // of another directory no number is kept
+        snprintf(why, why_size,
+                 "node %u was there in a later life: its disk is of some time ago: start it on an empty directory, and "
+                 "it is refilled",
+                 hello->node);
+        return SK_EPROTOCOL;
+    }
+    return 0;
+}

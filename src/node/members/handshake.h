@@ -1,0 +1,11 @@
+// The hellos that two nodes exchange on a new link. `founding` is the system space's sk_status.founding.
+#ifndef SK_NODE_MEMBERS_HANDSHAKE_H
+#define SK_NODE_MEMBERS_HANDSHAKE_H
+
+#include "node/members/members.h"
+
+void sk_handshake_hello(const sk_members *members, uint64_t founding, sk_hello *out);
+// 0 to accept the link. Else SK_EFOREIGN or SK_EPROTOCOL, with the reason in `why`.
+int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_hello *hello, char *why, size_t why_size);
+
+#endif

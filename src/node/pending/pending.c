@@ -1,0 +1,82 @@
+#include "node/pending/pending.h"
+
+void sk_pending_init(sk_pending *pending, sk_space *space, sk_parking *parking, sk_list *spare_groups)
+{
+    pending->space = space;
+    sk_proposals_init(&pending->proposals, space, parking);
+    sk_forward_init(&pending->forwards, space);
+    sk_reads_init(&pending->reads, space, parking, spare_groups);
+    sk_local_reads_init(&pending->local_reads, space, parking);
+}
+
+void sk_pending_deinit(sk_pending *pending)
+{
+    sk_proposals_deinit(&pending->proposals);
+    sk_forward_deinit(&pending->forwards);
+    sk_reads_deinit(&pending->reads);
+    sk_local_reads_deinit(&pending->local_reads);
+}
+
+bool sk_pending_is_empty(const sk_pending *pending)
+{
+    return !pending->proposals.waiting.count && !pending->proposals.sent.count && !pending->reads.count &&
+           !pending->local_reads.waiting.count;
+}
+
+sk_ns sk_pending_deadline(const sk_pending *pending)
+{
+    sk_ns at = sk_earlier(sk_proposals_deadline(&pending->proposals), sk_reads_deadline(&pending->reads));
+    return sk_earlier(at, sk_local_reads_deadline(&pending->local_reads));
+}
+
+bool sk_pending_reads_full(const sk_pending *pending)
+{
+    return pending->reads.bytes + pending->local_reads.bytes >= pending->space->env->config.origin_bytes_max;
+}
+
+void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *client, uint64_t slot, size_t argc,
+                     const sk_slice *argv)
+{
+    sk_space *space = pending->space;
+    sk_env *env = space->env;
+    sk_buffer bytes = env->scratch; // taken away while the read runs
+    env->scratch = (sk_buffer){0};
+    sk_buffer_clear(&bytes);
+    sk_command_encode(&bytes, argc, argv);
+    sk_task read = {.client = client,
+                    .slot = slot,
+                    .deadline = env->now + env->config.request_timeout,
+                    .routing = sk_space_routing(space),
+                    .command = sk_buffer_slice(&bytes),
+                    .resp = client->resp};
+    if (mode == SK_READS_DEFAULT) mode = space->read_mode;
+    // A mergeable space has applied whatever it has answered.
+    bool session = mode == SK_READS_SESSION && !space->protocol->mergeable;
+    if (mode == SK_READS_LINEARIZABLE) sk_reads_add(&pending->reads, &read);
+    else sk_local_reads_add(&pending->local_reads, &read, session ? pending->proposals.answered_max : 0);
+    sk_buffer_deinit(&env->scratch);
+    env->scratch = bytes;
+}
+
+void sk_pending_applied(sk_pending *pending, const sk_applied *applied, bool ordered_here)
+{
+    const sk_envelope *envelope = &applied->envelope;
+    if (envelope->origin == pending->space->env->identity.node) {
+        if (envelope->boot != sk_space_own_life(pending->space)) return;
+        if (applied->gap) sk_proposals_refused(&pending->proposals, envelope->number, SK_EPROTOCOL);
+        else sk_proposals_applied(&pending->proposals, envelope->number, applied->reply);
+        return;
+    }
+    if (applied->gap) sk_forward_gap(&pending->forwards, envelope->origin, envelope->boot);
+    // If the reply was too large to keep, say nothing: the origin gets the real one when it applies the entry itself.
+    if (ordered_here && (applied->gap || sk_dedup_reply_kept(applied->reply)))
+        sk_forward_answer(&pending->forwards, envelope->origin, envelope->boot, envelope->number,
+                          applied->gap ? SK_EPROTOCOL : 0, applied->reply);
+}
+
+void sk_pending_leave(sk_pending *pending)
+{
+    sk_proposals_leave(&pending->proposals);
+    sk_reads_leave(&pending->reads);
+    sk_local_reads_leave(&pending->local_reads);
+}

@@ -1,0 +1,428 @@
+#include "node/pending/proposals.h"
+
+#include "base/assert.h"
+#include "node/catalogue/internal_reply.h"
+#include "node/pending/forward.h"
+#include "node/pending/query.h"
+
+enum { FORWARD_BYTES_MAX = 1024 * 1024 };
+
+static const sk_ns refused_pause = 5 * SK_MS;
+
+static const char not_ordered[] = "-CLUSTERDOWN no leader within request-timeout: certainly not applied, try again\r\n";
+static const char maybe_ordered[] = "-UNKNOWN may or may not have been applied: no answer within request-timeout\r\n";
+
+static const char not_taken[] =
+    "-TRYAGAIN this node did not come to it within request-timeout: certainly not applied, try again\r\n";
+static const char halted[] =
+    "-CLUSTERDOWN this node's disk has failed: certainly not applied, restart it or go elsewhere\r\n";
+static const char loading[] =
+    "-LOADING this node is taking over the state of another: certainly not applied, try again\r\n";
+
+static const char passed_by[] =
+    "-CLUSTERDOWN this node took over the state of another before it came to this read: try again\r\n";
+static const char maybe_outlived[] =
+    "-UNKNOWN may or may not have been applied: this node's disk had lost something that others have of it\r\n";
+static const char maybe_before_drop[] = "-UNKNOWN may or may not have been applied: its space has been dropped\r\n";
+
+void sk_proposals_init(sk_proposals *proposals, sk_space *space, sk_parking *parking)
+{
+    *proposals = (sk_proposals){.env = space->env, .space = space, .parking = parking, .resend_at = SK_NEVER};
+    sk_ring_init(&proposals->waiting, sizeof(sk_proposal));
+    sk_ring_init(&proposals->sent, sizeof(sk_proposal));
+}
+
+static sk_proposal *item_at(const sk_ring *ring, size_t index)
+{
+    return sk_ring_at(ring, index);
+}
+
+void sk_proposals_deinit(sk_proposals *proposals)
+{
+    for (size_t i = 0; i < proposals->waiting.count; i++) sk_task_free(&item_at(&proposals->waiting, i)->task);
+    for (size_t i = 0; i < proposals->sent.count; i++) sk_task_free(&item_at(&proposals->sent, i)->task);
+    sk_ring_deinit(&proposals->waiting);
+    sk_ring_deinit(&proposals->sent);
+}
+
+static void empty_item(sk_proposals *proposals, sk_proposal *item)
+{
+    SK_ASSERT(proposals->bytes >= item->task.command.size);
+    proposals->bytes -= item->task.command.size;
+    sk_task_free(&item->task);
+}
+
+// What of it is ordered.
+static sk_slice item_ordered(const sk_proposal *item)
+{
+    return item->read ? (sk_slice){0} : item->task.command;
+}
+
+// The reply, then nothing more to do with this item's client or command.
+static void settle(sk_proposals *proposals, sk_proposal *item, sk_slice reply)
+{
+    if (item->task.client && sk_is_internal_reply(reply)) {
+        sk_park_by_reply(proposals->parking, proposals->space, &item->task, reply);
+    } else if (item->task.client) {
+        sk_client_answer(item->task.client, item->task.slot, reply);
+    }
+    empty_item(proposals, item);
+}
+
+bool sk_proposals_full(const sk_proposals *proposals)
+{
+    const sk_node_config *config = &proposals->env->config;
+    return proposals->waiting.count + proposals->sent.count >= config->origin_pending_max ||
+           proposals->bytes >= config->origin_bytes_max;
+}
+
+// Whom requests can be given to right now; 0: nobody.
+static sk_node_id reachable_leader(const sk_proposals *proposals)
+{
+    const sk_space *space = proposals->space;
+    sk_node_id leader = sk_space_is_seated(space) ? space->status.leader : 0;
+    if (leader == proposals->env->identity.node) return sk_space_leads(space) ? leader : 0;
+    return leader && sk_peer_linked(space->members, leader) ? leader : 0;
+}
+
+static uint64_t number_at(const sk_proposals *proposals, size_t index)
+{
+    return proposals->answered_to + 1 + index;
+}
+
+static void pop_answered(sk_proposals *proposals)
+{
+    while (proposals->sent.count && item_at(&proposals->sent, 0)->answered) {
+        sk_ring_pop_front(&proposals->sent, 1);
+        proposals->answered_to++;
+        if (proposals->sent_count) proposals->sent_count--;
+        if (proposals->expired_count) proposals->expired_count--;
+    }
+    if (!proposals->sent.count) { // a refusal before this answer holds back nobody any more
+        proposals->paused = false;
+        proposals->resend_at = SK_NEVER;
+    } else if (!proposals->paused) {
+        proposals->resend_at = proposals->env->now + proposals->env->config.request_timeout / 4;
+    }
+}
+
+// A read whose turn has come: nothing that was asked for behind it is in the state yet.
+static void run_read(sk_proposals *proposals, sk_proposal *item)
+{
+    if (item->task.client) sk_query_run_now(proposals->parking, proposals->space, &item->task);
+    empty_item(proposals, item);
+}
+
+bool sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal)
+{
+    sk_space *space = proposals->space;
+    sk_proposal *item = sk_ring_push(&proposals->waiting);
+    *item = *proposal;
+    item->task.deadline = proposals->env->now + proposals->env->config.request_timeout;
+    item->task.routing = sk_space_routing(space);
+    proposals->bytes += item->task.command.size;
+    sk_space_touch(space);
+    return proposals->leader == proposals->env->identity.node && proposals->epoch == space->status.epoch &&
+           sk_space_leads(space) && proposals->waiting.count == 1 && proposals->sent_count == proposals->sent.count;
+}
+
+static void leave(sk_proposals *proposals, sk_proposal *item)
+{
+    if (item->task.client) sk_park_again(proposals->parking, proposals->space, &item->task, true, 0);
+    empty_item(proposals, item);
+}
+
+void sk_proposals_leave(sk_proposals *proposals)
+{
+    for (size_t i = 0; i < proposals->sent.count; i++) {
+        sk_proposal *item = item_at(&proposals->sent, i);
+        if (item->read) leave(proposals, item);
+        else if (item->task.command.data) settle(proposals, item, sk_slice_text(maybe_before_drop));
+    }
+    for (size_t i = 0; i < proposals->waiting.count; i++) leave(proposals, item_at(&proposals->waiting, i));
+    sk_ring_pop_front(&proposals->waiting, proposals->waiting.count);
+    sk_ring_pop_front(&proposals->sent, proposals->sent.count);
+    proposals->sent_count = proposals->expired_count = 0;
+    proposals->resend_at = SK_NEVER;
+}
+
+// ---- Delivery ----
+
+void sk_proposals_number(sk_proposals *proposals)
+{
+    for (size_t i = 0; i < proposals->waiting.count; i++) {
+        *(sk_proposal *)sk_ring_push(&proposals->sent) = *item_at(&proposals->waiting, i);
+    }
+    sk_ring_pop_front(&proposals->waiting, proposals->waiting.count);
+}
+
+sk_proposal *sk_proposals_undelivered(const sk_proposals *proposals, size_t index)
+{
+    index += proposals->sent_count;
+    return index < proposals->sent.count ? item_at(&proposals->sent, index) : NULL;
+}
+
+// A mergeable replica has already run everything in front of this read.
+static void run_merging_read(sk_proposals *proposals, size_t index)
+{
+    if (proposals->space->status.loading) {
+        sk_proposals_refused(proposals, number_at(proposals, index), SK_EBUSY);
+        return;
+    }
+    sk_proposal *item = item_at(&proposals->sent, index);
+    run_read(proposals, item);
+    item->answered = true;
+    pop_answered(proposals);
+}
+
+bool sk_proposals_next(sk_proposals *proposals, sk_envelope *out)
+{
+    size_t index = proposals->sent_count++;
+    const sk_proposal *item = item_at(&proposals->sent, index);
+    if (item->read && proposals->space->protocol->mergeable) {
+        run_merging_read(proposals, index);
+        return false;
+    }
+    *out = (sk_envelope){.origin = proposals->env->identity.node,
+                         .boot = proposals->life,
+                         .number = number_at(proposals, index),
+                         .answered = proposals->answered_to,
+                         .routing = item->task.routing,
+                         .command = item_ordered(item)};
+    if (item->task.resp == 3) out->flags |= SK_ENVELOPE_RESP3;
+    if (item->control) out->flags |= SK_ENVELOPE_CONTROL;
+    return true;
+}
+
+void sk_proposals_forward(sk_proposals *proposals)
+{
+    sk_buffer *frame = &proposals->env->scratch;
+    while (proposals->sent_count < proposals->sent.count) {
+        sk_buffer_clear(frame);
+        sk_write_varint(frame, proposals->life);
+        sk_write_varint(frame, proposals->answered_to);
+        while (proposals->sent_count < proposals->sent.count && frame->size < FORWARD_BYTES_MAX) {
+            size_t index = proposals->sent_count++;
+            const sk_proposal *item = item_at(&proposals->sent, index);
+            sk_write_varint(frame, number_at(proposals, index));
+            uint8_t flags =
+                (uint8_t)((item->task.routing ? SK_FORWARD_ROUTED : 0) | (item->control ? SK_FORWARD_CONTROL : 0));
+            sk_write_u8(frame, item->task.resp | flags);
+            if (item->task.routing) sk_write_varint(frame, item->task.routing);
+            sk_write_sized(frame, item_ordered(item));
+        }
+        sk_peer_queue(proposals->space->members, proposals->leader, SK_FRAME_FORWARD, proposals->space->id,
+                      sk_buffer_slice(frame), false);
+    }
+    proposals->sent_at = proposals->env->now;
+}
+
+void sk_proposals_delivered(sk_proposals *proposals)
+{
+    if (proposals->resend_at == SK_NEVER)
+        proposals->resend_at = proposals->env->now + proposals->env->config.request_timeout / 4;
+}
+
+// ---- Results ----
+
+// NULL: it has had its answer, or is none of ours.
+static sk_proposal *find(sk_proposals *proposals, uint64_t number)
+{
+    if (number <= proposals->answered_to || number - proposals->answered_to > proposals->sent.count) return NULL;
+    sk_proposal *item = item_at(&proposals->sent, (size_t)(number - proposals->answered_to - 1));
+    return item->answered ? NULL : item;
+}
+
+void sk_proposals_applied(sk_proposals *proposals, uint64_t number, sk_slice reply)
+{
+    sk_proposal *item = find(proposals, number);
+    if (item && item->read) run_read(proposals, item);
+    if (item) sk_proposals_answer(proposals, number, reply);
+}
+
+void sk_proposals_answer(sk_proposals *proposals, uint64_t number, sk_slice reply)
+{
+    sk_proposal *item = find(proposals, number);
+    // a read runs when its position has come here, whoever knows of it before
+    if (!item || (item->read && item->task.command.data)) return;
+    if (number > proposals->answered_max) proposals->answered_max = number;
+    settle(proposals, item, reply);
+    item->answered = true;
+    pop_answered(proposals);
+    // there is room for another
+    if (proposals->paused && proposals->crowded) proposals->resend_at = proposals->env->now;
+}
+
+void sk_proposals_refused(sk_proposals *proposals, uint64_t number, int why)
+{
+    if (number <= proposals->answered_to || number - proposals->answered_to > proposals->sent.count) return;
+    size_t index = (size_t)(number - proposals->answered_to - 1);
+    // it has run, and nobody knows whether that lasts
+    if (why == SK_EUNKNOWN && proposals->space->protocol->mergeable) return;
+    // Whoever misses an earlier number does not say which: from the first unanswered on.
+    if (why == SK_EPROTOCOL) index = 0;
+    if (index < proposals->sent_count) {
+        proposals->sent_count = index;
+        proposals->resends++;
+    }
+    sk_ns at = proposals->env->now + refused_pause;
+    if (at < proposals->resend_at) proposals->resend_at = at;
+    proposals->paused = true;
+    proposals->crowded = why == SK_EBUSY && proposals->leader == proposals->env->identity.node;
+}
+
+void sk_proposals_installed(sk_proposals *proposals)
+{
+    for (size_t i = 0; i < proposals->sent.count; i++) {
+        sk_proposal *item = item_at(&proposals->sent, i);
+        sk_slice reply = {0};
+        enum sk_dedup_verdict verdict = sk_dedup_look(&proposals->space->dedup, proposals->env->identity.node,
+                                                      proposals->life, number_at(proposals, i), &reply);
+        if (verdict != SK_DEDUP_REPEAT || item->answered) continue;
+        settle(proposals, item, item->read ? sk_slice_text(passed_by) : reply);
+        item->answered = true;
+    }
+    pop_answered(proposals);
+}
+
+void sk_proposals_answer_frame(sk_proposals *proposals, sk_slice payload)
+{
+    sk_reader reader = sk_reader_make(payload);
+    if (sk_read_varint(&reader) != proposals->life) return;
+    while (sk_reader_left(&reader)) {
+        uint64_t number = sk_read_varint(&reader);
+        uint64_t verdict = sk_read_varint(&reader);
+        sk_slice reply = verdict ? sk_slice_make(NULL, 0) : sk_read_sized(&reader);
+        if (reader.bad || verdict > 100) return;
+        if (verdict) sk_proposals_refused(proposals, number, -(int)verdict);
+        else sk_proposals_answer(proposals, number, reply);
+    }
+}
+
+// ---- Timeouts and resends ----
+
+// Why what was not delivered was not; it has certainly not been applied.
+static sk_slice undelivered(const sk_proposals *proposals)
+{
+    if (!proposals->space->protocol->mergeable) return sk_slice_text(not_ordered);
+    if (proposals->space->status.role == SK_ROLE_HALTED) return sk_slice_text(halted);
+    return proposals->space->status.loading ? sk_slice_text(loading) : sk_slice_text(not_taken);
+}
+
+static void expire(sk_proposals *proposals)
+{
+    sk_ns now = proposals->env->now;
+    bool mergeable = proposals->space->protocol->mergeable; // it runs when it is delivered, here, or not at all
+    while (proposals->waiting.count && item_at(&proposals->waiting, 0)->task.deadline <= now) {
+        settle(proposals, item_at(&proposals->waiting, 0), undelivered(proposals));
+        sk_ring_pop_front(&proposals->waiting, 1);
+    }
+    // Each expires once: those already told have given up their client and their command.
+    for (size_t i = proposals->expired_count; i < proposals->sent.count; i++) {
+        sk_proposal *item = item_at(&proposals->sent, i);
+        if (item->task.deadline > now) break;
+        proposals->expired_count = i + 1;
+        if (item->answered || !item->task.command.data) continue;
+        bool harmless = item->read || (mergeable && i >= proposals->sent_count);
+        settle(proposals, item, harmless ? undelivered(proposals) : sk_slice_text(maybe_ordered));
+    }
+}
+
+// A mergeable replica has run what it was given, and does not run it again in another life; but what it did in the one
+// before may be lost.
+static void doubt_sent(sk_proposals *proposals)
+{
+    for (size_t i = 0; i < proposals->sent_count; i++) {
+        sk_proposal *item = item_at(&proposals->sent, i);
+        if (!item->answered && item->task.command.data) settle(proposals, item, sk_slice_text(maybe_outlived));
+    }
+}
+
+// From the first unanswered on.
+static void send_again(sk_proposals *proposals)
+{
+    if (proposals->sent_count) proposals->resends++;
+    proposals->sent_count = 0;
+}
+
+// Our number was another directory's for a while: sessions count from 1 again, and know nothing of what was sent
+// before.
+static void begin_numbers(sk_proposals *proposals)
+{
+    uint64_t life = sk_space_own_life(proposals->space);
+    if (proposals->life == life) return;
+    for (size_t i = 0; i < proposals->sent.count; i++) {
+        sk_proposal *item = item_at(&proposals->sent, i);
+        if (item->task.command.data) settle(proposals, item, sk_slice_text(maybe_ordered));
+    }
+    sk_ring_pop_front(&proposals->sent, proposals->sent.count);
+    proposals->answered_to = proposals->answered_max = 0;
+    proposals->sent_count = proposals->expired_count = 0;
+    proposals->life = life;
+}
+
+bool sk_proposals_turn(sk_proposals *proposals)
+{
+    sk_space *space = proposals->space;
+    if (!proposals->waiting.count && !proposals->sent.count) return false;
+    sk_ns now = proposals->env->now;
+    expire(proposals);
+    begin_numbers(proposals);
+    sk_node_id leader = reachable_leader(proposals);
+    if (!leader) {
+        proposals->leader = 0;
+        return false;
+    }
+    if (leader != proposals->leader || space->status.epoch != proposals->epoch) {
+        proposals->leader = leader;
+        proposals->epoch = space->status.epoch;
+        proposals->paused = false;
+        if (space->protocol->mergeable) doubt_sent(proposals);
+        else send_again(proposals);
+    } else if (proposals->resend_at <= now) {
+        // Frames to a leader elsewhere may be lost, or wait their turn; what we order ourselves is in the log until we
+        // lose office.
+        bool elsewhere = leader != proposals->env->identity.node;
+        bool busy = elsewhere && sk_peer_arrived(space->members, leader) <= proposals->sent_at;
+        if (!proposals->paused && elsewhere && !busy) send_again(proposals);
+        proposals->paused = false;
+        proposals->resend_at = busy ? now + proposals->env->config.request_timeout / 4 : SK_NEVER;
+    }
+    return !proposals->paused;
+}
+
+sk_ns sk_proposals_deadline(const sk_proposals *proposals)
+{
+    sk_ns at = SK_NEVER;
+    if (proposals->waiting.count) at = item_at(&proposals->waiting, 0)->task.deadline;
+    if (proposals->expired_count < proposals->sent.count) {
+        sk_ns expires = item_at(&proposals->sent, proposals->expired_count)->task.deadline;
+        if (expires < at) at = expires;
+    }
+    if (proposals->leader && proposals->resend_at < at) at = proposals->resend_at;
+    bool left = proposals->leader && !proposals->paused && proposals->sent_count < proposals->sent.count;
+    if (left) at = proposals->env->now;
+    return at;
+}
+
+void sk_proposals_check(const sk_proposals *proposals)
+{
+    size_t bytes = 0;
+    sk_ns before = 0;
+    for (size_t i = 0; i < proposals->waiting.count; i++) {
+        const sk_proposal *item = item_at(&proposals->waiting, i);
+        SK_ASSERT(item->task.command.data && item->task.deadline >= before);
+        before = item->task.deadline;
+        bytes += item->task.command.size;
+    }
+    before = 0;
+    for (size_t i = 0; i < proposals->sent.count; i++) {
+        const sk_proposal *item = item_at(&proposals->sent, i);
+        SK_ASSERT(item->task.deadline >= before && (i > 0 || !item->answered));
+        before = item->task.deadline;
+        bytes += item->task.command.size;
+    }
+    SK_ASSERT(bytes == proposals->bytes);
+    SK_ASSERT(proposals->sent_count <= proposals->sent.count);
+    SK_ASSERT(proposals->expired_count <= proposals->sent.count);
+}

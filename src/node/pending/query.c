@@ -1,0 +1,102 @@
+#include "node/pending/query.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "node/client/wait.h"
+
+enum { BUDGET = 1000 };
+
+typedef struct sliced_read {
+    sk_wait wait;
+    sk_space *space; // it outlives the read: whose space is dropped is closed (spaces.c)
+    sk_machine_job *job;
+} sliced_read;
+
+static enum sk_wait_result poll(sk_wait *wait, sk_reply *reply, bool late)
+{
+    (void)late;
+    sliced_read *read = SK_CONTAINER(wait, sliced_read, wait);
+    uint64_t work = read->space->machine->work;
+    size_t size = reply->out->size;
+    bool more = read->job->ops->run(read->job, reply->out, BUDGET);
+    sk_quota_take(wait->client, read->space->machine->work - work);
+    if (more) return SK_WAIT_ON;
+    if (!wait->replied && reply->out->size == size) sk_client_reply_too_large(wait->client, reply->out);
+    return SK_WAIT_DONE;
+}
+
+static void close_read(sk_wait *wait)
+{
+    sliced_read *read = SK_CONTAINER(wait, sliced_read, wait);
+    read->job->ops->close(read->job);
+    sk_space_touch(read->space); // it has memory to give back
+    sk_free(read);
+}
+
+static const sk_wait_ops ops = {.poll = poll, .close = close_read};
+
+static void begin_slices(sk_space *space, sk_client *client, uint64_t slot, sk_machine_job *job)
+{
+    sliced_read *read = sk_alloc_zeroed(sizeof *read);
+    read->space = space;
+    read->job = job;
+    sk_wait_init(&read->wait, &ops, SK_WAIT_SLICES, SK_NEVER);
+    sk_wait_begin(&read->wait, client, slot);
+}
+
+void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
+{
+    sk_client *client = read->client;
+    uint64_t slot = read->slot;
+    uint64_t elsewhere = sk_space_turns_away(space, read->routing, read->command);
+    if (elsewhere) {
+        space->turned_away++;
+        sk_park_again(parking, space, read, false, elsewhere);
+        return;
+    }
+    sk_buffer *reply = sk_client_reply_at(client, slot);
+    if (sk_client_hears(client, slot)) {
+        sk_command_context context;
+        sk_space_context(space, read->resp, &context);
+        context.reply_max = space->env->config.reply_size_max;
+        size_t size = reply->size;
+        uint64_t work = space->machine->work;
+        sk_machine_job *job = space->machine->ops->query(space->machine, &context, read->command, reply);
+        sk_quota_take(client, space->machine->work - work);
+        sk_client_learn_cost(client, space->machine->work - work);
+        if (job) {
+            begin_slices(space, client, slot, job);
+            return;
+        }
+        if (reply->size == size) sk_client_reply_too_large(client, reply);
+    }
+    sk_client_complete(client, slot);
+}
+
+void sk_query_run(sk_parking *parking, sk_space *space, const sk_task *read)
+{
+    if (sk_quota_may_run(read->client)) sk_query_run_now(parking, space, read);
+    else if (read->client->handle) sk_quota_queue(read);
+    else sk_client_complete(read->client, read->slot); // nobody would read the reply
+}
+
+void sk_query_run_queued(sk_parking *parking, sk_space *space, sk_client *client)
+{
+    SK_ASSERT(space && !space->closing); // else sk_query_leave has emptied the queue
+    sk_task read;
+    if (!sk_quota_next(client, &read)) return;
+    if (space->status.loading) sk_client_answer(client, read.slot, sk_slice_text(SK_REPLY_LOADING));
+    else sk_query_run_now(parking, space, &read);
+    sk_task_free(&read);
+}
+
+void sk_query_leave(sk_parking *parking, const sk_space *space, sk_clients *clients)
+{
+    for (sk_list *at = clients->list.next; at != &clients->list; at = at->next) {
+        sk_client *client = SK_CONTAINER(at, sk_client, link);
+        if (client->space != space->id) continue;
+        for (sk_task read; sk_quota_next(client, &read); sk_task_free(&read))
+            sk_park_again(parking, space, &read, false, 0);
+        if (client->wait && client->wait->when == SK_WAIT_SLICES) sk_client_close(client);
+    }
+}

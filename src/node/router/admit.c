@@ -1,0 +1,165 @@
+// The commands of one connection take effect in the order sent. What may start depends on what is unanswered:
+//
+//     nothing               anything
+//     writes to one space   more writes to it. Also cheap reads, which take an empty log entry behind the writes
+//                           (pending/proposals.h) and so save a round trip
+//     reads of one space    more reads of it, but only a few costly ones
+//     anything else         nothing: the input waits
+#include "node/router/router.h"
+
+#include "base/assert.h"
+
+enum {
+    QUICK_ARGUMENTS_MAX = 16,
+    SLOW_TOGETHER_MAX = 16, // costly reads of one client at a time
+    HEAVY_MIN = 64 * 1024,  // a write that copies this many bytes besides its own is not pipelined
+};
+
+static const char no_room_reply[] =
+    "-CLUSTERDOWN too many requests wait for this space's leader: certainly not applied, try again\r\n";
+
+static const char lost_list[] = "-TRYAGAIN this node lost its list of spaces and has not heard it from the others yet, "
+                                "so it cannot tell where a key belongs: certainly not "
+                                "applied, try again\r\n";
+
+static bool is_full(const sk_space *space, bool ordered)
+{
+    return ordered ? sk_proposals_full(&sk_engine_of(space)->pending.proposals)
+                   : sk_pending_reads_full(&sk_engine_of(space)->pending);
+}
+
+// No room for the next request: it waits, as long as any request may, and then has its answer too.
+static bool no_room(sk_client *client, const sk_command *command)
+{
+    if (!client->blocked_since) client->blocked_since = client->env->now;
+    if (client->env->now - client->blocked_since < client->env->config.request_timeout) {
+        if (sk_list_empty(&client->blocked)) sk_list_push_back(&client->all->blocked, &client->blocked);
+        return false;
+    }
+    client->blocked_since = 0;
+    sk_statistics_rejected(&client->all->statistics, command);
+    sk_client_answer(client, sk_client_open_slot(client, NULL), sk_slice_text(no_room_reply));
+    return true;
+}
+
+// Its space is not open here yet.
+static bool park(sk_router *router, sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    if (client->slots.count) return false;
+    sk_buffer bytes = {0};
+    sk_command_encode(&bytes, argc, argv);
+    bool write = command->flags & SK_COMMAND_WRITE;
+    sk_task task = {.client = client,
+                    .slot = sk_client_open_slot(client, command),
+                    .deadline = router->env->now + router->env->config.request_timeout,
+                    .command = sk_buffer_slice(&bytes),
+                    .resp = client->resp};
+    sk_park(router->parking, &task, write, 0);
+    sk_buffer_deinit(&bytes);
+    return true;
+}
+
+static bool is_heavy(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    return space->kind->weight && space->kind->weight(space->machine, command, argc, argv) >= HEAVY_MIN;
+}
+
+bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *request)
+{
+    const sk_command *command = request->command;
+    size_t argc = request->argc;
+    const sk_slice *argv = request->argv;
+    sk_buffer *refusal = &router->env->scratch;
+    sk_buffer_clear(refusal);
+    sk_route route;
+    switch (
+        sk_route_find(router, client, command, argc, argv, &route, &(sk_reply){.out = refusal, .resp = client->resp})) {
+    case SK_ROUTE_GO: break;
+    case SK_ROUTE_WAIT: return park(router, client, command, argc, argv);
+    case SK_ROUTE_REFUSED: return sk_client_refuse(client, command, refusal);
+    }
+    sk_space *space = route.space;
+    bool write = command->flags & SK_COMMAND_WRITE;
+    bool sliced = command->flags & SK_COMMAND_SLICED;
+    bool quick = (command->flags & SK_COMMAND_FAST) && argc <= QUICK_ARGUMENTS_MAX;
+    bool busy = client->slots.count > 0;
+    if (busy && (client->exclusive || space->id != client->space || sliced)) return false;
+    if (busy && write && !client->ordered) return false;
+    bool placed = busy && !write && client->ordered;
+    if (placed && (!quick || client->placed >= client->placed_max)) return false;
+    if (!write && !quick && client->slots.count >= SLOW_TOGETHER_MAX) return false;
+    if (busy && write && is_heavy(space, command, argc, route.argv)) return false;
+    bool ordered = write || placed;
+    if (is_full(space, ordered)) return no_room(client, command);
+    client->blocked_since = 0;
+    client->space = space->id;
+    client->ordered = ordered;
+    client->exclusive = sliced;
+    client->last_command = command;
+    if (space->protocol->mergeable) sk_used_spaces_add(&client->used, space->id);
+    else if (write) client->written = space->id;
+    uint64_t number = sk_client_open_slot(client, command);
+    sk_client_slot(client, number)->placed = placed;
+    client->placed += placed;
+    if (ordered) sk_engine_submit(sk_engine_of(space), client, number, client->resp, !write, argc, route.argv);
+    else sk_pending_read(&sk_engine_of(space)->pending, client->read_mode, client, number, argc, route.argv);
+    return true;
+}
+
+void sk_router_unblock(sk_router *router)
+{
+    if (sk_list_empty(&router->clients->blocked)) return;
+    bool room = true;
+    for (size_t i = 0; room && i < router->spaces->count; i++)
+        room = !is_full(router->spaces->list[i], true) && !is_full(router->spaces->list[i], false);
+    sk_clients_unblock(router->clients, room);
+}
+
+// ---- Parked requests ----
+
+static void retry(sk_router *router, sk_parked *one)
+{
+    if (one->version > router->spaces->cache.known.routing) return;
+    sk_request_read read;
+    bool good = sk_request_read_begin(&read, one->task.command);
+    SK_ASSERT(good && read.request.command); // it was one when it came
+    const sk_request *request = &read.request;
+    sk_buffer refusal = {0};
+    sk_reply reply = {.out = &refusal, .resp = one->task.resp};
+    sk_route route;
+    enum sk_route_result result =
+        sk_route_find(router, one->task.client, request->command, request->argc, request->argv, &route, &reply);
+    bool full = result == SK_ROUTE_GO && is_full(route.space, one->ordered);
+    bool stays = full || result == SK_ROUTE_WAIT;
+    router->parking->look |= full;
+    if (!stays) {
+        bool read_only = request->command->flags & SK_COMMAND_READ;
+        if (result == SK_ROUTE_REFUSED) sk_client_answer(one->task.client, one->task.slot, sk_buffer_slice(&refusal));
+        else if (one->ordered)
+            sk_engine_submit(sk_engine_of(route.space), one->task.client, one->task.slot, one->task.resp, read_only,
+                             request->argc, route.argv);
+        else
+            sk_pending_read(&sk_engine_of(route.space)->pending, SK_READS_LINEARIZABLE, one->task.client,
+                            one->task.slot, request->argc, route.argv);
+        sk_parked_free(one);
+    }
+    sk_buffer_deinit(&refusal);
+    sk_request_read_end(&read);
+}
+
+void sk_router_retry(sk_router *router)
+{
+    bool look = router->parking->look;
+    router->parking->look = false;
+    for (sk_list *at = router->parking->parked.next; at != &router->parking->parked;) {
+        sk_parked *one = SK_CONTAINER(at, sk_parked, link);
+        at = at->next;
+        if (one->task.deadline <= router->env->now) {
+            const char *reply = sk_catalogue_cache_lost(&router->spaces->cache) ? lost_list : SK_REPLY_SPACES_CHANGING;
+            sk_client_answer(one->task.client, one->task.slot, sk_slice_text(reply));
+            sk_parked_free(one);
+        } else if (look) {
+            retry(router, one);
+        }
+    }
+}

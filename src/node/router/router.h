@@ -1,0 +1,48 @@
+// Takes a client's request to its space, at a moment when it may run.
+//
+//   route.c    which space. Normally a key's prefix picks the space and is cut off, and requests without keys go to the
+//              default space. After SELECT n a connection sees that one space, with keys as they are
+//   admit.c    when: keeps a connection's requests in order, and routes parked requests again
+//   rounds.c   serves clients with queued reads or waits, in turns
+#ifndef SK_NODE_ROUTER_ROUTER_H
+#define SK_NODE_ROUTER_ROUTER_H
+
+#include "node/engine/engine.h"
+
+typedef struct sk_router {
+    sk_env *env;
+    sk_clients *clients;
+    sk_spaces *spaces;
+    sk_parking *parking;
+    sk_slice *argv; // of the last request whose prefix was cut off
+    size_t argv_capacity;
+} sk_router;
+
+typedef struct sk_route {
+    sk_space *space;
+    const sk_slice *argv; // as the space sees them; valid until the next request is routed
+} sk_route;
+
+enum sk_route_result {
+    SK_ROUTE_GO,
+    SK_ROUTE_WAIT,    // the space exists and is not open here yet
+    SK_ROUTE_REFUSED, // the error has been replied
+};
+
+void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking);
+void sk_router_deinit(sk_router *router);
+
+enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, const sk_command *command, size_t argc,
+                                   const sk_slice *argv, sk_route *out, sk_reply *refusal);
+// The error for a connection whose selected space has been dropped.
+void sk_route_reply_dropped(const sk_client *client, sk_reply *reply);
+
+// Opens a slot for a data command and starts it. False: not now; the client's input must wait.
+bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *request);
+
+// Once a turn each.
+void sk_router_retry(sk_router *router);   // routes parked requests again, or times them out
+bool sk_router_work(sk_router *router);    // one round of queued reads and waits; true: there is more
+void sk_router_unblock(sk_router *router); // resumes clients that found a space full
+
+#endif

@@ -1,0 +1,90 @@
+// Applies one committed entry. Everything here must come out the same on every replica.
+#include "node/space/space.h"
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "node/catalogue/internal_reply.h"
+
+// The machine's result into space->reply, or the verdict that keeps the entry from it.
+static void run_command(sk_space *space, const sk_effect *effect, const sk_envelope *envelope)
+{
+    uint64_t elsewhere = sk_space_turns_away(space, envelope->routing, envelope->command);
+    if (elsewhere) {
+        space->turned_away++;
+        sk_internal_reply_write(&space->reply, &(sk_internal_reply){.kind = SK_INTERNAL_AGAIN, .version = elsewhere});
+        return;
+    }
+    sk_command_context context;
+    sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &context);
+    context.clock_ms = space->clock.applied_ms;
+    context.seed = sk_hash_mix(effect->apply.position, effect->apply.epoch);
+    // Older logs hold reads. Nobody waits for what they say; what the session keeps of it is the same, however large it
+    // was.
+    context.reply_max = SK_DEDUP_REPLY_MAX;
+    context.grown_max = envelope->flags & SK_ENVELOPE_GROWN ? SK_GROWN_MAX : 0;
+    if (sk_scripts_apply(&space->scripts, envelope->command, &space->reply)) {
+        space->machine->ops->advance(space->machine, space->clock.applied_ms);
+        return;
+    }
+    space->machine->ops->apply(space->machine, &context, envelope->command, &space->reply);
+    sk_changes_note(&space->all->changes, space->id, envelope->command);
+    if (!space->reply.size) sk_buffer_append_slice(&space->reply, sk_dedup_not_kept());
+}
+
+static void obey(sk_space *space, const sk_envelope *envelope)
+{
+    space->machine->ops->advance(space->machine, space->clock.applied_ms);
+    sk_controls_apply(&space->controls, space->kind, space->machine, envelope->command);
+    sk_buffer_append_text(&space->reply, "+OK\r\n");
+    space->all->layout_changed = true;
+}
+
+static bool execute(sk_space *space, const sk_effect *effect, sk_applied *out)
+{
+    const sk_envelope *envelope = &out->envelope;
+    bool has_origin = envelope->flags & SK_ENVELOPE_ORIGIN;
+    out->gap = false;
+    out->reply = (sk_slice){0};
+    if (has_origin) {
+        switch (sk_dedup_judge(&space->dedup, envelope, &out->reply)) {
+        case SK_DEDUP_EXECUTE: break;
+        case SK_DEDUP_REPEAT: space->repeats++; return true;
+        case SK_DEDUP_GAP:
+            space->gaps++;
+            out->gap = true;
+            return true;
+        default: return false;
+        }
+    }
+    sk_buffer_reset(&space->reply, SK_SPACE_SCRATCH_KEPT);
+    if (envelope->flags & SK_ENVELOPE_CONTROL) {
+        obey(space, envelope);
+    } else if (envelope->command.size) {
+        run_command(space, effect, envelope);
+    } else {
+        space->machine->ops->advance(space->machine, space->clock.applied_ms);
+    }
+    if (!has_origin) return false;
+    out->reply = sk_buffer_slice(&space->reply);
+    sk_dedup_executed(&space->dedup, envelope, out->reply);
+    return true;
+}
+
+bool sk_space_apply(sk_space *space, const sk_effect *effect, sk_applied *out)
+{
+    // A mergeable replica's positions only say how far its log goes: after recovery one stands for all.
+    SK_ASSERT(effect->apply.position == space->applied + 1 ||
+              (space->protocol->mergeable && effect->apply.position > space->applied));
+    space->applied = effect->apply.position;
+    space->applied_epoch = effect->apply.epoch;
+    space->applies++;
+    if (space->id == SK_SPACE_SYSTEM) space->all->status_changed = true;
+    if (!effect->apply.payload.size) return false;
+    if (sk_envelope_read(effect->apply.payload, &out->envelope) < 0) {
+        sk_log(space->env->sink, SK_LOG_ERROR, "msg=\"unreadable entry skipped\" space=%s position=%llu", space->name,
+               (unsigned long long)space->applied);
+        return false;
+    }
+    sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, &out->envelope);
+    return execute(space, effect, out);
+}

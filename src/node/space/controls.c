@@ -1,0 +1,254 @@
+#include "node/space/controls.h"
+
+#include <string.h>
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "base/hash.h"
+#include "node/catalogue/catalogue.h"
+#include "redis/request.h"
+#include "redis/transaction.h"
+
+enum order { ORDER_FENCE = 1, ORDER_UNFENCE = 2, ORDER_CLOSE = 3, ORDER_LIMIT = 4 };
+enum { RULES_VERSION = 1, FENCES_MAX = SK_SPACES_CREATED_MAX };
+
+static void fences_free(sk_controls *controls)
+{
+    for (size_t i = 0; i < controls->fence_count; i++) sk_free((void *)(uintptr_t)controls->fences[i].prefix.data);
+    sk_free(controls->fences);
+    controls->fences = NULL;
+    controls->fence_count = 0;
+}
+
+void sk_controls_deinit(sk_controls *controls)
+{
+    fences_free(controls);
+    *controls = (sk_controls){0};
+}
+
+// ---- Fences ----
+
+static void note_newest(sk_controls *controls)
+{
+    controls->fence_newest = 0;
+    for (size_t i = 0; i < controls->fence_count; i++) {
+        if (controls->fences[i].version > controls->fence_newest) controls->fence_newest = controls->fences[i].version;
+    }
+}
+
+static void fence_add(sk_controls *controls, uint32_t id, uint64_t version, sk_slice prefix)
+{
+    uint8_t *owned = sk_alloc(prefix.size);
+    memcpy(owned, prefix.data, prefix.size);
+    controls->fences = sk_realloc(controls->fences, (controls->fence_count + 1) * sizeof *controls->fences);
+    size_t at = controls->fence_count++;
+    for (; at > 0 && sk_slice_compare(controls->fences[at - 1].prefix, prefix) > 0; at--)
+        controls->fences[at] = controls->fences[at - 1];
+    controls->fences[at] = (sk_fence){.id = id, .version = version, .prefix = sk_slice_make(owned, prefix.size)};
+    note_newest(controls);
+}
+
+const sk_fence *sk_controls_fence(const sk_controls *controls, uint32_t id)
+{
+    for (size_t i = 0; i < controls->fence_count; i++) {
+        if (controls->fences[i].id == id) return &controls->fences[i];
+    }
+    return NULL;
+}
+
+static void fence_remove(sk_controls *controls, uint32_t id)
+{
+    const sk_fence *fence = sk_controls_fence(controls, id);
+    if (!fence) return;
+    size_t at = (size_t)(fence - controls->fences);
+    sk_free((void *)(uintptr_t)fence->prefix.data);
+    controls->fence_count--;
+    memmove(&controls->fences[at], &controls->fences[at + 1], (controls->fence_count - at) * sizeof *controls->fences);
+    note_newest(controls);
+}
+
+// As sk_catalogue_owner: the last prefix at or before the key, if it begins it.
+static const sk_fence *fence_of(const sk_controls *controls, sk_slice key)
+{
+    size_t low = 0, high = controls->fence_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (sk_slice_compare(controls->fences[middle].prefix, key) <= 0) low = middle + 1;
+        else high = middle;
+    }
+    return low && sk_prefix_begins(controls->fences[low - 1].prefix, key) ? &controls->fences[low - 1] : NULL;
+}
+
+static uint64_t turn_one_away(const sk_controls *controls, uint64_t routing, sk_slice command)
+{
+    sk_request_read read;
+    sk_request_read_begin(&read, command);
+    uint64_t version = 0;
+    for (sk_key key = {0}; sk_request_next_key(&read.request, &key);) {
+        const sk_fence *fence = fence_of(controls, read.argv[key.at]);
+        if (fence && routing < fence->version && fence->version > version) version = fence->version;
+    }
+    sk_request_read_end(&read);
+    return version;
+}
+
+uint64_t sk_controls_turn_away(const sk_controls *controls, uint64_t routing, sk_slice command)
+{
+    if (controls->closed) return controls->close_judged;
+    if (routing >= controls->fence_newest) return 0;
+    sk_transaction transaction;
+    if (sk_transaction_read(command, &transaction) < 0) return turn_one_away(controls, routing, command);
+    uint64_t version = 0;
+    for (sk_slice one; sk_transaction_next(&transaction, &one);) {
+        uint64_t its = turn_one_away(controls, routing, one);
+        if (its > version) version = its;
+    }
+    return version;
+}
+
+// ---- Bytes ----
+
+void sk_controls_write(const sk_controls *controls, sk_buffer *out)
+{
+    sk_write_varint(out, RULES_VERSION);
+    sk_write_varint(out, controls->fence_judged);
+    sk_write_u8(out, (uint8_t)(controls->fence_refused | controls->closed << 1 | controls->close_refused << 2));
+    sk_write_varint(out, controls->close_judged);
+    sk_write_varint(out, controls->memory_max);
+    sk_write_varint(out, controls->limit_version);
+    sk_write_varint(out, controls->fence_count);
+    for (size_t i = 0; i < controls->fence_count; i++) {
+        sk_write_varint(out, controls->fences[i].id);
+        sk_write_varint(out, controls->fences[i].version);
+        sk_write_sized(out, controls->fences[i].prefix);
+    }
+}
+
+static int read_into(sk_controls *fresh, sk_reader *reader)
+{
+    if (sk_read_varint(reader) != RULES_VERSION) return SK_ECORRUPT;
+    fresh->fence_judged = (uint32_t)sk_read_varint(reader);
+    uint8_t flags = sk_read_u8(reader);
+    fresh->fence_refused = flags & 1;
+    fresh->closed = flags & 2;
+    fresh->close_refused = flags & 4;
+    fresh->close_judged = sk_read_varint(reader);
+    fresh->memory_max = sk_read_varint(reader);
+    fresh->limit_version = sk_read_varint(reader);
+    uint64_t count = sk_read_varint(reader);
+    if (reader->bad || count > FENCES_MAX || flags > 7) return SK_ECORRUPT;
+    for (uint64_t i = 0; i < count; i++) {
+        uint64_t id = sk_read_varint(reader);
+        uint64_t version = sk_read_varint(reader);
+        sk_slice prefix = sk_read_sized(reader);
+        if (reader->bad || !prefix.size || prefix.size > SK_SPACE_PREFIX_MAX || id > UINT32_MAX) return SK_ECORRUPT;
+        fence_add(fresh, (uint32_t)id, version, prefix);
+    }
+    return 0;
+}
+
+int sk_controls_read(sk_controls *controls, sk_reader *reader)
+{
+    sk_controls fresh = {0};
+    int error = read_into(&fresh, reader);
+    if (error) {
+        sk_controls_deinit(&fresh);
+        return error;
+    }
+    sk_controls_deinit(controls);
+    *controls = fresh;
+    return 0;
+}
+
+uint64_t sk_controls_digest(const sk_controls *controls)
+{
+    sk_buffer bytes = {0};
+    sk_controls_write(controls, &bytes);
+    uint64_t digest = sk_hash64(0, bytes.data, bytes.size);
+    sk_buffer_deinit(&bytes);
+    return digest;
+}
+
+// ---- Orders ----
+
+void sk_controls_write_fence(sk_buffer *out, uint32_t id, uint64_t version, sk_slice prefix)
+{
+    sk_write_u8(out, ORDER_FENCE);
+    sk_write_varint(out, id);
+    sk_write_varint(out, version);
+    sk_write_sized(out, prefix);
+}
+
+void sk_controls_write_unfence(sk_buffer *out, uint32_t id)
+{
+    sk_write_u8(out, ORDER_UNFENCE);
+    sk_write_varint(out, id);
+}
+
+void sk_controls_write_close(sk_buffer *out, uint64_t version, bool force)
+{
+    sk_write_u8(out, ORDER_CLOSE);
+    sk_write_varint(out, version);
+    sk_write_u8(out, force);
+}
+
+void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_max)
+{
+    sk_write_u8(out, ORDER_LIMIT);
+    sk_write_varint(out, version);
+    sk_write_varint(out, memory_max);
+}
+
+static void on_fence(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_reader *order)
+{
+    uint64_t id = sk_read_varint(order);
+    uint64_t version = sk_read_varint(order);
+    sk_slice prefix = sk_read_sized(order);
+    if (!sk_reader_done(order) || !prefix.size || prefix.size > SK_SPACE_PREFIX_MAX || id > UINT32_MAX) return;
+    if (id <= controls->fence_judged || controls->fence_count >= FENCES_MAX) return;
+    controls->fence_judged = (uint32_t)id;
+    controls->fence_refused = kind->has_prefix(machine, prefix);
+    if (controls->fence_refused) return;
+    // of a space that was dropped, else the catalogue would have refused
+    for (size_t i = controls->fence_count; i-- > 0;) {
+        const sk_fence *other = &controls->fences[i];
+        if (sk_prefix_begins(other->prefix, prefix) || sk_prefix_begins(prefix, other->prefix))
+            fence_remove(controls, other->id);
+    }
+    fence_add(controls, (uint32_t)id, version, prefix);
+}
+
+static void on_close(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_reader *order)
+{
+    uint64_t version = sk_read_varint(order);
+    bool force = sk_read_u8(order) != 0;
+    if (!sk_reader_done(order) || version <= controls->close_judged || controls->closed) return;
+    controls->close_judged = version;
+    controls->closed = force || kind->facts(machine).keys == 0;
+    controls->close_refused = !controls->closed;
+}
+
+static void on_limit(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_reader *order)
+{
+    uint64_t version = sk_read_varint(order);
+    uint64_t memory_max = sk_read_varint(order);
+    if (!sk_reader_done(order) || version <= controls->limit_version) return;
+    controls->limit_version = version;
+    controls->memory_max = memory_max;
+    kind->set_memory_max(machine, memory_max);
+}
+
+void sk_controls_apply(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_slice order)
+{
+    sk_reader reader = sk_reader_make(order);
+    switch (sk_read_u8(&reader)) {
+    case ORDER_FENCE: on_fence(controls, kind, machine, &reader); break;
+    case ORDER_UNFENCE: {
+        uint64_t id = sk_read_varint(&reader);
+        if (sk_reader_done(&reader) && id <= UINT32_MAX) fence_remove(controls, (uint32_t)id);
+        break;
+    }
+    case ORDER_CLOSE: on_close(controls, kind, machine, &reader); break;
+    case ORDER_LIMIT: on_limit(controls, kind, machine, &reader); break;
+    default: break;
+    }
+}
