@@ -525,7 +525,7 @@ static void N02_a_snapshot_that_the_log_overtook_changes_nothing(void **state)
     GROUP_UNTIL(&g, group_facts(&g, 3).applied > snapshot.info.position);
     hand_piece(&g, &snapshot, snapshot.file.size - 1, 1);
     group_run(&g, 100 * SK_MS);
-    assert_null(sk_engine_of(group_space(&g, 3))->transfers.incoming);
+    assert_true(sk_list_empty(&sk_engine_of(group_space(&g, 3))->transfers.incoming));
     assert_int_equal(sk_engine_of(group_space(&g, 3))->snapshots_installed, 0);
     assert_true(group_facts(&g, 3).applied > snapshot.info.position);
     in_step_again(&g, &c);
@@ -543,7 +543,7 @@ static void N02_a_halted_replica_takes_no_snapshot(void **state)
     enum sk_role role = space->status.role;
     space->status.role = SK_ROLE_HALTED;
     hand_offer(&g, &snapshot);
-    assert_null(sk_engine_of(space)->transfers.incoming);
+    assert_true(sk_list_empty(&sk_engine_of(space)->transfers.incoming));
     space->status.role = role;
     in_step_again(&g, &c);
     sk_buffer_deinit(&snapshot.file);

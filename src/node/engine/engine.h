@@ -53,11 +53,11 @@ typedef struct sk_snapshot_job {
 } sk_snapshot_job;
 
 typedef struct sk_transfers {
-    sk_list outgoing;             // one for each peer that is being sent a snapshot
-    struct sk_incoming *incoming; // the one that we are receiving; private to transfer.c
-    sk_list incomings;            // that one, and abandoned ones whose files are still open
-    uint32_t failures;            // received snapshots in a row that could not be written or restored
-    sk_ns refuse_until;           // backoff after those
+    sk_list outgoing;   // one for each peer that is being sent a snapshot
+    sk_list incoming;   // the one that we are receiving, if any
+    sk_list abandoned;  // incoming ones whose files are still open
+    uint32_t failures;  // received snapshots in a row that could not be written or restored
+    sk_ns refuse_until; // backoff after those
 } sk_transfers;
 
 typedef struct sk_engine {

@@ -36,7 +36,18 @@ void sk_transfers_init(sk_transfers *transfers)
 {
     *transfers = (sk_transfers){0};
     sk_list_init(&transfers->outgoing);
-    sk_list_init(&transfers->incomings);
+    sk_list_init(&transfers->incoming);
+    sk_list_init(&transfers->abandoned);
+}
+
+static sk_incoming *first_of(const sk_list *list)
+{
+    return sk_list_empty(list) ? NULL : SK_CONTAINER(list->next, sk_incoming, link);
+}
+
+static sk_incoming *incoming(const sk_engine *engine)
+{
+    return first_of(&engine->transfers.incoming);
 }
 
 // ---- Sending ----
@@ -164,7 +175,6 @@ static void drop_incoming(sk_incoming *in)
     if (in->parser) sk_snapshot_parser_abort(in->parser);
     if (in->restore) in->engine->space.machine->ops->restore_abort(in->restore);
     sk_snapshot_head_deinit(&in->head);
-    if (in->engine->transfers.incoming == in) in->engine->transfers.incoming = NULL;
     sk_list_remove(&in->link);
     sk_free(in);
 }
@@ -195,7 +205,7 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     in->receiver = NULL;
     if (error) {
         // An abort of ours has replaced or given up this transfer already.
-        if (engine->transfers.incoming == in) fail_incoming(in, error);
+        if (incoming(engine) == in) fail_incoming(in, error);
         else drop_incoming(in);
         return;
     }
@@ -270,8 +280,9 @@ static void on_read_back(void *context, const sk_snapshot_piece *piece)
 
 static void abandon_incoming(sk_engine *engine)
 {
-    sk_incoming *in = engine->transfers.incoming;
-    engine->transfers.incoming = NULL;
+    sk_incoming *in = incoming(engine);
+    sk_list_remove(&in->link);
+    sk_list_push_back(&engine->transfers.abandoned, &in->link);
     if (in->receiver) sk_snapshot_receiver_abort(in->receiver); // on_received drops it
     else drop_incoming(in);
 }
@@ -295,7 +306,7 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
         send_accept(engine, from, info.position, boot, ACCEPT_FAILED, 0);
         return;
     }
-    sk_incoming *in = engine->transfers.incoming;
+    sk_incoming *in = incoming(engine);
     if (in && in->from == from && in->boot == boot && in->info.position == info.position &&
         in->info.size == info.size) {
         in->progress_at = engine->env->now;
@@ -316,8 +327,7 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
                         .began = engine->env->now,
                         .progress_at = engine->env->now};
     sk_snapshot_head_init(&in->head);
-    sk_list_push_back(&engine->transfers.incomings, &in->link);
-    engine->transfers.incoming = in;
+    sk_list_push_back(&engine->transfers.incoming, &in->link);
     in->receiver = sk_snapshot_receive(engine->env->disk, &engine->env->identity, &info, on_received, in);
     accept(in, ACCEPT_GO);
 }
@@ -329,7 +339,7 @@ static void on_piece_received(sk_engine *engine, sk_node_id from, sk_slice paylo
     uint64_t boot = sk_read_varint(&reader);
     uint64_t offset = sk_read_varint(&reader);
     sk_slice bytes = sk_slice_make(reader.at, sk_reader_left(&reader));
-    sk_incoming *in = engine->transfers.incoming;
+    sk_incoming *in = incoming(engine);
     if (reader.bad || !bytes.size || !in || !in->receiver || in->from != from || in->boot != boot ||
         in->info.position != position)
         return;
@@ -361,18 +371,18 @@ void sk_transfer_link_down(sk_engine *engine, sk_node_id peer)
 
 bool sk_transfer_installing(const sk_engine *engine)
 {
-    return engine->transfers.incoming && engine->transfers.incoming->state == RESTORING;
+    return incoming(engine) && incoming(engine)->state == RESTORING;
 }
 
 size_t sk_transfer_held(const sk_engine *engine)
 {
-    const sk_incoming *in = engine->transfers.incoming;
+    const sk_incoming *in = incoming(engine);
     return in && in->receiver ? sk_snapshot_receiver_pending(in->receiver) : 0;
 }
 
 static bool work_incoming(sk_engine *engine)
 {
-    sk_incoming *in = engine->transfers.incoming;
+    sk_incoming *in = incoming(engine);
     if (!in) return false;
     if (in->state == RECEIVING) {
         if (in->accept_due && (!in->receiver || sk_snapshot_receiver_pending(in->receiver) < RECEIVED_PENDING_MAX)) {
@@ -424,7 +434,7 @@ sk_ns sk_transfer_deadline(const sk_engine *engine)
         if (out->progress_at + SK_TRANSFER_SILENCE + 1 < at) at = out->progress_at + SK_TRANSFER_SILENCE + 1;
         if (unanswered(out) && out->offered_at + SK_TRANSFER_REPEAT < at) at = out->offered_at + SK_TRANSFER_REPEAT;
     }
-    const sk_incoming *in = transfers->incoming;
+    const sk_incoming *in = incoming(engine);
     if (in && in->state == RECEIVING && in->receiver && sk_snapshot_receiver_offset(in->receiver) < in->info.size &&
         in->progress_at + SK_TRANSFER_SILENCE + 1 < at) {
         at = in->progress_at + SK_TRANSFER_SILENCE + 1;
@@ -437,12 +447,13 @@ void sk_transfers_abort(sk_engine *engine)
     sk_transfers *transfers = &engine->transfers;
     while (!sk_list_empty(&transfers->outgoing))
         drop_outgoing(SK_CONTAINER(transfers->outgoing.next, sk_outgoing, link));
-    if (transfers->incoming) abandon_incoming(engine);
+    if (incoming(engine)) abandon_incoming(engine);
 }
 
 bool sk_transfers_quiet(const sk_engine *engine)
 {
-    return sk_list_empty(&engine->transfers.outgoing) && sk_list_empty(&engine->transfers.incomings);
+    return sk_list_empty(&engine->transfers.outgoing) && !incoming(engine) &&
+           sk_list_empty(&engine->transfers.abandoned);
 }
 
 void sk_transfers_deinit(sk_engine *engine)
@@ -455,8 +466,7 @@ void sk_transfers_deinit(sk_engine *engine)
         out->source = NULL;
         drop_outgoing(out);
     }
-    while (!sk_list_empty(&transfers->incomings)) {
-        sk_incoming *in = SK_CONTAINER(transfers->incomings.next, sk_incoming, link);
+    for (sk_incoming *in; (in = incoming(engine)) || (in = first_of(&transfers->abandoned));) {
         if (in->receiver) sk_snapshot_receiver_drop(in->receiver);
         if (in->source) sk_snapshot_source_drop(in->source);
         in->receiver = NULL;
