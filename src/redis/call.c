@@ -1,4 +1,6 @@
 // What all families need of a call.
+#include <inttypes.h>
+
 #include "base/assert.h"
 #include "redis/keyspace/data.h"
 #include "redis/number.h"
@@ -44,8 +46,10 @@ int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline)
 
 enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out)
 {
-    *out = (sk_value){0};
-    if (!sk_keyspace_find(call->keyspace, key, out)) return SK_ABSENT;
+    if (!sk_keyspace_find(call->keyspace, key, out)) {
+        *out = (sk_value){0}; // not the value of a key that has expired and is still there
+        return SK_ABSENT;
+    }
     if ((out->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return SK_FOUND;
     sk_reply_error(&call->reply, SK_ERR_WRONGTYPE);
     return SK_WRONG;
@@ -57,6 +61,27 @@ bool sk_call_has_memory(sk_command_call *call)
     if (!sk_keyspace_is_full(call->keyspace, 0)) return true;
     sk_reply_error(&call->reply, SK_ERR_OOM);
     return false;
+}
+
+bool sk_call_may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64_t claimed)
+{
+    uint64_t max = call->keyspace->limits.value_size_max, grown = call->context->grown_max;
+    if (grown && (size > grown || more > grown - size)) {
+        sk_reply_errorf(&call->reply,
+                        "ERR %s makes strings of at most %" PRIu64
+                        " bytes, since every node copies them: SET it anew, or use several keys",
+                        call->command->name, grown);
+        return false;
+    }
+    if (size > max || more > max - size) {
+        sk_reply_error(&call->reply, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+        return false;
+    }
+    if (claimed && sk_keyspace_is_full(call->keyspace, claimed)) {
+        sk_reply_error(&call->reply, SK_ERR_OOM);
+        return false;
+    }
+    return true;
 }
 
 bool sk_call_integer(sk_command_call *call, size_t index, int64_t *out)

@@ -66,6 +66,12 @@ bool sk_double_parse(sk_slice text, double *out)
     return !(errno == ERANGE && (isinf(*out) || *out == 0));
 }
 
+bool sk_double_parse_weight(sk_slice text, double *out)
+{
+    // Processors disagree on whether what rounds up to the least normal number is an underflow.
+    return sk_double_parse_loosely(text, out) && (errno != ERANGE || isnormal(*out));
+}
+
 bool sk_double_parse_loosely(sk_slice text, double *out)
 {
     size_t taken = read_double(text, out);

@@ -17,6 +17,8 @@ size_t sk_number_format(uint8_t *out, int64_t value);
 bool sk_double_parse(sk_slice text, double *out);
 // And as it reads the bounds of ranges: up to the first NUL, spaces before it, and nothing at all is 0.
 bool sk_double_parse_loosely(sk_slice text, double *out);
+// And as SORT reads weights: loosely, but they must be in the range of a double.
+bool sk_double_parse_weight(sk_slice text, double *out);
 enum { SK_DOUBLE_SIZE_MAX = 40 };
 void sk_double_format(char text[SK_DOUBLE_SIZE_MAX], double value); // 17 digits, as Redis 7.0
 

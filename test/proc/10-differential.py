@@ -2,7 +2,7 @@
 # needs: debug test-unit-commands
 """The same requests to redis-server 7.0 and to us: the replies must be the same bytes.
 
-    test/proc/10-differential.py [--seed N] [--count N] [--server HOST:PORT] [--only NAME]
+    test/proc/10-differential.py [--seed N] [--count N] [--server HOST:PORT] [--only NAME] [--family NAME]...
 
 Ours is the key space behind a pipe (build-debug/test-unit-commands --serve), then a cluster of three (a client at any node), or with
 --server one that runs already. Where Redis itself has no one answer (order of KEYS, SCAN's cursors, a TTL that ticks, the noise of its long double) replies are compared by
@@ -11,6 +11,7 @@ what they mean. What we do otherwise on purpose is in DEVIATIONS, each with its 
 import argparse
 import decimal
 import errno
+import itertools
 import os
 import random
 import re
@@ -23,9 +24,11 @@ import time
 
 import corners
 import families
+import families_derived
+import families_stream
 import harness
 
-SERVE = os.path.join(harness.ROOT, "build-debug", "test-unit-commands")
+SERVE = os.path.join(harness.ROOT, os.environ.get("SKEIN_BUILD", "build-debug"), "test-unit-commands")
 BATCH = 40
 
 
@@ -61,15 +64,17 @@ class Replies:
                 at = self.end_of(at)
         return at
 
-    def next(self):
-        end = self.end_of(0)
+    def next(self, likely=None):
+        """`likely`: a whole reply; if this one is the same it need not be parsed."""
+        end = len(likely) if likely and self.buffer.startswith(likely) else self.end_of(0)
         reply, self.buffer = self.buffer[:end], self.buffer[end:]
         return reply
 
 
 class Pipe:
     def __init__(self, resp):
-        self.process = subprocess.Popen([SERVE, "--serve", str(resp)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        # A whole batch fits into the pipe, or both sides might wait for the other to read.
+        self.process = subprocess.Popen([SERVE, "--serve", str(resp)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, pipesize=1 << 20)
         self.replies = Replies(lambda: os.read(self.process.stdout.fileno(), 1 << 16))
 
     def send(self, data):
@@ -122,7 +127,7 @@ class Socket:
 
 
 def encode(arguments):
-    return b"*%d\r\n" % len(arguments) + b"".join(b"$%d\r\n%s\r\n" % (len(a), a) for a in arguments)
+    return b"*%d\r\n" % len(arguments) + b"".join([b"$%d\r\n%s\r\n" % (len(a), a) for a in arguments])
 
 
 # ---- Requests ----
@@ -148,8 +153,11 @@ class Maker:
     SCORES = [b"0.5", b"-0", b"1e3", b"inf", b"-inf", b"+inf", b"nan", b"0.1", b"0.2", b"3.0000000000000004", b"1e308", b"1e309", b"1e-320", b"1e-400", b"0x1p3",
               b"", b" 1", b"1 ", b"abc", b"17179869184.5", b"-1.5"]
 
-    def __init__(self, seed):
+    def __init__(self, seed, names):
         self.r = random.Random(seed)
+        tables = [family(self) for family in FAMILIES if not names or family.__name__ in names]
+        self.tables = [([make for _, make in table], list(itertools.accumulate(weight for weight, _ in table))) for table in tables]
+        self.planned = []
 
     def key(self):
         return self.r.choice(KEYS)
@@ -231,9 +239,9 @@ class Maker:
         """What became of the key of the request before."""
         return self.r.choice([[b"get", key], [b"object", b"encoding", key], [b"ttl", key], [b"strlen", key], [b"object", b"refcount", key]])
 
-    def request(self):
+    def strings(self):
         r, k, v, i = self.r, self.key, self.value, self.integer
-        makers = [
+        return [
             (12, self.set), (4, self.getex), (8, self.expire), (3, self.copy), (2, self.scan), (2, self.setrange),
             (6, lambda: [b"get", k()]), (2, lambda: [b"getdel", k()]), (2, lambda: [b"getset", k(), v()]), (2, lambda: [b"setnx", k(), v()]),
             (2, lambda: [b"setex", k(), self.seconds(), v()]), (2, lambda: [b"psetex", k(), self.seconds() + b"000", v()]),
@@ -251,13 +259,23 @@ class Maker:
             (6, lambda: [r.choice([b"ttl", b"pttl", b"expiretime", b"pexpiretime"]), k()]), (2, lambda: [b"persist", k()]),
             (1, lambda: [r.choice([b"nosuchcommand", b"nosuch\r\ncommand", b"get|x", b""])] + self.keys()),
         ]
-        if r.random() < 0.5:
-            makers = r.choice(families.FAMILIES)(self)
-        request = r.choices([m for _, m in makers], [w for w, _ in makers])[0]()
+
+    def request(self):
+        """Some runs of one family are long, so that its keys grow before a FLUSHALL comes."""
+        r = self.r
+        if not self.planned:
+            makers, weights = r.choice(self.tables)
+            self.planned = r.choices(makers, cum_weights=weights, k=r.choice([1, 1, 2, 5, 20, 150]))
+        request = self.planned.pop()()
         if r.random() < 0.02:
-            request = request[:-1] if r.random() < 0.5 and len(request) > 1 else request + [v()]
-        request[0] = case(r, request[0])
+            request = request[:-1] if r.random() < 0.5 and len(request) > 1 else request + [self.value()]
+        if r.random() < 0.1:
+            request[0] = case(r, request[0])
         return request
+
+
+FAMILIES = [Maker.strings] * 3 + families.FAMILIES + [
+    families_stream.streams, families_derived.bitmaps, families_derived.hyperloglogs, families_derived.geo, families_derived.sorts]
 
 
 # ---- Comparing ----
@@ -305,7 +323,7 @@ def same(request, ours, theirs):
         return (ours[:2] == b"$-") == (theirs[:2] == b"$-")
     if name in (b"incrbyfloat", b"hincrbyfloat") and same_decimal(ours, theirs):
         return "again"
-    return families.same(request, ours, theirs) or False
+    return families.same(request, ours, theirs) or families_stream.same(request, ours, theirs) or families_derived.same(request, ours, theirs)
 
 
 # What differs on purpose. (request, ours, theirs) -> reason or None.
@@ -333,7 +351,8 @@ def compare(ours, theirs, requests, report):
     theirs.send(data)
     bad = 0
     for request in requests:
-        a, b = ours.replies.next(), theirs.replies.next()
+        b = theirs.replies.next()
+        a = ours.replies.next(b)
         verdict = same(request, a, b)
         if verdict == "again":
             for side in (ours, theirs):
@@ -374,9 +393,9 @@ def settle(ours, theirs, keys):
                 side.replies.next()
 
 
-def run_random(connect, seed, count, resp, report):
+def run_random(connect, seed, count, resp, names, report):
     ours, theirs = connect(resp)
-    maker = Maker(seed)
+    maker = Maker(seed, names)
     bad = 0
     for side in (ours, theirs):
         side.send(encode([b"flushall"]))
@@ -386,7 +405,8 @@ def run_random(connect, seed, count, resp, report):
         # What may leave different states ends a batch.
         requests = []
         while len(requests) < BATCH:
-            requests.append(maker.request())
+            request = maker.request()
+            requests += families_stream.before(request) + [request]
             if requests[-1][0].lower() in ENDS:
                 break
             if maker.r.random() < 0.2 and len(requests[-1]) > 1:
@@ -517,7 +537,7 @@ class Connect:
 def start_redis(folder):
     path = os.path.join(folder, "redis.sock")
     process = subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", path, "--save", "", "--appendonly", "no", "--dir", folder,
-                                "--databases", "1"], stdout=subprocess.DEVNULL)
+                                "--databases", "1"], stdout=subprocess.DEVNULL, env={**os.environ, "LC_ALL": "C"})
     until = time.monotonic() + 20
     while True:
         try:
@@ -535,8 +555,8 @@ def start_redis(folder):
 def run_parts(connect, options, count, report):
     parts = {"rows": lambda: run_rows(connect, report), "frames": lambda: run_frames(connect, report),
              "scan": lambda: run_scan(connect, options.seed, report),
-             "random": lambda: run_random(connect, options.seed, count * 2 // 3, 2, report) +
-             run_random(connect, options.seed + 1000000, count // 3, 3, report),
+             "random": lambda: run_random(connect, options.seed, count * 2 // 3, 2, options.family, report) +
+             run_random(connect, options.seed + 1000000, count // 3, 3, options.family, report),
              "corners": lambda: corners.run_with_space(connect, encode, report)}
     bad = 0
     for name, part in parts.items():
@@ -550,9 +570,10 @@ def run_parts(connect, options, count, report):
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--count", type=int, default=2000000 if os.environ.get("SKEIN_LONG") == "1" else 150000 if os.environ.get("SKEIN_ALL") else 30000)
+    parser.add_argument("--count", type=int, default=10000000 if os.environ.get("SKEIN_LONG") == "1" else 150000 if os.environ.get("SKEIN_ALL") else 30000)
     parser.add_argument("--server")
     parser.add_argument("--only", choices=["rows", "frames", "scan", "random", "corners"])
+    parser.add_argument("--family", action="append", choices=sorted({family.__name__ for family in FAMILIES}))
     options = parser.parse_args()
     if not shutil.which("redis-server"):
         harness.cannot_run("redis-server is not installed")
@@ -569,7 +590,7 @@ def main():
             with harness.Playground(3) as playground:
                 playground.wait_all_serve()
                 servers = [("127.0.0.1", port) for port in playground.ports]
-                bad += run_parts(Connect(path, servers), options, options.count // 15, report)
+                bad += run_parts(Connect(path, servers), options, min(options.count // 15, 150000), report)
     finally:
         process.kill()
         process.wait()

@@ -23,6 +23,26 @@ def bulks(reply):
     return out
 
 
+def parse(reply):
+    """A reply as nested lists of bytes and integers. A map is a flat list; errors and nulls stay as their lines."""
+    def take(at):
+        end = reply.index(b"\r\n", at)
+        kind, line, at = reply[at:at + 1], reply[at + 1:end], end + 2
+        if kind in b":,":
+            return int(line) if kind == b":" else line, at
+        if kind not in b"$*%~" or line == b"-1":
+            return kind + line, at
+        if kind == b"$":
+            return reply[at:at + int(line)], at + int(line) + 2
+        items = []
+        for _ in range(int(line) * (2 if kind == b"%" else 1)):
+            item, at = take(at)
+            items.append(item)
+        return items, at
+
+    return take(0)[0]
+
+
 def head(reply):
     return reply.split(b"\r\n", 1)[0] if reply[:1] != b"$" else reply[:2] == b"$-"
 

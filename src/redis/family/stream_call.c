@@ -86,6 +86,9 @@ void sk_call_stream_seen(sk_command_call *call, sk_branch *stream, sk_slice grou
 int64_t sk_call_stream_idle_ms(const sk_command_call *call, int64_t since_ms)
 {
     int64_t now_ms = sk_call_wall_ms(call), idle_ms;
+    // The applied clock stands still while nobody writes; a read knows how late it really is.
+    if (call->context->clock_ms > call->keyspace->clock_ms)
+        now_ms += (int64_t)(call->context->clock_ms - call->keyspace->clock_ms);
     if (since_ms >= now_ms) return 0;
     return __builtin_sub_overflow(now_ms, since_ms, &idle_ms) ? INT64_MAX : idle_ms;
 }

@@ -1,35 +1,7 @@
 // Strings: parts of them, and numbers in them. What changes a value keeps its deadline.
-#include <inttypes.h>
-
 #include "redis/keyspace/data.h"
 #include "redis/number.h"
 #include "redis/table.h"
-
-#define ERR_TOO_LONG "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
-
-// May a string become `size` + `more` bytes long, when `claimed` of them did not come with the command?
-// False: replied. Decided before memory is taken, and from the space's own state and limits, so alike on all
-// replicas.
-static bool may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64_t claimed)
-{
-    uint64_t max = call->keyspace->limits.value_size_max, grown = call->context->grown_max;
-    if (grown && (size > grown || more > grown - size)) {
-        sk_reply_errorf(&call->reply,
-                        "ERR %s makes strings of at most %" PRIu64
-                        " bytes, since every node copies them: SET it anew, or use several keys",
-                        call->command->name, grown);
-        return false;
-    }
-    if (size > max || more > max - size) {
-        sk_reply_error(&call->reply, ERR_TOO_LONG);
-        return false;
-    }
-    if (claimed && sk_keyspace_is_full(call->keyspace, claimed)) {
-        sk_reply_error(&call->reply, SK_ERR_OOM);
-        return false;
-    }
-    return true;
-}
 
 static void put_changed(sk_command_call *call, sk_slice bytes, uint64_t deadline, uint8_t form)
 {
@@ -48,7 +20,7 @@ void sk_run_append(sk_command_call *call)
         sk_reply_integer(&call->reply, (int64_t)more.size);
         return;
     }
-    if (!may_grow(call, old.bytes.size, more.size, 0)) return;
+    if (!sk_call_may_grow(call, old.bytes.size, more.size, 0)) return;
     sk_buffer *value = &call->keyspace->scratch;
     sk_buffer_clear(value);
     sk_buffer_reserve(value, old.bytes.size + more.size);
@@ -77,7 +49,7 @@ void sk_run_setrange(sk_command_call *call)
     uint64_t begin = (uint64_t)offset;
     uint64_t gap = begin > old.bytes.size ? begin - old.bytes.size : 0;
     bool within = old.bytes.size > begin && old.bytes.size - begin > part.size;
-    if (!may_grow(call, within ? old.bytes.size : begin, within ? 0 : part.size, gap)) return;
+    if (!sk_call_may_grow(call, within ? old.bytes.size : begin, within ? 0 : part.size, gap)) return;
     sk_buffer *value = &call->keyspace->scratch;
     sk_buffer_clear(value);
     size_t end = (size_t)begin + part.size;

@@ -96,6 +96,10 @@ int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline);
 enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out);
 // False: the space is full and the command may add memory; the error has been replied.
 bool sk_call_has_memory(sk_command_call *call);
+// May a string become `size` + `more` bytes long, when `claimed` of them did not come with the command?
+// False: replied. Decided before memory is taken, and from the space's own state and limits, so alike on all
+// replicas.
+bool sk_call_may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64_t claimed);
 // A whole number argument. False: the error has been replied.
 bool sk_call_integer(sk_command_call *call, size_t index, int64_t *out);
 
