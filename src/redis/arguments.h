@@ -25,8 +25,8 @@ static inline bool sk_call_fail(sk_command_call *call, const char *error)
 // The same with Redis's error for a subcommand with wrong options.
 bool sk_call_fail_subcommand(sk_command_call *call, const char *container);
 
-// An argument for "%.*s" in an error, cut to a length that can be read.
-#define SK_QUOTED(slice) (int)((slice).size < 256 ? (slice).size : 256), (const char *)(slice).data
+// An argument for "%.*s" in an error, cut to a bounded length.
+#define SK_QUOTED(slice) (int)((slice).size < 4000 ? (slice).size : 4000), (const char *)(slice).data
 
 // Each: false if the error has been replied.
 

@@ -337,6 +337,8 @@ def deviation(request, ours, theirs):
         return "strings that grow have a lower bound, since every node copies them"
     if name in (b"zrank", b"zrevrank") and len(request) == 4 and b"wrong number of arguments" in theirs:
         return "ZRANK takes WITHSCORE, as in Redis 7.2"
+    if name == b"object" and request[1:] == [b"encoding", b"sort:zset"] and b"listpack" in ours and b"skiplist" in theirs:
+        return "Redis's SORT converts the sorted set that it reads"
     if name == b"dbsize" and number_of(ours) is not None and number_of(ours) < (number_of(theirs) or 0):
         return "Redis counts expired keys until it meets them"
     if name in (b"keys", b"scan") and [k for k in bulks(ours) if k] == [k for k in bulks(theirs) if k]:

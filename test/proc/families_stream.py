@@ -1,10 +1,13 @@
 """Random stream requests for 10-differential.py, and how their replies are compared. They work with Redis 7.0 and 7.2."""
+import functools
+import re
+import subprocess
+
 from families import own, parse, some
 
 MAX = b"18446744073709551615"
 ODD_IDS = [b"0", b"0-0", b"0-1", b"-", b"+", b"$", b">", b"", b"x", b"1-", b"-1", b"1-2-3", b"007", b"18446744073709551616", b"1-2-*"]
-TIMES_AND_STORAGE = {b"idle", b"seen-time", b"radix-tree-keys", b"radix-tree-nodes"}
-SINCE_72 = {b"inactive", b"active-time"}
+TIMES_AND_STORAGE = {b"idle", b"inactive", b"seen-time", b"radix-tree-keys", b"radix-tree-nodes"}
 
 
 def streams(m):
@@ -91,12 +94,20 @@ def before(request):
     return []
 
 
+@functools.cache
+def not_compared():
+    """Fields that Redis 7.0 lacks, and two that it miscounts after trimming; 7.2.11 is known to count them right."""
+    text = subprocess.check_output(["redis-server", "--version"], text=True)
+    version = tuple(map(int, re.search(r"v=(\d+)\.(\d+)\.(\d+)", text).groups()))
+    return set() if version >= (7, 2, 11) else {b"inactive", b"active-time", b"entries-read", b"lag"}
+
+
 def steady(value):
     """XINFO's reply without what depends on clocks, storage or Redis's version."""
     if not isinstance(value, list):
         return "a time" if isinstance(value, int) and value > 10 ** 12 else value
     if value[:1] in ([b"name"], [b"length"]):
-        return [(name, name in TIMES_AND_STORAGE or steady(one)) for name, one in zip(value[::2], value[1::2]) if name not in SINCE_72]
+        return [(name, name in TIMES_AND_STORAGE or steady(one)) for name, one in zip(value[::2], value[1::2]) if name not in not_compared()]
     return [steady(one) for one in value]
 
 

@@ -80,6 +80,12 @@ static void keys_of_rows(void **state)
     assert_string_equal(places(sk_command_find(sk_slice_text("rename")), "rename a b"), "1 2 ");
     assert_string_equal(places(sk_command_find(sk_slice_text("object|encoding")), "object encoding a"), "2 ");
     assert_string_equal(places(sk_command_find(sk_slice_text("dbsize")), "dbsize"), "");
+    assert_string_equal(
+        places(sk_command_find(sk_slice_text("xreadgroup")), "xreadgroup group streams c streams a b > >"), "5 6 ");
+    assert_string_equal(places(sk_command_find(sk_slice_text("sort")), "sort a store b store c get store alpha"),
+                        "1 5 ");
+    assert_string_equal(places(sk_command_find(sk_slice_text("georadiusbymember")), "georadiusbymember a store 1 m"),
+                        "1 ");
     // One, then as many as an argument says.
     const sk_command *zunionstore = sk_command_find(sk_slice_text("zunionstore"));
     assert_string_equal(places(zunionstore, "zunionstore to 2 a b weights 1 2"), "1 3 4 ");

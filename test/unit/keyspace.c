@@ -169,6 +169,12 @@ static void collection_request(sk_prng *prng, char *out, size_t size)
                                           "lrem k%u 1 a",
                                           "ltrim k%u 1 -2",
                                           "ltrim k%u 0 2",
+                                          "sort k%u alpha store k%u",
+                                          "setbit k%u %u 1",
+                                          "bitop xor k%u k%u k%u",
+                                          "pfadd k%u %u %u",
+                                          "geoadd k%u 13.%u 52.%u g",
+                                          "georadius k%u 13 52 90 km storedist k%u",
                                           "lmove k%u k%u left right"};
     unsigned key = (unsigned)sk_prng_below(prng, 40);
     unsigned one = (unsigned)sk_prng_below(prng, 500);
@@ -177,8 +183,36 @@ static void collection_request(sk_prng *prng, char *out, size_t size)
     snprintf(out, size, formats[sk_prng_below(prng, sizeof formats / sizeof formats[0])], key, one, other);
 }
 
+// Few keys, groups and IDs, so that the requests meet.
+static void stream_request(sk_prng *prng, char *out, size_t size)
+{
+    static const char *const formats[] = {"xadd x%u 0-* f%u %u",
+                                          "xadd x%u 0-* f%u %u a b",
+                                          "xadd x%u maxlen 1%u 0-* f %u",
+                                          "xtrim x%u maxlen %u",
+                                          "xdel x%u 0-%u%u",
+                                          "xgroup create x%u g%u 0 mkstream",
+                                          "xgroup create x%u g%u $",
+                                          "xgroup setid x%u g%u 0",
+                                          "xgroup destroy x%u g%u",
+                                          "xgroup delconsumer x%u g%u c0",
+                                          "xreadgroup group g%u c0 streams x%u >",
+                                          "xreadgroup group g%u c1 streams x%u >",
+                                          "xreadgroup group g%u c1 streams x%u 0",
+                                          "xack x%u g%u 0-%u",
+                                          "xautoclaim x%u g%u c%u 0 0 count 2",
+                                          "copy x%u x%u replace"};
+    unsigned pick = (unsigned)sk_prng_below(prng, 40);
+    snprintf(out, size, formats[sk_prng_below(prng, sizeof formats / sizeof formats[0])], pick % 2, pick / 2 % 2,
+             pick / 4);
+}
+
 static void random_request(sk_prng *prng, char *out, size_t size)
 {
+    if (sk_prng_below(prng, 5) == 0) {
+        stream_request(prng, out, size);
+        return;
+    }
     if (sk_prng_below(prng, 3) == 0) {
         collection_request(prng, out, size);
         return;
@@ -232,12 +266,39 @@ static void same_entries_same_state(void **state)
 
 static void digest_sees_every_part(void **state)
 {
-    static const char *const requests[] = {
-        "set a 1",    "set a 2",    "set b 1",       "expire a 10",          "expire a 11", "append b 0",
-        "rename b c", "del c",      "del a",         "set a \"\"",           "incr n",      "sadd s 1",
-        "sadd s 2",   "srem s 1",   "hset h 1 2",    "hset h 1 3",           "hset h 2 3",  "zadd z 1 a",
-        "zadd z 2 a", "zadd z 1 b", "rpush l a b c", "lmove l l left right", "lset l 0 x",  "flushall"};
-    uint64_t seen[32];
+    static const char *const requests[] = {"set a 1",
+                                           "set a 2",
+                                           "set b 1",
+                                           "expire a 10",
+                                           "expire a 11",
+                                           "append b 0",
+                                           "rename b c",
+                                           "del c",
+                                           "del a",
+                                           "set a \"\"",
+                                           "incr n",
+                                           "sadd s 1",
+                                           "sadd s 2",
+                                           "srem s 1",
+                                           "hset h 1 2",
+                                           "hset h 1 3",
+                                           "hset h 2 3",
+                                           "zadd z 1 a",
+                                           "zadd z 2 a",
+                                           "zadd z 1 b",
+                                           "rpush l a b c",
+                                           "lmove l l left right",
+                                           "lset l 0 x",
+                                           "xadd x 1 a b",
+                                           "xgroup create x g 0",
+                                           "xgroup createconsumer x g c",
+                                           "xreadgroup group g c streams x >",
+                                           "xreadgroup group g c streams x 0",
+                                           "xack x g 1",
+                                           "xdel x 1",
+                                           "xsetid x 5",
+                                           "flushall"};
+    uint64_t seen[sizeof requests / sizeof requests[0]];
     size_t count = 0;
     driver d;
     driver_open(&d, no_limits);

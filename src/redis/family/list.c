@@ -45,6 +45,11 @@ void sk_run_rpushx(sk_command_call *call)
     push(call, true, true);
 }
 
+static bool may_pop(sk_command_call *call, const sk_branch *list, bool last, uint64_t count)
+{
+    return sk_collection_allows_range(call, &list->tree[0], last ? length(list) - count : 0, count);
+}
+
 // `count` of them, which there are.
 static void pop(sk_command_call *call, sk_slice key, bool last, uint64_t count)
 {
@@ -74,7 +79,7 @@ static void pop_end(sk_command_call *call, bool last)
     if (!list) {
         if (several) sk_reply_null_array(&call->reply);
         else sk_reply_null(&call->reply);
-    } else if (sk_collection_allows(call, count)) {
+    } else if (may_pop(call, list, last, count)) {
         if (several) sk_reply_array(&call->reply, (size_t)count);
         if (count) pop(call, call->argv[1], last, count);
     }
@@ -99,7 +104,7 @@ void sk_run_lmpop(sk_command_call *call)
         !sk_call_first_filled(call, &arguments, SK_TYPE_LIST, &key, &list))
         return;
     uint64_t count = (uint64_t)arguments.wanted < length(list) ? (uint64_t)arguments.wanted : length(list);
-    if (!sk_collection_allows(call, count)) return;
+    if (!may_pop(call, list, arguments.last, count)) return;
     sk_reply_array(&call->reply, 2);
     sk_reply_bulk(&call->reply, key);
     sk_reply_array(&call->reply, (size_t)count);
@@ -228,14 +233,23 @@ void sk_run_lrange(sk_command_call *call)
     sk_call_reply_range(call, &range);
 }
 
+// The work is with the kept elements or with the removed ones, whichever are fewer (sk_list_keep).
+static bool may_trim(sk_command_call *call, const sk_tree *tree, uint64_t from, uint64_t count)
+{
+    uint64_t removed = tree->count - count;
+    if (count < removed) return sk_collection_allows_range(call, tree, from, count);
+    return sk_collection_allows_range(call, tree, 0, from) &&
+           sk_collection_allows_range(call, tree, from + count, removed - from);
+}
+
 void sk_run_ltrim(sk_command_call *call)
 {
     sk_branch *list;
     uint64_t from, count;
     if (!parse_range(call, &list, &from, &count)) return;
     uint64_t removed = length(list) - count;
-    if (!sk_collection_allows(call, removed < count ? removed : count)) return;
     if (removed) {
+        if (!may_trim(call, &list->tree[0], from, count)) return;
         sk_list_keep(sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_LIST), from, count);
         sk_collection_end(call->keyspace);
     }

@@ -6,7 +6,8 @@
 #include "redis/number.h"
 #include "redis/table.h"
 
-enum { LOOKED_MAX = 32 * SK_COLLECTION_STEPS_MAX }; // a look costs about a thirtieth of a change
+enum { LOOKED_MAX = 32 * SK_COLLECTION_STEPS_MAX };        // a look costs about a thirtieth of a change
+enum { COMPARED_BYTES_MAX = 8 * SK_COLLECTION_BYTES_MAX }; // most comparisons end at their first bytes
 
 typedef struct search {
     const sk_branch *list;
@@ -31,13 +32,15 @@ static void note(search *search, uint64_t index)
 // False: it would take too long; the error has been replied.
 static bool find(sk_command_call *call, search *search)
 {
-    uint64_t size = sk_collection_count(search->list), looked = 0;
+    uint64_t size = sk_collection_count(search->list), looked = 0, compared = 0;
     uint64_t far = search->far && search->far < size ? search->far : size;
     sk_tree_cursor cursor;
     sk_value value;
     sk_tree_seek_at(&cursor, &search->list->tree[0], search->back ? size : 0);
     for (; looked < far && looked < LOOKED_MAX && search->count < SK_COLLECTION_STEPS_MAX; looked++) {
         (search->back ? sk_tree_previous : sk_tree_next)(&cursor, NULL, &value);
+        if (compared > COMPARED_BYTES_MAX) return sk_collection_allows_bytes(call, compared); // refuses
+        if (value.bytes.size == search->element.size) compared += value.bytes.size;
         if (!sk_slice_equal(value.bytes, search->element)) continue;
         if (search->skip) {
             search->skip--;

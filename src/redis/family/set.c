@@ -103,10 +103,10 @@ void sk_run_spop(sk_command_call *call)
     sk_prng_init(&prng, call->context->seed);
     uint64_t size = (uint64_t)wanted < count ? (uint64_t)wanted : count;
     if (!sk_collection_allows(call, size)) return;
-    if (call->argc == 3) sk_reply_set(&call->reply, (size_t)size);
-    else if (size == 0) sk_reply_null(&call->reply);
+    // The sizes of random members are not known beforehand: of very large ones it takes fewer than were asked for.
+    size_t begin = call->reply.out->size, taken = 0;
     sk_buffer member = {0};
-    for (; size; size--, count--) {
+    for (; taken < size && call->reply.out->size - begin < SK_COLLECTION_BYTES_MAX; taken++, count--) {
         sk_values_cursor cursor = {0};
         sk_slice name;
         sk_slice nothing;
@@ -120,4 +120,6 @@ void sk_run_spop(sk_command_call *call)
         call->values->remove(call, call->argv[1], SET, sk_buffer_slice(&member));
     }
     sk_buffer_deinit(&member);
+    if (call->argc == 3) sk_reply_insert_head(&call->reply, begin, sk_reply_set, taken);
+    else if (!taken) sk_reply_null(&call->reply);
 }

@@ -19,6 +19,7 @@ typedef struct joining {
     sk_branch *result; // of STORE; else members go to `body`
     sk_reply *body;
     uint64_t found;
+    uint64_t bytes; // of the members, once for each set that they are looked for in
 } joining;
 
 // How large they are. False: one is no set; replied.
@@ -58,6 +59,8 @@ static void add_from(sk_command_call *call, joining *joining, size_t from)
     if (!joining->sizes[from]) return;
     call->values->seek_at(&cursor, call, joining->keys[from], SET, 0);
     while (!(joining->limit && joining->found == joining->limit) && call->values->next(&cursor, &name, NULL)) {
+        joining->bytes += (uint64_t)name.size * (joining->operation == UNION ? from + 1 : joining->count);
+        if (joining->bytes > SK_COLLECTION_BYTES_MAX) break;
         if (!is_wanted(call, joining, from, name)) continue;
         joining->found++;
         if (joining->body) sk_reply_bulk(joining->body, name);
@@ -79,7 +82,7 @@ static bool join(sk_command_call *call, joining *joining)
         looks += joining->sizes[i] * (joining->operation == UNION ? i + 1 : joining->count);
     if (!sk_collection_allows(call, looks)) return false;
     for (size_t i = first; i < end; i++) add_from(call, joining, i);
-    return true;
+    return sk_collection_allows_bytes(call, joining->bytes);
 }
 
 static void reply_join(sk_command_call *call, enum operation operation)

@@ -247,7 +247,7 @@ static void pop_end(sk_command_call *call, bool last)
     if (sk_call_collection(call, call->argv[1], SK_TYPE_ZSET, &set) == SK_WRONG) return;
     uint64_t size = set ? sk_collection_count(set) : 0;
     uint64_t count = (uint64_t)wanted < size ? (uint64_t)wanted : size;
-    if (!sk_collection_allows(call, count)) return;
+    if (count && !sk_collection_allows_range(call, &set->tree[1], last ? size - count : 0, count)) return;
     enum form form = call->reply.resp > 2 && call->argc == 3 ? PAIRS : FLAT;
     sk_reply_array(&call->reply, form == PAIRS ? (size_t)count : (size_t)count * 2);
     if (count) pop(call, call->argv[1], last, count, form);
@@ -273,7 +273,7 @@ void sk_run_zmpop(sk_command_call *call)
         return;
     uint64_t size = sk_collection_count(set),
              count = (uint64_t)arguments.wanted < size ? (uint64_t)arguments.wanted : size;
-    if (!sk_collection_allows(call, count)) return;
+    if (!sk_collection_allows_range(call, &set->tree[1], arguments.last ? size - count : 0, count)) return;
     sk_reply_array(&call->reply, 2);
     sk_reply_bulk(&call->reply, key);
     sk_reply_array(&call->reply, (size_t)count);

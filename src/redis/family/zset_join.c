@@ -3,6 +3,7 @@
 //
 // All are walked in order of places, so an entry's key is looked up in the others as it is.
 #include <math.h>
+#include <stdlib.h>
 
 #include "base/alloc.h"
 #include "redis/arguments.h"
@@ -18,6 +19,7 @@ typedef struct source {
     sk_branch *set; // NULL: empty
     bool scored;
     double weight;
+    size_t order; // among the arguments
 } source;
 
 typedef struct joining {
@@ -116,15 +118,17 @@ static bool parse_options(sk_command_call *call, joining *out)
 // ---- The result ----
 
 // From the smallest on, as Redis adds: sums of floating point depend on the order.
+static int smallest_first(const void *left, const void *right)
+{
+    const source *a = left, *b = right;
+    if (size_of(a) != size_of(b)) return size_of(a) < size_of(b) ? -1 : 1;
+    return (a->order > b->order) - (a->order < b->order);
+}
+
 static void sort_sources(joining *joining)
 {
-    for (size_t i = 1; i < joining->count; i++) {
-        source one = joining->sources[i];
-        size_t at = i;
-        for (; at > 0 && size_of(&joining->sources[at - 1]) > size_of(&one); at--)
-            joining->sources[at] = joining->sources[at - 1];
-        joining->sources[at] = one;
-    }
+    for (size_t i = 0; i < joining->count; i++) joining->sources[i].order = i;
+    qsort(joining->sources, joining->count, sizeof(source), smallest_first);
 }
 
 static double combine(enum aggregate aggregate, double one, double other)
@@ -177,12 +181,16 @@ static void add_source(sk_keyspace *keyspace, const joining *joining, const sour
     }
 }
 
-static uint64_t cost_of(const joining *joining)
+// A union walks every source; the others look for each member of the first in every source.
+static bool may_join(sk_command_call *call, const joining *joining)
 {
-    uint64_t cost = 0;
-    if (joining->operation != UNION) return size_of(&joining->sources[0]) * joining->count;
-    for (size_t i = 0; i < joining->count; i++) cost += size_of(&joining->sources[i]);
-    return cost;
+    uint64_t elements = 0, bytes = 0;
+    for (size_t i = 0; i < joining->count; i++) {
+        const source *walked = &joining->sources[joining->operation == UNION ? i : 0];
+        elements += size_of(walked);
+        if (walked->set) bytes += walked->set->tree[0].bytes;
+    }
+    return sk_collection_allows(call, elements) && sk_collection_allows_bytes(call, bytes);
 }
 
 static void reply_result(sk_command_call *call, const joining *joining, sk_branch *result)
@@ -204,7 +212,7 @@ static void join(sk_command_call *call, joining joining)
 {
     if (parse_keys(call, &joining) && parse_options(call, &joining)) {
         if (joining.operation != DIFFERENCE) sort_sources(&joining);
-        if (sk_collection_allows(call, cost_of(&joining))) {
+        if (may_join(call, &joining)) {
             sk_branch *result = sk_collection_open(call->keyspace, SK_TYPE_ZSET);
             size_t sources = joining.operation == UNION ? joining.count : 1;
             for (size_t i = 0; i < sources; i++) add_source(call->keyspace, &joining, &joining.sources[i], result);

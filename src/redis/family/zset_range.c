@@ -59,7 +59,7 @@ static void store_range(sk_command_call *call, const range_request *request, sk_
                         uint64_t count)
 {
     sk_keyspace *keyspace = call->keyspace;
-    if (!sk_collection_allows(call, count)) return;
+    if (count && !sk_collection_allows_range(call, &set->tree[1], from, count)) return;
     sk_branch *result = sk_collection_open(keyspace, SK_TYPE_ZSET);
     sk_tree_cursor cursor;
     sk_slice key;
@@ -167,7 +167,7 @@ static void remove_range(sk_command_call *call, enum sk_zset_order order)
         sk_keyspace_remove(call->keyspace, call->argv[1]);
     } else if (count) {
         double score;
-        if (!sk_collection_allows(call, count)) return;
+        if (!sk_collection_allows_range(call, &set->tree[1], from, count)) return;
         set = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_ZSET);
         for (uint64_t i = 0; i < count; i++) sk_zset_take(call->keyspace, set, from, &score);
         sk_collection_end(call->keyspace);

@@ -245,11 +245,11 @@ void sk_stream_remove_group(sk_branch *stream, sk_slice name)
     sk_collection_remove(stream, SK_STREAM_GROUPS, name);
 }
 
-// May XDEL have left a gap between the entries, at `from` or later?
-static bool has_gap(const sk_branch *stream, const sk_stream_head *head, sk_stream_id from)
+// Is the group's count still right? Not if entries that it has not read may have been trimmed or deleted.
+static bool count_holds(const sk_branch *stream, const sk_stream_head *head, const sk_stream_group *group)
 {
-    return sk_collection_count(stream) && !sk_stream_id_less(head->deleted_max, from) &&
-           !sk_stream_id_less(head->deleted_max, sk_stream_first_id(stream));
+    return group->read != SK_STREAM_UNKNOWN && !sk_stream_id_less(group->last, sk_stream_first_id(stream)) &&
+           sk_stream_id_less(head->deleted_max, group->last);
 }
 
 // How many entries were ever added up to this ID. As in Redis, that is known only at the two ends of the stream.
@@ -257,26 +257,26 @@ static int64_t added_until(const sk_branch *stream, const sk_stream_head *head, 
 {
     uint64_t length = sk_collection_count(stream);
     sk_stream_id first = sk_stream_first_id(stream);
-    if (!head->added) return 0;
-    if (sk_stream_id_less(head->last, id)) return SK_STREAM_UNKNOWN;
-    if (!length || sk_stream_id_equal(id, head->last)) return (int64_t)head->added;
-    if (has_gap(stream, head, first) || sk_stream_id_less(first, id)) return SK_STREAM_UNKNOWN;
+    SK_ASSERT(length > 0);
+    if (sk_stream_id_equal(id, head->last)) return (int64_t)head->added;
+    if (!sk_stream_id_less(head->deleted_max, first) || sk_stream_id_less(first, id)) return SK_STREAM_UNKNOWN;
     return (int64_t)(head->added - length + sk_stream_id_equal(id, first));
 }
 
 void sk_stream_advance(const sk_branch *stream, sk_stream_group *group, sk_stream_id id)
 {
     sk_stream_head head = sk_stream_get_head(stream);
-    bool counted = group->read != SK_STREAM_UNKNOWN && !has_gap(stream, &head, id);
-    group->read = counted ? (int64_t)((uint64_t)group->read + 1) : added_until(stream, &head, id);
+    group->read =
+        count_holds(stream, &head, group) ? (int64_t)((uint64_t)group->read + 1) : added_until(stream, &head, id);
     group->last = id;
 }
 
 bool sk_stream_lag(const sk_branch *stream, const sk_stream_group *group, int64_t *out)
 {
     sk_stream_head head = sk_stream_get_head(stream);
-    bool counted = head.added && group->read != SK_STREAM_UNKNOWN && !has_gap(stream, &head, group->last);
-    int64_t read = counted ? group->read : added_until(stream, &head, group->last);
+    *out = 0;
+    if (!sk_collection_count(stream)) return true;
+    int64_t read = count_holds(stream, &head, group) ? group->read : added_until(stream, &head, group->last);
     *out = (int64_t)(head.added - (uint64_t)read);
     return read != SK_STREAM_UNKNOWN;
 }
