@@ -339,6 +339,8 @@ def deviation(request, ours, theirs):
         return "ZRANK takes WITHSCORE, as in Redis 7.2"
     if name == b"object" and request[1:] == [b"encoding", b"sort:zset"] and b"listpack" in ours and b"skiplist" in theirs:
         return "Redis's SORT converts the sorted set that it reads"
+    if name == b"xadd" and b"equal or smaller" in ours and b"Elements are too large" in theirs:
+        return "Redis 7.0 gives the wrong error when a millisecond has no sequence number left"
     if name == b"dbsize" and number_of(ours) is not None and number_of(ours) < (number_of(theirs) or 0):
         return "Redis counts expired keys until it meets them"
     if name in (b"keys", b"scan") and [k for k in bulks(ours) if k] == [k for k in bulks(theirs) if k]:
@@ -408,7 +410,7 @@ def run_random(connect, seed, count, resp, names, report):
         requests = []
         while len(requests) < BATCH:
             request = maker.request()
-            requests += families_stream.before(request) + [request]
+            requests += families_stream.before(request) + families_derived.before(request) + [request]
             if requests[-1][0].lower() in ENDS:
                 break
             if maker.r.random() < 0.2 and len(requests[-1]) > 1:

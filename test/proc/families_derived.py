@@ -120,6 +120,11 @@ def sorts(m):
     ]
 
 
+def before(request):
+    """Requests to send first. Redis's SORT fails on an errno that an earlier command left; parsing a score clears it."""
+    return [[b"zadd", b"sort:zset", b"xx", b"0", b"nobody"]] if request[0].lower().startswith(b"sort") else []
+
+
 def same_distances(a, b, stored):
     """Our trigonometry and libm's may differ in the last bits, and a distance with four decimals in its rounding."""
     if isinstance(a, list) and isinstance(b, list):
