@@ -22,6 +22,8 @@ static const sk_flag flags[] = {
     {"--value", "-d", "BYTES", "size of a value (default 256)"},
     {"--keys", NULL, "N", "how many different keys (default 100000)"},
     {"--ratio", NULL, "W:R", "SETs to GETs (default 1:0)"},
+    {"--workload", NULL, "NAME", "instead of SET: hset, queue, zadd, xadd, eval, multi or publish"},
+    {"--subscribers", NULL, "N", "further connections that receive what is published (default 0)"},
     {"--seconds", "-s", "S", "measured time, after the warm-up (default 10)"},
     {"--warm-up", NULL, "S", "seconds before that which do not count (default 1)"},
     {"--rate", NULL, "N", "open loop: so many requests a second, latency from when they fell due"},
@@ -88,6 +90,22 @@ static int read_pids(const sk_arguments *arguments, bench *bench)
     return 0;
 }
 
+static int read_workload(const sk_arguments *arguments, sk_load_plan *plan)
+{
+    const char *name = sk_cli_value(arguments, "--workload");
+    unsigned long subscribers = 0;
+    int code = number(arguments, "--subscribers", 0, 100000, &subscribers);
+    if (code) return code;
+    if (subscribers && (!name || strcmp(name, "publish") != 0))
+        return sk_cli_usage(arguments->verb, "--subscribers needs --workload publish");
+    if (!name) return 0;
+    if (plan->wire == &sk_load_wire_resp) plan->workload = sk_load_workload_find(name);
+    if (!plan->workload) return sk_cli_usage(arguments->verb, "there is no workload '%s'", name);
+    plan->wire = &sk_load_wire_workload;
+    plan->subscribers = (uint32_t)subscribers;
+    return 0;
+}
+
 static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, bench *bench)
 {
     sk_load_plan *plan = &bench->plan;
@@ -123,7 +141,7 @@ static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, be
     plan->warm_up = warm_up * SK_S;
     plan->duration = seconds * SK_S;
     plan->seed = seed;
-    return 0;
+    return read_workload(arguments, plan);
 }
 
 static int run_with(const sk_arguments *arguments, const sk_load_wire *wire, bench *bench)

@@ -98,6 +98,11 @@ void sk_load_ready(sk_load_link *link)
     link->ready = true;
 }
 
+void sk_load_delivered(sk_load_link *link, uint64_t messages)
+{
+    if (link->load->measuring) link->load->result->delivered += messages;
+}
+
 void sk_load_error(sk_load_link *link, const void *text, size_t size)
 {
     sk_load_result *result = link->load->result;
@@ -248,7 +253,7 @@ static void add_request(sk_load_link *link, sk_ns since)
 static void refill(sk_load_link *link)
 {
     load *load = link->load;
-    if (link->socket < 0 || load->now >= load->ends) return;
+    if (link->socket < 0 || load->now >= load->ends || sk_load_number(link) >= load->plan->connections) return;
     if (link->waiting && !load->plan->wire->multiplexed) return;
     uint32_t before = link->waiting;
     while (link->waiting < load->plan->pipeline && !(load->filling && load->filled == load->plan->keys))
@@ -457,19 +462,24 @@ static int connect_one(load *load, sk_load_link *link)
     return 0;
 }
 
+static uint32_t link_count(const sk_load_plan *plan)
+{
+    return plan->connections + plan->subscribers;
+}
+
 static int connect_all(load *load)
 {
     const sk_load_plan *plan = load->plan;
     begin(load);
-    for (uint32_t i = 0; i < plan->connections; i++) {
+    for (uint32_t i = 0; i < link_count(plan); i++) {
         if (connect_one(load, &load->links[i])) return SK_ECONNECT;
     }
     flush(load);
-    while (load->ready < plan->connections) {
+    while (load->ready < link_count(plan)) {
         turn(load, 100, false);
         if (load->result->lost || load->now > load->started + READY_S * SK_S) {
             snprintf(load->result->first_error, sizeof load->result->first_error,
-                     "%u of %u connections are ready after %d s", load->ready, plan->connections, READY_S);
+                     "%u of %u connections are ready after %d s", load->ready, link_count(plan), READY_S);
             return SK_ECONNECT;
         }
     }
@@ -478,7 +488,7 @@ static int connect_all(load *load)
 
 static void disconnect_all(load *load)
 {
-    for (uint32_t i = 0; i < load->plan->connections; i++) {
+    for (uint32_t i = 0; i < link_count(load->plan); i++) {
         sk_load_link *link = &load->links[i];
         if (link->socket >= 0) close(link->socket);
         sk_buffer_deinit(&link->out);
@@ -500,8 +510,8 @@ int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progre
         return SK_EINVAL;
     }
     load load = {.plan = plan, .result = result, .progress = progress, .mark = mark, .context = context};
-    load.links = sk_alloc_zeroed(plan->connections * sizeof *load.links);
-    for (uint32_t i = 0; i < plan->connections; i++) load.links[i].socket = -1;
+    load.links = sk_alloc_zeroed(link_count(plan) * sizeof *load.links);
+    for (uint32_t i = 0; i < link_count(plan); i++) load.links[i].socket = -1;
     load.epoll = epoll_create1(EPOLL_CLOEXEC);
     load.batch = sk_socket_batch_open(true);
     load.input = sk_alloc((size_t)EVENTS_MAX * READ_SIZE);

@@ -22,12 +22,15 @@
 enum { SK_LOAD_ENDPOINTS_MAX = 16, SK_LOAD_KEY_DIGITS = 12 };
 
 typedef struct sk_load_wire sk_load_wire;
+typedef struct sk_load_workload sk_load_workload;
 
 typedef struct sk_load_plan {
     const sk_load_wire *wire;
     sk_endpoint endpoints[SK_LOAD_ENDPOINTS_MAX]; // connections are dealt out over them
     size_t endpoint_count;
     uint32_t connections, pipeline;
+    const sk_load_workload *workload; // for sk_load_wire_workload
+    uint32_t subscribers;             // further connections, numbered after the others, which send only their greeting
     uint32_t value_size;
     uint64_t keys;
     bool fill;              // first write every key once, not measured
@@ -42,7 +45,8 @@ typedef struct sk_load_result {
     sk_histogram write_ns, read_ns;
     uint64_t errors;
     char first_error[120];
-    uint64_t lost; // connections that broke
+    uint64_t lost;      // connections that broke
+    uint64_t delivered; // messages that subscribers got in the measured time
     double seconds;
     double own_cpu_seconds;
 } sk_load_result;
@@ -89,6 +93,7 @@ void sk_load_ready(sk_load_link *link);
 void sk_load_answered(sk_load_link *link, uint32_t slot);
 // What the oldest request that waits is (not on a multiplexed wire).
 enum sk_load_kind sk_load_oldest(const sk_load_link *link);
+void sk_load_delivered(sk_load_link *link, uint64_t messages);
 void sk_load_error(sk_load_link *link, const void *text, size_t size);
 
 // Text and numbers for requests: return where the next byte goes.
@@ -97,5 +102,8 @@ char *sk_load_put_number(char *at, uint64_t value, int width_min);
 
 // RESP: SET, GET, and WAIT.
 extern const sk_load_wire sk_load_wire_resp;
+// RESP: the commands of plan->workload.
+extern const sk_load_wire sk_load_wire_workload;
+const sk_load_workload *sk_load_workload_find(const char *name); // NULL: there is none
 
 #endif

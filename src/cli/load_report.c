@@ -45,6 +45,8 @@ static void print_json(const sk_load_plan *plan, const sk_load_result *result, c
                                (json_int_t)result->errors, "lost_connections", (json_int_t)result->lost);
     if (result->write_ns.count) json_object_set_new(object, "writes", kind_json(&result->write_ns, result->seconds));
     if (result->read_ns.count) json_object_set_new(object, "reads", kind_json(&result->read_ns, result->seconds));
+    if (plan->subscribers)
+        json_object_set_new(object, "delivered_per_second", json_real((double)result->delivered / result->seconds));
     if (count)
         json_object_set_new(object, "own_cpu_us_per_operation",
                             json_real(result->own_cpu_seconds * 1e6 / (double)count));
@@ -72,6 +74,8 @@ void sk_load_report(const sk_load_plan *plan, const sk_load_result *result, cons
     }
     print_kind("writes", &result->write_ns, result->seconds);
     print_kind("reads", &result->read_ns, result->seconds);
+    if (plan->subscribers)
+        printf("subscribers got %.0f messages a second in all\n", (double)result->delivered / result->seconds);
     printf("generator %.1f us of CPU an operation", count ? result->own_cpu_seconds * 1e6 / (double)count : 0);
     if (consumption->pid_count && count) printf(", servers %.1f us", consumption->cpu_seconds * 1e6 / (double)count);
     printf("; %llu errors", (unsigned long long)result->errors);

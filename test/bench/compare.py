@@ -7,6 +7,7 @@ import shlex
 import sys
 import time
 
+import compare_types
 from harness import memory_kib
 from measure import common_flags, Directory, disk_alone, finish, machine, machine_text, median, number, say, short, table
 import systems
@@ -193,11 +194,17 @@ def main(words):
     parser = argparse.ArgumentParser(prog="script/bench compare", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="Redis alone, three rounds, one failover each: under 3 minutes")
     parser.add_argument("--only", metavar="SYSTEM,...", help="redis, etcd, zookeeper, nats: those instead of all")
+    parser.add_argument("--types", nargs="*", choices=compare_types.WORKLOADS,
+                        help="these workloads (default: all) instead of SET and GET, with Redis alone: about 2 minutes")
     parser.add_argument("--rounds", type=int)
     parser.add_argument("--seconds", type=int, help="of each figure (default 4; quick: 2)")
     parser.add_argument("--variant", action="append", default=[], metavar="LABEL=SETTINGS", help="one more Skein, with these settings")
     common_flags(parser)
     arguments = parser.parse_args(words)
+    if arguments.types is not None:
+        arguments.only = "redis"
+        choose(arguments)  # takes --settings, and stops if Redis is missing
+        return compare_types.run(arguments)
     arguments.seconds = arguments.seconds or (2 if arguments.quick else 4)
     count = arguments.rounds or (3 if arguments.quick else 5)
     kinds = choose(arguments)

@@ -55,6 +55,9 @@ def main():
             check(all(rounds[system][0][job]["per_second"] > 0 for job in ("w1", "w64", "w256", "p16", "r64")), rounds)
             check(rounds[system][0]["kill_ms"] > 0 and rounds[system][0]["stop_ms"] > 0, rounds)
         check("| Redis |" in text and "WAIT 1" in text, text)
+        text, raw = part(folder, "compare", "--types", "--rounds", "1", "--seconds", "1")
+        rates = [one["per_second"] for rounds in raw["rounds"].values() for one in rounds[0].values()]
+        check(len(rates) == 14 and min(rates) > 0 and "| MULTI of five" in text, raw)
         check(not [name for name in os.listdir(folder) if name.startswith("skein-bench.")], "directories were left behind")
     check(page() == before, "--dry changed docs/performance.md")
 
