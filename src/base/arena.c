@@ -53,7 +53,7 @@ static void free_all(sk_arena *arena)
     }
 }
 
-// Several blocks become one with room for as much, so that the next step finds it.
+// Merges several blocks into one of their total size, so that the next step allocates nothing.
 void sk_arena_reset(sk_arena *arena)
 {
     size_t size = 0;

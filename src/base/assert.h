@@ -7,8 +7,7 @@
 
 // Prints "file:line: function: assertion failed: text" to stderr and aborts.
 _Noreturn void sk_assert_failed(const char *file, int line, const char *function, const char *text);
-// One line to stderr from a process that is about to end. A pipe that nobody reads does not keep it: after a second it
-// ends in silence.
+// Prints a last line to stderr before the process exits. If stderr blocks, the process exits after a second anyway.
 void sk_print_last_line(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #define SK_ASSERT(x)     ((x) ? (void)0 : sk_assert_failed(__FILE__, __LINE__, __func__, #x))

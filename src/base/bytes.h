@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-// Borrowed bytes: whoever hands out a slice says how long it lives.
+// Borrowed bytes. A function that returns a slice documents its lifetime.
 typedef struct sk_slice {
     const uint8_t *data;
     size_t size;
@@ -35,7 +35,7 @@ static inline sk_slice sk_buffer_slice(const sk_buffer *buffer)
     return sk_slice_make(buffer->data, buffer->size);
 }
 
-// A part of it; safe for an empty part of an empty buffer, which has no address to add to.
+// A part of a buffer. Safe for an empty buffer, whose data is NULL.
 static inline sk_slice sk_buffer_part(const sk_buffer *buffer, size_t from, size_t size)
 {
     return sk_slice_make(size ? buffer->data + from : NULL, size);
@@ -47,8 +47,8 @@ bool sk_slice_equal(sk_slice a, sk_slice b);
 // ASCII case folded; for command and option names.
 bool sk_slice_equal_nocase(sk_slice a, const char *text);
 
-void sk_buffer_grow(sk_buffer *buffer, size_t more); // for reserve alone: looks at the invariant, too
-// Room for `more` bytes behind size; returns where they go. Ends the process when memory ends (alloc.h).
+void sk_buffer_grow(sk_buffer *buffer, size_t more); // the slow path of sk_buffer_reserve
+// Makes room for `more` bytes and returns where they go. Exits when out of memory (alloc.h).
 static inline uint8_t *sk_buffer_reserve(sk_buffer *buffer, size_t more)
 {
     if (buffer->size > buffer->capacity || more > buffer->capacity - buffer->size) sk_buffer_grow(buffer, more);

@@ -5,7 +5,7 @@ static uint8_t folded(uint8_t byte, bool fold)
     return fold && byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte + ('a' - 'A')) : byte;
 }
 
-// One class "[...]" at *at, which is left behind it.
+// Matches the class "[...]" at *at and advances past it.
 static bool class_matches(sk_slice pattern, size_t *at, uint8_t byte, bool fold)
 {
     size_t i = *at + 1;
@@ -47,7 +47,7 @@ bool sk_glob_match(sk_slice pattern, sk_slice text, bool fold)
 {
     size_t p = 0, t = 0;
     size_t star = SIZE_MAX,
-           star_text = 0; // where to go on behind the last star, and what it has not swallowed yet
+           star_text = 0; // where pattern and text resume after the last star
     size_t steps = 0;
     while (t < text.size) {
         size_t next = p;

@@ -1,5 +1,4 @@
-// Where a part that may speak to people sends its lines. The sink is given from outside (the daemon's stderr, the
-// simulator's trace); protocols have none.
+// Logging. The host provides the sink: stderr in the daemon, the trace in the simulator. Protocols do not log.
 #ifndef SK_BASE_LOG_H
 #define SK_BASE_LOG_H
 
@@ -14,7 +13,7 @@ struct sk_log_sink {
     // `line` is logfmt without time and level: msg="..." key=value ...
     void (*write)(sk_log_sink *sink, enum sk_log_level level, const char *line);
     enum sk_log_level level; // less than this is not formatted
-    atomic_bool losing;      // nobody reads: lines were lost, and it could not be told yet
+    atomic_bool losing;      // lines were dropped, and that has not been reported yet
 };
 
 const char *sk_log_level_name(enum sk_log_level level);

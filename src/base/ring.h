@@ -1,4 +1,4 @@
-// A ring of fixed-size items that grows by doubling up to whatever bound its owner keeps. Index 0 is the oldest.
+// A ring of fixed-size items that grows by doubling. The owner enforces any bound. Index 0 is the oldest.
 #ifndef SK_BASE_RING_H
 #define SK_BASE_RING_H
 

@@ -7,7 +7,7 @@
 
 typedef uint64_t sk_ns;
 
-// What a process has used of its processors: in its own code, and in the kernel for it.
+// The CPU time of a process.
 typedef struct sk_cpu_time {
     sk_ns user;
     sk_ns system;

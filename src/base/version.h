@@ -1,4 +1,4 @@
-// What this build calls itself (as in meson.build), and the Redis whose commands, replies and error texts it follows.
+// Our version (as in meson.build), and the Redis version whose commands, replies and errors we follow.
 #ifndef SK_BASE_VERSION_H
 #define SK_BASE_VERSION_H
 

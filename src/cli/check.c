@@ -40,7 +40,7 @@ static bool late(void *context)
     return now.tv_sec >= ((const checking *)context)->deadline;
 }
 
-// The whole file, or SK_EIO after a complaint.
+// Reads the whole file. 0 or SK_EIO.
 static int read_all(const char *path, sk_buffer *out)
 {
     FILE *file = strcmp(path, "-") ? fopen(path, "rb") : stdin;

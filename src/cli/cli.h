@@ -1,5 +1,4 @@
-// The `skein` program: verbs are data (one row each, in their own files), flags are data (one row each), and every verb
-// ends with an exit code of one table.
+// The `skein` program. Each verb (subcommand) is described by a struct in its own file, with a table of flags.
 #ifndef SK_CLI_CLI_H
 #define SK_CLI_CLI_H
 
@@ -28,7 +27,7 @@ typedef struct sk_flag {
 
 typedef struct sk_verb sk_verb;
 
-// What was given on the command line, by the verb's own table.
+// A parsed command line.
 typedef struct sk_arguments {
     const sk_verb *verb;
     // by index in the verb's flags; "" for a given flag without value; NULL: not given
@@ -59,13 +58,13 @@ extern const sk_verb sk_verb_doctor;
 
 // Sorts a verb's command line into flags and the rest; `list` has room for argc words. 0 or SK_EXIT_USAGE.
 int sk_cli_parse(const sk_verb *verb, int argc, char **argv, sk_arguments *out, char **list);
-// Complains on stderr, names `skein help VERB`, and returns SK_EXIT_USAGE.
+// Prints an error and a pointer to `skein help VERB`. Returns SK_EXIT_USAGE.
 int sk_cli_usage(const sk_verb *verb, const char *format, ...) __attribute__((format(printf, 2, 3)));
 // The value of a flag of this verb, or NULL. The name must be one of the table's.
 const char *sk_cli_value(const sk_arguments *arguments, const char *name);
 // A whole number within bounds: 0, or SK_EINVAL.
 int sk_cli_number(const char *text, unsigned long min, unsigned long max, unsigned long *out);
-// The server to ask: --addr, or -h and -p, or SKEIN_ADDR, or 127.0.0.1:7379. 0 or SK_EXIT_USAGE, after a complaint.
+// The server: --addr, or -h and -p, or SKEIN_ADDR, or 127.0.0.1:7379. 0, or prints an error and returns SK_EXIT_USAGE.
 int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out);
 
 // Flags that every verb with a server has.

@@ -1,8 +1,7 @@
-// What servers used between two moments: CPU time of their processes, and energy.
+// The CPU time and energy that server processes use over an interval.
 //
-// Energy is the machine's own measurement (RAPL: /sys/class/powercap, all processor packages, so everything that ran on
-// the machine, the generator of the load included) where the kernel has it and lets us read it; else an estimate: the
-// processes' CPU time at a fixed 5 W a core.
+// Energy comes from RAPL (/sys/class/powercap) if readable, and then covers the whole machine, load generator included.
+// Otherwise it is estimated from CPU time at 5 W per core.
 #ifndef SK_CLI_CONSUMPTION_H
 #define SK_CLI_CONSUMPTION_H
 

@@ -22,10 +22,10 @@ static const sk_flag flags[] = {
     {"--json", NULL, NULL, "one JSON object on standard output"},
 };
 
-// ---- A node's disk bill ----
+// ---- A node's disk writes ----
 
-// A node counts the bytes that it hands to its disk; the disk takes whole pages. A write of s bytes anywhere touches s
-// / 4096 + 1 pages on the mean, and each sync sends the pages touched on their way.
+// The disk writes whole pages. An unaligned write of s bytes touches s / 4096 + 1 pages on average, and each sync
+// flushes them.
 static double page_bytes(uint64_t bytes, uint64_t syncs)
 {
     return (double)bytes + (double)syncs * PAGE_SIZE;
@@ -53,7 +53,7 @@ double sk_forecast_years(double bytes_a_day, double rated_terabytes)
     return rated_terabytes * 1e12 / bytes_a_day / 365.25;
 }
 
-// NODE STATUS over an open or closed connection. 0 or an exit code after a complaint.
+// Sends NODE STATUS, connecting if needed. 0, or prints an error and returns an exit code.
 static int ask(sk_remote *remote, const sk_endpoint *endpoint, sk_node_view *view)
 {
     sk_ns deadline = sk_client_now() + ANSWER_S * SK_S;
@@ -98,7 +98,7 @@ static int watch_node(const sk_endpoint *endpoint, unsigned long seconds, sk_nod
     return code;
 }
 
-// ---- For people ----
+// ---- Text output ----
 
 static double percentile_ms(const sk_probe_series *series, uint64_t parts)
 {

@@ -1,5 +1,4 @@
-// Latencies, counted in buckets whose width is below 1/64 of their value (as HdrHistogram's two significant digits):
-// any percentile afterwards, no sample kept, recording is two shifts and an addition.
+// A latency histogram in the style of HdrHistogram. Each bucket is narrower than 1/64 of its value.
 #ifndef SK_CLI_HISTOGRAM_H
 #define SK_CLI_HISTOGRAM_H
 

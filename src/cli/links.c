@@ -25,7 +25,7 @@ typedef struct direction {
 typedef struct connection {
     bool used;
     size_t pair;
-    int sides[2];      // who dialled, who was dialled; -1: ended, or not dialled yet
+    int sides[2];      // caller and callee; -1: closed, or not connected yet
     bool connecting;   // the second one is on its way
     direction ways[2]; // ways[i] comes from sides[i]
 } connection;
@@ -38,7 +38,7 @@ typedef struct pair {
 
 struct sk_links {
     pthread_t thread;
-    int orders[2]; // a pipe: the thread reads masks, and ends at its end
+    int orders[2]; // a pipe of masks; closing it stops the thread
     uint32_t cut;
     size_t pair_count;
     pair pairs[SK_LINKS_PAIRS_MAX];
@@ -91,7 +91,7 @@ static void dial(sk_links *links, connection *link)
     if (fd < 0 || (connect(fd, (struct sockaddr *)&to, sizeof to) != 0 && errno != EINPROGRESS)) end(link);
 }
 
-// Nobody is kept out by connections that are over or cut: the oldest of the pair makes room.
+// Finds a slot, if necessary by closing the pair's oldest connection.
 static connection *free_place(sk_links *links, size_t index)
 {
     connection *oldest = NULL;
@@ -108,7 +108,7 @@ static connection *free_place(sk_links *links, size_t index)
     return NULL;
 }
 
-// Not called while the pair is cut: who dials then waits in the listener's queue, without an answer.
+// Not called while the pair is cut: new connections then wait in the listener's queue.
 static void accept_one(sk_links *links, size_t index)
 {
     int fd = accept4(links->pairs[index].listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -176,7 +176,7 @@ static void on_side(sk_links *links, connection *link, size_t side, short events
         return;
     }
     bool over = events & (POLLERR | POLLHUP);
-    // poll would say so again and again until the other side takes bytes
+    // Otherwise poll would spin until the other side reads.
     if (over && link->ways[side].end) lost(links, link, side);
     else if (over || events & POLLIN) pass_on(links, link, side);
 }
@@ -280,7 +280,7 @@ static void release(sk_links *links)
 sk_links *sk_links_open(uint32_t count, const uint16_t *to)
 {
     SK_ASSERT(count >= 1 && count <= SK_LINKS_NODES_MAX);
-    sk_links *links = sk_alloc_zeroed(sizeof *links); // mostly room for bytes, which takes memory once it is used
+    sk_links *links = sk_alloc_zeroed(sizeof *links); // mostly buffers, whose pages stay untouched until used
     links->orders[0] = links->orders[1] = -1;
     for (size_t i = 0; i < SK_LINKS_CONNECTIONS_MAX; i++)
         links->connections[i].sides[0] = links->connections[i].sides[1] = -1;

@@ -1,14 +1,12 @@
-// The links between a playground's nodes, as something that can be cut: whoever dials a peer dials a port of the relay,
-// which passes the bytes on.
+// A relay between a playground's nodes, so that their links can be cut.
 //
 //     node 1 --dials--> [port of (1,2)] relay ----> node 2's peer port          one thread, one poll loop
 //
-// A cut is as silent as a pulled cable: nothing passes, nobody is told, what was sent meanwhile comes after healing. A
-// pair is cut when either of its nodes is. A side that ends during a cut ends for the other side when it is healed.
+// A cut is silent, like a pulled cable: data and connection closes are held until it is healed. A pair is cut when
+// either of its nodes is.
 //
-// Invariants: the thread alone touches connections; others speak to it through one pipe of masks. A connection of a cut
-// pair is not read.
-// A direction holds at most SK_LINKS_PIECE bytes.
+// Invariants: only the thread touches connections, and it gets its orders through a pipe. A cut connection is not read.
+// Each direction buffers at most SK_LINKS_PIECE bytes.
 #ifndef SK_CLI_LINKS_H
 #define SK_CLI_LINKS_H
 

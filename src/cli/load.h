@@ -1,14 +1,13 @@
 // The load generator behind `skein bench` (and bench/peers.c): one thread, one epoll, thousands of connections.
 //
-//   closed loop  every connection keeps `pipeline` requests under way: a burst is sent, all its replies awaited, the next sent; on a
-//                multiplexed wire each answered request is replaced by itself
-//   open loop    requests fall due at a fixed rate and take the first free connection; latency counts from when a request fell
-//                due, so a server that stalls is charged for all that it kept waiting (no coordinated omission)
+//   closed loop  each connection sends `pipeline` requests and waits for all replies; on a multiplexed wire each
+//                reply triggers the next request
+//   open loop    requests are due at a fixed rate and take the first free connection. Latency counts from the due
+//                time, so there is no coordinated omission
 //
-// The loop knows connections, slots and time; a *wire* knows one protocol's bytes. In a turn the loop waits once, looks
-// at the clock once, receives from up to 64 connections and sends to as many, each in one system call where the kernel
-// has io_uring (load_batch.h): the generator must not be what is measured. So a latency counts from when the turn began
-// in which the request was sent: it may be too long by a turn, never too short.
+// The loop handles connections and time; a *wire* encodes one protocol. To keep the generator cheap, each turn reads
+// the clock once and batches I/O on up to 64 connections (net/socket_batch.h). Latency counts from the start of the
+// sending turn, so it may be one turn too long but is never too short.
 #ifndef SK_CLI_LOAD_H
 #define SK_CLI_LOAD_H
 
@@ -36,7 +35,7 @@ typedef struct sk_load_plan {
     bool fill;              // first write every key once, not measured
     uint32_t writes, reads; // ratio of SET to GET
     uint64_t rate;          // requests a second; 0: closed loop
-    int wait_replicas;      // WAIT n 0 behind every SET, of a burst behind its last request; 0: none
+    int wait_replicas;      // send WAIT n 0 after each SET, or after each burst; 0: never
     sk_ns warm_up, duration;
     uint64_t seed;
 } sk_load_plan;
@@ -61,7 +60,7 @@ typedef void sk_load_mark(void *context, bool begin);
 int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progress *progress, sk_load_mark *mark,
                 void *context);
 
-// ---- What a wire is, and what it may ask of the loop ----
+// ---- The interface between the loop and a wire ----
 
 enum sk_load_kind { SK_LOAD_READ, SK_LOAD_WRITE, SK_LOAD_FILL }; // FILL: the first write of a key
 
@@ -78,8 +77,8 @@ struct sk_load_wire {
     void (*put)(sk_load_link *link, sk_buffer *out, uint32_t slot, enum sk_load_kind kind, uint64_t key);
     // Behind the last request of a closed loop's burst. May be absent.
     void (*burst_end)(sk_load_link *link, sk_buffer *out);
-    // Looks at what came; returns how many bytes it is done with (the rest comes again, with more behind it), or
-    // SIZE_MAX when the connection is of no more use. What it appends to `out` is sent.
+    // Parses input and returns the bytes consumed, or SIZE_MAX to drop the connection. Anything appended to `out` is
+    // sent.
     size_t (*take)(sk_load_link *link, sk_buffer *out, const uint8_t *data, size_t size);
 };
 
@@ -88,10 +87,10 @@ void *sk_load_state(sk_load_link *link);
 uint32_t sk_load_number(const sk_load_link *link);      // of the connection
 const uint8_t *sk_load_value(const sk_load_link *link); // plan->value_size bytes
 void sk_load_ready(sk_load_link *link);
-// The oldest request of a wire that is not multiplexed, or the one of `slot`, has its reply. An answer that nobody
-// waits for is counted as an error.
+// Completes the request in `slot`, or the oldest one if the wire is not multiplexed. An unexpected reply counts as an
+// error.
 void sk_load_answered(sk_load_link *link, uint32_t slot);
-// What the oldest request that waits is (not on a multiplexed wire).
+// The kind of the oldest pending request. Not for multiplexed wires.
 enum sk_load_kind sk_load_oldest(const sk_load_link *link);
 void sk_load_delivered(sk_load_link *link, uint64_t messages);
 void sk_load_error(sk_load_link *link, const void *text, size_t size);

@@ -1,4 +1,4 @@
-// What a run of the load generator showed, for people or as one JSON object.
+// The result of a load run, as text or JSON.
 #ifndef SK_CLI_LOAD_REPORT_H
 #define SK_CLI_LOAD_REPORT_H
 
@@ -9,7 +9,7 @@
 void sk_load_report(const sk_load_plan *plan, const sk_load_result *result, const sk_consumption *consumption,
                     bool json);
 
-// For sk_load_run, over and over one line on standard error: how far it is, how fast, how many errors.
+// A progress line on stderr for sk_load_run.
 typedef struct sk_load_live {
     bool on;
     double before_s;

@@ -1,8 +1,8 @@
 // The wire of `skein bench`: SET and GET, each with a key of 16 bytes, as redis-benchmark has it. Replies are only
 // skipped over (lines and bulk strings), not parsed.
 //
-// With WAIT: a server that waits for one connection takes nothing else from it, so a burst has one WAIT at its end, and
-// all of the burst is answered when that is. In an open loop, where there are no bursts, each SET has its own.
+// WAIT blocks its connection, so a burst has a single WAIT at its end and completes with it. In an open loop each SET
+// has its own.
 #include "cli/load.h"
 
 enum { LINE_MAX = 120 };
@@ -74,7 +74,7 @@ static void replied(sk_load_link *link, resp_state *state)
         state->second = sk_load_oldest(link) == SK_LOAD_WRITE && !state->second;
         if (!state->second) sk_load_answered(link, 0);
     } else if (state->burst_replies == 0) {
-        sk_load_answered(link, 0); // that nobody asked for: counted as an error
+        sk_load_answered(link, 0); // an unexpected reply: counted as an error
     } else if (--state->burst_replies == 0) {
         for (; state->burst; state->burst--) sk_load_answered(link, 0);
     }

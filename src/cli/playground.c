@@ -16,8 +16,8 @@
 
 enum {
     PORT_BASE = 7400,
-    ANSWER_MS = 900,    // a node that has not said how it is within this is shown as silent
-    LOOK_EARLY_MS = 50, // between looks until the cluster serves
+    ANSWER_MS = 900,    // a node that does not answer in this time is shown as silent
+    LOOK_EARLY_MS = 50, // polling interval until the cluster serves
     SETTLE_MS = 5000,   // after the first write, for nodes that are still on their way
     FIXED_ITEMS = 4,
     ITEMS_MAX = FIXED_ITEMS + SK_PLAYGROUND_NODES_MAX + SK_PLAYGROUND_CLIENTS_MAX,
@@ -111,7 +111,7 @@ static void announce_ready(playground *ground)
     else sk_playground_say(ground, "%s", text);
 }
 
-// Says what has changed since it last spoke; before the cluster serves it waits for that.
+// Announces readiness and, after that, changes in the cluster.
 static void judge(playground *ground, sk_ns now)
 {
     if (!ground->ready) {
@@ -200,7 +200,7 @@ static size_t gather(playground *ground, struct pollfd *items)
 
 static void dispatch(playground *ground, const struct pollfd *items)
 {
-    // Answers before ends: what a node said before it died still counts, and its asker is reset only after that.
+    // Handle replies before process exits, which reset the node's poller.
     for (uint32_t i = 0; i < ground->node_count; i++) {
         const struct pollfd *item = &items[FIXED_ITEMS + i];
         if (item->fd >= 0 && item->revents) sk_poller_ready(&ground->nodes[i].poller, item->revents);

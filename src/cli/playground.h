@@ -1,10 +1,10 @@
 // The playground: a real cluster on one machine, its nodes started, watched and ended by one process.
 //
-//   verb --> main loop (poll) --+-- nodes    processes: found, start, kill, reap        playground_nodes.c
-//                               +-- askers   how is each node, once a second            asker.c
-//                               +-- control  `skein playground kill 2` from elsewhere   playground_control.c
-//                               +-- links    what passes on the nodes' links, or cuts   links.c (a thread: a stopped terminal stops no link)
-//                               +-- screen   what people see, keys                      playground_screen.c
+//   main loop (poll) --+-- nodes    found, start, kill and reap processes      playground_nodes.c
+//                      +-- pollers  each node's status, once a second          poller.c
+//                      +-- control  `skein playground kill 2` from elsewhere   playground_control.c
+//                      +-- links    the relay, on its own thread               links.c
+//                      +-- screen   display and keys                           playground_screen.c
 //
 // Invariants: a node is running exactly if pid > 0; paused only when running. Every process started here is ended by
 // its pid before the playground ends, and by the kernel if the playground is killed.
@@ -33,11 +33,11 @@ typedef struct playground_node {
     bool ever_started;
     uint16_t port, peer_port;
     int end_status;   // of waitpid, once it has ended
-    sk_ns restart_at; // 0: not by itself
+    sk_ns restart_at; // 0: no automatic restart
     sk_poller poller;
 } playground_node;
 
-// Somebody who has connected to the control socket: sends one line, gets lines, is closed.
+// A connection to the control socket. It sends one line, gets a reply and is closed.
 typedef struct playground_client {
     int socket; // -1: free
     char line[64];
@@ -46,13 +46,13 @@ typedef struct playground_client {
 } playground_client;
 
 typedef struct playground {
-    // what was asked for
+    // options
     uint32_t node_count;
     uint16_t port_base;
     char directory[SK_PLAYGROUND_PATH_MAX];
     bool temporary;      // directory was made here and goes away at the end
     sk_ns restart_after; // 0: dead nodes stay dead
-    sk_ns interval;      // between looks at the nodes; 0: none after ready
+    sk_ns interval;      // between status polls; 0: none once ready
     char skeind[SK_PLAYGROUND_PATH_MAX];
     bool direct;     // nodes dial each other without a relay: nothing can be cut
     sk_links *links; // NULL: direct
@@ -60,7 +60,7 @@ typedef struct playground {
     int extra_count;
     char cluster_id[33];
 
-    // the nodes and what they said last
+    // the nodes and their last status
     playground_node nodes[SK_PLAYGROUND_NODES_MAX];
     sk_cluster_view *view;
 
@@ -76,7 +76,7 @@ typedef struct playground {
     int signals;  // signalfd
     int lock;     // the directory's, held while running
     int listener; // control socket
-    int folder;   // of the directory: a socket's path must be short, /proc/self/fd/N/control is
+    int folder;   // the directory; /proc/self/fd/N/control keeps the socket's path short
     playground_client clients[SK_PLAYGROUND_CLIENTS_MAX];
 
     // the screen
@@ -92,17 +92,17 @@ typedef struct playground {
     int exit_code;
 } playground;
 
-// One line for whoever watches: printed, or added to the screen's list.
+// Prints an event, or adds it to the screen's list.
 void sk_playground_say(playground *ground, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 // ---- Nodes ----
 
 // Where skeind is: beside this program, else in PATH. 0 or SK_ENOENT.
 int sk_playground_find_skeind(char *out, size_t size);
-// Takes the directory: makes it if need be, locks it, reads or writes what it was founded with. 0 or an exit code,
-// after a complaint.
+// Creates and locks the directory, and reads or writes its founding parameters. 0, or prints an error and returns an
+// exit code.
 int sk_playground_take_directory(playground *ground);
-// Ports are free, every node's directory is founded. 0 or an exit code, after a complaint.
+// Checks the ports and founds each node's directory. 0, or prints an error and returns an exit code.
 int sk_playground_found(playground *ground);
 int sk_playground_start_node(playground *ground, playground_node *node); // 0 or SK_EFAILED
 // Collects ended processes.

@@ -1,5 +1,5 @@
-// One line in ("kill 2"), one line out ("ok" or "error: why"). Who asks for an end is answered once the process has
-// ended.
+// The control socket: one line in ("kill 2"), one line out ("ok" or "error: why"). kill and stop are answered once the
+// process has exited.
 #include "cli/playground.h"
 
 #include <errno.h>
@@ -25,7 +25,7 @@ int sk_playground_listen(playground *ground)
 {
     for (size_t i = 0; i < SK_PLAYGROUND_CLIENTS_MAX; i++) ground->clients[i].socket = -1;
     struct sockaddr_un address = control_address(ground->folder);
-    unlinkat(ground->folder, socket_name, 0); // of a playground that was killed: the lock says that nobody uses it
+    unlinkat(ground->folder, socket_name, 0); // a stale socket; we hold the lock
     ground->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (ground->listener < 0 || bind(ground->listener, (struct sockaddr *)&address, sizeof address) != 0 ||
         listen(ground->listener, SK_PLAYGROUND_CLIENTS_MAX) != 0) {

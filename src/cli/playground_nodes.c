@@ -278,7 +278,7 @@ int sk_playground_start_node(playground *ground, playground_node *node)
     add(&line, line.port);
     add(&line, "--peer-port");
     add(&line, line.peer_port);
-    add(&line, "--peers-fixed"); // links are cut on the way between the nodes
+    add(&line, "--peers-fixed"); // keep the nodes on the relay
     add(&line, "yes");
     for (int i = 0; i < ground->extra_count; i++) add(&line, ground->extra[i]);
     pid_t pid = spawn(ground, node, line.argv);
@@ -312,8 +312,7 @@ void sk_playground_reap(playground *ground)
         char why[64];
         snprintf(why, sizeof why, "dead (%s)", text);
         sk_poller_reset(&node->poller, why);
-        // Whoever stopped it wants it stopped (exit 0; the signal itself, if it came before the daemon listened to it);
-        // all else counts as an accident.
+        // Exit status 0, or SIGTERM before the daemon handles it, is a deliberate stop. Anything else is a crash.
         bool stopped = WIFEXITED(status) ? WEXITSTATUS(status) == 0 : WTERMSIG(status) == SIGTERM;
         if (ground->restart_after && !stopped && !ground->ending)
             node->restart_at = sk_client_now() + ground->restart_after;
@@ -423,7 +422,7 @@ static int cut_or_heal(playground *ground, bool cut, playground_node *node, char
 static const struct {
     const char *name;
     int signal; // 0: start
-    bool alive; // wants it running
+    bool alive; // the node must be running
 } actions[] = {
     {"kill", SIGKILL, true},  {"stop", SIGTERM, true},   {"start", 0, false},
     {"pause", SIGSTOP, true}, {"resume", SIGCONT, true},

@@ -15,7 +15,7 @@
 #define BOLD     "\x1b[1m"
 #define DIM      "\x1b[2m"
 #define PLAIN    "\x1b[0m"
-#define LINE_END "\x1b[K\n" // whatever stood there before is gone
+#define LINE_END "\x1b[K\n" // erases the rest of the line
 
 void sk_playground_screen_open(playground *ground)
 {
@@ -28,7 +28,7 @@ void sk_playground_screen_open(playground *ground)
         tcsetattr(STDIN_FILENO, TCSANOW, &keys);
     }
     ground->screen = true;
-    fputs("\x1b[?1049h\x1b[?25l\x1b[2J", stdout); // the other screen, no cursor, empty
+    fputs("\x1b[?1049h\x1b[?25l\x1b[2J", stdout); // alternate screen, hide the cursor, clear
     fflush(stdout);
 }
 
@@ -63,7 +63,7 @@ static void draw_node(const playground *ground, const playground_node *node)
     } else {
         sk_view_row(ground->view, view, row, sizeof row);
         const char *cut = sk_playground_cut_text(ground, node);
-        if (*cut) { // in the column of its round trip, which it has none
+        if (*cut) { // shown in place of the round trip
             char part[80];
             snprintf(part, sizeof part, "%-44.44s%-30s", row, cut);
             snprintf(row, sizeof row, "%s", part);

@@ -1,4 +1,4 @@
-// Asks one node how it is, again and again, without ever waiting for it.
+// Polls one node's status without blocking.
 //
 //   idle --ask--> waiting --ready: the answer came--> idle, view.answered
 //                         --failed, or expire after the deadline--> idle, view.why
@@ -20,9 +20,9 @@ void sk_poller_init(sk_poller *poller, const sk_endpoint *endpoint, sk_node_view
 void sk_poller_deinit(sk_poller *poller);
 // Sends NODE STATUS (connecting first if need be). Nothing happens while an answer is still awaited.
 void sk_poller_ask(sk_poller *poller, sk_ns now, sk_ns timeout);
-// What poll said about remote.socket.
+// Handles poll() events on remote.socket.
 void sk_poller_ready(sk_poller *poller, short events);
-// Gives up what is past its deadline.
+// Fails a request that is past its deadline.
 void sk_poller_expire(sk_poller *poller, sk_ns now);
 // Drops the connection (the node is known to be gone).
 void sk_poller_reset(sk_poller *poller, const char *why);

@@ -1,5 +1,4 @@
-// skein space: the spaces of a cluster, for people. The words are those of the SPACE command; what changes something is
-// passed on as it is.
+// skein space: a front end to the SPACE command. Subcommands that change something are passed through.
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -60,7 +59,7 @@ static int print_json(const sk_resp_value *reply)
     return error ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
 
-// ---- For people ----
+// ---- Text output ----
 
 static const sk_resp_value *field(const sk_resp_value *row, const char *name)
 {

@@ -1,4 +1,4 @@
-// skein status: asks one node who the others are, then all of them how they are, at the same time.
+// skein status: gets the member list from one node, then queries all nodes in parallel.
 #include <inttypes.h>
 #include <jansson.h>
 #include <poll.h>
@@ -18,7 +18,7 @@ static const sk_flag flags[] = {
     {"--json", NULL, NULL, "everything the nodes said, as JSON"},
 };
 
-// NODE LIST from the entry node. 0, or an exit code after a complaint.
+// NODE LIST from the entry node. 0, or prints an error and returns an exit code.
 static int ask_list(const sk_endpoint *entry, sk_cluster_view *cluster)
 {
     sk_remote remote;
@@ -77,8 +77,7 @@ static void ask_all(sk_cluster_view *cluster)
     for (size_t i = 0; i < cluster->count; i++) sk_poller_deinit(&pollers[i]);
 }
 
-// Who answers at a node's address may be somebody else: a cluster that was there before, or the same node under two
-// addresses.
+// Ignores answers from the wrong node: another cluster at that address, or one node under two addresses.
 static void leave_out_others(sk_cluster_view *cluster, const uint32_t *ids)
 {
     const char *ours = "";
@@ -181,7 +180,7 @@ static void print_refusals(const sk_cluster_view *cluster, uint32_t id)
 // others.
 static void print_spaces(const sk_cluster_view *cluster)
 {
-    const sk_node_view *most = NULL; // who knows of the most
+    const sk_node_view *most = NULL; // the node that knows the most spaces
     for (size_t i = 0; i < cluster->count; i++) {
         const sk_node_view *node = &cluster->nodes[i];
         if (node->answered && (!most || node->space_count > most->space_count)) most = node;
@@ -215,7 +214,7 @@ static void print_troubles(const sk_cluster_view *cluster)
     }
 }
 
-// What keeps two nodes apart is often for people to mend. A node that does not answer is listed already.
+// Prints why links are down. Unreachable nodes are already listed.
 static void print_links(const sk_cluster_view *cluster)
 {
     for (size_t i = 0; i < cluster->count; i++) {
@@ -236,7 +235,7 @@ static void print_energy(const sk_cluster_view *cluster)
                SK_WATTS_A_CORE);
 }
 
-// The node whose clients come nearest to what they may hold together.
+// Prints the node that is closest to clients-memory-max.
 static void print_clients_memory(const sk_cluster_view *cluster)
 {
     const sk_node_view *most = NULL;

@@ -1,9 +1,9 @@
-// What nodes say about themselves: the replies of NODE LIST and NODE STATUS, read into structs for people and for JSON.
+// The replies of NODE LIST and NODE STATUS, parsed for display and JSON output.
 //
 //   NODE LIST     array of flat arrays  [id, n, peer_address, text, client_address, text, linked, 0|1, self, 0|1]
 //   NODE STATUS   flat array of name, value; `spaces` and `peers` are arrays of flat arrays
 //
-// Unknown names are passed over, missing ones stay zero: a newer node may say more, an older one less.
+// Unknown fields are skipped and missing ones stay zero, so other versions can be read.
 #ifndef SK_CLI_VIEW_H
 #define SK_CLI_VIEW_H
 
@@ -23,9 +23,9 @@ typedef struct sk_space_view {
     uint64_t first, last, committed, applied, snapshot_position;
     uint64_t clock_ms, keys, bytes;
     bool serving;               // takes writes, and reads
-    bool readable;              // takes reads, of connections that chose no READMODE
+    bool readable;              // serves reads in the default READMODE
     char why[SK_VIEW_TEXT_MAX]; // when not serving
-    char loss_window[48];       // "none", or what a power cut may take of what was answered
+    char loss_window[48];       // "none", or the acknowledged writes that a power cut may lose
 } sk_space_view;
 
 typedef struct sk_peer_view {
@@ -45,10 +45,10 @@ typedef struct sk_node_view {
     char why[160]; // when it did not answer
     char version[32];
     uint64_t boot, uptime_ms, rss_bytes, disk_bytes_written, disk_syncs, wakeups, clients;
-    uint64_t clients_memory, clients_memory_max; // 0: not told
+    uint64_t clients_memory, clients_memory_max; // 0: unknown
     uint64_t cpu_us, commands;                   // since it started
-    char cluster[40];                            // its id; empty: not told
-    char troubles[SK_VIEW_TROUBLES_MAX][160];    // what people can mend, and how
+    char cluster[40];                            // its id; empty: unknown
+    char troubles[SK_VIEW_TROUBLES_MAX][160];    // problems that need an operator, with advice
     size_t trouble_count;
     sk_space_view spaces[SK_VIEW_SPACES_MAX];
     size_t space_count;
@@ -77,8 +77,7 @@ uint64_t sk_view_lag(const sk_cluster_view *cluster, const sk_node_view *node);
 // The round trip to a node as the leader (or else anybody) measured it, microseconds; 0: unknown.
 uint64_t sk_view_round_trip(const sk_cluster_view *cluster, const sk_node_view *node);
 
-// Commands of clients for each joule that the nodes which answer have used since they started, at SK_WATTS_A_CORE of
-// their CPU time: an estimate. 0: nothing is known.
+// Estimated client commands per joule since the reachable nodes started, at SK_WATTS_A_CORE. 0: unknown.
 double sk_view_per_joule(const sk_cluster_view *cluster);
 
 // One line a node in 74 columns, under its heading; both without a newline.

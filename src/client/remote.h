@@ -2,10 +2,9 @@
 //
 //   closed --start--> connecting --ready--> open --error or close--> closed
 //
-// Two ways to use it, over the same state. In a loop of one's own: start, then poll() on `socket` for sk_remote_events
-// and call sk_remote_ready with what came; sk_remote_next takes replies as they are complete. Or one call after the
-// other: sk_remote_open, sk_remote_call. Requests may be queued at any time, before the connection is open too
-// (pipelining); replies come in the order of the requests.
+// It can be used in two ways. Non-blocking: call start, poll `socket` for sk_remote_events, pass the result to
+// sk_remote_ready, and take replies with sk_remote_next. Blocking: sk_remote_open and sk_remote_call. Requests may be
+// pipelined, even before the connection is open; replies come in order.
 //
 // Invariants: requests sent and not yet answered are counted in `pending`; after any error the socket is closed, what
 // was queued is dropped, and `problem` says in plain words what happened.
@@ -41,7 +40,7 @@ typedef struct sk_remote {
 
     // private
     sk_endpoint endpoint;
-    struct addrinfo *addresses; // all that the name stands for, while connecting
+    struct addrinfo *addresses; // the resolved addresses, while connecting
     struct addrinfo *address;   // the one being tried
     sk_buffer out;
     sk_buffer in;
@@ -60,7 +59,7 @@ void sk_remote_deinit(sk_remote *remote);
 // Forgets what was queued and not answered; `problem` stays. Fine when closed.
 void sk_remote_close(sk_remote *remote);
 
-// ---- In a loop of one's own ----
+// ---- Non-blocking ----
 
 // Begins to connect without waiting (a host name is looked up synchronously; an address is not). Tries each address in
 // turn.
@@ -77,7 +76,7 @@ void sk_remote_request(sk_remote *remote, size_t argc, const sk_slice *argv);
 // or SK_ETOOBIG: the connection is closed.
 int sk_remote_next(sk_remote *remote, const sk_resp_value **reply);
 
-// ---- One call after the other; `deadline` is on sk_client_now ----
+// ---- Blocking; `deadline` is on sk_client_now ----
 
 // 0, SK_ECONNECT or SK_ETIMEDOUT.
 int sk_remote_open(sk_remote *remote, const sk_endpoint *endpoint, sk_ns deadline);

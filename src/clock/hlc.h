@@ -3,10 +3,9 @@
 //
 //   stamp   wall time in milliseconds in the upper 48 bits, a logical count below
 //
-// Drift. Wall clocks of small machines are wrong by years. The clock follows stamps of others only as far as
-// `drift_max` ahead of its own wall time; what is beyond is told to the caller. When wall time itself is set back by
-// more than that, the clock goes back with it: whoever uses stamps must not rely on them for what has been seen (that
-// is what dots are for), so a corrected clock locks nobody out.
+// Small machines' clocks can be wrong by years. So the clock follows a remote stamp only up to `drift_max` ahead of
+// local wall time, and it goes back if wall time is set back by more than that. Stamps therefore must not be used to
+// track what has been seen; dots do that.
 #ifndef SK_CLOCK_HLC_H
 #define SK_CLOCK_HLC_H
 
@@ -25,7 +24,7 @@ typedef struct sk_hlc {
 void sk_hlc_init(sk_hlc *clock, uint64_t drift_max_ms);
 // A new stamp: greater than any this clock gave or followed, unless wall time was set back beyond the drift bound.
 uint64_t sk_hlc_tick(sk_hlc *clock, uint64_t wall_ms);
-// A stamp of somebody else. False: too far ahead of wall time, not followed.
+// Observes a remote stamp. False if it is too far ahead of wall time and was ignored.
 bool sk_hlc_follow(sk_hlc *clock, uint64_t wall_ms, uint64_t stamp);
 
 static inline uint64_t sk_hlc_ms(uint64_t stamp)

@@ -1,12 +1,12 @@
-// Version vectors: what has been seen of whom, and what happened before what.
+// Version vectors.
 //
-//   actor    a node in one of its lives: (node, life). Every start of a node is a new life with a greater number, so what a lost disk
-//            or a restored backup forgot is never numbered again.
+//   actor    (node, life). Every start of a node is a new life with a greater number, so a lost disk or a restored
+//            backup never reuses a dot.
 //   dot      (actor, counter): one change. An actor's counters are 1, 2, 3, ...
-//   vector   actor -> counter: of each actor, all changes up to the counter.
+//   vector   actor -> counter: all of that actor's changes up to the counter.
 //
-// Retirement. Lives pile up. Once nobody will ever hear anything new of a node's lives up to one, one entry
-// (node, life) -> SK_RETIRED stands for all of them: "everything of these has been seen".
+// Retirement keeps vectors small. Once no new change of a node's old lives can appear, the single entry (node, life) ->
+// SK_RETIRED stands for all changes of that life and the earlier ones.
 //
 // Invariants (sk_vector_check): actors strictly ascend; counters are not 0; a retired entry is the first of its node.
 #ifndef SK_CLOCK_VECTOR_H
@@ -19,7 +19,7 @@
 typedef uint64_t sk_actor; // node in the upper 8 bits, life below; 0 is nobody
 enum { SK_ACTOR_LIFE_BITS = 56, SK_ACTOR_NODE_MAX = 255 };
 #define SK_RETIRED     UINT64_MAX
-#define SK_COUNTER_MAX ((uint64_t)1 << 56) // an honest actor never comes here
+#define SK_COUNTER_MAX ((uint64_t)1 << 56) // never reached by a correct actor
 
 static inline sk_actor sk_actor_make(uint32_t node, uint64_t life)
 {
@@ -79,8 +79,8 @@ void sk_vector_write(const sk_vector *vector, sk_buffer *out);
 void sk_vector_read(sk_vector *out, sk_reader *reader, size_t count_max);
 void sk_vector_check(const sk_vector *vector);
 
-// One actor and one dot, for other layouts. A dot that no honest actor made (counter 0 or beyond SK_COUNTER_MAX, node
-// or life 0) is bad.
+// Single actors and dots, for other formats. A zero node, life or counter, or a counter above SK_COUNTER_MAX, makes the
+// reader bad.
 void sk_actor_write(sk_actor actor, sk_buffer *out);
 sk_actor sk_actor_read(sk_reader *reader);
 void sk_dot_write(sk_dot dot, sk_buffer *out);

@@ -1,4 +1,4 @@
-// The node's directory as the daemon sees it: private, one process's, with a file that says which.
+// The data directory: creation, permissions and the pid file.
 #ifndef SK_DAEMON_DIRECTORY_H
 #define SK_DAEMON_DIRECTORY_H
 

@@ -1,5 +1,4 @@
-// skeind: reads what it is told, opens the directory, founds it or checks whose it is, and lets the host run
-// the node.
+// skeind: loads the settings, opens or founds the data directory, and runs the node.
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -29,7 +28,7 @@ typedef struct daemon_state {
     sk_log_sink *log;
     sk_host *host;
     sk_host_disk *disk;
-    sk_disk *face; // its
+    sk_disk *interface; // the interface of `disk`
     sk_node *node;
     sk_identity identity;
     sk_ns started;
@@ -38,10 +37,10 @@ typedef struct daemon_state {
 
 static daemon_state state; // one a process; a signal handler must find it
 
-// Lines of the log may still wait for whoever reads them: they come first, if that takes no longer than this.
+// How long an exiting process waits for pending log lines.
 #define LOG_WAIT SK_S
 
-// One plain line for whoever started it; what went wrong while running is in the log instead.
+// Prints a start-up error. Errors at run time go to the log instead.
 static int complain(int status, const char *problem)
 {
     (void)sk_stderr_sink_drain(&state.sink, LOG_WAIT);
@@ -79,7 +78,7 @@ static int status_of(int error)
     }
 }
 
-// ---- The directory and whose it is ----
+// ---- Directory and identity ----
 
 static void before_completions(void *context)
 {
@@ -98,7 +97,7 @@ static int open_directory(daemon_state *daemon, bool threaded)
     uv_loop_t *loop = threaded ? sk_host_loop(daemon->host) : NULL;
     int error = sk_host_disk_open(&daemon->disk, loop, dir, daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
-    daemon->face = sk_host_disk_interface(daemon->disk);
+    daemon->interface = sk_host_disk_interface(daemon->disk);
     if (threaded) sk_host_disk_before(daemon->disk, before_completions, daemon->host);
     return 0;
 }
@@ -122,7 +121,7 @@ static int found(daemon_state *daemon)
     if (!*settings->peers) sk_found_alone(settings, random, &daemon->identity);
     else if (sk_found_identity(settings, &daemon->identity, daemon->problem, sizeof daemon->problem))
         return complain(SK_EXIT_CONFIG, daemon->problem);
-    int error = sk_identity_found(daemon->face, &daemon->identity);
+    int error = sk_identity_found(daemon->interface, &daemon->identity);
     if (error) {
         snprintf(daemon->problem, sizeof daemon->problem, "dir: cannot write the identity: %s", sk_error_text(error));
         return complain(status_of(error), daemon->problem);
@@ -137,14 +136,14 @@ static int found(daemon_state *daemon)
 static int establish_identity(daemon_state *daemon)
 {
     const sk_settings *settings = &daemon->options.settings;
-    int error = sk_identity_load(daemon->face, &daemon->identity);
+    int error = sk_identity_load(daemon->interface, &daemon->identity);
     if (error == 0) {
         if (!sk_found_check(settings, &daemon->identity, daemon->problem, sizeof daemon->problem)) return 0;
         return complain(SK_EXIT_CONFIG, daemon->problem);
     }
     if (error == SK_ENOENT) {
         daemon->identity = (sk_identity){0};
-        if (has_log(daemon->face)) {
+        if (has_log(daemon->interface)) {
             snprintf(daemon->problem, sizeof daemon->problem,
                      "dir: %s holds a log but its identity file is gone (put it back from a backup, or move "
                      "the directory away: the node begins with an empty one and is refilled by its peers)",
@@ -174,8 +173,8 @@ static int run_init(daemon_state *daemon)
     int status = open_directory(daemon, false);
     if (status) return status;
     sk_identity there;
-    int error = sk_identity_load(daemon->face, &there);
-    if (error != SK_ENOENT || has_log(daemon->face)) {
+    int error = sk_identity_load(daemon->interface, &there);
+    if (error != SK_ENOENT || has_log(daemon->interface)) {
         char id[SK_CLUSTER_TEXT_MAX] = "?";
         if (error == 0) sk_found_format(&there.cluster, id);
         snprintf(daemon->problem, sizeof daemon->problem,
@@ -184,7 +183,7 @@ static int run_init(daemon_state *daemon)
                  settings->dir, error == 0 ? there.node : 0, id);
         return complain(SK_EXIT_FAILED, daemon->problem);
     }
-    error = sk_identity_found(daemon->face, &identity);
+    error = sk_identity_found(daemon->interface, &identity);
     sk_host_disk_close(daemon->disk);
     if (error) {
         snprintf(daemon->problem, sizeof daemon->problem, "init: cannot write to %s: %s", settings->dir,
@@ -222,14 +221,14 @@ static int open_node(daemon_state *daemon)
 {
     sk_node_config config;
     node_config(daemon, &config);
-    int error = sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_interface(daemon->host), daemon->face,
-                             daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
+    int error = sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_interface(daemon->host),
+                             daemon->interface, daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
     sk_host_serve(daemon->host, daemon->node);
     return 0;
 }
 
-// Said until every space serves, then once that it does.
+// Runs after each turn until every space serves, then reports readiness.
 static bool watch_readiness(void *context)
 {
     daemon_state *daemon = context;
@@ -254,15 +253,14 @@ static void hear_signals(int how)
     sigprocmask(how, &set, NULL);
 }
 
-// What no client may take: the loop's own, the log's segments, snapshots being written and sent, links to peers and who
-// knocks there.
+// Descriptors that clients may not use: for the loop, log segments, snapshots, peer links and handshakes.
 static rlim_t descriptors_reserved(const sk_settings *settings)
 {
     enum { LOOP = 32, SNAPSHOTS = 16, PEERS = 2 * SK_FOUNDERS_MAX + 16, SEGMENTS_BESIDES = 4 };
     return LOOP + SNAPSHOTS + PEERS + SEGMENTS_BESIDES + settings->log_size_max / settings->log_segment_size;
 }
 
-// Each client needs a descriptor: raises the soft limit, or lowers what is promised.
+// Raises the soft limit on descriptors, or lowers clients-max to fit it.
 static void allow_descriptors(daemon_state *daemon)
 {
     sk_settings *settings = &daemon->options.settings;
@@ -334,7 +332,7 @@ static int serve(daemon_state *daemon)
     sk_directory_remove_pid(daemon->options.settings.dir);
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"stopped\" clean=%s", clean ? "yes" : "no");
     (void)sk_stderr_sink_drain(&daemon->sink, LOG_WAIT);
-    // A disk that does not answer must not keep the process: what it was told is in the log or was never promised.
+    // Do not wait for a hung disk. Everything that was promised to be durable already is.
     if (!clean) _exit(SK_EXIT_OK);
     sk_host_disk_close(daemon->disk);
     sk_node_close(daemon->node);
@@ -349,10 +347,10 @@ static int run_daemon(daemon_state *daemon)
     sk_settings_fit_memory(&daemon->options.settings, sk_host_memory_total());
     int status = open_directory(daemon, true);
     if (status) return status;
-    // From here on a stop is heard, if only when the loop runs: recovery is not cut short.
+    // Signals are handled once the loop runs, so they do not interrupt recovery.
     if (sk_host_watch_signals(daemon->host)) return complain(SK_EXIT_FAILED, "cannot wait for signals");
     hear_signals(SIG_UNBLOCK);
-    // Whose directory it is decides whether there are peers, and so what is listened on.
+    // The identity says whether there are peers, and so which ports to open.
     status = establish_identity(daemon);
     if (!status) status = listen_ports(daemon);
     if (status) return status;
@@ -377,7 +375,7 @@ int main(int argc, char **argv, char **environment)
     daemon_state *daemon = &state;
     umask(077);
     signal(SIGPIPE, SIG_IGN);
-    hear_signals(SIG_BLOCK); // until somebody listens
+    hear_signals(SIG_BLOCK); // until the handlers are installed
     sk_host_own_memory();
     // The loop's thread pool only looks up peers' names: one thread is enough, started on first use.
     setenv("UV_THREADPOOL_SIZE", "1", 0);

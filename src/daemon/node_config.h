@@ -1,5 +1,4 @@
-// From settings to what the node is given. What only the running host knows (ports, seed, process) is left to
-// the caller.
+// Converts settings to the node's configuration. The caller adds what only the host knows: ports, seed, process.
 #ifndef SK_DAEMON_NODE_CONFIG_H
 #define SK_DAEMON_NODE_CONFIG_H
 

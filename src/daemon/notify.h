@@ -1,4 +1,4 @@
-// Tells a service manager (systemd, or whoever set NOTIFY_SOCKET) how the daemon is, without its library.
+// The systemd notification protocol (NOTIFY_SOCKET), without libsystemd.
 #ifndef SK_DAEMON_NOTIFY_H
 #define SK_DAEMON_NOTIFY_H
 

@@ -201,8 +201,7 @@ static int take_flag(sk_options *options, int argc, char *const *argv, int *at, 
     return 0;
 }
 
-// Twice over the same words: first for what must be known before the file is read, then, applied, for the
-// settings.
+// Called twice: before the file is read, for the verb and --config, and afterwards to apply the settings.
 static int load_flags(sk_options *options, int argc, char *const *argv, bool apply, char *problem, size_t problem_size)
 {
     for (int i = 1; i < argc; i++) {

@@ -1,5 +1,4 @@
-// What skeind can be told: one table. --help, the check of packaging/skein.conf, --check-config and every
-// parser are made from it, so that a key exists everywhere or nowhere.
+// The table of skeind's settings. The parsers, --help, --check-config and the test of packaging/skein.conf all use it.
 //
 // A key is written three ways, the later row wins:
 //     default   in the table
@@ -67,7 +66,7 @@ typedef struct sk_setting {
     const char *name;
     enum sk_setting_kind kind;
     size_t offset; // in sk_settings
-    size_t size;   // of the field; of a text with its end
+    size_t size;   // of the field, including a text's NUL
     const char *initial;
     uint64_t min, max; // of numbers, sizes (bytes) and times (ns)
     const char *group; // heading in --help, on the first row of a group; else NULL
@@ -88,8 +87,8 @@ void sk_settings_get(const sk_settings *settings, const sk_setting *row, char *o
 
 // Do the values fit each other? 0, or SK_EINVAL with `problem` in plain words, key and hint included.
 int sk_settings_check(const sk_settings *settings, char *problem, size_t problem_size);
-// What was left to this machine, of whose memory a process may use so many bytes: space-memory-max, clients-memory-max,
-// and bounds of one client that would be too large beside it, unless somebody chose them.
+// Derives space-memory-max, clients-memory-max and the per-client limits from the available memory, unless they were
+// set explicitly.
 void sk_settings_fit_memory(sk_settings *settings, uint64_t memory);
 // "1@host:port,2@host:port,..." in order of id. 0, or SK_EINVAL with `problem`. An empty text has no
 // founders.

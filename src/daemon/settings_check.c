@@ -1,4 +1,4 @@
-// What no single value can say: whether they fit each other.
+// Checks that involve more than one setting.
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

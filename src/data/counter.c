@@ -49,8 +49,8 @@ sk_tally *sk_counter_find(const sk_counter *counter, sk_actor actor)
     return at < counter->count && counter->list[at].actor == actor ? &counter->list[at] : NULL;
 }
 
-// The later of two tallies of one actor; of one tally, the later of each half. Where both halves are of the same change
-// they are equal, unless somebody lies: then the greater ones, so that all agree.
+// The later birth wins. Within one birth, the counts and the reset each take the later change. If a faulty peer gives
+// one change two values, the greater wins, so that replicas still agree.
 static void merge_tally(sk_tally *into, const sk_tally *other)
 {
     if (into->birth != other->birth) {
@@ -202,7 +202,7 @@ static void write_amount(sk_amount amount, sk_buffer *out)
     sk_write_varint(out, amount.fraction);
 }
 
-// An amount that is there is not 0: one form for one tally.
+// A stored amount is never 0, so each tally has one encoding.
 static sk_amount read_amount(sk_reader *reader, bool there)
 {
     if (!there) return (sk_amount){0};

@@ -1,16 +1,16 @@
-// A counter that takes increments anywhere, and can be reset (by SET, DEL, HDEL) to where it was seen to stand:
-// increments that the resetter had not seen stay.
+// A PN-counter with observed reset: SET, DEL and HDEL cancel the increments they have seen, and concurrent ones
+// survive.
 //
 // Each actor keeps a tally, which only it raises:
 //
-//   birth                 its change with which the tally began
-//   counter, plus, minus  its latest change, and all it ever added and took until then
-//   reset, and its parts  the latest of its changes that somebody reset, and plus and minus as of that change
+//   birth                 the change that started the tally
+//   counter, plus, minus  the actor's latest change, and its total increments and decrements
+//   reset, *_reset        the latest change that was reset, and the totals at that change
 //
 //   value = sum over actors of (plus - plus_reset) - (minus - minus_reset)
 //
-// A tally whose every change was reset is dead. Its actor then begins a new one, and a later birth replaces an earlier
-// tally whole. So a dead tally may be forgotten at different times in different places.
+// A tally is dead when all its changes are reset. Its actor then starts a new one, and a later birth replaces an
+// earlier tally entirely. So replicas may drop a dead tally at different times.
 //
 // Amounts are decimal with 17 places, as INCRBYFLOAT rounds, in two words: the same on every machine, and exact.
 #ifndef SK_DATA_COUNTER_H
@@ -41,7 +41,7 @@ typedef struct sk_counter {
     size_t count, capacity;
 } sk_counter;
 
-// A signed amount, at most 64 bits of whole: beyond that it stays at the edge. Never -0.
+// A signed amount. The whole part saturates at 64 bits. Never -0.
 typedef struct sk_total {
     bool negative;
     sk_amount amount;
@@ -58,7 +58,7 @@ bool sk_counter_has_dead(const sk_counter *counter);                  // a tally
 bool sk_counter_live(const sk_counter *counter);                      // is there anything that was not reset?
 sk_total sk_counter_value(const sk_counter *counter);
 void sk_counter_drop_dead(sk_counter *counter);
-// A tally that one side lacks and has seen is gone there because it was dead.
+// If one side has seen a tally but lacks it, the tally was dead and was dropped there.
 void sk_counter_merge(sk_counter *into, sk_seen into_seen, const sk_counter *other, sk_seen other_seen);
 static inline void sk_counter_clear(sk_counter *counter)
 {

@@ -1,8 +1,8 @@
-// A set of dots, and what a key's state has seen: its causal context.
+// Sets of dots, and the causal context of a key.
 //
-//   context   a vector E and a set of dots beside it. E[a] is the counter of actor a's latest change of this key that the state
-//             reflects; the dots beside it are changes known to have been overwritten before they themselves came.
-//   base      of a whole space: every state reflects all changes up to it, so contexts need not say so again.
+//   context   a vector E and a set of dots. E[a] is actor a's latest change of this key that the state reflects. The
+//             dots are changes known to be overwritten although they have not arrived yet.
+//   base      a vector for the whole space that every context implicitly contains.
 //
 // Invariants: dots strictly ascend (actor, then counter).
 #ifndef SK_DATA_DOTS_H
@@ -40,7 +40,7 @@ static inline bool sk_context_empty(const sk_context *context)
 }
 void sk_context_clear(sk_context *context);
 void sk_context_join(sk_context *into, const sk_context *other);
-// Drops what base says already, and dots that the vector covers.
+// Drops entries covered by base, and dots covered by the vector.
 void sk_context_trim(sk_context *context, const sk_vector *base);
 void sk_context_write(const sk_context *context, sk_buffer *out);
 void sk_context_read(sk_context *out, sk_reader *reader);
@@ -53,8 +53,7 @@ typedef struct sk_seen {
 } sk_seen;
 bool sk_seen_has(sk_seen seen, sk_dot dot);
 
-// The observed-remove merge of one thing's dots: what both have, and what one has that the other has not seen. Into
-// `into`.
+// Observed-remove merge into `into`: keeps the dots that both have, and those that one has and the other has not seen.
 void sk_dots_merge(sk_dots *into, sk_seen into_seen, const sk_dots *other, sk_seen other_seen);
 
 #endif

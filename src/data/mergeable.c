@@ -164,7 +164,7 @@ int sk_head_read(sk_head *out, sk_slice bytes)
 
 int sk_head_read_outline(sk_head *out, sk_slice bytes, sk_slice *content)
 {
-    enum { COUNTS = 3 }; // a byte each, when all are 0; and a last byte of 0 says that there are no parts
+    enum { COUNTS = 3 }; // one byte each if all are 0; a final 0 means no parts
     if (bytes.size < COUNTS || bytes.data[bytes.size - 1] != 0) return head_read(out, bytes, content);
     sk_reader reader = sk_reader_make(bytes);
     sk_context_read(&out->context, &reader);
@@ -229,7 +229,7 @@ uint64_t sk_head_deadline(const sk_head *head)
     const sk_sibling *last = sk_register_winner(&head->expiry), *set = sk_register_winner(&head->scalar.reg);
     if (!last || (set && set->stamp > last->stamp)) return 0;
     uint64_t deadline = get_big_endian(last->value.data);
-    if (deadline & SK_BEGAN) return 0; // or there is none
+    if (deadline & SK_BEGAN) return 0; // also matches SK_NO_DEADLINE
     for (size_t i = 0; i < head->expiry.count; i++) {
         uint64_t began = get_big_endian(head->expiry.list[i].value.data);
         if ((began & SK_BEGAN) && began != SK_NO_DEADLINE && began - SK_BEGAN >= deadline) return 0;
@@ -253,7 +253,7 @@ static uint8_t tag_of(const sk_head *head)
     return tag;
 }
 
-// Of what is said of deadlines only the one that counts: each forgets the others in its own time.
+// Hashes only the winning deadline, because replicas drop the others at different times.
 uint64_t sk_head_hash(sk_mergeable *state, sk_slice key, const sk_head *head)
 {
     bool ends = sk_head_deadline(head) && tag_of(head);
@@ -266,8 +266,7 @@ uint64_t sk_head_hash(sk_mergeable *state, sk_slice key, const sk_head *head)
     return sk_part_hash(key, (sk_part_name){0}, sk_buffer_slice(&state->hashed));
 }
 
-// The same, where scalar and expiry are bytes already: with dead tallies, or something of deadlines, they may say too
-// much.
+// The same from encoded bytes, unless they include dead tallies or deadlines, which may differ between replicas.
 static uint64_t hash_of(sk_mergeable *state, sk_slice key, const sk_head *head, sk_slice content)
 {
     if (sk_counter_has_dead(&head->scalar.counter) || head->expiry.count) return sk_head_hash(state, key, head);
@@ -318,8 +317,7 @@ static bool has_dot(const sk_vector *vector, sk_dot dot, size_t *at)
     return *at < vector->count && sk_dot_compare(vector->list[*at], dot) == 0;
 }
 
-// The index has the entries of the vector: what left it goes, if it is there still, and what is new comes. All are told
-// when the key is not plain.
+// Updates the index from the context vector `before` to `after`. If the key is not plain, all its entries are retagged.
 static void store_index(sk_mergeable *state, sk_slice key, const sk_vector *before, const sk_vector *after, bool plain)
 {
     size_t at = 0;
@@ -387,7 +385,7 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
     if (sk_context_empty(&head->context)) {
         sk_counter_drop_dead(&head->scalar.counter);
         drop_dead_parts(state, key, head);
-        // everybody has seen that it was cleared: nothing comes late
+        // All members have seen the removal, so no late write needs the deadline.
         if (!tag_of(head) && !state->cut) sk_register_clear(&head->expiry);
     }
     sk_buffer_clear(&state->encoded);

@@ -1,30 +1,27 @@
-// The mergeable state of a space: keys that every replica may change at any time, and that agree once all have seen the
-// same changes, in whatever order and however often they came. No I/O, no clock of its own.
+// The state of a mergeable space. Any replica may change any key, and replicas that have seen the same changes agree,
+// regardless of order and duplicates. No I/O and no system clock. It consists of four trees:
 //
-//   keys      place, key -> head              context, scalar (register and counter), expiry, counts of what is in parts
-//   parts     key, slot, place, name -> part  a set's member: its dots; a map's field: its scalar
-//   index     actor, counter, key -> plain    exactly the entries of all contexts' vectors, less some or all of those that base covers: who
-//                                             wants to know what changed since a vector walks from there. Tagged 1 only while there is
-//                                             nothing about the key to be forgotten: it holds something, and no dead tallies
-//   expiries  due, key -> nothing             all keys that hold something until a deadline: when this node is to clear them
+//   keys      place, key -> head              context, scalar, expiry, number of parts
+//   parts     key, slot, place, name -> part  a set member's dots, or a map field's scalar
+//   index     actor, counter, key -> plain    the entries of all context vectors, to find changes since a vector; those
+//                                             covered by base may be missing. Tagged 1 only if the key is live and
+//                                             has no dead tallies, so that settling need not visit it
+//   expiries  due, key -> nothing             live keys with a deadline, by when this node should clear them
 //
-// A place is a hash of the name behind it, the same on every replica, and orders names: so a cursor that is a mere
-// number (SCAN, SSCAN, HSCAN) goes on at any replica, and never misses.
+// A *place* is a hash of a name, equal on all replicas. Names are sorted by it, so a numeric cursor (SCAN, SSCAN,
+// HSCAN) can continue on any replica without missing anything.
 //
-// A change (a client's SET, SADD, DEL, ...) touches one key and takes the next counters of this node's actor, one for
-// each thing it adds and at least one. It is applied here and written down as an *operation*, which travels. Operations
-// of one actor are applied in the order of their counters everywhere: `seen` says up to where. A *piece* is the state
-// of one key, or a part of it; merging one is always right, in any order. A *chunk* is a run of pieces, and says which
-// keys it is complete for.
+// A *change* (SET, SADD, DEL, ...) touches one key and takes the actor's next counters: one per item added, and at
+// least one. It is applied locally and encoded as an *operation* for the peers. Each actor's operations are applied in
+// counter order, and `seen` says how far. A *piece* is all or part of one key's state and can be merged in any order. A
+// *chunk* is a run of pieces and says which range of keys it covers completely.
 //
-// A deleted key stays as its context (a tombstone), so that what it has seen does not come back. `base` is a vector
-// that every context here contains without saying so: what is not beyond it is forgotten (sk_mergeable_settle). Merges
-// are right whatever the two bases are; but a replica that has not seen all up to a base must be sent everything, not
-// differences.
+// A deleted key keeps its context as a tombstone, so that old writes do not resurrect it. Every context implicitly
+// contains `base`, and metadata covered by it is dropped (sk_mergeable_settle). Replicas with different bases merge
+// correctly, but one that has not seen all of a peer's base needs the full state.
 //
-// A key that was cleared because its time had come keeps its deadline until it is forgotten: what was written before
-// the deadline and comes only now is due at once. What begins where nothing is says when: deadlines before that ended
-// something else.
+// An expired key's tombstone keeps its deadline, so an older write that arrives late expires at once. A write to an
+// absent key records its time, so that earlier deadlines do not apply to it.
 //
 // Invariants (sk_mergeable_check): index and expiries as above; base is within seen; counts and content are the sums.
 #ifndef SK_DATA_MERGEABLE_H
@@ -34,9 +31,8 @@
 #include "data/scalar.h"
 #include "data/tree.h"
 
-// What a key holds, as bits: the tag of its entry in `keys`. The order is that of what is shown first.
-// What may stand for a deadline: that it was taken away, later than others were given; and since when the key has held
-// something.
+// Special values of the expiry register: the deadline was removed; the key was created at this time.
+// sk_slot says what a key holds. The bits form its tag in `keys`, and the lowest one is shown.
 #define SK_NO_DEADLINE UINT64_MAX
 #define SK_BEGAN       ((uint64_t)1 << 63)
 enum sk_slot { SK_SLOT_REGISTER = 1, SK_SLOT_COUNTER = 2, SK_SLOT_SET = 4, SK_SLOT_MAP = 8 };
@@ -44,9 +40,9 @@ enum sk_slot { SK_SLOT_REGISTER = 1, SK_SLOT_COUNTER = 2, SK_SLOT_SET = 4, SK_SL
 typedef struct sk_head {
     sk_context context;
     sk_scalar scalar;
-    sk_register expiry; // values: deadline, wall time in milliseconds, eight bytes; or one of these
+    sk_register expiry; // eight-byte values: a deadline in wall milliseconds, or one of the special values
     uint64_t members;   // of the set
-    uint64_t fields;    // of the map that are there
+    uint64_t fields;    // live fields of the map
     uint64_t parts;     // entries of this key in `parts`; more than members + fields: dead tallies of fields
 } sk_head;
 
@@ -66,12 +62,12 @@ typedef struct sk_mergeable {
     sk_tree keys, parts, index, expiries;
     sk_vector seen, base;
     uint32_t node;
-    sk_actor self; // 0: not told yet
+    sk_actor self; // 0: not identified yet
     sk_hlc clock;
-    uint64_t content;  // sum of a hash of everything that is there, modulo 2^64: equal where `seen` is
+    uint64_t content;  // sum of the hashes of all live data; equal wherever `seen` is equal
     uint64_t live;     // keys that hold something
     uint64_t settling; // actor whose settled operations are being forgotten; 0: none left
-    struct {           // of the head that was loaded last, as it is in `keys`
+    struct {           // the stored form of the head loaded last
         sk_buffer entry;
         sk_tree_place place;
         sk_slice value;
@@ -80,8 +76,8 @@ typedef struct sk_mergeable {
         uint8_t tag;
         bool fresh; // `keys` was not written since
     } loaded;
-    bool cut;     // the piece under way is not its key's last: what it has seen comes with that
-    sk_head head; // scratch, all below
+    bool cut;     // more pieces of this key follow; its context is joined with the last one
+    sk_head head; // this and all fields below are scratch
     sk_piece piece;
     sk_scalar scalar, other_scalar;
     sk_dots dots, other_dots;
@@ -90,7 +86,7 @@ typedef struct sk_mergeable {
 
 void sk_mergeable_init(sk_mergeable *state, uint32_t node, uint64_t drift_max_ms);
 void sk_mergeable_deinit(sk_mergeable *state);
-// Who makes changes here: a life of the node that has made none yet, anywhere.
+// Sets the life that makes changes here. It must never have made one before.
 void sk_mergeable_identify(sk_mergeable *state, uint64_t life);
 
 // ---- Reading ----
@@ -99,9 +95,9 @@ void sk_mergeable_identify(sk_mergeable *state, uint64_t life);
 // change. False: nothing is known of the key (out is empty). The tag tells what is there.
 bool sk_mergeable_head(sk_mergeable *state, sk_slice key, sk_head *out, uint8_t *tag);
 void sk_head_deinit(sk_head *head);
-// Wall time at which the key expires; 0: never. What was set last counts: a deadline, none, or a value without one.
+// The key's expiry in wall time; 0: never. The latest write wins, whether it set or removed a deadline.
 uint64_t sk_head_deadline(const sk_head *head);
-// Is there something at this key now? `tag` tells what.
+// Whether the key is live now. The value's tag gives its type.
 bool sk_mergeable_find(sk_mergeable *state, sk_slice key, uint64_t wall_ms, sk_value *out);
 
 bool sk_mergeable_has_member(sk_mergeable *state, sk_slice key, sk_slice member);
@@ -110,7 +106,7 @@ bool sk_mergeable_field(sk_mergeable *state, sk_slice key, sk_slice field, sk_sc
 // A name's place: below 2^SK_PLACE_BITS.
 enum { SK_PLACE_BITS = 52, SK_PLACE_SIZE = 8 };
 uint64_t sk_place(sk_slice name);
-// Keys, tombstones and what has expired included, from a place on, or from the one at an index of state->keys.
+// Iterates over keys from a place on, including tombstones and expired keys.
 void sk_key_seek(sk_tree_cursor *cursor, const sk_mergeable *state, uint64_t place);
 bool sk_key_next(sk_tree_cursor *cursor, sk_slice *key, sk_value *value);
 // Members or fields of a key from a place on, or from the one at an index (of all of that slot, dead fields included).
@@ -125,7 +121,7 @@ void sk_part_seek_at(sk_part_cursor *cursor, const sk_mergeable *state, sk_slice
 bool sk_part_next(sk_part_cursor *cursor, sk_slice *name, sk_value *value); // value.tag: 1 if it is there, 0 if dead
 void sk_part_deinit(sk_part_cursor *cursor);
 
-// Asks for the memory that changes of these keys will read first: up to SK_TREE_TOGETHER of them.
+// Prefetches memory for changes to up to SK_TREE_TOGETHER keys.
 void sk_mergeable_prefetch(sk_mergeable *state, const sk_slice *keys, size_t count);
 
 // ---- Changing ----
@@ -136,36 +132,36 @@ typedef struct sk_writer {
     sk_mergeable *state;
     uint64_t wall_ms;
     sk_buffer *out;
-    bool begins; // nothing is at the key: the next change of a part of it says when it began
+    bool begins; // the key is absent: the next change to a part records its creation time
 } sk_writer;
 
-// A key whose time has come is cleared before anything else is done to it: call this first.
+// Call this before any change. Clears the key if it has expired.
 void sk_change_begin(sk_writer *writer, sk_slice key);
-// The register is set, all else that was seen is gone. `deadline` 0: none.
+// Sets the register and removes everything else seen at the key. `deadline` 0: none.
 void sk_change_set(sk_writer *writer, sk_slice key, sk_slice value, uint64_t deadline);
 bool sk_change_clear(sk_writer *writer, sk_slice key); // false: nothing is there
-// 0: takes the deadline away, and those given before that are not seen yet
+// A deadline of 0 removes the expiry, including earlier deadlines that have not arrived yet.
 bool sk_change_expire(sk_writer *writer, sk_slice key, uint64_t deadline);
 // False: this actor's tally would go beyond 64 bits.
 bool sk_change_count(sk_writer *writer, sk_slice key, sk_total more);
-// true: it was not there (both write an operation)
+// True if the member is new. Writes an operation either way.
 bool sk_change_add_member(sk_writer *writer, sk_slice key, sk_slice member);
 bool sk_change_remove_member(sk_writer *writer, sk_slice key, sk_slice member);
 bool sk_change_set_field(sk_writer *writer, sk_slice key, sk_slice field, sk_slice value); // true: it was not there
 bool sk_change_count_field(sk_writer *writer, sk_slice key, sk_slice field, sk_total more);
 bool sk_change_remove_field(sk_writer *writer, sk_slice key, sk_slice field);
 
-// A key whose time has come is absent for everybody at once; somebody has to clear it. The node that set the deadline
-// does it then, the others SK_EXPIRY_LATE_MS later, should it be gone. Clears at most `budget` keys that are due at
-// `until_ms`, a time that has come for certain: those whose deadline is this node's `own`, or the others. When the next
-// is due: UINT64_MAX: none.
+// An expired key reads as absent at once, but still has to be cleared. The node that set the deadline does that on
+// time; the others wait SK_EXPIRY_LATE_MS longer, in case it is gone. clear_due clears up to `budget` keys due by
+// `until_ms`, a time that has certainly passed. `own` selects this node's deadlines or the others'. next_due returns
+// UINT64_MAX if there is none.
 enum { SK_EXPIRY_LATE_MS = 60000 };
 void sk_change_clear_due(sk_writer *writer, bool own, uint64_t until_ms, size_t budget);
 uint64_t sk_mergeable_next_due(const sk_mergeable *state, bool own);
 
 // ---- Merging ----
 
-// The operation at the front of `bytes`: whose, which counters, how many bytes. 0 or SK_EPROTOCOL.
+// The operation at the start of `bytes`. sk_operation_read returns 0 or SK_EPROTOCOL.
 typedef struct sk_operation {
     sk_actor actor;
     uint64_t first, last;
@@ -179,20 +175,19 @@ bool sk_operation_key(const sk_operation *operation, sk_slice *key); // which ke
 int sk_mergeable_apply(sk_mergeable *state, const sk_operation *operation, uint64_t wall_ms);
 // Merges a chunk (see sk_walk_next). 0 or SK_EPROTOCOL; pieces before the malformed one are merged then.
 int sk_mergeable_merge(sk_mergeable *state, sk_slice chunk, uint64_t wall_ms);
-// Of each actor, the last change that anything here reflects: more than `seen` where only a part of somebody's state
-// was merged. Replaces `out`.
+// Replaces `out` with each actor's last change that is visible anywhere in the state. Exceeds `seen` after a partial
+// merge.
 void sk_mergeable_shown(const sk_mergeable *state, sk_vector *out);
 // The state now reflects all changes up to `seen`; and, after a full walk, whatever `base` (may be NULL) says.
 void sk_mergeable_join(sk_mergeable *state, const sk_vector *seen, const sk_vector *base);
-// Nobody will ask for differences below `stable`: contexts and tombstones that say no more are forgotten, in slices by
-// sk_mergeable_collect. What is beyond `seen` is not taken.
+// Raises the base to `stable`, capped at `seen`. sk_mergeable_collect then drops the covered contexts and tombstones.
 void sk_mergeable_settle(sk_mergeable *state, const sk_vector *stable);
 bool sk_mergeable_collect(sk_mergeable *state, size_t budget); // true: there is more
 
 // ---- Walking: what changed since a vector, or everything, as chunks ----
 
 typedef struct sk_walk sk_walk;
-// A walk over the state as of now, whatever changes meanwhile. since NULL, or not beyond base: everything.
+// Walks a snapshot of the state. Walks everything if `since` is NULL or does not cover base.
 sk_walk *sk_walk_open(sk_mergeable *state, const sk_vector *since);
 bool sk_walk_is_full(const sk_walk *walk);
 // Appends one chunk of about `budget` bytes. False: it was the last.
@@ -201,7 +196,7 @@ bool sk_walk_is_full(const sk_walk *walk);
 bool sk_walk_next(sk_walk *walk, sk_buffer *out, size_t budget);
 const sk_vector *sk_walk_seen(const sk_walk *walk); // as it was when the walk began
 const sk_vector *sk_walk_base(const sk_walk *walk);
-void sk_walk_close(sk_walk *walk); // before the state
+void sk_walk_close(sk_walk *walk); // before the state is freed
 
 // The whole state of one key as one piece: equal states have equal bytes. For comparing.
 void sk_mergeable_export(sk_mergeable *state, sk_slice key, sk_buffer *out);

@@ -1,8 +1,8 @@
-// Changes made here: each is written as an operation and applied as anybody else's.
+// Local changes. Each is encoded as an operation and applied like a peer's.
 #include "base/assert.h"
 #include "data/mergeable_private.h"
 
-// Loads the key's head into state->head; what there is.
+// Loads the key's head into state->head and returns its tag.
 static uint8_t load(sk_writer *writer, sk_slice key)
 {
     sk_head_load(writer->state, key, &writer->state->head);
@@ -39,17 +39,17 @@ static sk_sibling sibling_of(sk_writer *writer, sk_dot dot, sk_slice value)
 }
 
 typedef struct expiry {
-    uint64_t deadline; // or what may stand for one; 0: nothing is said
+    uint64_t deadline; // or a special value; 0: none
     uint64_t stamp;
 } expiry;
 
 static expiry beginning(const sk_writer *writer)
 {
-    // no stamp: it does not speak of deadlines to come
+    // No stamp, so that it never overrides a deadline.
     return (expiry){.deadline = SK_BEGAN | (writer->wall_ms & (SK_BEGAN - 1))};
 }
 
-// What is said of a key's deadline now counts against all that was said before, whatever clocks that went by.
+// An expiry stamped above all stamps seen at this key, so that it wins regardless of clocks.
 static expiry expiry_now(sk_writer *writer, const sk_head *head, uint64_t deadline)
 {
     uint64_t stamp = sk_hlc_tick(&writer->state->clock, writer->wall_ms);
@@ -116,9 +116,8 @@ static void cover_parts(sk_mergeable *state, sk_slice key, sk_context *context)
     sk_part_deinit(&cursor);
 }
 
-// All that is to go must be said. What all replicas have seen is not in the head's context. Nor is what came with a
-// walk that is half merged: its pieces leave out what is in a base that becomes ours when it is over, and the context
-// of a key in several pieces comes with the last; those dots are named one by one.
+// The operation's context must cover everything it removes. The head's context lacks what base covers. It also lacks
+// dots from a partly merged walk, whose base and contexts arrive last; those are added one by one.
 static void cover_removed(sk_mergeable *state, sk_slice key, sk_head *head)
 {
     if (head->parts) {
@@ -129,7 +128,7 @@ static void cover_removed(sk_mergeable *state, sk_slice key, sk_head *head)
     cover(state, &head->context, &head->expiry);
 }
 
-// Fields that were counted in stay as dead tallies: how far they were reset.
+// Counter fields remain as dead tallies, which record the reset.
 static uint64_t write_dead_fields(sk_mergeable *state, sk_slice key, sk_buffer *out)
 {
     uint64_t count = 0;
@@ -169,7 +168,7 @@ static void replace(sk_writer *writer, sk_slice key, const sk_slice *value, expi
     if (value) {
         sk_sibling set = sibling_of(writer, (sk_dot){dot.actor, dot.counter + counters++}, *value);
         sk_register_add(&head->scalar.reg, set);
-        if (expiry.stamp <= set.stamp) expiry.stamp = set.stamp + 1; // it came with the value, so it counts
+        if (expiry.stamp <= set.stamp) expiry.stamp = set.stamp + 1; // the deadline must win over its own value
     }
     if (expiry.deadline) add_expiry(&head->expiry, (sk_dot){dot.actor, dot.counter + counters++}, expiry, bytes);
     sk_buffer *out = &state->change;
@@ -206,8 +205,7 @@ void sk_change_begin(sk_writer *writer, sk_slice key)
     replace(writer, key, NULL, beginning(writer));
 }
 
-// Its deadline stays, as old as it was: who said something else of it later is right, who wrote before it comes too
-// late.
+// The deadline keeps its old stamp, so that a later change of expiry wins and an earlier write still expires.
 static void clear_expired(sk_writer *writer, sk_slice key)
 {
     load(writer, key);

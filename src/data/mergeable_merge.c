@@ -1,4 +1,4 @@
-// Merging: operations and pieces of others, and our own through the same door.
+// Merging operations and pieces, local or remote.
 #include "base/assert.h"
 #include "base/error.h"
 #include "data/mergeable_private.h"
@@ -212,7 +212,7 @@ static bool operation_valid(sk_mergeable *state, const sk_operation *operation)
     return true;
 }
 
-// Nobody but we ourselves can know of changes that we have not made.
+// Whether the piece claims changes of our life that we never made.
 static bool claims_ours(const sk_mergeable *state)
 {
     sk_actor self = state->self;
@@ -240,7 +240,7 @@ int sk_mergeable_apply(sk_mergeable *state, const sk_operation *operation, uint6
 
 // ---- Chunks ----
 
-// Keys of ours in a range that the chunk is complete for and does not name: there, they hold nothing beyond their base.
+// The range of keys that a chunk covers completely. Keys in it that the chunk omits are absent at the sender.
 typedef struct range {
     bool complete;
     bool from_start, to_end;
@@ -373,17 +373,16 @@ void sk_mergeable_shown(const sk_mergeable *state, sk_vector *out)
     sk_buffer_deinit(&bytes);
 }
 
-// What base covers is said twice in a context. That of a key that holds something is left as it is until the key is
-// changed, for writing each key a second time would cost as much as the change did; but nothing more would ever come to
-// a tombstone, or to dead tallies.
+// Drops a key's metadata that base covers. Plain live keys wait for their next change, since rewriting them would
+// double the cost of a write. Tombstones and dead tallies may never change again, so they are handled here.
 static void settle_key(sk_mergeable *state, sk_slice key)
 {
     if (!sk_head_load(state, key, &state->head)) return; // a tombstone, forgotten under another actor's entry
     sk_head_store(state, key, &state->head);
 }
 
-// Entries of the index from `settling` on that base covers, up to so many, into state->entry: each its tag, and itself,
-// sized. From actor to actor: those of its entries that base covers are the first ones.
+// Collects up to `most` index entries that base covers, starting at the actor `settling`, into state->entry as tag and
+// sized key. They are the first entries of each actor.
 static size_t gather_settled(sk_mergeable *state, size_t most)
 {
     sk_tree_cursor cursor;

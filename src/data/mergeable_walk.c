@@ -10,9 +10,9 @@ struct sk_walk {
     sk_dot at;                           // differences: the next entry of the index to look at
     sk_buffer key;                       // the key under way, or the last one given
     sk_buffer place;                     // its entry in keys
-    sk_tree_cursor cursor;               // of everything: in keys, behind that
+    sk_tree_cursor cursor;               // full walk: positioned after that key
     bool begun;                          // there is such a key
-    bool within;                         // the key under way is not all given
+    bool within;                         // more pieces of that key follow
     sk_buffer after;                     // its last part given; empty: none
     sk_head head;                        // of the key under way: its context and how many parts it has
     sk_slice content;                    // and its scalar and expiry, as they are in keys
@@ -68,7 +68,7 @@ static void take_head(sk_walk *walk, sk_slice bytes)
 {
     int status = sk_head_read_outline(&walk->head, bytes, &walk->content);
     SK_ASSERT(status == 0);
-    // who builds a state of it adds no entry to the index that base covers
+    // So that the receiver indexes nothing that base covers.
     sk_context_trim(&walk->head.context, &walk->base);
 }
 
@@ -80,7 +80,7 @@ static void load_head(sk_walk *walk)
     take_head(walk, value.bytes);
 }
 
-// A key that several actors changed is found under each of them: it is given under the first.
+// A key is indexed under every actor that changed it. It is sent only for the first.
 static bool is_first(const sk_walk *walk, sk_dot found)
 {
     const sk_vector *vector = &walk->head.context.vector;

@@ -1,8 +1,8 @@
-// A register: the values written to it that no later write has overwritten, as siblings. One after undisturbed writing;
-// more after concurrent writes, until somebody who has seen them all writes again.
+// A multi-value register. It holds one sibling per write that no later write has overwritten: usually one, and several
+// after concurrent writes.
 //
-// A write replaces what its writer has seen, whatever the stamps say: a clock that runs ahead freezes nothing. Stamps
-// only choose which sibling is shown: the greatest (stamp, actor, value hash), the same on every replica.
+// A write replaces the siblings that its writer has seen, regardless of stamps, so a fast clock cannot freeze a value.
+// Stamps only choose which sibling is shown: the greatest (stamp, actor, value hash).
 //
 // Invariants: dots strictly ascend. Values are borrowed.
 #ifndef SK_DATA_REGISTER_H
@@ -22,7 +22,7 @@ typedef struct sk_register {
     size_t count, capacity;
 } sk_register;
 
-// Adds a sibling. Two of the same dot cannot be, unless somebody lies: the greater (stamp, value) stays.
+// Adds a sibling. If a faulty peer reuses a dot, the greater (stamp, value) wins.
 void sk_register_add(sk_register *reg, sk_sibling sibling);
 const sk_sibling *sk_register_winner(const sk_register *reg); // NULL: empty
 void sk_register_merge(sk_register *into, sk_seen into_seen, const sk_register *other, sk_seen other_seen);

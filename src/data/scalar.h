@@ -1,8 +1,7 @@
-// What one name can hold: a register and a counter. A key has one, and so has each field of a map.
+// A register and a counter together: the value of a key or of a map field.
 //
-// Shown as one value: the register's winner; if that is a decimal number, what the counter stands at is added. So an
-// INCR counts on from what SET wrote, and two such at once both count. SET replaces the register and resets the
-// counter.
+// It reads as the register's winner, plus the counter if the winner is a decimal number. So INCR continues from what
+// SET wrote, and concurrent INCRs all count. SET replaces the register and resets the counter.
 #ifndef SK_DATA_SCALAR_H
 #define SK_DATA_SCALAR_H
 

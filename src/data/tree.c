@@ -126,7 +126,7 @@ void sk_tree_own(sk_tree *tree, sk_path *path)
         sk_tree_node *node = path->node[i];
         if (node->references == 1) continue;
         set_node(tree, path, i, copy_node(node));
-        sk_node_release(tree->garbage, node); // others hold it, and with it all that a slice may point into
+        sk_node_release(tree->garbage, node); // still shared, so borrowed slices stay valid
     }
 }
 
@@ -138,7 +138,7 @@ static void change_entries(const sk_path *path, int by)
     }
 }
 
-// The node at `level` has got a right sibling; the parents take it in, or split too.
+// Inserts a new right sibling of the node at `level` into its parent, splitting upwards as needed.
 static void take_in(sk_tree *tree, sk_path *path, uint32_t level, sk_tree_node *right, sk_separator separator)
 {
     for (; level > 0; level--) {

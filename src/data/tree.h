@@ -4,13 +4,13 @@
 //               /            |            \                 a node is shared when more than one parent or root
 //          [ leaf ]       [ leaf ]       [ leaf ]            counts it; a shared node is copied before it is written
 //
-// A snapshot is one more count on the root: O(1). Counts are plain integers: a tree and all its snapshots live on one
-// thread. Inner nodes keep the number of entries below each child, so rank and index are O(log n).
+// A snapshot is one more reference to the root: O(1). Reference counts are not atomic, so a tree and its snapshots stay
+// on one thread. Inner nodes count the entries below each child, so rank and index are O(log n).
 //
-// Values: up to SK_VALUE_INLINE_MAX bytes are kept in the leaf; larger ones are a counted object that copies share. So
-// is a *branch*: trees that hang from an entry in place of bytes.
+// Values up to SK_VALUE_INLINE_MAX bytes are stored in the leaf; larger ones are reference counted. So is a *branch*, a
+// value that consists of nested trees.
 //
-// A list is a tree whose keys are all empty: its entries are found by their places in the order (sk_tree_look_at).
+// A list is a tree whose keys are all empty. Its entries are addressed by index (sk_tree_look_at).
 //
 // Invariants (sk_tree_check): keys strictly ascend (or are all empty); counts are exact; all leaves at one depth; every
 // node but the root at least a quarter full by bytes; no node unreachable.
@@ -31,7 +31,7 @@ typedef struct sk_value {
     sk_slice bytes;
     uint64_t meta; // kept compactly: costs memory only when not 0
     uint8_t tag;
-    // the tree's: a large value or branch that was got from one is put without being copied. Else NULL
+    // Set by the tree for a large value or branch, so that putting it elsewhere shares it. Otherwise NULL.
     struct sk_blob *shared;
 } sk_value;
 
@@ -56,8 +56,7 @@ sk_tree sk_tree_snapshot(sk_tree *tree);
 bool sk_tree_get(const sk_tree *tree, sk_slice key, sk_value *out);
 // Inserts or replaces; copies key and value. `value.bytes` and `key` may point into this very tree. True if it was new.
 bool sk_tree_put(sk_tree *tree, sk_slice key, sk_value value);
-// A place: where a key is, or would be. Looking first and putting there costs one way down instead of two. It holds
-// until the tree is next written.
+// The position where a key is or would be. A look followed by put_at descends only once. Valid until the next write.
 enum { SK_TREE_DEPTH_MAX = 24 };
 typedef struct sk_tree_place {
     sk_tree_node *node[SK_TREE_DEPTH_MAX];
@@ -67,8 +66,7 @@ typedef struct sk_tree_place {
 } sk_tree_place;
 bool sk_tree_look(const sk_tree *tree, sk_slice key, sk_tree_place *place, sk_value *out);    // as get
 bool sk_tree_put_at(sk_tree *tree, const sk_tree_place *place, sk_slice key, sk_value value); // as put
-// Asks for the memory that looks at these keys will read, at most SK_TREE_TOGETHER: on each level they wait for it
-// together.
+// Prefetches the paths to up to SK_TREE_TOGETHER keys, level by level, so that their cache misses overlap.
 enum { SK_TREE_TOGETHER = 8 };
 void sk_tree_prefetch(const sk_tree *tree, const sk_slice *keys, size_t count);
 // Changes meta alone (the bytes stay where they are). False if there is no such key.
@@ -76,13 +74,12 @@ bool sk_tree_set_meta(sk_tree *tree, sk_slice key, uint64_t meta);
 bool sk_tree_remove(sk_tree *tree, sk_slice key);                  // false if there was none
 void sk_tree_remove_at(sk_tree *tree, const sk_tree_place *place); // what was found there
 
-// The place of the index-th entry. False: there are not so many; the place is the end. With `found` taken back, put
-// inserts before it.
+// The place of the index-th entry; false, and the end, if there is none. Clear `found` to make put_at insert before it.
 bool sk_tree_look_at(const sk_tree *tree, uint64_t index, sk_tree_place *place, sk_value *out);
 
 // ---- Branches ----
 
-// Counted: whoever puts one in another place, or takes a snapshot of what it hangs from, shares it.
+// Reference counted: shared by snapshots and by every entry that it is put in.
 typedef struct sk_branch {
     uint64_t content; // the user's: a hash of what is in it
     uint32_t form;    // the user's
@@ -94,17 +91,15 @@ sk_branch *sk_branch_open(uint32_t trees, sk_tree_garbage *garbage); // one refe
 void sk_branch_release(sk_branch *branch);                           // the last one drops its trees, O(1)
 sk_value sk_branch_value(sk_branch *branch);                         // to be put; `bytes` are empty
 sk_branch *sk_value_branch(const sk_value *value);                   // NULL: it is bytes
-// The branch at a place, to be written: what others share of the way there is copied, and the branch too. The place
-// stays good.
+// Returns the branch at a place for writing, after copying it and its path if they are shared. The place stays valid.
 sk_branch *sk_tree_own_branch(sk_tree *tree, sk_tree_place *place);
 
 // Order statistics, O(log n).
 uint64_t sk_tree_rank(const sk_tree *tree, sk_slice key);                             // entries with a smaller key
 bool sk_tree_at(const sk_tree *tree, uint64_t index, sk_slice *key, sk_value *value); // the index-th, from 0
 
-// A cursor over a tree that is not written meanwhile (take a snapshot to be free of that). It stands between two
-// entries, where seek put it; each next gives the entry behind it and steps over it, each previous the one before it,
-// borrowed, until false at the end.
+// A cursor stands between two entries. next and previous return the adjacent entry, borrowed, and step over it; false
+// at the end. The tree must not be written meanwhile; use a snapshot if it may be.
 typedef struct sk_tree_cursor {
     const sk_tree *tree;
     const sk_tree_node *node[SK_TREE_DEPTH_MAX];
@@ -118,8 +113,8 @@ void sk_tree_seek_at(sk_tree_cursor *cursor, const sk_tree *tree, uint64_t index
 bool sk_tree_next(sk_tree_cursor *cursor, sk_slice *key, sk_value *value);     // either out may be NULL
 bool sk_tree_previous(sk_tree_cursor *cursor, sk_slice *key, sk_value *value); // either out may be NULL
 
-// Building from entries that come in ascending order, with full nodes: what restore uses. Key not above the last (in a
-// list: not empty): false, and the builder must be dropped. finish moves the result into `tree`, which must be empty.
+// Bulk loading from sorted entries, used by restore. add returns false if a key is out of order (for a list: not
+// empty); the builder must then be dropped. finish moves the result into an empty `tree`.
 typedef struct sk_tree_builder sk_tree_builder;
 sk_tree_builder *sk_tree_builder_open(sk_tree_garbage *garbage);
 sk_tree_builder *sk_tree_builder_open_list(sk_tree_garbage *garbage);

@@ -1,6 +1,5 @@
-// Building from ascending entries: one open node a level, closed when it is full and handed to the level
-// above. Only the last node of a level can be too empty; finish mends those from the root down, where each
-// has a full left neighbour.
+// Bulk loading. Each level has one open node, which moves up when it is full. Only the last node of a level can be
+// underfull; finish rebalances those with their full left neighbours, from the root down.
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "data/tree_node.h"

@@ -1,8 +1,10 @@
-// How one entry lies in a leaf.
+// The layout of an entry in a leaf.
 //
-//   flags      u8      HAS_META | KEY_IN_BLOB | VALUE_IN_BLOB | HAS_TAG_BYTE, and a tag below 16 in the low
-//   bits tag        u8      only with HAS_TAG_BYTE key        size u8 or u16 (below 128: one byte), bytes; or
-//   a pointer to a blob meta       u64     only with HAS_META value      size, bytes; or a pointer to a blob
+//   flags   u8    HAS_META | KEY_IN_BLOB | VALUE_IN_BLOB | HAS_TAG_BYTE; a tag below 16 in the low bits
+//   tag     u8    only with HAS_TAG_BYTE
+//   key           size (one byte below 128, else two) and bytes, or a pointer to a blob
+//   meta    u64   only with HAS_META
+//   value         size and bytes, or a pointer to a blob
 #include "base/assert.h"
 #include "data/tree_node.h"
 

@@ -1,5 +1,5 @@
-// Giving memory back in slices. The list is a stack of nodes that nobody refers to any more and whose own
-// references still stand, so dropping a tree of any size is one push.
+// Incremental freeing. The list is a stack of unreachable nodes that still reference their children, so dropping a tree
+// of any size is one push.
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "data/tree_node.h"

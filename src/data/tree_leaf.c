@@ -89,8 +89,7 @@ bool sk_leaf_find(const sk_leaf *leaf, sk_slice key, uint32_t *index)
         uint32_t high = wanted == UINT32_MAX ? count : low + sk_hints_below(leaf->hint + low, count - low, wanted + 1);
         if (find_among(leaf, key, low, high, index)) return true;
     }
-    // Not there. Where it belongs is right only if it has the prefix; that is looked at last, since a hit
-    // need not.
+    // Not found. The index is right only if the key has the leaf's prefix, which a hit need not check.
     if (prefix == 0) return false;
     int order = sk_prefix_order(key, sk_cell_key(sk_leaf_cell(leaf, low < count ? low : count - 1)), prefix);
     if (order != 0) *index = order < 0 ? 0 : count;
@@ -163,7 +162,7 @@ sk_leaf *sk_leaf_insert(sk_leaf *leaf, uint32_t index, const sk_entry *entry)
     if (room(leaf) < size + SK_SLOT_SIZE) {
         size_t bytes = sk_leaf_bytes(leaf) + size + SK_SLOT_SIZE;
         SK_ASSERT(bytes <= SK_LEAF_BYTES_MAX);
-        size_t wanted = bytes + bytes / (index == leaf->node.count ? 2 : 8); // keys that ascend: it fills to the end
+        size_t wanted = bytes + bytes / (index == leaf->node.count ? 2 : 8); // appends will probably continue
         leaf = move(leaf, wanted < SK_LEAF_BYTES_MAX ? wanted : SK_LEAF_BYTES_MAX);
     }
     adopt_prefix(leaf, index, entry->key);

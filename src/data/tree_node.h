@@ -16,9 +16,8 @@
 // the four bytes behind those, big-endian and padded with 0, so hints are ordered as the keys are, except
 // that different keys can have equal hints. A search compares hints, and keys only where hints are equal.
 //
-// Full enough: a leaf has SK_LEAF_BYTES_MIN bytes of hints, slots and cells, an inner node
-// SK_INNER_CHILDREN_MIN children; the root has one entry, or two children. A cell is so much smaller than a
-// leaf that splitting always gives two such halves.
+// Minimum fill: SK_LEAF_BYTES_MIN bytes for a leaf, SK_INNER_CHILDREN_MIN children for an inner node, one entry or two
+// children for the root. Cells are small enough that both halves of a split always reach it.
 #ifndef SK_DATA_TREE_NODE_H
 #define SK_DATA_TREE_NODE_H
 
@@ -34,7 +33,7 @@ enum {
     SK_CELL_SIZE_MAX = 1 + 1 + 2 + SK_KEY_INLINE_MAX + 8 + 2 + SK_VALUE_INLINE_MAX,
     SK_SLOT_SIZE = 6, // with the hint
     SK_PREFIX_MAX = 255,
-    SK_CELLS_MAX = 640, // of two leaves that are joined: the least is 9 bytes, with its slot
+    SK_CELLS_MAX = 640, // in two leaves being joined; a cell with its slot has at least 9 bytes
 };
 
 // Bytes that are shared instead of copied, or a branch.
@@ -86,7 +85,7 @@ static inline sk_inner *sk_inner_of(const sk_tree_node *node)
     return (sk_inner *)(void *)node;
 }
 
-// Asks for the lines of a node that a search reads first.
+// Prefetches the cache lines that a search reads first.
 static inline void sk_node_prefetch(const sk_tree_node *node)
 {
     for (size_t i = 0; i < 4; i++) __builtin_prefetch((const uint8_t *)node + i * 64);
@@ -119,20 +118,20 @@ static inline uint32_t sk_hints_below(const uint32_t *hint, uint32_t count, uint
 }
 
 size_t sk_common_prefix(sk_slice a, sk_slice b); // at most SK_PREFIX_MAX
-// May stand behind it: greater, or both empty.
+// Whether `key` may follow `last`: it is greater, or both are empty.
 static inline bool sk_key_follows(sk_slice last, sk_slice key)
 {
     return (last.size | key.size) == 0 || sk_slice_compare(last, key) < 0;
 }
-// `known` begins with the node's prefix. 0: so does the key; else the key is before (-1) or behind (1) all of
-// the node.
+// `known` starts with the node's prefix. Returns 0 if `key` does too, else -1 or 1 as it sorts before or after the
+// node.
 int sk_prefix_order(sk_slice key, sk_slice known, size_t prefix);
 
 // ---- tree_blob.c ----
 sk_blob *sk_blob_make(sk_slice bytes); // one reference, the caller's
 void sk_blob_retain(sk_blob *blob);
 void sk_blob_release(sk_blob *blob);
-// a large value or branch that came out of a tree, as it came: one more reference. Else NULL
+// Retains and returns the blob of a value taken unchanged from a tree; otherwise NULL.
 sk_blob *sk_blob_share(const sk_value *value);
 
 static inline sk_slice sk_blob_slice(const sk_blob *blob)
@@ -162,7 +161,7 @@ void sk_cell_write(uint8_t *cell,
 size_t sk_cell_read(const uint8_t *cell, sk_entry *entry); // the cell's size; borrowed
 sk_slice sk_cell_key(const uint8_t *cell);
 bool sk_cell_change_meta(uint8_t *cell, uint64_t meta); // in place; false: the cell's size would change
-// Makes blobs of what is too large for a cell. With `known_key` the key has that blob already, or is small.
+// Moves a key or value that is too large for a cell into a blob.
 void sk_entry_prepare(sk_entry *entry);
 void sk_entry_retain(const sk_entry *entry);
 void sk_entry_release(const sk_entry *entry);
@@ -188,7 +187,7 @@ sk_leaf *sk_leaf_open(size_t bytes);        // empty, with room for that many by
 sk_leaf *sk_leaf_copy(const sk_leaf *leaf); // retains blobs
 void sk_leaf_free(sk_leaf *leaf);           // the block alone
 void sk_leaf_destroy(sk_leaf *leaf);        // and its references to blobs
-// Asks for the cell that a search would read.
+// Prefetches the cell that a search would read.
 void sk_leaf_prefetch(const sk_leaf *leaf, sk_slice key);
 bool sk_leaf_find(const sk_leaf *leaf, sk_slice key, uint32_t *index); // the first not less; true: equal
 // There must be room by SK_LEAF_BYTES_MAX. The leaf may be moved: returns where it is.
@@ -201,8 +200,7 @@ sk_leaf *sk_leaf_fit(sk_leaf *leaf);    // gives all back that it can
 void sk_leaf_check(const sk_leaf *leaf);
 
 // ---- tree_cells.c ----
-// Cells in order, from one or two leaves and perhaps a new one: the raw material of split, merge and sharing
-// out.
+// A sorted list of cells from one or two leaves, perhaps with a new one. Used to split, merge and redistribute.
 typedef struct sk_cells {
     const uint8_t *cell[SK_CELLS_MAX];
     uint16_t size[SK_CELLS_MAX];
@@ -235,8 +233,8 @@ void sk_inner_cut(sk_inner *inner,
                   uint32_t at); // child `at` > 0 leaves, its separator is released; not the child
 // Inserts into a full node: a new right sibling, and its separator in `up`.
 sk_inner *sk_inner_split(sk_inner *inner, uint32_t at, sk_tree_node *child, sk_separator separator, sk_separator *up);
-// Two neighbours, with the separator between them taken over. True: all is in `left` now and `right` is
-// empty; else they are shared out and `up` is the new separator.
+// Joins two neighbours and takes ownership of their separator. True if everything fits in `left`. Otherwise the
+// children are redistributed and `up` is the new separator.
 bool sk_inner_join(sk_inner *left, sk_inner *right, sk_separator between, sk_separator *up);
 
 void sk_inner_check(const sk_inner *inner);
@@ -253,8 +251,7 @@ typedef sk_tree_place sk_path;
 
 void sk_tree_own(sk_tree *tree, sk_path *path); // copies what is shared on it
 
-// The node at `level` of the path (0: the root) may be too empty: joins it with a sibling, and so on up. The
-// path must be owned.
+// Joins the node at `level` (0: the root) with a sibling if it is underfull, and so on upwards. The path must be owned.
 void sk_tree_rebalance(sk_tree *tree, sk_path *path, uint32_t level);
 
 #endif

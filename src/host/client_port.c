@@ -21,7 +21,7 @@ static connection *connection_of(const sk_stream *stream)
     return SK_CONTAINER(stream, connection, stream);
 }
 
-// ---- What the stream says ----
+// ---- Stream callbacks ----
 
 static size_t on_receive(sk_stream *stream, sk_slice input)
 {
@@ -47,12 +47,12 @@ static bool may_grow(sk_stream *stream)
 static void on_drained(sk_stream *stream)
 {
     const connection *one = connection_of(stream);
-    // Only who was held back for them has anything to do now.
+    // Only a client that was stalled on its output needs a turn.
     if (sk_node_client_stalled(one->client)) sk_host_input(one->port->host);
     sk_node_client_drained(one->port->host->node, one->client);
 }
 
-// What it asked is still answered.
+// Pending requests are still answered.
 static void on_ended(sk_stream *stream)
 {
     const sk_client *client = connection_of(stream)->client;
@@ -84,7 +84,7 @@ static const sk_stream_ops stream_ops = {
     .closed = on_closed,
 };
 
-// ---- What the node says ----
+// ---- Calls from the node ----
 
 void sk_client_port_output(void *handle, sk_buffer *out)
 {

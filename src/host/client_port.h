@@ -1,7 +1,7 @@
-// The client port: who connects becomes a client of the node, which does everything else.
+// The client port. Each connection becomes a client of the node.
 //
-// A client that the node has enough of is not read, so that TCP holds it back. One that has ended its side
-// (half-closed) is kept until what it asked is answered, at most HALF_CLOSED_MAX.
+// While the node accepts no more input from a client, its socket is not read, so TCP applies back-pressure. A
+// half-closed connection stays until its requests are answered, for at most HALF_CLOSED_MAX.
 #ifndef SK_HOST_CLIENT_PORT_H
 #define SK_HOST_CLIENT_PORT_H
 
@@ -21,8 +21,8 @@ typedef struct sk_client_port {
 
 void sk_client_port_open(sk_client_port *port, sk_host *host, int listener, uint32_t count_max);
 void sk_client_port_start(sk_client_port *port); // begins to accept
-void sk_client_port_stop(sk_client_port *port);  // no more; those who are here stay
-void sk_client_port_close(sk_client_port *port); // everybody out; the loop must run until it has let go
+void sk_client_port_stop(sk_client_port *port);  // stops accepting; existing clients stay
+void sk_client_port_close(sk_client_port *port); // closes all; run the loop afterwards to release the handles
 
 // The node's calls (node.h).
 void sk_client_port_output(void *handle, sk_buffer *out);

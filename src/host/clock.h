@@ -7,8 +7,7 @@
 
 sk_ns sk_clock_boot(void);       // since the machine's boot, suspends included; never back
 uint64_t sk_clock_wall_us(void); // UTC since 1970, whatever this machine believes
-// Bytes from the kernel's generator (getrandom). Waits only while the machine has never had any entropy; ends
-// the process with a line if the kernel has none to give.
+// Bytes from getrandom. Blocks only until the kernel's generator is initialised; exits with a message on failure.
 void sk_random_bytes(void *out, size_t size);
 uint64_t sk_random_u64(void);
 size_t sk_memory_rss(void);     // resident bytes of this process; 0: unknown

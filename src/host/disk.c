@@ -92,7 +92,7 @@ static void submit(sk_disk *interface, sk_disk_request *request)
 {
     sk_host_disk *disk = disk_of(interface);
     SK_ASSERT(disk->loop != NULL && request->done != NULL);
-    request->took = uv_hrtime(); // until it is done: when it came
+    request->took = uv_hrtime(); // holds the start time until it completes
     if (disk->under_way++ == 0) uv_ref((uv_handle_t *)&disk->async);
     lane *lane = &disk->lanes[lane_for(disk, request)];
     pthread_mutex_lock(&disk->lock);
@@ -113,7 +113,7 @@ static int64_t run(sk_disk *interface, sk_disk_request *request)
     return request->result;
 }
 
-static const sk_disk_ops face_ops = {.submit = submit, .run = run};
+static const sk_disk_ops host_ops = {.submit = submit, .run = run};
 
 static void take_all(sk_list *from, sk_list *to)
 {
@@ -189,7 +189,7 @@ static int start_threads(sk_host_disk *disk)
     sigfillset(&all);
     pthread_mutex_init(&disk->lock, NULL);
     pthread_attr_init(&attributes);
-    (void)pthread_attr_setstacksize(&attributes, STACK_SIZE); // if not, then the system's own
+    (void)pthread_attr_setstacksize(&attributes, STACK_SIZE); // on failure the default applies
     pthread_sigmask(SIG_SETMASK, &all, &old);
     int error = 0;
     for (int i = 0; i < LANES; i++) {
@@ -217,7 +217,7 @@ static int open_directory(const char *path, char *problem, size_t size)
         (void)snprintf(problem, size, "cannot open the directory %s: %s", path, strerror(errno));
         return error;
     }
-    // Its own name must last too; what is above may be nobody's business but the file system's.
+    // Make the new directory's name durable. Best effort: we may not have access to its parent.
     int above = made ? openat(fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     if (above >= 0) {
         (void)fsync(above);
@@ -263,7 +263,7 @@ int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory
     int error = take_lock(fd, directory, &lock_file, problem, problem_size);
     if (error) goto err_after_directory;
     sk_host_disk *disk = sk_alloc_zeroed(sizeof *disk);
-    disk->interface.ops = &face_ops;
+    disk->interface.ops = &host_ops;
     disk->directory = fd;
     disk->lock_file = lock_file;
     disk->loop = loop;

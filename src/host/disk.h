@@ -1,16 +1,15 @@
 // The disk of a real node: files in one directory, worked on by two threads.
 //
-//     loop thread: submit -> a lane's list, under a lock --> the lane's thread does them in order --> list -> uv_async -> done
+//     submit (loop thread) -> a lane's queue -> the lane's thread, in order -> uv_async -> done (loop thread)
 //
 // Two lanes: one for snapshots (snap/), one for all else, so that a commit of the log does not wait behind megabytes of
 // a snapshot. All requests on a file are on one lane, in order.
 //
-// One process a directory: a flock on its file `lock`, held until close; it dies with the process, so no stale pid file
-// can keep a node from starting, and none can let two in (D24). Files are made 0600, folders 0700. New files are made
-// beside an old one of that name, which open handles keep.
+// A flock on the file `lock` keeps other processes out. It ends with the process, so it cannot go stale (D24). Files
+// have mode 0600, folders 0700. Creating a file replaces an old one without affecting handles open on it.
 //
-// EINTR and short reads and writes are retried. ENOSPC and EDQUOT are SK_ENOSPC; whatever else the system says that has
-// no name of its own in the table is SK_EIO.
+// EINTR and short reads and writes are retried. ENOSPC and EDQUOT become SK_ENOSPC; errors without a code of their own
+// become SK_EIO.
 #ifndef SK_HOST_DISK_H
 #define SK_HOST_DISK_H
 
@@ -22,8 +21,8 @@ typedef struct sk_host_disk sk_host_disk;
 // Opens (and if missing makes) the directory and locks it. `loop` NULL: only `run` may be used, no thread is started.
 // 0; SK_ELOCKED (another process has it), SK_EIO, ...: then `problem` (size bytes) says in plain words what is wrong.
 int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory, char *problem, size_t problem_size);
-// Lets the threads do what was submitted, and ends them; completions not delivered by then never are. The memory goes
-// with the loop's next turn (uv_close).
+// Finishes the submitted requests and stops the threads. Undelivered completions are dropped. The memory is freed in
+// the loop's next iteration.
 void sk_host_disk_close(sk_host_disk *disk);
 sk_disk *sk_host_disk_interface(sk_host_disk *disk);
 

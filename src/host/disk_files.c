@@ -120,7 +120,7 @@ static int allocate(int fd, uint64_t size)
     while (result < 0 && errno == EINTR);
     if (result == 0) return 0;
     if (errno != EOPNOTSUPP && errno != ENOSYS) return last_error();
-    return write_zeros(fd, size); // a file system that cannot: then by hand
+    return write_zeros(fd, size); // the file system has no fallocate
 }
 
 // ---- Names ----

@@ -1,4 +1,4 @@
-// What one disk request does to files: blocking calls, on whatever thread.
+// Executes disk requests with blocking system calls, on any thread.
 #ifndef SK_HOST_DISK_FILES_H
 #define SK_HOST_DISK_FILES_H
 

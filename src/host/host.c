@@ -10,8 +10,8 @@
 #include "net/socket.h"
 #include "host/state.h"
 
-// While turns follow each other this closely, a deadline that moves back is left where it is: one wake-up too
-// early costs less than a system call a turn.
+// When turns follow this closely, the timer is not re-armed for a later deadline. One early wake-up is cheaper than a
+// system call per turn.
 #define BUSY_WITHIN (5 * SK_MS)
 
 // ---- The node's calls ----
@@ -61,7 +61,7 @@ static sk_cpu_time face_cpu_time(sk_node_host *interface)
     return sk_clock_cpu();
 }
 
-static const sk_node_host_ops face_ops = {
+static const sk_node_host_ops host_ops = {
     .peer_send = face_peer_send,
     .peer_cut = face_peer_cut,
     .client_output = face_client_output,
@@ -135,8 +135,7 @@ static void on_check(uv_check_t *handle)
     sk_host *host = handle->data;
     sk_streams_receive(&host->streams);
     sk_host_input(host);
-    // Anew, whatever time the inputs had: what is decided by a lease must be decided later than what it decides about
-    // came (R08).
+    // Read the clock again: a lease must be checked with a time later than the requests it serves (R08).
     sk_node_time(host->node, sk_clock_boot());
     sk_ns next = sk_node_turn(host->node);
     host->timed = false;
@@ -196,12 +195,12 @@ int sk_host_watch_signals(sk_host *host)
     return 0;
 }
 
-// ---- Life ----
+// ---- Life cycle ----
 
 int sk_host_open(sk_host **out, sk_log_sink *sink)
 {
     sk_host *host = sk_alloc_zeroed(sizeof *host);
-    host->interface.ops = &face_ops;
+    host->interface.ops = &host_ops;
     host->sink = sink;
     host->armed = SK_NEVER;
     if (uv_loop_init(&host->loop)) goto err_after_host;

@@ -7,8 +7,8 @@
 //     arm the deadline, only when it moved; nothing armed, nothing polled: no wake-up
 // so everything read in one iteration is one batch for the log.
 //
-// Memory: an idle client costs its handle (under 400 bytes) and whatever the node keeps; only an unfinished
-// request or unread replies hold buffers. All reads go through one room (stream.h).
+// An idle client costs its handle (under 400 bytes) plus the node's state for it. Only unfinished requests and unsent
+// replies hold buffers; all reads share one (stream.h).
 #ifndef SK_HOST_HOST_H
 #define SK_HOST_HOST_H
 
@@ -23,7 +23,7 @@ typedef struct sk_host_config {
     uint16_t client_port;    // 0: a free one
     const char *peer_bind;
     uint16_t peer_port;
-    bool peers_fixed; // the others are not told that port: something between them and us is not to be passed by
+    bool peers_fixed; // do not advertise the peer port, so that peers keep using a proxy
     bool alone;       // no peers: their port is not opened
     sk_node_id self;
     sk_founder peers[SK_FOUNDERS_MAX]; // self may be among them
@@ -41,12 +41,12 @@ int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, s
 // After run has returned (or was never called), and after the disk is closed.
 void sk_host_close(sk_host *host);
 
-uint16_t sk_host_client_port(const sk_host *host); // those really listened on
+uint16_t sk_host_client_port(const sk_host *host); // the ports actually bound
 uint16_t sk_host_peer_port(const sk_host *host);
 uv_loop_t *sk_host_loop(sk_host *host);         // for the disk's completions
 sk_node_host *sk_host_interface(sk_host *host); // for sk_node_open
 
-// Whom clients and peers talk to; before run.
+// Sets the node to serve. Call before run.
 void sk_host_serve(sk_host *host, sk_node *node);
 
 // Called after every turn, until it returns false.
@@ -55,16 +55,15 @@ void sk_host_set_watch(sk_host *host, sk_host_watch *watch, void *context);
 
 // SIGTERM and SIGINT stop the host from now on, the second at once.
 int sk_host_watch_signals(sk_host *host);
-// A peer's name is being looked up, which cannot be cut short: close would wait for the resolver.
+// Whether a DNS lookup is running. It cannot be cancelled, so close would block.
 bool sk_host_looking_up(const sk_host *host);
-// Runs until stopped: after stop, until the node has ended what it can, at most stop_timeout. Once it has returned the
-// node is not called any more: it may be closed.
+// Runs until stopped, then lets the node finish for up to stop_timeout. Afterwards the node may be closed.
 void sk_host_run(sk_host *host);
 void sk_host_stop(sk_host *host);
 bool sk_host_stopped_clean(const sk_host *host); // everything under way had ended
 
-// To be called before anything is given to the node from outside its own callbacks (disk completions): tells
-// it the time and makes sure that a turn follows.
+// Call before passing the node any input from outside the host, such as disk completions. Updates its time and
+// schedules a turn.
 void sk_host_input(sk_host *host);
 
 #endif

@@ -60,7 +60,7 @@ static void send_hello(sk_link *link)
     sk_buffer_deinit(&hello);
 }
 
-// The other side cannot mend what only our log says.
+// Sends the reason to the peer, so that its operator sees it too.
 static void refuse(sk_link *link, const char *why)
 {
     sk_buffer frame = {0};
@@ -83,7 +83,7 @@ static void on_hello(sk_link *link, const sk_frame *frame)
 {
     sk_hello hello;
     int error = frame->kind == SK_FRAME_HELLO ? sk_hello_read(frame->payload, &hello) : SK_EPROTOCOL;
-    // Ours goes out before theirs is judged, so that both sides can say in their own log why they part.
+    // Send our hello before checking theirs, so that both sides can log why the link fails.
     if (!link->dialled && error != SK_EPROTOCOL) send_hello(link);
     if (link->state == SK_LINK_CLOSED) return;
     if (error == SK_EVERSION) {

@@ -1,8 +1,7 @@
 // One connection to another node: bytes to frames and back, with a hello first.
 //
-//     dialled    CONNECTING --connected: our hello--> GREETING --its hello, accepted--> UP --cut--> closed
-//     accepted                                        GREETING --its hello; ours; accepted--> UP --cut-->
-//     closed
+//     dialled    CONNECTING --connected, send hello--> GREETING --hello accepted--------------> UP --> CLOSED
+//     accepted                                         GREETING --hello accepted, send ours---> UP --> CLOSED
 //
 // Invariants
 //   - before UP a frame is a hello and no longer than a hello can be
@@ -19,7 +18,7 @@
 typedef struct sk_link sk_link;
 
 typedef struct sk_link_ops {
-    // The other side's hello. NULL to go on as UP, or why not (copied before it is gone).
+    // Checks the peer's hello. Returns NULL to accept it, or the reason for refusing, which is copied.
     const char *(*hello)(sk_link *link, const sk_hello *hello);
     // A frame of an UP link; payload borrowed. The link may be cut from within.
     void (*frame)(sk_link *link, const sk_frame *frame);
@@ -43,11 +42,11 @@ struct sk_link {
     const sk_link_setup *setup;
     enum sk_link_state state;
     bool dialled;
-    sk_hello own; // what we say
+    sk_hello own; // our hello
     char why[SK_LINK_WHY_MAX];
     char address[SK_ADDRESS_TEXT_MAX]; // of the other side
 
-    // The owner's.
+    // For the owner's use.
     sk_list siblings;
     sk_node_id peer; // whose link this is (UP), or is meant to be (dialled); 0: not known
     uint64_t boot;
@@ -58,7 +57,7 @@ struct sk_link {
 sk_link *sk_link_dial(const sk_link_setup *setup, const sk_socket_address *to, const sk_hello *own);
 // Takes over `fd`, also when it fails.
 sk_link *sk_link_accepted(const sk_link_setup *setup, int fd, const sk_socket_address *from, const sk_hello *own);
-// Sends whole frames (copied as needed). Dropped without a word unless UP.
+// Sends whole frames, copying as needed. Silently drops them unless the link is UP.
 void sk_link_send(sk_link *link, sk_slice frames);
 // Ends it; `closed` follows from the loop. Harmless if it is ended already.
 void sk_link_cut(sk_link *link, const char *why);

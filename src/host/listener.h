@@ -1,5 +1,5 @@
-// A listening socket in a loop: hands on each connection as it comes. Without descriptors or memory for one it waits a
-// moment, since polling on would spin; the connection stays in the kernel's queue.
+// A listening socket. When descriptors or memory run out it pauses briefly instead of spinning, and connections wait in
+// the kernel's queue.
 #ifndef SK_HOST_LISTENER_H
 #define SK_HOST_LISTENER_H
 
@@ -9,7 +9,7 @@
 
 typedef struct sk_listener {
     int fd; // -1: closed
-    // which now has the descriptor; -1: there was none for it
+    // Takes ownership of `fd`, which is -1 if no descriptor was available.
     void (*accepted)(void *owner, int fd, const sk_socket_address *from);
     void *owner;
     sk_log_sink *sink;
@@ -22,6 +22,6 @@ void sk_listener_open(sk_listener *listener, uv_loop_t *loop, int fd, sk_log_sin
                       void (*accepted)(void *owner, int fd, const sk_socket_address *from), void *owner);
 void sk_listener_start(sk_listener *listener);
 void sk_listener_stop(sk_listener *listener);  // the port is free again; fine when it is stopped already
-void sk_listener_close(sk_listener *listener); // the loop must run until it has let go
+void sk_listener_close(sk_listener *listener); // run the loop afterwards to release the handles
 
 #endif

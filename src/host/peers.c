@@ -10,16 +10,16 @@ enum {
     HANDSHAKES_MAX = 16,
     BACKOFF_MIN_MS = 50,
     BACKOFF_MAX_MS = 1000,
-    SECOND_BACKOFF_MIN_MS = 1000, // of who dials second
+    SECOND_BACKOFF_MIN_MS = 1000, // for the node with the higher number
     SECOND_BACKOFF_MAX_MS = 4000,
     HELLO_TIMEOUT_MS = 2000,
     CONNECT_TIMEOUT_MS = 3000,
 };
 
-#define PROVEN_AFTER     SK_S        // a link that held so long makes the next attempt quick again
-#define SAID_AGAIN_AFTER (60 * SK_S) // the same reason, in the log
+#define PROVEN_AFTER     SK_S        // a link that lasted this long resets the back-off
+#define SAID_AGAIN_AFTER (60 * SK_S) // how often an unchanged reason is logged
 
-static const char quietly[] = ""; // a reason that nobody wants to read of
+static const char quietly[] = ""; // a reason that is not logged
 
 static void schedule(sk_host_peer *peer);
 
@@ -41,7 +41,7 @@ static uint32_t backoff_max_ms(const sk_host_peer *peer)
     return peer->first ? BACKOFF_MAX_MS : SECOND_BACKOFF_MAX_MS;
 }
 
-// Dialling goes on for ever; what is always the same is not logged each time.
+// Dialling never stops, so an unchanged reason is logged only now and then.
 static void say_no_link(sk_host_peer *peer, const char *address, const char *why)
 {
     sk_ns now = sk_clock_boot();
@@ -65,7 +65,7 @@ static bool crossed(const sk_host_peer *peer, const sk_link *link, uint64_t boot
            sk_clock_boot() - peer->link->since < PROVEN_AFTER;
 }
 
-// It waits at the port that it says, on the machine that it comes from.
+// Combines the connection's source host with the port from the hello.
 static void remember_address(sk_host_peer *peer, const sk_link *link, const sk_hello *hello)
 {
     sk_address from;
@@ -87,7 +87,7 @@ static const char *judge(sk_peers *peers, const sk_link *link, const sk_hello *h
     return crossed(peer, link, hello->boot) ? quietly : NULL;
 }
 
-// The node forgets the link at once; `closed` will find it to be nobody's.
+// Detaches the link from its peer at once, before `closed` is called.
 static void unlink_now(sk_host_peer *peer, const char *why)
 {
     sk_link *link = peer->link;
@@ -104,7 +104,7 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
     const char *why = judge(peers, link, hello);
     sk_host_peer *peer = find(peers, why ? link->peer : hello->node);
     if (why) {
-        if (peer && *why) peer->backoff_ms = backoff_max_ms(peer); // somebody has to mend something first
+        if (peer && *why) peer->backoff_ms = backoff_max_ms(peer); // this needs an operator, so retry slowly
         return why;
     }
     if (peer->link) unlink_now(peer, "replaced by a newer connection");
@@ -144,7 +144,7 @@ static void on_closed(sk_link *link, const char *why)
     sk_list_remove(&link->siblings);
     bool told = !*why;
     if (peers->closing) {
-        // nobody is interested any more
+        // nothing to report
     } else if (peer && peer->link == link) {
         peer->link = NULL;
         sk_host_input(peers->host);
@@ -246,7 +246,7 @@ static void schedule(sk_host_peer *peer)
 
 // ---- Accepting ----
 
-// Those who say nothing must not keep out one who will: the one that has been silent longest goes.
+// Closes the oldest connection without a hello, so that silent ones cannot lock out a real peer.
 static void crowd_out(sk_peers *peers)
 {
     for (sk_list *at = peers->links.next; at != &peers->links; at = at->next) {
@@ -273,7 +273,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     peers->handshakes++;
 }
 
-// ---- Life ----
+// ---- Life cycle ----
 
 static const sk_link_ops link_ops = {.hello = on_hello, .frame = on_frame, .closed = on_closed};
 

@@ -1,14 +1,14 @@
-// The other nodes: one link to each. Both sides dial whenever there is none, for ever: a node may have moved where
-// nobody finds it, or be unable to be dialled at all.
+// One link to each peer. Both sides keep dialling while there is none, because either may have moved or be unable to
+// accept connections. The retry delays depend on the node number:
 //
-//     lower number    50 ms after a link is lost, doubling to 1 s, with jitter
-//     higher number   1 s, doubling to 4 s; at its own start at once, so that nobody waits out a back-off for it
+//     lower number    50 ms, doubling to 1 s, with jitter
+//     higher number   1 s, doubling to 4 s; at once after its own start
 //
-// A peer is dialled where the settings say, and in turn where it last came from: its own hello says at which port it
-// waits.
+// Dialling alternates between the configured address and the one the peer last connected from, with the port from its
+// hello.
 //
-// Two connections to the same peer: the newer one stays unless it comes from an older start of the peer (the old one is
-// most likely dead, and only we do not know yet), or both dialled at once: then that of the lower number.
+// Of two connections to one peer the newer wins, since the older is probably dead. There are two exceptions: one from
+// an earlier boot of the peer loses, and if both sides dialled at once, the lower number's wins.
 #ifndef SK_HOST_PEERS_H
 #define SK_HOST_PEERS_H
 
@@ -24,7 +24,7 @@ typedef struct sk_host_peer {
     sk_peers *peers;
     sk_node_id id;
     char address[SK_ADDRESS_SIZE_MAX]; // as configured
-    char seen[SK_ADDRESS_TEXT_MAX];    // where it waits as of its last link; empty: not known
+    char seen[SK_ADDRESS_TEXT_MAX];    // its address according to the last link; empty: unknown
     bool first;                        // when both dial at once, ours stays
     sk_link *link;                     // UP
     sk_link *trying;                   // dialled, not UP yet
@@ -53,7 +53,7 @@ struct sk_peers {
 
 void sk_peers_open(sk_peers *peers, sk_host *host, int listener); // -1: alone
 void sk_peers_start(sk_peers *peers);
-void sk_peers_close(sk_peers *peers); // the loop must run until it has let go
+void sk_peers_close(sk_peers *peers); // run the loop afterwards to release the handles
 
 // The node's calls (node.h).
 void sk_peers_send(sk_peers *peers, sk_node_id peer, sk_slice frames);

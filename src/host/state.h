@@ -21,7 +21,7 @@ struct sk_host {
 
     uv_poll_t deadline_poll;
     int deadline_fd;
-    sk_ns armed; // SK_NEVER: not
+    sk_ns armed; // SK_NEVER: disarmed
     sk_ns armed_at;
 
     uv_signal_t signals[2];

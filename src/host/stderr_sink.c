@@ -129,7 +129,7 @@ static bool write_out(int fd, const char *line, size_t size)
         if (wrote > 0) {
             line += wrote;
             size -= (size_t)wrote;
-        } else if (wrote < 0 && errno == EAGAIN) { // somebody who shares it does not want to wait; we do
+        } else if (wrote < 0 && errno == EAGAIN) { // another process made the descriptor non-blocking
             struct pollfd ready = {.fd = fd, .events = POLLOUT};
             (void)poll(&ready, 1, -1);
         } else if (wrote == 0 || errno != EINTR) {
@@ -193,7 +193,7 @@ int sk_stderr_sink_open(sk_stderr_sink *sink, int fd, enum sk_log_level level, b
     pthread_mutex_init(&sink->lock, NULL);
     pthread_cond_init(&sink->more, NULL);
     pthread_attr_init(&attributes);
-    (void)pthread_attr_setstacksize(&attributes, STACK_SIZE); // if not, then the system's own
+    (void)pthread_attr_setstacksize(&attributes, STACK_SIZE); // on failure the default applies
     pthread_sigmask(SIG_SETMASK, &all, &old);                 // signals are the loop's
     int error = pthread_create(&sink->thread, &attributes, work, sink);
     pthread_sigmask(SIG_SETMASK, &old, NULL);

@@ -1,17 +1,15 @@
 // The log of a real node: one line of logfmt each, to a file descriptor.
 //
-//     who logs: line -> waiting, a bounded buffer --> a thread of its own: one write a line
+//     sk_log -> bounded buffer -> writer thread, one write per line
 //
-// A write to a log may wait for as long as it likes (a pipe that nobody reads, a terminal that is held, a file on a
-// disk that hangs), so only the thread writes. What does not fit meanwhile is lost, counted, and told as soon as
-// somebody reads again.
+// Writing a log can block indefinitely (a full pipe, a stopped terminal, a hung disk), so only the thread does it.
+// Lines that do not fit are dropped, and their number is logged once writing resumes.
 //
 //     time=2026-03-01T12:00:00.123Z boot=4711.250 level=info msg="..." key=value
 //
-// `boot` is seconds on the boot-time clock: many gateways boot in 1970, and only it can be compared then.
-// Below systemd the line begins with the journal's priority. A line that repeats (same level and msg,
-// whatever its other fields) is let through BURST times in a window; what was held back is told when the
-// window has passed and somebody logs again.
+// `boot` is seconds on the boot-time clock, which stays useful on devices whose wall clock starts in 1970. Under
+// systemd a line starts with its journal priority. Lines with the same level and msg are limited to SK_SINK_BURST per
+// window; the first line after the window reports how many were suppressed.
 #ifndef SK_HOST_STDERR_SINK_H
 #define SK_HOST_STDERR_SINK_H
 
@@ -29,7 +27,7 @@ typedef struct sk_sink_slot {
     uint32_t count;
     uint32_t held_back;
     enum sk_log_level level;
-    char message[SK_SINK_MESSAGE_MAX]; // msg="..." for the line that tells of those held back
+    char message[SK_SINK_MESSAGE_MAX]; // msg="..." for the summary of suppressed lines
 } sk_sink_slot;
 
 typedef struct sk_stderr_sink {
@@ -40,10 +38,10 @@ typedef struct sk_stderr_sink {
 
     pthread_t thread;
     atomic_size_t unwritten; // bytes that wait or are being written
-    pthread_mutex_t lock;    // held for copies, never for a write; what follows is below it
+    pthread_mutex_t lock;    // guards the fields below; never held during a write
     pthread_cond_t more;
     bool ending;
-    uint64_t lost; // lines not told of yet
+    uint64_t lost; // dropped lines not reported yet
     size_t waiting_size;
     char waiting[SK_SINK_WAITING_MAX]; // lines
     char writing[SK_SINK_WAITING_MAX]; // the thread's own
@@ -54,10 +52,10 @@ typedef struct sk_stderr_sink {
 int sk_stderr_sink_open(sk_stderr_sink *sink, int fd, enum sk_log_level level, bool journal);
 // Waits until everything is written, `within` at most. May be called by a signal handler.
 bool sk_stderr_sink_drain(sk_stderr_sink *sink, sk_ns within);
-// Ends the thread. False: it still waits for a reader after `within`, and the sink must stay where it is.
+// Stops the thread. False if it is still blocked after `within`; the sink must then not be freed.
 bool sk_stderr_sink_close(sk_stderr_sink *sink, sk_ns within);
-// Is this line let through at `now`? Counts it. Appends to `summary` a line (without stamp) for each message
-// whose window has passed with some held back.
+// Counts a line and returns whether the rate limit admits it. Appends to `summary` a line for each expired window that
+// suppressed some.
 bool sk_stderr_sink_admit(sk_stderr_sink *sink, enum sk_log_level level, const char *line, sk_ns now,
                           sk_buffer *summary);
 

@@ -12,11 +12,11 @@
 enum {
     SWEEP_MS = 500,
     LONG_READ = 128 * 1024,
-    PREFIX_MAX = 16 * 1024, // a rest this short is put in front of the next read instead of read behind
+    PREFIX_MAX = 16 * 1024, // buffered input up to this size is copied in front of the next read
     INPUTS_SIZE = 512 * 1024,
-    SPARE_MAX = 64 * 1024, // unused capacity that a rest may keep
+    SPARE_MAX = 64 * 1024, // unused capacity that an input buffer may keep
     OUT_KEEP = 4 * 1024,
-    // what has gone is taken from the front now and then, so that a long rest is not moved often
+    // Sent bytes are removed in steps of this size, so that a long remainder is rarely moved.
     CONSUME_MIN = 256 * 1024,
 };
 
@@ -123,7 +123,7 @@ void sk_stream_finish(sk_stream *stream, sk_buffer *last)
     sk_list_remove(&stream->reading);
     sk_list_remove(&stream->offered);
     sk_buffer_deinit(&stream->in);
-    if (stream->own.size <= stream->written) { // less: the owner has given up what waited
+    if (stream->own.size <= stream->written) { // less: the owner discarded its pending output
         linger(stream);
         return;
     }
@@ -139,7 +139,7 @@ size_t sk_stream_unsent(const sk_stream *stream)
     return stream->out ? stream->out->size - stream->written : 0;
 }
 
-// What the kernel has taken of what was offered to it.
+// Handles the result of a send.
 static void sent(sk_stream *stream, ssize_t result)
 {
     sk_buffer *out = stream->out;
@@ -227,14 +227,14 @@ static void give_back(sk_buffer *in)
     }
 }
 
-// Input that stands in `in`.
+// Offers the input buffered in `in`.
 static void offer_kept(sk_stream *stream)
 {
     sk_buffer_consume(&stream->in, stream->ops->receive(stream, sk_buffer_slice(&stream->in)));
     give_back(&stream->in);
 }
 
-// Input that stands among the batch's, whatever is in `in` in front.
+// Offers input from the shared buffer. It starts with a copy of `in`.
 static void offer_fresh(sk_stream *stream, const uint8_t *bytes, size_t size)
 {
     size_t used = stream->ops->receive(stream, sk_slice_make(bytes, size));
@@ -252,7 +252,7 @@ static void on_end(sk_stream *stream)
 
 typedef struct sk_read {
     sk_stream *stream;
-    uint8_t *start; // among the inputs, with what was kept in front; NULL: behind what is kept
+    uint8_t *start; // in the shared buffer; NULL: the read appends to the stream's own
 } sk_read;
 
 static size_t read_size(const sk_stream *stream)
@@ -297,7 +297,7 @@ static void received(const sk_read *read, const sk_socket_operation *operation)
     want(stream);
 }
 
-// Only those who wait now: what is offered again during this comes in the next round.
+// Streams that are offered again meanwhile wait for the next round.
 static void offer_again(sk_streams *streams)
 {
     sk_list round;

@@ -1,7 +1,7 @@
-// A TCP connection as bytes both ways. Clients' connections and links to other nodes are both made of one.
+// A buffered TCP connection, used for both clients and peer links.
 //
-//     socket --> [ in ] --> receive        what the owner leaves of it comes again, with more behind it
-//     socket <-- [ out ] <-- send, write   `drained` when all of it has gone
+//     socket --> [ in ] --> receive        unconsumed bytes are offered again when more arrive
+//     socket <-- [ out ] <-- send, write   `drained` is called when all is sent
 //
 //     CONNECTING --connected--> OPEN --finish--> ENDING --all is sent--> LINGERING --it ended, or a second--> BROKEN
 //                                |--------------------- cut, an error, a deadline ------------------------------^
@@ -10,9 +10,9 @@
 // (socket_batch.h).
 //
 // Invariants
-//   - memory: an idle stream holds none but itself; what is kept of input grows with bytes that came, never with what somebody claims will come
-//   - a stream that LINGERS reads and forgets, so that what was sent last is not lost in a reset
-//   - BROKEN: its descriptor is closed; `closed` follows once, from the loop, and nothing is called after it
+//   - an idle stream has no buffers; input memory grows with the bytes received, never with a claimed length
+//   - a LINGERING stream discards its input, so that a reset does not destroy its last output
+//   - a BROKEN stream's descriptor is closed; `closed` is called once, from the loop, and is the last callback
 #ifndef SK_HOST_STREAM_H
 #define SK_HOST_STREAM_H
 
@@ -30,24 +30,23 @@ typedef struct sk_streams {
     uv_loop_t *loop;
     sk_socket_batch *batch;
     uint8_t *inputs;      // where a batch of reads goes
-    sk_list reads, sends; // what the next batches are for
+    sk_list reads, sends; // streams in the next batches
     sk_list offers;       // to be offered their input again
     sk_list deadlines;
-    uv_timer_t sweep; // while anybody has a deadline
+    uv_timer_t sweep; // runs while any stream has a deadline
 } sk_streams;
 
-// The owner's side. Only `receive` and `closed` must be there.
+// The owner's callbacks. Only `receive` and `closed` are required.
 typedef struct sk_stream_ops {
-    size_t first_read; // bytes of one read, while nothing is begun; what is longer comes in the next round
+    size_t first_read;                 // size of a read when no input is buffered
     void (*opened)(sk_stream *stream); // a dialled one is connected
-    // All that came and was not taken yet; returns how much of it now is.
+    // Gets all unconsumed input and returns how much of it was consumed.
     size_t (*receive)(sk_stream *stream, sk_slice input);
-    // it takes no more for now: TCP holds the other side back until it is offered again
+    // True pauses reading until sk_stream_offer.
     bool (*full)(const sk_stream *stream);
-    bool (*may_grow)(sk_stream *stream); // by a long read behind what is begun and kept
+    bool (*may_grow)(sk_stream *stream); // whether a long read may extend the buffered input
     void (*drained)(sk_stream *stream);
-    // The other side sends no more. Called again when something was taken or sent after that. Missing: the stream is
-    // cut.
+    // End of input. Called again after each later consume or send. If NULL, the stream is cut.
     void (*ended)(sk_stream *stream);
     void (*closed)(sk_stream *stream, const char *why);
 } sk_stream_ops;
@@ -63,27 +62,26 @@ struct sk_stream {
     uint8_t state;  // enum sk_stream_state
     uint8_t events; // polled for
     bool ended;     // by the other side
-    sk_buffer in;   // came and not taken
+    sk_buffer in;   // unconsumed input
     sk_buffer *out; // what is being sent: the owner's buffer, or `own`; NULL: nothing
     sk_buffer own;
     size_t written;  // of *out
-    const char *why; // it ended, or will when its deadline has passed
+    const char *why; // the reason for closing, now or at the deadline
     sk_ns until;
     sk_list reading, sending, offered, expiring; // in the lists of sk_streams
 };
 
 void sk_streams_open(sk_streams *streams, uv_loop_t *loop);
-void sk_streams_close(sk_streams *streams);      // all streams have been cut; the loop must run until it has let go
+void sk_streams_close(sk_streams *streams);      // cut all streams first, and run the loop afterwards
 void sk_streams_receive(sk_streams *streams);    // before a turn
 void sk_streams_send(sk_streams *streams);       // after it
-bool sk_streams_wait(const sk_streams *streams); // somebody is to be offered input before the next turn
+bool sk_streams_wait(const sk_streams *streams); // whether a sk_stream_offer is pending
 
 // Takes over `fd`. False: it cannot be polled and is closed; nothing will be called.
 bool sk_stream_accept(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, int fd);
 bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, const sk_socket_address *to);
 
-// Sends *out with the others after the turn. It is the owner's, who may append to it until `drained` and touches
-// nothing else of it.
+// Sends *out in the batch after the turn. Until `drained`, the owner may only append to it.
 void sk_stream_send(sk_stream *stream, sk_buffer *out);
 // Sends at once what the socket takes and keeps a copy of the rest. A stream is used with `send` or with `write`.
 void sk_stream_write(sk_stream *stream, sk_slice bytes);
@@ -91,12 +89,12 @@ size_t sk_stream_unsent(const sk_stream *stream); // bytes not yet given to the 
 
 // `receive` is called again before the next turn, though nothing came.
 void sk_stream_offer(sk_stream *stream);
-// Cut then, for this reason (static text), unless told otherwise in time. 0: no deadline.
+// Sets a deadline at which the stream is cut for the reason `why` (static text). 0 clears it.
 void sk_stream_expire(sk_stream *stream, sk_ns within, const char *why);
 
-// Nothing more is received; *last, which may be what is being sent, is taken over and still goes out.
+// Stops receiving, takes over *last (which may be the buffer being sent), sends it and closes.
 void sk_stream_finish(sk_stream *stream, sk_buffer *last);
-// at once; `why` must outlive the stream. Harmless if it is BROKEN
+// Closes at once. `why` must outlive the stream. Harmless if it is BROKEN.
 void sk_stream_cut(sk_stream *stream, const char *why);
 
 #endif

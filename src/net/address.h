@@ -1,5 +1,5 @@
-// Addresses as people write them: host:port, a name, an IPv4 address or an IPv6 address in brackets. Parsing
-// does no I/O; names are looked up by the event loop (peers.c), never here.
+// Addresses as text: host:port, where host is a name, an IPv4 address or an IPv6 address in brackets. No I/O: names are
+// resolved by the caller.
 #ifndef SK_NET_ADDRESS_H
 #define SK_NET_ADDRESS_H
 

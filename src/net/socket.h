@@ -19,7 +19,7 @@ int sk_socket_error(int fd); // pending errno; 0: none
 // For links between nodes: a silently dead peer is noticed within about five seconds.
 void sk_socket_tune_peer(int fd);
 
-// Bytes moved, 0 (receive: the other side has ended), SK_EAGAIN, or SK_EIO (the connection is broken).
+// Never block. Return the bytes moved, 0 (receive: end of stream), SK_EAGAIN, or SK_EIO with errno set.
 ssize_t sk_socket_send(int fd, const void *data, size_t size);
 ssize_t sk_socket_receive(int fd, void *into, size_t size);
 

@@ -35,7 +35,7 @@ static void one_by_one(sk_socket_operation *list, size_t count, bool send)
     }
 }
 
-// The other side of a ring's result: SK_EAGAIN stays what it is, whatever else failed broke the connection.
+// Converts an io_uring result to that of sk_socket_send or sk_socket_receive.
 static ssize_t result_of(int result)
 {
     if (result >= 0) return result;

@@ -1,7 +1,6 @@
-// Many sends, or many receives, on as many sockets, as one system call where the kernel has io_uring, else one by one.
+// Sends or receives on many sockets with one io_uring system call, or one by one where that is unavailable.
 //
-// Nothing is left under way: each operation is tried once without waiting, exactly as sk_socket_send and
-// sk_socket_receive would, and its result is there when the call returns.
+// The calls are synchronous and never block: each operation is tried once, like sk_socket_send and sk_socket_receive.
 #ifndef SK_NET_SOCKET_BATCH_H
 #define SK_NET_SOCKET_BATCH_H
 
@@ -21,7 +20,7 @@ typedef struct sk_socket_operation {
     ssize_t result; // as of sk_socket_send and sk_socket_receive
 } sk_socket_operation;
 
-// Never NULL. Without io_uring (an old kernel, a forbidding one) it does the same with one call each.
+// Never NULL. Uses io_uring if `ring` is set and the kernel allows it.
 sk_socket_batch *sk_socket_batch_open(bool ring);
 void sk_socket_batch_close(sk_socket_batch *batch);
 

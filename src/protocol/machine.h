@@ -1,12 +1,11 @@
-// What a protocol orders commands for: the state machine of a space (the Redis key space in the product; a register
-// or a list in tests). Deterministic: the same commands in the same order give the same state, replies and digest on
-// every CPU.
+// The replicated state machine of a space: the Redis key space in the product, a register or a list in tests. It is
+// deterministic: the same commands in the same order give the same state, replies and digest on every CPU.
 //
-// Work that may be long (a snapshot, KEYS over a million keys, giving back memory) is cut in slices: the caller
-// gives a budget and asks again in a later loop turn.
+// Long work (a snapshot, KEYS over a million keys, freeing memory) runs in slices: the caller passes a budget and calls
+// again in a later turn of the loop.
 //
-// Work is counted in units, so that time can be divided without a clock: a command or a key looked at, 256 steps of a
-// pattern, or a kibibyte copied. Each takes some tenths of a microsecond.
+// Work is counted in units, so that scheduling needs no clock. A unit is one command, one key visited, 256 steps of a
+// pattern or one KiB copied, and takes a few tenths of a microsecond.
 #ifndef SK_PROTOCOL_MACHINE_H
 #define SK_PROTOCOL_MACHINE_H
 
@@ -20,112 +19,111 @@ typedef struct sk_machine_job sk_machine_job;
 typedef struct sk_machine_image sk_machine_image;
 typedef struct sk_machine_restore sk_machine_restore;
 
-// What travels with a command, chosen once by whoever ordered it.
+// The inputs of a command that are chosen once, by the node that orders it.
 typedef struct sk_command_context {
     uint64_t clock_ms;      // the space's clock after this entry's advance; never less than before
     int64_t wall_offset_ms; // wall time = clock_ms + wall_offset_ms
     uint64_t seed;          // for commands that choose at random; same on all replicas (queries: the node's own)
     uint8_t resp;           // 2 or 3: the form of the reply
     bool admitted;          // part of a transaction that has begun: a full space does not stop it halfway
-    size_t grown_max;       // a string that grows may become so long; 0: as long as the machine lets it
+    size_t grown_max;       // the longest that a string may grow; 0: the machine's own limit
     size_t reply_max;       // a read whose reply would be larger appends none; 0: no bound
 } sk_command_context;
 
 enum { SK_MACHINE_TOGETHER = 8 };
 
 typedef struct sk_machine_ops {
-    // One ordered command. Appends exactly one reply (none: see reply_max). `command` is borrowed bytes that once came
-    // from a client: malformed ones get an error reply.
+    // Applies one ordered command and appends exactly one reply (but see reply_max). `command` is borrowed and
+    // untrusted: a malformed one gets an error reply.
     void (*apply)(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply);
-    // Commands that will be run next, at most SK_MACHINE_TOGETHER: the memory that they need first may be asked for, so
-    // that they wait for it together. Changes nothing. NULL: nothing to gain.
+    // Prefetches memory for up to SK_MACHINE_TOGETHER upcoming commands, so that their cache misses overlap. Changes
+    // nothing. May be NULL.
     void (*prefetch)(sk_machine *machine, const sk_slice *commands, size_t count);
-    // The space's clock moved without a command. Also the place of bounded deferred work that must be the same on all
-    // replicas (removing what expired); both apply and this do it.
+    // Advances the space's clock without a command. Like apply, it also does a bounded amount of deterministic deferred
+    // work, such as removing expired keys.
     void (*advance)(sk_machine *machine, uint64_t clock_ms);
-    // A command that changes nothing. NULL: the reply is complete. Else a job that completes it in slices, on the
-    // state as of now, whatever is applied meanwhile.
+    // Runs a read-only command. Returns NULL if the reply is complete, or a job that completes it in slices on a
+    // snapshot of the current state.
     sk_machine_job *(*query)(sk_machine *machine, const sk_command_context *context, sk_slice command,
                              sk_buffer *reply);
-    // A machine with the same state, O(1), on which commands can be tried: neither sees what the other applies. Closed
-    // before this one, and before this one restores. NULL: it has none.
+    // An independent copy of the machine, in O(1), for trying commands. Close it before this machine is closed or
+    // restored. NULL if unsupported.
     sk_machine *(*fork)(sk_machine *machine);
     // The earliest clock_ms at which something expires or deferred work waits; UINT64_MAX: none.
     uint64_t (*next_deadline)(const sk_machine *machine);
-    // Equal on replicas that applied the same; O(1) or cheap enough to log at every snapshot.
+    // Equal on replicas that applied the same commands. Cheap enough to log at every snapshot.
     uint64_t (*digest)(const sk_machine *machine);
     size_t (*memory)(const sk_machine *machine); // logical bytes: equal on all replicas
 
-    // The state as of now, O(1); then its bytes in slices of about `budget` bytes until next returns false.
+    // Takes a snapshot in O(1). image_next then serializes it in slices of about `budget` bytes.
     sk_machine_image *(*image_open)(sk_machine *machine);
     bool (*image_next)(sk_machine_image *image, sk_buffer *out, size_t budget); // false: it was the last slice
     void (*image_close)(sk_machine_image *image);
 
-    // A new state aside from those bytes, cut anywhere. finish swaps it in (0), or says SK_ECORRUPT and changes
-    // nothing; both end the restore. abort ends it unused.
+    // Builds a new state from an image's bytes, split anywhere. finish swaps it in and returns 0, or returns
+    // SK_ECORRUPT and changes nothing. Both finish and abort free the restore.
     sk_machine_restore *(*restore_open)(sk_machine *machine);
     int (*restore_add)(sk_machine_restore *restore, sk_slice bytes); // 0 or SK_ECORRUPT
     int (*restore_finish)(sk_machine_restore *restore);
     void (*restore_abort)(sk_machine_restore *restore);
 
-    // Up to `budget` units of work on memory to give back. True: there is more.
+    // Frees garbage for up to `budget` units. True if more remains.
     bool (*collect)(sk_machine *machine, size_t budget);
     void (*close)(sk_machine *machine);
 } sk_machine_ops;
 
-// What a mergeable replica asks of its machine inside step (design.md section 4): changes are made here and travel, in
-// whatever order, and states are merged. NULL in a machine whose commands must be ordered.
+// The calls that a mergeable replica makes to its machine inside step. NULL in a machine whose commands must be
+// ordered.
 //
-//   operations   what prepare appends: changes of one actor (a node in one of its lives), in the order of their counters
-//   chunks       the state, or what of it changed, as walks give it: merged in any order and as often as they come
+//   operations   the output of prepare: one actor's changes, in counter order
+//   chunks       the output of a walk: state or differences; may be merged in any order, any number of times
 typedef struct sk_machine_walk sk_machine_walk;
 
-// Deadlines, by who gave them to their keys: a node may go by its own clock for what it did itself, never for what
-// others did.
+// Expiry deadlines, split by who set them. A node may trust its own clock alone only for the deadlines that it set.
 typedef struct sk_due {
     uint64_t own_ms, others_ms; // wall time
 } sk_due;
 
 typedef struct sk_mergeable_ops {
-    // After restore and recovery: the node's present life, in which nothing was changed yet.
+    // Sets the node's new life, after restore and recovery.
     void (*identify)(sk_machine *machine, uint64_t life);
-    // Runs a command that may change something, at once: appends one reply, and the operations if there are any. The
-    // context's clock plus its offset is this node's wall time.
+    // Runs a write command at once. Appends one reply and the resulting operations, if any. The context's clock plus
+    // its offset is this node's wall time.
     void (*prepare)(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply,
                     sk_buffer *operations);
-    // Clears keys whose deadlines have passed `until`, bounded; next_due: the next deadlines (UINT64_MAX: none).
+    // Clears a bounded number of keys that are due by `until`. next_due returns the next deadlines (UINT64_MAX: none).
     void (*clear_due)(sk_machine *machine, uint64_t wall_ms, sk_due until, sk_buffer *operations);
     sk_due (*next_due)(const sk_machine *machine);
-    // Applies operations; repeated ones are passed over. `*taken`: bytes of those that were. 0 (all), SK_EAGAIN (the
-    // next one's predecessor is missing) or SK_EPROTOCOL.
+    // Applies operations, skipping duplicates, and sets `*taken` to the bytes consumed. Returns 0, SK_EAGAIN (the next
+    // operation's predecessor is missing) or SK_EPROTOCOL.
     int (*apply)(sk_machine *machine, uint64_t wall_ms, sk_slice operations, size_t *taken);
     int (*merge)(sk_machine *machine, uint64_t wall_ms, sk_slice chunk); // 0 or SK_EPROTOCOL
-    // Of each actor, the counter up to which all changes are in the state; and up to which all contexts say so (base <=
-    // seen): who has not seen all of base needs a full walk.
+    // seen: per actor, the counter up to which the state has every change. base <= seen: the part that all contexts
+    // imply. A peer that has not seen all of base needs a full walk.
     const sk_vector *(*seen)(const sk_machine *machine);
     const sk_vector *(*base)(const sk_machine *machine);
-    // Of each actor, the last change that anything here reflects: more than `seen` while a peer's state is merged by
-    // halves. Replaces `out`.
+    // Replaces `out` with each actor's last change that is visible anywhere in the state. Exceeds `seen` while a peer's
+    // state is partly merged.
     void (*shown)(const sk_machine *machine, sk_vector *out);
-    // All up to `seen` has been merged. base: of a full walk, else NULL.
+    // Declares everything up to `seen` merged. `base` is that of a full walk, else NULL.
     void (*join)(sk_machine *machine, const sk_vector *seen, const sk_vector *base);
-    // nobody needs differences below; collect() forgets in slices
+    // No peer needs differences below `stable` any more. collect() then drops that metadata in slices.
     void (*settle)(sk_machine *machine, const sk_vector *stable);
 
-    // What changed since a vector (NULL, or not beyond base: everything), on the state as of now.
+    // Walks the changes since a vector, on a snapshot. Walks everything if `since` is NULL or does not cover base.
     sk_machine_walk *(*walk_open)(sk_machine *machine, const sk_vector *since);
     bool (*walk_full)(const sk_machine_walk *walk);
     const sk_vector *(*walk_seen)(const sk_machine_walk *walk); // as of when it was opened
     const sk_vector *(*walk_base)(const sk_machine_walk *walk);
     bool (*walk_next)(sk_machine_walk *walk, sk_buffer *out, size_t budget); // one chunk; false: it was the last
-    void (*walk_close)(sk_machine_walk *walk);                               // before the machine
+    void (*walk_close)(sk_machine_walk *walk);                               // before closing the machine
 } sk_mergeable_ops;
 
 struct sk_machine {
     const sk_machine_ops *ops;
     const sk_mergeable_ops *mergeable;
-    // Counted so far, no part of the state:
-    uint64_t work;         // units of all commands and jobs, for whoever divides time
+    // Statistics; not replicated.
+    uint64_t work;         // units used by all commands and jobs
     uint64_t hits, misses; // keys that reads looked for and found, or did not find
     uint64_t expired;      // keys removed because their deadline had passed
 };

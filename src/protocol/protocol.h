@@ -1,4 +1,4 @@
-// The seam between a replication protocol and everything else.
+// The interface between a replication protocol and the node.
 //
 // A protocol is a deterministic state machine. Everything enters as an event, everything leaves as an effect; it has
 // no socket, file, clock, random source, thread or log sink.
@@ -6,24 +6,24 @@
 //              event (now, what happened)                      effect (what to do, and what must be on disk first)
 //    node  ------------------------------>  step(replica)  ------------------------------>  node
 //
-// Records. A replica numbers its own records 1, 2, 3, ... in the order of its persist effects, going on after the
-// last one recovered. The node writes them to the shared log in that order; `durable(n)` means that all up to n are
-// on disk. A send or an apply's answer names the n that must be durable before it may leave (`after`; 0: at once).
+// Records. A replica numbers its records 1, 2, 3, ... in the order of its persist effects, continuing after the last
+// one recovered. The node writes them to the shared log in that order; `durable(n)` means that all up to n are on disk.
+// A message or reply names the record that must be durable before it may leave (`after`; 0: at once).
 //
 // Positions. What a protocol orders has positions 1, 2, 3, ...; apply effects come in order of position, each
 // exactly once since open (an installed snapshot skips forward). Position 0 is the empty state.
 //
-// One turn. The node feeds all events of a loop turn, then, for every replica whose deadline() is now or past,
-// one tick: that is where a protocol sends what it gathered in the turn (batching), starts a read round, or campaigns.
+// Turns. The node feeds in all events of one loop iteration, then one tick to every replica whose deadline() has come.
+// In that tick a protocol sends what it has batched, starts a read round, or campaigns.
 //
-// Life of a submit: exactly one of
-//    apply carrying its request   ordered and committed; the node answers with the machine's result
-//    refuse(SK_ENOTLEADER)        certainly not ordered, nor will it be
-//    refuse(SK_EBUSY)             certainly not ordered: a bounded queue is full
-//    refuse(SK_EUNKNOWN)          the replica lost its office with it in flight: it may yet be ordered
-//    answer                       a mergeable replica ran it on its machine inside step: the reply, and what must be durable first
-// Life of a read: exactly one of query(request, position), to be run on the machine as soon as `position` is applied
-// (it always is when the effect is emitted), or refuse(SK_ENOTLEADER | SK_EBUSY): it may be asked again.
+// A submit ends in exactly one of:
+//    apply carrying its request   committed; the node replies with the machine's result
+//    refuse(SK_ENOTLEADER)        not ordered, and never will be
+//    refuse(SK_EBUSY)             not ordered: a bounded queue is full
+//    refuse(SK_EUNKNOWN)          the replica lost leadership meanwhile: it may still be ordered
+//    answer                       a mergeable replica ran it inside step: the reply, and the record to wait for
+// A read ends in query(request, position), emitted once `position` is applied, or in refuse(SK_ENOTLEADER or SK_EBUSY),
+// after which it may be retried.
 //
 // Ownership: step borrows its event and copies what it keeps; effects and what they point to stay valid until the
 // next step of the same replica.
@@ -41,14 +41,14 @@
 typedef uint32_t sk_node_id; // 1 ... SK_NODE_ID_MAX; 0 is nobody
 enum { SK_NODE_ID_MAX = 255, SK_VOTERS_MAX = 9, SK_MEMBERS_MAX = 32 };
 
-// Which directory it is that holds a replica: 64 random bits, drawn when it was founded and again whenever it may be a
-// copy. A number is a seat; what votes is a directory. 0: none.
+// Identifies a data directory: 64 random bits, drawn when it is created and again whenever it may be a copy. A node
+// number is a *seat*, and only the directory that holds the seat may vote. 0: none.
 typedef uint64_t sk_mark;
 
 typedef struct sk_member {
     sk_node_id id;
-    bool voter;   // else it learns (membership change: a later capability)
-    sk_mark mark; // whose the seat is from the beginning; 0: the founders have yet to agree on that
+    bool voter;   // false: a learner (not supported yet)
+    sk_mark mark; // the seat's initial holder; 0: the founders have yet to agree
 } sk_member;
 
 // ---- Events ----
@@ -59,14 +59,14 @@ enum sk_event_kind {
     SK_EVENT_RECEIVE,
     SK_EVENT_SUBMIT,
     SK_EVENT_READ,
-    // this node has just asked the leader for something outside the protocol (requests forwarded to be ordered)
+    // This node has just forwarded requests to the leader and waits for it.
     SK_EVENT_WAITING,
     SK_EVENT_DURABLE,
     SK_EVENT_RECORDS,
     SK_EVENT_SNAPSHOT_TAKEN,
     SK_EVENT_SNAPSHOT_RECEIVED,
     SK_EVENT_SNAPSHOT_SENT,
-    SK_EVENT_SEAT, // the cluster has decided whose a number's seat is: a leader's log follows
+    SK_EVENT_SEAT, // the cluster has assigned a seat; a leader records that in its log
 };
 
 typedef struct sk_event {
@@ -74,8 +74,8 @@ typedef struct sk_event {
     sk_ns now; // never less than in the event before
     // Only mergeable replicas look at these.
     uint64_t wall_ms; // the time of day, since 1970, as this node takes it to be
-    uint64_t sure_ms; // what it is at least, by a majority of the members' clocks; 0: these are not known
-    bool disk_behind; // too much waits for this node's disk: what need not be recorded now should not be
+    uint64_t sure_ms; // a lower bound on the time, by a majority of the members' clocks; 0: unknown
+    bool disk_behind; // the disk has a backlog: avoid optional records
     union {
         struct { // the link to a peer came up or went down; a fresh round trip may come with `up` repeated
             sk_node_id peer;
@@ -86,13 +86,13 @@ typedef struct sk_event {
         struct { // from: authenticated by the link; message: bytes from outside
             sk_node_id from;
             sk_slice message;
-            // what was sent to it since then may still be on its way, what was sent before is not; 0: nobody knows
+            // our messages to it from before this time are no longer in flight; 0: unknown
             sk_ns arrived;
         } receive;
         struct { // request: the node's own number for it, not 0, not reused while in flight
             uint64_t request;
             sk_slice command;
-            uint64_t seed; // for a mergeable replica's machine: what chooses at random, and the form of the reply
+            uint64_t seed; // random seed and RESP version, for a mergeable replica's machine
             uint8_t resp;
         } submit;
         struct {
@@ -102,27 +102,27 @@ typedef struct sk_event {
             uint64_t number;
         } durable;
         struct {
-            // Answer to fetch (list is a run of entries from the position asked, as many as the node read at once,
-            // at least one) or, with error != 0, its failure: SK_ECOMPACTED, SK_ECORRUPT or SK_EIO.
+            // The result of a fetch: one or more consecutive entries starting at `from`, or an error (SK_ECOMPACTED,
+            // SK_ECORRUPT, SK_EIO).
             uint64_t from;
             const sk_record *list;
             size_t count;
             int error;
         } records;
         struct {
-            // taken: the machine's state at `position` is safely in a snapshot; entries up to it may be forgotten.
+            // taken: a snapshot at `position` is durable, so entries up to it may be dropped.
             // received: a peer's snapshot is durable and the machine has been restored from it.
-            // sent: the transfer to `peer` that snapshot_offered began has ended; ok: the peer has installed it.
+            // sent: the transfer to `peer` has ended; `ok` if the peer installed it.
             uint64_t position;
             uint64_t epoch;
             sk_node_id peer;
             bool ok;
-            sk_slice seats; // received: what came with it
+            sk_slice seats; // received: the seats stored in the snapshot
         } snapshot;
         struct {
             sk_node_id peer; // or ourselves
             sk_mark mark;
-            uint32_t times; // so many other directories had it before
+            uint32_t times; // how many directories held the seat before
         } seat;
     };
 } sk_event;
@@ -153,11 +153,10 @@ typedef struct sk_effect {
         struct { // to == self is allowed: it comes back as receive once `after` is durable
             sk_node_id to;
             sk_slice message;
-            uint64_t after; // should the link end before that, it is not sent
+            uint64_t after; // the message is dropped if the link closes first
             enum sk_send_class class;
         } send;
-        // within: nobody waits for it, so its sync may (0: at once). Who is given an `after` that is not durable ends
-        // the wait
+        // within: how long the sync may be delayed (0: not at all). An effect whose `after` needs it ends the delay.
         struct {
             sk_record record;
             sk_ns within;
@@ -166,7 +165,7 @@ typedef struct sk_effect {
             uint64_t from;
             uint64_t to;
         } fetch;
-        struct { // request: 0 when nobody here waits for it; payload empty: nothing for the machine (position moves)
+        struct { // request 0: no local client waits; empty payload: only the position advances
             uint64_t position;
             uint64_t epoch;
             uint64_t request;
@@ -177,7 +176,7 @@ typedef struct sk_effect {
             uint64_t request;
             uint64_t position;
         } query;
-        struct { // leader: who might do better, 0 if unknown
+        struct { // leader: where to retry; 0 if unknown
             uint64_t request;
             int why;
             sk_node_id leader;
@@ -191,8 +190,8 @@ typedef struct sk_effect {
             sk_node_id to;
             uint64_t at_least;
         } snapshot_offered;
-        // snapshot_wanted has no fields: the log is long, take one of what is applied when convenient.
-        // status has none either: something shown by status() that others act on (leader, role, epoch) has changed.
+        // snapshot_wanted has no fields: the log is long, take a snapshot when convenient.
+        // status has none either: the leader, role or epoch has changed.
     };
 } sk_effect;
 
@@ -216,30 +215,31 @@ typedef struct sk_status {
     enum sk_role role;
     sk_node_id leader; // 0: none known
     uint64_t epoch;
-    uint64_t first; // first position still in the log
-    uint64_t kept;  // what a slow peer needs from there on is worth keeping, though no longer in the log; 0: as `first`
-    uint64_t last;  // last position in the log
-    uint64_t committed; // known to be ordered for good
+    uint64_t first;     // first position still in the log
+    uint64_t kept;      // keep entries from here on for a slow peer, if possible; 0: same as `first`
+    uint64_t last;      // last position in the log
+    uint64_t committed; // last committed position
     uint64_t applied;   // emitted as apply
     bool recovering;    // neither votes nor counts until a live leader has refilled it
-    bool seated;        // by its own log, this directory is the one that its number stands for
-    // drawn when the cluster was founded, the same for ever and for all its replicas of this space; 0: not known yet
+    bool seated;        // this directory holds its seat, according to its own log
+    // A random id drawn when the cluster was founded, the same on all replicas of the space; 0: not known yet.
     uint64_t founding;
-    // a mergeable replica: the machine is half way to a peer's state, not to be read, nor kept in a snapshot
+    // Mergeable only: a peer's state is partly merged, so the machine must not be read or snapshotted.
     bool loading;
     const char *why; // a reason for HALTED or recovering, static text; NULL otherwise
 } sk_status;
 
 typedef struct sk_peer_status {
-    // known equal to ours up to here (leader only). Mergeable: changes of ours that are on its disk; of ourselves, made
+    // Leader: the peer's log matches ours up to here. Mergeable: how many of our changes are durable on the peer (for
+    // ourselves: how many we made).
     uint64_t matched;
     sk_ns round_trip; // 0: not measured
     sk_ns heard;      // when it was last heard of; 0: never
     bool linked;
     uint64_t boot;   // its life, as last heard of (leader only); 0: not known
     bool recovering; // it has lost records and is not counted (leader only)
-    sk_mark seat;    // the directory that its number stands for, by our log; 0: none, or the protocol has no seats
-    uint32_t times;  // so many other directories had it before that one
+    sk_mark seat;    // the holder of its seat, by our log; 0: none, or the protocol has no seats
+    uint32_t times;  // how many directories held the seat before
 } sk_peer_status;
 
 typedef struct sk_limits {
@@ -254,19 +254,19 @@ typedef struct sk_limits {
 
 typedef struct sk_timing {
     sk_ns heartbeat_active; // between a leader's messages while there is work
-    sk_ns heartbeat_idle;   // and when there is none; each message promises which
-    sk_ns election_min; // silence after the promised time before a follower stands: never less, whatever was measured,
-    sk_ns election_max; // and never more
+    sk_ns heartbeat_idle;   // the same when idle; each message says which applies
+    sk_ns election_min;     // bounds of the election timeout, which runs from when the leader's next message was due
+    sk_ns election_max;
 } sk_timing;
 
-// How reads are kept linearizable without asking anybody: whoever leads is promised by a majority that for `length`
-// they help nobody else to office, and serves reads for so long, less what clocks may differ.
+// Leader leases. A majority promises not to elect anyone else for `length`. The leader serves linearizable reads
+// locally for that long, less the possible clock drift.
 typedef struct sk_lease {
     sk_ns length;       // 0: no leases, every read is confirmed by a round
-    uint32_t drift_ppm; // no clock runs faster or slower than true time by more parts in a million
+    uint32_t drift_ppm; // the greatest rate error of any clock, in parts per million
 } sk_lease;
 
-// What the disk gave back. The node replays the records themselves through recover().
+// The snapshot found at start. The node replays the log's records through recover().
 typedef struct sk_recovery {
     uint64_t snapshot_position; // 0: none
     uint64_t snapshot_epoch;
@@ -276,7 +276,7 @@ typedef struct sk_recovery {
 typedef struct sk_setup {
     sk_node_id self;
     sk_mark mark;             // of the directory that holds this replica
-    uint32_t times;           // mergeable: so many other directories had our number before it
+    uint32_t times;           // mergeable: how many directories held our seat before
     const sk_member *members; // the founding configuration, self included
     size_t member_count;
     uint64_t boot;
@@ -285,7 +285,7 @@ typedef struct sk_setup {
     sk_timing timing;
     sk_lease lease;
     sk_recovery recovery;
-    // a new replica that had better lead: it stands as soon as the others can be there (no promise, no right)
+    // the preferred first leader of a new space: it campaigns early
     bool first_choice;
     sk_ns now;
     uint64_t wall_ms;    // as in events
@@ -299,7 +299,7 @@ typedef struct sk_replica sk_replica;
 typedef struct sk_protocol {
     const char *name; // as in SPACE CREATE ... PROTOCOL name
 
-    // Needs of commands that it can honour.
+    // The command requirements that it supports.
     bool total_order;
     bool read_modify_write;
     bool multi_key;
@@ -313,8 +313,8 @@ typedef struct sk_protocol {
     // One recovered record, in the order written, before start. Records already covered by the snapshot, or numbered
     // twice (written forward into a new segment), may come too.
     void (*recover)(sk_replica *replica, const sk_record *record);
-    // Recovery is over: the first step. Effects as of any step. `damaged`: the log had interior damage, now or in an
-    // earlier life and not yet healed: neither vote nor count until refilled (design.md section 6).
+    // Ends recovery; may produce effects like a step. `damaged`: the log has unhealed interior damage, so the replica
+    // must not vote or be counted until it is refilled (docs/raft.md, Damage).
     void (*start)(sk_replica *replica, sk_ns now, bool damaged, sk_effects *out);
     void (*step)(sk_replica *replica, const sk_event *event, sk_effects *out);
     // When it next wants a tick: a time, 0 for the end of this turn, SK_NEVER.
@@ -322,9 +322,9 @@ typedef struct sk_protocol {
     // A hash of all state that matters.
     uint64_t (*fingerprint)(const sk_replica *replica);
     sk_status (*status)(const sk_replica *replica);
-    // What is known of `peer`; zeros for somebody unknown. Of ourselves only the seat.
+    // What is known of `peer`; zeros for a non-member. For ourselves only the seat is set.
     sk_peer_status (*peer_status)(const sk_replica *replica, sk_node_id peer);
-    // Whose the seats are as of what is applied: travels in the machine's snapshots. NULL: the protocol has no seats.
+    // Encodes the seats as of the applied position, for a snapshot. NULL if the protocol has no seats.
     void (*seats)(const sk_replica *replica, sk_buffer *out);
     // Aborts if an invariant does not hold (verify builds run it after every step).
     void (*check)(const sk_replica *replica);

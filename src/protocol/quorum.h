@@ -1,5 +1,4 @@
-// Majorities over a set of voters. Everything that asks "do enough agree?" asks here, so that another kind of
-// quorum (two sets at once while membership changes) has one place to enter.
+// Majorities of voters. All quorum decisions go through here, so that joint consensus can be added in one place.
 #ifndef SK_PROTOCOL_QUORUM_H
 #define SK_PROTOCOL_QUORUM_H
 
@@ -12,14 +11,13 @@ static inline size_t sk_quorum_majority(size_t voters)
     return voters / 2 + 1;
 }
 
-// `grants` has one bit a voter: a voter who says it twice counts once.
+// `grants` has one bit per voter, so a repeated vote counts once.
 static inline bool sk_quorum_granted(uint32_t grants, size_t voters)
 {
     return (size_t)__builtin_popcount(grants) >= sk_quorum_majority(voters);
 }
 
-// The greatest value that `needed` of them have reached, one value a voter; 0 if there is none. O(n^2) over at most
-// nine.
+// The greatest value that at least `needed` voters have reached; 0 if none. O(n^2) over at most nine.
 static inline uint64_t sk_quorum_reached(const uint64_t *values, size_t voters, size_t needed)
 {
     uint64_t best = 0;

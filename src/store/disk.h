@@ -1,11 +1,9 @@
-// The disk as a peer: a request goes out, a completion comes back, possibly late, possibly failed, possibly
-// never.
+// The asynchronous disk interface. A request may complete late, fail, or never complete.
 //
-// Two implementations, one conformance suite: src/host/disk.c (files and a thread) and sim/disk/disk.c (one seed).
-// All names are relative to the node's directory; "/" separates at most one sub-folder. Requests on one
-// file's handles complete in the order submitted; between files there is no order, nor for requests that name
-// a file: who needs one waits. A request and its bytes belong to the disk from submit until `done` is called
-// (on the loop's thread, never from inside submit).
+// The real disk (src/host/disk.c) and the simulated one pass the same conformance suite. Names are relative to the
+// node's directory, with at most one sub-folder. Requests on one file's handles complete in submission order. There is
+// no order between files or among requests by name; a caller that needs one must wait. A request and its bytes belong
+// to the disk until `done` is called, on the loop's thread and never from inside submit.
 //
 // What survives a power cut: bytes of a file only after a SYNC (or a WRITE with `sync`) of that file
 // completed; the existence, name and disappearance of a file only after a SYNC_FOLDER of its folder. Of
@@ -22,8 +20,7 @@ typedef struct sk_disk sk_disk;
 typedef struct sk_disk_request sk_disk_request;
 
 enum sk_disk_op {
-    // name, size: a new file of that length reading as zeros, its blocks allocated; replaces an old one. Sets file and
-    // which
+    // name, size: creates or replaces a preallocated file that reads as zeros. Sets `file` and `which`.
     SK_DISK_CREATE,
     // name -> result 0, file, which and size set
     SK_DISK_OPEN,
@@ -52,8 +49,7 @@ enum sk_disk_op {
 
 enum { SK_DISK_NAME_MAX = 80 };
 
-// Which file it is, whatever its name: a rename keeps it, a copy is another one. What the file system does not know is
-// 0.
+// A file's identity. A rename keeps it; a copy gets another. Fields that the file system lacks are 0.
 typedef struct sk_disk_file {
     uint64_t number; // inode
     uint64_t born;   // ns since 1970, by the machine's clock
@@ -74,10 +70,10 @@ struct sk_disk_request {
     sk_buffer *listing;
 
     int64_t result; // 0 (READ: bytes) or a negative SK_E*
-    sk_ns took;     // how long it was with the disk, by the disk's own clock
+    sk_ns took;     // duration, by the disk's own clock
     void (*done)(sk_disk_request *request);
     void *owner;  // for `done`
-    sk_list link; // the disk's while it has the request
+    sk_list link; // used by the disk
 };
 
 typedef struct sk_disk_ops {
@@ -90,7 +86,7 @@ typedef struct sk_disk_ops {
 
 struct sk_disk {
     const sk_disk_ops *ops;
-    uint64_t bytes_written; // given to the disk so far: what flash wear counts from
+    uint64_t bytes_written; // total so far; the basis of flash wear estimates
     uint64_t syncs;         // file and folder syncs so far
 };
 

@@ -37,7 +37,7 @@ static int64_t read_file(sk_disk *disk, const char *name, uint8_t *into, sk_disk
     return size;
 }
 
-// What goes into a file; the identity says which file it is.
+// Encodes a file's content. The identity file includes `which`.
 typedef void (*encoder)(sk_buffer *out, const void *what, sk_disk_file which);
 
 static int write_synced(sk_disk *disk, const char *name, encoder encode, const void *what)
@@ -196,8 +196,7 @@ int sk_identity_boot(sk_disk *disk, sk_identity *identity, uint64_t seen_max, ui
 {
     uint64_t last = 0;
     int error = boot_read(disk, &last);
-    // A missing or damaged one is made good from what the log has seen; a newer format or a dumb disk is not
-    // ours to mend.
+    // A missing or damaged file is rebuilt from the log. A newer format or an I/O error is fatal.
     if (error && error != SK_ENOENT && error != SK_ECORRUPT) return error;
     uint64_t step = (random & (((uint64_t)1 << SK_BOOT_RANDOM_BITS) - 1)) << SK_BOOT_COUNT_BITS;
     uint64_t boot = (last > seen_max ? last : seen_max) + 1 + step;

@@ -1,14 +1,13 @@
-// Who this directory belongs to, and which one it is: written when it is founded, read at every start.
+// The identity of a data directory: written when it is founded, read at every start.
 //
-// A number, "node 2", is a seat; what votes is a directory. Each has a mark, 64 random bits, by which its peers know it
-// from another one that says the same number: one founded anew on a new disk, a backup that was put back, a copy.
-// `identity` says which file it is itself (its inode and time of birth). Renaming the file, or the directory, keeps
-// that; copying does not. A directory without a mark, or whose file is another one than it says, takes a new mark
-// before any peer hears of it. (An image of a whole disk is not told from the disk.)
+// Each directory has a *mark* of 64 random bits. It lets peers tell apart directories with the same node number: a
+// replacement disk, a restored backup, a copy. The identity file records its own inode and birth time, which survive a
+// rename but not a copy. If they differ, or there is no mark, the directory draws a new mark before contacting any
+// peer. An image of a whole disk cannot be detected this way.
 //
-//   identity   magic, format version, node id, cluster id, mark, which file, the founding members and their peer addresses, CRC-32C
-//   boot       magic, version, the number of the last boot, CRC; replaced (write, sync, rename, sync folder) at
-//              every start before anything is served. When it is damaged the greatest boot seen in the log counts.
+//   identity   magic, format version, node id, cluster id, mark, inode and birth time, founders and addresses, CRC-32C
+//   boot       magic, version, last boot number, CRC. Replaced atomically at every start, before serving. If it is
+//              damaged, the greatest boot number in the log is used
 #ifndef SK_STORE_IDENTITY_H
 #define SK_STORE_IDENTITY_H
 
@@ -18,7 +17,7 @@
 enum { SK_CLUSTER_ID_SIZE = 16, SK_ADDRESS_SIZE_MAX = 64, SK_FOUNDERS_MAX = 9, SK_FORMAT_VERSION = 1 };
 enum { SK_IDENTITY_VERSION = 2 }; // 1: without mark and file
 enum { SK_BOOT_COUNT_BITS = 8, SK_BOOT_RANDOM_BITS = 16 };
-#define SK_BOOT_MAX (((uint64_t)1 << 56) - 1) // 2^32 starts at least; who says a greater one is no node of ours
+#define SK_BOOT_MAX (((uint64_t)1 << 56) - 1) // allows at least 2^32 starts; greater numbers are invalid
 
 typedef struct sk_cluster_id {
     uint8_t bytes[SK_CLUSTER_ID_SIZE];
@@ -42,12 +41,11 @@ typedef struct sk_identity {
 int sk_identity_load(sk_disk *disk, sk_identity *out);
 // Founds a directory. SK_EEXIST if it has an identity, whatever it is; then nothing is changed.
 int sk_identity_found(sk_disk *disk, const sk_identity *identity);
-// Gives a directory its mark, durably, if it has none: `random` is to be from the machine's entropy. 0 or the disk's
-// error.
+// Durably gives the directory a mark if it has none. `random` must be real entropy. 0 or the disk's error.
 int sk_identity_mark(sk_disk *disk, sk_identity *identity, uint64_t random);
-// Takes a boot number, greater than the boot file's and than `seen_max`, and makes it durable; sets identity->boot.
-// How much greater is drawn by lot (`random`, of which SK_BOOT_RANDOM_BITS count), so that a directory put back from
-// a copy does not live the same number again (R18): the next one is 1 more in its lowest SK_BOOT_COUNT_BITS.
+// Sets identity->boot to a durable new number above the boot file's and `seen_max`. The step is random
+// (SK_BOOT_RANDOM_BITS of `random`), so a restored copy does not repeat a number (R18). The lowest SK_BOOT_COUNT_BITS
+// count up by one.
 int sk_identity_boot(sk_disk *disk, sk_identity *identity, uint64_t seen_max, uint64_t random);
 
 #endif

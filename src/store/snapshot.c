@@ -55,8 +55,8 @@ int sk_snapshot_read(sk_disk *disk, const sk_identity *identity, const sk_snapsh
     return parse_file(disk, identity, info, chunk, context, NULL);
 }
 
-// The mark that sk_wal_open finds at this start and every later one (store/wal.h), until all is refilled. A log whose
-// snapshot is gone looks like one that never held anything: whoever started on that would vote with an empty log (D14).
+// Creates the damage marker (store/wal.h). Without it a log whose snapshot is gone would look new, and the replica
+// would vote with an empty log (D14).
 static int mark_damaged(sk_disk *disk)
 {
     int error = run(disk, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "wal"});
@@ -111,9 +111,8 @@ static uint64_t next_older(sk_disk *disk, const sk_buffer *listing, uint32_t spa
     return best;
 }
 
-// What was renamed before a crash of the process alone may never have been synced as a name; it is whole, so
-// make it stay (R21).
-static int make_stay(sk_disk *disk, const sk_snapshot_info *info)
+// After a process crash the rename may not be durable yet, so sync it before relying on it (R21).
+static int make_durable(sk_disk *disk, const sk_snapshot_info *info)
 {
     sk_disk_request request = {.op = SK_DISK_OPEN};
     sk_snapshot_name(request.name, "snap", info->space, info->position, "snap");
@@ -137,14 +136,14 @@ int sk_snapshot_find(sk_disk *disk, const sk_identity *identity, uint32_t space,
         if (!found) break;
         error = parse_file(disk, identity, &info, NULL, NULL, out);
         if (error == SK_EIO) error = parse_file(disk, identity, &info, NULL, NULL, out);
-        if (error != SK_ECORRUPT && error != SK_EIO) break; // whole, or not ours to touch
+        if (error != SK_ECORRUPT && error != SK_EIO) break; // valid, or foreign, or of a newer version
         damaged = true;
         error = sk_snapshot_set_aside(disk, &info, sink);
     }
     sk_buffer_deinit(&listing);
     if (error) return error; // SK_ENOENT: not even the folder
     if (!found) return damaged ? SK_ECORRUPT : SK_ENOENT;
-    return make_stay(disk, out);
+    return make_durable(disk, out);
 }
 
 int sk_snapshot_glance(sk_disk *disk, const sk_identity *identity, uint32_t space, sk_snapshot_info *out)

@@ -4,9 +4,9 @@
 //   chunk*   size, CRC (seeded by space, position and chunk number), bytes
 //   end      size 0, number of chunks, CRC of all
 //
-// Written as .part, synced, renamed, folder synced; only then older ones of the space are removed. A received
-// snapshot is the sender's file byte for byte: verified whole before anybody believes it (N08); a failed one
-// deletes nothing else.
+// A snapshot is written as .part, synced and renamed, and the folder is synced. Only then are older ones removed. A
+// received snapshot is the sender's file byte for byte and is verified before use (N08). A failure deletes no other
+// file.
 #ifndef SK_STORE_SNAPSHOT_H
 #define SK_STORE_SNAPSHOT_H
 
@@ -19,8 +19,8 @@ typedef struct sk_snapshot_info {
     uint64_t position;
     uint64_t epoch;
     uint64_t size; // of the file, bytes
-    uint32_t node; // who took it (out only: a new one is this node's)
-    // of the space, as node/catalogue/kind.c numbers them; 0: it was written before snapshots said so
+    uint32_t node; // the node that took it (output only)
+    // The number of the space's protocol; 0 in format version 1.
     uint16_t protocol;
 } sk_snapshot_info;
 
@@ -31,9 +31,9 @@ typedef struct sk_snapshot_info {
 // SK_EVERSION, SK_EIO.
 int sk_snapshot_find(sk_disk *disk, const sk_identity *identity, uint32_t space, sk_log_sink *sink,
                      sk_snapshot_info *out);
-// What the newest file of a space says of itself, by its header alone. 0, SK_ENOENT (none with a whole header), SK_EIO.
+// Reads only the header of a space's newest snapshot. 0, SK_ENOENT (none has a valid header), SK_EIO.
 int sk_snapshot_glance(sk_disk *disk, const sk_identity *identity, uint32_t space, sk_snapshot_info *out);
-// This one is not to be trusted: moved to lost/, after wal/damaged is durable. 0, SK_EIO, SK_ENOSPC.
+// Moves a bad snapshot to lost/, after making wal/damaged durable. 0, SK_EIO, SK_ENOSPC.
 int sk_snapshot_set_aside(sk_disk *disk, const sk_snapshot_info *info, sk_log_sink *sink);
 // Every chunk of a snapshot in order, verified. `chunk` returns 0 or an error that ends it.
 int sk_snapshot_read(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
@@ -43,9 +43,8 @@ int sk_snapshot_read(sk_disk *disk, const sk_identity *identity, const sk_snapsh
 
 typedef struct sk_snapshot_writer sk_snapshot_writer;
 
-// `done` is called once, on the loop's thread: 0 when the snapshot is durable under its name and older ones
-// are gone, else why; then nothing changed on disk but a .part file to be overwritten, and info->size is what was
-// written in vain. The writer is gone after it.
+// `done` is called once, on the loop's thread, and the writer is then freed. On success the snapshot is durable and
+// older ones are gone. On failure at most a .part file remains, and info->size says how much was written.
 sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
                                       void (*done)(void *context, int error, const sk_snapshot_info *info),
                                       void *context);
@@ -54,7 +53,7 @@ size_t sk_snapshot_writer_pending(const sk_snapshot_writer *writer);
 void sk_snapshot_writer_add(sk_snapshot_writer *writer, sk_slice bytes); // one chunk; copied
 void sk_snapshot_writer_finish(sk_snapshot_writer *writer);              // no more chunks; done follows
 void sk_snapshot_writer_abort(sk_snapshot_writer *writer);               // done follows with SK_EFAILED
-// Frees it at once and calls nobody: when its requests will never come back (the power is gone).
+// Frees it without a callback. For use when its requests will never complete (a power cut).
 void sk_snapshot_writer_drop(sk_snapshot_writer *writer);
 
 // ---- Receiving a peer's file (asynchronous) ----

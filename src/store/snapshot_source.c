@@ -19,12 +19,12 @@ struct sk_snapshot_source {
     void *context;
 };
 
-static void came_back(sk_disk_request *request);
+static void on_done(sk_disk_request *request);
 
 static void submit(sk_snapshot_source *source)
 {
     source->busy = true;
-    source->request.done = came_back;
+    source->request.done = on_done;
     source->request.owner = source;
     sk_disk_submit(source->disk, &source->request);
 }
@@ -35,8 +35,7 @@ static void source_free(sk_snapshot_source *source)
     sk_free(source);
 }
 
-// After an open that failed a read of nothing goes to the disk all the same: its answer never comes from
-// inside the call.
+// If the open failed, submit an empty read anyway, so that `done` is never called from inside this call.
 static void read_submit(sk_snapshot_source *source)
 {
     source->request = (sk_disk_request){.op = SK_DISK_READ,
@@ -63,7 +62,7 @@ static void answer(sk_snapshot_source *source, int64_t result)
     source->done(source->context, &piece);
 }
 
-static void came_back(sk_disk_request *request)
+static void on_done(sk_disk_request *request)
 {
     sk_snapshot_source *source = request->owner;
     source->busy = false;
@@ -110,7 +109,7 @@ void sk_snapshot_source_close(sk_snapshot_source *source)
 {
     SK_ASSERT(!source->closing);
     source->closing = true;
-    if (source->busy) return; // its completion goes on
+    if (source->busy) return; // the completion closes it
     if (source->file) close_submit(source);
     else source_free(source);
 }

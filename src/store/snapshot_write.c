@@ -32,7 +32,7 @@ enum step {
     FAILED_UNLINK,
 };
 
-// Both faces of a file on its way to disk.
+// State shared by writer and receiver.
 typedef struct snapshot_file {
     sk_disk *disk;
     sk_identity identity;
@@ -94,7 +94,7 @@ static size_t pending(const snapshot_file *file)
     return file->filling.size + file->writing.size;
 }
 
-// ---- What a completion means ----
+// ---- Completions ----
 
 static void fail(snapshot_file *file, int error)
 {
@@ -124,7 +124,7 @@ static void on_result(snapshot_file *file, int64_t result)
         file->step = FAILED_UNLINK;
         return;
     }
-    bool durable = step > SYNC_FOLDER; // under its name: an older one that will not go does no harm
+    bool durable = step > SYNC_FOLDER; // then failing to remove an older one is harmless
     if (result < 0 && !durable) {
         fail(file, (int)result);
         return;
@@ -154,7 +154,7 @@ static void on_result(snapshot_file *file, int64_t result)
     }
 }
 
-static void came_back(sk_disk_request *request)
+static void on_done(sk_disk_request *request)
 {
     snapshot_file *file = request->owner;
     SK_ASSERT(file->busy);
@@ -174,7 +174,7 @@ static void submit(snapshot_file *file, sk_disk_request request)
     SK_ASSERT(!file->busy);
     file->busy = true;
     file->request = request;
-    file->request.done = came_back;
+    file->request.done = on_done;
     file->request.owner = file;
     sk_disk_submit(file->disk, &file->request);
 }
@@ -281,7 +281,7 @@ static void file_init(snapshot_file *file, sk_disk *disk, const sk_identity *ide
 
 static void abort_file(snapshot_file *file)
 {
-    // Once the bytes are all here and valid it goes through: undoing would take as long.
+    // A complete file is not aborted: finishing is as quick as undoing.
     if (file->error || file->complete) return;
     file->error = SK_EFAILED;
     sk_buffer_clear(&file->filling);

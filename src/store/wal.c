@@ -197,7 +197,7 @@ uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record)
     return sequence;
 }
 
-// Nobody waits for it: it goes with the next batch, and before any that frees a segment.
+// Forces no write. The note goes out with the next batch, before any segment is freed.
 void sk_wal_note_snapshot(sk_wal *wal, uint32_t id, uint64_t position)
 {
     sk_wal_space *space = sk_wal_space_get(wal, id);
@@ -254,9 +254,8 @@ static void seal(sk_wal *wal, uint8_t *bytes, uint64_t size, uint32_t records, u
     wal->stats.batches++;
 }
 
-// What was written is not known to be on disk, and a later sync of this file would not tell (D01): it goes again, into
-// another file.
-// The number of the batch is passed over there, which says that what may be left of it is void.
+// After a failed write, a later sync of this file proves nothing (D01). The batch is written again to a new segment,
+// which skips its number and so invalidates its remains.
 static void take_back(sk_wal *wal)
 {
     if (wal->written) {
@@ -310,7 +309,7 @@ static void write_done(sk_disk_request *request)
     SK_ASSERT(wal->durable <= wal->appended);
     sk_wal_free_segments(wal);
     sk_wal_prepare_early(wal);
-    sk_wal_write_next(wal); // before the owner hears of it: the disk never waits for the owner
+    sk_wal_write_next(wal); // before the callback, to keep the disk busy
     if (news) wal->owner->durable(wal->owner, wal->durable);
 }
 
@@ -348,7 +347,7 @@ static bool make_room(sk_wal *wal, uint64_t size, bool empty)
 {
     uint64_t left = wal->current->size - wal->current->used;
     bool says_next = wal->preparing == SK_WAL_PREPARED && !wal->next_announced;
-    // An empty batch leaves room for the one that says that the next segment is there.
+    // An empty batch leaves room for the one that announces the next segment.
     uint64_t kept = !empty ? SK_WAL_TAIL : says_next ? 0 : SK_WAL_BATCH_HEADER_SIZE;
     if (size + kept <= left) return true;
     uint32_t records = carry_build(wal);
@@ -361,8 +360,7 @@ static bool make_room(sk_wal *wal, uint64_t size, bool empty)
         return false;
     }
     sk_wal_roll(wal);
-    // The carry makes the older segments dispensable, so neither it nor its neighbour may say yet that they
-    // are (I6).
+    // Older segments are needed until the carry is durable, so this write must not release them (I6).
     seal(wal, wal->carry.data, carry_size, records, wal->oldest_sealed);
     pad(&wal->carry);
     write_at_end(wal, &wal->carry_request, sk_buffer_slice(&wal->carry), false);
@@ -515,8 +513,8 @@ static void heal_done(sk_disk_request *request)
     sk_wal *wal = request->owner;
     sk_wal_request_done(wal);
     wal->heal_busy = false;
-    if (request->result < 0 && request->result != SK_ENOENT) return; // whoever asked asks again
-    wal->unmarked = true; // and gone for good with the next sync of the folder
+    if (request->result < 0 && request->result != SK_ENOENT) return; // the owner retries
+    wal->unmarked = true;                                            // durable with the next folder sync
     wal->folder_dirty = true;
     sk_wal_sync_folder(wal);
 }

@@ -1,9 +1,8 @@
-// What recovery does about what it found. Every step may be the last before a crash: doing it all again must be right.
+// Repairs the directory after the scan. A crash may interrupt any step, so all must be safe to repeat.
 //
-//   interior damage   marker durable -> copies and renames into lost/ -> cut -> a new segment that begins with the last states
-//   torn tail         cut (zeros over it, synced) -> later files unlinked
-//   always            what is kept is synced before anybody acts on it (R21), and what nobody says was synced is written
-//                     again first (D01); leftovers are unlinked
+//   interior damage   durable marker -> copy and move into lost/ -> cut -> new segment with the last states
+//   torn tail         overwrite with zeros and sync -> unlink later files
+//   always            rewrite what is not known to be synced (D01), sync what is kept (R21), unlink leftovers
 #include "store/wal_scan.h"
 
 #include <inttypes.h>
@@ -34,7 +33,7 @@ static void close_file(sk_wal_scan *scan, int file)
 
 // ---- Setting aside ----
 
-// An empty file whose being there says something, durably.
+// Durably creates an empty marker file.
 static int mark(sk_wal_scan *scan, const char *name, const char *folder)
 {
     sk_disk_request request = {.op = SK_DISK_CREATE};
@@ -61,7 +60,7 @@ static int copy_pieces(sk_wal_scan *scan, const sk_wal_file *file, int to)
     return run(scan, (sk_disk_request){.op = SK_DISK_SYNC, .file = to});
 }
 
-// A copy of the damaged segment, as far as there is room for it: evidence for people, not needed to go on.
+// Copies the damaged segment for the operator, if there is room.
 static void copy_aside(sk_wal_scan *scan, const sk_wal_file *file)
 {
     sk_disk_request request = {.op = SK_DISK_CREATE};
@@ -102,7 +101,7 @@ static int set_aside(sk_wal_scan *scan)
     }
     for (size_t i = scan->end; i < scan->count; i++)
         sk_wal_scan_evidence(scan, &scan->files[i], SK_WAL_HEADER_SIZE, true, &evidence);
-    // From the last to the first, so that what a crash leaves is still damage with its evidence behind it.
+    // Last to first, so that after a crash the rest is still recognised as damage.
     for (size_t i = scan->count; i-- > scan->end;) {
         error = move_aside(scan, &scan->files[i]);
         if (error) return error;
@@ -111,8 +110,7 @@ static int set_aside(sk_wal_scan *scan)
     return error ? error : sync_folder(scan, "wal");
 }
 
-// The last states found behind the damage count: a term or a vote only ever rises, and forgetting one is
-// worse.
+// Replays the last states found after the damage: terms only rise, and forgetting a vote is unsafe.
 static void replay_rescued(sk_wal_scan *scan)
 {
     sk_wal *wal = scan->wal;
@@ -139,8 +137,8 @@ static int write_zeros(sk_wal_scan *scan, const sk_wal_file *file, uint64_t from
     return error ? error : run(scan, (sk_disk_request){.op = SK_DISK_SYNC, .file = file->file});
 }
 
-// Where what was written behind `from` ends. In a recycled file there are always bytes; of this segment are those of
-// batches that parse, and of one whose header does.
+// The end of the data written after `from`. A recycled file is full of old bytes, so there only batches with a valid
+// header count.
 static uint64_t used_behind(sk_wal_scan *scan, sk_wal_file *file, uint64_t from)
 {
     if (from > file->size) return from;
@@ -158,8 +156,7 @@ static uint64_t used_behind(sk_wal_scan *scan, sk_wal_file *file, uint64_t from)
     return evidence.end > end ? evidence.end : end;
 }
 
-// A file that came back shorter gets its size again, so that it is whole to the next start. It can do without: then
-// that one finds it cut, too.
+// Restores the size of a truncated file. Failure is harmless: the next start finds it truncated again.
 static void lengthen(sk_wal_scan *scan, sk_wal_file *file)
 {
     if (file->size >= file->size_declared || file->size_declared > scan->wal->config.size_max) return;
@@ -185,8 +182,8 @@ static int unlink_file(sk_wal_scan *scan, const sk_wal_file *file)
     return run(scan, request);
 }
 
-// The same bytes in the same place. After a sync that failed the page cache may hold bytes that it counts as clean and
-// that never reached the disk; a sync alone would then say yes and save nothing (D01).
+// Rewrites bytes in place. After a failed sync the page cache may mark pages clean that never reached the disk, and
+// another sync would succeed without writing them (D01).
 static int write_over(sk_wal_scan *scan, const sk_wal_file *file, uint64_t from, uint64_t to)
 {
     sk_wal_window_open(&scan->window, file->file, file->size);
@@ -209,8 +206,8 @@ static int write_again(sk_wal_scan *scan, const sk_wal_file *file, uint64_t from
     return error ? error : run(scan, (sk_disk_request){.op = SK_DISK_SYNC, .file = file->file});
 }
 
-// Where the batches begin of which nothing says that they were synced; `used` if there are none.
-static uint64_t doubtful_from(sk_wal_scan *scan, const sk_wal_file *file)
+// The offset of the first batch not known to be synced; `used` if there is none.
+static uint64_t unsynced_from(sk_wal_scan *scan, const sk_wal_file *file)
 {
     if (file->number_last <= scan->synced_max) return file->used;
     uint32_t seed = sk_wal_seed(&scan->wal->identity, file->number);
@@ -221,14 +218,14 @@ static uint64_t doubtful_from(sk_wal_scan *scan, const sk_wal_file *file)
         if (!sk_wal_scan_batch(&scan->window, seed, at, &header) || header.number > scan->synced_max) break;
         at += sk_wal_aligned(header.size);
     }
-    return at == SK_WAL_HEADER_SIZE ? 0 : at; // nobody vouches for the segment's header either
+    return at == SK_WAL_HEADER_SIZE ? 0 : at; // the segment's header may be unsynced too
 }
 
 static int keep_next(sk_wal_scan *scan, sk_wal_file *file, uint64_t used)
 {
     sk_wal *wal = scan->wal;
     int error = used > SK_WAL_HEADER_SIZE ? write_zeros(scan, file, SK_WAL_HEADER_SIZE, used) : 0;
-    // its length may be known to nobody but the page cache
+    // The file's length may exist only in the page cache.
     if (!error) error = write_over(scan, file, file->size - 1, file->size);
     if (!error) error = write_again(scan, file, 0, SK_WAL_HEADER_SIZE);
     if (error) return error;
@@ -241,8 +238,8 @@ static int keep_next(sk_wal_scan *scan, sk_wal_file *file, uint64_t used)
     return 0;
 }
 
-// A segment that was prepared goes on being the next one, without what a torn write may have left in it; anything else
-// behind the end is a torn preparation.
+// Keeps a prepared segment as the next one, erasing any torn write in it. Other files after the end are unfinished
+// preparations.
 static int keep_or_unlink_next(sk_wal_scan *scan)
 {
     for (size_t i = scan->end; i < scan->count; i++) {
@@ -261,8 +258,8 @@ static int keep_or_unlink_next(sk_wal_scan *scan)
 static int keep(sk_wal_scan *scan, sk_wal_file *file)
 {
     sk_wal *wal = scan->wal;
-    uint64_t doubtful = doubtful_from(scan, file);
-    int error = write_again(scan, file, doubtful < file->used ? doubtful : file->used, file->used);
+    uint64_t unsynced = unsynced_from(scan, file);
+    int error = write_again(scan, file, unsynced < file->used ? unsynced : file->used, file->used);
     if (error) return error;
     sk_wal_segment *segment = sk_wal_segment_new(wal, file->number, file->size);
     segment->used = file->used;
@@ -294,7 +291,7 @@ static int begin_anew(sk_wal_scan *scan)
     return error == SK_ENOSPC && wal->current ? 0 : error;
 }
 
-// Of a segment that may be gone with the damage: the log goes on with an earlier number.
+// Removes the announcement of a segment that may have gone with the damage.
 static int drop_name(sk_wal_scan *scan)
 {
     sk_disk_request request = {.op = SK_DISK_UNLINK};
@@ -317,7 +314,7 @@ int sk_wal_cut(sk_wal_scan *scan)
     for (size_t i = scan->begin; !error && i < scan->end; i++) error = keep(scan, &scan->files[i]);
     for (size_t i = 0; !error && i < scan->begin; i++) error = unlink_file(scan, &scan->files[i]);
     if (!error) error = sync_folder(scan, "wal");
-    // A file of an older version takes nothing that its version did not know.
+    // Never append to a segment of an older format version.
     bool older = scan->end > scan->begin && scan->files[scan->end - 1].version < SK_WAL_VERSION && !scan->wal->next;
     if (!error && (scan->interior || !scan->wal->current || older)) error = begin_anew(scan);
     if (!error && !scan->began) error = mark(scan, "began", "");

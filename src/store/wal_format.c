@@ -124,7 +124,7 @@ bool sk_wal_record_take(sk_slice *from, uint32_t *space, sk_record *out)
     out->protocol = kind >> PROTOCOL_SHIFT;
     kind &= KIND_MASK;
     bool configuration = kind == SK_RECORD_CONFIGURATION;
-    if (configuration) kind = SK_RECORD_ENTRY; // which it is in all else
+    if (configuration) kind = SK_RECORD_ENTRY; // validated like an entry
     out->number = sk_read_varint(&reader);
     out->position = sk_read_varint(&reader);
     out->epoch = sk_read_varint(&reader);

@@ -32,7 +32,7 @@ typedef struct sk_wal_segment {
     int file;
     uint32_t seed;
     uint32_t readers;
-    bool recycled;           // behind its last batch lie the bytes of an older one
+    bool recycled;           // an older segment's bytes follow its last batch
     bool unlinked;           // closed and freed when the last reader has gone
     sk_disk_request request; // unlink, then close; or rename to a spare
 } sk_wal_segment;
@@ -47,7 +47,7 @@ typedef struct sk_wal_point {
 typedef struct sk_wal_space {
     uint32_t id;
     uint64_t released;
-    uint64_t snapshot; // one that reaches so far is on disk, as the log says
+    uint64_t snapshot; // the logged position of its snapshot
     sk_ring points;    // sk_wal_point, rising in position and in place, not overlapping
     bool has_state;
     sk_record state; // the last one submitted; its payload is state_bytes
@@ -88,7 +88,7 @@ struct sk_wal {
     sk_wal_owner *owner;
     sk_log_sink *sink;
     sk_wal_stats stats;
-    int failed;   // why the last try to write or to prepare a segment came to nothing; 0: it did not
+    int failed;   // the error of the last write or segment preparation; 0: none
     bool resting; // no new segment is prepared before sk_wal_try_again
 
     // Appends and their batches.
@@ -110,18 +110,18 @@ struct sk_wal {
     uint64_t waiting;       // bytes of records that are not on disk
     uint64_t written_bytes; // of these, in the batch under way
     uint64_t written_sequence;
-    uint64_t written_from, written_at; // in the current segment: where this go begins, and its batch of records
+    uint64_t written_from, written_at; // offsets in the current segment of this write, and of its batch of records
     sk_buffer carry;
     uint8_t empty[SK_WAL_BATCH_HEADER_SIZE];
     sk_disk_request carry_request, batch_request;
 
     // Batches on disk.
     uint64_t number; // of the last batch sealed
-    bool told;       // that one is empty: nothing is lost with it
+    bool told;       // that batch is empty, so no record depends on it
     uint32_t chain;
     uint64_t synced; // number of the last batch known synced, and its chain
     uint32_t synced_chain;
-    bool passed_over;       // the number behind it is of a batch whose write failed
+    bool passed_over;       // the number after `synced` belongs to a failed write
     uint64_t oldest_sealed; // the greatest `oldest` in a sealed batch
     uint64_t oldest_durable;
 
@@ -130,16 +130,16 @@ struct sk_wal {
     sk_list going;           // being unlinked or renamed, or waiting for their last reader
     sk_list spares;          // by the number that each had last
     uint64_t spares_coming;  // being renamed
-    bool scarce;             // the disk was full: nothing is kept
+    bool scarce;             // the disk was full: keep no spares
     sk_wal_segment *current; // the last of them
     enum sk_wal_preparing preparing;
     sk_wal_segment *next;
-    uint64_t next_was;   // the number in the name that it is made under (sk_wal_spare_name); 0: at once under its own
+    uint64_t next_was;   // the spare name under which it is prepared; 0: its final name
     uint64_t next_need;  // bytes that the batch waiting for it takes; 0: none waits
     bool full;           // the last try to prepare met a full disk
-    bool next_announced; // the last batch on disk says that the next segment is there
+    bool next_announced; // the last durable batch announces the next segment
     bool writing_next;   // so does the batch under way
-    uint64_t named;      // the segment that a name says is there (sk_wal_next_name); 0: no such name
+    uint64_t named;      // the segment announced by a .next file; 0: none
     bool naming;
     sk_disk_request name_request;
     uint8_t next_header[SK_WAL_HEADER_SIZE];
@@ -148,27 +148,26 @@ struct sk_wal {
     sk_disk_request reserve_request;
     bool folder_dirty, folder_busy;
     sk_disk_request folder_request;
-    bool damage_marked, heal_busy; // the mark stands, as far as a power cut may show; its removal is under way
-    bool unmarked, unmark_synced;  // removed, and not known to last; the folder's sync under way began behind that
+    bool damage_marked, heal_busy; // the damage marker may still be on disk; its removal is under way
+    bool unmarked, unmark_synced;  // removed, but not durably; the running folder sync began after the removal
     sk_disk_request heal_request;
 
     sk_wal_space **spaces; // by id
     size_t space_count, space_capacity;
 
     sk_list reads;    // sk_wal_read_state
-    size_t under_way; // requests with the disk
+    size_t under_way; // disk requests in flight
 };
 
 // ---- wal.c ----
 
-// Hands a request to the disk and counts it; `done` begins with sk_wal_request_done.
+// Submits and counts a request. `done` must call sk_wal_request_done first.
 void sk_wal_submit(sk_wal *wal, sk_disk_request *request, void (*done)(sk_disk_request *), void *owner);
 void sk_wal_request_done(sk_wal *wal);
-// The disk did not do what was asked: a batch's write or sync, or the preparation of a segment for any reason but a
-// full disk (I5).
+// Notes a failed write or sync, or a segment preparation that failed for a reason other than a full disk (I5).
 void sk_wal_fail(sk_wal *wal, int error);
-void sk_wal_clear_failure(sk_wal *wal); // ... and now it did
-// Writes the next batch if one is wanted and nothing hinders.
+void sk_wal_clear_failure(sk_wal *wal);
+// Writes the next batch if one is wanted and possible.
 void sk_wal_write_next(sk_wal *wal);
 
 // ---- wal_segment.c ----
@@ -176,24 +175,22 @@ void sk_wal_write_next(sk_wal *wal);
 sk_wal_segment *sk_wal_segment_new(sk_wal *wal, uint64_t number, uint64_t size);
 sk_wal_segment *sk_wal_segment_find(const sk_wal *wal, uint64_t number);
 void sk_wal_segment_unpin(sk_wal_segment *segment); // a reader has gone
-// True if `next` is ready to take `need` bytes; else sees to it and sk_wal_write_next is called again.
+// True if `next` can take `need` bytes. Otherwise prepares it and calls sk_wal_write_next when done.
 bool sk_wal_prepare(sk_wal *wal, uint64_t need);
 void sk_wal_prepare_early(sk_wal *wal);
-// A name says that `next` is there, as the current segment has no room for that; then sk_wal_write_next is called
-// again.
+// Announces `next` with a file, when the current segment cannot take a batch. Calls sk_wal_write_next when done.
 void sk_wal_name_next(sk_wal *wal);
 void sk_wal_roll(sk_wal *wal); // `next` becomes current
 // A write into the current segment failed: nothing more goes into it.
 void sk_wal_leave_segment(sk_wal *wal);
-// The oldest segment that somebody needs; what is before it may go.
+// The oldest segment still needed.
 uint64_t sk_wal_oldest_needed(const sk_wal *wal);
 void sk_wal_free_segments(sk_wal *wal);
 void sk_wal_sync_folder(sk_wal *wal);
-// Creates the current segment at start, with its first batch, durably; the one before is told of it. 0, SK_EIO,
-// SK_ENOSPC.
+// At start: durably creates and announces the current segment, with its first batch. 0, SK_EIO, SK_ENOSPC.
 int sk_wal_start_segment(sk_wal *wal, uint64_t number);
 void sk_wal_reserve_at_start(sk_wal *wal);
-// At start: spares of an earlier life are kept as far as there is room for them.
+// At start: keeps as many existing spares as fit.
 void sk_wal_spares_at_start(sk_wal *wal);
 
 // ---- wal_index.c ----
@@ -201,11 +198,10 @@ void sk_wal_spares_at_start(sk_wal *wal);
 sk_wal_space *sk_wal_space_find(const sk_wal *wal, uint32_t id);
 sk_wal_space *sk_wal_space_get(sk_wal *wal, uint32_t id);
 void sk_wal_spaces_free(sk_wal *wal);
-// Entries [first, last] of the space are in these bytes now, and nothing at `first` or above is anywhere
-// else.
+// Indexes the space's entries [first, last], replacing all entries from `first` on.
 void sk_wal_index_run(sk_wal_space *space, const sk_wal_point *run);
 void sk_wal_index_state(sk_wal_space *space, const sk_record *record);
-// What a batch at [begin, end) of the current segment holds.
+// Indexes a batch written at [begin, end) of the current segment.
 void sk_wal_index_batch(sk_wal *wal, const sk_wal_batch *batch, uint64_t begin, uint64_t end);
 // The point that holds the position; NULL: none. `index` is its place.
 const sk_wal_point *sk_wal_index_find(const sk_wal_space *space, uint64_t position, size_t *index);

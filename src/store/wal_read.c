@@ -11,7 +11,7 @@ typedef struct sk_wal_read_state {
     sk_wal_read *read;
     sk_wal_segment *segment;
     uint32_t seed;
-    uint64_t to; // the last position that these bytes answer for
+    uint64_t to; // the last position that these bytes cover
     int error;   // known before the disk was asked
     sk_disk_request request;
     uint8_t *bytes;
@@ -141,7 +141,7 @@ void sk_wal_read_start(sk_wal *wal, sk_wal_read *read)
     const sk_wal_space *space = sk_wal_space_find(wal, read->space);
     size_t index = 0;
     const sk_wal_point *point = space ? sk_wal_index_find(space, read->from, &index) : NULL;
-    // A read that cannot be answered asks the disk for nothing: so `done` never comes from inside this call.
+    // A failing read still submits an empty request, so that `done` is never called from inside this call.
     state->error = point ? 0 : SK_ECOMPACTED;
     state->segment = point ? sk_wal_segment_find(wal, point->segment) : wal->current;
     SK_ASSERT(state->segment != NULL);

@@ -28,8 +28,7 @@ static int64_t read_at(sk_wal_window *window, uint64_t offset, uint8_t *into, si
     return sk_disk_run(window->disk, &request);
 }
 
-// What cannot be read in one go is read twice, then in pieces that end where sectors do; one that cannot be read is
-// zeros.
+// A failed read is retried, then split into sectors. Unreadable sectors read as zeros.
 static void load(sk_wal_window *window, uint64_t offset, size_t size)
 {
     sk_buffer_clear(&window->bytes);
@@ -167,8 +166,8 @@ static void note_record(sk_wal_scan *scan, const sk_wal_file *file, uint64_t beg
     if (scan->replay) scan->replay(scan->context, id, record);
 }
 
-// By number and chain; but a batch whose write failed is void, and the next segment says so: its first batch follows
-// the one before.
+// Checks number and chain. A batch is invalid if the next segment's first batch skips it, which means that its write
+// failed.
 static bool follows(const sk_wal_scan *scan, const sk_wal_file *file, const sk_wal_batch_header *header)
 {
     const sk_wal *wal = scan->wal;
@@ -178,7 +177,7 @@ static bool follows(const sk_wal_scan *scan, const sk_wal_file *file, const sk_w
     return passes_over || (header->number == wal->number + 1 && !is_void);
 }
 
-// What the first batch of the next file says it follows.
+// Reads the number and chain of the next file's first batch.
 static void look_ahead(sk_wal_scan *scan, const sk_wal_file *next)
 {
     sk_wal_batch_header header;
@@ -292,8 +291,8 @@ static int look_at_header(sk_wal_scan *scan, sk_wal_file *file)
     return 0;
 }
 
-// Opens every file and looks at its header. An error only for what must not be touched: SK_EFOREIGN (nothing here is
-// ours, so it may be the identity that is in the wrong place), SK_EVERSION, SK_EIO.
+// Opens every file and checks its header. Fails only if the log must not be touched: SK_EFOREIGN (no segment is ours,
+// so the identity file may be the wrong one), SK_EVERSION, SK_EIO.
 static int open_files(sk_wal_scan *scan)
 {
     bool foreign = false, own = false;
@@ -313,7 +312,7 @@ static int open_files(sk_wal_scan *scan)
     return foreign && !own ? SK_EFOREIGN : 0;
 }
 
-// Which segments still belong to the log is said by its newest valid batches.
+// The newest valid batches say which segments belong to the log.
 static uint64_t find_oldest(sk_wal_scan *scan, uint64_t *number_max)
 {
     sk_wal_evidence evidence = {0};
@@ -358,7 +357,7 @@ static bool was_durable(sk_wal_scan *scan, uint64_t oldest)
         bool said = scan->next_announced || scan->named == number + 1;
         if (scan->named > number + 1 || (said && !sk_wal_scan_next_is_there(scan))) return true; // E9
     } else if (oldest != 0 || scan->began) {
-        return true; // E6; or there are batches, and the one that all begin with is not among them
+        return true; // E6, or the log's first batch is missing
     }
     for (size_t i = scan->end; i < scan->count; i++) {
         sk_wal_file *file = &scan->files[i];
@@ -414,8 +413,7 @@ static int recover(sk_wal_scan *scan)
     uint64_t oldest = find_oldest(scan, &number_max);
     while (scan->begin < scan->count && scan->files[scan->begin].number < oldest) scan->begin++;
     scan->first_batch = true;
-    // A log that should begin with another segment than is there begins with damage: nothing of it is in
-    // order.
+    // If the first segment is missing, nothing can be accepted.
     bool headless = oldest != 0 && (scan->begin == scan->count || scan->files[scan->begin].number != oldest);
     scan->end = scan->begin;
     if (!headless) walk(scan);

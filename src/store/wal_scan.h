@@ -1,26 +1,26 @@
 // The scan of the log at start: what wal_recover.c finds and wal_cut.c acts on.
 //
-// Words: a segment's file is *whole* if its header is; a batch is *accepted* if it is valid and follows the
-// one before by number and chain, unless the next segment passes over it. The scan stops at the first place where
-// nothing can be accepted; expected number there: k.
+// A segment is *whole* if its header is valid. A batch is *accepted* if it is valid, follows the previous one by number
+// and chain, and is not skipped by the next segment. The scan stops where it can accept nothing; call the batch number
+// expected there k.
 //
-// Was batch k durable, or was something else written where the scan accepted? Then the damage is interior:
-//   E1  a valid batch behind the stop says synced >= k
-//   E2  a whole header stands behind a segment of which no batch was accepted (wal_format.h says why)
-//   E3  a header is whole and not in its own file
-//   E4  bytes there could not be read
+// The damage is interior if there is evidence that batch k was durable, or that accepted data is wrong:
+//   E1  a valid batch after the stop has synced >= k
+//   E2  a whole segment follows one with no accepted batch (see wal_format.h)
+//   E3  a valid header is in the wrong file
+//   E4  the bytes there cannot be read
 //   E5  a segment number is missing
-//   E6  nothing at all was accepted, and the file `began` says that there has been a log
-//   E7  there is a valid batch k, and it does not follow what was accepted
-//   E8  the file where the scan stops has another size than its header says
-//   E9  the last accepted batch, or a name, says that the next segment is there, and it is not, or not whole
+//   E6  nothing was accepted, but the file `began` exists
+//   E7  a valid batch k exists, but does not chain to the accepted ones
+//   E8  the file's size differs from the size in its header
+//   E9  the next segment was announced, but is missing or not whole
 // Otherwise it is a torn tail.
 #ifndef SK_STORE_WAL_SCAN_H
 #define SK_STORE_WAL_SCAN_H
 
 #include "store/wal_private.h"
 
-// A window on a file; bytes that cannot be read are zeros and remembered.
+// A read buffer over a file. Unreadable bytes read as zeros and set `unreadable`.
 typedef struct sk_wal_window {
     sk_disk *disk;
     int file;
@@ -37,10 +37,10 @@ typedef struct sk_wal_file {
     int file;
     bool whole;
     uint32_t version;
-    uint64_t size_declared; // by its header
+    uint64_t size_declared; // in its header
     bool misplaced;         // a whole header of another segment, or of another node's log
     bool unreadable;        // in part
-    bool recycled;          // what lies behind its last batch was another segment
+    bool recycled;          // an older segment's bytes follow its last batch
     uint64_t used;          // end of the last accepted batch
     uint64_t accepted;
     uint64_t number_last; // of the last accepted batch
@@ -64,9 +64,9 @@ typedef struct sk_wal_scan {
     size_t count;
     size_t begin;                // the first that is part of the log; before it are leftovers
     size_t end;                  // the first with nothing accepted
-    uint64_t stop, stop_segment; // behind the last accepted batch; 0, 0: there is none
-    bool next_announced;         // by the last accepted batch: the segment behind it is there
-    uint64_t named;              // by a name: that segment is there; 0: no such name
+    uint64_t stop, stop_segment; // the end of the last accepted batch; 0, 0: none
+    bool next_announced;         // by the last accepted batch
+    uint64_t named;              // the segment announced by a .next file; 0: none
     bool interior;
     bool marked;          // wal/damaged is there
     bool began;           // the file `began` is there: a first batch was durable once
@@ -88,7 +88,7 @@ const uint8_t *sk_wal_scan_batch(sk_wal_window *window, uint32_t seed, uint64_t 
 // Looks for valid batches at every place from `offset` on; `rescue`: takes the spaces' last states from them.
 void sk_wal_scan_evidence(sk_wal_scan *scan, sk_wal_file *file, uint64_t offset, bool rescue, sk_wal_evidence *out);
 
-// Behind the last accepted batch, the next segment's file: named, whole and of its size.
+// Whether the segment after the last accepted batch exists, is whole and has the right size.
 bool sk_wal_scan_next_is_there(const sk_wal_scan *scan);
 
 // Makes the directory agree with what the scan accepted: sets damage aside, cuts, unlinks, syncs; opens the

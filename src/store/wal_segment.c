@@ -1,16 +1,14 @@
 // Segments: the next one prepared ahead, the roll, freeing old ones, and the reserve.
 //
-// Preparing: create (blocks allocated), header with sync, folder sync; only then is it used, and only after a batch on
-// disk, or a name, has said that it is there. It begins once the current segment has a durable batch and is half full,
-// so that a header proves the segment before it (wal_format.h).
+// A segment is prepared by allocating the file, syncing its header and syncing the folder. It is used only after it is
+// durably announced. Preparation starts when the current segment is half full and has a durable batch, so a header is
+// evidence of the segment before it (wal_format.h).
 //
-// A segment that is freed becomes a spare by another name, and the next to be prepared is made of it: header with sync,
-// rename, folder sync. Its old bytes are of another segment and do not parse (D07). Spares and segments together stay
-// within size_max.
+// A freed segment is renamed to a spare and reused: sync a new header, rename, sync the folder. Its old bytes have
+// another seed and do not parse (D07). Spares and segments together stay within size_max.
 //
-// When the disk is full at that moment the reserve (a file as big as a segment) is given up, so that snapshots can
-// still be written and free old segments; the log goes on in the half that is left. Only when that is used up too do
-// batches wait.
+// If the disk is full, the reserve (a file of one segment's size) is deleted so that snapshots can be written and free
+// old segments. Batches wait only when the current segment is full too.
 #include "store/wal_private.h"
 
 #include <stdio.h>
@@ -94,7 +92,7 @@ static void spares_drop(sk_wal *wal)
     }
 }
 
-// What was made of it goes; the next try makes it anew, under the same name.
+// Discards a failed preparation. The next attempt uses the same name.
 static void next_drop(sk_wal *wal)
 {
     sk_wal_segment *next = wal->next;
@@ -103,7 +101,7 @@ static void next_drop(sk_wal *wal)
     bool spare = wal->next_was && (wal->next_request.op == SK_DISK_WRITE || wal->next_request.op == SK_DISK_RENAME);
     if (!next->file) {
         sk_free(next);
-    } else if (spare) { // still by that name
+    } else if (spare) { // not renamed yet
         next->number = wal->next_was;
         drop(wal, next, true);
     } else {
@@ -122,7 +120,7 @@ static void on_full_disk(sk_wal *wal)
     wal->full = true;
     wal->resting = true;
     wal->scarce = true;
-    if (!sk_list_empty(&wal->spares)) { // too small for what was wanted, but room
+    if (!sk_list_empty(&wal->spares)) { // deleting them frees space
         spares_drop(wal);
     } else if (wal->reserve_there) {
         wal->reserve_there = false;
@@ -220,7 +218,7 @@ static void prepare_start(sk_wal *wal, uint64_t size)
     }
     wal->next = sk_wal_segment_new(wal, number, size);
     wal->next_request = (sk_disk_request){.op = SK_DISK_CREATE, .size = size};
-    // A file that the log says is there is replaced in one step.
+    // An announced segment must be replaced atomically.
     wal->next_was = wal->next_announced || wal->naming || wal->named == number ? number : 0;
     if (wal->next_was) sk_wal_spare_name(wal->next_request.name, number);
     else sk_wal_segment_name(wal->next_request.name, "wal", number);
@@ -300,7 +298,7 @@ void sk_wal_name_next(sk_wal *wal)
 {
     if (wal->naming || wal->resting) return;
     wal->naming = true;
-    bool is_named = wal->named == wal->current->number + 1; // and it is not known to last
+    bool is_named = wal->named == wal->current->number + 1; // but perhaps not durably
     name_do(wal, is_named ? SK_DISK_SYNC_FOLDER : wal->named ? SK_DISK_RENAME : SK_DISK_CREATE);
 }
 
@@ -321,8 +319,7 @@ void sk_wal_leave_segment(sk_wal *wal)
     sk_wal_segment *left = wal->current;
     left->used = left->size;
     if (wal->written_from > SK_WAL_HEADER_SIZE) return;
-    // It has no durable batch, and the header of the next would promise one (wal_format.h): it is made anew, behind the
-    // one before it.
+    // It has no durable batch, which the next segment's header would imply (wal_format.h). So recreate it instead.
     SK_ASSERT(wal->preparing == SK_WAL_UNPREPARED && left->readers == 0);
     sk_list_remove(&left->link);
     wal->stats.segments--;
@@ -365,8 +362,7 @@ static void folder_done(sk_disk_request *request)
     wal->folder_busy = false;
     if (wal->unmark_synced && request->result >= 0) wal->damage_marked = wal->unmarked = false;
     wal->unmark_synced = false;
-    // A failure brings back at worst files that recovery knows to be no part of the log, and the mark, which is taken
-    // away again.
+    // A failure is harmless: at worst obsolete files or the damage marker reappear, and are removed again.
     sk_wal_sync_folder(wal);
 }
 
@@ -430,7 +426,7 @@ static void spared(sk_disk_request *request)
     sk_wal_write_next(wal);
 }
 
-// A reader still needs the bytes: then it cannot become another one.
+// Only for a segment without readers.
 static void keep_spare(sk_wal *wal, sk_wal_segment *segment)
 {
     SK_ASSERT(segment->readers == 0);
@@ -515,8 +511,8 @@ static int name_now(sk_wal *wal)
     return (int)sk_disk_run(wal->disk, &request);
 }
 
-// In the segment before the one that begins, if there is one and it has room (one that was found cut may have none).
-static int say_next(sk_wal *wal)
+// Announces the new segment in the previous one or, if that has no room, with a file.
+static int announce_next(sk_wal *wal)
 {
     if (!wal->current) return 0;
     if (wal->current->size - wal->current->used < SK_WAL_BATCH_HEADER_SIZE) return name_now(wal);
@@ -549,7 +545,7 @@ int sk_wal_start_segment(sk_wal *wal, uint64_t number)
     request = (sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "wal"};
     error = (int)sk_disk_run(wal->disk, &request);
     if (error) goto err_after_file;
-    error = say_next(wal);
+    error = announce_next(wal);
     if (!error) error = write_batch_now(wal, segment, &batch, records, false);
     if (error) goto err_after_file;
     sk_list_push_back(&wal->segments, &segment->link);
@@ -584,7 +580,7 @@ static void spare_open(sk_wal *wal, uint64_t number)
     sk_disk_request request = {.op = SK_DISK_OPEN};
     sk_wal_spare_name(request.name, number);
     bool opened = sk_disk_run(wal->disk, &request) == 0;
-    // One with a number to come was to replace the next segment.
+    // A spare with a future number is an unfinished replacement of the next segment.
     if (opened && number < wal->current->number && spare_wanted(wal, request.size)) {
         sk_wal_segment *spare = sk_wal_segment_new(wal, number, request.size);
         spare->file = request.file;

@@ -1,6 +1,6 @@
-// Reading and writing bytes of wire and disk layouts: little-endian fixed integers, LEB128 varints, length-prefixed
-// bytes. A reader never runs past its end: once short or malformed it is `bad`, returns zeros, and stays bad, so
-// a decoder reads all its fields and asks once.
+// Encoding for wire and disk formats: little-endian integers, LEB128 varints, length-prefixed bytes. A reader never
+// runs past its end. After short or malformed input it stays `bad` and returns zeros, so a decoder can read all fields
+// and check once.
 #ifndef SK_WIRE_CODEC_H
 #define SK_WIRE_CODEC_H
 
@@ -47,7 +47,7 @@ void sk_write_u64(sk_buffer *out, uint64_t value);
 void sk_write_varint(sk_buffer *out, uint64_t value);
 void sk_write_sized(sk_buffer *out, sk_slice bytes);
 
-// The same into memory that the caller has sized; each returns the byte behind what it wrote.
+// The same into memory sized by the caller. Each returns the end of what it wrote.
 uint8_t *sk_put_u16(uint8_t *at, uint16_t value);
 uint8_t *sk_put_u32(uint8_t *at, uint32_t value);
 uint8_t *sk_put_u64(uint8_t *at, uint64_t value);

@@ -1,17 +1,15 @@
 // Peer frames: what one connection between two nodes carries for all spaces.
 //
-//   size    u32   bytes behind the three checked fields
+//   size    u32   bytes after the first three fields
 //   crc     u32   CRC-32C of those bytes
-//   head    u32   CRC-32C of size and crc: a size is believed at once or never. One that grew by a flipped bit would
-//                 otherwise swallow all that follows, for as long as it takes to come, on a link that looks alive
+//   head    u32   CRC-32C of size and crc. Without it, a corrupted size would stall a link that looks alive
 //   kind    u8    enum sk_frame_kind
-//   flags   u8    SK_FRAME_TRACED: 24 bytes of trace context (16 trace id, 8 span id) stand before the payload
+//   flags   u8    SK_FRAME_TRACED: a trace id (16 bytes) and a span id (8) precede the payload
 //   space   varint
 //   payload
 //
-// The first frame each way is a hello; nothing else is accepted before it. Frames end at SK_FRAME_SIZE_MAX: a greater
-// size, an unknown flag or kind, or a wrong CRC (of the header: as soon as it is there) ends the connection (no
-// resynchronisation).
+// The first frame in each direction must be a hello. A size above SK_FRAME_SIZE_MAX, an unknown flag or kind, or a
+// wrong CRC closes the connection; there is no resynchronisation.
 #ifndef SK_WIRE_FRAME_H
 #define SK_WIRE_FRAME_H
 
@@ -23,14 +21,14 @@ enum sk_frame_kind {
     SK_FRAME_PROTOCOL = 2,       // a protocol's message of one space
     SK_FRAME_FORWARD = 3,        // requests for the space's leader
     SK_FRAME_ANSWER = 4,         // their answers
-    SK_FRAME_SNAPSHOT_OFFER = 5, // node/space/transfer.h
+    SK_FRAME_SNAPSHOT_OFFER = 5, // snapshot transfer
     SK_FRAME_SNAPSHOT_ACCEPT = 6,
     SK_FRAME_SNAPSHOT_PIECE = 7,
-    SK_FRAME_REFUSED = 8, // why the hello was not taken, for people; the connection ends behind it
-    SK_FRAME_CLOCK = 9,   // node/space/space_clock.h
-    // a piece of a frame that is too long to hold up others: varint offset, bytes (node/members/send_queue.h)
+    SK_FRAME_REFUSED = 8, // why the hello was rejected, as text; the connection then closes
+    SK_FRAME_CLOCK = 9,   // clock readings
+    // A piece of a long frame, split so that it does not block others: varint offset, bytes.
     SK_FRAME_PART = 10,
-    SK_FRAME_MARK = 11, // varint: so many bytes of bulk have been sent; MARKED says it back at once
+    SK_FRAME_MARK = 11, // varint: bulk bytes sent so far; echoed at once by MARKED
     SK_FRAME_MARKED = 12,
     SK_FRAME_KIND_END = 13,
 };
@@ -54,8 +52,8 @@ typedef struct sk_frame {
 // Appends one whole frame.
 void sk_frame_write(sk_buffer *out, const sk_frame *frame);
 
-// One frame at the start of `input`: 1 and `*used` (payload borrowed); 0: more bytes are needed; SK_EPROTOCOL or
-// SK_ECORRUPT: end the connection. Sizes are checked before anything is believed; nothing is allocated.
+// Parses the frame at the start of `input`, without allocating. 1: sets `*used`, and the payload is borrowed. 0: more
+// bytes are needed. SK_EPROTOCOL or SK_ECORRUPT: close the connection.
 int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used);
 
 // ---- Hello ----
@@ -73,13 +71,12 @@ typedef struct sk_hello {
     char client_address[SK_HELLO_ADDRESS_MAX]; // host:port, terminated
     uint64_t mark;                             // which directory it is (store/identity.h)
     uint64_t founding;                         // of its cluster: drawn when it first served; 0: not known yet
-    uint16_t peer_port;                        // where it waits for its peers; 0: nowhere
+    uint16_t peer_port;                        // where it listens for peers; 0: nowhere
 } sk_hello;
 
 void sk_hello_write(sk_buffer *out, const sk_hello *hello); // the whole frame
-// From a HELLO frame's payload: 0, SK_EPROTOCOL (not a Skein hello), SK_EVERSION (another than ours: only out->version
-// is set).
-// Whether cluster and node are right is the caller's to judge.
+// Parses a HELLO payload: 0, SK_EPROTOCOL, or SK_EVERSION (then only out->version is set). The caller checks the
+// cluster and node.
 int sk_hello_read(sk_slice payload, sk_hello *out);
 
 #endif

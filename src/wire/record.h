@@ -20,9 +20,8 @@ typedef struct sk_record {
     enum sk_record_kind kind;
     uint64_t number; // the replica's own numbering: 1, 2, 3, ...
     uint64_t position;
-    uint64_t epoch; // the protocol's own word: term, ballot, view
-    // whose record this is, as node/catalogue/kind.c numbers the protocols, below 16; 0: it was written before records
-    // said so
+    uint64_t epoch; // the protocol's term, ballot or view
+    // The number of the protocol that wrote it, below 16; 0 in format version 1.
     uint8_t protocol;
     sk_slice payload;
 } sk_record;

@@ -53,7 +53,7 @@ static sk_causal_peer *own_peer(sk_merger_peer *peer)
     return (sk_causal_peer *)(void *)peer; // its first member
 }
 
-// ---- Recovery: records are delivered again, in their order; what the snapshot has already is passed over ----
+// ---- Recovery: records are delivered again in order, except those that the snapshot covers ----
 
 static void recover(sk_replica *replica, const sk_record *record)
 {
@@ -61,14 +61,14 @@ static void recover(sk_replica *replica, const sk_record *record)
     if (!sk_merger_recover(&causal->core, record)) return;
     sk_slice bytes = sk_slice_make(record->payload.data + 1, record->payload.size - 1);
     switch ((enum sk_causal_record)record->payload.data[0]) {
-    // behind damage a gap stays: peers have what was sent
+    // After damage a gap may remain; peers fill it.
     case SK_CAUSAL_RECORD_BATCH: sk_causal_recover_batch(causal, bytes); break;
     case SK_CAUSAL_RECORD_CHUNK: sk_causal_recover_chunk(causal, record->number, bytes); break;
     case SK_CAUSAL_RECORD_JOINED: sk_causal_recover_joined(causal, record->number, bytes); break;
     }
 }
 
-// Nothing of it was announced, and its first batch needs all that is here.
+// A new life has announced no dependencies, so its first batch depends on everything delivered here.
 void sk_causal_begin_life(sk_causal_replica *causal, uint64_t beyond)
 {
     sk_merger_begin_life(&causal->core, beyond);
@@ -171,7 +171,7 @@ static void step(sk_replica *replica, const sk_event *event, sk_effects *out)
 {
     sk_causal_replica *causal = sk_causal_of(replica);
     sk_merger_step(&causal->core, event, out);
-    // What was changed here needs only what was delivered before it; and a report tells of whole batches.
+    // Flush first, so that our changes do not depend on later deliveries and reports cover whole batches.
     bool others = event->kind == SK_EVENT_RECEIVE || event->kind == SK_EVENT_LINK;
     if (others) sk_causal_flush(causal);
     on_event(causal, event);

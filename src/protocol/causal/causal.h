@@ -1,41 +1,41 @@
-// Causal broadcast of a mergeable machine's changes: every node takes writes at once, and no node shows a change before
-// what it followed.
+// Causal broadcast of a mergeable machine's changes. Every node accepts writes at once, and no node shows a change
+// before the changes it depends on.
 //
-// Words. An actor is a node in one of its lives (clock/vector.h). A *batch* is a run of one actor's changes with what
-// it *needs*: a vector. To *deliver* a batch is to apply it to the machine. `seen` (V) is the machine's vector: of each
-// actor, what was delivered. A *causal* set of changes holds with each change all that its node had delivered before
-// making it. `base` (B): what every member is known to have seen, below which the machine cannot tell differences.
+// Terms. An actor is one life of a node (clock/vector.h). A *batch* is a run of one actor's changes with a vector of
+// its dependencies (`needs`). To *deliver* a batch is to apply it to the machine. `seen` (V) is the vector of delivered
+// changes. `base` (B) is what every member is known to have seen; the machine cannot compute differences below it.
 //
-// Rules, and the function for each:
-//   1  A submit runs on the machine inside step. What a turn changes is one batch (or a few, when it is much), which needs what was
-//      delivered here before. It is recorded, sent to every linked peer, and its answers leave when it is on disk.   live.c: flush
-//   2  A batch is delivered when V has all that it needs, each once, whoever brings it. So V is causal at every step, and what readers see
-//      too (V01).                                                                                                live.c: deliver
-//   3  A batch that came too early is held. What is held is bounded: beyond it batches are dropped, counted and asked for again, for a gap
-//      is never passed over (V02). A gap that does not fill by itself is asked for.                              live.c: hold
-//   4  What was delivered is kept in a log bounded in bytes, in the order of delivery, which is a causal order. Whoever misses something is
-//      sent the log from there: by any node that has it, whoever made it (V03).                                  log.c, sync.c
-//   5  Who was away for longer than the log reaches (V08) is sent the state, as chunks. They are put aside and merged in one step at their
-//      end, with V: until then readers see the state before. What is too much for one step is merged in slices, and the space
-//      answers nothing meanwhile: it *loads*.                                                                    sync.c: on_done
-//   6  A report is V, a digest and the wall time, sent when a link comes up, to who has begun a new life, and, after a pause, when V has
-//      changed. It shows what was lost on the way, even the last batch of all. While a peer does not report the same V it is told again, more and
-//      more seldom, and asked for its report: one may be lost too. An idle space is quiet.                       report.c
-//   7  Every start is a new life, numbered by time: nothing it makes looks like something old (V04). A peer that knows more of our present
-//      life than we do knows one that was lost: we begin another.                                                report.c: rebirth
-//   8  What all members have reported to have seen is settled (B). A node closes its earlier lives by a batch, once no member can have
-//      more of them than it: delivered, it makes one entry of them, so vectors do not grow with restarts.        report.c: life_over
-//   9  Our own batches are sent at once, behind a life's first, which waits for our disk: a life that was heard of must be known here after a
-//      power cut, or a later one could have a lesser number, and be closed with it (C02). What others made is handed on only from our disk: so
-//      whoever brings it to somebody has it for good, and rule 8 can know that nobody has more of a life.    sync.c: send_parts
-// V, retired lives included, is thus made by what was delivered, and by nothing else: the same V means the same
-// everywhere, and after a recovery too.
-// Members are the founders, for now: no vector has a slot for anybody else (V05). They are trusted: any may hand on
-// what others made.
-// What a crdt replica does in the same way is in merger/merger.h.
+// Rules:
+//   1. A submit runs on the machine inside step. A turn's changes form one batch (several if large), which depends on
+//      everything delivered here before. It is logged and sent to all linked peers, and the replies leave once it is
+//      durable. (live.c: flush)
+//   2. A batch is delivered exactly once, when V covers its dependencies, whichever peer sent it. So readers always see
+//      a causally complete state (V01). (live.c: deliver)
+//   3. A batch that arrives early is held. If too many are held, further ones are dropped and requested again; a gap is
+//      never skipped (V02). A gap that persists triggers a catch-up request. (live.c: hold)
+//   4. Delivered batches stay in a log of bounded size, in delivery order. Any node can serve a lagging peer from its
+//      log, whoever made the changes (V03). (log.c, sync.c)
+//   5. A peer that is behind the start of the log (V08) is sent the state in chunks. It stages them and merges them,
+//      with V, in one step; until then readers see the old state. A state too large for one step is merged in slices,
+//      while the space is *loading* and answers nothing. (sync.c: on_done)
+//   6. A report carries V, a digest and the wall time. It is sent when a link comes up, when a peer starts a new life,
+//      and shortly after V changes, so even the loss of the last batch is noticed. It is repeated with back-off until
+//      the peer reports the same V. An idle space sends nothing. (report.c)
+//   7. Every start begins a new life, numbered by time, so new changes are never mistaken for old ones (V04). If a peer
+//      knows more of our current life than we do, we have lost data and begin another. (report.c: restart_life)
+//   8. What all members have reported is settled into B. Once no member can hold more of a node's earlier lives than
+//      the node itself, it closes them with a batch. That merges their entries into one, so restarts do not grow
+//      vectors. (report.c: life_over)
+//   9. Our batches are sent at once, except that a life's first batch must be durable. Otherwise a power cut could
+//      erase a life that peers know, and a later life with a lower number would be closed with it (C02). Other nodes'
+//      batches are relayed only once durable here, which rule 8 relies on. (sync.c: send_parts)
 //
-// Invariants (sk_causal_check): the merger's; the log begins right behind `floor` <= V; held, log and staged bytes are
-// bounded; what is held is not deliverable.
+// V, including retired lives, depends only on what was delivered, so equal vectors mean equal states, also after
+// recovery. The members are the founders; vectors have no entries for other nodes (V05). Members are trusted to relay
+// each other's changes. Code shared with crdt is in merger/merger.h.
+//
+// Invariants (sk_causal_check): those of the merger; the log starts right after `floor` <= V; held, logged and staged
+// bytes are bounded; no held batch is deliverable.
 #ifndef SK_PROTOCOL_CAUSAL_CAUSAL_H
 #define SK_PROTOCOL_CAUSAL_CAUSAL_H
 
@@ -49,10 +49,10 @@ enum {
     SK_CAUSAL_STEP_BYTES = 256 * 1024, // of a peer's state, merged in one step
 };
 
-// A batch in the log or held: owned bytes.
+// A logged or held batch. Owns its bytes.
 typedef struct sk_causal_entry {
     sk_actor actor;
-    uint64_t first, last; // of a chunk in recovery: its record's number, and nothing
+    uint64_t first, last; // for a chunk during recovery, `first` is its record number
     uint64_t closes;
     uint8_t *bytes;
     size_t size;
@@ -60,10 +60,10 @@ typedef struct sk_causal_entry {
 
 typedef struct sk_causal_peer {
     sk_merger_peer core;
-    uint64_t heard_life; // ours, as far as it had heard from us
-    bool held_of;        // it brought a batch that was held: it has what that needs
-    uint64_t cursor;     // of the log: the next entry to look at for it
-    sk_vector has;       // what it had when it asked
+    uint64_t heard_life; // our life, as the peer last heard it from us
+    bool held_of;        // it sent a batch that we hold, so it has the dependencies
+    uint64_t cursor;     // the next log entry to consider sending to it
+    sk_vector has;       // its V when it asked to catch up
 } sk_causal_peer;
 
 typedef struct sk_causal_counts {
@@ -77,9 +77,9 @@ typedef struct sk_causal_replica {
     sk_merger core; // send_after: 0, batches wait for life_record
     sk_causal_peer *peers;
 
-    uint64_t flushed;     // counter of our life: batches tell all up to there
-    uint64_t life_record; // the first of our life; 0: it has done nothing
-    sk_vector announced;  // what batches of our life said that they need
+    uint64_t flushed;     // our changes up to this counter are in batches
+    uint64_t life_record; // our life's first record; 0: no change yet
+    sk_vector announced;  // dependencies already named by batches of our life
 
     sk_ring held; // sk_causal_entry
     size_t held_bytes;
@@ -88,16 +88,16 @@ typedef struct sk_causal_replica {
     sk_ring log; // sk_causal_entry, the first one's number is log_first
     uint64_t log_first;
     size_t log_bytes;
-    sk_vector floor; // of each actor, the last that the log does not have
+    sk_vector floor; // per actor, the last change that is no longer in the log
 
-    sk_ring staged; // sk_causal_entry: chunks put aside; all together a peer's state, which its space's own bound holds
+    sk_ring staged; // sk_causal_entry: chunks of a peer's state, bounded by the space's memory limit
     size_t staged_bytes;
-    size_t join_chunks; // of them, at first
-    // core.loading: all of them are here, and some are in the log and merged.
-    bool join_full;                             // what they make whole
+    size_t join_chunks; // how many were staged when merging began
+    // While core.loading, all chunks have arrived and some are already logged and merged.
+    bool join_full;                             // the chunks are a full state, not a difference
     sk_vector join_since, join_seen, join_base; // since: V when we asked
 
-    sk_ns again_at, again_pause; // a peer has not reported the V that we have: when to ask it to
+    sk_ns again_at, again_pause; // when to ask peers with a different V for a report
     uint64_t delivered_before;   // counts.delivered when we asked
     sk_causal_counts counts;
     sk_vector needs; // scratch
@@ -112,13 +112,13 @@ void sk_causal_on_batches(sk_causal_replica *causal, sk_causal_peer *peer, sk_sl
 void sk_causal_deliver_held(sk_causal_replica *causal);
 void sk_causal_drop_held(sk_causal_replica *causal);
 void sk_causal_flush(sk_causal_replica *causal);                         // the end of a turn
-bool sk_causal_recover_batch(sk_causal_replica *causal, sk_slice bytes); // false: it does not follow what is here
+bool sk_causal_recover_batch(sk_causal_replica *causal, sk_slice bytes); // false: its dependencies are missing
 
 // log.c
 void sk_causal_log_add(sk_causal_replica *causal, const sk_causal_batch *batch);
-void sk_causal_log_trim(sk_causal_replica *causal);                                 // what all members have
-bool sk_causal_log_reaches(const sk_causal_replica *causal, const sk_vector *seen); // it has all that is beyond
-void sk_causal_log_restart(sk_causal_replica *causal); // V came without batches: the log begins here
+void sk_causal_log_trim(sk_causal_replica *causal);                                 // drops what all members have
+bool sk_causal_log_reaches(const sk_causal_replica *causal, const sk_vector *seen); // it has everything after `seen`
+void sk_causal_log_restart(sk_causal_replica *causal); // after a state transfer: the log starts at V
 void sk_causal_entries_clear(sk_ring *ring);
 sk_causal_entry *sk_causal_entry_push(sk_ring *ring, sk_slice bytes);
 
@@ -129,7 +129,7 @@ void sk_causal_on_logged_all(sk_causal_replica *causal, sk_causal_peer *peer, co
 void sk_causal_on_chunk(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message);
 void sk_causal_on_grant(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message);
 void sk_causal_on_done(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message);
-void sk_causal_catch_up(sk_causal_replica *causal); // somebody who has seen more, if nobody is asked yet
+void sk_causal_catch_up(sk_causal_replica *causal); // asks a peer that is ahead, unless a request is under way
 void sk_causal_sync_tick(sk_causal_replica *causal);
 sk_ns sk_causal_sync_deadline(const sk_causal_replica *causal);
 void sk_causal_sync_drop(sk_causal_replica *causal, sk_causal_peer *peer); // its link is gone
@@ -139,12 +139,12 @@ void sk_causal_recover_joined(sk_causal_replica *causal, uint64_t number, sk_sli
 
 // report.c
 void sk_causal_on_report(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message);
-void sk_causal_report_to(sk_causal_replica *causal, sk_causal_peer *peer, bool wanted); // wanted: it is to do the same
-void sk_causal_watch(sk_causal_replica *causal); // V or a link has changed: peers are to report
+void sk_causal_report_to(sk_causal_replica *causal, sk_causal_peer *peer, bool wanted); // wanted: ask for its report
+void sk_causal_watch(sk_causal_replica *causal); // V or a link changed: expect reports from the peers
 void sk_causal_report_tick(sk_causal_replica *causal);
 void sk_causal_changed(sk_causal_replica *causal); // V has grown
 void sk_causal_settle(sk_causal_replica *causal);
-uint64_t sk_causal_life_over(const sk_causal_replica *causal); // our last life that is over and not closed; 0: none
+uint64_t sk_causal_life_over(const sk_causal_replica *causal); // our last life that can be closed; 0: none
 
 static inline const sk_vector *sk_causal_seen(const sk_causal_replica *causal)
 {

@@ -1,13 +1,13 @@
-// Rules 1 to 3: writes here, and delivery of what others wrote.
+// Rules 1 to 3: local writes, and delivery of peers' batches.
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "protocol/causal/causal.h"
 
-static const sk_ns gap_pause = 20 * SK_MS; // what comes too early is mostly followed soon by what it needs
+static const sk_ns gap_pause = 20 * SK_MS; // most gaps fill by themselves within this time
 
-// ---- Here ----
+// ---- Local writes ----
 
-// A command adds at most as many changes as it has words: far from so many.
+// Far more than one command can use: it makes at most one change per argument.
 #define COUNTER_ROOM ((uint64_t)1 << 40)
 
 void sk_causal_on_submit(sk_causal_replica *causal, const sk_event *event)
@@ -20,8 +20,8 @@ void sk_causal_on_submit(sk_causal_replica *causal, const sk_event *event)
     sk_merger_run(&causal->core, event);
 }
 
-// What was delivered since our last batch. Of a retired life nothing need be said: what closed it is of a life that is
-// still counted here (or was closed in turn by a later one that is), so whoever has the rest has closed it too.
+// Collects what was delivered since our last batch. Retired lives are left out: the batch that closed them is covered
+// by the other entries, directly or through a later closing.
 static void gather_needs(sk_causal_replica *causal)
 {
     const sk_vector *seen = sk_causal_seen(causal);
@@ -36,8 +36,7 @@ static void gather_needs(sk_causal_replica *causal)
     causal->counts.needs_entries += causal->needs.count;
 }
 
-// Rule 8. The same on every node at the same V: a batch that has been delivered has closed what it closes, and nothing
-// else does.
+// Rule 8. Only a delivered batch closes lives, so nodes with the same V have closed the same ones.
 static void close_lives(sk_causal_replica *causal, const sk_causal_batch *batch)
 {
     if (batch->closes == 0) return;
@@ -65,7 +64,7 @@ static void send_batch(sk_causal_replica *causal, uint64_t last, sk_slice operat
     causal->counts.batches_sent += sk_merger_send_to_linked(&causal->core, &message, causal->life_record);
     causal->flushed = last;
     close_lives(causal, &batch);
-    sk_vector_clear(&causal->needs); // those behind it in this turn need no more
+    sk_vector_clear(&causal->needs); // later batches of this turn have no new dependencies
 }
 
 static void send_operations(sk_causal_replica *causal)
@@ -90,7 +89,7 @@ void sk_causal_flush(sk_causal_replica *causal)
     sk_merger_answer_all(&causal->core);
 }
 
-// ---- Of others ----
+// ---- Peers' batches ----
 
 enum fate { DELIVERED, KNOWN, EARLY, BAD };
 
@@ -116,7 +115,7 @@ static enum fate deliver(sk_causal_replica *causal, const sk_causal_batch *batch
     return status == 0 ? DELIVERED : BAD;
 }
 
-// Nobody but we know how far our present life has come, and nobody closes it.
+// Whether the batch closes our current life, or claims changes of it that we never made.
 static bool is_forged(const sk_causal_replica *causal, const sk_causal_batch *batch, const sk_vector *needs)
 {
     sk_actor self = sk_causal_self(causal);
@@ -128,7 +127,7 @@ static bool is_forged(const sk_causal_replica *causal, const sk_causal_batch *ba
     return (batch->actor == self && batch->last > made) || sk_vector_get(needs, self) > made || closes;
 }
 
-// A batch was delivered, or what it held before its malformed end: that stays, so it is recorded and handed on.
+// Logs a delivered batch for recovery and relaying, even if only the part before a malformed end was applied.
 static void note(sk_causal_replica *causal, const sk_causal_batch *batch)
 {
     sk_merger_persist(&causal->core, SK_CAUSAL_RECORD_BATCH, batch->bytes, SK_MERGER_REPORT_PAUSE);
@@ -202,7 +201,7 @@ void sk_causal_drop_held(sk_causal_replica *causal)
     while (causal->held.count) drop_first_held(causal);
 }
 
-// The first one held, once more. False: it is still early.
+// Retries the first held batch. False if it is still early.
 static bool try_first_held(sk_causal_replica *causal)
 {
     sk_causal_entry entry = *(sk_causal_entry *)sk_ring_at(&causal->held, 0);
@@ -258,8 +257,8 @@ void sk_causal_on_batches(sk_causal_replica *causal, sk_causal_peer *peer, sk_sl
     if (delivered) sk_causal_deliver_held(causal);
 }
 
-// Retirement is not recorded: while records are replayed a life that was retired when a batch was made is known by its
-// counter only. Who retired it had all of it on disk, so the records in front of this one have that.
+// During replay, a life that was retired when the batch was made may be known only by its counter. It was fully durable
+// before it was retired, so earlier records hold all of it.
 static void forget_retired(sk_vector *needs)
 {
     size_t kept = 0;

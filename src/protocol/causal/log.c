@@ -1,4 +1,4 @@
-// Rule 4: what was delivered lately, in that order.
+// Rule 4: the log of recently delivered batches.
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "protocol/causal/causal.h"
@@ -63,7 +63,7 @@ bool sk_causal_log_reaches(const sk_causal_replica *causal, const sk_vector *see
 
 void sk_causal_log_restart(sk_causal_replica *causal)
 {
-    causal->log_first += causal->log.count + 1; // so that no cursor into the old one seems to be in the new one
+    causal->log_first += causal->log.count + 1; // invalidates all cursors into the old log
     sk_causal_entries_clear(&causal->log);
     causal->log_bytes = 0;
     sk_vector_copy(&causal->floor, sk_causal_seen(causal));

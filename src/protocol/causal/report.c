@@ -1,4 +1,4 @@
-// Rules 6 to 8: who has seen what, whether it is the same, and what may be forgotten.
+// Rules 6 to 8: reports, digest comparison and settling.
 #include "protocol/causal/causal.h"
 
 static const sk_ns again_pause_min = 1 * SK_S;
@@ -26,10 +26,8 @@ void sk_causal_report_to(sk_causal_replica *causal, sk_causal_peer *peer, bool w
     sk_merger_report(&causal->core, peer->core.id, &message);
 }
 
-// What somebody changed before it had seen a reset, and is not merged here yet, must not find the tally forgotten that
-// was reset.
-// Whoever had seen the reset when it reported had told all that it changed before: so we wait until we have what all
-// have told.
+// Settling drops reset tallies, which a change concurrent with the reset may still need. A report that includes the
+// reset also includes that peer's earlier changes, so we settle only once we have everything that was reported.
 void sk_causal_settle(sk_causal_replica *causal)
 {
     bool all = !causal->core.loading;
@@ -41,14 +39,15 @@ void sk_causal_settle(sk_causal_replica *causal)
     sk_causal_log_trim(causal);
 }
 
-// Our lives before this one are over when nobody has more of them than we have: so said all, when they had heard of our
-// present life from us. Why that: A sends c to B and is cut off before its disk has it. Back, A knows nothing of c, and
-// neither does C; nor B, by its last report, which is from before c. Had A closed the life now, nobody would ever take
-// c from B. And what B holds, and has not delivered, is on no disk: it drops it before it says so. Who has less than we
-// gets the rest first, for our batch needs it.
-// Why a node closes its own lives, by a batch: what it has heard when is on no disk. Once each judged the lives of all
-// by itself; one that had judged, and written batches that said so, did not take them back from its own disk (test:
-// V04_a_life_is_closed_by_a_batch).
+// Our earlier lives can be closed when every peer, after hearing of our current life from us, reports no more of them
+// than we have.
+//
+// Older reports are not enough. Suppose A sends c to B and crashes before c is durable. Neither A nor C knows c, and
+// B's last report predates it. If A closed the life now, nobody would accept c from B. Peers drop held batches before
+// they report, and a peer with less than we have catches up first, because the closing batch depends on it.
+//
+// Closing is done by a batch because reports are not durable: a decision based on them could not be repeated in
+// recovery (test V04_a_life_is_closed_by_a_batch).
 uint64_t sk_causal_life_over(const sk_causal_replica *causal)
 {
     const sk_vector *seen = sk_causal_seen(causal);
@@ -73,14 +72,14 @@ static void restart_life(sk_causal_replica *causal, const sk_causal_peer *peer)
 
 void sk_causal_on_report(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message)
 {
-    // Overtaken by a later one. What a peer has told lasts there, so V never shrinks within a life.
+    // A reported V is durable and never shrinks within a life, so a smaller one is an overtaken report.
     bool stale = peer->core.reported && peer->core.life == message->life &&
                  sk_vector_compare(&message->seen, &peer->core.told) == SK_ORDER_BEFORE;
     if (stale) {
         causal->counts.stale++;
         return;
     }
-    bool born = peer->core.life != message->life; // it wants to know what we have, as who knows of its new life
+    bool born = peer->core.life != message->life; // a new life needs a report that acknowledges it
     sk_merger_on_report(&causal->core, &peer->core, message);
     peer->heard_life = message->heard_life;
     if (born) sk_causal_drop_held(causal);

@@ -26,7 +26,7 @@ void sk_causal_catch_up(sk_causal_replica *causal)
 {
     if (causal->core.loading || !sk_merger_may_ask(&causal->core)) return;
     for (size_t n = 0; n < causal->core.peer_count; n++) {
-        // another one each time
+        // Rotate among the peers.
         sk_causal_peer *peer = &causal->peers[(causal->core.session + n) % causal->core.peer_count];
         if (!peer->core.linked) continue;
         bool needs_repair = sk_merger_may_repair(&causal->core, &peer->core);
@@ -55,7 +55,7 @@ void sk_causal_sync_tick(sk_causal_replica *causal)
     causal->gap_at = causal->held.count ? causal->core.now + retry_pause : SK_NEVER;
 }
 
-// More may be missing: what was held, what was dropped, what came to the peer meanwhile.
+// More may be missing: batches that were held or dropped, or that reached the peer meanwhile.
 static void ask_again(sk_causal_replica *causal, bool progress)
 {
     if (progress) sk_causal_catch_up(causal);
@@ -66,14 +66,14 @@ void sk_causal_on_logged(sk_causal_replica *causal, sk_causal_peer *peer, const 
 {
     if (!sk_merger_is_asked(&causal->core, &peer->core, message)) return;
     sk_causal_on_batches(causal, peer, message->bytes);
-    // behind what it brought, should it wait for the disk
+    // Acknowledge after logging, so that the grant can wait for those records.
     sk_merger_grant(&causal->core, &peer->core, SK_CAUSAL_GRANT, message);
 }
 
 void sk_causal_on_logged_all(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message)
 {
     if (!sk_merger_is_asked(&causal->core, &peer->core, message)) return;
-    bool progress = causal->counts.delivered > causal->delivered_before; // what is brought and held again is none
+    bool progress = causal->counts.delivered > causal->delivered_before; // batches held again do not count
     forget_ask(causal);
     ask_again(causal, progress);
 }
@@ -86,7 +86,7 @@ void sk_causal_on_chunk(sk_causal_replica *causal, sk_causal_peer *peer, const s
     sk_merger_grant(&causal->core, &peer->core, SK_CAUSAL_GRANT, message);
 }
 
-// ---- Merging what was put aside ----
+// ---- Merging staged chunks ----
 
 static void write_joined(sk_causal_replica *causal)
 {
@@ -123,8 +123,7 @@ static void join(sk_causal_replica *causal)
     sk_causal_log_restart(causal);
 }
 
-// Some of it to the disk, then into the machine. Nothing else is recorded between, and no snapshot is taken before the
-// end.
+// Logs and merges one slice. No other record is written and no snapshot is taken until all are merged.
 static bool merge_slice(sk_causal_replica *causal)
 {
     size_t bytes = 0, count = 0;
@@ -138,7 +137,7 @@ static bool merge_slice(sk_causal_replica *causal)
 
 void sk_causal_load_tick(sk_causal_replica *causal)
 {
-    // as fast as the disk takes it: a state may be of any size
+    // A state can be of any size, so proceed at the disk's pace.
     if (!causal->core.loading || causal->core.disk_behind) return;
     bool good = merge_slice(causal);
     if (good && causal->staged.count) return;
@@ -153,7 +152,7 @@ void sk_causal_load_tick(sk_causal_replica *causal)
     causal->core.why = NULL;
     sk_effects_add(causal->core.out, SK_EFFECT_STATUS);
     if (good) {
-        sk_vector_clear(&causal->core.reported); // the state may have changed, and V not: the peer is to compare again
+        sk_vector_clear(&causal->core.reported); // the state may have changed although V has not: report again
         sk_causal_changed(causal);
         sk_causal_deliver_held(causal);
         sk_causal_settle(causal);
@@ -164,7 +163,7 @@ void sk_causal_load_tick(sk_causal_replica *causal)
 void sk_causal_on_done(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message)
 {
     if (!sk_merger_is_asked(&causal->core, &peer->core, message)) return;
-    bool other = causal->core.ask.parts != causal->staged.count; // parts of a log are no part of a state
+    bool other = causal->core.ask.parts != causal->staged.count; // the answer also had log parts
     if (other || sk_merger_claims_ours(&causal->core, &message->seen) ||
         !sk_vector_covers(&message->seen, &message->base)) {
         causal->counts.forged++;
@@ -192,7 +191,7 @@ void sk_causal_recover_chunk(sk_causal_replica *causal, uint64_t number, sk_slic
     causal->staged_bytes += bytes.size;
 }
 
-// Chunks that no vector followed before this vector's own, since there was a power cut between, are not of it.
+// Drops chunks left over from a transfer that a power cut interrupted, and checks the rest.
 static bool are_its_chunks(sk_causal_replica *causal, uint64_t count, uint64_t number)
 {
     while (causal->staged.count > count) {
@@ -211,7 +210,7 @@ void sk_causal_recover_joined(sk_causal_replica *causal, uint64_t number, sk_sli
     sk_vector_read(&causal->join_since, &reader, SK_MERGER_VECTOR_MAX);
     sk_vector_read(&causal->join_seen, &reader, SK_MERGER_VECTOR_MAX);
     sk_vector_read(&causal->join_base, &reader, SK_MERGER_VECTOR_MAX);
-    // Else there is damage between, or before: differences make nothing whole that has a hole.
+    // After damage the chunks or the state they build on may be incomplete.
     bool whole = sk_reader_done(&reader) && are_its_chunks(causal, chunks, number);
     whole &= causal->join_full || sk_vector_covers(sk_causal_seen(causal), &causal->join_since);
     if (whole && merge_staged(causal, 0, SIZE_MAX)) join(causal);
@@ -219,10 +218,10 @@ void sk_causal_recover_joined(sk_causal_replica *causal, uint64_t number, sk_sli
     causal->staged_bytes = 0;
 }
 
-// ---- Being asked ----
+// ---- Answering ----
 
-// The next batches that the peer does not have, about a message full. False: there are no more, or the log was cut
-// behind our back: whoever asks again is told what to do then.
+// Gathers about one message of batches that the peer lacks. False at the end, or if the log was trimmed past the
+// cursor; the peer then asks again.
 static bool gather_log(sk_causal_replica *causal, sk_causal_peer *peer, sk_buffer *out)
 {
     if (peer->cursor < causal->log_first) return false;
@@ -253,7 +252,7 @@ static void send_parts(sk_causal_replica *causal, sk_causal_peer *peer)
 
 void sk_causal_on_ask(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message)
 {
-    if (!sk_merger_begin_answer(&causal->core, &peer->core, message)) { // two answers to one ask would be taken for one
+    if (!sk_merger_begin_answer(&causal->core, &peer->core, message)) { // two answers would be mistaken for one
         causal->counts.asked_before++;
         return;
     }
@@ -261,7 +260,7 @@ void sk_causal_on_ask(sk_causal_replica *causal, sk_causal_peer *peer, const sk_
     sk_vector_copy(&peer->has, &message->seen);
     if (causal->core.loading) {
         causal->counts.while_loading++;
-        peer->cursor += causal->log.count; // nothing now
+        peer->cursor += causal->log.count; // send an empty answer
     } else if (!message->flag && sk_causal_log_reaches(causal, &message->seen)) {
         causal->counts.log_syncs++;
     } else {

@@ -42,12 +42,12 @@ static sk_crdt_peer *own_peer(sk_merger_peer *peer)
     return (sk_crdt_peer *)(void *)peer; // its first member
 }
 
-// ---- Recovery: records are merged again; what the snapshot has already is passed over ----
+// ---- Recovery: records are merged again, except those that the snapshot covers ----
 //
-// Behind a gap in their numbers (a lost snapshot, damage) only operations are: they say themselves what they follow. A
-// chunk is the difference to a state that is not there, and what it says to have been seen of a key would be taken for
-// overwritten, here and then everywhere; a vector behind it would claim it. Peers are asked for that again. What is
-// older than the snapshot is in it, or was passed over for that reason when the snapshot was taken.
+// After a gap in the record numbers (a lost snapshot, damage) only operations are replayed, because they name their
+// predecessors. A chunk would be a difference from a missing state: its contexts would mark the missing values as
+// overwritten, here and then on all peers. That data is fetched from peers instead. Records older than the snapshot are
+// either in it or were skipped for the same reason.
 
 static void recover_life(sk_crdt_replica *crdt, sk_slice bytes)
 {
@@ -85,7 +85,7 @@ static void recover(sk_replica *replica, const sk_record *record)
         crdt->counts.gaps++;
         return;
     }
-    size_t taken; // of operations behind a gap, none: peers have what was sent
+    size_t taken; // operations after a gap are skipped; peers have them
     if (kind == SK_CRDT_RECORD_OPERATIONS) crdt->core.ops->apply(crdt->core.machine, 0, bytes, &taken);
     if (kind == SK_CRDT_RECORD_CHUNK) crdt->core.ops->merge(crdt->core.machine, 0, bytes);
     if (kind == SK_CRDT_RECORD_JOINED) recover_joined(crdt, bytes);
@@ -151,7 +151,7 @@ static void on_receive(sk_crdt_replica *crdt, const sk_event *event)
     sk_merger_message_deinit(&message);
 }
 
-// What the snapshot has is not needed any more, once our life is on disk behind it.
+// Releases the records that the snapshot covers, once our life is durable again after it.
 static void give_back(sk_crdt_replica *crdt)
 {
     if (crdt->core.durable >= crdt->life_again) crdt->kept = crdt->core.first;
@@ -160,7 +160,7 @@ static void give_back(sk_crdt_replica *crdt)
 static void on_snapshot(sk_crdt_replica *crdt, const sk_event *event)
 {
     sk_merger_on_snapshot(&crdt->core, event);
-    // a snapshot does not tell it
+    // Snapshots do not store our life.
     if (event->snapshot.ok && crdt->life_again <= event->snapshot.position) persist_life(crdt);
     give_back(crdt);
 }
@@ -198,7 +198,7 @@ static void on_event(sk_crdt_replica *crdt, const sk_event *event)
     case SK_EVENT_WAITING:
     case SK_EVENT_RECORDS:
     case SK_EVENT_SNAPSHOT_RECEIVED:
-    case SK_EVENT_SNAPSHOT_SENT: break; // of others: nothing waits here, and these are never asked for
+    case SK_EVENT_SNAPSHOT_SENT: break; // not used by this protocol
     }
 }
 
@@ -206,7 +206,7 @@ static void step(sk_replica *replica, const sk_event *event, sk_effects *out)
 {
     sk_crdt_replica *crdt = sk_crdt_of(replica);
     sk_merger_step(&crdt->core, event, out);
-    // What others bring is recorded behind what was done here before it.
+    // Log our own changes before those that arrive after them.
     if (event->kind == SK_EVENT_RECEIVE) sk_crdt_flush(crdt);
     on_event(crdt, event);
     crdt->core.out = NULL;

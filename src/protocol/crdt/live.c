@@ -1,4 +1,4 @@
-// Rules 1 to 3: writes here, and operations of others as they happen.
+// Rules 1 to 3: local writes, and peers' live operations.
 #include "protocol/crdt/crdt.h"
 
 static void send_operations(sk_crdt_replica *crdt)
@@ -22,9 +22,9 @@ void sk_crdt_flush(sk_crdt_replica *crdt)
     sk_merger_answer_all(&crdt->core);
 }
 
-// ---- Of others ----
+// ---- Peers' operations ----
 
-// Are they all of lives of that node? Each operation begins with its actor; the machine looks at the rest.
+// Whether all operations were made by that node. The machine validates the rest.
 static bool are_its_own(sk_slice operations, sk_node_id node)
 {
     sk_reader reader = sk_reader_make(operations);
@@ -37,7 +37,7 @@ static bool are_its_own(sk_slice operations, sk_node_id node)
     return !reader.bad;
 }
 
-// Those that fit; the rest is held, if there is room, and what is missing asked for.
+// Applies operations up to the first gap. Holds the rest if there is room, and asks for the gap.
 static void apply(sk_crdt_replica *crdt, sk_crdt_peer *peer, sk_slice operations, bool hold)
 {
     size_t taken;
@@ -69,8 +69,7 @@ void sk_crdt_on_operations(sk_crdt_replica *crdt, sk_crdt_peer *peer, sk_slice o
     apply(crdt, peer, operations, true);
 }
 
-// A gap has been filled, perhaps: once more. What still does not fit is dropped; the next report or operation tells of
-// it.
+// Retries held operations. Those that still do not fit are dropped; the next report or operation reveals the gap.
 void sk_crdt_apply_held(sk_crdt_replica *crdt)
 {
     for (size_t i = 0; i < crdt->core.peer_count; i++) {

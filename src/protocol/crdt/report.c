@@ -1,10 +1,10 @@
-// Rules 5 to 7: who has seen what, whether it is the same, and what may be forgotten.
+// Rules 5 to 7: reports, digest comparison and settling.
 #include "protocol/crdt/crdt.h"
 
-// between reports to who is not known to have seen the same
+// Bounds of the pause between repeated reports.
 static const sk_ns repeat_min = SK_S, repeat_max = 8 * SK_S;
 
-// Is what V tells all that the state has?
+// Whether the state holds nothing beyond V.
 static bool is_exact(const sk_crdt_replica *crdt)
 {
     return crdt->core.ask.peer == NULL && crdt->core.operations.size == 0 &&
@@ -51,7 +51,7 @@ static bool all_satisfied(const sk_crdt_replica *crdt)
     return true;
 }
 
-// Have we what the peer itself had made when it reported?
+// Whether we have all of the peer's own changes that it reported.
 static bool has_its_own(const sk_crdt_replica *crdt, const sk_merger_peer *peer)
 {
     for (size_t i = 0; i < peer->told.count; i++) {
@@ -61,9 +61,9 @@ static bool has_its_own(const sk_crdt_replica *crdt, const sk_merger_peer *peer)
     return true;
 }
 
-// What a peer made before it had seen a reset, and we have not merged yet, must not find the tally forgotten that was
-// reset: neither here, nor where somebody takes all this from us. Links keep their order, so it came before the report;
-// but it may be held behind a gap, or dropped, or a walk is half merged.
+// Settling drops reset tallies, which a peer's change concurrent with the reset may still need, here or on a node that
+// copies our state. Such a change was sent before the peer's report, but it may be held, dropped or part of an
+// unfinished walk. So wait for it.
 void sk_crdt_settle(sk_crdt_replica *crdt)
 {
     bool all = crdt->core.ask.peer == NULL;
@@ -75,10 +75,10 @@ void sk_crdt_settle(sk_crdt_replica *crdt)
     const sk_vector *closed = &crdt->closed;
     if (closed->count &&
         sk_vector_get(crdt->core.ops->base(crdt->core.machine), closed->list[closed->count - 1].actor) == SK_RETIRED)
-        sk_vector_clear(&crdt->closed); // all have taken it over
+        sk_vector_clear(&crdt->closed); // all peers have adopted the closing
 }
 
-// What `vector` says of the node's lives before this one; the last of them that is not retired yet, 0: none.
+// Copies the entries of the node's earlier lives to `out`. Returns the last unretired one, or 0.
 static sk_actor lives_before(const sk_vector *vector, sk_actor present, sk_vector *out)
 {
     sk_actor last = 0;
@@ -92,12 +92,13 @@ static sk_actor lives_before(const sk_vector *vector, sk_actor present, sk_vecto
     return last;
 }
 
-// Our lives before this one are over when nobody has more of them than we: so said all, since they heard of our present
-// one. Why each closes its own: A sends c to B and is cut off before its disk has it. Back, A knows nothing of c, and
-// neither does C; nor B, by what C last heard from it. Had C closed the life now, it would never take c from B. But
-// what B told us it told on a link that is newer than our last lives'; what it got of them later it has from a disk
-// (rule 8), whose node says so itself; and what it held behind a gap went with the old link.
-// When it had heard of our life it also said whether our disk went back (rule 9).
+// Our earlier lives can be closed when every peer, after hearing of our current life, reports no more of them than we
+// have.
+//
+// Only their own node can decide that. Suppose A sends c to B and crashes before c is durable. Neither A nor C knows c,
+// and B's last report to C predates it. If C closed the life, it would never accept c from B. B's report to A, however,
+// comes over a new link: operations held from the old link are gone, and anything B gets later is durable on another
+// node (rule 8), which reports it too. The report also says whether A's disk was rolled back (rule 9).
 static bool has_nobody_more(const sk_crdt_replica *crdt, sk_actor self)
 {
     for (size_t k = 0; k < crdt->core.peer_count; k++) {
@@ -136,8 +137,8 @@ void sk_crdt_close_lives(sk_crdt_replica *crdt)
     sk_vector_deinit(&before);
 }
 
-// The peer says what it had of its lives when it closed them. Who has all of that has all there ever will be; anybody
-// else asks.
+// `closed` is the final extent of the peer's earlier lives. We retire them if we have all of it; otherwise we catch up
+// first.
 static void adopt(sk_crdt_replica *crdt, const sk_crdt_peer *peer, const sk_vector *closed)
 {
     sk_vector before = {0};
@@ -157,7 +158,7 @@ static void restart_life(sk_crdt_replica *crdt, const sk_crdt_peer *peer)
     sk_crdt_report_to_all(crdt);
 }
 
-// Rule 9. What we waited for from it may never come.
+// Rule 9. The changes we expected from this peer may never come.
 static void notice_back(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_vector *tells)
 {
     if (!peer->core.reported || sk_vector_covers(tells, &peer->core.told)) return;
@@ -167,7 +168,7 @@ static void notice_back(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_vect
 
 void sk_crdt_on_report(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_message *message)
 {
-    bool born = peer->core.life != message->life; // it wants to know what we have, as who knows of its new life
+    bool born = peer->core.life != message->life; // a new life needs a report that acknowledges it
     notice_back(crdt, peer, &message->seen);
     sk_merger_on_report(&crdt->core, &peer->core, message);
     peer->told_here = true;
@@ -188,8 +189,7 @@ sk_ns sk_crdt_report_deadline(const sk_crdt_replica *crdt)
     return crdt->core.report_at < crdt->repeat_at ? crdt->core.report_at : crdt->repeat_at;
 }
 
-// A report may be lost, and no other may ever be due: who is not known to have seen the same is told again, and asked
-// to answer.
+// The last report may have been lost, so repeat it to peers with a different V and ask for theirs.
 static void repeat(sk_crdt_replica *crdt)
 {
     if (crdt->core.now < crdt->repeat_at) return;

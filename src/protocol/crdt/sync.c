@@ -3,7 +3,7 @@
 
 // ---- Asking ----
 
-// When its end has not come: of what came V tells nothing.
+// Abandons an unfinished request. V does not cover the chunks merged so far.
 static void forget_ask(sk_crdt_replica *crdt)
 {
     if (crdt->core.ask.parts) sk_vector_join(&crdt->torn, &crdt->core.ask.peer->told);
@@ -14,7 +14,7 @@ void sk_crdt_catch_up(sk_crdt_replica *crdt)
 {
     if (!sk_merger_may_ask(&crdt->core)) return;
     for (size_t n = 0; n < crdt->core.peer_count; n++) {
-        sk_crdt_peer *peer = &crdt->peers[(crdt->core.session + n) % crdt->core.peer_count]; // another one each time
+        sk_crdt_peer *peer = &crdt->peers[(crdt->core.session + n) % crdt->core.peer_count]; // rotate
         if (!peer->core.linked) continue;
         bool needs_repair = sk_merger_may_repair(&crdt->core, &peer->core);
         if (!needs_repair) peer->core.needs_repair = false;
@@ -68,7 +68,7 @@ void sk_crdt_on_done(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_
     peer->owed = false;
     crdt->core.ops->join(crdt->core.machine, &message->seen, message->flag ? &message->base : NULL);
     sk_crdt_persist_joined(crdt, &message->seen, &message->base, message->flag);
-    sk_vector_clear(&crdt->core.reported); // the state may have changed, and V not: the peer is to compare again
+    sk_vector_clear(&crdt->core.reported); // the state may have changed although V has not: report again
     sk_merger_changed(&crdt->core);
     sk_crdt_apply_held(crdt);
     sk_crdt_settle(crdt);
@@ -76,7 +76,7 @@ void sk_crdt_on_done(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_
     sk_crdt_catch_up(crdt);
 }
 
-// ---- Being asked ----
+// ---- Answering ----
 
 static void send_chunks(sk_crdt_replica *crdt, sk_crdt_peer *peer)
 {
@@ -91,8 +91,8 @@ static void send_chunks(sk_crdt_replica *crdt, sk_crdt_peer *peer)
     }
 }
 
-// One that comes twice is answered once: the chunks of one walk and the end of a later one would make the asker claim
-// what lies between.
+// A duplicate request is ignored. Combining one walk's chunks with a later walk's end would make the peer claim changes
+// that it lacks.
 void sk_crdt_on_ask(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_message *message)
 {
     if (!sk_merger_begin_answer(&crdt->core, &peer->core, message)) {
@@ -112,7 +112,7 @@ void sk_crdt_on_grant(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger
 void sk_crdt_sync_drop(sk_crdt_replica *crdt, sk_crdt_peer *peer)
 {
     sk_merger_stop_answering(&crdt->core, &peer->core);
-    peer->core.session = 0; // another process may come back
+    peer->core.session = 0; // the next link may lead to a new process
     peer->told_here = false;
     sk_buffer_reset(&peer->held, 0);
     if (crdt->core.ask.peer != &peer->core) return;

@@ -14,15 +14,14 @@ uint64_t sk_life_choose(uint32_t node, uint64_t boot, uint64_t wall_ms, const sk
         if (ours && sk_actor_life(actor) > beyond) beyond = sk_actor_life(actor);
     }
     uint64_t time_ms = wall_ms > begin_ms ? wall_ms - begin_ms : 0;
-    if (time_ms >= end_ms) time_ms = 0; // no clock to go by
+    if (time_ms >= end_ms) time_ms = 0; // the clock is unusable
     uint64_t low = boot & (((uint64_t)1 << BOOT_BITS) - 1);
     const uint64_t times = beyond & ~(((uint64_t)1 << SK_LIFE_TIME_BITS) - 1);
     beyond = sk_life_time(beyond);
-    // Not the next number: a life may be lost that had it, its operations being sent before they are on disk. Another
-    // start, another boot.
+    // Do not simply take the next number: a lost life may have used it. The boot number spreads different starts apart.
     if ((time_ms << BOOT_BITS | low) <= beyond) time_ms = (beyond >> BOOT_BITS) + 1 + (boot >> BOOT_BITS) % SPREAD;
     uint64_t life = time_ms << BOOT_BITS | low;
-    SK_ASSERT(sk_life_times(life) == 0); // behind any number that a clock gave there are 2^31 starts left
+    SK_ASSERT(sk_life_times(life) == 0); // any time-based number leaves room for 2^31 more starts
     return times | (life ? life : 1);
 }
 

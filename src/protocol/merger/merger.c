@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 
-// ---- Beginning and end ----
+// ---- Life cycle ----
 
 void sk_merger_init(sk_merger *merger, const sk_setup *setup, const sk_merger_form *form)
 {
@@ -142,8 +142,8 @@ sk_merger_peer *sk_merger_find_peer(const sk_merger *merger, sk_node_id id)
     return NULL;
 }
 
-// `sender`: in the life that it says is its present one. Of that and of those before it, it is believed.
-static bool has_absurd(const sk_merger *merger, const sk_vector *vector, sk_actor sender)
+// `sender` is the peer's reported current life. That life and its earlier ones are exempt.
+static bool has_implausible(const sk_merger *merger, const sk_vector *vector, sk_actor sender)
 {
     for (size_t i = 0; i < vector->count; i++) {
         sk_actor actor = vector->list[i].actor;
@@ -165,7 +165,7 @@ sk_merger_peer *sk_merger_on_receive(sk_merger *merger, const sk_event *event, s
     peer->heard = merger->now;
     if (sk_merger_message_read(merger->form, event->receive.message, out) == 0) {
         sk_actor sender = sk_actor_make(peer->id, out->life); // of a report
-        if (!has_absurd(merger, &out->seen, sender) && !has_absurd(merger, &out->base, sender)) return peer;
+        if (!has_implausible(merger, &out->seen, sender) && !has_implausible(merger, &out->base, sender)) return peer;
     }
     merger->counts.ignored.malformed++;
     return NULL;
@@ -215,9 +215,9 @@ size_t sk_merger_send_to_linked(sk_merger *merger, const sk_merger_message *mess
     return count;
 }
 
-// ---- What is asked of a replica ----
+// ---- Deadlines and status ----
 
-static const sk_ns disk_pause = 10 * SK_MS; // until a disk that is behind is looked at again
+static const sk_ns disk_pause = 10 * SK_MS; // polling interval while the disk is behind
 
 sk_due sk_merger_due(const sk_merger *merger)
 {
@@ -225,12 +225,12 @@ sk_due sk_merger_due(const sk_merger *merger)
     return (sk_due){.own_ms = alone ? merger->wall_ms : merger->sure_ms, .others_ms = merger->sure_ms};
 }
 
-// When a deadline will be over. While nobody knows what time it is, it is looked at again now and then.
+// When a key's deadline will have passed. While the wall time is unknown, poll.
 static sk_ns over_at(const sk_merger *merger, uint64_t deadline_ms, uint64_t until_ms)
 {
-    const sk_ns doubt_pause = 10 * SK_S;
+    const sk_ns poll_pause = 10 * SK_S;
     if (deadline_ms == UINT64_MAX) return SK_NEVER;
-    if (!until_ms) return merger->now + doubt_pause;
+    if (!until_ms) return merger->now + poll_pause;
     uint64_t wait_ms = deadline_ms > until_ms ? deadline_ms - until_ms : 0;
     return wait_ms > SK_NEVER / SK_MS / 4 ? SK_NEVER : merger->now + wait_ms * SK_MS;
 }

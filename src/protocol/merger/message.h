@@ -1,6 +1,5 @@
-// Messages of crdt and causal replicas, as bytes: what fields there are. Which kinds there are, and which of the fields
-// each has, is the protocol's: its message.h. Integers are varints, vectors as clock/vector.h writes them; fields come
-// in the order of the list below, those that a kind has not are left out.
+// The encoding of crdt and causal messages. Each protocol's message.h lists its kinds and their fields. Integers are
+// varints, vectors are as in clock/vector.h, and the fields that a kind has appear in the order below.
 #ifndef SK_PROTOCOL_MERGER_MESSAGE_H
 #define SK_PROTOCOL_MERGER_MESSAGE_H
 
@@ -10,7 +9,7 @@ enum { SK_MERGER_VECTOR_MAX = 65536 }; // entries; retirement keeps them few
 
 enum {
     SK_HAS_REPORT = 1, // wall, life, digest
-    SK_HAS_HEARD = 2,  // with it, behind the life: heard life, wanted
+    SK_HAS_HEARD = 2,  // after the life: heard life, wanted
     SK_HAS_SESSION = 4,
     SK_HAS_NUMBER = 8,
     SK_HAS_FLAG = 16,  // one bit
@@ -20,7 +19,7 @@ enum {
     SK_HAS_BYTES = 256, // the rest
 };
 
-// A protocol's kinds: the fields of each, 0 for a number that is none.
+// The fields of each of a protocol's message kinds; 0 for an unused number.
 typedef struct sk_merger_form {
     const uint16_t *fields;
     uint8_t kind_end;
@@ -36,7 +35,7 @@ typedef struct sk_merger_message {
     sk_slice bytes;
 } sk_merger_message;
 
-// all but `bytes`
+// Writes everything except `bytes`.
 void sk_merger_message_write_head(const sk_merger_form *form, const sk_merger_message *message, sk_buffer *out);
 void sk_merger_message_write(const sk_merger_form *form, const sk_merger_message *message, sk_buffer *out);
 // 0 or SK_EPROTOCOL; bytes borrowed; deinit in any case.

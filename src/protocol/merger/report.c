@@ -1,4 +1,4 @@
-// Reports: what each has seen, whether it is the same, and what may be forgotten.
+// Reports, digest comparison and settling.
 #include "protocol/merger/merger.h"
 
 void sk_merger_changed(sk_merger *merger)

@@ -1,11 +1,11 @@
-// Catching up: what one asks, and what the other answers in parts.
+// Catch-up: requests, and answers in parts.
 #include "base/assert.h"
 #include "protocol/merger/merger.h"
 
-static const sk_ns timeout = 10 * SK_S; // with a peer that was asked: its parts wait for its disk
-// with a peer that asked: longer than it has with us, though its disk be slow
+static const sk_ns timeout = 10 * SK_S; // for the next part, which may wait for the peer's disk
+// For the next grant. Longer than the requester's timeout, and allows for a slow disk there.
 static const sk_ns answer_timeout = 60 * SK_S;
-static const sk_ns repair_pause = 60 * SK_S; // between two walks over everything with one peer
+static const sk_ns repair_pause = 60 * SK_S; // between full walks from one peer
 
 // ---- Asking ----
 
@@ -78,11 +78,11 @@ bool sk_merger_is_implausible(const sk_merger *merger, sk_actor actor)
     uint64_t known = sk_actor_node(actor) == merger->self ? merger->life : peer ? peer->life : 0;
     uint64_t life = sk_actor_life(actor), times = peer ? peer->times : merger->times;
     bool accepted = life <= known || sk_vector_get(sk_merger_seen(merger), actor);
-    // we may not have heard of the last
+    // We may not have heard of the latest seat change yet.
     return (sk_life_time(life) >= SK_LIFE_PLAUSIBLE_MAX || sk_life_times(life) > times + 1) && !accepted;
 }
 
-// ---- Being asked ----
+// ---- Answering ----
 
 void sk_merger_stop_answering(sk_merger *merger, sk_merger_peer *peer)
 {
@@ -142,7 +142,7 @@ void sk_merger_send_end(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, u
     sk_merger_stop_answering(merger, peer);
 }
 
-// ---- Both ----
+// ---- Timeouts ----
 
 bool sk_merger_sync_tick(sk_merger *merger)
 {

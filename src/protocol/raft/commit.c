@@ -1,4 +1,4 @@
-// What is ordered for good, and giving it to the machine (paper 5.3, 5.4.2).
+// Committing entries and applying them (paper 5.3, 5.4.2).
 #include "base/assert.h"
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
@@ -16,7 +16,7 @@ uint64_t sk_raft_majority(const sk_raft_replica *raft,
                              sk_raft_chartering(raft) ? raft->peer_count : sk_quorum_majority(raft->peer_count));
 }
 
-// Our own vote is what our own disk has (R20).
+// The leader counts only what is durable on its own disk (R20).
 static uint64_t durable_at(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
     if (sk_raft_is_self(raft, peer)) return raft->log.durable;
@@ -29,8 +29,8 @@ void sk_raft_commit_advance(sk_raft_replica *raft)
     uint64_t index = sk_raft_majority(raft, durable_at);
     if (index <= raft->commit) return;
     if (index < raft->term_start) return;      // an earlier term's entries are not counted (paper 5.4.2, R04)
-    if (sk_raft_chartering(raft)) {            // it is on all their disks: from here on a majority will do
-        raft->term_start = raft->log.last + 1; // nothing is committed but with what follows
+    if (sk_raft_chartering(raft)) {            // all founders have the charter: from now on a majority is enough
+        raft->term_start = raft->log.last + 1; // the charter commits only with the next entry
         sk_raft_append(raft, 0, sk_slice_make(NULL, 0));
         return;
     }
@@ -114,7 +114,7 @@ void sk_raft_apply_records(sk_raft_replica *raft, const sk_event *event)
     }
     raft->apply_fetching = false;
     if (event->records.error) {
-        sk_raft_halt(raft, "its log cannot be read back"); // order forbids to go on without it
+        sk_raft_halt(raft, "its log cannot be read back"); // entries cannot be skipped
         return;
     }
     uint64_t before = raft->applied;

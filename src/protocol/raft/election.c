@@ -1,4 +1,4 @@
-// Who leads: pre-vote, vote, loyalty, timeouts (paper 5.2, 5.4.1; thesis 4.2.3, 9.6).
+// Elections: pre-vote, vote and leader stickiness (paper 5.2, 5.4.1; thesis 4.2.3, 9.6).
 #include "base/assert.h"
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
@@ -60,7 +60,7 @@ void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t pro
     if (raft->role != SK_RAFT_FOLLOWER || raft->leader != leader) {
         sk_raft_become_follower(raft, raft->term, leader);
     }
-    // No promise holds us longer than an idle leader of our own would be silent.
+    // Cap the promise by our own idle interval.
     uint64_t bound_ms = 2 * raft->timing.heartbeat_idle / SK_MS + 1;
     sk_ns promise = (promise_ms < bound_ms ? promise_ms : bound_ms) * SK_MS;
     sk_raft_measure_message(raft, promise);
@@ -71,7 +71,7 @@ void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t pro
 void sk_raft_leader_link_down(sk_raft_replica *raft)
 {
     raft->sticky_until = raft->now;
-    // A little later than at once, and not all together.
+    // Campaign soon, with jitter.
     sk_ns soon = raft->now + sk_prng_between(&raft->prng, 1, raft->timing.election_min / 4 + 1);
     raft->election_at = sk_raft_earlier(raft->election_at, soon);
 }
@@ -166,7 +166,7 @@ static void precampaign(sk_raft_replica *raft)
 static bool enough(const sk_raft_replica *raft)
 {
     if (!sk_raft_founding(raft)) return sk_quorum_granted(raft->grants & raft->seated, raft->peer_count);
-    // Of every majority that may have acknowledged something, one has lost nothing.
+    // Every majority must contain a voter that has lost no data.
     size_t whole = (size_t)__builtin_popcount(raft->grants & raft->whole);
     return (size_t)__builtin_popcount(raft->grants) == raft->peer_count &&
            whole > raft->peer_count - sk_quorum_majority(raft->peer_count);
@@ -189,13 +189,13 @@ void sk_raft_election_tick(sk_raft_replica *raft)
     if (!raft->recovering || sk_raft_founding(raft)) {
         if (!sk_raft_lease_forbids_vote(raft, raft->self)) {
             precampaign(raft);
-        } else { // as soon as it may, and not all together
+        } else { // campaign when the lease expires, with jitter
             raft->election_at =
                 raft->lease_granted_until + sk_prng_between(&raft->prng, 1, raft->timing.election_min / 4 + 1);
         }
         return;
     }
-    // It waits for a leader; the silent one is not known any more.
+    // We may not campaign: forget the silent leader and wait for another.
     if (raft->leader) sk_raft_become_follower(raft, raft->term, 0);
     raft->election_at = SK_NEVER;
 }
@@ -209,7 +209,7 @@ void sk_raft_election_durable(sk_raft_replica *raft)
     count_grants(raft);
 }
 
-// ---- Being asked ----
+// ---- Voting ----
 
 // Is a log that ends there at least as good as ours (paper 5.4.1)?
 static bool up_to_date(const sk_raft_replica *raft, const sk_raft_peer *from, const sk_raft_message *message)
@@ -219,7 +219,7 @@ static bool up_to_date(const sk_raft_replica *raft, const sk_raft_peer *from, co
     return message->last_index >= end.index;
 }
 
-// Who founds needs everybody, and all founding as well. Who has nothing yet counts in no cluster that has begun.
+// A founding candidate gets votes only from founding voters. An empty replica has no vote in an established cluster.
 static bool may_lead(const sk_raft_replica *raft, const sk_raft_peer *from, const sk_raft_message *message)
 {
     bool founding = sk_raft_founding(raft);
@@ -231,7 +231,7 @@ static bool may_lead(const sk_raft_replica *raft, const sk_raft_peer *from, cons
     return up_to_date(raft, from, message);
 }
 
-// Granting one changes nothing here: neither term, nor timer, nor loyalty (R11).
+// Granting a pre-vote changes neither our term, our timer nor our leader (R11).
 void sk_raft_on_prevote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     bool grant = message->term + 1 > raft->term && may_lead(raft, from, message) && !sk_raft_sticky(raft, from->id);
@@ -240,7 +240,7 @@ void sk_raft_on_prevote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft
                               .term = raft->term,
                               .attempt = message->attempt};
     sk_raft_send(raft, from->id, &answer, 0, SK_SEND_URGENT);
-    if (raft->role == SK_RAFT_LEADER) sk_raft_heartbeat_to(raft, from); // it has lost sight of us: no need to wait
+    if (raft->role == SK_RAFT_LEADER) sk_raft_heartbeat_to(raft, from); // it has missed our heartbeats
 }
 
 // A newer term in the answer has already made us a follower of it: so a replica left behind catches up (R11).

@@ -1,5 +1,4 @@
-// A leader's rounds: heartbeats with a promise, check-quorum, and what is learnt from the answers
-// (thesis 6.2, 6.4).
+// Heartbeat rounds, their answers, and check-quorum (thesis 6.2, 6.4).
 //
 // Every broadcast is a round of its own number. An answer proves that its sender still followed this term
 // after the round began: that serves reads (R06, R07) and check-quorum (R12). Heartbeats never wait for a
@@ -40,7 +39,7 @@ uint8_t sk_raft_answer_flags(const sk_raft_replica *raft)
     return raft->recovering ? SK_RAFT_RECOVERING : 0;
 }
 
-// The last round again, to one peer: an answer then still comes from after its beginning.
+// Repeats the current round to one peer. Its answer is still later than the round's start.
 void sk_raft_heartbeat_to(sk_raft_replica *raft, sk_raft_peer *peer)
 {
     SK_ASSERT(raft->role == SK_RAFT_LEADER && !sk_raft_is_self(raft, peer));
@@ -144,9 +143,8 @@ bool sk_raft_round_answered(const sk_raft_replica *raft, uint64_t round)
     return sk_raft_majority(raft, answered_round) >= round;
 }
 
-// It has started again. What it acknowledged it should still have; only what it acknowledges anew counts, and only an
-// entry appended from now on heals it: it may have voted since it was healed before, and lost that vote (docs/raft.md,
-// C7).
+// The peer has restarted. It should still have what it acknowledged, but only new acknowledgements count. Healing needs
+// a new entry, because it may have cast and lost a vote since it was last healed (docs/raft.md, C7).
 static void new_life(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     bool first = from->boot == 0;
@@ -186,12 +184,12 @@ static void measure(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
     from->round_trip = from->round_trip ? (from->round_trip * 7 + sample) / 8 : sample;
 }
 
-// The peer lives, and what we sent does not arrive or is not acknowledged: begin again, ever more slowly.
+// The peer is alive but our appends are not acknowledged: send them again, with back-off.
 static void retry_lost(sk_raft_replica *raft, sk_raft_peer *from)
 {
     if (from->progress == SK_RAFT_SNAPSHOT || from->fetching) return;
     sk_ns last = from->probing ? from->sent : sk_raft_later(from->sent, from->progressed);
-    last = sk_raft_later(last, from->busy); // a long entry on a slow line: again would only make it longer (O16)
+    last = sk_raft_later(last, from->busy); // a long entry may still be in transit (O16)
     sk_ns quiet = raft->now - last;
     if (quiet < sk_raft_retry_after(raft, from)) return;
     bool lost = from->probing || from->received + 1 < from->next || from->matched + 1 < from->next;
@@ -214,7 +212,7 @@ void sk_raft_on_heartbeat_answer(sk_raft_replica *raft, sk_raft_peer *from, cons
         sk_raft_ignore(raft, SK_RAFT_IGNORE_impossible_index);
         return;
     }
-    if (message->flags & SK_RAFT_REJECTED) { // made for a term that was old to it, as its own now is not
+    if (message->flags & SK_RAFT_REJECTED) { // it rejected a heartbeat of an earlier term
         sk_raft_ignore(raft, SK_RAFT_IGNORE_stale);
         return;
     }

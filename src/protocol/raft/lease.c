@@ -1,14 +1,12 @@
-// Reads without a round (thesis 6.4.1), if the space allows clocks to be trusted within a bound.
+// Leader leases: linearizable reads without a round, given bounded clock drift (thesis 6.4.1).
 //
-//   pledge    a heartbeat asks for it; its answer confirms it. From when the heartbeat is received the follower neither votes, nor
-//             pre-votes, nor stands for `lease_ms` of its own clock. It writes the length down before its first answer, and a
-//             new life keeps a pledge of that length from its start
-//   lease     the leader counts from when it sent the heartbeat, which is earlier, less the drift of both clocks
+//   follower  grants the lease by answering a heartbeat. For `lease_ms` from receipt it neither votes, pre-votes nor
+//             campaigns. It persists the length before its first answer, and waits that long after a restart
+//   leader    counts from when it sent the heartbeat, and subtracts the drift of both clocks
 //
-// Why that is safe: whoever is elected had the vote of somebody in every majority that could give the leader its lease.
-// That voter's pledge came before its vote (later it is in a newer term and answers no more), so it had run out, and
-// the lease, begun earlier and shorter, with it. Clocks that stop (a paused virtual machine) break the bound:
-// docs/raft.md.
+// This is safe because a new leader needs a vote from the majority that granted the lease. That voter granted before it
+// voted, so its grant had expired, and the leader's lease began earlier and is shorter. A clock that stops, as in a
+// paused virtual machine, breaks the assumption (docs/raft.md).
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 
@@ -25,7 +23,7 @@ static sk_ns lease_from_of(const sk_raft_replica *raft, const sk_raft_peer *peer
     return peer->recovering ? 0 : peer->lease_from;
 }
 
-// A slow clock here and a fast one there: what is left of a length for certain.
+// The part of `length` that is safe if our clock is slow and the follower's is fast.
 static sk_ns certain(const sk_raft_replica *raft, sk_ns length)
 {
     uint64_t drift = raft->lease.drift_ppm;

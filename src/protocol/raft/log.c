@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 
-// Each chunk is twice as big as the one before it, up to a bound: a log in which little happens costs little.
+// Chunk sizes double up to a bound, so that a quiet log uses little memory.
 enum { CHUNK_SIZE_MIN = 1024, CHUNK_SIZE = 128 * 1024 };
 
 struct sk_raft_chunk {
@@ -79,7 +79,7 @@ static void release_oldest(sk_raft_log *log, uint64_t upto)
     while (log->oldest && log->oldest->last <= upto) chunk_release(log, log->oldest);
 }
 
-// `payload`: of the first entry given up that has one.
+// `payload` is the first non-empty payload among the removed entries.
 static void release_newest(sk_raft_log *log, uint64_t from, sk_slice payload)
 {
     while (log->newest && log->newest->first >= from) chunk_release(log, log->newest);
@@ -131,8 +131,7 @@ static sk_raft_run *run_at(const sk_raft_log *log, size_t i)
     return sk_ring_at(&log->runs, i);
 }
 
-// The run holding `index`, above floor: how many runs begin at or before it, less one. The newest are asked
-// for most.
+// The index of the run that holds an entry above floor. Usually it is the last.
 static size_t run_of(const sk_raft_log *log, uint64_t index)
 {
     size_t high = log->runs.count;
@@ -242,7 +241,7 @@ static void raise_floor(sk_raft_log *log, uint64_t index)
     log->floor = (sk_raft_position){.index = index, .term = term};
 }
 
-// What is neither in memory nor, being covered by the snapshot, on disk can no longer be had.
+// Raises floor past the entries that are neither in memory nor on disk.
 static void settle_floor(sk_raft_log *log)
 {
     uint64_t before_window = sk_raft_log_window_first(log) - 1;

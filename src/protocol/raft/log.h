@@ -4,12 +4,11 @@
 //     in the     on disk only:  in memory;            in memory, not yet
 //     snapshot   fetched        also on disk           on disk
 //
-// The window may reach back below base (entries that a snapshot covers but a slow peer may still want). floor
-// is the entry before the first that can be had at all; its term is known. Terms of all entries above floor
-// are known, as runs.
+// The window may extend below base, for slow peers. floor is the entry before the first one still available. The terms
+// of floor and all later entries are known, stored as runs.
 //
-// Payloads lie in chunks filled in order, given back whole from the front (eviction) and from the back
-// (truncation): no allocation an entry.
+// Payloads are stored in chunks, which are freed whole by eviction (front) and truncation (back). There is no
+// allocation per entry.
 //
 // Invariants
 //   L1  floor <= base <= last, floor <= window_first - 1 <= last, window_first - 1 <= durable <= last
@@ -17,7 +16,7 @@
 //   L3  record numbers rise along the window
 //   L4  bytes is the sum of the costs of the window's entries
 //
-// Limits: bytes passes bytes_max by at most one entry; whoever appends asks sk_raft_log_make_room first.
+// `bytes` exceeds bytes_max by at most one entry. Call sk_raft_log_make_room before appending.
 #ifndef SK_PROTOCOL_RAFT_LOG_H
 #define SK_PROTOCOL_RAFT_LOG_H
 
@@ -33,7 +32,7 @@ typedef struct sk_raft_entry {
     uint64_t term : 63;
     uint64_t configuration : 1; // raft's own (seats.h), not the machine's
     uint64_t record;            // the record that puts it on disk
-    uint64_t request;           // whom its apply answers here; 0: nobody
+    uint64_t request;           // the local request to answer when it is applied; 0: none
     sk_slice payload;           // in a chunk
 } sk_raft_entry;
 
@@ -47,15 +46,15 @@ typedef struct sk_raft_chunk sk_raft_chunk;
 typedef struct sk_raft_log {
     sk_raft_position base;
     sk_raft_position floor;
-    // entries above it stay on disk though a snapshot covers them, for a slow peer; UINT64_MAX: for nobody
+    // Entries above this stay on disk for a slow peer although a snapshot covers them. UINT64_MAX: none.
     uint64_t kept;
     uint64_t last;
     uint64_t durable;
     sk_ring window; // sk_raft_entry, the last one is `last`
     sk_ring runs;   // sk_raft_run
     sk_raft_chunk *oldest, *newest, *spare;
-    size_t bytes;              // in the window
-    size_t bytes_max;          // wanted
+    size_t bytes; // in the window
+    size_t bytes_max;
     uint64_t bytes_since_base; // payload bytes above base, an estimate after a restart
 } sk_raft_log;
 
@@ -80,19 +79,18 @@ uint64_t sk_raft_log_term_end(const sk_raft_log *log, uint64_t term);
 // truncated.
 sk_raft_entry *sk_raft_log_entry(const sk_raft_log *log, uint64_t index);
 
-// Behind `last`; the payload is copied. The caller fills in whose it is.
+// Appends after `last` and copies the payload. The caller sets `request`.
 sk_raft_entry *sk_raft_log_append(sk_raft_log *log, uint64_t term, uint64_t record, sk_slice payload);
-// Entries from `index` on are void; index > floor.
+// Removes the entries from `index` on; index > floor.
 void sk_raft_log_truncate(sk_raft_log *log, uint64_t index);
 // Records up to `record` are on disk.
 void sk_raft_log_durable(sk_raft_log *log, uint64_t record);
-// Gives back memory of the oldest entries, of those that are durable and either applied or awaited by nobody,
-// until `size` bytes of payload fit below bytes_max. False: what must stay leaves no room (an empty window
-// always has room).
+// Evicts old entries until `size` more bytes fit. Only durable entries that are applied or have no waiting request can
+// go. False if that is not enough; an empty window always has room.
 bool sk_raft_log_make_room(sk_raft_log *log, uint64_t applied, size_t size);
 // A snapshot of ours covers everything up to base.
 void sk_raft_log_compact(sk_raft_log *log, sk_raft_position base);
-// Entries above `index` are to stay, as far as they are still there; UINT64_MAX: none.
+// Keeps the entries above `index` that still exist. UINT64_MAX: none.
 void sk_raft_log_keep(sk_raft_log *log, uint64_t index);
 // A snapshot from elsewhere replaces everything.
 void sk_raft_log_reset(sk_raft_log *log, sk_raft_position base);

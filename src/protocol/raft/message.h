@@ -10,27 +10,27 @@
 #include "base/arena.h"
 #include "wire/codec.h"
 
-#define SK_RAFT_FIELDS(X)                                                                                       \
-    X(term)       /* the sender's current term */                                                               \
-    X(last_index) /* a candidate's last entry */                                                                \
-    X(last_term)                                                                                                \
-    X(attempt)        /* numbers the pre-votes of one life */                                                   \
-    X(previous_index) /* the entry just before those sent; in a rejection: the one that did not match */        \
-    X(previous_term)                                                                                            \
-    X(commit)         /* the leader's commit index */                                                           \
-    X(promise_ms)     /* the next message from this leader comes within so long */                              \
-    X(lease_ms)       /* help nobody else to office for so long from when this is received; 0: not asked for */ \
-    X(trip_us)        /* the round trip to the receiver, as its leader measured it; 0: not known */             \
-    X(round)          /* numbers the heartbeat rounds of a term */                                              \
-    X(stamp)          /* the leader's clock, echoed */                                                          \
-    X(heal)           /* a recovering replica is healed once its durable log reaches here; 0: not yet */        \
-    X(boot)           /* the follower's life: its own in answers, whom the leader means in heartbeats */        \
-    X(recovered)      /* last index that the follower's life began with */                                      \
-    X(received)       /* the follower's log equals the leader's up to here, in memory */                        \
-    X(match)          /* ... and on disk (the answer waited for it) */                                          \
-    X(conflict_index) /* first index of the conflicting term, or one past the follower's last */                \
-    X(conflict_term)  /* 0: the follower has no entry there */                                                  \
-    X(request)        /* numbers the read requests of one life */                                               \
+#define SK_RAFT_FIELDS(X)                                                                                \
+    X(term)       /* the sender's current term */                                                        \
+    X(last_index) /* a candidate's last entry */                                                         \
+    X(last_term)                                                                                         \
+    X(attempt)        /* numbers the pre-votes of one life */                                            \
+    X(previous_index) /* the entry just before those sent; in a rejection: the one that did not match */ \
+    X(previous_term)                                                                                     \
+    X(commit)         /* the leader's commit index */                                                    \
+    X(promise_ms)     /* the next message from this leader comes within so long */                       \
+    X(lease_ms)       /* the lease requested, counted from receipt; 0: none */                           \
+    X(trip_us)        /* the round trip to the receiver, as its leader measured it; 0: not known */      \
+    X(round)          /* numbers the heartbeat rounds of a term */                                       \
+    X(stamp)          /* the leader's clock, echoed */                                                   \
+    X(heal)           /* a recovering replica is healed once its durable log reaches here; 0: not yet */ \
+    X(boot)           /* the follower's life: its own in answers, whom the leader means in heartbeats */ \
+    X(recovered)      /* last index that the follower's life began with */                               \
+    X(received)       /* the follower's log equals the leader's up to here, in memory */                 \
+    X(match)          /* ... and on disk (the answer waited for it) */                                   \
+    X(conflict_index) /* first index of the conflicting term, or one past the follower's last */         \
+    X(conflict_term)  /* 0: the follower has no entry there */                                           \
+    X(request)        /* numbers the read requests of one life */                                        \
     X(read_index)     /* reads asked for may be served once this is applied */
 
 enum sk_raft_field {
@@ -58,19 +58,19 @@ enum sk_raft_flag {
     SK_RAFT_REJECTED = 2,
     SK_RAFT_RECOVERING = 4, // an answer from a replica that must not be counted
     SK_RAFT_REFILL = 8,     // a heartbeat: you have lost what you had acknowledged
-    SK_RAFT_EVERYBODY = 16, // a candidate that needs every vote: it founds the cluster, or founds it anew
-    // its sender may not have its term on disk, nor what it speaks of: it says how things are and promises nothing
+    SK_RAFT_EVERYBODY = 16, // the candidate needs every vote, because it is founding the cluster
+    // The sender's term and entries may not be durable: the message is information, not an acknowledgement.
     SK_RAFT_UNSAVED = 32,
     SK_RAFT_FLAGS_ALL = 63,
 };
 
-// Nobody counts so far: greater numbers are nonsense (and would overflow sums).
+// Greater numbers are invalid, and could overflow sums.
 #define SK_RAFT_NUMBER_MAX ((uint64_t)1 << 62)
 
-// In an entry's term on the wire: it is raft's own (seats.h).
+// Set in an entry's term on the wire for a configuration entry (seats.h).
 #define SK_RAFT_CONFIGURATION ((uint64_t)1 << 63)
 
-// Nor asks anybody for a longer lease.
+// Longer leases are invalid.
 #define SK_RAFT_LEASE_MS_MAX 60000
 
 typedef struct sk_raft_message {
@@ -80,7 +80,7 @@ typedef struct sk_raft_message {
     SK_RAFT_FIELDS(X)
 #undef X
     sk_slice entries; // an append's, encoded: walk it with sk_raft_entries_next
-    uint64_t count;   // of them
+    uint64_t count;   // number of entries
 } sk_raft_message;
 
 typedef struct sk_raft_sent_entry {
@@ -106,12 +106,12 @@ static inline size_t sk_raft_entry_size(size_t payload_size)
     return payload_size + 2 * SK_VARINT_SIZE_MAX;
 }
 sk_raft_writer sk_raft_writer_begin(sk_arena *arena, const sk_raft_message *message, size_t entries_size);
-// term: with SK_RAFT_CONFIGURATION, if it is that.
+// `term` includes SK_RAFT_CONFIGURATION for a configuration entry.
 void sk_raft_writer_add(sk_raft_writer *writer, uint64_t term, sk_slice payload);
 sk_slice sk_raft_writer_end(sk_raft_writer *writer);
 
-// Bytes from outside. True: every field is there and plausible by itself (terms and indexes below
-// SK_RAFT_NUMBER_MAX, entries' terms rising, none above the sender's). False: to be ignored.
+// Decodes untrusted bytes. False unless every field is present and plausible: numbers below SK_RAFT_NUMBER_MAX, entry
+// terms ascending and none above the sender's.
 bool sk_raft_message_decode(sk_slice bytes, sk_raft_message *out);
 // The next entry of a decoded append; false at the end.
 bool sk_raft_entries_next(sk_slice *entries, sk_raft_sent_entry *out);

@@ -1,4 +1,4 @@
-// The face of the seam: open, step, deadline, status. What each event means is in the file named after it.
+// The entry points of protocol.h: open, step, deadline, status. Events are dispatched to the other files.
 #include "protocol/raft/raft.h"
 
 #include "base/alloc.h"
@@ -166,9 +166,9 @@ static void on_link(sk_raft_replica *raft, const sk_event *event)
     peer->down = !event->link.up;
     if (event->link.round_trip) peer->round_trip = event->link.round_trip;
     if (raft->role == SK_RAFT_LEADER && !was_linked && event->link.up) {
-        // What was under way on the old link is lost: begin where it last acknowledged, and be heard at once.
+        // Messages on the old link are lost: resume from its last acknowledgement, and send a heartbeat at once.
         peer->retries = 0;
-        peer->pace = 0; // perhaps another line
+        peer->pace = 0; // the new link may have a different speed
         if (peer->progress != SK_RAFT_SNAPSHOT) sk_raft_peer_restart(raft, peer, peer->matched + 1);
         sk_raft_heartbeat_to(raft, peer);
         raft->flush = true;
@@ -192,7 +192,7 @@ static void on_durable(sk_raft_replica *raft, uint64_t number)
     if (raft->role == SK_RAFT_LEADER) sk_raft_commit_advance(raft);
 }
 
-// No vote, no acknowledgement, no office from here on (sticky). Entered when the disk cannot give back our log.
+// Stops voting, acknowledging and leading for good. Called when the log cannot be read back.
 void sk_raft_halt(sk_raft_replica *raft, const char *why)
 {
     SK_ASSERT(raft->role != SK_RAFT_HALTED && why);
@@ -287,7 +287,7 @@ static void on_receive(sk_raft_replica *raft, sk_node_id id, sk_slice bytes, sk_
     }
     from->heard = raft->now;
     if (arrived && arrived <= from->sent) from->busy = raft->now;
-    // A pre-vote is of no term yet: asking changes nobody's, and a voter's may be older than the candidate's.
+    // Pre-votes bypass the term rules: a request changes no term, and a voter's term may be older than ours.
     if (message.kind == SK_RAFT_PREVOTE || (message.kind == SK_RAFT_PREVOTE_ANSWER && message.term <= raft->term)) {
         dispatch(raft, from, &message);
         return;
@@ -369,7 +369,8 @@ static sk_status status(const sk_replica *replica)
         [SK_RAFT_HALTED] = SK_ROLE_HALTED,
     };
     const sk_raft_replica *raft = own_const(replica);
-    bool waits = raft->role == SK_RAFT_LEADER && sk_raft_chartering(raft); // for all founders: it serves nobody yet
+    // not serving until all founders have the charter
+    bool waits = raft->role == SK_RAFT_LEADER && sk_raft_chartering(raft);
     return (sk_status){.role = waits ? SK_ROLE_CANDIDATE : roles[raft->role],
                        .leader = waits ? 0 : raft->leader,
                        .epoch = raft->term,

@@ -1,48 +1,47 @@
 // Raft (Ongaro 2014, "the thesis"; Ongaro and Ousterhout 2014, "the paper"), private to this folder.
 //
 // Definitions
-//   term       the epoch of the seam. state: term, vote and whether we are recovering, as last persisted
-//   verified   our log is known to equal that of this term's leader up to here (memory, not disk)
-//   round      a heartbeat sent to everybody; their numbers rise through a term
-//   promise    every message of a leader says within how long the next will come; silence counts from there
-//   patience   the silence that is borne, learnt within [election_min, election_max] (patience.c)
-//   doubt      a leader that stays silent while something waits for it is asked for a sign of life; a live one answers at once,
-//              so silence counts from that question, whatever was promised before (patience.c)
-//   loyal      a follower that has heard its leader, whose link has not broken and whose promise plus patience has not
-//              passed: it helps nobody else to office (thesis 4.2.3 and 9.6)
-//   pledge     a follower's word to a leader that asked for a lease: for so long it helps nobody else to office, whatever
-//              happens: neither a broken link nor a newer term nor a restart ends it (lease.c)
-//   life       one start of a peer: its boot number
-//   seat       a member's number; the log says which directory has it, and only that one's votes and answers count (seats.h)
-//   founding   a replica whose log is empty, ends with a charter, gives its seat to another directory, or is damaged. It leads only with everybody's
-//              vote, all founding as well (seating.c)
-//   recovering a replica that has lost records it may have answered for. It follows, and neither votes nor
-//   counts
+//   term        what protocol.h calls the epoch
+//   state       the persisted term, vote and recovering flag
+//   verified    the index up to which our log, in memory, is known to match the current leader's
+//   round       one heartbeat to all followers; round numbers rise within a term
+//   promise     each message of a leader says when the next is due; the election timeout runs from then
+//   timeout     the election timeout adapts to measurements, within [election_min, election_max] (timeouts.c)
+//   suspicion   a follower whose request gets no response pings the leader with SUSPECT; the timeout then runs from the
+//               ping, whatever was promised (timeouts.c)
+//   sticky      a follower refuses other candidates while its link to the leader is up and the timeout has not passed
+//               (thesis 4.2.3 and 9.6)
+//   lease       a follower that granted one helps elect no other node until it expires, even after a broken link, a
+//               newer term or a restart (lease.c)
+//   life        one run of a peer's process, identified by its boot number
+//   seat        a member's number. The log says which directory holds it, and only that one is counted (seats.h)
+//   charter     the configuration entry that names the founding directories
+//   founding    a replica whose log is empty, ends with a charter, gives its seat to another directory, or is damaged.
+//               To lead it needs the votes of all members, all of them founding too (seating.c)
+//   recovering  a replica that lost records it may have acknowledged. It follows, but neither votes nor counts
 //
 // Invariants (check.c)
-//   I1  a message of a term leaves only when that term's state is durable
-//   I2  base <= applied <= commit <= last; verified <= last
-//   I3  terms never fall along the log, and none is above the current term
-//   I4  a leader's commit rises only to an entry of its own term that a majority holds on disk, recovering
-//   ones not counted
-//       (paper 5.4.2); a follower's to what its leader committed and it has verified
-//   I5  entries up to commit are never truncated
-//   I6  matched < next <= last + 1 for every peer of a leader; matched rises through a term and a life
-//   I7  what is not durable, and what somebody waits for, is in memory
-//   I8  reads are in order: those that may be served first; rounds and asks rise
-//   I9  a halted replica holds no office and grants none; a recovering one neither, except to found with everybody
-//   I10 seats change one at a time: not before an entry of the leader's term, and the change before, are committed
+//   I1   a message leaves only when the state of its term is durable, unless it is flagged UNSAVED
+//   I2   base <= applied <= commit <= last; verified <= last
+//   I3   terms never decrease along the log, and none is above the current term
+//   I4   a leader commits only an entry of its own term that is durable on a majority, not counting recovering replicas
+//        (paper 5.4.2); a follower commits only what it has verified and its leader has committed
+//   I5   committed entries are never truncated
+//   I6   matched < next <= last + 1 for every peer of a leader; matched never falls within a term and life
+//   I7   entries that are not durable, or that a request waits for, are in memory
+//   I8   reads are queued in order, confirmed ones first; round and request numbers rise
+//   I9   a halted replica neither leads nor votes; nor does a recovering one, except in founding
+//   I10  seats change one at a time, after the previous change and an entry of the leader's term are committed
 //
 // Transitions (election.c: moves)
-//   follower     -> precandidate   silence after the promise, or the link to the leader broke
+//   follower     -> precandidate   election timeout, or the link to the leader broke
 //   precandidate -> candidate      a majority would vote for us
-//   candidate    -> leader         a majority did, our own vote on disk
+//   candidate    -> leader         a majority did, and our own vote is durable
 //   candidate    -> precandidate   no majority in time
-//   any of them  -> follower       a newer term, or this term's leader spoke; a leader: no majority heard in
-//   time any          -> halted         the disk failed
+//   any of them  -> follower       a newer term, or a message from this term's leader; a leader: check-quorum failed
+//   any          -> halted         the disk failed
 //
-// Left open for membership change and transfer: peers is the configuration, counted only through majority()
-// in commit.c and sk_quorum_granted() in election.c.
+// Membership is fixed. Quorums over `peers` are counted only by sk_raft_majority() and sk_quorum_granted().
 #ifndef SK_PROTOCOL_RAFT_RAFT_H
 #define SK_PROTOCOL_RAFT_RAFT_H
 
@@ -61,13 +60,13 @@ enum sk_raft_role {
     SK_RAFT_ROLE_COUNT,
 };
 
-// Why a message (or an event) was ignored; counted each.
+// Reasons for ignoring a message or event. Each has a counter.
 #define SK_RAFT_REASONS(X)                                                             \
     X(malformed)             /* not a message, or a field that cannot be */            \
     X(not_member)            /* from nobody of the configuration, or from ourselves */ \
     X(old_term)              /* an answer to an earlier term */                        \
-    X(wrong_role)            /* an answer to an office we no longer hold */            \
-    X(leader_alive)          /* a candidate while the leader is well */                \
+    X(wrong_role)            /* an answer to a role we no longer have */               \
+    X(leader_alive)          /* a candidate while the leader is alive */               \
     X(second_leader)         /* two leaders in one term */                             \
     X(conflict_below_commit) /* an append that would change what is committed */       \
     X(impossible_index)      /* an answer about entries that we never sent */          \
@@ -99,36 +98,36 @@ typedef struct sk_raft_inflight {
 
 typedef struct sk_raft_peer {
     sk_node_id id;
-    sk_mark mark;      // the directory there, as last linked; all below is of that one
-    sk_mark successor; // the cluster wants its seat to go there; 0: nothing said
-    bool linked;       // as last told
-    bool down;         // told down and not up since: nothing is sent
+    sk_mark mark;      // the directory last linked under this id; the fields below describe it
+    sk_mark successor; // the directory that should get its seat; 0: none
+    bool linked;       // per the last link event
+    bool down;         // the link was reported down: nothing is sent
     sk_ns heard;
     sk_ns round_trip; // smoothed
 
-    // The rest only at a leader, from its election on.
+    // The remaining fields are used only by a leader.
     enum sk_raft_progress progress;
     uint64_t matched;
     uint64_t next;
-    uint64_t received; // as last told: verified there, in memory
+    uint64_t received; // the index it last reported as verified, in memory
     sk_ring inflight;  // sk_raft_inflight
     size_t inflight_bytes;
     sk_ns sent;        // last append
-    sk_ns busy;        // when what had been sent to it was last known to be on its way still
+    sk_ns busy;        // when our appends were last known to be still in transit
     sk_ns progressed;  // when matched or received last rose
-    bool probing;      // PROBE: one is out
-    sk_ns pace;        // recent time from an append to its acknowledgement, line and disk together; 0: not known
+    bool probing;      // PROBE: an append is in flight
+    sk_ns pace;        // recent time from an append to its acknowledgement, network and disk together; 0: unknown
     uint32_t retries;  // since progress was last made
     uint64_t fetching; // first index of a fetch under way for it; 0: none
-    // behind a snapshot on its way to it, or taken over: the log from there on is kept for it; 0: nothing is
+    // While it receives a snapshot and catches up, the log from here on is kept for it. 0: none.
     uint64_t needs;
     sk_ns blocked_until; // after a failed snapshot
     uint32_t snapshot_failures;
     uint64_t round;        // the last one answered
     sk_ns answered;        // when it last answered in this term (election counts)
-    sk_ns lease_from;      // when the newest heartbeat of this term that it has answered was sent; 0: none
+    sk_ns lease_from;      // send time of the newest heartbeat that it answered in this term; 0: none
     uint64_t boot;         // its life; 0: not known yet
-    uint64_t acknowledged; // greatest matched of its earlier lives in this term: less on its disk now is a loss
+    uint64_t acknowledged; // the greatest `matched` of its earlier lives in this term; having less now means data loss
     bool recovering;       // not counted
     bool lost;             // has to be told that it lost what it had acknowledged
     uint64_t heal_index;   // an entry appended after it said that it is recovering; 0: none yet
@@ -139,9 +138,9 @@ typedef struct sk_raft_read {
     uint64_t request; // ours (node's number), or the peer's
     sk_node_id peer;  // 0: ours
     uint64_t boot;    // the peer's life
-    uint64_t round;   // leader: the round that must be answered; follower: the ask that carries it; 0: not begun
+    uint64_t round;   // leader: the round that confirms it; follower: the READ request that carries it; 0: not begun
     uint64_t index;   // to be applied before it is served
-    bool answered;    // index holds: only apply is waited for
+    bool answered;    // `index` is confirmed; the read only waits for apply
     sk_ns since;
 } sk_raft_read;
 
@@ -159,16 +158,16 @@ typedef struct sk_raft_replica {
     // State, and the numbering of records.
     uint64_t term;
     sk_node_id vote;
-    sk_mark vote_mark;  // the directory that got it; 0: voted before there were marks
-    bool founded_by_us; // in this life we gave this term's vote to somebody who needs everybody
-    bool by_number;     // it has answered for its number before there were marks
+    sk_mark vote_mark;  // the directory we voted for; 0: the vote predates marks
+    bool founded_by_us; // in this life we gave this term's vote to a founding candidate
+    bool by_number;     // this replica took part before marks existed
     bool recovering;
-    uint64_t lease_granted_ms; // the longest pledge ever made: a new life keeps it from its start
+    uint64_t lease_granted_ms; // the longest lease ever granted; a restart honours one of this length
     uint64_t state_record;     // the record that holds them
     uint64_t record_last;
     uint64_t record_durable;
-    bool state_dirty;    // to be written yet
-    bool refilled;       // recovered in this life: a REFILL that comes now is late, since only a start loses records
+    bool state_dirty;    // not written yet
+    bool refilled;       // healed in this life, so any further REFILL is stale: only a restart loses records
     bool healing;        // no longer recovering once state_record is durable
     uint64_t after_last; // greatest `after` of a message held back
 
@@ -176,7 +175,7 @@ typedef struct sk_raft_replica {
     sk_node_id leader;
     const char *why;
     bool started;
-    bool first_choice; // stands early, once
+    bool first_choice; // campaigns early, once
     bool flush;        // something waits for the tick at the end of the turn
     sk_status shown;   // as of the last status effect
 
@@ -185,7 +184,7 @@ typedef struct sk_raft_replica {
     uint64_t applied;
     uint64_t verified;
     uint64_t recovered;   // last index this life began with
-    uint64_t base_shown;  // status.first - 1: what need not stay on disk
+    uint64_t base_shown;  // status.first - 1: entries up to here may leave the disk
     uint64_t base_record; // log.base may be shown once this record is durable
     bool apply_fetching;
     uint64_t wanted_at; // applied when a snapshot was last wanted; 0: not since the last one
@@ -196,9 +195,9 @@ typedef struct sk_raft_replica {
     size_t peer_count;
     size_t self_slot;
     sk_raft_seats seats;
-    uint32_t seated; // a bit a place: who counts, by our log now
+    uint32_t seated; // one bit per slot: who holds its seat, according to our log
 
-    // Measured (patience.c): up at once, down slowly.
+    // Measurements (timeouts.c). They rise at once and decay slowly.
     sk_ns lateness;       // of the leader's promised messages
     sk_ns disk;           // from a record to its being durable
     uint64_t disk_record; // the record that is being measured; 0: none
@@ -208,18 +207,18 @@ typedef struct sk_raft_replica {
     sk_ns election_at;
     sk_ns sticky_until;
     sk_ns lease_granted_until;
-    sk_node_id lease_holder; // 0: to whomever an earlier life knew
-    uint64_t lease_fresh_ms; // made in this turn: counted again from its end
-    sk_ns leader_heard_at;   // when the leader was last heard
-    sk_ns message_due;       // and its next message is due; 0: it has promised none yet
-    sk_ns asked_at;          // the first thing asked of it since; of use while suspect_at is set
-    sk_ns suspect_at;        // look then whether it has spoken; SK_NEVER: nothing asked
-    bool suspected;          // and it has not spoken since
+    sk_node_id lease_holder; // 0: unknown, granted before the restart
+    uint64_t lease_fresh_ms; // a lease granted in this turn; it restarts at the turn's end
+    sk_ns leader_heard_at;
+    sk_ns message_due; // when the leader's next message is due; 0: none promised yet
+    sk_ns asked_at;    // our first request to it since it was last heard; valid while suspect_at is set
+    sk_ns suspect_at;  // when to check that it has responded; SK_NEVER: no request
+    bool suspected;    // SUSPECT was sent, and the leader has been silent since
     uint64_t attempt;
-    uint32_t grants; // a bit a slot
-    uint32_t whole;  // ... of those who have lost nothing
+    uint32_t grants; // one bit per slot
+    uint32_t whole;  // the grants of voters that have lost no data
     sk_ns ask_retry_at;
-    uint64_t ask; // the last one used in this life
+    uint64_t ask; // the last READ request number of this life
 
     // Leader
     uint64_t term_start; // index of the empty entry that begins the term
@@ -228,10 +227,10 @@ typedef struct sk_raft_replica {
     sk_ns quorum_until; // steps down then, unless a majority answers before
     uint64_t round;
 
-    sk_ring reads;         // sk_raft_read, those answered first
-    size_t reads_answered; // so many
-    bool void_tail;        // recovery: entries above the snapshot do not follow from it (N01)
-    bool hole;             // while recovering from disk: entries are missing that a snapshot must have held
+    sk_ring reads; // sk_raft_read, those answered first
+    size_t reads_answered;
+    bool void_tail; // recovery: entries above the snapshot do not follow from it (N01)
+    bool hole;      // while recovering from disk: entries are missing that a snapshot must have held
     uint64_t ignored[SK_RAFT_REASON_COUNT];
 } sk_raft_replica;
 
@@ -274,7 +273,7 @@ void sk_raft_send(sk_raft_replica *raft, sk_node_id to, const sk_raft_message *m
                   enum sk_send_class class);
 void sk_raft_send_bytes(sk_raft_replica *raft, sk_node_id to, sk_slice message, uint64_t after,
                         enum sk_send_class class);
-// What promises nothing leaves at once, whatever the disk does, and says so if its term is not there.
+// Sends a message that acknowledges nothing without waiting for the disk, flagged UNSAVED if its term is not durable.
 void sk_raft_send_unsaved(sk_raft_replica *raft, sk_node_id to, const sk_raft_message *message);
 void sk_raft_refuse(sk_raft_replica *raft, uint64_t request, int why);
 void sk_raft_halt(sk_raft_replica *raft, const char *why);
@@ -282,9 +281,9 @@ void sk_raft_halt(sk_raft_replica *raft, const char *why);
 // ---- election.c ----
 
 void sk_raft_set_role(sk_raft_replica *raft, enum sk_raft_role role);
-// To a newer term (persisted) or within this one; what only an office holder keeps is given up.
+// Persists the term if it is newer, and drops all leader and candidate state.
 void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id leader);
-// The leader of this term spoke: a promise of the next message.
+// Handles any message from the current leader: restarts the election timeout from its promise.
 void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms);
 void sk_raft_election_tick(sk_raft_replica *raft);
 // Our own vote has become durable.
@@ -296,82 +295,81 @@ void sk_raft_on_prevote_answer(sk_raft_replica *raft, sk_raft_peer *from, const 
 void sk_raft_on_vote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 void sk_raft_on_vote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 
-// ---- patience.c ----
+// ---- timeouts.c ----
 
-// The silence that is borne, and the longest that is drawn.
+// The current lower and upper bounds of the election timeout.
 sk_ns sk_raft_election_timeout(const sk_raft_replica *raft);
 sk_ns sk_raft_election_timeout_max(const sk_raft_replica *raft);
 sk_ns sk_raft_election_timeout_random(sk_raft_replica *raft); // a fresh random one between them
-// The leader spoke and promised to do so again.
+// Measures how late the leader's message was, and notes when the next is due.
 void sk_raft_measure_message(sk_raft_replica *raft, sk_ns promise);
-// ... in a heartbeat, which also says what it measured.
+// Takes the round trip that the leader measured from its heartbeat.
 void sk_raft_measure_heartbeat(sk_raft_replica *raft, sk_raft_peer *leader, uint64_t trip_us);
 void sk_raft_measure_record(sk_raft_replica *raft); // record_last is on its way to the disk
 void sk_raft_measure_durable(sk_raft_replica *raft);
-// It has not answered for long: others are told how far we have come without it, so that we stay of use (O15).
+// Whether our disk has stalled for long. We then report progress in memory, so that we can keep serving (O15).
 bool sk_raft_disk_hangs(const sk_raft_replica *raft);
-// When a leader steps down because its own disk has not answered, and others' have; SK_NEVER: it does, or theirs have
-// not either.
+// When a leader must step down because its disk hangs while the others' work; SK_NEVER if that is not the case.
 sk_ns sk_raft_disk_given_up_at(const sk_raft_replica *raft);
-// Something waits for the leader.
+// A request now waits for the leader: arms the suspicion timer.
 void sk_raft_await_leader(sk_raft_replica *raft);
 void sk_raft_suspect_tick(sk_raft_replica *raft);
 void sk_raft_on_suspect(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 
 // ---- lease.c ----
 
-// Leader: reads may be served now without a round. `now` must have been read after they came (R08).
+// Whether the leader may serve reads without a round. `now` must have been read after they arrived (R08).
 bool sk_raft_lease_holds(const sk_raft_replica *raft);
 uint64_t sk_raft_lease_ms(const sk_raft_replica *raft); // what a heartbeat asks for
-// Follower: asked for a pledge; and counted again at the end of the turn, when the time is newer than the message.
+// Follower: grants a lease. The tick restarts it at the end of the turn, with a time read after the message arrived.
 void sk_raft_lease_grant(sk_raft_replica *raft, sk_node_id leader, uint64_t lease_ms);
 void sk_raft_lease_grant_tick(sk_raft_replica *raft);
-void sk_raft_lease_grant_start(sk_raft_replica *raft); // what an earlier life pledged
-// Nobody but `candidate`'s rival may be helped to office.
+void sk_raft_lease_grant_start(sk_raft_replica *raft); // honours a lease granted before the restart
+// Whether a lease granted to another node forbids voting for `candidate`.
 bool sk_raft_lease_forbids_vote(const sk_raft_replica *raft, sk_node_id candidate);
 
-// ---- heartbeat.c: a leader's rounds, and being heard ----
+// ---- heartbeat.c: rounds and check-quorum ----
 
 void sk_raft_heartbeat_begin(sk_raft_replica *raft); // at election
 void sk_raft_active(sk_raft_replica *raft);          // there is work: heartbeats come fast for a while
 void sk_raft_heartbeat_tick(sk_raft_replica *raft);
-void sk_raft_heartbeat_to(sk_raft_replica *raft, sk_raft_peer *peer); // out of turn, in a round of its own
+void sk_raft_heartbeat_to(sk_raft_replica *raft, sk_raft_peer *peer); // an extra one, in its own round
 void sk_raft_on_heartbeat(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 void sk_raft_on_heartbeat_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
-// Every answer of a follower in this term passes here first. False: of an earlier life, ignore it.
+// Common handling of a follower's answers in this term. False: it is from an earlier life and must be ignored.
 bool sk_raft_heard(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 uint64_t sk_raft_promise_ms(const sk_raft_replica *raft);
 uint8_t sk_raft_answer_flags(const sk_raft_replica *raft);
 bool sk_raft_round_answered(const sk_raft_replica *raft, uint64_t round);
 
-// ---- seating.c: whose word counts, and who gets a seat ----
+// ---- seating.c: who is counted, and who gets a seat ----
 
 static inline uint32_t sk_raft_place(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
     return 1u << (uint32_t)(peer - raft->peers);
 }
-// Our log ends with a charter: it holds for good only when all whom it names have it and something follows.
+// Whether our log ends with a charter. A charter is final only once all founders have it and another entry follows.
 static inline bool sk_raft_chartering(const sk_raft_replica *raft)
 {
     const sk_raft_configuration *now = sk_raft_seats_now(&raft->seats);
     return now->charter && now->index == raft->log.last;
 }
 bool sk_raft_founding(const sk_raft_replica *raft);
-void sk_raft_seating_changed(sk_raft_replica *raft); // the seats, or who is there
-// The directory at a peer's end is another one: what was known is not of it.
+void sk_raft_seating_changed(sk_raft_replica *raft); // the seats or the linked directories changed
+// A different directory is now linked under the peer's id: forgets what was known about the old one.
 void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark mark);
-// Where our log ends for `candidate`: a charter that names it and that it lacks is not everywhere, and counts for
-// nothing.
+// The end of our log for comparing with `candidate`'s. Ignores a trailing charter that names the candidate but that it
+// lacks, since that charter cannot be final.
 sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer *candidate);
 void sk_raft_term_begin(sk_raft_replica *raft);   // leader: the entry that begins its term, or a charter
-void sk_raft_seating_tick(sk_raft_replica *raft); // leader: whoever waits for a seat
+void sk_raft_seating_tick(sk_raft_replica *raft); // leader: advances pending seat changes
 
 // ---- replication.c ----
 
 void sk_raft_append(sk_raft_replica *raft, uint64_t request, sk_slice payload); // leader: one more entry
-void sk_raft_append_seats(sk_raft_replica *raft, sk_slice payload);             // ... of raft's own
-void sk_raft_truncate(sk_raft_replica *raft, uint64_t index);                   // entries from `index` on are void
-void sk_raft_replicate(sk_raft_replica *raft);                                  // to all, what each may have now
+void sk_raft_append_seats(sk_raft_replica *raft, sk_slice payload);             // leader: a configuration entry
+void sk_raft_truncate(sk_raft_replica *raft, uint64_t index);                   // removes the entries from `index` on
+void sk_raft_replicate(sk_raft_replica *raft); // sends each peer what its window allows
 void sk_raft_peer_restart(sk_raft_replica *raft, sk_raft_peer *peer, uint64_t next);
 void sk_raft_peer_records(sk_raft_replica *raft, const sk_event *event);
 void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
@@ -383,11 +381,11 @@ sk_ns sk_raft_retry_after(const sk_raft_replica *raft, const sk_raft_peer *peer)
 
 uint64_t sk_raft_majority(const sk_raft_replica *raft,
                           uint64_t (*value)(const sk_raft_replica *raft, const sk_raft_peer *peer));
-void sk_raft_commit_advance(sk_raft_replica *raft);                // leader: count
-void sk_raft_commit_learn(sk_raft_replica *raft, uint64_t commit); // follower: told
+void sk_raft_commit_advance(sk_raft_replica *raft);                // leader
+void sk_raft_commit_learn(sk_raft_replica *raft, uint64_t commit); // follower
 void sk_raft_apply(sk_raft_replica *raft);
 void sk_raft_apply_records(sk_raft_replica *raft, const sk_event *event);
-// Submits not yet committed can no longer be promised.
+// Refuses all uncommitted submits: their outcome is unknown.
 void sk_raft_submits_abandon(sk_raft_replica *raft);
 
 // ---- read.c ----
@@ -397,11 +395,11 @@ void sk_raft_reads_tick(sk_raft_replica *raft); // follower: ask; retry; give up
 void sk_raft_reads_begin_round(sk_raft_replica *raft);
 void sk_raft_reads_by_lease(sk_raft_replica *raft);      // leader: serve all that wait, if the lease holds
 bool sk_raft_reads_waiting(const sk_raft_replica *raft); // leader: some need a round answered
-bool sk_raft_reads_new(const sk_raft_replica *raft);     // ... and some need one begun
+bool sk_raft_reads_new(const sk_raft_replica *raft);     // leader: some need a new round
 void sk_raft_reads_settle(sk_raft_replica *raft);        // serve what can be served
-void sk_raft_reads_abandon(sk_raft_replica *raft);       // the office or the leader changed: those not answered
+void sk_raft_reads_abandon(sk_raft_replica *raft);       // our role or the leader changed: refuses unconfirmed reads
 void sk_raft_reads_refuse(sk_raft_replica *raft);        // all
-// who asked is gone: nobody takes the answer for its own
+// Drops a peer's read requests, so that its replacement does not take the answers for its own.
 void sk_raft_reads_forget(sk_raft_replica *raft, sk_node_id peer);
 sk_ns sk_raft_reads_deadline(const sk_raft_replica *raft);
 void sk_raft_on_read(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
@@ -415,23 +413,22 @@ void sk_raft_snapshot_received(sk_raft_replica *raft, sk_raft_position position,
 void sk_raft_snapshot_sent(sk_raft_replica *raft, sk_raft_peer *peer, sk_raft_position position, bool ok);
 void sk_raft_snapshot_want(sk_raft_replica *raft); // if the log is long
 void sk_raft_base_show(sk_raft_replica *raft);
-void sk_raft_keep_for_peers(sk_raft_replica *raft); // what those need who were sent a snapshot
+void sk_raft_keep_for_peers(sk_raft_replica *raft); // keeps the log for peers that were sent a snapshot
 
 // ---- recover.c ----
 
 void sk_raft_state_write(sk_raft_replica *raft); // if it has changed
 void sk_raft_recover(sk_raft_replica *raft, const sk_record *record);
 void sk_raft_start(sk_raft_replica *raft, bool damaged);
-// Leader: what `peer` had acknowledged in an earlier life is not on its disk: its word, votes included,
-// cannot be relied on.
+// Leader: the peer has lost entries that it acknowledged in an earlier life, so it must not be counted.
 void sk_raft_peer_lost(sk_raft_peer *peer);
-// Leader: what `peer` says of itself in an answer.
+// Leader: handles the RECOVERING flag of a peer's answer.
 void sk_raft_peer_recovering(sk_raft_replica *raft, sk_raft_peer *peer, bool says);
 // The index that `peer` must reach to be healed, when it may be told; else 0.
 uint64_t sk_raft_heal_of(const sk_raft_replica *raft, const sk_raft_peer *peer);
 // Follower: a log that had been empty and without seats has its first entries.
 void sk_raft_recovery_begun(sk_raft_replica *raft, bool was_new);
-// Everybody stands behind this term's leader, and a charter says so.
+// Ends recovery, because a charter shows that every member voted for this term's leader.
 void sk_raft_recovery_chartered(sk_raft_replica *raft);
 // Follower: told to refill, or to be healed at `heal`.
 void sk_raft_recovery_told(sk_raft_replica *raft, bool refill, uint64_t heal);

@@ -1,12 +1,10 @@
 // Linearizable reads without the log (thesis 6.4): ReadIndex, at the leader and through a follower.
 //
-//   leader    a read waits for a round begun after it came (R06, R07), answered by a majority, and for an
-//   entry of this term to be
-//             committed (R05); it is served when what was committed as its round began is applied. With a lease
-//             (lease.c) no round is needed
-//   follower  asks the leader for such an index, one message for all reads of a turn, by a number never used
-//   again; an
-//             answer serves the reads of that ask and of earlier ones
+//   leader    a read waits until a majority answers a round begun after it arrived (R06, R07) and an entry of this
+//             term is committed (R05). It is served once the commit index at the round's start is applied. With a
+//             lease (lease.c) no round is needed
+//   follower  asks the leader for that index, once per turn, under a fresh request number. An answer serves the
+//             reads of that request and of earlier ones
 #include "base/assert.h"
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
@@ -111,14 +109,14 @@ void sk_raft_on_read(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
         answer_read(raft, &read, SK_RAFT_REJECTED);
         return;
     }
-    // Its question says that after the read came it still followed this term: it counts like an answer to a round begun
-    // then, if this life of it has said in an answer that it counts at all.
+    // The request shows that the follower was still in this term after the read arrived, so it counts as an answer to a
+    // round. That holds only if we know this life of it and it is not recovering.
     bool counts = message->boot == from->boot && !from->recovering && !(message->flags & SK_RAFT_UNSAVED);
     uint32_t confirmed = raft->seated & (1u << raft->self_slot | sk_raft_place(raft, from));
     if (counts && raft->commit >= raft->term_start && sk_quorum_granted(confirmed, raft->peer_count)) {
         read.index = raft->commit;
         answer_read(raft, &read, 0);
-        sk_raft_active(raft); // it waits for the leader's word: the next ones come soon
+        sk_raft_active(raft); // it may be waiting for entries: speed up heartbeats
         return;
     }
     if (raft->reads.count >= 2 * (size_t)raft->limits.pending_max) {
@@ -171,7 +169,7 @@ void sk_raft_reads_forget(sk_raft_replica *raft, sk_node_id peer)
     }
 }
 
-static void drop_impatient(sk_raft_replica *raft)
+static void drop_timed_out(sk_raft_replica *raft)
 {
     while (raft->reads.count && raft->now - read_at(raft, 0)->since >= timeout(raft)) drop_first(raft);
 }
@@ -179,13 +177,13 @@ static void drop_impatient(sk_raft_replica *raft)
 void sk_raft_reads_tick(sk_raft_replica *raft)
 {
     if (raft->role == SK_RAFT_LEADER || !raft->reads.count) return;
-    drop_impatient(raft);
+    drop_timed_out(raft);
     if (raft->reads.count == raft->reads_answered) return;
     SK_ASSERT(raft->leader); // else they were abandoned
     bool retry = raft->now >= raft->ask_retry_at;
     if (!retry && read_at(raft, raft->reads.count - 1)->round) return;
     raft->ask++;
-    // Only a fresh number: what an old one brings back late says nothing of now (R07).
+    // Always use a fresh number: a late answer to an old one would be stale (R07).
     for (size_t i = raft->reads_answered; i < raft->reads.count; i++) {
         sk_raft_read *read = read_at(raft, i);
         if (!read->round || retry) read->round = raft->ask;
@@ -215,7 +213,7 @@ void sk_raft_on_read_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
         return;
     }
     if (message->flags & SK_RAFT_REJECTED) {
-        // It leads no more, in a term in which nobody else can: ask again when somebody does.
+        // The leader has stepped down. The reads must be retried with the next one.
         sk_raft_reads_abandon(raft);
         return;
     }

@@ -1,16 +1,14 @@
-// From the disk, and from damage.
+// Recovery from the disk, and healing after data loss.
 //
-// A replica that lost records may have voted or acknowledged with them. It is recovering until it is told, by
-// a leader that knows of it, that it holds an entry appended after the leader knew and committed without it
-// (docs/raft.md, C2).
+// A replica that lost records may have voted or acknowledged with them. It stays recovering until it holds an entry
+// that the leader appended after learning of the loss and committed without it (docs/raft.md, C2).
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 #include "wire/codec.h"
 
 enum { STATE_RECOVERING = 1, STATE_BY_NUMBER = 2, STATE_SIZE = 12 };
 
-// State record: vote u8, flags u8; once there was one, the longest pledge in ms, u16; if the directory has a mark, that
-// of whom it voted for, u64.
+// State record: vote u8, flags u8, then optionally the longest lease granted in ms (u16) and the mark voted for (u64).
 void sk_raft_state_write(sk_raft_replica *raft)
 {
     if (!raft->state_dirty) return;
@@ -28,12 +26,12 @@ static void recover_state(sk_raft_replica *raft, const sk_record *record)
 {
     sk_slice payload = record->payload;
     if (record->number < raft->state_record || (payload.size != 2 && payload.size != 4 && payload.size != STATE_SIZE))
-        return; // carried forward, overtaken since
+        return; // an outdated copy, carried into a later segment
     raft->state_record = record->number;
     raft->recovering = payload.data[1] & STATE_RECOVERING;
     raft->by_number = payload.size < STATE_SIZE || payload.data[1] & STATE_BY_NUMBER;
     if (payload.size >= 4) raft->lease_granted_ms = payload.data[2] | (uint64_t)payload.data[3] << 8;
-    if (record->epoch < raft->term) return; // below the snapshot's term: no vote of that matters
+    if (record->epoch < raft->term) return; // a vote older than the snapshot's term is irrelevant
     raft->term = record->epoch;
     raft->vote = payload.data[0];
     raft->vote_mark = payload.size == STATE_SIZE ? sk_get_u64(payload.data + 4) : 0;
@@ -53,11 +51,11 @@ static void recover_entry(sk_raft_replica *raft, const sk_record *record)
     if (record->position == log->base.index) raft->void_tail = record->epoch != log->base.term;
     if (record->position <= log->base.index) return;
     if (raft->void_tail) return;            // N01
-    if (record->position > log->last + 1) { // N05: unless it is replaced by what comes
+    if (record->position > log->last + 1) { // N05; a later record may still replace it
         raft->hole = true;
         return;
     }
-    if (record->epoch < sk_raft_log_last_term(log) || !record->epoch) return; // follows from another entry
+    if (record->epoch < sk_raft_log_last_term(log) || !record->epoch) return; // belongs to a replaced branch of the log
     bool configuration = record->kind == SK_RECORD_CONFIGURATION;
     if (configuration && !sk_raft_seats_valid(record->payload)) return;
     (void)sk_raft_log_make_room(log, 0, record->payload.size);
@@ -79,8 +77,7 @@ void sk_raft_recover(sk_raft_replica *raft, const sk_record *record)
         break;
     case SK_RECORD_TRUNCATE:
         if (again) break;
-        // Written behind a snapshot that came from a peer. If that is gone, what stands below is no part of the order
-        // (C6).
+        // This record followed a snapshot from a peer. If that snapshot is lost, the entries below are invalid (C6).
         if (record->position > raft->log.base.index + 1) {
             raft->hole = true;
             truncate_above_base(raft, 0);
@@ -106,14 +103,14 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
         raft->term = last_term;
         raft->vote = 0;
     }
-    if (raft->void_tail) { // said on disk before anything new stands in its place (docs/raft.md, C5)
+    if (raft->void_tail) { // log the truncation before any new entry (docs/raft.md, C5)
         uint64_t above = raft->log.base.index + 1;
         sk_raft_persist(raft, SK_RECORD_TRUNCATE, above, raft->log.base.term, sk_slice_make(NULL, 0));
         raft->void_tail = false;
         raft->base_record = raft->record_last;
         raft->base_shown = 0;
     }
-    // Alone, there is nobody to refill from and nobody to contradict: it goes on with what is left.
+    // A single node has no peer to refill from or to contradict, so it continues with what is left.
     bool alone = raft->peer_count == 1;
     bool newly = (damaged || behind || raft->hole) && !raft->recovering && !alone;
     if (newly) raft->recovering = true;
@@ -141,7 +138,7 @@ void sk_raft_peer_lost(sk_raft_peer *peer)
 
 void sk_raft_peer_recovering(sk_raft_replica *raft, sk_raft_peer *peer, bool says)
 {
-    if (sk_raft_chartering(raft)) { // which heals by itself
+    if (sk_raft_chartering(raft)) { // the charter itself heals
         peer->lost = peer->lost && !says;
         peer->recovering = says || peer->lost;
         return;
@@ -150,8 +147,7 @@ void sk_raft_peer_recovering(sk_raft_replica *raft, sk_raft_peer *peer, bool say
         peer->lost = false; // it knows
         peer->recovering = true;
         if (!peer->heal_index) {
-            // Committed without it and after it stopped voting, this outdates every candidate it may have
-            // helped before.
+            // Once committed without the peer, this entry makes every candidate that it may have voted for out of date.
             sk_raft_append(raft, 0, sk_slice_make(NULL, 0));
             peer->heal_index = raft->log.last;
         }
@@ -171,8 +167,8 @@ uint64_t sk_raft_heal_of(const sk_raft_replica *raft, const sk_raft_peer *peer)
 
 // ---- Follower ----
 
-// Into an empty log came one without seats, where numbers count: this directory may be in the place of another that has
-// answered for its number. (With seats it needs no such care: it has none before the log says so.)
+// An empty replica joined a log without seats, where votes count by number. It may be replacing a directory that has
+// voted, so it must recover. With seats this is unnecessary: it has none until the log assigns one.
 void sk_raft_recovery_begun(sk_raft_replica *raft, bool was_new)
 {
     if (!was_new || raft->log.last == 0 || sk_raft_seats_now(&raft->seats)->known) return;
@@ -181,8 +177,7 @@ void sk_raft_recovery_begun(sk_raft_replica *raft, bool was_new)
     sk_raft_state_changed(raft);
 }
 
-// Everybody stands behind this term's charter, whole or not: no vote that was lost elects anybody else any more, and no
-// log is better.
+// Every member voted for this term's leader, so no lost vote can elect another and no log is more up to date.
 void sk_raft_recovery_chartered(sk_raft_replica *raft)
 {
     if (!raft->recovering) return;

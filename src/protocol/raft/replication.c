@@ -42,7 +42,7 @@ void sk_raft_truncate(sk_raft_replica *raft, uint64_t index)
 
 // ---- Sending ----
 
-// What was last built in this turn: followers in step get the same bytes.
+// The last append built in this turn, reused for followers at the same index.
 typedef struct built {
     uint64_t next;
     uint64_t last;
@@ -153,7 +153,7 @@ void sk_raft_peer_restart(sk_raft_replica *raft, sk_raft_peer *peer, uint64_t ne
     peer->sent = peer->progressed = raft->now;
 }
 
-// Entries that had left memory, from the disk: one run of them for one peer, as far as its bounds allow.
+// Sends a peer the entries fetched from disk, as far as its window allows.
 static void send_records(sk_raft_replica *raft, sk_raft_peer *peer, const sk_event *event)
 {
     size_t at = 0;
@@ -209,8 +209,8 @@ static uint64_t record_of(const sk_raft_replica *raft, uint64_t index)
     return sk_raft_log_entry(&raft->log, index)->record;
 }
 
-// Held until `after` is on disk. While the disk hangs the leader also hears at once how far we have come: else it would
-// send nothing more, and our clients would read nothing (O15).
+// The answer is held until `after` is durable. If the disk hangs we also send an UNSAVED copy at once; otherwise the
+// leader would stop sending and our clients could not read (O15).
 static void send_answer(sk_raft_replica *raft, sk_raft_peer *to, sk_raft_message *answer, uint64_t after)
 {
     sk_raft_send(raft, to->id, answer, after, SK_SEND_URGENT);
@@ -228,7 +228,7 @@ static void answer_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
                               .boot = raft->boot,
                               .recovered = raft->recovered,
                               .match = match};
-    // Also what we had before is acknowledged only from the disk (R20).
+    // Repeated entries, too, are acknowledged only once durable (R20).
     send_answer(raft, from, &answer, record_of(raft, match));
 }
 
@@ -250,8 +250,7 @@ static void reject_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
     send_answer(raft, from, &answer, 0);
 }
 
-// Walks entries that we hold equal already. False: one contradicts what is committed, or what this leader itself sent
-// before.
+// Skips entries that we already have. False if one conflicts with a committed entry or an earlier one from this leader.
 static bool skip_equal(const sk_raft_replica *raft, uint64_t *index, sk_slice *entries)
 {
     uint64_t settled = sk_raft_later(raft->commit, raft->verified);
@@ -290,7 +289,7 @@ void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_
     if (entries.size) {
         if (index < log->last) {
             SK_ASSERT(index >= raft->commit);
-            sk_raft_truncate(raft, index + 1); // on disk the next entry written there says it
+            sk_raft_truncate(raft, index + 1); // on disk, the next entry written there implies it
         }
         sk_raft_sent_entry entry;
         sk_slice rest = entries;
@@ -310,7 +309,7 @@ void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_
 
 // ---- Answers ----
 
-// A line may be slow (its bulk waits while heartbeats overtake), a disk too: repeats must not add to the load.
+// A link or disk may be slow although heartbeats get through. Retries must not add to its load.
 static const sk_ns RETRY_AFTER_MAX = 5 * SK_S;
 
 sk_ns sk_raft_retry_after(const sk_raft_replica *raft, const sk_raft_peer *peer)
@@ -318,7 +317,7 @@ sk_ns sk_raft_retry_after(const sk_raft_replica *raft, const sk_raft_peer *peer)
     sk_ns after = sk_raft_later(2 * raft->timing.heartbeat_active, 2 * peer->round_trip);
     after = sk_raft_later(after, 3 * peer->pace);
     after <<= peer->retries < RETRY_DOUBLINGS_MAX ? peer->retries : RETRY_DOUBLINGS_MAX;
-    // A line that was slow once may be well again: patience has an end (seed 746).
+    // Cap the back-off, because a slow link may recover.
     return sk_raft_earlier(after, sk_raft_later(RETRY_AFTER_MAX, 2 * peer->pace));
 }
 
@@ -339,7 +338,7 @@ static void on_rejected(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft
     if (message->previous_index <= from->acknowledged) sk_raft_peer_lost(from);
     uint64_t next = message->conflict_index;
     if (message->conflict_term) {
-        // If we have that term too, all of ours of it may agree: begin behind our last one.
+        // If we have entries of that term too, they may all match: resume after our last one.
         uint64_t end = sk_raft_log_term_end(&raft->log, message->conflict_term);
         if (end > raft->log.floor.index && sk_raft_log_term(&raft->log, end) == message->conflict_term) {
             next = end + 1;
@@ -351,7 +350,7 @@ static void on_rejected(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft
     raft->flush = true;
 }
 
-// It had room for a part only of what was sent: what follows would be refused, so the rest goes again at once.
+// Whether the follower had room for only part of an append. Later appends would be rejected, so we resend at once.
 static bool took_a_part(const sk_raft_peer *peer, uint64_t previous, uint64_t match)
 {
     for (size_t i = 0; i < peer->inflight.count; i++) {
@@ -390,7 +389,7 @@ static void on_accepted(sk_raft_replica *raft, sk_raft_peer *from, uint64_t prev
     if (from->next <= raft->log.last) raft->flush = true;
 }
 
-// It has that in memory alone: more can follow, and nothing is counted.
+// The follower has the entries in memory only: send more, but count nothing.
 static void on_unsaved(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     bool other_life = from->boot && message->boot != from->boot;
@@ -413,7 +412,7 @@ static void on_unsaved(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_
         from->inflight_bytes -= inflight->bytes;
         sk_ring_pop_front(&from->inflight, 1);
     }
-    // Who took nothing of what it was sent has no room left without its disk: it is asked again as ever, not sent more.
+    // A follower that took nothing is out of memory: keep probing instead of sending more.
     bool took = message->match >= from->next || from->next > raft->log.last;
     if (from->probing && took && message->match + 1 >= from->next) {
         sk_raft_peer_restart(raft, from, message->match + 1);

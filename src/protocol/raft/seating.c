@@ -1,28 +1,29 @@
-// Whose word counts, and who gets a seat (docs/raft.md, Seats).
+// Who is counted, and who gets a seat (docs/raft.md, Seats).
 //
-// A cluster is founded, and a majority that was moved or restored goes on, when all members stand behind one of them:
-// it writes a *charter* that names their directories, and when that is on all their disks an empty entry behind it.
-// Only then is anything committed. From there on a seat changes hands in two entries: it is emptied, and when that is
-// committed and the newcomer has refilled itself up to it, given.
+// Founding a cluster, or resuming one whose majority was moved or restored, needs the votes of all members. The leader
+// appends a *charter* naming their directories and, once all have it on disk, an empty entry. Nothing commits before
+// that. Later a seat changes hands in two entries: one vacates it, and when that is committed and the newcomer has
+// caught up, another assigns it.
 #include "base/assert.h"
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
 
-static const sk_raft_configuration *word_now(const sk_raft_replica *raft)
+static const sk_raft_configuration *current_configuration(const sk_raft_replica *raft)
 {
     return sk_raft_seats_now(&raft->seats);
 }
 
 bool sk_raft_founding(const sk_raft_replica *raft)
 {
-    if (!raft->mark) return false; // numbers count
-    if (!word_now(raft)->known) return raft->log.last == 0 && !raft->by_number;
-    return raft->recovering || sk_raft_chartering(raft) || word_now(raft)->marks[raft->self_slot] != raft->mark;
+    if (!raft->mark) return false; // without marks, votes count by number
+    if (!current_configuration(raft)->known) return raft->log.last == 0 && !raft->by_number;
+    return raft->recovering || sk_raft_chartering(raft) ||
+           current_configuration(raft)->marks[raft->self_slot] != raft->mark;
 }
 
 void sk_raft_seating_changed(sk_raft_replica *raft)
 {
-    const sk_raft_configuration *now = word_now(raft);
+    const sk_raft_configuration *now = current_configuration(raft);
     raft->seated = 0;
     for (size_t i = 0; i < raft->peer_count; i++) {
         bool seated = !now->known || (now->marks[i] && now->marks[i] == raft->peers[i].mark);
@@ -34,12 +35,12 @@ void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark ma
 {
     SK_ASSERT(!sk_raft_is_self(raft, peer));
     peer->mark = mark;
-    peer->linked = false; // not to this one
+    peer->linked = false; // the link was to the old directory
     peer->heard = peer->round_trip = peer->answered = peer->lease_from = 0;
     peer->matched = peer->received = peer->round = peer->boot = peer->acknowledged = peer->heal_index = 0;
     peer->recovering = peer->lost = false;
     raft->grants &= ~sk_raft_place(raft, peer);
-    if (raft->lease_holder == peer->id) raft->lease_holder = 0; // what was pledged to the one is not the other's
+    if (raft->lease_holder == peer->id) raft->lease_holder = 0; // the new directory does not inherit the lease
     if (raft->leader == peer->id) sk_raft_become_follower(raft, raft->term, 0);
     if (raft->role == SK_RAFT_LEADER) sk_raft_peer_restart(raft, peer, raft->log.last + 1);
     sk_raft_reads_forget(raft, peer->id);
@@ -51,7 +52,8 @@ sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer
     const sk_raft_log *log = &raft->log;
     const sk_raft_seats *seats = &raft->seats;
     uint64_t end = log->last;
-    bool named = sk_raft_chartering(raft) && word_now(raft)->marks[candidate - raft->peers] == candidate->mark;
+    bool named =
+        sk_raft_chartering(raft) && current_configuration(raft)->marks[candidate - raft->peers] == candidate->mark;
     for (size_t i = seats->later.count; named && i > 0 && end > log->floor.index; i--) {
         const sk_raft_configuration *configuration = sk_ring_at(&seats->later, i - 1);
         if (!configuration->charter || configuration->index != end) break;
@@ -73,10 +75,10 @@ static void say(sk_raft_replica *raft, const sk_raft_configuration *configuratio
     sk_raft_append_seats(raft, sk_raft_seats_encode(&raft->seats, configuration, places, bytes));
 }
 
-// All seats go to those who are there.
-static void say_all(sk_raft_replica *raft, bool charter)
+// Assigns every seat to the directory that is linked now.
+static void assign_all(sk_raft_replica *raft, bool charter)
 {
-    sk_raft_configuration configuration = {.charter = charter, .founding = word_now(raft)->founding};
+    sk_raft_configuration configuration = {.charter = charter, .founding = current_configuration(raft)->founding};
     while (!configuration.founding) configuration.founding = sk_prng_next(&raft->prng);
     for (size_t i = 0; i < raft->peer_count; i++) configuration.marks[i] = raft->peers[i].mark;
     say(raft, &configuration, all_places(raft));
@@ -87,7 +89,7 @@ void sk_raft_term_begin(sk_raft_replica *raft)
     raft->term_start = raft->log.last + 1;
     if (sk_raft_founding(raft)) {
         sk_raft_recovery_chartered(raft);
-        say_all(raft, true);
+        assign_all(raft, true);
     } else { // nothing before it can be known committed until an entry of this term is (paper 5.4.2, thesis 6.4)
         sk_raft_append(raft, 0, sk_slice_make(NULL, 0));
     }
@@ -95,13 +97,13 @@ void sk_raft_term_begin(sk_raft_replica *raft)
 
 static void say_one(sk_raft_replica *raft, size_t place, sk_mark mark)
 {
-    sk_raft_configuration configuration = *word_now(raft);
+    sk_raft_configuration configuration = *current_configuration(raft);
     configuration.charter = false;
     configuration.marks[place] = mark;
     say(raft, &configuration, 1u << place);
 }
 
-// A log from before there were marks gets its seats when all founders are there with theirs.
+// A log from before marks existed gets its seats once all founders are linked and have marks.
 static bool all_are_there(const sk_raft_replica *raft)
 {
     for (size_t i = 0; i < raft->peer_count; i++) {
@@ -131,11 +133,11 @@ static bool dispensable(const sk_raft_replica *raft, const sk_raft_peer *peer)
 
 void sk_raft_seating_tick(sk_raft_replica *raft)
 {
-    const sk_raft_configuration *now = word_now(raft);
+    const sk_raft_configuration *now = current_configuration(raft);
     if (!raft->mark || (now->known && raft->seated == all_places(raft))) return;
     if (raft->commit < raft->term_start || now->index > raft->commit) return; // I10
     if (!now->known) {
-        if (all_are_there(raft)) say_all(raft, false);
+        if (all_are_there(raft)) assign_all(raft, false);
         return;
     }
     for (size_t i = 0; i < raft->peer_count; i++) {

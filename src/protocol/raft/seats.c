@@ -44,7 +44,7 @@ static void give(sk_raft_configuration *configuration, size_t place, sk_mark mar
     configuration->last[place] = mark;
 }
 
-static void read_word(const sk_raft_seats *seats, sk_slice payload, sk_raft_configuration *configuration)
+static void read_configuration(const sk_raft_seats *seats, sk_slice payload, sk_raft_configuration *configuration)
 {
     sk_reader reader = sk_reader_make(payload);
     configuration->founding = sk_read_u64(&reader);
@@ -84,7 +84,7 @@ void sk_raft_seats_add(sk_raft_seats *seats, uint64_t index, sk_slice payload)
     sk_raft_configuration configuration = *sk_raft_seats_now(seats);
     SK_ASSERT(sk_raft_seats_valid(payload) && index > configuration.index);
     configuration.index = index;
-    read_word(seats, payload, &configuration);
+    read_configuration(seats, payload, &configuration);
     *(sk_raft_configuration *)sk_ring_push(&seats->later) = configuration;
 }
 
@@ -101,7 +101,7 @@ void sk_raft_seats_settle(sk_raft_seats *seats, uint64_t applied)
         seats->applied = *(const sk_raft_configuration *)sk_ring_at(&seats->later, 0);
         sk_ring_pop_front(&seats->later, 1);
     }
-    if (!seats->later.count) sk_ring_deinit(&seats->later); // it is needed a few times in years
+    if (!seats->later.count) sk_ring_deinit(&seats->later); // rarely needed
 }
 
 void sk_raft_seats_reset(sk_raft_seats *seats, uint64_t index, sk_slice payload)
@@ -109,8 +109,8 @@ void sk_raft_seats_reset(sk_raft_seats *seats, uint64_t index, sk_slice payload)
     sk_ring_deinit(&seats->later);
     seats->applied = (sk_raft_configuration){.index = index};
     if (!read_all(seats, payload, &seats->applied) && sk_raft_seats_valid(payload))
-        read_word(seats, payload, &seats->applied);
-    seats->applied.charter = false; // it would not be in a snapshot, had nothing followed it
+        read_configuration(seats, payload, &seats->applied);
+    seats->applied.charter = false; // a charter in a snapshot is final
 }
 
 sk_slice sk_raft_seats_encode(const sk_raft_seats *seats, const sk_raft_configuration *configuration, uint32_t places,

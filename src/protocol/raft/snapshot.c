@@ -1,5 +1,4 @@
-// The log gives way to snapshots: compaction, sending, installing (paper 7; thesis 5). The node moves the
-// bytes.
+// Snapshots: compaction, offering and installing (paper 7; thesis 5). The node transfers the bytes.
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 
@@ -13,7 +12,7 @@ void sk_raft_snapshot_want(sk_raft_replica *raft)
     uint64_t entries = raft->applied - raft->log.base.index;
     bool is_long = entries > raft->limits.log_entries_max || raft->log.bytes_since_base > raft->limits.log_bytes_max;
     if (!is_long || !entries) return;
-    // Asked once, and again if long after none has come.
+    // Repeat the request only if it has gone unanswered for long.
     if (raft->wanted_at && raft->applied - raft->wanted_at <= raft->limits.log_entries_max / 4) return;
     raft->wanted_at = raft->applied;
     sk_effects_add(raft->out, SK_EFFECT_SNAPSHOT_WANTED);
@@ -33,8 +32,8 @@ void sk_raft_snapshot_taken(sk_raft_replica *raft, sk_raft_position position)
 
 // ---- Leader ----
 
-// By the time that a slow line has brought a snapshot there are newer ones. If the log behind it were gone, another
-// would have to be sent, and so for ever (O17). The node says how much is kept so.
+// On a slow link, newer snapshots exist by the time one arrives. Without the log after it the peer would need another,
+// and never catch up (O17). The node limits how much is kept.
 void sk_raft_keep_for_peers(sk_raft_replica *raft)
 {
     uint64_t kept = UINT64_MAX;
@@ -61,8 +60,7 @@ void sk_raft_snapshot_offer(sk_raft_replica *raft, sk_raft_peer *peer, uint64_t 
     effect->snapshot_offered.at_least = at_least;
 }
 
-// Whatever became of it, the peer is probed again (N04): its own answer, not the transfer, says what it
-// holds.
+// Probe the peer again whether or not the transfer succeeded: only its answer shows what it has (N04).
 void sk_raft_snapshot_sent(sk_raft_replica *raft, sk_raft_peer *peer, sk_raft_position position, bool ok)
 {
     if (raft->role != SK_RAFT_LEADER || peer->progress != SK_RAFT_SNAPSHOT) {
@@ -115,7 +113,7 @@ void sk_raft_snapshot_received(sk_raft_replica *raft, sk_raft_position position,
     if (position.term > raft->term) sk_raft_become_follower(raft, position.term, 0);
     bool was_new = sk_raft_founding(raft) && log->last == 0;
     skip_to(raft, position.index);
-    if (held) { // what we have behind it stays (paper fig. 13, 6)
+    if (held) { // keep the entries after it (paper fig. 13, 6)
         if (log->durable < position.index) log->durable = position.index;
         sk_raft_log_compact(log, position);
         sk_raft_seats_settle(&raft->seats, position.index);

@@ -1,13 +1,13 @@
-// How long a silent leader is waited for: learnt from what was measured, and cut short by doubt.
+// Adaptive timeouts.
 //
-//   patience   eight round trips, four times the lateness of promised messages, or an election's own time (a round trip and two
-//              disks, twice), whichever is longest; within [election_min, election_max / 2]. A timeout is drawn between once
-//              and twice that
-//   the disk   a leader whose own disk hangs goes on with the others' (R31), until its memory is full of what it may not forget. So it gives up
-//              its office when a majority has on disk what its own has not taken for longer than any stall that it has shown
-//   doubt      something asked of the leader (a read, a forwarded request) has seen no word from it for some round trips: all are told.
-//              A live leader answers at once; the others ask it themselves, so that whoever it can reach stays loyal (R13).
-//              Silence counts from there: an idle leader's long promise holds nobody who has work for it
+//   election   the longest of eight round trips, four times the lateness of promised messages, and twice the time of
+//              an election (a round trip and two syncs), within [election_min, election_max / 2]. The actual timeout
+//              is drawn between once and twice that
+//   disk       a leader with a hung disk commits on the followers' disks (R31), but its memory fills up. So it steps
+//              down when the stall is far longer than any seen before and a majority is ahead of it
+//   suspicion  a follower whose request gets no response for a few round trips sends SUSPECT to all, and starts its
+//              election timeout without waiting for an idle leader's long promise. The others ping the leader too.
+//              A live leader answers at once, so it keeps every follower that it can reach (R13)
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 
@@ -16,8 +16,7 @@ static const uint64_t TRIP_US_MAX = 60 * 1000 * 1000;
 
 // ---- Measuring ----
 
-// Up at once, down by a part. Nothing above election_max changes what follows from it, and it would take long to
-// forget.
+// Rises at once and decays by 1/part. Samples are capped at election_max: larger ones would only take longer to decay.
 static void learn(const sk_raft_replica *raft, sk_ns *value, sk_ns sample, sk_ns part)
 {
     sample = sk_raft_earlier(sample, raft->timing.election_max);
@@ -35,7 +34,7 @@ void sk_raft_measure_message(sk_raft_replica *raft, sk_ns promise)
 
 void sk_raft_measure_heartbeat(sk_raft_replica *raft, sk_raft_peer *leader, uint64_t trip_us)
 {
-    learn(raft, &raft->lateness, 0, 16); // what was late has just been learnt
+    learn(raft, &raft->lateness, 0, 16); // decay; any lateness was just measured
     if (trip_us) leader->round_trip = sk_raft_earlier(trip_us, TRIP_US_MAX) * SK_US;
 }
 
@@ -53,7 +52,7 @@ void sk_raft_measure_durable(sk_raft_replica *raft)
     learn(raft, &raft->disk, raft->now - raft->disk_since, 8);
 }
 
-// Longer than any stall that it has shown: no election for a disk that is only slow (R31).
+// Well above the stalls seen so far, so that a merely slow disk causes no election (R31).
 static sk_ns disk_timeout(const sk_raft_replica *raft)
 {
     return sk_raft_later(4 * raft->timing.election_max, 6 * raft->disk);
@@ -71,9 +70,9 @@ sk_ns sk_raft_disk_given_up_at(const sk_raft_replica *raft)
     return raft->disk_record && others_have_more ? raft->disk_since + disk_timeout(raft) : SK_NEVER;
 }
 
-// ---- Patience ----
+// ---- Election timeout ----
 
-// To the leader; or, leading or without one, to the farthest peer that is there.
+// The round trip to the leader or, if we follow none, to the farthest linked peer.
 static sk_ns round_trip(const sk_raft_replica *raft)
 {
     sk_ns trip = 0;
@@ -104,7 +103,7 @@ sk_ns sk_raft_election_timeout_random(sk_raft_replica *raft)
     return sk_prng_between(&raft->prng, sk_raft_election_timeout(raft), sk_raft_election_timeout_max(raft));
 }
 
-// ---- Doubt ----
+// ---- Suspicion ----
 
 static sk_ns suspect_after(const sk_raft_replica *raft)
 {
@@ -112,7 +111,7 @@ static sk_ns suspect_after(const sk_raft_replica *raft)
     return sk_raft_earlier(after, raft->timing.heartbeat_active);
 }
 
-// The deadline stays where it is while answers come: one look a while, not a timer set anew for every request.
+// An armed timer is left alone, so that requests do not each reset it.
 void sk_raft_await_leader(sk_raft_replica *raft)
 {
     if (raft->role != SK_RAFT_FOLLOWER || !raft->leader || raft->suspected) return;
