@@ -26,8 +26,8 @@ static const sk_flag flags[] = {
     {"--subscribers", NULL, "N", "further connections that receive what is published (default 0)"},
     {"--seconds", "-s", "S", "measured time, after the warm-up (default 10)"},
     {"--warm-up", NULL, "S", "seconds before that which do not count (default 1)"},
-    {"--rate", NULL, "N", "open loop: so many requests a second, latency from when they fell due"},
-    {"--wait", NULL, "N", "WAIT N 0 behind every SET, or burst of them (for a Redis with replicas)"},
+    {"--rate", NULL, "N", "open loop: N requests per second; latency counts from the due time"},
+    {"--wait", NULL, "N", "WAIT N 0 after every SET, or burst of them (for a Redis with replicas)"},
     {"--pids", NULL, "P,P", "the servers' process ids: prints their CPU time for each operation"},
     {"--fill", NULL, NULL, "first write every key once, not measured"},
     {"--seed", NULL, "N", "of keys and values (default 1)"},
@@ -180,9 +180,8 @@ const sk_verb sk_verb_bench = {
     .help = "Sends SET and GET from one thread over many connections and counts latencies (HDR buckets, 1/64 wide).\n"
             "Closed loop: each connection sends a burst of --pipeline requests and waits for all replies.\n"
             "Open loop (--rate): requests fall due at a fixed rate whatever the server does.\n"
-            "With --pids it says what the servers' processes took, and how many operations a joule pays for: measured "
-            "where the\n"
-            "machine measures it (RAPL), else estimated from their CPU time.\n"
+            "With --pids it reports the servers' CPU time and operations per joule, measured by RAPL if available\n"
+            "and otherwise estimated.\n"
             "Exit code 1 when any reply was an error.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,

@@ -19,8 +19,8 @@ static const sk_flag flags[] = {
      "linearizable (default), sequential, causal, read-your-writes, monotonic-reads, convergence, serializable, "
      "strict-serializable (default of list-append)"},
     {"--keyed", NULL, NULL, "values are [key value] pairs"},
-    {"--seconds", NULL, "S", "give up after this long, a file (default 60)"},
-    {"--memory", NULL, "MB", "give up beyond this, a file (default 1024)"},
+    {"--seconds", NULL, "S", "time limit per file (default 60)"},
+    {"--memory", NULL, "MB", "memory limit per file (default 1024)"},
     {"--html", NULL, "FILE", "write a page with a picture of what was found"},
 };
 
@@ -145,12 +145,11 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_check = {
     .name = "check",
     .usage = "--model MODEL [flags] FILE...",
-    .summary = "tells whether recorded histories keep a promise",
+    .summary = "checks recorded histories against a consistency model",
     .help = "Reads histories (Jepsen's operation maps in EDN, or JSON lines; '-' is the standard input) of any store, "
             "and prints\n"
-            "one line for each: FILE: holds|violated|unknown REASON. What nothing explains goes to the standard error, "
-            "with\n"
-            "what ran at the same time and the states that were possible before.\n"
+            "one line for each: FILE: holds|violated|unknown REASON. A violation is explained on standard error,\n"
+            "with the concurrent operations and the states that were possible before it.\n"
             "\n"
             "Exit codes: 0 all hold, 1 one is violated, 2 one is unknown or unreadable (and none violated).\n"
             "docs/check.md says what the models and consistencies are.\n",

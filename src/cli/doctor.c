@@ -16,9 +16,8 @@ enum { ANSWER_S = 2, DAY_S = 86400, SLOW_MS = 10, PAGE_SIZE = 4096 };
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
-    {"--seconds", "-s", "S", "watch the node for so long (default 5)"},
-    {"--rated", NULL, "TB",
-     "bytes that this card or disk is rated for, in terabytes written: says how long it will last"},
+    {"--seconds", "-s", "S", "how long to watch the node (default 5)"},
+    {"--rated", NULL, "TB", "the disk's rated endurance in terabytes written; prints its expected life"},
     {"--json", NULL, NULL, "one JSON object on standard output"},
 };
 
@@ -259,7 +258,7 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_doctor = {
     .name = "doctor",
     .usage = "[DIRECTORY] [--addr HOST:PORT] [-s S] [--rated TB] [--json]",
-    .summary = "measures a disk; forecasts what a node writes a day",
+    .summary = "measures a disk; forecasts a node's daily writes",
     .help =
         "DIRECTORY: writes 200 small records there as the log does, each followed by fdatasync, then 50 groups of 32, "
         "and says how\n"

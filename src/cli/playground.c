@@ -28,7 +28,7 @@ static const sk_flag flags[] = {
     {"--dir", NULL, "D", "where their data is (default: a temporary one, removed at the end)"},
     {"--base-port", NULL, "P", "node i answers Redis clients on port P+i (default 7400: 7401, 7402, ...)"},
     {"--restart", NULL, "S", "bring a dead node back after S seconds"},
-    {"--interval", NULL, "S", "look at the nodes every S seconds (default 1; 0: not at all once they serve)"},
+    {"--interval", NULL, "S", "poll the nodes every S seconds (default 1; 0: not at all once they serve)"},
     {"--direct", NULL, NULL, "nodes dial each other directly, not through this process: links cannot be cut then"},
     {"--skeind", NULL, "PATH", "the daemon to run (default: beside this program, else in PATH)"},
 };
@@ -391,27 +391,24 @@ const sk_verb sk_verb_playground = {
     .name = "playground",
     .usage = "[--nodes N] [--dir D] [--base-port P] [--restart S] | kill|stop|start|pause|resume|cut|heal N --dir D",
     .summary = "runs a cluster on this machine: kill nodes and watch",
-    .help =
-        "Founds and starts N nodes, real processes with real files, and shows how they are until Ctrl-C.\n"
-        "Node i answers Redis clients on port P+i and keeps its data in D/node-i (its process id in D/node-i/pid, its\n"
-        "log in D/node-i.log).\n"
-        "\n"
-        "  skein playground --dir /tmp/p        in one terminal\n"
-        "  skein playground kill 2 --dir /tmp/p in another: kill -9; stop is gentle; start brings it back;\n"
-        "                                       pause and resume stop and continue its process\n"
-        "  skein playground cut 2 --dir /tmp/p  its links to all other nodes: nothing passes, as with a pulled cable; "
-        "clients\n"
-        "                                       still reach it. heal 2, or heal for all, plugs it in again\n"
-        "\n"
-        "The same in its own terminal: k kill, t stop, s start, p pause, r resume, c cut, h heal, then the node's "
-        "number.\n"
-        "To be cut, links pass through this process; with --direct they do not (for measurements).\n"
-        "\n"
-        "When the output is no terminal it prints `ready ADDRESS...` once a write has succeeded, then a line for "
-        "every\n"
-        "change: `node 2 died (signal 9)`, `node 2 started pid 4711`, `leader 3 term 7`. What stands behind -- goes "
-        "to\n"
-        "every skeind.\n",
+    .help = "Starts a cluster of N skeind processes and shows their status until Ctrl-C.\n"
+            "Node i answers Redis clients on port P+i and keeps its data in D/node-i (its process id in D/node-i/pid, "
+            "its\n"
+            "log in D/node-i.log).\n"
+            "\n"
+            "  skein playground --dir /tmp/p        in one terminal\n"
+            "  skein playground kill 2 --dir /tmp/p in another: kill -9; stop sends SIGTERM; start restarts it;\n"
+            "                                       pause and resume stop and continue its process\n"
+            "  skein playground cut 2 --dir /tmp/p  cuts it off from the other nodes; clients\n"
+            "                                       still reach it. heal 2, or heal for all, reconnects it\n"
+            "\n"
+            "Keys: k kill, t stop, s start, p pause, r resume, c cut, h heal, then the node's number.\n"
+            "Links pass through this process so that they can be cut. Use --direct for measurements.\n"
+            "\n"
+            "When the output is not a terminal it prints `ready ADDRESS...` once a write has succeeded, then a line for"
+            " every\n"
+            "change: `node 2 died (signal 9)`, `node 2 started pid 4711`, `leader 3 term 7`. Arguments after -- go to\n"
+            "every skeind.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

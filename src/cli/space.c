@@ -159,23 +159,23 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_space = {
     .name = "space",
     .usage = "list | info NAME | route KEY | create NAME prefix P protocol X ... | alter NAME ... | drop NAME [force]",
-    .summary = "the parts of the key space, and how each agrees",
-    .help =
-        "  list                 all spaces, and whether each can be written and read at this node, now\n"
-        "  info NAME            what it promises, what it holds, how far it is, why it cannot be written or read\n"
-        "  route KEY            which space a key belongs to, and why\n"
-        "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
-        "                       [option memory-max 64mb]\n"
-        "  create NAME prefix P protocol crdt|causal [durability always|volatile|group ms N] [reads session|local]\n"
-        "                       [option register lww|mv] [option counter pn|g] [option memory-max 64mb]\n"
-        "                       [option conflict last-writer|merge|custom] [option rule 'return function(s) ... end']\n"
-        "  alter NAME reads session | option memory-max 128mb | option rule \"$(cat rule.lua)\"\n"
-        "  drop NAME [force]    an empty one; with force, one with all its keys\n"
-        "\n"
-        "conflict: what reads show of a value that nodes wrote apart. last-writer: the last one; merge: the lines of "
-        "all;\n"
-        "custom: what the rule, a function in Lua 5.4, makes of the array of them. SIBLINGS key shows them all "
-        "(docs/crdt.md).\n",
+    .summary = "lists, creates, alters and drops key spaces",
+    .help = "  list                 all spaces, and whether each can be written and read at this node, now\n"
+            "  info NAME            its guarantees, size and progress, and why it is unavailable if it is\n"
+            "  route KEY            which space a key belongs to, and why\n"
+            "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
+            "                       [option memory-max 64mb]\n"
+            "  create NAME prefix P protocol crdt|causal [durability always|volatile|group ms N] [reads "
+            "session|local]\n"
+            "                       [option register lww|mv] [option counter pn|g] [option memory-max 64mb]\n"
+            "                       [option conflict last-writer|merge|custom] [option rule 'return function(s) ... "
+            "end']\n"
+            "  alter NAME reads session | option memory-max 128mb | option rule \"$(cat rule.lua)\"\n"
+            "  drop NAME [force]    drops an empty space; force drops its keys too\n"
+            "\n"
+            "conflict chooses what a read shows after concurrent writes. last-writer: the latest value;\n"
+            "merge: the lines of all values; custom: the result of a Lua 5.4 rule.\n"
+            "SIBLINGS key shows all values (docs/crdt.md).\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

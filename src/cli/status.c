@@ -303,14 +303,11 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_status = {
     .name = "status",
     .usage = "[--addr HOST:PORT] [--json]",
-    .summary = "who leads, who follows, how far each node is",
-    .help = "Asks one node for the list of all, then each of them how it is, and prints one line a node: its role, "
-            "term and\n"
-            "log positions in the default space, how many entries it is behind, the round trip to it, its memory and\n"
-            "the bytes it has written to disk since it started. A node that does not answer is listed as such.\n"
-            "Below that the commands for each joule since the nodes started, estimated from their CPU time, how much\n"
-            "memory clients hold of what they may, and a line a space: at how many nodes it can be written and\n"
-            "read now, and what hinders it at the others.\n"
+    .summary = "shows each node's role, progress and problems",
+    .help = "Prints a line per node: role, term, log positions and lag in the default space, round trip, memory,\n"
+            "and bytes written since it started. Unreachable nodes are marked.\n"
+            "Then: estimated commands per joule, the clients' memory use, and for each space how many nodes can\n"
+            "read and write it, and why the others cannot.\n"
             "Exit code 69 if the node asked does not answer.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],

@@ -14,22 +14,21 @@
 #define GB            ((uint64_t)1024 * 1024 * 1024)
 
 static const sk_setting rows[] = {
-    {"dir", SK_SETTING_TEXT, FIELD(dir), "skein-data", 0, 0, "Who this node is",
-     "the directory that holds everything this node must not forget; made if missing"},
+    {"dir", SK_SETTING_TEXT, FIELD(dir), "skein-data", 0, 0, "Identity", "the data directory; created if missing"},
     {"node", SK_SETTING_NUMBER, FIELD(node), "0", 0, 255, NULL,
-     "this node's number among the founders; 0: whatever the directory says"},
+     "this node's number in peers; 0: take it from the data directory"},
     {"peers", SK_SETTING_TEXT, FIELD(peers), "", 0, 0, NULL,
-     "all founders with the addresses of their peer ports, this node too: "
-     "1@host:port,2@host:port,3@host:port; empty: a cluster of one"},
+     "the peer ports of all nodes, including this one: 1@host:port,2@host:port,3@host:port; empty: a cluster of "
+     "one"},
     {"cluster-name", SK_SETTING_TEXT, FIELD(cluster_name), "skein", 0, 0, NULL,
-     "counts when an empty directory is founded: founders with the same name and peers found the same cluster"},
+     "used at the first start: nodes with the same name and peers form one cluster"},
     {"cluster-id", SK_SETTING_TEXT, FIELD(cluster_id), "", 0, 0, NULL,
      "32 hexadecimal digits; a directory of another cluster is refused; empty: any"},
 
-    {"bind", SK_SETTING_TEXT, FIELD(bind), "127.0.0.1", 0, 0, "Where it listens",
+    {"bind", SK_SETTING_TEXT, FIELD(bind), "127.0.0.1", 0, 0, "Network",
      "address of the client port; anything but loopback needs allow-open"},
     {"port", SK_SETTING_NUMBER, FIELD(port), "7379", 0, 65535, NULL,
-     "client port, spoken to by any Redis client; 0: a free one, see the log"},
+     "the port for Redis clients; 0: any free port, shown in the log"},
     {"peer-bind", SK_SETTING_TEXT, FIELD(peer_bind), "127.0.0.1", 0, 0, NULL,
      "address of the port for the other nodes; anything but loopback needs allow-open"},
     {"peer-port", SK_SETTING_NUMBER, FIELD(peer_port), "7380", 0, 65535, NULL,
@@ -37,44 +36,38 @@ static const sk_setting rows[] = {
     {"advertise", SK_SETTING_TEXT, FIELD(advertise), "", 0, 0, NULL,
      "host:port at which clients reach this node, as told to the other nodes; empty: bind and port"},
     {"allow-open", SK_SETTING_FLAG, FIELD(allow_open), "no", 0, 0, NULL,
-     "yes: listen beyond loopback although there is neither TLS nor a password; only on a network you trust "
-     "wholly"},
+     "yes: listen on other addresses than loopback; there is no TLS or password, so use a trusted network"},
     {"peers-fixed", SK_SETTING_FLAG, FIELD(peers_fixed), "no", 0, 0, NULL,
-     "yes: the others look for this node only where their peers setting says, not where it last came from"},
+     "yes: other nodes dial this one only at its configured address, not at the one it last connected from"},
 
     {"log-level", SK_SETTING_LEVEL, FIELD(log_level), "info", 0, 0, "Behaviour",
      "debug, info, warn or error; lines go to stderr"},
     {"request-timeout", SK_SETTING_TIME, FIELD(request_timeout), "2s", 10 * SK_MS, 3600 * SK_S, NULL,
      "every request is answered within this time, if only with an error"},
     {"stop-timeout", SK_SETTING_TIME, FIELD(stop_timeout), "5s", 0, 600 * SK_S, NULL,
-     "a clean stop waits no longer than this for what is under way"},
+     "how long a clean stop waits for pending work"},
     {"heartbeat-active", SK_SETTING_TIME, FIELD(heartbeat_active), "100ms", SK_MS, 60 * SK_S, NULL,
-     "a leader's messages while there is work"},
+     "the heartbeat interval of a busy leader"},
     {"heartbeat-idle", SK_SETTING_TIME, FIELD(heartbeat_idle), "1s", SK_MS, 600 * SK_S, NULL,
-     "and when there is none; longer saves power and finds a dead leader later"},
+     "the heartbeat interval of an idle leader; longer saves power but detects a dead leader later"},
     {"election-min", SK_SETTING_TIME, FIELD(election_min), "300ms", 2 * SK_MS, 600 * SK_S, NULL,
-     "silence beyond the promised heartbeat before a follower stands for election: learnt from round trips, lateness "
-     "and the disk, "
-     "and never less than this"},
+     "the shortest election timeout, counted from when a heartbeat was due; the timeout adapts to network and "
+     "disk latency"},
     {"election-max", SK_SETTING_TIME, FIELD(election_max), "2s", 2 * SK_MS, 600 * SK_S, NULL,
-     "and never more; each node draws its own between what it learnt and twice that"},
+     "the longest election timeout"},
     {"reads", SK_SETTING_TEXT, FIELD(reads), "quorum", 0, 0, NULL,
-     "how reads are kept linearizable: quorum (a majority confirms the leader) or lease (the leader's word while a "
-     "majority "
-     "has promised, by its clocks, to elect nobody else; no message for a read, but a dead leader is replaced "
-     "election-min later)"},
+     "how reads are kept linearizable: quorum (a majority confirms the leader) or lease (no message per read, "
+     "but relies on clock-drift-max and delays failover by election-min)"},
     {"clock-drift-max", SK_SETTING_NUMBER, FIELD(clock_drift_max), "1000", 0, 500000, NULL,
-     "with reads = lease: no node's clock runs faster or slower than true time by more parts in a million"},
+     "with reads = lease: the greatest rate error of any node's clock, in parts per million"},
 
     {"commit-delay", SK_SETTING_TIME, FIELD(commit_delay), "0", 0, 100 * SK_MS, "Disk",
-     "how long a write may wait for others, to reach the disk with them: fewer flash pages and wake-ups, slower "
-     "answers; 0: those "
-     "go together that come while the disk is busy"},
+     "how long a write may wait to be synced together with others: less flash wear, slower replies; 0: group "
+     "only the writes that arrive while the disk is busy"},
     {"log-segment-size", SK_SETTING_SIZE, FIELD(log_segment_size), "8mb", 64 * KB, GB, NULL,
      "bytes of one segment of the log, allocated ahead"},
     {"log-size-max", SK_SETTING_SIZE, FIELD(log_size_max), "96mb", 256 * KB, 1024 * GB, NULL,
-     "bytes of all segments; beyond, spaces are snapshotted to free old ones; twice as much while a slow peer needs "
-     "it"},
+     "the log size at which spaces take snapshots to free old segments; may double while a slow peer catches up"},
     {"log-memory-max", SK_SETTING_SIZE, FIELD(log_memory_max), "16mb", 64 * KB, 64 * GB, NULL,
      "bytes of a space's recent log kept in memory for slow followers; older entries are read back from "
      "disk"},
@@ -86,32 +79,32 @@ static const sk_setting rows[] = {
      "bytes of a snapshot sent to a peer and not yet accepted"},
 
     {"space-memory-max", SK_SETTING_SIZE, FIELD(space_memory_max), "0", 0, 1024 * GB, "Bounds",
-     "logical bytes that a space begins with as its bound, if created through this node or, the default one, founded; "
-     "beyond, writes that add are refused; 0: a third of the memory that this machine, or its cgroup, gives"},
+     "the initial memory-max of spaces created through this node, above which writes that add data are refused; "
+     "0: a third of the machine's or cgroup's memory"},
     {"space-pending-max", SK_SETTING_NUMBER, FIELD(space_pending_max), "32768", 16, 16777216, NULL,
-     "requests that a space's replica has accepted and not yet ended"},
+     "pending requests in one space's replica"},
     {"clients-max", SK_SETTING_NUMBER, FIELD(clients_max), "10000", 1, 1000000, NULL, "client connections at once"},
     {"clients-memory-max", SK_SETTING_SIZE, FIELD(clients_memory_max), "0", 0, 1024 * GB, NULL,
-     "bytes that all clients together may hold here, in unfinished requests and unread replies; beyond, the one that "
-     "holds most is closed; "
-     "0: a quarter of the memory that this machine, or its cgroup, gives"},
+     "memory for all clients' unfinished requests and unread replies; above it the largest client is closed; 0: "
+     "a quarter of the machine's or cgroup's memory"},
     {"request-size-max", SK_SETTING_SIZE, FIELD(request_size_max), "64mb", 16 * KB, 64 * MB, NULL,
-     "bytes of one client request; by default less where clients-memory-max is below 512mb: an eighth of it"},
+     "the largest request; by default at most an eighth of clients-memory-max"},
     {"client-output-max", SK_SETTING_SIZE, FIELD(client_output_max), "256mb", 64 * KB, 64 * GB, NULL,
-     "unread bytes of replies to one client; beyond, it is closed; by default at most half of clients-memory-max"},
+     "a client with more unread replies is closed; by default at most half of clients-memory-max"},
     {"client-pending-max", SK_SETTING_NUMBER, FIELD(client_pending_max), "1024", 1, 1048576, NULL,
-     "requests of one client under way; beyond, its input waits"},
+     "pending requests of one client; further input waits"},
     {"forward-pending-max", SK_SETTING_NUMBER, FIELD(forward_pending_max), "8192", 1, 1048576, NULL,
-     "requests of this node under way in one space"},
-    {"forward-bytes-max", SK_SETTING_SIZE, FIELD(forward_bytes_max), "4mb", 64 * KB, 64 * GB, NULL, "and their bytes"},
+     "pending requests from this node in one space"},
+    {"forward-bytes-max", SK_SETTING_SIZE, FIELD(forward_bytes_max), "4mb", 64 * KB, 64 * GB, NULL,
+     "the total size of this node's pending requests in one space"},
     {"peer-message-max", SK_SETTING_SIZE, FIELD(peer_message_max), "1mb", 4 * KB, 64 * MB, NULL,
      "bytes of log entries in one message to a peer (a larger entry goes alone)"},
     {"peer-inflight-max", SK_SETTING_SIZE, FIELD(peer_inflight_max), "4mb", 64 * KB, GB, NULL,
      "bytes of a space sent to one peer and not yet acknowledged"},
     {"peer-inflight-messages", SK_SETTING_NUMBER, FIELD(peer_inflight_messages), "256", 1, 65536, NULL,
-     "messages likewise"},
+     "messages of a space sent to one peer and not yet acknowledged"},
     {"peer-output-max", SK_SETTING_SIZE, FIELD(peer_output_max), "64mb", 64 * KB, 64 * GB, NULL,
-     "bytes that wait for one peer's socket; beyond, the link is cut and made anew"},
+     "a link with more unsent bytes is closed and dialled again"},
 };
 
 enum { ROW_COUNT = sizeof rows / sizeof rows[0] };

@@ -1,4 +1,4 @@
-// The causal protocol's rules (src/protocol/causal/causal.h), and the checklist's lines on causal broadcast by name:
+// The causal protocol's rules (src/protocol/causal/causal.h), and the pitfalls on causal broadcast by name:
 // V01 to V04.
 #include "protocol/merger/lives.h"
 #include "test/support/causal_cluster.h"
@@ -33,7 +33,7 @@ static void needs_are_trimmed(void **state)
     crdt_close(&c);
 }
 
-// ---- The checklist ----
+// ---- Pitfalls ----
 
 static void V01_not_before_its_cause_through_a_third(void **state)
 {

@@ -1,4 +1,4 @@
-// The causal protocol's catching up by log and state, its bounds, and what is not honest: the checklist's lines by name
+// The causal protocol's catching up by log and state, its bounds, and what is not honest: the pitfalls by name
 // from V05 on. Those before are in causal.c.
 #include "test/support/causal_cluster.h"
 

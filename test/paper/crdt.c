@@ -1,4 +1,4 @@
-// The crdt protocol's rules (src/protocol/crdt/crdt.h) and the lines of the checklist that need several nodes, on a
+// The crdt protocol's rules (src/protocol/crdt/crdt.h) and the pitfalls that need several nodes, on a
 // small cluster.
 //
 // SKEIN_LONG=1: ten times the seeds.
@@ -94,7 +94,7 @@ static void apart_for_ten_thousand_writes(void **state)
     crdt_close(&c);
 }
 
-// ---- Checklist ----
+// ---- Pitfalls ----
 
 // C01: an old backup put back, whole directory, boot number and all: what is written then is seen everywhere.
 static void C01_restored_backup(void **state)

@@ -1,5 +1,5 @@
 // Mergeable values: what they show by definition, the laws of merging byte for byte, differences, tombstones, and the
-// lines of the checklist that hold at this level (C01, C02, C04 to C12).
+// pitfalls that hold at this level (C01, C02, C04 to C12).
 //
 // SKEIN_LONG=1: a million triples a type.
 #include <setjmp.h>
