@@ -45,15 +45,16 @@ inih = dependency('inih')
 jansson = dependency('jansson')
 # Linked into us: LuaJIT has functions of the same names (src/script/lua51.h).
 lua = dependency('lua5.4', static: true)
+lzf = cc.find_library('lzf', has_headers: 'liblzf/lzf.h')
 tests = get_option('tests')
 cmocka = dependency('cmocka', required: tests.length() > 0)
 
 # The core: everything that has no I/O. The simulator and the daemon link the very same objects.
 core_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/clock', 'src/detect', 'src/protocol', 'src/data',
-                           'src/store', 'src/redis', 'src/script', 'src/node', check: true).stdout().split()
+                           'src/store', 'src/rdb', 'src/redis', 'src/script', 'src/node', check: true).stdout().split()
 subdir('src/redis') # command_index
-core = static_library('core', core_sources, command_index, include_directories: include, dependencies: [xxhash, math, crypto, lua])
-core_dep = declare_dependency(link_with: core, include_directories: include, dependencies: [xxhash, math, crypto, lua])
+core = static_library('core', core_sources, command_index, include_directories: include, dependencies: [xxhash, math, crypto, lua, lzf])
+core_dep = declare_dependency(link_with: core, include_directories: include, dependencies: [xxhash, math, crypto, lua, lzf])
 
 check_sources = run_command(sources, 'check', check: true).stdout().split()
 check = static_library('check', check_sources, include_directories: include)

@@ -52,6 +52,8 @@ extern const sk_verb sk_verb_playground;
 extern const sk_verb sk_verb_get;
 extern const sk_verb sk_verb_put;
 extern const sk_verb sk_verb_del;
+extern const sk_verb sk_verb_import;
+extern const sk_verb sk_verb_export;
 extern const sk_verb sk_verb_space;
 extern const sk_verb sk_verb_bench;
 extern const sk_verb sk_verb_doctor;
@@ -66,6 +68,8 @@ const char *sk_cli_value(const sk_arguments *arguments, const char *name);
 int sk_cli_number(const char *text, unsigned long min, unsigned long max, unsigned long *out);
 // The server: --addr, or -h and -p, or SKEIN_ADDR, or 127.0.0.1:7379. 0, or prints an error and returns SK_EXIT_USAGE.
 int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out);
+// The exit code for a server's error reply, by its first word.
+int sk_cli_exit_code(sk_slice error);
 
 // Flags that every verb with a server has.
 #define SK_FLAGS_SERVER                                                                        \

@@ -10,7 +10,7 @@ enum { FLAG_COUNT = sizeof flags / sizeof flags[0] };
 enum { CALL_TIMEOUT_S = 5 };
 
 // What a server's error means to a script: its first word decides.
-static int exit_code_of(sk_slice error)
+int sk_cli_exit_code(sk_slice error)
 {
     static const struct {
         const char *word;
@@ -46,7 +46,7 @@ static int call(const sk_arguments *arguments, size_t argc, const sk_slice *argv
         code = SK_EXIT_UNAVAILABLE;
     } else if (reply->type == SK_RESP_FAILURE) {
         fprintf(stderr, "skein: %.*s\n", (int)reply->text.size, (const char *)reply->text.data);
-        code = exit_code_of(reply->text);
+        code = sk_cli_exit_code(reply->text);
     } else if (reply->type == SK_RESP_NULL || (reply->type == SK_RESP_INTEGER && reply->integer == 0)) {
         code = SK_EXIT_FAILED;
     } else if (print) {

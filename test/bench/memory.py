@@ -1,16 +1,18 @@
 """script/bench memory: resident memory of a node at rest, of a small key, of an idle connection; and whether thousands of idle connections slow
-down those that work.
+down those that work. With --collections: small hashes, lists, sets and sorted sets, beside redis-server.
 """
 import argparse
 import os
 import resource
 import socket
+import subprocess
 import sys
 import time
 
-from harness import Failure, memory_kib
+from harness import check, Failure, memory_kib, Resp
 from measure import common_flags, Directory, finish, machine, machine_text, median, number, say, short, table
 from nodes import Ground
+from redis_server import RedisServer
 
 KEY_SIZE, VALUE_SIZE = 16, 16
 
@@ -61,14 +63,50 @@ def idle_connections(ground, count, rounds, seconds):
     return found
 
 
+def collection_size(port, pid, words, keys):
+    """Bytes by which the process grows for each key. The keys come in a scattered order."""
+    request = Resp.encode(words[0], "K" * KEY_SIZE, *words[1:]).replace(b"K" * KEY_SIZE, b"key:%012d")
+    before = memory_kib(pid)
+    with subprocess.Popen(["redis-cli", "-p", str(port), "--pipe"], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as pipe:
+        pipe.stdin.writelines(request % (i * 2654435761 % (1 << 32)) for i in range(keys))
+    with Resp(port, 60) as client:
+        check(client.call("DBSIZE") == keys, "not all keys were written")
+    time.sleep(5)
+    return (memory_kib(pid) - before) * 1024 / keys
+
+
+def collections(arguments):
+    elements = [f"element{i:03}" for i in range(arguments.elements)]
+    kinds = {"hash": ["HSET", *(word for i, element in enumerate(elements) for word in (f"field{i}", element))],
+             "list": ["RPUSH", *elements], "set": ["SADD", *elements],
+             "sorted set": ["ZADD", *(word for pair in enumerate(elements) for word in pair)]}
+    raw = {}
+    for kind, words in kinds.items():
+        with Directory(arguments.dir) as directory:
+            raw.setdefault("machine", machine(directory))
+            with Ground(os.path.join(directory, "skein"), nodes=1, settings=arguments.settings) as ground:
+                ours = collection_size(ground.port(1), ground.pid(1), words, arguments.keys)
+            with RedisServer(directory) as redis:
+                raw[kind] = [ours, collection_size(redis.port, redis.process.pid, words, arguments.keys)]
+        say(f"{kind}: done")
+    text = (f"{machine_text(raw['machine'])}. {arguments.keys:,} keys of {KEY_SIZE} B, each with {arguments.elements} elements of 10 B. "
+            "Growth of the resident memory of one process, in bytes for each key.\n\n")
+    rows = [[kind, *map(number, raw[kind])] for kind in kinds]
+    return finish(arguments, "memory --collections", text + table(["", "Skein", f"Redis {redis.version}"], rows), raw)
+
+
 def main(words):
     parser = argparse.ArgumentParser(prog="script/bench memory", description=__doc__)
     parser.add_argument("--keys", type=int, default=1000000)
     parser.add_argument("--idle", type=int, default=10000, help="idle connections")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=4, help="of each load beside the idle connections")
+    parser.add_argument("--collections", action="store_true", help="measure small collections instead")
+    parser.add_argument("--elements", type=int, default=10, help="of each collection")
     common_flags(parser)
     arguments = parser.parse_args(words)
+    if arguments.collections:
+        return collections(arguments)
     raw = {}
     many = f"--clients-max {arguments.idle + 1000} {arguments.settings}"
     with Directory(arguments.dir) as directory:

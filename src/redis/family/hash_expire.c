@@ -4,8 +4,7 @@
 #include "redis/table.h"
 
 enum { NO_FIELD = -2, NO_DEADLINE = -1, UNCHANGED = 0, CHANGED = 1, REMOVED = 2 }; // replies, one for each field
-enum { VALUE_BYTES_MAX = 64 * 1024 * 1024 }; // that one write may hash again or reply
-#define WALL_MS_MAX (((int64_t)1 << 46) - 1) // as in Redis
+#define WALL_MS_MAX (((int64_t)1 << 46) - 1)                                       // as in Redis
 
 typedef struct request {
     sk_branch *hash;        // NULL: there is none
@@ -133,9 +132,7 @@ static bool begin_write(sk_command_call *call, const request *asked)
     for (size_t i = 0; i < asked->count; i++) {
         if (sk_hash_get(call->keyspace, asked->hash, asked->fields[i], &value)) bytes += value.bytes.size;
     }
-    if (bytes > VALUE_BYTES_MAX)
-        return sk_call_fail(call, "ERR these fields hold more than 64 MiB: name fewer at a time");
-    call->steps += (size_t)bytes / (SK_WORK_BYTES / SK_WORK_STEPS);
+    if (asked->count > 1 && !sk_collection_allows_bytes(call, bytes)) return false;
     sk_reply_array(&call->reply, asked->count);
     return true;
 }

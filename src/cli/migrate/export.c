@@ -1,0 +1,203 @@
+// skein export: the keys of all spaces, or of one, as an RDB file. The file gets its name only when it is complete.
+#include <errno.h>
+#include <inttypes.h>
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/glob.h"
+#include "cli/migrate/batch.h"
+#include "rdb/file.h"
+#include "rdb/write.h"
+
+typedef struct exporting {
+    sk_server skein;
+    const char *pattern;
+    FILE *file;
+    uint32_t version; // the newest that a value needed
+    uint64_t count;
+    sk_ns shown;
+    sk_key_batch batch;
+    sk_buffer name, payload, out;
+    void *written; // a tsearch tree of names: SCAN may give a key twice, and Redis would refuse such a file
+    sk_arena arena;
+} exporting;
+
+static void check_io(exporting *job, bool good)
+{
+    char why[SK_SERVER_PROBLEM_MAX];
+    if (good) return;
+    snprintf(why, sizeof why, "cannot write the file: %s", strerror(errno));
+    sk_server_fail(&job->skein, SK_EXIT_CANNOT_CREATE, sk_slice_text(why));
+}
+
+static void write_out(exporting *job)
+{
+    check_io(job, fwrite(job->out.data, 1, job->out.size, job->file) == job->out.size);
+    sk_buffer_clear(&job->out);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return sk_slice_compare(*(const sk_slice *)a, *(const sk_slice *)b);
+}
+
+static void keep_name(void *name)
+{
+    (void)name; // it is the arena's
+}
+
+static bool is_new(exporting *job, sk_slice name)
+{
+    sk_slice *copy = sk_arena_take(&job->arena, sizeof *copy);
+    *copy = sk_arena_copy(&job->arena, name);
+    sk_slice **found = tsearch(copy, &job->written, compare_names);
+    check_io(job, found != NULL);
+    return found && *found == copy;
+}
+
+// Into job->payload, checked, and in a form that Redis 7.0 reads if there is one. NULL, or what is wrong.
+static const char *convert(exporting *job, sk_slice payload)
+{
+    sk_rdb_writer writer;
+    sk_rdb_writer_init(&writer);
+    writer.for_7_0 = true;
+    enum sk_rdb_result result = sk_rdb_read_payload(&(sk_rdb_reader){.sink = &writer.sink}, payload);
+    uint32_t version = result ? 0 : sk_rdb_writer_finish(&writer, &job->payload);
+    if (version > job->version) job->version = version;
+    sk_rdb_writer_deinit(&writer);
+    return result ? "its parts do not fit together; was it changed while it was read?" : NULL;
+}
+
+static void write_key(exporting *job, sk_slice prefix, const sk_dumped_key *key)
+{
+    sk_buffer_clear(&job->name);
+    sk_buffer_append_slice(&job->name, prefix);
+    sk_buffer_append_slice(&job->name, key->name);
+    sk_slice name = sk_buffer_slice(&job->name);
+    if (job->pattern && !sk_glob_match(sk_slice_text(job->pattern), name, false)) return;
+    if ((!key->payload.size && !key->problem) || !is_new(job, name)) return;
+    const char *problem = key->problem ? key->problem : convert(job, key->payload);
+    if (problem) {
+        sk_migrate_complain("export", name, problem);
+        sk_server_fail(&job->skein, SK_EXIT_FAILED, sk_slice_text("no file was written"));
+        return;
+    }
+    sk_rdb_file_write_key(&job->out, name, key->deadline_ms, sk_buffer_slice(&job->payload));
+    write_out(job);
+    job->count++;
+}
+
+// The space that is selected.
+static void write_space(exporting *job, sk_slice prefix)
+{
+    uint64_t cursor = 0;
+    do {
+        uint64_t from = cursor;
+        int attempts = 0;
+        do {
+            cursor = from;
+            sk_key_batch_scan(&job->batch, &job->skein, prefix.size ? NULL : job->pattern, &cursor);
+            sk_key_batch_read(&job->batch, &job->skein);
+        } while (sk_server_retry(&job->skein, &attempts));
+        for (size_t i = 0; i < job->batch.count && !job->skein.code; i++) write_key(job, prefix, &job->batch.keys[i]);
+        if (sk_client_now() - job->shown >= SK_S) {
+            fprintf(stderr, "%" PRIu64 " keys so far\n", job->count);
+            job->shown = sk_client_now();
+        }
+    } while (cursor && !job->skein.code);
+}
+
+static void write_all_spaces(exporting *job)
+{
+    sk_server_send(&job->skein, "SPACE LIST");
+    sk_resp_value spaces = sk_resp_copy(&job->arena, sk_server_reply(&job->skein));
+    if (spaces.type != SK_RESP_ARRAY) sk_server_fail(&job->skein, SK_EXIT_FAILED, spaces.text);
+    for (size_t i = 0; i < spaces.count && !job->skein.code; i++) {
+        job->skein.database = (unsigned long)sk_resp_field(&spaces.items[i], "number")->integer;
+        if (job->skein.database && !sk_server_open(&job->skein))
+            write_space(job, sk_resp_field(&spaces.items[i], "prefix")->text);
+    }
+}
+
+static void write_header(exporting *job)
+{
+    check_io(job, fseek(job->file, 0, SEEK_SET) == 0);
+    sk_rdb_file_write_header(&job->out, job->version);
+    write_out(job);
+}
+
+// The version is known only now, and the checksum covers it.
+static void finish_file(exporting *job)
+{
+    uint8_t block[64 * 1024];
+    uint64_t checksum = 0;
+    write_header(job);
+    check_io(job, fseek(job->file, 0, SEEK_SET) == 0);
+    for (size_t size; (size = fread(block, 1, sizeof block, job->file));)
+        checksum = sk_rdb_checksum(checksum, sk_slice_make(block, size));
+    sk_rdb_file_write_end(&job->out, checksum);
+    write_out(job);
+    check_io(job, !fflush(job->file) && !ferror(job->file) && !fsync(fileno(job->file)));
+}
+
+static void write_file(exporting *job, const char *path, const char *space)
+{
+    char *temporary = sk_arena_take(&job->arena, strlen(path) + sizeof ".XXXXXX");
+    strcpy(stpcpy(temporary, path), ".XXXXXX");
+    int descriptor = mkstemp(temporary);
+    job->file = descriptor < 0 ? NULL : fdopen(descriptor, "w+");
+    check_io(job, job->file != NULL);
+    if (!job->file) return;
+    write_header(job);
+    if (!space) write_all_spaces(job);
+    else if (!sk_server_select_space(&job->skein, space)) write_space(job, (sk_slice){0});
+    if (!job->skein.code) finish_file(job);
+    check_io(job, fclose(job->file) == 0);
+    if (!job->skein.code) check_io(job, rename(temporary, path) == 0);
+    if (job->skein.code) unlink(temporary);
+}
+
+static int run(const sk_arguments *arguments)
+{
+    exporting job = {
+        .pattern = sk_cli_value(arguments, "--match"), .version = SK_RDB_REDIS_5, .shown = sk_client_now()};
+    struct stat facts;
+    if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file name is wanted");
+    if (lstat(arguments->list[0], &facts) == 0 && !S_ISREG(facts.st_mode))
+        return sk_cli_usage(arguments->verb, "'%s' is not a regular file", arguments->list[0]);
+    sk_server_init(&job.skein);
+    int code = sk_cli_endpoint(arguments, &job.skein.endpoint);
+    if (code) return code;
+    if (!sk_server_open(&job.skein)) write_file(&job, arguments->list[0], sk_cli_value(arguments, "--space"));
+    if (job.skein.code) fprintf(stderr, "skein export: %s\n", job.skein.problem);
+    else printf("%" PRIu64 " keys written, RDB version %" PRIu32 "\n", job.count, job.version);
+    tdestroy(job.written, keep_name);
+    sk_arena_deinit(&job.arena);
+    sk_arena_deinit(&job.batch.arena);
+    sk_buffer_deinit(&job.name);
+    sk_buffer_deinit(&job.payload);
+    sk_buffer_deinit(&job.out);
+    sk_server_deinit(&job.skein);
+    return job.skein.code;
+}
+
+static const sk_flag flags[] = {
+    SK_FLAGS_SERVER,
+    {"--match", NULL, "PATTERN", "only keys that match, as in SCAN"},
+    {"--space", NULL, "NAME", "only this space, without its prefix (default: all spaces, with their prefixes)"},
+};
+
+const sk_verb sk_verb_export = {
+    .name = "export",
+    .usage = "FILE.rdb [flags]",
+    .summary = "writes the keys to an RDB file",
+    .help = "Writes a file that Redis, Valkey and skein import can read. It is not a snapshot of one moment: keys are "
+            "read\n"
+            "one after another, and large ones in parts. Stop the writers if they must fit together.\n",
+    .flags = flags,
+    .flag_count = sizeof flags / sizeof flags[0],
+    .run = run,
+};

@@ -1,0 +1,137 @@
+// skein import: one pass over the source that copies, and a second that compares.
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cli/migrate/compare.h"
+#include "cli/migrate/source.h"
+
+enum { COMPLAINTS_MAX = 20 }; // in one pass
+
+typedef struct import {
+    sk_import_source source;
+    sk_server skein;
+    sk_key_batch batch, copies;
+    uint64_t good, bad; // keys of this pass
+} import;
+
+static void count_key(import *job, const sk_dumped_key *key, const char *problem)
+{
+    if (!key->payload.size && !key->problem) return; // it was deleted after SCAN had named it
+    if (!problem) job->good++;
+    else if (++job->bad <= COMPLAINTS_MAX) sk_migrate_complain("import", key->name, problem);
+}
+
+static void copy_batch(import *job)
+{
+    sk_key_batch_write(&job->batch, &job->skein);
+    for (size_t i = 0; i < job->batch.count && !job->skein.code; i++)
+        count_key(job, &job->batch.keys[i], job->batch.keys[i].problem);
+}
+
+static void compare_batch(import *job)
+{
+    const sk_dumped_key *keys = job->batch.keys;
+    sk_key_batch *copies = &job->copies;
+    sk_key_batch_reset(copies, job->batch.count);
+    for (size_t i = 0; i < job->batch.count; i++) copies->keys[copies->count++].name = keys[i].name;
+    sk_key_batch_read(copies, &job->skein);
+    for (size_t i = 0; i < copies->count && !job->skein.code; i++)
+        count_key(job, &keys[i], sk_dumped_key_difference(&keys[i], &copies->keys[i]));
+}
+
+// Says what went wrong with either side, and returns the exit code. 0: nothing did.
+static int report(const import *job)
+{
+    if (job->source.server.code) fprintf(stderr, "skein import: the source: %s\n", job->source.server.problem);
+    else if (job->skein.code) fprintf(stderr, "skein import: %s\n", job->skein.problem);
+    return job->source.server.code ? job->source.server.code : job->skein.code;
+}
+
+static void show_progress(const import *job, bool copy, uint64_t position)
+{
+    if (copy)
+        fprintf(stderr, "%" PRIu64 " keys copied; to go on from here: --resume %" PRIu64 "\n", job->good, position);
+    else fprintf(stderr, "%" PRIu64 " keys compared\n", job->good + job->bad);
+}
+
+// False: it was stopped.
+static bool run_pass(import *job, bool copy, uint64_t position)
+{
+    sk_ns shown = sk_client_now();
+    job->good = job->bad = 0;
+    do {
+        uint64_t next = position;
+        int attempts = 0;
+        if (sk_import_source_next(&job->source, &next, &job->batch)) break;
+        do (copy ? copy_batch : compare_batch)(job);
+        while (sk_server_retry(&job->skein, &attempts));
+        if (job->skein.code) break;
+        position = next;
+        if (position && sk_client_now() - shown >= SK_S) {
+            show_progress(job, copy, position);
+            shown = sk_client_now();
+        }
+    } while (position);
+    if (position) show_progress(job, copy, position);
+    return !job->source.server.code && !job->skein.code;
+}
+
+static int copy_and_compare(import *job, const sk_arguments *arguments, uint64_t position)
+{
+    const char *space = sk_cli_value(arguments, "--space");
+    if (sk_server_open(&job->skein) || (space && sk_server_select_space(&job->skein, space))) return report(job);
+    if (!sk_cli_value(arguments, "--compare-only")) {
+        if (!run_pass(job, true, position)) return report(job);
+        printf("%" PRIu64 " keys copied, %" PRIu64 " failed\n", job->good, job->bad);
+    }
+    uint64_t failed = job->bad;
+    if (!run_pass(job, false, 0)) return report(job);
+    printf("%" PRIu64 " keys equal, %" PRIu64 " differ\n", job->good, job->bad);
+    if (job->source.elsewhere)
+        printf("left out: %" PRIu64 " keys of other databases (see --db)\n", job->source.elsewhere);
+    if (job->source.file.functions)
+        printf("left out: %" PRIu64 " function libraries (use FUNCTION LOAD)\n", job->source.file.functions);
+    return failed || job->bad ? SK_EXIT_FAILED : SK_EXIT_OK;
+}
+
+static int run(const sk_arguments *arguments)
+{
+import job = {0 };
+    const char *resume = sk_cli_value(arguments, "--resume");
+    sk_slice position = sk_slice_text(resume ? resume : "0");
+    if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one source is wanted");
+    if (resume && resume[strspn(resume, "0123456789")]) return sk_cli_usage(arguments->verb, "--resume takes a number");
+    sk_server_init(&job.skein);
+    int code = sk_cli_endpoint(arguments, &job.skein.endpoint);
+    if (code) return code;
+    code = sk_import_source_init(&job.source, arguments->list[0], sk_cli_value(arguments, "--db"),
+                                 sk_cli_value(arguments, "--match"));
+    code = code ? report(&job) : copy_and_compare(&job, arguments, sk_migrate_take_number(&position));
+    sk_import_source_deinit(&job.source);
+    sk_server_deinit(&job.skein);
+    sk_arena_deinit(&job.batch.arena);
+    sk_arena_deinit(&job.copies.arena);
+    return code;
+}
+
+static const sk_flag flags[] = {
+    SK_FLAGS_SERVER,
+    {"--db", NULL, "N", "the database of the source (default 0)"},
+    {"--match", NULL, "PATTERN", "only keys that match, as in SCAN"},
+    {"--space", NULL, "NAME", "put all keys into this space, behind its prefix (default: route each by its name)"},
+    {"--resume", NULL, "POSITION", "go on from a position that an earlier run printed"},
+    {"--compare-only", NULL, NULL, "write nothing"},
+};
+
+const sk_verb sk_verb_import = {
+    .name = "import",
+    .usage = "redis://[[USER]:PASSWORD@]HOST[:PORT] | FILE.rdb [flags]",
+    .summary = "copies keys from Redis, Valkey, KeyDB or an RDB file",
+    .help =
+        "Copies all types with their deadlines, then reads both sides again and compares them. Keys of the same name\n"
+        "are replaced; other keys stay. The source is only read. Its password may also be given in $REDISCLI_AUTH.\n"
+        "Exit code 0 means that every key of the source is equal here, so stop the writers first.\n",
+    .flags = flags,
+    .flag_count = sizeof flags / sizeof flags[0],
+    .run = run,
+};

@@ -1,0 +1,52 @@
+// A connection of `skein import` or `skein export`, to Skein or to Redis.
+//
+// A failure that is not one key's (a lost connection, no leader, no memory, no permission) is sticky: `code` is set,
+// requests are dropped, and every reply is an error until the connection is opened again. So callers check once.
+#ifndef SK_CLI_MIGRATE_SERVER_H
+#define SK_CLI_MIGRATE_SERVER_H
+
+#include "base/arena.h"
+#include "cli/cli.h"
+
+enum { SK_SERVER_PROBLEM_MAX = 256 };
+
+typedef struct sk_server {
+    sk_endpoint endpoint;
+    const char *user, *password; // NULL: none
+    unsigned long database;
+    sk_remote remote;
+    int code;                            // 0, or the exit code for what went wrong
+    char problem[SK_SERVER_PROBLEM_MAX]; // what that was, or else the last error reply
+} sk_server;
+
+void sk_server_init(sk_server *server);
+void sk_server_deinit(sk_server *server);
+// Connects anew, logs in and selects the database. Returns `code`.
+int sk_server_open(sk_server *server);
+// For the end of a do-while loop: if what went wrong may pass, waits, connects again and returns true. Gives up after
+// some attempts, which it counts from 0.
+bool sk_server_retry(sk_server *server, int *attempts);
+void sk_server_fail(sk_server *server, int code, sk_slice why);
+
+// Queues a request: words with single spaces between them, where %s stands for a sk_slice and %u for a uint64_t.
+void sk_server_send(sk_server *server, const char *format, ...);
+// The next reply, borrowed until the one after it. Never NULL.
+const sk_resp_value *sk_server_reply(sk_server *server);
+
+// Parts of a reply: by index, and by name in a flat list of pairs. What is missing is a null reply.
+const sk_resp_value *sk_resp_item(const sk_resp_value *reply, size_t index);
+const sk_resp_value *sk_resp_field(const sk_resp_value *reply, const char *name);
+// A copy that lives in the arena.
+sk_resp_value sk_resp_copy(sk_arena *arena, const sk_resp_value *reply);
+
+// One step of SCAN from *cursor, which is 0 again at the end. Returns the keys, in the arena.
+sk_resp_value sk_server_scan(sk_server *server, const char *pattern, uint64_t *cursor, sk_arena *arena);
+// Selects a space of Skein by its name. Returns `code`.
+int sk_server_select_space(sk_server *server, const char *name);
+
+int64_t sk_migrate_wall_ms(void);
+uint64_t sk_migrate_take_number(sk_slice *text); // the digits at the front, and one byte behind them
+// "skein VERB: KEY: why" on stderr, with the key made printable.
+void sk_migrate_complain(const char *verb, sk_slice key, const char *why);
+
+#endif

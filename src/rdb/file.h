@@ -1,0 +1,30 @@
+// RDB files: a header, keys with other records between them, an end mark and a checksum.
+#ifndef SK_RDB_FILE_H
+#define SK_RDB_FILE_H
+
+#include "rdb/read.h"
+
+typedef struct sk_rdb_file {
+    sk_rdb_reader reader;
+    uint64_t functions; // libraries that were passed over
+
+    // The key that was read last.
+    uint64_t database;
+    sk_slice key;
+    int64_t deadline_ms; // wall time; 0: none
+    sk_buffer payload;   // its value as DUMP would give it
+    sk_buffer room;
+} sk_rdb_file;
+
+// Checks header and checksum. `bytes` are borrowed until deinit, which is due whatever is returned.
+enum sk_rdb_result sk_rdb_file_init(sk_rdb_file *file, sk_slice bytes);
+// The next key. False: the end, or a failure; sk_rdb_result_of(&file->reader) says which.
+bool sk_rdb_file_next(sk_rdb_file *file);
+void sk_rdb_file_deinit(sk_rdb_file *file);
+
+// These append. The checksum is that of all before the end.
+void sk_rdb_file_write_header(sk_buffer *out, uint32_t version);
+void sk_rdb_file_write_key(sk_buffer *out, sk_slice key, int64_t deadline_ms, sk_slice payload);
+void sk_rdb_file_write_end(sk_buffer *out, uint64_t checksum);
+
+#endif
