@@ -1,3 +1,4 @@
+# all: its large values take some seconds
 """DUMP, RESTORE, skein import and skein export against a real Redis. Contents are compared here, by ordinary reads."""
 import os
 import random
@@ -125,7 +126,7 @@ def a_stopped_import_goes_on(ours, source, count):
     position = re.findall(r"--resume (\d+)", skein(ours, "import", source, "--db", 3, code=1, says="OOM"))[-1]
     ours.call("CONFIG", "SET", "maxmemory", 1 << 30)
     output = skein(ours, "import", source, "--db", 3, "--resume", position, says=f"{count} keys equal")
-    check(0 < int(output.split()[0]) < count == ours.call("DBSIZE"), output)
+    check(0 < int(re.search(r"(\d+) keys copied,", output)[1]) < count == ours.call("DBSIZE"), output)
 
 
 def bad_input_is_refused(ours, redis, path):
