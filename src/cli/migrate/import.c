@@ -7,28 +7,28 @@
 
 enum { COMPLAINTS_MAX = 20 }; // in one pass
 
-typedef struct import {
+typedef struct importing {
     sk_import_source source;
     sk_server skein;
     sk_key_batch batch, copies;
     uint64_t good, bad; // keys of this pass
-} import;
+} importing;
 
-static void count_key(import *job, const sk_dumped_key *key, const char *problem)
+static void count_key(importing *job, const sk_dumped_key *key, const char *problem)
 {
     if (!key->payload.size && !key->problem) return; // it was deleted after SCAN had named it
     if (!problem) job->good++;
     else if (++job->bad <= COMPLAINTS_MAX) sk_migrate_complain("import", key->name, problem);
 }
 
-static void copy_batch(import *job)
+static void copy_batch(importing *job)
 {
     sk_key_batch_write(&job->batch, &job->skein);
     for (size_t i = 0; i < job->batch.count && !job->skein.code; i++)
         count_key(job, &job->batch.keys[i], job->batch.keys[i].problem);
 }
 
-static void compare_batch(import *job)
+static void compare_batch(importing *job)
 {
     const sk_dumped_key *keys = job->batch.keys;
     sk_key_batch *copies = &job->copies;
@@ -40,14 +40,14 @@ static void compare_batch(import *job)
 }
 
 // Says what went wrong with either side, and returns the exit code. 0: nothing did.
-static int report(const import *job)
+static int report(const importing *job)
 {
     if (job->source.server.code) fprintf(stderr, "skein import: the source: %s\n", job->source.server.problem);
     else if (job->skein.code) fprintf(stderr, "skein import: %s\n", job->skein.problem);
     return job->source.server.code ? job->source.server.code : job->skein.code;
 }
 
-static void show_progress(const import *job, bool copy, uint64_t position)
+static void show_progress(const importing *job, bool copy, uint64_t position)
 {
     if (copy)
         fprintf(stderr, "%" PRIu64 " keys copied; to go on from here: --resume %" PRIu64 "\n", job->good, position);
@@ -55,7 +55,7 @@ static void show_progress(const import *job, bool copy, uint64_t position)
 }
 
 // False: it was stopped.
-static bool run_pass(import *job, bool copy, uint64_t position)
+static bool run_pass(importing *job, bool copy, uint64_t position)
 {
     sk_ns shown = sk_client_now();
     job->good = job->bad = 0;
@@ -76,7 +76,7 @@ static bool run_pass(import *job, bool copy, uint64_t position)
     return !job->source.server.code && !job->skein.code;
 }
 
-static int copy_and_compare(import *job, const sk_arguments *arguments, uint64_t position)
+static int copy_and_compare(importing *job, const sk_arguments *arguments, uint64_t position)
 {
     const char *space = sk_cli_value(arguments, "--space");
     if (sk_server_open(&job->skein) || (space && sk_server_select_space(&job->skein, space))) return report(job);
@@ -96,7 +96,7 @@ static int copy_and_compare(import *job, const sk_arguments *arguments, uint64_t
 
 static int run(const sk_arguments *arguments)
 {
-import job = {0 };
+    importing job = {0};
     const char *resume = sk_cli_value(arguments, "--resume");
     sk_slice position = sk_slice_text(resume ? resume : "0");
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one source is wanted");

@@ -77,6 +77,7 @@ static bool parse_fields(sk_command_call *call, size_t *at, size_t step, const c
 static bool parse_expire(sk_command_call *call, int64_t unit_ms, bool relative, request *out)
 {
     if (!find_hash(call, out) || !parse_time(call, 2, unit_ms, relative, &out->deadline)) return false;
+    bool several = false;
     for (size_t at = 3; at < call->argc; at++) {
         if (sk_slice_equal_nocase(call->argv[at], "fields")) {
             if (!parse_fields(call, &at, 1, "ERR Parameter `numFields` should be greater than 0", out)) return false;
@@ -84,9 +85,10 @@ static bool parse_expire(sk_command_call *call, int64_t unit_ms, bool relative, 
         }
         uint32_t condition = sk_expiry_condition_of(call->argv[at]);
         if (!condition) return fail_unknown(call, call->argv[at]);
-        if (out->condition) return sk_call_fail(call, "ERR Multiple condition flags specified");
+        several = out->condition != 0;
         out->condition = condition;
     }
+    if (several) return sk_call_fail(call, "ERR Multiple condition flags specified");
     return out->fields || sk_call_fail(call, "ERR missing FIELDS argument");
 }
 
