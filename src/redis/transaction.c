@@ -10,12 +10,17 @@ void sk_transaction_begin(sk_buffer *out)
     sk_buffer_append_byte(out, 0);
 }
 
+void sk_transaction_add_encoded(sk_buffer *out, sk_slice command)
+{
+    sk_pack_append(out, command.size);
+    sk_buffer_append_slice(out, command);
+}
+
 void sk_transaction_add(sk_buffer *out, size_t argc, const sk_slice *argv)
 {
     sk_buffer command = {0};
     sk_command_encode(&command, argc, argv);
-    sk_pack_append(out, command.size);
-    sk_buffer_append_slice(out, sk_buffer_slice(&command));
+    sk_transaction_add_encoded(out, sk_buffer_slice(&command));
     sk_buffer_deinit(&command);
 }
 

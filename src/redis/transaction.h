@@ -6,7 +6,8 @@
 //   answer      u8: SK_ANSWER_EACH: the reply is an array of what each command replies (EXEC). The rest are
 //                                   varint tickets: so many commands at the front are watches, which do not run
 //                   SK_ANSWER_TICKET: the one command is a watch that begins; the reply is its ticket (WATCH)
-//                   SK_ANSWER_GIVEN: varint seed, and the reply is the rest (a script has run where these were ordered)
+//                   SK_ANSWER_GIVEN: varint seed, and the reply is the rest (the leader has run it: eval/eval.h).
+//                                    Edits of keyspace/metadata.h may stand among the commands
 //
 // A watch (keyspace/watch.h) is written as EXISTS of its keys, so whatever looks at an entry's keys finds them.
 //
@@ -41,6 +42,7 @@ static inline bool sk_is_transaction(sk_slice command)
 // Writing: begin, any number of adds, one of the ends.
 void sk_transaction_begin(sk_buffer *out);
 void sk_transaction_add(sk_buffer *out, size_t argc, const sk_slice *argv);
+void sk_transaction_add_encoded(sk_buffer *out, sk_slice command);
 void sk_transaction_end(sk_buffer *out);
 void sk_transaction_add_ticket(sk_buffer *out, uint64_t ticket); // after sk_transaction_end
 void sk_transaction_end_watch(sk_buffer *out);

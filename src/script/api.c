@@ -8,7 +8,7 @@
 enum { NUMBER_SIZE_MAX = 40, REPLICATE_ALL = 3, VERSION_NUMBER = 0x00070204 };
 _Static_assert(sizeof SK_REDIS_VERSION == sizeof "7.2.4", "VERSION_NUMBER is the same version");
 
-static int raise_text(lua_State *lua, const char *text)
+int sk_script_raise(lua_State *lua, const char *text)
 {
     sk_lua.pushfstring(lua, "ERR %s", text);
     size_t size;
@@ -58,6 +58,7 @@ static int run_command(lua_State *lua, bool raises)
     const sk_script_world *world = &engine->run->world;
     sk_buffer_clear(&engine->scratch);
     world->call(world->context, engine->resp, (size_t)count, argv, &engine->scratch);
+    sk_script_check_cancelled(lua, engine);
     bool failed = engine->scratch.size && engine->scratch.data[0] == '-';
     sk_lua.settop(lua, 0);
     sk_script_push_reply(lua, engine, sk_buffer_slice(&engine->scratch));
@@ -76,9 +77,9 @@ static int run_pcall(lua_State *lua)
 
 static int run_setresp(lua_State *lua)
 {
-    if (sk_lua.gettop(lua) != 1) return raise_text(lua, "redis.setresp() requires one argument.");
+    if (sk_lua.gettop(lua) != 1) return sk_script_raise(lua, "redis.setresp() requires one argument.");
     double version = sk_lua.tonumber(lua, 1);
-    if (version != 2 && version != 3) return raise_text(lua, "RESP version must be 2 or 3.");
+    if (version != 2 && version != 3) return sk_script_raise(lua, "RESP version must be 2 or 3.");
     sk_script_engine_of(lua)->resp = (uint8_t)version;
     return 0;
 }
@@ -116,7 +117,7 @@ static int run_status_reply(lua_State *lua)
 
 static int run_sha1hex(lua_State *lua)
 {
-    if (sk_lua.gettop(lua) != 1) return raise_text(lua, "wrong number of arguments");
+    if (sk_lua.gettop(lua) != 1) return sk_script_raise(lua, "wrong number of arguments");
     sk_slice text;
     text.data = (const uint8_t *)sk_lua.tolstring(lua, 1, &text.size);
     if (!text.data) text.size = 0;
@@ -131,10 +132,10 @@ static int run_log(lua_State *lua)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
     int count = sk_lua.gettop(lua);
-    if (count < 2) return raise_text(lua, "redis.log() requires two arguments or more.");
-    if (!sk_lua.isnumber(lua, 1)) return raise_text(lua, "First argument must be a number (log level).");
+    if (count < 2) return sk_script_raise(lua, "redis.log() requires two arguments or more.");
+    if (!sk_lua.isnumber(lua, 1)) return sk_script_raise(lua, "First argument must be a number (log level).");
     double level = sk_lua.tonumber(lua, 1);
-    if (!(level >= 0 && level < 4)) return raise_text(lua, "Invalid debug level.");
+    if (!(level >= 0 && level < 4)) return sk_script_raise(lua, "Invalid debug level.");
     sk_buffer_clear(&engine->scratch);
     for (int i = 2; i <= count; i++) {
         size_t size;
@@ -151,9 +152,10 @@ static int run_log(lua_State *lua)
 // What a script writes is one step for all: there is no part of it that could stay here.
 static int run_set_repl(lua_State *lua)
 {
-    if (sk_lua.gettop(lua) != 1) return raise_text(lua, "redis.set_repl() requires two arguments.");
+    if (sk_lua.gettop(lua) != 1) return sk_script_raise(lua, "redis.set_repl() requires two arguments.");
     if (sk_lua.tonumber(lua, 1) != REPLICATE_ALL)
-        return raise_text(lua, "redis.set_repl: all nodes have all that a script writes; only REPL_ALL is possible");
+        return sk_script_raise(lua,
+                               "redis.set_repl: all nodes have all that a script writes; only REPL_ALL is possible");
     return 0;
 }
 

@@ -31,6 +31,7 @@ struct sk_script_engine {
     uint64_t looks;
     int depth;
     bool compiled;
+    bool loading; // a library
     uint8_t resp; // of what redis.call gives
     sk_prng random;
     sk_json_settings json;
@@ -55,6 +56,22 @@ int sk_script_enter(lua_State *lua, sk_script_engine *engine);
 // What is in buffers of ours counts for itself: scratch may become as large as Lua's memory.
 void sk_script_check_scratch(lua_State *lua, sk_script_engine *engine);
 _Noreturn void sk_script_stop_memory(lua_State *lua, sk_script_engine *engine); // it would take too much
+void sk_script_check_cancelled(lua_State *lua, sk_script_engine *engine);       // raises if the world says so
+int sk_script_raise(lua_State *lua, const char *text);                          // as an ERR; does not return
+
+// ---- header.c ----
+
+uint32_t sk_script_flag_named(sk_slice name); // 0: unknown
+sk_slice sk_script_body(sk_slice text); // without a "#!" line, but with its line end, so that lines keep their numbers
+
+// ---- library.c ----
+
+#define SK_SCRIPT_BAD_NAME                                                                                             \
+    "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long, and " \
+    "at most 255"
+int sk_script_register_function(lua_State *lua);
+// Runs a library's text and pushes its functions by key. False: the error is in engine->answer.
+bool sk_script_push_library(lua_State *lua, sk_script_engine *engine, sk_slice text);
 
 // returns.c: the text as it is compiled; what it returns is the second value.
 void sk_script_keep_lines(sk_slice text, sk_buffer *out);
@@ -63,7 +80,8 @@ void sk_script_keep_lines(sk_slice text, sk_buffer *out);
 
 // Makes the thread's globals. Raises what Lua raises.
 void sk_script_open_globals(lua_State *lua, sk_script_engine *engine);
-void sk_script_set_global(lua_State *lua, const char *name); // from the top of the stack
+void sk_script_set_global(lua_State *lua, const char *name);                        // from the top of the stack
+void sk_script_set_loading(lua_State *lua, sk_script_engine *engine, bool loading); // switches the globals
 // Puts a table that shows the one at the top, and refuses changes, in its place.
 void sk_script_freeze(lua_State *lua);
 bool sk_script_is_frozen(lua_State *lua, int at);

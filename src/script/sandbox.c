@@ -8,6 +8,7 @@
 #include "script/engine.h"
 
 static const char real_globals[] = "globals";
+static const char loading_globals[] = "loading globals";
 static const char read_only[] = "Attempt to modify a readonly table";
 
 // ---- Read-only tables: their metatable has the real table at [1] and a mark at [2] that no script can make ----
@@ -327,6 +328,43 @@ static void add_library(lua_State *lua, const char *name)
     sk_lua.setfield(lua, -2, name);
 }
 
+static void refuse_missing_fields(lua_State *lua)
+{
+    sk_lua.createtable(lua, 0, 1);
+    sk_lua.pushcclosure(lua, refuse_missing, 0);
+    sk_lua.setfield(lua, -2, "__index");
+    sk_lua.setmetatable(lua, -2);
+}
+
+// What a library sees while it loads: a part of `redis` from the real globals, which are at the top.
+static void open_loading_globals(lua_State *lua)
+{
+    static const char *const names[] = {"log",         "LOG_DEBUG",     "LOG_VERBOSE",      "LOG_NOTICE",
+                                        "LOG_WARNING", "REDIS_VERSION", "REDIS_VERSION_NUM"};
+    sk_lua.getfield(lua, -1, "redis");
+    sk_lua.createtable(lua, 0, 1);
+    sk_lua.createtable(lua, 0, 8);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        sk_lua.getfield(lua, -3, names[i]);
+        sk_lua.setfield(lua, -2, names[i]);
+    }
+    sk_script_register(lua, &(sk_lua_entry){"register_function", sk_script_register_function}, 1);
+    refuse_missing_fields(lua);
+    add_library(lua, "redis");
+    refuse_missing_fields(lua);
+    sk_lua.setfield(lua, SK_LUA_REGISTRY, loading_globals);
+    sk_lua.settop(lua, -2);
+}
+
+void sk_script_set_loading(lua_State *lua, sk_script_engine *engine, bool loading)
+{
+    engine->loading = loading;
+    sk_lua.getmetatable(lua, SK_LUA_GLOBALS);
+    sk_lua.getfield(lua, SK_LUA_REGISTRY, loading ? loading_globals : real_globals);
+    sk_lua.setfield(lua, -2, "__index");
+    sk_lua.settop(lua, -2);
+}
+
 void sk_script_open_globals(lua_State *lua, sk_script_engine *engine)
 {
     open_library(lua, sk_lua.open_base, "");
@@ -354,10 +392,8 @@ void sk_script_open_globals(lua_State *lua, sk_script_engine *engine)
     add_library(lua, "struct");
     sk_script_open_redis(lua);
     add_library(lua, "redis");
-    sk_lua.createtable(lua, 0, 1);
-    sk_lua.pushcclosure(lua, refuse_missing, 0);
-    sk_lua.setfield(lua, -2, "__index");
-    sk_lua.setmetatable(lua, -2);
+    refuse_missing_fields(lua);
+    open_loading_globals(lua);
     sk_lua.pushvalue(lua, -1);
     sk_script_freeze(lua);
     sk_lua.pushvalue(lua, -1);

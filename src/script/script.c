@@ -7,7 +7,7 @@
 #include "redis/resp.h"
 #include "script/engine.h"
 
-// The state's registry has the compiled functions by name, each name 40 characters.
+// The state's registry has compiled scripts and loaded libraries by the SHA-1 of their texts.
 static const char functions[] = "functions";
 static const char source[] = "@user_script";
 
@@ -80,6 +80,13 @@ void sk_script_stop_memory(lua_State *lua, sk_script_engine *engine)
     set_over(engine, SK_SCRIPT_MEMORY);
     check_over(lua, engine);
     SK_UNREACHABLE();
+}
+
+void sk_script_check_cancelled(lua_State *lua, sk_script_engine *engine)
+{
+    const bool *cancelled = engine->run->world.cancelled;
+    if (cancelled && *cancelled) set_over(engine, SK_SCRIPT_LATE);
+    check_over(lua, engine);
 }
 
 void sk_script_check_scratch(lua_State *lua, sk_script_engine *engine)
@@ -210,10 +217,7 @@ static bool push_function(lua_State *lua, sk_script_engine *engine, const char *
     sk_lua.settop(lua, -2);
     uint32_t flags;
     if (!sk_script_flags(text, &flags, answer)) return false;
-    const uint8_t *line_end = flags ? memchr(text.data, '\n', text.size) : NULL;
-    // the line end stays: lines keep their numbers
-    size_t header = flags ? (line_end ? (size_t)(line_end - text.data) : text.size) : 0;
-    sk_slice body = sk_slice_make(text.data + header, text.size - header);
+    sk_slice body = sk_script_body(text);
     sk_script_charge(lua, engine, body.size);
     sk_reply reply = {.out = answer, .resp = 2};
     sk_buffer *kept = &engine->scratch;
@@ -231,14 +235,13 @@ static bool push_function(lua_State *lua, sk_script_engine *engine, const char *
     return true;
 }
 
-static void set_values(lua_State *lua, const char *name, const sk_slice *values, size_t count)
+static void push_values(lua_State *lua, const sk_slice *values, size_t count)
 {
     sk_lua.createtable(lua, (int)count, 0);
     for (size_t i = 0; i < count; i++) {
         sk_lua.pushlstring(lua, (const char *)values[i].data, values[i].size);
         sk_lua.rawseti(lua, -2, (int)i + 1);
     }
-    sk_script_set_global(lua, name);
 }
 
 static const char *text_field(lua_State *lua, const char *name)
@@ -262,8 +265,30 @@ static void give_error(lua_State *lua, const sk_script_run *run, sk_buffer *answ
     const char *from = text_field(lua, "source");
     const char *line = text_field(lua, "line");
     if (!text) text = "ERR an error that is no text";
-    if (from && line) sk_reply_errorf(&reply, "%s script: %s, on %s:%s.", text, run->name, from, line);
+    if (from && line)
+        sk_reply_errorf(&reply, "%s script: %s, on %s:%s.", text, run->function ? run->function : run->name, from,
+                        line);
     else sk_reply_errorf(&reply, "%s", text);
+}
+
+// Loads the run's library, keeps it and leaves it at the top; or an error in `answer`.
+static bool keep_library(lua_State *lua, sk_script_engine *engine)
+{
+    sk_lua.getfield(lua, SK_LUA_REGISTRY, functions);
+    if (!sk_script_push_library(lua, engine, engine->run->text)) return false;
+    sk_lua.pushvalue(lua, -1);
+    sk_lua.setfield(lua, -3, engine->run->name);
+    return true;
+}
+
+// Leaves the function of a library at the top, or an error in `answer`.
+static bool push_callback(lua_State *lua, sk_script_engine *engine)
+{
+    sk_lua.getfield(lua, SK_LUA_REGISTRY, functions);
+    sk_lua.getfield(lua, -1, engine->run->name);
+    if (sk_lua.type(lua, -1) != SK_LUA_TABLE && !keep_library(lua, engine)) return false;
+    sk_lua.getfield(lua, -1, engine->run->function);
+    return true;
 }
 
 static int enter(lua_State *lua)
@@ -272,11 +297,15 @@ static int enter(lua_State *lua)
     const sk_script_run *run = engine->run;
     sk_lua.settop(lua, 0);
     sk_lua.pushcclosure(lua, on_error, 0);
-    engine->compiled = push_function(lua, engine, run->name, run->text, &engine->answer);
+    engine->compiled =
+        run->function ? push_callback(lua, engine) : push_function(lua, engine, run->name, run->text, &engine->answer);
     if (!engine->compiled) return 0;
-    set_values(lua, "KEYS", run->keys, run->key_count);
-    set_values(lua, "ARGV", run->arguments, run->argument_count);
-    int status = sk_lua.pcall(lua, 0, 2, 1); // returns.c says why 2
+    push_values(lua, run->keys, run->key_count);
+    push_values(lua, run->arguments, run->argument_count);
+    if (run->function) sk_lua.settop(lua, sk_lua.gettop(lua) + 2); // it gets them as arguments; the globals become nil
+    sk_script_set_global(lua, "ARGV");
+    sk_script_set_global(lua, "KEYS");
+    int status = run->function ? sk_lua.pcall(lua, 2, 1, 1) : sk_lua.pcall(lua, 0, 2, 1); // returns.c says why 2
     engine->depth = 0;
     if (engine->over) return 0;
     if (status == SK_LUA_OK) sk_script_give_reply(lua, engine, &engine->answer);
@@ -286,7 +315,8 @@ static int enter(lua_State *lua)
 
 static void tell_over(const sk_script_engine *engine, sk_reply *reply)
 {
-    if (engine->over == SK_SCRIPT_LATE) sk_reply_error(reply, "ERR the script was stopped: it takes too long");
+    if (engine->loading && engine->over != SK_SCRIPT_MEMORY) sk_reply_error(reply, "ERR FUNCTION LOAD timeout");
+    else if (engine->over == SK_SCRIPT_LATE) sk_reply_error(reply, "ERR the script was stopped: it takes too long");
     else if (engine->over == SK_SCRIPT_STEPS)
         sk_reply_errorf(reply, "ERR the script was stopped: it takes more than %" PRIu64 " steps",
                         engine->limits.steps_max);
@@ -304,6 +334,7 @@ static void run_within(sk_script_engine *engine, sk_lua_function *function, void
     engine->steps = RUN_STEPS;
     engine->over = SK_SCRIPT_WITHIN;
     engine->depth = 0;
+    engine->loading = false;
     engine->json = SK_JSON_DEFAULTS;
     sk_buffer_clear(&engine->answer);
     if (!engine->lua && !open_state(engine)) {
@@ -330,17 +361,40 @@ static void run_within(sk_script_engine *engine, sk_lua_function *function, void
     else close_state(engine);
 }
 
-bool sk_script_run_it(sk_script_engine *engine, const sk_script_run *run, uint64_t *steps, sk_buffer *reply)
+static bool run_with(sk_script_engine *engine, sk_lua_function *function, const sk_script_run *run, uint64_t *steps,
+                     sk_buffer *reply)
 {
     SK_ASSERT(!engine->run);
     engine->run = run;
     engine->compiled = false;
     engine->resp = 2;
     sk_prng_init(&engine->random, run->seed);
-    run_within(engine, enter, NULL, run->resp, reply);
+    run_within(engine, function, NULL, run->resp, reply);
     engine->run = NULL;
     *steps += engine->steps;
     return engine->compiled;
+}
+
+bool sk_script_run_it(sk_script_engine *engine, const sk_script_run *run, uint64_t *steps, sk_buffer *reply)
+{
+    return run_with(engine, enter, run, steps, reply);
+}
+
+bool sk_script_was_stopped(const sk_script_engine *engine)
+{
+    return engine->over != SK_SCRIPT_WITHIN;
+}
+
+static int load_library(lua_State *lua)
+{
+    sk_script_engine *engine = sk_script_engine_of(lua);
+    engine->compiled = keep_library(lua, engine);
+    return 0;
+}
+
+bool sk_script_load_library(sk_script_engine *engine, const sk_script_run *run, uint64_t *steps, sk_buffer *reply)
+{
+    return run_with(engine, load_library, run, steps, reply) && !engine->over;
 }
 
 typedef struct compilation {

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "eval/eval.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/engine/answers.h"
 #include "node/engine/step.h"
@@ -31,34 +32,44 @@ static void run_here(sk_engine *engine, const sk_envelope *envelope)
 
 // ---- Scripts ----
 
-static uint64_t cpu_ms(void *of)
+// A larger ordinary request is not worth running twice: it ends the batch.
+enum { BATCHED_SIZE_MAX = 64 * 1024 };
+
+static uint64_t cpu_ms(void *owner)
 {
-    sk_node_host *host = of;
-    sk_cpu_time used = host->ops->cpu_time(host);
+    const sk_space *space = owner;
+    sk_cpu_time used = space->env->host->ops->cpu_time(space->env->host);
     return (used.user + used.system) / SK_MS;
 }
 
-// What it wrote and replies takes its place. Not of one that its session or a fence keeps from being executed: those
-// judge it when it is applied.
-static void run_script(sk_engine *engine, sk_script_batch *batch, sk_envelope *envelope)
+static bool is_foreign(void *owner, sk_slice command)
+{
+    return sk_space_turns_away(owner, 0, command) != 0;
+}
+
+// Replaces the command by what it wrote and replies. One that the dedup table or a fence will keep from being executed
+// stays as it is.
+static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *envelope)
 {
     sk_space *space = &engine->space;
-    if (sk_space_turns_away(space, envelope->routing, envelope->command)) return;
-    if (!sk_script_batch_takes(batch, &space->dedup, envelope)) return;
-    sk_script_place place = {.machine = batch->machine,
-                             .controls = &space->controls,
-                             .sink = engine->env->sink,
-                             .cpu_ms = cpu_ms,
-                             .of = engine->env->host};
-    sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &place.context);
+    if (envelope->origin && !sk_script_batch_takes(batch, &space->dedup, envelope)) return;
+    if (!envelope->command.size || sk_space_turns_away(space, envelope->routing, envelope->command)) return;
+    sk_eval_setup setup = {.engine = &space->scripts.engine,
+                           .fork = batch->machine,
+                           .sink = engine->env->sink,
+                           .owner = space,
+                           .cpu_ms = cpu_ms,
+                           .is_foreign = is_foreign};
+    sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &setup.context);
     bool ahead = envelope->clock_ms > space->clock.applied_ms;
-    place.context.clock_ms = ahead ? envelope->clock_ms : space->clock.applied_ms;
-    place.context.wall_offset_ms = sk_space_clock_offset_ms(&space->clock, envelope);
-    place.context.grown_max = SK_GROWN_MAX;
+    setup.context.clock_ms = ahead ? envelope->clock_ms : space->clock.applied_ms;
+    setup.context.wall_offset_ms = sk_space_clock_offset_ms(&space->clock, envelope);
+    setup.context.grown_max = SK_GROWN_MAX;
     uint64_t work = batch->machine->work;
-    sk_scripts_run(&space->scripts, &place, envelope->command, &space->reply);
+    bool reusable = sk_eval(&setup, envelope->command, &space->reply);
     engine->all->ordered_work += batch->machine->work - work;
     envelope->command = sk_buffer_slice(&space->reply);
+    if (!reusable) sk_script_batch_end(batch);
 }
 
 // False: the replica refused it.
@@ -69,7 +80,7 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
     uint64_t proposed_ms = engine->space.clock.proposed_ms;
     sk_space_clock_stamp(&engine->space.clock, envelope);
-    if (batch) run_script(engine, batch, envelope);
+    if (batch) evaluate(engine, batch, envelope);
     sk_buffer_reset(&engine->envelope, SK_SPACE_SCRATCH_KEPT);
     sk_envelope_write(&engine->envelope, envelope);
     uint64_t request = sk_submit_id(envelope);
@@ -88,13 +99,14 @@ bool sk_engine_is_settled(const sk_engine *engine)
     return status.role == SK_ROLE_LEADER && status.last == engine->space.applied && !engine->backlog.waiting.count;
 }
 
-static bool is_script(const sk_envelope *envelope)
+static bool is_script(const sk_space *space, const sk_envelope *envelope)
 {
-    return !(envelope->flags & SK_ENVELOPE_CONTROL) && sk_scripts_is_run(envelope->command);
+    return !(envelope->flags & SK_ENVELOPE_CONTROL) && space->machine->ops->fork &&
+           sk_eval_is_needed(envelope->command);
 }
 
-// Scripts, and what came behind them. Those that follow each other run together; behind another request they wait
-// again.
+// Scripts, and what came behind them. Ordinary writes run on the same fork, so that a script behind one of them need
+// not wait for another commit.
 void sk_engine_order_waiting(sk_engine *engine)
 {
     sk_space *space = &engine->space;
@@ -102,7 +114,9 @@ void sk_engine_order_waiting(sk_engine *engine)
     sk_envelope next;
     bool good = true;
     while (good && space->scripts.waiting.count) {
-        bool runs = is_script(sk_ring_at(&space->scripts.waiting, 0));
+        const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);
+        bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
+        bool runs = joins || is_script(space, first);
         if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;
         if (runs && !sk_engines_have_time(engine->all)) break;
         if (runs && !batch.machine) batch.machine = space->machine->ops->fork(space->machine);
@@ -123,7 +137,7 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
     sk_space *space = &engine->space;
     if (space->protocol->mergeable) {
         run_here(engine, envelope);
-    } else if (space->scripts.waiting.count || is_script(envelope)) {
+    } else if (space->scripts.waiting.count || is_script(space, envelope)) {
         sk_scripts_wait(&space->scripts, envelope);
         sk_space_touch(space);
     } else {

@@ -28,7 +28,6 @@ static void write_head(const sk_engine *engine, sk_buffer *out)
     space->protocol->seats(space->replica, &seats);
     sk_write_sized(out, sk_buffer_slice(&seats));
     sk_buffer_deinit(&seats);
-    sk_scripts_write(&space->scripts, out);
 }
 
 void sk_snapshot_head_init(sk_snapshot_head *head)
@@ -42,7 +41,6 @@ void sk_snapshot_head_deinit(sk_snapshot_head *head)
     sk_dedup_deinit(&head->dedup);
     sk_controls_deinit(&head->controls);
     sk_buffer_deinit(&head->seats);
-    sk_buffer_deinit(&head->scripts);
 }
 
 int sk_snapshot_head_read(sk_snapshot_head *head, sk_slice chunk, const sk_snapshot_info *info)
@@ -57,7 +55,7 @@ int sk_snapshot_head_read(sk_snapshot_head *head, sk_slice chunk, const sk_snaps
     // none: written before there were any
     if (!error && sk_reader_left(&reader)) error = sk_controls_read(&head->controls, &reader);
     if (!error && sk_reader_left(&reader)) sk_buffer_append_slice(&head->seats, sk_read_sized(&reader)); // likewise
-    if (!error) sk_buffer_append_slice(&head->scripts, sk_read_bytes(&reader, sk_reader_left(&reader)));
+    if (!error) sk_read_bytes(&reader, sk_reader_left(&reader)); // older: script texts, which clients send again
     if (error || !sk_reader_done(&reader) || source > SK_OFFSET_AGREED) return SK_ECORRUPT;
     return head->position == info->position && head->epoch == info->epoch ? 0 : SK_ECORRUPT;
 }
@@ -78,7 +76,6 @@ void sk_snapshot_head_take(sk_snapshot_head *head, sk_engine *engine)
     sk_buffer_deinit(&engine->seats);
     engine->seats = head->seats;
     head->seats = (sk_buffer){0};
-    sk_scripts_read(&engine->space.scripts, sk_buffer_slice(&head->scripts));
     if (engine->space.kind->set_memory_max && !engine->space.protocol->mergeable)
         engine->space.kind->set_memory_max(engine->space.machine, engine->space.controls.memory_max);
     engine->all->spaces->layout_changed = true;

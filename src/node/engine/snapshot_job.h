@@ -1,7 +1,7 @@
 // A space's snapshots on this node: taking one in slices, and getting the state back from one at start.
 //
 // The first chunk is the head: what the space itself keeps (position, epoch, clock, sessions, rules, the protocol's
-// seats, scripts); the others are the machine's.
+// seats); the others are the machine's.
 #ifndef SK_NODE_SNAPSHOT_JOB_H
 #define SK_NODE_SNAPSHOT_JOB_H
 
@@ -15,8 +15,7 @@ typedef struct sk_snapshot_head {
     sk_wall_offset offset;
     sk_dedup dedup;
     sk_controls controls;
-    sk_buffer seats;   // of the protocol, if it has them (protocol.h)
-    sk_buffer scripts; // scripts.h
+    sk_buffer seats; // of the protocol, if it has them (protocol.h)
 } sk_snapshot_head;
 
 void sk_snapshot_head_init(sk_snapshot_head *head);

@@ -22,10 +22,6 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
     // was.
     context.reply_max = SK_DEDUP_REPLY_MAX;
     context.grown_max = envelope->flags & SK_ENVELOPE_GROWN ? SK_GROWN_MAX : 0;
-    if (sk_scripts_apply(&space->scripts, envelope->command, &space->reply)) {
-        space->machine->ops->advance(space->machine, space->clock.applied_ms);
-        return;
-    }
     space->machine->ops->apply(space->machine, &context, envelope->command, &space->reply);
     sk_changes_note(&space->all->changes, space->id, envelope->command);
     if (!space->reply.size) sk_buffer_append_slice(&space->reply, sk_dedup_not_kept());

@@ -104,7 +104,6 @@ uint64_t sk_space_digest(const sk_space *space)
 {
     uint64_t digest = sk_hash_mix(space->machine->ops->digest(space->machine), sk_dedup_digest(&space->dedup));
     digest = sk_hash_mix(digest, sk_controls_digest(&space->controls));
-    digest = sk_hash_mix(digest, sk_scripts_digest(&space->scripts));
     digest = sk_hash_mix(digest, space->clock.applied_ms);
     return sk_hash_mix(digest, (uint64_t)space->clock.offset.ms);
 }

@@ -5,7 +5,7 @@
 //               who sent it    time moves on     seen before?  fenced off?     |
 //                                                                              +--> changes.h: keys that clients wait for
 //
-// Clock, dedup table, controls and scripts (scripts.h) are replicated like the machine: they are the same on every node
+// Clock, dedup table and controls are replicated like the machine: they are the same on every node
 // at the same position, and are part of snapshots and of the digest.
 #ifndef SK_NODE_SPACE_SPACE_H
 #define SK_NODE_SPACE_SPACE_H

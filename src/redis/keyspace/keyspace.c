@@ -124,6 +124,7 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
     if (each) sk_reply_array(&reply, transaction.count);
     sk_slice command;
     for (size_t i = 0; sk_transaction_next(&transaction, &command); i++) {
+        if (!each && sk_metadata_edit_apply(&keyspace->metadata, command)) continue;
         size_t before = out->size, used = before - begin;
         sk_command_context own = sk_transaction_context(context, seed, i);
         own.reply_max = used < SK_TRANSACTION_REPLY_MAX ? SK_TRANSACTION_REPLY_MAX - used : 1;

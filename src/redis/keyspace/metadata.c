@@ -1,6 +1,7 @@
 #include "redis/keyspace/metadata.h"
 
 #include "base/hash.h"
+#include "redis/pack.h"
 
 void sk_metadata_init(sk_metadata *metadata, sk_tree_garbage *garbage)
 {
@@ -93,4 +94,31 @@ uint64_t sk_metadata_next(sk_metadata *metadata, const char *counter, uint64_t l
     if (next < least) next = least;
     sk_metadata_put(metadata, SK_TABLE_COUNTERS, name, (sk_slice){0}, next);
     return next;
+}
+
+void sk_metadata_edit_write(sk_buffer *out, const sk_metadata_edit *edit)
+{
+    const uint8_t head[] = {0, (uint8_t)edit->kind, (uint8_t)edit->table};
+    sk_buffer_append(out, head, sizeof head);
+    sk_pack_append(out, edit->number);
+    sk_pack_append(out, edit->key.size);
+    sk_buffer_append_slice(out, edit->key);
+    sk_buffer_append_slice(out, edit->bytes);
+}
+
+bool sk_metadata_edit_apply(sk_metadata *metadata, sk_slice edit)
+{
+    if (edit.size < 3 || edit.data[0] || edit.data[2] >= SK_TABLES) return false;
+    enum sk_table table = edit.data[2];
+    sk_slice rest = sk_slice_make(edit.data + 3, edit.size - 3);
+    uint64_t number, size;
+    if (sk_unpack(&rest, &number) != 1 || sk_unpack(&rest, &size) != 1 || size > rest.size) return false;
+    sk_slice key = sk_slice_make(rest.data, (size_t)size);
+    sk_slice bytes = sk_slice_make(rest.data + key.size, rest.size - key.size);
+    switch (edit.data[1]) {
+    case SK_EDIT_PUT: sk_metadata_put(metadata, table, key, bytes, number); return true;
+    case SK_EDIT_REMOVE: sk_metadata_remove(metadata, table, key); return true;
+    case SK_EDIT_CLEAR: sk_metadata_clear(metadata, table); return true;
+    default: return false;
+    }
 }

@@ -13,8 +13,8 @@ enum sk_table {
     SK_TABLE_WATCHED_OLD = 2,    //
     SK_TABLE_SCRIPTS = 3,        // SHA-1 -> text, from SCRIPT LOAD
     SK_TABLE_SCRIPTS_CACHED = 4, // the same, from EVAL
-    SK_TABLE_LIBRARIES = 5,      // name -> text, from FUNCTION LOAD
-    SK_TABLE_FUNCTIONS = 6,      // name -> its library, flags and description
+    SK_TABLE_LIBRARIES = 5,      // see eval/functions.c
+    SK_TABLE_FUNCTIONS = 6,      //
     SK_TABLES
 };
 
@@ -39,5 +39,21 @@ bool sk_metadata_at(const sk_metadata *metadata, uint64_t index, enum sk_table *
 
 // Raises a counter by one, or to `least` if that is more, and returns it.
 uint64_t sk_metadata_next(sk_metadata *metadata, const char *counter, uint64_t least);
+
+// ---- Edits: changes that the leader has decided, in the place of commands in a GIVEN transaction ----
+//
+//     0 (no command begins so), kind, table; varints: number, size of the key; the key; the bytes
+
+enum sk_edit_kind { SK_EDIT_PUT, SK_EDIT_REMOVE, SK_EDIT_CLEAR };
+
+typedef struct sk_metadata_edit {
+    enum sk_edit_kind kind;
+    enum sk_table table;
+    sk_slice key, bytes;
+    uint64_t number;
+} sk_metadata_edit;
+
+void sk_metadata_edit_write(sk_buffer *out, const sk_metadata_edit *edit);
+bool sk_metadata_edit_apply(sk_metadata *metadata, sk_slice edit); // false: these bytes are no edit
 
 #endif

@@ -1,0 +1,130 @@
+#include "eval/eval.h"
+
+#include "base/assert.h"
+#include "base/list.h"
+#include "eval/run.h"
+#include "redis/keyspace/admit.h"
+#include "redis/table.h"
+
+// A transaction of at most so many commands, each with its own bound, may be ordered without being tried first.
+enum { UNTRIED_COMMANDS_MAX = 32 };
+
+static const struct {
+    const char *name;
+    sk_eval_handler *handler;
+} handlers[] = {
+    {"evalsha", sk_eval_sha},
+    {"eval", sk_eval_text},
+    {"fcall", sk_eval_fcall},
+    {"evalsha_ro", sk_eval_sha},
+    {"eval_ro", sk_eval_text},
+    {"fcall_ro", sk_eval_fcall},
+    {"script|load", sk_eval_script_load},
+    {"function|load", sk_eval_function_load},
+    {"function|delete", sk_eval_function_delete},
+    {"function|list", sk_eval_function_list},
+};
+
+// ---- Which requests ----
+
+static const sk_command *row_of(sk_slice command)
+{
+    sk_slice name;
+    return sk_command_peek(command, &name, 1) ? sk_command_find(name) : NULL;
+}
+
+static bool is_scripting(const sk_command *row)
+{
+    return row->run == sk_run_eval || ((row->flags & SK_COMMAND_PARENT) && !strcmp(row->family, "scripting"));
+}
+
+bool sk_eval_is_needed(sk_slice request)
+{
+    sk_transaction transaction;
+    if (!sk_is_transaction(request)) {
+        const sk_command *row = row_of(request);
+        return row && is_scripting(row);
+    }
+    if (sk_transaction_read(request, &transaction) < 0 || transaction.answer != SK_ANSWER_EACH) return false;
+    sk_slice command;
+    for (uint64_t ticket; sk_transaction_next_watch(&transaction, &command, &ticket);) continue;
+    if (transaction.count > UNTRIED_COMMANDS_MAX) return true;
+    while (sk_transaction_next(&transaction, &command)) {
+        const sk_command *row = row_of(command);
+        if (row && (is_scripting(row) || (row->flags & SK_COMMAND_READ))) return true;
+        if (row && !strcmp(row->family, "pubsub")) return true; // replicas would count different subscribers
+    }
+    return false;
+}
+
+// ---- Running them ----
+
+static sk_eval_handler *handler_of(const sk_command *row)
+{
+    for (size_t i = 0; i < sizeof handlers / sizeof *handlers; i++) {
+        if (!strcmp(row->name, handlers[i].name)) return handlers[i].handler;
+    }
+    SK_UNREACHABLE();
+}
+
+static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
+{
+    sk_request_read read;
+    sk_request_read_begin(&read, command);
+    const sk_command *row = read.request.command;
+    if (!row) sk_reply_error(reply, "ERR malformed command");
+    else if (row->run == sk_run_eval) handler_of(row)(run, &read.request, reply);
+    else sk_eval_command(run, row, command, reply);
+    sk_request_read_end(&read);
+    sk_eval_check_limits(run, reply->out->size);
+}
+
+static void run_each(sk_eval_run *run, sk_transaction *transaction, sk_reply *reply)
+{
+    if (!sk_keyspace_admit(run->keyspace, transaction, reply)) return;
+    sk_reply_array(reply, transaction->count);
+    for (sk_slice command; !run->cancelled && sk_transaction_next(transaction, &command);) run_one(run, command, reply);
+}
+
+// An entry without writes, which only says why.
+static void write_cancelled(const sk_eval_run *run, bool in_transaction, sk_buffer *answer)
+{
+    sk_buffer_clear(answer);
+    sk_buffer_append_text(answer, in_transaction ? "-EXECABORT Transaction discarded because of: " : "-");
+    sk_buffer_append(answer, run->error.data + 1, run->error.size - 1);
+    sk_buffer_clear(run->entry);
+    sk_transaction_begin(run->entry);
+}
+
+bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
+{
+    sk_machine *fork = setup->fork;
+    fork->ops->advance(fork, setup->context.clock_ms); // reads must not see what has expired by then
+    sk_eval_run run = {.setup = setup,
+                       .keyspace = SK_CONTAINER(fork, sk_keyspace, machine),
+                       .entry = entry,
+                       .entry_size_max = request.size + SK_EVAL_BYTES_MAX,
+                       .work_max = fork->work + SK_EVAL_WORK_MAX};
+    sk_buffer answer = {0};
+    sk_reply reply = {.out = &answer, .resp = setup->context.resp};
+    sk_transaction transaction;
+    bool several = sk_transaction_read(request, &transaction) == 0;
+    bool is_watch = several && transaction.answer == SK_ANSWER_TICKET;
+    sk_buffer_clear(entry);
+    sk_transaction_begin(entry);
+    if (is_watch) fork->ops->apply(fork, &setup->context, request, &answer);
+    else if (several) run_each(&run, &transaction, &reply);
+    else run_one(&run, request, &reply);
+    if (is_watch || (run.cancelled && !sk_eval_is_needed(request))) { // ordered as it came
+        sk_buffer_clear(entry);
+        sk_buffer_append_slice(entry, request);
+    } else {
+        if (run.cancelled) write_cancelled(&run, several, &answer);
+        sk_transaction_end_given(entry, setup->context.seed, sk_buffer_slice(&answer));
+    }
+    sk_buffer_deinit(&answer);
+    sk_buffer_deinit(&run.error);
+    sk_buffer_deinit(&run.library);
+    sk_buffer_deinit(&run.scratch);
+    return !run.cancelled;
+}

@@ -1,0 +1,40 @@
+// Requests that the leader runs once, before they are ordered: scripts, functions, and transactions that read or are
+// long. They run on a fork of the key space. What is ordered in their place is what they wrote and what they reply
+// (redis/transaction.h), so replicas need no Lua, repeat no reads, and pay a bounded amount for each entry.
+//
+//     request --> eval.c (commands, transactions) --> scripts.c, functions.c --> run.c --> the fork, and the entry
+//
+// The texts of scripts and libraries are part of the key space's state (redis/keyspace/metadata.h).
+#ifndef SK_EVAL_EVAL_H
+#define SK_EVAL_EVAL_H
+
+#include "base/log.h"
+#include "protocol/machine.h"
+#include "script/script.h"
+
+// A request that goes beyond one of these is stopped and changes nothing.
+enum {
+    SK_EVAL_WORK_MAX = 500 * 1000,        // units (protocol/machine.h)
+    SK_EVAL_BYTES_MAX = 16 * 1024 * 1024, // of its reply, and of its writes beyond the request's own size
+    SK_SCRIPT_STEPS_MAX = 20 * 1000 * 1000,
+    SK_SCRIPT_MEMORY_MAX = 32 * 1024 * 1024,
+    SK_SCRIPT_CPU_MAX_MS = 200, // less than followers wait for their leader
+};
+
+typedef struct sk_eval_setup {
+    sk_script_engine **engine;  // opened at the first script; the caller closes it
+    sk_machine *fork;           // of a key space, with everything that was ordered before
+    sk_command_context context; // of the entry that it will be
+    sk_log_sink *sink;
+    void *owner;
+    uint64_t (*cpu_ms)(void *owner);                   // used by the process so far
+    bool (*is_foreign)(void *owner, sk_slice command); // has it a key of another space?
+} sk_eval_setup;
+
+// Must this request (as it travels) go through sk_eval? Any other may.
+bool sk_eval_is_needed(sk_slice request);
+// Runs it, and replaces `entry` by what is to be ordered. False: the fork now differs from what that entry leads to,
+// and must not be used again.
+bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry);
+
+#endif

@@ -1,0 +1,209 @@
+#include "eval/run.h"
+
+#include "redis/number.h"
+#include "redis/transaction.h"
+
+enum { COUNT_ARGUMENT = 2, KEYS_ARGUMENT = 3, STEPS_PER_UNIT = 100, SLICE_BUDGET = 1000, LOGGED_MAX = 1000 };
+
+static const sk_script_limits limits = {
+    .steps_max = SK_SCRIPT_STEPS_MAX, .memory_max = SK_SCRIPT_MEMORY_MAX, .reply_max = SK_EVAL_BYTES_MAX};
+
+// ---- Limits ----
+
+void sk_eval_cancel(sk_eval_run *run, sk_slice error)
+{
+    if (!run->cancelled) sk_buffer_append_slice(&run->error, error);
+    run->cancelled = true;
+}
+
+void sk_eval_check_limits(sk_eval_run *run, size_t reply_size)
+{
+    if (run->keyspace->machine.work > run->work_max)
+        sk_eval_cancel(run, sk_slice_text("-ERR too much work for one step: nothing was done, do it in parts\r\n"));
+    if (run->entry->size > run->entry_size_max)
+        sk_eval_cancel(run, sk_slice_text("-ERR too many bytes written in one step: nothing was done\r\n"));
+    if (reply_size > SK_EVAL_BYTES_MAX)
+        sk_eval_cancel(run, sk_slice_text("-ERR too many bytes read in one step: nothing was done\r\n"));
+}
+
+// ---- The fork and the entry ----
+
+static void query(sk_eval_run *run, const sk_command_context *context, sk_slice command, sk_buffer *out)
+{
+    sk_machine *fork = run->setup->fork;
+    sk_machine_job *job = fork->ops->query(fork, context, command, out);
+    if (!job) return;
+    while (!run->cancelled && job->ops->run(job, out, SLICE_BUDGET)) sk_eval_check_limits(run, 0);
+    job->ops->close(job);
+}
+
+void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, sk_reply *reply)
+{
+    const sk_eval_setup *setup = run->setup;
+    sk_command_context context = sk_transaction_context(&setup->context, setup->context.seed, run->entry_count);
+    context.resp = reply->resp;
+    context.reply_max = SK_EVAL_BYTES_MAX;
+    context.admitted = run->admitted;
+    sk_buffer *out = reply->out;
+    size_t before = out->size;
+    if (row->flags & SK_COMMAND_READ) {
+        query(run, &context, command, out);
+    } else {
+        setup->fork->ops->apply(setup->fork, &context, command, out);
+        if (out->size > before && out->data[before] != '-') { // one that fails has changed nothing
+            sk_transaction_add_encoded(run->entry, command);
+            run->entry_count++;
+            run->admitted = true;
+        }
+    }
+    sk_eval_check_limits(run, out->size > before ? out->size : SIZE_MAX);
+}
+
+void sk_eval_edit(sk_eval_run *run, sk_metadata_edit edit)
+{
+    sk_buffer_clear(&run->scratch);
+    sk_metadata_edit_write(&run->scratch, &edit);
+    sk_metadata_edit_apply(&run->keyspace->metadata, sk_buffer_slice(&run->scratch));
+    sk_transaction_add_encoded(run->entry, sk_buffer_slice(&run->scratch));
+    run->entry_count++;
+    run->keyspace->machine.work += 1 + run->scratch.size / SK_WORK_BYTES;
+}
+
+// ---- What a script calls ----
+
+// The commands that need no key space. False: it is none of them.
+static bool call_keyless(const sk_eval_run *run, size_t argc, const sk_slice *argv, sk_reply *reply)
+{
+    const sk_command_context *context = &run->setup->context;
+    uint64_t wall_ms = context->clock_ms + (uint64_t)context->wall_offset_ms;
+    uint8_t text[24];
+    if (sk_slice_equal_nocase(argv[0], "time") && argc == 1) {
+        sk_reply_array(reply, 2);
+        sk_reply_bulk(reply, sk_slice_make(text, sk_number_format(text, (int64_t)(wall_ms / 1000))));
+        sk_reply_bulk(reply, sk_slice_make(text, sk_number_format(text, (int64_t)(wall_ms % 1000 * 1000))));
+    } else if (sk_slice_equal_nocase(argv[0], "ping") && argc <= 2) {
+        if (argc == 2) sk_reply_bulk(reply, argv[1]);
+        else sk_reply_simple(reply, "PONG");
+    } else if (sk_slice_equal_nocase(argv[0], "echo") && argc == 2) {
+        sk_reply_bulk(reply, argv[1]);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *out)
+{
+    sk_eval_run *run = context;
+    sk_reply reply = {.out = out, .resp = resp};
+    if (call_keyless(run, argc, argv, &reply)) return;
+    const sk_command *row = sk_command_select_scripted(argc, argv, &reply);
+    if (!row) return;
+    // Counted before they are copied: a script can pass one long string thousands of times.
+    uint64_t size = 0;
+    for (size_t i = 0; i < argc; i++) size += argv[i].size;
+    run->keyspace->machine.work += size / SK_WORK_BYTES;
+    if (size > SK_SCRIPT_MEMORY_MAX) {
+        sk_reply_error(&reply, "ERR the command is too large for a script");
+        return;
+    }
+    sk_buffer_clear(&run->scratch);
+    sk_command_encode(&run->scratch, argc, argv);
+    if (run->setup->is_foreign(run->setup->owner, sk_buffer_slice(&run->scratch)))
+        sk_reply_error(&reply, "ERR the script calls for a key that belongs to another space");
+    else if (run->read_only && !(row->flags & SK_COMMAND_READ))
+        sk_reply_error(&reply, "ERR Write commands are not allowed from read-only scripts.");
+    else sk_eval_command(run, row, sk_buffer_slice(&run->scratch), &reply);
+    sk_eval_check_limits(run, 0);
+}
+
+static void on_log(void *context, int level, sk_slice text)
+{
+    static const enum sk_log_level levels[] = {SK_LOG_DEBUG, SK_LOG_DEBUG, SK_LOG_INFO, SK_LOG_WARN};
+    const sk_eval_run *run = context;
+    char shown[LOGGED_MAX];
+    sk_log(run->setup->sink, levels[level], "msg=\"%s\" from=script", sk_log_escape(shown, sizeof shown, text));
+}
+
+// The time counts from the first question, so a short script costs no look at the clock.
+static bool is_late(void *context)
+{
+    sk_eval_run *run = context;
+    uint64_t now_ms = run->setup->cpu_ms(run->setup->owner);
+    if (!run->cpu_ms_max) run->cpu_ms_max = now_ms + SK_SCRIPT_CPU_MAX_MS;
+    return now_ms > run->cpu_ms_max;
+}
+
+sk_script_world sk_eval_world(sk_eval_run *run)
+{
+    return (sk_script_world){
+        .context = run, .call = on_call, .log = on_log, .is_late = is_late, .cancelled = &run->cancelled};
+}
+
+// ---- Scripts and functions ----
+
+sk_script_engine *sk_eval_engine(sk_eval_run *run, sk_reply *reply)
+{
+    sk_script_engine **engine = run->setup->engine;
+    if (*engine) return *engine;
+    sk_buffer why = {0};
+    *engine = sk_script_engine_open(&limits, &why);
+    if (!*engine) sk_reply_errorf(reply, "ERR %.*s", (int)why.size, (const char *)why.data);
+    sk_buffer_deinit(&why);
+    return *engine;
+}
+
+bool sk_eval_arguments(const sk_request *request, const char *not_a_number, sk_script_run *script, sk_reply *reply)
+{
+    int64_t count;
+    if (!sk_number_parse(request->argv[COUNT_ARGUMENT], &count)) {
+        sk_reply_error(reply, not_a_number);
+    } else if (count > (int64_t)(request->argc - KEYS_ARGUMENT)) {
+        sk_reply_error(reply, "ERR Number of keys can't be greater than number of args");
+    } else if (count < 0) {
+        sk_reply_error(reply, "ERR Number of keys can't be negative");
+    } else {
+        script->keys = request->argv + KEYS_ARGUMENT;
+        script->key_count = (size_t)count;
+        script->arguments = script->keys + count;
+        script->argument_count = request->argc - KEYS_ARGUMENT - script->key_count;
+        return true;
+    }
+    return false;
+}
+
+// In a full space a script with flags is refused before it begins, and one without at its first write, as in Redis.
+static bool obey_flags(sk_eval_run *run, const sk_request *request, uint32_t flags, sk_reply *reply)
+{
+    bool asked_read_only = (request->command->keys[0].use & SK_KEY_HOW) == SK_KEY_LOOK;
+    bool says_it_writes = (flags & SK_SCRIPT_DECLARED) && !(flags & SK_SCRIPT_NO_WRITES);
+    run->read_only = asked_read_only || (flags & SK_SCRIPT_NO_WRITES);
+    run->admitted |= (flags & SK_SCRIPT_ALLOW_OOM) != 0;
+    if (says_it_writes && asked_read_only)
+        sk_reply_error(reply, "ERR Can not execute a script with write flag using *_ro command.");
+    else if (says_it_writes && !run->admitted && sk_keyspace_is_full(run->keyspace, 0))
+        sk_reply_error(reply, SK_ERR_OOM);
+    else return true;
+    return false;
+}
+
+void sk_eval_count_steps(sk_eval_run *run, uint64_t steps)
+{
+    run->keyspace->machine.work += steps / STEPS_PER_UNIT;
+}
+
+bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *script, uint32_t flags, sk_reply *reply)
+{
+    sk_script_engine *engine = obey_flags(run, request, flags, reply) ? sk_eval_engine(run, reply) : NULL;
+    if (!engine) return false;
+    script->seed = run->setup->context.seed + run->keyspace->machine.work; // differs within a transaction
+    script->resp = reply->resp;
+    script->world = sk_eval_world(run);
+    uint64_t steps = 0;
+    size_t before = reply->out->size;
+    bool compiled = sk_script_run_it(engine, script, &steps, reply->out);
+    sk_eval_count_steps(run, steps);
+    if (sk_script_was_stopped(engine))
+        sk_eval_cancel(run, sk_buffer_part(reply->out, before, reply->out->size - before));
+    return compiled;
+}
