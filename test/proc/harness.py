@@ -39,6 +39,10 @@ def cannot_run(reason):
     sys.exit(77)
 
 
+def expect(found, wanted):
+    check(found == wanted, f"{found!r}, not {wanted!r}")
+
+
 def figure(name, value):
     print(f"figure: {name} {value}", flush=True)
 
@@ -389,6 +393,16 @@ class Playground:
                 return True
         except (ConnectionLost, RespError):
             return False
+
+    def create_space(self, name, protocol, number):
+        """A space with the prefix "NAME:". Returns when every node serves it."""
+        def done(node, *commands):
+            with self.client(node, 60) as client:
+                return not any(isinstance(reply, RespError) for reply in client.pipeline(commands))
+        create = ("SPACE", "CREATE", name, "PREFIX", f"{name}:", "PROTOCOL", protocol, "NUMBER", number)
+        wait_for(f"space {name} is created", lambda: done(1, create))
+        for node in self.numbers:
+            wait_for(f"node {node} serves {name}", lambda: done(node, ("SELECT", number), ("DBSIZE",)))
 
     def wait_all_serve(self, limit_s=30):
         for number in self.numbers:
