@@ -72,14 +72,14 @@ static inline int64_t group_wall_ms(const group *g)
     return 1700000000123 + (int64_t)(g->now / SK_MS);
 }
 
-static inline uint64_t group_node_wall_ms(sk_node_host *host)
+static inline uint64_t group_node_wall_us(sk_node_host *host)
 {
     const group_node *n = SK_CONTAINER(host, group_node, w.host);
-    return (uint64_t)(group_wall_ms(n->all) + n->wall_error_ms);
+    return (uint64_t)(group_wall_ms(n->all) + n->wall_error_ms) * 1000;
 }
 
 static const sk_node_host_ops group_host_ops = {group_peer_send,  on_peer_cut,        on_client_output, on_client_close,
-                                                on_client_resume, group_node_wall_ms, on_memory_rss,    on_cpu_time};
+                                                on_client_resume, group_node_wall_us, on_memory_rss,    on_cpu_time};
 
 static inline sk_space *group_space(group *g, sk_node_id id)
 {
