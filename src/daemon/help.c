@@ -18,6 +18,8 @@ static const char *const head =
     "    skeind [--config FILE] [--key value ...]   run, in the foreground, until SIGTERM or SIGINT\n"
     "    skeind init --dir DIR --node N --peers LIST [--cluster-name NAME | --cluster-id HEX]\n"
     "                                               initialise a new DIR and print the command that starts it\n"
+    "    skeind refound --dir DIR                   after half or more of the disks were replaced: run it on every\n"
+    "                                               stopped node, then start all; they go on from the newest log\n"
     "    skeind --check-config ...                  show the settings in effect, or the first mistake (status "
     "78)\n"
     "    skeind --help | --version\n"

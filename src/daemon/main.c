@@ -201,6 +201,29 @@ static int run_init(daemon_state *daemon)
     return print_buffer(&text);
 }
 
+// Gives up the directory's seat. When every node has done so they found the cluster again, from the best of their logs.
+static int run_refound(daemon_state *daemon)
+{
+    const char *dir = daemon->options.settings.dir;
+    int status = open_directory(daemon, false);
+    if (status) return status;
+    int error = sk_identity_load(daemon->interface, &daemon->identity);
+    daemon->identity.mark = 0;
+    if (!error) error = sk_identity_mark(daemon->interface, &daemon->identity, sk_random_u64());
+    sk_host_disk_close(daemon->disk);
+    if (error) {
+        snprintf(daemon->problem, sizeof daemon->problem, "refound: the identity file in %s cannot be used: %s", dir,
+                 sk_error_text(error));
+        return complain(status_of(error), daemon->problem);
+    }
+    sk_buffer text = {0};
+    sk_buffer_printf(&text,
+                     "node %u has given up its vote and keeps its data\n"
+                     "next: the same on the other nodes, then start all of them; they go on from the newest log\n",
+                     daemon->identity.node);
+    return print_buffer(&text);
+}
+
 // ---- The node ----
 
 static void node_config(const daemon_state *daemon, sk_node_config *out)
@@ -319,6 +342,15 @@ static int listen_ports(daemon_state *daemon)
     return error ? complain(status_of(error), daemon->problem) : 0;
 }
 
+// The disk's thread has ended, so the directory is opened once more without one. A failure leaves it as a crash would.
+static void end_run(daemon_state *daemon)
+{
+    sk_host_disk *disk;
+    if (sk_host_disk_open(&disk, NULL, daemon->options.settings.dir, daemon->problem, sizeof daemon->problem)) return;
+    (void)sk_identity_end_run(sk_host_disk_interface(disk));
+    sk_host_disk_close(disk);
+}
+
 static int serve(daemon_state *daemon)
 {
     int status = open_node(daemon);
@@ -336,6 +368,7 @@ static int serve(daemon_state *daemon)
     if (!clean) _exit(SK_EXIT_OK);
     sk_host_disk_close(daemon->disk);
     sk_node_close(daemon->node);
+    end_run(daemon);
     if (sk_host_looking_up(daemon->host)) _exit(SK_EXIT_OK);
     sk_host_close(daemon->host);
     return SK_EXIT_OK;
@@ -365,7 +398,12 @@ static int run_logged(daemon_state *daemon)
     if (error) return complain(SK_EXIT_FAILED, "cannot start the log's thread");
     signal(SIGABRT, on_abort);
     daemon->log = &daemon->sink.base;
-    int status = daemon->options.verb == SK_VERB_INIT ? run_init(daemon) : run_daemon(daemon);
+    int status;
+    switch (daemon->options.verb) {
+    case SK_VERB_INIT: status = run_init(daemon); break;
+    case SK_VERB_REFOUND: status = run_refound(daemon); break;
+    default: status = run_daemon(daemon);
+    }
     (void)sk_stderr_sink_close(&daemon->sink, LOG_WAIT);
     return status;
 }

@@ -207,6 +207,8 @@ static int load_flags(sk_options *options, int argc, char *const *argv, bool app
     for (int i = 1; i < argc; i++) {
         if (i == 1 && is(argv[i], "init", NULL)) {
             options->verb = SK_VERB_INIT;
+        } else if (i == 1 && is(argv[i], "refound", NULL)) {
+            options->verb = SK_VERB_REFOUND;
         } else if (is(argv[i], "--check-config", NULL)) {
             options->verb = SK_VERB_CHECK_CONFIG;
         } else if (is(argv[i], "--help", "-h")) {

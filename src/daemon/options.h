@@ -19,7 +19,7 @@ enum sk_daemon_exit {
     SK_EXIT_CONFIG = 78,
 };
 
-enum sk_daemon_verb { SK_VERB_RUN, SK_VERB_INIT, SK_VERB_CHECK_CONFIG, SK_VERB_HELP, SK_VERB_VERSION };
+enum sk_daemon_verb { SK_VERB_RUN, SK_VERB_INIT, SK_VERB_REFOUND, SK_VERB_CHECK_CONFIG, SK_VERB_HELP, SK_VERB_VERSION };
 
 typedef struct sk_options {
     enum sk_daemon_verb verb;

@@ -10,11 +10,11 @@
 
 // identity:  magic 8, version u32, node u32, cluster 16, mark u64, the file's number u64 and birth u64 (these three since version 2),
 //            founder count u32, {id u32, address sized}*, CRC-32C u32 of all before
-// boot:      magic 8, version u32, boot u64, CRC-32C u32 of all before
+// boot:      magic 8, version u32, boot u64, the file's number and birth (since version 2), CRC-32C u32 of all before
 static const char identity_magic[8] = {'S', 'K', 'E', 'I', 'N', 'I', 'D', '\n'};
 static const char boot_magic[8] = {'S', 'K', 'E', 'I', 'N', 'B', 'T', '\n'};
 
-enum { FILE_SIZE_MAX = 4096 };
+enum { FILE_SIZE_MAX = 4096, BOOT_VERSION = 2 };
 
 // Reads a whole small file: its size, SK_ENOENT, SK_EIO; SK_ECORRUPT when it is far too long. `which` may be NULL.
 static int64_t read_file(sk_disk *disk, const char *name, uint8_t *into, sk_disk_file *which)
@@ -37,7 +37,7 @@ static int64_t read_file(sk_disk *disk, const char *name, uint8_t *into, sk_disk
     return size;
 }
 
-// Encodes a file's content. The identity file includes `which`.
+// What goes into a file; each says which file it is.
 typedef void (*encoder)(sk_buffer *out, const void *what, sk_disk_file which);
 
 static int write_synced(sk_disk *disk, const char *name, encoder encode, const void *what)
@@ -95,6 +95,18 @@ static int open_sealed(sk_slice file, const char magic[8], uint32_t newest, sk_r
     return *version >= 1 && *version <= newest ? 0 : SK_EVERSION;
 }
 
+static void write_which(sk_buffer *out, sk_disk_file which)
+{
+    sk_write_u64(out, which.number);
+    sk_write_u64(out, which.born);
+}
+
+static bool names_another_file(sk_reader *reader, sk_disk_file which)
+{
+    uint64_t number = sk_read_u64(reader), born = sk_read_u64(reader);
+    return number != which.number || born != which.born;
+}
+
 static void encode_identity(sk_buffer *out, const void *what, sk_disk_file which)
 {
     const sk_identity *identity = what;
@@ -103,8 +115,7 @@ static void encode_identity(sk_buffer *out, const void *what, sk_disk_file which
     sk_write_u32(out, identity->node);
     sk_buffer_append(out, identity->cluster.bytes, SK_CLUSTER_ID_SIZE);
     sk_write_u64(out, identity->mark);
-    sk_write_u64(out, which.number);
-    sk_write_u64(out, which.born);
+    write_which(out, which);
     sk_write_u32(out, identity->founder_count);
     for (uint32_t i = 0; i < identity->founder_count; i++) {
         const sk_founder *founder = &identity->founders[i];
@@ -126,8 +137,7 @@ static int identity_decode(sk_slice file, sk_disk_file which, sk_identity *out)
     if (cluster.size == SK_CLUSTER_ID_SIZE) memcpy(out->cluster.bytes, cluster.data, SK_CLUSTER_ID_SIZE);
     if (version >= 2) {
         out->mark = sk_read_u64(&reader);
-        uint64_t number = sk_read_u64(&reader), born = sk_read_u64(&reader);
-        if (number != which.number || born != which.born) out->mark = 0;
+        if (names_another_file(&reader, which)) out->mark = 0;
     }
     out->founder_count = sk_read_u32(&reader);
     if (out->founder_count > SK_FOUNDERS_MAX) return SK_ECORRUPT;
@@ -140,13 +150,57 @@ static int identity_decode(sk_slice file, sk_disk_file which, sk_identity *out)
     return sk_reader_done(&reader) ? 0 : SK_ECORRUPT;
 }
 
+static void encode_boot(sk_buffer *out, const void *what, sk_disk_file which)
+{
+    sk_buffer_append(out, boot_magic, sizeof boot_magic);
+    sk_write_u32(out, BOOT_VERSION);
+    sk_write_u64(out, *(const uint64_t *)what);
+    write_which(out, which);
+    seal(out);
+}
+
+typedef struct boot_file {
+    uint64_t boot;
+    bool copied;
+} boot_file;
+
+// `out` is left as it is after an error.
+static int boot_read(sk_disk *disk, boot_file *out)
+{
+    uint8_t bytes[FILE_SIZE_MAX];
+    sk_disk_file which;
+    int64_t size = read_file(disk, "boot", bytes, &which);
+    if (size < 0) return (int)size;
+    sk_reader reader;
+    uint32_t version;
+    int error = open_sealed(sk_slice_make(bytes, (size_t)size), boot_magic, BOOT_VERSION, &reader, &version);
+    if (error) return error;
+    boot_file file = {.boot = sk_read_u64(&reader)};
+    file.copied = version >= 2 && names_another_file(&reader, which);
+    if (!sk_reader_done(&reader)) return SK_ECORRUPT;
+    *out = file;
+    return 0;
+}
+
+// A missing or damaged one counts as boot 0: the log knows the last number as well.
+static int boot_read_if_whole(sk_disk *disk, boot_file *out)
+{
+    *out = (boot_file){0};
+    int error = boot_read(disk, out);
+    return error == SK_ENOENT || error == SK_ECORRUPT ? 0 : error;
+}
+
 int sk_identity_load(sk_disk *disk, sk_identity *out)
 {
     uint8_t bytes[FILE_SIZE_MAX];
     sk_disk_file which;
     int64_t size = read_file(disk, "identity", bytes, &which);
     if (size < 0) return (int)size;
-    return identity_decode(sk_slice_make(bytes, (size_t)size), which, out);
+    boot_file last;
+    int error = identity_decode(sk_slice_make(bytes, (size_t)size), which, out);
+    if (!error) error = boot_read_if_whole(disk, &last);
+    if (!error && last.copied) out->mark = 0;
+    return error;
 }
 
 int sk_identity_found(sk_disk *disk, const sk_identity *identity)
@@ -169,40 +223,24 @@ int sk_identity_mark(sk_disk *disk, sk_identity *identity, uint64_t random)
     return error;
 }
 
-static void encode_boot(sk_buffer *out, const void *what, sk_disk_file which)
-{
-    sk_buffer_append(out, boot_magic, sizeof boot_magic);
-    sk_write_u32(out, SK_FORMAT_VERSION);
-    sk_write_u64(out, *(const uint64_t *)what);
-    seal(out);
-}
-
-static int boot_read(sk_disk *disk, uint64_t *boot)
-{
-    uint8_t bytes[FILE_SIZE_MAX];
-    int64_t size = read_file(disk, "boot", bytes, NULL);
-    if (size < 0) return (int)size;
-    sk_reader reader;
-    uint32_t version;
-    int error = open_sealed(sk_slice_make(bytes, (size_t)size), boot_magic, SK_FORMAT_VERSION, &reader, &version);
-    if (error) return error;
-    uint64_t value = sk_read_u64(&reader);
-    if (!sk_reader_done(&reader)) return SK_ECORRUPT;
-    *boot = value;
-    return 0;
-}
-
 int sk_identity_boot(sk_disk *disk, sk_identity *identity, uint64_t seen_max, uint64_t random)
 {
-    uint64_t last = 0;
-    int error = boot_read(disk, &last);
-    // A missing or damaged file is rebuilt from the log. A newer format or an I/O error is fatal.
-    if (error && error != SK_ENOENT && error != SK_ECORRUPT) return error;
+    boot_file last;
+    int error = boot_read_if_whole(disk, &last);
+    if (error) return error;
     uint64_t step = (random & (((uint64_t)1 << SK_BOOT_RANDOM_BITS) - 1)) << SK_BOOT_COUNT_BITS;
-    uint64_t boot = (last > seen_max ? last : seen_max) + 1 + step;
+    uint64_t boot = (last.boot > seen_max ? last.boot : seen_max) + 1 + step;
     SK_ASSERT(boot <= SK_BOOT_MAX);
     error = replace_file(disk, "boot", encode_boot, &boot);
     if (error) return error;
     identity->boot = boot;
     return 0;
+}
+
+int sk_identity_end_run(sk_disk *disk)
+{
+    boot_file last;
+    int error = boot_read(disk, &last);
+    if (error || last.copied) return error; // the next start must see that it is a copy
+    return replace_file(disk, "boot", encode_boot, &last.boot);
 }

@@ -5,6 +5,9 @@
 // rename but not a copy. If they differ, or there is no mark, the directory draws a new mark before contacting any
 // peer. An image of a whole disk cannot be detected this way.
 //
+// A backup that is copied over the directory leaves `identity` the file it was. So `boot` names its own file too: it is
+// a new one after every start and stop, which the backup's contents do not name.
+//
 //   identity   magic, format version, node id, cluster id, mark, inode and birth time, founders and addresses, CRC-32C
 //   boot       magic, version, last boot number, CRC. Replaced atomically at every start, before serving. If it is
 //              damaged, the greatest boot number in the log is used
@@ -47,5 +50,8 @@ int sk_identity_mark(sk_disk *disk, sk_identity *identity, uint64_t random);
 // (SK_BOOT_RANDOM_BITS of `random`), so a restored copy does not repeat a number (R18). The lowest SK_BOOT_COUNT_BITS
 // count up by one.
 int sk_identity_boot(sk_disk *disk, sk_identity *identity, uint64_t seen_max, uint64_t random);
+// Replaces `boot` by a new file with the same number, so that a backup taken during this run is recognised when it is
+// copied back. 0 or the disk's error.
+int sk_identity_end_run(sk_disk *disk);
 
 #endif

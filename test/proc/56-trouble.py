@@ -1,6 +1,6 @@
 """O24: each trouble that people can mend is named by INFO, and `skein status` and the log say what to do; when it passes, so does what is said.
 
-The table of src/node/trouble.h is what is tested: a trouble that is added there needs its row here.
+The table of src/node/command/trouble.h is what is tested: a trouble that is added there needs its row here.
 """
 import os
 import random
@@ -19,12 +19,13 @@ import control
 MEMORY = 8 << 20
 SETTINGS = {"clients-memory-max": MEMORY, "clients-max": 40, "request-size-max": MEMORY}
 # Not provoked here: it takes more log than a short test writes, or a reader that never comes (test/unit/stderr_sink.c).
-ELSEWHERE = {"peer_behind", "log_unread"}
+ELSEWHERE = {"peer_behind", "log_unread", "majority_replaced"}  # the last: 72-directories
 
 
 def table():
-    with open(os.path.join(ROOT, "src", "node", "trouble.h")) as file:
-        return dict(re.findall(r'^    X\((\w+), "([^"]*)"\)', file.read(), re.M))
+    with open(os.path.join(ROOT, "src", "node", "command", "trouble.h")) as file:
+        joined = re.sub(r'"\s+"', "", file.read().replace("\\\n", ""))
+    return dict(re.findall(r'X\((\w+),\s+"([^"]*)"\)', joined))
 
 
 def ask(node, *words):

@@ -46,9 +46,9 @@ class Cluster:
         with open(os.path.join(self.folder, f"{number}.log"), "a") as log:
             self.processes[number] = subprocess.Popen(words, stdin=subprocess.DEVNULL, stderr=log)
 
-    def end(self, number):
+    def end(self, number, how=signal.SIGKILL):
         process = self.processes.pop(number)
-        process.send_signal(signal.SIGKILL)
+        process.send_signal(how)
         process.wait(10)
 
     def log(self, number):
@@ -124,6 +124,61 @@ def one_disk_lost(folder):
         for number in (1, 2, 3):
             cluster.wait_writes(number, limit_s=60)
             check(missing(cluster, number, keys) == 0, f"node {number} has all that was acknowledged")
+
+
+def backup_copied_over(folder):
+    """O02: a backup, taken while the node ran, is copied over its files. It does not vote as the node it was."""
+    with Cluster(folder) as cluster:
+        for number in (1, 2, 3):
+            cluster.start(number, cluster.words(number))
+        for number in (1, 2, 3):
+            cluster.wait_writes(number)
+        backup = os.path.join(folder, "backup")
+        cluster.processes[2].send_signal(signal.SIGSTOP)
+        os.waitpid(cluster.processes[2].pid, os.WUNTRACED)
+        shutil.copytree(cluster.directory(2), backup)
+        cluster.processes[2].send_signal(signal.SIGCONT)
+        cluster.end(3)
+        wait_for("a write without node 3", lambda: cluster.writes(cluster.base + 11, "late"), 30)
+        cluster.end(2, signal.SIGTERM)
+        cluster.end(1)
+        subprocess.run(["cp", "-a", backup + "/.", cluster.directory(2)], check=True)
+        for number in (2, 3):
+            cluster.start(number, cluster.words(number))
+        time.sleep(3)
+        check(not cluster.writes(cluster.base + 31), "the two that know less do not begin without node 1")
+        cluster.start(1, cluster.words(1))
+        cluster.wait_writes(2, limit_s=60)
+        check(missing(cluster, 2, ["late"]) == 0, "what was acknowledged after the backup is there")
+
+
+def two_disks_lost(folder):
+    """O03, O26: with two new disks of three nobody can lead. Status names the way out, and the survivor's data stays."""
+    with Cluster(folder) as cluster:
+        for number in (1, 2, 3):
+            cluster.start(number, cluster.words(number))
+        cluster.wait_writes(1)
+        wait_for("a space is created", lambda: creates(cluster.base + 11), 30, 0.3)
+        with Resp(cluster.base + 11, 10) as client:
+            check(client.call("SPACE", "CREATE", "r", "PREFIX", "r/", "PROTOCOL", "raft") == "OK", "CREATE")
+        keys = ["old", "r/old", "s/old"]
+        cluster.end(3)
+        for key in keys:
+            wait_for("a write without node 3", lambda: cluster.writes(cluster.base + 11, key), 30)
+        cluster.end(2)
+        for number in (2, 3):
+            shutil.rmtree(cluster.directory(number))
+            cluster.start(number, cluster.words(number))
+        verb = wait_for("status names the way out", lambda: re.search(r"skeind\s+(refound)", status(cluster, 1)), 30, 0.3).group(1)
+        for number in (1, 2, 3):
+            cluster.end(number)
+        for number in (1, 2, 3):
+            subprocess.run([SKEIND, verb, "--dir", cluster.directory(number)], check=True, capture_output=True, timeout=10)
+            cluster.start(number, cluster.words(number))
+        for number in (1, 2, 3):
+            for key in ("new", "r/new", "s/new"):
+                wait_for(f"{key} through node {number}", lambda: cluster.writes(cluster.base + 10 * number + 1, key), 60)
+            wait_for(f"node {number} has the survivor's data", lambda: missing(cluster, number, keys) == 0, 30)
 
 
 def any_directory(folder):
@@ -224,7 +279,8 @@ def other_printed_steps(folder):
 
 
 def main():
-    for part in (printed_command, replaced_by_the_printed_words, other_printed_steps, founded_by_itself_then_moved, one_disk_lost, any_directory):
+    for part in (printed_command, replaced_by_the_printed_words, other_printed_steps, founded_by_itself_then_moved, one_disk_lost,
+                 backup_copied_over, two_disks_lost, any_directory):
         folder = tempfile.mkdtemp(prefix="skein-test.")
         started = time.monotonic()
         part(folder)

@@ -65,7 +65,7 @@ static void identity_and_boot(void **state)
     assert_int_equal(sk_identity_found(sim_disk_face(disk), &identity), 0);
     assert_int_equal(sk_identity_boot(sim_disk_face(disk), &identity, 41, 0), 0);
     same_as_golden(disk, "identity", "identity-2.bin");
-    same_as_golden(disk, "boot", "boot-1.bin");
+    same_as_golden(disk, "boot", "boot-2.bin");
     sim_disk_close(disk);
     disk = disk_new(1);
     put_golden(disk, "identity", "identity-1.bin", 0);

@@ -49,6 +49,19 @@ static bool reaches_majority(const sk_node *node)
     return sk_members_linked(&node->members) + 1 >= sk_members_majority(&node->members);
 }
 
+// This directory still has its seat, so no new founding can begin, and too few others have theirs for an election.
+static bool majority_replaced(const sk_node *node)
+{
+    const sk_space *system = node->spaces.list[SK_SPACE_SYSTEM];
+    size_t original = 1;
+    for (size_t i = 0; i < node->members.peer_count; i++) {
+        const sk_peer *peer = &node->members.peers[i];
+        original += !peer->linked || system->protocol->peer_status(system->replica, peer->id).seat == peer->mark;
+    }
+    return system->status.founding && system->status.seated && !system->status.leader &&
+           original < sk_members_majority(&node->members);
+}
+
 static bool is_there(sk_node *node, enum sk_trouble trouble)
 {
     switch (trouble) {
@@ -59,6 +72,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_refilling:
         return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
     case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;
+    case SK_TROUBLE_majority_replaced: return majority_replaced(node);
     case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).now_ms != sk_wall_own_ms(&node->members);
     case SK_TROUBLE_clients_memory:
         return node->clients.memory >= node->env.config.clients_memory_max - node->env.config.clients_memory_max / 8;

@@ -14,6 +14,10 @@
     X(disk_hanging, "its disk does not answer: see what the kernel says (dmesg); replace it if that does not end")     \
     X(refilling, "it has lost records and takes them from the others: leave them running")                             \
     X(no_majority, "it reaches too few of the other nodes for a majority: start them, or mend the network")            \
+    X(majority_replaced,                                                                                               \
+      "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \
+      "all nodes, run 'skeind refound --dir DIR' on each and start them (writes that only the originals had are "      \
+      "lost)")                                                                                                         \
     X(clock_wrong, "its clock is wrong, most others say so: set it, best by NTP")                                      \
     X(clients_memory,                                                                                                  \
       "its clients hold nearly as much memory as they may: find them with CLIENT LIST, or raise clients-memory-max")   \
