@@ -72,6 +72,7 @@ enum sk_event_kind {
 typedef struct sk_event {
     enum sk_event_kind kind;
     sk_ns now; // never less than in the event before
+    bool eager; // clients of this node wait for what others write: a follower wants to hear of each commit at once
     // Only mergeable replicas look at these.
     uint64_t wall_ms; // the time of day, since 1970, as this node takes it to be
     uint64_t sure_ms; // a lower bound on the time, by a majority of the members' clocks; 0: unknown

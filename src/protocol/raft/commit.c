@@ -37,6 +37,7 @@ void sk_raft_commit_advance(sk_raft_replica *raft)
     SK_ASSERT(sk_raft_log_term(&raft->log, index) == raft->term);
     if (raft->commit < raft->term_start) raft->flush = true; // from here on seats may change
     raft->commit = index;
+    for (size_t i = 0; i < raft->peer_count; i++) raft->flush |= raft->peers[i].eager;
     sk_raft_active(raft); // so that followers hear of it
     sk_raft_apply(raft);
     sk_raft_reads_settle(raft);

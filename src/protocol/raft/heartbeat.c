@@ -36,7 +36,7 @@ uint64_t sk_raft_promise_ms(const sk_raft_replica *raft)
 
 uint8_t sk_raft_answer_flags(const sk_raft_replica *raft)
 {
-    return raft->recovering ? SK_RAFT_RECOVERING : 0;
+    return (raft->recovering ? SK_RAFT_RECOVERING : 0) | (raft->eager ? SK_RAFT_EAGER : 0);
 }
 
 // Repeats the current round to one peer. Its answer is still later than the round's start.
@@ -88,6 +88,17 @@ void sk_raft_active(sk_raft_replica *raft)
     raft->quorum_until = sk_raft_earlier(raft->quorum_until, soon + sk_raft_election_timeout_max(raft));
 }
 
+// A heartbeat can overtake appends, so a follower only learns the commit of what it is known to have.
+static void tell_eager_peers(sk_raft_replica *raft)
+{
+    for (sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
+        uint64_t commit = sk_raft_earlier(raft->commit, sk_raft_later(peer->matched, peer->received));
+        if (!peer->eager || commit <= peer->commit_told) continue;
+        peer->commit_told = commit;
+        sk_raft_heartbeat_to(raft, peer);
+    }
+}
+
 void sk_raft_heartbeat_tick(sk_raft_replica *raft)
 {
     if (raft->now >= raft->quorum_until) {
@@ -100,6 +111,7 @@ void sk_raft_heartbeat_tick(sk_raft_replica *raft)
     }
     sk_raft_reads_by_lease(raft);
     if (raft->now >= raft->heartbeat_at || sk_raft_reads_new(raft)) broadcast(raft);
+    tell_eager_peers(raft);
 }
 
 // ---- Followers ----
@@ -169,6 +181,8 @@ bool sk_raft_heard(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_mess
     if (message->boot > from->boot) new_life(raft, from, message);
     sk_raft_peer_recovering(raft, from, message->flags & SK_RAFT_RECOVERING);
     from->answered = raft->now;
+    from->eager = message->flags & SK_RAFT_EAGER;
+    if (from->eager && from->commit_told < raft->commit) raft->flush = true;
     sk_ns contact = sk_raft_majority(raft, answered_at);
     sk_ns promised = raft->heartbeat_at > raft->now ? raft->heartbeat_at - raft->now : 0;
     if (raft->quorum_until != SK_NEVER) {

@@ -61,7 +61,8 @@ enum sk_raft_flag {
     SK_RAFT_EVERYBODY = 16, // the candidate needs every vote, because it is founding the cluster
     // The sender's term and entries may not be durable: the message is information, not an acknowledgement.
     SK_RAFT_UNSAVED = 32,
-    SK_RAFT_FLAGS_ALL = 63,
+    SK_RAFT_EAGER = 64, // an answer: tell me of each commit at once, not with the next append or heartbeat
+    SK_RAFT_FLAGS_ALL = 127,
 };
 
 // Greater numbers are invalid, and could overflow sums.
