@@ -28,6 +28,7 @@ typedef struct sk_command_context {
     bool admitted;          // part of a transaction that has begun: a full space does not stop it halfway
     size_t grown_max;       // the longest that a string may grow; 0: the machine's own limit
     size_t reply_max;       // a read whose reply would be larger appends none; 0: no bound
+    struct sk_audience *audience; // for the reply of PUBLISH; NULL where all replicas must reply the same
 } sk_command_context;
 
 enum { SK_MACHINE_TOGETHER = 8 };
@@ -122,6 +123,7 @@ typedef struct sk_mergeable_ops {
 struct sk_machine {
     const sk_machine_ops *ops;
     const sk_mergeable_ops *mergeable;
+    sk_buffer *notices; // set by the owner: where apply and advance report changes and messages; NULL: nowhere
     // Statistics; not replicated.
     uint64_t work;         // units used by all commands and jobs
     uint64_t hits, misses; // keys that reads looked for and found, or did not find

@@ -1,9 +1,12 @@
 // XREAD and XREADGROUP. Nothing waits here: BLOCK is checked and ignored, as inside MULTI.
 //
 // A reply ends early where it would exceed the bounds of keyspace/collection.h, as if COUNT had been smaller.
+#include "redis/family/feed.h"
 #include "redis/family/stream_call.h"
 #include "redis/number.h"
 #include "redis/table.h"
+
+enum { FEED_STREAMS_MAX = 16 }; // each may pass over many entries
 
 typedef struct stream_read {
     bool grouped; // XREADGROUP
@@ -71,6 +74,9 @@ static bool check_stream(sk_command_call *call, const stream_read *read, size_t 
     sk_branch *stream;
     sk_stream_group group;
     sk_stream_id id;
+    if (!read->grouped && sk_feed_is_name(call->argv[key]))
+        return read->streams <= FEED_STREAMS_MAX ? sk_call_feed_check(call, at)
+            : sk_call_fail(call, "ERR an XREAD of the change feed may name at most 16 streams");
     if (sk_call_collection(call, call->argv[key], SK_TYPE_STREAM, &stream) == SK_WRONG) return false;
     if (read->grouped && !sk_stream_get_group(stream, call->argv[read->group], &group)) {
         sk_reply_errorf(&call->reply,
@@ -158,11 +164,21 @@ static void deliver_again(sk_command_call *call, const stream_read *read, size_t
     sk_collection_charge(call, given, 0);
 }
 
+static bool serve_feed(sk_command_call *call, const stream_read *read, size_t key)
+{
+    size_t begin = call->reply.out->size;
+    reply_key(call, key);
+    if (sk_call_feed_read(call, key, key + read->streams, (uint64_t)read->count)) return true;
+    call->reply.out->size = begin;
+    return false;
+}
+
 // True if the stream is in the reply.
 static bool serve(sk_command_call *call, const stream_read *read, size_t key)
 {
     sk_branch *stream;
     sk_stream_id id;
+    if (!read->grouped && sk_feed_is_name(call->argv[key])) return serve_feed(call, read, key);
     bool has_id = sk_stream_id_parse(call->argv[key + read->streams], 0, &id);
     if (!read->grouped)
         return has_id && sk_call_collection(call, call->argv[key], SK_TYPE_STREAM, &stream) == SK_FOUND &&

@@ -92,6 +92,7 @@ static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value
 
 static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
+    sk_keyspace_touch(keyspace, key);
     bool live = is_live(keyspace, value);
     keyspace->machine.work += work_bytes(value) / SK_WORK_BYTES;
     count_out(keyspace, key, value);
@@ -108,6 +109,7 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
         sk_keyspace_remove(keyspace, key);
         return;
     }
+    sk_keyspace_touch(keyspace, key);
     sk_value old;
     sk_tree_place place;
     bool had = sk_tree_look(&keyspace->keys, key, &place, &old);
@@ -124,6 +126,7 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
 
 sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key)
 {
+    sk_keyspace_touch(keyspace, key);
     sk_value value;
     sk_tree_place place;
     bool had = sk_tree_look(&keyspace->keys, key, &place, &value);
@@ -155,6 +158,7 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
         return;
     }
     sk_watch_touch(keyspace, key);
+    sk_keyspace_touch(keyspace, key);
     move_deadline(keyspace, key, old.meta, deadline);
     sk_tree_set_meta(&keyspace->keys, key, deadline);
 }
@@ -167,6 +171,7 @@ bool sk_keyspace_remove(sk_keyspace *keyspace, sk_slice key)
 
 void sk_keyspace_remove_all(sk_keyspace *keyspace)
 {
+    sk_keyspace_touch_all(keyspace);
     keyspace->changes += keyspace->keys.count;
     keyspace->content = 0;
     keyspace->collected = 0;

@@ -10,6 +10,7 @@
 
 #include "data/tree.h"
 #include "redis/command.h"
+#include "redis/keyspace/changes.h"
 #include "redis/keyspace/elements.h"
 #include "redis/keyspace/expiry.h"
 #include "redis/keyspace/keyspace.h"
@@ -42,6 +43,7 @@ struct sk_keyspace {
     sk_slice changing_key;
     uint64_t content_before; // shows whether it did change
     enum sk_key_type changing_type;
+    sk_key_changes touched;
     sk_slice *argv; // of the command that runs
     size_t argv_capacity;
     sk_buffer scratch;    // free for the command that runs

@@ -83,7 +83,9 @@ static sk_machine_job *run(sk_keyspace *keyspace, const sk_command_context *cont
     }
     if (!sk_call_has_memory(&call)) return NULL;
     size_t before = out->size;
+    sk_keyspace_report(keyspace, &call);
     sk_call_run(&call, &keyspace->machine, call.command->run);
+    sk_keyspace_report(keyspace, NULL);
     SK_ASSERT(call.job || out->size > before || call.reply.over);
     return call.job;
 }
@@ -142,6 +144,7 @@ static void apply(sk_machine *machine, const sk_command_context *context, sk_sli
     sk_keyspace_remove_expired(keyspace, EXPIRED_PER_APPLY);
     if (sk_is_transaction(command)) apply_all(keyspace, context, command, reply);
     else apply_one(keyspace, context, command, reply);
+    sk_keyspace_report_entry(keyspace);
     give_back_scratch(keyspace);
 }
 
@@ -157,6 +160,7 @@ static void advance(sk_machine *machine, uint64_t clock_ms)
     sk_keyspace *keyspace = keyspace_of(machine);
     tell_clock(keyspace, clock_ms);
     sk_keyspace_remove_expired(keyspace, EXPIRED_PER_ADVANCE);
+    sk_keyspace_report_entry(keyspace);
 }
 
 static sk_machine_job *query(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
@@ -222,6 +226,7 @@ static sk_machine *fork_keyspace(sk_machine *machine)
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
     fork->collected = keyspace->collected;
+    sk_metadata_clear(&fork->metadata, SK_TABLE_FEED); // its positions would not be those of the log
     return &fork->machine;
 }
 
@@ -239,6 +244,7 @@ static void close_keyspace(sk_machine *machine)
     sk_buffer_deinit(&keyspace->name_key);
     sk_buffer_deinit(&keyspace->expiry_key);
     sk_buffer_deinit(&keyspace->expired_key);
+    sk_key_changes_deinit(&keyspace->touched);
     sk_free(keyspace);
 }
 

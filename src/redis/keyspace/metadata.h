@@ -15,6 +15,7 @@ enum sk_table {
     SK_TABLE_SCRIPTS_CACHED = 4, // the same, from EVAL
     SK_TABLE_LIBRARIES = 5,      // see eval/functions.c
     SK_TABLE_FUNCTIONS = 6,      //
+    SK_TABLE_FEED = 7,           // see feed.h
     SK_TABLES
 };
 
