@@ -191,7 +191,7 @@ static void replay_old(sim_network *network, const connection *pair, direction *
 static uint32_t kind_bit(const sk_frame *frame)
 {
     uint32_t kind = (uint32_t)frame->kind;
-    if (frame->kind == SK_FRAME_PROTOCOL && frame->payload.size) kind = SK_FRAME_KIND_END + frame->payload.data[0];
+    if (frame->kind == SK_FRAME_PROTOCOL && frame->payload.size) kind = SIM_FRAME_KINDS + frame->payload.data[0];
     return kind < SIM_NETWORK_KINDS ? 1u << kind : 0;
 }
 

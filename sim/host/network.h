@@ -18,6 +18,7 @@ typedef struct sim_network_way {
     uint32_t lost;      // bits (sim_network_kind_bit) of the kinds of frames that never arrive
 } sim_network_way;
 
+enum { SIM_FRAME_KINDS = 13 };   // later frame kinds share their faults with a protocol's message kinds
 enum { SIM_NETWORK_KINDS = 28 }; // frame kinds, then the protocols' own message kinds
 
 sim_network *sim_network_open(sim_world *world, sk_prng prng);

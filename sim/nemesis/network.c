@@ -176,10 +176,10 @@ static bool worsen(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id from, 
 static bool lose_kind(sim_nemesis *nemesis)
 {
     sim_world *world = nemesis->world;
-    uint32_t protocols = SIM_NETWORK_KINDS - SK_FRAME_KIND_END;
-    uint64_t kind = SK_FRAME_KIND_END + 1 + sk_prng_below(&nemesis->prng, protocols < 10 ? protocols : 10);
+    uint32_t protocols = SIM_NETWORK_KINDS - SIM_FRAME_KINDS;
+    uint64_t kind = SIM_FRAME_KINDS + 1 + sk_prng_below(&nemesis->prng, protocols < 10 ? protocols : 10);
     if (world->swarm.hostile_frames && sk_prng_chance(&nemesis->prng, 1, 2))
-        kind = sk_prng_between(&nemesis->prng, SK_FRAME_FORWARD, SK_FRAME_KIND_END - 1);
+        kind = sk_prng_between(&nemesis->prng, SK_FRAME_FORWARD, SIM_FRAME_KINDS - 1);
     sk_node_id only = sk_prng_chance(&nemesis->prng, 1, 2) ? sim_nemesis_leader_or_some(nemesis) : 0;
     sk_ns length = sim_nemesis_hold(nemesis);
     for (sk_node_id from = 1; from <= world->computer_count; from++) {

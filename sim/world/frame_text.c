@@ -94,6 +94,9 @@ enum sim_topic sim_frame_text(const sk_frame *frame, sk_buffer *out)
     case SK_FRAME_SNAPSHOT_PIECE:
         sk_buffer_printf(out, "SNAPSHOT_PIECE of %zu bytes", frame->payload.size);
         return SIM_TOPIC_SNAPSHOT;
+    case SK_FRAME_PUBLISH: sk_buffer_append_text(out, "PUBLISH"); return SIM_TOPIC_LINK;
+    case SK_FRAME_MESSAGE: sk_buffer_append_text(out, "MESSAGE"); return SIM_TOPIC_LINK;
+    case SK_FRAME_ADVERTS: sk_buffer_append_text(out, "ADVERTS"); return SIM_TOPIC_LINK;
     case SK_FRAME_CLOCK: sk_buffer_append_text(out, "CLOCK"); return SIM_TOPIC_LINK;
     default: sk_buffer_printf(out, "frame of kind %d", (int)frame->kind); return SIM_TOPIC_LINK;
     }

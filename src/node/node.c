@@ -4,11 +4,8 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "node/client/wait.h"
 #include "node/command/trouble.h"
 #include "node/members/handshake.h"
-
-enum { CHANGES_KEPT = 4096 }; // capacity that the empty buffer may keep
 
 int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity *identity, sk_node_host *host,
                  sk_disk *disk, sk_log_sink *sink, sk_ns now, char *problem, size_t problem_size)
@@ -19,10 +16,10 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_prng_init(&node->env.prng, config->seed ^ identity->node);
     sk_members_init(&node->members, &node->env);
     sk_clients_init(&node->clients, &node->env);
-    node->spaces.changes.wanted = &node->clients.interests.in_keys;
     sk_parking_init(&node->parking);
     sk_engines_init(&node->engines, &node->members, &node->spaces, &node->parking);
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);
+    sk_notifier_init(&node->notifier, &node->router, &node->engines);
     sk_cluster_init(&node->cluster, &node->engines, &node->clients);
     node->commands = &sk_node_commands;
 
@@ -36,11 +33,11 @@ void sk_node_close(sk_node *node)
 {
     sk_clients_deinit(&node->clients); // first, because their waits may use the spaces
     sk_cluster_deinit(&node->cluster);
+    sk_notifier_deinit(&node->notifier);
     sk_router_deinit(&node->router);
     sk_engines_deinit(&node->engines);
     sk_parking_deinit(&node->parking);
     sk_catalogue_cache_deinit(&node->spaces.cache);
-    sk_buffer_deinit(&node->spaces.changes.bytes);
     sk_members_deinit(&node->members);
     sk_buffer_deinit(&node->env.scratch);
     sk_free(node);
@@ -62,17 +59,6 @@ void sk_node_time(sk_node *node, sk_ns now)
     if (now > node->env.now) node->env.now = now;
 }
 
-// To those who wait for a key.
-static void tell_changes(sk_node *node)
-{
-    sk_change change;
-    for (size_t at = 0; sk_changes_next(&node->spaces.changes, &at, &change);) {
-        enum sk_topic_kind kind = change.whole ? SK_TOPIC_SPACE : SK_TOPIC_KEY;
-        sk_waits_told(&node->clients.interests, &(sk_topic){.kind = kind, .space = change.space, .name = change.key});
-    }
-    sk_buffer_reset(&node->spaces.changes.bytes, CHANGES_KEPT);
-}
-
 sk_ns sk_node_turn(sk_node *node)
 {
     node->turns++;
@@ -88,9 +74,9 @@ sk_ns sk_node_turn(sk_node *node)
 
     // Replication comes first, so that the disk and the peers work while we do the rest.
     sk_engines_turn(&node->engines);
+    sk_notifier_turn(&node->notifier);
 
     // Long work, a slice of each.
-    tell_changes(node);
     bool more = sk_router_work(&node->router);
     more |= sk_engines_work(&node->engines);
 
@@ -99,10 +85,10 @@ sk_ns sk_node_turn(sk_node *node)
     sk_engines_flush(&node->engines);
     node->env.turning = false;
 
-    more |= node->spaces.changes.bytes.size > 0;
     sk_ns at = sk_engines_end_turn(&node->engines, more);
     if (more) return 0;
     at = sk_earlier(at, sk_clients_deadline(&node->clients));
+    at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_peers_deadline(&node->members));
     at = sk_earlier(at, sk_parking_deadline(&node->parking));
     return sk_earlier(at, sk_cluster_deadline(&node->cluster));
@@ -131,6 +117,7 @@ void sk_node_peer_up(sk_node *node, const sk_hello *hello)
     SK_ASSERT(peer);
     sk_node_peer_down(node, peer->id);
     sk_peer_up(&node->members, peer, hello);
+    sk_adverts_link(&node->notifier.adverts, peer);
     node->spaces.status_changed = true;
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_link_up(sk_engine_of(node->spaces.list[i]), peer);
 }
@@ -140,6 +127,7 @@ void sk_node_peer_down(sk_node *node, sk_node_id id)
     sk_peer *peer = sk_members_peer(&node->members, id);
     if (!peer || !peer->linked) return;
     sk_peer_down(&node->members, peer);
+    sk_adverts_link(&node->notifier.adverts, peer);
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_link_down(sk_engine_of(node->spaces.list[i]), id);
 }
 
@@ -152,7 +140,8 @@ void sk_node_peer_absent(sk_node *node, sk_node_id id, const char *why)
 static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
 {
     sk_space *space = sk_spaces_find(&node->spaces, frame->space);
-    if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
+    if (frame->kind == SK_FRAME_ADVERTS) sk_notifier_receive(&node->notifier, peer, frame->payload);
+    else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
 }
 
 void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)

@@ -21,13 +21,13 @@ typedef struct sk_machine_restore sk_machine_restore;
 
 // The inputs of a command that are chosen once, by the node that orders it.
 typedef struct sk_command_context {
-    uint64_t clock_ms;      // the space's clock after this entry's advance; never less than before
-    int64_t wall_offset_ms; // wall time = clock_ms + wall_offset_ms
-    uint64_t seed;          // for commands that choose at random; same on all replicas (queries: the node's own)
-    uint8_t resp;           // 2 or 3: the form of the reply
-    bool admitted;          // part of a transaction that has begun: a full space does not stop it halfway
-    size_t grown_max;       // the longest that a string may grow; 0: the machine's own limit
-    size_t reply_max;       // a read whose reply would be larger appends none; 0: no bound
+    uint64_t clock_ms;            // the space's clock after this entry's advance; never less than before
+    int64_t wall_offset_ms;       // wall time = clock_ms + wall_offset_ms
+    uint64_t seed;                // for commands that choose at random; same on all replicas (queries: the node's own)
+    uint8_t resp;                 // 2 or 3: the form of the reply
+    bool admitted;                // part of a transaction that has begun: a full space does not stop it halfway
+    size_t grown_max;             // the longest that a string may grow; 0: the machine's own limit
+    size_t reply_max;             // a read whose reply would be larger appends none; 0: no bound
     struct sk_audience *audience; // for the reply of PUBLISH; NULL where all replicas must reply the same
 } sk_command_context;
 

@@ -71,7 +71,7 @@ enum sk_event_kind {
 
 typedef struct sk_event {
     enum sk_event_kind kind;
-    sk_ns now; // never less than in the event before
+    sk_ns now;  // never less than in the event before
     bool eager; // clients of this node wait for what others write: a follower wants to hear of each commit at once
     // Only mergeable replicas look at these.
     uint64_t wall_ms; // the time of day, since 1970, as this node takes it to be
@@ -302,6 +302,7 @@ typedef struct sk_protocol {
 
     // The command requirements that it supports.
     bool total_order;
+    bool causal_order; // of a mergeable protocol: nothing is shown before what it depends on
     bool read_modify_write;
     bool multi_key;
     // Runs commands on its machine inside step, on every node, and merges what others ran (machine.h): submits end in

@@ -12,8 +12,8 @@
 #define MULTI_KEY   SK_COMMAND_MULTI_KEY
 #define WHOLE_SPACE SK_COMMAND_WHOLE_SPACE
 #define SLICED      SK_COMMAND_SLICED
-#define BLOCKING SK_COMMAND_BLOCKING
-#define PUBLISH SK_COMMAND_PUBLISH
+#define BLOCKING    SK_COMMAND_BLOCKING
+#define PUBLISH     SK_COMMAND_PUBLISH
 #define PARENT      SK_COMMAND_PARENT
 #define NO_SCRIPT   SK_COMMAND_NO_SCRIPT
 
@@ -33,7 +33,7 @@
 #define KEY_PAIR(use_)               BRACES({.first = 1, .last = 2, .step = 1, .use = use_})
 #define COUNTED_PAIRS(use_)          BRACES({.first = 2, .step = 2, .counted = 1, .use = use_})
 #define KEYS(use_)                   BRACES({.first = 1, .last = -1, .step = 1, .use = use_})
-#define KEYS_AND_TIMEOUT(use_) BRACES({.first = 1, .last = -2, .step = 1, .use = use_})
+#define KEYS_AND_TIMEOUT(use_)       BRACES({.first = 1, .last = -2, .step = 1, .use = use_})
 #define KEYS_AND_VALUES(use_)        BRACES({.first = 1, .last = -1, .step = 2, .use = use_})
 #define COUNTED_KEYS(counted_, use_) BRACES({.first = counted_ + 1, .step = 1, .counted = counted_, .use = use_})
 #define KEY_AND_COUNTED(first_, counted_, use_)               \

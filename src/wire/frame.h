@@ -30,7 +30,10 @@ enum sk_frame_kind {
     SK_FRAME_PART = 10,
     SK_FRAME_MARK = 11, // varint: bulk bytes sent so far; echoed at once by MARKED
     SK_FRAME_MARKED = 12,
-    SK_FRAME_KIND_END = 13,
+    SK_FRAME_PUBLISH = 13, // node/pending/broadcast.h
+    SK_FRAME_MESSAGE = 14,
+    SK_FRAME_ADVERTS = 15, // node/notify/adverts.h
+    SK_FRAME_KIND_END = 16,
 };
 
 enum {

@@ -285,7 +285,6 @@ static void subscribers_are_found_by_topic(void **state)
             found += one->client == c.client ? 1 : 10;
         assert_int_equal(found, i % 2 ? 11 : 1);
     }
-    assert_int_equal(interests->in_keys, 0);
     sk_interests_drop(interests, &own);
     assert_int_equal(interests->count, 250);
     sk_interests_drop(interests, &others);

@@ -59,7 +59,8 @@ struct sk_gate {
 enum sk_wait_result { SK_WAIT_ON, SK_WAIT_DONE, SK_WAIT_HANDED };
 
 typedef struct sk_wait_ops {
-    // Is it there? `late`: the deadline has come, and it must be DONE (with nil, an error, a count) or HANDED now.
+    // Is it there? `late`: the deadline has come, and it must be DONE (with nil, an error, a count) or HANDED now, or
+    // set a later one.
     // Appends one whole reply, or nothing; only one that works in slices may leave its reply unfinished.
     enum sk_wait_result (*poll)(sk_wait *wait, sk_reply *reply, bool late);
     void (*close)(sk_wait *wait); // frees it: once, however it ended
@@ -90,7 +91,6 @@ typedef struct sk_interests {
     sk_list *buckets;
     size_t bucket_count; // a power of two, or 0
     size_t count;
-    size_t in_keys; // those that SK_TOPIC_KEY and SK_TOPIC_SPACE are told for
 } sk_interests;
 
 // ---- A client ----
@@ -100,8 +100,12 @@ typedef struct sk_reply_slot {
     const sk_command *command; // for the statistics; NULL: none ran
     sk_ns since;
     bool done, silent;
-    bool placed; // a read that is ordered behind writes
+    bool placed;        // a read that is ordered behind writes
+    uint32_t receivers; // of a PUBLISH: its reply, in place of SK_REPLY_PUBLISHED
 } sk_reply_slot;
+
+// What a space answers to PUBLISH. Replicas do not know the subscribers, so the client's node counts them.
+#define SK_REPLY_PUBLISHED ":0\r\n"
 
 // A request for a space, from when it is routed until it has a reply.
 typedef struct sk_task {
@@ -111,6 +115,7 @@ typedef struct sk_task {
     uint64_t routing; // the catalogue version that it was routed by; 0: irrelevant
     sk_slice command; // as sk_command_encode writes it. A queue that keeps a task owns a copy
     uint8_t resp;
+    struct sk_future *future; // gets the reply in place of a client (pending/future.h), or NULL
 } sk_task;
 
 typedef struct sk_quota {
@@ -192,6 +197,7 @@ struct sk_client {
     size_t held;         // bytes of replies that are finished before those in front of them
     bool flooded;        // more replies than it may leave unread: the rest is dropped, it is to be closed
     uint32_t space;      // of all slots under way
+    uint32_t publishing; // if that is the system space: they are messages without a log entry, for this space
     bool ordered;        // they are being ordered (else: read)
     // reads behind writes under way. They cannot wait for their client's share of time, so how many there may be is
     // learnt from what its reads cost

@@ -48,11 +48,6 @@ static void grow(sk_interests *interests)
     sk_free(old.buckets);
 }
 
-static bool is_of_keys(enum sk_topic_kind kind)
-{
-    return kind != SK_TOPIC_CHANNEL;
-}
-
 static void add(sk_interests *interests, sk_client *client, sk_wait *wait, sk_list *own, const sk_topic *topic)
 {
     if (interests->count == interests->bucket_count) grow(interests);
@@ -67,7 +62,6 @@ static void add(sk_interests *interests, sk_client *client, sk_wait *wait, sk_li
     sk_list_push_back(bucket_of(interests, one->hash), &one->link);
     sk_list_push_back(own, &one->own);
     interests->count++;
-    interests->in_keys += is_of_keys(one->kind);
 }
 
 void sk_interests_add_wait(sk_interests *interests, sk_wait *wait, const sk_topic *topic)
@@ -88,7 +82,6 @@ void sk_interests_drop_one(sk_interests *interests, sk_interest *one)
 {
     SK_ASSERT(interests->count > 0);
     interests->count--;
-    interests->in_keys -= is_of_keys(one->kind);
     sk_list_remove(&one->link);
     sk_list_remove(&one->own);
     sk_free(one);
@@ -102,7 +95,7 @@ void sk_interests_drop(sk_interests *interests, sk_list *own)
 sk_interest *sk_interests_next(const sk_interests *interests, const sk_topic *topic, const sk_interest *after)
 {
     if (!interests->count) return NULL;
-    uint64_t hash = hash_of(interests, topic);
+    uint64_t hash = after ? after->hash : hash_of(interests, topic);
     const sk_list *bucket = bucket_of(interests, hash);
     for (const sk_list *at = after ? after->link.next : bucket->next; at != bucket; at = at->next) {
         sk_interest *one = of_link(at);

@@ -13,6 +13,7 @@ enum sk_topic_kind {
     SK_TOPIC_KEY,     // a key of a space, as that knows it
     SK_TOPIC_SPACE,   // a whole space (FLUSHDB); no name
     SK_TOPIC_CHANNEL, // of publish and subscribe; space 0
+    SK_TOPIC_QUEUE,   // clients that wait to take from a key; space 0
 };
 
 typedef struct sk_topic {

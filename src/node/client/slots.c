@@ -140,7 +140,10 @@ void sk_client_answer(sk_client *client, uint64_t number, sk_slice reply)
 {
     sk_gate *gate = client->gates[SK_GATE_TRANSACTION];
     sk_buffer *out = sk_client_reply_at(client, number);
-    if (gate) gate->ops->answer(gate, client, reply, &(sk_reply){.out = out, .resp = client->resp});
+    uint32_t receivers = sk_client_slot(client, number)->receivers;
+    if (receivers && sk_slice_equal(reply, sk_slice_text(SK_REPLY_PUBLISHED)))
+        sk_reply_integer(&(sk_reply){.out = out}, receivers);
+    else if (gate) gate->ops->answer(gate, client, reply, &(sk_reply){.out = out, .resp = client->resp});
     else sk_buffer_append_slice(out, reply);
     sk_client_complete(client, number);
 }

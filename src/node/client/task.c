@@ -14,4 +14,5 @@ void sk_task_free(sk_task *task)
     sk_free((void *)(uintptr_t)task->command.data);
     task->command = (sk_slice){0};
     task->client = NULL;
+    task->future = NULL;
 }

@@ -49,7 +49,7 @@ void sk_wait_poll(sk_client *client)
     enum sk_wait_result result = wait->ops->poll(wait, &reply, late);
     wait->replied |= reply.out->size > size;
     if (result == SK_WAIT_ON) {
-        SK_ASSERT(wait->when == SK_WAIT_SLICES || (!late && !wait->replied));
+        SK_ASSERT(wait->when == SK_WAIT_SLICES || (wait->deadline > client->env->now && !wait->replied));
         client->writing &= wait->replied;
         client->all->statistics.total.output_bytes += reply.out->size - size;
         if (wait->when == SK_WAIT_SLICES) sk_client_touch(client);

@@ -147,6 +147,20 @@ static void append_text(sk_buffer *out, const char *name, const char *value)
     sk_buffer_append_text(out, value);
 }
 
+enum { TYPE_NORMAL = 1, TYPE_PUBSUB = 2, TYPE_ANY = 3 };
+
+static int type_of(const sk_client *client)
+{
+    return client->gates[SK_GATE_SUBSCRIBER] ? TYPE_PUBSUB : TYPE_NORMAL;
+}
+
+static const char *flags_of(const sk_client *client)
+{
+    if (client->wait) return "b";
+    if (sk_client_queued(client) >= 0) return "x";
+    return type_of(client) == TYPE_PUBSUB ? "P" : "N";
+}
+
 // Redis's fields, and only those: some clients refuse a name that they do not know. fd, qbuf-free and the peak rbp are
 // not known here.
 // Not printf: ten thousand clients are shown in one go.
@@ -158,9 +172,12 @@ static void append_client(const sk_client *client, sk_buffer *out)
     append_text(out, " fd=-1 name=", client->name);
     append_number(out, " age=", (client->env->now - client->opened) / SK_S);
     append_number(out, " idle=", (client->env->now - client->active) / SK_S);
-    append_text(out, " flags=", client->wait ? "b" : sk_client_queued(client) >= 0 ? "x" : "N");
+    append_text(out, " flags=", flags_of(client));
     append_number(out, " db=", client->selected);
-    sk_buffer_printf(out, " sub=0 psub=0 ssub=0 multi=%d", (int)sk_client_queued(client));
+    append_number(out, " sub=", sk_subscription_count(client, SK_ADVERT_CHANNEL));
+    append_number(out, " psub=", sk_subscription_count(client, SK_ADVERT_PATTERN));
+    append_number(out, " ssub=", sk_subscription_count(client, SK_ADVERT_SHARD));
+    sk_buffer_printf(out, " multi=%d", (int)sk_client_queued(client));
     append_number(out, " qbuf=", client->input_left);
     append_number(out, " qbuf-free=0 argv-mem=", client->parser.argv_capacity * sizeof *client->parser.argv);
     append_number(out, " multi-mem=0 rbs=", client->out.capacity);
@@ -187,12 +204,14 @@ void sk_node_run_client_info(sk_node_call *call)
     sk_buffer_deinit(&text);
 }
 
-// All clients are of the normal type; the others exist as names. False: answered with an error.
-static bool type_known(sk_node_call *call, sk_slice name, bool *normal)
+// No client is a master or a replica. False: answered with an error.
+static bool type_known(sk_node_call *call, sk_slice name, int *types)
 {
-    *normal = sk_slice_equal_nocase(name, "normal");
-    if (*normal || sk_slice_equal_nocase(name, "master") || sk_slice_equal_nocase(name, "replica") ||
-        sk_slice_equal_nocase(name, "slave") || sk_slice_equal_nocase(name, "pubsub")) {
+    *types = sk_slice_equal_nocase(name, "normal")   ? TYPE_NORMAL
+             : sk_slice_equal_nocase(name, "pubsub") ? TYPE_PUBSUB
+                                                     : 0;
+    if (*types || sk_slice_equal_nocase(name, "master") || sk_slice_equal_nocase(name, "replica") ||
+        sk_slice_equal_nocase(name, "slave")) {
         return true;
     }
     sk_reply_errorf(&call->reply, "ERR Unknown client type '%.*s'", SK_CALL_TEXT(name));
@@ -224,11 +243,11 @@ static bool ids_read(sk_node_call *call, size_t first, uint64_t *ids)
 
 void sk_node_run_client_list(sk_node_call *call)
 {
-    bool normal = true;
+    int types = TYPE_ANY;
     uint64_t ids[SK_CALL_NAMES_MAX];
     size_t id_count = 0;
     if (call->argc == 4 && sk_slice_equal_nocase(call->argv[2], "type")) {
-        if (!type_known(call, call->argv[3], &normal)) return;
+        if (!type_known(call, call->argv[3], &types)) return;
     } else if (call->argc > 3 && sk_slice_equal_nocase(call->argv[2], "id")) {
         if (!ids_read(call, 3, ids)) return;
         id_count = call->argc - 3;
@@ -238,9 +257,9 @@ void sk_node_run_client_list(sk_node_call *call)
     }
     sk_buffer text = {0};
     sk_node *node = call->node;
-    for (sk_list *at = node->clients.list.next; normal && at != &node->clients.list; at = at->next) {
+    for (sk_list *at = node->clients.list.next; at != &node->clients.list; at = at->next) {
         const sk_client *client = SK_CONTAINER(at, sk_client, link);
-        if (!present(client)) continue;
+        if (!present(client) || !(types & type_of(client))) continue;
         if (id_count && !bsearch(&client->id, ids, id_count, sizeof ids[0], compare_id)) continue;
         append_client(client, &text);
     }
@@ -253,7 +272,7 @@ void sk_node_run_client_list(sk_node_call *call)
 typedef struct kill_filter {
     const sk_slice *address, *own_address;
     uint64_t id; // 0: any
-    bool normal; // else a type that nobody is of
+    int types;
     bool skip_me;
 } kill_filter;
 
@@ -277,7 +296,7 @@ static bool kill_filter_read(sk_node_call *call, kill_filter *filter)
             }
             filter->id = (uint64_t)id;
         } else if (sk_slice_equal_nocase(name, "type")) {
-            if (!type_known(call, value, &filter->normal)) return false;
+            if (!type_known(call, value, &filter->types)) return false;
         } else if (sk_slice_equal_nocase(name, "addr")) {
             filter->address = &call->argv[i + 1];
         } else if (sk_slice_equal_nocase(name, "laddr")) {
@@ -297,7 +316,7 @@ static bool kill_filter_read(sk_node_call *call, kill_filter *filter)
 
 static bool kill_wanted(const kill_filter *filter, const sk_client *client)
 {
-    if (!filter->normal || !present(client)) return false;
+    if (!(filter->types & type_of(client)) || !present(client)) return false;
     if (filter->id && client->id != filter->id) return false;
     if (filter->address && !sk_slice_equal(*filter->address, sk_slice_text(client->address))) return false;
     return !filter->own_address ||
@@ -307,7 +326,7 @@ static bool kill_wanted(const kill_filter *filter, const sk_client *client)
 // Closing waits for the end of the turn, so the list does not change under the walk.
 void sk_node_run_client_kill(sk_node_call *call)
 {
-    kill_filter filter = {.normal = true, .skip_me = true};
+    kill_filter filter = {.types = TYPE_ANY, .skip_me = true};
     bool old_form = call->argc == 3;
     if (old_form) {
         filter.address = &call->argv[2];

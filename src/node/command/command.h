@@ -10,7 +10,7 @@
 #define SK_NODE_COMMAND_COMMAND_H
 
 #include "node/cluster/cluster.h"
-#include "node/router/router.h"
+#include "node/notify/notify.h"
 #include "node/space/facts.h"
 
 typedef struct sk_node sk_node;
@@ -56,6 +56,7 @@ struct sk_node {
     sk_parking parking;
     sk_engines engines;
     sk_router router;
+    sk_notifier notifier;
     sk_cluster cluster;
 
     const sk_command_table *commands;

@@ -69,7 +69,7 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     }
     if (!asked.command)
         return sk_client_refuse(client, own ? &own->row : sk_row_of_request(node->commands, argc, argv), refusal);
-    if (!own) return sk_router_admit(&node->router, client, &asked);
+    if (!own) return sk_notifier_admit(&node->notifier, client, &asked);
     node_request(node, client, own, argc, argv);
     return true;
 }

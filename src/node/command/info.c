@@ -121,6 +121,25 @@ static void append_kbps(const char *name, uint64_t bytes, sk_buffer *out)
     sk_buffer_printf(out, "%s:%" PRIu64 ".%02" PRIu64 "\r\n", name, bytes / 1024, bytes % 1024 * 100 / 1024);
 }
 
+static void append_notifier(const sk_node *node, sk_buffer *out)
+{
+    const sk_subscribers *subscribers = &node->notifier.subscribers;
+    uint64_t missed = 0;
+    for (size_t i = 0; i < node->spaces.count; i++)
+        missed += sk_engine_of(node->spaces.list[i])->pending.broadcast.missed;
+    sk_buffer_printf(
+        out, "pubsub_channels:%" PRIu64 "\r\npubsub_patterns:%" PRIu64 "\r\npubsubshard_channels:%" PRIu64 "\r\n",
+        sk_subscribers_name_count(subscribers, SK_ADVERT_CHANNEL),
+        sk_subscribers_name_count(subscribers, SK_ADVERT_PATTERN),
+        sk_subscribers_name_count(subscribers, SK_ADVERT_SHARD));
+    sk_buffer_printf(out,
+                     "pubsub_missed_messages:%" PRIu64 "\r\npubsub_slow_subscribers:%" PRIu64
+                     "\r\npubsub_dropped_messages:%" PRIu64 "\r\n",
+                     missed, subscribers->cut_off, subscribers->dropped);
+    sk_buffer_printf(out, "blocking_pops_returned:%" PRIu64 "\r\nblocking_pops_lost:%" PRIu64 "\r\n",
+                     node->notifier.waiters.returned, node->notifier.waiters.lost);
+}
+
 static void section_stats(sk_node *node, sk_buffer *out)
 {
     const sk_traffic *total = &node->clients.statistics.total;
@@ -143,10 +162,11 @@ static void section_stats(sk_node *node, sk_buffer *out)
     sk_buffer_printf(out,
                      "rejected_connections:%" PRIu64 "\r\nexpired_keys:%" PRIu64
                      "\r\nevicted_keys:0\r\nevicted_clients:%" PRIu64 "\r\nkeyspace_hits:%" PRIu64
-                     "\r\nkeyspace_misses:%" PRIu64 "\r\npubsub_channels:0\r\npubsub_patterns:0\r\n"
+                     "\r\nkeyspace_misses:%" PRIu64 "\r\n"
                      "total_error_replies:%" PRIu64 "\r\neventloop_cycles:%" PRIu64 "\r\n",
                      node->clients.rejected, expired, node->clients.shed, hits, misses,
                      node->clients.statistics.error_replies, node->turns);
+    append_notifier(node, out);
 }
 
 static void section_commandstats(sk_node *node, sk_buffer *out)

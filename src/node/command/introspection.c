@@ -50,11 +50,13 @@ static words flags_of(const sk_command_table *table, const sk_command *row)
 {
     words found = {0};
     if (row->arity < -1 && sub_count(table, row)) return found; // it does nothing itself
-    add_if(&found, row->flags & SK_COMMAND_WRITE, "write");
+    add_if(&found, (row->flags & SK_COMMAND_WRITE) && !(row->flags & SK_COMMAND_PUBLISH), "write");
     add_if(&found, row->flags & SK_COMMAND_READ, "readonly");
     add_if(&found, row->flags & SK_COMMAND_DENY_OOM, "denyoom");
     add_if(&found, row->flags & SK_COMMAND_ADMIN, "admin");
+    add_if(&found, !strcmp(row->family, "pubsub") && !strstr(row->name, "help"), "pubsub");
     add_if(&found, row->flags & SK_COMMAND_NO_SCRIPT, "noscript");
+    add_if(&found, row->flags & SK_COMMAND_BLOCKING, "blocking");
     add_if(&found, row->flags & SK_COMMAND_LOADING, "loading");
     add_if(&found, row->flags & SK_COMMAND_STALE, "stale");
     add_if(&found, row->flags & SK_COMMAND_FAST, "fast");
@@ -89,11 +91,12 @@ static words categories_of(const sk_command *row)
     for (size_t i = 0; i < sizeof family_categories / sizeof family_categories[0]; i++) {
         add_if(&found, !strcmp(row->family, family_categories[i].family), family_categories[i].category);
     }
-    add_if(&found, row->flags & SK_COMMAND_WRITE, "@write");
+    add_if(&found, (row->flags & SK_COMMAND_WRITE) && !(row->flags & SK_COMMAND_PUBLISH), "@write");
     add_if(&found, row->flags & SK_COMMAND_READ, "@read");
     add_if(&found, row->flags & SK_COMMAND_ADMIN, "@admin");
     add_if(&found, row->flags & SK_COMMAND_FAST, "@fast");
     add_if(&found, !(row->flags & SK_COMMAND_FAST), "@slow");
+    add_if(&found, row->flags & SK_COMMAND_BLOCKING, "@blocking");
     add_if(&found, row->flags & SK_COMMAND_ADMIN, "@dangerous");
     return found;
 }

@@ -100,6 +100,11 @@ static void set_slow_length(sk_node *node, int64_t length)
     sk_slow_log_set_length(&node->clients.slow_log, length);
 }
 
+static void write_key_events(const sk_node *node, char *out)
+{
+    sk_key_events_format(node->notifier.subscribers.events, out);
+}
+
 #define FIXED(name_, value_)         {.name = name_, .fixed = value_}
 #define FIXED_FOR_ALL(name_, value_) {.name = name_, .fixed = value_, .immutable = true}
 #define SHOWN(name_, write_)         {.name = name_, .write = write_}
@@ -140,7 +145,7 @@ static const parameter parameters[] = {
     FIXED("maxmemory-samples", "5"),
     FIXED("min-replicas-max-lag", "10"),
     FIXED("min-replicas-to-write", "0"),
-    FIXED("notify-keyspace-events", ""),
+    SHOWN("notify-keyspace-events", write_key_events),
     SHOWN("port", write_port),
     SHOWN("proto-max-bulk-len", write_request_size),
     FIXED("repl-backlog-size", "1048576"),
@@ -221,6 +226,9 @@ static const char *why_not(sk_node *node, const parameter *what, sk_slice value)
 {
     char now[VALUE_SIZE_MAX];
     if (what->immutable) return "can't set immutable config";
+    if (what->write == write_key_events)
+        return sk_key_events_parse(value, &(uint32_t){0}) ? NULL
+                                                          : "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
     if (what->set) return why_no_number(what, value);
     if (sk_slice_equal_nocase(value, value_of(node, what, now))) return NULL;
     if (what->write == write_maxmemory) return "here it belongs to a space, and is changed alone";
@@ -284,6 +292,8 @@ void sk_node_run_config_set(sk_node_call *call)
     for (size_t i = 2; i < call->argc; i += 2) {
         const parameter *what = find(call->argv[i]);
         int64_t number;
+        if (what->write == write_key_events)
+            sk_key_events_parse(call->argv[i + 1], &call->node->notifier.subscribers.events);
         if (what->set && sk_number_parse(call->argv[i + 1], &number)) what->set(call->node, number);
     }
     sk_reply_simple(&call->reply, "OK");

@@ -84,7 +84,7 @@ static const char *const local_commands[] = {
     "ping",      "echo",        "select",      "time",           "info",           "unwatch",        "role",
     "lastsave",  "command",     "slowlog",     "latency",        "readmode",       "config|get",     "config|resetstat",
     "client|id", "client|info", "client|list", "client|getname", "client|setname", "client|setinfo", "acl|whoami",
-    NULL};
+    "pubsub",    NULL};
 
 // NULL: the error has been replied.
 static const sk_command *queueable(const sk_node *node, const sk_request *request, sk_reply *reply)
@@ -166,6 +166,16 @@ static void pass_reply(sk_slice *replies, sk_reply *reply)
     sk_resp_value_deinit(&value);
 }
 
+// Replaces SK_REPLY_PUBLISHED, which begins at `from`, by the number of receivers.
+static void count_receivers(const transaction *multi, const item *one, size_t from, sk_reply *reply)
+{
+    sk_request_read read;
+    read_item(multi, one, &read);
+    reply->out->size = from;
+    sk_reply_integer(reply, (int64_t)sk_notifier_receivers(&multi->node->notifier, &read.request));
+    sk_request_read_end(&read);
+}
+
 // The reply of EXEC, from those of the data commands.
 static void reply_each(const transaction *multi, sk_client *client, sk_slice replies, sk_reply *reply)
 {
@@ -180,6 +190,7 @@ static void reply_each(const transaction *multi, sk_client *client, sk_slice rep
         else if (before > size_max) sk_reply_error(reply, SK_ERR_TRANSACTION_REPLY);
         else run_local(multi, one, client, out);
         bool failed = out->data[before] == '-';
+        if (!failed && (one->row->flags & SK_COMMAND_PUBLISH)) count_receivers(multi, one, before, reply);
         if (failed) sk_statistics_error(statistics, sk_buffer_part(out, before, out->size - before));
         sk_statistics_called(statistics, one->row, 0, failed);
     }

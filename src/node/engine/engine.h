@@ -28,6 +28,7 @@ typedef struct sk_engines {
     size_t active_count;
     uint64_t ordered_work; // units spent on applying entries in this turn
     sk_effects effects;    // of the current step
+    sk_ns eager_until;     // see sk_event.eager
     bool stepping;
     sk_list spare_read_groups;
 
@@ -135,6 +136,7 @@ void sk_engine_step(sk_engine *engine, sk_event event); // fills in the time, an
 void sk_engine_submit(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, bool read, size_t argc,
                       const sk_slice *argv);
 void sk_engine_submit_encoded(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, sk_slice command);
+void sk_engine_submit_future(sk_engine *engine, struct sk_future *future, uint8_t resp, sk_slice command);
 void sk_engine_submit_control(sk_engine *engine, sk_slice order); // space/controls.h
 void sk_engine_deliver(sk_engine *engine);                        // gives queued proposals to the leader
 

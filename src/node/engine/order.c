@@ -64,6 +64,7 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     bool ahead = envelope->clock_ms > space->clock.applied_ms;
     setup.context.clock_ms = ahead ? envelope->clock_ms : space->clock.applied_ms;
     setup.context.wall_offset_ms = sk_space_clock_offset_ms(&space->clock, envelope);
+    setup.context.audience = space->all->audience;
     setup.context.grown_max = SK_GROWN_MAX;
     uint64_t work = batch->machine->work;
     bool reusable = sk_eval(&setup, envelope->command, &space->reply);

@@ -195,6 +195,7 @@ static void apply_or_query(sk_engine *engine, const sk_effect *effect)
     sk_applied applied;
     if (sk_space_apply(&engine->space, effect, &applied))
         sk_pending_applied(&engine->pending, &applied, effect->apply.request != 0);
+    sk_broadcast_deliver(&engine->pending.broadcast);
     engine->all->ordered_work += engine->space.machine->work - work;
 }
 
@@ -251,6 +252,7 @@ static void step_once(sk_engine *engine, sk_event *event)
     SK_ASSERT(!engine->all->stepping); // effects are the node's: no step within a step, of whichever space
     engine->all->stepping = true;
     event->now = engine->env->now;
+    event->eager = event->now < engine->all->eager_until;
     if (space->protocol->mergeable) {
         sk_wall wall = sk_wall_look(engine->members);
         event->wall_ms = wall.now_ms;
@@ -293,6 +295,8 @@ void sk_engine_start(sk_engine *engine, bool damaged)
     for (size_t i = 0; i < engine->all->effects.count; i++) carry_out(engine, &engine->all->effects.list[i]);
     engine->all->stepping = false;
     space->status = space->protocol->status(space->replica);
+    space->recovered = space->status.last;
+    space->recovered_epoch = space->status.epoch;
 }
 
 // ---- The log ----

@@ -100,6 +100,12 @@ void sk_engine_submit_encoded(sk_engine *engine, sk_client *client, uint64_t slo
     submit(engine, &(sk_proposal){.task = sk_task_copy(&task)});
 }
 
+void sk_engine_submit_future(sk_engine *engine, struct sk_future *future, uint8_t resp, sk_slice command)
+{
+    sk_task task = {.future = future, .command = command, .resp = resp};
+    submit(engine, &(sk_proposal){.task = sk_task_copy(&task)});
+}
+
 void sk_engine_submit_control(sk_engine *engine, sk_slice order)
 {
     sk_task task = {.command = order, .resp = 2};

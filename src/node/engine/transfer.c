@@ -262,6 +262,7 @@ static void install(sk_incoming *in)
     accept(in, ACCEPT_DONE);
     drop_incoming(in);
     sk_engine_step(engine, event);
+    if (*engine->space.all->listeners) sk_notice_add(&engine->space.notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
     sk_proposals_installed(&engine->pending.proposals);
 }
 

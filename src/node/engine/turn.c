@@ -23,6 +23,7 @@ static void turn(sk_engine *engine)
     sk_engine_order_waiting(engine);
     for (uint64_t request; (request = sk_reads_next(&engine->pending.reads));)
         sk_engine_step(engine, (sk_event){.kind = SK_EVENT_READ, .read.request = request});
+    sk_broadcast_turn(&engine->pending.broadcast);
     sk_local_reads_turn(&engine->pending.local_reads);
     for (int i = 0; i < TICKS_A_TURN_MAX && space->protocol->deadline(space->replica) <= engine->env->now; i++) {
         sk_engine_step(engine, (sk_event){.kind = SK_EVENT_TICK});

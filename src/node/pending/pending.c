@@ -4,6 +4,7 @@ void sk_pending_init(sk_pending *pending, sk_space *space, sk_parking *parking, 
 {
     pending->space = space;
     sk_proposals_init(&pending->proposals, space, parking);
+    sk_broadcast_init(&pending->broadcast, space);
     sk_forward_init(&pending->forwards, space);
     sk_reads_init(&pending->reads, space, parking, spare_groups);
     sk_local_reads_init(&pending->local_reads, space, parking);
@@ -12,6 +13,7 @@ void sk_pending_init(sk_pending *pending, sk_space *space, sk_parking *parking, 
 void sk_pending_deinit(sk_pending *pending)
 {
     sk_proposals_deinit(&pending->proposals);
+    sk_broadcast_deinit(&pending->broadcast);
     sk_forward_deinit(&pending->forwards);
     sk_reads_deinit(&pending->reads);
     sk_local_reads_deinit(&pending->local_reads);
@@ -20,12 +22,13 @@ void sk_pending_deinit(sk_pending *pending)
 bool sk_pending_is_empty(const sk_pending *pending)
 {
     return !pending->proposals.waiting.count && !pending->proposals.sent.count && !pending->reads.count &&
-           !pending->local_reads.waiting.count;
+           !pending->local_reads.waiting.count && !pending->broadcast.forwarded.count;
 }
 
 sk_ns sk_pending_deadline(const sk_pending *pending)
 {
     sk_ns at = sk_earlier(sk_proposals_deadline(&pending->proposals), sk_reads_deadline(&pending->reads));
+    at = sk_earlier(at, sk_broadcast_deadline(&pending->broadcast));
     return sk_earlier(at, sk_local_reads_deadline(&pending->local_reads));
 }
 
@@ -77,6 +80,7 @@ void sk_pending_applied(sk_pending *pending, const sk_applied *applied, bool ord
 void sk_pending_leave(sk_pending *pending)
 {
     sk_proposals_leave(&pending->proposals);
+    sk_broadcast_leave(&pending->broadcast);
     sk_reads_leave(&pending->reads);
     sk_local_reads_leave(&pending->local_reads);
 }

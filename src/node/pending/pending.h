@@ -5,11 +5,13 @@
 //   forward.h       on a leader: writes that other nodes have sent
 //   reads.h         linearizable reads, until the leader is confirmed
 //   local_reads.h   session and local reads
+//   broadcast.h     published messages, until it is their turn
 //   query.h         runs a read on the machine, whichever queue it came from
 //   parking.h       requests that must be routed again; shared by all spaces
 #ifndef SK_NODE_PENDING_PENDING_H
 #define SK_NODE_PENDING_PENDING_H
 
+#include "node/pending/broadcast.h"
 #include "node/pending/forward.h"
 #include "node/pending/local_reads.h"
 #include "node/pending/proposals.h"
@@ -21,6 +23,7 @@ typedef struct sk_pending {
     sk_forwards forwards;
     sk_reads reads;
     sk_local_reads local_reads;
+    sk_broadcast broadcast;
 } sk_pending;
 
 void sk_pending_init(sk_pending *pending, sk_space *space, sk_parking *parking, sk_list *spare_groups);

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/pending/forward.h"
+#include "node/pending/future.h"
 #include "node/pending/query.h"
 
 enum { FORWARD_BYTES_MAX = 1024 * 1024 };
@@ -61,7 +62,9 @@ static sk_slice item_ordered(const sk_proposal *item)
 // The reply, then nothing more to do with this item's client or command.
 static void settle(sk_proposals *proposals, sk_proposal *item, sk_slice reply)
 {
-    if (item->task.client && sk_is_internal_reply(reply)) {
+    if (item->task.future) {
+        sk_future_resolve(item->task.future, reply);
+    } else if (item->task.client && sk_is_internal_reply(reply)) {
         sk_park_by_reply(proposals->parking, proposals->space, &item->task, reply);
     } else if (item->task.client) {
         sk_client_answer(item->task.client, item->task.slot, reply);
@@ -128,6 +131,7 @@ bool sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal)
 
 static void leave(sk_proposals *proposals, sk_proposal *item)
 {
+    if (item->task.future) sk_future_resolve(item->task.future, sk_slice_text(SK_REPLY_SPACE_MOVED));
     if (item->task.client) sk_park_again(proposals->parking, proposals->space, &item->task, true, 0);
     empty_item(proposals, item);
 }
@@ -237,6 +241,7 @@ void sk_proposals_applied(sk_proposals *proposals, uint64_t number, sk_slice rep
 {
     sk_proposal *item = find(proposals, number);
     if (item && item->read) run_read(proposals, item);
+    if (item && item->task.future) settle(proposals, item, reply);
     if (item) sk_proposals_answer(proposals, number, reply);
 }
 
@@ -244,7 +249,7 @@ void sk_proposals_answer(sk_proposals *proposals, uint64_t number, sk_slice repl
 {
     sk_proposal *item = find(proposals, number);
     // a read runs when its position has come here, whoever knows of it before
-    if (!item || (item->read && item->task.command.data)) return;
+    if (!item || item->task.future || (item->read && item->task.command.data)) return;
     if (number > proposals->answered_max) proposals->answered_max = number;
     settle(proposals, item, reply);
     item->answered = true;
@@ -322,7 +327,7 @@ static void expire(sk_proposals *proposals)
         sk_proposal *item = item_at(&proposals->sent, i);
         if (item->task.deadline > now) break;
         proposals->expired_count = i + 1;
-        if (item->answered || !item->task.command.data) continue;
+        if (item->answered || !item->task.command.data || item->task.future) continue;
         bool harmless = item->read || (mergeable && i >= proposals->sent_count);
         settle(proposals, item, harmless ? undelivered(proposals) : sk_slice_text(maybe_ordered));
     }

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/pending/future.h"
 #include "node/pending/query.h"
 
 typedef struct read_item {
@@ -115,8 +116,10 @@ void sk_reads_query(sk_reads *reads, uint64_t id)
     sk_read_group *group = find(reads, id);
     if (!group) return; // it ran out of time
     SK_ASSERT(group->asked);
-    for (read_item *item = group->first; item; item = item->next)
-        sk_query_run(reads->parking, reads->space, &item->task);
+    for (read_item *item = group->first; item; item = item->next) {
+        if (item->task.future) sk_future_resolve(item->task.future, (sk_slice){0});
+        else sk_query_run(reads->parking, reads->space, &item->task);
+    }
     end_group(reads, group);
 }
 
@@ -124,8 +127,10 @@ void sk_reads_leave(sk_reads *reads)
 {
     while (!sk_list_empty(&reads->groups)) {
         sk_read_group *group = group_of(reads->groups.next);
-        for (read_item *item = group->first; item; item = item->next)
-            sk_park_again(reads->parking, reads->space, &item->task, false, 0);
+        for (read_item *item = group->first; item; item = item->next) {
+            if (item->task.future) sk_future_resolve(item->task.future, sk_slice_text(SK_REPLY_SPACE_MOVED));
+            else sk_park_again(reads->parking, reads->space, &item->task, false, 0);
+        }
         end_group(reads, group);
     }
 }
@@ -141,7 +146,8 @@ void sk_reads_refused(sk_reads *reads, uint64_t id, int why)
 static void give_up(sk_reads *reads, sk_read_group *group)
 {
     for (read_item *item = group->first; item; item = item->next) {
-        sk_client_answer(item->task.client, item->task.slot, sk_slice_text(no_leader));
+        if (item->task.future) sk_future_resolve(item->task.future, sk_slice_text(no_leader));
+        else sk_client_answer(item->task.client, item->task.slot, sk_slice_text(no_leader));
     }
     end_group(reads, group);
 }

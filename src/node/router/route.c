@@ -120,7 +120,8 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
                                          const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
     const sk_catalogue *known = &router->spaces->cache.known;
-    const sk_space_record *owner = NULL;
+    // A channel picks its space as a key does, but keeps its whole name.
+    const sk_space_record *owner = command->flags & SK_COMMAND_PUBLISH ? sk_catalogue_owner(known, argv[1]) : NULL;
     bool first = true;
     for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key); first = false) {
         const sk_space_record *one = sk_catalogue_owner(known, argv[key.at]);

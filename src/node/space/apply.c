@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "node/catalogue/internal_reply.h"
+#include "redis/notice.h"
 
 // The machine's result into space->reply, or the verdict that keeps the entry from it.
 static void run_command(sk_space *space, const sk_effect *effect, const sk_envelope *envelope)
@@ -23,7 +24,6 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
     context.reply_max = SK_DEDUP_REPLY_MAX;
     context.grown_max = envelope->flags & SK_ENVELOPE_GROWN ? SK_GROWN_MAX : 0;
     space->machine->ops->apply(space->machine, &context, envelope->command, &space->reply);
-    sk_changes_note(&space->all->changes, space->id, envelope->command);
     if (!space->reply.size) sk_buffer_append_slice(&space->reply, sk_dedup_not_kept());
 }
 
@@ -66,6 +66,16 @@ static bool execute(sk_space *space, const sk_effect *effect, sk_applied *out)
     return true;
 }
 
+// An entry that is replayed after a restart wakes blocked clients, but is not news to subscribers.
+static void choose_notices(sk_space *space)
+{
+    bool wanted = *space->all->listeners > 0;
+    bool replayed = space->applied <= space->recovered && space->applied_epoch <= space->recovered_epoch;
+    space->machine->notices = wanted && !replayed ? &space->notices : NULL;
+    if (wanted && replayed && !space->notices.size)
+        sk_notice_add(&space->notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
+}
+
 bool sk_space_apply(sk_space *space, const sk_effect *effect, sk_applied *out)
 {
     // A mergeable replica's positions only say how far its log goes: after recovery one stands for all.
@@ -81,6 +91,7 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, sk_applied *out)
                (unsigned long long)space->applied);
         return false;
     }
+    choose_notices(space);
     sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, &out->envelope);
     return execute(space, effect, out);
 }

@@ -68,6 +68,7 @@ void sk_space_deinit(sk_space *space)
     sk_controls_deinit(&space->controls);
     sk_space_clock_deinit(&space->clock);
     sk_scripts_deinit(&space->scripts);
+    sk_buffer_deinit(&space->notices);
     sk_buffer_deinit(&space->reply);
     sk_buffer_deinit(&space->prefix);
     sk_free((void *)(uintptr_t)space->name);

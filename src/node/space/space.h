@@ -3,7 +3,7 @@
 //
 //     entry --> envelope.h --> space_clock.h --> dedup.h --> controls.h --> machine --> reply
 //               who sent it    time moves on     seen before?  fenced off?     |
-//                                                                              +--> changes.h: keys that clients wait for
+//                                                                              +--> notices, for waiting clients
 //
 // Clock, dedup table and controls are replicated like the machine: they are the same on every node
 // at the same position, and are part of snapshots and of the digest.
@@ -11,7 +11,6 @@
 #define SK_NODE_SPACE_SPACE_H
 
 #include "node/catalogue/catalogue_cache.h"
-#include "node/space/changes.h"
 #include "node/space/controls.h"
 #include "node/space/scripts.h"
 #include "node/space/dedup.h"
@@ -50,6 +49,9 @@ typedef struct sk_space {
     sk_controls controls;
     sk_scripts scripts;
 
+    sk_buffer notices;                   // redis/notice.h; taken by a room above in each turn
+    uint64_t recovered, recovered_epoch; // the end of the log, and the epoch, when this node started
+
     sk_buffer reply;                              // scratch
     uint64_t applies, repeats, gaps, turned_away; // for INFO
 } sk_space;
@@ -58,12 +60,13 @@ struct sk_spaces {
     sk_space *list[SK_SPACES_MAX]; // sorted by id, so the system and default spaces come first
     size_t count;
     // Kept beside the list, so that an idle space costs a turn two comparisons and no cache miss.
-    sk_ns wake[SK_SPACES_MAX];   // when it wants its next turn; 0: at once
-    bool watched[SK_SPACES_MAX]; // it takes part in every turn, because it has work at the disk
-    sk_catalogue_cache cache;    // the catalogue that this node routes by
+    sk_ns wake[SK_SPACES_MAX];    // when it wants its next turn; 0: at once
+    bool watched[SK_SPACES_MAX];  // it takes part in every turn, because it has work at the disk
+    sk_catalogue_cache cache;     // the catalogue that this node routes by
+    const size_t *listeners;      // entries leave no notices while this is 0
+    struct sk_audience *audience; // for PUBLISH in scripts
 
     // What has happened, for the rooms above. They reset it.
-    sk_changes changes;  // keys written
     bool layout_changed; // the catalogue, the list, or a space's controls
     bool status_changed; // a link, a leader, or the system space's position
 };

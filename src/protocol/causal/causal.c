@@ -243,6 +243,7 @@ static void check(const sk_replica *replica)
 
 const sk_protocol sk_causal = {
     .name = "causal",
+    .causal_order = true,
     .mergeable = true,
     .open = open_replica,
     .close = close_replica,

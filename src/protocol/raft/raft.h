@@ -131,8 +131,8 @@ typedef struct sk_raft_peer {
     bool recovering;       // not counted
     bool lost;             // has to be told that it lost what it had acknowledged
     uint64_t heal_index;   // an entry appended after it said that it is recovering; 0: none yet
-    bool eager; // its last answer had SK_RAFT_EAGER
-    uint64_t commit_told; // as of the last heartbeat sent for that reason
+    bool eager;            // its last answer had SK_RAFT_EAGER
+    uint64_t commit_told;  // as of the last heartbeat sent for that reason
 } sk_raft_peer;
 
 // A read waiting here, or a peer's request for a read index.
@@ -177,7 +177,7 @@ typedef struct sk_raft_replica {
     sk_node_id leader;
     const char *why;
     bool started;
-    bool eager; // as in the last event
+    bool eager;        // as in the last event
     bool first_choice; // campaigns early, once
     bool flush;        // something waits for the tick at the end of the turn
     sk_status shown;   // as of the last status effect

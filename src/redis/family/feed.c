@@ -113,8 +113,8 @@ bool sk_call_feed_read(sk_command_call *call, size_t name, size_t id, uint64_t c
     sk_feed_seek(call->keyspace, last, &cursor);
     for (; !reply->over && sk_tree_next(&cursor, &key, &entry); looked++) {
         sk_stream_id next = sk_feed_id_of(key);
-        bool enough = given >= count || looked >= SK_COLLECTION_STEPS_MAX ||
-                      reply->out->size - begin >= SK_COLLECTION_BYTES_MAX;
+        bool enough =
+            given >= count || looked >= SK_COLLECTION_STEPS_MAX || reply->out->size - begin >= SK_COLLECTION_BYTES_MAX;
         if (enough && next.ms != last.ms) break;
         last = next;
         if (sk_feed_selects(call->argv[name], entry.bytes)) {

@@ -75,8 +75,9 @@ static bool check_stream(sk_command_call *call, const stream_read *read, size_t 
     sk_stream_group group;
     sk_stream_id id;
     if (!read->grouped && sk_feed_is_name(call->argv[key]))
-        return read->streams <= FEED_STREAMS_MAX ? sk_call_feed_check(call, at)
-            : sk_call_fail(call, "ERR an XREAD of the change feed may name at most 16 streams");
+        return read->streams <= FEED_STREAMS_MAX
+                   ? sk_call_feed_check(call, at)
+                   : sk_call_fail(call, "ERR an XREAD of the change feed may name at most 16 streams");
     if (sk_call_collection(call, call->argv[key], SK_TYPE_STREAM, &stream) == SK_WRONG) return false;
     if (read->grouped && !sk_stream_get_group(stream, call->argv[read->group], &group)) {
         sk_reply_errorf(&call->reply,

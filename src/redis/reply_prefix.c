@@ -1,0 +1,29 @@
+#include "redis/reply_prefix.h"
+
+#include "redis/resp.h"
+
+// Copies up to the key's "$size" line, and writes a new one and the prefix. The key itself goes with what follows.
+static void insert_prefix(sk_buffer *out, sk_slice *rest, const sk_resp_value *key, sk_slice prefix)
+{
+    if (key->type != SK_RESP_BULK) return;
+    const uint8_t *line = key->text.data - 1;
+    while (*line != '$') line--;
+    sk_buffer_append(out, rest->data, (size_t)(line - rest->data));
+    sk_buffer_printf(out, "$%zu\r\n", prefix.size + key->text.size);
+    sk_buffer_append_slice(out, prefix);
+    *rest = sk_slice_make(key->text.data, rest->size - (size_t)(key->text.data - rest->data));
+}
+
+void sk_reply_with_prefix(sk_buffer *out, sk_slice reply, sk_slice prefix)
+{
+    sk_resp_value value = {0};
+    size_t used;
+    bool parsed = prefix.size && sk_resp_value_parse(reply, &value, &used) == 1;
+    for (size_t i = 0; parsed && i < value.count; i += value.type == SK_RESP_MAP ? 2 : 1) {
+        const sk_resp_value *item = &value.items[i];
+        insert_prefix(out, &reply, item->count ? &item->items[0] : item, prefix);
+        if (value.type != SK_RESP_MAP && !item->count) break;
+    }
+    sk_buffer_append_slice(out, reply);
+    sk_resp_value_deinit(&value);
+}

@@ -1,0 +1,11 @@
+// A space knows its keys without its prefix. Replies that name keys get it back here.
+#ifndef SK_REDIS_REPLY_PREFIX_H
+#define SK_REDIS_REPLY_PREFIX_H
+
+#include "base/bytes.h"
+
+// Appends `reply` with `prefix` before each key in it. It is [key, ...] as from BLPOP and LMPOP, or [[key, ...], ...]
+// or {key: ...} as from XREAD. What is neither array nor map is copied as it is.
+void sk_reply_with_prefix(sk_buffer *out, sk_slice reply, sk_slice prefix);
+
+#endif
