@@ -69,6 +69,9 @@ def simulations(protocol):
     yield run("-regressions", "verify", "--seed-file", f"test/sim/seeds/{protocol}")
     yield run("-verify", "verify", "--seeds", f"1..{400 * times}")
     yield run("-debug", "debug", "--seeds", f"1..{20 * times}", quick=False)
+    if protocol == "raft":
+        yield run("-types", "release", "--workload", "types", "--seeds", "1..10")
+        yield run("-types-verify", "verify", "--workload", "types", "--seeds", f"1..{100 * times}")
     if protocol in ("crdt", "causal"):  # the default workloads have no conflict rules
         yield run("-rule", "verify", "--workload", "merge-rule", "--seeds", f"1..{50 * times}")
 

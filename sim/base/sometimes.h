@@ -19,6 +19,8 @@
     X(SPACE_FULL, "space-full")                                     \
     X(CAS_TOOK, "compare-and-set-took-place")                       \
     X(CAS_LOST, "compare-and-set-lost")                             \
+    X(WATCH_HELD, "watched-transaction-committed")                  \
+    X(WATCH_BROKEN, "watched-transaction-aborted")                  \
     X(LEASE_HELD, "lease-held")                                     \
     X(LEASE_GONE, "lease-gone")                                     \
     X(RECOVERING, "replica-recovering")                             \

@@ -12,6 +12,7 @@
 #include "sim/history/answer.h"
 #include "sim/history/churn.h"
 #include "sim/history/request.h"
+#include "sim/history/transaction.h"
 #include "sim/invariants/checks.h"
 #include "sim/invariants/merge_check.h"
 #include "sim/invariants/merging.h"
@@ -237,9 +238,21 @@ static sim_operation next_operation(sim_clients *clients, client *one)
     return op;
 }
 
+// Sends the second half of a transfer, if the first succeeded on this connection. False: it has not been answered yet.
+static bool finish_transfer(sim_clients *clients, client *one)
+{
+    const sim_operation *watch = &clients->history.list[one->watch - 1];
+    if (watch->outcome == SIM_OUTCOME_PENDING) return false;
+    one->watch = 0;
+    if (watch->outcome == SIM_OUTCOME_OK && watch->connection == one->connection->number)
+        ask(clients, one, sim_transaction_commit(&clients->history, watch));
+    return true;
+}
+
 static void work(sim_clients *clients, client *one)
 {
     sim_world *world = clients->world;
+    if (one->watch && !finish_transfer(clients, one)) return;
     uint32_t depth = (uint32_t)sk_prng_between(&clients->prng, 1, world->swarm.pipeline_max);
     if (one->waiting.count >= depth) return;
     sim_operation about;
@@ -252,7 +265,7 @@ static void work(sim_clients *clients, client *one)
     if (world->swarm.operations_end && clients->history.count >= world->swarm.operations_max) return;
     if (depth > 1) sim_world_count(world, SIM_FAULT_CLIENT_PIPELINE);
     sim_request_padding padding = padding_of(clients);
-    while (one->waiting.count < depth) {
+    while (one->waiting.count < depth && !one->watch) {
         sim_operation op = next_operation(clients, one);
         if (op.kind == SIM_OPERATION_SET && sim_request_padding_of(&padding, clients->history.count + 1) > 1000)
             sim_world_count(world, SIM_FAULT_CLIENT_HUGE);
@@ -260,6 +273,7 @@ static void work(sim_clients *clients, client *one)
             sim_world_count(world, SIM_FAULT_CLIENT_HOT_KEY);
         clients->keys.list[op.key].writes++;
         ask(clients, one, op);
+        if (op.kind == SIM_OPERATION_WATCH) one->watch = clients->history.count;
         if (op.kind != SIM_OPERATION_ADD || !world->swarm.fault[SIM_FAULT_CLIENT_DUPLICATE] ||
             !sk_prng_chance(&clients->prng, 1, 4))
             continue;
@@ -402,6 +416,10 @@ static void note_reached(sim_clients *clients, const client *one, const sim_oper
     if (deposed && read && op->outcome == SIM_OUTCOME_FAILED)
         sim_world_reach(world, SIM_SOMETIMES_DEPOSED_READ_REFUSED);
     if (deposed && op->outcome == SIM_OUTCOME_OK) sim_world_reach(world, SIM_SOMETIMES_SURVIVED_DEPOSITION);
+    if (op->kind == SIM_OPERATION_COMMIT && op->outcome == SIM_OUTCOME_OK)
+        sim_world_reach(world, SIM_SOMETIMES_WATCH_HELD);
+    if (op->kind == SIM_OPERATION_COMMIT && answer->kind == SIM_ANSWER_NULL)
+        sim_world_reach(world, SIM_SOMETIMES_WATCH_BROKEN);
     if (op->kind == SIM_OPERATION_CAS && op->outcome == SIM_OUTCOME_OK)
         sim_world_reach(world, op->result ? SIM_SOMETIMES_CAS_TOOK : SIM_SOMETIMES_CAS_LOST);
     if (clients->keys.list[op->key].kind == SIM_KEY_LEASE && read && op->outcome == SIM_OUTCOME_OK)
@@ -473,7 +491,9 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
     sim_operation *op = &clients->history.list[index];
     alter_answer(clients, op, &answer);
     char problem[160];
-    bool settled = sim_answer_settle(&answer, op, problem, sizeof problem);
+    bool settled = sim_is_transaction(op->kind)
+                       ? sim_transaction_settle(&clients->history, &answer, op, problem, sizeof problem)
+                       : sim_answer_settle(&answer, op, problem, sizeof problem);
     if (world->recorder) record_answer(clients, one, op);
     if (!settled) {
         sim_world_fail(world, SIM_VERDICT_WRONG, "client %" PRIu32 ", operation #%zu: %s", one->id, index + 1, problem);
@@ -497,6 +517,15 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
     finished(clients, one, op);
 }
 
+static int parse_answer(const sim_clients *clients, const client *one, sim_answer *answer, size_t *used)
+{
+    sk_slice input = sk_buffer_slice(&one->connection->replies);
+    const sim_operation *op =
+        one->waiting.count ? &clients->history.list[*(size_t *)sk_ring_at(&one->waiting, 0)] : NULL;
+    if (op && sim_is_transaction(op->kind)) return sim_transaction_parse(op, input, answer, used);
+    return sim_answer_parse(input, answer, used);
+}
+
 static void on_reply(sim_clients *clients, const sim_packet *packet)
 {
     sim_connection *connection = sim_connection_find(&clients->connections, packet->connection);
@@ -513,7 +542,7 @@ static void on_reply(sim_clients *clients, const sim_packet *packet)
     for (;;) {
         sim_answer answer;
         size_t used;
-        int complete = sim_answer_parse(sk_buffer_slice(&connection->replies), &answer, &used);
+        int complete = parse_answer(clients, one, &answer, &used);
         if (complete < 0) {
             sim_world_fail(clients->world, SIM_VERDICT_WRONG, "client %" PRIu32 " got bytes that are no reply",
                            one->id);

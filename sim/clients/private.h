@@ -20,6 +20,7 @@ typedef struct client {
     size_t again;      // an operation of unknown outcome that it will ask for again, + 1; 0: none
     uint32_t failures; // in a row
     uint32_t burst;    // operations left of a burst without a thought in between
+    size_t watch;      // the WATCH operation whose COMMIT comes next, + 1; 0: none
     sim_session session;
 } client;
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "base/hash.h"
+#include "sim/history/collections.h"
 #include "sim/history/request.h"
 
 static bool begins(sk_slice text, const char *with)
@@ -18,7 +19,8 @@ static void judge_error(sim_answer *out)
     if (begins(out->text, "UNKNOWN")) out->kind = SIM_ANSWER_UNKNOWN;
     // its connection ends, whatever is under way
     if (begins(out->text, "ERR clients of this node hold more")) out->kind = SIM_ANSWER_UNKNOWN;
-    if (begins(out->text, "OOM")) out->kind = SIM_ANSWER_FULL;
+    if (begins(out->text, "OOM") || begins(out->text, "EXECABORT Transaction discarded because of: OOM"))
+        out->kind = SIM_ANSWER_FULL;
     if (begins(out->text, "CLUSTERDOWN")) out->kind = SIM_ANSWER_DOWN;
     // it is its own load, not the others
     if (begins(out->text, "CLUSTERDOWN too many requests")) out->kind = SIM_ANSWER_REFUSED;
@@ -111,6 +113,7 @@ static bool settle_write(const sim_answer *answer, sim_operation *operation)
     case SIM_OPERATION_SET:
     case SIM_OPERATION_LEND:
     case SIM_OPERATION_KEEP: return answer->kind == SIM_ANSWER_OK;
+    case SIM_OPERATION_COLLECTION: return sim_collections_expects(answer);
     case SIM_OPERATION_FORGET: return answer->kind == SIM_ANSWER_NUMBER;
     case SIM_OPERATION_CAS:
         operation->result = answer->kind == SIM_ANSWER_OK;
@@ -177,6 +180,15 @@ static bool settle_merging(const sim_answer *answer, sim_operation *operation)
     }
 }
 
+bool sim_answer_settle_error(const sim_answer *answer, sim_operation *operation)
+{
+    bool refused =
+        answer->kind == SIM_ANSWER_REFUSED || answer->kind == SIM_ANSWER_FULL || answer->kind == SIM_ANSWER_DOWN;
+    if (!refused && answer->kind != SIM_ANSWER_UNKNOWN) return false;
+    operation->outcome = refused || sim_request_reads(operation->kind) ? SIM_OUTCOME_FAILED : SIM_OUTCOME_UNKNOWN;
+    return true;
+}
+
 bool sim_answer_settle(const sim_answer *answer, sim_operation *operation, char *problem, size_t size)
 {
     if (operation->kind == SIM_OPERATION_OPERATE) {
@@ -193,15 +205,11 @@ bool sim_answer_settle(const sim_answer *answer, sim_operation *operation, char 
                answer->kind == SIM_ANSWER_UNKNOWN || answer->kind == SIM_ANSWER_DOWN || answer->kind == SIM_ANSWER_ODD;
     }
     bool read = sim_request_reads(operation->kind);
+    if (sim_answer_settle_error(answer, operation)) return true;
     operation->outcome = SIM_OUTCOME_OK;
-    bool fine = true;
-    if (answer->kind == SIM_ANSWER_REFUSED || answer->kind == SIM_ANSWER_FULL || answer->kind == SIM_ANSWER_DOWN)
-        operation->outcome = SIM_OUTCOME_FAILED;
-    else if (answer->kind == SIM_ANSWER_UNKNOWN) operation->outcome = read ? SIM_OUTCOME_FAILED : SIM_OUTCOME_UNKNOWN;
-    else
-        fine = sim_request_merges(operation->kind) ? settle_merging(answer, operation)
-               : read                              ? settle_read(answer, operation)
-                                                   : settle_write(answer, operation);
+    bool fine = sim_request_merges(operation->kind) ? settle_merging(answer, operation)
+                : read                              ? settle_read(answer, operation)
+                                                    : settle_write(answer, operation);
     if (!fine)
         snprintf(problem, size, "an impossible answer (kind %d): %.*s", (int)answer->kind,
                  (int)(answer->text.size < 80 ? answer->text.size : 80), (const char *)answer->text.data);

@@ -30,5 +30,7 @@ typedef struct sim_answer {
 int sim_answer_parse(sk_slice input, sim_answer *out, size_t *used);
 // Outcome and result of the operation that it answers. False: it is no possible answer; `problem` says why.
 bool sim_answer_settle(const sim_answer *answer, sim_operation *operation, char *problem, size_t size);
+// Sets the outcome if the answer is an error that any operation may get. False: it is not.
+bool sim_answer_settle_error(const sim_answer *answer, sim_operation *operation);
 
 #endif

@@ -20,6 +20,7 @@ size_t sim_history_add(sim_history *history, sim_operation operation)
 void sim_history_deinit(sim_history *history)
 {
     sk_free(history->list);
+    sk_buffer_deinit(&history->lists);
     *history = (sim_history){0};
 }
 

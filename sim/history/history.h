@@ -28,11 +28,16 @@ enum sim_operation_kind {
     SIM_OPERATION_COUNT,
     SIM_OPERATION_APPEND,
     SIM_OPERATION_LIST,
-    SIM_OPERATION_ADD,     // APPEND of an element that may be asked for again
-    SIM_OPERATION_MEMBERS, // GET of them
-    SIM_OPERATION_LEND,    // SET with PX: once a key; amount 1: with PXAT
-    SIM_OPERATION_LEFT,    // PTTL of it
-    SIM_OPERATION_SPACE,   // SPACE CREATE or DROP: whatever it comes to, no key may be lost by it
+    SIM_OPERATION_ADD,        // APPEND of an element that may be asked for again
+    SIM_OPERATION_MEMBERS,    // GET of them
+    SIM_OPERATION_LEND,       // SET with PX: once a key; amount 1: with PXAT
+    SIM_OPERATION_LEFT,       // PTTL of it
+    SIM_OPERATION_COLLECTION, // sim/history/collections.h
+    SIM_OPERATION_TRANSACT,   // this and the next three: sim/history/transaction.h
+    SIM_OPERATION_READ_ALL,
+    SIM_OPERATION_WATCH,
+    SIM_OPERATION_COMMIT,
+    SIM_OPERATION_SPACE, // SPACE CREATE or DROP: whatever it comes to, no key may be lost by it
     // SPACE CREATE or DROP of spaces that come and go, and with their prefixes (sim/history/churn.h):
     SIM_OPERATION_OPERATE,
     SIM_OPERATION_KEEP,          // SET, once a key
@@ -97,6 +102,7 @@ typedef struct sim_operation {
 typedef struct sim_history {
     sim_operation *list;
     size_t count, capacity;
+    sk_buffer lists; // what transactions read
 } sim_history;
 
 enum { SIM_TOKEN_SIZE = 12 }; // of a list's tokens, bytes

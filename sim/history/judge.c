@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "check/linear.h"
 #include "sim/history/request.h"
+#include "sim/history/transaction.h"
 
 enum { STEPS_MAX = 1500, OPERATIONS_MAX = 500, SEQUENCES_MAX = 40 }; // of a history that is searched
 
@@ -172,6 +173,9 @@ static bool check_kind(const sim_history *history, const sim_keys *keys, uint32_
     case SIM_KEY_REGISTER:
     case SIM_KEY_SPACES: // read, never written
         return sim_history_check_register(history, index, problem, size);
+    case SIM_KEY_COLLECTIONS: return true; // digests are compared during the run
+    case SIM_KEY_LISTS:
+    case SIM_KEY_BANK: return sim_transaction_check(history, index, key->kind == SIM_KEY_BANK, problem, size);
     case SIM_KEY_COUNTER: return sim_history_check_counter(history, index, problem, size);
     case SIM_KEY_LIST: return sim_history_check_list(history, index, sk_buffer_slice(&key->longest), problem, size);
     case SIM_KEY_SET: return sim_history_check_set(history, index, sk_buffer_slice(&key->longest), problem, size);

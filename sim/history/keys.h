@@ -12,6 +12,9 @@ enum sim_key_kind {
     SIM_KEY_LIST,
     SIM_KEY_SET,
     SIM_KEY_LEASE,
+    SIM_KEY_COLLECTIONS, // sim/history/collections.h
+    SIM_KEY_LISTS,       // sim/history/transaction.h
+    SIM_KEY_BANK,
     SIM_KEY_SPACES,
     SIM_KEY_CHURN, // under a prefix whose spaces come and go (sim/history/churn.h)
     // Of a mergeable space, in the order of their workloads

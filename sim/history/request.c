@@ -7,6 +7,8 @@
 #include "base/hash.h"
 #include "redis/number.h"
 #include "sim/history/churn.h"
+#include "sim/history/collections.h"
+#include "sim/history/transaction.h"
 
 typedef struct verb {
     const char *command, *shown;
@@ -25,6 +27,11 @@ static const verb verbs[SIM_OPERATION_END] = {
     [SIM_OPERATION_MEMBERS] = {"GET", "GET", true, false},
     [SIM_OPERATION_LEND] = {"SET", "LEND", false, false},
     [SIM_OPERATION_LEFT] = {"PTTL", "LEFT", true, false},
+    [SIM_OPERATION_COLLECTION] = {NULL, "COLLECTION", false, false},
+    [SIM_OPERATION_TRANSACT] = {NULL, "TRANSACT", false, false},
+    [SIM_OPERATION_READ_ALL] = {NULL, "READ_ALL", true, false},
+    [SIM_OPERATION_WATCH] = {NULL, "WATCH", true, false},
+    [SIM_OPERATION_COMMIT] = {NULL, "COMMIT", false, false},
     [SIM_OPERATION_SPACE] = {"SPACE", "SPACE", false, false},
     [SIM_OPERATION_OPERATE] = {"SPACE", "OPERATE", false, false},
     [SIM_OPERATION_KEEP] = {"SET", "SET", false, false},
@@ -137,7 +144,8 @@ bool sim_request_moves(enum sim_operation_kind kind)
 
 bool sim_request_repeats(enum sim_operation_kind kind)
 {
-    return !sim_request_moves(kind) && kind != SIM_OPERATION_OPERATE && kind != SIM_OPERATION_KEEP;
+    return !sim_request_moves(kind) && !sim_is_transaction(kind) && kind != SIM_OPERATION_OPERATE &&
+           kind != SIM_OPERATION_KEEP;
 }
 
 bool sim_request_merges(enum sim_operation_kind kind)
@@ -247,6 +255,14 @@ void sim_request_write(const sim_operation *op, const char *key, const sim_reque
     }
     if (sim_request_merges(op->kind)) {
         write_merging(op, key, padding, out);
+        return;
+    }
+    if (sim_is_transaction(op->kind)) {
+        sim_transaction_write(op, key, out);
+        return;
+    }
+    if (op->kind == SIM_OPERATION_COLLECTION) {
+        sim_collections_write(op, key, out);
         return;
     }
     if (op->scripted) {

@@ -22,6 +22,10 @@ static const sim_workload table[] = {
     {"operator", "SPACE CREATE and DROP of every protocol, and SET, DEL and GET of keys with their prefixes",
      sim_workload_operator},
     {"script", "EVAL of scripts that increment and append, INCR, APPEND and GET", sim_workload_script},
+    {"collections", "random commands on hashes, lists, sets, sorted sets, streams and more", sim_workload_collections},
+    {"transaction", "list-append transactions by MULTI and by scripts", sim_workload_transaction},
+    {"bank", "transfers by WATCH and by scripts", sim_workload_bank},
+    {"types", "collections, transaction, bank, script and space together", sim_workload_types},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

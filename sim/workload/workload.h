@@ -53,6 +53,10 @@ sim_operation sim_workload_merge_set(const sim_workload_draw *draw);
 sim_operation sim_workload_merge_map(const sim_workload_draw *draw);
 sim_operation sim_workload_merge_expiry(const sim_workload_draw *draw);
 sim_operation sim_workload_merge_session(const sim_workload_draw *draw);
+sim_operation sim_workload_collections(const sim_workload_draw *draw);
+sim_operation sim_workload_transaction(const sim_workload_draw *draw);
+sim_operation sim_workload_bank(const sim_workload_draw *draw);
+sim_operation sim_workload_types(const sim_workload_draw *draw);
 sim_operation sim_workload_operator(const sim_workload_draw *draw);
 sim_operation sim_workload_script(const sim_workload_draw *draw);
 
