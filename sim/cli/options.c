@@ -16,7 +16,7 @@ static const char usage[] =
     "Runs simulated clusters: the node's own code over simulated time, network and disks. One seed is one run, the\n"
     "same bit for bit wherever it is repeated.\n"
     "\n"
-    "  --protocol NAME   the protocol of the data: raft (default), crdt or causal\n"
+    "  --protocol NAME   the protocol of the data (default " SK_PROTOCOL_DEFAULT "); help lists them\n"
     "  --seed N          one run; prints what was drawn first and the trace's hash last\n"
     "  --seeds A..B      many runs, with a summary\n"
     "  --seed-file FILE  the seeds named in a file, one a line, each with --preset, --workload, ... behind it where\n"
@@ -32,12 +32,8 @@ static const char usage[] =
     "                    send-omission, receive-omission   a minority loses what it sends, or what it gets\n"
     "                    byzantine              members that lie: only for protocols that can bear it\n"
     "                    unrecoverable          the disks of a majority are destroyed: the cluster must halt safely\n"
-    "  --workload W      register, cas, counter, append, set, expiry or space instead of a drawn mixture; of crdt and "
-    "causal:\n"
-    "                    merge-register, merge-counter, merge-set, merge-map, merge-expiry, merge-rule, "
-    "merge-session,\n"
-    "                    operator\n"
-    "  --durability D    always, group or volatile of crdt and causal, instead of a drawn one\n"
+    "  --workload W      one workload instead of a drawn mixture; help lists them\n"
+    "  --durability D    always, group or volatile for a mergeable protocol, instead of a drawn one\n"
     "  --nodes N         so many nodes instead of a drawn number (1 to 9)\n"
     "  --events N        a run that is longer than so many events is stuck (default 20000000)\n"
     "  --jobs N          processes for many runs (default 2)\n"
@@ -97,8 +93,23 @@ static uint32_t nodes_of(const char *text)
     return (uint32_t)nodes;
 }
 
+static const char *protocol_of(const char *name)
+{
+    if (!strcmp(name, "help")) {
+        for (size_t i = 0; i < sk_protocol_count(); i++) puts(sk_protocol_at(i)->name);
+        exit(0);
+    }
+    if (!sk_protocol_find(name)) sim_options_fail("no such protocol: ", name);
+    return name;
+}
+
 static uint32_t workload_of(const char *name)
 {
+    if (!strcmp(name, "help")) {
+        for (uint32_t i = 0; sim_workload_at(i); i++)
+            printf("%-16s%s\n", sim_workload_at(i)->name, sim_workload_at(i)->help);
+        exit(0);
+    }
     uint32_t index = sim_workload_find(name);
     if (index == SIM_WORKLOADS_MAX) sim_options_fail("no such workload: ", name);
     return index + 1;
@@ -195,7 +206,8 @@ static void check_together(const sim_options *all)
     bool merges = sk_protocol_find(all->protocol)->mergeable;
     if (workload && sim_workload_merges(workload - 1) != merges)
         sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
-    if (all->batch.given.durability && !merges) sim_options_fail("raft spaces have no --durability but always", "");
+    if (all->batch.given.durability && !merges)
+        sim_options_fail("there is no --durability but always for protocol ", all->protocol);
     bool one = all->one && !all->file;
     if (all->command != SIM_COMMAND_RUN && !one) sim_options_fail("trace and shrink take one --seed", "");
     if (sim_overrides_any(&all->overrides) && !one) sim_options_fail("what is left out is left out of one --seed", "");
@@ -240,7 +252,7 @@ static const struct option list[] = {
 sim_options sim_options_parse(int argc, char **argv)
 {
     sim_options all = {.one = true,
-                       .protocol = "raft",
+                       .protocol = SK_PROTOCOL_DEFAULT,
                        .tla_lines = 250,
                        .shrink_seconds = 60,
                        .window = {.to = SK_NEVER},
@@ -260,10 +272,7 @@ sim_options sim_options_parse(int argc, char **argv)
         if (parse_telling(letter, argc, argv, &all)) continue;
         if (take_other(&all, letter)) continue;
         switch (letter) {
-        case 'p':
-            if (!sk_protocol_find(optarg)) sim_options_fail("no such protocol: ", optarg);
-            all.protocol = all.batch.given.protocol = optarg;
-            break;
+        case 'p': all.protocol = all.batch.given.protocol = protocol_of(optarg); break;
         case 's': all.batch.first = all.batch.last = number(optarg, "", NULL); break;
         case 'S':
             all.one = false;

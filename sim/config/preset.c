@@ -28,49 +28,12 @@ static const row rows[] = {
     {"unrecoverable", false, SIM_FAILURE_UNRECOVERABLE, CLASS(CRASH) | CLASS(STORAGE)},
 };
 
-// What a protocol can bear. One that bears lies comes with a way to tell them.
-typedef struct tolerance {
-    const char *protocol;
-    sim_lie lie; // NULL: it does not bear them
-    const char *why_not;
-} tolerance;
-
-static const tolerance tolerances[] = {
-    {"raft", NULL,
-     "raft believes what its members say, so one liar can make two leaders of one term; it bears f of 2f + 1 members "
-     "that stop. "
-     "Members that lie need signed votes by 2f + 1 of 3f + 1, as pbft has them; "
-     "try crash-recovery or send-omission here"},
-};
-
 static const row *find(const char *name, size_t size)
 {
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         if (strlen(rows[i].name) == size && !memcmp(rows[i].name, name, size)) return &rows[i];
     }
     return NULL;
-}
-
-static const tolerance *tolerance_of(const char *protocol)
-{
-    for (size_t i = 0; i < sizeof tolerances / sizeof *tolerances; i++) {
-        if (!strcmp(tolerances[i].protocol, protocol)) return &tolerances[i];
-    }
-    return NULL;
-}
-
-sim_lie sim_preset_lie(const char *protocol)
-{
-    const tolerance *one = tolerance_of(protocol);
-    return one ? one->lie : NULL;
-}
-
-static bool bears_lies(const char *protocol, char *problem, size_t size)
-{
-    const tolerance *one = tolerance_of(protocol);
-    snprintf(problem, size, "preset byzantine: %s",
-             one ? one->why_not : "nobody has said whether this protocol bears members that lie");
-    return one && one->lie;
 }
 
 static void list_names(char *problem, size_t size, const char *wrong, size_t wrong_size)
@@ -108,7 +71,14 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
         if (!text[length]) break;
         text += length + 1;
     }
-    if (out->failure == SIM_FAILURE_BYZANTINE && !bears_lies(protocol, problem, size)) return false;
+    if (out->failure == SIM_FAILURE_BYZANTINE) {
+        snprintf(
+            problem, size,
+            "preset byzantine: %s believes what its members say; it tolerates members that stop, not ones that lie. "
+            "Try crash-recovery or send-omission",
+            protocol);
+        return false;
+    }
     if (out->failure == SIM_FAILURE_UNRECOVERABLE && sk_protocol_find(protocol)->mergeable) {
         snprintf(problem, size,
                  "preset unrecoverable: a %s space needs no majority, so there is none to lose; try crash-stop",

@@ -53,8 +53,6 @@ struct sim_world;
 // bears lies brings one of its own, since a good lie knows what it lies about.
 typedef bool (*sim_lie)(struct sim_world *world, sk_prng *prng, uint32_t from, uint32_t to, sk_buffer *frame);
 
-sim_lie sim_preset_lie(const char *protocol); // NULL: it bears none
-
 // "synchronous,crash-stop" for that protocol. False: `problem` (size bytes) says what is wrong and what could be asked
 // instead.
 bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, char *problem, size_t size);

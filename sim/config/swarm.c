@@ -107,7 +107,7 @@ static void draw_workload(sim_swarm *swarm, sk_prng prng, const sim_swarm_option
     }
     if (!total) swarm->weights[from + sk_prng_below(&prng, known - from)] = 1;
     swarm->reads = (uint32_t)PICK(15, 30, 50);
-    bool causal = !strcmp(swarm->protocol->name, "causal");
+    bool causal = swarm->protocol->causal_order;
     if (swarm->mergeable && sk_prng_chance(&prng, causal ? 2 : 1, 3)) swarm->weights[SIM_WORKLOADS_SESSION] = 16;
     if (swarm->mergeable && sk_prng_chance(&prng, 1, 3)) swarm->weights[SIM_WORKLOADS_OPERATOR] = 16;
     swarm->operator_forces = sk_prng_chance(&prng, 1, 4);
@@ -219,8 +219,9 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     memset(swarm, 0, sizeof *swarm);
     swarm->seed = seed;
     swarm->preset = given->preset;
-    swarm->protocol = sk_protocol_find(given->protocol ? given->protocol : "raft");
+    swarm->protocol = sk_protocol_find(given->protocol ? given->protocol : SK_PROTOCOL_DEFAULT);
     swarm->mergeable = swarm->protocol->mergeable;
+    swarm->ordered = swarm->mergeable ? sk_protocol_find(SK_PROTOCOL_DEFAULT) : swarm->protocol;
     sk_prng prng;
     sk_prng_init(&prng, seed);
     uint32_t drawn = (uint32_t)PICK(3, 3, 3, 3, 3, 3, 5, 5, 4, 2, 1);

@@ -43,7 +43,7 @@ enum sim_disaster {
 typedef struct sim_swarm_options {
     uint32_t nodes;       // 0: drawn
     uint32_t workload;    // index and 1; 0: a drawn mixture
-    const char *protocol; // of the data; NULL: raft
+    const char *protocol; // of the data; NULL: the default
     uint32_t durability;  // enum sk_durability and 1; 0: drawn
     sim_preset preset;
 } sim_swarm_options;
@@ -51,6 +51,7 @@ typedef struct sim_swarm_options {
 typedef struct sim_swarm {
     uint64_t seed;
     const sk_protocol *protocol; // of the data
+    const sk_protocol *ordered;  // of the system and the default space: the same, unless that is mergeable
     bool mergeable;              // it is: the data is in a space of its own
     sim_preset preset;
     enum sim_disaster disaster;

@@ -2,14 +2,16 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include "protocol/protocol.h"
 
 void sim_churn_write_change(const sim_operation *op, sk_buffer *out)
 {
-    static const char *const protocols[] = {"raft", "crdt", "causal"};
     char letter = sim_churn_letter(op->cell);
     if (op->expect >= SIM_CHURN_DROP)
         sk_buffer_printf(out, "SPACE DROP o%c%s\r\n", letter, op->expect == SIM_CHURN_FORCE ? " FORCE" : "");
-    else sk_buffer_printf(out, "SPACE CREATE o%c PREFIX o%c PROTOCOL %s\r\n", letter, letter, protocols[op->expect]);
+    else
+        sk_buffer_printf(out, "SPACE CREATE o%c PREFIX o%c PROTOCOL %s\r\n", letter, letter,
+                         sk_protocol_at((size_t)op->expect)->name);
 }
 
 // ---- What came of it ----

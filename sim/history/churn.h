@@ -14,8 +14,8 @@
 
 enum { SIM_CHURN_PREFIXES = 2 };
 
-// SPACE CREATE or DROP of the prefix `cell`: what is in `expect`.
-enum sim_churn_change { SIM_CHURN_RAFT, SIM_CHURN_CRDT, SIM_CHURN_CAUSAL, SIM_CHURN_DROP, SIM_CHURN_FORCE };
+// SPACE CREATE or DROP of the prefix `cell`: `expect` is the index of the new space's protocol, or one of these.
+enum sim_churn_change { SIM_CHURN_DROP = 16, SIM_CHURN_FORCE };
 
 static inline uint32_t sim_churn_prefix(uint32_t key) // of a key of kind SIM_KEY_CHURN
 {

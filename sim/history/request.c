@@ -5,6 +5,7 @@
 #include <string.h>
 #include "base/assert.h"
 #include "base/hash.h"
+#include "protocol/protocol.h"
 #include "redis/number.h"
 #include "sim/history/churn.h"
 #include "sim/history/collections.h"
@@ -128,7 +129,7 @@ static void write_space(sk_buffer *out, uint64_t lot)
     write_argument(out, "PREFIX", 0);
     write_argument(out, prefix, 0);
     write_argument(out, "PROTOCOL", 0);
-    write_argument(out, "raft", 0);
+    write_argument(out, SK_PROTOCOL_DEFAULT, 0);
 }
 
 bool sim_request_changes(enum sim_operation_kind kind)

@@ -263,6 +263,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
 {
     const sim_swarm *swarm = &computer->world->swarm;
     sk_node_config_default(config);
+    config->protocol = swarm->ordered;
     config->timing = swarm->timing;
     config->lease = swarm->lease;
     config->limits = swarm->limits;

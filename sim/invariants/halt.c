@@ -1,22 +1,16 @@
 #include "sim/invariants/halt.h"
 
 #include <inttypes.h>
-#include "protocol/raft/message.h"
+#include "sim/world/frame_text.h"
 
 static void tap_message(sim_world *world, sk_node_id from, const sk_frame *frame)
 {
-    sk_raft_message message;
-    if (!sk_raft_message_decode(frame->payload, &message)) return;
-    // It may ask whether all stand behind it, and say that it would stand behind another, adding what it is: more takes
-    // enough whole ones.
-    bool answers = message.kind == SK_RAFT_VOTE_ANSWER ||
-                   (message.kind == SK_RAFT_PREVOTE_ANSWER && !(message.flags & SK_RAFT_RECOVERING));
-    bool stands =
-        message.kind == SK_RAFT_VOTE || (message.kind == SK_RAFT_PREVOTE && !(message.flags & SK_RAFT_EVERYBODY));
-    if (stands || (answers && (message.flags & SK_RAFT_GRANTED)))
+    sk_buffer text = {0};
+    if (sim_message_text(world, frame, &text).votes)
         sim_world_fail(world, SIM_VERDICT_WRONG,
-                       "node %" PRIu32 ", whose disk was destroyed, sends %s in space %" PRIu32, from,
-                       sk_raft_kind_name(message.kind), frame->space);
+                       "node %" PRIu32 ", whose disk was destroyed, sends %.*s in space %" PRIu32, from, (int)text.size,
+                       (const char *)text.data, frame->space);
+    sk_buffer_deinit(&text);
 }
 
 void sim_halt_tap(sim_world *world, sk_node_id from, sk_slice frames)

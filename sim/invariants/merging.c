@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 #include "base/alloc.h"
-#include "protocol/crdt/crdt.h"
 #include "sim/invariants/changes.h"
 #include "sim/invariants/loss.h"
 #include "sim/invariants/synced.h"
@@ -71,15 +70,15 @@ static bool look_into(const sim_computer *computer, uint32_t space, look *out)
     const sk_protocol *protocol;
     const sk_replica *replica = computer->node ? sk_node_replica(computer->node, space, &protocol) : NULL;
     if (!replica) return false;
-    const sk_merger *merger = (const void *)replica; // both have it first
-    const sk_crdt_replica *crdt = protocol == &sk_crdt ? (const void *)replica : NULL;
-    *out = (look){.machine = merger->machine,
-                  .life = merger->life,
-                  .chunks = crdt ? crdt->counts.chunks_received : 0,
-                  .busy = crdt ? merger->ask.peer != NULL : merger->loading,
-                  .whole = !merger->operations.size && !merger->answer_count && !merger->loading,
-                  .number = merger->number,
-                  .durable = merger->durable};
+    sk_status status = protocol->status(replica);
+    sk_replica_detail detail = protocol->detail(replica);
+    *out = (look){.machine = detail.machine,
+                  .life = status.epoch,
+                  .chunks = detail.partial_merges,
+                  .busy = detail.catching_up,
+                  .whole = detail.recorded,
+                  .number = status.last,
+                  .durable = detail.durable};
     return true;
 }
 

@@ -76,10 +76,6 @@ sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t
         founder->id = id;
         snprintf(founder->address, sizeof founder->address, "10.0.0.%" PRIu32 ":7379", id);
     }
-    if (swarm->preset.failure == SIM_FAILURE_BYZANTINE) {
-        world->lie = sim_preset_lie(swarm->protocol->name);
-        world->liars = (swarm->node_count - 1) / 3;
-    }
     world->network = sim_network_open(world, sk_prng_split(&prng));
     world->checks = sim_checks_open(world);
     if (swarm->mergeable) world->merging = sim_merging_open(world);

@@ -89,11 +89,12 @@ static bool clocks_differ(const sim_swarm *swarm)
     return wall || swarm->fault[SIM_FAULT_CLOCK_DRIFT] || swarm->fault[SIM_FAULT_ASLEEP];
 }
 
-static bool judge(sk_slice text, const char *promise, bool tolerant, char *problem, size_t size)
+static bool judge(sk_slice text, sk_consistency consistency, bool tolerant, char *problem, size_t size)
 {
     sk_check_history history;
     sk_checker checker;
     sk_report report;
+    const char *promise = sk_consistency_name(consistency);
     const char *why;
     int error = sk_checker_choose(&checker, "register", promise, &why);
     SK_ASSERT(!error);
@@ -119,12 +120,12 @@ bool sim_sessions_check(const sim_history *history, const sim_keys *keys, const 
         const sim_operation *op = &history->list[i];
         if (keys->list[op->key].kind == SIM_KEY_MERGE_SESSION) write_operation(op, i, keys, &text);
     }
-    static const char *const of_causal[] = {"causal", NULL}, *const of_crdt[] = {"read-your-writes", "monotonic-reads",
-                                                                                 NULL};
-    bool fine = true;
-    for (const char *const *promise = strcmp(swarm->protocol->name, "causal") ? of_crdt : of_causal;
-         fine && text.size && *promise; promise++)
-        fine = judge(sk_buffer_slice(&text), *promise, clocks_differ(swarm), problem, size);
+    sk_slice all = sk_buffer_slice(&text);
+    bool fine = true, tolerant = clocks_differ(swarm);
+    if (all.size && swarm->protocol->causal_order) fine = judge(all, SK_CONSISTENCY_CAUSAL, tolerant, problem, size);
+    else if (all.size)
+        fine = judge(all, SK_CONSISTENCY_READ_YOUR_WRITES, tolerant, problem, size) &&
+               judge(all, SK_CONSISTENCY_MONOTONIC_READS, tolerant, problem, size);
     sk_buffer_deinit(&text);
     return fine;
 }

@@ -4,7 +4,6 @@
 #include <stdarg.h>
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "protocol/raft/raft.h"
 #include "sim/world/computer.h"
 #include "sim/world/frame_text.h"
 
@@ -118,7 +117,7 @@ uint32_t sim_recorder_send(sim_recorder *recorder, sk_node_id from, sk_node_id t
         size_t used;
         int complete = sk_frame_parse(frames, &frame, &used);
         SK_ASSERT(complete == 1); // the node hands over whole, right frames
-        enum sim_topic topic = sim_frame_text(&frame, &recorder->text);
+        enum sim_topic topic = sim_frame_text(recorder->world, &frame, &recorder->text);
         write_event(recorder, SIM_CAUSAL_SEND, topic, node_process(from), node_process(to), 0);
         frames = sk_slice_make(frames.data + used, frames.size - used);
     }
@@ -131,7 +130,7 @@ void sim_recorder_receive(sim_recorder *recorder, sk_node_id from, sk_node_id to
     if (!frame) {
         sk_buffer_append_text(&recorder->text, "a damaged frame");
     } else {
-        topic = sim_frame_text(frame, &recorder->text);
+        topic = sim_frame_text(recorder->world, frame, &recorder->text);
     }
     write_event(recorder, SIM_CAUSAL_RECEIVE, topic, node_process(to), node_process(from), event);
 }
@@ -187,12 +186,6 @@ static void look_at_log(sim_recorder *recorder, sk_node_id id, const standing *b
     write_event(recorder, SIM_CAUSAL_INTERNAL, SIM_TOPIC_LOG, node_process(id), node_process(id), 0);
 }
 
-static void look_at_raft(const sk_raft_replica *raft, standing *now)
-{
-    now->durable = raft->log.durable;
-    if (raft->role == SK_RAFT_PRECANDIDATE) now->role = PRECANDIDATE;
-}
-
 void sim_recorder_look(sim_recorder *recorder, const sim_computer *computer)
 {
     look_from(recorder, node_process(computer->id));
@@ -212,7 +205,9 @@ void sim_recorder_look(sim_recorder *recorder, const sim_computer *computer)
                         .last = facts.status.last,
                         .committed = facts.status.committed,
                         .applied = facts.applied};
-        if (replica && protocol == &sk_raft) look_at_raft((const void *)replica, &now);
+        sk_replica_detail detail = protocol->detail(replica);
+        now.durable = detail.durable;
+        if (detail.precandidate) now.role = PRECANDIDATE;
         look_at_role(recorder, computer->id, before, &now, &facts);
         look_at_log(recorder, computer->id, before, &now, facts.id);
         *before = now;

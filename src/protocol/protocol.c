@@ -1,6 +1,7 @@
 #include "protocol/protocol.h"
 
 #include "base/alloc.h"
+#include "base/assert.h"
 
 sk_effect *sk_effects_add(sk_effects *out, enum sk_effect_kind kind)
 {
@@ -27,11 +28,44 @@ void sk_effects_deinit(sk_effects *out)
     *out = (sk_effects){0};
 }
 
+#define PROTOCOL(name) extern const sk_protocol sk_##name;
+#include "protocol/protocols.def"
+#undef PROTOCOL
+
+static const sk_protocol *const protocols[] = {
+#define PROTOCOL(name) &sk_##name,
+#include "protocol/protocols.def"
+#undef PROTOCOL
+};
+
+size_t sk_protocol_count(void)
+{
+    return sizeof protocols / sizeof *protocols;
+}
+
+const sk_protocol *sk_protocol_at(size_t index)
+{
+    SK_ASSERT(index < sk_protocol_count());
+    return protocols[index];
+}
+
+const sk_protocol *sk_protocol_named(sk_slice name)
+{
+    for (size_t i = 0; i < sk_protocol_count(); i++) {
+        if (sk_slice_equal_nocase(name, protocols[i]->name)) return protocols[i];
+    }
+    return NULL;
+}
+
 const sk_protocol *sk_protocol_find(const char *name)
 {
-    static const sk_protocol *const protocols[] = {&sk_raft, &sk_crdt, &sk_causal};
-    for (size_t i = 0; i < sizeof protocols / sizeof *protocols; i++) {
-        if (!strcmp(protocols[i]->name, name)) return protocols[i];
+    return sk_protocol_named(sk_slice_text(name));
+}
+
+const sk_protocol *sk_protocol_numbered(unsigned number)
+{
+    for (size_t i = 0; i < sk_protocol_count(); i++) {
+        if (protocols[i]->number == number) return protocols[i];
     }
     return NULL;
 }

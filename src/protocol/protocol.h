@@ -297,8 +297,29 @@ typedef struct sk_setup {
 
 typedef struct sk_replica sk_replica;
 
+enum sk_message_topic { SK_MESSAGE_DATA, SK_MESSAGE_ELECTION, SK_MESSAGE_HEARTBEAT, SK_MESSAGE_READ };
+
+typedef struct sk_message_facts {
+    enum sk_message_topic topic;
+    bool votes; // its sender stands for election or grants a vote: forbidden to a replica that has lost its disk
+} sk_message_facts;
+
+// What traces and invariant checks need to know of a replica beyond its status.
+typedef struct sk_replica_detail {
+    uint64_t durable;  // the last position on its own disk
+    bool precandidate; // a candidate that has not raised its epoch yet
+    // Mergeable protocols only:
+    const sk_machine *machine;
+    bool recorded;           // everything it has seen is in its records, up to status.last
+    bool catching_up;        // it is part of the way through a peer's state
+    uint64_t partial_merges; // pieces of peers' states that became readable before its version vector covered them
+} sk_replica_detail;
+
+// A protocol's row: everything that code outside its folder knows about it.
 typedef struct sk_protocol {
-    const char *name; // as in SPACE CREATE ... PROTOCOL name
+    const char *name;    // as in SPACE CREATE ... PROTOCOL name
+    uint8_t number;      // in its records and snapshots on disk: 1 to 15, never reused
+    const char *promise; // one line for SPACE INFO
 
     // The command requirements that it supports.
     bool total_order;
@@ -330,13 +351,21 @@ typedef struct sk_protocol {
     void (*seats)(const sk_replica *replica, sk_buffer *out);
     // Aborts if an invariant does not hold (verify builds run it after every step).
     void (*check)(const sk_replica *replica);
+    sk_replica_detail (*detail)(const sk_replica *replica);
+    // Appends a short description of a message, or nothing if it is malformed. May be NULL.
+    sk_message_facts (*describe)(sk_slice message, sk_buffer *text);
 } sk_protocol;
 
-extern const sk_protocol sk_raft;
-extern const sk_protocol sk_crdt;
-extern const sk_protocol sk_causal;
+// ---- The table of protocols (protocols.def) ----
 
-// The table of protocols: NULL when there is none of that name.
+// The protocol of the system space and the default space. Data directories depend on it.
+#define SK_PROTOCOL_DEFAULT "raft"
+
+size_t sk_protocol_count(void);
+const sk_protocol *sk_protocol_at(size_t index);
+// These return NULL if there is none. Names match in any case.
+const sk_protocol *sk_protocol_named(sk_slice name);
 const sk_protocol *sk_protocol_find(const char *name);
+const sk_protocol *sk_protocol_numbered(unsigned number);
 
 #endif

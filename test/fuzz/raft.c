@@ -2,7 +2,7 @@
 // kind byte, a sender and a sized message (or nothing). A hostile or broken peer must neither crash it nor break its
 // invariants, which are checked after every step; effects are carried out only as far as durability goes.
 #include "base/assert.h"
-#include "protocol/protocol.h"
+#include "protocol/raft/raft.h"
 #include "wire/codec.h"
 #include "test/support/fuzz.h"
 

@@ -97,7 +97,7 @@ static void on_init(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
         sk_space_record record = {.id = SK_SPACE_DEFAULT,
                                   .number = 1,
                                   .name = "default",
-                                  .protocol = "raft",
+                                  .protocol = SK_PROTOCOL_DEFAULT,
                                   .phase = SK_PHASE_ACTIVE,
                                   .reads = SK_READS_LINEARIZABLE,
                                   .version = catalogue->version,

@@ -15,11 +15,11 @@ static const char *quorum_durability_refused(enum sk_durability durability)
     switch (durability) {
     case SK_DURABILITY_ALWAYS: return NULL;
     case SK_DURABILITY_GROUP:
-        return "a raft space answers when a majority has the write on disk; replicas that may lose their last "
+        return "answers when a majority has the write on disk; replicas that may lose their last "
                "milliseconds would "
                "make that majority a guess. Use DURABILITY always";
     case SK_DURABILITY_VOLATILE:
-        return "a raft space without a disk would forget its votes with its power and could choose two leaders. Use "
+        return "without a disk would forget its votes with its power and could choose two leaders. Use "
                "DURABILITY "
                "always";
     }
@@ -28,10 +28,7 @@ static const char *quorum_durability_refused(enum sk_durability durability)
 
 static const char *const no_options[] = {NULL};
 
-static const sk_space_kind raft_kind = {
-    .protocol = &sk_raft,
-    .number = 1,
-    .promise = "linearizable: every read sees every write that was answered before it began",
+static const sk_space_kind ordered_kind = {
     .writable = "a majority of the nodes",
     .open = open_keyspace,
     .facts = sk_keyspace_facts_of,
@@ -40,17 +37,16 @@ static const sk_space_kind raft_kind = {
     .set_memory_max = sk_keyspace_set_memory_max,
     .durability_refused = quorum_durability_refused,
     .options = no_options,
-    .options_help = "a raft space has one option, memory-max",
-    .reads = SK_READS_LINEARIZABLE,
+    .options_help = "has one option, memory-max",
 };
 
-// ---- crdt ----
+// ---- Mergeable spaces ----
 
 static const uint64_t drift_max_ms = 500; // of stamps; decides no outcome (clock/hlc.h)
 
 static const char *const mergespace_options[] = {"register", "counter", "conflict", "rule", NULL};
 static const char mergespace_options_help[] =
-    "a crdt or causal space has the options register (lww or mv), counter (pn or g), conflict (last-writer, "
+    "has the options register (lww or mv), counter (pn or g), conflict (last-writer, "
     "merge or custom), rule and memory-max";
 
 static bool take_conflict(enum sk_conflict *out, sk_slice value)
@@ -154,10 +150,7 @@ static const char *any_durability(enum sk_durability durability)
     return NULL;
 }
 
-static const sk_space_kind crdt_kind = {
-    .protocol = &sk_crdt,
-    .number = 2,
-    .promise = "strong eventual: every node takes writes at once; nodes that have seen the same writes show the same",
+static const sk_space_kind mergeable_kind = {
     .writable = "this node",
     .open = open_mergespace,
     .facts = mergespace_facts,
@@ -167,49 +160,17 @@ static const sk_space_kind crdt_kind = {
     .options_help = mergespace_options_help,
     .options_ok = mergespace_options_ok,
     .set_options = set_mergespace_options,
-    .reads = SK_READS_LOCAL,
 };
 
-// ---- causal ----
-
-static const sk_space_kind causal_kind = {
-    .protocol = &sk_causal,
-    .number = 3,
-    .promise = "causal: every node takes writes at once; no node shows a write without all that its writer had seen",
-    .writable = "this node",
-    .open = open_mergespace,
-    .facts = mergespace_facts,
-    .set_memory_max = sk_mergespace_set_memory_max,
-    .durability_refused = any_durability,
-    .options = mergespace_options,
-    .options_help = mergespace_options_help,
-    .options_ok = mergespace_options_ok,
-    .set_options = set_mergespace_options,
-    .reads = SK_READS_SESSION,
-};
-
-static const sk_space_kind *const kinds[] = {&raft_kind, &crdt_kind, &causal_kind};
-
-const sk_space_kind *sk_space_kind_find(sk_slice name)
+const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol)
 {
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        if (sk_slice_equal_nocase(name, kinds[i]->protocol->name)) return kinds[i];
-    }
-    return NULL;
+    return protocol->mergeable ? &mergeable_kind : &ordered_kind;
 }
 
-const sk_space_kind *sk_space_kind_numbered(unsigned number)
+enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol)
 {
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        if (kinds[i]->number == number) return kinds[i];
-    }
-    return NULL;
-}
-
-const sk_space_kind *const *sk_space_kinds(size_t *count)
-{
-    *count = sizeof kinds / sizeof *kinds;
-    return kinds;
+    if (!protocol->mergeable) return SK_READS_LINEARIZABLE;
+    return protocol->causal_order ? SK_READS_SESSION : SK_READS_LOCAL;
 }
 
 const char *sk_durability_name(enum sk_durability durability)

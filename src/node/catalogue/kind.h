@@ -1,5 +1,5 @@
-// The kinds of space: how each protocol's spaces agree, what they hold, and what may be asked of them. A new kind is
-// one row in kind.c, beside its folder in src/protocol.
+// The kinds of space: what a space holds and which options it takes. All ordered protocols share one kind and all
+// mergeable ones another. The texts for error replies continue the words "a <protocol> space".
 #ifndef SK_NODE_KIND_H
 #define SK_NODE_KIND_H
 
@@ -13,9 +13,6 @@ enum { SK_VOLATILE_WRITTEN_MS = 1000 };
 enum sk_reads_mode { SK_READS_DEFAULT, SK_READS_LINEARIZABLE, SK_READS_SESSION, SK_READS_LOCAL };
 
 typedef struct sk_space_kind {
-    const sk_protocol *protocol;
-    uint8_t number;       // in its records and snapshots on disk: 1 to 15, never used for another protocol
-    const char *promise;  // one line for people
     const char *writable; // what a write needs, for people
     // An empty machine. Closed through its ops. `options` as the catalogue keeps them (sk_command_encode of names and
     // values), accepted by options_ok.
@@ -34,15 +31,10 @@ typedef struct sk_space_kind {
     bool (*options_ok)(sk_slice options, sk_slice given, bool created, sk_buffer *why);
     // The options have changed while the space is open: the catalogue's, so the same on every node. NULL: it has none.
     void (*set_options)(sk_machine *machine, sk_slice options);
-    enum sk_reads_mode reads; // of a space that was created without READS
 } sk_space_kind;
 
-// The kind whose protocol has this name (as in SPACE CREATE ... PROTOCOL name); NULL: there is none.
-const sk_space_kind *sk_space_kind_find(sk_slice name);
-// Likewise by its number on disk.
-const sk_space_kind *sk_space_kind_numbered(unsigned number);
-// All rows, for errors that say what there is.
-const sk_space_kind *const *sk_space_kinds(size_t *count);
+const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol);
+enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol); // for a space created without READS
 
 const char *sk_durability_name(enum sk_durability durability);
 // The window of what is answered and not on disk, in milliseconds: 0 for always, N for group; volatile promises

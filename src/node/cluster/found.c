@@ -53,26 +53,26 @@ void sk_found_system_record(sk_cluster *cluster, const sk_record *record)
     sk_buffer_deinit(&reply);
 }
 
-static const sk_space_kind *ordered_kind(const sk_cluster *cluster, uint32_t id)
+static const sk_protocol *ordered_protocol(const sk_cluster *cluster, uint32_t id)
 {
     uint64_t changes;
     const sk_catalogue_cache *cache = &cluster->spaces->cache;
     const sk_catalogue *applied = sk_catalogue_machine_get(cluster->spaces->list[SK_SPACE_SYSTEM]->machine, &changes);
     const sk_space_record *record = sk_catalogue_by_id(applied, id);
     if (!record && !cache->ordered_doubtful) record = sk_catalogue_by_id(&cache->ordered, id);
-    return record ? sk_space_kind_find(sk_slice_text(record->protocol)) : NULL;
+    return record ? sk_protocol_find(record->protocol) : NULL;
 }
 
 // ---- Opening ----
 
 // Its name, prefix and options the catalogue will say; it refills, since nothing tells whether all of it is here.
-static sk_space *add_found(sk_cluster *cluster, uint32_t id, const sk_space_kind *kind)
+static sk_space *add_found(sk_cluster *cluster, uint32_t id, const sk_protocol *protocol)
 {
     if (!cluster->spaces->cache.damaged)
         sk_log(cluster->env->sink, SK_LOG_ERROR,
                "msg=\"the list of spaces is gone, or older than the data: spaces found here refill from peers\"");
     cluster->spaces->cache.damaged = true;
-    if (!kind || cluster->spaces->count >= SK_SPACES_MAX) {
+    if (!protocol || cluster->spaces->count >= SK_SPACES_MAX) {
         if (sk_catalogue_cache_pass_over(&cluster->spaces->cache, id))
             sk_log(cluster->env->sink, SK_LOG_ERROR,
                    "msg=\"space not opened: nothing here says which protocol it had. Start this node again once it is "
@@ -82,12 +82,12 @@ static sk_space *add_found(sk_cluster *cluster, uint32_t id, const sk_space_kind
     }
     char name[SK_SPACE_NAME_MAX + 1];
     snprintf(name, sizeof name, "space-%u", id);
-    return sk_engine_open(cluster->engines, id, name, kind, (sk_slice){0});
+    return sk_engine_open(cluster->engines, id, name, protocol, (sk_slice){0});
 }
 
-static sk_space *open_found(sk_cluster *cluster, uint32_t id, const sk_space_kind *kind)
+static sk_space *open_found(sk_cluster *cluster, uint32_t id, const sk_protocol *protocol)
 {
-    sk_space *space = add_found(cluster, id, kind);
+    sk_space *space = add_found(cluster, id, protocol);
     if (!space) return NULL;
     if (sk_snapshot_job_restore(sk_engine_of(space)))
         sk_log(cluster->env->sink, SK_LOG_ERROR,
@@ -101,10 +101,12 @@ sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *rec
     if (id < SK_SPACE_FIRST_ID || may_be_dropped(cluster, id) ||
         sk_catalogue_cache_passes_over(&cluster->spaces->cache, id))
         return NULL;
-    const sk_space_kind *kind = record->protocol ? sk_space_kind_numbered(record->protocol) : ordered_kind(cluster, id);
+    const sk_protocol *protocol =
+        record->protocol ? sk_protocol_numbered(record->protocol) : ordered_protocol(cluster, id);
     // Who votes writes states, and of those protocols version 1 had one.
-    if (!kind && !record->protocol && record->kind == SK_RECORD_STATE) kind = sk_space_kind_find(sk_slice_text("raft"));
-    return open_found(cluster, id, kind);
+    if (!protocol && !record->protocol && record->kind == SK_RECORD_STATE)
+        protocol = sk_protocol_find(SK_PROTOCOL_DEFAULT);
+    return open_found(cluster, id, protocol);
 }
 
 // ---- Snapshots ----
@@ -134,8 +136,8 @@ void sk_found_in_snapshots(sk_cluster *cluster, bool replayed)
             continue;
         if (may_be_dropped(cluster, id)) remove_snapshot(cluster, id, position, ending);
         else if (sk_snapshot_glance(cluster->env->disk, &cluster->env->identity, id, &info) < 0) continue;
-        else if (replayed) (void)open_found(cluster, id, ordered_kind(cluster, id));
-        else if (info.protocol) (void)add_found(cluster, id, sk_space_kind_numbered(info.protocol));
+        else if (replayed) (void)open_found(cluster, id, ordered_protocol(cluster, id));
+        else if (info.protocol) (void)add_found(cluster, id, sk_protocol_numbered(info.protocol));
     }
     sk_buffer_deinit(&listing);
 }

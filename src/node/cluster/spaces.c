@@ -26,16 +26,16 @@ static void take_phase(sk_space *space, const sk_space_record *record)
 
 static sk_space *add_recorded(sk_cluster *cluster, const sk_space_record *record)
 {
-    const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(record->protocol));
-    if (!kind) {
+    const sk_protocol *protocol = sk_protocol_find(record->protocol);
+    if (!protocol) {
         sk_log(cluster->env->sink, SK_LOG_ERROR,
                "msg=\"space not opened: this version does not know its protocol\" space=%s protocol=%s", record->name,
                record->protocol);
         return NULL;
     }
-    sk_space *space = sk_engine_open(cluster->engines, record->id, record->name, kind, record->options);
+    sk_space *space = sk_engine_open(cluster->engines, record->id, record->name, protocol, record->options);
     sk_buffer_append_slice(&space->prefix, record->prefix);
-    space->read_mode = record->reads ? record->reads : kind->reads;
+    space->read_mode = record->reads ? record->reads : sk_reads_mode_default(protocol);
     sk_engine_set_durability(sk_engine_of(space), record->durability, record->durability_ms);
     space->number = record->number;
     take_limit(space, record);
@@ -45,9 +45,8 @@ static sk_space *add_recorded(sk_cluster *cluster, const sk_space_record *record
 
 void sk_cluster_open_cached(sk_cluster *cluster)
 {
-    sk_engine_open(cluster->engines, SK_SPACE_SYSTEM, "system", &sk_space_kind_system, (sk_slice){0});
-    sk_engine_open(cluster->engines, SK_SPACE_DEFAULT, "default", sk_space_kind_find(sk_slice_text("raft")),
-                   (sk_slice){0});
+    sk_engine_open(cluster->engines, SK_SPACE_SYSTEM, "system", cluster->env->config.protocol, (sk_slice){0});
+    sk_engine_open(cluster->engines, SK_SPACE_DEFAULT, "default", cluster->env->config.protocol, (sk_slice){0});
     cluster->spaces->list[SK_SPACE_DEFAULT]->number = 1;
     const sk_catalogue *known = &cluster->spaces->cache.known;
     for (size_t i = 0; i < known->count; i++) {
@@ -149,7 +148,7 @@ static void learn(sk_cluster *cluster)
         if (!space->closing) sk_engine_tell_seats(sk_engine_of(space));
         const sk_space_record *record = sk_catalogue_by_id(&cluster->spaces->cache.known, space->id);
         if (!record) continue;
-        space->read_mode = record->reads ? record->reads : space->kind->reads;
+        space->read_mode = record->reads ? record->reads : sk_reads_mode_default(space->protocol);
         space->number = record->number;
         if (space->id < SK_SPACE_FIRST_ID) continue;
         sk_engine_set_durability(sk_engine_of(space), record->durability, record->durability_ms);

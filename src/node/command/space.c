@@ -57,16 +57,15 @@ static bool read_name(sk_node_call *call, arguments *out)
 
 static bool read_protocol(sk_node_call *call, sk_slice name, arguments *out)
 {
-    const sk_space_kind *kind = sk_space_kind_find(name);
-    if (kind) {
+    const sk_protocol *protocol = sk_protocol_named(name);
+    if (protocol) {
         out->protocol = true;
-        snprintf(out->record.protocol, sizeof out->record.protocol, "%s", kind->protocol->name);
+        snprintf(out->record.protocol, sizeof out->record.protocol, "%s", protocol->name);
         return true;
     }
-    size_t count;
-    const sk_space_kind *const *kinds = sk_space_kinds(&count);
     sk_buffer known = {0};
-    for (size_t i = 0; i < count; i++) sk_buffer_printf(&known, "%s%s", i ? ", " : "", kinds[i]->protocol->name);
+    for (size_t i = 0; i < sk_protocol_count(); i++)
+        sk_buffer_printf(&known, "%s%s", i ? ", " : "", sk_protocol_at(i)->name);
     sk_reply_errorf(&call->reply, "ERR there is no protocol '%.*s': use one of %.*s", SK_CALL_TEXT(name),
                     (int)known.size, (const char *)known.data);
     sk_buffer_deinit(&known);
@@ -158,17 +157,18 @@ static bool read_arguments(sk_node_call *call, arguments *out)
 }
 
 // The kind's own word for an option's name; NULL (and answered): it has none of that name.
-static const char *option_name(sk_node_call *call, const sk_space_kind *kind, sk_slice name)
+static const char *option_name(sk_node_call *call, const sk_protocol *protocol, sk_slice name)
 {
-    for (const char *const *known = kind->options; *known; known++) {
+    for (const char *const *known = sk_space_kind_of(protocol)->options; *known; known++) {
         if (sk_slice_equal_nocase(name, *known)) return *known;
     }
-    sk_reply_errorf(&call->reply, "ERR OPTION '%.*s': %s", SK_CALL_TEXT(name), kind->options_help);
+    sk_reply_errorf(&call->reply, "ERR OPTION '%.*s': a %s space %s", SK_CALL_TEXT(name), protocol->name,
+                    sk_space_kind_of(protocol)->options_help);
     return NULL;
 }
 
 // memory-max is every kind's; the others go to the kind. `bytes` gets those as they are kept.
-static bool read_options(sk_node_call *call, const sk_space_kind *kind, arguments *out, sk_buffer *bytes)
+static bool read_options(sk_node_call *call, const sk_protocol *protocol, arguments *out, sk_buffer *bytes)
 {
     sk_slice kept[SK_SPACE_OPTION_WORDS_MAX];
     size_t count = 0;
@@ -180,7 +180,7 @@ static bool read_options(sk_node_call *call, const sk_space_kind *kind, argument
             sk_reply_error(&call->reply, "ERR OPTION memory-max is a size such as 64mb, or 0 for no bound");
             return false;
         }
-        const char *known = option_name(call, kind, name);
+        const char *known = option_name(call, protocol, name);
         if (!known) return false;
         kept[count++] = sk_slice_text(known);
         kept[count++] = value;
@@ -191,10 +191,10 @@ static bool read_options(sk_node_call *call, const sk_space_kind *kind, argument
 }
 
 // Those of `space`, NULL: one to be created. What is given is in `given`, what the space then has in `all`.
-static bool options_ok(sk_node_call *call, const sk_space_kind *kind, arguments *args, const sk_space_record *space,
+static bool options_ok(sk_node_call *call, const sk_protocol *protocol, arguments *args, const sk_space_record *space,
                        sk_buffer *given, sk_buffer *all)
 {
-    if (!read_options(call, kind, args, given)) return false;
+    if (!read_options(call, protocol, args, given)) return false;
     if (!given->size) return true;
     if (!sk_catalogue_merge_options(space ? space->options : (sk_slice){0}, sk_buffer_slice(given), all)) {
         sk_reply_errorf(&call->reply, "ERR the options are too long: %d bytes at most, together",
@@ -202,19 +202,21 @@ static bool options_ok(sk_node_call *call, const sk_space_kind *kind, arguments 
         return false;
     }
     sk_buffer why = {0};
-    bool good = kind->options_ok(sk_buffer_slice(all), sk_buffer_slice(given), !space, &why);
+    bool good = sk_space_kind_of(protocol)->options_ok(sk_buffer_slice(all), sk_buffer_slice(given), !space, &why);
     if (!good) sk_reply_errorf(&call->reply, "ERR %.*s", (int)why.size, (const char *)why.data);
     sk_buffer_deinit(&why);
     return good;
 }
 
-static bool durability_and_reads_ok(sk_node_call *call, const sk_space_kind *kind, const arguments *args)
+static bool durability_and_reads_ok(sk_node_call *call, const sk_protocol *protocol, const arguments *args)
 {
-    const char *why = kind->durability_refused(args->record.durability);
-    if (why) sk_reply_errorf(&call->reply, "ERR DURABILITY %s: %s", sk_durability_name(args->record.durability), why);
-    if (why || !kind->protocol->mergeable || args->record.reads != SK_READS_LINEARIZABLE) return !why;
+    const char *why = sk_space_kind_of(protocol)->durability_refused(args->record.durability);
+    if (why)
+        sk_reply_errorf(&call->reply, "ERR DURABILITY %s: a %s space %s", sk_durability_name(args->record.durability),
+                        protocol->name, why);
+    if (why || !protocol->mergeable || args->record.reads != SK_READS_LINEARIZABLE) return !why;
     sk_reply_errorf(&call->reply, "ERR READS linearizable: a %s space has no one order of its writes. Use READS local",
-                    kind->protocol->name);
+                    protocol->name);
     return false;
 }
 
@@ -238,15 +240,16 @@ void sk_node_run_space_create(sk_node_call *call)
     arguments args;
     if (!read_arguments(call, &args)) return;
     if (!args.prefix || !args.protocol) {
-        sk_reply_error(&call->reply,
-                       "ERR a space needs a PREFIX and a PROTOCOL: SPACE CREATE name PREFIX p PROTOCOL raft");
+        sk_reply_error(
+            &call->reply,
+            "ERR a space needs a PREFIX and a PROTOCOL: SPACE CREATE name PREFIX p PROTOCOL " SK_PROTOCOL_DEFAULT);
         return;
     }
-    const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(args.record.protocol));
+    const sk_protocol *protocol = sk_protocol_find(args.record.protocol);
     args.record.memory_max = call->node->env.config.space_memory_max;
-    if (!(args.what & SK_ALTER_READS)) args.record.reads = kind->reads;
+    if (!(args.what & SK_ALTER_READS)) args.record.reads = sk_reads_mode_default(protocol);
     sk_buffer given = {0}, options = {0}, request = {0};
-    if (durability_and_reads_ok(call, kind, &args) && options_ok(call, kind, &args, NULL, &given, &options)) {
+    if (durability_and_reads_ok(call, protocol, &args) && options_ok(call, protocol, &args, NULL, &given, &options)) {
         args.record.options = sk_buffer_slice(&options);
         sk_catalogue_write_create(&request, &args.record);
         submit(call, &request);
@@ -276,14 +279,15 @@ void sk_node_run_space_alter(sk_node_call *call)
                        "ERR prefix, protocol and number of a space never change: create another one and copy its keys");
         return;
     }
-    const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(record->protocol));
-    if (!kind || !args.what) {
-        sk_reply_error(&call->reply, kind ? "ERR nothing to alter: give READS, DURABILITY or OPTION" : SK_ERR_SYNTAX);
+    const sk_protocol *protocol = sk_protocol_find(record->protocol);
+    if (!protocol || !args.what) {
+        sk_reply_error(&call->reply,
+                       protocol ? "ERR nothing to alter: give READS, DURABILITY or OPTION" : SK_ERR_SYNTAX);
         return;
     }
     sk_buffer given = {0}, options = {0}, request = {0};
-    bool good = !(args.what & (SK_ALTER_DURABILITY | SK_ALTER_READS)) || durability_and_reads_ok(call, kind, &args);
-    if (good && options_ok(call, kind, &args, record, &given, &options)) {
+    bool good = !(args.what & (SK_ALTER_DURABILITY | SK_ALTER_READS)) || durability_and_reads_ok(call, protocol, &args);
+    if (good && options_ok(call, protocol, &args, record, &given, &options)) {
         args.record.options = sk_buffer_slice(&given);
         sk_catalogue_write_alter(&request, &args.record, args.what);
         submit(call, &request);
@@ -374,7 +378,7 @@ static void reply_record(sk_reply *reply, const sk_space_record *record)
 static const sk_space_record undecided = {.id = SK_SPACE_DEFAULT,
                                           .number = 1,
                                           .name = "default",
-                                          .protocol = "raft",
+                                          .protocol = SK_PROTOCOL_DEFAULT,
                                           .phase = SK_PHASE_ACTIVE,
                                           .reads = SK_READS_LINEARIZABLE};
 
@@ -457,15 +461,19 @@ void sk_node_run_space_info(sk_node_call *call)
     for (size_t i = 0; facts.name && i < node->spaces.count; i++) {
         if (node->spaces.list[i] == space) facts = sk_facts_of_space(node, i, true);
     }
-    const sk_space_kind *kind = sk_space_kind_find(sk_slice_text(record->protocol));
+    const sk_protocol *protocol = sk_protocol_find(record->protocol);
     char loss[48];
-    const char *volatile_refused = kind ? kind->durability_refused(SK_DURABILITY_GROUP) : NULL;
+    const char *volatile_refused =
+        protocol ? sk_space_kind_of(protocol)->durability_refused(SK_DURABILITY_GROUP) : NULL;
     sk_reply *reply = &call->reply;
     sk_reply_map(reply, RECORD_PAIRS + 13 + 10);
     reply_record(reply, record);
-    pair_text(reply, "promise", kind ? kind->promise : "unknown to this version");
-    pair_text(reply, "write_needs", kind ? kind->writable : "");
-    pair_text(reply, "durability_why", volatile_refused ? volatile_refused : "");
+    pair_text(reply, "promise", protocol ? protocol->promise : "unknown to this version");
+    pair_text(reply, "write_needs", protocol ? sk_space_kind_of(protocol)->writable : "");
+    char durability_why[256] = "";
+    if (volatile_refused)
+        snprintf(durability_why, sizeof durability_why, "a %s space %s", protocol->name, volatile_refused);
+    pair_text(reply, "durability_why", durability_why);
     pair_text(reply, "loss_window", sk_durability_loss(record->durability, record->durability_ms, loss, sizeof loss));
     pair_integer(reply, "not_synced", facts.not_synced);
     reply_options(reply, record);

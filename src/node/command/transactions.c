@@ -271,7 +271,7 @@ static bool accepts(const entry *made, const sk_space *space, sk_reply *reply)
     else if (space->protocol->mergeable)
         sk_reply_errorf(reply,
                         "ERR transactions need one order of all changes, which space '%s' does not have: nothing was "
-                        "done. Send the commands without MULTI and WATCH, or use a raft space",
+                        "done. Send the commands without MULTI and WATCH, or use a " SK_PROTOCOL_DEFAULT " space",
                         space->name);
     else if (sk_proposals_full(&sk_engine_of(space)->pending.proposals))
         sk_reply_error(reply, "CLUSTERDOWN too many requests wait for this space: certainly not applied, try again");

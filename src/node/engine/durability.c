@@ -37,7 +37,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
 {
     sk_space *space = &engine->space;
     sk_record record = effect->persist.record;
-    record.protocol = space->kind->number;
+    record.protocol = space->protocol->number;
     uint64_t sequence = sk_wal_append(engine->all->wal, space->id, &record);
     mark *last = engine->marks.count ? sk_ring_at(&engine->marks, engine->marks.count - 1) : NULL;
     SK_ASSERT(!last || (effect->persist.record.number > last->number && sequence > last->sequence));

@@ -115,7 +115,7 @@ void sk_engines_deinit(sk_engines *engines);
 
 // Adds a space to the table. Then, in this order: sk_snapshot_job_restore, open_replica, recover for each record,
 // start.
-sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, const sk_space_kind *kind,
+sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, const sk_protocol *protocol,
                          sk_slice options);
 void sk_engine_open_replica(sk_engine *engine, bool first_choice); // see sk_setup
 void sk_engine_recover(sk_engine *engine, const sk_record *record);

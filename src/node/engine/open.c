@@ -30,12 +30,12 @@ void sk_engines_deinit(sk_engines *engines)
     sk_reads_spare_free(&engines->spare_read_groups);
 }
 
-sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, const sk_space_kind *kind,
+sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, const sk_protocol *protocol,
                          sk_slice options)
 {
     sk_engine *engine = sk_alloc(sizeof *engine);
     *engine = (sk_engine){.env = engines->env, .members = engines->members, .all = engines, .snapshot.space = id};
-    sk_space_init(&engine->space, engines->members, id, kind, options);
+    sk_space_init(&engine->space, engines->members, id, protocol, options);
     sk_space_rename(&engine->space, name);
     sk_pending_init(&engine->pending, &engine->space, engines->parking, &engines->spare_read_groups);
     sk_engine_durability_init(engine);

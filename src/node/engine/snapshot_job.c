@@ -156,8 +156,10 @@ static void start(sk_engine *engine)
     sk_space *space = &engine->space;
     engine->job.began = engine->env->now;
     engine->snapshot_wanted = false;
-    sk_snapshot_info info = {
-        .space = space->id, .position = space->applied, .epoch = space->applied_epoch, .protocol = space->kind->number};
+    sk_snapshot_info info = {.space = space->id,
+                             .position = space->applied,
+                             .epoch = space->applied_epoch,
+                             .protocol = space->protocol->number};
     engine->job.image = space->machine->ops->image_open(space->machine);
     engine->job.writer = sk_snapshot_write(engine->env->disk, &engine->env->identity, &info, on_written, engine);
     sk_buffer_clear(&engine->env->scratch);

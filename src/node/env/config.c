@@ -3,6 +3,7 @@
 void sk_node_config_default(sk_node_config *config)
 {
     *config = (sk_node_config){
+        .protocol = sk_protocol_find(SK_PROTOCOL_DEFAULT),
         .timing = {.heartbeat_active = 100 * SK_MS,
                    .heartbeat_idle = 1 * SK_S,
                    .election_min = 300 * SK_MS,

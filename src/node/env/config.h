@@ -9,6 +9,7 @@
 enum { SK_SEND_CHUNK = 64 * 1024 }; // the default of send_chunk
 
 typedef struct sk_node_config {
+    const sk_protocol *protocol; // of the system and the default space: an ordered one, the same on every node
     sk_timing timing;
     sk_lease lease; // of the default space
     sk_limits limits;

@@ -20,7 +20,7 @@ static void refuse_need(const sk_command *command, const char *need, const sk_sp
     sk_reply_errorf(refusal,
                     "ERR '%s' with these arguments needs %s, which space '%s' cannot give, since %s spaces promise "
                     "less order: keep this "
-                    "key in a raft space",
+                    "key in a " SK_PROTOCOL_DEFAULT " space",
                     command->name, need, space->name, space->protocol->name);
 }
 

@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "node/catalogue/catalogue_machine.h"
 #include "node/members/wall.h"
 
 // All from `at` on have another place: they take part in the next turn.
@@ -47,14 +48,16 @@ sk_space *sk_spaces_find(const sk_spaces *spaces, uint32_t id)
 
 // ---- One space ----
 
-void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_space_kind *kind, sk_slice options)
+void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_protocol *protocol, sk_slice options)
 {
+    SK_ASSERT(sk_protocol_numbered(protocol->number) == protocol);
+    const sk_space_kind *kind = id == SK_SPACE_SYSTEM ? &sk_space_kind_system : sk_space_kind_of(protocol);
     *space = (sk_space){.env = members->env,
                         .members = members,
                         .id = id,
                         .kind = kind,
-                        .protocol = kind->protocol,
-                        .read_mode = kind->reads};
+                        .protocol = protocol,
+                        .read_mode = sk_reads_mode_default(protocol)};
     space->machine = kind->open(space->env->identity.node, options);
     sk_dedup_init(&space->dedup);
     sk_scripts_init(&space->scripts);

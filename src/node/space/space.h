@@ -32,7 +32,7 @@ typedef struct sk_space {
     uint32_t number;  // for SELECT; 0: the system space, or not known yet
     sk_buffer prefix; // empty for the default space
     const sk_space_kind *kind;
-    const sk_protocol *protocol;  // kind->protocol
+    const sk_protocol *protocol;
     enum sk_reads_mode read_mode; // for connections that have not chosen one
     bool closing;                 // dropped; only waits for its disk requests to finish
     uint64_t closed_for;          // mergeable: the version of a DROP in progress, during which nothing runs; 0: none
@@ -85,7 +85,7 @@ static inline void sk_space_touch(sk_space *space)
 
 // ---- One space ----
 
-void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_space_kind *kind, sk_slice options);
+void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_protocol *protocol, sk_slice options);
 void sk_space_deinit(sk_space *space);
 void sk_space_rename(sk_space *space, const char *name); // copies it
 bool sk_space_leads(const sk_space *space);

@@ -241,8 +241,16 @@ static void check(const sk_replica *replica)
     sk_causal_check(own_const(replica));
 }
 
+static sk_replica_detail detail(const sk_replica *replica)
+{
+    const sk_causal_replica *causal = (const void *)replica;
+    return sk_merger_detail(&causal->core);
+}
+
 const sk_protocol sk_causal = {
     .name = "causal",
+    .number = 3,
+    .promise = "causal: every node takes writes at once; no node shows a write without all that its writer had seen",
     .causal_order = true,
     .mergeable = true,
     .open = open_replica,
@@ -255,4 +263,5 @@ const sk_protocol sk_causal = {
     .status = status,
     .peer_status = peer_status,
     .check = check,
+    .detail = detail,
 };

@@ -160,4 +160,6 @@ void sk_causal_check(const sk_causal_replica *causal);
 // The replica behind the contract's handle, for INFO and tests.
 sk_causal_replica *sk_causal_of(sk_replica *replica);
 
+extern const sk_protocol sk_causal;
+
 #endif

@@ -261,8 +261,19 @@ static void check(const sk_replica *replica)
     sk_crdt_check(own_const(replica));
 }
 
+static sk_replica_detail detail(const sk_replica *replica)
+{
+    const sk_crdt_replica *crdt = (const void *)replica;
+    sk_replica_detail result = sk_merger_detail(&crdt->core);
+    result.catching_up = crdt->core.ask.peer != NULL;
+    result.partial_merges = crdt->counts.chunks_received;
+    return result;
+}
+
 const sk_protocol sk_crdt = {
     .name = "crdt",
+    .number = 2,
+    .promise = "strong eventual: every node takes writes at once; nodes that have seen the same writes show the same",
     .mergeable = true,
     .open = open_replica,
     .close = close_replica,
@@ -274,4 +285,5 @@ const sk_protocol sk_crdt = {
     .status = status,
     .peer_status = peer_status,
     .check = check,
+    .detail = detail,
 };

@@ -109,4 +109,6 @@ void sk_crdt_check(const sk_crdt_replica *crdt);
 // The replica behind the contract's handle, for INFO and tests.
 sk_crdt_replica *sk_crdt_of(sk_replica *replica);
 
+extern const sk_protocol sk_crdt;
+
 #endif

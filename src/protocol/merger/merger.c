@@ -275,6 +275,14 @@ sk_status sk_merger_status(const sk_merger *merger)
                                                 : merger->why};
 }
 
+sk_replica_detail sk_merger_detail(const sk_merger *merger)
+{
+    return (sk_replica_detail){.durable = merger->durable,
+                               .machine = merger->machine,
+                               .recorded = !merger->operations.size && !merger->answer_count && !merger->loading,
+                               .catching_up = merger->loading};
+}
+
 sk_peer_status sk_merger_peer_status(const sk_merger *merger, sk_node_id id)
 {
     if (id == merger->self)

@@ -174,6 +174,7 @@ sk_ns sk_merger_deadline(const sk_merger *merger, sk_ns at);
 uint64_t sk_merger_mix_vector(uint64_t hash, const sk_vector *vector);
 uint64_t sk_merger_fingerprint(const sk_merger *merger); // of the machine, the records and the vectors
 sk_status sk_merger_status(const sk_merger *merger);
+sk_replica_detail sk_merger_detail(const sk_merger *merger);
 sk_peer_status sk_merger_peer_status(const sk_merger *merger, sk_node_id id);
 void sk_merger_check(const sk_merger *merger);
 

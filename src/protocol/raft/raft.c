@@ -488,8 +488,16 @@ static void check(const sk_replica *replica)
     sk_raft_check(own_const(replica), true);
 }
 
+static sk_replica_detail detail(const sk_replica *replica)
+{
+    const sk_raft_replica *raft = own_const(replica);
+    return (sk_replica_detail){.durable = raft->log.durable, .precandidate = raft->role == SK_RAFT_PRECANDIDATE};
+}
+
 const sk_protocol sk_raft = {
     .name = "raft",
+    .number = 1,
+    .promise = "linearizable: every read sees every write that was answered before it began",
     .total_order = true,
     .read_modify_write = true,
     .multi_key = true,
@@ -504,4 +512,6 @@ const sk_protocol sk_raft = {
     .peer_status = peer_status,
     .seats = seats,
     .check = check,
+    .detail = detail,
+    .describe = sk_raft_message_describe,
 };

@@ -442,4 +442,10 @@ void sk_raft_recovery_durable(sk_raft_replica *raft);
 void sk_raft_check(const sk_raft_replica *raft, bool whole);
 uint64_t sk_raft_fingerprint(const sk_raft_replica *raft);
 
+// ---- describe.c ----
+
+sk_message_facts sk_raft_message_describe(sk_slice bytes, sk_buffer *text);
+
+extern const sk_protocol sk_raft;
+
 #endif

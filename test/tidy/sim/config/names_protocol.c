@@ -1,0 +1,2 @@
+// rule: protocol
+const char sim_favourite[] = "crdt";
