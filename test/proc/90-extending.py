@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+# needs: release skein-sim
+"""Adds a protocol, a command and a kind of waiting as docs/extending.md says, and nowhere else; then uses them.
+
+The fixtures of test/extend go into a copy of the sources. Only what depends on the touched files is compiled, and it is
+linked ahead of the existing build's libraries.
+"""
+import filecmp
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import harness
+from harness import BUILD, ROOT, Playground, check
+
+sys.path.insert(0, ROOT)
+from tools.mutants.build import Base, shell
+
+RELAY = "src/protocol/relay/relay.c"
+
+
+def fixture(name):
+    return Path(ROOT, "test/extend", name).read_text()
+
+
+class Copy:
+    def __init__(self, folder):
+        self.folder = Path(folder)
+        self.base = Base(ROOT, BUILD, folder)
+        self.objects = set()
+        shutil.copytree(Path(ROOT, "src"), self.folder / "src")
+
+    def append(self, path, text):
+        (self.folder / path).parent.mkdir(exist_ok=True)
+        with open(self.folder / path, "a", encoding="utf-8") as file:
+            file.write(text)
+
+    def touched(self):
+        paths = (str(path.relative_to(self.folder)) for path in self.folder.glob("src/**/*.*"))
+        return {path for path in paths if not Path(ROOT, path).exists() or not filecmp.cmp(Path(ROOT, path), self.folder / path)}
+
+    def compile(self, source):
+        command = self.base.compile.get(source, self.base.compile["src/protocol/protocol.c"]).split()
+        flags = [word for word in command if word.startswith(("-I", "-D", "-std")) and "FORTIFY" not in word]
+        built = str(self.folder / (source.replace("/", "_") + ".o"))
+        shell(["cc", f"-I{self.folder}/src", *flags, "-Werror", "-c", str(self.folder / source), "-o", built], BUILD)
+        self.objects.add(built)
+
+    def compile_touched(self):
+        sources = {source for path in self.touched() for source in self.base.users.get(path, [path])}
+        shell(["cc", "-Isrc", f"{ROOT}/tools/command_index.c", "-o", "index"], self.folder)
+        self.append("src/redis/command_index.h", shell(["./index"], self.folder))
+        for source in sources:
+            if source.startswith("src/"):
+                self.compile(source)
+
+    def link(self, program):
+        words = self.base.link[program].split()
+        at = words.index("-o") + 1
+        words[at:at + 1] = [str(self.folder / program), *self.objects]
+        shell(words, BUILD)
+        return words[at]
+
+
+def add(copy, code_path, code, table_path, row):
+    before = copy.touched()
+    copy.append(code_path, fixture(code))
+    copy.append(table_path, row + "\n")
+    check(copy.touched() - before == {code_path, table_path}, f"{code} touches one source file and one row")
+
+
+def use_in_daemon(copy):
+    copy.link("skeind")
+    harness.SKEIN = shutil.copy(harness.SKEIN, copy.folder)  # a playground starts the daemon next to it
+    with Playground() as cluster:
+        cluster.wait_all_serve()
+        one, two, waiter = (cluster.client(number, 60) for number in cluster.numbers)
+        check(waiter.call("ZZAWAIT", "new", 10) == 0, "the wait ends at its deadline")
+        waiter.send(waiter.encode("ZZAWAIT", "new", 600000) + waiter.encode("DBSIZE"))
+        with cluster.client(3) as gone:
+            gone.send(gone.encode("ZZAWAIT", "new", 600000))
+        one.call("SPACE", "CREATE", "new", "PREFIX", "n/", "PROTOCOL", "relay")
+        check([waiter.read(), waiter.read()] == [1, 0], "the wait ends when its condition holds, ahead of later replies")
+        check("as the default protocol" in str(one.call("SPACE", "INFO", "new")), "SPACE INFO shows the row's promise")
+        one.call("SET", "n/key", "abc")
+        check(two.call("ZZBITS", "n/key") == 24, "the new command reads, on another node, what the new protocol replicated")
+        check("n/key" in str(two.call("COMMAND", "GETKEYS", "ZZBITS", "n/key")), "COMMAND knows the new row")
+
+
+def simulate(simulator, *options):
+    return subprocess.run([simulator, "--seed", "2", *options], capture_output=True, text=True)
+
+
+def use_in_simulator(copy):
+    done = simulate(copy.link("skein-sim"), "--protocol", "relay")
+    check(done.returncode == 0, f"the new protocol passes the simulator: {done.stdout[-300:]}")
+    (copy.folder / RELAY).write_text(fixture("protocol.c").replace("ABORTS 0", "ABORTS 1"))
+    copy.compile(RELAY)
+    simulator = copy.link("skein-sim")
+    done = simulate(simulator, "--protocol", "relay")
+    check(done.returncode == 3 and "relay.c" in done.stderr, "a protocol that aborts fails the simulator")
+    check(simulate(simulator).returncode == 0, "the default protocol is not affected")
+
+
+def main():
+    with tempfile.TemporaryDirectory(prefix="skein-test.") as folder:
+        copy = Copy(folder)
+        add(copy, RELAY, "protocol.c", "src/protocol/protocols.def", "PROTOCOL(relay)")
+        add(copy, "src/redis/family/string.c", "command.c", "src/redis/commands.def",
+            'COMMAND("zzbits", 2, READ | FAST, KEY(LOOK), "string", sk_run_zzbits, sk_merge_none, "0.1.0", "Counts bits")')
+        add(copy, "src/node/command/await.c", "wait.c", "src/node/command/commands.def",
+            'COMMAND("zzawait", 3, OPEN, NO_KEYS, "server", sk_node_run_zzawait, "0.1.0", "Waits for a space")')
+        copy.compile_touched()
+        use_in_daemon(copy)
+        use_in_simulator(copy)
+
+
+main()
