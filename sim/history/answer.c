@@ -14,7 +14,8 @@ static bool begins(sk_slice text, const char *with)
 
 static void judge_error(sim_answer *out)
 {
-    static const char *const refused[] = {"ERR max number of clients", "BUSY", "TRYAGAIN", "LOADING"};
+    static const char *const refused[] = {"ERR max number of clients", "BUSY", "TRYAGAIN", "LOADING",
+                                          "ERR a script names keys by itself"};
     out->kind = SIM_ANSWER_ODD;
     if (begins(out->text, "UNKNOWN")) out->kind = SIM_ANSWER_UNKNOWN;
     // its connection ends, whatever is under way

@@ -13,7 +13,7 @@ import tempfile
 from pathlib import Path
 
 import harness
-from harness import BUILD, ROOT, Playground, check
+from harness import BUILD, ROOT, Playground, check, run
 
 sys.path.insert(0, ROOT)
 from tools.mutants.build import Base, shell
@@ -117,4 +117,4 @@ def main():
         use_in_simulator(copy)
 
 
-main()
+run(main)
