@@ -145,7 +145,9 @@ def report(test, lines, seconds, cpu_seconds):
     print(f"{verdict} {test.name} ({seconds:.1f} s, CPU {cpu_seconds:.1f} s)")
     if test.status:
         print(f"    {' '.join(test.command)}: {'timed out' if seconds >= test.limit_s else f'status {test.status}'}")
-    for line in lines[-80:] if test.status else [line for line in lines if line.startswith("figure: ")]:
+        if len(lines) > 80:  # a failed assertion is often followed by pages of leak reports
+            lines = [line for line in lines[:-60] if re.search("ERROR|FAILED", line)][:20] + ["..."] + lines[-60:]
+    for line in lines if test.status else [line for line in lines if line.startswith("figure: ")]:
         print("    " + line)
     sys.stdout.flush()
 

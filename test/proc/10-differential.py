@@ -581,6 +581,9 @@ def main():
     options = parser.parse_args()
     if not shutil.which("redis-server"):
         harness.cannot_run("redis-server is not installed")
+    version = subprocess.run(["redis-server", "--version"], capture_output=True, text=True).stdout
+    if " v=7.0." not in version:  # Debian 13 has 8.0, which formats scores and describes commands differently
+        harness.cannot_run(f"the replies to compare with are those of Redis 7.0, but this is {version.strip()}")
     print(f"seed {options.seed}", flush=True)
     folder = tempfile.mkdtemp(prefix="skein-differential-")
     process, path = start_redis(folder)

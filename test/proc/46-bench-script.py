@@ -1,5 +1,5 @@
 # all: five minutes of measurements
-# alone: starts a build and measures
+# alone: runs benchmarks
 """script/bench: each part runs, in its shortest form, and says what it promises. The figures themselves are for a quiet machine."""
 import json
 import os

@@ -46,6 +46,11 @@ void sk_merge_object_encoding(sk_command_call *call)
     enum sk_shown shown = find_object(call);
     if (shown == SK_SHOWN_NOTHING) return;
     if (shown == SK_SHOWN_STRING) sk_merge_string(call, call->argv[2], &text);
+    if (call->mergespace->failure.size) { // the rule failed, but this command can do without the value
+        sk_buffer_clear(&call->mergespace->failure);
+        sk_reply_text(&call->reply, "raw");
+        return;
+    }
     sk_reply_text(&call->reply, shown == SK_SHOWN_STRING
                                     ? string_encoding(text)
                                     : values_encoding(call, shown == SK_SHOWN_SET ? SK_VALUES_SET : SK_VALUES_MAP));
