@@ -410,6 +410,7 @@ static int serve(uint8_t resp)
         size_t consumed;
         going = driver_feed(&d, sk_buffer_slice(&input), &consumed);
         sk_buffer_consume(&input, consumed);
+        d.machine->ops->collect(d.machine, SIZE_MAX);
         for (size_t at = 0; at < d.reply.size;) {
             ssize_t put = write(1, d.reply.data + at, d.reply.size - at);
             if (put <= 0) return 1;

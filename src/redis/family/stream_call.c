@@ -6,12 +6,15 @@
 
 static bool parse_unsigned(const uint8_t *text, size_t size, uint64_t *out)
 {
+    size_t first = 0; // Redis lets spaces and a plus sign pass
+    while (first < size && text[first] == ' ') first++;
+    first += first < size && text[first] == '+';
     *out = 0;
-    for (size_t i = 0; i < size; i++) {
+    for (size_t i = first; i < size; i++) {
         if (text[i] < '0' || text[i] > '9') return false;
         if (__builtin_mul_overflow(*out, 10, out) || __builtin_add_overflow(*out, text[i] - '0', out)) return false;
     }
-    return size > 0;
+    return size > first;
 }
 
 bool sk_stream_id_parse(sk_slice text, uint64_t sequence, sk_stream_id *out)

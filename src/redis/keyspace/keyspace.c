@@ -204,7 +204,9 @@ uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command
     int64_t offset;
     bool found = sk_tree_get(&keyspace_of_const(machine)->keys, argv[command->keys[0].first], &value);
     uint64_t weight = found ? value.bytes.size : 0;
-    bool makes = command->run == sk_run_setrange && sk_number_parse(argv[2], &offset) && offset > 0;
+    bool in_bits = command->run == sk_run_setbit;
+    bool makes = (in_bits || command->run == sk_run_setrange) && sk_number_parse(argv[2], &offset) && offset > 0;
+    if (makes && in_bits) offset /= 8;
     return makes && (uint64_t)offset > weight ? (uint64_t)offset : weight;
 }
 
