@@ -34,6 +34,7 @@ enum sk_command_flag {
     SK_COMMAND_NO_SCRIPT = 1 << 14,  // of the connection or the server: no script may call it
     SK_COMMAND_BLOCKING = 1 << 15,   // the node may keep it waiting (blocking.h)
     SK_COMMAND_PUBLISH = 1 << 16,    // sends a message and changes no key
+    SK_COMMAND_NAMES_KEYS = 1 << 17, // its reply names keys (reply_prefix.h)
 };
 
 // What a command does to a key: how its value is handled, and which of these happen to it.

@@ -27,3 +27,13 @@ void sk_reply_with_prefix(sk_buffer *out, sk_slice reply, sk_slice prefix)
     sk_buffer_append_slice(out, reply);
     sk_resp_value_deinit(&value);
 }
+
+void sk_reply_add_prefix(sk_buffer *out, size_t from, sk_slice prefix)
+{
+    if (!prefix.size || out->size <= from) return;
+    sk_buffer reply = {0};
+    sk_buffer_append(&reply, out->data + from, out->size - from);
+    out->size = from;
+    sk_reply_with_prefix(out, sk_buffer_slice(&reply), prefix);
+    sk_buffer_deinit(&reply);
+}

@@ -51,6 +51,20 @@ def create_and_route(ground, client):
     check(client.call("GET", "jobs:a") == b"1", "the same key in the routed view")
 
 
+def replies_name_whole_keys(client):
+    key, entry = b"telemetry/s", [b"1-0", [b"a", b"b"]]
+    client.call("XADD", key, "1", "a", "b")
+    client.call("RPUSH", "telemetry/l", "x", "y")
+    check(client.call("XREAD", "STREAMS", key, key, 0, 0) == [[key, [entry]]] * 2, "XREAD")
+    check(client.call("XREAD", "BLOCK", 5000, "STREAMS", key, 0) == [[key, [entry]]], "XREAD BLOCK")
+    check(client.call("LMPOP", 1, "telemetry/l", "LEFT") == [b"telemetry/l", [b"x"]], "LMPOP")
+    refused(client, "ERR the patterns", "SORT", "telemetry/l", "BY", "telemetry/w*")
+    refused(client, "CROSSSPACE", "SORT", "telemetry/l", "STORE", "plain")
+    for words in (["MULTI"], ["SORT", "telemetry/l", "ALPHA"], ["BLPOP", "telemetry/l", 0], ["DEL", key]):
+        client.call(*words)
+    check(client.call("EXEC") == [[b"y"], [b"telemetry/l", b"y"], 1], "in a transaction")
+
+
 def refusals(client):
     refused(client, "CROSSSPACE", "MSET", "plain", "1", "telemetry/x", "2")
     refused(client, "CROSSSPACE", "DEL", "jobs:a", "telemetry/x")
@@ -156,6 +170,7 @@ def main():
         with ground.client(1) as client:
             wait_for("the default space's record", lambda: len(client.call("SPACE", "LIST")) == 1)
             create_and_route(ground, client)
+            replies_name_whole_keys(client)
             refusals(client)
             limits(client)
             info = pairs(client.call("SPACE", "INFO", "telemetry"))

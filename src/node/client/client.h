@@ -99,6 +99,7 @@ typedef struct sk_reply_slot {
     sk_buffer reply;           // only used if the reply is ready before those in front of it
     const sk_command *command; // for the statistics; NULL: none ran
     sk_ns since;
+    sk_buffer key_prefix; // to put before the keys that the reply names; nearly always empty
     bool done, silent;
     bool placed;        // a read that is ordered behind writes
     uint32_t receivers; // of a PUBLISH: its reply, in place of SK_REPLY_PUBLISHED
@@ -173,7 +174,7 @@ struct sk_client {
 
     sk_resp_parser parser;
     sk_buffer out;
-    const sk_buffer *reply_in; // where the reply that is being made goes, and where it begins there
+    sk_buffer *reply_in; // where the reply that is being made goes, and where it begins there
     size_t reply_from;
     bool writing;        // the last reply in it is not whole yet:
     sk_buffer pushes;    // these wait for that

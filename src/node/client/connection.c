@@ -68,8 +68,11 @@ void sk_client_free(sk_client *client)
     sk_client_memory_forget(client);
     sk_wait_end(client);
     for (int kind = 0; kind < SK_GATES; kind++) sk_client_set_gate(client, (enum sk_gate_kind)kind, NULL);
-    for (size_t i = 0; i < client->slots.count; i++)
-        sk_buffer_deinit(&((sk_reply_slot *)sk_ring_at(&client->slots, i))->reply);
+    for (size_t i = 0; i < client->slots.count; i++) {
+        sk_reply_slot *slot = sk_ring_at(&client->slots, i);
+        sk_buffer_deinit(&slot->reply);
+        sk_buffer_deinit(&slot->key_prefix);
+    }
     sk_ring_deinit(&client->slots);
     for (size_t i = 0; i < client->quota.queue.count; i++) sk_task_free(sk_ring_at(&client->quota.queue, i));
     sk_ring_deinit(&client->quota.queue);

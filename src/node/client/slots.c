@@ -2,6 +2,7 @@
 #include "node/client/client.h"
 
 #include "base/assert.h"
+#include "redis/reply_prefix.h"
 #include "data/mergeable.h"
 
 bool sk_client_idle(const sk_client *client)
@@ -101,6 +102,10 @@ void sk_client_complete(sk_client *client, uint64_t number)
 {
     sk_reply_slot *at = sk_client_slot(client, number);
     at->done = true;
+    if (at->key_prefix.data) {
+        sk_reply_add_prefix(client->reply_in, client->reply_from, sk_buffer_slice(&at->key_prefix));
+        sk_buffer_deinit(&at->key_prefix);
+    }
     count(client, at);
     client->placed -= at->placed;
     client->held += at->reply.size;

@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "redis/number.h"
+#include "redis/reply_prefix.h"
 #include "redis/transaction.h"
 
 enum { WATCHED_MAX = 4096, QUEUED_MAX = 100 * 1000, QUEUED_LOCAL_MAX = 1024 };
@@ -25,6 +26,7 @@ typedef struct item {
     view view;         // a watch: as the connection was then,
     uint32_t space;    // where it went,
     uint64_t ticket;   // and what it was answered
+    bool prefixed;     // a command: its reply names keys, from which routing has cut the prefix
 } item;
 
 enum state { WATCHING, WATCH_SENT, QUEUEING, EXEC_SENT };
@@ -36,6 +38,7 @@ typedef struct transaction {
     bool failed;   // a WATCH or a command was refused: EXEC does nothing
     sk_ring items; // the watches, then the commands
     sk_buffer bytes;
+    sk_buffer prefix; // of its space, if an item needs it
     size_t watch_count, watched_keys, local_count;
 } transaction;
 
@@ -189,6 +192,7 @@ static void reply_each(const transaction *multi, sk_client *client, sk_slice rep
         if (!(one->row->flags & SK_COMMAND_NODE)) pass_reply(&replies, reply);
         else if (before > size_max) sk_reply_error(reply, SK_ERR_TRANSACTION_REPLY);
         else run_local(multi, one, client, out);
+        if (one->prefixed) sk_reply_add_prefix(out, before, sk_buffer_slice(&multi->prefix));
         bool failed = out->data[before] == '-';
         if (!failed && (one->row->flags & SK_COMMAND_PUBLISH)) count_receivers(multi, one, before, reply);
         if (failed) sk_statistics_error(statistics, sk_buffer_part(out, before, out->size - before));
@@ -229,6 +233,7 @@ static void close_transaction(sk_gate *gate)
     transaction *multi = SK_CONTAINER(gate, transaction, gate);
     sk_ring_deinit(&multi->items);
     sk_buffer_deinit(&multi->bytes);
+    sk_buffer_deinit(&multi->prefix);
     sk_free(multi);
 }
 
@@ -280,7 +285,7 @@ static bool accepts(const entry *made, const sk_space *space, sk_reply *reply)
 }
 
 // Routes a command and adds it. False: the error has been replied.
-static bool add_routed(entry *made, const transaction *multi, const item *one, sk_node_call *call)
+static bool add_routed(entry *made, transaction *multi, item *one, sk_node_call *call)
 {
     sk_request_read read;
     sk_route route;
@@ -294,6 +299,8 @@ static bool add_routed(entry *made, const transaction *multi, const item *one, s
     if (good) {
         if (!made->space) sk_transaction_begin(&made->bytes);
         made->space = route.space;
+        one->prefixed = route.reply_prefix.size > 0;
+        if (!multi->prefix.size) sk_buffer_append_slice(&multi->prefix, route.reply_prefix);
         sk_transaction_add(&made->bytes, read.request.argc, route.argv);
     }
     sk_request_read_end(&read);
@@ -301,10 +308,10 @@ static bool add_routed(entry *made, const transaction *multi, const item *one, s
 }
 
 // Changes the connection's view, as the next one does.
-static bool add_watches(entry *made, const transaction *multi, sk_node_call *call)
+static bool add_watches(entry *made, transaction *multi, sk_node_call *call)
 {
     for (size_t i = 0; i < multi->watch_count; i++) {
-        const item *watch = sk_ring_at(&multi->items, i);
+        item *watch = sk_ring_at(&multi->items, i);
         set_view(call->client, watch->view);
         if (!add_routed(made, multi, watch, call)) return false;
         if (made->space->id != watch->space) { // the keys have gone to another space, where the ticket means nothing
@@ -315,12 +322,12 @@ static bool add_watches(entry *made, const transaction *multi, sk_node_call *cal
     return true;
 }
 
-static bool add_commands(entry *made, const transaction *multi, sk_node_call *call)
+static bool add_commands(entry *made, transaction *multi, sk_node_call *call)
 {
     bool good = true;
     sk_buffer ignored = {0};
     for (size_t i = multi->watch_count; good && i < multi->items.count; i++) {
-        const item *one = sk_ring_at(&multi->items, i);
+        item *one = sk_ring_at(&multi->items, i);
         if (!(one->row->flags & SK_COMMAND_NODE)) good = add_routed(made, multi, one, call);
         else if (!strcmp(one->row->name, "select")) run_local(multi, one, call->client, &ignored);
     }

@@ -64,6 +64,13 @@ static bool is_heavy(const sk_space *space, const sk_command *command, size_t ar
     return space->kind->weight && space->kind->weight(space->machine, command, argc, argv) >= HEAVY_MIN;
 }
 
+static void note_prefix(sk_client *client, uint64_t slot, const sk_route *route)
+{
+    sk_buffer *prefix = &sk_client_slot(client, slot)->key_prefix;
+    sk_buffer_clear(prefix);
+    sk_buffer_append_slice(prefix, route->reply_prefix);
+}
+
 bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *request)
 {
     const sk_command *command = request->command;
@@ -101,6 +108,7 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     uint64_t number = sk_client_open_slot(client, command);
     sk_client_slot(client, number)->placed = placed;
     client->placed += placed;
+    if (route.reply_prefix.size) note_prefix(client, number, &route);
     if (ordered) sk_engine_submit(sk_engine_of(space), client, number, client->resp, !write, argc, route.argv);
     else sk_pending_read(&sk_engine_of(space)->pending, client->read_mode, client, number, argc, route.argv);
     return true;
@@ -133,6 +141,7 @@ static void retry(sk_router *router, sk_parked *one)
     bool stays = full || result == SK_ROUTE_WAIT;
     router->parking->look |= full;
     if (!stays) {
+        note_prefix(one->task.client, one->task.slot, &route);
         bool read_only = request->command->flags & SK_COMMAND_READ;
         if (result == SK_ROUTE_REFUSED) sk_client_answer(one->task.client, one->task.slot, sk_buffer_slice(&refusal));
         else if (one->ordered)

@@ -116,6 +116,16 @@ static void cross_space(const sk_space_record *one, const sk_space_record *other
         one ? one->name : "default", other ? other->name : "default");
 }
 
+static bool has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    if (strcmp(command->name, "sort") != 0 && strcmp(command->name, "sort_ro") != 0) return false;
+    for (size_t i = 3; i < argc; i++) {
+        bool is_pattern = sk_slice_equal_nocase(argv[i - 1], "by") || sk_slice_equal_nocase(argv[i - 1], "get");
+        if (is_pattern && argv[i].size && memchr(argv[i].data, '*', argv[i].size)) return true;
+    }
+    return false;
+}
+
 static enum sk_route_result routed_space(sk_router *router, const sk_command *command, size_t argc,
                                          const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
@@ -140,10 +150,17 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
                         owner->name, command->name);
         return SK_ROUTE_REFUSED;
     }
+    if (has_key_patterns(command, argc, argv)) {
+        sk_reply_errorf(refusal,
+                        "ERR the patterns of BY and GET are not routed: SELECT space '%s' and leave out its prefix",
+                        owner->name);
+        return SK_ROUTE_REFUSED;
+    }
     sk_space *space = sk_spaces_find(router->spaces, owner->id);
     if (!space || space->closing) return SK_ROUTE_WAIT;
     out->space = space;
     out->argv = cut(router, command, argc, argv, owner->prefix.size);
+    if (command->flags & SK_COMMAND_NAMES_KEYS) out->reply_prefix = owner->prefix;
     return SK_ROUTE_GO;
 }
 

@@ -20,7 +20,8 @@ typedef struct sk_router {
 
 typedef struct sk_route {
     sk_space *space;
-    const sk_slice *argv; // as the space sees them; valid until the next request is routed
+    const sk_slice *argv;  // as the space sees them; valid until the next request is routed
+    sk_slice reply_prefix; // what was cut from the keys, if the reply names them; else empty
 } sk_route;
 
 enum sk_route_result {
