@@ -16,7 +16,7 @@ enum sk_exit { // sysexits.h, where it has one
     SK_EXIT_NO_PERMISSION = 77,
 };
 
-enum { SK_FLAGS_MAX = 16, SK_DEFAULT_PORT = 7379 };
+enum { SK_FLAGS_MAX = 24, SK_DEFAULT_PORT = 7379 };
 
 typedef struct sk_flag {
     const char *name;   // "--addr"
