@@ -381,7 +381,7 @@ static sk_status status(const sk_replica *replica)
                        .applied = raft->applied,
                        .recovering = raft->recovering,
                        .seated = raft->seated >> raft->self_slot & 1,
-                       .founding = raft->seats.applied.founding,
+                       .founding = sk_raft_cluster_number(raft),
                        .why = raft->why};
 }
 

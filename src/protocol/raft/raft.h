@@ -358,6 +358,8 @@ static inline bool sk_raft_chartering(const sk_raft_replica *raft)
     return now->charter && now->index == raft->log.last;
 }
 bool sk_raft_founding(const sk_raft_replica *raft);
+// The number that the first charter drew; 0 while that charter may still be replaced.
+uint64_t sk_raft_cluster_number(const sk_raft_replica *raft);
 void sk_raft_seating_changed(sk_raft_replica *raft); // the seats or the linked directories changed
 // A different directory is now linked under the peer's id: forgets what was known about the old one.
 void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark mark);

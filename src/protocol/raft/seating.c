@@ -21,6 +21,17 @@ bool sk_raft_founding(const sk_raft_replica *raft)
            current_configuration(raft)->marks[raft->self_slot] != raft->mark;
 }
 
+// A charter is final once an ordinary entry follows it. The log alone must tell: after a start nothing is known to be
+// committed, and the first hello has to keep a directory of another cluster out.
+uint64_t sk_raft_cluster_number(const sk_raft_replica *raft)
+{
+    const sk_raft_configuration *now = current_configuration(raft);
+    if (raft->seats.applied.founding) return raft->seats.applied.founding;
+    if (!raft->seats.later.count) return 0;
+    const sk_raft_configuration *first = sk_ring_at(&raft->seats.later, 0);
+    return first->charter && raft->log.last - first->index >= raft->seats.later.count ? now->founding : 0;
+}
+
 void sk_raft_seating_changed(sk_raft_replica *raft)
 {
     const sk_raft_configuration *now = current_configuration(raft);
@@ -90,6 +101,9 @@ void sk_raft_term_begin(sk_raft_replica *raft)
     if (sk_raft_founding(raft)) {
         sk_raft_recovery_chartered(raft);
         assign_all(raft, true);
+    } else if (current_configuration(raft)->known && !current_configuration(raft)->index) {
+        // The first seats came from the catalogue. A node that has lost its copy of that learns them from the log.
+        say(raft, current_configuration(raft), all_places(raft));
     } else { // nothing before it can be known committed until an entry of this term is (paper 5.4.2, thesis 6.4)
         sk_raft_append(raft, 0, sk_slice_make(NULL, 0));
     }
