@@ -225,7 +225,7 @@ void sk_causal_recover_joined(sk_causal_replica *causal, uint64_t number, sk_sli
 static bool gather_log(sk_causal_replica *causal, sk_causal_peer *peer, sk_buffer *out)
 {
     if (peer->cursor < causal->log_first) return false;
-    while (peer->cursor - causal->log_first < causal->log.count && out->size < SK_MERGER_PART_SIZE) {
+    while (peer->cursor - causal->log_first < causal->log.count && out->size < sk_merger_part_size(&causal->core)) {
         const sk_causal_entry *entry = sk_ring_at(&causal->log, (size_t)(peer->cursor++ - causal->log_first));
         if (sk_vector_has(&peer->has, (sk_dot){entry->actor, entry->last})) continue;
         sk_buffer_append(out, entry->bytes, entry->size);
@@ -239,8 +239,8 @@ static void send_parts(sk_causal_replica *causal, sk_causal_peer *peer)
     while (sk_merger_has_room(&peer->core)) {
         sk_machine_walk *walk = peer->core.walk;
         sk_buffer_clear(part);
-        bool more =
-            walk ? causal->core.ops->walk_next(walk, part, SK_MERGER_PART_SIZE) : gather_log(causal, peer, part);
+        bool more = walk ? causal->core.ops->walk_next(walk, part, sk_merger_part_size(&causal->core))
+                         : gather_log(causal, peer, part);
         if (part->size)
             sk_merger_send_part(&causal->core, &peer->core, walk ? SK_CAUSAL_CHUNK : SK_CAUSAL_LOGGED,
                                 causal->core.number);

@@ -129,7 +129,7 @@ void sk_crdt_close_lives(sk_crdt_replica *crdt)
     sk_actor self = sk_merger_self(&crdt->core);
     sk_vector before = {0};
     sk_actor last = lives_before(sk_crdt_seen(crdt), self, &before);
-    if (last && has_nobody_more(crdt, self)) {
+    if (last && !crdt->core.unseated && has_nobody_more(crdt, self)) {
         sk_vector_copy(&crdt->closed, &before);
         take_mark(crdt, last);
         crdt->core.counts.closed++;

@@ -18,7 +18,9 @@ void sk_crdt_catch_up(sk_crdt_replica *crdt)
         if (!peer->core.linked) continue;
         bool needs_repair = sk_merger_may_repair(&crdt->core, &peer->core);
         if (!needs_repair) peer->core.needs_repair = false;
-        if (needs_repair || peer->owed || peer->held.size || sk_merger_is_ahead(&crdt->core, &peer->core)) {
+        // A report from before this link may be of a disk that is gone: we would ask without end.
+        bool ahead = peer->told_here && sk_merger_is_ahead(&crdt->core, &peer->core);
+        if (needs_repair || peer->owed || peer->held.size || ahead) {
             sk_merger_ask_peer(&crdt->core, &peer->core, SK_CRDT_ASK, needs_repair);
             return;
         }
@@ -82,7 +84,7 @@ static void send_chunks(sk_crdt_replica *crdt, sk_crdt_peer *peer)
 {
     while (sk_merger_has_room(&peer->core)) {
         sk_buffer_clear(&crdt->core.scratch);
-        bool more = crdt->core.ops->walk_next(peer->core.walk, &crdt->core.scratch, SK_MERGER_PART_SIZE);
+        bool more = crdt->core.ops->walk_next(peer->core.walk, &crdt->core.scratch, sk_merger_part_size(&crdt->core));
         sk_merger_send_part(&crdt->core, &peer->core, SK_CRDT_CHUNK, peer->walk_number);
         crdt->counts.chunks_sent++;
         if (more) continue;

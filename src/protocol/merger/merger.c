@@ -239,6 +239,7 @@ sk_ns sk_merger_deadline(const sk_merger *merger, sk_ns at)
 {
     if (merger->loading && merger->disk_behind) return merger->now + disk_pause;
     if (merger->operations.size || merger->answer_count || merger->loading) return 0;
+    if (merger->unseated) return at; // it clears nothing
     sk_due next = merger->ops->next_due(merger->machine), until = sk_merger_due(merger);
     sk_ns own = over_at(merger, next.own_ms, until.own_ms), others = over_at(merger, next.others_ms, until.others_ms);
     if (own < at) at = own;

@@ -212,7 +212,8 @@ bool sk_merger_begin_answer(sk_merger *merger, sk_merger_peer *peer, const sk_me
 void sk_merger_open_walk(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message);
 // False if the grant belongs to a finished answer.
 bool sk_merger_on_grant(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message);
-bool sk_merger_has_room(const sk_merger_peer *peer);                                             // for another part
+size_t sk_merger_part_size(const sk_merger *merger); // approximate bytes in one part of an answer
+bool sk_merger_has_room(const sk_merger_peer *peer); // for another part
 void sk_merger_send_part(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, uint64_t after); // sends `scratch`
 // Ends an answer. After a walk the message carries its vectors.
 void sk_merger_send_end(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, uint64_t after);

@@ -39,8 +39,10 @@ uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer)
     uint64_t beyond = merger->life;
     for (size_t i = 0; i < peer->told.count; i++) {
         sk_actor actor = peer->told.list[i].actor;
-        bool ours =
-            sk_actor_node(actor) == merger->self && sk_life_times(sk_actor_life(actor)) == sk_life_times(beyond);
+        // A later directory of this number retires all lives of the earlier ones: only a life above its mark is free.
+        bool retired = peer->told.list[i].counter == SK_RETIRED;
+        bool ours = sk_actor_node(actor) == merger->self &&
+                    (retired || sk_life_times(sk_actor_life(actor)) == sk_life_times(beyond));
         if (ours && sk_actor_life(actor) > beyond) beyond = sk_actor_life(actor);
     }
     merger->counts.lives_restarted++;

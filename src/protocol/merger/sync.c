@@ -118,6 +118,12 @@ bool sk_merger_on_grant(sk_merger *merger, sk_merger_peer *peer, const sk_merger
     return true;
 }
 
+size_t sk_merger_part_size(const sk_merger *merger)
+{
+    size_t limit = merger->limits.message_bytes_max;
+    return limit && limit < SK_MERGER_PART_SIZE ? limit : SK_MERGER_PART_SIZE;
+}
+
 bool sk_merger_has_room(const sk_merger_peer *peer)
 {
     return peer->asking && peer->sent - peer->acknowledged < SK_MERGER_PARTS_MAX;
