@@ -14,11 +14,12 @@
 //
 // May a replica that this node never had vote? Yes: the file says that no replica of that space was ever opened here,
 // so nothing was promised here in its name, and an empty log without a vote is the truth. That stands on the file: when
-// it is damaged, or gone while the log has records of created spaces, every space found in the log or opened in this
-// life begins as after damage, without a vote, and refills (sk_catalogue_cache.damaged). Which protocol a space has its
-// records and snapshots say too; what the list alone says (names, prefixes) is not known until the catalogue is heard,
-// and no key is routed before: a key that belongs elsewhere would seem to be absent. A node whose whole disk was lost
-// has no say before the log gives its new directory the seat.
+// it is damaged, or gone while the log has records of created spaces, every space found in the log (and, if the log is
+// damaged too, every other that is not newer than the damage) begins as after damage, without a vote, and refills
+// (sk_catalogue_cache.damaged). Which protocol a space has its records and snapshots say too; what the list alone says
+// (names, prefixes) is not known until the catalogue is heard, and no key is routed before: a key that belongs
+// elsewhere would seem to be absent. A node whose whole disk was lost has no say before the log gives its new directory
+// the seat.
 #ifndef SK_NODE_CATALOGUE_CACHE_H
 #define SK_NODE_CATALOGUE_CACHE_H
 
@@ -34,7 +35,8 @@ typedef struct sk_catalogue_cache {
     uint64_t durable;   // version of the catalogue in the file
     bool absent;        // there was no file at start
     bool damaged;
-    bool heard; // a catalogue came since the start
+    uint32_t first_new_id; // after damage: spaces from this id on were created since; 0: not known yet
+    bool heard;            // a catalogue came since the start
     // Spaces that left something here which does not say their protocol: neither read nor opened in this life.
     uint32_t passed_over[SK_CATALOGUE_CACHE_PASSED_OVER_MAX];
     size_t passed_over_count;

@@ -62,6 +62,14 @@ void sk_cluster_open_cached(sk_cluster *cluster)
 
 // ---- Opening ----
 
+// May this node have had a replica of the space, of which nothing is left? Only if both the list and the log were
+// damaged, and the space was not created after the system space had been refilled.
+static bool may_have_lost(const sk_cluster *cluster, uint32_t id)
+{
+    const sk_catalogue_cache *cache = &cluster->spaces->cache;
+    return cache->damaged && cluster->engines->found.damaged && (!cache->first_new_id || id < cache->first_new_id);
+}
+
 static void open_recorded(sk_cluster *cluster, const sk_space_record *record)
 {
     sk_space *space = add_recorded(cluster, record);
@@ -69,7 +77,7 @@ static void open_recorded(sk_cluster *cluster, const sk_space_record *record)
     // One of the nodes stands a little before the others; the one that leads the system space, so that what is led
     // together idles together.
     sk_engine_open_replica(sk_engine_of(space), sk_space_leads(cluster->spaces->list[SK_SPACE_SYSTEM]));
-    sk_engine_start(sk_engine_of(space), cluster->spaces->cache.damaged);
+    sk_engine_start(sk_engine_of(space), may_have_lost(cluster, record->id));
     for (size_t i = 0; i < cluster->members->peer_count; i++) {
         if (cluster->members->peers[i].linked) sk_engine_link_up(sk_engine_of(space), &cluster->members->peers[i]);
     }
@@ -202,13 +210,14 @@ static void hear(sk_cluster *cluster)
     const sk_status *status = &system->status;
     if (!status->leader || status->recovering || !status->committed || system->applied < status->committed) return;
     cluster->spaces->cache.heard = true;
+    cluster->spaces->cache.first_new_id = cluster->spaces->cache.known.next_id;
     cluster->spaces->layout_changed = true;
 }
 
 void sk_cluster_follow_catalogue(sk_cluster *cluster)
 {
     learn(cluster);
-    if (sk_catalogue_cache_lost(&cluster->spaces->cache)) hear(cluster);
+    if (cluster->spaces->cache.damaged && !cluster->spaces->cache.first_new_id) hear(cluster);
     finish_closing(cluster); // before any begins: its clients' jobs end with the turn
     sk_catalogue_cache_write(&cluster->spaces->cache, cluster->env->now);
     if (cluster->spaces->cache.durable != cluster->opened_version) {

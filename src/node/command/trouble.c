@@ -107,6 +107,7 @@ void sk_troubles_turn(sk_node *node)
     if (!sk_wal_busy(node->engines.wal) || durable != troubles->disk_durable) {
         troubles->disk_durable = durable;
         troubles->disk_since = node->env.now;
+        if (troubles->now & 1u << SK_TROUBLE_disk_hanging) troubles->look_at = 0; // there may be no later turn
     }
     if (node->env.now < troubles->look_at) return;
     troubles->look_at = node->env.now + look_pause;

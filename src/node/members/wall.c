@@ -61,8 +61,13 @@ sk_wall sk_wall_look(sk_members *members)
     uint64_t own_ms = sk_wall_own_ms(members);
     uint64_t clocks[SK_FOUNDERS_MAX];
     size_t count = gather(members, own_ms, clocks), majority = sk_members_majority(members);
-    if (count < majority) return (sk_wall){.now_ms = own_ms, .most_ms = own_ms};
-    sk_wall wall = {.now_ms = own_ms, .sure_ms = clocks[majority - 1], .most_ms = clocks[count - majority]};
+    uint64_t earliest_ms = own_ms;
+    for (size_t i = 0; i < count && clocks[i] >= SK_WALL_BEGIN_MS; i++) earliest_ms = clocks[i];
+    if (count < majority) return (sk_wall){.now_ms = own_ms, .most_ms = own_ms, .earliest_ms = earliest_ms};
+    sk_wall wall = {.now_ms = own_ms,
+                    .sure_ms = clocks[majority - 1],
+                    .most_ms = clocks[count - majority],
+                    .earliest_ms = earliest_ms};
     SK_ASSERT(wall.sure_ms <= wall.most_ms);
     if (own_ms > wall.most_ms + SK_WALL_APART_MS) wall.now_ms = wall.most_ms;
     if (own_ms + SK_WALL_APART_MS < wall.sure_ms) wall.now_ms = wall.sure_ms;

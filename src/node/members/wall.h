@@ -30,7 +30,8 @@ typedef struct sk_wall {
     uint64_t now_ms;
     uint64_t sure_ms; // 0: fewer than a majority are known
     uint64_t most_ms;
-    bool agreed; // a majority is known, and these two are not apart, nor out of the range above
+    uint64_t earliest_ms; // of the known clocks that are set at all: no deadline ends early by it
+    bool agreed;          // a majority is known, and these two are not apart, nor out of the range above
 } sk_wall;
 
 uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or wrong

@@ -46,7 +46,7 @@ static uint64_t applied_of_ours(const sk_space *space)
 // A state half way to another is shown to nobody.
 static bool is_ready(const sk_space *space, uint64_t needs)
 {
-    return needs <= applied_of_ours(space) && !space->status.loading;
+    return needs <= applied_of_ours(space) && !sk_space_is_loading(space);
 }
 
 void sk_local_reads_add(sk_local_reads *reads, const sk_task *read, uint64_t needs)
@@ -69,7 +69,7 @@ void sk_local_reads_turn(sk_local_reads *reads)
         else if (read->deadline > space->env->now) return;
         else
             sk_client_answer(read->client, read->slot,
-                             sk_slice_text(space->status.loading ? SK_REPLY_LOADING : behind));
+                             sk_slice_text(sk_space_is_loading(space) ? SK_REPLY_LOADING : behind));
     }
 }
 

@@ -8,7 +8,7 @@
 
 enum { FORWARD_BYTES_MAX = 1024 * 1024 };
 
-static const sk_ns refused_pause = 5 * SK_MS;
+static const sk_ns refused_pause = 5 * SK_MS, loading_pause = 50 * SK_MS;
 
 static const char not_ordered[] = "-CLUSTERDOWN no leader within request-timeout: certainly not applied, try again\r\n";
 static const char maybe_ordered[] = "-UNKNOWN may or may not have been applied: no answer within request-timeout\r\n";
@@ -169,7 +169,7 @@ sk_proposal *sk_proposals_undelivered(const sk_proposals *proposals, size_t inde
 // A mergeable replica has already run everything in front of this read.
 static void run_merging_read(sk_proposals *proposals, size_t index)
 {
-    if (proposals->space->status.loading) {
+    if (sk_space_is_loading(proposals->space)) {
         sk_proposals_refused(proposals, number_at(proposals, index), SK_EBUSY);
         return;
     }
@@ -223,7 +223,7 @@ void sk_proposals_forward(sk_proposals *proposals)
 
 void sk_proposals_delivered(sk_proposals *proposals)
 {
-    if (proposals->resend_at == SK_NEVER)
+    if (proposals->sent.count && proposals->resend_at == SK_NEVER)
         proposals->resend_at = proposals->env->now + proposals->env->config.request_timeout / 4;
 }
 
@@ -270,7 +270,7 @@ void sk_proposals_refused(sk_proposals *proposals, uint64_t number, int why)
         proposals->sent_count = index;
         proposals->resends++;
     }
-    sk_ns at = proposals->env->now + refused_pause;
+    sk_ns at = proposals->env->now + (why == SK_EAGAIN ? loading_pause : refused_pause);
     if (at < proposals->resend_at) proposals->resend_at = at;
     proposals->paused = true;
     proposals->crowded = why == SK_EBUSY && proposals->leader == proposals->env->identity.node;
@@ -311,7 +311,7 @@ static sk_slice undelivered(const sk_proposals *proposals)
 {
     if (!proposals->space->protocol->mergeable) return sk_slice_text(not_ordered);
     if (proposals->space->status.role == SK_ROLE_HALTED) return sk_slice_text(halted);
-    return proposals->space->status.loading ? sk_slice_text(loading) : sk_slice_text(not_taken);
+    return sk_space_is_loading(proposals->space) ? sk_slice_text(loading) : sk_slice_text(not_taken);
 }
 
 static void expire(sk_proposals *proposals)
@@ -404,7 +404,7 @@ sk_ns sk_proposals_deadline(const sk_proposals *proposals)
         sk_ns expires = item_at(&proposals->sent, proposals->expired_count)->task.deadline;
         if (expires < at) at = expires;
     }
-    if (proposals->leader && proposals->resend_at < at) at = proposals->resend_at;
+    if (proposals->leader && proposals->sent.count && proposals->resend_at < at) at = proposals->resend_at;
     bool left = proposals->leader && !proposals->paused && proposals->sent_count < proposals->sent.count;
     if (left) at = proposals->env->now;
     return at;

@@ -85,7 +85,7 @@ void sk_query_run_queued(sk_parking *parking, sk_space *space, sk_client *client
     SK_ASSERT(space && !space->closing); // else sk_query_leave has emptied the queue
     sk_task read;
     if (!sk_quota_next(client, &read)) return;
-    if (space->status.loading) sk_client_answer(client, read.slot, sk_slice_text(SK_REPLY_LOADING));
+    if (sk_space_is_loading(space)) sk_client_answer(client, read.slot, sk_slice_text(SK_REPLY_LOADING));
     else sk_query_run_now(parking, space, &read);
     sk_task_free(&read);
 }

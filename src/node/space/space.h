@@ -116,4 +116,10 @@ typedef struct sk_applied {
 // Applies the entry of an SK_EFFECT_APPLY. True: `out` has a result for the node that sent the request.
 bool sk_space_apply(sk_space *space, const sk_effect *effect, sk_applied *out);
 
+// A half-merged state is not shown, nor that of a mergeable space in a directory that still waits for its seat.
+static inline bool sk_space_is_loading(const sk_space *space)
+{
+    return space->status.loading || (space->protocol->mergeable && !space->status.seated);
+}
+
 #endif

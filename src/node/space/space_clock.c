@@ -149,7 +149,7 @@ static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_w
 {
     sk_wall_offset last = last_offset(clock);
     sk_wall wall = sk_wall_look(clock->members);
-    *out = (sk_wall_offset){(int64_t)(wall.agreed ? wall.most_ms : wall.now_ms) - (int64_t)clock_ms,
+    *out = (sk_wall_offset){(int64_t)(wall.agreed ? wall.most_ms : wall.earliest_ms) - (int64_t)clock_ms,
                             wall.agreed ? SK_OFFSET_AGREED : SK_OFFSET_ALONE};
     int64_t more = out->ms - last.ms;
     if (clock->astray) return true;
