@@ -32,6 +32,7 @@
     X(SAFE_HALT, "halted-safely-when-unrecoverable")                \
     X(ANSWERED_ALONE, "answered-without-a-peer")                    \
     X(RESTORED, "restored-node-back")                               \
+    X(RESEATED, "new-directory-got-its-seat")                       \
     X(SESSION_MOVED, "session-moved-with-its-token")                \
     X(WINDOW_CUT, "ended-within-its-window")
 

@@ -91,6 +91,17 @@ static void send_bytes(sim_clients *clients, client *one, sk_slice bytes)
     sim_connection_send(&clients->connections, one->connection, true, bytes, false, delay);
 }
 
+// Or may have been, for all that the other nodes have heard.
+static bool is_a_clock_behind(const sim_world *world)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        const sim_computer *computer = &world->computers[id];
+        if (computer->wall_error_ms < 0 || (computer->wall_set && world->now < computer->wall_set + 10 * SK_S))
+            return true;
+    }
+    return false;
+}
+
 // `op` has its kind, its key and what belongs to the kind.
 static void ask(sim_clients *clients, client *one, sim_operation op)
 {
@@ -100,6 +111,7 @@ static void ask(sim_clients *clients, client *one, sim_operation op)
     op.start = clients->world->now;
     op.end = SK_NEVER;
     op.wall_ms = sim_world_wall_ms(clients->world);
+    op.clock_behind = is_a_clock_behind(clients->world);
     op.outcome = SIM_OUTCOME_PENDING;
     op.led = sim_checks_leader(clients->world->checks) == one->connection->to;
     op.node = one->connection->to;
@@ -364,7 +376,7 @@ static void on_client(sim_clients *clients, client *one)
         one->preferred = (sk_node_id)sk_prng_between(&clients->prng, 1, world->computer_count);
     }
     if (!one->connection && !connect(clients, one)) {
-        wake_at(clients, one, world->now + 20 * SK_MS);
+        wake_at(clients, one, (world->now > world->outage_until ? world->now : world->outage_until) + 20 * SK_MS);
         return;
     }
     switch (clients->stage) {
@@ -459,7 +471,8 @@ static bool is_excused(const sim_swarm *swarm, const sim_computer *computer, con
 {
     bool unknown = answer->kind == SIM_ANSWER_UNKNOWN;
     bool crowded = swarm->client_count * swarm->pipeline_max > swarm->limits.pending_max;
-    return (op->disk_busy && (unknown || answer->late)) || (crowded && answer->late) || (computer->restored && unknown);
+    return op->unseated || (op->disk_busy && (unknown || answer->late)) || (crowded && answer->late) ||
+           (computer->restored && unknown);
 }
 
 // A mergeable space asks nobody: a node that nothing was wrong with has no reason not to answer.
@@ -499,6 +512,7 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
         sim_world_fail(world, SIM_VERDICT_WRONG, "client %" PRIu32 ", operation #%zu: %s", one->id, index + 1, problem);
         return;
     }
+    op->clock_behind |= is_a_clock_behind(world);
     op->end = op->outcome == SIM_OUTCOME_UNKNOWN ? SK_NEVER : world->now;
     SIM_TRACE(&world->trace, "client %" PRIu32 " #%zu: %s %" PRIu64, one->id, index + 1,
               op->outcome == SIM_OUTCOME_OK       ? "ok"

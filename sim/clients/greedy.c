@@ -5,8 +5,9 @@
 
 enum {
     VALUE_SIZE = 6000,
-    READS_MAX = 120,  // requests in one go
-    VALUES_MAX = 300, // that each of them reads
+    READS_MAX = 120,        // requests in one go
+    VALUES_MAX = 300,       // that each of them reads
+    VALUES_TOO_MANY = 1500, // for one reply: it would be larger than the memory of all clients
     CONNECTIONS_MAX = 40,
     BEGUN_MAX = 60000, // bytes of a request that is never finished
 };
@@ -21,6 +22,10 @@ static void write_reads(sk_buffer *out, sk_prng *prng)
 {
     uint64_t reads = sk_prng_between(prng, 1, READS_MAX);
     uint64_t values = sk_prng_chance(prng, 1, 3) ? 1 : sk_prng_between(prng, 2, VALUES_MAX);
+    if (sk_prng_chance(prng, 1, 8)) {
+        reads = 1;
+        values = VALUES_TOO_MANY;
+    }
     sk_buffer_printf(out, "*3\r\n$3\r\nSET\r\n$2\r\ngv\r\n$%d\r\n", VALUE_SIZE);
     write_bytes(out, VALUE_SIZE);
     sk_buffer_append_text(out, "\r\n");

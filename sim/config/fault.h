@@ -122,7 +122,9 @@ enum sim_fault_domain { SIM_DOMAIN_NETWORK, SIM_DOMAIN_DISK, SIM_DOMAIN_PROCESS,
     X(CLOCK_WALL_FAR, "clock-wall-far", CLOCK, WALL, STRIKE)                     \
     X(CLIENT_COSTLY, "client-costly-requests", CLIENT, CLIENT, RATE)             \
     X(CLIENT_UNREAD, "client-reads-nothing", CLIENT, CLIENT, RATE)               \
-    X(CLIENT_UNFINISHED, "client-finishes-nothing", CLIENT, CLIENT, RATE)
+    X(CLIENT_UNFINISHED, "client-finishes-nothing", CLIENT, CLIENT, RATE)        \
+    X(ROLLING_RESTART, "rolling-restart", PROCESS, CRASH, STRIKE)                \
+    X(OPERATOR_REFOUND, "cluster-founded-again", PROCESS, OPERATOR, RATE)
 
 enum sim_fault {
 #define X(name, text, domain, class, when) SIM_FAULT_##name,

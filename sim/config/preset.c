@@ -22,6 +22,8 @@ static const row rows[] = {
     {"crash-recovery", false, SIM_FAILURE_CRASH_RECOVERY, CLASS(CRASH)},
     {"replaced-disks", false, SIM_FAILURE_REPLACED_DISKS, CLASS(CRASH) | CLASS(OPERATOR)},
     {"long-values", false, SIM_FAILURE_LONG_VALUES, CLASS(TIMING)},
+    {"slow-catch-up", false, SIM_FAILURE_SLOW_CATCH_UP, CLASS(TIMING)},
+    {"operator", false, SIM_FAILURE_OPERATOR, CLASS(CRASH) | CLASS(STORAGE) | CLASS(LOSS) | CLASS(OPERATOR)},
     {"send-omission", false, SIM_FAILURE_SEND_OMISSION, CLASS(SEND_OMISSION)},
     {"receive-omission", false, SIM_FAILURE_RECEIVE_OMISSION, CLASS(RECEIVE_OMISSION)},
     {"byzantine", false, SIM_FAILURE_BYZANTINE, CLASS(CRASH)},
@@ -85,7 +87,8 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
                  protocol);
         return false;
     }
-    if (out->failure == SIM_FAILURE_UNRECOVERABLE) return true; // whatever else happens: the seed draws it
+    // With these the seed draws whatever else happens.
+    if (out->failure == SIM_FAILURE_UNRECOVERABLE || out->failure == SIM_FAILURE_OPERATOR) return true;
     if (out->timing == SIM_TIMING_DRAWN) out->timing = SIM_TIMING_PARTIAL;
     if (out->failure == SIM_FAILURE_DRAWN) out->failure = SIM_FAILURE_NONE;
     return true;

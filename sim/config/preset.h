@@ -10,6 +10,8 @@
 //             receive-omission        ... or that it should receive
 //             replaced-disks          ... or on another directory: its disk is replaced, a backup put back, a copy started
 //             long-values             nothing fails; at the end a value takes seconds over slow lines, and no leader may change for it
+//             slow-catch-up           nothing fails; at the end a follower must catch up over a slow link while clients write
+//             operator                short runs in which directories, files, clocks and spaces are handled all the time
 //             byzantine               a process may do anything; only for a protocol whose row below says that it can
 //             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
 //
@@ -36,6 +38,8 @@ enum sim_preset_failure {
     SIM_FAILURE_CRASH_RECOVERY,
     SIM_FAILURE_REPLACED_DISKS,
     SIM_FAILURE_LONG_VALUES,
+    SIM_FAILURE_SLOW_CATCH_UP,
+    SIM_FAILURE_OPERATOR,
     SIM_FAILURE_SEND_OMISSION,
     SIM_FAILURE_RECEIVE_OMISSION,
     SIM_FAILURE_BYZANTINE,

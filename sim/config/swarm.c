@@ -83,6 +83,7 @@ static void draw_node(sim_swarm *swarm, sk_prng prng)
     swarm->turn_work_max = PICK(400, 2000, 16384);
     swarm->unit_cost = 2 * SK_MS / swarm->turn_work_max; // whatever the processor, its measure fits it
     swarm->drift_ppm_max = swarm->fault[SIM_FAULT_CLOCK_DRIFT] ? (uint32_t)PICK(1000, 50000, 200000) : 0;
+    swarm->seat_timeout = PICK_US(200000, 500000, 1000000, 1000000, 10000000);
 }
 
 // How patient followers are, and whether leaders hold leases. The bounds of healing follow from it.
@@ -131,7 +132,7 @@ static void draw_clients(sim_swarm *swarm, sk_prng prng)
 // The disks of a majority or of all are destroyed at the end: one seed in twenty, or by given.
 static void draw_disaster(sim_swarm *swarm, sk_prng prng)
 {
-    bool drawn = sk_prng_chance(&prng, 1, 20) && swarm->preset.timing == SIM_TIMING_DRAWN;
+    bool drawn = sk_prng_chance(&prng, 1, 20) && swarm->preset.failure == SIM_FAILURE_DRAWN;
     enum sim_disaster disaster = (enum sim_disaster)sk_prng_between(&prng, SIM_DISASTER_NONE + 1, SIM_DISASTER_END - 1);
     uint32_t majority = swarm->node_count / 2 + 1;
     uint32_t destroyed = (uint32_t)sk_prng_between(&prng, majority, swarm->node_count);
@@ -188,6 +189,28 @@ static void set_bounds(sim_swarm *swarm)
     swarm->heal_max = 60 * SK_S;
 }
 
+// The chance, in percent, that a run of the preset `operator` has this kind of fault.
+static uint64_t operator_density(enum sim_fault fault)
+{
+    bool greedy = fault >= SIM_FAULT_CLIENT_COSTLY && fault <= SIM_FAULT_CLIENT_UNFINISHED;
+    if (fault == SIM_FAULT_RESTORE) return 0; // it would exclude most of the others
+    if (greedy) return 1;                     // they take much processor time
+    if (fault == SIM_FAULT_OPERATOR_REFOUND) return 10;
+    if (fault == SIM_FAULT_OPERATOR_REPLACE) return 100;
+    if (fault == SIM_FAULT_ROLLING_RESTART) return 50;
+    switch (sim_fault_class_of(fault)) {
+    case SIM_CLASS_OPERATOR: return 70;
+    case SIM_CLASS_WALL: return 40;
+    case SIM_CLASS_STORAGE: return 25;
+    default: return 12;
+    }
+}
+
+static void switch_off(sim_swarm *swarm, enum sim_fault_class class)
+{
+    for (int i = 0; i < SIM_FAULT_END; i++) swarm->fault[i] &= sim_fault_class_of((enum sim_fault)i) != class;
+}
+
 static void draw_faults(sim_swarm *swarm, sk_prng prng)
 {
     // One seed in thirty has no faults at all: what fails there is plainly broken.
@@ -195,16 +218,19 @@ static void draw_faults(sim_swarm *swarm, sk_prng prng)
     if (sk_prng_chance(&prng, 1, 30)) density = 0;
     if (swarm->preset.timing != SIM_TIMING_DRAWN) density = 60; // few kinds are left
     for (int i = 0; i < SIM_FAULT_END; i++) {
+        if (swarm->preset.failure == SIM_FAILURE_OPERATOR) density = operator_density((enum sim_fault)i);
         bool drawn = sk_prng_chance(&prng, density, 100);
         swarm->fault[i] = drawn && sim_preset_allows(&swarm->preset, (enum sim_fault)i);
         if (sim_fault_class_of((enum sim_fault)i) == SIM_CLASS_LOSS) swarm->fault[i] &= swarm->mergeable;
         if (sim_fault_class_of((enum sim_fault)i) == SIM_CLASS_OPERATOR)
-            swarm->fault[i] = swarm->preset.failure == SIM_FAILURE_REPLACED_DISKS && !swarm->mergeable;
+            swarm->fault[i] |= swarm->preset.failure == SIM_FAILURE_REPLACED_DISKS;
     }
     // An old backup and a clock that went back: what is written then may be lost, as docs/crdt.md says. So never both.
-    if (swarm->fault[SIM_FAULT_RESTORE])
-        for (int i = 0; i < SIM_FAULT_END; i++)
-            swarm->fault[i] &= sim_fault_class_of((enum sim_fault)i) != SIM_CLASS_WALL;
+    if (swarm->fault[SIM_FAULT_RESTORE]) switch_off(swarm, SIM_CLASS_WALL);
+    // Nor a disk image that goes back unnoticed together with a second disk that is replaced.
+    if (swarm->fault[SIM_FAULT_RESTORE]) switch_off(swarm, SIM_CLASS_OPERATOR);
+    // A replaced directory that is started again takes writes until it hears that its seat is gone (docs/crdt.md).
+    if (swarm->mergeable) swarm->fault[SIM_FAULT_OPERATOR_SWAP] = false;
     enum sim_preset_failure failure = swarm->preset.failure;
     if (failure == SIM_FAILURE_CRASH_STOP) swarm->fault[SIM_FAULT_KILL] = true;
     if (failure == SIM_FAILURE_CRASH_RECOVERY) swarm->fault[SIM_FAULT_POWER] = true;
@@ -212,6 +238,49 @@ static void draw_faults(sim_swarm *swarm, sk_prng prng)
     if (failure == SIM_FAILURE_RECEIVE_OMISSION) swarm->fault[SIM_FAULT_RECEIVE_OMISSION] = true;
     if (swarm->preset.timing == SIM_TIMING_ASYNCHRONOUS)
         swarm->fault[SIM_FAULT_NET_DELAY] = swarm->fault[SIM_FAULT_NET_TAIL] = true;
+}
+
+// The preset `operator`: many faults and little else, so that a run costs about a tenth of a drawn one.
+static void shape_operator(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    uint32_t nodes = (uint32_t)PICK(3, 3, 3, 3, 3, 3, 3, 3, 4, 5);
+    if (!given->nodes) swarm->node_count = nodes;
+    swarm->phase_count = 4;
+    for (uint32_t i = 0; i < swarm->phase_count; i++) {
+        bool storm = i % 2;
+        sk_ns length = storm ? sk_prng_between(&prng, 2 * SK_S, 4 * SK_S) : sk_prng_between(&prng, SK_S, 2 * SK_S);
+        swarm->phases[i] = (sim_swarm_phase){.length = length, .storm = storm};
+    }
+    swarm->fault_mean = PICK_US(200000, 400000, 700000);
+    swarm->fault_hold = PICK_US(50000, 300000, 1000000);
+    swarm->timing.heartbeat_active = 100 * SK_MS;
+    swarm->timing.heartbeat_idle = 500 * SK_MS;
+    swarm->segment_size = PICK(4096, 8192, 16384);
+    swarm->wal_size_max = swarm->segment_size * PICK(3, 4, 8);
+    swarm->client_count = (uint32_t)sk_prng_between(&prng, 3, 5);
+    if (swarm->pipeline_max > 4) swarm->pipeline_max = 4;
+    swarm->think_mean = swarm->client_count * (swarm->pipeline_max + 1) * 15 * SK_MS;
+    swarm->operations_max = 250;
+    if (swarm->value_size_max > 1500) swarm->value_size_max = 1500;
+    if (swarm->limits.log_entries_max < 20) swarm->limits.log_entries_max = 40;
+    if (sk_prng_chance(&prng, 2, 3)) swarm->idle = 0;
+    if (!given->workload) swarm->weights[SIM_WORKLOADS_OPERATOR] = sk_prng_chance(&prng, 1, 3) ? 6 : 0;
+}
+
+// The preset `slow-catch-up`: steady small writes, frequent snapshots, and a log that may grow for a slow follower.
+static void shape_slow_catch_up(sim_swarm *swarm)
+{
+    swarm->phase_count = 1;
+    swarm->client_count = 2;
+    swarm->pipeline_max = 1;
+    swarm->think_mean = 50 * SK_MS;
+    swarm->operations_max = 3000;
+    swarm->value_size_max = 16;
+    swarm->space_memory_max = 0;
+    swarm->limits.window_bytes_max = 2000;
+    swarm->limits.log_entries_max = 20;
+    swarm->wal_size_max = 8 << 20;
+    swarm->snapshot_inflight_max = 65536;
 }
 
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given)
@@ -236,6 +305,8 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     draw_disaster(swarm, sk_prng_split(&prng));
     draw_durability(swarm, sk_prng_split(&prng), given);
     draw_quiet(swarm, sk_prng_split(&prng));
+    if (swarm->preset.failure == SIM_FAILURE_OPERATOR) shape_operator(swarm, sk_prng_split(&prng), given);
+    if (swarm->preset.failure == SIM_FAILURE_SLOW_CATCH_UP) shape_slow_catch_up(swarm);
     keep_promises(swarm);
     set_bounds(swarm);
 }

@@ -85,7 +85,7 @@ typedef struct sim_swarm {
     sk_timing timing;
     sk_lease lease;
     sk_limits limits;
-    sk_ns request_timeout;
+    sk_ns request_timeout, seat_timeout;
     uint64_t segment_size, wal_size_max;
     uint64_t space_memory_max;
     enum sk_durability durability; // of the mergeable space

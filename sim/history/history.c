@@ -352,7 +352,7 @@ static lease lease_of(const sim_operation *lend, uint32_t drift_ppm, sk_ns storm
     lease made = {
         .lend = lend, .ends_min = lend->start + lend->length / (1000000 + drift_ppm) * 1000000, .ends_max = SK_NEVER};
     made.ends_min = made.ends_min > apart ? made.ends_min - apart : 0;
-    if (acknowledged)
+    if (acknowledged && !(lend->amount && lend->clock_behind))
         made.ends_max = lend->end + lend->length / (1000000 - drift_ppm) * 1000000 + late_max + storms + apart;
     return made;
 }

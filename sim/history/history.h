@@ -94,7 +94,10 @@ typedef struct sim_operation {
     bool disk_busy;   // its node's disk had something to do when its reply, or a part of it, left
     bool quiet;       // the audit's: all has been healed, and every node has seen the same
     uint64_t wall_ms; // the true time of day, when its reply left; LEND: when it was asked for
-    bool doubtful;    // acknowledged, but its node's disk was lost before anybody else had it
+    bool unseated;    // its node was waiting for its seat, or for the catalogue that it had lost
+    // a wall clock was behind: where no majority outvotes it, a time of day is taken to be further off
+    bool clock_behind;
+    bool doubtful; // acknowledged, but its node's disk was lost before anybody else had it
     // HGETALL: values by field (`result`: those that are there, as bits; so for SMEMBERS)
     uint64_t cells[SIM_CELLS_MAX];
 } sim_operation;

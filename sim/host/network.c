@@ -362,6 +362,7 @@ static void on_dial(sim_network *network, sk_node_id a, sk_node_id b)
     sim_world *world = network->world;
     pair->dialling = false;
     if (pair->open) return;
+    if (!world->computers[a].node || !world->computers[b].node) return; // it dials when it starts
     bool possible = sim_computer_running(&world->computers[a]) && sim_computer_running(&world->computers[b]) &&
                     !pair->to[0].blocked && !pair->to[1].blocked;
     if (possible && pair->refused_until > world->now) {

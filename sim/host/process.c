@@ -73,6 +73,16 @@ static void work_off(sim_computer *computer)
                        computer->id, done);
 }
 
+// A node without work sleeps.
+static void check_rest(sim_computer *computer, sk_ns wake)
+{
+    enum { RESTLESS_MAX = 5000 };
+    bool worked = computer->busy_until > computer->world->now || !computer->world->swarm.unit_cost;
+    computer->restless = wake <= computer->local_last && !worked ? computer->restless + 1 : 0;
+    if (computer->restless == RESTLESS_MAX)
+        sim_world_fail(computer->world, SIM_VERDICT_STUCK, "node %" PRIu32 " is in a busy loop", computer->id);
+}
+
 void sim_computer_turn(sim_computer *computer)
 {
     sim_world *world = computer->world;
@@ -85,6 +95,7 @@ void sim_computer_turn(sim_computer *computer)
     computer->turning = false;
     sim_trace_mix(&world->trace, SIM_WORLD_TURN, computer->id, wake);
     work_off(computer);
+    check_rest(computer, wake);
     sim_clients_check_memory(world->clients, computer);
     watch_disk(computer);
     if (world->recorder) sim_recorder_look(world->recorder, computer);
@@ -270,6 +281,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->wal.segment_size = swarm->segment_size;
     config->wal.size_max = swarm->wal_size_max;
     config->request_timeout = swarm->request_timeout;
+    config->seat_timeout = swarm->seat_timeout;
     config->space_memory_max = swarm->space_memory_max;
     config->client_pending_max = swarm->client_pending_max;
     config->origin_pending_max = swarm->origin_pending_max;
@@ -278,6 +290,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->send_chunk = swarm->seed % 8 < 4 ? 600 : 4000;
     config->turn_work_max = swarm->turn_work_max;
     config->clients_memory_max = SIM_GREEDY_MEMORY_MAX;
+    config->reply_size_max = 2 << 20;
     config->seed = seed;
     snprintf(config->client_address, sizeof config->client_address, "10.0.0.%" PRIu32 ":6379", computer->id);
     config->resp_port = 6379;

@@ -26,7 +26,8 @@ typedef struct space_memory {
     size_t office_count, office_capacity;
     mark *marks; // by position
     size_t mark_count;
-    uint64_t committed, committed_epoch; // the furthest that anybody said, and that node's epoch then
+    uint64_t committed, committed_epoch;           // the furthest that anybody said, and that node's epoch then
+    uint64_t committed_at_loss[SK_VOTERS_MAX + 1]; // by node: when its disk last lost something
 } space_memory;
 
 typedef struct last_look { // at one node's space, in this life
@@ -161,6 +162,9 @@ static void check_order(sim_checks *checks, const sim_computer *computer, const 
     else if (status->committed < look->committed) wrong = "what is committed went back";
     else if (status->applied < look->applied) wrong = "what is applied went back";
     else if (facts->clock_ms < look->clock_ms) wrong = "its clock went back";
+    else if (look->recovering && !status->recovering &&
+             status->last <= checks->spaces[facts->id].committed_at_loss[computer->id])
+        wrong = "votes again without an entry from after its loss";
     if (wrong)
         sim_world_fail(checks->world, SIM_VERDICT_WRONG,
                        "space %" PRIu32 ", node %" PRIu32 ": %s (epoch %" PRIu64 ", last %" PRIu64
@@ -231,8 +235,21 @@ static void look_at(sim_checks *checks, const sim_computer *computer, size_t ind
     sim_trace_mix(&checks->world->trace, status.epoch, status.last, facts.applied);
 }
 
+static void check_foreign(sim_checks *checks, const sim_computer *computer)
+{
+    for (size_t i = 0; i <= SK_SPACE_DEFAULT; i++) {
+        if (!sk_node_space_facts(computer->node, i, false).status.leader) continue;
+        sim_world_fail(checks->world, SIM_VERDICT_WRONG, "node %" PRIu32 " follows a leader of another cluster",
+                       computer->id);
+    }
+}
+
 void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
 {
+    if (computer->foreign) {
+        check_foreign(checks, computer);
+        return;
+    }
     size_t count = sk_node_space_count(computer->node);
     for (size_t i = 0; i < count; i++) look_at(checks, computer, i);
     if (checks->world->merging) sim_merging_look(checks->world->merging, computer);
@@ -245,6 +262,41 @@ void sim_checks_stopped(sim_checks *checks, sk_node_id id)
 {
     memset(checks->looks[id], 0, sizeof checks->looks[id]);
     if (checks->leader == id) checks->leader = 0;
+}
+
+void sim_checks_damaged(sim_checks *checks, sk_node_id id)
+{
+    for (int i = 0; i < SPACES_MAX; i++) checks->spaces[i].committed_at_loss[id] = checks->spaces[i].committed;
+}
+
+// A log that lost its end looks like one that never had it. Only the leader knows better, so the leader is asked.
+static bool counted_in(const sim_checks *checks, const sim_computer *computer, const sk_space_facts *facts)
+{
+    const sk_status *status = &facts->status;
+    const space_memory *memory = &checks->spaces[facts->id];
+    const sim_computer *leader = &checks->world->computers[status->leader];
+    if (status->recovering || !status->seated || status->epoch < memory->committed_epoch) return false;
+    if (status->committed < status->last || !sim_computer_running(leader)) return false;
+    if (leader == computer) return true;
+    const sk_protocol *protocol = NULL;
+    const sk_replica *replica = sk_node_replica(leader->node, facts->id, &protocol);
+    if (!replica) return false;
+    sk_peer_status peer = protocol->peer_status(replica, computer->id);
+    const sk_identity *identity = sk_node_identity(computer->node);
+    return peer.seat == identity->mark && peer.boot == identity->boot && !peer.recovering &&
+           peer.matched >= memory->committed;
+}
+
+bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer)
+{
+    size_t count = sk_node_space_count(computer->node);
+    for (size_t i = 0; i < count; i++) {
+        sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
+        if (facts.id >= SPACES_MAX || sk_protocol_find(facts.protocol)->mergeable) continue;
+        if (!counted_in(checks, computer, &facts)) return false;
+    }
+    sk_node_id leader = sk_node_space_facts(computer->node, SK_SPACE_SYSTEM, false).status.leader;
+    return count == sk_node_space_count(checks->world->computers[leader].node);
 }
 
 static bool same(const sk_space_facts *facts, const sk_space_facts *first, sk_node_id id, char *why, size_t size)
@@ -292,8 +344,12 @@ bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
             seen[facts.id] = true;
             if (!same(&facts, &first[facts.id], id, why, size)) return false;
         }
+        if (!sim_checks_counted(checks, computer)) {
+            snprintf(why, size, "node %" PRIu32 " has no vote in some space", id);
+            return false;
+        }
     }
-    return !world->merging || sim_merging_converged(world->merging, why, size);
+    return sim_merging_converged(world, why, size);
 }
 
 static void describe_peers(const sim_checks *checks, const sim_computer *computer, uint32_t space)

@@ -7,6 +7,8 @@
 //   - the machine's digest at a position is the same on every node that ever stood there, whatever restarts
 //   and snapshots
 //     came between: what is committed never changes
+//   - a replica that lost records votes again only with an entry that was committed after the loss
+//   - a directory of an earlier cluster follows no leader of the present one
 //   - the node's own invariants (verify builds)
 //
 // Of a mergeable space only the last of these; at the end all nodes must have seen the same and show the same
@@ -20,6 +22,9 @@ sim_checks *sim_checks_open(sim_world *world);
 void sim_checks_close(sim_checks *checks);
 void sim_checks_turn(sim_checks *checks, const sim_computer *computer); // it has just turned
 void sim_checks_stopped(sim_checks *checks, sk_node_id id);
+void sim_checks_damaged(sim_checks *checks, sk_node_id id); // its disk has just lost something
+// Does the leader of every ordered space count this running node, in its present directory and life?
+bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer);
 // All nodes run, serve, and hold equal data. Else false, and why.
 bool sim_checks_converged(sim_checks *checks, char *why, size_t size);
 // All is healed now. Then: has every space a leader that most nodes follow, or that has

@@ -69,3 +69,18 @@ void sim_loss_doubt_life(sim_world *world, uint64_t actor)
         if (op->before && sim_merging_view_at(world->merging, op->before)->self == actor) op->doubtful = true;
     }
 }
+
+void sim_loss_disk(sim_world *world, sk_node_id id)
+{
+    for (size_t i = 0; i < world->history->count; i++) {
+        sim_operation *op = &world->history->list[i];
+        bool at_origin = !op->cut && op->amnesia == world->computers[op->node].amnesia;
+        if (at_origin || !op->after || !sim_request_merges(op->kind)) continue;
+        const sim_view *after = sim_merging_view_at(world->merging, op->after);
+        sk_dot last = {after->self, sk_vector_get(&after->seen, after->self)};
+        bool elsewhere = false;
+        for (sk_node_id other = 1; other <= world->computer_count; other++)
+            elsewhere |= other != id && sim_merging_is_synced(world->merging, other, last);
+        op->doubtful |= !last.counter || !elsewhere;
+    }
+}

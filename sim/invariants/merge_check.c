@@ -58,6 +58,7 @@ static bool possibly(const act *reader, const act *other)
 {
     if (other->op->start > reader->op->end) return false;
     if (!other->before || !reader->after) return true;
+    if (other->op->unseated) return true; // it ran in the life that began with the seat
     if (other->after && other->after->self != other->before->self) return true;
     return sk_vector_get(&reader->after->wide, other->before->self) >
            sk_vector_get(&other->before->seen, other->before->self);

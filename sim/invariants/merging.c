@@ -220,9 +220,8 @@ static bool space_converged(const sim_world *world, uint32_t space, char *why, s
     return true;
 }
 
-bool sim_merging_converged(const sim_merging *merging, char *why, size_t size)
+bool sim_merging_converged(const sim_world *world, char *why, size_t size)
 {
-    const sim_world *world = merging->world;
     const sim_computer *some = NULL;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *computer = &world->computers[id];
@@ -247,6 +246,15 @@ bool sim_merging_alone(const sim_merging *merging, const sim_computer *computer)
         if (id != computer->id && protocol->peer_status(replica, id).linked) return false;
     }
     return true;
+}
+
+bool sim_merging_is_seated(const sim_computer *computer)
+{
+    for (size_t i = 0; i < sk_node_space_count(computer->node); i++) {
+        sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
+        if (sk_slice_equal(facts.prefix, sk_slice_text(SIM_MERGING_PREFIX))) return facts.status.seated;
+    }
+    return false;
 }
 
 sk_actor sim_merging_actor(const sim_computer *computer)

@@ -34,9 +34,11 @@ const sim_view *sim_merging_view_at(const sim_merging *merging, uint32_t view);
 // Is the space there, on every node, and answering? Else why not.
 bool sim_merging_founded(const sim_merging *merging, char *why, size_t size);
 // Have all nodes that are not gone seen the same, and show they the same?
-bool sim_merging_converged(const sim_merging *merging, char *why, size_t size);
+bool sim_merging_converged(const sim_world *world, char *why, size_t size);
 // Nobody that runs is linked with it, as it believes.
 bool sim_merging_alone(const sim_merging *merging, const sim_computer *computer);
+// Does the node know the space's prefix, and has its directory the seat there?
+bool sim_merging_is_seated(const sim_computer *computer);
 // Its node in its present life; 0: its space is not there.
 sk_actor sim_merging_actor(const sim_computer *computer);
 

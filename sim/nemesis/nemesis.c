@@ -172,6 +172,10 @@ static void on_mend(sim_nemesis *nemesis, enum sim_fault fault, uint32_t argumen
         sim_nemesis_operate(nemesis, fault, argument, token);
         return;
     }
+    if (fault == SIM_FAULT_ROLLING_RESTART) {
+        sim_nemesis_roll(nemesis, argument);
+        return;
+    }
     if (fault == SIM_FAULT_ASLEEP) {
         sim_nemesis_awake(nemesis, argument);
         return;

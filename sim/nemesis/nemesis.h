@@ -19,6 +19,10 @@ void sim_nemesis_tend(sim_nemesis *nemesis);                          // healed:
 void sim_nemesis_event(sim_nemesis *nemesis, const sim_event *event); // FAULT, MEND
 // A process has just started: a crash loop goes on.
 void sim_nemesis_started(sim_nemesis *nemesis, sim_computer *computer);
+// All nodes start on empty directories, with the same cluster name. The old directory of one of them is kept.
+void sim_nemesis_refound(sim_nemesis *nemesis);
+// That node is started on its old directory again.
+void sim_nemesis_start_forgotten(sim_nemesis *nemesis);
 void sim_nemesis_end_leader(sim_nemesis *nemesis); // its process; it starts again
 void sim_nemesis_power_all(sim_nemesis *nemesis,
                            sk_ns down); // every computer at once; they start again after `down`

@@ -11,7 +11,9 @@
 #include "sim/nemesis/private.h"
 
 #include "base/assert.h"
+#include "sim/clients/clients.h"
 #include "sim/host/process.h"
+#include "sim/invariants/loss.h"
 #include "sim/nemesis/damage.h"
 
 static bool may_touch(const sim_world *world, const sim_computer *computer)
@@ -59,10 +61,12 @@ bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault)
     return true;
 }
 
-static void found_again(sim_computer *computer)
+static void found_again(sim_nemesis *nemesis, sim_computer *computer)
 {
     sk_identity identity = computer->world->founding;
     identity.node = computer->id;
+    *sim_disk_knobs(computer->drive) = nemesis->knobs; // a new disk has none of the faults of the old one
+    sim_disk_rules_clear(computer->drive);
     sim_disk_wipe(computer->drive);
     int error = sk_identity_found(computer->disk, &identity);
     SK_ASSERT(error == 0);
@@ -82,7 +86,7 @@ static void change_directory(sim_nemesis *nemesis, enum sim_fault fault, sim_com
     sim_disk *before = fault == SIM_FAULT_OPERATOR_SWAP ? shelf->other : NULL;
     if (before) shelf->other = NULL;
     if (before || sk_prng_chance(prng, 1, 2)) put_aside(nemesis, computer, sk_prng_split(prng));
-    if (fault == SIM_FAULT_OPERATOR_REPLACE) found_again(computer);
+    if (fault == SIM_FAULT_OPERATOR_REPLACE) found_again(nemesis, computer);
     if (fault == SIM_FAULT_OPERATOR_BACKUP) sim_disk_roll_back(computer->drive, shelf->backup);
     if (fault == SIM_FAULT_OPERATOR_BACKUP || fault == SIM_FAULT_OPERATOR_COPY) sim_disk_copied(computer->drive);
     if (!before) return;
@@ -98,8 +102,9 @@ void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id 
     sk_prng_init(&prng, seed);
     bool shelved = fault == SIM_FAULT_OPERATOR_BACKUP || fault == SIM_FAULT_OPERATOR_SWAP;
     if (shelved && id != pick(nemesis, fault)) return; // another took its place
+    sim_damage_poll(world);
     if (!may_touch(world, computer)) return;
-    bool all = sk_prng_chance(&prng, 2, 3);
+    bool all = sk_prng_chance(&prng, 1, 3);
     sk_ns longest = sk_prng_chance(&prng, 1, 3) ? SK_S / 10 : 6 * world->swarm.timing.election_max;
     for (sk_node_id other = 1; other <= world->computer_count; other++) {
         if (other != id && !all) continue;
@@ -108,5 +113,42 @@ void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id 
     }
     change_directory(nemesis, fault, computer, &prng);
     sim_damage_note(computer);
+    computer->replaced = true;
+    if (world->merging && fault != SIM_FAULT_OPERATOR_COPY) {
+        sim_loss_disk(world, id);
+        sim_clients_tokens_lost(world->clients);
+    }
     SIM_TRACE(&world->trace, "node %u: %s", (unsigned)id, sim_fault_name(fault));
+}
+
+void sim_nemesis_roll(sim_nemesis *nemesis, uint32_t left)
+{
+    sim_world *world = nemesis->world;
+    if (!left || world->healed) return;
+    sk_node_id id = sim_nemesis_some(nemesis);
+    while (!(left >> id & 1)) id = sim_nemesis_some(nemesis);
+    sk_ns down = SK_MS + sk_prng_below(&nemesis->prng, 200 * SK_MS);
+    sim_computer_kill(&world->computers[id], false);
+    sim_computer_restart_at(&world->computers[id], world->now + down);
+    sk_ns next = down + sk_prng_below(&nemesis->prng, 500 * SK_MS);
+    sim_nemesis_mend_later(nemesis, SIM_FAULT_ROLLING_RESTART, left & ~(1u << id), 0, next);
+}
+
+void sim_nemesis_refound(sim_nemesis *nemesis)
+{
+    sim_world *world = nemesis->world;
+    sim_nemesis_power_all(nemesis, SK_MS);
+    sim_computer *forgotten = &world->computers[sim_nemesis_some(nemesis)];
+    put_aside(nemesis, forgotten, sk_prng_split(&nemesis->prng));
+    for (sk_node_id id = 1; id <= world->computer_count; id++) found_again(nemesis, &world->computers[id]);
+    sim_world_count(world, SIM_FAULT_OPERATOR_REFOUND);
+}
+
+void sim_nemesis_start_forgotten(sim_nemesis *nemesis)
+{
+    sim_computer *computer = &nemesis->world->computers[nemesis->shelf.other_of];
+    sim_computer_kill(computer, false);
+    sim_disk_roll_back(computer->drive, nemesis->shelf.other);
+    computer->foreign = true;
+    sim_computer_restart_at(computer, nemesis->world->now + SK_MS);
 }

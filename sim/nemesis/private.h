@@ -64,6 +64,8 @@ void sim_nemesis_forget_disk(sim_nemesis *nemesis); // a planted bug
 bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault); // begins: it follows some time later
 void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id id, uint64_t seed);
 void sim_nemesis_keep_backup(sim_nemesis *nemesis);
+// A rolling restart: one of the nodes in `left` (a bit for each id) now, the others later.
+void sim_nemesis_roll(sim_nemesis *nemesis, uint32_t left);
 
 // nemesis_loss.c: what only mergeable spaces must bear.
 bool sim_nemesis_strike_loss(sim_nemesis *nemesis, enum sim_fault fault);

@@ -39,7 +39,7 @@ static bool is_founded(const sim_world *world)
         bool founded = false;
         for (sk_node_id id = 1; id <= world->computer_count; id++) {
             const sk_node *node = world->computers[id].node;
-            founded |= node && sk_node_space_facts(node, spaces[i], false).status.founding;
+            founded |= node && sk_node_space_facts(node, spaces[i], false).status.committed;
         }
         if (!founded) return false;
     }
@@ -78,7 +78,7 @@ void sim_nemesis_power_all(sim_nemesis *nemesis, sk_ns down)
 static bool may_restart(const sim_nemesis *nemesis)
 {
     enum sim_preset_failure failure = nemesis->world->swarm.preset.failure;
-    return failure == SIM_FAILURE_DRAWN || failure == SIM_FAILURE_CRASH_RECOVERY;
+    return failure == SIM_FAILURE_DRAWN || failure == SIM_FAILURE_CRASH_RECOVERY || failure == SIM_FAILURE_OPERATOR;
 }
 
 void sim_nemesis_end_leader(sim_nemesis *nemesis)
@@ -175,6 +175,7 @@ bool sim_nemesis_strike_process(sim_nemesis *nemesis, enum sim_fault fault)
         computer->stopping = true;
         sim_nemesis_mend_later(nemesis, fault, computer->id, computer->boots, 3 * SK_S); // or else it is killed
         return true;
+    case SIM_FAULT_ROLLING_RESTART: sim_nemesis_roll(nemesis, (2u << world->computer_count) - 2); return true;
     case SIM_FAULT_PAUSE: sim_computer_pause(computer, sim_nemesis_hold(nemesis)); return true;
     case SIM_FAULT_PAUSE_LEADER: sim_computer_pause(leader, sim_nemesis_hold(nemesis)); return true;
     case SIM_FAULT_PAUSE_ALL: return pause_all(nemesis);

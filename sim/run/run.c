@@ -29,11 +29,18 @@ enum stage {
     STAGE_DESPITE,    // every client gets a write through all the same
     STAGE_NARROW,     // some other runs: the links are slow, and a long value is written; whoever leads stays
     STAGE_IDLE,       // behind PROVE: nobody asks for anything, while leaders end
+    STAGE_AWAY,       // slow-catch-up: a follower is down while a long value and many small ones are written
+    STAGE_CATCH_UP,   // it returns over slow links, and must catch up while the writes go on
+    STAGE_REFOUND,    // some runs, at the very end: all directories are emptied and the cluster is founded again
+    STAGE_FORGOTTEN,  // one node is started on its directory of the old cluster
     STAGE_END,
 };
 
-#define HANG_BEFORE (5 * SK_S)
+#define HANG_BEFORE      (5 * SK_S)
+#define AWAY_LENGTH      (8 * SK_S)
+#define FORGOTTEN_LENGTH (2 * SK_S)
 enum { NARROW_BANDWIDTH = 100000 };
+enum { CATCH_UP_VALUE = 4 * NARROW_BANDWIDTH }; // so a snapshot takes four seconds to send
 
 static const char *const stage_names[] = {"work",
                                           "healed: every client writes once, all nodes become equal",
@@ -46,6 +53,10 @@ static const char *const stage_names[] = {"work",
                                           "every client writes once, though a disk hangs",
                                           "a long value over slow links",
                                           "nobody writes, while leaders end",
+                                          "a follower is away",
+                                          "it catches up over slow links",
+                                          "the cluster is founded again",
+                                          "a directory of the old cluster is started",
                                           "the end"};
 
 typedef struct course {
@@ -53,6 +64,7 @@ typedef struct course {
     enum stage stage;
     sk_ns since;
     sk_node_id hung; // whose disk hangs
+    sk_node_id away; // the follower that has to catch up
     uint64_t epoch;  // when the links became slow
 } course;
 
@@ -132,6 +144,7 @@ static void enter(sim_world *world, course *at, enum stage stage)
     case STAGE_AFTER:
         sim_nemesis_power_all(world->nemesis, world->swarm.outage);
         at->since += world->swarm.outage;
+        world->outage_until = at->since;
         sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE);
         break;
     case STAGE_DISASTER:
@@ -153,6 +166,23 @@ static void enter(sim_world *world, course *at, enum stage stage)
         sim_clients_write_long(world->clients, (size_t)(narrow_length(world) / 2 * NARROW_BANDWIDTH / SK_S));
         sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE);
         break;
+    case STAGE_AWAY:
+        at->away = sim_checks_leader(world->checks) % world->computer_count + 1;
+        sim_computer_kill(&world->computers[at->away], false);
+        sim_clients_write_long(world->clients, CATCH_UP_VALUE);
+        sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE);
+        break;
+    case STAGE_CATCH_UP:
+        sim_computer_restart_at(&world->computers[at->away], world->now + AWAY_LENGTH);
+        sim_network_narrow(world->network, NARROW_BANDWIDTH);
+        sim_clients_stage_set(world->clients, SIM_CLIENTS_WORK);
+        break;
+    case STAGE_REFOUND:
+        sim_nemesis_refound(world->nemesis);
+        sim_checks_close(world->checks);
+        world->checks = sim_checks_open(world);
+        break;
+    case STAGE_FORGOTTEN: sim_nemesis_start_forgotten(world->nemesis); break;
     case STAGE_IDLE: break;
     case STAGE_WORK:
         sim_clients_stage_set(world->clients, SIM_CLIENTS_WORK);
@@ -163,7 +193,7 @@ static void enter(sim_world *world, course *at, enum stage stage)
         sim_clients_check(world->clients);
         return;
     }
-    sim_world_push(world, world->now + 20 * SK_MS, SIM_WORLD_PROBE, 0, 0, 0, NULL);
+    sim_world_push(world, at->since + 20 * SK_MS, SIM_WORLD_PROBE, 0, 0, 0, NULL);
 }
 
 static void on_phase(sim_world *world, course *at)
@@ -183,8 +213,8 @@ static void on_phase(sim_world *world, course *at)
 // Two others are sound. In a mergeable space every write waits for its own node's disk, and has to.
 static bool may_hang(const sim_world *world)
 {
-    return world->computer_count > 2 && !world->merging && sim_checks_leader(world->checks) &&
-           world->swarm.seed % 4 == 0;
+    bool ordered = !world->merging && !world->swarm.weights[SIM_WORKLOADS_OPERATOR];
+    return world->computer_count > 2 && ordered && sim_checks_leader(world->checks) && world->swarm.seed % 4 == 0;
 }
 
 static bool may_narrow(const sim_world *world)
@@ -201,9 +231,13 @@ static enum stage next_stage(const sim_world *world, enum stage stage)
     if (stage == STAGE_PROVE || stage == STAGE_IDLE) return STAGE_AUDIT;
     if (stage == STAGE_AUDIT && world->swarm.disaster) return STAGE_DISASTER;
     if (stage == STAGE_AUDIT && world->swarm.preset.failure == SIM_FAILURE_CRASH_STOP) return STAGE_END;
+    bool replicated = world->computer_count > 2 && !world->merging;
+    if (stage == STAGE_AUDIT && replicated && world->swarm.preset.failure == SIM_FAILURE_SLOW_CATCH_UP)
+        return STAGE_AWAY;
+    if (stage == STAGE_LAST_AUDIT && replicated && world->swarm.fault[SIM_FAULT_OPERATOR_REFOUND]) return STAGE_REFOUND;
     if (stage == STAGE_AUDIT && may_hang(world)) return STAGE_HANG;
     if (stage == STAGE_AUDIT && may_narrow(world)) return STAGE_NARROW;
-    if (stage == STAGE_DESPITE || stage == STAGE_NARROW) return STAGE_AFTER;
+    if (stage == STAGE_DESPITE || stage == STAGE_NARROW || stage == STAGE_CATCH_UP) return STAGE_AFTER;
     return stage == STAGE_LAST_AUDIT || stage == STAGE_DISASTER ? STAGE_END : (enum stage)(stage + 1);
 }
 
@@ -262,33 +296,57 @@ static bool idle(sim_world *world, const course *at)
     return since >= world->swarm.idle;
 }
 
+// One snapshot and the log behind it must be enough. A second is allowed: the leader may change.
+static bool probe_catch_up(sim_world *world, const course *at, char *why, size_t size)
+{
+    const sim_computer *away = &world->computers[at->away];
+    snprintf(why, size, "node %" PRIu32 " does not catch up", at->away);
+    if (!away->node) return false;
+    if (sk_node_space_facts(away->node, SK_SPACE_DEFAULT, false).snapshots_installed > 2)
+        sim_world_fail(world, SIM_VERDICT_STUCK, "node %" PRIu32 " is sent one snapshot after another", at->away);
+    if (!sim_checks_counted(world->checks, away)) return false;
+    sim_network_narrow(world->network, 0);
+    return true;
+}
+
+static bool clients_done(const sim_world *world, sk_node_id hung, char *why, size_t size)
+{
+    bool done = sim_clients_stage_done(world->clients, hung);
+    if (!done) sim_clients_describe(world->clients, why, size);
+    return done;
+}
+
+static bool stage_done(sim_world *world, const course *at, char *why, size_t size)
+{
+    switch (at->stage) {
+    case STAGE_PROVE:
+    case STAGE_AFTER: return clients_done(world, 0, why, size) && sim_checks_converged(world->checks, why, size);
+    case STAGE_IDLE: return idle(world, at) && sim_checks_converged(world->checks, why, size);
+    case STAGE_FOUND: return sim_merging_founded(world->merging, why, size);
+    case STAGE_DISASTER: return probe_disaster(world, at);
+    case STAGE_HANG: return world->now - at->since >= HANG_BEFORE; // its memory fills meanwhile
+    case STAGE_DESPITE: return clients_done(world, at->hung, why, size);
+    case STAGE_NARROW: return probe_narrow(world, at);
+    case STAGE_CATCH_UP: return probe_catch_up(world, at, why, size);
+    case STAGE_REFOUND: return sim_checks_converged(world->checks, why, size);
+    case STAGE_FORGOTTEN: return world->now - at->since >= FORGOTTEN_LENGTH;
+    default: return clients_done(world, 0, why, size);
+    }
+}
+
 static void on_probe(sim_world *world, course *at)
 {
     char why[240] = "";
-    // its memory fills with what its disk does not take
-    if (at->stage == STAGE_HANG && world->now - at->since < HANG_BEFORE) {
-        sim_world_push(world, world->now + 20 * SK_MS, SIM_WORLD_PROBE, 0, 0, 0, NULL);
-        return;
-    }
-    bool proving = at->stage == STAGE_PROVE || at->stage == STAGE_AFTER, disaster = at->stage == STAGE_DISASTER;
     if (at->stage == STAGE_PROVE) sim_nemesis_tend(world->nemesis);
     if (at->stage == STAGE_PROVE) check_lead(world);
-    bool done = disaster ? probe_disaster(world, at)
-                : at->stage == STAGE_NARROW
-                    ? probe_narrow(world, at)
-                    : sim_clients_stage_done(world->clients, at->stage == STAGE_DESPITE ? at->hung : 0);
-    if (at->stage == STAGE_IDLE) done = idle(world, at);
-    if (!done && !disaster) sim_clients_describe(world->clients, why, sizeof why);
-    if (done && at->stage == STAGE_FOUND) done = sim_merging_founded(world->merging, why, sizeof why);
-    proving |= at->stage == STAGE_IDLE;
-    if (done && proving) done = sim_checks_converged(world->checks, why, sizeof why);
+    bool done = stage_done(world, at, why, sizeof why);
     if (world->over) return;
     if (done) {
         if (at->stage == STAGE_DESPITE) sim_computer_hurry_disk(&world->computers[at->hung]);
         enter(world, at, next_stage(world, at->stage));
         return;
     }
-    if (world->now > at->since + world->swarm.heal_max && !disaster) {
+    if (world->now > at->since + world->swarm.heal_max && at->stage != STAGE_DISASTER) {
         sim_world_fail(world, SIM_VERDICT_STUCK, "%" PRIu64 " s after all was healed (stage %d): %s",
                        world->swarm.heal_max / SK_S, (int)at->stage, why);
         return;

@@ -65,6 +65,7 @@ typedef struct sim_computer {
     uint64_t turn_number; // of the turn event that counts
     sk_ns turn_at;        // world time of it
     sk_ns disk_at;        // world time of the disk event that counts; SK_NEVER: none
+    uint32_t restless;    // turns in a row after which the node wanted another at once
     bool paused;
     uint64_t pauses;
     sk_ns slow;                       // extra cost of a turn (slow CPU)
@@ -92,6 +93,9 @@ typedef struct sim_computer {
     uint64_t held_last[2], held_epoch[2];
     uint64_t damaged_boot; // number of the process during or before which the disk was damaged; 0: it is whole
 
+    bool replaced; // the damage was a change of directory
+    bool foreign;  // it runs on a directory of an earlier cluster
+
     // For the check that a mergeable space always answers: from when on nothing kept the node from it.
     sk_ns steady_since, trouble_until;
     uint32_t amnesia;       // how often its disk lost what was synced
@@ -116,6 +120,7 @@ struct sim_world {
     uint64_t faults[SIM_FAULT_END];
     bool sometimes[SIM_SOMETIMES_END];         // reached
     sk_ns disaster_at;                         // when the disks were destroyed; 0: not
+    sk_ns outage_until;                        // all computers are off until then
     sk_ns up_at;                               // healed, and all run since then; 0: not yet
     sk_ns led_after;                           // and a leader had committed so long after that
     uint64_t checked;                          // positions whose digests were compared between nodes
