@@ -109,11 +109,15 @@ static int start(sk_cluster *cluster, uint64_t boot_seen, char *problem, size_t 
 int sk_cluster_recover(sk_cluster *cluster, char *problem, size_t problem_size)
 {
     int error = start(cluster, 0, problem, problem_size);
-    if (!error && cluster->engines->found.boot_max >= cluster->env->identity.boot) {
-        // The log has a later boot than the boot file: start again, above that one.
+    const uint64_t step_max = (uint64_t)1 << (SK_BOOT_COUNT_BITS + SK_BOOT_RANDOM_BITS);
+    uint64_t boot = cluster->env->identity.boot, logged = cluster->engines->found.boot_max;
+    bool first = boot < step_max && boot % (1u << SK_BOOT_COUNT_BITS) == 1;
+    if (!error && (logged >= boot || (first && logged))) {
+        // The boot file has lost count: start again, well above the log's last boot. Peers also remember starts that
+        // wrote nothing to the log, and refuse a lower number.
         sk_engines_close_all(cluster->engines);
         sk_catalogue_cache_deinit(&cluster->spaces->cache);
-        error = start(cluster, cluster->engines->found.boot_max, problem, problem_size);
+        error = start(cluster, logged + 1024 * step_max, problem, problem_size);
     }
     if (!error) sk_wal_boot(cluster->engines->wal, cluster->env->identity.boot);
     return error;
