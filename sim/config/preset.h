@@ -12,7 +12,7 @@
 //             long-values             nothing fails; at the end a value takes seconds over slow lines, and no leader may change for it
 //             slow-catch-up           nothing fails; at the end a follower must catch up over a slow link while clients write
 //             operator                short runs in which directories, files, clocks and spaces are handled all the time
-//             byzantine               a process may do anything; only for a protocol whose row below says that it can
+//             byzantine               a process may do anything; no protocol tolerates that yet
 //             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
 //
 // A timing model alone means that no process fails; a failure model alone goes with partial synchrony.

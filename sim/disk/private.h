@@ -1,5 +1,5 @@
-// What the parts of the simulated disk share (disk.c: requests and time; disk_files.c: files, names and what a crash
-// keeps; disk_fault.c: faults and looking).
+// What the parts of the simulated disk share (disk.c: requests and time; files.c: files, names and what a crash
+// keeps; fault.c: faults and looking).
 //
 // Invariants
 //   - file->data holds what a reader sees; file->changes, undone from the last to the first, give what is durable
@@ -110,7 +110,7 @@ struct sim_disk {
         }                                                             \
     } while (0)
 
-// ---- disk_files.c ----
+// ---- files.c ----
 
 sim_file *sim_file_new(sim_disk *disk, uint64_t size);
 void sim_file_hold(sim_file *file);
@@ -133,7 +133,7 @@ void sim_files_crash(sim_disk *disk);
 void sim_files_clear(sim_disk *disk); // no files, no names, no handles
 void sim_files_copy(sim_disk *to, const sim_disk *from);
 
-// ---- disk_fault.c ----
+// ---- fault.c ----
 
 // The rule that this request meets, or NULL; counts it.
 const sim_rule *sim_rule_match(sim_disk *disk, const sk_disk_request *request, bool sync);

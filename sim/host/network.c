@@ -295,7 +295,7 @@ static void redial(sim_network *network, sk_node_id a, sk_node_id b)
     dial_later(network, a, b, SK_MS + sk_prng_below(&network->prng, longest));
 }
 
-static void print_down(sim_network *network, sk_node_id self, sk_node_id peer)
+static void notify_down(sim_network *network, sk_node_id self, sk_node_id peer)
 {
     connection *pair = pair_of(network, self, peer);
     int side = side_of(self, peer);
@@ -339,7 +339,7 @@ static void on_notice(sim_network *network, sk_node_id self, sk_node_id peer, ui
                        NULL);
         return;
     }
-    print_down(network, self, peer);
+    notify_down(network, self, peer);
 }
 
 static void send_hello(sim_network *network, const connection *pair, sk_node_id from, sk_node_id to)
@@ -373,8 +373,8 @@ static void on_dial(sim_network *network, sk_node_id a, sk_node_id b)
         redial(network, a, b);
         return;
     }
-    print_down(network, a, b); // whoever still believed in the old one
-    print_down(network, b, a);
+    notify_down(network, a, b); // whoever still believed in the old one
+    notify_down(network, b, a);
     pair->open = true;
     pair->generation++;
     pair->to[0].last = pair->to[1].last = world->now;

@@ -54,13 +54,6 @@ sim_recorder *sim_recorder_open(FILE *out, const sim_world *world)
     return recorder;
 }
 
-void sim_recorder_close(sim_recorder *recorder)
-{
-    fflush(recorder->out);
-    sk_buffer_deinit(&recorder->text);
-    sk_free(recorder);
-}
-
 static uint32_t node_process(sk_node_id id)
 {
     return id - 1;

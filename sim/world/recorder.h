@@ -43,7 +43,6 @@ typedef struct sim_recorder sim_recorder;
 
 // `out` stays the caller's and must outlive it.
 sim_recorder *sim_recorder_open(FILE *out, const sim_world *world);
-void sim_recorder_close(sim_recorder *recorder);
 
 // Whole frames leave `from` now. The number of the first one's SEND; the others follow it.
 uint32_t sim_recorder_send(sim_recorder *recorder, sk_node_id from, sk_node_id to, sk_slice frames);
