@@ -1,7 +1,7 @@
 """Builds and runs the tests; ends with `N passed, N failed`.
 
     script/test             the quick set, to run before every commit
-    script/test --all       also more seeds, models, planted bugs, the nemesis, benchmarks and Node.js clients
+    script/test --all       also slow tests, more seeds, models, planted bugs, the nemesis, benchmarks and Node.js clients
     script/test NAME...     tests whose name contains NAME (wal, unit/codec, proc/20); builds only what they need
     script/test --list      list all tests
     script/test --no-build  use the programs that are already built
@@ -31,7 +31,9 @@ FOLDERS = {"release": "build", "debug": "build-debug", "verify": "build-verify"}
 CORES = len(os.sched_getaffinity(0))
 CLUSTERS = 3  # process tests at a time; they mostly wait
 BACKGROUND = ["nice", "-n", "15"]  # for CPU-bound work that runs beside them
-SLOW = set()  # C tests left to --all
+# C tests that take more than ten seconds under the sanitizers and are left to --all.
+SLOW = {"paper/causal_catchup", "unit/damaged_files", "unit/mergeable", "unit/sim_world", "unit/space_drop", "unit/spaces",
+        "unit/tree", "unit/wal_crash", "unit/wal_damage"}
 
 
 class Test:
