@@ -111,22 +111,6 @@ int sk_found_check(const sk_settings *settings, const sk_identity *identity, cha
     return 0;
 }
 
-uint32_t sk_found_peers(const sk_settings *settings, const sk_identity *identity, sk_founder out[SK_FOUNDERS_MAX])
-{
-    char problem[SK_PROBLEM_MAX];
-    sk_founder configured[SK_FOUNDERS_MAX];
-    uint32_t count;
-    int error = sk_settings_founders(settings->peers, configured, &count, problem, sizeof problem);
-    SK_ASSERT(error == 0);
-    for (uint32_t i = 0; i < identity->founder_count; i++) {
-        out[i] = identity->founders[i];
-        for (uint32_t k = 0; k < count; k++) {
-            if (configured[k].id == out[i].id) out[i] = configured[k];
-        }
-    }
-    return identity->founder_count;
-}
-
 // ---- How to start it ----
 
 enum { PORT_DEFAULT = 7379 };

@@ -22,8 +22,6 @@ int sk_found_identity(const sk_settings *settings, sk_identity *out, char *probl
 void sk_found_alone(const sk_settings *settings, const uint8_t random[SK_CLUSTER_ID_SIZE], sk_identity *out);
 // Is the identity found in the directory the one that the settings mean? 0, or SK_EFOREIGN with `problem`.
 int sk_found_check(const sk_settings *settings, const sk_identity *identity, char *problem, size_t problem_size);
-// The founders, with their configured addresses or else those stored at founding.
-uint32_t sk_found_peers(const sk_settings *settings, const sk_identity *identity, sk_founder out[SK_FOUNDERS_MAX]);
 
 // A shell command that starts this node at the address that its peers expect.
 void sk_found_command(const sk_settings *settings, const sk_identity *identity, sk_buffer *out);

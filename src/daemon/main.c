@@ -337,8 +337,9 @@ static int listen_ports(daemon_state *daemon)
                              .clients_max = (uint32_t)settings->clients_max,
                              .peer_output_max = settings->peer_output_max,
                              .stop_timeout = settings->stop_timeout};
-    config.peer_count = sk_found_peers(settings, &daemon->identity, config.peers);
-    int error = sk_host_listen(daemon->host, &config, daemon->problem, sizeof daemon->problem);
+    int error = sk_settings_founders(settings->peers, config.addresses, &config.address_count, daemon->problem,
+                                     sizeof daemon->problem);
+    if (!error) error = sk_host_listen(daemon->host, &config, daemon->problem, sizeof daemon->problem);
     return error ? complain(status_of(error), daemon->problem) : 0;
 }
 

@@ -21,6 +21,11 @@ static sk_host *host_of(sk_node_host *interface)
     return (sk_host *)interface;
 }
 
+static void face_peer_added(sk_node_host *interface, sk_node_id peer, const char *address)
+{
+    sk_peers_add(&host_of(interface)->peers, peer, address);
+}
+
 static void face_peer_send(sk_node_host *interface, sk_node_id peer, sk_slice frames)
 {
     sk_peers_send(&host_of(interface)->peers, peer, frames);
@@ -62,6 +67,7 @@ static sk_cpu_time face_cpu_time(sk_node_host *interface)
 }
 
 static const sk_node_host_ops host_ops = {
+    .peer_added = face_peer_added,
     .peer_send = face_peer_send,
     .peer_cut = face_peer_cut,
     .client_output = face_client_output,

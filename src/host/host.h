@@ -26,8 +26,9 @@ typedef struct sk_host_config {
     bool peers_fixed; // do not advertise the peer port, so that peers keep using a proxy
     bool alone;       // no peers: their port is not opened
     sk_node_id self;
-    sk_founder peers[SK_FOUNDERS_MAX]; // self may be among them
-    uint32_t peer_count;
+    // The node says who its peers are. These addresses replace the ones it gives.
+    sk_founder addresses[SK_FOUNDERS_MAX];
+    uint32_t address_count;
     uint32_t clients_max;
     size_t peer_output_max;
     sk_ns stop_timeout;

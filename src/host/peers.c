@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "host/clock.h"
 #include "host/state.h"
 
@@ -291,22 +292,27 @@ void sk_peers_open(sk_peers *peers, sk_host *host, int listener)
     sk_list_init(&peers->links);
     if (peers->alone) return;
     sk_listener_open(&peers->listener, &host->loop, listener, host->sink, on_accepted, peers);
-    for (uint32_t i = 0; i < config->peer_count; i++) {
-        if (config->peers[i].id == config->self) continue;
-        sk_host_peer *peer = &peers->list[peers->count++];
-        *peer = (sk_host_peer){.peers = peers, .id = config->peers[i].id, .first = config->self < config->peers[i].id};
-        peer->backoff_ms = backoff_min_ms(peer);
-        memcpy(peer->address, config->peers[i].address, sizeof peer->address);
-        uv_timer_init(&host->loop, &peer->retry);
-        peer->retry.data = peer->lookup.data = peer;
-    }
 }
 
 void sk_peers_start(sk_peers *peers)
 {
-    if (peers->alone) return;
-    sk_listener_start(&peers->listener);
-    for (size_t i = 0; i < peers->count; i++) attempt(&peers->list[i]);
+    if (!peers->alone) sk_listener_start(&peers->listener);
+}
+
+void sk_peers_add(sk_peers *peers, sk_node_id id, const char *address)
+{
+    const sk_host_config *config = &peers->host->config;
+    SK_ASSERT(!peers->alone && peers->count < SK_FOUNDERS_MAX && !find(peers, id));
+    for (uint32_t i = 0; i < config->address_count; i++) {
+        if (config->addresses[i].id == id) address = config->addresses[i].address;
+    }
+    sk_host_peer *peer = &peers->list[peers->count++];
+    *peer = (sk_host_peer){.peers = peers, .id = id, .first = config->self < id};
+    peer->backoff_ms = backoff_min_ms(peer);
+    snprintf(peer->address, sizeof peer->address, "%s", address);
+    uv_timer_init(&peers->host->loop, &peer->retry);
+    peer->retry.data = peer->lookup.data = peer;
+    attempt(peer);
 }
 
 void sk_peers_close(sk_peers *peers)

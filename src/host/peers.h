@@ -56,6 +56,7 @@ void sk_peers_start(sk_peers *peers);
 void sk_peers_close(sk_peers *peers); // run the loop afterwards to release the handles
 
 // The node's calls (node.h).
+void sk_peers_add(sk_peers *peers, sk_node_id id, const char *address);
 void sk_peers_send(sk_peers *peers, sk_node_id peer, sk_slice frames);
 void sk_peers_cut(sk_peers *peers, sk_node_id peer, const char *why);
 

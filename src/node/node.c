@@ -64,6 +64,7 @@ sk_ns sk_node_turn(sk_node *node)
     node->turns++;
     node->env.turning = true;
     sk_statistics_turn(&node->clients.statistics, node->env.now);
+    sk_members_announce(&node->members);
     sk_clients_shed(&node->clients);
     sk_troubles_turn(node);
 

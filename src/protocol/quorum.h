@@ -11,10 +11,9 @@ static inline size_t sk_quorum_majority(size_t voters)
     return voters / 2 + 1;
 }
 
-// `grants` has one bit per voter, so a repeated vote counts once.
-static inline bool sk_quorum_granted(uint32_t grants, size_t voters)
+static inline bool sk_quorum_granted(size_t grants, size_t voters)
 {
-    return (size_t)__builtin_popcount(grants) >= sk_quorum_majority(voters);
+    return grants >= sk_quorum_majority(voters);
 }
 
 // The greatest value that at least `needed` voters have reached; 0 if none. O(n^2) over at most nine.

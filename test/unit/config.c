@@ -446,11 +446,6 @@ static void another_directory_is_refused(void **state)
         assert_int_equal(error, cases[i].problem ? SK_EFOREIGN : 0);
         if (cases[i].problem) assert_non_null(strstr(problem, cases[i].problem));
     }
-    got = load_words("--peers 1@elsewhere:9,2@b:2", no_environment);
-    sk_founder peers[SK_FOUNDERS_MAX];
-    assert_int_equal(sk_found_peers(&got.options.settings, &identity, peers), 2);
-    assert_string_equal(peers[0].address, "elsewhere:9");
-    assert_string_equal(peers[1].address, "b:2");
 }
 
 int main(void)

@@ -8,6 +8,8 @@
 typedef struct sk_node_host sk_node_host;
 
 typedef struct sk_node_host_ops {
+    // This node is a member: keep a link to it from now on. NULL in a host that does not dial.
+    void (*peer_added)(sk_node_host *host, sk_node_id peer, const char *address);
     // Whole frames for a linked peer, borrowed during the call. Dropped without a word when the link has gone.
     void (*peer_send)(sk_node_host *host, sk_node_id peer, sk_slice frames);
     // The link to this peer is to be cut, for the reason said (static text).

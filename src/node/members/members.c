@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include "base/assert.h"
+#include "protocol/quorum.h"
 
 enum { PEER_BUFFER_KEPT = 256 * 1024 };
 
@@ -31,6 +32,16 @@ void sk_members_deinit(sk_members *members)
     }
 }
 
+void sk_members_announce(sk_members *members)
+{
+    sk_node_host *host = members->env->host;
+    while (members->announced < members->count) {
+        const sk_founder *member = &members->list[members->announced++];
+        if (host->ops->peer_added && member->id != members->env->identity.node)
+            host->ops->peer_added(host, member->id, member->address);
+    }
+}
+
 sk_peer *sk_members_peer(sk_members *members, sk_node_id id)
 {
     for (size_t i = 0; i < members->peer_count; i++) {
@@ -41,7 +52,7 @@ sk_peer *sk_members_peer(sk_members *members, sk_node_id id)
 
 uint32_t sk_members_majority(const sk_members *members)
 {
-    return members->count / 2 + 1;
+    return (uint32_t)sk_quorum_majority(members->count);
 }
 
 uint32_t sk_members_linked(const sk_members *members)

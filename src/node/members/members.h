@@ -1,5 +1,6 @@
 // Who belongs to the cluster, and this node's links to them. No other room keeps a list of members or works out what a
-// majority is. A *peer* is a member other than this node.
+// majority is. A *peer* is a member other than this node. The host hears of peers from here (peer_added), replicas get
+// the list when they open, and spaces keep state for a peer, by its id, from its first link on.
 //
 //   members.c      the list, links coming and going, frames in and out
 //   send_queue.h   what waits to be sent to one peer
@@ -43,6 +44,7 @@ typedef struct sk_members {
     sk_env *env;
     sk_founder list[SK_FOUNDERS_MAX]; // including this node
     uint32_t count;
+    uint32_t announced; // how many of them the host has been told about
     sk_peer peers[SK_FOUNDERS_MAX];
     size_t peer_count;
     sk_own_wall wall;
@@ -50,6 +52,7 @@ typedef struct sk_members {
 
 void sk_members_init(sk_members *members, sk_env *env);
 void sk_members_deinit(sk_members *members);
+void sk_members_announce(sk_members *members);                // tells the host about new peers; once a turn
 sk_peer *sk_members_peer(sk_members *members, sk_node_id id); // NULL: not a peer
 uint32_t sk_members_majority(const sk_members *members);
 uint32_t sk_members_linked(const sk_members *members); // the number of peers with a link

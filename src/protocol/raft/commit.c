@@ -11,7 +11,7 @@ uint64_t sk_raft_majority(const sk_raft_replica *raft,
                           uint64_t (*value)(const sk_raft_replica *raft, const sk_raft_peer *peer))
 {
     uint64_t values[SK_VOTERS_MAX];
-    for (size_t i = 0; i < raft->peer_count; i++) values[i] = raft->seated >> i & 1 ? value(raft, &raft->peers[i]) : 0;
+    for (size_t i = 0; i < raft->peer_count; i++) values[i] = raft->peers[i].seated ? value(raft, &raft->peers[i]) : 0;
     return sk_quorum_reached(values, raft->peer_count,
                              sk_raft_chartering(raft) ? raft->peer_count : sk_quorum_majority(raft->peer_count));
 }

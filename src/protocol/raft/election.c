@@ -3,6 +3,11 @@
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
 
+static void forget_grants(sk_raft_replica *raft)
+{
+    for (size_t i = 0; i < raft->peer_count; i++) raft->peers[i].granted = false;
+}
+
 void sk_raft_set_role(sk_raft_replica *raft, enum sk_raft_role role)
 {
     static const uint8_t moves[SK_RAFT_ROLE_COUNT] = {
@@ -32,7 +37,7 @@ void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id le
     bool changed = term > raft->term || leader != raft->leader;
     sk_raft_set_role(raft, SK_RAFT_FOLLOWER);
     raft->leader = leader;
-    raft->grants = 0;
+    forget_grants(raft);
     if (term > raft->term) { // a vote is forgotten only with its term (R02)
         raft->term = term;
         raft->vote = 0;
@@ -85,7 +90,7 @@ static void become_leader(sk_raft_replica *raft)
     sk_raft_set_role(raft, SK_RAFT_LEADER);
     SK_ASSERT(raft->suspect_at == SK_NEVER);
     raft->leader = raft->self;
-    raft->grants = 0;
+    forget_grants(raft);
     raft->election_at = SK_NEVER;
     sk_raft_reads_abandon(raft);
     for (size_t i = 0; i < raft->peer_count; i++) {
@@ -108,11 +113,10 @@ static void become_leader(sk_raft_replica *raft)
 
 static void count_grants(sk_raft_replica *raft);
 
-static void count_grant(sk_raft_replica *raft, const sk_raft_peer *from, bool recovering)
+static void count_grant(sk_raft_peer *from, bool recovering)
 {
-    raft->grants |= sk_raft_place(raft, from); // a bit, not a number (R03)
-    raft->whole &= ~sk_raft_place(raft, from);
-    if (!recovering) raft->whole |= sk_raft_place(raft, from);
+    from->granted = true; // a flag, so a duplicate counts once (R03)
+    from->whole = !recovering;
 }
 
 static void campaign(sk_raft_replica *raft)
@@ -123,7 +127,7 @@ static void campaign(sk_raft_replica *raft)
     raft->vote_mark = raft->mark;
     raft->founded_by_us = false;
     raft->verified = raft->commit;
-    raft->grants = 0;
+    forget_grants(raft);
     sk_raft_state_changed(raft);
     sk_raft_state_write(raft);
     raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
@@ -148,8 +152,8 @@ static void precampaign(sk_raft_replica *raft)
     raft->suspected = false;
     sk_raft_reads_abandon(raft);
     raft->attempt++;
-    raft->grants = 0;
-    count_grant(raft, &raft->peers[raft->self_slot], raft->recovering);
+    forget_grants(raft);
+    count_grant(&raft->peers[raft->self_slot], raft->recovering);
     raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
     sk_raft_message ask = {.kind = SK_RAFT_PREVOTE,
                            .flags = sk_raft_founding(raft) ? SK_RAFT_EVERYBODY : 0,
@@ -165,11 +169,16 @@ static void precampaign(sk_raft_replica *raft)
 
 static bool enough(const sk_raft_replica *raft)
 {
-    if (!sk_raft_founding(raft)) return sk_quorum_granted(raft->grants & raft->seated, raft->peer_count);
+    size_t granted = 0, seated = 0, whole = 0;
+    for (size_t i = 0; i < raft->peer_count; i++) {
+        const sk_raft_peer *peer = &raft->peers[i];
+        granted += peer->granted;
+        seated += peer->granted && peer->seated;
+        whole += peer->granted && peer->whole;
+    }
+    if (!sk_raft_founding(raft)) return sk_quorum_granted(seated, raft->peer_count);
     // Every majority must contain a voter that has lost no data.
-    size_t whole = (size_t)__builtin_popcount(raft->grants & raft->whole);
-    return (size_t)__builtin_popcount(raft->grants) == raft->peer_count &&
-           whole > raft->peer_count - sk_quorum_majority(raft->peer_count);
+    return granted == raft->peer_count && whole > raft->peer_count - sk_quorum_majority(raft->peer_count);
 }
 
 static void count_grants(sk_raft_replica *raft)
@@ -203,9 +212,9 @@ void sk_raft_election_tick(sk_raft_replica *raft)
 void sk_raft_election_durable(sk_raft_replica *raft)
 {
     if (raft->role != SK_RAFT_CANDIDATE || raft->record_durable < raft->state_record) return;
-    const sk_raft_peer *own = &raft->peers[raft->self_slot];
-    if (raft->grants & sk_raft_place(raft, own)) return;
-    count_grant(raft, own, raft->recovering);
+    sk_raft_peer *own = &raft->peers[raft->self_slot];
+    if (own->granted) return;
+    count_grant(own, raft->recovering);
     count_grants(raft);
 }
 
@@ -252,7 +261,7 @@ void sk_raft_on_prevote_answer(sk_raft_replica *raft, sk_raft_peer *from, const 
         return;
     }
     if (!(message->flags & SK_RAFT_GRANTED)) return;
-    count_grant(raft, from, message->flags & SK_RAFT_RECOVERING);
+    count_grant(from, message->flags & SK_RAFT_RECOVERING);
     count_grants(raft);
 }
 
@@ -283,6 +292,6 @@ void sk_raft_on_vote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
         return;
     }
     if (!(message->flags & SK_RAFT_GRANTED)) return;
-    count_grant(raft, from, message->flags & SK_RAFT_RECOVERING);
+    count_grant(from, message->flags & SK_RAFT_RECOVERING);
     count_grants(raft);
 }

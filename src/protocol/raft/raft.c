@@ -380,7 +380,7 @@ static sk_status status(const sk_replica *replica)
                        .committed = raft->commit,
                        .applied = raft->applied,
                        .recovering = raft->recovering,
-                       .seated = raft->seated >> raft->self_slot & 1,
+                       .seated = raft->peers[raft->self_slot].seated,
                        .founding = sk_raft_cluster_number(raft),
                        .why = raft->why};
 }

@@ -98,6 +98,9 @@ typedef struct sk_raft_inflight {
 
 typedef struct sk_raft_peer {
     sk_node_id id;
+    bool seated;       // it counts towards majorities, according to our log
+    bool granted;      // it gave us its vote or pre-vote in this attempt,
+    bool whole;        // and had lost no records then
     sk_mark mark;      // the directory last linked under this id; the fields below describe it
     sk_mark successor; // the directory that should get its seat; 0: none
     bool linked;       // per the last link event
@@ -198,7 +201,6 @@ typedef struct sk_raft_replica {
     size_t peer_count;
     size_t self_slot;
     sk_raft_seats seats;
-    uint32_t seated; // one bit per slot: who holds its seat, according to our log
 
     // Measurements (timeouts.c). They rise at once and decay slowly.
     sk_ns lateness;       // of the leader's promised messages
@@ -218,8 +220,6 @@ typedef struct sk_raft_replica {
     sk_ns suspect_at;  // when to check that it has responded; SK_NEVER: no request
     bool suspected;    // SUSPECT was sent, and the leader has been silent since
     uint64_t attempt;
-    uint32_t grants; // one bit per slot
-    uint32_t whole;  // the grants of voters that have lost no data
     sk_ns ask_retry_at;
     uint64_t ask; // the last READ request number of this life
 
@@ -347,10 +347,6 @@ bool sk_raft_round_answered(const sk_raft_replica *raft, uint64_t round);
 
 // ---- seating.c: who is counted, and who gets a seat ----
 
-static inline uint32_t sk_raft_place(const sk_raft_replica *raft, const sk_raft_peer *peer)
-{
-    return 1u << (uint32_t)(peer - raft->peers);
-}
 // Whether our log ends with a charter. A charter is final only once all founders have it and another entry follows.
 static inline bool sk_raft_chartering(const sk_raft_replica *raft)
 {

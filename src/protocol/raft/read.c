@@ -112,7 +112,7 @@ void sk_raft_on_read(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
     // The request shows that the follower was still in this term after the read arrived, so it counts as an answer to a
     // round. That holds only if we know this life of it and it is not recovering.
     bool counts = message->boot == from->boot && !from->recovering && !(message->flags & SK_RAFT_UNSAVED);
-    uint32_t confirmed = raft->seated & (1u << raft->self_slot | sk_raft_place(raft, from));
+    size_t confirmed = (size_t)raft->peers[raft->self_slot].seated + (from->seated && !sk_raft_is_self(raft, from));
     if (counts && raft->commit >= raft->term_start && sk_quorum_granted(confirmed, raft->peer_count)) {
         read.index = raft->commit;
         answer_read(raft, &read, 0);

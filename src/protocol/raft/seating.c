@@ -35,10 +35,8 @@ uint64_t sk_raft_cluster_number(const sk_raft_replica *raft)
 void sk_raft_seating_changed(sk_raft_replica *raft)
 {
     const sk_raft_configuration *now = current_configuration(raft);
-    raft->seated = 0;
     for (size_t i = 0; i < raft->peer_count; i++) {
-        bool seated = !now->known || (now->marks[i] && now->marks[i] == raft->peers[i].mark);
-        raft->seated |= (uint32_t)seated << i;
+        raft->peers[i].seated = !now->known || (now->marks[i] && now->marks[i] == raft->peers[i].mark);
     }
 }
 
@@ -50,7 +48,7 @@ void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark ma
     peer->heard = peer->round_trip = peer->answered = peer->lease_from = 0;
     peer->matched = peer->received = peer->round = peer->boot = peer->acknowledged = peer->heal_index = 0;
     peer->recovering = peer->lost = false;
-    raft->grants &= ~sk_raft_place(raft, peer);
+    peer->granted = false;
     if (raft->lease_holder == peer->id) raft->lease_holder = 0; // the new directory does not inherit the lease
     if (raft->leader == peer->id) sk_raft_become_follower(raft, raft->term, 0);
     if (raft->role == SK_RAFT_LEADER) sk_raft_peer_restart(raft, peer, raft->log.last + 1);
@@ -78,6 +76,14 @@ sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer
 static uint32_t all_places(const sk_raft_replica *raft)
 {
     return (1u << raft->peer_count) - 1;
+}
+
+static bool all_seated(const sk_raft_replica *raft)
+{
+    for (size_t i = 0; i < raft->peer_count; i++) {
+        if (!raft->peers[i].seated) return false;
+    }
+    return true;
 }
 
 static void say(sk_raft_replica *raft, const sk_raft_configuration *configuration, uint32_t places)
@@ -138,17 +144,17 @@ static bool answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
 // Is there a majority without it?
 static bool dispensable(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
-    uint32_t others = 0;
+    size_t others = 0;
     for (size_t i = 0; i < raft->peer_count; i++) {
-        if (&raft->peers[i] != peer && answers(raft, &raft->peers[i])) others |= 1u << i;
+        if (&raft->peers[i] != peer && answers(raft, &raft->peers[i])) others += raft->peers[i].seated;
     }
-    return sk_quorum_granted(others & raft->seated, raft->peer_count);
+    return sk_quorum_granted(others, raft->peer_count);
 }
 
 void sk_raft_seating_tick(sk_raft_replica *raft)
 {
     const sk_raft_configuration *now = current_configuration(raft);
-    if (!raft->mark || (now->known && raft->seated == all_places(raft))) return;
+    if (!raft->mark || (now->known && all_seated(raft))) return;
     if (raft->commit < raft->term_start || now->index > raft->commit) return; // I10
     if (!now->known) {
         if (all_are_there(raft)) assign_all(raft, false);
@@ -156,7 +162,7 @@ void sk_raft_seating_tick(sk_raft_replica *raft)
     }
     for (size_t i = 0; i < raft->peer_count; i++) {
         const sk_raft_peer *peer = &raft->peers[i];
-        if (raft->seated >> i & 1 || !peer->mark || !peer->linked || !answers(raft, peer)) continue;
+        if (peer->seated || !peer->mark || !peer->linked || !answers(raft, peer)) continue;
         if (now->marks[i] && peer->successor == peer->mark && dispensable(raft, peer)) {
             say_one(raft, i, 0);
             return;
