@@ -19,9 +19,33 @@ static uint32_t crc_portable(uint32_t crc, const uint8_t *data, size_t size)
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#include <wmmintrin.h>
+
+enum { LANE = 256, BLOCK = 3 * LANE };
+
+// The CRC instruction takes three cycles, but one can start in every cycle. So a block is summed as three lanes side by
+// side. Multiplying a lane's sum by x^(8n - 33) mod P and reducing it moves it past the n bytes that follow the lane.
+__attribute__((target("sse4.2,pclmul"))) static uint32_t crc_block(uint32_t crc, const uint8_t *data)
+{
+    const __m128i past = _mm_set_epi64x(0xB9E02B86, 0xDD7E3B0C); // one lane, two lanes
+    uint64_t sums[3] = {crc, 0, 0};
+#pragma GCC unroll 8
+    for (size_t at = 0; at < LANE; at += 8) {
+#pragma GCC unroll 3
+        for (size_t lane = 0; lane < 3; lane++) {
+            uint64_t word;
+            memcpy(&word, data + lane * LANE + at, 8);
+            sums[lane] = _mm_crc32_u64(sums[lane], word);
+        }
+    }
+    __m128i front = _mm_set_epi64x((long long)sums[1], (long long)sums[0]);
+    front = _mm_xor_si128(_mm_clmulepi64_si128(front, past, 0x00), _mm_clmulepi64_si128(front, past, 0x11));
+    return (uint32_t)(_mm_crc32_u64(0, (uint64_t)_mm_cvtsi128_si64(front)) ^ sums[2]);
+}
 
 __attribute__((target("sse4.2"))) static uint32_t crc_hardware(uint32_t crc, const uint8_t *data, size_t size)
 {
+    for (; size >= BLOCK && __builtin_cpu_supports("pclmul"); data += BLOCK, size -= BLOCK) crc = crc_block(crc, data);
     uint64_t wide = crc;
     while (size >= 8) {
         uint64_t word;

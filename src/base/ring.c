@@ -17,7 +17,7 @@ void sk_ring_deinit(sk_ring *ring)
     *ring = (sk_ring){.item_size = ring->item_size};
 }
 
-static void grow(sk_ring *ring)
+static __attribute__((noinline)) void grow(sk_ring *ring)
 {
     size_t capacity = ring->capacity ? ring->capacity * 2 : 16;
     uint8_t *items = sk_alloc(capacity * ring->item_size);
@@ -41,8 +41,9 @@ void sk_ring_pop_front(sk_ring *ring, size_t count)
 {
     SK_ASSERT(count <= ring->count);
     if (!count) return;
-    ring->first = (ring->first + count) & (ring->capacity - 1);
     ring->count -= count;
+    // An empty ring starts again at the front, which is likely to be in the cache.
+    ring->first = ring->count ? (ring->first + count) & (ring->capacity - 1) : 0;
 }
 
 void sk_ring_pop_back(sk_ring *ring, size_t count)

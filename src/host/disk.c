@@ -97,8 +97,8 @@ static void submit(sk_disk *interface, sk_disk_request *request)
     lane *lane = &disk->lanes[lane_for(disk, request)];
     pthread_mutex_lock(&disk->lock);
     sk_list_push_back(&lane->submitted, &request->link);
-    pthread_cond_signal(&lane->wake);
     pthread_mutex_unlock(&disk->lock);
+    pthread_cond_signal(&lane->wake); // after unlocking, or the thread wakes only to wait for the lock
 }
 
 static int64_t run(sk_disk *interface, sk_disk_request *request)
@@ -162,7 +162,10 @@ static void *work(void *argument)
         pthread_mutex_lock(&disk->lock);
         bool first = sk_list_empty(&disk->completed);
         sk_list_push_back(&disk->completed, &request->link);
-        if (first) uv_async_send(&disk->async);
+        if (!first) continue;
+        pthread_mutex_unlock(&disk->lock); // the loop needs the lock as soon as it wakes
+        uv_async_send(&disk->async);
+        pthread_mutex_lock(&disk->lock);
     }
     pthread_mutex_unlock(&disk->lock);
     return NULL;

@@ -9,11 +9,7 @@
 static inline uint32_t sk_name_hash(const uint8_t *name, size_t size)
 {
     uint32_t hash = 2166136261u;
-    for (size_t i = 0; i < size; i++) {
-        uint8_t c = name[i];
-        if (c >= 'A' && c <= 'Z') c = (uint8_t)(c + 32);
-        hash = (hash ^ c) * 16777619u;
-    }
+    for (size_t i = 0; i < size; i++) hash = (hash ^ (name[i] | 0x20u)) * 16777619u;
     return hash ^ hash >> 15;
 }
 

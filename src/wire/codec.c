@@ -1,5 +1,6 @@
 #include "wire/codec.h"
 
+#include <endian.h>
 #include "base/assert.h"
 
 static const uint8_t *take(sk_reader *reader, size_t size)
@@ -44,7 +45,7 @@ uint64_t sk_read_u64(sk_reader *reader)
     return at ? get(at, 8) : 0;
 }
 
-uint64_t sk_read_varint(sk_reader *reader)
+static __attribute__((noinline)) uint64_t read_varint_by_bytes(sk_reader *reader)
 {
     const uint8_t *at = reader->at;
     uint64_t value = 0;
@@ -59,6 +60,23 @@ uint64_t sk_read_varint(sk_reader *reader)
     }
     reader->bad = true;
     return 0;
+}
+
+// A varint of up to eight bytes is read with one load and no loop.
+uint64_t sk_read_varint(sk_reader *reader)
+{
+    if (sk_reader_left(reader) < 8) return read_varint_by_bytes(reader);
+    if (*reader->at < 0x80) return *reader->at++;
+    uint64_t word;
+    memcpy(&word, reader->at, 8);
+    word = le64toh(word);
+    uint64_t ends = ~word & 0x8080808080808080u;
+    if (!ends) return read_varint_by_bytes(reader);
+    reader->at += (unsigned)__builtin_ctzll(ends) / 8 + 1;
+    word &= ends ^ (ends - 1);
+    word = (word & 0x007f007f007f007fu) | (word & 0x7f007f007f007f00u) >> 1;
+    word = (word & 0x00003fff00003fffu) | (word & 0x3fff00003fff0000u) >> 2;
+    return (word & 0x000000000fffffffu) | (word & 0x0fffffff00000000u) >> 4;
 }
 
 sk_slice sk_read_bytes(sk_reader *reader, size_t size)

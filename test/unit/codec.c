@@ -105,6 +105,10 @@ static void varints_go_round(void **state)
             sk_read_varint(&reader);
             assert_true(reader.bad);
         }
+        sk_write_u64(&out, sk_prng_next(&prng)); // with bytes behind it, it is read a word at a time
+        reader = sk_reader_make(sk_buffer_slice(&out));
+        assert_true(sk_read_varint(&reader) == value);
+        assert_int_equal(sk_reader_left(&reader), 8);
         release(bytes);
         sk_buffer_deinit(&out);
     }
