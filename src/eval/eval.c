@@ -33,7 +33,7 @@ static const sk_command *row_of(sk_slice command)
     return sk_command_peek(command, &name, 1) ? sk_command_find(name) : NULL;
 }
 
-static bool is_scripting(const sk_command *row)
+bool sk_eval_is_scripting(const sk_command *row)
 {
     return row->run == sk_run_eval || ((row->flags & SK_COMMAND_PARENT) && !strcmp(row->family, "scripting"));
 }
@@ -43,7 +43,7 @@ bool sk_eval_is_needed(sk_slice request)
     sk_transaction transaction;
     if (!sk_is_transaction(request)) {
         const sk_command *row = row_of(request);
-        return row && is_scripting(row);
+        return row && sk_eval_is_scripting(row);
     }
     if (sk_transaction_read(request, &transaction) < 0 || transaction.answer != SK_ANSWER_EACH) return false;
     sk_slice command;
@@ -51,7 +51,7 @@ bool sk_eval_is_needed(sk_slice request)
     if (transaction.count > UNTRIED_COMMANDS_MAX) return true;
     while (sk_transaction_next(&transaction, &command)) {
         const sk_command *row = row_of(command);
-        if (row && (is_scripting(row) || (row->flags & SK_COMMAND_READ))) return true;
+        if (row && (sk_eval_is_scripting(row) || (row->flags & SK_COMMAND_READ))) return true;
         if (row && !strcmp(row->family, "pubsub")) return true; // replicas would count different subscribers
     }
     return false;

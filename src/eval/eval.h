@@ -9,7 +9,7 @@
 #define SK_EVAL_EVAL_H
 
 #include "base/log.h"
-#include "protocol/machine.h"
+#include "redis/command.h"
 #include "script/script.h"
 
 // A request that goes beyond one of these is stopped and changes nothing.
@@ -33,6 +33,7 @@ typedef struct sk_eval_setup {
 
 // Must this request (as it travels) go through sk_eval? Any other may.
 bool sk_eval_is_needed(sk_slice request);
+bool sk_eval_is_scripting(const sk_command *row); // the same for one command whose row is known
 // Runs it, and replaces `entry` by what is to be ordered. False: the fork now differs from what that entry leads to,
 // and must not be used again.
 bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry);

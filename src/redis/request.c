@@ -1,7 +1,33 @@
 #include "redis/request.h"
 
 #include "base/alloc.h"
+#include "redis/pack.h"
 #include "base/error.h"
+
+static size_t packed_size(size_t value)
+{
+    size_t size = 1;
+    while (value >>= 7) size++;
+    return size;
+}
+
+size_t sk_request_size(const sk_request *request)
+{
+    size_t size = packed_size(request->argc);
+    for (size_t i = 0; i < request->argc; i++) size += packed_size(request->argv[i].size) + request->argv[i].size;
+    return size;
+}
+
+void sk_request_put(uint8_t *at, const sk_request *request)
+{
+    at = sk_pack(at, request->argc);
+    for (size_t i = 0; i < request->argc; i++) {
+        sk_slice argument = request->argv[i];
+        at = sk_pack(at, argument.size);
+        if (argument.size) memcpy(at, argument.data, argument.size);
+        at += argument.size;
+    }
+}
 
 bool sk_request_read_begin(sk_request_read *read, sk_slice bytes)
 {

@@ -19,6 +19,10 @@ static inline bool sk_request_next_key(const sk_request *request, sk_key *key)
     return request->command && sk_command_next_key(request->command, request->argc, request->argv, key);
 }
 
+// Encodes it like sk_command_encode, into memory of exactly that size.
+size_t sk_request_size(const sk_request *request);
+void sk_request_put(uint8_t *at, const sk_request *request);
+
 // ---- Read back ----
 
 enum { SK_REQUEST_FEW = 64 };

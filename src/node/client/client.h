@@ -117,11 +117,12 @@ typedef struct sk_task {
     sk_slice command; // as sk_command_encode writes it. A queue that keeps a task owns a copy
     uint8_t resp;
     struct sk_future *future; // gets the reply in place of a client (pending/future.h), or NULL
+    uint32_t space;           // only set while it is in its client's queue
 } sk_task;
 
 typedef struct sk_quota {
     uint64_t round, taken; // units of work used in that round
-    sk_ring queue;         // of sk_task: reads that wait for a later round, all for the client's current space
+    sk_ring queue;         // of sk_task: reads that wait for a later round
 } sk_quota;
 
 // All clients of a node.
@@ -157,9 +158,6 @@ struct sk_client {
     sk_clients *all;
     void *handle; // the host's; NULL: gone
     uint64_t id;
-    char address[SK_ADDRESS_SIZE_MAX];
-    char name[SK_CLIENT_NAME_MAX];
-    char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
     sk_ns opened, active;
     uint8_t resp;
     uint32_t selected; // space number bound by SELECT; 0: the routed view
@@ -206,6 +204,11 @@ struct sk_client {
     bool exclusive; // nothing may follow before they are answered (a sliced command, a wait)
     sk_wait *wait;  // of the only slot; NULL: none
     sk_quota quota;
+
+    // Last, so that the fields that every request uses share few cache lines.
+    char address[SK_ADDRESS_SIZE_MAX];
+    char name[SK_CLIENT_NAME_MAX];
+    char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
 };
 
 void sk_clients_init(sk_clients *clients, sk_env *env);
@@ -245,7 +248,7 @@ bool sk_quota_is_left(const sk_client *client);
 bool sk_quota_all_taken(const sk_clients *clients);
 void sk_quota_begin_round(sk_clients *clients);
 bool sk_quota_may_run(const sk_client *client);               // may a read of this client run now?
-void sk_quota_queue(const sk_task *read);                     // keeps a copy for a later round
+void sk_quota_queue(const sk_task *read, uint32_t space);     // keeps a copy for a later round
 bool sk_quota_next(sk_client *client, sk_task *out);          // takes the oldest queued read; free it with sk_task_free
 void sk_client_learn_cost(sk_client *client, uint64_t units); // adapts placed_max to what a read has cost
 

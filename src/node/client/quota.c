@@ -44,11 +44,13 @@ bool sk_quota_may_run(const sk_client *client)
            !sk_quota_all_taken(client->all) && !sk_client_is_behind(client);
 }
 
-void sk_quota_queue(const sk_task *read)
+void sk_quota_queue(const sk_task *read, uint32_t space)
 {
     sk_client *client = read->client;
     SK_ASSERT(client->handle);
-    *(sk_task *)sk_ring_push(&client->quota.queue) = sk_task_copy(read);
+    sk_task *queued = sk_ring_push(&client->quota.queue);
+    *queued = sk_task_copy(read);
+    queued->space = space;
     if (sk_list_empty(&client->working)) sk_list_push_back(&client->all->working, &client->working);
 }
 

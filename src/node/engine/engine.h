@@ -132,6 +132,8 @@ void sk_engine_step(sk_engine *engine, sk_event event); // fills in the time, an
 
 // ---- Requests of this node (submit.c). The reply arrives in the slot within request-timeout; `client` may be NULL ----
 
+// A routed data command. For a read only a place is ordered.
+void sk_engine_submit_request(sk_engine *engine, sk_client *client, uint64_t slot, const sk_request *request);
 // `read`: only a place is ordered, and the command runs on this node.
 void sk_engine_submit(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, bool read, size_t argc,
                       const sk_slice *argv);

@@ -73,6 +73,14 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     if (!reusable) sk_script_batch_end(batch);
 }
 
+static sk_slice make_entry(sk_engine *engine, const sk_envelope *envelope)
+{
+    sk_buffer_reset(&engine->envelope, SK_SPACE_SCRATCH_KEPT);
+    if (envelope->has_room) return sk_envelope_wrap(envelope);
+    sk_envelope_write(&engine->envelope, envelope);
+    return sk_buffer_slice(&engine->envelope);
+}
+
 // False: the replica refused it.
 static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *batch)
 {
@@ -82,12 +90,10 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
     uint64_t proposed_ms = engine->space.clock.proposed_ms;
     sk_space_clock_stamp(&engine->space.clock, envelope);
     if (batch) evaluate(engine, batch, envelope);
-    sk_buffer_reset(&engine->envelope, SK_SPACE_SCRATCH_KEPT);
-    sk_envelope_write(&engine->envelope, envelope);
+    sk_slice entry = make_entry(engine, envelope);
     uint64_t request = sk_submit_id(envelope);
     engine->refused = 0;
-    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT,
-                                      .submit = {.request = request, .command = sk_buffer_slice(&engine->envelope)}});
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = request, .command = entry}});
     if (engine->refused != request) return true;
     engine->space.clock.proposed_ms = proposed_ms; // nothing under way moves the clock so far
     return false;
@@ -103,7 +109,7 @@ bool sk_engine_is_settled(const sk_engine *engine)
 static bool is_script(const sk_space *space, const sk_envelope *envelope)
 {
     return !(envelope->flags & SK_ENVELOPE_CONTROL) && space->machine->ops->fork &&
-           sk_eval_is_needed(envelope->command);
+           (envelope->row ? sk_eval_is_scripting(envelope->row) : sk_eval_is_needed(envelope->command));
 }
 
 // Scripts, and what came behind them. Ordinary writes run on the same fork, so that a script behind one of them need
@@ -139,6 +145,7 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
     if (space->protocol->mergeable) {
         run_here(engine, envelope);
     } else if (space->scripts.waiting.count || is_script(space, envelope)) {
+        envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);
         sk_space_touch(space);
     } else {

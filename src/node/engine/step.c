@@ -185,7 +185,13 @@ static void on_answer(sk_engine *engine, const sk_effect *effect)
     sk_answers_hold(engine, effect->answer.after, number, effect->answer.reply);
 }
 
-static void apply_or_query(sk_engine *engine, const sk_effect *effect)
+// Returns `out`, or NULL if the effect has no readable entry.
+static const sk_envelope *envelope_of(const sk_effect *effect, sk_envelope *out)
+{
+    return effect->kind == SK_EFFECT_APPLY && sk_envelope_read(effect->apply.payload, out) == 0 ? out : NULL;
+}
+
+static void apply_or_query(sk_engine *engine, const sk_effect *effect, const sk_envelope *envelope)
 {
     if (effect->kind == SK_EFFECT_QUERY) {
         sk_reads_query(&engine->pending.reads, effect->query.request);
@@ -193,7 +199,7 @@ static void apply_or_query(sk_engine *engine, const sk_effect *effect)
     }
     uint64_t work = engine->space.machine->work;
     sk_applied applied;
-    if (sk_space_apply(&engine->space, effect, &applied))
+    if (sk_space_apply(&engine->space, effect, envelope, &applied))
         sk_pending_applied(&engine->pending, &applied, effect->apply.request != 0);
     sk_broadcast_deliver(&engine->pending.broadcast);
     engine->all->ordered_work += engine->space.machine->work - work;
@@ -204,12 +210,13 @@ void sk_engine_catch_up(sk_engine *engine)
 {
     sk_effect effect;
     while (sk_backlog_next(&engine->backlog, engine->space.applied, sk_engines_have_time(engine->all), &effect)) {
-        apply_or_query(engine, &effect);
+        sk_envelope envelope;
+        apply_or_query(engine, &effect, envelope_of(&effect, &envelope));
         if (effect.kind == SK_EFFECT_APPLY) sk_free((void *)(uintptr_t)effect.apply.payload.data);
     }
 }
 
-static void carry_out(sk_engine *engine, const sk_effect *effect)
+static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envelope *envelope)
 {
     switch (effect->kind) {
     case SK_EFFECT_SEND: on_send(engine, effect); break;
@@ -220,7 +227,7 @@ static void carry_out(sk_engine *engine, const sk_effect *effect)
         // A mergeable replica has already run what it applies.
         if (engine->space.protocol->mergeable ||
             !sk_backlog_takes(&engine->backlog, effect, sk_engines_have_time(engine->all)))
-            apply_or_query(engine, effect);
+            apply_or_query(engine, effect, envelope);
         break;
     case SK_EFFECT_REFUSE: on_refuse(engine, effect); break;
     case SK_EFFECT_SNAPSHOT_WANTED: engine->snapshot_wanted = true; break;
@@ -232,18 +239,23 @@ static void carry_out(sk_engine *engine, const sk_effect *effect)
     }
 }
 
-// What the next effects will apply is asked for together: each alone would wait for memory on its own.
-static void prefetch(const sk_engine *engine, size_t from)
+// A few at a time: their entries are decoded and their keys prefetched first, so that the cache misses overlap.
+static void carry_out_all(sk_engine *engine)
 {
-    sk_slice commands[SK_MACHINE_TOGETHER];
-    size_t count = 0;
-    for (size_t i = from; i < engine->all->effects.count && i < from + SK_MACHINE_TOGETHER; i++) {
-        const sk_effect *effect = &engine->all->effects.list[i];
-        sk_envelope envelope;
-        if (effect->kind == SK_EFFECT_APPLY && sk_envelope_read(effect->apply.payload, &envelope) == 0)
-            commands[count++] = envelope.command;
+    const sk_effects *effects = &engine->all->effects;
+    sk_machine *machine = engine->space.machine;
+    for (size_t from = 0; from < effects->count; from += SK_MACHINE_TOGETHER) {
+        sk_envelope room[SK_MACHINE_TOGETHER];
+        const sk_envelope *envelopes[SK_MACHINE_TOGETHER];
+        sk_slice commands[SK_MACHINE_TOGETHER];
+        size_t count = 0, entries = 0;
+        for (; count < SK_MACHINE_TOGETHER && from + count < effects->count; count++) {
+            envelopes[count] = envelope_of(&effects->list[from + count], &room[count]);
+            if (envelopes[count]) commands[entries++] = room[count].command;
+        }
+        if (entries > 1 && machine->ops->prefetch) machine->ops->prefetch(machine, commands, entries);
+        for (size_t i = 0; i < count; i++) carry_out(engine, &effects->list[from + i], envelopes[i]);
     }
-    engine->space.machine->ops->prefetch(engine->space.machine, commands, count);
 }
 
 static void step_once(sk_engine *engine, sk_event *event)
@@ -261,11 +273,7 @@ static void step_once(sk_engine *engine, sk_event *event)
     }
     sk_effects_reset(&engine->all->effects);
     space->protocol->step(space->replica, event, &engine->all->effects);
-    bool together = engine->all->effects.count > 2 && space->machine->ops->prefetch && !space->protocol->mergeable;
-    for (size_t i = 0; i < engine->all->effects.count; i++) {
-        if (i % SK_MACHINE_TOGETHER == 0 && together) prefetch(engine, i);
-        carry_out(engine, &engine->all->effects.list[i]);
-    }
+    carry_out_all(engine);
     engine->all->stepping = false;
 #ifdef SK_VERIFY
     space->protocol->check(space->replica);
@@ -292,7 +300,7 @@ void sk_engine_start(sk_engine *engine, bool damaged)
     sk_effects_reset(&engine->all->effects);
     space->protocol->start(space->replica, engine->env->now, damaged, &engine->all->effects);
     engine->all->stepping = true;
-    for (size_t i = 0; i < engine->all->effects.count; i++) carry_out(engine, &engine->all->effects.list[i]);
+    carry_out_all(engine);
     engine->all->stepping = false;
     space->status = space->protocol->status(space->replica);
     space->recovered = space->status.last;

@@ -75,39 +75,42 @@ void sk_engine_deliver(sk_engine *engine)
 }
 
 // A leader orders it at once. Mergeable spaces wait for the turn, so that they can prefetch.
-static void submit(sk_engine *engine, const sk_proposal *proposal)
+static void submit(sk_engine *engine, const sk_proposal *proposal, const sk_request *request)
 {
-    bool first = sk_proposals_add(&engine->pending.proposals, proposal);
-    if (first && !engine->space.protocol->mergeable && proposal->task.command.size < SK_ENGINE_LARGE_MIN)
+    sk_proposals *proposals = &engine->pending.proposals;
+    size_t size = sk_proposals_add(proposals, proposal, request);
+    if (!engine->space.protocol->mergeable && size < SK_ENGINE_LARGE_MIN && sk_proposals_can_hurry(proposals))
         sk_engine_deliver(engine);
+}
+
+void sk_engine_submit_request(sk_engine *engine, sk_client *client, uint64_t slot, const sk_request *request)
+{
+    sk_task task = {.client = client, .slot = slot, .resp = client->resp};
+    bool read = !(request->command->flags & SK_COMMAND_WRITE);
+    submit(engine, &(sk_proposal){.task = task, .row = request->command, .read = read}, request);
 }
 
 void sk_engine_submit(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, bool read, size_t argc,
                       const sk_slice *argv)
 {
-    sk_buffer *bytes = &engine->env->scratch;
-    sk_buffer_clear(bytes);
-    sk_command_encode(bytes, argc, argv);
-    sk_task task = {.client = client, .slot = slot, .command = sk_buffer_slice(bytes), .resp = resp};
-    if (bytes->size < SK_ENGINE_LARGE_MIN) task = sk_task_copy(&task);
-    else *bytes = (sk_buffer){0};
-    submit(engine, &(sk_proposal){.task = task, .read = read});
+    sk_task task = {.client = client, .slot = slot, .resp = resp};
+    submit(engine, &(sk_proposal){.task = task, .read = read}, &(sk_request){.argc = argc, .argv = argv});
 }
 
 void sk_engine_submit_encoded(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, sk_slice command)
 {
     sk_task task = {.client = client, .slot = slot, .command = command, .resp = resp};
-    submit(engine, &(sk_proposal){.task = sk_task_copy(&task)});
+    submit(engine, &(sk_proposal){.task = task}, NULL);
 }
 
 void sk_engine_submit_future(sk_engine *engine, struct sk_future *future, uint8_t resp, sk_slice command)
 {
     sk_task task = {.future = future, .command = command, .resp = resp};
-    submit(engine, &(sk_proposal){.task = sk_task_copy(&task)});
+    submit(engine, &(sk_proposal){.task = task}, NULL);
 }
 
 void sk_engine_submit_control(sk_engine *engine, sk_slice order)
 {
     sk_task task = {.command = order, .resp = 2};
-    submit(engine, &(sk_proposal){.task = sk_task_copy(&task), .control = true});
+    submit(engine, &(sk_proposal){.task = task, .control = true}, NULL);
 }

@@ -48,6 +48,7 @@ sk_ns sk_parking_deadline(const sk_parking *parking)
 
 void sk_park(sk_parking *parking, const sk_task *task, bool ordered, uint64_t version)
 {
+    ordered |= sk_client_slot(task->client, task->slot)->placed; // such a read stays behind its writes
     sk_parked *one = sk_alloc(sizeof *one);
     *one = (sk_parked){.task = sk_task_copy(task), .version = version, .ordered = ordered};
     sk_list_push_back(&parking->parked, &one->link);

@@ -63,7 +63,7 @@ void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *cl
 
 void sk_pending_applied(sk_pending *pending, const sk_applied *applied, bool ordered_here)
 {
-    const sk_envelope *envelope = &applied->envelope;
+    const sk_envelope *envelope = applied->envelope;
     if (envelope->origin == pending->space->env->identity.node) {
         if (envelope->boot != sk_space_own_life(pending->space)) return;
         if (applied->gap) sk_proposals_refused(&pending->proposals, envelope->number, SK_EPROTOCOL);

@@ -40,8 +40,10 @@ static sk_proposal *item_at(const sk_ring *ring, size_t index)
 
 void sk_proposals_deinit(sk_proposals *proposals)
 {
-    for (size_t i = 0; i < proposals->waiting.count; i++) sk_task_free(&item_at(&proposals->waiting, i)->task);
-    for (size_t i = 0; i < proposals->sent.count; i++) sk_task_free(&item_at(&proposals->sent, i)->task);
+    for (size_t i = 0; i < proposals->waiting.count; i++)
+        sk_slab_free(&proposals->slab, item_at(&proposals->waiting, i)->task.command.data);
+    for (size_t i = 0; i < proposals->sent.count; i++)
+        sk_slab_free(&proposals->slab, item_at(&proposals->sent, i)->task.command.data);
     sk_ring_deinit(&proposals->waiting);
     sk_ring_deinit(&proposals->sent);
 }
@@ -50,7 +52,9 @@ static void empty_item(sk_proposals *proposals, sk_proposal *item)
 {
     SK_ASSERT(proposals->bytes >= item->task.command.size);
     proposals->bytes -= item->task.command.size;
-    sk_task_free(&item->task);
+    sk_slab_free(&proposals->slab, item->task.command.data);
+    item->task = (sk_task){.deadline = item->task.deadline, .routing = item->task.routing, .resp = item->task.resp};
+    item->row = NULL;
 }
 
 // What of it is ordered.
@@ -116,15 +120,26 @@ static void run_read(sk_proposals *proposals, sk_proposal *item)
     empty_item(proposals, item);
 }
 
-bool sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal)
+size_t sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal, const sk_request *request)
 {
     sk_space *space = proposals->space;
     sk_proposal *item = sk_ring_push(&proposals->waiting);
     *item = *proposal;
+    size_t size = request ? sk_request_size(request) : proposal->task.command.size;
+    uint8_t *bytes = sk_slab_alloc(&proposals->slab, size);
+    if (request) sk_request_put(bytes, request);
+    else if (size) memcpy(bytes, proposal->task.command.data, size);
+    item->task.command = sk_slice_make(bytes, size);
     item->task.deadline = proposals->env->now + proposals->env->config.request_timeout;
     item->task.routing = sk_space_routing(space);
     proposals->bytes += item->task.command.size;
     sk_space_touch(space);
+    return size;
+}
+
+bool sk_proposals_can_hurry(const sk_proposals *proposals)
+{
+    const sk_space *space = proposals->space;
     return proposals->leader == proposals->env->identity.node && proposals->epoch == space->status.epoch &&
            sk_space_leads(space) && proposals->waiting.count == 1 && proposals->sent_count == proposals->sent.count;
 }
@@ -193,6 +208,8 @@ bool sk_proposals_next(sk_proposals *proposals, sk_envelope *out)
                          .answered = proposals->answered_to,
                          .routing = item->task.routing,
                          .command = item_ordered(item)};
+    out->has_room = out->command.size > 0;
+    out->row = item->read ? NULL : item->row;
     if (item->task.resp == 3) out->flags |= SK_ENVELOPE_RESP3;
     if (item->control) out->flags |= SK_ENVELOPE_CONTROL;
     return true;

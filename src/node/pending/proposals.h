@@ -21,10 +21,12 @@
 #define SK_NODE_PENDING_PROPOSALS_H
 
 #include "node/pending/parking.h"
+#include "node/pending/slab.h"
 
 typedef struct sk_proposal {
-    sk_task task; // no command: answered or timed out
-    bool control; // for space/controls.h, not for the machine
+    sk_task task;          // no command: answered or timed out
+    const sk_command *row; // NULL: not known
+    bool control;          // for space/controls.h, not for the machine
     bool read;
     bool answered;
 } sk_proposal;
@@ -40,6 +42,7 @@ typedef struct sk_proposals {
     uint64_t answered_to;  // all numbers up to here are resolved
     size_t sent_count;     // how many of `sent` the current leader has been given
     size_t expired_count;  // how many of `sent` are past their deadline
+    sk_slab slab;          // holds the commands
     size_t bytes;
     sk_node_id leader; // with `epoch`: who gets them; 0: nobody
     uint64_t epoch;
@@ -54,9 +57,11 @@ void sk_proposals_init(sk_proposals *proposals, sk_space *space, sk_parking *par
 void sk_proposals_deinit(sk_proposals *proposals);
 void sk_proposals_check(const sk_proposals *proposals);
 bool sk_proposals_full(const sk_proposals *proposals);
-// Takes over the command's memory, and sets deadline and routing version. True: this node leads and nothing is queued
-// in front.
-bool sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal);
+// Queues a proposal, and sets its deadline and routing version. Its command is encoded from `request` or, if that is
+// NULL, copied from the task. Returns the command's size.
+size_t sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal, const sk_request *request);
+// This node leads, and only the newest proposal is undelivered.
+bool sk_proposals_can_hurry(const sk_proposals *proposals);
 // The space has been dropped: parks what was never sent, answers the rest UNKNOWN.
 void sk_proposals_leave(sk_proposals *proposals);
 

@@ -76,15 +76,16 @@ void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
 void sk_query_run(sk_parking *parking, sk_space *space, const sk_task *read)
 {
     if (sk_quota_may_run(read->client)) sk_query_run_now(parking, space, read);
-    else if (read->client->handle) sk_quota_queue(read);
+    else if (read->client->handle) sk_quota_queue(read, space->id);
     else sk_client_complete(read->client, read->slot); // nobody would read the reply
 }
 
-void sk_query_run_queued(sk_parking *parking, sk_space *space, sk_client *client)
+void sk_query_run_queued(sk_parking *parking, const sk_spaces *spaces, sk_client *client)
 {
-    SK_ASSERT(space && !space->closing); // else sk_query_leave has emptied the queue
     sk_task read;
     if (!sk_quota_next(client, &read)) return;
+    sk_space *space = sk_spaces_find(spaces, read.space);
+    SK_ASSERT(space && !space->closing); // else sk_query_leave has taken the read
     if (sk_space_is_loading(space)) sk_client_answer(client, read.slot, sk_slice_text(SK_REPLY_LOADING));
     else sk_query_run_now(parking, space, &read);
     sk_task_free(&read);
@@ -94,9 +95,12 @@ void sk_query_leave(sk_parking *parking, const sk_space *space, sk_clients *clie
 {
     for (sk_list *at = clients->list.next; at != &clients->list; at = at->next) {
         sk_client *client = SK_CONTAINER(at, sk_client, link);
-        if (client->space != space->id) continue;
-        for (sk_task read; sk_quota_next(client, &read); sk_task_free(&read))
-            sk_park_again(parking, space, &read, false, 0);
-        if (client->wait && client->wait->when == SK_WAIT_SLICES) sk_client_close(client);
+        sk_task read;
+        for (size_t left = client->quota.queue.count; left && sk_quota_next(client, &read); left--) {
+            if (read.space == space->id) sk_park_again(parking, space, &read, false, 0);
+            else sk_quota_queue(&read, read.space);
+            sk_task_free(&read);
+        }
+        if (client->space == space->id && client->wait && client->wait->when == SK_WAIT_SLICES) sk_client_close(client);
     }
 }

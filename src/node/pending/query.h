@@ -11,8 +11,8 @@
 void sk_query_run(sk_parking *parking, sk_space *space, const sk_task *read);
 // Now, whatever the quota: the read must see exactly this state.
 void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read);
-// Runs the oldest read that the client has queued for this space.
-void sk_query_run_queued(sk_parking *parking, sk_space *space, sk_client *client);
+// Runs the oldest read that the client has queued .
+void sk_query_run_queued(sk_parking *parking, const sk_spaces *spaces, sk_client *client);
 // The space has been dropped: parks the queued reads, and closes clients that are in the middle of a sliced reply.
 void sk_query_leave(sk_parking *parking, const sk_space *space, sk_clients *clients);
 

@@ -64,11 +64,20 @@ static bool is_heavy(const sk_space *space, const sk_command *command, size_t ar
     return space->kind->weight && space->kind->weight(space->machine, command, argc, argv) >= HEAVY_MIN;
 }
 
-static void note_prefix(sk_client *client, uint64_t slot, const sk_route *route)
+// Hands a routed request to its space.
+static void start(sk_client *client, uint64_t slot, const sk_request *request, const sk_route *route, bool ordered)
 {
+    sk_space *space = route->space;
+    sk_engine *engine = sk_engine_of(space);
+    sk_request routed = {.command = request->command, .argc = request->argc, .argv = route->argv};
     sk_buffer *prefix = &sk_client_slot(client, slot)->key_prefix;
     sk_buffer_clear(prefix);
     sk_buffer_append_slice(prefix, route->reply_prefix);
+    client->space = space->id;
+    if (space->protocol->mergeable) sk_used_spaces_add(&client->used, space->id);
+    else if (request->command->flags & SK_COMMAND_WRITE) client->written = space->id;
+    if (ordered) sk_engine_submit_request(engine, client, slot, &routed);
+    else sk_pending_read(&engine->pending, client->read_mode, client, slot, routed.argc, routed.argv);
 }
 
 bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *request)
@@ -99,18 +108,13 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     bool ordered = write || placed;
     if (is_full(space, ordered)) return no_room(client, command);
     client->blocked_since = 0;
-    client->space = space->id;
     client->ordered = ordered;
     client->exclusive = sliced;
     client->last_command = command;
-    if (space->protocol->mergeable) sk_used_spaces_add(&client->used, space->id);
-    else if (write) client->written = space->id;
     uint64_t number = sk_client_open_slot(client, command);
     sk_client_slot(client, number)->placed = placed;
     client->placed += placed;
-    if (route.reply_prefix.size) note_prefix(client, number, &route);
-    if (ordered) sk_engine_submit(sk_engine_of(space), client, number, client->resp, !write, argc, route.argv);
-    else sk_pending_read(&sk_engine_of(space)->pending, client->read_mode, client, number, argc, route.argv);
+    start(client, number, request, &route, ordered);
     return true;
 }
 
@@ -141,15 +145,8 @@ static void retry(sk_router *router, sk_parked *one)
     bool stays = full || result == SK_ROUTE_WAIT;
     router->parking->look |= full;
     if (!stays) {
-        note_prefix(one->task.client, one->task.slot, &route);
-        bool read_only = request->command->flags & SK_COMMAND_READ;
         if (result == SK_ROUTE_REFUSED) sk_client_answer(one->task.client, one->task.slot, sk_buffer_slice(&refusal));
-        else if (one->ordered)
-            sk_engine_submit(sk_engine_of(route.space), one->task.client, one->task.slot, one->task.resp, read_only,
-                             request->argc, route.argv);
-        else
-            sk_pending_read(&sk_engine_of(route.space)->pending, SK_READS_LINEARIZABLE, one->task.client,
-                            one->task.slot, request->argc, route.argv);
+        else start(one->task.client, one->task.slot, request, &route, one->ordered);
         sk_parked_free(one);
     }
     sk_buffer_deinit(&refusal);

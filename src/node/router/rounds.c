@@ -12,7 +12,7 @@ static bool work_for(sk_router *router, sk_client *client)
         if (client->wait ? client->draining : sk_client_is_behind(client)) return !client->draining;
         if (!sk_quota_is_left(client) || sk_quota_all_taken(router->clients)) return true;
         if (client->wait) sk_wait_poll(client);
-        else sk_query_run_queued(router->parking, sk_spaces_find(router->spaces, client->space), client);
+        else sk_query_run_queued(router->parking, router->spaces, client);
     }
     return false;
 }

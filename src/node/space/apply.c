@@ -37,7 +37,7 @@ static void obey(sk_space *space, const sk_envelope *envelope)
 
 static bool execute(sk_space *space, const sk_effect *effect, sk_applied *out)
 {
-    const sk_envelope *envelope = &out->envelope;
+    const sk_envelope *envelope = out->envelope;
     bool has_origin = envelope->flags & SK_ENVELOPE_ORIGIN;
     out->gap = false;
     out->reply = (sk_slice){0};
@@ -76,7 +76,7 @@ static void choose_notices(sk_space *space)
         sk_notice_add(&space->notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
 }
 
-bool sk_space_apply(sk_space *space, const sk_effect *effect, sk_applied *out)
+bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope *envelope, sk_applied *out)
 {
     // A mergeable replica's positions only say how far its log goes: after recovery one stands for all.
     SK_ASSERT(effect->apply.position == space->applied + 1 ||
@@ -86,12 +86,13 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, sk_applied *out)
     space->applies++;
     if (space->id == SK_SPACE_SYSTEM) space->all->status_changed = true;
     if (!effect->apply.payload.size) return false;
-    if (sk_envelope_read(effect->apply.payload, &out->envelope) < 0) {
+    out->envelope = envelope;
+    if (!envelope) {
         sk_log(space->env->sink, SK_LOG_ERROR, "msg=\"unreadable entry skipped\" space=%s position=%llu", space->name,
                (unsigned long long)space->applied);
         return false;
     }
     choose_notices(space);
-    sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, &out->envelope);
+    sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, out->envelope);
     return execute(space, effect, out);
 }

@@ -12,10 +12,9 @@ static int64_t unzigzag(uint64_t value)
     return (int64_t)(value >> 1) ^ -(int64_t)(value & 1);
 }
 
-void sk_envelope_write(sk_buffer *out, const sk_envelope *envelope)
+static size_t put_head(uint8_t *start, const sk_envelope *envelope)
 {
     SK_ASSERT(envelope->answered <= envelope->number);
-    uint8_t *start = sk_buffer_reserve(out, SK_ENVELOPE_SIZE_MAX + envelope->command.size);
     uint8_t *at = start;
     *at++ = envelope->flags;
     at = sk_put_varint(at, envelope->clock_ms);
@@ -27,8 +26,31 @@ void sk_envelope_write(sk_buffer *out, const sk_envelope *envelope)
         at = sk_put_varint(at, envelope->number - envelope->answered);
     }
     if (envelope->flags & SK_ENVELOPE_ROUTED) at = sk_put_varint(at, envelope->routing);
-    if (envelope->command.size) memcpy(at, envelope->command.data, envelope->command.size);
-    out->size += (size_t)(at - start) + envelope->command.size;
+    return (size_t)(at - start);
+}
+
+void sk_envelope_write(sk_buffer *out, const sk_envelope *envelope)
+{
+    uint8_t *start = sk_buffer_reserve(out, SK_ENVELOPE_SIZE_MAX + envelope->command.size);
+    out->size += put_head(start, envelope);
+    sk_buffer_append_slice(out, envelope->command);
+}
+
+sk_slice sk_envelope_wrap(const sk_envelope *envelope)
+{
+    SK_ASSERT(envelope->has_room);
+    uint8_t head[SK_ENVELOPE_SIZE_MAX];
+    size_t size = put_head(head, envelope);
+    uint8_t *start = (uint8_t *)(uintptr_t)envelope->command.data - size;
+    return sk_slice_make(memcpy(start, head, size), size + envelope->command.size);
+}
+
+bool sk_envelope_peek(sk_slice payload, uint8_t *flags, uint64_t *clock_ms)
+{
+    sk_reader reader = sk_reader_make(payload);
+    *flags = sk_read_u8(&reader);
+    *clock_ms = sk_read_varint(&reader);
+    return !reader.bad;
 }
 
 int sk_envelope_read(sk_slice payload, sk_envelope *out)

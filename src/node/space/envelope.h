@@ -16,6 +16,7 @@
 #define SK_NODE_ENVELOPE_H
 
 #include "protocol/protocol.h"
+#include "redis/command.h"
 #include "wire/codec.h"
 
 enum {
@@ -41,9 +42,16 @@ typedef struct sk_envelope {
     uint64_t answered; // every number up to here has been answered
     uint64_t routing;
     sk_slice command;
+    // Not in the entry, and only set for this node's own proposals:
+    const sk_command *row; // of the command; NULL: not known
+    bool has_room;         // SK_ENVELOPE_SIZE_MAX bytes in front of the command may be written
 } sk_envelope;
 
 void sk_envelope_write(sk_buffer *out, const sk_envelope *envelope);
+// The entry of an envelope that has room, made without copying the command.
+sk_slice sk_envelope_wrap(const sk_envelope *envelope);
+// Reads only flags and clock. False: malformed.
+bool sk_envelope_peek(sk_slice payload, uint8_t *flags, uint64_t *clock_ms);
 // 0 or SK_EPROTOCOL; command is borrowed.
 int sk_envelope_read(sk_slice payload, sk_envelope *out);
 

@@ -108,13 +108,14 @@ bool sk_space_is_seated(const sk_space *space);
 // ---- apply.c ----
 
 typedef struct sk_applied {
-    sk_envelope envelope;
+    const sk_envelope *envelope;
     bool gap;       // not executed, because an earlier request of its origin is missing
     sk_slice reply; // valid until the next entry is applied
 } sk_applied;
 
-// Applies the entry of an SK_EFFECT_APPLY. True: `out` has a result for the node that sent the request.
-bool sk_space_apply(sk_space *space, const sk_effect *effect, sk_applied *out);
+// Applies the entry of an SK_EFFECT_APPLY; `envelope` is NULL if that is empty or unreadable. True: `out` has a result
+// for the node that sent the request.
+bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope *envelope, sk_applied *out);
 
 // A half-merged state is not shown, nor that of a mergeable space in a directory that still waits for its seat.
 static inline bool sk_space_is_loading(const sk_space *space)

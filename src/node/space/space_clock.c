@@ -93,10 +93,11 @@ void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_rec
 {
     sk_envelope envelope;
     if (record->kind != SK_RECORD_STATE) forget_offsets_from(clock, record->position); // what was there is void
-    if (record->kind != SK_RECORD_ENTRY || !record->payload.size || sk_envelope_read(record->payload, &envelope) < 0)
+    if (record->kind != SK_RECORD_ENTRY || !sk_envelope_peek(record->payload, &envelope.flags, &envelope.clock_ms))
         return;
     hear(clock, record->epoch, envelope.clock_ms);
     if (!(envelope.flags & SK_ENVELOPE_OFFSET) || record->position <= applied) return;
+    if (sk_envelope_read(record->payload, &envelope) < 0) return;
     *(logged_offset *)sk_ring_push(&clock->offsets) = (logged_offset){record->position, offset_of(&envelope)};
     if (record->epoch == clock->heard_epoch) clock->astray = false;
 }
@@ -136,6 +137,7 @@ void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch)
     clock->proposed_ms = clock->applied_ms;
     clock->advancing = clock->entry_wanted = false;
     clock->look_again = 0;
+    clock->offset_checked_at = SK_NEVER;
     sk_ring_pop_front(&clock->told, clock->told.count);    // whose count it is now, before any entry
     clock->astray = !clock->whole || clock->offsets.count; // such a one may be of somebody else's count
     if (!clock->whole) count_outage(clock);
@@ -162,7 +164,11 @@ void sk_space_clock_stamp(sk_space_clock *clock, sk_envelope *envelope)
     sk_wall_offset offset;
     envelope->clock_ms = sk_space_clock_now(clock);
     if (envelope->clock_ms > clock->proposed_ms) clock->proposed_ms = envelope->clock_ms;
-    if (!is_offset_wrong(clock, envelope->clock_ms, &offset)) return;
+    if (clock->offset_checked_at == clock->env->now) return;
+    if (!is_offset_wrong(clock, envelope->clock_ms, &offset)) {
+        clock->offset_checked_at = clock->env->now;
+        return;
+    }
     envelope->flags |= SK_ENVELOPE_OFFSET;
     if (offset.source == SK_OFFSET_ALONE) envelope->flags |= SK_ENVELOPE_ALONE;
     envelope->wall_offset_ms = offset.ms;

@@ -53,11 +53,12 @@ typedef struct sk_space_clock {
     sk_ring told;         // when each peer was last sent our count; no entry: not on this link
 
     // While we lead.
-    uint64_t proposed_ms; // greatest ever put into an entry in this term of office
-    bool entry_wanted;    // one that only tells of the clock, though nothing is known to be due
-    bool advancing;       // such a one is under way
-    sk_ns advance_again;  // it was refused: not before this time
-    sk_ns look_again;     // when wall clocks are looked at again
+    uint64_t proposed_ms;    // greatest ever put into an entry in this term of office
+    bool entry_wanted;       // one that only tells of the clock, though nothing is known to be due
+    bool advancing;          // such a one is under way
+    sk_ns advance_again;     // it was refused: not before this time
+    sk_ns look_again;        // when wall clocks are looked at again
+    sk_ns offset_checked_at; // it was right then; entries of the same instant need not read the wall clock again
 } sk_space_clock;
 
 void sk_space_clock_init(sk_space_clock *clock, sk_members *members, const sk_machine *machine, uint32_t id);
