@@ -22,7 +22,7 @@ static const enum sim_topic topics[] = {
     [SK_MESSAGE_READ] = SIM_TOPIC_READ,
 };
 
-// The numbers of the first and last item: node/router/forward.h.
+// The numbers of the first and last item: node/pending/forward.h.
 static void forward_text(const sk_frame *frame, sk_buffer *out)
 {
     bool answer = frame->kind == SK_FRAME_ANSWER;

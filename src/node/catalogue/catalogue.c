@@ -409,7 +409,7 @@ static bool read_all(sk_catalogue *fresh, sk_reader *reader)
         if (fresh->count && record.id <= fresh->records[fresh->count - 1].id) return false;
         sk_catalogue_add(fresh, &record);
     }
-    if (sk_reader_left(reader) && !read_seats(fresh, reader)) return false; // none: written before there were any
+    if (sk_reader_left(reader) && !read_seats(fresh, reader)) return false; // absent in older versions
     return sk_reader_done(reader);
 }
 

@@ -61,7 +61,7 @@ int sk_catalogue_cache_load(sk_catalogue_cache *cache, sk_disk *disk, const sk_i
     int error = result < 0 ? (int)result : decode(cache, sk_buffer_slice(&file));
     sk_buffer_deinit(&file);
     cache->absent = error == SK_ENOENT;
-    cache->damaged = error == SK_ECORRUPT || error == SK_EFOREIGN; // another node's is no better than none
+    cache->damaged = error == SK_ECORRUPT || error == SK_EFOREIGN; // another node's file is useless
     if (!error) cache->durable = cache->known.version;
     return cache->absent || cache->damaged ? 0 : error;
 }
@@ -108,7 +108,7 @@ static void advance(sk_catalogue_cache *cache);
 static void on_step(sk_disk_request *request)
 {
     sk_catalogue_cache *cache = request->owner;
-    if (request->result < 0) { // what was there before stands
+    if (request->result < 0) { // the old file stays
         cache->error = (int)request->result;
         bool open = cache->step == STEP_WRITE;
         cache->step = open ? STEP_GIVE_UP : STEP_DONE;

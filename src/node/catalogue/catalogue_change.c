@@ -158,7 +158,7 @@ static void unheard(const sk_space_record *record, sk_reply *reply)
                     record->name, (int)record->prefix.size, (const char *)record->prefix.data, record->name);
 }
 
-// False: nothing in the catalogue speaks against it.
+// Replies with an error if the new space conflicts with the catalogue.
 static bool collides(const sk_catalogue *catalogue, const sk_space_record *wanted, sk_buffer *out)
 {
     sk_reply reply = {.out = out, .resp = 2};
@@ -263,7 +263,7 @@ static bool alter_options(sk_catalogue *catalogue, const sk_space_record *record
     if (fits) {
         sk_space_record replaced = *record;
         replaced.options = sk_buffer_slice(&merged);
-        sk_buffer prefix = {0}; // the record's own goes with it
+        sk_buffer prefix = {0}; // a copy: removing the record frees the original
         sk_buffer_append_slice(&prefix, record->prefix);
         replaced.prefix = sk_buffer_slice(&prefix);
         sk_catalogue_remove(catalogue, replaced.id);
@@ -327,7 +327,7 @@ static void on_drop(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
         refuse(reply, "ERR the default space cannot be dropped: FLUSHDB deletes its keys");
         return;
     }
-    if (record->phase == SK_PHASE_UNHEARD) { // nobody waits for who has not heard
+    if (record->phase == SK_PHASE_UNHEARD) { // stop waiting for absent nodes
         if (!force) {
             unheard(record, &(sk_reply){.out = reply, .resp = 2});
             return;
@@ -367,7 +367,7 @@ static const struct step {
     {"FENCED", SK_PHASE_CREATING, SK_PHASE_FENCED, 0, false, true},
     {"REFUSED", SK_PHASE_CREATING, SK_PHASE_CREATING, SK_OUTCOME_REFUSED, true, false},
     {"ACTIVE", SK_PHASE_FENCED, SK_PHASE_ACTIVE, SK_OUTCOME_ACTIVE, false, false},
-    {"KEPT", SK_PHASE_DROPPING, SK_PHASE_ACTIVE, SK_OUTCOME_KEPT, false, true}, // what was turned away comes again
+    {"KEPT", SK_PHASE_DROPPING, SK_PHASE_ACTIVE, SK_OUTCOME_KEPT, false, true}, // rejected requests are routed again
     {"DROPPED", SK_PHASE_DROPPING, SK_PHASE_DROPPING, SK_OUTCOME_DROPPED, true, true},
     {"LEFT", SK_PHASE_DROPPING, SK_PHASE_UNHEARD, SK_OUTCOME_DROPPED, false, true},
     {"HEARD", SK_PHASE_UNHEARD, SK_PHASE_UNHEARD, 0, true, false},

@@ -1,5 +1,5 @@
-// The system space's machine: a key space that holds what the nodes say of themselves (node/N), and the catalogue,
-// which is one value of it: so both travel in the same snapshots and count in the same digest.
+// The system space's machine: a key space with the nodes' own records (node/N) and the catalogue as one value. So both
+// are in its snapshots and its digest.
 #ifndef SK_NODE_CATALOGUE_MACHINE_H
 #define SK_NODE_CATALOGUE_MACHINE_H
 
@@ -10,7 +10,7 @@ extern const sk_space_kind sk_space_kind_system;
 
 sk_machine *sk_catalogue_machine_open(void);
 sk_keyspace_facts sk_catalogue_machine_facts(const sk_machine *machine);
-// As of what the machine has applied. `*changes` counts its changes in this life: a snapshot that was installed is one.
+// The applied catalogue. `*changes` counts changes since the start, including installed snapshots.
 const sk_catalogue *sk_catalogue_machine_get(const sk_machine *machine, uint64_t *changes);
 
 // A value of the key space; borrowed until the next change. False: there is none.

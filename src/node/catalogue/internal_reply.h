@@ -1,8 +1,8 @@
-// Replies that are for nodes alone: an entry's result that its origin acts upon instead of handing it to the client.
-// They begin with a byte that no RESP reply begins with, travel and are kept as replies are (forward.h, dedup.h).
+// Results of an entry that its origin acts on instead of passing them to the client. They start with a byte that no
+// RESP reply starts with, and are forwarded and deduplicated like other replies.
 //
-//   again   1 'A' varint  not executed: the key belongs to another space for who routes by this version or a later one
-//   wait    1 'W' varint varint   begun: answer when the space of that id has come to the end of what this version began
+//   again   1 'A' version      not executed: route it again by this catalogue version or a later one
+//   wait    1 'W' version id   a CREATE or DROP has begun: answer when the catalogue has its outcome
 #ifndef SK_NODE_INTERNAL_REPLY_H
 #define SK_NODE_INTERNAL_REPLY_H
 
@@ -29,7 +29,7 @@ static inline void sk_internal_reply_write(sk_buffer *out, const sk_internal_rep
     if (reply->kind == SK_INTERNAL_WAIT) sk_write_varint(out, reply->id);
 }
 
-// False: not one that we know.
+// False: malformed, or of an unknown kind.
 static inline bool sk_internal_reply_read(sk_slice reply, sk_internal_reply *out)
 {
     sk_reader reader = sk_reader_make(reply);

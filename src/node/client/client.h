@@ -40,9 +40,8 @@ typedef struct sk_wait sk_wait;
 enum sk_gate_kind { SK_GATE_RIGHTS, SK_GATE_SUBSCRIBER, SK_GATE_TRANSACTION, SK_GATES };
 
 typedef struct sk_gate_ops {
-    // True: the request ends here, answered by what was appended to `reply`. One that it let pass may come
-    // again, if there was no room for it yet. A request without a command is wrong: it is answered with its error
-    // unless a gate answers it.
+    // True: the gate has answered the request in `reply`. A request that it lets pass may be shown to it again, if it
+    // had to wait. One without a command is invalid, and gets its error unless a gate answers it.
     bool (*keeps)(sk_gate *gate, sk_client *client, const sk_request *request, sk_reply *reply);
     // The transaction gate only: makes the client's reply from a space's answer. It may remove the gate.
     void (*answer)(sk_gate *gate, sk_client *client, sk_slice answer, sk_reply *reply);
@@ -66,11 +65,11 @@ typedef struct sk_wait_ops {
     void (*close)(sk_wait *wait); // frees it: once, however it ended
 } sk_wait_ops;
 
-// When it is asked, besides at its beginning and its deadline.
+// When a wait is polled, besides at its start and its deadline.
 enum sk_wait_when {
-    SK_WAIT_TOLD,  // when a topic of it has changed, or sk_wait_look says so
-    SK_WAIT_TURNS, // in every turn: what it waits for has no topic. Not for waits that many clients have at a time
-    // as often as its client's share of time allows (quota.c): it is not idle, but makes a long reply piece by piece
+    SK_WAIT_TOLD,  // when one of its topics changes, or after sk_wait_look
+    SK_WAIT_TURNS, // in every turn; only for waits that few clients have at a time
+    // as often as the client's quota allows, to make a long reply in pieces
     SK_WAIT_SLICES,
 };
 
@@ -78,7 +77,7 @@ struct sk_wait {
     const sk_wait_ops *ops;
     sk_ns deadline; // SK_NEVER: none
     enum sk_wait_when when;
-    // From here on the room's own.
+    // Private to this room.
     sk_client *client;
     uint64_t slot;
     bool replied;      // it has appended something
@@ -163,45 +162,44 @@ struct sk_client {
     uint32_t selected; // space number bound by SELECT; 0: the routed view
     uint32_t bound;    // that space's id; 0: none
     enum sk_reads_mode read_mode;
-    sk_used_spaces used; // what a token of this connection is about
+    sk_used_spaces used; // the spaces that its session tokens cover
     uint32_t written;    // the ordered space that it has last written to; 0: none
-    uint32_t tries;      // how often what is under way was routed again
+    uint32_t tries;      // how often its open requests have been routed again
     enum sk_client_reply_mode reply_mode;
     sk_gate *gates[SK_GATES]; // NULL: open
     const sk_command *last_command;
 
     sk_resp_parser parser;
     sk_buffer out;
-    sk_buffer *reply_in; // where the reply that is being made goes, and where it begins there
+    sk_buffer *reply_in; // the buffer and offset of the reply being made
     size_t reply_from;
-    bool writing;        // the last reply in it is not whole yet:
+    bool writing;        // the last reply in `out` is unfinished,
     sk_buffer pushes;    // these wait for that
-    bool draining;       // the host has left something in `out` and will say when it is gone
+    bool draining;       // the host has not written all of `out` yet
     bool closing;        // close once all is written
     bool stalled;        // input waits: until the slots are empty, half of them are, or `out` has gone
     bool resume;         // tell the host in this turn
-    size_t stalled_at;   // slots under way when it stalled
-    sk_ns blocked_since; // its next request has found no room since; 0: it has not been tried, or it found some
+    size_t stalled_at;   // open slots when it stalled
+    sk_ns blocked_since; // since when its next request has found the space full; 0: it has not
     sk_list link;        // all->list
     sk_list dirty;       // all->dirty
     sk_list working;     // all->working or all->idle
     sk_list blocked;     // all->blocked
 
-    size_t input_left; // bytes that have come and wait at the host
+    size_t input_left; // bytes of input that wait at the host
     size_t memory;     // its part of all->memory
 
     // Slots: requests without a reply yet, oldest first.
     sk_ring slots;
     uint64_t slot_first; // number of the oldest
-    size_t held;         // bytes of replies that are finished before those in front of them
-    bool flooded;        // more replies than it may leave unread: the rest is dropped, it is to be closed
-    uint32_t space;      // of all slots under way
+    size_t held;         // bytes of finished replies that wait for earlier ones
+    bool flooded;        // too much unread output: drop the rest and close it
+    uint32_t space;      // the space of all open slots
     uint32_t publishing; // if that is the system space: they are messages without a log entry, for this space
-    bool ordered;        // they are being ordered (else: read)
-    // reads behind writes under way. They cannot wait for their client's share of time, so how many there may be is
-    // learnt from what its reads cost
+    bool ordered;        // the open slots go through the log; else they are plain reads
+    // Open reads that are ordered behind writes. They cannot wait for a quota, so the limit adapts to their cost.
     size_t placed, placed_max;
-    bool exclusive; // nothing may follow before they are answered (a sliced command, a wait)
+    bool exclusive; // nothing else may start until the open slots are answered
     sk_wait *wait;  // of the only slot; NULL: none
     sk_quota quota;
 

@@ -117,7 +117,7 @@ void sk_wait_end(sk_client *client)
 
 // ---- Memory: unfinished or waiting requests, and unread replies ----
 
-// bytes that every connection needs; buffers above that may be twice as large as what is in them
+// OF_EACH: the fixed cost of a connection. An input buffer above LARGE may have twice the capacity that it uses.
 enum { OF_EACH = 2048, LARGE = 64 * 1024 };
 
 static size_t held_by(const sk_client *client)

@@ -1,4 +1,4 @@
-// Who is interested in which topic: a table of lists.
+// A hash table of interests by topic.
 #include "node/client/interest.h"
 
 #include "base/alloc.h"

@@ -10,7 +10,7 @@
 #include "node/client/client.h"
 
 enum sk_topic_kind {
-    SK_TOPIC_KEY,     // a key of a space, as that knows it
+    SK_TOPIC_KEY,     // a key, without its space's prefix
     SK_TOPIC_SPACE,   // a whole space (FLUSHDB); no name
     SK_TOPIC_CHANNEL, // of publish and subscribe; space 0
     SK_TOPIC_QUEUE,   // clients that wait to take from a key; space 0
@@ -24,9 +24,9 @@ typedef struct sk_topic {
 
 typedef struct sk_interest {
     sk_client *client;
-    sk_wait *wait; // NULL: none is to be asked
+    sk_wait *wait; // NULL for a client's interest
     sk_list link;  // of the table
-    sk_list own;   // of whoever is interested
+    sk_list own;   // in its owner's list
     enum sk_topic_kind kind;
     uint32_t space;
     uint64_t hash;
@@ -36,9 +36,9 @@ typedef struct sk_interest {
 
 void sk_interests_init(sk_interests *interests, uint64_t seed);
 void sk_interests_deinit(sk_interests *interests); // all have been dropped
-// Of a wait, until it ends.
+// Lasts until the wait ends.
 void sk_interests_add_wait(sk_interests *interests, sk_wait *wait, const sk_topic *topic);
-// Of a client, until `own`, a list of its own, is dropped. False: it is interested already.
+// Lasts until the list `own` is dropped. False: the client already has this interest.
 bool sk_interests_add(sk_interests *interests, sk_client *client, sk_list *own, const sk_topic *topic);
 void sk_interests_drop_one(sk_interests *interests, sk_interest *one);
 void sk_interests_drop(sk_interests *interests, sk_list *own);

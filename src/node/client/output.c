@@ -13,7 +13,7 @@ static void drop_queued_reads(sk_client *client)
     }
 }
 
-// The handle is gone (or given up): what is under way ends on its own, what only runs for this client ends now.
+// Requests that a space already has go on. The client's wait and queued reads end now.
 void sk_client_gone(sk_client *client)
 {
     client->handle = NULL;
@@ -29,7 +29,7 @@ void sk_client_gone(sk_client *client)
     client->reply_from = 0;
     sk_buffer_deinit(&client->pushes);
     if (client->slots.count == 0) sk_client_free(client);
-    // The last of these frees it.
+    // Completing the last slot frees the client.
     else if (waits) sk_client_complete(client, slot);
     if (queued) drop_queued_reads(client);
 }
@@ -60,7 +60,7 @@ static void evict(sk_client *client)
         client->env->sink, SK_LOG_WARN,
         "msg=\"client closed: clients hold too much memory together, and it holds most\" client=%s bytes=%zu limit=%zu",
         client->address, client->memory, client->env->config.clients_memory_max);
-    bool hears = !client->out.size; // else it has not read what it was told before
+    bool hears = !client->out.size; // no use telling a client that does not read
     sk_buffer_deinit(&client->out);
     sk_reply reply = {.out = &client->out, .resp = client->resp};
     if (hears)
@@ -92,7 +92,7 @@ void sk_clients_shed(sk_clients *clients)
 {
     while (sk_clients_crowd(clients)) {
         sk_client *client = greatest(clients);
-        if (!sk_clients_crowd(clients)) return; // some had read what they were given
+        if (!sk_clients_crowd(clients)) return; // the recount found enough
         clients->shed++;
         evict(client);
     }
@@ -113,7 +113,7 @@ static void flush(sk_client *client)
         hang_up(client);
         return;
     }
-    // Closed by another (CLIENT KILL): what runs for this client alone need not come to its end.
+    // CLIENT KILL does not wait for a blocked command.
     if (client->closing && (!client->slots.count || client->wait)) {
         hang_up(client);
         return;
@@ -130,7 +130,7 @@ void sk_clients_flush(sk_clients *clients)
     while (!sk_list_empty(&clients->dirty)) {
         sk_client *client = SK_CONTAINER(clients->dirty.next, sk_client, dirty);
         flush(client);
-        // Closing frees it; else reconsidering may have put it there again, and nothing is left to do.
+        // If flush closed the client, it is freed and off the list.
         if (!sk_list_empty(&clients->dirty) && clients->dirty.next == &client->dirty) sk_list_remove(&client->dirty);
     }
 }

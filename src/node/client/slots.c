@@ -48,8 +48,7 @@ sk_buffer *sk_client_reply_at(sk_client *client, uint64_t number)
 {
     sk_reply_slot *at = sk_client_slot(client, number);
     SK_ASSERT(!at->done);
-    // Looked at before each reply and not only at the end of the turn: one turn may answer a thousand requests for a
-    // large value.
+    // Checked before each reply, because one turn may answer a thousand requests for a large value.
     if (client->out.size + client->held > client->env->config.client_output_max) client->flooded = true;
     if (at->silent || client->flooded || !client->handle) {
         sk_buffer_reset(&client->all->silent, SK_CLIENT_OUTPUT_KEPT);
@@ -64,7 +63,7 @@ sk_buffer *sk_client_reply_at(sk_client *client, uint64_t number)
     return reply;
 }
 
-// What the reply that has just been made says for the statistics.
+// Counts the reply that has just been made.
 static void count(const sk_client *client, const sk_reply_slot *at)
 {
     const sk_buffer *in = client->reply_in;
@@ -80,7 +79,7 @@ static void count(const sk_client *client, const sk_reply_slot *at)
         sk_slow_log_add(&client->all->slow_log, at->command, client->env->now, took, client->address, client->name);
 }
 
-// A reply has come to its end: what waited for that leaves before the next.
+// Pushes that waited for the end of a reply go before the next one.
 static void land_pushes(sk_client *client)
 {
     client->writing = false;

@@ -1,5 +1,4 @@
-// Requests whose replies took long, the newest of them, for SLOWLOG: which command, how long, from whom. Not their
-// arguments, which may be secret.
+// The latest slow requests, for SLOWLOG. Arguments are not kept, because they may be secret.
 #ifndef SK_NODE_CLIENT_SLOW_LOG_H
 #define SK_NODE_CLIENT_SLOW_LOG_H
 
@@ -18,7 +17,7 @@ typedef struct sk_slow_entry {
 } sk_slow_entry;
 
 typedef struct sk_slow_log {
-    sk_ns slower_than; // SK_NEVER: nothing is written
+    sk_ns slower_than; // SK_NEVER: off
     size_t length_max;
     uint64_t next_id;
     sk_ring entries; // the oldest first
@@ -30,9 +29,9 @@ void sk_slow_log_add(sk_slow_log *log, const sk_command *command, sk_ns now, sk_
                      const char address[SK_ADDRESS_SIZE_MAX], const char name[SK_CLIENT_NAME_MAX]);
 void sk_slow_log_shorten(sk_slow_log *log, size_t length);
 
-// Microseconds; negative: nothing is written.
+// Microseconds; negative: off.
 int64_t sk_slow_log_threshold(const sk_slow_log *log);
 void sk_slow_log_set_threshold(sk_slow_log *log, int64_t us);
-void sk_slow_log_set_length(sk_slow_log *log, int64_t length); // at least 0; no more than there is room for is kept
+void sk_slow_log_set_length(sk_slow_log *log, int64_t length); // not negative; capped
 
 #endif

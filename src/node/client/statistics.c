@@ -34,7 +34,7 @@ sk_ns sk_latency_bucket_end(size_t bucket)
 {
     size_t power = bucket < 4 ? 2 : bucket / 4 + 1;
     uint64_t next = bucket < 4 ? bucket + 1 : (uint64_t)(bucket % 4 + 5) << (power - 2); // in units
-    return bucket ? (next << SK_LATENCY_UNIT_BITS) - 1 : 0; // what was answered at once took no time that was measured
+    return bucket ? (next << SK_LATENCY_UNIT_BITS) - 1 : 0;                              // bucket 0: answered at once
 }
 
 sk_ns sk_latency_percentile(const sk_command_counts *counts, uint64_t parts)

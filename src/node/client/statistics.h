@@ -1,9 +1,7 @@
-// What the clients of this node asked, how long they waited for it and which errors they were told: for INFO and
-// LATENCY.
+// Calls, latencies and errors of this node's clients, for INFO and LATENCY.
 //
-// A command's time is from when its request was read until its reply was ready, so it includes the disk and the other
-// nodes. It is taken from the turn's clock (sk_node_time): what is answered at once counts as 0. Memory is taken when a
-// command is first used.
+// A command's time runs from reading the request until the reply is ready, so it includes the disk and the other nodes.
+// It comes from the turn's clock, so a command that is answered at once counts as 0.
 #ifndef SK_NODE_CLIENT_STATISTICS_H
 #define SK_NODE_CLIENT_STATISTICS_H
 
@@ -12,8 +10,8 @@
 
 enum {
     SK_LATENCY_UNIT_BITS = 10, // of 1024 ns
-    SK_LATENCY_BUCKETS = 104, // each unit has its own below 8, then there are four to every doubling, up to two minutes
-    SK_ERROR_CODES_MAX = 32,  // counted each for itself; total_error_replies has all
+    SK_LATENCY_BUCKETS = 104,  // one per unit below 8, then four per doubling, up to two minutes
+    SK_ERROR_CODES_MAX = 32,   // further codes only count in total_error_replies
     SK_ERROR_CODE_SIZE = 32,
     SK_COUNTED_COMMANDS_MAX = 1024,
 };
@@ -61,10 +59,10 @@ static inline void sk_statistics_turn(sk_statistics *statistics, sk_ns now)
 }
 // NULL: the command has not been used.
 const sk_command_counts *sk_statistics_of(const sk_statistics *statistics, const sk_command *command);
-// What came in the last second or two, for each second.
+// Rates per second, over the last second or two.
 sk_traffic sk_statistics_rate(const sk_statistics *statistics, sk_ns now);
 
-// What `parts` of a million calls did not exceed: the end of their bucket.
+// The percentile for `parts` per million, rounded up to the end of its bucket.
 sk_ns sk_latency_percentile(const sk_command_counts *counts, uint64_t parts);
 sk_ns sk_latency_bucket_end(size_t bucket); // the greatest time in it
 

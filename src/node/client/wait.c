@@ -19,7 +19,7 @@ void sk_wait_begin(sk_wait *wait, sk_client *client, uint64_t slot)
     client->writing = false;
     if (client->handle) {
         sk_wait_look(wait);
-    } else { // nobody hears what comes of it
+    } else { // the connection has gone
         sk_wait_end(client);
         sk_client_complete(client, slot);
     }

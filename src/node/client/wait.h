@@ -1,25 +1,21 @@
-// What reaches a client later than its request was taken: replies that have to wait, and messages that it did not ask
-// for now.
+// Replies that come later, and messages that the client did not ask for.
 //
-// WAITS. A command that has no reply yet (WAIT, SESSION USE, a long KEYS; likewise BLPOP, XREAD BLOCK, a lock) begins a
-// wait, and returns:
+// WAITS. A command that cannot reply yet embeds an sk_wait (client.h) in its own state, begins it, and returns:
 //
-//     typedef struct pop { sk_wait wait; ... } pop;             what it has to remember; freed by its `close`
-//     sk_interests_add(&node->interests, &pop->wait, topic);    what must change before it is worth asking again
-//     sk_wait_begin(&pop->wait, call->client, call->slot);
+//     sk_wait_init(&mine->wait, &ops, SK_WAIT_TOLD, deadline);
+//     sk_interests_add_wait(&node->clients.interests, &mine->wait, &topic);
+//     sk_wait_begin(&mine->wait, call->client, call->slot);
 //
-//                        +--------- ON: a topic of it has changed, or its deadline has come ---------+
-//                        v                                                                           |
-//     begin --(end of the turn)--> poll: is it there? --+--------------------------------------------+
-//                                                       +--> DONE: the reply has been appended, and leaves
-//                                                       +--> HANDED: somebody else answers the slot (a space it was submitted to)
+// It is polled at the end of that turn, whenever a topic changes, and at its deadline. The poll returns
 //
-// Its client runs nothing else meanwhile, however much it sends. When the connection ends, or CLIENT KILL ends it,
-// `close` is all that is heard.
+//     ON       keep waiting
+//     DONE     the reply has been appended
+//     HANDED   somebody else will answer the slot, such as a space
 //
-// PUSHES. sk_client_push gives a client a message of its own: what it subscribed to, a key that it had read and that
-// has changed. It never lands inside a reply: it leaves at once when none is being written, else behind that one. Who
-// does not read is closed, as with replies, once more than client-output-max waits for it.
+// The client runs nothing else meanwhile. If its connection ends, only `close` is called.
+//
+// PUSHES. A pushed message never lands inside a reply: if one is being written, the message follows it. Pushes count
+// towards client-output-max.
 #ifndef SK_NODE_CLIENT_WAIT_H
 #define SK_NODE_CLIENT_WAIT_H
 
@@ -27,15 +23,15 @@
 
 // ---- Waits ----
 
-// Zeroed before; ops, deadline and when set. Interests may be added before or later.
+// The wait must be zeroed. Interests may be added before or after it begins.
 void sk_wait_init(sk_wait *wait, const sk_wait_ops *ops, enum sk_wait_when when, sk_ns deadline);
 void sk_wait_begin(sk_wait *wait, sk_client *client, uint64_t slot);
-void sk_wait_look(sk_wait *wait);     // it is asked at the end of this turn
+void sk_wait_look(sk_wait *wait);     // polls it at the end of this turn
 void sk_wait_poll(sk_client *client); // asks the client's own
 // A topic has changed: every wait for it is polled at the end of this turn.
 void sk_waits_told(const sk_interests *interests, const sk_topic *topic);
 
-// Of all clients: those whose deadline has come are asked in this turn.
+// Schedules a poll for every wait whose deadline has come.
 void sk_waits_due(sk_clients *clients);
 
 // ---- Pushes ----

@@ -1,27 +1,24 @@
-// Whoever leads the system space takes the next step of the space under way, and sees to it that every space's log says
-// the bound that the catalogue says.
+// The system space's leader takes the next step of a CREATE or DROP, and copies each space's memory limit into its log.
 //
-// Nothing is remembered here but when a step was last asked for: what is to be done next follows from the applied state
-// of the system, default and created spaces on this node. So a new leader goes on wherever the one before stopped, and
-// two who both believe that they lead do no harm: every step is judged once where it is applied (controls.h,
-// catalogue.h).
+// The next step follows from the applied state alone. So a new leader continues where the old one stopped, and two
+// leaders do no harm: a step is checked where it is applied, and only counts once.
 //
-//     creating   fence judged in the default space?  no: order FENCE there.   refused: REFUSED.   stands: FENCED
-//     fenced     a leader seen here, the bound in its log?  order LIMIT there.   then: ACTIVE
-//     dropping   closing judged in its own log?  no: order CLOSE there.   refused: KEPT.   closed: DROPPED.
-//                A space that has no such log: every node's word that it holds nothing?  DROPPED.   one holds keys, or gives no word: KEPT.
-//                Forced: every node's word?  DROPPED.   one gives none: LEFT
-//     unheard    every node's word that it knows?  HEARD
+//     creating   order FENCE in the default space; then FENCED, or REFUSED
+//     fenced     once the space has a leader, order LIMIT in it; then ACTIVE
+//     dropping   ordered space: order CLOSE in it; then DROPPED, or KEPT
+//                mergeable: DROPPED if all nodes report no keys, else KEPT
+//                mergeable with FORCE: DROPPED if all nodes report, else LEFT
+//     unheard    HEARD once all nodes have reported
 //
-// A fence in the default space whose space the catalogue does not name any more: order UNFENCE there.
+// A fence whose space has left the catalogue is removed by UNFENCE.
 #include "node/cluster/cluster.h"
 
 #include "node/catalogue/catalogue_machine.h"
 
-// Long enough that a step under way is not asked for twice, short enough to matter if its asker lost it.
+// How long to wait before proposing a step again.
 static const sk_ns step_pause = 1 * SK_S;
 
-// How long a DROP waits for the word of every node: who asked for it shall hear why within request-timeout.
+// How long a DROP waits for all reports. The client must get its answer within request-timeout.
 static sk_ns patience(const sk_cluster *cluster)
 {
     return cluster->env->config.request_timeout / 2;
@@ -50,13 +47,13 @@ static void step(sk_cluster *cluster, const char *name, const sk_space_record *r
     sk_buffer_deinit(&what);
 }
 
-// True: the space's log says the bound that the catalogue says. Else it has been told.
+// True: the space's log has the catalogue's memory limit. Else proposes it.
 static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_record *record)
 {
     const sk_controls *controls = &space->controls;
     if (space->protocol->mergeable) return true; // every node goes by the catalogue
     if (controls->limit_version >= record->limit_version) return true;
-    if (!record->memory_max && !controls->limit_version) return true; // no bound is what it began with
+    if (!record->memory_max && !controls->limit_version) return true; // a space starts without a limit
     sk_buffer what = {0};
     sk_controls_write_limit(&what, record->limit_version, record->memory_max);
     order(cluster, space, &what);
@@ -80,12 +77,12 @@ static void drive_creating(sk_cluster *cluster, const sk_space_record *record)
 static bool drive_fenced(sk_cluster *cluster, const sk_space_record *record)
 {
     sk_space *space = sk_spaces_find(cluster->spaces, record->id);
-    if (!space || !space->status.leader) return false; // it will say when that changes
+    if (!space || !space->status.leader) return false; // status_changed brings us back
     if (limit_told(cluster, space, record)) step(cluster, "ACTIVE", record);
     return true;
 }
 
-// The step that ends a DROP of a space that every node closes by itself; NULL: not yet.
+// The step that ends the DROP of a mergeable space; NULL: not yet.
 static const char *end_of_drop(sk_cluster *cluster, const sk_space_record *record)
 {
     if (cluster->dropping != record->fence_version) {
@@ -96,7 +93,7 @@ static const char *end_of_drop(sk_cluster *cluster, const sk_space_record *recor
     sk_drop_reports reports = sk_drop_reports_of(cluster, record->fence_version);
     if (!reports.missing && (record->forced || !reports.keys)) return "DROPPED";
     if (late) return record->forced ? "LEFT" : "KEPT";
-    return !reports.missing && reports.alike ? "KEPT" : NULL; // else a delete may be on its way to who holds the key
+    return !reports.missing && reports.alike ? "KEPT" : NULL; // else a delete may still be on its way
 }
 
 static bool drive_dropping(sk_cluster *cluster, const sk_space_record *record)
@@ -120,13 +117,13 @@ static bool drive_dropping(sk_cluster *cluster, const sk_space_record *record)
     return true;
 }
 
-// True: the default space is told to forget one that is left of a dropped space.
+// Proposes to remove one fence of a dropped space. False: there is none.
 static bool drive_fences(sk_cluster *cluster, const sk_catalogue *catalogue)
 {
     sk_space *space = cluster->spaces->list[SK_SPACE_DEFAULT];
     for (size_t i = 0; i < space->controls.fence_count; i++) {
         uint32_t id = space->controls.fences[i].id;
-        // the first: a leader of the past knows less than this space
+        // A deposed leader's catalogue may be older than the fence.
         if (id >= catalogue->next_id || sk_catalogue_by_id(catalogue, id)) continue;
         sk_buffer what = {0};
         sk_controls_write_unfence(&what, id);
@@ -178,7 +175,7 @@ void sk_driver_turn(sk_cluster *cluster)
     if (!cluster->driver_look && cluster->env->now < cluster->driver_at) return;
     cluster->driver_look = false;
     cluster->driver_at = SK_NEVER;
-    // An entry of its own term applied: nothing that was decided before is unknown to it.
+    // Once it has applied an entry of its own term, it knows all earlier decisions.
     if (!sk_space_leads(system) || system->applied_epoch != system->status.epoch || cluster->env->stopping) return;
     cluster->driver_at = sk_seats_drive(cluster);
     bool asked = drive(cluster, sk_catalogue_machine_get(system->machine, NULL));

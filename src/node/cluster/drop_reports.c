@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include "node/catalogue/catalogue_machine.h"
 
-static const sk_ns change_pause = 50 * SK_MS; // while replicas still exchange what they have
-static const sk_ns repeat_pause = 1 * SK_S;   // what was said may be lost on its way
+static const sk_ns change_pause = 50 * SK_MS; // while replicas are still converging
+static const sk_ns repeat_pause = 1 * SK_S;   // a report may get lost
 
 enum { KEY_SIZE = 16 };
 
@@ -20,7 +20,7 @@ static sk_slice key_of(sk_node_id id, char text[KEY_SIZE])
     return sk_slice_text(text);
 }
 
-// What a node said last, as of what is applied here; zeros: nothing.
+// A node's last applied report; zeros: none.
 static sk_drop_report report_of(const sk_cluster *cluster, sk_node_id id)
 {
     char key[KEY_SIZE];
@@ -41,7 +41,7 @@ static bool same(const sk_drop_report *a, const sk_drop_report *b)
     return a->heard == b->heard && a->drop == b->drop && a->keys == b->keys && a->digest == b->digest;
 }
 
-// False: nobody waits for a word of ours, or it cannot be given yet.
+// False: no report is needed, or it cannot be made yet.
 static bool report_to_give(const sk_cluster *cluster, sk_drop_report *out)
 {
     const sk_catalogue *known = &cluster->spaces->cache.known;
@@ -51,7 +51,7 @@ static bool report_to_give(const sk_cluster *cluster, sk_drop_report *out)
     for (size_t i = 0; i < known->count; i++)
         dropping |= known->records[i].phase == SK_PHASE_DROPPING || known->records[i].phase == SK_PHASE_UNHEARD;
     if (!dropping) return false;
-    // of the last DROP it stays: somebody may still be told how that ended
+    // Keep the last DROP's part: a client may still wait for its outcome.
     *out = report_of(cluster, cluster->env->identity.node);
     out->heard = known->version;
     for (size_t i = 0; i < known->count; i++) {

@@ -1,10 +1,7 @@
-// Spaces that left something here and that the list of spaces does not name: it is damaged, gone, or older than the
-// data.
+// Spaces that have data here but are not in the cached catalogue, because that is damaged, missing or too old.
 //
-// Which protocol a space had its records and snapshots say. Those of format version 1 do not: then it is looked up in
-// what the system space ordered, as far as that is here. Where nothing tells, the space is neither read nor opened in
-// this life, so that nothing of it is harmed; its keys are answered with an error until the next start, which has the
-// list again.
+// Records and snapshots name their protocol, except in format version 1; then it is looked up in the system space's
+// log. If that fails too, the space is left untouched and closed until the next start, and its keys get an error.
 #include "node/cluster/cluster.h"
 
 #include <stdio.h>
@@ -12,7 +9,7 @@
 #include "node/engine/snapshot_job.h"
 #include "store/snapshot_format.h"
 
-// Did the list ever come so far? Ids are given in order, and never again.
+// Ids ascend, so an id below next_id that an intact catalogue does not list was dropped.
 static bool may_be_dropped(const sk_cluster *cluster, uint32_t id)
 {
     const sk_catalogue_cache *cache = &cluster->spaces->cache;
@@ -29,7 +26,7 @@ static void copy_catalogue(sk_catalogue *to, const sk_catalogue *from)
     sk_buffer_deinit(&bytes);
 }
 
-// Committed or not: an entry that was replaced makes all later ids doubtful, so nothing is said any more.
+// Uses uncommitted entries too. If one was replaced, later ids are uncertain and the result is not used.
 void sk_found_system_record(sk_cluster *cluster, const sk_record *record)
 {
     sk_catalogue_cache *cache = &cluster->spaces->cache;

@@ -3,7 +3,7 @@
 
 #include "base/alloc.h"
 
-// Only where every node closes the space by itself may one of them be missing.
+// A missing node only matters for a mergeable space.
 static void write_kept(const sk_cluster *cluster, const sk_outcome *outcome, sk_reply *reply)
 {
     const sk_space *space = sk_spaces_find(cluster->spaces, outcome->id);

@@ -30,7 +30,7 @@ static int restore_spaces(sk_cluster *cluster, bool *lost)
     for (size_t i = 0; i < cluster->spaces->count; i++) {
         int error = sk_snapshot_job_restore(sk_engine_of(cluster->spaces->list[i]));
         if (error == SK_ECORRUPT) {
-            // Nothing whole was left: start empty, without a vote, and refill.
+            // No intact snapshot is left: start empty, without a vote, and refill.
             *lost = true;
             sk_log(cluster->env->sink, SK_LOG_ERROR,
                    "msg=\"snapshot damaged and set aside: refilling from peers\" space=%s",
@@ -42,8 +42,8 @@ static int restore_spaces(sk_cluster *cluster, bool *lost)
     return 0;
 }
 
-// What is left of the space says nothing of what was in it: without this it would begin as a new one, and vote. The
-// replica notes that it refills; what the log says of the snapshot goes to the disk together with that.
+// The log notes a snapshot that is not there. Without this check the replica would look new, and vote. The corrected
+// note reaches the disk together with the replica's record that it is refilling.
 static bool misses_snapshot(sk_cluster *cluster, const sk_space *space)
 {
     if (sk_wal_snapshot_noted(cluster->engines->wal, space->id) <= sk_engine_of(space)->snapshot.position) return false;
@@ -83,7 +83,7 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
     return 0;
 }
 
-// A boot number above `boot_seen`, then everything that the disk holds.
+// Takes a boot number above `boot_seen` and recovers the spaces.
 static int start(sk_cluster *cluster, uint64_t boot_seen, char *problem, size_t problem_size)
 {
     int error = sk_identity_mark(cluster->env->disk, &cluster->env->identity,

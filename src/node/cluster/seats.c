@@ -9,21 +9,21 @@
 
 #include "node/catalogue/catalogue_machine.h"
 
-// Whose seat the system space's log says it is; 0: nobody's, or it says nothing yet.
+// The seat's holder according to the system space's log; 0: none yet.
 static sk_mark seat_of(const sk_cluster *cluster, sk_node_id id)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
     return system->protocol->peer_status(system->replica, id).seat;
 }
 
-// When the directory at that link may have the seat; SK_NEVER: it has it, or there is none to be had.
+// When the linked directory may take over the seat; SK_NEVER: it holds it, or the seat is vacant.
 static sk_ns due(const sk_cluster *cluster, const sk_peer *peer)
 {
     sk_mark seat = peer->linked ? seat_of(cluster, peer->id) : 0;
     return seat && seat != peer->mark ? peer->others_until + cluster->env->config.seat_timeout : SK_NEVER;
 }
 
-// The catalogue follows the log. True: it was told to.
+// Proposes the log's seat holder to the catalogue. False: the catalogue already has it.
 static bool write_down(sk_cluster *cluster, sk_node_id id)
 {
     sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];

@@ -10,8 +10,7 @@
 #include "node/pending/query.h"
 #include "store/snapshot_format.h"
 
-// A bound that decides outcomes is in the log of an ordered space. In a mergeable one every node decides for itself: by
-// the catalogue.
+// An ordered space gets its memory limit through its log. A mergeable one takes it straight from the catalogue.
 static void take_limit(sk_space *space, const sk_space_record *record)
 {
     if (space->protocol->mergeable) space->kind->set_memory_max(space->machine, record->memory_max);
@@ -74,8 +73,7 @@ static void open_recorded(sk_cluster *cluster, const sk_space_record *record)
 {
     sk_space *space = add_recorded(cluster, record);
     if (!space) return;
-    // One of the nodes stands a little before the others; the one that leads the system space, so that what is led
-    // together idles together.
+    // The system space's leader campaigns first, so that idle spaces share their heartbeats.
     sk_engine_open_replica(sk_engine_of(space), sk_space_leads(cluster->spaces->list[SK_SPACE_SYSTEM]));
     sk_engine_start(sk_engine_of(space), may_have_lost(cluster, record->id));
     for (size_t i = 0; i < cluster->members->peer_count; i++) {
@@ -107,7 +105,7 @@ static void on_unlinked(sk_disk_request *request)
     sk_free(one);
 }
 
-// What a crash leaves lying the next start removes.
+// If we crash first, the next start removes the file.
 static void unlink_snapshot(sk_cluster *cluster, const sk_space *space)
 {
     if (!sk_engine_of(space)->snapshot.position) return;
@@ -133,7 +131,7 @@ static void remove_at(sk_cluster *cluster, size_t index)
     unlink_snapshot(cluster, space);
     sk_wal_forget(cluster->engines->wal, space->id);
     sk_engine_close(sk_engine_of(space));
-    cluster->spaces->layout_changed = true; // another may have waited for its place
+    cluster->spaces->layout_changed = true; // another space may be waiting for room
 }
 
 // ---- Turn ----
@@ -169,15 +167,14 @@ static void learn(sk_cluster *cluster)
     }
 }
 
-// A catalogue older than the data may not have come to the space yet: its id was not given by then, or it was still
-// being created.
+// A catalogue that is older than the data may simply not know the space yet.
 static bool is_dropped(const sk_catalogue *known, uint32_t id)
 {
     const sk_space_record *record = sk_catalogue_by_id(known, id);
     return id >= SK_SPACE_FIRST_ID && id < known->next_id && (!record || record->phase == SK_PHASE_UNHEARD);
 }
 
-// Only what the file on disk says, so that the next start finds the same spaces.
+// Only runs when the cache is on disk, so that the next start finds the same spaces.
 void sk_cluster_open_and_close(sk_cluster *cluster)
 {
     const sk_catalogue *known = &cluster->spaces->cache.known;
@@ -202,8 +199,7 @@ static void finish_closing(sk_cluster *cluster)
     }
 }
 
-// A cluster that never had a space has no catalogue to tell: then the word of whoever leads the system space is that
-// there is none.
+// If the catalogue is empty there is nothing to learn. Catching up with the system space's leader proves that.
 static void hear(sk_cluster *cluster)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
@@ -218,7 +214,7 @@ void sk_cluster_follow_catalogue(sk_cluster *cluster)
 {
     learn(cluster);
     if (cluster->spaces->cache.damaged && !cluster->spaces->cache.first_new_id) hear(cluster);
-    finish_closing(cluster); // before any begins: its clients' jobs end with the turn
+    finish_closing(cluster); // a turn after begin_closing, when its clients' sliced reads have ended
     sk_catalogue_cache_write(&cluster->spaces->cache, cluster->env->now);
     if (cluster->spaces->cache.durable != cluster->opened_version) {
         cluster->opened_version = cluster->spaces->cache.durable;

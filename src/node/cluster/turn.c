@@ -15,7 +15,7 @@ void sk_cluster_init(sk_cluster *cluster, sk_engines *engines, sk_clients *clien
     sk_list_init(&cluster->unlinking);
 }
 
-// Each start is written down in the system space: who is a member, with which boot and where it serves.
+// Records this start in the system space: boot, feature level and client address.
 static void announce(sk_cluster *cluster)
 {
     sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];

@@ -30,12 +30,12 @@ sk_acks *sk_acks_begin(const sk_node *node, const sk_client *client, int64_t wan
 static bool has(const sk_node *node, const sk_peer *peer, const sk_acks_part *part)
 {
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
-    if (!space || space->closing) return true;                              // dropped: nothing is left to be kept
+    if (!space || space->closing) return true;                              // dropped
     if (!space->protocol->mergeable && !sk_space_leads(space)) return true; // certain() says how many
     return space->protocol->peer_status(space->replica, peer->id).matched >= part->position;
 }
 
-// Of an ordered space that another node leads.
+// For an ordered space that another node leads: how many peers certainly have our writes.
 static int64_t certain(const sk_node *node, const sk_acks_part *part)
 {
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);

@@ -1,10 +1,9 @@
-// WAIT: how many other nodes have on disk what a connection has written so far.
+// WAIT: how many other nodes have a connection's writes on disk.
 //
-//   ordered spaces     a leader knows it of every follower. Elsewhere only that much is certain: an answered write is on a majority's disks,
-//                      and the leader, to which there is a link, is one of them
-//   mergeable spaces   each peer says how much of this node's changes it has on disk
+//   ordered spaces     a leader knows this for each follower. Others only know that a majority has them
+//   mergeable spaces   each peer reports how many of this node's changes it has
 //
-// Only nodes to which there is a link count: with all others dead nobody can say what they still have.
+// Only linked peers count.
 #ifndef SK_NODE_ACKS_H
 #define SK_NODE_ACKS_H
 
@@ -12,7 +11,7 @@
 
 typedef struct sk_acks_part {
     uint32_t space;
-    uint64_t position; // of it, or of this node's changes in it, when it was asked
+    uint64_t position; // the commit position, or this node's change count, when WAIT began
 } sk_acks_part;
 
 typedef struct sk_acks {

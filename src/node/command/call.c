@@ -37,7 +37,7 @@ bool sk_call_matches(sk_slice pattern, const char *name)
     return pattern.size <= PATTERN_SIZE_MAX && sk_glob_match(pattern, sk_slice_text(name), true);
 }
 
-// Nothing else is under way, so what is appended to the output comes in order.
+// No other slot is open, so appending to the output keeps the order.
 void sk_call_speak(sk_node_call *call)
 {
     call->reply.out = &call->client->out;

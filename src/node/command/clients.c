@@ -1,5 +1,4 @@
-// CLIENT: what connections say about themselves, and what a node shows of them. Never an argument of theirs
-// (E13).
+// CLIENT: naming, listing and closing connections. Their commands' arguments are never shown (E13).
 #include "node/command/family.h"
 
 #include <stdlib.h>
@@ -129,7 +128,7 @@ void sk_node_run_client_reply(sk_node_call *call)
 
 // ---- INFO and LIST ----
 
-// One whose connection is there and stays.
+// Connected, and not being closed.
 static bool present(const sk_client *client)
 {
     return client->handle && !client->closing;

@@ -42,8 +42,8 @@ extern const sk_command_table sk_node_commands;
 typedef struct sk_troubles {
     uint32_t now; // a bit for each
     sk_ns look_at;
-    sk_ns descriptors_at; // the host had none left; 0: never
-    sk_ns disk_since;     // it has had something to do, without an answer
+    sk_ns descriptors_at; // when the host last ran out of descriptors; 0: never
+    sk_ns disk_since;     // since when the disk has been busy without progress
     uint64_t disk_durable;
 } sk_troubles;
 

@@ -1,4 +1,4 @@
-// Connection: what a client says first, and to whom it is bound.
+// Connection commands: PING, HELLO, AUTH, SELECT, RESET and the like.
 #include "node/command/family.h"
 
 #include "base/version.h"
@@ -142,7 +142,7 @@ void sk_node_run_quit(sk_node_call *call)
     sk_client_close(call->client);
 }
 
-// Library name and version stay: they are still what is behind the connection.
+// Keeps the library's name and version.
 void sk_node_run_reset(sk_node_call *call)
 {
     sk_client *client = call->client;

@@ -26,7 +26,7 @@ static void node_request(sk_node *node, sk_client *client, const sk_node_command
                          .reply = {.out = sk_client_reply_at(client, number), .resp = client->resp}};
     size_t size = call.reply.out->size;
     command->run(&call);
-    // of a container the subcommand
+    // the subcommand, if any
     sk_client_slot(client, number)->command = call.rejected ? NULL : client->last_command;
     if (call.rejected) sk_statistics_rejected(&node->clients.statistics, client->last_command);
     if (call.reply.out->size > size) sk_quota_take(client, (call.reply.out->size - size) / REPLY_BYTES_OF_UNIT);
@@ -48,7 +48,7 @@ static bool is_kept(sk_client *client, const sk_request *request, sk_reply *repl
     return false;
 }
 
-// False when it must wait for what is under way.
+// False: the request must wait for earlier ones.
 static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv)
 {
     if (client->exclusive || client->slots.count >= node->env.config.client_pending_max) return false;

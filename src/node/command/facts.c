@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "node/command/trouble.h"
 
-// What only this node's disk can take waits for it; of an ordered space that another node leads the others' disks do.
+// Our disk only matters in a space that is mergeable or that we lead.
 static const char *why_disk(const sk_node *node, const sk_space *space)
 {
     if (!space->protocol->mergeable && !sk_space_leads(space)) return NULL;

@@ -4,8 +4,7 @@
 
 #include "node/command/command.h"
 
-// Names, patterns and filters of one request beyond this many are refused: such a request must not hold the
-// loop.
+// Bounds the names, patterns or filters of one request, so that it cannot hold up the loop.
 enum { SK_CALL_NAMES_MAX = 1024 };
 
 // ---- call.c ----
@@ -19,16 +18,16 @@ bool sk_call_too_many(sk_node_call *call, size_t first);
 bool sk_call_printable(sk_slice text);
 void sk_call_set_text(char *out, size_t out_size, sk_slice text); // cut if need be
 
-// Does the glob pattern match this name of ours, whatever the case? One longer than any name needs does not.
+// Matches a glob pattern in any case. Very long patterns never match.
 bool sk_call_matches(sk_slice pattern, const char *name);
-// For what is to be heard after CLIENT REPLY OFF all the same: the reply goes out, though its slot is silent.
+// Sends this reply even after CLIENT REPLY OFF.
 void sk_call_speak(sk_node_call *call);
 
 const char *sk_role_name(enum sk_role role);
 
 // ---- clients.c ----
 
-// May this be a name? Else answered why not. Empty: no name.
+// False: not a valid client name; the error has been replied. An empty name is valid.
 bool sk_client_name_ok(sk_node_call *call, sk_slice name);
 
 // ---- transactions.c ----

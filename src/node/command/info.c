@@ -298,7 +298,7 @@ static const struct section {
     const char *name;  // as asked for
     const char *title; // as shown
     void (*append)(sk_node *node, sk_buffer *out);
-    bool asked; // shown only to who asks for it or for all
+    bool asked; // only shown if named, or with "all"
 } sections[] = {
     {"server", "Server", section_server, false},
     {"clients", "Clients", section_clients, false},
@@ -344,7 +344,7 @@ void sk_node_run_info(sk_node_call *call)
 
 // ---- SLOWLOG ----
 
-// Where Redis has the request, its command alone: "config|get" as two words.
+// Only the command's name, without arguments: "config|get" as two words.
 static void reply_command(sk_reply *reply, const char *name)
 {
     const char *bar = strchr(name, '|');
@@ -396,7 +396,7 @@ void sk_node_run_slowlog_reset(sk_node_call *call)
 
 // ---- LATENCY ----
 
-// How many calls took no longer than some powers of two of microseconds: those where there are more than before.
+// Cumulative call counts at powers of two of microseconds. Buckets that add nothing are left out.
 static void reply_histogram(sk_reply *reply, const sk_command *row, const sk_command_counts *counts)
 {
     uint64_t ends[SK_LATENCY_BUCKETS], totals[SK_LATENCY_BUCKETS], seen = 0;
@@ -420,7 +420,7 @@ static void reply_histogram(sk_reply *reply, const sk_command *row, const sk_com
     }
 }
 
-// Named itself, or by its container; or nothing is named.
+// True if the request names the row or its container, or names nothing.
 static bool is_asked_for(const sk_node_call *call, const sk_command *row)
 {
     const char *bar = strchr(row->name, '|');

@@ -49,7 +49,7 @@ static void reply_words(sk_reply *reply, const words *from)
 static words flags_of(const sk_command_table *table, const sk_command *row)
 {
     words found = {0};
-    if (row->arity < -1 && sub_count(table, row)) return found; // it does nothing itself
+    if (row->arity < -1 && sub_count(table, row)) return found; // a pure container
     add_if(&found, (row->flags & SK_COMMAND_WRITE) && !(row->flags & SK_COMMAND_PUBLISH), "write");
     add_if(&found, row->flags & SK_COMMAND_READ, "readonly");
     add_if(&found, row->flags & SK_COMMAND_DENY_OOM, "denyoom");

@@ -1,4 +1,4 @@
-// NODE: who is in the cluster, and how this node is.
+// NODE: the cluster's members and this node's status.
 #include "node/command/family.h"
 
 #include <stdio.h>
@@ -71,7 +71,7 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
     pair_text(reply, "why", why && (!facts->serving || facts->status.recovering) ? why : "");
 }
 
-// What the default space's protocol knows of each other founder.
+// What the default space's replica knows about each peer.
 static void reply_peers(sk_node_call *call)
 {
     const sk_node *node = call->node;

@@ -1,7 +1,7 @@
 // Looks up commands by name or number.
 #include "node/command/command.h"
 
-// How a name stands to a row's, whatever its case: negative, 0 or positive.
+// Like strcasecmp.
 static int compare(sk_slice name, const char *row)
 {
     for (size_t i = 0; i < name.size; i++) {

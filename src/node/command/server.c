@@ -1,4 +1,4 @@
-// Server: configuration, time, roles and memory. What this node does not keep is refused in plain words, never made up.
+// Server commands: configuration, time, roles, WAIT.
 #include "node/command/family.h"
 
 #include <inttypes.h>
@@ -11,9 +11,8 @@
 
 // ---- CONFIG ----
 
-// A node's settings in Redis's words. What is read at start or cannot be otherwise here is shown as it is; the rest is
-// what Redis has where nobody has set it, and has no effect. Tools ask for these names, and programs set them without
-// looking.
+// The node's settings under Redis's names. Those without a counterpart show Redis's default and have no effect; tools
+// ask for them and programs set them blindly.
 enum { VALUE_SIZE_MAX = 96 };
 
 typedef struct parameter {
@@ -58,7 +57,7 @@ static void write_maxclients(const sk_node *node, char *out)
     write_number(out, node->env.config.clients_max);
 }
 
-// What was decided, even if the default space has not been told yet.
+// From the catalogue, which may be ahead of the default space.
 static void write_maxmemory(const sk_node *node, char *out)
 {
     const sk_space_record *record = sk_catalogue_by_id(&node->spaces.cache.known, SK_SPACE_DEFAULT);
@@ -221,7 +220,7 @@ static const char *why_no_number(const parameter *what, sk_slice value)
     return number < -1 ? "argument must be between -1 and 9223372036854775807 inclusive" : NULL;
 }
 
-// Why it does not get this value; NULL: it has it already, or can be set to it.
+// Why the parameter cannot take this value; NULL: it can, or already has it.
 static const char *why_not(sk_node *node, const parameter *what, sk_slice value)
 {
     char now[VALUE_SIZE_MAX];
@@ -355,7 +354,7 @@ static void close_replicas(sk_wait *wait)
     sk_free(waits);
 }
 
-// As Redis has it, but for no longer than any request may take.
+// As in Redis, but never longer than request-timeout.
 void sk_node_run_wait(sk_node_call *call)
 {
     int64_t replicas, timeout_ms;

@@ -33,7 +33,7 @@ static session_wait *begin(sk_node_call *call, const sk_wait_ops *ops, sk_ns tim
 
 // ---- TOKEN ----
 
-// All that the spaces show now. False: some of it is not in the log yet (it will be at the end of the turn).
+// Captures what the spaces show now. False: some of that is only logged at the end of the turn.
 static bool capture(sk_node *node, sk_token *token)
 {
     for (size_t i = 0; i < token->count; i++) {
@@ -43,12 +43,12 @@ static bool capture(sk_node *node, sk_token *token)
     size_t kept = 0;
     for (size_t i = 0; i < token->count; i++) {
         const sk_space *space = sk_spaces_find(&node->spaces, token->parts[i].space);
-        if (!space || space->closing) continue; // dropped: nothing is left to be seen
+        if (!space || space->closing) continue; // dropped
         sk_token_part *part = &token->parts[kept++];
         part->space = space->id;
         part->number = space->protocol->status(space->replica).last;
-        // While a peer's state is merged by halves reads show more than V says. (A causal space shows none of that
-        // before it is whole.)
+        // While a peer's state is partly merged, reads may show more than the version vector covers, unless the space
+        // is loading.
         if (space->status.loading) sk_vector_copy(&part->seen, space->machine->mergeable->seen(space->machine));
         else space->machine->mergeable->shown(space->machine, &part->seen);
     }

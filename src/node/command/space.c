@@ -1,4 +1,4 @@
-// SPACE: the parts of the key space, and how each agrees.
+// SPACE: creating, altering, dropping and listing spaces.
 #include "node/command/family.h"
 
 #include <inttypes.h>
@@ -72,7 +72,7 @@ static bool read_protocol(sk_node_call *call, sk_slice name, arguments *out)
     return false;
 }
 
-// DURABILITY always | group MS ms | volatile; `*at` stands on its value and is moved behind all of it.
+// DURABILITY always | group MS ms | volatile. Advances `*at` from the value to the next keyword.
 static bool read_durability(sk_node_call *call, size_t *at, arguments *out)
 {
     int64_t ms = 0;
@@ -297,8 +297,7 @@ void sk_node_run_space_alter(sk_node_call *call)
     sk_buffer_deinit(&request);
 }
 
-// What speaks against a DROP at first sight. Where every node answers by itself the space would have to be closed
-// everywhere to find out.
+// Refuses a DROP that is bound to fail, before a mergeable space is closed on every node for it.
 static bool drop_refused(sk_node_call *call)
 {
     const sk_node *node = call->node;
@@ -374,7 +373,7 @@ static void reply_record(sk_reply *reply, const sk_space_record *record)
     pair_text(reply, "reads", sk_reads_mode_name(record->reads));
 }
 
-// The default space before anybody has decided its bound: as the first record will say.
+// Stands in for the default space's record until the catalogue has one.
 static const sk_space_record undecided = {.id = SK_SPACE_DEFAULT,
                                           .number = 1,
                                           .name = "default",

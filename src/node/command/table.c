@@ -6,7 +6,7 @@
 #define OPEN        (SK_COMMAND_NODE | SK_COMMAND_STALE | SK_COMMAND_LOADING)
 #define QUICK       (OPEN | SK_COMMAND_FAST)
 #define ADMIN       (OPEN | SK_COMMAND_ADMIN)
-#define UNKNOWN_TOO (QUICK | SK_COMMAND_NO_AUTH) // before it is known who asks
+#define UNKNOWN_TOO (QUICK | SK_COMMAND_NO_AUTH) // allowed before AUTH
 
 #define COMMAND(name_, arity_, flags_, keys_, family_, run_, since_, summary_) \
     {.row = {.name = name_,                                                    \

@@ -1,9 +1,7 @@
-// Tokens: what a session has seen, as a text that a client carries from one node to another (docs/causal.md).
+// A token is a text that says what a session has seen. A client carries it to another node (docs/causal.md).
 //
-// A token is about the spaces with a mergeable replica (causal, crdt) that the connection has used. For each it has the
-// vector of all that the node showed when the token was given (machine.h, shown): what the session wrote and read is
-// part of it. It is given out when all of that is on this node's disk, so nothing that it stands for can be lost with
-// this node's power.
+// For each mergeable space that the connection has used, it holds the version vector of everything the node showed. It
+// is only handed out once all of that is on this node's disk.
 //
 //   text    hexadecimal: bytes, then their CRC-32C, least significant byte first
 //   bytes   version u8 (1), cluster id (16), count varint, then for each space: id varint, vector

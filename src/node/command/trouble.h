@@ -1,12 +1,11 @@
-// What is wrong with this node that people can mend, found in one place and shown in three: INFO names it, `skein
-// status` and the log say what to do. It is looked for once a second at most, in turns that come anyway: no node wakes
-// for it.
+// Problems of this node that an operator can fix. INFO names them; `skein status` and the log say what to do. They are
+// checked at most once a second, and never wake the node.
 #ifndef SK_NODE_TROUBLE_H
 #define SK_NODE_TROUBLE_H
 
 #include "node/command/command.h"
 
-// Name, and what is said: what is wrong, what to do, what happens then.
+// Name and message.
 #define SK_TROUBLES(X)                                                                                                 \
     X(disk_full, "its disk is full: make room there; it goes on by itself then")                                       \
     X(disk_failing, "its disk refuses writes: see what the kernel says (dmesg); it keeps trying; replace the disk if " \

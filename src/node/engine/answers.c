@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "node/engine/durability.h"
 
-enum { SHORT_MAX = 16 }; // most replies to writes are
+enum { SHORT_MAX = 16 }; // most replies to writes fit
 
 typedef struct held_answer {
     uint64_t after, number;

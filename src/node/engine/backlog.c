@@ -43,7 +43,7 @@ bool sk_backlog_takes(sk_backlog *backlog, const sk_effect *effect, bool has_tim
 
 bool sk_backlog_next(sk_backlog *backlog, uint64_t applied, bool has_time, sk_effect *out)
 {
-    // An installed snapshot has them.
+    // Skip entries that an installed snapshot covers.
     while (backlog->waiting.count && first(backlog)->kind == SK_EFFECT_APPLY &&
            first(backlog)->apply.position <= applied)
         drop_first(backlog);

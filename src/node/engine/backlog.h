@@ -10,7 +10,7 @@
 #include "protocol/protocol.h"
 
 typedef struct sk_backlog {
-    sk_ring waiting; // of sk_effect, apply and query alone; payloads owned
+    sk_ring waiting; // of sk_effect (apply or query), with owned payloads
     uint64_t handed; // the last position given out
 } sk_backlog;
 

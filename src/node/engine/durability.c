@@ -75,7 +75,7 @@ void sk_engine_set_durability(sk_engine *engine, enum sk_durability durability, 
     engine->durability_ms = group_ms;
     engine->window = sk_durability_window_ms(durability, group_ms) * SK_MS;
     engine->sync_within = engine->window / 2;
-    log_grew(engine->all, 0, 0); // what waits has waited by another rule
+    log_grew(engine->all, 0, 0); // flush what waited under the old setting
 }
 
 void sk_engine_ask_sync(sk_engine *engine)
@@ -83,7 +83,7 @@ void sk_engine_ask_sync(sk_engine *engine)
     if (engine->marks.count) log_grew(engine->all, 0, may_wait(engine, SK_RECORD_ENTRY));
 }
 
-// The oldest record that is not on disk is a window old, or there is too much: more is written than the disk takes.
+// The oldest unsynced record is a window old, or too much is unsynced.
 static bool disk_is_behind(const sk_engine *engine)
 {
     if (sk_wal_is_behind(engine->all->wal)) return true;
@@ -107,8 +107,7 @@ bool sk_engine_is_durable(const sk_engine *engine, uint64_t number)
     return engine->marks.count == 0 || ((const mark *)sk_ring_at(&engine->marks, 0))->number > number;
 }
 
-// What the replica no longer keeps, the log need not keep either; for a slow peer it does, until it is twice as long as
-// it should be.
+// Lets the log drop what the replica has compacted. Entries for a slow peer stay until the log is twice its limit.
 void sk_engine_release_log(sk_engine *engine)
 {
     uint64_t first = engine->space.status.first, kept = engine->space.status.kept;

@@ -48,7 +48,7 @@ typedef struct sk_snapshot_job {
     sk_snapshot_writer *writer; // NULL: none under way
     sk_machine_image *image;    // NULL: all handed over
     sk_ns began;
-    uint64_t wasted;   // bytes written for those that failed
+    uint64_t wasted;   // bytes written for snapshots that failed
     uint32_t failures; // since one was written
     sk_ns retry_at;    // after a failure
 } sk_snapshot_job;

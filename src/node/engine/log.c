@@ -5,8 +5,7 @@
 
 enum { UNSYNCED_MAX = 1 << 20 }; // bytes that may wait in memory
 
-// Between two tries to write a log that could not be written: soon at first, in the end so seldom that trying costs the
-// disk nothing.
+// Backoff between attempts to write a failing log.
 static const sk_ns log_pause_min = 100 * SK_MS, log_pause_max = 5 * SK_S;
 
 static void on_durable(sk_wal_owner *owner, uint64_t sequence)
@@ -36,12 +35,12 @@ void sk_engines_log_init(sk_engines *engines)
     sk_list_init(&engines->marked);
 }
 
-// What every space lets wait goes on waiting; all that is there goes with the first that does not.
+// As soon as one record cannot wait, all are flushed.
 void sk_engines_log_flush(sk_engines *engines)
 {
     bool wait = engines->sync_at != SK_NEVER && engines->env->now < engines->sync_at &&
                 engines->unsynced < UNSYNCED_MAX && !engines->env->stopping;
-    wait = wait && !sk_wal_is_behind(engines->wal); // else who is refused because of that would wait for nothing
+    wait = wait && !sk_wal_is_behind(engines->wal); // requests are refused until the log catches up
     for (size_t i = 0; wait && i < engines->active_count; i++)
         wait = !sk_engine_wants_sync(sk_engine_of(engines->active[i]));
     if (wait) return;
@@ -52,8 +51,7 @@ void sk_engines_log_flush(sk_engines *engines)
 
 static const sk_ns unmark_pause = 10 * SK_S;
 
-// A mark that could not be taken away is tried again: it would make this node stand aside at its next start, when the
-// others may need it.
+// Retries until the mark is gone. Left behind, it would keep this node from voting after its next start.
 static void take_mark_away(sk_engines *engines)
 {
     if (engines->env->now < engines->unmark_at) return;
@@ -61,7 +59,7 @@ static void take_mark_away(sk_engines *engines)
     engines->unmark_at = marked ? engines->env->now + unmark_pause : SK_NEVER;
 }
 
-// A disk that was full, a lack of descriptors, a write that failed: all of it may pass.
+// A full disk, a lack of descriptors or a failed write may be temporary.
 static void try_log_again(sk_engines *engines)
 {
     if (!sk_wal_is_resting(engines->wal)) {

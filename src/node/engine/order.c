@@ -9,8 +9,7 @@
 #include "node/engine/answers.h"
 #include "node/engine/step.h"
 
-// A mergeable space's request runs on this node's replica; nobody forwards one, nor orders anything there: what the
-// catalogue says is enough.
+// A mergeable space runs requests on this node's replica. It has no forwarding and no control entries.
 static void run_here(sk_engine *engine, const sk_envelope *envelope)
 {
     sk_space *space = &engine->space;
@@ -95,11 +94,11 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
     engine->refused = 0;
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = request, .command = entry}});
     if (engine->refused != request) return true;
-    engine->space.clock.proposed_ms = proposed_ms; // nothing under way moves the clock so far
+    engine->space.clock.proposed_ms = proposed_ms; // that time never reached the log
     return false;
 }
 
-// All that was ordered is applied here, so that a script sees it.
+// Only then does a script see everything that was ordered before it.
 bool sk_engine_is_settled(const sk_engine *engine)
 {
     sk_status status = engine->space.protocol->status(engine->space.replica);
@@ -135,7 +134,7 @@ void sk_engine_order_waiting(sk_engine *engine)
     }
     sk_script_batch_end(&batch);
     if (good) return;
-    sk_engine_refuse_waiting(engine, SK_EBUSY); // what comes behind one that was refused would be out of turn
+    sk_engine_refuse_waiting(engine, SK_EBUSY); // later requests would be out of order
     sk_engine_refuse(engine, &next, SK_EBUSY);
 }
 

@@ -6,8 +6,8 @@
 
 enum { SLICE_BYTES = 64 * 1024, SLICES_A_TURN = 4, PENDING_BYTES_MAX = 512 * 1024 };
 
-// A trouble that passes costs little, one that stays wears no disk out: the pause after a failure is as long as the try
-// took, doubled with every one that follows. It ends where a try costs less than so many bytes a second.
+// The pause after a failed snapshot starts at the time the attempt took and doubles with each failure. It stops growing
+// when retries write less than WASTE_A_SECOND bytes a second, so a lasting fault does not wear out the disk.
 static const sk_ns pause_min = 1 * SK_S, pause_max = 10 * SK_S;
 enum { WASTE_A_SECOND = 32 * 1024 };
 
@@ -52,7 +52,7 @@ int sk_snapshot_head_read(sk_snapshot_head *head, sk_slice chunk, const sk_snaps
     uint8_t source = sk_read_u8(&reader);
     head->offset = (sk_wall_offset){(int64_t)sk_read_u64(&reader), (enum sk_offset_source)source};
     int error = sk_dedup_read(&head->dedup, &reader);
-    // none: written before there were any
+    // absent in older versions
     if (!error && sk_reader_left(&reader)) error = sk_controls_read(&head->controls, &reader);
     if (!error && sk_reader_left(&reader)) sk_buffer_append_slice(&head->seats, sk_read_sized(&reader)); // likewise
     if (!error) sk_read_bytes(&reader, sk_reader_left(&reader)); // older: script texts, which clients send again
@@ -101,10 +101,10 @@ static void on_failed(sk_engine *engine, int error, const sk_snapshot_info *info
     engine->job.retry_at = now + pause;
     engine->job.failures++;
     engine->job.wasted += info->size;
-    engine->snapshot_wanted = true; // whoever asked does not ask again soon
+    engine->snapshot_wanted = true; // the replica will not ask again soon
 }
 
-// One more may begin: whoever waits for that is to look.
+// Another space may start its snapshot now.
 static void wake_others(sk_engines *engines)
 {
     for (size_t i = 0; i < engines->spaces->count; i++) {
@@ -134,7 +134,7 @@ static void on_written(void *context, int error, const sk_snapshot_info *info)
                                       .snapshot = {.position = info->position, .epoch = info->epoch, .ok = true}});
 }
 
-// Each takes a descriptor and its share of the disk: a few at a time, however many spaces there are.
+// Each snapshot takes a descriptor and disk bandwidth, so only a few run at a time.
 static bool is_room(const sk_engines *engines)
 {
     unsigned under_way = 0;
@@ -218,7 +218,7 @@ int sk_snapshot_job_restore(sk_engine *engine)
     int error = sk_snapshot_find(engine->env->disk, &engine->env->identity, space->id, engine->env->sink, &info);
     if (error == SK_ENOENT) return 0;
     if (error) return error;
-    // A mergeable space's is never sent: another node's is not what this one had answered for.
+    // Mergeable snapshots are never transferred. Another node's would lack writes that this one acknowledged.
     if (space->protocol->mergeable && info.node != engine->env->identity.node) {
         error = sk_snapshot_set_aside(engine->env->disk, &info, engine->env->sink);
         return error ? error : SK_ECORRUPT;

@@ -1,13 +1,13 @@
-// A space's snapshots on this node: taking one in slices, and getting the state back from one at start.
+// Writes a space's snapshot in slices, and restores it at start.
 //
-// The first chunk is the head: what the space itself keeps (position, epoch, clock, sessions, rules, the protocol's
-// seats); the others are the machine's.
+// The first chunk is the head: position, epoch, clock, dedup table, controls and the protocol's seats. The rest is the
+// machine's image.
 #ifndef SK_NODE_SNAPSHOT_JOB_H
 #define SK_NODE_SNAPSHOT_JOB_H
 
 #include "node/engine/engine.h"
 
-enum { SK_SNAPSHOTS_AT_A_TIME = 4 }; // of all spaces of a node
+enum { SK_SNAPSHOTS_AT_A_TIME = 4 }; // per node
 
 // What comes out of a snapshot besides the machine's state.
 typedef struct sk_snapshot_head {
@@ -21,15 +21,15 @@ typedef struct sk_snapshot_head {
 void sk_snapshot_head_init(sk_snapshot_head *head);
 void sk_snapshot_head_deinit(sk_snapshot_head *head);
 int sk_snapshot_head_read(sk_snapshot_head *head, sk_slice chunk, const sk_snapshot_info *info); // 0 or SK_ECORRUPT
-// Makes it the space's own state (sessions are taken).
+// Moves the head's contents into the space.
 void sk_snapshot_head_take(sk_snapshot_head *head, sk_engine *engine);
 
-// How long to wait after a snapshot that failed behind `failures` others, took so long and wrote so many bytes in vain.
+// The backoff after a failed snapshot. `failures`: how many failed before it; `wasted`: the bytes it wrote.
 sk_ns sk_snapshot_pause(uint32_t failures, sk_ns took, uint64_t wasted);
-// Starts or goes on with one when the space wants it. True: there is more to do at once.
+// Starts or continues a snapshot if one is wanted. True: there is more to do at once.
 bool sk_snapshot_job_work(sk_engine *engine);
 sk_ns sk_snapshot_job_deadline(const sk_engine *engine);
-// At start: the newest whole snapshot into the space. 0 (also when there is none) or the store's error.
+// Restores the newest intact snapshot, if any. 0 or the store's error.
 int sk_snapshot_job_restore(sk_engine *engine);
 
 #endif

@@ -143,7 +143,7 @@ void sk_engine_refuse(sk_engine *engine, const sk_envelope *envelope, int why)
     on_refuse(engine, &(sk_effect){.refuse = {.request = sk_submit_id(envelope), .why = why}});
 }
 
-// All that waits with scripts. The last first, for what is refused last is where its origin goes on.
+// In reverse, because an origin resumes at the request that was refused last.
 void sk_engine_refuse_waiting(sk_engine *engine, int why)
 {
     sk_envelope waiting;
@@ -261,7 +261,7 @@ static void carry_out_all(sk_engine *engine)
 static void step_once(sk_engine *engine, sk_event *event)
 {
     sk_space *space = &engine->space;
-    SK_ASSERT(!engine->all->stepping); // effects are the node's: no step within a step, of whichever space
+    SK_ASSERT(!engine->all->stepping); // all engines share one list of effects
     engine->all->stepping = true;
     event->now = engine->env->now;
     event->eager = event->now < engine->all->eager_until;

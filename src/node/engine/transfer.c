@@ -5,8 +5,8 @@
 #include "node/engine/offer.h"
 #include "node/engine/snapshot_job.h"
 
-// Above RECEIVED_PENDING_MAX that the disk has not taken yet, accepts wait; above RECEIVED_HELD_MAX, which no sender
-// reaches that waits for them (but by a snapshot-inflight-max out of all proportion), pieces are dropped.
+// With more than RECEIVED_PENDING_MAX waiting for the disk, we delay our ACCEPT. Beyond RECEIVED_HELD_MAX the sender is
+// ignoring that, and its pieces are dropped.
 enum { READ_BACK_BYTES = 256 * 1024, RECEIVED_PENDING_MAX = 512 * 1024, RECEIVED_HELD_MAX = 16 * 1024 * 1024 };
 #define NUMBER_MAX ((uint64_t)1 << 62)
 enum accept_verdict { ACCEPT_GO = 0, ACCEPT_DONE = 1, ACCEPT_FAILED = 2 };
@@ -94,7 +94,7 @@ static void on_piece(void *context, const sk_snapshot_piece *piece)
         end_outgoing(out, false);
         return;
     }
-    if (piece->offset != out->next) { // it was told to go back meanwhile
+    if (piece->offset != out->next) { // the receiver asked for another offset meanwhile
         pump(out);
         return;
     }
@@ -141,7 +141,7 @@ static void on_accept(sk_engine *engine, sk_node_id from, sk_slice payload)
         out->next = offset;
     }
     if (offset > out->accepted || offset > out->next) out->progress_at = engine->env->now;
-    if (offset < out->accepted || offset > out->next) out->next = offset; // it lost some: from there again
+    if (offset < out->accepted || offset > out->next) out->next = offset; // resume where the receiver is
     out->accepted = offset;
     pump(out);
 }
@@ -167,7 +167,7 @@ static void accept(sk_incoming *in, enum accept_verdict verdict)
     in->accept_due = false;
 }
 
-// The receiver must be gone already (it goes with its done).
+// The receiver has already freed itself, in its callback.
 static void drop_incoming(sk_incoming *in)
 {
     SK_ASSERT(!in->receiver);
@@ -218,14 +218,13 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     in->restore = engine->space.machine->ops->restore_open(engine->space.machine);
 }
 
-// Else the machine would jump ahead of its replica: one that has halted takes nothing more, and who leads holds all
-// that is committed.
+// A halted replica or a leader would ignore the snapshot, and the machine would get ahead of it.
 static bool would_follow(const sk_engine *engine)
 {
     return engine->space.status.role != SK_ROLE_HALTED && !sk_space_leads(&engine->space);
 }
 
-// The state is complete beside the old one: swap, unless the log has overtaken it meanwhile.
+// Swaps in the restored state, unless the log has overtaken it meanwhile.
 static void install(sk_incoming *in)
 {
     sk_engine *engine = in->engine;
@@ -314,7 +313,7 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
         accept(in, ACCEPT_GO);
         return;
     }
-    // Once all bytes are here it goes through: it cannot be given up any more.
+    // A transfer that has all its bytes cannot be abandoned.
     if (in && (in->state == RESTORING || sk_snapshot_receiver_offset(in->receiver) == in->info.size)) {
         send_accept(engine, from, info.position, boot, ACCEPT_FAILED, 0);
         return;
@@ -346,7 +345,7 @@ static void on_piece_received(sk_engine *engine, sk_node_id from, sk_slice paylo
         return;
     in->accept_due = true;
     if (offset != sk_snapshot_receiver_offset(in->receiver)) return; // lost or repeated: the accept says where we are
-    if (sk_snapshot_receiver_pending(in->receiver) > RECEIVED_HELD_MAX) return; // it does not wait for accepts
+    if (sk_snapshot_receiver_pending(in->receiver) > RECEIVED_HELD_MAX) return; // the sender ignores flow control
     if (sk_snapshot_receiver_add(in->receiver, bytes) < 0) return;
     in->progress_at = engine->env->now;
 }
@@ -365,7 +364,7 @@ void sk_transfer_receive(sk_engine *engine, sk_node_id from, const sk_frame *fra
 
 void sk_transfer_link_down(sk_engine *engine, sk_node_id peer)
 {
-    // What has been received is kept for a while: the same offer goes on from there.
+    // An incoming transfer is kept for a while, so that it can resume.
     sk_outgoing *out = sk_outgoing_to(engine, peer);
     if (out) end_outgoing(out, false);
 }
@@ -460,7 +459,7 @@ bool sk_transfers_quiet(const sk_engine *engine)
 void sk_transfers_deinit(sk_engine *engine)
 {
     sk_transfers *transfers = &engine->transfers;
-    // The disk is gone: what is with it will not call back.
+    // The disk is gone, so no request will complete.
     while (!sk_list_empty(&transfers->outgoing)) {
         sk_outgoing *out = SK_CONTAINER(transfers->outgoing.next, sk_outgoing, link);
         if (out->source) sk_snapshot_source_drop(out->source);

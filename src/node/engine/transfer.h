@@ -27,11 +27,11 @@ void sk_transfer_link_down(sk_engine *engine, sk_node_id peer);
 // Pieces, restores, time limits. True: there is more to do at once.
 bool sk_transfer_work(sk_engine *engine);
 sk_ns sk_transfer_deadline(const sk_engine *engine);
-// The space is dropped: what is under way is given up; quiet says when nothing of it is with the disk any more.
+// Gives up all transfers. They are quiet once their disk requests have finished.
 void sk_transfers_abort(sk_engine *engine);
 bool sk_transfers_quiet(const sk_engine *engine);
 bool sk_transfer_installing(const sk_engine *engine);
-// bytes of the one that we are being sent, in memory until the disk takes them
+// Received bytes that wait for the disk.
 size_t sk_transfer_held(const sk_engine *engine);
 
 #endif

@@ -58,8 +58,7 @@ static bool work(sk_engine *engine)
 
 // ---- All spaces ----
 
-// Spaces to which something has happened, whose time has come, or that work with the disk; all of them when the log is
-// to be shortened.
+// Spaces that were touched, are due, or have disk work. All spaces if the log must be shortened.
 static void choose_active(sk_engines *engines)
 {
     bool all = sk_wal_over(engines->wal);

@@ -16,7 +16,7 @@ typedef struct sk_node_config {
     sk_wal_config wal;
     sk_ns request_timeout;
     sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it
-    sk_ns commit_delay;        // how long an entry may wait for others before the disk is given them together
+    sk_ns commit_delay;        // how long an entry may wait for others to share its sync
     uint64_t space_memory_max; // logical bytes of a space's data; 0: no bound
     size_t request_size_max;   // one client request
     size_t client_output_max;  // unread replies of one client; beyond: it is closed, with a log line
@@ -27,16 +27,16 @@ typedef struct sk_node_config {
     uint32_t clients_max;
     size_t origin_pending_max; // requests of this node in flight in one space
     size_t origin_bytes_max;
-    size_t snapshot_inflight_max;             // bytes of a snapshot sent to a peer and not yet accepted
-    size_t peer_output_max;                   // bytes that wait for a peer; beyond: its link is cut
-    size_t send_chunk;                        // of bulk to a peer: heartbeats go between two of them
-    uint64_t seed;                            // from the host's entropy
+    size_t snapshot_inflight_max; // bytes of a snapshot sent to a peer and not yet accepted
+    size_t peer_output_max;       // bytes that wait for a peer; beyond: its link is cut
+    size_t send_chunk;            // bulk data goes to a peer in chunks of this size, with heartbeats between
+    uint64_t seed;                // from the host's entropy
     char client_address[SK_ADDRESS_SIZE_MAX]; // told to peers and shown by NODE LIST
     uint32_t resp_port, process_id;           // for INFO
-    uint64_t memory_total;                    // that the process may come to use, for INFO; 0: unknown
+    uint64_t memory_total;                    // available to the process, for INFO; 0: unknown
 } sk_node_config;
 
-// Sensible defaults for all fields (timing, limits, ...); identity-like ones are left zero.
+// Fills in the defaults. Seed, address, port and process id stay zero.
 void sk_node_config_default(sk_node_config *config);
 
 #endif

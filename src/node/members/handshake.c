@@ -22,8 +22,7 @@ static const sk_peer *peer_of(const sk_members *members, sk_node_id id)
     return NULL;
 }
 
-// Only a node that holds nothing yet is told to begin anew: a newcomer's log must not lead anybody to empty a cluster
-// that serves.
+// Only suggests emptying a node that holds no data, so that the message cannot lead anybody to wipe a working cluster.
 static void say_foreign(const sk_members *members, uint64_t founding, const sk_hello *hello, char *why, size_t why_size)
 {
     bool replaces = founding && !hello->founding && peer_of(members, hello->node);
@@ -50,7 +49,7 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
                  "which has your data before you touch either");
         return SK_EFOREIGN;
     }
-    if (hello->boot > SK_BOOT_MAX) { // nothing greater would be left for the true one
+    if (hello->boot > SK_BOOT_MAX) { // it would lock out the real node
         snprintf(why, why_size, "no node has been started as often as it says");
         return SK_EPROTOCOL;
     }
@@ -69,7 +68,7 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
                  peer->client_address);
         return SK_EFOREIGN;
     }
-    if (hello->mark == peer->mark && hello->boot < peer->boot) { // of another directory no number is kept
+    if (hello->mark == peer->mark && hello->boot < peer->boot) { // boots only compare within one directory
         snprintf(why, why_size,
                  "node %u was there in a later life: its disk is of some time ago: start it on an empty directory, and "
                  "it is refilled",

@@ -12,7 +12,7 @@ typedef struct stream {
     sk_list link;
     uint32_t space;
     sk_buffer frames;
-    size_t next; // beginning of the first that has not gone
+    size_t next; // offset of the first unsent frame
     size_t part; // bytes of it that have
 } stream;
 
@@ -121,7 +121,7 @@ void sk_send_queue_forget(sk_send_queue *queue, enum sk_frame_kind kind, uint32_
     stream *from = find_stream(queue, space);
     if (!from) return;
     uint8_t *frames = from->frames.data;
-    // the other side drops what it has of it when another begins
+    // the receiver drops a partial frame when another begins
     if (from->part && frame_kind(frames + from->next) == kind) {
         uint8_t nothing = 0;
         sk_frame_write(&queue->urgent,
@@ -162,7 +162,7 @@ static void write_part(const stream *from, size_t size, sk_buffer *out)
     sk_buffer_deinit(&payload);
 }
 
-// Whole frames up to a chunk, or a part of one that is longer. How many bytes they are.
+// Sends whole frames up to a chunk, or one part of a longer frame. Returns the bytes taken.
 static size_t send_chunk(stream *from, size_t chunk, sk_buffer *out)
 {
     const uint8_t *at = from->frames.data + from->next;
@@ -239,15 +239,14 @@ void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
     queue->check_sent = queue->sent;
 }
 
-// From one mark to another, as long as there is always something under way. What comes in bursts is measured over some
-// of them.
+// Measures the rate between marks while the link is busy. Bursts are averaged.
 static void measure(sk_send_queue *queue, sk_ns now)
 {
     if (now - queue->since < measure_min) return;
     uint64_t rate = (queue->mark - queue->base) * SK_S / (now - queue->since);
     queue->base = queue->mark;
     queue->since = now;
-    // a busy machine takes at once what had come long before
+    // a busy receiver acknowledges in bursts
     queue->rate = queue->rate ? (3 * queue->rate + rate) / 4 : rate;
     uint64_t window = queue->rate * ((queue->delay + 6 * queue->trip) / SK_US) / (SK_S / SK_US);
     uint64_t least = window_min(queue), most = WINDOW_MAX_CHUNKS * queue->chunk;

@@ -1,17 +1,16 @@
-// What waits for one peer, and how much of it is under way.
+// The frames that wait for one peer, with flow control.
 //
 //     urgent frames   leave at the end of the turn
-//     bulk frames     wait, each space's in order; spaces take turns, a chunk each, while less than `window` bytes are under way
+//     bulk frames     leave in order per space, a chunk per space in turn, while less than `window` is in flight
 //
-// So an urgent frame never stands behind more than a window of bulk, wherever on the way the queue is: here, in a
-// socket's buffer, in a router. A frame longer than a chunk goes in PARTs. Now and then a MARK goes behind the bulk;
-// the peer sends it back at once (MARKED), and all before it has arrived: that frees the window, and says how fast the
-// line is.
+// So an urgent frame never waits behind more than a window of bulk, whether here, in a socket buffer or in a router. A
+// frame longer than a chunk is split into PARTs. From time to time a MARK follows the bulk and the peer echoes it
+// (MARKED). That acknowledges everything before it and measures the link's speed.
 //
-//   window   what the line carries in `delay` and six round trips, as measured; from a quarter of a chunk to WINDOW_MAX_CHUNKS. What was measured
-//            before a rest says nothing: the line may be a slower one by now
+// The window is what the link carries in `delay` plus six round trips, between a quarter of a chunk and
+// WINDOW_MAX_CHUNKS. After an idle period it is measured afresh.
 //
-// Invariants: arrived <= sent; one mark at a time; nothing here when the link is down.
+// Invariants: arrived <= sent; one mark is in flight at most; the queue is empty while the link is down.
 #ifndef SK_NODE_SEND_QUEUE_H
 #define SK_NODE_SEND_QUEUE_H
 
@@ -24,41 +23,39 @@ typedef struct sk_send_queue {
     size_t chunk;
     sk_ns delay;
     sk_buffer urgent; // frames of this turn
-    sk_list streams;  // of the spaces that have bulk, in the order of their turns
+    sk_list streams;  // one per space with bulk, in round-robin order
     sk_list spare;
     size_t waiting;         // bytes of bulk
     uint64_t sent, arrived; // bytes of bulk, in all
-    sk_ns sent_at;          // when the last of it went
+    sk_ns sent_at;          // when bulk was last sent
     size_t window;
     uint64_t rate;  // bytes a second; 0: not known
-    sk_ns trip;     // the shortest that a mark has taken
+    sk_ns trip;     // the shortest round trip of a mark
     bool marked;    // one is out
     uint64_t mark;  // `sent` when it went
     bool mark_idle; // nothing was under way then
     sk_ns mark_at, mark_again_at;
-    sk_ns check_at; // when all that had been added was sent, so much in all; 0: no such moment is waited for
+    sk_ns check_at; // when the queue last ran empty, with `sent` at check_sent; 0: acknowledged
     uint64_t check_sent;
-    sk_ns arrived_at; // the last such moment of which a mark came back
-    uint64_t base;    // the line has been busy since so much had arrived,
-    sk_ns since;      // from this time on; 0: it is not
+    sk_ns arrived_at; // the last check_at that a mark has acknowledged
+    uint64_t base;    // `sent` at the start of the current measurement,
+    sk_ns since;      // and its time; 0: the link is idle
 } sk_send_queue;
 
-// `chunk`: the most that is sent of one space in its turn; SK_SEND_CHUNK, less in tests. `delay`: how long an urgent
-// frame may stand behind bulk, beyond what the line takes anyway.
+// `chunk`: the most that one space sends in its turn. `delay`: how long bulk may delay an urgent frame.
 void sk_send_queue_init(sk_send_queue *queue, size_t chunk, sk_ns delay);
 void sk_send_queue_deinit(sk_send_queue *queue);
 // The link is new, or gone.
 void sk_send_queue_clear(sk_send_queue *queue);
 void sk_send_queue_add(sk_send_queue *queue, const sk_frame *frame, bool urgent);
-// Bulk of this kind that has not gone; of a frame that has gone in part, the rest.
+// Drops unsent bulk frames of this kind, including the rest of a partly sent one.
 void sk_send_queue_forget(sk_send_queue *queue, enum sk_frame_kind kind, uint32_t space);
-// Appends what goes now.
+// Appends the frames that may leave now.
 void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out);
 void sk_send_queue_marked(sk_send_queue *queue, sk_ns now, uint64_t mark);
-// When to take again although nothing has happened: a mark may have been lost.
+// When to call take again, in case a mark was lost.
 sk_ns sk_send_queue_deadline(const sk_send_queue *queue);
-// Bulk that was added before then has arrived, or is lost: who misses an answer to it should send it again. What was
-// added since may still wait, here or on the line.
+// Bulk added before this time has arrived or is lost, so it may be resent. Later bulk may still be on its way.
 static inline sk_ns sk_send_queue_arrived(const sk_send_queue *queue, sk_ns now)
 {
     return queue->waiting || (queue->marked && !queue->mark_idle) ? queue->arrived_at : now;
@@ -72,7 +69,7 @@ typedef struct sk_unfinished {
 
 void sk_unfinished_init(sk_unfinished *parts);
 void sk_unfinished_clear(sk_unfinished *parts);
-// Takes a PART. True: `*frame` is whole; it borrows its bytes until sk_unfinished_taken. What does not fit is dropped.
+// Adds a PART. True: `*frame` is complete, and valid until sk_unfinished_taken. A part out of sequence is dropped.
 bool sk_unfinished_add(sk_unfinished *parts, const sk_frame *part, sk_frame *frame);
 void sk_unfinished_taken(sk_unfinished *parts, uint32_t space);
 

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 
-// This node's clock. When it was set, peers' clocks stay where they are.
+// If our clock has jumped, the peers' offsets are corrected so that their times stay the same.
 uint64_t sk_wall_own_ms(sk_members *members)
 {
     uint64_t wall_ms = members->env->host->ops->wall_us(members->env->host) / 1000;
@@ -29,7 +29,7 @@ void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_
     *wall = (sk_peer_wall){.known = true, .ahead_ms = ahead_ms, .sets = number};
 }
 
-// The members' clocks that are known, descending. How many they are.
+// Collects the known clocks in descending order. Returns their number.
 static size_t gather(const sk_members *members, uint64_t own_ms, uint64_t *out)
 {
     size_t count = 0;

@@ -41,11 +41,10 @@ void sk_forward_answer(sk_forwards *forwards, sk_node_id origin, uint64_t life, 
                        sk_slice reply)
 {
     SK_ASSERT(error <= 0);
-    // Its origin applies the entry too: an answer through us is only sooner, which is not worth the link to a large
-    // one.
+    // The origin gets a large reply by applying the entry itself, which spares the link.
     if (reply.size > ANSWER_BYTES_MAX) return;
     sk_forwarding *peer = forwarding(forwards, origin);
-    if (!peer || peer->life != life) return; // its numbers began anew: this would answer another request
+    if (!peer || peer->life != life) return; // the number means another request by now
     if (!peer->answers.size) sk_write_varint(&peer->answers, life);
     sk_write_varint(&peer->answers, number);
     sk_write_varint(&peer->answers, (uint64_t)-error);
@@ -101,7 +100,7 @@ sk_forward_frame sk_forward_begin(sk_forwards *forwards, const sk_peer *peer, sk
     if (life != forward->life) begin_life(forward, life);
     bool seated = (!seat || seat == peer->mark) && life == sk_space_life(forwards->space, from, peer->boot);
     uint64_t answered = sk_read_varint(&reader);
-    // What was refused here may have been answered through an earlier copy: then nobody sends it again.
+    // A request that we refused may have been answered through an earlier copy, and will not come again.
     if (!reader.bad && forward->accept && forward->accept <= answered) forward->accept = answered + 1;
     return (sk_forward_frame){.from = forward, .reader = reader, .answered = answered, .seated = seated};
 }
@@ -118,8 +117,7 @@ bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope
         if (frame->reader.bad || number <= frame->answered || number >> 40 || (flags & 3) < 2 ||
             flags > SK_FORWARD_FLAGS)
             return false;
-        // A merging space's requests run where they came in. Whose number is another directory's is told, by that log,
-        // to wait.
+        // Mergeable spaces take no forwarded requests, and a node without its seat must wait.
         if (!sk_space_leads(forwards->space) || forwards->space->protocol->mergeable || !frame->seated) {
             sk_forward_answer(forwards, forward->origin, forward->life, number, SK_ENOTLEADER, sk_slice_make(NULL, 0));
             return false;
@@ -128,8 +126,7 @@ bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope
             sk_forward_answer(forwards, forward->origin, forward->life, number, SK_EPROTOCOL, sk_slice_make(NULL, 0));
             return false;
         }
-        // Submitted in this term of office already, so in the log: another copy would only make the log longer, most of
-        // all when it is slow. The origin gets its answer when the entry is applied, here or there.
+        // Already submitted in this term. The origin gets its answer when that entry is applied.
         if (forward->accept && number < forward->accept) continue;
         forward->accept = number + 1;
         *out = (sk_envelope){.origin = forward->origin,

@@ -43,7 +43,7 @@ static uint64_t applied_of_ours(const sk_space *space)
     return sk_dedup_last(&space->dedup, identity->node, sk_space_own_life(space));
 }
 
-// A state half way to another is shown to nobody.
+// A partly loaded state must not be read.
 static bool is_ready(const sk_space *space, uint64_t needs)
 {
     return needs <= applied_of_ours(space) && !sk_space_is_loading(space);

@@ -56,7 +56,7 @@ void sk_park(sk_parking *parking, const sk_task *task, bool ordered, uint64_t ve
     parking->look = true;
 }
 
-// The request as its client sent it: the space's prefix before each key again.
+// Puts the space's prefix back in front of each key.
 static void restore_prefix(const sk_space *space, sk_slice command, sk_buffer *out)
 {
     sk_request_read read;

@@ -57,13 +57,13 @@ static void empty_item(sk_proposals *proposals, sk_proposal *item)
     item->row = NULL;
 }
 
-// What of it is ordered.
+// The bytes that go into the log.
 static sk_slice item_ordered(const sk_proposal *item)
 {
     return item->read ? (sk_slice){0} : item->task.command;
 }
 
-// The reply, then nothing more to do with this item's client or command.
+// Answers the client and frees the command.
 static void settle(sk_proposals *proposals, sk_proposal *item, sk_slice reply)
 {
     if (item->task.future) {
@@ -83,7 +83,7 @@ bool sk_proposals_full(const sk_proposals *proposals)
            proposals->bytes >= config->origin_bytes_max;
 }
 
-// Whom requests can be given to right now; 0: nobody.
+// The leader, if it can be given requests now; else 0.
 static sk_node_id reachable_leader(const sk_proposals *proposals)
 {
     const sk_space *space = proposals->space;
@@ -105,7 +105,7 @@ static void pop_answered(sk_proposals *proposals)
         if (proposals->sent_count) proposals->sent_count--;
         if (proposals->expired_count) proposals->expired_count--;
     }
-    if (!proposals->sent.count) { // a refusal before this answer holds back nobody any more
+    if (!proposals->sent.count) { // nothing is left to resend
         proposals->paused = false;
         proposals->resend_at = SK_NEVER;
     } else if (!proposals->paused) {
@@ -113,7 +113,7 @@ static void pop_answered(sk_proposals *proposals)
     }
 }
 
-// A read whose turn has come: nothing that was asked for behind it is in the state yet.
+// The state now has exactly the writes that came before this read.
 static void run_read(sk_proposals *proposals, sk_proposal *item)
 {
     if (item->task.client) sk_query_run_now(proposals->parking, proposals->space, &item->task);
@@ -246,7 +246,7 @@ void sk_proposals_delivered(sk_proposals *proposals)
 
 // ---- Results ----
 
-// NULL: it has had its answer, or is none of ours.
+// NULL: already answered, or unknown.
 static sk_proposal *find(sk_proposals *proposals, uint64_t number)
 {
     if (number <= proposals->answered_to || number - proposals->answered_to > proposals->sent.count) return NULL;
@@ -265,7 +265,7 @@ void sk_proposals_applied(sk_proposals *proposals, uint64_t number, sk_slice rep
 void sk_proposals_answer(sk_proposals *proposals, uint64_t number, sk_slice reply)
 {
     sk_proposal *item = find(proposals, number);
-    // a read runs when its position has come here, whoever knows of it before
+    // A read ignores the leader's answer: it runs when this node applies its entry.
     if (!item || item->task.future || (item->read && item->task.command.data)) return;
     if (number > proposals->answered_max) proposals->answered_max = number;
     settle(proposals, item, reply);
@@ -279,9 +279,9 @@ void sk_proposals_refused(sk_proposals *proposals, uint64_t number, int why)
 {
     if (number <= proposals->answered_to || number - proposals->answered_to > proposals->sent.count) return;
     size_t index = (size_t)(number - proposals->answered_to - 1);
-    // it has run, and nobody knows whether that lasts
+    // it has run, and must not run twice
     if (why == SK_EUNKNOWN && proposals->space->protocol->mergeable) return;
-    // Whoever misses an earlier number does not say which: from the first unanswered on.
+    // We are not told which number is missing, so resend from the first unanswered one.
     if (why == SK_EPROTOCOL) index = 0;
     if (index < proposals->sent_count) {
         proposals->sent_count = index;
@@ -323,7 +323,7 @@ void sk_proposals_answer_frame(sk_proposals *proposals, sk_slice payload)
 
 // ---- Timeouts and resends ----
 
-// Why what was not delivered was not; it has certainly not been applied.
+// The error for a proposal that has certainly not been applied.
 static sk_slice undelivered(const sk_proposals *proposals)
 {
     if (!proposals->space->protocol->mergeable) return sk_slice_text(not_ordered);
@@ -334,12 +334,12 @@ static sk_slice undelivered(const sk_proposals *proposals)
 static void expire(sk_proposals *proposals)
 {
     sk_ns now = proposals->env->now;
-    bool mergeable = proposals->space->protocol->mergeable; // it runs when it is delivered, here, or not at all
+    bool mergeable = proposals->space->protocol->mergeable; // then only delivered proposals can have run
     while (proposals->waiting.count && item_at(&proposals->waiting, 0)->task.deadline <= now) {
         settle(proposals, item_at(&proposals->waiting, 0), undelivered(proposals));
         sk_ring_pop_front(&proposals->waiting, 1);
     }
-    // Each expires once: those already told have given up their client and their command.
+    // An expired proposal keeps its number, but gives up its client and its command.
     for (size_t i = proposals->expired_count; i < proposals->sent.count; i++) {
         sk_proposal *item = item_at(&proposals->sent, i);
         if (item->task.deadline > now) break;
@@ -350,8 +350,7 @@ static void expire(sk_proposals *proposals)
     }
 }
 
-// A mergeable replica has run what it was given, and does not run it again in another life; but what it did in the one
-// before may be lost.
+// The mergeable replica has begun a new life. What it ran in the old one may be lost, and is not run again.
 static void doubt_sent(sk_proposals *proposals)
 {
     for (size_t i = 0; i < proposals->sent_count; i++) {
@@ -367,8 +366,7 @@ static void send_again(sk_proposals *proposals)
     proposals->sent_count = 0;
 }
 
-// Our number was another directory's for a while: sessions count from 1 again, and know nothing of what was sent
-// before.
+// In a new life the numbers start at 1, and the dedup table no longer recognises earlier proposals.
 static void begin_numbers(sk_proposals *proposals)
 {
     uint64_t life = sk_space_own_life(proposals->space);
@@ -402,8 +400,7 @@ bool sk_proposals_turn(sk_proposals *proposals)
         if (space->protocol->mergeable) doubt_sent(proposals);
         else send_again(proposals);
     } else if (proposals->resend_at <= now) {
-        // Frames to a leader elsewhere may be lost, or wait their turn; what we order ourselves is in the log until we
-        // lose office.
+        // Forwarded frames may be lost. Our own log keeps what we submitted for as long as we lead.
         bool elsewhere = leader != proposals->env->identity.node;
         bool busy = elsewhere && sk_peer_arrived(space->members, leader) <= proposals->sent_at;
         if (!proposals->paused && elsewhere && !busy) send_again(proposals);

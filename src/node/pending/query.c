@@ -8,7 +8,7 @@ enum { BUDGET = 1000 };
 
 typedef struct sliced_read {
     sk_wait wait;
-    sk_space *space; // it outlives the read: whose space is dropped is closed (spaces.c)
+    sk_space *space; // outlives the read: see sk_query_leave
     sk_machine_job *job;
 } sliced_read;
 

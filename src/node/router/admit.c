@@ -28,7 +28,7 @@ static bool is_full(const sk_space *space, bool ordered)
                    : sk_pending_reads_full(&sk_engine_of(space)->pending);
 }
 
-// No room for the next request: it waits, as long as any request may, and then has its answer too.
+// The space is full. The request waits for up to request-timeout, then fails.
 static bool no_room(sk_client *client, const sk_command *command)
 {
     if (!client->blocked_since) client->blocked_since = client->env->now;
@@ -134,7 +134,7 @@ static void retry(sk_router *router, sk_parked *one)
     if (one->version > router->spaces->cache.known.routing) return;
     sk_request_read read;
     bool good = sk_request_read_begin(&read, one->task.command);
-    SK_ASSERT(good && read.request.command); // it was one when it came
+    SK_ASSERT(good && read.request.command); // it was checked when it arrived
     const sk_request *request = &read.request;
     sk_buffer refusal = {0};
     sk_reply reply = {.out = &refusal, .resp = one->task.resp};

@@ -8,7 +8,7 @@
 static bool work_for(sk_router *router, sk_client *client)
 {
     while (client->wait || client->quota.queue.count) {
-        // Until it has read its replies. Those of this turn have not been given to it yet.
+        // Wait until the client has read its replies. If the host has not been offered them yet, come back at once.
         if (client->wait ? client->draining : sk_client_is_behind(client)) return !client->draining;
         if (!sk_quota_is_left(client) || sk_quota_all_taken(router->clients)) return true;
         if (client->wait) sk_wait_poll(client);
@@ -52,7 +52,7 @@ bool sk_router_work(sk_router *router)
         }
     }
     more |= !sk_list_empty(&router->clients->working);
-    // Who came too late in this round is first in the next.
+    // Clients that got nothing in this round go first in the next.
     move_all(&rest, &router->clients->working);
     move_all(&served, &router->clients->working);
     sk_quota_begin_round(router->clients);

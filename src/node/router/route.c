@@ -29,7 +29,7 @@ static bool honoured(const sk_space *space, const sk_command *command, size_t ar
 {
     const sk_protocol *protocol = space->protocol;
     if (protocol->read_modify_write && protocol->multi_key) return true;
-    if (protocol->mergeable) return true; // its machine knows better: INCR reads and writes too, and merges
+    if (protocol->mergeable) return true; // its machine decides: INCR, for one, does merge
     uint32_t needs = sk_command_needs(command, argc, argv);
     if ((needs & SK_COMMAND_RMW) && !protocol->read_modify_write) {
         refuse_need(command, "to read and write in one step", space, refusal);
@@ -64,7 +64,7 @@ static enum sk_route_result bound_space(sk_router *router, const sk_client *clie
     return SK_ROUTE_GO;
 }
 
-// The default space keeps no keys of other spaces, whichever way they come.
+// Even after SELECT 1, the default space takes no keys of other spaces.
 static bool own_keys(const sk_router *router, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {

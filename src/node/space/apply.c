@@ -6,7 +6,7 @@
 #include "node/catalogue/internal_reply.h"
 #include "redis/notice.h"
 
-// The machine's result into space->reply, or the verdict that keeps the entry from it.
+// Puts the machine's reply in space->reply, or an internal reply if the entry is turned away.
 static void run_command(sk_space *space, const sk_effect *effect, const sk_envelope *envelope)
 {
     uint64_t elsewhere = sk_space_turns_away(space, envelope->routing, envelope->command);
@@ -19,8 +19,7 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
     sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &context);
     context.clock_ms = space->clock.applied_ms;
     context.seed = sk_hash_mix(effect->apply.position, effect->apply.epoch);
-    // Older logs hold reads. Nobody waits for what they say; what the session keeps of it is the same, however large it
-    // was.
+    // Old logs contain reads. Nobody waits for them, and the dedup table would not keep a larger reply anyway.
     context.reply_max = SK_DEDUP_REPLY_MAX;
     context.grown_max = envelope->flags & SK_ENVELOPE_GROWN ? SK_GROWN_MAX : 0;
     space->machine->ops->apply(space->machine, &context, envelope->command, &space->reply);
@@ -78,7 +77,7 @@ static void choose_notices(sk_space *space)
 
 bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope *envelope, sk_applied *out)
 {
-    // A mergeable replica's positions only say how far its log goes: after recovery one stands for all.
+    // A mergeable replica may skip positions: after recovery one effect stands for its whole log.
     SK_ASSERT(effect->apply.position == space->applied + 1 ||
               (space->protocol->mergeable && effect->apply.position > space->applied));
     space->applied = effect->apply.position;

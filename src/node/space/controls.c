@@ -208,7 +208,7 @@ static void on_fence(sk_controls *controls, const sk_space_kind *kind, sk_machin
     controls->fence_judged = (uint32_t)id;
     controls->fence_refused = kind->has_prefix(machine, prefix);
     if (controls->fence_refused) return;
-    // of a space that was dropped, else the catalogue would have refused
+    // An overlapping fence belongs to a dropped space, or the catalogue would have refused.
     for (size_t i = controls->fence_count; i-- > 0;) {
         const sk_fence *other = &controls->fences[i];
         if (sk_prefix_begins(other->prefix, prefix) || sk_prefix_begins(prefix, other->prefix))

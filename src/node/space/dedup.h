@@ -1,8 +1,8 @@
-// A space's memory of requests: part of its replicated state, so that a retry never applies twice, whichever node
-// leads.
+// Makes every request take effect once, however often it is resent and whoever leads. This is replicated state; the
+// Raft thesis (6.3) calls it client sessions.
 //
-// Each node numbers the requests it sends into a space 1, 2, 3, ... within one boot. The space executes them strictly
-// in that order and keeps the replies of those that their origin has not yet reported as answered.
+// Each node numbers its requests to a space 1, 2, 3, ... within one life. The space executes them in that order and
+// keeps each reply until the origin reports it as answered.
 //
 //   number <= answered        answered long ago: nothing to say
 //   answered < number <= last executed before: the kept reply is given again
@@ -15,14 +15,12 @@
 #include "base/ring.h"
 #include "node/space/envelope.h"
 
-// A larger reply is not kept: every replica would hold up to origin-pending-max of them for each origin, and they would
-// travel in every snapshot. Whoever asks again is told that it was applied and its reply is lost (UNKNOWN). Part of the
-// state: never changes.
+// Larger replies are not kept, to bound memory and snapshots. A retry of such a request is answered UNKNOWN. This
+// affects replicated state and must never change.
 enum { SK_DEDUP_REPLY_MAX = 4096 };
 
-// What is kept of one origin, at most, even if it never reports anything as answered: beyond that the oldest replies
-// are forgotten, and who asks for one of them again hears nothing. Twice what forward-pending-max allows by default.
-// Never changes either.
+// Bounds per origin, in case it never reports anything as answered. Beyond them the oldest replies are forgotten and
+// their retries get no answer. These must never change either.
 enum { SK_DEDUP_KEPT_BYTES_MAX = 64 * 1024 * 1024, SK_DEDUP_KEPT_COUNT_MAX = 1024 * 1024 };
 
 enum sk_dedup_verdict { SK_DEDUP_EXECUTE, SK_DEDUP_REPEAT, SK_DEDUP_FORGOTTEN, SK_DEDUP_GAP, SK_DEDUP_STALE };
@@ -50,12 +48,12 @@ void sk_dedup_deinit(sk_dedup *dedup);
 enum sk_dedup_verdict sk_dedup_judge(sk_dedup *dedup, const sk_envelope *envelope, sk_slice *reply);
 void sk_dedup_executed(sk_dedup *dedup, const sk_envelope *envelope, sk_slice reply);
 
-// What stands for a reply that was too large to be kept.
+// The placeholder for a reply that was too large to keep.
 sk_slice sk_dedup_not_kept(void);
-// Is this what was answered the first time? False: it says that the reply was too large to be kept.
+// False for that placeholder.
 bool sk_dedup_reply_kept(sk_slice reply);
 
-// Bytes in a snapshot: the same on all replicas that applied the same.
+// The snapshot encoding, the same on all replicas.
 void sk_dedup_write(const sk_dedup *dedup, sk_buffer *out);
 int sk_dedup_read(sk_dedup *dedup, sk_reader *reader); // replaces; 0 or SK_ECORRUPT (then unchanged)
 uint64_t sk_dedup_digest(const sk_dedup *dedup);
@@ -64,8 +62,7 @@ size_t sk_dedup_memory(const sk_dedup *dedup);
 // The greatest number of this origin's boot that has been executed; 0: none.
 uint64_t sk_dedup_last(const sk_dedup *dedup, sk_node_id origin, uint64_t boot);
 
-// The kept reply of a request of this node itself, for one that waited while a snapshot passed it by. Verdict as above
-// for that number; EXECUTE and GAP mean that it has not been applied.
+// Like sk_dedup_judge, but changes nothing. EXECUTE and GAP mean that the request has not been applied.
 enum sk_dedup_verdict sk_dedup_look(const sk_dedup *dedup, sk_node_id origin, uint64_t boot, uint64_t number,
                                     sk_slice *reply);
 

@@ -1,17 +1,17 @@
-// What a space's log entry holds: the request of a client, and what its orderer chose for it.
+// A log entry of an ordered space: a request, and what the leader chose for it.
 //
-//   flags     u8      which of the fields below are there
-//   clock     varint  the space's clock after this entry, milliseconds
-//   offset    zigzag  (SK_ENVELOPE_OFFSET) wall time minus clock, from here on; SK_ENVELOPE_ALONE: as its orderer's clock alone says
-//   origin    varint  (SK_ENVELOPE_ORIGIN) node the request came in at
-//   boot      varint  its boot
-//   number    varint  the request's number there
-//   behind    varint  number minus the greatest number below which all are answered
-//   routing   varint  (SK_ENVELOPE_ROUTED) version of the catalogue by which it was routed here (catalogue.h); absent: 0
-//   command   the rest, as sk_command_encode writes it; empty: only the clock moves (or a number is used up);
-//             SK_ENVELOPE_CONTROL: not for the machine, an order of controls.h;
-//             SK_ENVELOPE_GROWN: strings that it makes longer have at most SK_GROWN_MAX bytes, since every node copies them (an entry without it
-//             is of an older version, and is run as that ran it)
+//   flags     u8
+//   clock     varint  the space's clock after this entry, in milliseconds
+//   offset    zigzag  (OFFSET) wall time minus clock from here on; ALONE: by the leader's wall clock only
+//   origin    varint  (ORIGIN) the node that the request came in at
+//   boot      varint  (ORIGIN) that node's life
+//   number    varint  (ORIGIN) the request's number in that life
+//   behind    varint  (ORIGIN) number minus `answered`
+//   routing   varint  (ROUTED) the catalogue version that it was routed by
+//   command   the rest, as sk_command_encode writes it. If empty, the entry only moves the clock or uses a number
+//
+// CONTROL: the command is an order for controls.h. GROWN: it may not grow a string beyond SK_GROWN_MAX; entries of
+// older versions lack this flag and run without the limit.
 #ifndef SK_NODE_ENVELOPE_H
 #define SK_NODE_ENVELOPE_H
 

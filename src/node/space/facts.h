@@ -16,15 +16,15 @@ typedef struct sk_space_facts {
     uint64_t snapshot_position;
     uint64_t clock_ms;
     uint64_t keys, bytes;
-    uint64_t repeats;             // requests answered once more from the kept replies
+    uint64_t repeats;             // retries answered from the dedup table
     uint64_t fetches;             // runs of entries read back from the log
     uint64_t snapshots_installed; // from a peer
-    bool serving;                 // it can be expected to take writes, and reads in every mode that its protocol has
-    bool readable;                // by connections that chose no mode: session and local reads ask nobody
+    bool serving;                 // it should be able to take writes, and reads in every mode
+    bool readable;                // in its default read mode
     const char *why_not;          // static text when not serving
     enum sk_durability durability;
     uint32_t durability_ms;
-    uint64_t not_synced; // records that a power cut would take now
+    uint64_t not_synced; // records that a power cut would lose
 } sk_space_facts;
 
 #endif

@@ -7,7 +7,7 @@
 #include "node/catalogue/catalogue_machine.h"
 #include "node/members/wall.h"
 
-// All from `at` on have another place: they take part in the next turn.
+// The spaces from `at` on have moved. They take part in the next turn, which sets their deadlines again.
 static void renumber(sk_spaces *spaces, size_t at)
 {
     for (; at < spaces->count; at++) {

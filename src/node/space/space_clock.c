@@ -23,7 +23,7 @@ void sk_space_clock_init(sk_space_clock *clock, sk_members *members, const sk_ma
 {
     *clock = (sk_space_clock){.env = members->env, .members = members, .machine = machine, .id = id};
     sk_ring_init(&clock->told, sizeof(told_peer));
-    clock->heard_at = clock->env->now; // nothing counts from before
+    clock->heard_at = clock->env->now; // start counting now
     sk_ring_init(&clock->offsets, sizeof(logged_offset));
 }
 
@@ -37,13 +37,14 @@ uint64_t sk_space_clock_now(const sk_space_clock *clock)
 {
     const uint64_t million = 1000000, drift = clock->env->config.lease.drift_ppm;
     sk_ns passed = clock->env->now - clock->heard_at;
-    // its clock may be slow, and ours fast
+    // The leader's clock may be slow and ours fast.
     if (!clock->leading) passed = passed / (million + drift) * (million - drift);
     uint64_t now_ms = clock->heard_ms + passed / SK_MS;
     return now_ms > clock->applied_ms ? now_ms : clock->applied_ms;
 }
 
-// False: we know better. Our own time may be that at which this turn began.
+// Adopts a leader's count, less a few milliseconds because `now` may be the start of the turn. False: the count is out
+// of date.
 static bool hear(sk_space_clock *clock, uint64_t epoch, uint64_t clock_ms)
 {
     const uint64_t turn_ms = 5;
@@ -92,7 +93,7 @@ static sk_wall_offset offset_of(const sk_envelope *envelope)
 void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_record *record)
 {
     sk_envelope envelope;
-    if (record->kind != SK_RECORD_STATE) forget_offsets_from(clock, record->position); // what was there is void
+    if (record->kind != SK_RECORD_STATE) forget_offsets_from(clock, record->position); // those entries are replaced
     if (record->kind != SK_RECORD_ENTRY || !sk_envelope_peek(record->payload, &envelope.flags, &envelope.clock_ms))
         return;
     hear(clock, record->epoch, envelope.clock_ms);
@@ -107,15 +108,15 @@ void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epo
     if (envelope->clock_ms > clock->applied_ms) clock->applied_ms = envelope->clock_ms;
     if (envelope->flags & SK_ENVELOPE_OFFSET) clock->offset = offset_of(envelope);
     forget_offsets_to(clock, position);
-    // our own, and what it went by
+    // An entry of our term is applied, and so is the offset that it used.
     if (clock->leading && epoch == clock->heard_epoch) clock->whole = true;
     if (!(envelope->flags & SK_ENVELOPE_ORIGIN)) clock->advancing = false;
 }
 
 // ---- Office ----
 
-// How long an outage was, if nobody has told us of a count that went through it. What the offset may be wrong by, and a
-// moment's drift, is left out. Later than now we may not ask: keys would age that were written since.
+// Adds an outage of all nodes, as the wall clocks measure it, less the offset's tolerance. This can only be done at the
+// election: later it would age keys that were written since.
 static void count_outage(sk_space_clock *clock)
 {
     sk_wall wall = sk_wall_look(clock->members);
@@ -124,7 +125,7 @@ static void count_outage(sk_space_clock *clock)
     int64_t now_ms = (int64_t)wall.sure_ms - last.ms - 2 * SK_CLOCK_OFFSET_MS;
     if (now_ms <= (int64_t)clock->heard_ms) return;
     clock->heard_ms = (uint64_t)now_ms;
-    clock->entry_wanted = true; // what is due may not be applied yet
+    clock->entry_wanted = true; // keys may have expired meanwhile
 }
 
 void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch)
@@ -138,15 +139,15 @@ void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch)
     clock->advancing = clock->entry_wanted = false;
     clock->look_again = 0;
     clock->offset_checked_at = SK_NEVER;
-    sk_ring_pop_front(&clock->told, clock->told.count);    // whose count it is now, before any entry
-    clock->astray = !clock->whole || clock->offsets.count; // such a one may be of somebody else's count
+    sk_ring_pop_front(&clock->told, clock->told.count);    // tell all peers before the first entry
+    clock->astray = !clock->whole || clock->offsets.count; // unapplied offsets may be another leader's
     if (!clock->whole) count_outage(clock);
 }
 
 // ---- Entries ----
 
-// What the offset should be, if it is known to be another. One clock alone moves none that a majority agreed on. Of two
-// times that it may be the later one counts: it makes an outage shorter.
+// True if the log needs the new offset `out`. One clock alone never replaces an offset that a majority agreed on. Of
+// the possible times it takes the latest, which makes outages look shorter.
 static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_wall_offset *out)
 {
     sk_wall_offset last = last_offset(clock);
@@ -205,14 +206,13 @@ sk_ns sk_space_clock_deadline(const sk_space_clock *clock)
     return at < clock->advance_again ? clock->advance_again : at;
 }
 
-// Somebody's deadline counts by this clock.
+// Does any key have a deadline?
 static bool counts(const sk_space_clock *clock)
 {
     return !clock->machine->mergeable && clock->machine->ops->next_deadline(clock->machine) != UINT64_MAX;
 }
 
-// Wall clocks that were set while nobody writes are to be in the log before an outage comes, which would be taken for a
-// longer one.
+// If wall clocks are set while nobody writes, log the new offset. Else the next outage would look too long.
 static void look_at_offset(sk_space_clock *clock)
 {
     sk_wall_offset offset;
@@ -254,7 +254,7 @@ void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now)
     sk_ns *told = told_at(clock, peer->id);
     if (!now && *told && clock->env->now < *told + tell_pause) return;
     *told = clock->env->now;
-    if (clock->id != SK_SPACE_SYSTEM && !counts(clock)) return; // the system space always tells: of the time of day
+    if (clock->id != SK_SPACE_SYSTEM && !counts(clock)) return; // the system space's frames carry the wall time
     uint8_t bytes[5 * SK_VARINT_SIZE_MAX];
     uint8_t *at = sk_put_varint(bytes, sk_wall_own_ms(clock->members));
     at = sk_put_varint(at, clock->members->wall.sets);

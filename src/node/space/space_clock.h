@@ -1,20 +1,18 @@
-// The clock of an ordered space: milliseconds since it was founded, by which its keys' deadlines count.
+// The clock of an ordered space: milliseconds since its founding. Key deadlines are measured by it.
 //
-// What a key's deadline has to do with it is decided by entries alone: a key is gone when one that has passed its
-// deadline is applied (applied_ms, part of the state). Beside that every node counts on, so that a time to live runs on
-// while nobody writes, and whoever leads next goes on where the last one was. No wall clock has a part in that.
+// A key expires when an entry with a later time is applied (applied_ms, replicated state). Between entries every node
+// counts on, so that TTLs run while nobody writes and a new leader continues where the old one was:
 //
-//   The leader counts by its boot-time clock, and tells its count with what it sends anyway (SK_FRAME_CLOCK), as its entries do.
-//   The others count on from there, less what clocks may differ: so never beyond the leader's count, and a new leader's keys end late, not early.
-//   Of two counts that of the later epoch is right, even if it is less: by that one keys were written since. Of one epoch's the greater is.
+//   - The leader counts by its monotonic clock, and sends the count with its entries and in CLOCK frames.
+//   - Followers count on from there, minus the possible drift. So after a failover keys expire late, never early.
+//   - A count of a later epoch wins, even if it is smaller. Within an epoch the greater one wins.
 //
-// An outage of all nodes is what nobody has counted. Then, and only then, wall clocks say how long it was: the time
-// that a majority of them has come to when somebody is elected, against the time of day of the last entries, if a
-// majority agreed on that when they were written.
+// Wall clocks are only used for an outage of all nodes, which nobody has counted. Its length is the time that a
+// majority has reached at the election, minus the wall time of the last entries, provided that a majority agreed on
+// that.
 //
-// Invariants: applied_ms never goes back; nobody but a leader counts beyond the leader of the same epoch; what an entry
-// says of the clock goes by the last offset in the log up to there, if a majority agreed on that. (Else the next outage
-// would be taken for longer than it was, and keys end early.)
+// Invariants: applied_ms never goes back; no follower counts beyond the leader of its epoch; an entry's time is
+// consistent with the last agreed offset before it in the log (else keys would expire early after an outage).
 #ifndef SK_NODE_SPACE_CLOCK_H
 #define SK_NODE_SPACE_CLOCK_H
 
@@ -26,8 +24,7 @@
 
 enum { SK_CLOCK_OFFSET_MS = 250 }; // an offset that is wrong by more is replaced
 
-// Wall time = clock + ms, for deadlines that are given as a time of day. On whose word: one clock's alone, or a
-// majority's.
+// Wall time = clock + ms, for deadlines given as a time of day. It comes from one node's clock, or from a majority's.
 enum sk_offset_source { SK_OFFSET_NONE, SK_OFFSET_ALONE, SK_OFFSET_AGREED };
 typedef struct sk_wall_offset {
     int64_t ms;
@@ -43,21 +40,21 @@ typedef struct sk_space_clock {
     uint64_t applied_ms;
     sk_wall_offset offset;
 
-    uint64_t heard_epoch; // whose count ours follows,
-    uint64_t heard_ms;    // the latest that we have heard of it
+    uint64_t heard_epoch; // the epoch of the leader whose count we follow,
+    uint64_t heard_ms;    // its latest count,
     sk_ns heard_at;       // and when
     bool leading;         // it is our own
-    bool whole;           // it goes by the offset that is committed: no outage is missing in it
-    bool astray;          // it may go by none in the log: our next entry has one
-    sk_ring offsets;      // those in the log that are not applied, by position
+    bool whole;           // our count matches the committed offset, so no outage is missing
+    bool astray;          // it may match no offset in the log, so our next entry must carry one
+    sk_ring offsets;      // logged but not yet applied, by position
     sk_ring told;         // when each peer was last sent our count; no entry: not on this link
 
     // While we lead.
-    uint64_t proposed_ms;    // greatest ever put into an entry in this term of office
-    bool entry_wanted;       // one that only tells of the clock, though nothing is known to be due
-    bool advancing;          // such a one is under way
+    uint64_t proposed_ms;    // the greatest time put into an entry in this term
+    bool entry_wanted;       // order an empty entry even if no deadline is due
+    bool advancing;          // an empty entry is on its way
     sk_ns advance_again;     // it was refused: not before this time
-    sk_ns look_again;        // when wall clocks are looked at again
+    sk_ns look_again;        // when to check the offset again
     sk_ns offset_checked_at; // it was right then; entries of the same instant need not read the wall clock again
 } sk_space_clock;
 
@@ -70,17 +67,17 @@ void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t 
 void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_record *record);
 void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epoch, const sk_envelope *envelope);
 void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch); // we were elected, or lead no longer
-void sk_space_clock_refused(sk_space_clock *clock);                            // an entry that only tells of the clock
-void sk_space_clock_stamp(sk_space_clock *clock, sk_envelope *envelope);       // of the entry that is submitted next
-// by which it will be applied, once stamped
+void sk_space_clock_refused(sk_space_clock *clock);                            // the replica refused the empty entry
+void sk_space_clock_stamp(sk_space_clock *clock, sk_envelope *envelope);       // sets an entry's time and offset
+// The offset with which this stamped entry will be applied.
 int64_t sk_space_clock_offset_ms(const sk_space_clock *clock, const sk_envelope *envelope);
 
 // True: a deadline is due and no entry is on its way, so the caller must order an empty one.
 bool sk_space_clock_turn(sk_space_clock *clock);
 sk_ns sk_space_clock_deadline(const sk_space_clock *clock);
 
-// To a peer, with what is sent to it anyway; `now`: even if it was told a moment ago.
-//   CLOCK   varint: the sender's wall time; varint: how often that was set; u8: 1 if its count is whole; varints: epoch and count
+// Sends a CLOCK frame along with other traffic, unless the peer had one recently and `now` is false.
+//   varint wall time; varint how often that was set; u8 1 if the count is whole; varint epoch; varint count
 void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now);
 void sk_space_clock_link_up(sk_space_clock *clock, sk_node_id peer);
 void sk_space_clock_told(sk_space_clock *clock, sk_peer *peer, sk_slice payload);
