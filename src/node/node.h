@@ -71,7 +71,7 @@ void sk_node_client_drained(sk_node *node, sk_client *client);
 // The connection has ended. Its requests may still take effect.
 void sk_node_client_gone(sk_node *node, sk_client *client);
 
-// ---- For the simulator, status and tests: facts, never ways to change them ----
+// ---- Read-only facts, for status, tests and the simulator ----
 
 // The part of the facts that is cheap enough to ask for after every turn.
 typedef struct sk_space_progress {

@@ -78,8 +78,16 @@ static inline uint64_t group_node_wall_us(sk_node_host *host)
     return (uint64_t)(group_wall_ms(n->all) + n->wall_error_ms) * 1000;
 }
 
-static const sk_node_host_ops group_host_ops = {group_peer_send,  on_peer_cut,        on_client_output, on_client_close,
-                                                on_client_resume, group_node_wall_us, on_memory_rss,    on_cpu_time};
+static const sk_node_host_ops group_host_ops = {
+    .peer_send = group_peer_send,
+    .peer_cut = on_peer_cut,
+    .client_output = on_client_output,
+    .client_close = on_client_close,
+    .client_resume = on_client_resume,
+    .wall_us = group_node_wall_us,
+    .memory_rss = on_memory_rss,
+    .cpu_time = on_cpu_time,
+};
 
 static inline sk_space *group_space(group *g, sk_node_id id)
 {

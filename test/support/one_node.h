@@ -73,8 +73,16 @@ static inline sk_cpu_time on_cpu_time(sk_node_host *host)
     return (sk_cpu_time){.user = 3 * SK_S, .system = 250 * SK_MS};
 }
 
-static const sk_node_host_ops host_ops = {on_peer_send,     on_peer_cut, on_client_output, on_client_close,
-                                          on_client_resume, on_wall_us,  on_memory_rss,    on_cpu_time};
+static const sk_node_host_ops host_ops = {
+    .peer_send = on_peer_send,
+    .peer_cut = on_peer_cut,
+    .client_output = on_client_output,
+    .client_close = on_client_close,
+    .client_resume = on_client_resume,
+    .wall_us = on_wall_us,
+    .memory_rss = on_memory_rss,
+    .cpu_time = on_cpu_time,
+};
 
 static inline void on_log(sk_log_sink *sink, enum sk_log_level level, const char *line) {}
 

@@ -292,7 +292,7 @@ static void crafted_frames_are_refused(void **state)
     assert_int_equal(parse_crafted("", 0), SK_EPROTOCOL);                             // shorter than a header
     assert_int_equal(parse_crafted("\x02\x00", 2), SK_EPROTOCOL);                     // no space
     assert_int_equal(parse_crafted("\x00\x00\x01", 3), SK_EPROTOCOL);                 // kind 0
-    assert_int_equal(parse_crafted("\x0d\x00\x01", 3), SK_EPROTOCOL);                 // unknown kind
+    assert_int_equal(parse_crafted("\x7f\x00\x01", 3), SK_EPROTOCOL);                 // unknown kind
     assert_int_equal(parse_crafted("\x02\x02\x01", 3), SK_EPROTOCOL);                 // unknown flag
     assert_int_equal(parse_crafted("\x02\x01\x01short", 8), SK_EPROTOCOL);            // traced, without a trace
     assert_int_equal(parse_crafted("\x02\x00\x80", 3), SK_EPROTOCOL);                 // a varint without an end

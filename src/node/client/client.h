@@ -18,6 +18,7 @@
 #include "base/list.h"
 #include "base/ring.h"
 #include "node/catalogue/kind.h"
+#include "node/client/future.h"
 #include "node/client/slow_log.h"
 #include "node/client/statistics.h"
 #include "node/client/used_spaces.h"
@@ -58,9 +59,8 @@ struct sk_gate {
 enum sk_wait_result { SK_WAIT_ON, SK_WAIT_DONE, SK_WAIT_HANDED };
 
 typedef struct sk_wait_ops {
-    // Is it there? `late`: the deadline has come, and it must be DONE (with nil, an error, a count) or HANDED now, or
-    // set a later one.
-    // Appends one whole reply, or nothing; only one that works in slices may leave its reply unfinished.
+    // Appends one whole reply, or nothing; only a wait that works in slices may leave its reply unfinished. `late`: the
+    // deadline has come, so it must end now or set a later deadline.
     enum sk_wait_result (*poll)(sk_wait *wait, sk_reply *reply, bool late);
     void (*close)(sk_wait *wait); // frees it: once, however it ended
 } sk_wait_ops;
@@ -115,8 +115,8 @@ typedef struct sk_task {
     uint64_t routing; // the catalogue version that it was routed by; 0: irrelevant
     sk_slice command; // as sk_command_encode writes it. A queue that keeps a task owns a copy
     uint8_t resp;
-    struct sk_future *future; // gets the reply in place of a client (pending/future.h), or NULL
-    uint32_t space;           // only set while it is in its client's queue
+    sk_future *future; // gets the reply in place of a client (client/future.h), or NULL
+    uint32_t space;    // only set while it is in its client's queue
 } sk_task;
 
 typedef struct sk_quota {
@@ -174,7 +174,7 @@ struct sk_client {
     sk_buffer *reply_in; // the buffer and offset of the reply being made
     size_t reply_from;
     bool writing;        // the last reply in `out` is unfinished,
-    sk_buffer pushes;    // these wait for that
+    sk_buffer pushes;    // so these wait
     bool draining;       // the host has not written all of `out` yet
     bool closing;        // close once all is written
     bool stalled;        // input waits: until the slots are empty, half of them are, or `out` has gone

@@ -61,7 +61,7 @@ void sk_wait_poll(sk_client *client)
     else client->writing = false;
 }
 
-// ---- Deadlines of those who are asked only when they are told ----
+// ---- Deadlines of idle waits ----
 
 void sk_waits_due(sk_clients *clients)
 {

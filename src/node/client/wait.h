@@ -27,7 +27,7 @@
 void sk_wait_init(sk_wait *wait, const sk_wait_ops *ops, enum sk_wait_when when, sk_ns deadline);
 void sk_wait_begin(sk_wait *wait, sk_client *client, uint64_t slot);
 void sk_wait_look(sk_wait *wait);     // polls it at the end of this turn
-void sk_wait_poll(sk_client *client); // asks the client's own
+void sk_wait_poll(sk_client *client); // polls the client's wait
 // A topic has changed: every wait for it is polled at the end of this turn.
 void sk_waits_told(const sk_interests *interests, const sk_topic *topic);
 

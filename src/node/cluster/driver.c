@@ -136,7 +136,7 @@ static bool drive_fences(sk_cluster *cluster, const sk_catalogue *catalogue)
 
 static bool drive_unheard(sk_cluster *cluster, const sk_space_record *record)
 {
-    if (sk_drop_reports_unheard(cluster, record->version)) return false; // its word will come
+    if (sk_drop_reports_unheard(cluster, record->version)) return false; // its report will come
     step(cluster, "HEARD", record);
     return true;
 }

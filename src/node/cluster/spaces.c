@@ -84,7 +84,7 @@ static void open_recorded(sk_cluster *cluster, const sk_space_record *record)
            record->protocol, record->number);
 }
 
-// ---- Closing: what is with the disk comes back first ----
+// ---- Closing ----
 
 static void begin_closing(sk_cluster *cluster, sk_space *space)
 {

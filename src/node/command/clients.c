@@ -73,7 +73,7 @@ void sk_node_run_client_switch(sk_node_call *call)
     }
 }
 
-// ---- Tracking: nobody is told what others change ----
+// ---- Tracking: not supported ----
 
 void sk_node_run_client_tracking(sk_node_call *call)
 {

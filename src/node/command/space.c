@@ -330,7 +330,7 @@ void sk_node_run_space_drop(sk_node_call *call)
     sk_buffer_deinit(&request);
 }
 
-// ---- What there is, as this node knows it ----
+// ---- LIST, INFO and ROUTE ----
 
 static void pair_integer(sk_reply *reply, const char *name, uint64_t value)
 {

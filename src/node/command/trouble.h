@@ -36,7 +36,7 @@ enum sk_trouble {
 };
 
 void sk_troubles_turn(sk_node *node);
-void sk_troubles_look(sk_node *node);                         // now, for who asks
+void sk_troubles_look(sk_node *node);                         // checks now
 void sk_troubles_names(const sk_node *node, sk_buffer *out);  // with commas between them
 void sk_troubles_reply(const sk_node *node, sk_reply *reply); // an array of texts
 

@@ -10,7 +10,7 @@ typedef struct held_answer {
     size_t size;
     union {
         uint8_t *bytes;
-        uint8_t here[SHORT_MAX]; // up to as many
+        uint8_t here[SHORT_MAX]; // if it fits
     } reply;
 } held_answer;
 

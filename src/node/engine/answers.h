@@ -9,7 +9,7 @@
 void sk_answers_hold(sk_engine *engine, uint64_t after, uint64_t number, sk_slice reply);
 // Sends the replies that are ready. Must not be called while proposals are being delivered.
 void sk_answers_release(sk_engine *engine);
-bool sk_answers_ready(const sk_engine *engine); // some may leave
+bool sk_answers_ready(const sk_engine *engine); // the first reply may leave
 void sk_answers_deinit(sk_engine *engine);
 
 #endif

@@ -47,7 +47,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     engine->persisted_epoch = epoch;
     if (!space->protocol->mergeable) sk_space_clock_logged(&space->clock, space->applied, &effect->persist.record);
     sk_ns within = may_wait(engine, effect->persist.record.kind);
-    // else the window rules
+    // With a durability window, that decides.
     bool unhurried = engine->durability == SK_DURABILITY_ALWAYS && engine->all->unsynced < UNHURRIED_MAX;
     if (unhurried && within < effect->persist.within) within = effect->persist.within;
     log_grew(engine->all, effect->persist.record.payload.size, within);

@@ -49,7 +49,7 @@ typedef struct sk_snapshot_job {
     sk_machine_image *image;    // NULL: all handed over
     sk_ns began;
     uint64_t wasted;   // bytes written for snapshots that failed
-    uint32_t failures; // since one was written
+    uint32_t failures; // in a row
     sk_ns retry_at;    // after a failure
 } sk_snapshot_job;
 
@@ -138,7 +138,7 @@ void sk_engine_submit_request(sk_engine *engine, sk_client *client, uint64_t slo
 void sk_engine_submit(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, bool read, size_t argc,
                       const sk_slice *argv);
 void sk_engine_submit_encoded(sk_engine *engine, sk_client *client, uint64_t slot, uint8_t resp, sk_slice command);
-void sk_engine_submit_future(sk_engine *engine, struct sk_future *future, uint8_t resp, sk_slice command);
+void sk_engine_submit_future(sk_engine *engine, sk_future *future, uint8_t resp, sk_slice command);
 void sk_engine_submit_control(sk_engine *engine, sk_slice order); // space/controls.h
 void sk_engine_deliver(sk_engine *engine);                        // gives queued proposals to the leader
 

@@ -103,7 +103,7 @@ void sk_engine_submit_encoded(sk_engine *engine, sk_client *client, uint64_t slo
     submit(engine, &(sk_proposal){.task = task}, NULL);
 }
 
-void sk_engine_submit_future(sk_engine *engine, struct sk_future *future, uint8_t resp, sk_slice command)
+void sk_engine_submit_future(sk_engine *engine, sk_future *future, uint8_t resp, sk_slice command)
 {
     sk_task task = {.future = future, .command = command, .resp = resp};
     submit(engine, &(sk_proposal){.task = task}, NULL);

@@ -296,7 +296,7 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
     info.epoch = sk_read_varint(&reader);
     info.size = sk_read_varint(&reader);
     if (!sk_reader_done(&reader) || !info.position || !info.size) return;
-    // nobody counts so far
+    // absurd values
     if (info.position >= NUMBER_MAX || info.epoch >= NUMBER_MAX || info.size >= NUMBER_MAX) return;
     if (info.position <= sk_backlog_handed(&engine->backlog, engine->space.applied)) {
         send_accept(engine, from, info.position, boot, ACCEPT_DONE, 0);

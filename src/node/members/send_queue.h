@@ -31,7 +31,7 @@ typedef struct sk_send_queue {
     size_t window;
     uint64_t rate;  // bytes a second; 0: not known
     sk_ns trip;     // the shortest round trip of a mark
-    bool marked;    // one is out
+    bool marked;    // a mark is in flight
     uint64_t mark;  // `sent` when it went
     bool mark_idle; // nothing was under way then
     sk_ns mark_at, mark_again_at;
@@ -61,7 +61,7 @@ static inline sk_ns sk_send_queue_arrived(const sk_send_queue *queue, sk_ns now)
     return queue->waiting || (queue->marked && !queue->mark_idle) ? queue->arrived_at : now;
 }
 
-// ---- The other side: parts put together ----
+// ---- Reassembling parts ----
 
 typedef struct sk_unfinished {
     sk_list unfinished; // one a space

@@ -20,7 +20,7 @@ uint64_t sk_wall_own_ms(sk_members *members)
 
 void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets)
 {
-    const uint64_t absurd_ms = (uint64_t)1 << 52; // such a clock is none
+    const uint64_t absurd_ms = (uint64_t)1 << 52; // ignored
     sk_peer_wall *wall = &peer->wall;
     uint64_t number = (uint64_t)sets + 1;
     if (wall_ms >= absurd_ms || number < wall->sets) return;

@@ -3,7 +3,6 @@
 #include "base/alloc.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/client/wait.h"
-#include "node/pending/future.h"
 #include "redis/reply_prefix.h"
 
 enum { KEYS_MAX = 1024, NAMES_SIZE_MAX = 128 * 1024, SCRATCH_KEPT = 16 * 1024 };

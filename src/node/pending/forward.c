@@ -113,7 +113,7 @@ bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope
         uint8_t flags = sk_read_u8(&frame->reader);
         uint64_t routing = flags & SK_FORWARD_ROUTED ? sk_read_varint(&frame->reader) : 0;
         sk_slice command = sk_read_sized(&frame->reader);
-        // not one of ours
+        // malformed
         if (frame->reader.bad || number <= frame->answered || number >> 40 || (flags & 3) < 2 ||
             flags > SK_FORWARD_FLAGS)
             return false;

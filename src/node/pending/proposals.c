@@ -3,7 +3,6 @@
 #include "base/assert.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/pending/forward.h"
-#include "node/pending/future.h"
 #include "node/pending/query.h"
 
 enum { FORWARD_BYTES_MAX = 1024 * 1024 };

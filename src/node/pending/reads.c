@@ -2,7 +2,6 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "node/pending/future.h"
 #include "node/pending/query.h"
 
 typedef struct read_item {

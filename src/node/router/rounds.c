@@ -42,7 +42,7 @@ bool sk_router_work(sk_router *router)
         bool late = sk_quota_all_taken(router->clients);
         if (client->wait && client->wait->when != SK_WAIT_SLICES) sk_wait_poll(client);
         else more |= work_for(router, client);
-        if (!sk_list_empty(&client->working)) continue; // it was told meanwhile
+        if (!sk_list_empty(&client->working)) continue; // its topic changed meanwhile
         if (client->wait && client->wait->when == SK_WAIT_TOLD) {
             sk_list_push_back(&router->clients->idle, &client->working);
             if (client->wait->deadline < router->clients->idle_until)

@@ -25,7 +25,7 @@ typedef struct sk_controls {
     size_t fence_count;
     uint64_t fence_newest;
     uint32_t fence_judged;      // the greatest space id for which a fence was ordered
-    bool fence_refused;         // that one was
+    bool fence_refused;         // the result of that
     bool closed, close_refused; // the result of the last CLOSE
     uint64_t close_judged;      // its version
     uint64_t memory_max, limit_version;

@@ -44,7 +44,7 @@ bool sk_scripts_take_last(sk_scripts *scripts, sk_envelope *out)
     return true;
 }
 
-// ---- One behind the other ----
+// ---- Batches ----
 
 // As its session will judge it (dedup.h).
 static bool is_next(const sk_script_batch *batch, size_t at, const sk_dedup *dedup, const sk_envelope *envelope)

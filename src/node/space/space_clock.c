@@ -57,7 +57,7 @@ static bool hear(sk_space_clock *clock, uint64_t epoch, uint64_t clock_ms)
     return true;
 }
 
-// ---- What the log tells ----
+// ---- Times in the log ----
 
 static sk_wall_offset last_offset(const sk_space_clock *clock)
 {
@@ -113,7 +113,7 @@ void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epo
     if (!(envelope->flags & SK_ENVELOPE_ORIGIN)) clock->advancing = false;
 }
 
-// ---- Office ----
+// ---- Elections ----
 
 // Adds an outage of all nodes, as the wall clocks measure it, less the offset's tolerance. This can only be done at the
 // election: later it would age keys that were written since.

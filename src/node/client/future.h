@@ -4,8 +4,8 @@
 // A proposal with a future is resolved when this node applies it, not when the leader answers, and once it has been
 // sent it never times out. A read with a future runs no command: it is resolved, with an empty reply, when this node
 // has applied all that was committed when the read began.
-#ifndef SK_NODE_PENDING_FUTURE_H
-#define SK_NODE_PENDING_FUTURE_H
+#ifndef SK_NODE_CLIENT_FUTURE_H
+#define SK_NODE_CLIENT_FUTURE_H
 
 #include "base/bytes.h"
 #include "base/list.h"

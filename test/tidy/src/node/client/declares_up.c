@@ -1,0 +1,7 @@
+// rule: room
+void sk_ping(void);
+
+void sk_serve(void)
+{
+    sk_ping();
+}
