@@ -66,7 +66,10 @@ static uint64_t rough_count(const sk_branch *stream, const trimming *trim, uint6
     uint64_t limit = trim->limit < 0 ? TRIM_LIMIT_DEFAULT : (uint64_t)trim->limit;
     if (limit && count > limit) count = limit;
     if (block > BLOCK_COUNT_MAX) block = BLOCK_COUNT_MAX;
-    if (block && count < entries->count) count -= count % block;
+    if (block && count < entries->count) {
+        uint64_t gone = sk_stream_get_head(stream).added - entries->count, beyond = (gone + count) % block;
+        count -= beyond < count ? beyond : count;
+    }
     return sk_collection_fit(entries, 0, count);
 }
 
@@ -188,13 +191,13 @@ void sk_run_xadd(sk_command_call *call)
     sk_buffer_clear(fields);
     sk_command_encode(fields, call->argc - add.fields, call->argv + add.fields);
     sk_stream_put(stream, add.id, sk_buffer_slice(fields));
+    sk_stream_put_head(stream,
+                       &(sk_stream_head){.last = add.id, .deleted_max = head.deleted_max, .added = head.added + 1});
     if (trim_stream(call, stream, &add.trim, &removed)) {
-        head.last = add.id;
-        head.added++;
-        sk_stream_put_head(stream, &head);
         sk_reply_stream_id(&call->reply, add.id);
     } else {
         sk_stream_remove(stream, add.id);
+        sk_stream_put_head(stream, &head);
     }
     sk_collection_end(call->keyspace);
 }
