@@ -500,6 +500,8 @@ def run_scan(connect, seed, report):
 OWN_ROWS = {b"siblings", b"zrank", b"zrevrank"}  # Redis has no such command, or not with this number of arguments before 7.2
 OWN_ROWS |= set(b"""delex delifeq msetex hexpire hpexpire hexpireat hpexpireat httl hpttl hexpiretime hpexpiretime hpersist
                     hgetex hgetdel hsetex""".split())  # later than 7.2
+OWN_ROWS |= {b"feed", b"holders", b"iftoken", b"lock", b"renew", b"unlock"}  # Skein's own
+OWN_ROWS.add(b"spublish")  # Redis lists its channel as a key, for the sake of Redis Cluster
 
 
 def run_rows(connect, report):
@@ -510,7 +512,7 @@ def run_rows(connect, report):
     _, theirs = connect(2)
     for row in filter(None, ours):
         name, arity, first, last, step = row.split(b" ")
-        if name in OWN_ROWS:
+        if name.split(b"|")[0] in OWN_ROWS:
             continue
         theirs.send(encode([b"command", b"info", name]))
         reply = theirs.replies.next()
