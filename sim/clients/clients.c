@@ -37,6 +37,7 @@ sim_clients *sim_clients_open(sim_world *world, sk_prng prng)
     clients->count = world->swarm.client_count;
     SK_ASSERT(clients->count <= SIM_SWARM_CLIENTS_MAX);
     sim_connections_init(&clients->connections, world);
+    clients->agents = sim_agents_open(&clients->connections, clients->count);
     sim_keys_init(&clients->keys, world->swarm.keys, world->swarm.mergeable);
     if (world->swarm.mergeable) clients->stage = SIM_CLIENTS_FOUND;
     for (uint32_t i = 0; i <= clients->count; i++) {
@@ -53,6 +54,7 @@ sim_clients *sim_clients_open(sim_world *world, sk_prng prng)
 
 void sim_clients_close(sim_clients *clients)
 {
+    sim_agents_close(clients->agents);
     sim_connections_deinit(&clients->connections);
     for (uint32_t i = 0; i <= clients->count; i++) {
         sk_ring_deinit(&clients->list[i].waiting);
@@ -544,6 +546,10 @@ static void on_reply(sim_clients *clients, const sim_packet *packet)
 {
     sim_connection *connection = sim_connection_find(&clients->connections, packet->connection);
     if (!connection || !connection->client_open) return;
+    if (connection->agent) {
+        if (packet->end) sim_agents_closed(clients->agents, connection);
+        return;
+    }
     if (connection->greedy) {
         if (packet->end) sim_greedy_closed(connection);
         return;
@@ -578,7 +584,8 @@ void sim_clients_event(sim_clients *clients, const sim_event *event)
 {
     switch ((enum sim_world_event)event->kind) {
     case SIM_WORLD_CLIENT:
-        if (clients->list[event->a].wake == event->c) on_client(clients, &clients->list[event->a]);
+        if (event->b) sim_agents_wake(clients->agents, event, clients->stage != SIM_CLIENTS_FOUND);
+        else if (clients->list[event->a].wake == event->c) on_client(clients, &clients->list[event->a]);
         break;
     case SIM_WORLD_REQUEST:
         sim_clients_on_request(clients, event->pointer);
@@ -626,12 +633,13 @@ bool sim_clients_stage_done(const sim_clients *clients, sk_node_id hung)
     for (uint32_t i = 0; i < clients->count; i++) {
         if (!clients->list[i].proved && clients->list[i].preferred != hung) return false;
     }
-    return true;
+    return !sim_agents_missing(clients->agents);
 }
 
 void sim_clients_describe(const sim_clients *clients, char *out, size_t size)
 {
-    out[0] = 0;
+    const char *missing = sim_agents_missing(clients->agents);
+    snprintf(out, size, "%s", missing ? missing : "");
     if (clients->stage == SIM_CLIENTS_AUDIT) {
         snprintf(out, size, "the audit has read %" PRIu32 " of %" PRIu32 " keys", clients->list[clients->count].audited,
                  clients->keys.count);

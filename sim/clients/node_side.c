@@ -57,6 +57,7 @@ void sim_clients_output(sim_clients *clients, void *handle, sk_buffer *out)
 {
     sim_connection *connection = handle;
     note_views(clients, connection, true);
+    if (connection->agent) sim_agents_output(clients->agents, connection, out);
     if (connection->waiting || !out->size) return; // the slow reader comes when it comes
     if (connection->greedy) {
         sim_greedy_output(connection, out);
@@ -124,6 +125,7 @@ void sim_clients_check_memory(sim_clients *clients, const sim_computer *computer
 
 void sim_clients_stopped(sim_clients *clients, sk_node_id id)
 {
+    sim_agents_node_stopped(clients->agents, id);
     for (sk_list *at = clients->connections.all.next, *next; at != &clients->connections.all; at = next) {
         next = at->next;
         sim_connection *connection = SK_CONTAINER(at, sim_connection, link);

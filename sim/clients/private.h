@@ -3,6 +3,7 @@
 #define SIM_CLIENTS_PRIVATE_H
 
 #include "base/ring.h"
+#include "sim/clients/agents.h"
 #include "sim/clients/clients.h"
 #include "sim/clients/connection.h"
 #include "sim/workload/sessions.h"
@@ -31,6 +32,7 @@ struct sim_clients {
     enum sim_clients_stage stage;
     uint64_t audits;
     sim_connections connections;
+    sim_agents *agents;
     sim_history history;
     sim_keys keys;
     uint64_t answers[SIM_OUTCOME_END]; // by outcome

@@ -2,6 +2,7 @@
 
 #include <string.h>
 #include "base/assert.h"
+#include "sim/workload/role.h"
 
 static const sim_workload table[] = {
     {"register", "SET and GET", sim_workload_register},
@@ -21,6 +22,10 @@ static const sim_workload table[] = {
      sim_workload_merge_register},
     {"operator", "SPACE CREATE and DROP of every protocol, and SET, DEL and GET of keys with their prefixes",
      sim_workload_operator},
+    {"queue", "blocking pops by clients that come and go", sim_workload_register},
+    {"pubsub", "the order in which subscribers hear messages", sim_workload_register},
+    {"merge-pubsub", "the same in a mergeable space", sim_workload_merge_register},
+    {"feed", "readers of the change feed that move between nodes", sim_workload_register},
     {"script", "EVAL of scripts that increment and append, INCR, APPEND and GET", sim_workload_script},
     {"collections", "random commands on hashes, lists, sets, sorted sets, streams and more", sim_workload_collections},
     {"transaction", "list-append transactions by MULTI and by scripts", sim_workload_transaction},
@@ -45,7 +50,14 @@ uint32_t sim_workload_find(const char *name)
 
 bool sim_workload_merges(uint32_t index)
 {
-    return index >= SIM_WORKLOADS_MERGE_FIRST && index <= SIM_WORKLOADS_OPERATOR;
+    return !strncmp(table[index].name, "merge-", 6) || index == SIM_WORKLOADS_OPERATOR;
+}
+
+const sim_role *sim_workload_role(const sim_swarm *swarm)
+{
+    if (swarm->weights[sim_workload_find("queue")]) return &sim_role_queue;
+    if (swarm->weights[sim_workload_find("feed")]) return &sim_role_feed;
+    return swarm->weights[sim_workload_find(swarm->mergeable ? "merge-pubsub" : "pubsub")] ? &sim_role_pubsub : NULL;
 }
 
 sim_operation sim_workload_next(sim_keys *keys, sk_prng *prng, const sim_swarm *swarm)

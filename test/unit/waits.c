@@ -112,7 +112,7 @@ static void asked_when_its_key_has_changed_and_not_else(void **state)
     ask(&w, &other, "SET list 1");
     assert_int_equal(one.polls, 2);
     assert_int_equal(c.output.size, 0);
-    ask(&w, &other, "DEL k other-list");
+    ask(&w, &other, "MSET k 3 other-list 1");
     assert_int_equal(one.polls, 3);
     assert_int_equal(one.closed, 1);
     output_is(&c, "$5\r\nthere\r\n");

@@ -169,16 +169,6 @@ static void pass_reply(sk_slice *replies, sk_reply *reply)
     sk_resp_value_deinit(&value);
 }
 
-// Replaces SK_REPLY_PUBLISHED, which begins at `from`, by the number of receivers.
-static void count_receivers(const transaction *multi, const item *one, size_t from, sk_reply *reply)
-{
-    sk_request_read read;
-    read_item(multi, one, &read);
-    reply->out->size = from;
-    sk_reply_integer(reply, (int64_t)sk_notifier_receivers(&multi->node->notifier, &read.request));
-    sk_request_read_end(&read);
-}
-
 // The reply of EXEC, from those of the data commands.
 static void reply_each(const transaction *multi, sk_client *client, sk_slice replies, sk_reply *reply)
 {
@@ -194,7 +184,6 @@ static void reply_each(const transaction *multi, sk_client *client, sk_slice rep
         else run_local(multi, one, client, out);
         if (one->prefixed) sk_reply_add_prefix(out, before, sk_buffer_slice(&multi->prefix));
         bool failed = out->data[before] == '-';
-        if (!failed && (one->row->flags & SK_COMMAND_PUBLISH)) count_receivers(multi, one, before, reply);
         if (failed) sk_statistics_error(statistics, sk_buffer_part(out, before, out->size - before));
         sk_statistics_called(statistics, one->row, 0, failed);
     }

@@ -13,7 +13,7 @@ enum { PROGRESS_BYTES = 16 * 1024 };
 static bool check_on(sk_command_call *call)
 {
     return sk_feed_is_on(call->keyspace) ||
-           sk_call_fail(call, "NOFEED this space has no change feed (FEED START begins one; scripts cannot read it)");
+           sk_call_fail(call, "NOFEED this space has no change feed: FEED START begins one");
 }
 
 // FEED START [MAXBYTES bytes]

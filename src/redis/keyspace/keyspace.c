@@ -228,7 +228,7 @@ static sk_machine *fork_keyspace(sk_machine *machine)
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
     fork->collected = keyspace->collected;
-    sk_metadata_clear(&fork->metadata, SK_TABLE_FEED); // its positions would not be those of the log
+    fork->touched.forked = true;
     return &fork->machine;
 }
 

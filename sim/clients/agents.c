@@ -1,0 +1,141 @@
+#include "sim/clients/agents.h"
+
+#include "base/alloc.h"
+#include "sim/workload/role.h"
+#include "sim/workload/workload.h"
+#include "sim/world/computer.h"
+
+typedef struct agent {
+    sim_connection *connection; // NULL: none
+    bool waiting;               // for a reply
+    uint64_t wake;              // the number of the event that counts
+} agent;
+
+struct sim_agents {
+    sim_connections *connections;
+    sim_world *world;
+    const sim_role *role;
+    void *state;
+    sk_prng prng;
+    uint32_t client;
+    const char *missing;
+    agent list[SIM_AGENTS];
+};
+
+static sim_role_call call_of(sim_agents *agents, uint32_t index, sk_node_id node)
+{
+    return (sim_role_call){
+        .state = agents->state, .world = agents->world, .prng = &agents->prng, .agent = index, .node = node};
+}
+
+static void wake_within(sim_agents *agents, uint32_t index, sk_ns time)
+{
+    sim_world_push(agents->world, agents->world->now + 1 + sk_prng_below(&agents->prng, time), SIM_WORLD_CLIENT, index,
+                   1, ++agents->list[index].wake, NULL);
+}
+
+sim_agents *sim_agents_open(sim_connections *connections, uint32_t client)
+{
+    const sim_role *role = sim_workload_role(&connections->world->swarm);
+    if (!role) return NULL;
+    sim_agents *agents = sk_alloc(sizeof *agents);
+    *agents = (sim_agents){.connections = connections,
+                           .world = connections->world,
+                           .role = role,
+                           .state = sk_alloc_zeroed(role->state_size),
+                           .client = client,
+                           .missing = "the agents are at work"};
+    sk_prng_init(&agents->prng, ~agents->world->swarm.seed);
+    for (uint32_t i = 0; i < SIM_AGENTS; i++) wake_within(agents, i, SK_S);
+    return agents;
+}
+
+void sim_agents_close(sim_agents *agents)
+{
+    if (agents) sk_free(agents->state);
+    sk_free(agents);
+}
+
+static void hang_up(sim_agents *agents, agent *one)
+{
+    if (!one->connection) return;
+    one->connection->client_open = false;
+    sim_connection_send(agents->connections, one->connection, true, (sk_slice){0}, true, 100 * SK_US);
+    one->connection = NULL;
+    one->waiting = false;
+}
+
+static void ask(sim_agents *agents, uint32_t index)
+{
+    agent *one = &agents->list[index];
+    bool fresh = !one->connection;
+    sk_buffer bytes = {0};
+    if (fresh) {
+        sk_node_id to = (sk_node_id)sk_prng_between(&agents->prng, 1, agents->world->computer_count);
+        if (!sim_computer_up(&agents->world->computers[to])) return;
+        one->connection = sim_connection_open(agents->connections, agents->client, to);
+        one->connection->agent = index + 1;
+        sk_buffer_append_text(&bytes, "CLIENT REPLY SKIP\r\nHELLO 3\r\n");
+    }
+    size_t before = bytes.size;
+    sim_role_call call = call_of(agents, index, one->connection->to);
+    call.fresh = fresh;
+    agents->role->ask(&call, &bytes);
+    one->waiting = bytes.size > before;
+    if (bytes.size)
+        sim_connection_send(agents->connections, one->connection, true, sk_buffer_slice(&bytes), false, 100 * SK_US);
+    sk_buffer_deinit(&bytes);
+}
+
+// Once all is healed nobody gives up any more, so a client that is never woken makes the run stuck.
+void sim_agents_wake(sim_agents *agents, const sim_event *event, bool founded)
+{
+    agent *one = &agents->list[event->a];
+    if (event->c != one->wake) return;
+    sim_role_call call = call_of(agents, event->a, 0);
+    if (agents->world->healed && agents->missing) agents->missing = agents->role->missing(&call);
+    if (!agents->missing || (!agents->world->healed && sk_prng_chance(&agents->prng, 1, one->waiting ? 8 : 100)))
+        hang_up(agents, one);
+    if (!agents->missing) return;
+    if (!one->waiting && founded) ask(agents, event->a);
+    wake_within(agents, event->a, sk_prng_chance(&agents->prng, 1, 3) ? 5 * SK_MS : 500 * SK_MS);
+}
+
+void sim_agents_output(sim_agents *agents, sim_connection *connection, sk_buffer *out)
+{
+    sim_role_call call = call_of(agents, connection->agent - 1, connection->to);
+    call.left = !connection->client_open;
+    while (out->size) {
+        sk_resp_value value;
+        size_t used = 0;
+        if (sk_resp_value_parse(sk_buffer_slice(out), &value, &used) != 1) {
+            sim_world_fail(agents->world, SIM_VERDICT_WRONG, "agent %u got bytes that are no reply", call.agent);
+            used = out->size;
+        } else if (agents->missing && agents->role->hear(&call, &value) && !call.left) {
+            agents->list[call.agent].waiting = false;
+            wake_within(agents, call.agent, sk_prng_chance(&agents->prng, 2, 3) ? 2 * SK_MS : 300 * SK_MS);
+        }
+        sk_resp_value_deinit(&value);
+        sk_buffer_consume(out, used);
+    }
+}
+
+void sim_agents_closed(sim_agents *agents, sim_connection *connection)
+{
+    agent *one = &agents->list[connection->agent - 1];
+    one->connection = NULL;
+    one->waiting = connection->client_open = false;
+    sim_connection_let_go(connection);
+}
+
+void sim_agents_node_stopped(sim_agents *agents, sk_node_id id)
+{
+    if (!agents || !agents->role->node_stopped) return;
+    sim_role_call call = call_of(agents, 0, id);
+    agents->role->node_stopped(&call);
+}
+
+const char *sim_agents_missing(const sim_agents *agents)
+{
+    return agents ? agents->missing : NULL;
+}

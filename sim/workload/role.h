@@ -1,0 +1,44 @@
+// What agents (sim/clients/agents.h) do in a workload, and how that is judged.
+#ifndef SIM_WORKLOAD_ROLE_H
+#define SIM_WORKLOAD_ROLE_H
+
+#include "redis/number.h"
+#include "redis/resp.h"
+#include "sim/world/world.h"
+
+enum { SIM_AGENTS = 6 };
+
+typedef struct sim_role_call {
+    void *state; // the role's, zeroed at first
+    sim_world *world;
+    sk_prng *prng;
+    uint32_t agent;
+    sk_node_id node;
+    bool fresh; // ask: it is the first request of a connection
+    bool left;  // hear: the agent has hung up this connection
+} sim_role_call;
+
+typedef struct sim_role {
+    size_t state_size;
+    void (*ask)(const sim_role_call *call, sk_buffer *out);              // may ask nothing
+    bool (*hear)(const sim_role_call *call, const sk_resp_value *value); // true: the request is answered
+    void (*node_stopped)(const sim_role_call *call);                     // or NULL
+    const char *(*missing)(const sim_role_call *call);                   // once all is healed; NULL: nothing
+} sim_role;
+
+extern const sim_role sim_role_queue, sim_role_pubsub, sim_role_feed;
+
+static inline bool sim_is_error(const sk_resp_value *value, const char *code)
+{
+    return value->type == SK_RESP_FAILURE && value->text.size >= strlen(code) &&
+           !memcmp(value->text.data, code, strlen(code));
+}
+
+// 0 unless the text is a number from 1 to `max`.
+static inline uint32_t sim_number_of(sk_slice text, uint32_t max)
+{
+    int64_t number;
+    return sk_number_parse(text, &number) && number > 0 && number <= max ? (uint32_t)number : 0;
+}
+
+#endif
