@@ -52,6 +52,13 @@ static void on_drained(sk_stream *stream)
     sk_node_client_drained(one->port->host->node, one->client);
 }
 
+static void on_hung_up(sk_stream *stream)
+{
+    const connection *one = connection_of(stream);
+    sk_host_input(one->port->host);
+    sk_node_client_hung_up(one->client);
+}
+
 // Pending requests are still answered.
 static void on_ended(sk_stream *stream)
 {
@@ -81,6 +88,7 @@ static const sk_stream_ops stream_ops = {
     .may_grow = may_grow,
     .drained = on_drained,
     .ended = on_ended,
+    .hung_up = on_hung_up,
     .closed = on_closed,
 };
 

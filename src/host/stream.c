@@ -39,6 +39,7 @@ static void want(sk_stream *stream)
     bool reads = stream->state == SK_STREAM_LINGERING;
     if (stream->state == SK_STREAM_OPEN) reads = !stream->ended && !(stream->ops->full && stream->ops->full(stream));
     if (reads) events |= UV_READABLE;
+    else if (stream->state == SK_STREAM_OPEN && stream->ops->hung_up && !stream->hung_up) events |= UV_DISCONNECT;
     if (events == stream->events) return;
     stream->events = (uint8_t)events;
     if (events) uv_poll_start(&stream->poll, events, on_poll);
@@ -243,8 +244,15 @@ static void offer_fresh(sk_stream *stream, const uint8_t *bytes, size_t size)
     sk_buffer_append(&stream->in, bytes + used, size - used);
 }
 
+static void on_hang_up(sk_stream *stream)
+{
+    if (!stream->hung_up && stream->state == SK_STREAM_OPEN && stream->ops->hung_up) stream->ops->hung_up(stream);
+    stream->hung_up = true;
+}
+
 static void on_end(sk_stream *stream)
 {
+    on_hang_up(stream);
     stream->ended = true;
     if (stream->state == SK_STREAM_OPEN && stream->ops->ended) stream->ops->ended(stream);
     else sk_stream_cut(stream, "it closed the connection");
@@ -367,6 +375,10 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     } else {
         if (stream->out && (events & UV_WRITABLE)) queue(&stream->streams->sends, &stream->sending);
         if (events & UV_READABLE) queue(&stream->streams->reads, &stream->reading);
+    }
+    if (events & UV_DISCONNECT) {
+        on_hang_up(stream);
+        want(stream);
     }
 }
 

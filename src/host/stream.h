@@ -48,6 +48,8 @@ typedef struct sk_stream_ops {
     void (*drained)(sk_stream *stream);
     // End of input. Called again after each later consume or send. If NULL, the stream is cut.
     void (*ended)(sk_stream *stream);
+    // Optional. The other side has closed its end; unlike `ended`, this comes even while input waits unread.
+    void (*hung_up)(sk_stream *stream);
     void (*closed)(sk_stream *stream, const char *why);
 } sk_stream_ops;
 
@@ -62,6 +64,7 @@ struct sk_stream {
     uint8_t state;  // enum sk_stream_state
     uint8_t events; // polled for
     bool ended;     // by the other side
+    bool hung_up;
     sk_buffer in;   // unconsumed input
     sk_buffer *out; // what is being sent: the owner's buffer, or `own`; NULL: nothing
     sk_buffer own;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/client/wait.h"
 #include "node/command/trouble.h"
 #include "node/members/handshake.h"
 
@@ -174,6 +175,12 @@ void sk_node_client_drained(sk_node *node, sk_client *client)
 {
     SK_ASSERT(client->all == &node->clients);
     sk_client_drained(client);
+}
+
+void sk_node_client_hung_up(sk_client *client)
+{
+    client->hung_up = true;
+    if (client->wait) sk_wait_look(client->wait);
 }
 
 void sk_node_client_gone(sk_node *node, sk_client *client)

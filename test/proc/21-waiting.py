@@ -34,8 +34,20 @@ def follow(clients):
     return values
 
 
+def hang_up_while_blocked(ground):
+    """A closed socket must not swallow an element, even if more requests wait behind the pop."""
+    with ground.client(1) as other:
+        for behind in (b"", b"PING\r\n"):
+            with ground.client(1) as worker:
+                worker.send(b"BLPOP left 0\r\n" + behind)
+                wait_for("it blocks", lambda: b"blocked_clients:1" in other.call("INFO", "clients"))
+            other.call("RPUSH", "left", "a")
+            check(other.call("BLPOP", "left", "4") == [b"left", b"a"], "the element went to a closed connection")
+
+
 def main():
-    with Playground(settings=["request-timeout=30s"]) as ground, contextlib.ExitStack() as stack:
+    with Playground(settings=["--request-timeout", "30s"]) as ground, contextlib.ExitStack() as stack:
+        hang_up_while_blocked(ground)
         leader = ground.leader()
 
         def on_followers():

@@ -176,6 +176,7 @@ struct sk_client {
     bool writing;        // the last reply in `out` is unfinished,
     sk_buffer pushes;    // so these wait
     bool draining;       // the host has not written all of `out` yet
+    bool hung_up;        // the other side has closed its end
     bool closing;        // close once all is written
     bool stalled;        // input waits: until the slots are empty, half of them are, or `out` has gone
     bool resume;         // tell the host in this turn

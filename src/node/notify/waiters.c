@@ -145,7 +145,7 @@ static void serve(sk_waiters *waiters, const sk_topic *queue)
     const sk_interest *at = sk_interests_next(interests, queue, NULL);
     waiter *one = at ? waiter_of(at->wait) : NULL;
     sk_space *space = one ? space_of(one) : NULL;
-    if (!space) return;
+    if (!space || waiters->env->stopping) return;
     uint64_t supply = sk_blocking_supply(space->machine, &one->blocking, one->argv, key_of(queue));
     if (one->yield_until && !has_supply(one, space)) stop_yielding(one);
     for (; at && supply; at = sk_interests_next(interests, queue, at)) {
@@ -251,6 +251,7 @@ static enum sk_wait_result on_poll(sk_wait *wait, sk_reply *reply, bool late)
 {
     waiter *one = waiter_of(wait);
     sk_space *space = space_of(one);
+    if (wait->client->hung_up) sk_client_close(wait->client);
     if (is_reader(one) && one->confirmed && space) {
         if (!late && sk_quota_all_taken(one->all->clients)) {
             sk_wait_look(wait); // in the next round
@@ -335,7 +336,9 @@ static void on_resolved(waiter *one)
     sk_space *space = space_of(one);
     enum state state = one->state;
     if (sk_is_internal_reply(reply) || (state == CONFIRMING && !space)) reply = sk_slice_text(SK_REPLY_SPACE_MOVED);
-    if (one->wait.client && one->wait.client->closing) finish(one, sk_slice_text("")); // killed in this turn
+    sk_client *client = one->wait.client;
+    if (client && client->hung_up) sk_client_close(client);
+    if (client && client->closing) finish(one, sk_slice_text("")); // it would not read the reply
     one->state = ASLEEP;
     if (!one->wait.client) on_abandoned(one, space, state, reply);
     else if (state == TAKING) on_taken(one, reply);

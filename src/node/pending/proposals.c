@@ -132,6 +132,7 @@ size_t sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal, co
     item->task.deadline = proposals->env->now + proposals->env->config.request_timeout;
     item->task.routing = sk_space_routing(space);
     proposals->bytes += item->task.command.size;
+    proposals->turn_due |= item->task.future != NULL;
     sk_space_touch(space);
     return size;
 }
@@ -383,6 +384,7 @@ static void begin_numbers(sk_proposals *proposals)
 bool sk_proposals_turn(sk_proposals *proposals)
 {
     sk_space *space = proposals->space;
+    proposals->turn_due = false;
     if (!proposals->waiting.count && !proposals->sent.count) return false;
     sk_ns now = proposals->env->now;
     expire(proposals);
@@ -419,7 +421,7 @@ sk_ns sk_proposals_deadline(const sk_proposals *proposals)
     }
     if (proposals->leader && proposals->sent.count && proposals->resend_at < at) at = proposals->resend_at;
     bool left = proposals->leader && !proposals->paused && proposals->sent_count < proposals->sent.count;
-    if (left) at = proposals->env->now;
+    if (left || proposals->turn_due) at = proposals->env->now;
     return at;
 }
 

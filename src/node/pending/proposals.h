@@ -49,6 +49,7 @@ typedef struct sk_proposals {
     sk_ns sent_at;    // when we last forwarded something
     sk_ns resend_at;  // SK_NEVER: no need
     bool paused;      // after a refusal: send nothing before resend_at
+    bool turn_due;    // a future was added, perhaps after the space's part of this turn
     bool crowded;     // our own replica refused because it is full, so any answer ends the pause
     uint64_t resends; // for INFO
 } sk_proposals;
