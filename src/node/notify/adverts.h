@@ -10,6 +10,7 @@
 #include "node/members/members.h"
 
 // The first byte of a name. The number of a queue is the ticket of its first waiter; the others count subscribers.
+// SK_ADVERT_QUEUE alone names the node's latest ticket.
 enum sk_advert_kind { SK_ADVERT_CHANNEL, SK_ADVERT_PATTERN, SK_ADVERT_SHARD, SK_ADVERT_QUEUE };
 
 typedef struct sk_adverts {

@@ -420,6 +420,7 @@ void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, con
     bool ends = blocking->timeout_ms && blocking->timeout_ms < timeout_ms_max;
     sk_wait_init(&one->wait, &wait_ops, SK_WAIT_TOLD,
                  ends ? waiters->env->now + blocking->timeout_ms * SK_MS : SK_NEVER);
+    if (!is_reader(one)) sk_adverts_set(waiters->adverts, sk_slice_make(&(uint8_t){SK_ADVERT_QUEUE}, 1), one->ticket);
     add_interests(one);
     client->exclusive = true;
     if (!is_reader(one)) client->written = space->id;
