@@ -1,7 +1,7 @@
 #include "sim/clients/agents.h"
 
 #include "base/alloc.h"
-#include "sim/workload/role.h"
+#include "sim/roles/role.h"
 #include "sim/workload/workload.h"
 #include "sim/world/computer.h"
 
@@ -34,9 +34,16 @@ static void wake_within(sim_agents *agents, uint32_t index, sk_ns time)
                    1, ++agents->list[index].wake, NULL);
 }
 
+static const sim_role *role_of(const sim_swarm *swarm)
+{
+    if (swarm->weights[sim_workload_find("queue")]) return &sim_role_queue;
+    if (swarm->weights[sim_workload_find("feed")]) return &sim_role_feed;
+    return swarm->weights[sim_workload_find(swarm->mergeable ? "merge-pubsub" : "pubsub")] ? &sim_role_pubsub : NULL;
+}
+
 sim_agents *sim_agents_open(sim_connections *connections, uint32_t client)
 {
-    const sim_role *role = sim_workload_role(&connections->world->swarm);
+    const sim_role *role = role_of(&connections->world->swarm);
     if (!role) return NULL;
     sim_agents *agents = sk_alloc(sizeof *agents);
     *agents = (sim_agents){.connections = connections,

@@ -1,6 +1,6 @@
 // Agents: clients whose requests block or subscribe, and so do not fit a history of calls and returns. They run beside
 // the ordinary clients, speak RESP3, and hear a reply the moment the node writes it, even if they have just hung up. A
-// role (sim/workload/role.h) says what they ask and judges what they hear.
+// role (sim/roles/role.h) says what they ask and judges what they hear.
 #ifndef SIM_CLIENTS_AGENTS_H
 #define SIM_CLIENTS_AGENTS_H
 

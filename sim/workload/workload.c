@@ -2,7 +2,6 @@
 
 #include <string.h>
 #include "base/assert.h"
-#include "sim/workload/role.h"
 
 static const sim_workload table[] = {
     {"register", "SET and GET", sim_workload_register},
@@ -51,13 +50,6 @@ uint32_t sim_workload_find(const char *name)
 bool sim_workload_merges(uint32_t index)
 {
     return !strncmp(table[index].name, "merge-", 6) || index == SIM_WORKLOADS_OPERATOR;
-}
-
-const sim_role *sim_workload_role(const sim_swarm *swarm)
-{
-    if (swarm->weights[sim_workload_find("queue")]) return &sim_role_queue;
-    if (swarm->weights[sim_workload_find("feed")]) return &sim_role_feed;
-    return swarm->weights[sim_workload_find(swarm->mergeable ? "merge-pubsub" : "pubsub")] ? &sim_role_pubsub : NULL;
 }
 
 sim_operation sim_workload_next(sim_keys *keys, sk_prng *prng, const sim_swarm *swarm)

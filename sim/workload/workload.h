@@ -67,7 +67,5 @@ const sim_workload *sim_workload_at(uint32_t index); // NULL behind the last
 uint32_t sim_workload_find(const char *name);
 // An operation of one of the workloads that the seed has drawn, by their weights.
 sim_operation sim_workload_next(sim_keys *keys, sk_prng *prng, const sim_swarm *swarm);
-// What agents do in this run (sim/workload/role.h); NULL: there are none.
-const struct sim_role *sim_workload_role(const sim_swarm *swarm);
 
 #endif

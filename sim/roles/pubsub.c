@@ -3,7 +3,7 @@
 // No connection hears a message twice, or after one that follows it. A message follows the acknowledged messages of
 // its publisher and, except in crdt spaces, all that its publisher had heard. In an ordered space there must also be
 // one order that agrees with what every connection heard. In the end one message must reach all agents.
-#include "sim/workload/role.h"
+#include "sim/roles/role.h"
 
 enum { MESSAGES_MAX = 4096, EDGES_MAX = 4 * SIM_AGENTS * MESSAGES_MAX, ALL_AGENTS = (1 << SIM_AGENTS) - 1 };
 

@@ -1,6 +1,6 @@
 // What agents (sim/clients/agents.h) do in a workload, and how that is judged.
-#ifndef SIM_WORKLOAD_ROLE_H
-#define SIM_WORKLOAD_ROLE_H
+#ifndef SIM_ROLES_ROLE_H
+#define SIM_ROLES_ROLE_H
 
 #include "redis/number.h"
 #include "redis/resp.h"

@@ -4,7 +4,7 @@
 // been handed out. One is excused for each pop that was unanswered when its node died, and each that a node counts as
 // lost.
 #include "node/command/command.h"
-#include "sim/workload/role.h"
+#include "sim/roles/role.h"
 
 enum { PRODUCERS = 2, NUMBERS_MAX = 4000 };
 enum { ACKNOWLEDGED = 1, REFUSED = 2, POPPED = 4 };

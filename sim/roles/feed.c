@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "sim/workload/role.h"
+#include "sim/roles/role.h"
 
 enum { WRITERS = 2, NUMBERS_MAX = 8000 };
 
