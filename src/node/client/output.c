@@ -148,8 +148,9 @@ sk_ns sk_clients_deadline(const sk_clients *clients)
 {
     sk_ns at = clients->idle_until;
     for (const sk_list *link = clients->working.next; link != &clients->working; link = link->next) {
-        const sk_wait *wait = SK_CONTAINER(link, sk_client, working)->wait;
-        sk_ns wanted = wait ? wait->deadline : 0;
+        const sk_client *client = SK_CONTAINER(link, sk_client, working);
+        if (!client->wait && client->draining) continue; // its queued reads go on when it has read its replies
+        sk_ns wanted = client->wait ? client->wait->deadline : 0;
         if (wanted < at) at = wanted;
     }
     for (const sk_list *link = clients->blocked.next; link != &clients->blocked; link = link->next) {
