@@ -16,6 +16,7 @@
 #include "sim/invariants/checks.h"
 #include "sim/invariants/merge_check.h"
 #include "sim/invariants/merging.h"
+#include "sim/invariants/tokens.h"
 #include "sim/workload/sessions.h"
 #include "sim/workload/workload.h"
 #include "sim/world/computer.h"
@@ -524,6 +525,8 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
     if (op->outcome == SIM_OUTCOME_OK) count_answer(clients, op, &answer);
     clients->answers[op->outcome]++;
     if (op->outcome == SIM_OUTCOME_UNKNOWN) one->again = index + 1;
+    if (op->kind == SIM_OPERATION_SESSION_TOKEN && op->outcome == SIM_OUTCOME_OK)
+        sim_tokens_check(world, op, answer.text);
     if (sim_session_answered(&one->session, op, answer.text, &clients->sessions))
         sim_world_reach(world, SIM_SOMETIMES_SESSION_MOVED);
     note_reached(clients, one, op, &answer);

@@ -42,6 +42,7 @@ struct sim_checks {
     last_look looks[SK_VOTERS_MAX + 1][SPACES_MAX];
     sk_node_id leader;
     uint64_t leader_epoch;
+    uint64_t must_hold[SK_VOTERS_MAX + 1]; // by node, of the default space: see sim_checks_expect_detection
     uint64_t healed_committed[SPACES_MAX]; // when all was healed
 };
 
@@ -235,6 +236,15 @@ static void look_at(sim_checks *checks, const sim_computer *computer, size_t ind
     sim_trace_mix(&checks->world->trace, status.epoch, status.last, facts.applied);
 }
 
+static void check_detection(sim_checks *checks, const sim_computer *computer)
+{
+    sk_status status = sk_node_space_facts(computer->node, SK_SPACE_DEFAULT, false).status;
+    if (status.last < checks->must_hold[computer->id] && !status.recovering)
+        sim_world_fail(checks->world, SIM_VERDICT_WRONG,
+                       "node %" PRIu32 " has lost acknowledged entries with a file, and does not notice", computer->id);
+    checks->must_hold[computer->id] = 0;
+}
+
 static void check_foreign(sim_checks *checks, const sim_computer *computer)
 {
     for (size_t i = 0; i <= SK_SPACE_DEFAULT; i++) {
@@ -246,6 +256,7 @@ static void check_foreign(sim_checks *checks, const sim_computer *computer)
 
 void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
 {
+    if (checks->must_hold[computer->id]) check_detection(checks, computer);
     if (computer->foreign) {
         check_foreign(checks, computer);
         return;
@@ -264,8 +275,19 @@ void sim_checks_stopped(sim_checks *checks, sk_node_id id)
     if (checks->leader == id) checks->leader = 0;
 }
 
+void sim_checks_expect_detection(sim_checks *checks, sk_node_id id)
+{
+    const sk_node *leader = checks->world->computers[checks->leader].node;
+    if (!leader) return;
+    sk_space_progress space = sk_node_space_progress(leader, SK_SPACE_DEFAULT);
+    uint64_t matched = space.protocol->peer_status(space.replica, id).matched;
+    uint64_t committed = space.protocol->status(space.replica).committed;
+    checks->must_hold[id] = matched < committed ? matched : committed;
+}
+
 void sim_checks_damaged(sim_checks *checks, sk_node_id id)
 {
+    checks->must_hold[id] = 0;
     for (int i = 0; i < SPACES_MAX; i++) checks->spaces[i].committed_at_loss[id] = checks->spaces[i].committed;
 }
 

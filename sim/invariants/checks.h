@@ -23,6 +23,9 @@ void sim_checks_close(sim_checks *checks);
 void sim_checks_turn(sim_checks *checks, const sim_computer *computer); // it has just turned
 void sim_checks_stopped(sim_checks *checks, sk_node_id id);
 void sim_checks_damaged(sim_checks *checks, sk_node_id id); // its disk has just lost something
+// The loss was of a kind that can be detected: at its next start the node must have all that it acknowledged, or give
+// up its vote.
+void sim_checks_expect_detection(sim_checks *checks, sk_node_id id);
 // Does the leader of every ordered space count this running node, in its present directory and life?
 bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer);
 // All nodes run, serve, and hold equal data. Else false, and why.

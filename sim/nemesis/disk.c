@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "sim/host/process.h"
+#include "sim/invariants/checks.h"
 #include "sim/nemesis/damage.h"
 
 // The trouble passes; whether the node is started again then is drawn there.
@@ -109,6 +110,7 @@ static void send_away_who_knows(sim_nemesis *nemesis, const sim_computer *damage
 
 static bool damage_files(sim_nemesis *nemesis, enum sim_fault fault, sim_computer *computer)
 {
+    bool was_whole = !computer->damaged_boot;
     if (computer->node) sim_computer_note_held(computer);
     if (!sim_damage_allowed(nemesis->world, computer, takes_whole_file(fault))) return false;
     sim_nemesis_kill(nemesis, computer, sk_prng_chance(&nemesis->prng, 1, 2));
@@ -118,6 +120,7 @@ static bool damage_files(sim_nemesis *nemesis, enum sim_fault fault, sim_compute
         if (!count) return false;
         strcpy(name, sim_disk_file_name(computer->drive, (size_t)sk_prng_below(&nemesis->prng, count)));
         if (!damage_file(nemesis, fault, computer, name)) continue;
+        if (takes_whole_file(fault) && was_whole) sim_checks_expect_detection(nemesis->world->checks, computer->id);
         if (takes_whole_file(fault)) send_away_who_knows(nemesis, computer);
         return true;
     }

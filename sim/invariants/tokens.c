@@ -1,0 +1,36 @@
+#include "sim/invariants/tokens.h"
+
+#include <inttypes.h>
+#include "node/command/token.h"
+#include "sim/invariants/merging.h"
+
+// Also true if it is unknown in which life of its node the write ran.
+static bool may_cover(const sim_world *world, const sk_token *token, const sim_operation *write)
+{
+    if (!write->before || !write->after || write->outcome != SIM_OUTCOME_OK || write->doubtful) return true;
+    const sim_view *before = sim_merging_view_at(world->merging, write->before);
+    if (before->self != sim_merging_view_at(world->merging, write->after)->self) return true;
+    for (size_t i = 0; i < token->count; i++) {
+        if (sk_vector_get(&token->parts[i].seen, before->self) > sk_vector_get(&before->seen, before->self))
+            return true;
+    }
+    return false;
+}
+
+void sim_tokens_check(sim_world *world, const sim_operation *asked, sk_slice text)
+{
+    const sim_history *history = world->history;
+    const sk_node *node = world->computers[asked->node].node;
+    sk_token token = {0};
+    if (!node) return;
+    if (sk_token_read(node, text, &token)) sim_world_fail(world, SIM_VERDICT_WRONG, "a token that cannot be read");
+    for (const sim_operation *read = history->list; read < asked; read++) {
+        if (read->connection != asked->connection || read->kind != SIM_OPERATION_MERGE_GET) continue;
+        if (read->outcome != SIM_OUTCOME_OK || !read->result || read->result > history->count) continue;
+        if (may_cover(world, &token, &history->list[read->result - 1])) continue; // a value is the number of its write
+        sim_world_fail(world, SIM_VERDICT_WRONG,
+                       "a token of node %" PRIu32 " leaves out #%" PRIu64 ", which its connection has read",
+                       asked->node, read->result);
+    }
+    sk_token_deinit(&token);
+}

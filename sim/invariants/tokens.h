@@ -1,0 +1,10 @@
+// A session token must stand for every write that its connection has read.
+#ifndef SIM_INVARIANTS_TOKENS_H
+#define SIM_INVARIANTS_TOKENS_H
+
+#include "sim/world/world.h"
+
+// `asked`, a SESSION TOKEN of the history, was answered with `text`.
+void sim_tokens_check(sim_world *world, const sim_operation *asked, sk_slice text);
+
+#endif
