@@ -199,8 +199,11 @@ int sk_identity_load(sk_disk *disk, sk_identity *out)
     boot_file last;
     int error = identity_decode(sk_slice_make(bytes, (size_t)size), which, out);
     if (!error) error = boot_read_if_whole(disk, &last);
-    if (!error && last.copied) out->mark = 0;
-    return error;
+    if (error) return error;
+    // Without its boot number it could not tell its peers that this start is a later one, so it becomes a new directory.
+    // Fewer than three nodes cannot pass a seat on: they rely on the number in the log.
+    if (last.copied || (!last.boot && out->founder_count > 2)) out->mark = 0;
+    return 0;
 }
 
 int sk_identity_found(sk_disk *disk, const sk_identity *identity)

@@ -10,7 +10,7 @@
 //
 //   identity   magic, format version, node id, cluster id, mark, inode and birth time, founders and addresses, CRC-32C
 //   boot       magic, version, last boot number, CRC. Replaced atomically at every start, before serving. If it is
-//              damaged, the greatest boot number in the log is used
+//              damaged, the greatest boot number in the log is used, and with three or more nodes a new mark
 #ifndef SK_STORE_IDENTITY_H
 #define SK_STORE_IDENTITY_H
 

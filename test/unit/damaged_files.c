@@ -21,6 +21,7 @@ static void configure(group *g)
         config->wal.segment_size = 16 * 1024;
         config->wal.size_max = 128 * 1024;
         config->limits.log_entries_max = 60;
+        config->seat_timeout = SK_S; // without its boot file a directory is a new one
     }
 }
 

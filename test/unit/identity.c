@@ -59,6 +59,7 @@ static void O01_a_copy_is_another_directory(void **state)
         sk_prng prng;
         sk_prng_init(&prng, seed);
         assert_int_equal(sk_identity_found(face, &identity), 0);
+        assert_int_equal(sk_identity_boot(face, &identity, 0, 0), 0);
         assert_int_equal(mark_of(disk), 0);
         sim_disk_halt_after(disk, seed % 10); // it dies somewhere while it takes its mark
         int error = sk_identity_mark(face, &identity, 1000 + seed);
@@ -74,6 +75,8 @@ static void O01_a_copy_is_another_directory(void **state)
         sim_disk_copied(copy);
         assert_int_equal(mark_of(copy), 0);
         sim_disk_close(copy);
+        sim_disk_lose(disk, "boot"); // its peers may know a later start than its log does
+        assert_int_equal(mark_of(disk), 0);
         sim_disk_close(disk);
     }
 }
