@@ -52,6 +52,7 @@ extern const sk_verb sk_verb_playground;
 extern const sk_verb sk_verb_get;
 extern const sk_verb sk_verb_put;
 extern const sk_verb sk_verb_del;
+extern const sk_verb sk_verb_lock;
 extern const sk_verb sk_verb_import;
 extern const sk_verb sk_verb_export;
 extern const sk_verb sk_verb_space;
