@@ -1,0 +1,64 @@
+<?php
+// The main work of each PHP library: php scenarios.php NAME PORT PORT PORT
+use Symfony\Component\Cache\Adapter\RedisAdapter;
+use Symfony\Component\Lock;
+
+function expect($found, $wanted)
+{
+    if ($found !== $wanted) throw new Exception(json_encode($found) . ', not ' . json_encode($wanted));
+}
+
+function need($file)
+{
+    if (!stream_resolve_include_path($file)) exit(77);
+    require $file;
+}
+
+function client($node, $space = 0)
+{
+    $redis = new Redis();
+    $redis->connect('127.0.0.1', (int)$GLOBALS['argv'][2 + $node]);
+    expect($redis->select($space), true);
+    return $redis;
+}
+
+if (!extension_loaded('redis')) exit(77);
+switch ($argv[1]) {
+case 'phpredis':
+    expect(client(0)->multi()->set('php', 1)->incr('php')->exec(), [true, 2]);
+    expect(client(1)->get('php'), '2');
+    break;
+case 'predis':
+    need('Predis/Autoloader.php');
+    Predis\Autoloader::register();
+    expect((new Predis\Client("tcp://127.0.0.1:$argv[2]"))->transaction()->incr('predis')->incr('predis')->execute(), [1, 2]);
+    break;
+case 'php-session':
+    foreach ([1, 2, 3] as $visit) {
+        session_id('ada');
+        ini_set('redis.session.locking_enabled', '1');
+        session_start(['save_handler' => 'redis', 'save_path' => 'tcp://127.0.0.1:' . $argv[1 + $visit]]);
+        expect($_SESSION['visits'] = ($_SESSION['visits'] ?? 0) + 1, $visit);
+        session_write_close();
+        $_SESSION = [];
+    }
+    break;
+case 'symfony-cache':
+    need('Symfony/Component/Cache/autoload.php');
+    foreach ([0, 1] as $node) expect((new RedisAdapter(client($node), 'symfony'))->get('item', fn() => $node), 0);
+    break;
+case 'symfony-lock':
+    need('Symfony/Component/Lock/autoload.php');
+    $one = fn($node, $space = 0) => new Lock\Store\RedisStore(client($node, $space));
+    $three = fn() => new Lock\Store\CombinedStore([$one(0, 2), $one(1, 3), $one(2, 4)], new Lock\Strategy\ConsensusStrategy());
+    foreach ([$one, $three] as $store) {
+        [$first, $second] = array_map(fn($node) => (new Lock\LockFactory($store($node)))->createLock('symfony-lock'), [0, 1]);
+        expect([$first->acquire(), $second->acquire()], [true, false]);
+        $first->refresh();
+        $first->release();
+        expect($second->acquire(), true);
+    }
+    break;
+default:
+    exit(1);
+}
