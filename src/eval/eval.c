@@ -23,6 +23,8 @@ static const struct {
     {"function|load", sk_eval_function_load},
     {"function|delete", sk_eval_function_delete},
     {"function|list", sk_eval_function_list},
+    {"function|dump", sk_eval_function_dump},
+    {"function|restore", sk_eval_function_restore},
 };
 
 // ---- Which requests ----

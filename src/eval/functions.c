@@ -5,6 +5,8 @@
 //     SK_TABLE_FUNCTIONS   name in lower case -> its library's name. The number: its flags
 #include "base/glob.h"
 #include "eval/run.h"
+#include "rdb/read.h"
+#include "rdb/write.h"
 #include "wire/codec.h"
 
 enum { FUNCTIONS_MAX = 4096, SHOWN_MAX = 128, PATTERN_SIZE_MAX = 128 };
@@ -187,6 +189,82 @@ void sk_eval_function_delete(sk_eval_run *run, const sk_request *request, sk_rep
 {
     if (remove_library(run, request->argv[2])) sk_reply_simple(reply, "OK");
     else sk_reply_error(reply, "ERR Library not found");
+}
+
+// ---- DUMP and RESTORE, in Redis's format ----
+
+void sk_eval_function_dump(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+{
+    sk_buffer *payload = &run->scratch;
+    sk_slice name;
+    sk_value value;
+    sk_buffer_clear(payload);
+    for (uint64_t i = 0; sk_tree_at(table_of(run, SK_TABLE_LIBRARIES), i, &name, &value); i++) {
+        sk_write_u8(payload, SK_RDB_FUNCTION);
+        sk_rdb_write_string(payload, read_library(value.bytes).text);
+    }
+    sk_rdb_write_footer(payload, SK_RDB_REDIS_7_0);
+    sk_reply_bulk(reply, sk_buffer_slice(payload));
+}
+
+typedef bool library_step(sk_eval_run *run, sk_slice name, sk_slice text, sk_reply *reply);
+
+static bool check_absent(sk_eval_run *run, sk_slice name, sk_slice text, sk_reply *reply)
+{
+    if (!find_library(run, name, &(library){0})) return true;
+    sk_reply_errorf(reply, "ERR Library %.*s already exists", SHOWN(name));
+    return false;
+}
+
+static bool make_absent(sk_eval_run *run, sk_slice name, sk_slice text, sk_reply *reply)
+{
+    remove_library(run, name);
+    return true;
+}
+
+static bool for_each_library(sk_eval_run *run, sk_rdb_reader reader, library_step *step, sk_reply *reply)
+{
+    bool good = true;
+    sk_buffer room = {0};
+    while (good && !run->cancelled && sk_reader_left(&reader.in)) {
+        sk_rdb_require(&reader, sk_read_u8(&reader.in) == SK_RDB_FUNCTION);
+        sk_slice name, text = sk_rdb_read_string(&reader, &room);
+        if (reader.in.bad) sk_reply_error(reply, "ERR the payload holds something else than libraries, or too much");
+        good = !reader.in.bad && sk_script_library_name(text, &name, reply->out) && step(run, name, text, reply);
+        sk_eval_check_limits(run, 0);
+    }
+    sk_buffer_deinit(&room);
+    return good;
+}
+
+// FUNCTION RESTORE payload [FLUSH | APPEND | REPLACE]
+void sk_eval_function_restore(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+{
+    sk_slice policy = request->argc > 3 ? request->argv[3] : sk_slice_text("append");
+    bool flush = sk_slice_equal_nocase(policy, "flush"), replace = sk_slice_equal_nocase(policy, "replace");
+    sk_rdb_reader reader = {.bytes_max = SK_EVAL_TEXTS_MAX};
+    const char *error = NULL;
+    if (request->argc > 4)
+        error = "ERR unknown subcommand or wrong number of arguments for 'restore'. Try FUNCTION HELP.";
+    else if (!flush && !replace && !sk_slice_equal_nocase(policy, "append"))
+        error = "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.";
+    else if (request->argv[2].size > SK_EVAL_TEXTS_MAX)
+        error = "ERR the payload is larger than a space's libraries may be";
+    else if (sk_rdb_open_payload(&reader, request->argv[2]) != SK_RDB_OK)
+        error = "ERR DUMP payload version or checksum are wrong";
+    if (error) {
+        sk_reply_error(reply, error);
+        return;
+    }
+    size_t before = reply->out->size;
+    if (flush) {
+        sk_eval_edit(run, (sk_metadata_edit){.kind = SK_EDIT_CLEAR, .table = SK_TABLE_LIBRARIES});
+        sk_eval_edit(run, (sk_metadata_edit){.kind = SK_EDIT_CLEAR, .table = SK_TABLE_FUNCTIONS});
+    }
+    if (for_each_library(run, reader, replace ? make_absent : check_absent, reply) &&
+        for_each_library(run, reader, load, reply))
+        sk_reply_simple(reply, "OK");
+    else sk_eval_cancel(run, sk_buffer_part(reply->out, before, reply->out->size - before)); // all or none
 }
 
 // ---- LIST ----

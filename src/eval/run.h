@@ -48,5 +48,6 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
 typedef void sk_eval_handler(sk_eval_run *run, const sk_request *request, sk_reply *reply);
 sk_eval_handler sk_eval_text, sk_eval_sha, sk_eval_script_load;
 sk_eval_handler sk_eval_fcall, sk_eval_function_load, sk_eval_function_delete, sk_eval_function_list;
+sk_eval_handler sk_eval_function_dump, sk_eval_function_restore;
 
 #endif

@@ -217,7 +217,7 @@ void sk_rdb_read_value(sk_rdb_reader *reader, uint8_t type)
     }
 }
 
-enum sk_rdb_result sk_rdb_read_payload(sk_rdb_reader *reader, sk_slice payload)
+enum sk_rdb_result sk_rdb_open_payload(sk_rdb_reader *reader, sk_slice payload)
 {
     if (payload.size < SK_RDB_FOOTER_SIZE) return SK_RDB_BAD_FOOTER;
     if (reader->bytes_max && payload.size / 2 > reader->bytes_max) return SK_RDB_TOO_LARGE;
@@ -227,6 +227,13 @@ enum sk_rdb_result sk_rdb_read_payload(sk_rdb_reader *reader, sk_slice payload)
     if (!sk_rdb_version_known(reader->version)) return SK_RDB_BAD_FOOTER;
     if (sk_read_u64(&footer) != sk_rdb_checksum(0, sk_slice_make(payload.data, size + 2))) return SK_RDB_BAD_FOOTER;
     reader->in = sk_reader_make(sk_slice_make(payload.data, size));
+    return SK_RDB_OK;
+}
+
+enum sk_rdb_result sk_rdb_read_payload(sk_rdb_reader *reader, sk_slice payload)
+{
+    enum sk_rdb_result result = sk_rdb_open_payload(reader, payload);
+    if (result != SK_RDB_OK) return result;
     sk_rdb_read_value(reader, sk_read_u8(&reader->in));
     // KeyDB adds a time stamp.
     if (sk_reader_left(&reader->in) && sk_rdb_require(reader, sk_read_u8(&reader->in) == SK_RDB_AUX))

@@ -30,8 +30,9 @@ typedef struct sk_rdb_reader {
 // What DUMP gave. After a failure the sink may have taken a part of the value.
 enum sk_rdb_result sk_rdb_read_payload(sk_rdb_reader *reader, sk_slice payload);
 
-// ---- For the other files of this folder. After a failure they read zeros ----
+// ---- The parts of that. After a failure they read zeros ----
 
+enum sk_rdb_result sk_rdb_open_payload(sk_rdb_reader *reader, sk_slice payload); // checks the footer, sets `in`
 void sk_rdb_fail(sk_rdb_reader *reader, enum sk_rdb_result result);
 enum sk_rdb_result sk_rdb_result_of(const sk_rdb_reader *reader);
 static inline bool sk_rdb_require(sk_rdb_reader *reader, bool condition)
