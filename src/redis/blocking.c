@@ -7,6 +7,7 @@
 #include "base/list.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/feed.h"
+#include "redis/keyspace/lock.h"
 #include "redis/keyspace/packed.h"
 #include "redis/number.h"
 
@@ -81,6 +82,16 @@ static bool parse_stream_read(size_t argc, const sk_slice *argv, sk_blocking *ou
     return blocks && (out->kind == SK_BLOCKING_GROUP) == (out->group != 0);
 }
 
+// name ttl [option value]...
+static bool parse_lock(size_t argc, const sk_slice *argv, sk_blocking *out)
+{
+    out->keys = out->key_count = 1;
+    for (size_t at = 3; at + 1 < argc; at += 2) {
+        if (sk_slice_equal_nocase(argv[at], "wait")) return parse_natural(argv[at + 1], &out->timeout_ms);
+    }
+    return false;
+}
+
 static const struct form {
     const char *name;
     bool (*parse)(size_t argc, const sk_slice *argv, sk_blocking *out);
@@ -94,6 +105,7 @@ static const struct form {
     {"bzpopmin", parse_pop, {.kind = SK_BLOCKING_ZSET}},
     {"bzpopmax", parse_pop, {.kind = SK_BLOCKING_ZSET}},
     {"bzmpop", parse_many_pop, {.kind = SK_BLOCKING_ZSET}},
+    {"lock", parse_lock, {.kind = SK_BLOCKING_LOCK}},
     {"xread", parse_stream_read, {.kind = SK_BLOCKING_READ}},
     {"xreadgroup", parse_stream_read, {.kind = SK_BLOCKING_GROUP}},
 };
@@ -138,11 +150,12 @@ static uint64_t undelivered_count(const sk_branch *stream, sk_slice name)
 
 uint64_t sk_blocking_supply(sk_machine *machine, const sk_blocking *blocking, const sk_slice *argv, sk_slice key)
 {
-    const sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
+    sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
     switch (blocking->kind) {
     case SK_BLOCKING_LIST: return element_count(keyspace, key, SK_TYPE_LIST);
     case SK_BLOCKING_ZSET: return element_count(keyspace, key, SK_TYPE_ZSET);
     case SK_BLOCKING_GROUP: return undelivered_count(stream_at(keyspace, key), argv[blocking->group]);
+    case SK_BLOCKING_LOCK: return sk_lock_room(keyspace, key);
     case SK_BLOCKING_READ: break;
     }
     return 0;

@@ -12,6 +12,7 @@ enum sk_blocking_kind {
     SK_BLOCKING_LIST,  // takes elements of a list
     SK_BLOCKING_ZSET,  // takes members of a sorted set
     SK_BLOCKING_GROUP, // takes new entries for a consumer group
+    SK_BLOCKING_LOCK,  // takes a place among the holders of a lock
     SK_BLOCKING_READ,  // XREAD: takes nothing away from others
 };
 

@@ -28,7 +28,7 @@ def wait_blocked(client, count):
     wait_for(f"{count} clients wait", lambda: client.call("CLIENT", "LIST").count(b"flags=b") == count)
 
 
-def a_paused_holder_harms_nothing(ground, client):
+def L01_a_paused_holder_harms_nothing(ground, client):
     holder = skein_lock(ground.ports, "paused", "--ttl", "2", script="echo $SKEIN_LOCK_TOKEN; read line")
     old = int(holder.stdout.readline())
     holder.send_signal(signal.SIGSTOP)
@@ -41,7 +41,7 @@ def a_paused_holder_harms_nothing(ground, client):
     expect((holder.wait(60), client.call("GET", "valve"), client.call("HOLDERS", "paused")[0][0]), (69, b"new", new))
 
 
-def waiters(ground, client):
+def L02_L09_waiters(ground, client):
     """A dead one gets nothing; the next one's lease begins when it is granted, however long it has waited."""
     first = client.call("LOCK", "queue", LONG_MS)
     expect(client.call("LOCK", "queue", LONG_MS, "WAIT", 20), None)
@@ -62,7 +62,7 @@ def waiters(ground, client):
     check(client.call("LOCK", "pool", LONG_MS, "LIMIT", 2, "WAIT", LONG_MS), "one of two holders has expired")
 
 
-def spaces(ground, client):
+def L11_spaces(ground, client):
     for number, protocol in enumerate(("crdt", "causal"), 2):
         ground.create_space(protocol, protocol, number)
         expect(error_of(client, ("LOCK", f"{protocol}:lock", 1000)), "ERR")
@@ -74,7 +74,7 @@ def spaces(ground, client):
     expect(error_of(client, ("IFTOKEN", "other:lock", token, "SET", "a", 1)), "CROSSSPACE")
 
 
-def leases_over_ten_leaders(ground):
+def L03_L04_leases_over_ten_leaders(ground):
     """A lease neither begins anew nor shrinks, tokens rise, and `skein lock` keeps its lock."""
     holder = skein_lock(ground.ports, "kept", "--ttl", "30", script="echo; read line; exit 3")
     holder.stdout.readline()
@@ -100,7 +100,7 @@ def leases_over_ten_leaders(ground):
     expect(ground.client(1, 60).call("HOLDERS", "kept"), [])
 
 
-def a_stalled_leader_revokes_nothing(ground):
+def L05_a_stalled_leader_revokes_nothing(ground):
     """It sleeps past the deadline that it knows, while the next leader renews the lease."""
     for ttl_s in (5, 20, 60):  # longer only if the election took longer than the lease
         leader = ground.leader()
@@ -116,7 +116,7 @@ def a_stalled_leader_revokes_nothing(ground):
     expect(ground.client(leader, 60).call("IFTOKEN", "stalled", token), "OK")
 
 
-def a_holder_that_is_cut_off_stops_first(ground):
+def L10_a_holder_that_is_cut_off_stops_first(ground):
     """Even a command that ignores SIGTERM is gone before anybody else gets the lock."""
     home = ground.leader() % 3 + 1
     holder = skein_lock([ground.port(home)], "cut", "--ttl", "10", script="trap '' TERM; echo; sleep 600")
@@ -130,12 +130,12 @@ def a_holder_that_is_cut_off_stops_first(ground):
 def main():
     with Playground(settings=["--request-timeout", "60s"]) as ground:
         with ground.client(1, 60) as client:
-            a_paused_holder_harms_nothing(ground, client)
-            waiters(ground, client)
-            spaces(ground, client)
-        leases_over_ten_leaders(ground)
-        a_stalled_leader_revokes_nothing(ground)
-        a_holder_that_is_cut_off_stops_first(ground)
+            L01_a_paused_holder_harms_nothing(ground, client)
+            L02_L09_waiters(ground, client)
+            L11_spaces(ground, client)
+        L03_L04_leases_over_ten_leaders(ground)
+        L05_a_stalled_leader_revokes_nothing(ground)
+        L10_a_holder_that_is_cut_off_stops_first(ground)
 
 
 run(main)

@@ -33,7 +33,7 @@ static long long take(driver *d, const char *line)
     return strtoll(reply + 1, NULL, 10);
 }
 
-static void a_former_holder_can_do_nothing(void **state)
+static void L08_a_former_holder_can_do_nothing(void **state)
 {
     SETUP;
     long long first = take(&d, "lock l 100");
@@ -50,7 +50,7 @@ static void a_former_holder_can_do_nothing(void **state)
     driver_close(&d);
 }
 
-static void tokens_only_rise(void **state)
+static void L03_tokens_only_rise(void **state)
 {
     SETUP;
     long long last = 0;
@@ -69,7 +69,7 @@ static void tokens_only_rise(void **state)
     driver_close(&d);
 }
 
-static void an_acknowledged_renewal_gives_the_whole_time(void **state)
+static void L06_an_acknowledged_renewal_gives_the_whole_time(void **state)
 {
     SETUP;
     long long token = take(&d, "lock l 100");
@@ -83,7 +83,7 @@ static void an_acknowledged_renewal_gives_the_whole_time(void **state)
     driver_close(&d);
 }
 
-static void the_time_of_day_ends_no_lease(void **state)
+static void L07_the_time_of_day_ends_no_lease(void **state)
 {
     SETUP;
     take(&d, "lock l 100");
@@ -94,7 +94,7 @@ static void the_time_of_day_ends_no_lease(void **state)
     driver_close(&d);
 }
 
-static void a_retry_gets_the_same_token(void **state)
+static void L09_a_retry_gets_the_same_token(void **state)
 {
     SETUP;
     long long token = take(&d, "lock l 100 owner a limit 2");
@@ -121,6 +121,7 @@ static void holders_of_a_semaphore_expire_apart(void **state)
 static void bad_input_is_refused(void **state)
 {
     static const char *const bad[] = {"lock x 0",
+                                      "lock x 1 wait -1",
                                       "lock x 9223372036854775807",
                                       "lock x 1 limit 257",
                                       "lock x 1 owner",
@@ -136,7 +137,7 @@ static void bad_input_is_refused(void **state)
                                       "iftoken l 1 eval x 0"};
     SETUP;
     d.context.wall_offset_ms = -1000000;
-    EXPECT(":1\r\n+OK\r\n", "lock l 100\nset s \"LOCK\\x01\\x01\\x01\\x7f\"");
+    EXPECT(":1\r\n:1\r\n", "lock l 100\nhsetex s px 100 fields 1 1 \"LOCK 257 x\"");
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         if (*driver_ask(&d, bad[i]) != '-') fail_msg("%s", bad[i]);
     }
@@ -148,11 +149,11 @@ static void bad_input_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_former_holder_can_do_nothing),
-        cmocka_unit_test(tokens_only_rise),
-        cmocka_unit_test(an_acknowledged_renewal_gives_the_whole_time),
-        cmocka_unit_test(the_time_of_day_ends_no_lease),
-        cmocka_unit_test(a_retry_gets_the_same_token),
+        cmocka_unit_test(L08_a_former_holder_can_do_nothing),
+        cmocka_unit_test(L03_tokens_only_rise),
+        cmocka_unit_test(L06_an_acknowledged_renewal_gives_the_whole_time),
+        cmocka_unit_test(L07_the_time_of_day_ends_no_lease),
+        cmocka_unit_test(L09_a_retry_gets_the_same_token),
         cmocka_unit_test(holders_of_a_semaphore_expire_apart),
         cmocka_unit_test(bad_input_is_refused),
     };

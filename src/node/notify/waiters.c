@@ -425,8 +425,8 @@ void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, con
     client->exclusive = true;
     if (!is_reader(one)) client->written = space->id;
     sk_wait_begin(&one->wait, client, slot);
-    // XREADGROUP registers its consumer even if there is nothing to read.
-    if (blocking->kind == SK_BLOCKING_GROUP) submit(one, space, TAKING);
+    // XREADGROUP registers its consumer even if there is nothing to read; an owner gets the lock that it holds.
+    if (blocking->kind == SK_BLOCKING_GROUP || blocking->kind == SK_BLOCKING_LOCK) submit(one, space, TAKING);
     else if (!is_reader(one)) serve_own_queues(one);
     if (one->state != ASLEEP) return;
     one->state = CONFIRMING;

@@ -1,4 +1,5 @@
 // Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/locks.md says what they promise.
+#include "redis/arguments.h"
 #include "redis/keyspace/lock.h"
 #include "redis/number.h"
 #include "redis/table.h"
@@ -35,6 +36,8 @@ static bool read_option(sk_command_call *call, size_t at, claim *out)
         sk_reply_errorf(&call->reply, "ERR OWNER must have from 1 to %d bytes", SK_LOCK_OWNER_MAX);
         return false;
     }
+    if (sk_slice_equal_nocase(name, "wait")) // the node waits (redis/blocking.h)
+        return sk_call_at_least(call, at + 1, 0, "ERR WAIT must be a number of milliseconds", &(int64_t){0});
     sk_reply_error(&call->reply, SK_ERR_SYNTAX);
     return false;
 }
@@ -62,7 +65,7 @@ static void extend(sk_command_call *call, sk_lock *lock, sk_lock_holder *holder,
 {
     uint64_t deadline = call->keyspace->clock_ms + (uint64_t)ttl_ms + 1;
     if (deadline > holder->deadline) holder->deadline = deadline;
-    sk_lock_write(call->keyspace, call->argv[1], lock);
+    sk_lock_put(call->keyspace, call->argv[1], lock->limit, holder);
 }
 
 static sk_lock_holder *find_owner(sk_lock *lock, sk_slice owner)
@@ -73,7 +76,7 @@ static sk_lock_holder *find_owner(sk_lock *lock, sk_slice owner)
     return NULL;
 }
 
-// LOCK name ttl [OWNER text] [LIMIT holders]
+// LOCK name ttl [OWNER text] [LIMIT holders] [WAIT ms]
 void sk_run_lock(sk_command_call *call)
 {
     claim asked;
@@ -123,9 +126,8 @@ void sk_run_unlock(sk_command_call *call)
     sk_lock lock;
     sk_lock_holder *holder = find_token(call, &lock);
     if (!holder) return;
-    lock.count--;
-    memmove(holder, holder + 1, (size_t)(lock.holders + lock.count - holder) * sizeof *holder);
-    sk_lock_write(call->keyspace, call->argv[1], &lock);
+    holder->deadline = 0;
+    sk_lock_put(call->keyspace, call->argv[1], lock.limit, holder);
 }
 
 // HOLDERS name

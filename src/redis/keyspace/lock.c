@@ -1,63 +1,71 @@
 #include "redis/keyspace/lock.h"
 
+#include "redis/keyspace/hash.h"
 #include "redis/number.h"
-#include "redis/pack.h"
 
-static const uint8_t magic[4] = {'L', 'O', 'C', 'K'};
+static const char magic[] = "LOCK ";
+enum { MAGIC_SIZE = sizeof magic - 1 };
 
-static bool take_holder(sk_slice *bytes, sk_lock_holder *out)
+// Any client can write such a hash, so nothing in it is trusted.
+static bool add_holder(sk_lock *lock, sk_slice field, const sk_value *value)
 {
-    uint64_t size;
-    if (sk_unpack(bytes, &out->token) != 1 || sk_unpack(bytes, &out->deadline) != 1) return false;
-    if (sk_unpack(bytes, &size) != 1 || size > bytes->size || size > SK_LOCK_OWNER_MAX) return false;
-    out->owner = sk_slice_make(bytes->data, (size_t)size);
-    *bytes = sk_slice_make(bytes->data + size, bytes->size - (size_t)size);
-    return out->token <= INT64_MAX && out->deadline <= INT64_MAX / 2;
+    sk_slice text = value->bytes;
+    if (text.size < MAGIC_SIZE || memcmp(text.data, magic, MAGIC_SIZE) != 0) return false;
+    text = sk_slice_make(text.data + MAGIC_SIZE, text.size - MAGIC_SIZE);
+    const uint8_t *blank =
+        text.size <= SK_NUMBER_SIZE_MAX + SK_LOCK_OWNER_MAX ? memchr(text.data, ' ', text.size) : NULL;
+    size_t digits = blank ? (size_t)(blank - text.data) : 0;
+    int64_t token, limit;
+    if (!digits || !sk_number_parse(field, &token) || !sk_number_parse(sk_slice_make(text.data, digits), &limit))
+        return false;
+    if (token < 1 || limit <= (int64_t)lock->count || limit > SK_LOCK_HOLDERS_MAX) return false;
+    lock->limit = (uint64_t)limit;
+    lock->holders[lock->count++] = (sk_lock_holder){
+        .token = (uint64_t)token, .deadline = value->meta, .owner = sk_slice_make(blank + 1, text.size - digits - 1)};
+    return true;
 }
 
-// Any client can SET such a string, so nothing in it is trusted.
-static bool parse(sk_slice bytes, uint64_t clock_ms, sk_lock *out)
-{
-    if (bytes.size < sizeof magic || memcmp(bytes.data, magic, sizeof magic) != 0) return false;
-    bytes = sk_slice_make(bytes.data + sizeof magic, bytes.size - sizeof magic);
-    if (sk_unpack(&bytes, &out->limit) != 1 || out->limit > SK_LOCK_HOLDERS_MAX || !bytes.size) return false;
-    for (size_t i = 0; i < out->limit && bytes.size; i++) {
-        sk_lock_holder *holder = &out->holders[out->count];
-        if (!take_holder(&bytes, holder)) return false;
-        out->count += holder->deadline > clock_ms;
-    }
-    return !bytes.size;
-}
-
-bool sk_lock_read(const sk_keyspace *keyspace, sk_slice name, sk_lock *out, sk_reply *reply)
+static bool find(sk_keyspace *keyspace, sk_slice name, sk_lock *out)
 {
     sk_value value;
     out->limit = out->count = 0;
     if (!sk_keyspace_look(keyspace, name, &value)) return true;
-    if ((value.tag & SK_TYPE_MASK) == SK_TYPE_STRING && parse(value.bytes, keyspace->clock_ms, out)) return true;
+    const sk_branch *hash = sk_hash_first_deadline(&value) ? sk_value_branch(&value) : NULL;
+    if (!hash || hash->tree[1].count != hash->tree[0].count) return false;
+    sk_tree_cursor cursor;
+    sk_tree_seek_at(&cursor, &hash->tree[1], sk_hash_expired_count(keyspace, hash));
+    for (sk_slice key; sk_tree_next(&cursor, &key, NULL); keyspace->machine.work++) {
+        sk_slice field = sk_slice_make(key.data + SK_DEADLINE_SIZE, key.size - SK_DEADLINE_SIZE);
+        if (!sk_hash_get(keyspace, hash, field, &value) || !add_holder(out, field, &value)) return false;
+    }
+    return true;
+}
+
+bool sk_lock_read(sk_keyspace *keyspace, sk_slice name, sk_lock *out, sk_reply *reply)
+{
+    if (find(keyspace, name, out)) return true;
     sk_reply_error(reply, "WRONGTYPE Key holds a value that is not a lock");
     return false;
 }
 
-void sk_lock_write(sk_keyspace *keyspace, sk_slice name, const sk_lock *lock)
+uint64_t sk_lock_room(sk_keyspace *keyspace, sk_slice name)
 {
-    if (!lock->count) {
-        sk_keyspace_remove(keyspace, name);
-        return;
-    }
-    sk_buffer *bytes = &keyspace->scratch;
-    uint64_t latest = 0;
-    sk_buffer_clear(bytes);
-    sk_buffer_append(bytes, magic, sizeof magic);
-    sk_pack_append(bytes, lock->limit);
-    for (const sk_lock_holder *holder = lock->holders; holder < lock->holders + lock->count; holder++) {
-        sk_pack_append(bytes, holder->token);
-        sk_pack_append(bytes, holder->deadline);
-        sk_pack_append(bytes, holder->owner.size);
-        sk_buffer_append_slice(bytes, holder->owner);
-        if (holder->deadline > latest) latest = holder->deadline;
-    }
-    sk_keyspace_put(keyspace, name, (sk_value){.bytes = sk_buffer_slice(bytes), .meta = latest, .tag = SK_FORM_RAW});
+    sk_lock lock;
+    return find(keyspace, name, &lock) && lock.count ? lock.limit - lock.count : 1;
+}
+
+void sk_lock_put(sk_keyspace *keyspace, sk_slice name, uint64_t limit, const sk_lock_holder *holder)
+{
+    uint8_t digits[SK_NUMBER_SIZE_MAX];
+    sk_slice field = sk_slice_make(digits, sk_number_format(digits, (int64_t)holder->token));
+    sk_buffer text = {0};
+    sk_buffer_printf(&text, "%s%d ", magic, (int)limit);
+    sk_buffer_append_slice(&text, holder->owner);
+    sk_branch *hash = sk_collection_begin(keyspace, name, SK_TYPE_HASH);
+    if (holder->deadline <= keyspace->clock_ms) sk_hash_remove(keyspace, hash, field);
+    else sk_hash_put(keyspace, hash, field, (sk_value){.bytes = sk_buffer_slice(&text), .meta = holder->deadline});
+    sk_collection_end(keyspace);
+    sk_buffer_deinit(&text);
 }
 
 sk_lock_holder *sk_lock_holder_of(sk_lock *lock, int64_t token)
@@ -68,7 +76,7 @@ sk_lock_holder *sk_lock_holder_of(sk_lock *lock, int64_t token)
     return NULL;
 }
 
-bool sk_lock_check(const sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_reply *reply)
+bool sk_lock_check(sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_reply *reply)
 {
     int64_t number;
     sk_lock lock;

@@ -1,9 +1,7 @@
-// A lock: a string at the lock's name, so it is routed, saved, expired and deleted as any key is.
+// A lock: a hash at the lock's name, so it is routed, saved and deleted as any key is. Each holder is a field that
+// expires with its lease, which also wakes those who wait:
 //
-//     "LOCK", then varints: how many may hold it; for each holder, oldest first: token, deadline, size of owner, owner
-//
-// Deadlines are in the space's clock. The key's own deadline is the latest of them; a holder whose deadline has passed
-// is left out when the lock is read.
+//     token in decimal -> "LOCK limit owner"
 #ifndef SK_REDIS_KEYSPACE_LOCK_H
 #define SK_REDIS_KEYSPACE_LOCK_H
 
@@ -19,14 +17,16 @@ typedef struct sk_lock_holder {
 typedef struct sk_lock {
     uint64_t limit;
     size_t count;
-    sk_lock_holder holders[SK_LOCK_HOLDERS_MAX];
+    sk_lock_holder holders[SK_LOCK_HOLDERS_MAX]; // by deadline
 } sk_lock;
 
 // An absent key is a lock without holders. False: the key holds something else; the error has been replied.
-bool sk_lock_read(const sk_keyspace *keyspace, sk_slice name, sk_lock *out, sk_reply *reply);
-void sk_lock_write(sk_keyspace *keyspace, sk_slice name, const sk_lock *lock); // without holders: removes the key
-sk_lock_holder *sk_lock_holder_of(sk_lock *lock, int64_t token);               // NULL: none
+bool sk_lock_read(sk_keyspace *keyspace, sk_slice name, sk_lock *out, sk_reply *reply);
+// Adds or changes a holder of a lock that has been read; a deadline that has passed removes it.
+void sk_lock_put(sk_keyspace *keyspace, sk_slice name, uint64_t limit, const sk_lock_holder *holder);
+sk_lock_holder *sk_lock_holder_of(sk_lock *lock, int64_t token); // NULL: none
+uint64_t sk_lock_room(sk_keyspace *keyspace, sk_slice name);     // for how many more, at least; 0 only if it is full
 // Does this token (as a client wrote it) hold the lock now? False: the error has been replied.
-bool sk_lock_check(const sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_reply *reply);
+bool sk_lock_check(sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_reply *reply);
 
 #endif
