@@ -114,10 +114,26 @@ static void write_cancelled(const sk_eval_run *run, bool in_transaction, sk_buff
     sk_transaction_begin(run->entry);
 }
 
+// The fork must do the same deferred work as the replicas, once for each entry: a hash exists until its last expired
+// field is removed. An empty transaction does that, and moves the clock for the reads.
+static void begin_entry(const sk_eval_setup *setup, sk_buffer *entry, sk_buffer *answer)
+{
+    sk_transaction_begin(entry);
+    sk_transaction_end(entry);
+    setup->fork->ops->apply(setup->fork, &setup->context, sk_buffer_slice(entry), answer);
+    sk_buffer_clear(answer);
+    sk_buffer_clear(entry);
+    sk_transaction_begin(entry);
+}
+
 bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
 {
     sk_machine *fork = setup->fork;
-    fork->ops->advance(fork, setup->context.clock_ms); // reads must not see what has expired by then
+    sk_buffer_clear(entry);
+    if (!request.size) {
+        fork->ops->advance(fork, setup->context.clock_ms);
+        return true;
+    }
     sk_eval_run run = {.setup = setup,
                        .keyspace = SK_CONTAINER(fork, sk_keyspace, machine),
                        .entry = entry,
@@ -128,11 +144,13 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
     sk_transaction transaction;
     bool several = sk_transaction_read(request, &transaction) == 0;
     bool is_watch = several && transaction.answer == SK_ANSWER_TICKET;
-    sk_buffer_clear(entry);
-    sk_transaction_begin(entry);
-    if (is_watch) fork->ops->apply(fork, &setup->context, request, &answer);
-    else if (several) run_each(&run, &transaction, &reply);
-    else run_one(&run, request, &reply);
+    if (is_watch) {
+        fork->ops->apply(fork, &setup->context, request, &answer);
+    } else {
+        begin_entry(setup, entry, &answer);
+        if (several) run_each(&run, &transaction, &reply);
+        else run_one(&run, request, &reply);
+    }
     if (is_watch || (run.cancelled && !sk_eval_is_needed(request))) { // ordered as it came
         sk_buffer_clear(entry);
         sk_buffer_append_slice(entry, request);

@@ -31,7 +31,7 @@ typedef struct sk_eval_setup {
     bool (*is_foreign)(void *owner, sk_slice command); // has it a key of another space?
 } sk_eval_setup;
 
-// Must this request (as it travels) go through sk_eval? Any other may.
+// Must this request (as it travels) go through sk_eval? Any other may; an empty one only moves the clock.
 bool sk_eval_is_needed(sk_slice request);
 bool sk_eval_is_scripting(const sk_command *row); // the same for one command whose row is known
 // Does it have a FEED command? A fork's feed stands still, so these cannot follow other requests on one fork.

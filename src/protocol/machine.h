@@ -25,6 +25,7 @@ typedef struct sk_command_context {
     int64_t wall_offset_ms;       // wall time = clock_ms + wall_offset_ms
     uint64_t seed;                // for commands that choose at random; same on all replicas (queries: the node's own)
     uint8_t resp;                 // 2 or 3: the form of the reply
+    bool is_part;                 // of an entry whose deferred work (see `advance`) has been done
     bool admitted;                // part of a transaction that has begun: a full space does not stop it halfway
     size_t grown_max;             // the longest that a string may grow; 0: the machine's own limit
     size_t reply_max;             // a read whose reply would be larger appends none; 0: no bound

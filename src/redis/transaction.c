@@ -106,6 +106,6 @@ sk_command_context sk_transaction_context(const sk_command_context *context, uin
 {
     sk_command_context own = *context;
     own.seed = sk_hash_mix(seed, index + 1);
-    own.admitted = true;
+    own.is_part = own.admitted = true;
     return own;
 }

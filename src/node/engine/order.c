@@ -52,7 +52,7 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
 {
     sk_space *space = &engine->space;
     if (envelope->origin && !sk_script_batch_takes(batch, &space->dedup, envelope)) return;
-    if (!envelope->command.size || sk_space_turns_away(space, envelope->routing, envelope->command)) return;
+    if (envelope->command.size && sk_space_turns_away(space, envelope->routing, envelope->command)) return;
     sk_eval_setup setup = {.engine = &space->scripts.engine,
                            .fork = batch->machine,
                            .sink = engine->env->sink,

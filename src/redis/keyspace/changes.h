@@ -29,7 +29,7 @@ void sk_keyspace_touch(sk_keyspace *keyspace, sk_slice key);
 void sk_keyspace_touch_all(sk_keyspace *keyspace);
 // Reports the key that was touched last. `next` is the command that runs from now on, or NULL.
 void sk_keyspace_report(sk_keyspace *keyspace, const sk_command_call *next);
-// The same at the end of a log entry.
+// The same at the beginning of a log entry.
 void sk_keyspace_report_entry(sk_keyspace *keyspace);
 void sk_key_changes_deinit(sk_key_changes *changes);
 

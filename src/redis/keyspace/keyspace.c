@@ -30,9 +30,11 @@ static const sk_keyspace *keyspace_of_const(const sk_machine *machine)
     return SK_CONTAINER(machine, sk_keyspace, machine);
 }
 
-static void tell_clock(sk_keyspace *keyspace, uint64_t clock_ms)
+static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, size_t expired_max)
 {
+    sk_keyspace_report_entry(keyspace);
     if (clock_ms > keyspace->clock_ms) keyspace->clock_ms = clock_ms;
+    sk_keyspace_remove_expired(keyspace, expired_max);
 }
 
 // Into keyspace->argv. Grows only as far as the bytes can hold arguments. Negative: malformed.
@@ -140,11 +142,10 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
 static void apply(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
-    tell_clock(keyspace, context->clock_ms);
-    sk_keyspace_remove_expired(keyspace, EXPIRED_PER_APPLY);
+    if (!context->is_part) begin_entry(keyspace, context->clock_ms, EXPIRED_PER_APPLY);
     if (sk_is_transaction(command)) apply_all(keyspace, context, command, reply);
     else apply_one(keyspace, context, command, reply);
-    sk_keyspace_report_entry(keyspace);
+    sk_keyspace_report(keyspace, NULL);
     give_back_scratch(keyspace);
 }
 
@@ -158,9 +159,8 @@ static void prefetch(sk_machine *machine, const sk_slice *commands, size_t count
 static void advance(sk_machine *machine, uint64_t clock_ms)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
-    tell_clock(keyspace, clock_ms);
-    sk_keyspace_remove_expired(keyspace, EXPIRED_PER_ADVANCE);
-    sk_keyspace_report_entry(keyspace);
+    begin_entry(keyspace, clock_ms, EXPIRED_PER_ADVANCE);
+    sk_keyspace_report(keyspace, NULL);
 }
 
 static sk_machine_job *query(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
