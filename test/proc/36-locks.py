@@ -29,8 +29,9 @@ def wait_blocked(client, count):
 
 
 def L01_a_paused_holder_harms_nothing(ground, client):
-    holder = skein_lock(ground.ports, "paused", "--ttl", "2", script="echo $SKEIN_LOCK_TOKEN; read line")
+    holder = skein_lock(ground.ports, "paused", "--ttl", "6", script="echo $SKEIN_LOCK_TOKEN; read line")
     old = int(holder.stdout.readline())
+    expect(client.call("LOCK", "paused", LONG_MS, "WAIT", 7000), None)  # it renews
     holder.send_signal(signal.SIGSTOP)
     new = client.call("LOCK", "paused", LONG_MS, "WAIT", 50_000)
     holder.send_signal(signal.SIGCONT)
@@ -119,7 +120,7 @@ def L05_a_stalled_leader_revokes_nothing(ground):
 def L10_a_holder_that_is_cut_off_stops_first(ground):
     """Even a command that ignores SIGTERM is gone before anybody else gets the lock."""
     home = ground.leader() % 3 + 1
-    holder = skein_lock([ground.port(home)], "cut", "--ttl", "10", script="trap '' TERM; echo; sleep 600")
+    holder = skein_lock([ground.port(home)], "cut", "--ttl", "20", script="trap '' TERM; echo; sleep 600")
     holder.stdout.readline()
     ground.act("pause", home)
     check(ground.client(home % 3 + 1, 60).call("LOCK", "cut", 1000, "WAIT", 50_000), "the lock expires")

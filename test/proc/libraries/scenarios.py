@@ -94,8 +94,9 @@ def channels_redis():
 
 def limits():
     from limits import parse, storage, strategies
+    stores = [storage.storage_from_string(url) for url in URLS]
     for strategy in (strategies.FixedWindowRateLimiter, strategies.MovingWindowRateLimiter):
-        hits = [strategy(storage.storage_from_string(url)).hit(parse("2/hour"), strategy.__name__) for url in URLS]
+        hits = [strategy(store).hit(parse("2/hour"), strategy.__name__) for store in stores]
         assert hits == [True, True, False]
 
 

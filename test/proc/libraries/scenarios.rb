@@ -10,7 +10,7 @@ end
 def sidekiq_server
   require "sidekiq/cli"
   require "sidekiq/api"
-  Sidekiq.redis = { url: URLS[0], size: 10, network_timeout: 60 }
+  Sidekiq.redis = { url: URLS[0], size: 15, network_timeout: 60 }
   Sidekiq.logger.level = Logger::WARN
   Object.const_set(:Note, Class.new do
     include Sidekiq::Worker
