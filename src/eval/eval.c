@@ -59,22 +59,6 @@ bool sk_eval_is_needed(sk_slice request)
     return false;
 }
 
-static bool is_feed(sk_slice command)
-{
-    sk_slice name;
-    return sk_command_peek(command, &name, 1) && sk_slice_equal_nocase(name, "feed");
-}
-
-bool sk_eval_needs_fresh_fork(sk_slice request)
-{
-    sk_transaction transaction;
-    if (sk_transaction_read(request, &transaction) < 0) return is_feed(request);
-    for (sk_slice command; sk_transaction_next(&transaction, &command);) {
-        if (is_feed(command)) return true;
-    }
-    return false;
-}
-
 // ---- Running them ----
 
 static sk_eval_handler *handler_of(const sk_command *row)

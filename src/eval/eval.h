@@ -34,8 +34,6 @@ typedef struct sk_eval_setup {
 // Must this request (as it travels) go through sk_eval? Any other may; an empty one only moves the clock.
 bool sk_eval_is_needed(sk_slice request);
 bool sk_eval_is_scripting(const sk_command *row); // the same for one command whose row is known
-// Does it have a FEED command? A fork's feed stands still, so these cannot follow other requests on one fork.
-bool sk_eval_needs_fresh_fork(sk_slice request);
 // Runs it, and replaces `entry` by what is to be ordered. False: the fork now differs from what that entry leads to,
 // and must not be used again.
 bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry);

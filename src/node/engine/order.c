@@ -121,7 +121,6 @@ void sk_engine_order_waiting(sk_engine *engine)
     bool good = true;
     while (good && space->scripts.waiting.count) {
         const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);
-        if (batch.machine && sk_eval_needs_fresh_fork(first->command)) sk_script_batch_end(&batch);
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
         bool runs = joins || is_script(space, first);
         if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;

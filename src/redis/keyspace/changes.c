@@ -154,7 +154,7 @@ static void report(sk_keyspace *keyspace)
 
 void sk_keyspace_touch(sk_keyspace *keyspace, sk_slice key)
 {
-    if (!keyspace->machine.notices && (!sk_feed_is_on(keyspace) || keyspace->touched.forked)) return;
+    if (!keyspace->machine.notices && !sk_feed_is_on(keyspace)) return;
     sk_key_changes *changes = &keyspace->touched;
     if (changes->open && sk_slice_equal(key, sk_buffer_slice(&changes->key))) return;
     if (changes->open) report(keyspace);
@@ -176,7 +176,7 @@ void sk_keyspace_touch(sk_keyspace *keyspace, sk_slice key)
 void sk_keyspace_touch_all(sk_keyspace *keyspace)
 {
     sk_notice_add(keyspace->machine.notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
-    if (!keyspace->touched.forked) sk_feed_add_flush(keyspace);
+    sk_feed_add_flush(keyspace);
 }
 
 void sk_keyspace_report(sk_keyspace *keyspace, const sk_command_call *next)

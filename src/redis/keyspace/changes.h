@@ -20,7 +20,6 @@ typedef struct sk_key_changes {
     const sk_command_call *call; // the command that runs; NULL while expired keys and fields are removed
     bool open;                   // `key` was touched and is not reported yet
     bool in_revision;            // the entry that is being applied has added to the feed
-    bool forked;                 // a fork adds nothing to its feed: it cannot know the revisions that the log will give
     sk_key_state before;
     sk_buffer key, value;
 } sk_key_changes;

@@ -228,7 +228,6 @@ static sk_machine *fork_keyspace(sk_machine *machine)
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
     fork->collected = keyspace->collected;
-    fork->touched.forked = true;
     return &fork->machine;
 }
 
