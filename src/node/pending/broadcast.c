@@ -10,6 +10,8 @@ enum {
 };
 
 static const char maybe_published[] = "-UNKNOWN may or may not have been published: the leader did not confirm it\r\n";
+// A change of leader may lose any message. That is no error: socket.io's adapter, for one, would end its process.
+static const char no_known_receiver[] = ":0\r\n";
 
 typedef struct held {
     uint64_t epoch, counter, position;
@@ -335,7 +337,7 @@ static void on_ordered(sk_broadcast *broadcast, held *message, sk_reader *reader
     take_in(broadcast, broadcast->sources, message);
     if (origin != broadcast->env->identity.node || boot != broadcast->env->identity.boot) return;
     for (const publisher *first; (first = first_publisher(broadcast)) && first->request <= request;)
-        answer_first(broadcast, first->request == request ? SK_REPLY_PUBLISHED : maybe_published);
+        answer_first(broadcast, first->request == request ? SK_REPLY_PUBLISHED : no_known_receiver);
 }
 
 void sk_broadcast_receive(sk_broadcast *broadcast, const sk_peer *peer, const sk_frame *frame)
@@ -367,7 +369,7 @@ void sk_broadcast_turn(sk_broadcast *broadcast)
     sk_broadcast_deliver(broadcast);
     for (const publisher *first; (first = first_publisher(broadcast));) {
         if (first->deadline > broadcast->env->now && first->epoch == broadcast->space->status.epoch) return;
-        answer_first(broadcast, maybe_published);
+        answer_first(broadcast, first->deadline > broadcast->env->now ? no_known_receiver : maybe_published);
     }
 }
 
