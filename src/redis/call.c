@@ -66,15 +66,15 @@ bool sk_call_has_memory(sk_command_call *call)
 bool sk_call_may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64_t claimed)
 {
     uint64_t max = call->keyspace->limits.value_size_max, grown = call->context->grown_max;
+    if (size > max || more > max - size) {
+        sk_reply_error(&call->reply, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+        return false;
+    }
     if (grown && (size > grown || more > grown - size)) {
         sk_reply_errorf(&call->reply,
                         "ERR %s makes strings of at most %" PRIu64
                         " bytes, since every node copies them: SET it anew, or use several keys",
                         call->command->name, grown);
-        return false;
-    }
-    if (size > max || more > max - size) {
-        sk_reply_error(&call->reply, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
         return false;
     }
     if (claimed && sk_keyspace_is_full(call->keyspace, claimed)) {
