@@ -76,7 +76,7 @@ static element malformed(sk_reader *in)
     return (element){0};
 }
 
-// Of the back link behind a listpack's element. Redis takes the longer form one size early, except at the first step.
+// Of the back link behind a listpack's element. Redis 7 takes the longer form one size early, except at the first step.
 static size_t link_size(size_t size)
 {
     return size < 128 ? 1 : size < (1 << 14) - 1 ? 2 : size < (1 << 21) - 1 ? 3 : size < (1 << 28) - 1 ? 4 : 5;

@@ -333,8 +333,6 @@ def deviation(request, ours, theirs):
         return "hexadecimal floats are not numbers"
     if name == b"object" and request[1:2] and request[1].lower() == b"refcount" and theirs == b":1\r\n":
         return "a copied small integer is not shared in Redis"
-    if name in (b"setrange", b"append") and ours.startswith(b"-ERR " + name + b" makes strings of at most") and theirs.startswith(b"-ERR string exceeds"):
-        return "strings that grow have a lower bound, since every node copies them"
     if name in (b"zrank", b"zrevrank") and len(request) == 4 and b"wrong number of arguments" in theirs:
         return "ZRANK takes WITHSCORE, as in Redis 7.2"
     if name == b"object" and request[1:] == [b"encoding", b"sort:zset"] and b"listpack" in ours and b"skiplist" in theirs:

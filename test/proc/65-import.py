@@ -13,6 +13,8 @@ LARGE = 17000  # more elements than DUMP and RESTORE take
 DAY_MS = 86400000
 NUMBERS = [sign * (1 << bits) + step for sign in (1, -1) for bits in (0, 7, 12, 15, 23, 31, 62) for step in (-1, 0)]
 TEXTS = [b"", b"007", b"\0\r\n\xff"] + [b"x" * size for size in (63, 64, 125, 126, 4095, 4096, 16377, 16378, 16379)]
+# Redis 7 and 8 cannot read each other's listpacks with this size, and we write streams as Redis 7 does (docs/import.md).
+STREAM_TEXTS = [text for text in TEXTS if len(text) != 16378] * 2
 
 
 def flat(pairs):
@@ -43,7 +45,7 @@ def fill(redis):
     commands += [("RPUSH", "large:list", *names), ("SADD", "large:set", *names), ("HSET", "large:hash", *flat(enumerate(names))),
                  ("ZADD", "large:zset", *flat((i / 7, name) for i, name in enumerate(names))),
                  ("SET", "random", random.randbytes(1100000)), ("SET", b"\0 \xff", 1), ("SET", "", 1), ("PFADD", "hll", 1, 2),
-                 ("XGROUP", "CREATE", "stream:empty", "g", "$", "MKSTREAM"), ("XADD", "stream:texts", "*", *TEXTS)]
+                 ("XGROUP", "CREATE", "stream:empty", "g", "$", "MKSTREAM"), ("XADD", "stream:texts", "*", *STREAM_TEXTS)]
     commands += stream("stream:small", 250) + stream("large:stream", LARGE // 2)
     commands += [("PEXPIRE", key, 3 * DAY_MS) for key in ("plain:0", "plain:set:small", "large:list")]
     if redis.has("hpexpire"):
