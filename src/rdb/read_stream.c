@@ -23,8 +23,8 @@ typedef struct stream_reading {
     sk_rdb_reader *reader;
     uint8_t type;
     uint64_t length;
-    sk_rdb_id last;
-    sk_arena arena; // for one node or group
+    sk_rdb_id first, last; // after the head, the last that was ever added
+    sk_arena arena;        // for one node or group
     sk_buffer room, group_room;
     sk_compact node;
     sk_slice *names;
@@ -91,7 +91,7 @@ static void read_entry(stream_reading *stream, sk_rdb_id base)
     sk_rdb_require(stream->reader, compare_ids(&stream->last, &item.id) < 0);
     sk_rdb_give(stream->reader, &item);
     stream->last = item.id;
-    stream->length++;
+    if (!stream->length++) stream->first = item.id;
 }
 
 static void read_node(stream_reading *stream)
@@ -124,6 +124,7 @@ static void read_head(stream_reading *stream)
         item.count = sk_rdb_read_length(reader);
     }
     sk_rdb_require(reader, compare_ids(&stream->last, &item.id) <= 0 && item.count >= stream->length);
+    stream->last = item.id;
     sk_rdb_give(reader, &item);
 }
 
@@ -149,12 +150,20 @@ static void read_consumer(stream_reading *stream, sk_slice group, delivery *pend
     }
 }
 
+// The oldest layout does not say how many entries a group has read. At the two ends of the stream that is known anyway.
+static uint64_t entries_until(const stream_reading *stream, sk_rdb_id id)
+{
+    if (!stream->length || compare_ids(&id, &stream->last) == 0) return stream->length;
+    int order = compare_ids(&id, &stream->first);
+    return order < 0 ? 0 : order == 0 ? 1 : UINT64_MAX;
+}
+
 static void read_group(stream_reading *stream)
 {
     sk_rdb_reader *reader = stream->reader;
     sk_rdb_item item = {.kind = SK_RDB_GROUP, .group = sk_rdb_read_string(reader, &stream->group_room)};
     item.id = read_id(reader);
-    item.count = stream->type >= SK_RDB_TYPE_STREAM_2 ? sk_rdb_read_length(reader) : UINT64_MAX;
+    item.count = stream->type >= SK_RDB_TYPE_STREAM_2 ? sk_rdb_read_length(reader) : entries_until(stream, item.id);
     sk_rdb_give(reader, &item);
     uint64_t claimed = sk_rdb_read_length(reader);
     sk_rdb_require(reader, claimed <= sk_reader_left(&reader->in) / (SK_RDB_ID_SIZE + 8));
