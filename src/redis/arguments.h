@@ -1,4 +1,4 @@
-// Arguments that several families have, with Redis's checks in Redis's order.
+// Argument parsing shared by several families, with Redis's checks in Redis's order.
 #ifndef SK_REDIS_ARGUMENTS_H
 #define SK_REDIS_ARGUMENTS_H
 
@@ -28,9 +28,9 @@ bool sk_call_fail_subcommand(sk_command_call *call, const char *container);
 // An argument for "%.*s" in an error, cut to a bounded length.
 #define SK_QUOTED(slice) (int)((slice).size < 4000 ? (slice).size : 4000), (const char *)(slice).data
 
-// Each: false if the error has been replied.
+// These return false after replying an error.
 
-// A whole number that is at least `least`. `error`: whatever is wrong; NULL: Redis's own words for `least` 0.
+// An integer >= `least`. `error` is the reply for any failure; NULL selects Redis's messages for `least` 0.
 bool sk_call_at_least(sk_command_call *call, size_t index, int64_t least, const char *error, int64_t *out);
 bool sk_call_double(sk_command_call *call, size_t index, const char *error, double *out);
 
@@ -47,23 +47,23 @@ typedef struct sk_many_pop {
     int64_t wanted;
 } sk_many_pop;
 bool sk_call_many_pop(sk_command_call *call, const char *first, const char *last, sk_many_pop *out);
-// The first of these keys that is there. False: it is of another type, or there is none; replied.
+// Finds the first of these keys that exists. False, after replying, if it has the wrong type or there is none.
 bool sk_call_first_filled(sk_command_call *call, const sk_many_pop *pop, enum sk_key_type type, sk_slice *key,
                           sk_branch **out);
 
 // [count [WORD]] behind the key, and random indexes: SRANDMEMBER, HRANDFIELD, ZRANDMEMBER.
 typedef struct sk_draw {
     bool single; // no count was given
-    bool pairs;  // WORD was
+    bool pairs;  // WORD was given
     int64_t wanted;
     size_t size;
     uint64_t *index; // below the number of elements, ascending if they are all different
 } sk_draw;
 bool sk_draw_parse(sk_command_call *call, const char *pairs, sk_draw *out);
-// Replies how many follow, and says which. False: that was all.
+// Draws the indexes and replies the array header. False if the reply is already complete.
 bool sk_draw_begin(sk_command_call *call, sk_draw *draw, uint64_t elements);
 void sk_draw_end(sk_draw *draw);
-// The head of so many pairs: in RESP3 each is an array of its own.
+// The header for `count` pairs. In RESP3 each pair is its own array.
 void sk_reply_pairs(sk_reply *reply, size_t count);
 // For elements that were counted while they were replied: puts their head at `begin`, the output's size before them.
 void sk_reply_insert_head(sk_reply *reply, size_t begin, void (*head)(sk_reply *, size_t), size_t count);

@@ -1,5 +1,4 @@
-// Commands are data: one row each. A row says what a command is called, what it needs and which keys it touches; the
-// function behind it is in the file of its family.
+// The command table. A row gives a command's name, requirements and keys; its function is in its family's file.
 //
 // Two kinds of function, two tables of the same row:
 //   data families   (src/redis/family/*.c)      run on a key space alone, inside apply or query
@@ -31,7 +30,7 @@ enum sk_command_flag {
     SK_COMMAND_LOADING = 1 << 11,    // allowed while the node starts
     SK_COMMAND_STALE = 1 << 12,      // needs no space to be available
     SK_COMMAND_PARENT = 1 << 13,     // has subcommands, rows of their own; the row itself never runs
-    SK_COMMAND_NO_SCRIPT = 1 << 14,  // of the connection or the server: no script may call it
+    SK_COMMAND_NO_SCRIPT = 1 << 14,  // scripts may not call it
     SK_COMMAND_BLOCKING = 1 << 15,   // the node may keep it waiting (blocking.h)
     SK_COMMAND_PUBLISH = 1 << 16,    // sends a message and changes no key
     SK_COMMAND_NAMES_KEYS = 1 << 17, // its reply names keys (reply_prefix.h)
@@ -44,7 +43,7 @@ enum sk_key_use {
     SK_KEY_REPLACE,         // sets a value, whatever was there
     SK_KEY_REMOVE,          // deletes it, whatever was there
     SK_KEY_HOW = 3,         // these four
-    SK_KEY_ACCESS = 1 << 2, // tells, copies or decides by the value
+    SK_KEY_ACCESS = 1 << 2, // returns, copies or depends on the value
     SK_KEY_INSERT = 1 << 3, // adds to it, and overwrites nothing
     SK_KEY_UPDATE = 1 << 4,
     SK_KEY_DELETE = 1 << 5,
@@ -79,7 +78,7 @@ typedef void sk_command_run(sk_command_call *call);
 
 struct sk_command {
     const char *name; // lower case; subcommands as "client|setname"
-    int arity;        // as Redis: negative is a minimum; the name counts
+    int arity;        // as in Redis: includes the name; negative means at least
     uint32_t flags;
     sk_key_range keys[2];  // in order; the first with `first` 0 ends them
     const char *family;    // "string", "generic", "connection", "server": Redis's group
@@ -103,7 +102,7 @@ struct sk_command_call {
     size_t steps;        // of patterns that were matched, and entries looked at beyond the arguments
 };
 
-// Runs it, counts its work, and takes back a reply that is beyond the context's bound.
+// Runs a command and counts its work. Discards a reply that exceeds the context's bound.
 void sk_call_run(sk_command_call *call, sk_machine *machine, sk_command_run *run);
 enum { SK_WORK_STEPS = 256, SK_WORK_BYTES = 1024 }; // in one unit (machine.h)
 
@@ -113,12 +112,12 @@ enum sk_found { SK_ABSENT, SK_FOUND, SK_WRONG };
 const sk_command *sk_command_find(sk_slice name);
 const sk_command *sk_command_rows(size_t *count);
 
-// What a request asks of the data families: its command's row, or its subcommand's. NULL: no such command or
-// subcommand, or the number of arguments is wrong; then Redis's own error has been replied.
+// The row of a request's command or subcommand. Returns NULL, after replying Redis's error, if it is unknown or has the
+// wrong arity.
 const sk_command *sk_command_select(size_t argc, const sk_slice *argv, sk_reply *reply);
-// As above for a command that a script calls, with Redis's errors for those; what no script may call is refused, too.
+// The same for a call from a script, with the errors that Redis uses there. Also refuses NO_SCRIPT commands.
 const sk_command *sk_command_select_scripted(size_t argc, const sk_slice *argv, sk_reply *reply);
-// The same for who has found the row of argv[0] already (NULL: there is none).
+// The same when argv[0] has already been looked up (NULL: unknown).
 const sk_command *sk_command_select_in(const sk_command *command, size_t argc, const sk_slice *argv, sk_reply *reply);
 // The row's flags and what these arguments need on top: SET with NX, XX, GET, IFEQ or KEEPTTL is RMW, SET without is
 // not; DEL of two keys is MULTI_KEY, of one is not.
@@ -144,7 +143,7 @@ typedef struct sk_key {
 bool sk_command_next_key(const sk_command *command, size_t argc, const sk_slice *argv, sk_key *key);
 // The one range of keys that the older form of COMMAND INFO knows; zeros if the keys are counted.
 sk_key_range sk_command_old_range(const sk_command *command);
-// What these arguments do to that key: SET with GET tells what was there, without it looks at nothing.
+// How this request uses the key. For example, SET reads the old value only with GET.
 uint8_t sk_command_key_use(const sk_command *command, size_t argc, const sk_slice *argv, const sk_key *key);
 
 // A request as it travels in the log and between nodes: varint count, then varint-sized arguments.
@@ -153,11 +152,9 @@ void sk_command_encode(sk_buffer *out, size_t argc, const sk_slice *argv);
 // SK_EPROTOCOL. A number of arguments that the bytes cannot hold is SK_EPROTOCOL, so memory may be taken for it.
 int sk_command_decode(sk_slice bytes, sk_slice *argv, size_t argv_max);
 
-// The first `count` arguments alone. How many there are of them; less than asked when there are no more or they are
-// malformed.
+// Decodes only the first `count` arguments. Returns fewer if there are no more or they are malformed.
 size_t sk_command_peek(sk_slice bytes, sk_slice *argv, size_t count);
-// The first argument of each that has one, and how many those are: nearly always its key. For those who lose nothing
-// where it is not.
+// Collects each command's first argument, usually its key, and returns their number. Good enough for prefetching.
 size_t sk_command_peek_keys(const sk_slice *commands, size_t count, sk_slice *keys);
 
 // MEMORY USAGE's options from argv[3] on: how many members or fields to weigh. False: the error has been replied.

@@ -1,7 +1,7 @@
-// Replies that list much: KEYS, and all members or fields of a large set or map. Over the state as it was when asked,
-// some entries a slice.
+// Long replies, such as KEYS or all members of a large set, built in slices from a snapshot.
 //
-//     find() --(some entries a slice)--> body --(all found: how many comes first)--> reply, some kibibytes a slice
+// First find() collects the entries into `body`. Then the header, which needs their count, and the body are copied to
+// the reply.
 #ifndef SK_REDIS_LISTING_H
 #define SK_REDIS_LISTING_H
 
@@ -13,16 +13,16 @@ typedef struct sk_listing_ops {
     // Appends what it finds among up to `budget` entries to `body`, sets found_all at the end. Returns the units that
     // it took.
     size_t (*find)(sk_listing *listing, sk_reply *body, size_t budget);
-    void (*head)(const sk_listing *listing, sk_reply *reply); // how much there is
-    void (*close)(sk_listing *listing);                       // frees all but what is here
+    void (*head)(const sk_listing *listing, sk_reply *reply); // replies the array header
+    void (*close)(sk_listing *listing);                       // frees what the embedding struct owns
 } sk_listing_ops;
 
 struct sk_listing {
     sk_machine_job job; // first
     const sk_listing_ops *ops;
     sk_machine *machine;
-    sk_buffer body; // as it is replied
-    size_t told;    // of it
+    sk_buffer body; // RESP-encoded
+    size_t told;    // bytes of it already copied to the reply
     size_t reply_max;
     size_t given; // entries in it
     uint8_t resp;

@@ -1,4 +1,4 @@
-// Where a command's name is looked for first: the same for whoever makes the index and whoever asks it.
+// The hash of command names, shared by the index generator and the lookup.
 #ifndef SK_REDIS_NAME_HASH_H
 #define SK_REDIS_NAME_HASH_H
 

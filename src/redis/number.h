@@ -15,7 +15,7 @@ size_t sk_number_format(uint8_t *out, int64_t value);
 
 // A double as Redis reads it: what strtod takes, without spaces, NaN and what does not fit.
 bool sk_double_parse(sk_slice text, double *out);
-// And as it reads the bounds of ranges: up to the first NUL, spaces before it, and nothing at all is 0.
+// As Redis reads range bounds: stops at a NUL, allows leading spaces, and takes an empty text for 0.
 bool sk_double_parse_loosely(sk_slice text, double *out);
 // And as SORT reads weights: loosely, but they must be in the range of a double.
 bool sk_double_parse_weight(sk_slice text, double *out);
@@ -30,7 +30,7 @@ void sk_double_format(char text[SK_DOUBLE_SIZE_MAX], double value); // 17 digits
 // floats, which strtold happens to take, are not numbers here.
 typedef enum sk_decimal_sum {
     SK_DECIMAL_OK,
-    SK_DECIMAL_NOT_A_NUMBER, // one of the two is none, or beyond the range of an x87 long double
+    SK_DECIMAL_NOT_A_NUMBER, // an operand is not a number, or is beyond the range of an x87 long double
     SK_DECIMAL_INFINITE,     // one of the two is an infinity, or the sum goes beyond that range
 } sk_decimal_sum;
 sk_decimal_sum sk_decimal_add(sk_slice a, sk_slice b, sk_buffer *out); // appends; only if OK

@@ -1,7 +1,6 @@
-// One request of a client: what it asks for, by the row of its command, and with which arguments.
+// A client's request: its command's row and its arguments.
 //
-// It travels (in the log, between nodes, while it waits) as the bytes of its arguments. Whoever needs more than those
-// reads it back, once.
+// In the log, on links and in queues it is kept encoded. Code that needs the arguments decodes it once.
 #ifndef SK_REDIS_REQUEST_H
 #define SK_REDIS_REQUEST_H
 
@@ -33,7 +32,7 @@ typedef struct sk_request_read {
     sk_slice few[SK_REQUEST_FEW]; // most have no more arguments
 } sk_request_read;
 
-// False: malformed (argc is 0). What it borrows are `bytes`. End it in any case.
+// Decodes a request that borrows from `bytes`. False, with argc 0, if malformed. Call end either way.
 bool sk_request_read_begin(sk_request_read *read, sk_slice bytes);
 void sk_request_read_end(sk_request_read *read);
 

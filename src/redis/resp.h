@@ -1,4 +1,4 @@
-// RESP, both ways (RESP2 and RESP3). Incremental: bytes come cut anywhere and the result does not depend on the cuts.
+// RESP2 and RESP3. Parsing is incremental, and the result does not depend on how the input is split.
 #ifndef SK_REDIS_RESP_H
 #define SK_REDIS_RESP_H
 
@@ -44,8 +44,8 @@ void sk_resp_parser_deinit(sk_resp_parser *parser);
 sk_resp_verdict sk_resp_parse(sk_resp_parser *parser, sk_slice input, size_t *used);
 // A lower bound on bytes still missing from the request under way (0: unknown): how much a host may usefully read.
 size_t sk_resp_parser_wants(const sk_resp_parser *parser);
-// Is this first word of a request that of an HTTP request ("POST", "Host:")? A browser was talked into speaking to us:
-// log it and close without a reply, as Redis does.
+// Whether a command name looks like HTTP ("POST", "Host:"), a sign of a cross-protocol attack. Log it and close without
+// a reply, as Redis does.
 bool sk_resp_is_http(sk_slice name);
 
 // ---- Replies ----
@@ -53,7 +53,7 @@ bool sk_resp_is_http(sk_slice name);
 typedef struct sk_reply {
     sk_buffer *out;
     uint8_t resp; // 2 or 3
-    // bytes were left out, since `out` would have become larger than `end`: whoever set that makes an error of it
+    // Output was dropped because it would exceed `end`. The caller that set `end` must reply an error.
     bool over;
     size_t end; // 0: no bound
 } sk_reply;
@@ -75,7 +75,7 @@ void sk_reply_map(sk_reply *reply, size_t pairs); // RESP2: array of 2 * pairs
 void sk_reply_set(sk_reply *reply, size_t count);
 void sk_reply_push(sk_reply *reply, size_t count);
 
-// ---- Values: what a client of ours reads back ----
+// ---- Parsing replies, for our own clients ----
 
 enum sk_resp_type {
     SK_RESP_SIMPLE,

@@ -1,4 +1,4 @@
-// What the commands that look through a whole space or a whole value have in common: SCAN, SSCAN, HSCAN and KEYS.
+// Code shared by SCAN, SSCAN, HSCAN and KEYS.
 #ifndef SK_REDIS_SCAN_H
 #define SK_REDIS_SCAN_H
 
@@ -22,8 +22,8 @@ enum { SK_SCAN_STEPS_MAX = 1 << 20 }; // what the patterns and the names of one 
 enum { SK_SCAN_UNIT = 4 };            // entries passed in one unit of work
 bool sk_scan_matches(const sk_scan *scan, sk_slice name, size_t *steps); // adds what it cost
 
-// KEYS: a job over the keys as they are now. `skip`: bytes before the key in an entry; tagged: entries with tag 0 are
-// none; an entry whose meta is not after clock_ms has expired. The pattern and the bound of the reply are the call's.
+// A KEYS job over a snapshot of `keys`. Each entry has `skip` bytes before the key. Entries are left out if they
+// expired by clock_ms or, with `tagged`, have tag 0. The pattern and the reply's bound come from the call.
 sk_machine_job *sk_keys_job_open(const sk_command_call *call, sk_machine *machine, sk_tree *keys, size_t skip,
                                  bool tagged, uint64_t clock_ms);
 

@@ -1,5 +1,4 @@
-// Several commands that take effect as one. They travel in the place of a command, in the log and between nodes, and a
-// key space applies them so on every replica, with nothing in between:
+// Several commands applied atomically. In the log and on links a transaction takes the place of a command:
 //
 //   0           no command begins so, since that is the number of its arguments
 //   commands    each varint-sized, as sk_command_encode writes it; one of size 0 ends them
@@ -11,8 +10,7 @@
 //
 // A watch (keyspace/watch.h) is written as EXISTS of its keys, so whatever looks at an entry's keys finds them.
 //
-// A command that fails changes nothing, and those behind it run all the same. Commands with subcommands, reads too, are
-// all allowed.
+// A failing command changes nothing, and later ones still run. Reads and subcommands are allowed.
 #ifndef SK_REDIS_TRANSACTION_H
 #define SK_REDIS_TRANSACTION_H
 
@@ -20,14 +18,14 @@
 
 enum sk_transaction_answer { SK_ANSWER_EACH, SK_ANSWER_GIVEN, SK_ANSWER_TICKET };
 
-// Replies of EACH become no larger: what lets them is an error in its place. Every replica makes them, so it never
-// changes.
+// The bound on an EACH reply. A command that would exceed it gets an error instead. Every replica builds the reply, so
+// this must never change.
 enum { SK_TRANSACTION_REPLY_MAX = 1024 * 1024 };
 #define SK_ERR_TRANSACTION_REPLY "ERR its reply is too large for a transaction: ask for it outside of one"
 
 typedef struct sk_transaction {
     enum sk_transaction_answer answer;
-    uint64_t seed;     // GIVEN: of what chooses at random in these commands
+    uint64_t seed;     // GIVEN: the random seed of these commands
     size_t count;      // of commands
     sk_slice commands; // sk_transaction_next takes them off
     sk_slice reply;    // GIVEN
@@ -53,7 +51,7 @@ int sk_transaction_read(sk_slice bytes, sk_transaction *out);
 bool sk_transaction_next(sk_transaction *transaction, sk_slice *command);
 // Takes a watch off the front, and off `count`. False: there are no more.
 bool sk_transaction_next_watch(sk_transaction *transaction, sk_slice *command, uint64_t *ticket);
-// What its number `index` (from 0) runs with, in a transaction whose entry has `context`.
+// The context for command number `index` (from 0) of a transaction whose entry has `context`.
 sk_command_context sk_transaction_context(const sk_command_context *context, uint64_t seed, size_t index);
 
 #endif

@@ -1,7 +1,7 @@
 // One Lua state and what a run has used of its limits. For this folder only.
 //
-// Functions that Lua calls end by a jump when they raise an error, or when memory ends: they own nothing but what is in
-// the engine.
+// Errors and failed allocations leave a C function by a long jump, so such functions may own no memory outside the
+// engine.
 #ifndef SK_SCRIPT_ENGINE_H
 #define SK_SCRIPT_ENGINE_H
 
@@ -12,7 +12,7 @@
 
 enum {
     SK_SCRIPT_BYTES_PER_STEP = 16,
-    SK_SCRIPT_DEPTH_MAX = 190, // C functions that call Lua, within each other
+    SK_SCRIPT_DEPTH_MAX = 190, // nested calls from C into Lua
 };
 
 enum sk_script_over { SK_SCRIPT_WITHIN, SK_SCRIPT_STEPS, SK_SCRIPT_MEMORY, SK_SCRIPT_LATE };
@@ -20,14 +20,14 @@ enum sk_script_over { SK_SCRIPT_WITHIN, SK_SCRIPT_STEPS, SK_SCRIPT_MEMORY, SK_SC
 struct sk_script_engine {
     sk_script_limits limits;
     lua_State *lua;            // NULL: none yet, or the last was given up
-    sk_lua_allocate *allocate; // Lua's own, which ours asks
+    sk_lua_allocate *allocate; // Lua's allocator, which ours wraps
     void *allocate_context;
     size_t held;
-    enum sk_script_over over; // once it is, each further step raises an error
+    enum sk_script_over over; // once a limit is exceeded, every step raises an error
     // Of the run under way
     const sk_script_run *run;
     uint64_t steps;
-    int stride; // steps between two looks at the limits
+    int stride; // steps between checks of the limits
     uint64_t looks;
     int depth;
     bool compiled;
@@ -37,10 +37,10 @@ struct sk_script_engine {
     sk_json_settings json;
     // Kept over runs, and over errors
     sk_buffer scratch, answer;
-    sk_buffer joined; // texts that gsub is making, one behind the other
+    sk_buffer joined; // a stack of gsub's unfinished results
     sk_slice *argv;
     size_t argv_capacity;
-    sk_lua_function *format, *repeat, *join, *sort; // the library's, behind ours
+    sk_lua_function *format, *repeat, *join, *sort; // the library's originals, which ours wrap
 };
 
 typedef struct sk_lua_entry {
@@ -51,11 +51,12 @@ typedef struct sk_lua_entry {
 sk_script_engine *sk_script_engine_of(lua_State *lua);
 // Raises an error that cannot be caught when there are too many.
 void sk_script_charge(lua_State *lua, sk_script_engine *engine, uint64_t steps);
-// Around what may call Lua from C. The depth before, which whoever catches an error sets again.
+// Call before anything that may re-enter Lua. Returns the previous depth, which the caller or an error handler
+// restores.
 int sk_script_enter(lua_State *lua, sk_script_engine *engine);
-// What is in buffers of ours counts for itself: scratch may become as large as Lua's memory.
+// Enforces the memory limit on `scratch`, separately from Lua's heap.
 void sk_script_check_scratch(lua_State *lua, sk_script_engine *engine);
-_Noreturn void sk_script_stop_memory(lua_State *lua, sk_script_engine *engine); // it would take too much
+_Noreturn void sk_script_stop_memory(lua_State *lua, sk_script_engine *engine); // raises the memory limit error
 void sk_script_check_cancelled(lua_State *lua, sk_script_engine *engine);       // raises if the world says so
 int sk_script_raise(lua_State *lua, const char *text);                          // as an ERR; does not return
 
@@ -76,18 +77,18 @@ bool sk_script_push_library(lua_State *lua, sk_script_engine *engine, sk_slice t
 // returns.c: the text as it is compiled; what it returns is the second value.
 void sk_script_keep_lines(sk_slice text, sk_buffer *out);
 
-// ---- sandbox.c: what scripts find ----
+// ---- sandbox.c: the global environment ----
 
 // Makes the thread's globals. Raises what Lua raises.
 void sk_script_open_globals(lua_State *lua, sk_script_engine *engine);
 void sk_script_set_global(lua_State *lua, const char *name);                        // from the top of the stack
 void sk_script_set_loading(lua_State *lua, sk_script_engine *engine, bool loading); // switches the globals
-// Puts a table that shows the one at the top, and refuses changes, in its place.
+// Replaces the table on top of the stack by a read-only view of it.
 void sk_script_freeze(lua_State *lua);
 bool sk_script_is_frozen(lua_State *lua, int at);
 void sk_script_refuse_frozen(lua_State *lua, int at); // raises if it is
 
-// The C function that the table at the top has; the library's, which ours call when they have counted.
+// Returns a C function of the table on top of the stack, for wrapping.
 sk_lua_function *sk_script_behind(lua_State *lua, const char *name);
 // Adds functions to the table at the top.
 void sk_script_register(lua_State *lua, const sk_lua_entry *entries, size_t count);

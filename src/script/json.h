@@ -8,7 +8,7 @@ typedef struct sk_json_settings {
     int sparse_convert, sparse_ratio, sparse_safe;
     int encode_depth_max, decode_depth_max;
     int precision;
-    int encode_invalid, decode_invalid; // numbers that are none: enum sk_json_invalid
+    int encode_invalid, decode_invalid; // for NaN and infinity: enum sk_json_invalid
 } sk_json_settings;
 
 #define SK_JSON_DEFAULTS                                                                                           \

@@ -123,8 +123,7 @@ typedef struct sk_lua51 {
 #undef X
 } sk_lua51;
 
-// Addresses in the process, filled once: a function that Lua calls is given nothing but its state, and could not find
-// them otherwise.
+// Filled once per process. It is global because a function called by Lua receives only the Lua state.
 extern sk_lua51 sk_lua;
 
 // Loads the library, unless it is there. False: `why` has a line that says what to install.

@@ -1,6 +1,5 @@
-// Lua 5.1's patterns, with each character that is looked at counted as a step: some take time that grows exponentially,
-// inside one call.
-// For this folder only.
+// Lua 5.1 pattern matching that charges a step per character examined, because one match can take exponential time. For
+// this folder only.
 #ifndef SK_SCRIPT_PATTERN_H
 #define SK_SCRIPT_PATTERN_H
 

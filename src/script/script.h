@@ -1,5 +1,5 @@
-// Scripts as Redis has them: a text in Lua 5.1 that calls commands and makes one reply. This folder knows Lua and RESP;
-// what a command is, and on what state it runs, its caller says.
+// Redis scripts: Lua 5.1 code that calls commands and produces one reply. This folder knows only Lua and RESP; the
+// caller executes the commands.
 //
 //        text, KEYS, ARGV, seed -> engine -> a reply or an error, in RESP
 //                                   ^  |
@@ -12,9 +12,8 @@
 //   - A script ends. It has limits in steps and in bytes; one that reaches them is stopped, whatever it catches.
 //   - No chance and no address of this process decides anything but the order of pairs() and what tostring() says of a table.
 //
-// A step is an instruction of Lua; a library function takes some by what it looks at, an allocation one for each 16
-// bytes. Comparing or joining strings is one step however long they are, which with the longest that the memory allows
-// is a millisecond. So there is a last resort beside steps and bytes: who runs scripts may say that one is late.
+// A step is one Lua instruction. Library calls are charged by input size, and allocations one step per 16 bytes.
+// Comparing or joining strings is one step but can take a millisecond, so the caller may also stop a script by time.
 #ifndef SK_SCRIPT_SCRIPT_H
 #define SK_SCRIPT_SCRIPT_H
 
@@ -38,14 +37,14 @@ typedef struct sk_script_function {
     uint32_t flags;
 } sk_script_function;
 
-// What a script reaches of the world.
+// The callbacks through which a script acts.
 typedef struct sk_script_world {
     void *context;
     // Runs one command and appends its reply, in RESP 2 or 3. An error that redis.call raises begins with '-' as any
     // other.
     void (*call)(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *reply);
     void (*log)(void *context, int level, sk_slice text); // redis.log: 0 (debug) to 3 (warning)
-    // Has it taken so much time that it must end, whatever steps and bytes say? Asked now and then. NULL: never.
+    // Polled during a run; true stops the script for taking too long. May be NULL.
     bool (*is_late)(void *context);
     const bool *cancelled; // set by `call`: the script ends there as if it were late. May be NULL
     void (*declare)(void *context, const sk_script_function *function); // while a library loads. May be NULL

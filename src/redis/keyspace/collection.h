@@ -1,13 +1,11 @@
-// Collections at the keys of an ordered space: what families read and change them with. What they are made of is in
-// elements.h.
+// How commands read and change collections in an ordered space. elements.h describes their structure.
 //
-// To add a type: a number in enum sk_key_type, a row in sk_collection_types (elements.c), and functions that read what
-// sk_call_collection gives and change what sk_collection_begin gives. Of trees that are kept (in images), entries are
-// changed through sk_collection_put and _remove alone, which keep `content`; the other trees are made from these by the
-// row's `add`.
+// To add a type, give it a number in enum sk_key_type and a row in sk_collection_types (elements.c). Its commands read
+// through sk_call_collection and write through sk_collection_begin. Trees that are stored in images must be changed
+// only with sk_collection_put and _remove, which maintain `content`. The row's `add` rebuilds the other trees.
 //
-// Bounds. A command that is ordered runs on every node, so it looks at SK_COLLECTION_STEPS_MAX elements at most beyond
-// its arguments, and is refused else (sk_collection_allows). A read of many replies in slices (sk_call_reply_range).
+// An ordered command runs on every node, so it is refused if it would visit more than SK_COLLECTION_STEPS_MAX elements
+// beyond its arguments (sk_collection_allows). Large reads reply in slices (sk_call_reply_range).
 #ifndef SK_REDIS_COLLECTION_H
 #define SK_REDIS_COLLECTION_H
 
@@ -15,12 +13,12 @@
 
 // The collection at a key, to be read, until the next write. ABSENT: *out is NULL. WRONG: WRONGTYPE has been replied.
 enum sk_found sk_call_collection(sk_command_call *call, sk_slice key, enum sk_key_type type, sk_branch **out);
-// To be changed; made if there is none. The key is of that type or absent. Until sk_collection_end nothing else of the
-// key space is written. What has become empty is gone then, with its key.
+// Opens a collection for writing, creating it if the key is absent. The key must not have another type. Nothing else
+// may be written before sk_collection_end, which removes the key if the collection is empty.
 sk_branch *sk_collection_begin(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type);
 void sk_collection_end(sk_keyspace *keyspace);
-// One that hangs from no key yet: fill it, then replace what is at a key by it (an empty one: by nothing). Takes the
-// reference over.
+// open creates a detached collection. replace stores it at a key and takes over the reference; an empty one deletes the
+// key.
 sk_branch *sk_collection_open(sk_keyspace *keyspace, enum sk_key_type type);
 void sk_collection_replace(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
 
@@ -42,8 +40,8 @@ void sk_collection_charge(sk_command_call *call, uint64_t elements, uint64_t byt
 // state as it is now.
 typedef struct sk_range {
     sk_tree *tree;
-    uint64_t index; // of the first that is given
-    uint64_t count; // there are so many
+    uint64_t index; // of the first entry
+    uint64_t count;
     bool back;
     uint64_t clock_ms; // not 0: an entry's meta is a deadline, and expired entries are passed over
     void (*head)(sk_reply *reply, size_t count); // sk_reply_array, ...

@@ -1,4 +1,4 @@
-// Inside a key space: what the families of commands work with.
+// The internals of a key space, for the command families.
 //
 //     keys      key -> string or collection   value.meta is the deadline (0: none), value.tag the type and how a string is to be shown
 //     expiries  deadline, key -> nothing      deadline in eight bytes, most significant first: the earliest is the first entry
@@ -36,10 +36,10 @@ struct sk_keyspace {
     uint32_t recent_commands;
     sk_metadata metadata;
     uint64_t clock_ms;
-    uint64_t changes;    // keys added and keys removed since the beginning: SCAN's cursors count with it
+    uint64_t changes;    // keys ever added or removed; used by SCAN cursors
     uint64_t content;    // sum of a hash of each entry, modulo 2^64
     uint64_t collected;  // logical bytes of all collections, less the packed bytes that `keys` counts
-    sk_branch *changing; // by the command that runs (collection.h); `content` and `collected` are without it meanwhile
+    sk_branch *changing; // open for writing (collection.h); not counted in `content` and `collected` meanwhile
     sk_slice changing_key;
     uint64_t content_before; // shows whether it did change
     enum sk_key_type changing_type;
@@ -64,7 +64,7 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
 // True if it was live. An expired one goes too.
 bool sk_keyspace_remove(sk_keyspace *keyspace, sk_slice key);
 void sk_keyspace_remove_all(sk_keyspace *keyspace);
-// The branch at a live key, to be written, and back when it has been. For collection.c.
+// Take a live key's branch for writing, and give it back afterwards. For collection.c.
 sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key);
 void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
 uint64_t sk_value_weight(const sk_value *value); // logical bytes, of a collection all that is in it
@@ -73,7 +73,7 @@ uint64_t sk_value_weight(const sk_value *value); // logical bytes, of a collecti
 void sk_keyspace_remove_expired(sk_keyspace *keyspace, size_t budget);
 // The clock itself when entries wait to be removed; UINT64_MAX: no key or field has a deadline.
 uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace);
-uint64_t sk_keyspace_expired_count(const sk_keyspace *keyspace); // there, but absent for every command
+uint64_t sk_keyspace_expired_count(const sk_keyspace *keyspace); // expired but not yet removed
 uint64_t sk_keyspace_live_count(const sk_keyspace *keyspace);
 uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace);               // logical
 uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value); // one entry's part of it
@@ -98,9 +98,8 @@ int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline);
 enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out);
 // False: the space is full and the command may add memory; the error has been replied.
 bool sk_call_has_memory(sk_command_call *call);
-// May a string become `size` + `more` bytes long, when `claimed` of them did not come with the command?
-// False: replied. Decided before memory is taken, and from the space's own state and limits, so alike on all
-// replicas.
+// Whether a string may grow to `size` + `more` bytes, of which `claimed` are not in the command. False after replying
+// an error. Depends only on replicated state.
 bool sk_call_may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64_t claimed);
 // A whole number argument. False: the error has been replied.
 bool sk_call_integer(sk_command_call *call, size_t index, int64_t *out);

@@ -1,5 +1,5 @@
-// What collections are made of: branches of trees (data/tree.h) that hang from a key's entry, so a copy, a snapshot and
-// a DEL are O(1) whatever is in them, and memory is given back in slices.
+// The structure of collections. Each is a branch of trees (data/tree.h) in its key's entry, so COPY, DEL and snapshots
+// are O(1) and memory is freed in slices.
 //
 //     set           place, member -> nothing
 //     hash          place, field -> value, deadline      and, made from that: deadline, field -> nothing
@@ -7,8 +7,8 @@
 //     list          (no keys) -> element, found by its index
 //     stream        see stream.h
 //
-// A place is the beginning of a hash of the name: names are in order of it, so SSCAN, HSCAN and ZSCAN go on from a
-// number, and miss nothing.
+// A *place* is a prefix of the name's hash. Names are sorted by it, so SSCAN, HSCAN and ZSCAN can resume from a number
+// without missing any.
 #ifndef SK_REDIS_ELEMENTS_H
 #define SK_REDIS_ELEMENTS_H
 
@@ -25,8 +25,7 @@ enum sk_key_type {
     SK_TYPE_MASK = 15
 };
 
-// sk_branch.form: what only answers OBJECT ENCODING as Redis would. Once too large for its compact encoding, a
-// collection stays so.
+// sk_branch.form exists only to answer OBJECT ENCODING as Redis would. A collection that was large once stays so.
 enum { SK_FORM_LARGE = 1 };
 
 // What an element has in the packed form (packed.h).
@@ -36,25 +35,25 @@ typedef struct sk_collection_type {
     const char *name;        // as TYPE says; NULL: no such type
     const char *encoding[2]; // small, large
     uint16_t small_max;      // elements of a small one
-    bool stays;              // when it is empty, too
+    bool stays;              // the key survives when it is empty
     bool list;               // without keys
     uint8_t packs;           // SK_PACKS_*; 0: it is never packed
     uint8_t trees;
-    uint8_t kept; // the first so many are in images
+    uint8_t kept; // how many of the trees are stored in images
     // May an image have this entry in that tree? NULL: any.
     bool (*valid)(uint32_t tree, sk_slice key, const sk_value *value);
-    // What it adds to the branch's content, and `last` (0 at the beginning) for the one behind it. NULL:
+    // An entry's contribution to the branch's `content`. `last` carries state to the next entry and starts at 0. NULL:
     // sk_element_hash.
     uint64_t (*hash)(sk_slice key, const sk_value *value, uint64_t *last);
-    // Puts what the other trees have of an entry that was restored. NULL: nothing.
+    // Adds a restored entry to the derived trees. May be NULL.
     void (*add)(sk_branch *branch, sk_slice key, const sk_value *value);
 } sk_collection_type;
 extern const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1]; // by sk_key_type; a string has its name alone
 
-// Entries of a kept tree. True if it was new; if it was there.
+// Change a stored tree. put returns whether the entry is new, remove whether it existed.
 bool sk_collection_put(sk_branch *branch, uint32_t tree, sk_slice key, sk_value value);
 bool sk_collection_remove(sk_branch *branch, uint32_t tree, sk_slice key);
-// what was put: keeps `form`
+// Updates `form` after a put.
 void sk_collection_note(sk_branch *branch, enum sk_key_type type, sk_slice name, size_t size_max);
 uint64_t sk_element_hash(sk_slice key, const sk_value *value);
 
@@ -70,7 +69,7 @@ enum { SK_NAME_PLACE_SIZE = 4 };
 sk_slice sk_name_key(sk_buffer *buffer, sk_slice name);
 sk_slice sk_name_write(uint8_t *at, sk_slice name); // the same, where there is room for it
 uint32_t sk_name_place(sk_slice key);
-bool sk_name_valid(sk_slice key); // has it the place of its name?
+bool sk_name_valid(sk_slice key); // whether the place matches the name
 static inline sk_slice sk_name_of(sk_slice key)
 {
     return sk_slice_make(key.data + SK_NAME_PLACE_SIZE, key.size - SK_NAME_PLACE_SIZE);

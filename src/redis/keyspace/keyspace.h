@@ -1,10 +1,8 @@
 // A key space: the machine of every space that holds Redis data. Keys, values and deadlines in trees of data/tree.h.
 //
-// Expiry. A deadline is in the space's clock (machine.h). A key whose deadline is not after the applied clock is absent
-// for every command at once; its entry is removed by bounded work in apply and advance, the same on all replicas. A
-// deadline asked for in wall time (EXPIREAT) is turned with the context's wall offset and told (EXPIRETIME) with that
-// of the asker. TTL counts from the context's clock if that is ahead of the applied one, so a node may say how late it
-// is; whether a key is there depends on the applied clock alone.
+// Deadlines are in the space's clock (machine.h). A key is absent as soon as the applied clock reaches its deadline;
+// apply and advance remove it later, identically on all replicas. EXPIREAT and EXPIRETIME convert with the context's
+// wall offset. TTL uses the context's clock if that is ahead, but a key's existence depends on the applied clock alone.
 //
 // Jobs and images hold on to the state as it was; close them before the machine.
 #ifndef SK_REDIS_KEYSPACE_H
@@ -39,7 +37,7 @@ sk_keyspace_facts sk_keyspace_facts_of(const sk_machine *machine);
 uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv);
 // A new bound on the logical size, as all replicas are told at the same entry.
 void sk_keyspace_set_memory_max(sk_machine *machine, uint64_t bytes);
-// Is there a key that begins so? Bounded: behind a thousand expired ones that are still to be removed it says yes.
+// Whether any key has this prefix. To bound the work, says yes after passing a thousand expired keys.
 bool sk_keyspace_has_prefix(const sk_machine *machine, sk_slice prefix);
 
 #endif

@@ -1,7 +1,6 @@
 // Lists: one tree without keys, whose entries are found by their index, at both ends and in between.
 //
-// `content` is a sum over the elements and over each pair of neighbours, so it knows their order, and a change costs no
-// more than its neighbours.
+// `content` sums hashes of the elements and of each adjacent pair, so it depends on the order and is updated in O(1).
 #ifndef SK_REDIS_LIST_H
 #define SK_REDIS_LIST_H
 

@@ -1,9 +1,10 @@
-// Sorted sets: two trees that say the same.
+// Sorted sets, stored in two trees.
 //
 //     tree[0]   place, member -> score (the bits of the double in `meta`)
 //     tree[1]   score in eight bytes that sort as it does, member -> nothing
 //
-// -0 is kept as 0. So a member's score is one look, and every range, by rank, score or name, is one of indexes of tree[1].
+// -0 is stored as 0. A score takes one lookup, and every range, by rank, score or name, is a range of indexes in
+// tree[1].
 #ifndef SK_REDIS_ZSET_H
 #define SK_REDIS_ZSET_H
 
@@ -16,7 +17,7 @@ static inline double sk_score_read(const sk_value *value)
     return score;
 }
 
-// The member may not point into the set, nor into the key space's buffers but `scratch`. NULL for the set: it has none.
+// `member` must not point into the set or into any key space buffer except `scratch`. A NULL set is empty.
 bool sk_zset_get(sk_keyspace *keyspace, const sk_branch *set, sk_slice member, double *score);
 void sk_zset_put(sk_keyspace *keyspace, sk_branch *set, sk_slice member, double score);
 bool sk_zset_remove(sk_keyspace *keyspace, sk_branch *set, sk_slice member);
@@ -43,13 +44,13 @@ typedef struct sk_zset_bounds {
     int64_t first, last;     // by rank; negative from the end
     double min, max;         // by score
     sk_slice low, high;      // by name; NULL: without end
-    bool min_open, max_open; // the bound itself is not in it
+    bool min_open, max_open; // the bound is exclusive
     bool nothing;
 } sk_zset_bounds;
 
 // False: the error has been replied.
 bool sk_zset_parse_bounds(sk_command_call *call, enum sk_zset_order order, size_t min, size_t max, sk_zset_bounds *out);
-// Indexes of tree[1] from *from, how many. Ranks count from the end if `back`.
+// Resolves bounds to a range of tree[1]: sets *from and returns the count. Ranks count from the end if `back`.
 uint64_t sk_zset_resolve(const sk_branch *set, const sk_zset_bounds *bounds, bool back, uint64_t *from);
 
 // ---- Replies ----

@@ -1,4 +1,4 @@
-// Inside a mergeable key space: what its commands work with.
+// The internals of a mergeable key space, for its commands.
 #ifndef SK_REDIS_MERGESPACE_DATA_H
 #define SK_REDIS_MERGESPACE_DATA_H
 
@@ -26,10 +26,10 @@ struct sk_mergespace {
     sk_head head; // scratch, all below
     sk_scalar scalar;
     sk_buffer text, total, more;
-    sk_buffer rule; // the text that options.rule is
+    sk_buffer rule; // owns the text of options.rule
     sk_slices values, lines;
-    sk_buffer resolved;      // what a conflict was made
-    sk_buffer failure;       // why the command that runs fails, whatever it has replied
+    sk_buffer resolved;      // the result of resolving a conflict
+    sk_buffer failure;       // an error that replaces the running command's reply
     uint64_t conflict_steps; // of the command that runs
 };
 
@@ -54,8 +54,8 @@ enum sk_found sk_merge_string(sk_command_call *call, sk_slice key, sk_slice *out
 
 // ---- mergespace/conflict.c ----
 
-// A register and a counter as the one value they are shown as; something is there. Appends. False: the space's rule
-// gives none; nothing is appended, and the command is answered with that in the end. It must not change anything then.
+// Appends the value of a live scalar. False if the space's rule fails: the command must then change nothing, and its
+// reply is replaced by the error.
 bool sk_merge_show(sk_mergespace *space, const sk_scalar *scalar, sk_buffer *out);
 
 // A decimal text without exponent, as sk_decimal_add writes it. False: beyond 64 bits of whole.
@@ -65,7 +65,7 @@ void sk_merge_format_total(sk_total total, sk_buffer *out);
 enum sk_values_sum sk_merge_sum(sk_mergespace *space, sk_slice shown, sk_slice more, bool whole, sk_buffer *sum,
                                 sk_total *amount);
 
-// What needs one order of all changes is refused with the reason.
+// Refuses a command that needs a total order.
 void sk_merge_refuse(sk_command_call *call, const char *what);
 
 extern const sk_values_ops sk_merge_values;

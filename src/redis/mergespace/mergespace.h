@@ -10,17 +10,14 @@
 // A key that was made a string here and a set there holds both; the first of string, set, map is shown, SIBLINGS shows
 // all.
 //
-// What a register shows that concurrent writes left with several values (the same for a map's field) is the space's
-// choice, OPTION conflict.
-// It is worked out when it is read and never stored, from the values alone, ascending and each once: so nodes that hold
-// the same values show the same.
-//   last-writer   the value of the greatest (stamp, actor)
-//   merge         a value is a set of lines: the lines of all, ascending, each once
-//   custom        what the space's rule makes of them (rule.h); if it fails the command does, SIBLINGS shows the values, a write replaces them
+// OPTION conflict chooses what a register or field shows after concurrent writes. The result is computed on read and
+// never stored, so nodes with the same siblings agree.
+//   last-writer   the value with the greatest (stamp, actor)
+//   merge         the distinct lines of all values, sorted
+//   custom        the result of the space's rule (rule.h); if the rule fails, so does the command
 //
-// Commands whose outcome is decided by what is there (SETNX, APPEND, SPOP, EXPIRE ... NX, ...) are refused: two nodes
-// would each decide.
-// So are those that change several keys in one step (MSET, RENAME).
+// Commands that depend on the current value (SETNX, APPEND, SPOP, EXPIRE NX, ...) are refused, since two nodes could
+// decide differently. So are atomic changes of several keys (MSET, RENAME).
 #ifndef SK_REDIS_MERGESPACE_H
 #define SK_REDIS_MERGESPACE_H
 
@@ -34,8 +31,8 @@ enum {
 };
 
 typedef struct sk_mergespace_options {
-    uint32_t node; // this node's number: who it is when it changes something
-    // OPTION register mv: SIBLINGS shows all concurrent values, not only the winner (as it does unless last-writer)
+    uint32_t node; // this node's number
+    // OPTION register mv: SIBLINGS lists all concurrent values even under last-writer.
     bool multi_value;
     bool grow_only; // OPTION counter g: counters take no decrements
     enum sk_conflict conflict;
@@ -52,11 +49,11 @@ void sk_mergespace_set_options(sk_machine *machine, const sk_mergespace_options 
 void sk_mergespace_set_memory_max(sk_machine *machine, uint64_t bytes); // logical bytes; 0: no bound
 
 typedef struct sk_mergespace_facts {
-    uint64_t keys;       // that hold something
+    uint64_t keys;       // live keys
     uint64_t expires;    // with a deadline
-    uint64_t tombstones; // that are kept for what they have seen
+    uint64_t tombstones; // deleted keys not yet settled
     uint64_t bytes;
-    uint64_t index; // changes kept apart, so that differences can be told
+    uint64_t index; // entries in the index of changes
 } sk_mergespace_facts;
 sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine);
 
