@@ -2,7 +2,6 @@
 
 #include "base/assert.h"
 #include "node/engine/durability.h"
-#include "node/engine/transfer.h"
 
 enum { SLICE_BYTES = 64 * 1024, SLICES_A_TURN = 4, PENDING_BYTES_MAX = 512 * 1024 };
 
@@ -145,7 +144,7 @@ static bool is_room(const sk_engines *engines)
 
 static bool wanted(const sk_engine *engine)
 {
-    if (engine->job.writer || engine->job.retry_at > engine->env->now || sk_transfer_installing(engine)) return false;
+    if (engine->job.writer || engine->job.retry_at > engine->env->now) return false;
     if (engine->space.applied <= engine->snapshot.position || engine->space.status.loading) return false;
     bool pressed = sk_wal_pressed(engine->all->wal, engine->space.id) && !sk_engine_keeps_log(engine);
     return (engine->snapshot_wanted || pressed) && is_room(engine->all);
@@ -167,9 +166,9 @@ static void start(sk_engine *engine)
     sk_snapshot_writer_add(engine->job.writer, sk_buffer_slice(&engine->env->scratch));
 }
 
-bool sk_snapshot_job_work(sk_engine *engine)
+bool sk_snapshot_job_work(sk_engine *engine, bool may_start)
 {
-    if (wanted(engine)) start(engine);
+    if (may_start && wanted(engine)) start(engine);
     if (!engine->job.image) return false;
     sk_buffer *chunk = &engine->env->scratch;
     for (int i = 0; i < SLICES_A_TURN; i++) {

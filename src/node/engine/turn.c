@@ -50,7 +50,7 @@ static sk_ns deadline(sk_engine *engine)
 static bool work(sk_engine *engine)
 {
     if (engine->space.closing) return false;
-    bool more = sk_snapshot_job_work(engine);
+    bool more = sk_snapshot_job_work(engine, !sk_transfer_installing(engine));
     more |= sk_transfer_work(engine);
     more |= engine->space.machine->ops->collect(engine->space.machine, 2000);
     return more;
