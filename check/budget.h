@@ -1,4 +1,4 @@
-// What a search may still spend. One budget covers all parts (keys) of a check.
+// The time, steps and memory that a search has left. One budget covers all keys of a check.
 #ifndef SK_CHECK_BUDGET_H
 #define SK_CHECK_BUDGET_H
 

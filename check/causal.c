@@ -124,8 +124,7 @@ static bool find_writers(causal *c)
 
 // ---- Sessions and edges ----
 
-// Keeps the open writes that somebody read: of the others nobody knows whether they happened. (Nodes before them do not
-// move.)
+// Drops open writes that were never read, since they may not have happened. Earlier nodes keep their indexes.
 static void drop_unread(causal *c)
 {
     bool *read = sk_alloc_zeroed(c->pairs.count + 1);
@@ -163,7 +162,7 @@ static void find_sessions(causal *c)
     c->session_begin[c->session_count] = c->count;
 }
 
-// An open write comes after what its process did before it; what its process did later does not wait for it.
+// An open write follows its process's earlier operations, but does not precede the later ones.
 static uint32_t before_open(const causal *c, const node *open)
 {
     uint32_t last = NO_ONE;
@@ -225,7 +224,7 @@ static void index_writes(causal *c)
 
 // ---- What is wrong ----
 
-// How `from`, number `after` in the report, came before the reader, number `at`.
+// Reports the happens-before path from `from` (number `after` in the report) to the reader (number `at`).
 static void report_way(causal *c, uint32_t from, uint32_t reader, uint32_t after, uint32_t at)
 {
     sk_cycle way;
@@ -273,7 +272,7 @@ static bool violated(causal *c, uint32_t reader, uint32_t writer, uint32_t later
     return false;
 }
 
-// Whose writes the reads saw. False: somebody read what nobody wrote.
+// Finds the write that each read saw. False: a read returned a value that was never written.
 static bool find_reads_from(causal *c)
 {
     for (uint32_t i = 0; i < c->count; i++) {

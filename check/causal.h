@@ -1,14 +1,13 @@
-// Consistency that follows from who saw what: causal, read-your-writes, monotonic reads.
+// Checks causal consistency, read-your-writes and monotonic reads on registers (read, write, cas; get, put).
 //
-// Happens-before is what every session did in its own order, and a write before who read it, and what follows from
-// these. So that a read tells whose write it saw, no value may be written twice to a key (nil, the first value, never):
-// else "unknown". Operations are those of registers: read, write, cas; get, put.
+// Happens-before is the transitive closure of session order and of each write before its readers. A read must identify
+// its write, so the verdict is "unknown" if a value is written twice to a key, or nil is written.
 //
-//   causal (Bouajjani et al. 2017, the bad patterns of CC)   the order has no cycle; nobody reads what nobody wrote, nor a value
-//       that a later write before the read has replaced, nor nil after a write; and no session sees one value, another, and the
-//       first again (which causal memory and causal convergence both forbid)
-//   read-your-writes   the same for a session's reads and its own writes
-//   monotonic reads    the same for a session's reads and what it read before
+//   causal            The bad patterns of CC (Bouajjani et al. 2017): a cycle; a read of a value that was never written
+//                     or was already overwritten; nil after a write. Also a session that sees one value, another, and
+//                     the first again, which causal memory and causal convergence both forbid.
+//   read-your-writes  The same, between a session's reads and its own writes.
+//   monotonic reads   The same, between a session's reads and its earlier reads.
 #ifndef SK_CHECK_CAUSAL_H
 #define SK_CHECK_CAUSAL_H
 

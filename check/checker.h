@@ -1,4 +1,4 @@
-// Names to checks: what `skein check --model M --consistency C` and others who have names ask for.
+// Selects a check by name, as in `skein check --model M --consistency C`.
 #ifndef SK_CHECK_CHECKER_H
 #define SK_CHECK_CHECKER_H
 
@@ -27,7 +27,7 @@ typedef struct sk_checker {
 // others).
 // 0, or SK_EINVAL with a text for people in *problem.
 int sk_checker_choose(sk_checker *checker, const char *model, const char *consistency, const char **problem);
-// The report was initialised; what it names belongs to the history.
+// The caller initialises the report, which then points into the history.
 void sk_checker_run(const sk_checker *checker, const sk_check_history *history, const sk_check_limits *limits,
                     sk_report *report);
 const char *sk_consistency_name(sk_consistency consistency);

@@ -32,7 +32,7 @@ static bool is_model(const part *p, const char *name)
     return strcmp(p->model->name, name) == 0;
 }
 
-// What a read saw, so that equal sets are equal however they are listed.
+// Writes a read's result in canonical form, so that the order of a set does not matter.
 static void write_seen(const part *p, const sk_check_operation *read, sk_buffer *out)
 {
     sk_datum value = *read->output;
@@ -135,7 +135,7 @@ static sk_verdict check_value(const part *p, const sk_check_operation *read)
     for (uint32_t i = 0; i < p->count; i++) {
         const sk_check_operation *operation = p->list[i];
         if (looks(operation)) continue;
-        if (is(operation, "append")) return SK_VERDICT_HOLDS; // texts that grow are not taken apart
+        if (is(operation, "append")) return SK_VERDICT_HOLDS; // appended strings are not analysed
         const sk_datum *input = operation->input;
         if (is(operation, "cas") && input->type == SK_DATUM_LIST && input->count == 2) input = &input->items[1];
         if (sk_datum_equal(input, read->output)) return SK_VERDICT_HOLDS;

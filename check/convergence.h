@@ -1,11 +1,12 @@
-// Convergence: when all changes are over, everybody sees the same, and it is what the changes allow.
+// Convergence: once all updates have ended, all processes read the same value, and the updates explain it.
 //
-// Of every key: the last read of each process that began after the last change had returned. They must agree; then
-//   register, cas-register, kv   the value was written by somebody, and is not nil when a write succeeded
-//   counter                      the sum of what succeeded, and of any part of what is open
-//   set                          all that was added and that nobody tried to remove, nothing that nobody added
-// A key with such reads of fewer than two processes cannot be judged; neither can a difference that an open change may
-// explain.
+// For each key, takes each process's last read that began after the last update returned. These must agree, and:
+//
+//   register, cas-register, kv  the value was written, and is not nil if a write succeeded
+//   counter                     it is the sum of the successful updates and any subset of the open ones
+//   set                         it has every added element that no process tried to remove, and none never added
+//
+// The verdict is "unknown" with fewer than two such reads, or if an open update may explain a difference.
 #ifndef SK_CHECK_CONVERGENCE_H
 #define SK_CHECK_CONVERGENCE_H
 

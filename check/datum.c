@@ -163,7 +163,7 @@ static int read_word(sk_datum_reader *reader, sk_datum *out)
     return 1;
 }
 
-// What is open while reading: its items so far.
+// A collection that is being read, with its items so far.
 typedef struct level {
     enum sk_datum_type type;
     char close;
@@ -230,7 +230,7 @@ int sk_datum_read(sk_datum_reader *reader, sk_datum *out)
             stack[depth++] = open;
             continue;
         }
-        if (c == '#') { // a tag: what it tags is read as it is
+        if (c == '#') { // a tag, which is skipped
             while (!is_delimiter(peek(reader))) reader->at++;
             continue;
         }

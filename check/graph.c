@@ -8,7 +8,7 @@
 
 enum { NO_NODE = UINT32_MAX };
 
-// Edges looked at before a shortest cycle is no longer looked for.
+// After visiting this many edges, settle for a cycle that may not be the shortest.
 static const uint64_t work_max = 30u * 1000 * 1000;
 
 void sk_graph_init(sk_graph *graph, uint32_t node_count)
@@ -123,7 +123,8 @@ static void walk(components *c, const sk_graph *graph, uint32_t kinds, uint32_t 
     }
 }
 
-// The component of every node, as an array of the caller; *count components have more than one node.
+// Returns each node's strongly connected component, in an array that the caller frees. *count: components of more than
+// one node.
 static uint32_t *find_components(const sk_graph *graph, uint32_t kinds, uint32_t *count)
 {
     size_t size = (size_t)graph->node_count + 1;
@@ -156,8 +157,8 @@ typedef struct finder {
     uint64_t work;
 } finder;
 
-// A shortest way from `from` to `to` inside their component, shorter than `longest` edges; its length, or 0. (From a
-// node to itself: around a cycle.)
+// The length of a shortest path from `from` to `to` within their component, or 0 if none is shorter than `longest`. If
+// from == to, it finds a cycle.
 static size_t find_way(finder *f, uint32_t from, uint32_t to, uint32_t kinds, size_t longest)
 {
     uint32_t head = 0, tail = 0, level_end = 1;
@@ -184,7 +185,7 @@ static size_t find_way(finder *f, uint32_t from, uint32_t to, uint32_t kinds, si
     return 0;
 }
 
-// Writes the way that find_way() found last, from edges[count - 1] backwards.
+// Writes the path that find_way() found last, from edges[count - 1] backwards.
 static void write_way(const finder *f, uint32_t to, const sk_graph_edge **edges, size_t count)
 {
     while (count) {

@@ -19,23 +19,23 @@ typedef struct sk_graph {
     size_t *begin; // node_count + 1; set by sk_graph_seal
 } sk_graph;
 
-typedef struct sk_cycle {        // or a way, whose end is not its beginning
+typedef struct sk_cycle {        // also used for a path
     const sk_graph_edge **edges; // each begins where the one before ends; released by sk_cycle_deinit
     size_t count;
 } sk_cycle;
 
 void sk_graph_init(sk_graph *graph, uint32_t node_count);
 void sk_graph_deinit(sk_graph *graph);
-// from itself to itself: none
+// Ignores an edge from a node to itself.
 void sk_graph_add(sk_graph *graph, uint32_t from, uint32_t to, uint32_t kind, uint32_t note);
 void sk_graph_seal(sk_graph *graph); // sorts; nothing is added afterwards
-// A shortest cycle of edges of `kinds`, with exactly one edge of `once` (0: without such a wish). The search for a
-// shortest one is bounded; beyond that any cycle will do. False: there is none. One may be overlooked only with `once`,
-// when the bound is reached: ask for it without `once` too.
+// Finds a cycle of edges of `kinds` with exactly one edge of kind `once` (0: no such condition). It is a shortest one
+// unless the work limit is reached. At the limit a cycle with `once` may be missed, so also ask without it. False: none
+// found.
 bool sk_graph_find_cycle(const sk_graph *graph, uint32_t kinds, uint32_t once, sk_cycle *cycle);
-// A shortest way from `from` to another node `to`, in the same form. False: there is none.
+// Finds a shortest path between two different nodes. False: there is none.
 bool sk_graph_find_way(const sk_graph *graph, uint32_t from, uint32_t to, uint32_t kinds, sk_cycle *way);
-// An order of all nodes that every edge of `kinds` agrees with, into order[node_count]. False: a cycle forbids it.
+// Sorts the nodes topologically by the edges of `kinds`, into order[node_count]. False: there is a cycle.
 bool sk_graph_sort(const sk_graph *graph, uint32_t kinds, uint32_t *order);
 void sk_cycle_deinit(sk_cycle *cycle);
 

@@ -16,7 +16,7 @@ typedef struct reading {
     const sk_check_history_options *options;
     const char *names[64]; // interned :f
     size_t name_count;
-    open_operation *open; // one a process, unordered; few processes run at once
+    open_operation *open; // one per process, unordered
     size_t open_count, open_capacity;
     bool *dropped; // by index: ended in :fail
     size_t dropped_capacity;

@@ -15,7 +15,7 @@ enum { SK_NO_RETURN = UINT32_MAX };
 typedef struct sk_check_operation {
     int64_t process;
     uint32_t call;       // index of the event that began it
-    uint32_t ret;        // of the one that ended it; SK_NO_RETURN: open for ever
+    uint32_t ret;        // index of the event that ended it; SK_NO_RETURN: it stays open
     bool ok;             // completed with :ok: `output` is what the client saw
     const char *f;       // interned: equal names have equal pointers
     const sk_datum *key; // NULL: none
@@ -27,7 +27,7 @@ typedef struct sk_check_operation {
 typedef struct sk_check_history {
     sk_check_operation *list; // ordered by call
     size_t count, capacity;
-    sk_check_operation *failed; // the :fail ones, which transactions' checkers want (reads of aborted writes)
+    sk_check_operation *failed; // operations that ended in :fail, needed to detect aborted reads
     size_t failed_count, failed_capacity;
     uint32_t events;
     sk_arena arena;
@@ -42,8 +42,7 @@ typedef struct sk_check_history_options {
 int sk_check_history_read(sk_check_history *history, sk_slice input, const sk_check_history_options *options);
 void sk_check_history_deinit(sk_check_history *history);
 
-// For those who record one themselves (the simulator): the data are copied as text and read back.
-// A line of our own form, {:process p, :type :ok, :f :read, ...}; value and key are EDN or NULL.
+// Appends one event in the form {:process p, :type :ok, :f :read, ...}. Key and value are EDN, or NULL.
 void sk_check_history_write_event(sk_buffer *out, int64_t process, const char *type, const char *f, const char *key,
                                   const char *value);
 void sk_check_operation_write(const sk_check_operation *operation, sk_buffer *out); // one line for people

@@ -1,4 +1,4 @@
-// Texts to small numbers: equal bytes get the same id, ids count from 0 in order of first sight.
+// String interning: equal bytes get the same id. Ids count from 0 in order of insertion.
 #ifndef SK_CHECK_INTERN_H
 #define SK_CHECK_INTERN_H
 
@@ -11,7 +11,7 @@ typedef struct sk_intern {
     uint32_t count, capacity;
     uint32_t *slots; // id + 1; 0: empty. A power of two, at most half full
     size_t slot_count;
-    size_t bytes; // what it holds in memory, about
+    size_t bytes; // approximate memory use
     sk_arena arena;
 } sk_intern;
 

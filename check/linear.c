@@ -7,8 +7,8 @@
 #include "check/parts.h"
 
 enum {
-    QUICK_STEPS = 100 * 1000, // every key gets these before any key gets all that is left
-    WINDOW_MAX = 24,          // operations beside the culprit that are named
+    QUICK_STEPS = 100 * 1000, // for each key in the first round
+    WINDOW_MAX = 24,          // concurrent operations in a report
     BEFORE_MAX = 8,           // the last ones of the best order
     STATE_TEXT_MAX = 80,
 };
@@ -47,7 +47,7 @@ static bool overlaps(const sk_check_operation *a, const sk_check_operation *b)
     return a->call < b->ret && b->call < a->ret;
 }
 
-// The culprit, what ran beside it (completed operations first: an open one may be old), and the end of the best order.
+// Reports the culprit, the operations concurrent with it (completed ones first), and the end of the best order.
 static void report_window(sk_report *report, const sk_check_operation *const *list, uint32_t count,
                           const sk_linear_result *result)
 {
@@ -134,8 +134,8 @@ static sk_verdict check_with(const sk_parts *parts, uint32_t part, const sk_mode
     return verdict;
 }
 
-// Keys get their steps in two rounds: a few each, so that one hard key hides no violation of another; then all that is
-// left.
+// Two rounds: first a few steps for each key, so that a hard key does not hide another's violation; then the rest of
+// the budget.
 static sk_verdict check_parts(const sk_parts *parts, const sk_model *model, const sk_check_limits *limits,
                               sk_report *report)
 {

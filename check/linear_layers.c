@@ -1,10 +1,9 @@
 #include "base/alloc.h"
 #include "check/linear_private.h"
 
-// The search in layers: configurations are taken up in order of how many completed operations they have, and among
-// those of how many open ones they used. So whatever can do all that a configuration can has been seen before it is
-// taken up: only the smallest ones are, which with many open operations are far fewer than what a search in depth runs
-// into.
+// Breadth-first search: configurations are expanded in order of completed operations taken, then of open ones used.
+// Anything that dominates a configuration is thus found before it is expanded. With many open operations this visits
+// far fewer configurations than depth-first search.
 
 typedef struct waiting {
     uint64_t rank; // completed, then open operations taken
@@ -45,7 +44,7 @@ static waiting pop(layers *l)
     return first;
 }
 
-// Puts the search where a configuration is.
+// Sets the search's state to a configuration.
 static void restore(sk_linear *s, uint32_t configuration)
 {
     const sk_configuration *to = &s->seen.list[configuration];
@@ -76,7 +75,7 @@ static void restore(sk_linear *s, uint32_t configuration)
     s->log_size = 0;
 }
 
-// Takes one choice of a configuration, which is where the search is; remembers where that leads. True: all is taken.
+// Takes one choice from the current configuration and records the result. True: all operations are taken.
 static bool follow(sk_linear *s, layers *l, sk_choice next, uint32_t parent, size_t scratch)
 {
     uint32_t urgent, state = s->state, first = s->first, highest = s->highest;

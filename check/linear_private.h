@@ -1,12 +1,11 @@
-// What check/linear_*.c share: where a search is, and its moves.
+// The search's state and moves, shared by check/linear_*.c.
 #ifndef SK_CHECK_LINEAR_PRIVATE_H
 #define SK_CHECK_LINEAR_PRIVATE_H
 
 #include "check/configurations.h"
 #include "check/linear_search.h"
 
-// Completed operations are numbered 0 .. completed_count by call; open ones behind them, those of a class side by side
-// by call.
+// Completed operations are numbered first, in call order. Open ones follow, grouped by class and then in call order.
 typedef struct sk_open_class {
     uint32_t class;
     uint32_t begin, count; // in opens[]
@@ -44,7 +43,7 @@ struct sk_linear {
     uint32_t log_size;
     sk_choice *choices;
     size_t choice_count, choice_capacity;
-    struct frame *frames; // of the search in depth
+    struct frame *frames; // the depth-first stack
     size_t depth, frame_capacity;
     uint32_t *best_of_class; // index in choices + 1, of completed classes, while choices are collected
     sk_configurations seen;
@@ -63,21 +62,21 @@ static inline uint32_t sk_linear_class(const sk_linear *s, uint32_t operation)
 
 void sk_linear_begin(sk_linear *s); // back to the beginning
 void sk_linear_take(sk_linear *s, uint32_t operation, uint32_t state);
-// the state, `first` and `highest` are the caller's to set back
+// The caller restores the state, `first` and `highest`.
 void sk_linear_give_back(sk_linear *s, uint32_t log_size);
 // Takes all reads that fit, and collects the choices from choices[begin] on. The operation with the earliest return of
 // those left goes to *urgent (completed_count: all are taken).
 void sk_linear_expand(sk_linear *s, size_t begin, uint32_t *urgent);
-// An open operation was just taken in state `before` and no read needed it. What may come next then and does not need
-// it either (it leads to the same without it, or with it after) is left to the orders without it, or with it later. Of
-// two open ones that can change places, the one with the smaller number comes first.
+// Prunes the choices after an open operation, taken in state `before`, that no read needed. A choice is dropped if it
+// gives the same state without that operation or ahead of it, since other orders cover that. Of two open operations
+// that commute, the lower number goes first.
 void sk_linear_drop_unneeding(sk_linear *s, size_t begin, uint32_t before, uint32_t open);
 void sk_linear_note_progress(sk_linear *s, uint32_t urgent, uint32_t configuration);
 uint32_t sk_linear_remember(sk_linear *s, uint32_t parent, uint32_t taken, bool unneeded);
 size_t sk_linear_bytes(const sk_linear *s);
 
-// The search in layers: see linear_layers.c. The search must be at the beginning, nothing may have been seen. When it
-// holds, best_configuration and last_taken say how.
+// The breadth-first search. Needs a fresh search with no configurations. On success, best_configuration and last_taken
+// give the order.
 sk_verdict sk_linear_layers(sk_linear *s);
 
 #endif

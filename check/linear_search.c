@@ -7,8 +7,8 @@
 #include "base/hash.h"
 #include "check/linear_private.h"
 
-// A search in depth: tries one choice after the other, and goes back. Good histories are told by it at once. One that
-// takes longer is searched in layers (linear_layers.c), which enters fewer configurations but all there are.
+// Depth-first search with backtracking, which accepts most correct histories at once. If it takes long, the
+// breadth-first search of linear_layers.c takes over.
 
 enum { DEPTH_STEPS = 200 * 1000 };
 
@@ -97,7 +97,7 @@ static uint32_t return_of(const sk_linear *s, uint32_t operation)
     return operation < s->completed_count ? completed_at(s, operation)->ret : SK_NO_RETURN;
 }
 
-// One choice a class: the first to return.
+// Keeps one choice per class: the operation that returns first.
 static void offer(sk_linear *s, uint32_t operation, uint32_t state)
 {
     uint32_t *best = &s->best_of_class[s->classes[operation]];

@@ -147,7 +147,7 @@ static sk_step_result micro(sk_lines *lines, const sk_check_operation *operation
     if (seen->items[2].type == SK_DATUM_NIL && !lines_find(lines, key)) return SK_STEP_YES;
     sk_slice value = text_of(lines, &seen->items[2]);
     sk_line *line = lines_find(lines, key);
-    if (!line) lines_set(lines, key, value); // the first look at a key tells what it held
+    if (!line) lines_set(lines, key, value); // the first read of a key reveals its initial value
     else if (!sk_slice_equal(line->value, value)) return SK_STEP_NO;
     return SK_STEP_YES;
 }

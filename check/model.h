@@ -22,11 +22,10 @@ typedef struct sk_model {
     const char *name;
     const char *initial; // text of the first state
     bool single_key;     // each key is a register of its own: decompose by key
-    // May `operation` happen in `state`? Then `next` (empty before) gets the state after it. Of an open operation the
-    // output is unknown: anything fits.
+    // Can `operation` happen in `state`? If so, writes the new state to the empty buffer `next`. An open operation may
+    // have any output.
     sk_step_result (*step)(sk_slice state, const sk_check_operation *operation, sk_buffer *next);
-    // Wherever this completed operation fits in a state that it leaves as it is, it may be taken at once: it only
-    // looks.
+    // True for a completed operation that only reads, so that the search may take it as soon as it fits.
     bool (*reads_only)(const sk_check_operation *operation);
 } sk_model;
 

@@ -1,4 +1,4 @@
-// A history by key: what each key's operations are, in order of call.
+// A history split by key, each part in call order.
 #ifndef SK_CHECK_PARTS_H
 #define SK_CHECK_PARTS_H
 

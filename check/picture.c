@@ -121,7 +121,7 @@ static int compare_bars(const void *a, const void *b)
     return left->call < right->call ? -1 : left->call > right->call;
 }
 
-// A row a process; another one for it where operations overlap (one is open, and the process went on).
+// One row per process, and extra rows where an open operation overlaps the process's later ones.
 static void place_in_rows(layout *l)
 {
     uint32_t first = 0; // row of this process
@@ -247,7 +247,7 @@ static void put_states(sk_buffer *page, sk_slice lines)
     if (cut) sk_buffer_append_text(page, "&#8230;");
 }
 
-// Where the culprit returned: what was so just before.
+// Marks the culprit's return, with the states possible just before.
 static void draw_moment(sk_buffer *page, const layout *l, const sk_report *report)
 {
     if (!report->states.size) return;

@@ -1,8 +1,8 @@
-// A page for people: what was found in each file, with a timeline as SVG. It needs no network and no script.
+// Writes reports as a self-contained HTML page with SVG timelines.
 //
-// One row a process, one bar an operation, in the order of events (not to scale); what nothing explains is red, what
-// ran beside it blue, what came before grey with its place in the order that was found; bars that never end are of
-// unknown outcome. Where a cycle is the proof, arrows say who must precede whom.
+// Each process is a row and each operation a bar, in event order and not to scale. The culprit is red, concurrent
+// operations are blue, and earlier ones are grey and numbered in the order found. Bars without an end have an unknown
+// outcome. Arrows show the edges of a cycle.
 #ifndef SK_CHECK_PICTURE_H
 #define SK_CHECK_PICTURE_H
 

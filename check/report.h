@@ -1,6 +1,5 @@
-// What a check found, whatever it checked: a verdict, one line why, lines for people, and what a picture of it needs.
-//
-// "Unknown" is a verdict of its own: the check could not run, or ran out of time or memory. It never means "holds".
+// The result of any check: a verdict, a one-line reason, details, and the data for a picture.
+// "Unknown" means that the check could not run, or ran out of time or memory. It never means "holds".
 #ifndef SK_CHECK_REPORT_H
 #define SK_CHECK_REPORT_H
 
@@ -8,18 +7,18 @@
 
 typedef enum sk_verdict { SK_VERDICT_HOLDS, SK_VERDICT_VIOLATED, SK_VERDICT_UNKNOWN } sk_verdict;
 
-// Zero means no limit (of depth_steps: a good one). The checkers never look at a clock: whoever has one answers `late`,
-// asked every few thousand steps.
+// Zero means no limit (for depth_steps: the default). Checkers have no clock; they call `late` every few thousand
+// steps.
 typedef struct sk_check_limits {
     uint64_t steps;
-    uint64_t depth_steps; // of one search in depth, before it is done in layers (linear_layers.c)
+    uint64_t depth_steps; // depth-first steps before the breadth-first search takes over
     size_t memory;        // bytes, about
     bool (*late)(void *context);
     void *context;
 } sk_check_limits;
 
 enum sk_report_mark {
-    SK_MARK_CULPRIT,    // what nothing explains; or: on the cycle
+    SK_MARK_CULPRIT,    // cannot be explained, or is on the cycle
     SK_MARK_CONCURRENT, // overlaps the culprit in time, or bears on it
     SK_MARK_PLACED,     // before it, with its place in the best order that was found
 };
@@ -47,7 +46,7 @@ typedef struct sk_report {
     uint64_t steps;   // what the search cost
 } sk_report;
 
-void sk_report_init(sk_report *report); // "unknown" until somebody says otherwise
+void sk_report_init(sk_report *report); // the verdict starts as "unknown"
 void sk_report_deinit(sk_report *report);
 void sk_report_set(sk_report *report, sk_verdict verdict, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -139,7 +139,7 @@ static void give_back(search *s, uint32_t log_size)
 
 // ---- What may come next ----
 
-// A register's value that somebody still has to see must not be overwritten when nobody will write it again.
+// True if this would overwrite a value that a read still needs and that no remaining operation writes.
 static bool hopeless(search *s, const item *what, uint32_t next)
 {
     uint32_t state = s->states[what->key];
@@ -226,8 +226,8 @@ static uint32_t remember(search *s, uint32_t parent, uint32_t index)
     return sk_configurations_add(&s->seen, what, NULL, s->open_used);
 }
 
-// After an open operation that no read needed, only what needs it may come (see linear_search.c): of its key, with
-// another outcome than without it, or with it later.
+// Prunes the choices after an open operation that no read needed, as linear_search.c does: keeps only those on its key
+// whose result depends on it.
 static void drop_what_needs_not(search *s, size_t begin, uint32_t taken_open, uint32_t before)
 {
     const item *open = &s->items[taken_open];
@@ -302,7 +302,7 @@ static sk_verdict run(search *s)
     return s->stepper.misfit ? SK_VERDICT_UNKNOWN : SK_VERDICT_VIOLATED;
 }
 
-// The choices that led to the best configuration, again.
+// Replays the choices that led to the best configuration.
 static void replay_best(search *s)
 {
     uint32_t *path = sk_alloc((s->seen.count + 1) * sizeof *path);
@@ -336,7 +336,7 @@ static uint32_t pair_of(search *s, uint32_t key, uint32_t state)
     return sk_intern_put(&s->pairs, sk_slice_make(pair, sizeof pair));
 }
 
-// What of a register's value an operation needs and gives.
+// Finds the register value that each operation needs, and the one it leaves.
 static void read_pairs(search *s, item *what)
 {
     const sk_check_operation *operation = what->operation;
@@ -473,7 +473,7 @@ static void report_violation(sk_report *report, search *s)
     sk_buffer_deinit(&state);
 }
 
-// What is linearizable is sequentially consistent, and that is found key by key: most good histories end here.
+// Linearizability implies sequential consistency and can be checked key by key, so it is tried first.
 static bool is_linearizable(const sk_check_history *history, const sk_model *model, const sk_check_limits *limits)
 {
     sk_check_limits quick = *limits;

@@ -1,6 +1,5 @@
-// A model with a memory: states and operations are numbered, and each pair of them is tried once.
-//
-// Operations that the model cannot tell apart (same name, same values, both completed or both open) share a class.
+// A memoised model: states and operations are numbered, and each pair is evaluated once. Operations with the same name,
+// values and completion share a class.
 #ifndef SK_CHECK_STEPPER_H
 #define SK_CHECK_STEPPER_H
 

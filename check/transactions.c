@@ -35,7 +35,7 @@ static const char *element_text(const sk_txns *txns, uint32_t element, sk_buffer
     return (const char *)text->data;
 }
 
-// Elements that are read: each once, from somebody, who did not fail.
+// Each element read must appear once, and come from a transaction that did not fail.
 static bool check_elements(sk_txns *txns, const sk_txn_read *read, uint32_t *last_seen, sk_buffer *text)
 {
     uint32_t mark = (uint32_t)(read - txns->reads) + 1;
@@ -63,7 +63,7 @@ static bool check_elements(sk_txns *txns, const sk_txn_read *read, uint32_t *las
                     element_text(txns, last, text));
 }
 
-// All lists read of a key are beginnings of the longest: its order.
+// Every read of a key must be a prefix of its longest read, which gives the key's version order.
 static bool find_orders(sk_txns *txns)
 {
     txns->longest = sk_alloc((txns->keys.count + 1) * sizeof *txns->longest);

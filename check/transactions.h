@@ -1,17 +1,18 @@
 // Serializability of list-append transactions, after Elle (Kingsbury and Alvaro 2020).
 //
-// A transaction is {:f :txn :value [[:append k v] [:r k nil]]}; its completion tells what was read: [[:append k v] [:r
-// k [v ...]]].
-// Every (k, v) is appended once, so a list read tells which writes came before it and in which order; from that follows
-// who must precede whom: ww (the next to append), wr (who read it), rw (who appended what was not read yet). A cycle of
-// these is a proof that no serial order exists. Named as Adya (1999) does:
-//   G0 cycle of ww · G1a aborted read · G1b intermediate read · G1c cycle of ww and wr · G-single cycle with one rw · G2 any other
-//   also: a read that contradicts its own transaction, lists that are no prefixes of each other, an element twice or from nobody
-// With SK_ORDER_PROCESS and SK_ORDER_REALTIME the order of each process, and of what had returned before the other was
-// called, counts as well (named -process, -realtime).
+// A transaction is {:f :txn :value [[:append k v] [:r k nil]]}, and its completion has the lists that it read. Each (k,
+// v) is appended once, so reads reveal the dependencies: ww (to the next appender), wr (to a reader) and rw (from a
+// reader to the appender of what it missed). A cycle proves that there is no serial order. The names are Adya's (1999):
 //
-// A transaction of unknown outcome counts if somebody saw one of its appends. "Holds" means that none of these was
-// found.
+//   G0        a cycle of ww
+//   G1a, G1b  an aborted read, an intermediate read
+//   G1c       a cycle of ww and wr
+//   G-single  a cycle with one rw
+//   G2        any other cycle
+//
+// It also finds reads that contradict their own transaction or each other, and duplicate or unknown elements.
+// SK_ORDER_PROCESS and SK_ORDER_REALTIME add edges for process order and real-time order. A transaction of unknown
+// outcome counts if one of its appends was read. "Holds" means that no anomaly was found.
 #ifndef SK_CHECK_TRANSACTIONS_H
 #define SK_CHECK_TRANSACTIONS_H
 

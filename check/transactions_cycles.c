@@ -17,7 +17,7 @@ static const char *label_of(uint32_t kind)
 
 // ---- Edges from the lists ----
 
-// By key: elements that happened and that nobody read, behind those that were read.
+// Committed elements that were never read, by key. They come after all that were read.
 typedef struct unread {
     uint32_t *list, *begin; // begin: by key, and the end
 } unread;
@@ -72,8 +72,8 @@ static void add_reads(const sk_txns *txns, const unread *later, sk_graph *graph)
 
 // ---- Edges from time ----
 
-// An edge from all that returned before a call, but for those that are before one of the others: these follow from the
-// rest. So `front` holds who has returned and is not before another who has.
+// Adds the transitive reduction of real-time order. `front` holds the returned transactions that precede no other
+// returned one.
 static void add_realtime(const sk_txns *txns, const sk_check_history *history, sk_graph *graph)
 {
     size_t events = history->events;
@@ -192,7 +192,7 @@ static bool find_cycles(sk_txns *txns, const sk_graph *graph, uint32_t extra, co
     return true;
 }
 
-// Who read a whole list precedes everybody whose append to it nobody read: the one kind of edge that may be many.
+// Estimates the only edges that can be numerous: from each reader of a whole list to each append that was never read.
 static size_t bytes_needed(const sk_txns *txns, const unread *later)
 {
     size_t edges = txns->append_count + 2 * (size_t)txns->read_count;

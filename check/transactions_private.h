@@ -19,7 +19,7 @@ typedef struct sk_txn {
 
 typedef struct sk_txn_element { // one appended value of one key
     uint32_t key;
-    uint32_t txn; // who appended it; SK_TXN_NONE: nobody
+    uint32_t txn; // its appender; SK_TXN_NONE: none
     const sk_datum *value;
     bool final;     // the last that its transaction appended to this key
     uint32_t place; // in the key's order; SK_TXN_NONE: nobody read it
@@ -28,7 +28,7 @@ typedef struct sk_txn_element { // one appended value of one key
 typedef struct sk_txn_read {
     uint32_t txn, key;
     uint32_t begin, count; // what it saw: element numbers in seen[]
-    uint32_t external;     // the first of those: without what its own transaction had appended
+    uint32_t external;     // how many of them come from other transactions
     bool repeated;         // its transaction had read the key before
 } sk_txn_read;
 
@@ -50,11 +50,10 @@ typedef struct sk_txns {
     sk_report *report;
 } sk_txns;
 
-// Takes the history apart. False: the report says what is wrong with it, or unknown.
+// Splits the history into appends and reads. False: the report has the verdict.
 bool sk_txns_read(sk_txns *txns, const sk_check_history *history, sk_report *report);
 void sk_txns_deinit(sk_txns *txns);
-// What single reads tell: aborted, intermediate, unordered ... Sets every key's order. False: the report says what is
-// wrong.
+// Finds anomalies of single reads and sets each key's version order. False: the report has the violation.
 bool sk_txns_check_reads(sk_txns *txns);
 // Cycles. False: the report says which, or that their graph needs more than `memory` bytes (0: no limit).
 bool sk_txns_check_cycles(sk_txns *txns, const sk_check_history *history, enum sk_transaction_order order,

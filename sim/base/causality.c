@@ -79,7 +79,7 @@ enum sim_causal_order sim_causality_order(const sim_causality *causality, uint32
     return sim_causality_before(causality, b, a) ? SIM_CAUSAL_AFTER : SIM_CAUSAL_CONCURRENT;
 }
 
-// The first event of b's process that knows of `a`: times never go back along a process.
+// The first event of b's process that `a` happened before. Vector times only grow along a process.
 static uint32_t first_that_knows(const sim_causality *causality, uint32_t a, uint32_t b)
 {
     const sim_causal_event *from = &causality->events[a], *to = &causality->events[b];
@@ -99,7 +99,8 @@ size_t sim_causality_chain(const sim_causality *causality, uint32_t a, uint32_t 
     size_t count = 0;
     uint32_t at = b;
     out[count++] = b;
-    // Back from b. Who first knows of `a` in another process than a's has just received it, from who knew before.
+    // Walk back from b. In any process but a's, the first event that knows of `a` is a receive, so continue at its
+    // send.
     while (causality->events[at].process != causality->events[a].process) {
         uint32_t received = first_that_knows(causality, a, at);
         SK_ASSERT(causality->events[received].kind == SIM_CAUSAL_RECEIVE && count + 3 <= capacity);

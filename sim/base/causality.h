@@ -52,9 +52,8 @@ uint32_t sim_causality_add(sim_causality *causality, enum sim_causal_kind kind, 
 const uint32_t *sim_causality_time(const sim_causality *causality, uint32_t event);
 bool sim_causality_before(const sim_causality *causality, uint32_t a, uint32_t b); // a -> b
 enum sim_causal_order sim_causality_order(const sim_causality *causality, uint32_t a, uint32_t b);
-// Why a -> b: a, b and between them events of which each is earlier in its process than the next, or sends what the
-// next receives. `out` has room for 2 * the number of messages + 2, which 2 * process_count always is. How many; 0: not
-// a -> b.
+// Writes a chain of events from a to b, each linked to the next by process order or by a message. A capacity of 2 *
+// process_count is always enough. Returns its length, or 0 unless a -> b.
 size_t sim_causality_chain(const sim_causality *causality, uint32_t a, uint32_t b, uint32_t *out, size_t capacity);
 void sim_causality_check(const sim_causality *causality); // aborts if an invariant does not hold
 

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 
-// A heap of four children a node: fewer cache lines than two.
+// Four children per node touch fewer cache lines than two.
 enum { FAN = 4 };
 
 static bool before(const sim_event *a, const sim_event *b)

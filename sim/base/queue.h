@@ -31,6 +31,6 @@ typedef struct sim_queue {
 
 void sim_queue_push(sim_queue *queue, sim_event event);
 bool sim_queue_pop(sim_queue *queue, sim_event *out); // false: empty
-void sim_queue_deinit(sim_queue *queue);              // what events point to is the owner's
+void sim_queue_deinit(sim_queue *queue);              // does not free what events point to
 
 #endif

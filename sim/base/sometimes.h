@@ -1,5 +1,4 @@
-// "Sometimes" properties: what a good set of runs reaches now and then. One that is never reached says that the runs do
-// not go where they should.
+// "Sometimes" properties: situations that some runs should reach. One that is never reached is a gap in coverage.
 #ifndef SIM_BASE_SOMETIMES_H
 #define SIM_BASE_SOMETIMES_H
 

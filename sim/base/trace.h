@@ -1,5 +1,4 @@
-// What happened, in order: always as a running hash (two runs of a seed must end with the same one), as lines
-// for people only when asked.
+// A run's trace: a running hash, which must be the same in every run of a seed, and optional lines of text.
 #ifndef SIM_BASE_TRACE_H
 #define SIM_BASE_TRACE_H
 

@@ -12,7 +12,7 @@
 enum {
     LINES_MAX = 50,     // of the timeline at the end
     VARIATIONS_MAX = 8, // of one candidate
-    TRY_MS = 600,       // about as long as one candidate is looked at
+    TRY_MS = 600,       // approximate time spent on one candidate
 };
 
 typedef struct search {
@@ -28,7 +28,7 @@ typedef struct search {
 
 // ---- Is it the same failure? ----
 
-// The next word of a problem; one that holds a number, or reads as a hexadecimal one, is any such word.
+// The next word of a failure message. All words that contain numbers compare equal.
 static const char *next_word(const char *text, char out[64])
 {
     while (*text && !isalnum((unsigned char)*text)) text++;
@@ -44,8 +44,8 @@ static const char *next_word(const char *text, char out[64])
     return text;
 }
 
-// The same kind of verdict; and the same words but for names and numbers, unless the run is stuck: how it is stuck
-// depends on when somebody looks.
+// Failures match if their verdicts do, and their messages apart from names and numbers. Stuck runs match by verdict
+// alone, since their message depends on timing.
 static bool same_failure(const sim_attempt_result *a, const sim_attempt_result *b)
 {
     if (a->verdict != b->verdict) return false;
@@ -80,8 +80,8 @@ static void show_progress(const search *self)
             (double)(sim_attempt_spent_ms() - self->begun) / 1000, self->best.events, self->best.operations);
 }
 
-// What is left out shifts what is drawn behind it, so a candidate that should fail may not: others that differ in
-// nothing but luck get a chance too, more of them the quicker they are.
+// Removing anything shifts later random draws, which may hide the failure. So a candidate is retried with other values
+// of `vary`, as often as time allows.
 static bool candidate_fails(void *context, sim_overrides *candidate)
 {
     search *self = context;
@@ -100,7 +100,7 @@ static bool candidate_fails(void *context, sim_overrides *candidate)
     return false;
 }
 
-// Among runs that differ in nothing but luck, the one that fails soonest.
+// Picks the value of `vary` that fails soonest.
 static void pick_shortest(search *self, uint64_t until)
 {
     for (uint64_t vary = 0; vary < 4 * VARIATIONS_MAX && sim_attempt_spent_ms() < until; vary++) {
@@ -187,7 +187,7 @@ static void write_picture(const search *self, const sim_timeline *timeline, cons
     fclose(out);
 }
 
-// The smallest run once more, with a recorder, and what matters of that.
+// Reruns the smallest run with a recorder and prints an excerpt.
 static void tell(search *self)
 {
     FILE *recorder = tmpfile();

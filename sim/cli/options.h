@@ -1,4 +1,4 @@
-// What the command line of `skein-sim` asks for.
+// The options of `skein-sim`.
 #ifndef SIM_CLI_OPTIONS_H
 #define SIM_CLI_OPTIONS_H
 
@@ -28,10 +28,9 @@ typedef struct sim_options {
     enum sim_trace_tla_lie tla_lie;
 } sim_options;
 
-// Prints why and the usage, and ends the process with status 2, when it makes no sense; with 0 after --help.
+// On bad usage, prints the reason and exits with status 2. Exits with 0 after --help.
 sim_options sim_options_parse(int argc, char **argv);
-// A line of a file of seeds: the seed, and what it needs, over the options given. Alters the line; `preset` points into
-// it.
+// Applies a line of a seed file: a seed and its options. Modifies the line, and `preset` points into it.
 void sim_options_seed_line(sim_options *options, char *line);
 _Noreturn void sim_options_fail(const char *what, const char *argument);
 

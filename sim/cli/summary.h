@@ -1,4 +1,4 @@
-// What many runs came to: for people, and as one line of JSON that others add up.
+// The summary of a batch, as text or as one line of JSON.
 #ifndef SIM_CLI_SUMMARY_H
 #define SIM_CLI_SUMMARY_H
 

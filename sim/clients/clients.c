@@ -105,7 +105,7 @@ static bool is_a_clock_behind(const sim_world *world)
     return false;
 }
 
-// `op` has its kind, its key and what belongs to the kind.
+// Records and sends an operation. The caller has set its kind, key and arguments.
 static void ask(sim_clients *clients, client *one, sim_operation op)
 {
     op.client = one->id;
@@ -120,7 +120,7 @@ static void ask(sim_clients *clients, client *one, sim_operation op)
     op.node = one->connection->to;
     op.amnesia = clients->world->computers[op.node].amnesia;
     op.quiet = clients->stage == SIM_CLIENTS_AUDIT;
-    // its list of spaces is an old one, too
+    // A restored node also has an old catalogue.
     op.doubtful = op.kind == SIM_OPERATION_KEEP && clients->world->computers[op.node].restored;
     op.session = one->session.number;
     if (one->retry && op.kind == SIM_OPERATION_APPEND) op = clients->history.list[one->retry - 1];
@@ -183,7 +183,7 @@ static void forget(sim_clients *clients, client *one)
     sk_ring_pop_front(&one->waiting, one->waiting.count);
 }
 
-// What was under way is of unknown outcome.
+// Closes the connection. Operations in flight get an unknown outcome.
 static void leave(sim_clients *clients, client *one, bool tell)
 {
     forget(clients, one);
@@ -230,7 +230,7 @@ static void misbehave(sim_clients *clients, client *one)
 
 // ---- A client's turn ----
 
-// What it asks next: once more what it does not know the outcome of, or something new.
+// Retries an operation of unknown outcome, or draws a new one.
 static sim_operation next_operation(sim_clients *clients, client *one)
 {
     const bool *on = clients->world->swarm.fault;
@@ -240,8 +240,7 @@ static sim_operation next_operation(sim_clients *clients, client *one)
         return sim_workload_next(&clients->keys, &clients->prng, &clients->world->swarm);
     sim_operation before = clients->history.list[again - 1];
     sim_world_count(clients->world, SIM_FAULT_CLIENT_RETRY);
-    // An element is the same element; a write of another kind would not be the same write, so it gets a value of its
-    // own.
+    // A retried ADD keeps its element. Any other retry is a new write with a new value.
     sim_operation op = {.kind = before.kind,
                         .key = before.key,
                         .expect = before.expect,
@@ -326,7 +325,7 @@ static void found(sim_clients *clients, client *one)
 static void audit(sim_clients *clients, client *one)
 {
     if (one->waiting.count || one->id != clients->count || one->audited >= clients->keys.count) return;
-    // every node is to show what may have gone with a space
+    // Spread the reads over the nodes, since any of them may have lost keys with a dropped space.
     sk_node_id wanted = one->audited / 16 % clients->world->computer_count + 1;
     bool elsewhere = clients->keys.list[one->audited].kind == SIM_KEY_CHURN && one->connection->to != wanted;
     if (elsewhere && sim_computer_running(&clients->world->computers[wanted])) {
@@ -366,7 +365,7 @@ static void on_client(sim_clients *clients, client *one)
         leave(clients, one, true);
         if (sk_prng_chance(&clients->prng, 1, 2))
             one->preferred = (sk_node_id)sk_prng_between(&clients->prng, 1, world->computer_count);
-        // Nobody answers for long: the checks need no millions of questions.
+        // Slow down during a long outage, to bound the history.
         if (clients->stage == SIM_CLIENTS_WORK &&
             clients->history.count / UNANSWERED_MAX >= world->swarm.operations_max) {
             wake_at(clients, one, world->now + draw_thought(clients, one));
@@ -417,8 +416,7 @@ static void alter_answer(sim_clients *clients, const sim_operation *op, sim_answ
         answer->text = sk_slice_make(about->longest.data, about->longest.size - 2 * SIM_TOKEN_SIZE);
 }
 
-// How long it thinks before it asks again: nothing in a burst, long before one.
-// What the run may be proud of having seen.
+// Records "sometimes" properties.
 static void note_reached(sim_clients *clients, const client *one, const sim_operation *op, const sim_answer *answer)
 {
     sim_world *world = clients->world;
@@ -449,8 +447,7 @@ static void finished(sim_clients *clients, client *one, const sim_operation *op)
     if (clients->stage == SIM_CLIENTS_AUDIT && one->id == clients->count && fine && op->key == one->audited)
         one->audited++;
     sim_world *world = clients->world;
-    // Who must get through backs off, twice as long each time: clients that never do can keep a slow cluster busy with
-    // what nobody waits for any more, for ever.
+    // Exponential backoff. Without it, clients can keep a slow cluster busy with abandoned requests for ever.
     one->failures = fine ? 0 : one->failures < 7 ? one->failures + 1 : 7;
     sk_ns pause = clients->stage == SIM_CLIENTS_WORK ? draw_thought(clients, one)
                   : fine                             ? 0
@@ -467,8 +464,8 @@ static void record_answer(const sim_clients *clients, const client *one, const s
                         (size_t)(op - clients->history.list) + 1, name, outcomes[op->outcome], op->result);
 }
 
-// A write waits for its node's disk, and may wait long for a slow one that has much to do, or not be taken; behind more
-// than its node takes at a time, too. And who puts a backup back may find that others know a future of it.
+// Valid reasons for an error in a mergeable space: the disk is busy, the node has more requests than it takes at a
+// time, or it was restored from a backup and its peers know later writes of it.
 static bool is_excused(const sim_swarm *swarm, const sim_computer *computer, const sim_operation *op,
                        const sim_answer *answer)
 {
@@ -478,7 +475,7 @@ static bool is_excused(const sim_swarm *swarm, const sim_computer *computer, con
            (computer->restored && unknown);
 }
 
-// A mergeable space asks nobody: a node that nothing was wrong with has no reason not to answer.
+// A mergeable space needs no peers, so a healthy node must answer.
 static void check_available(sim_clients *clients, size_t index, const sim_answer *answer)
 {
     const sim_operation *op = &clients->history.list[index];
@@ -497,7 +494,7 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
 {
     sim_world *world = clients->world;
     if (!one->waiting.count) {
-        // too many clients, said before anything was asked
+        // "Too many clients" may come before any request.
         if (answer.kind == SIM_ANSWER_REFUSED || answer.kind == SIM_ANSWER_DOWN) return;
         sim_world_fail(world, SIM_VERDICT_WRONG, "client %" PRIu32 " got an answer that it did not ask for", one->id);
         return;
@@ -532,7 +529,7 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
     note_reached(clients, one, op, &answer);
     check_available(clients, index, &answer);
     if (op->outcome == SIM_OUTCOME_FAILED && answer.kind == SIM_ANSWER_FULL && op->key == one->own_key)
-        one->proved = true; // a space that is full says so at once: that is an answer
+        one->proved = true; // a full space has answered correctly
     finished(clients, one, op);
 }
 
@@ -632,7 +629,7 @@ bool sim_clients_stage_done(const sim_clients *clients, sk_node_id hung)
 {
     if (clients->stage == SIM_CLIENTS_AUDIT) return clients->list[clients->count].audited >= clients->keys.count;
     if (clients->stage == SIM_CLIENTS_WORK) return true;
-    if (clients->stage == SIM_CLIENTS_FOUND) return true; // it is the nodes that tell
+    if (clients->stage == SIM_CLIENTS_FOUND) return true; // see sim_merging_founded
     for (uint32_t i = 0; i < clients->count; i++) {
         if (!clients->list[i].proved && clients->list[i].preferred != hung) return false;
     }

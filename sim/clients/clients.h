@@ -1,9 +1,7 @@
-// The workload: clients that speak RESP to any node over connections that may be slow, cut up and abandoned,
-// and write down what they asked and got. `CLUSTERDOWN` and `OOM` are certain refusals; `UNKNOWN`, a client's
-// own time limit and a lost connection leave the outcome open.
+// Clients that speak RESP to any node and record their operations. Connections may be slow, fragmented or abandoned.
+// CLUSTERDOWN and OOM mean that an operation failed; UNKNOWN, a timeout or a lost connection leave its outcome open.
 //
-// At the end, when all is healed, every client must get a write through; then an auditor reads every key ever
-// used.
+// After healing, every client must complete a write. Then an auditor reads every key.
 #ifndef SIM_CLIENTS_CLIENTS_H
 #define SIM_CLIENTS_CLIENTS_H
 
@@ -15,38 +13,37 @@ enum sim_clients_stage {
     SIM_CLIENTS_WORK,  // until told otherwise
     SIM_CLIENTS_PROVE, // finish what is under way; one write each must succeed
     SIM_CLIENTS_AUDIT, // the auditor reads all keys
-    SIM_CLIENTS_FOUND, // before all else, where there is a mergeable space: the auditor creates it, the others wait
+    SIM_CLIENTS_FOUND, // first, for a mergeable protocol: the auditor creates the space
 };
 
 sim_clients *sim_clients_open(sim_world *world, sk_prng prng);
 void sim_clients_close(sim_clients *clients);
 void sim_clients_stage_set(sim_clients *clients, enum sim_clients_stage stage);
-// The next write of a client of its own key has a value of so many bytes.
+// Adds `size` bytes to client 0's next write of its own key.
 void sim_clients_write_long(sim_clients *clients, size_t size);
-// those at a node whose disk hangs are not waited for; 0: all are
+// Does not wait for the clients of node `hung` (0: none).
 bool sim_clients_stage_done(const sim_clients *clients, sk_node_id hung);
 void sim_clients_calm(sim_clients *clients, bool calm);
-// Says who has not got through; for a run that is stuck.
+// Describes what a stuck stage is waiting for.
 void sim_clients_describe(const sim_clients *clients, char *out, size_t size);
-// The whole history, when the audit is over.
+// Checks the whole history after the audit.
 void sim_clients_check(sim_clients *clients);
 size_t sim_clients_operations(const sim_clients *clients);     // asked for
 uint64_t sim_clients_acknowledged(const sim_clients *clients); // answered with a result
-// Has anything been, of what was asked at `start` or later?
+// Was any operation acknowledged that began at `start` or later?
 bool sim_clients_acknowledged_since(const sim_clients *clients, sk_ns start);
 const sim_judge_counts *sim_clients_judged(const sim_clients *clients);
 
 void sim_clients_event(sim_clients *clients, const sim_event *event); // CLIENT, REQUEST, REPLY, SLOW_READ
 
-// The disk of this node loses what came after `since`; its process is about to die. What nobody else has of it may be
-// lost.
+// The node's disk is about to lose everything after `since`. Marks its writes that no other node has as doubtful.
 void sim_clients_doubt(sim_clients *clients, sk_node_id id, sk_ns since);
-// Likewise, in spaces that come and go (sim/history/churn.h), whoever has it.
+// The same for churn keys (sim/history/churn.h), whether or not another node has them.
 void sim_clients_doubt_churn(sim_clients *clients, sk_node_id id, sk_ns since);
-// Something that was answered is lost: whoever holds a token begins another session.
+// An acknowledged write was lost, so clients that hold a token start new sessions.
 void sim_clients_tokens_lost(sim_clients *clients);
 
-// What the node's host operations lead to.
+// Called from the node's host operations.
 void sim_clients_output(sim_clients *clients, void *handle, sk_buffer *out);
 void sim_clients_node_closes(sim_clients *clients, void *handle, sk_buffer *out);
 void sim_clients_node_resumes(sim_clients *clients, void *handle);

@@ -76,7 +76,7 @@ void sim_connection_send(sim_connections *connections, sim_connection *connectio
                    connection->client, 0, packet);
 }
 
-// The node's end does not exist, or no more: what comes is answered by a reset.
+// The node's end is closed, so the client gets a reset.
 static void reset(sim_connections *connections, sim_connection *connection)
 {
     connection->refused = true;

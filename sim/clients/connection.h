@@ -1,5 +1,4 @@
-// One client's connection to a node: bytes both ways, each way in order, with delays. It lives until both
-// ends let go.
+// A client's connection to a node: ordered, delayed bytes in both directions. It is freed when both ends have closed.
 #ifndef SIM_CLIENTS_CONNECTION_H
 #define SIM_CLIENTS_CONNECTION_H
 
@@ -18,17 +17,17 @@ typedef struct sim_connection {
     bool client_open; // the client still uses it
     bool node_open;   // the node still knows it (side is set)
     sk_client *side;  // the node's end
-    bool refused;     // never got through; nothing that comes is looked at
-    bool greedy;      // sim/clients/greedy.h: what comes back is not looked at
+    bool refused;     // the node's end is closed for good; input is dropped
+    bool greedy;      // replies are ignored (sim/clients/greedy.h)
     bool deaf;        // and not taken either
-    bool client_left; // the end of its bytes has come (waits while the computer is paused)
+    bool client_left; // the client's close has arrived
     sk_ns last_request, last_reply;
-    sk_buffer input;    // come to the computer, not yet taken by the node
+    sk_buffer input;    // received by the computer, not yet read by the node
     sk_buffer *waiting; // the node's output that the client has not taken yet (slow reader); NULL: none
-    sk_buffer replies;  // come to the client, not yet read
+    sk_buffer replies;  // received by the client, not yet parsed
 } sim_connection;
 
-// Bytes under way; `end`: the sender closed behind them.
+// Bytes in flight. `end`: the sender closed after them.
 typedef struct sim_packet {
     uint64_t connection;
     bool end;

@@ -9,8 +9,8 @@
 #include "sim/world/computer.h"
 #include "sim/world/recorder.h"
 
-// Views of the node for what its client waits for: from when it has not run yet (`after` false), or from when its
-// reply may have left.
+// Attaches a view of the node to the client's pending operations: before they run, or `after` their replies may have
+// left.
 static void note_views(sim_clients *clients, const sim_connection *connection, bool after)
 {
     const sim_computer *computer = &clients->world->computers[connection->to];
@@ -58,7 +58,7 @@ void sim_clients_output(sim_clients *clients, void *handle, sk_buffer *out)
     sim_connection *connection = handle;
     note_views(clients, connection, true);
     if (connection->agent) sim_agents_output(clients->agents, connection, out);
-    if (connection->waiting || !out->size) return; // the slow reader comes when it comes
+    if (connection->waiting || !out->size) return; // a slow reader has its event scheduled
     if (connection->greedy) {
         sim_greedy_output(connection, out);
         return;

@@ -12,7 +12,7 @@ typedef struct client {
     uint32_t id;
     sim_connection *connection; // NULL: none
     sk_ring waiting;            // indices of its operations under way, oldest first
-    uint64_t wake;              // number of the wake event that counts
+    uint64_t wake;              // number of the current wake event; older ones are ignored
     sk_node_id preferred;
     bool proved;       // PROVE: its write got through
     uint32_t audited;  // AUDIT: keys read so far
@@ -20,7 +20,7 @@ typedef struct client {
     size_t retry;      // planted bug: an append to be repeated, + 1; 0: none
     size_t again;      // an operation of unknown outcome that it will ask for again, + 1; 0: none
     uint32_t failures; // in a row
-    uint32_t burst;    // operations left of a burst without a thought in between
+    uint32_t burst;    // operations left in a burst, which has no think time
     size_t watch;      // the WATCH operation whose COMMIT comes next, + 1; 0: none
     sim_session session;
 } client;

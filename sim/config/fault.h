@@ -1,8 +1,5 @@
-// Every kind of fault that the simulator can inject, with its name, its class and when it happens; runs count how often
-// each fired. The order is that of docs/testing.md's table.
-//
-// The class says what a failure model allows (sim/config/preset.h). RATE: a property of the whole run, drawn again for
-// each frame, turn or operation. STRIKE: the nemesis picks a moment.
+// All kinds of fault. The class decides which failure models allow one (sim/config/preset.h). A RATE fault is drawn for
+// each frame, turn or operation; a STRIKE is injected by the nemesis at a moment it picks.
 #ifndef SIM_CONFIG_FAULT_H
 #define SIM_CONFIG_FAULT_H
 
@@ -11,16 +8,16 @@
 #include <stdint.h>
 
 enum sim_fault_class {
-    SIM_CLASS_TIMING,        // later than promised, and nothing else: delays, pauses, slow disks, drifting clocks
-    SIM_CLASS_LINK,          // what a network does to messages: loss, copies, damage that is seen, partitions, resets
-    SIM_CLASS_CRASH,         // a process ends and starts again on what its disk has synced
-    SIM_CLASS_STORAGE,       // errors of the disk, and bytes that change at rest
-    SIM_CLASS_SEND_OMISSION, // a process loses messages that it sends
+    SIM_CLASS_TIMING,           // delays, pauses, slow disks, drifting clocks
+    SIM_CLASS_LINK,             // loss, duplicates, detectable corruption, partitions, resets
+    SIM_CLASS_CRASH,            // a process ends and starts again on what its disk has synced
+    SIM_CLASS_STORAGE,          // errors of the disk, and bytes that change at rest
+    SIM_CLASS_SEND_OMISSION,    // a process loses messages that it sends
     SIM_CLASS_RECEIVE_OMISSION, // ... or that it should receive
-    SIM_CLASS_WALL,             // clocks that nothing may depend on
+    SIM_CLASS_WALL,             // wrong wall clocks
     SIM_CLASS_CLIENT,
-    SIM_CLASS_LOSS,     // what only a mergeable space has to bear: weeks of absence, a disk of some time ago
-    SIM_CLASS_OPERATOR, // directories that are not the ones that voted: new ones, backups, copies
+    SIM_CLASS_LOSS,     // mergeable spaces only: weeks offline, an old disk
+    SIM_CLASS_OPERATOR, // replaced, restored or copied data directories
     SIM_CLASS_END
 };
 

@@ -15,7 +15,7 @@ static bool read_number(const char *text, uint64_t low, uint64_t high, uint64_t 
     return !*end && *out >= low && *out <= high;
 }
 
-// "3,17..19": calls for each number. False: it is no such list.
+// Parses a list such as "3,17..19". False: it is malformed.
 static bool read_list(const char *text, uint32_t high, uint64_t *bits)
 {
     while (*text) {
@@ -169,7 +169,7 @@ void sim_overrides_keep(sim_overrides *overrides, uint32_t fault_number, bool ke
 
 // ---- Applying ----
 
-// The kinds that are rates or habits of their own, not strikes of the nemesis.
+// Disables RATE faults.
 static void leave_out_rates(const sim_overrides *overrides, sim_swarm *swarm)
 {
     const bool *without = overrides->without;

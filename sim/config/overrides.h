@@ -1,5 +1,4 @@
-// What is left out of a run that a seed draws, on the command line: how a failing run is made smaller, and how the
-// smaller one is repeated. Nothing here adds: a run has at most what its seed drew.
+// Options that remove parts of what a seed draws. They are used to shrink a failing run and to replay the result.
 #ifndef SIM_CONFIG_OVERRIDES_H
 #define SIM_CONFIG_OVERRIDES_H
 
@@ -48,12 +47,12 @@ typedef struct sim_overrides {
     uint64_t vary;
 } sim_overrides;
 
-// False: `value` makes no sense.
+// False: `value` is invalid.
 bool sim_overrides_set(sim_overrides *overrides, enum sim_overrides_option option, const char *value);
 bool sim_overrides_any(const sim_overrides *overrides);
 // As options that sim_overrides_set understands, each with a space before it.
 void sim_overrides_print(const sim_overrides *overrides, sk_buffer *out);
-// Leaves out of what was drawn, and of the plan what can not strike any more.
+// Reduces the swarm, and removes the faults from the plan that can no longer strike.
 void sim_overrides_apply(const sim_overrides *overrides, sim_swarm *swarm, sim_plan *plan);
 
 // "12.5": seconds with at most six digits behind the point.

@@ -1,8 +1,7 @@
-// The faults that a run's nemesis drew, numbered 1, 2, 3, ..., so that another run can have some of them and not the
-// others: each keeps its moment, its kind and all that it draws, whatever else changes.
+// The numbered faults of a run, so that another run can replay a subset. Each fault keeps its time, kind and random
+// draws.
 //
-// A first run of the seed as it is notes them; a run with a plan has its nemesis draw none of its own. A plan with
-// nothing left out gives the same run, to the trace hash.
+// The unmodified run of the seed records the plan. Replaying all of it gives the same trace hash.
 #ifndef SIM_CONFIG_PLAN_H
 #define SIM_CONFIG_PLAN_H
 
@@ -17,19 +16,19 @@ enum {
     SIM_PLAN_TRIES_MAX = 4,
 };
 
-typedef struct sim_plan_try { // a kind, and what it draws from
+typedef struct sim_plan_try { // a kind of fault and its generator
     enum sim_fault fault;
     sk_prng prng;
 } sim_plan_try;
 
 typedef struct sim_plan_fault {
     uint32_t number;                        // from 1
-    uint32_t phase;                         // from 1; 0: it has none any more, and does not strike
+    uint32_t phase;                         // from 1; 0: removed
     sk_ns offset;                           // into the phase
     enum sim_fault fault;                   // what struck: the last try; SIM_FAULT_END: nothing could be broken
-    sim_plan_try tries[SIM_PLAN_TRIES_MAX]; // those that broke nothing may have left traces all the same
+    sim_plan_try tries[SIM_PLAN_TRIES_MAX]; // failed tries may have side effects too
     uint32_t try_count;
-    sk_prng looked, done; // what the nemesis draws from before and after
+    sk_prng looked, done; // the nemesis's generator before and after
 } sim_plan_fault;
 
 typedef struct sim_plan {

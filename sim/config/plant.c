@@ -33,8 +33,8 @@ enum sim_plant sim_plant_find(const char *name)
     return SIM_PLANT_END;
 }
 
-// Leaders that are cut off while their clients read and others write. Reads alone must show it: keys that expire early
-// would, too.
+// For fast-clocks: isolate leaders while clients read and write. Only registers are used, so that a stale read exposes
+// the bug and not an early expiry.
 void sim_plant_swarm(enum sim_plant plant, sim_swarm *swarm)
 {
     if (plant != SIM_PLANT_FAST_CLOCKS) return;

@@ -1,6 +1,4 @@
-// Planted bugs: each makes the simulated world itself break a promise, or alters what passes through it, so
-// that a run must end in "wrong", "stuck" or an assertion. They show that the checks can fail; src knows
-// nothing of them.
+// Bugs planted in the simulated world, not in src. Each must make some run fail, which shows that the checks work.
 #ifndef SIM_CONFIG_PLANT_H
 #define SIM_CONFIG_PLANT_H
 
@@ -34,6 +32,6 @@ const char *sim_plant_name(enum sim_plant plant);
 const char *sim_plant_help(enum sim_plant plant);
 enum sim_plant sim_plant_find(const char *name); // SIM_PLANT_END: there is none
 
-// What the run draws gives way to what the bug needs to show.
+// Adjusts the drawn parameters so that the bug can show.
 void sim_plant_swarm(enum sim_plant plant, sim_swarm *swarm);
 #endif

@@ -53,16 +53,15 @@ typedef struct sim_preset {
 
 struct sim_world;
 
-// What a member that lies makes of a frame on its way out: it may alter it, or withhold it (false). Every protocol that
-// bears lies brings one of its own, since a good lie knows what it lies about.
+// A Byzantine node's filter on its outgoing frames: it may alter one, or drop it (false). No protocol tolerates that
+// yet, so only tests set one.
 typedef bool (*sim_lie)(struct sim_world *world, sk_prng *prng, uint32_t from, uint32_t to, sk_buffer *frame);
 
-// "synchronous,crash-stop" for that protocol. False: `problem` (size bytes) says what is wrong and what could be asked
-// instead.
+// Parses a text such as "synchronous,crash-stop". False: `problem` says what is wrong.
 bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, char *problem, size_t size);
 // May this kind of fault happen at all?
 bool sim_preset_allows(const sim_preset *preset, enum sim_fault fault);
-// "synchronous,crash-stop", "drawn" when there is none. Static text of the parts in `out`.
+// Writes a name such as "synchronous,crash-stop", or "drawn" without a preset.
 void sim_preset_name(const sim_preset *preset, char *out, size_t size);
 
 #endif

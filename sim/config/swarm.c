@@ -81,12 +81,12 @@ static void draw_node(sim_swarm *swarm, sk_prng prng)
     swarm->disk_mean = PICK_US(20, 100, 1000, 5000);
     swarm->turn_cost_max = PICK_US(1, 50, 300);
     swarm->turn_work_max = PICK(400, 2000, 16384);
-    swarm->unit_cost = 2 * SK_MS / swarm->turn_work_max; // whatever the processor, its measure fits it
+    swarm->unit_cost = 2 * SK_MS / swarm->turn_work_max; // a full turn always takes 2 ms
     swarm->drift_ppm_max = swarm->fault[SIM_FAULT_CLOCK_DRIFT] ? (uint32_t)PICK(1000, 50000, 200000) : 0;
     swarm->seat_timeout = PICK_US(200000, 500000, 1000000, 1000000, 10000000);
 }
 
-// How patient followers are, and whether leaders hold leases. The bounds of healing follow from it.
+// Election timeouts and leases.
 static void draw_patience(sim_swarm *swarm, sk_prng prng)
 {
     sk_timing *timing = &swarm->timing;
@@ -102,7 +102,7 @@ static void draw_workload(sim_swarm *swarm, sk_prng prng, const sim_swarm_option
     uint32_t from = swarm->mergeable ? SIM_WORKLOADS_MERGE_FIRST : 0, total = 0;
     uint32_t known = swarm->mergeable ? sizeof usual / sizeof *usual : SIM_WORKLOADS_MERGE_FIRST;
     for (uint32_t i = from; i < known; i++) {
-        bool in = sk_prng_chance(&prng, 2, 3); // always drawn, so that a given changes nothing else
+        bool in = sk_prng_chance(&prng, 2, 3); // always drawn, so that --workload shifts no other draw
         swarm->weights[i] = in ? usual[i] : 0;
         total += swarm->weights[i];
     }
@@ -129,7 +129,7 @@ static void draw_clients(sim_swarm *swarm, sk_prng prng)
     swarm->value_size_max = swarm->fault[SIM_FAULT_CLIENT_HUGE] ? (uint32_t)PICK(1500, 6000) : (uint32_t)PICK(16, 100);
 }
 
-// The disks of a majority or of all are destroyed at the end: one seed in twenty, or by given.
+// One seed in twenty, and the preset "unrecoverable", ends by destroying the disks of a majority.
 static void draw_disaster(sim_swarm *swarm, sk_prng prng)
 {
     bool drawn = sk_prng_chance(&prng, 1, 20) && swarm->preset.failure == SIM_FAILURE_DRAWN;
@@ -143,9 +143,8 @@ static void draw_disaster(sim_swarm *swarm, sk_prng prng)
     swarm->destroyed = disaster == SIM_DISASTER_HELIX ? swarm->node_count : destroyed;
 }
 
-// Drawn last, so that `always` leaves everything else of a seed as it is. Who loses what was answered must not also be
-// given an old disk, or end for good: then others may hold the only copy, and the run would have to tell whose loss it
-// was.
+// Drawn last, so that it shifts no other draw. Weak durability is not combined with restored backups or crash-stop,
+// because the checks could not tell which of them lost a write.
 static void draw_durability(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
 {
     enum sk_durability drawn = (enum sk_durability)PICK(0, 0, 1, 1, 2);
@@ -155,7 +154,7 @@ static void draw_durability(sim_swarm *swarm, sk_prng prng, const sim_swarm_opti
     if (swarm->durability != SK_DURABILITY_ALWAYS) swarm->fault[SIM_FAULT_RESTORE] = false;
 }
 
-// What only clocks notice: nobody writes for a while, and the power is off for a while.
+// Idle periods and outages, which exercise the clocks.
 static void draw_quiet(sim_swarm *swarm, sk_prng prng)
 {
     bool idle = sk_prng_chance(&prng, 1, 3), long_outage = sk_prng_chance(&prng, 1, 2);
@@ -165,7 +164,7 @@ static void draw_quiet(sim_swarm *swarm, sk_prng prng)
     swarm->outage = long_outage ? off_for : 10 * SK_MS;
 }
 
-// What a timing model promises, kept by the drawn numbers.
+// Makes the drawn parameters obey the timing model.
 static void keep_promises(sim_swarm *swarm)
 {
     if (swarm->preset.timing == SIM_TIMING_SYNCHRONOUS) {
@@ -173,14 +172,13 @@ static void keep_promises(sim_swarm *swarm)
         if (swarm->delay_min > swarm->delay_bound / 4) swarm->delay_min = swarm->delay_bound / 4;
         if (swarm->disk_mean > SK_MS) swarm->disk_mean = SK_MS;
         swarm->unit_cost = 0;
-        swarm->drift_ppm_max = 1000; // known, too: a bound of zero would be no clock
+        swarm->drift_ppm_max = 1000; // small, but not zero
     }
     if (swarm->preset.timing == SIM_TIMING_ASYNCHRONOUS && swarm->delay_mean < 5 * SK_MS) swarm->delay_mean = 5 * SK_MS;
 }
 
-// How long a healed cluster may take. Silence of one election timeout (drawn up to election_max, by a clock that may be
-// slow by the drift) starts a campaign; who collides draws again. Nine collisions in a row have a chance of less than
-// one in a million: ten it is. Messages of that time are short and pass a calm network; disks are as they were drawn.
+// Liveness bounds after healing. An election starts within election_max, stretched by drift. Nine split votes in a row
+// happen less than once in a million, so allow ten rounds.
 static void set_bounds(sim_swarm *swarm)
 {
     sk_ns slowest = swarm->timing.election_max / 1000000 * (1000000 + 2 * swarm->drift_ppm_max);
@@ -213,7 +211,7 @@ static void switch_off(sim_swarm *swarm, enum sim_fault_class class)
 
 static void draw_faults(sim_swarm *swarm, sk_prng prng)
 {
-    // One seed in thirty has no faults at all: what fails there is plainly broken.
+    // One seed in thirty has no faults at all.
     uint64_t density = PICK(10, 20, 20, 30, 30, 30, 50, 50, 70, 10);
     if (sk_prng_chance(&prng, 1, 30)) density = 0;
     if (swarm->preset.timing != SIM_TIMING_DRAWN) density = 60; // few kinds are left
@@ -225,7 +223,7 @@ static void draw_faults(sim_swarm *swarm, sk_prng prng)
         if (sim_fault_class_of((enum sim_fault)i) == SIM_CLASS_OPERATOR)
             swarm->fault[i] |= swarm->preset.failure == SIM_FAILURE_REPLACED_DISKS;
     }
-    // An old backup and a clock that went back: what is written then may be lost, as docs/crdt.md says. So never both.
+    // A restored backup together with a clock set back may lose writes (docs/crdt.md), so never draw both.
     if (swarm->fault[SIM_FAULT_RESTORE]) switch_off(swarm, SIM_CLASS_WALL);
     // Nor a disk image that goes back unnoticed together with a second disk that is replaced.
     if (swarm->fault[SIM_FAULT_RESTORE]) switch_off(swarm, SIM_CLASS_OPERATOR);

@@ -12,7 +12,7 @@
 #include "protocol/protocol.h"
 #include "sim/config/preset.h"
 
-enum { SIM_SWARM_IDLE_LEADERS = 3 }; // that end while nobody writes
+enum { SIM_SWARM_IDLE_LEADERS = 3 }; // leaders killed during the idle stage
 enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX = 24 };
 
 // Rows of the table of workloads (sim/workload/workload.h) that a seed's draw refers to.
@@ -33,18 +33,18 @@ typedef struct sim_swarm_phase {
 enum sim_disaster {
     SIM_DISASTER_NONE,
     SIM_DISASTER_WIPE,    // empty directories
-    SIM_DISASTER_NO_LOG,  // logs and snapshots are gone, who the node is stays
-    SIM_DISASTER_GARBAGE, // every byte of logs and snapshots is another
-    SIM_DISASTER_HELIX,   // every datum is bad somewhere, and each node has another part of it
+    SIM_DISASTER_NO_LOG,  // only the identity is left
+    SIM_DISASTER_GARBAGE, // logs and snapshots are overwritten with random bytes
+    SIM_DISASTER_HELIX,   // each log batch is corrupt on one node, a different share on each
     SIM_DISASTER_END
 };
 
-// What a run must keep to, whatever its seed draws.
+// Parameters that are given and not drawn.
 typedef struct sim_swarm_options {
     uint32_t nodes;       // 0: drawn
-    uint32_t workload;    // index and 1; 0: a drawn mixture
+    uint32_t workload;    // index + 1; 0: a drawn mixture
     const char *protocol; // of the data; NULL: the default
-    uint32_t durability;  // enum sk_durability and 1; 0: drawn
+    uint32_t durability;  // enum sk_durability + 1; 0: drawn
     sim_preset preset;
 } sim_swarm_options;
 
@@ -52,19 +52,19 @@ typedef struct sim_swarm {
     uint64_t seed;
     const sk_protocol *protocol; // of the data
     const sk_protocol *ordered;  // of the system and the default space: the same, unless that is mergeable
-    bool mergeable;              // it is: the data is in a space of its own
+    bool mergeable;              // if so, the data is in a space of its own
     sim_preset preset;
     enum sim_disaster disaster;
-    uint32_t destroyed; // so many nodes, from 1 on: a majority at least
+    uint32_t destroyed; // nodes 1 to this one; at least a majority
     uint32_t node_count;
     bool fault[SIM_FAULT_END]; // may fire in this run
 
     sim_swarm_phase phases[SIM_SWARM_PHASES_MAX];
     uint32_t phase_count;
-    sk_ns lead_max;   // healed and all up: how long until most nodes follow a leader
-    sk_ns idle;       // when all is healed: how long nobody writes, while leaders end; 0: not at all
-    sk_ns outage;     // and how long all are without power, after that
-    sk_ns heal_max;   // how long each stage of the healed end may take until all is well
+    sk_ns lead_max;   // time allowed for electing a leader after healing
+    sk_ns idle;       // length of the idle stage; 0: none
+    sk_ns outage;     // length of the final power outage
+    sk_ns heal_max;   // time allowed for each stage after healing
     sk_ns fault_mean; // between two faults of a storm
     sk_ns fault_hold; // mean length of a fault that lasts
 
@@ -95,11 +95,11 @@ typedef struct sim_swarm {
 
     uint32_t client_count, pipeline_max;
     sk_ns think_mean, client_timeout;
-    uint32_t operations_max;             // after so many in all, clients think much longer
+    uint32_t operations_max;             // after this many, clients slow down
     uint32_t keys;                       // of each kind
     uint32_t value_size_max;             // bytes
     uint32_t weights[SIM_WORKLOADS_MAX]; // of the table of workloads
-    uint32_t reads;                      // of a hundred operations
+    uint32_t reads;                      // percent
     bool operator_forces;                // some spaces are dropped with FORCE
 
     // Never drawn: set by sim_overrides_apply.
@@ -108,9 +108,9 @@ typedef struct sim_swarm {
 } sim_swarm;
 
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given);
-// What the durability says in one number: 0 always, -1 volatile, else the milliseconds of group.
+// The durability as a number: 0 for always, -1 for volatile, else the group's milliseconds.
 int64_t sim_swarm_window(const sim_swarm *swarm);
-// About exponential around `mean`, in whole numbers so that it is the same everywhere.
+// Roughly exponential with this mean. Uses only integers, so that all platforms agree.
 sk_ns sim_swarm_around(sk_prng *prng, sk_ns mean);
 
 #endif

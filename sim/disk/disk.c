@@ -311,7 +311,7 @@ static void submit(sk_disk *face, sk_disk_request *request)
     disk->queue[disk->queue_count++] = entry;
 }
 
-// Counts down to the halt: true when this request is the one that it overtakes.
+// Counts down to the halt. True: it hits this request.
 static bool halts_now(sim_disk *disk)
 {
     if (!disk->halting) return false;
@@ -379,7 +379,7 @@ sim_disk *sim_disk_open(sk_prng prng, const sim_disk_config *config)
     sim_disk *disk = sk_alloc_zeroed(sizeof *disk);
     disk->face.ops = &face_ops;
     disk->prng = prng;
-    disk->salt = sk_prng_next(&prng); // our copy's: what the disk draws stays as it was
+    disk->salt = sk_prng_next(&prng); // from a copy, so that the disk's own draws do not shift
     if (config) disk->config = *config;
     else sim_disk_config_default(&disk->config);
     return disk;
@@ -458,14 +458,14 @@ sk_ns sim_disk_run_cost(sim_disk *disk)
 
 // ---- Power ----
 
-// Requests under way: of each file's queue a random run from the front took effect, the first one after it
-// perhaps in part.
+// Interrupts the requests in flight: a random prefix of each file's queue takes effect, and perhaps part of the next
+// request.
 static void overtake(sim_disk *disk)
 {
     for (size_t i = 0; i < disk->queue_count; i++) {
         disk->counts.in_flight_lost++;
         const sk_disk_request *request = disk->queue[i].request;
-        if (!request) continue; // a queue-mate before it was cut
+        if (!request) continue; // dropped with an earlier request on its file
         sk_disk_request ghost = *request;
         bool effective = ghost.op != SK_DISK_READ && ghost.op != SK_DISK_OPEN && ghost.op != SK_DISK_LIST &&
                          ghost.op != SK_DISK_CLOSE;

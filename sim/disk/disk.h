@@ -47,7 +47,7 @@ typedef struct sim_disk_counts {
     uint64_t writes_torn;
     uint64_t names_lost; // unsynced creates, renames, unlinks dropped by a crash
     uint64_t folders_lost;
-    uint64_t in_flight_lost; // requests that a crash overtook
+    uint64_t in_flight_lost; // requests interrupted by a crash
     uint64_t errors;         // requests failed by a rule or by a rate
     uint64_t syncs_failed;
     uint64_t no_space;
@@ -66,13 +66,13 @@ typedef struct sim_disk_counts {
 
 sim_disk *sim_disk_open(sk_prng prng, const sim_disk_config *config); // config NULL: the default
 void sim_disk_close(sim_disk *disk);
-// What the store and the node take; stays the same over crashes.
+// The interface for the store and the node. It stays valid over crashes.
 sk_disk *sim_disk_face(sim_disk *disk);
 sim_disk_config *sim_disk_knobs(sim_disk *disk); // latencies, capacity and rates may change at any time
 
 // ---- Time ----
 
-// Tells the time to requests submitted from here on. Never back.
+// Sets the time for later requests. It must not go back.
 void sim_disk_time(sim_disk *disk, sk_ns now);
 // When the next completion is due; SK_NEVER if nothing is under way (or the disk has halted).
 sk_ns sim_disk_next(const sim_disk *disk);
@@ -87,15 +87,13 @@ sk_ns sim_disk_run_cost(sim_disk *disk);
 
 // ---- Power ----
 
-// The power fails now: requests under way never complete (their memory is their owner's again), handles are
-// void, unsynced work is drawn by lot, everything that is left is durable. Rules, halts, stalls and poison
-// are forgotten; knobs stay.
+// A power failure. Requests in flight never complete and handles become invalid. A random part of the unsynced work
+// survives and is then durable. Injected faults are cleared; knobs stay.
 void sim_disk_crash(sim_disk *disk);
 // What a crash now would leave, as another disk; this one goes on. For enumerating crash points.
 sim_disk *sim_disk_crash_image(const sim_disk *disk, sk_prng prng);
-// The process dies and the machine lives: requests under way never complete, but everything executed (and the
-// part of those under way that is drawn) stays readable; it stays unsynced too, until the power fails or
-// someone syncs.
+// A process crash. Requests in flight never complete, though some take effect. Unsynced data stays readable and
+// unsynced.
 void sim_disk_kill(sim_disk *disk);
 // After `count` more requests the disk is dead until the next crash: the one then executed is done in part,
 // fails (or never completes, if submitted), and so do all after it. For crashing inside recovery.
@@ -117,16 +115,14 @@ enum sim_disk_fault {
 // set.
 void sim_disk_rule(sim_disk *disk, enum sim_disk_fault fault, unsigned ops, uint32_t nth, uint32_t times, int error);
 void sim_disk_rules_clear(sim_disk *disk);
-// Syncs report success and save nothing. A disk that does so breaks what the store promises: say so in the
-// run's report.
+// Makes syncs report success without saving anything, which voids the store's guarantees.
 void sim_disk_lie(sim_disk *disk, bool on);
 // Nothing completes before `until`.
 void sim_disk_stall(sim_disk *disk, sk_ns until);
-// The stall is over, and what is under way is done by `until` (in its order), however slow the disk was when it was
-// asked.
+// Ends a stall and completes all requests in flight, in order, by `until`.
 void sim_disk_hurry(sim_disk *disk, sk_ns until);
 
-// At rest. All return false when there is no such file or no such byte. What they do is durable.
+// Durable damage at rest. These return false if the file or byte does not exist.
 bool sim_disk_flip(sim_disk *disk, const char *name, uint64_t offset,
                    uint8_t mask);                                             // mask: the bits to change
 bool sim_disk_zero_sector(sim_disk *disk, const char *name, uint64_t offset); // the 512 bytes around it
@@ -136,13 +132,13 @@ bool sim_disk_move_sector(sim_disk *disk, const char *name, uint64_t from, uint6
 bool sim_disk_lose(sim_disk *disk, const char *name);
 bool sim_disk_cut(sim_disk *disk, const char *name, uint64_t size);
 bool sim_disk_swap(sim_disk *disk, const char *name, const char *other); // the contents of two files
-// One of the above by lot on a file whose name begins with `prefix`, somewhere in its used part (up to its
-// last non-zero byte). Says what in `what` (size bytes).
+// Applies one of the above at random to the used part of a file whose name begins with `prefix`. Describes it in
+// `what`.
 bool sim_disk_corrupt(sim_disk *disk, const char *prefix, char *what, size_t what_size);
 void sim_disk_wipe(sim_disk *disk); // an empty directory
 // Goes back to what `older` (a crash image taken before) held.
 void sim_disk_roll_back(sim_disk *disk, const sim_disk *older);
-// What it holds is a copy, file by file, not the files themselves (nor an image of the whole disk).
+// Gives every file a new identity, as copying the directory file by file would.
 void sim_disk_copied(sim_disk *disk);
 
 // ---- Looking, and putting in place ----

@@ -1,4 +1,4 @@
-// Faults that are asked for, and looking at what the disk holds.
+// Fault injection, and inspection of the disk's contents.
 #include "sim/disk/private.h"
 
 #include <stdio.h>

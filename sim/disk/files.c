@@ -97,7 +97,7 @@ void sim_file_resize(sim_file *file, uint64_t size)
     file->changes[file->change_count++] = change;
 }
 
-// Where `into` (at `at`) meets the bytes of `saved`, it takes theirs.
+// Copies the overlapping bytes of `saved` to `into`, which is at file offset `at`.
 static void take_over(uint8_t *into, uint64_t at, size_t size, const sim_change *saved)
 {
     uint64_t begin = at > saved->offset ? at : saved->offset;

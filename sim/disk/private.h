@@ -80,7 +80,7 @@ struct sim_disk {
     sk_ns stalled_until;
     sk_ns run_cost;
     uint64_t order;
-    uint64_t files_made; // theirs are the numbers, by `salt` other ones than another disk's
+    uint64_t files_made; // with `salt`, gives file numbers that differ between disks
     uint64_t salt;
 
     sim_entry *queue;

@@ -225,7 +225,7 @@ static uint32_t towards(uint32_t from, uint32_t to, uint32_t percent)
     return to > from ? from + (to - from) * percent / 100 : from - (from - to) * percent / 100;
 }
 
-// One that never arrives ends in a cross; of one whose other end is not shown a dashed stub is.
+// A lost message ends in a cross. One whose other end is outside the diagram is a dashed stub.
 static void draw_sent(const picture *drawn, uint32_t event)
 {
     const sim_timeline_event *about = &drawn->timeline->events[event];

@@ -1,5 +1,5 @@
-// Lamport's space-time diagram of a selection of events, as SVG for any browser: a vertical line a process, time
-// downward, one row an event (not to scale), an arrow a message.
+// Draws events as a Lamport space-time diagram in SVG: a vertical line per process, a row per event, an arrow per
+// message.
 #ifndef SIM_EXPLAIN_DIAGRAM_H
 #define SIM_EXPLAIN_DIAGRAM_H
 

@@ -1,4 +1,4 @@
-// What a failure's reader needs of its causal past. See tell.h.
+// Selects the most useful events from a failure's causal past. See print.h.
 #include <string.h>
 #include "base/alloc.h"
 #include "sim/explain/print.h"
@@ -10,7 +10,7 @@ static bool has(const char *text, const char *part)
     return strstr(text, part) != NULL;
 }
 
-// How soon an event is left out when there is no room: 0 last.
+// Events of higher rank are dropped first.
 static int rank_of(const sim_timeline *timeline, uint32_t event, const char *problem, bool about_key)
 {
     const sim_timeline_event *about = &timeline->events[event];
@@ -34,7 +34,7 @@ static int rank_of(const sim_timeline *timeline, uint32_t event, const char *pro
     }
 }
 
-// Two of the same process in the same words are there already.
+// Are two events with this process and text already selected?
 static bool told_often(const sim_timeline *timeline, uint32_t event, const bool *chosen)
 {
     const sim_causal_line *line = &timeline->causality.lines[timeline->causality.events[event].process];
@@ -46,7 +46,7 @@ static bool told_often(const sim_timeline *timeline, uint32_t event, const bool 
     return alike >= 2;
 }
 
-// A message that arrived is told at its arrival.
+// A delivered message is printed at its arrival.
 static bool told_elsewhere(const sim_timeline *timeline, uint32_t event)
 {
     return timeline->causality.events[event].kind == SIM_CAUSAL_SEND && timeline->events[event].received;

@@ -48,7 +48,7 @@ void sim_timeline_groups(const sim_timeline *timeline, uint32_t end, uint32_t gr
     }
 }
 
-// "n1 n3 | n2", or the directions when that does not say it.
+// Prints "n1 n3 | n2", or the single directions if groups cannot express the cuts.
 static void print_cuts(const sim_timeline *timeline, uint32_t first, uint32_t end, sk_buffer *out)
 {
     uint32_t groups[SK_VOTERS_MAX + 1], count = 0;
@@ -97,7 +97,7 @@ uint32_t sim_print_marks(const sim_timeline *timeline, uint32_t mark, sk_buffer 
     return end;
 }
 
-// Those that stand before event `until`; from `mark` on. The next one.
+// Prints the marks from `mark` up to event `until`. Returns the next mark.
 static uint32_t print_marks(const sim_timeline *timeline, uint32_t mark, uint32_t until, FILE *out, uint32_t *lines)
 {
     sk_buffer text = {0};

@@ -1,4 +1,4 @@
-// A recorder read back: the events of a run with their texts and vector times, and the marks between them.
+// A recording read back: a run's events with their texts and vector times, and the marks between them.
 #ifndef SIM_EXPLAIN_TIMELINE_H
 #define SIM_EXPLAIN_TIMELINE_H
 
@@ -17,14 +17,14 @@ typedef struct sim_timeline_mark {
     sk_ns time;
     uint32_t after; // the newest event then; 0: none yet
     enum sim_mark mark;
-    // CUT, UNCUT: from, to. FAULT: its number in the plan, and the newest event before it struck, behind which it is
-    // put: it is written when it is known to have struck. FAILED: the event that failed, or 0
+    // CUT, UNCUT: from and to. FAULT: its number in the plan, and the event after which it struck. FAILED: the failing
+    // event, or 0.
     uint32_t a, b;
     const char *text;
 } sim_timeline_mark;
 
 typedef struct sim_timeline {
-    uint32_t node_count, client_count; // processes: nodes 1... are 0..., then clients, the last the auditor
+    uint32_t node_count, client_count; // processes are numbered from 0: nodes, clients, the auditor
     sim_causality causality;
     sim_timeline_event *events; // by number; [0] unused
     uint32_t capacity;
@@ -33,7 +33,7 @@ typedef struct sim_timeline {
     sk_arena texts;
 } sim_timeline;
 
-// Reads all records from the start of `in`. False: they are no recorder, or end in the middle of its head.
+// Reads all records from the start of `in`. False: its header is missing or wrong.
 bool sim_timeline_read(sim_timeline *timeline, FILE *in);
 void sim_timeline_deinit(sim_timeline *timeline);
 // "n2", "c3", "audit"

@@ -18,12 +18,12 @@ static void judge_error(sim_answer *out)
                                           "ERR a script names keys by itself"};
     out->kind = SIM_ANSWER_ODD;
     if (begins(out->text, "UNKNOWN")) out->kind = SIM_ANSWER_UNKNOWN;
-    // its connection ends, whatever is under way
+    // The node closes the connection, whatever is in flight.
     if (begins(out->text, "ERR clients of this node hold more")) out->kind = SIM_ANSWER_UNKNOWN;
     if (begins(out->text, "OOM") || begins(out->text, "EXECABORT Transaction discarded because of: OOM"))
         out->kind = SIM_ANSWER_FULL;
     if (begins(out->text, "CLUSTERDOWN")) out->kind = SIM_ANSWER_DOWN;
-    // it is its own load, not the others
+    // Local overload, not a missing quorum.
     if (begins(out->text, "CLUSTERDOWN too many requests")) out->kind = SIM_ANSWER_REFUSED;
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
         if (begins(out->text, refused[i])) out->kind = SIM_ANSWER_REFUSED;
@@ -34,7 +34,7 @@ static void judge_error(sim_answer *out)
         out->kind = SIM_ANSWER_DOWN;
 }
 
-// Behind the line with the count; `*used` is that line's size.
+// Parses an array's items. On entry `*used` is the size of its header line.
 static int parse_items(sk_slice input, sim_answer *out, size_t *used)
 {
     for (int64_t i = 0; i < out->number; i++) {
@@ -85,7 +85,7 @@ int sim_answer_parse(sk_slice input, sim_answer *out, size_t *used)
 static bool settle_read(const sim_answer *answer, sim_operation *operation)
 {
     if (operation->kind == SIM_OPERATION_SESSION_USE) return answer->kind == SIM_ANSWER_OK;
-    if (operation->kind == SIM_OPERATION_LEFT) { // -2: it is gone; no lease is without an end
+    if (operation->kind == SIM_OPERATION_LEFT) { // -2: expired; -1 is wrong, since every lease has a deadline
         operation->result = answer->number >= 0 ? (uint64_t)answer->number + 1 : 0;
         return answer->kind == SIM_ANSWER_NUMBER && answer->number != -1;
     }

@@ -1,5 +1,4 @@
-// Reading the few kinds of reply that the workload's commands have. Written apart from src/redis, so that a
-// bug there is not mirrored here.
+// Parses replies. Independent of src/redis, so that a bug there is not mirrored here.
 #ifndef SIM_HISTORY_ANSWER_H
 #define SIM_HISTORY_ANSWER_H
 
@@ -10,12 +9,12 @@ enum sim_answer_kind {
     SIM_ANSWER_NULL,
     SIM_ANSWER_NUMBER,
     SIM_ANSWER_TEXT,
-    SIM_ANSWER_ARRAY, // of texts: `text` is all of it, to be parsed item by item
-    // an error that means: certainly not done, since too few others can be reached, or this node cannot
+    SIM_ANSWER_ARRAY, // `text` is the whole array, with its header
+    // Not applied: there is no quorum, or this node cannot serve.
     SIM_ANSWER_DOWN,
-    SIM_ANSWER_REFUSED, // an error that means: certainly not done
+    SIM_ANSWER_REFUSED, // not applied
     SIM_ANSWER_FULL,    // likewise, because the space is full
-    SIM_ANSWER_UNKNOWN, // an error that means: may or may not be done
+    SIM_ANSWER_UNKNOWN, // may or may not be applied
     SIM_ANSWER_ODD,     // anything else; text says what
 };
 
@@ -23,12 +22,12 @@ typedef struct sim_answer {
     enum sim_answer_kind kind;
     sk_slice text; // borrowed
     int64_t number;
-    bool late; // an error that says that this node did not come to it in time
+    bool late; // the request timed out in this node's queue
 } sim_answer;
 
 // 1 and `*used`, 0: more is needed, -1: not a reply.
 int sim_answer_parse(sk_slice input, sim_answer *out, size_t *used);
-// Outcome and result of the operation that it answers. False: it is no possible answer; `problem` says why.
+// Sets the operation's outcome and result. False: the answer is impossible, and `problem` says why.
 bool sim_answer_settle(const sim_answer *answer, sim_operation *operation, char *problem, size_t size);
 // Sets the outcome if the answer is an error that any operation may get. False: it is not.
 bool sim_answer_settle_error(const sim_answer *answer, sim_operation *operation);

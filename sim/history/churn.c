@@ -16,8 +16,8 @@ void sim_churn_write_change(const sim_operation *op, sk_buffer *out)
 
 // ---- What came of it ----
 
-// Has a DROP with FORCE perhaps taken what was written then? Until a space was created after it that every node knows
-// of, one that was away may have answered for the old one.
+// May a DROP FORCE have removed this write? Until a later CREATE succeeds, a node that missed the drop may still accept
+// writes for the old space.
 static bool forced_away(const sim_history *history, uint32_t prefix, const sim_operation *written)
 {
     const sim_operation *forced = NULL;

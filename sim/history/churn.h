@@ -1,12 +1,10 @@
-// Spaces that come and go, and what must not go with them: the operator's workload.
+// Space churn, the "operator" workload.
 //
-// Clients create and drop spaces of every protocol on a few prefixes, again and again, at any node, whatever is wrong
-// just then; meanwhile they write keys with these prefixes, each once, and delete some. A key belongs to whichever
-// space its prefix has at the moment. Demanded is:
+// Clients keep creating and dropping spaces of every protocol on a few prefixes. Meanwhile they write keys with those
+// prefixes, each once, and delete some. The checks are:
 //
-//   - a key that was answered OK and that nobody deleted is there at the end, unless a DROP with FORCE was asked for (then what was written before
-//     the prefix was surely a new space's may be gone)
-//   - when all is healed every node takes writes and reads with these prefixes, and no change of spaces is under way (sim/invariants/merging.h)
+//   - An acknowledged key that was not deleted exists at the end, unless a DROP FORCE may have removed it.
+//   - After healing every node serves these prefixes, and no change of spaces is unfinished.
 #ifndef SIM_HISTORY_CHURN_H
 #define SIM_HISTORY_CHURN_H
 
@@ -22,7 +20,7 @@ static inline uint32_t sim_churn_prefix(uint32_t key) // of a key of kind SIM_KE
     return key % SIM_CHURN_PREFIXES;
 }
 
-static inline char sim_churn_letter(uint32_t prefix) // behind the "o" of all of them
+static inline char sim_churn_letter(uint32_t prefix) // the prefix is "o" and this letter
 {
     return (char)('a' + prefix);
 }

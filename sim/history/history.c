@@ -336,8 +336,8 @@ static const sim_operation *find_lend(const sim_history *history, uint32_t key)
     return NULL;
 }
 
-// How long after its time a lease may be found, and how far clocks may be apart for deadlines given as a time of day.
-// What is promised is less (docs/guarantees.md), but here messages may be under way for seconds.
+// Tolerances for late expiry, and for clock skew with absolute deadlines. They are wider than docs/guarantees.md, since
+// simulated messages may take seconds.
 static const sk_ns late_max = 8 * SK_S, apart_max = 6 * SK_S;
 
 typedef struct lease {
@@ -357,7 +357,7 @@ static lease lease_of(const sim_operation *lend, uint32_t drift_ppm, sk_ns storm
     return made;
 }
 
-// What one look at it says that cannot be; NULL: nothing.
+// Returns what is wrong with one read of a lease, or NULL.
 static const char *look_at_lease(const lease *one, const sim_operation *op)
 {
     bool counts = op->kind == SIM_OPERATION_LEFT, acknowledged = one->lend->outcome == SIM_OUTCOME_OK;
@@ -370,7 +370,7 @@ static const char *look_at_lease(const lease *one, const sim_operation *op)
     if (op->end < one->lend->start) return "shows a value never lent";
     if (one->lend->outcome == SIM_OUTCOME_FAILED) return "shows what was refused";
     if (counts && op->end + left + 2 * SK_MS < one->ends_min) return "says that less is left than there is";
-    if (!op->quiet || one->ends_max == SK_NEVER) return NULL; // in a storm whoever could end it may be out of reach
+    if (!op->quiet || one->ends_max == SK_NEVER) return NULL; // in a storm the leader may be unreachable
     if (op->start > one->ends_max) return "was there long after its time";
     return op->start + left > one->ends_max ? "says that more is left than there is" : NULL;
 }
@@ -381,8 +381,8 @@ bool sim_history_check_lease(const sim_history *history, uint32_t key, uint32_t 
     const sim_operation *lend = find_lend(history, key);
     if (!lend) return true;
     lease one = lease_of(lend, drift_ppm, storms);
-    sk_ns gone = SK_NEVER; // the earliest end of a look that found it gone, begun after it was acknowledged
-    sk_ns there = 0;       // the latest start of a look that found it there
+    sk_ns gone = SK_NEVER; // earliest end of a read, begun after the write's reply, that found it gone
+    sk_ns there = 0;       // latest start of a read that found it
     const char *wrong = NULL;
     for (size_t i = 0; i < history->count; i++) {
         const sim_operation *op = &history->list[i];

@@ -1,18 +1,14 @@
-// Every operation of every client: when it began and ended as the client saw it, and what came of it. The
-// checks at the end of a run are complete for what the workload uses, not samples:
+// All clients' operations, with their times and outcomes, and a complete check for each kind of key:
 //
-//   registers   SET of values never repeated, GET, compare-and-set: linearizable iff the zones of the values
-//   do not
-//               contradict one another (Gibbons and Korach, Testing shared memories, 1997)
-//   counters    INCR returns each number once, in an order that real time allows, with no more gaps than
-//   unknown outcomes lists       APPEND of tokens never repeated: every read is a prefix of the longest; each
-//   acknowledged token is there once,
-//               where its reply said; the order is one that real time allows
-//   sets        APPEND of elements that a client may ask for again: as lists, but an element may be there more than once
-//   leases      one SET with PX or PXAT a key: gone not before its time (drift allowed for), nor long after it, and never there again
-//               once gone; PTTL says what is left
+//   registers  SET of unique values, GET, compare-and-set. Linearizable if and only if the values' zones do not
+//              conflict (Gibbons and Korach, Testing shared memories, 1997).
+//   counters   INCR returns each number once, in real-time order, with no more gaps than unknown outcomes.
+//   lists      APPEND of unique tokens. Every read is a prefix of the longest, and each acknowledged token appears
+//              once, where its reply said, in real-time order.
+//   sets       Like lists, but clients retry, so an element may appear more than once.
+//   leases     One SET with PX or PXAT. The key expires neither early nor very late, never returns, and PTTL agrees.
 //
-// An operation whose reply said "certainly not ordered" must never show; one of unknown outcome may, once.
+// A refused operation must have no effect. One of unknown outcome may take effect once.
 #ifndef SIM_HISTORY_HISTORY_H
 #define SIM_HISTORY_HISTORY_H
 
@@ -37,8 +33,8 @@ enum sim_operation_kind {
     SIM_OPERATION_READ_ALL,
     SIM_OPERATION_WATCH,
     SIM_OPERATION_COMMIT,
-    SIM_OPERATION_SPACE, // SPACE CREATE or DROP: whatever it comes to, no key may be lost by it
-    // SPACE CREATE or DROP of spaces that come and go, and with their prefixes (sim/history/churn.h):
+    SIM_OPERATION_SPACE, // SPACE CREATE or DROP, which must lose no key
+    // SPACE CREATE or DROP for space churn (sim/history/churn.h), then the operations on its keys.
     SIM_OPERATION_OPERATE,
     SIM_OPERATION_KEEP,          // SET, once a key
     SIM_OPERATION_LOOK,          // GET
@@ -46,7 +42,7 @@ enum sim_operation_kind {
     SIM_OPERATION_SESSION_TOKEN, // sim/workload/sessions.h
     SIM_OPERATION_SESSION_USE,
     // In a mergeable space (sim/invariants/merge_check.h):
-    SIM_OPERATION_FOUND,         // SPACE CREATE of it; amount 1: with a rule
+    SIM_OPERATION_FOUND,         // SPACE CREATE; `amount`: its durability window; `expect`: with a rule
     SIM_OPERATION_MERGE_SET,     // SET
     SIM_OPERATION_MERGE_LEND,    // SET with PX
     SIM_OPERATION_MERGE_EXPIRE,  // PEXPIRE
@@ -73,9 +69,9 @@ typedef struct sim_operation {
     enum sim_outcome outcome;
     uint32_t client, key;
     uint64_t connection;
-    bool scripted;   // INCREMENT, APPEND: by a script that reads and sets
-    bool led;        // when it was asked, the node asked led the default space
-    uint64_t value;  // what a write writes: its own number + 1, so never repeated; ADD: maybe that of an earlier one
+    bool scripted;   // sent as a script
+    bool led;        // it was sent to the default space's leader
+    uint64_t value;  // the value written: its index + 1, except for a retried ADD
     uint64_t expect; // CAS: the value it must find
     // GET: value found (0: none); INCREMENT, COUNT: number; APPEND, ADD, LIST, MEMBERS: length; CAS: 1 if it took place
     uint64_t result;
@@ -90,15 +86,15 @@ typedef struct sim_operation {
     uint32_t before, after; // views of the node (sim/invariants/merging.h): before it ran, when its reply left; 0: none
     uint32_t amnesia;       // how often the node's disk had lost something before
     sk_ns arrived;          // when `before` was taken
-    sk_ns cut;        // when its node ended and had not written it down; 0: it had. What others have comes back to it
-    bool disk_busy;   // its node's disk had something to do when its reply, or a part of it, left
-    bool quiet;       // the audit's: all has been healed, and every node has seen the same
-    uint64_t wall_ms; // the true time of day, when its reply left; LEND: when it was asked for
-    bool unseated;    // its node was waiting for its seat, or for the catalogue that it had lost
+    sk_ns cut;              // when its node crashed without having it on disk; 0: never
+    bool disk_busy;         // its node's disk was busy when the reply left
+    bool quiet;             // part of the audit, when all nodes have converged
+    uint64_t wall_ms;       // the true time of day, when its reply left; LEND: when it was asked for
+    bool unseated;          // its node was waiting for its seat, or for the catalogue that it had lost
     // a wall clock was behind: where no majority outvotes it, a time of day is taken to be further off
     bool clock_behind;
     bool doubtful; // acknowledged, but its node's disk was lost before anybody else had it
-    // HGETALL: values by field (`result`: those that are there, as bits; so for SMEMBERS)
+    // HGETALL: values by field. For it and SMEMBERS, `result` has a bit for each cell present.
     uint64_t cells[SIM_CELLS_MAX];
 } sim_operation;
 
@@ -119,8 +115,7 @@ void sim_history_token(char out[SIM_TOKEN_SIZE + 1], uint64_t value);
 // longest read.
 bool sim_history_check_register(const sim_history *history, uint32_t key, char *problem, size_t size);
 bool sim_history_check_counter(const sim_history *history, uint32_t key, char *problem, size_t size);
-// drift_ppm: how much faster or slower than the world a clock may run. storms: how long all of them took; a space's
-// clock stands while nobody leads.
+// drift_ppm: the bound on clock drift. storms: their total length, since a space's clock stops without a leader.
 bool sim_history_check_lease(const sim_history *history, uint32_t key, uint32_t drift_ppm, sk_ns storms, char *problem,
                              size_t size);
 bool sim_history_check_list(const sim_history *history, uint32_t key, sk_slice longest, char *problem, size_t size);

@@ -18,7 +18,7 @@ typedef struct moment {
     size_t index; // of the operation
 } moment;
 
-// At one time calls come before returns: what may be concurrent is.
+// At equal times calls come first, so that the operations overlap.
 static int by_time(const void *left, const void *right)
 {
     const moment *a = left, *b = right;
@@ -80,8 +80,7 @@ static void write_value(const sim_key *key, const sim_operation *op, bool seen, 
     sk_buffer_append_byte(out, 0);
 }
 
-// What says nothing is left out: refused operations, a compare-and-set that found another value, reads without an
-// answer.
+// Leaves out refused operations, failed compare-and-sets and unanswered reads.
 static bool counts(const sim_operation *op, uint32_t key)
 {
     if (op->key != key || op->outcome == SIM_OUTCOME_FAILED) return false;

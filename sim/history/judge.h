@@ -1,6 +1,5 @@
-// Judges what clients saw of one key: by the check that is made for its kind (sim/history/history.h, complete and
-// fast), and, where check/ has a model of it and the history is small enough, once more by the search for a
-// linearization.
+// Checks one key's history with the check for its kind (sim/history/history.h). Small histories also go through the
+// linearizability search of check/.
 #ifndef SIM_HISTORY_JUDGE_H
 #define SIM_HISTORY_JUDGE_H
 

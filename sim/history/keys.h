@@ -32,7 +32,7 @@ enum {
     SIM_KEYS_MAX = 8,               // of a kind in use at a time
     SIM_KEYS_TOKENS_MAX = 100,      // of a list or set: then another key takes its place
     SIM_KEYS_MERGE_WRITES_MAX = 80, // to a key of a mergeable space: then another one takes its place
-    SIM_KEYS_LEASES_MAX = 60,       // in a run; each is lent once
+    SIM_KEYS_LEASES_MAX = 60,       // per run; each is set once
     SIM_KEYS_VISITS_MAX = 12,       // to a set with a deadline
     SIM_KEY_NAME_MAX = 16,
 };
@@ -49,14 +49,14 @@ typedef struct sim_keys {
     uint32_t count, capacity;
     uint32_t current[SIM_KEY_KIND_END][SIM_KEYS_MAX]; // by slot; leases: not used
     uint32_t leases[SIM_KEYS_LEASES_MAX], lease_count;
-    uint32_t spaces; // stands for all spaces: a key that is never there
+    uint32_t spaces; // a key that never exists, used for operations on spaces
 } sim_keys;
 
-// So many of each kind but leases; those of a mergeable space, or the others.
+// Makes `slots` keys of each basic kind, for a mergeable or an ordered space.
 void sim_keys_init(sim_keys *keys, uint32_t slots, bool mergeable);
 void sim_keys_deinit(sim_keys *keys);
 uint32_t sim_keys_add(sim_keys *keys, enum sim_key_kind kind); // its number
-// The list or set in this slot: a fresh one when the one before is long enough.
+// The key in this slot, replaced by a new one after enough writes.
 uint32_t sim_keys_room(sim_keys *keys, enum sim_key_kind kind, uint32_t slot);
 void sim_keys_name(const sim_keys *keys, uint32_t index, char out[SIM_KEY_NAME_MAX]);
 enum sim_operation_kind sim_keys_read(const sim_keys *keys, uint32_t index); // what reads it

@@ -1,4 +1,4 @@
-// What the checks of lists, sets and counters share: writes that have a place in one order, and reads behind a place.
+// Shared by the checks of lists, sets and counters, whose writes have known positions in one order.
 #ifndef SIM_HISTORY_PRIVATE_H
 #define SIM_HISTORY_PRIVATE_H
 
@@ -11,7 +11,7 @@ typedef struct sim_history_step {
     uint32_t client;
 } sim_history_step;
 
-// Nothing may end before something of an earlier place began, and no place is taken twice. Sorts the list.
+// Checks that positions are unique and agree with real time. Sorts the list.
 bool sim_history_check_order(sim_history_step *list, size_t count, char kind, uint32_t key, char *problem, size_t size);
 // Is what this operation read the beginning of the longest read?
 bool sim_history_check_prefix(const sim_operation *op, sk_slice longest, char *problem, size_t size);

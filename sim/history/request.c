@@ -113,7 +113,7 @@ static void write_value(sk_buffer *out, const sim_request_padding *padding, uint
     write_argument(out, text, sim_request_padding_of(padding, value) + padding->more);
 }
 
-// Prefixes of the other workloads' keys, so that every operation may meet a space that comes or goes.
+// Uses the prefixes of the other workloads' keys, so that their operations race with creating and dropping spaces.
 static void write_space(sk_buffer *out, uint64_t lot)
 {
     static const char *const prefixes[] = {"r", "c", "a", "e", "s", "r1", "a3", "e1"};
@@ -154,8 +154,8 @@ bool sim_request_merges(enum sim_operation_kind kind)
     return kind > SIM_OPERATION_FOUND && kind < SIM_OPERATION_END;
 }
 
-// The protocol's name comes in the key's place; `window`: see sim_swarm_window. The rule shows one of the values, as
-// the judge demands, but another than the last writer's.
+// For `window` see sim_swarm_window. The rule picks one of the siblings, as the check requires, but not the last
+// writer's.
 static void write_found(sk_buffer *out, const char *protocol, int64_t window, bool rule)
 {
     char ms[24];

@@ -17,11 +17,11 @@ size_t sim_request_padding_of(const sim_request_padding *padding, uint64_t value
 void sim_request_write(const sim_operation *operation, const char *key, const sim_request_padding *padding,
                        sk_buffer *out);
 bool sim_request_reads(enum sim_operation_kind kind);
-bool sim_request_merges(enum sim_operation_kind kind);  // in a mergeable space
-bool sim_request_changes(enum sim_operation_kind kind); // a write that changes a mergeable space, whatever it finds
-bool sim_request_moves(enum sim_operation_kind kind);   // a session
-bool sim_request_repeats(enum sim_operation_kind kind); // a client that does not know its outcome may ask for it again
-bool sim_request_appends(enum sim_operation_kind kind); // a token
+bool sim_request_merges(enum sim_operation_kind kind);      // in a mergeable space
+bool sim_request_changes(enum sim_operation_kind kind);     // a write that changes a mergeable space, whatever it finds
+bool sim_request_moves(enum sim_operation_kind kind);       // a session
+bool sim_request_repeats(enum sim_operation_kind kind);     // may be retried after an unknown outcome
+bool sim_request_appends(enum sim_operation_kind kind);     // a token
 const char *sim_request_verb(enum sim_operation_kind kind); // for people
 
 #endif

@@ -1,6 +1,5 @@
-// Sets by APPEND: an element may be asked for more than once (the client does not know whether it is there), and may be
-// there more than once. What counts is its first place: it was taken after the first time somebody asked, and before
-// the first time somebody was told.
+// Sets built with APPEND. Retries may add an element several times. Its first position counts, and must have been taken
+// between the first attempt and the first acknowledgement.
 #include "sim/history/private.h"
 
 #include <inttypes.h>

@@ -21,7 +21,7 @@ typedef struct message {
 
 // One direction of a connection.
 typedef struct direction {
-    sk_list stalled; // messages whose time had come while nothing could pass
+    sk_list stalled; // messages that were due while the direction was blocked
     sk_ns last;      // delivery of the newest message that keeps order
     bool blocked, clogged;
     sim_network_way way;
@@ -34,7 +34,7 @@ typedef struct connection {
     uint64_t generation;
     bool open;
     bool dialling; // a DIAL event is in the heap
-    bool up[2];    // side (0: the lower id) believes in it
+    bool up[2];    // whether each side (0: the lower id) considers it up
     uint64_t up_generation[2];
     sk_ns refused_until;
     direction to[2]; // towards side 0, towards side 1
@@ -125,7 +125,7 @@ static message *message_make(const connection *pair, sk_node_id from, sk_node_id
     return made;
 }
 
-// In order behind what was sent before, or (a reordered one) whenever it arrives.
+// Schedules a delivery; if `ordered`, after all earlier ones.
 static void post(sim_network *network, message *sent, bool ordered)
 {
     direction *way = towards(network, sent->from, sent->to);
@@ -195,7 +195,7 @@ static uint32_t kind_bit(const sk_frame *frame)
     return kind < SIM_NETWORK_KINDS ? 1u << kind : 0;
 }
 
-// Its sender forgets to send it, or the network loses its kind.
+// Is the frame lost to a send omission, or to a partition by kind?
 static bool omitted(sim_network *network, sk_node_id from, sk_node_id to, const sk_frame *frame)
 {
     uint32_t omits = network->world->computers[from].omit_send;
@@ -373,7 +373,7 @@ static void on_dial(sim_network *network, sk_node_id a, sk_node_id b)
         redial(network, a, b);
         return;
     }
-    notify_down(network, a, b); // whoever still believed in the old one
+    notify_down(network, a, b); // if it still considered the old connection up
     notify_down(network, b, a);
     pair->open = true;
     pair->generation++;
@@ -436,7 +436,7 @@ static void receive(sim_network *network, const message *got)
         size_t used;
         int result = sk_frame_parse(left, &frame, &used);
         if (result != 1 && world->recorder) sim_recorder_receive(world->recorder, got->from, got->to, event, NULL);
-        if (result != 1) { // damaged on the way, and seen to be: the connection ends
+        if (result != 1) { // detected corruption breaks the connection
             SIM_TRACE(&world->trace, "link %" PRIu32 " got a damaged frame from %" PRIu32, got->to, got->from);
             sim_network_break(network, got->from, got->to, world->swarm.notice_max);
             return;

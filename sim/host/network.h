@@ -9,12 +9,12 @@
 
 #include "sim/world/world.h"
 
-// What one direction between two computers is like, apart from what the seed drew for all. Zeros: nothing special.
+// Extra conditions on one direction between two computers. Zeros: none.
 typedef struct sim_network_way {
     sk_ns extra;        // added to every delay
     uint64_t bandwidth; // bytes a second
     uint32_t capacity;  // messages under way at a time; the others wait
-    size_t mtu;         // a longer message stops the direction until somebody breaks or mends it
+    size_t mtu;         // a longer message blocks the direction until it is reset or repaired
     uint32_t lost;      // bits (sim_network_kind_bit) of the kinds of frames that never arrive
 } sim_network_way;
 
@@ -39,9 +39,9 @@ void sim_network_block(sim_network *network, sk_node_id from, sk_node_id to,
 void sim_network_clog(sim_network *network, sk_node_id from, sk_node_id to, bool clogged);
 void sim_network_refuse(sim_network *network, sk_node_id a, sk_node_id b, sk_ns until);    // no new connection
 sim_network_way *sim_network_way_of(sim_network *network, sk_node_id from, sk_node_id to); // may be changed at any time
-// After a change for the better: what waited goes on, a queue longer than 200 ms is dropped with its connection.
+// Call after improving a direction. Stalled messages go on; a backlog of more than 200 ms breaks the connection.
 void sim_network_way_mended(sim_network *network, sk_node_id from, sk_node_id to);
-void sim_network_narrow(sim_network *network, uint64_t bandwidth); // every way there is; 0: as wide as ever
+void sim_network_narrow(sim_network *network, uint64_t bandwidth); // limits every direction; 0: no limit
 void sim_network_calm(sim_network *network, bool calm);            // calm: no frame faults, short delays
 void sim_network_heal(sim_network *network);                       // nothing is blocked or clogged any more
 

@@ -24,7 +24,7 @@ static void watch_disk(sim_computer *computer)
     sim_world_push(computer->world, next, SIM_WORLD_DISK, computer->id, 0, 0, NULL);
 }
 
-// When the timer that is set for `time` rings.
+// Applies timer faults: returns when a timer set for `time` fires.
 static sk_ns bend_timer(sim_computer *computer, sk_ns time)
 {
     sim_world *world = computer->world;
@@ -34,7 +34,7 @@ static sk_ns bend_timer(sim_computer *computer, sk_ns time)
         time += sk_prng_below(prng, sk_prng_chance(prng, 1, 100) ? 5 * SK_S : 300 * SK_MS);
         sim_world_count(world, SIM_FAULT_TIMER_LATE);
     }
-    if (on[SIM_FAULT_TIMER_COALESCED] && sk_prng_chance(prng, 1, 4)) { // all that are due by then ring together
+    if (on[SIM_FAULT_TIMER_COALESCED] && sk_prng_chance(prng, 1, 4)) { // rounded up to a coarse tick
         sk_ns grain = 20 * SK_MS;
         time = (time / grain + 1) * grain;
         sim_world_count(world, SIM_FAULT_TIMER_COALESCED);
@@ -46,8 +46,7 @@ static sk_ns bend_timer(sim_computer *computer, sk_ns time)
     return time;
 }
 
-// A planted bug: whoever leads has a clock that runs at less than half of true time, the others' run at more than one
-// and a half.
+// A planted bug: the leader's clock runs 60% slow and the others 60% fast.
 static void plant_fast_clocks(sim_computer *computer)
 {
     if (computer->world->plant != SIM_PLANT_FAST_CLOCKS || computer->world->healed) return;
@@ -57,9 +56,8 @@ static void plant_fast_clocks(sim_computer *computer)
     computer->boot_offset += here - sim_computer_local(computer);
 }
 
-// What its clients asked for takes time, in which the node hears nobody. No turn may have more of it than a bound,
-// whatever they ask for: their share, twice; what is ordered, up to its own measure; and some commands that began
-// within these.
+// Charges virtual time for the turn's work, during which the node takes no turn, and checks the bound on it: twice the
+// clients' quota, the quota for ordered commands, and the commands that began within those.
 static void work_off(sim_computer *computer)
 {
     enum { BEGUN_MAX = 8000 };
@@ -107,7 +105,7 @@ void sim_computer_turn(sim_computer *computer)
         if (!world->healed && time != SK_NEVER) time = bend_timer(computer, time);
         if (time != SK_NEVER) sim_computer_turn_by(computer, time + computer->slow);
     }
-    bool dead = sim_disk_halted(computer->drive); // a crash that was to come in recovery came now
+    bool dead = sim_disk_halted(computer->drive); // a crash planned for recovery came late
     bool stopped = computer->stopping && sk_node_stopping(computer->node);
     if (dead || stopped) {
         sim_world_reach(world, dead ? SIM_SOMETIMES_DIED_IN_RECOVERY : SIM_SOMETIMES_STOPPED_CLEANLY);
@@ -343,7 +341,7 @@ void sim_computer_start(sim_computer *computer)
         sim_recorder_look(world->recorder, computer);
     }
     uint64_t boot = sk_node_identity(computer->node)->boot;
-    // its peers refuse it, and say so: whoever put the backup back starts it again
+    // Peers refuse an old boot number, so the operator restarts the node until it has caught up.
     if (boot < computer->restored_boot) {
         sim_computer_kill(computer, false);
         sim_computer_restart_at(computer, world->now + SK_MS);
@@ -401,7 +399,7 @@ void sim_computer_kill(sim_computer *computer, bool power)
     sim_clients_stopped(world->clients, computer->id);
     sim_checks_stopped(world->checks, computer->id);
     sk_node_close(computer->node);
-    sim_disk_kill(computer->drive); // what a dying node's last breath asked for reaches nobody
+    sim_disk_kill(computer->drive); // drops requests submitted while closing
     computer->node = NULL;
     computer->paused = computer->stopping = false;
     computer->turn_at = computer->disk_at = SK_NEVER;

@@ -8,7 +8,7 @@
 #include "sim/invariants/merging.h"
 #include "sim/world/computer.h"
 
-enum { SPACES_MAX = 256 }; // ids; those of later ones are not looked at
+enum { SPACES_MAX = 256 }; // spaces with higher ids are not checked
 
 typedef struct office { // who leads a space in an epoch
     uint64_t epoch;
@@ -18,7 +18,7 @@ typedef struct office { // who leads a space in an epoch
 
 typedef struct mark { // the digest at a position
     uint64_t digest;
-    sk_node_id seen_by; // first; 0: nobody was seen there
+    sk_node_id seen_by; // the first node at this position; 0: none yet
 } mark;
 
 typedef struct space_memory {
@@ -30,7 +30,7 @@ typedef struct space_memory {
     uint64_t committed_at_loss[SK_VOTERS_MAX + 1]; // by node: when its disk last lost something
 } space_memory;
 
-typedef struct last_look { // at one node's space, in this life
+typedef struct last_look { // one replica's state after its previous turn, since its process started
     uint64_t epoch, last, committed, applied, looked, clock_ms;
     uint64_t repeats, fetches, snapshots_installed, snapshot_position;
     bool known, recovering, failing;
@@ -62,7 +62,7 @@ void sim_checks_close(sim_checks *checks)
     sk_free(checks);
 }
 
-// What a running node says of the space with this id. False: it has none such.
+// The facts of a running node's space. False: it has no such space.
 static bool facts_of(const sim_computer *computer, uint32_t id, sk_space_facts *out)
 {
     size_t count = sk_node_space_count(computer->node);
@@ -73,7 +73,7 @@ static bool facts_of(const sim_computer *computer, uint32_t id, sk_space_facts *
     return false;
 }
 
-// Somebody leads who did not before. Where time keeps its promises and nobody fails there is no reason for that.
+// Records a new leader. A synchronous run without failures must never change its leader.
 static void note_office(sim_checks *checks, const sim_computer *computer, uint32_t space, const sk_status *status)
 {
     sim_world *world = checks->world;
@@ -178,7 +178,7 @@ static void check_order(sim_checks *checks, const sim_computer *computer, const 
     look->clock_ms = facts->clock_ms;
 }
 
-// What the run may be proud of having seen.
+// Records "sometimes" properties.
 static void note_reached(sim_checks *checks, const sk_space_progress *facts, const sk_status *status, last_look *look,
                          bool failing)
 {
@@ -213,7 +213,7 @@ static void look_at(sim_checks *checks, const sim_computer *computer, size_t ind
     space_memory *memory = &checks->spaces[facts.id];
     check_order(checks, computer, &facts, &status, look);
     note_reached(checks, &facts, &status, look, sk_node_is_log_failing(computer->node));
-    if (facts.protocol->mergeable) { // positions, epochs and who leads are its own affair
+    if (facts.protocol->mergeable) { // it has no common log and no leader
         sim_trace_mix(&checks->world->trace, status.epoch, status.last, facts.applied);
         return;
     }

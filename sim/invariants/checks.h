@@ -30,8 +30,8 @@ void sim_checks_expect_detection(sim_checks *checks, sk_node_id id);
 bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer);
 // All nodes run, serve, and hold equal data. Else false, and why.
 bool sim_checks_converged(sim_checks *checks, char *why, size_t size);
-// All is healed now. Then: has every space a leader that most nodes follow, or that has
-// committed something new?
+// Call the first when faults end. The second asks whether every space has a leader that a majority follows, or that has
+// committed since.
 void sim_checks_healed(sim_checks *checks);
 bool sim_checks_led(const sim_checks *checks, char *why, size_t size);
 // Where every node stands, as trace lines.

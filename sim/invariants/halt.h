@@ -5,9 +5,9 @@
 
 #include "sim/world/world.h"
 
-// Looks at what a computer sends, for votes that must not be.
+// Checks a computer's outgoing frames for forbidden votes.
 void sim_halt_tap(sim_world *world, sk_node_id from, sk_slice frames);
-// Does every destroyed computer stand still, as it must? Else the run is wrong.
+// Fails the run if a replica with a destroyed disk takes part in its space.
 void sim_halt_check(sim_world *world);
 
 #endif

@@ -15,7 +15,8 @@ bool sim_loss_answered_in(const sim_world *world, const sim_history *history, ui
     return false;
 }
 
-// Its change is beyond what its node had made when it was asked: certainly not on disk if no more than that is.
+// The operation's dot comes after the node's counter at its arrival. If the next dot is not on disk, neither is this
+// one.
 static bool is_certainly_missing(const sim_merging *merging, const sim_operation *op, sk_actor self)
 {
     if (!sim_request_changes(op->kind) || !op->before) return false;
@@ -24,8 +25,8 @@ static bool is_certainly_missing(const sim_merging *merging, const sim_operation
            !sim_merging_is_synced(merging, op->node, (sk_dot){self, sk_vector_get(&before->seen, self) + 1});
 }
 
-// Of what a node answered and had not written down when it ended: all was answered within one window, by its own clock.
-// An answer has left after its request arrived, and a change was made before its answer came: so much is known of when.
+// All acknowledged writes lost in a crash must lie within one group window. The time from the first one's reply to the
+// last one's arrival is a lower bound on their span.
 static void check_window(sim_world *world, const sim_operation *first, const sim_operation *last)
 {
     const sim_swarm *swarm = &world->swarm;

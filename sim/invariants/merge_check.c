@@ -6,9 +6,8 @@
 #include "base/assert.h"
 #include "sim/history/request.h"
 
-// Bits. COVERS: surely, and all else that the other could have seen. INDIRECTLY: possibly, by itself or by an operation
-// on the key that may have seen it: what that one replaced is gone for whoever sees it, even before what it had seen
-// arrives.
+// How one operation is visible to another. COVERS: surely, together with everything it could have seen. INDIRECTLY: the
+// transitive closure of POSSIBLY, since a write hides what it replaced even before its own dependencies arrive.
 enum relation { POSSIBLY = 1, SURELY = 2, COVERS = 4, INDIRECTLY = 8 };
 
 typedef struct act { // an operation on the key
@@ -134,7 +133,7 @@ static bool gains(const act *one, uint32_t cell)
     }
 }
 
-// Does it take away what it has observed? One that answered 0 found nothing to take (found_nothing).
+// Does it remove what it observed? One that answered 0 did not (found_nothing).
 static bool removes(const act *one, uint32_t cell)
 {
     bool remove = one->op->kind == SIM_OPERATION_MERGE_DEL ||
@@ -154,8 +153,7 @@ static bool found_nothing(const act *one)
     return one->op->outcome == SIM_OUTCOME_OK && one->op->result == 0;
 }
 
-// One that may be lost may have taken `gain` before `taker` came, which then took that one, and says so of nothing
-// else.
+// A write that may be lost could have replaced `gain` first. Then `taker` removed only that write.
 static bool lost_between(const book *book, size_t taker, size_t gain, uint32_t cell)
 {
     for (size_t i = 0; i < book->count; i++) {
@@ -171,7 +169,7 @@ static bool surely_gone(const book *book, size_t reader, size_t gain, uint32_t c
 {
     for (size_t i = 0; i < book->count; i++) {
         const act *one = &book->acts[i];
-        // One that found nothing took nothing: whoever had taken it may be lost with its power.
+        // A remove that found nothing removed nothing, and the earlier remove may be lost in a crash.
         bool takes = (removes(one, cell) && !found_nothing(one)) || (by_writes && writes(one, cell));
         if (i == gain || i == reader || !takes) continue;
         bool took = related(book, i, gain, SURELY) && related(book, reader, i, COVERS);
@@ -291,12 +289,10 @@ static bool check_counter(const book *book, size_t reader, uint32_t cell, int64_
 }
 
 // ---- Deadlines ----
-//
-// A node takes the time of day from its own clock, unless a majority says that this is wrong, which it may not have
-// heard yet: so an operation's time is a range. Nobody clears a key before a majority's clocks have come to its
-// deadline (of which the run has as many as are right), but who writes to it and takes it for expired.
+// A node uses its own wall clock until it hears that a majority disagrees, so an operation's time is a range. A key is
+// purged only when a majority's clocks have passed its deadline, or by a write at a node that considers it expired.
 
-// clocks that are no further apart are taken for equal, and stamps of messages are as old as these
+// the tolerated clock skew and age of timestamps
 static const uint64_t apart_ms = 6000;
 
 static uint64_t earliest(const act *one)
@@ -318,9 +314,9 @@ static bool lends(const act *one)
 }
 
 typedef struct span {
-    uint64_t first_ms, last_ms; // of the deadlines that anybody may have set before the read ended. None: UINT64_MAX, 0
-    uint64_t latest_ms;         // what anybody who wrote to the key may have taken for the time
-    bool timely;                // nobody wrote when a deadline may have passed, so nothing began anew without one
+    uint64_t first_ms, last_ms; // range of the deadlines set before the read ended; none: UINT64_MAX, 0
+    uint64_t latest_ms;         // the latest clock reading of any writer
+    bool timely;                // no write can have recreated the key after it expired
 } span;
 
 static span span_of(const book *book, const act *read)
@@ -373,7 +369,7 @@ static bool check_lease(const book *book, size_t reader)
     return wrong(book, reader, "cell %" PRIu32 " shows what nobody wrote (asked by #%zu)", 0, reader);
 }
 
-// A set with a deadline. What came to it before that goes with it, also what was under way while the others cleared the
+// A set with a deadline. All elements added before it must expire, even those in flight when other nodes purged the
 // set.
 static bool check_visits(const book *book, size_t reader)
 {

@@ -1,19 +1,16 @@
-// Judges what clients saw of a key of a mergeable space. Every read, and at last the audit's, must be one that the
-// algebra allows:
+// Checks every read of a key in a mergeable space against the CRDT's semantics:
 //
-//   set        an element is there iff some add of it is visible that no visible remove had observed
-//   register   a value is shown that no visible write or delete had observed; none only if deletes had observed all
-//   counter    the sum of the visible counts that no visible delete had observed
-//   map        of each field the same: registers and counters
-//   lease      nothing is gone before the earliest of the deadlines that could count has passed on the fastest clock; nothing is shown when
-//              the last of them has passed where it was read
+//   set       an element is present if and only if a visible add was not observed by a visible remove
+//   register  the value was not observed by a visible write or delete; nil only if deletes observed all writes
+//   counter   the sum of the visible increments that no visible delete observed
+//   map       each field is a register or a counter
+//   lease     present until the earliest deadline passes on the fastest clock; gone once the latest passes at the
+//             reader
 //
-// Operation A is *surely visible* to B when B's node, before B ran, had seen what A's node had seen when A was
-// acknowledged; or when A had been acknowledged by the same node before B was asked, and that node's disk has lost
-// nothing since (read your writes, in one life and over a crash). It is *possibly visible* when it may have been among
-// what B's node could show when B's answer left. What lies between, and what has no acknowledgement, may count or not;
-// so may what a node had acknowledged that lost its disk before anybody else had it. To the audit everything is
-// visible: nothing acknowledged may be missing, and nothing may be there that nobody asked for.
+// A is *surely visible* to B if B's node had already seen what A's node had when it acknowledged A, or if the same node
+// acknowledged A before B began and has lost no data since. A is *possibly visible* if B's node may have reflected it
+// when B's reply left. Operations in between may count or not, as may unacknowledged and doubtful ones. The audit sees
+// everything.
 #ifndef SIM_INVARIANTS_MERGE_CHECK_H
 #define SIM_INVARIANTS_MERGE_CHECK_H
 

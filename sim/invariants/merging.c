@@ -93,8 +93,8 @@ static const sk_vector *seen_of(const look *look)
     return look->machine->mergeable->seen(look->machine);
 }
 
-// A process has begun, and with it a life. No number of an earlier one of its lives that anybody has heard of may be
-// given again: a change of the new life would be taken for one of the old.
+// A new process must not reuse a life number that a peer or client has seen, or its writes would be taken for the old
+// life's.
 static void begin_life(sim_merging *merging, const sim_computer *computer, const look *now)
 {
     sk_actor self = sk_actor_make(computer->id, now->life);
@@ -104,7 +104,7 @@ static void begin_life(sim_merging *merging, const sim_computer *computer, const
     bool heard = sim_loss_answered_in(merging->world, merging->world->history, self);
     for (sk_node_id id = 1; id <= merging->world->computer_count; id++) {
         uint64_t known = sk_vector_get(&merging->wide[id], self);
-        // after a loss it may be one that is over: it begins another
+        // After data loss it may pick a retired life; it then starts another.
         heard |= id != computer->id && known > made && known != SK_RETIRED;
     }
     if (heard)
@@ -128,7 +128,7 @@ void sim_merging_look(sim_merging *merging, const sim_computer *computer)
     merging->boots[id] = computer->boots;
     merging->chunks[id] = now.chunks;
     if (!merged) return;
-    // Whoever sent the chunk may have shown, and handed on, whatever anybody has.
+    // The chunk's sender may have passed on anything that any node has.
     for (sk_node_id other = 1; other <= merging->world->computer_count; other++) {
         look theirs;
         if (look_at(&merging->world->computers[other], &theirs))

@@ -1,8 +1,7 @@
-// The simulator's look into a mergeable space (crdt, causal): what each node's replica has seen, and what it may show
-// beyond that.
+// Tracks what each replica of a mergeable space has seen.
 //
-// `seen` is the replica's own vector. `wide` is an upper bound of what its state may reflect: a walk that is half
-// merged shows changes that `seen` does not say yet, even over a restart. It only grows.
+// `seen` is the replica's version vector. `wide` is an upper bound on what its state reflects: a partly merged state
+// transfer shows changes that `seen` does not cover yet, even after a restart. `wide` only grows.
 #ifndef SIM_INVARIANTS_MERGING_H
 #define SIM_INVARIANTS_MERGING_H
 
@@ -11,11 +10,11 @@
 
 #define SIM_MERGING_PREFIX "m" // of the space's keys
 
-// What a node's replica was at a moment: taken when a request reaches the node, and when its reply leaves.
+// A replica's vectors at one moment: when a request arrives, or when its reply leaves.
 typedef struct sim_view {
     sk_actor self;
     sk_vector seen, wide;
-    // what the node may take for the time of day: the true one, and what its own clock shows
+    // The range between the true time and the node's wall clock.
     uint64_t wall_min_ms, wall_max_ms;
 } sim_view;
 
@@ -24,39 +23,38 @@ typedef struct sim_merging sim_merging;
 sim_merging *sim_merging_open(sim_world *world);
 void sim_merging_close(sim_merging *merging);
 
-// The computer has turned, or says something: `wide` follows.
+// Updates `wide` after a turn or before a reply.
 void sim_merging_look(sim_merging *merging, const sim_computer *computer);
-// A view of now; 0: its space is not there. Never freed before the end. The same number as before when nothing has
-// changed since.
+// The number of a view of the replica now, or 0 if the node lacks the space. Views last until the run ends.
 uint32_t sim_merging_view(sim_merging *merging, const sim_computer *computer);
 const sim_view *sim_merging_view_at(const sim_merging *merging, uint32_t view);
 
 // Is the space there, on every node, and answering? Else why not.
 bool sim_merging_founded(const sim_merging *merging, char *why, size_t size);
-// Have all nodes that are not gone seen the same, and show they the same?
+// Do all remaining nodes have equal vectors and digests?
 bool sim_merging_converged(const sim_world *world, char *why, size_t size);
-// Nobody that runs is linked with it, as it believes.
+// Does the replica consider all its peers disconnected?
 bool sim_merging_alone(const sim_merging *merging, const sim_computer *computer);
 // Does the node know the space's prefix, and has its directory the seat there?
 bool sim_merging_is_seated(const sim_computer *computer);
 // Its node in its present life; 0: its space is not there.
 sk_actor sim_merging_actor(const sim_computer *computer);
 
-// Does anybody else know more of its present life than it does itself? It is a backup's, and its clock chose a life
-// that is over for the others: what it writes before it notices may be lost (docs/crdt.md).
+// Is this a restored node that reuses a life of which its peers know more? Until it notices, its writes may be lost
+// (docs/crdt.md).
 bool sim_merging_is_bygone(const sim_merging *merging, const sim_computer *computer);
 
 // ---- What a node held, for those who take from it ----
 
 // Notes what the computer's replica holds; it is running.
 void sim_merging_note_held(sim_merging *merging, sk_node_id id);
-// Has this one, on disk, all that was noted of the other?
+// Does `other` have on disk everything noted for node `id`?
 bool sim_merging_covers(const sim_merging *merging, const sim_computer *other, sk_node_id id);
 // Is this change on the node's own disk?
 bool sim_merging_is_synced(const sim_merging *merging, sk_node_id id, sk_dot dot);
 // The node's disk has lost something.
 void sim_merging_lost(sim_merging *merging, sk_node_id id);
-// Has any other running node than `id` this change for good?
+// Does a running node other than `id` have this change on disk?
 bool sim_merging_is_elsewhere(const sim_merging *merging, sk_node_id id, sk_dot dot);
 
 #endif

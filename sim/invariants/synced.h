@@ -1,6 +1,5 @@
-// What of a mergeable replica is on its own disk, followed from outside: its vector as of the last record that is
-// durable. In spaces of DURABILITY group and volatile that is less than what it has answered; of what others wrote it
-// may be less in any space.
+// Tracks a mergeable replica's version vector as of its last durable record. It may lag behind peers' writes, and with
+// DURABILITY group or volatile behind the replica's own acknowledged writes.
 #ifndef SIM_INVARIANTS_SYNCED_H
 #define SIM_INVARIANTS_SYNCED_H
 
@@ -16,7 +15,7 @@ void sim_synced_init(sim_synced *synced);
 void sim_synced_deinit(sim_synced *synced);
 // The replica has `seen` this, all of it in records up to `number`; those up to `durable` are on disk.
 void sim_synced_look(sim_synced *synced, uint64_t number, uint64_t durable, const sk_vector *seen);
-// Another process: nothing that was only in memory will be on disk.
+// The process restarted: pending records are lost.
 void sim_synced_restart(sim_synced *synced);
 // The disk has lost something.
 void sim_synced_lose(sim_synced *synced);

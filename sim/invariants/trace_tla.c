@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 
-enum { TERMS_MAX = 4096 }; // entries of a log that is still written down
+enum { TERMS_MAX = 4096 }; // longer logs are not exported
 
 // One replica at one moment.
 typedef struct state {

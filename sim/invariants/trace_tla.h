@@ -1,7 +1,6 @@
-// A run as data for TLC: what the Raft replicas of the default space held after every turn that changed it, and at
-// every start, in order. spec/RaftTrace.tla says whether that is a behaviour of spec/Raft.tla.
-//
-// Messages and the platters are not written down: the specification finds them. What a replica says is durable is.
+// Exports a run for TLC: the state of the default space's Raft replicas at each start and after each turn that changed
+// it. spec/RaftTrace.tla checks that this is a behaviour of spec/Raft.tla. Messages and disks are left for the
+// specification to infer, and a replica's claim of what is durable is trusted.
 #ifndef SIM_INVARIANTS_TRACE_TLA_H
 #define SIM_INVARIANTS_TRACE_TLA_H
 

@@ -15,15 +15,15 @@ static bool covers(const sim_computer *other, const sim_computer *computer)
         if (facts.status.recovering || facts.status.role == SK_ROLE_HALTED) return false;
         if (facts.id > SK_SPACE_DEFAULT) continue;
         if (facts.applied < computer->held_last[facts.id]) return false;
-        // A known leader: nobody stands in an epoch in which this one's vote may be forgotten.
+        // With a known leader there is no election in which a forgotten vote could matter.
         if (!facts.status.leader || facts.status.epoch < computer->held_epoch[facts.id]) return false;
     }
     const sim_merging *merging = other->world->merging;
     return !merging || sim_merging_covers(merging, other, computer->id);
 }
 
-// With two of three that refill, a space has no majority to refill from, whoever lost the files: as where the list of
-// spaces was lost and one is new, or where a log is found damaged at the next start.
+// If two of three replicas are recovering, there is no majority to recover from. A lost catalogue, or damage found at
+// the next start, can cause that too.
 static bool may_refill(const sim_computer *computer)
 {
     if (!sim_computer_running(computer)) return true;
@@ -51,7 +51,7 @@ void sim_damage_note(sim_computer *computer)
     computer->amnesia++;
     sim_checks_damaged(computer->world->checks, computer->id);
     if (computer->world->merging) sim_merging_lost(computer->world->merging, computer->id);
-    // nobody looked whether others have what such spaces hold
+    // churn spaces are not checked for copies on other nodes
     sim_clients_doubt_churn(computer->world->clients, computer->id, 0);
 }
 

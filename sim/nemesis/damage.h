@@ -4,9 +4,8 @@
 
 #include "sim/world/world.h"
 
-// May the files of this computer be damaged now (once its process is down, if it runs)? `known`: in a way that its node
-// cannot take for a power cut. Then it is enough that no other disk is damaged: of the majority that has an ordered
-// write on disk somebody else is left.
+// May this computer's files be damaged, once its process is down? `known`: the node is sure to detect the damage. Then
+// it is enough that all other disks are intact, since every ordered write is on a majority.
 bool sim_damage_allowed(const sim_world *world, const sim_computer *computer, bool known);
 void sim_damage_note(sim_computer *computer);
 // Notes who has healed; called now and then.

@@ -31,8 +31,8 @@ static void lose_all(sim_computer *computer)
     }
 }
 
-// Walks the batches of a segment. `damage`: spoils those that are this node's share and known synced. The count of
-// such.
+// A pass over the log's batches. With `damage`, it corrupts this node's share of those known to be synced, and counts
+// them.
 typedef struct walk {
     sim_computer *computer;
     uint64_t synced, oldest; // greatest that any header says
@@ -56,7 +56,7 @@ static void walk_segment(walk *walk, const char *name)
         if (header.oldest > walk->oldest) walk->oldest = header.oldest;
         bool mine = header.number % walk->shares == walk->share && header.number <= walk->synced;
         if (walk->damage && mine && number >= walk->oldest) {
-            // In place, not a sector: the neighbour's headers must go on to witness that this one was durable.
+            // Flip one bit, not a sector: later headers must survive to prove that this batch was durable.
             uint64_t inside = at + sk_prng_below(&computer->prng, header.size);
             sim_disk_flip(computer->drive, name, inside, (uint8_t)(1u << sk_prng_below(&computer->prng, 8)));
             bytes = sim_disk_file(computer->drive, name);
@@ -75,7 +75,7 @@ static void walk_log(walk *walk)
     }
 }
 
-// Every batch that is known synced is bad on one of the nodes; where that leaves a node nothing to lose, it loses all.
+// Corrupts each synced batch on one node. A node with no batch in its share loses everything.
 static void helix(sim_computer *computer)
 {
     walk look = {.computer = computer, .share = computer->id - 1, .shares = computer->world->computer_count};

@@ -1,9 +1,7 @@
-// Unrecoverable runs: when all has been proved and audited, the power of all computers fails, and the disks of a
-// majority or of all are destroyed in a way that must be noticed. From then on nothing may be acknowledged and no
-// destroyed replica may vote, stand, or stop recovering: a safe halt, whoever asks and however long.
+// Unrecoverable runs. After the audit all computers lose power, and the disks of at least a majority are destroyed in a
+// detectable way. The cluster must then halt (sim/invariants/halt.h) and acknowledge nothing.
 //
-// Damage that cannot be told from a torn tail is left out: what a majority loses that way is lost by design
-// (architecture.md).
+// Damage that looks like a torn tail is left out: that loss is by design (docs/architecture.md).
 #ifndef SIM_NEMESIS_DISASTER_H
 #define SIM_NEMESIS_DISASTER_H
 

@@ -7,7 +7,7 @@
 #include "sim/invariants/checks.h"
 #include "sim/nemesis/damage.h"
 
-// The trouble passes; whether the node is started again then is drawn there.
+// Schedules the end of the fault, which may also restart the node.
 static void mend_requests_later(sim_nemesis *nemesis, enum sim_fault fault, const sim_computer *computer)
 {
     sim_nemesis_mend_later(nemesis, fault, computer->id, computer->boots, SK_S + sim_nemesis_hold(nemesis));
@@ -45,8 +45,7 @@ static bool zero_file(sim_computer *computer, const char *name)
     return true;
 }
 
-// Whole files: damage that leaves nothing in its place, or what belongs elsewhere. The node is to know it, whatever it
-// was.
+// Faults that remove or replace a whole file. The node must always detect them.
 static bool takes_whole_file(enum sim_fault fault)
 {
     return fault == SIM_FAULT_DISK_CUT || fault == SIM_FAULT_DISK_SWAP_FILES || fault == SIM_FAULT_DISK_LOSE_FILE ||
@@ -87,8 +86,7 @@ static bool damage_file(sim_nemesis *nemesis, enum sim_fault fault, sim_computer
     }
 }
 
-// Who holds most besides the damaged one goes away for a while: the damaged one meets first those who had been away
-// themselves.
+// Takes the most up-to-date other node away for a while, so that the damaged one meets the lagging nodes first.
 static void send_away_who_knows(sim_nemesis *nemesis, const sim_computer *damaged)
 {
     sim_world *world = nemesis->world;
@@ -169,12 +167,12 @@ bool sim_nemesis_strike_disk(sim_nemesis *nemesis, enum sim_fault fault)
     case SIM_FAULT_DISK_NAME_ERROR:
         return fail_requests(nemesis, fault, computer, BIT(RENAME) | BIT(UNLINK) | BIT(SYNC_FOLDER) | BIT(MAKE_FOLDER),
                              SK_EIO);
-    case SIM_FAULT_DISK_QUOTA: // no room for this one, though there is room
+    case SIM_FAULT_DISK_QUOTA: // writes fail although the disk has room
         return fail_requests(nemesis, fault, computer, BIT(WRITE) | BIT(CREATE) | BIT(TRUNCATE), SK_ENOSPC);
-    case SIM_FAULT_DISK_READ_ERROR: // a read that fails at start is damage: that is the damage policy's to allow
+    case SIM_FAULT_DISK_READ_ERROR: // at startup this is damage, which the damage policy must allow
         if (!computer->node) return false;
         return fail_requests(nemesis, fault, computer, BIT(READ), SK_EIO);
-    case SIM_FAULT_DISK_READ_ONLY: // remounted by a kernel that has seen enough
+    case SIM_FAULT_DISK_READ_ONLY: // as after a remount by the kernel
         sim_disk_rule(computer->drive, SIM_DISK_FAIL,
                       BIT(WRITE) | BIT(SYNC) | BIT(CREATE) | BIT(TRUNCATE) | BIT(RENAME) | BIT(UNLINK) |
                           BIT(SYNC_FOLDER),

@@ -1,9 +1,7 @@
-// Faults that only a mergeable space has to bear (see sim/nemesis/nemesis.h): nodes that are away for weeks, and old
-// backups put back.
+// Faults for mergeable spaces only: nodes that are away for weeks, and restored backups.
 //
-// The quorum spaces of a run (the system's and the default one) are not made for old backups: a node that forgot a vote
-// could give it twice. So one is put back only while nothing has happened in them since it was taken: the same leaders
-// in the same terms, no new entry.
+// A restored node could vote twice in the system and default spaces. So a backup is restored only if their leaders,
+// terms and logs have not changed since it was taken.
 #include "sim/nemesis/private.h"
 
 #include "sim/clients/clients.h"
@@ -25,7 +23,7 @@ static void cut_off(sim_world *world, sk_node_id id, bool block)
     }
 }
 
-// It sleeps (its power is off) or goes on by itself, out of reach, while weeks go by for all; the others go on.
+// Powers a node off or isolates it, then advances all clocks by weeks.
 static bool sleep_for_weeks(sim_nemesis *nemesis, sim_computer *computer)
 {
     sim_world *world = nemesis->world;

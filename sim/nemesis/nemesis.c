@@ -119,7 +119,7 @@ static void on_fault(sim_nemesis *nemesis)
     sim_world_push(world, world->now + wait, SIM_WORLD_FAULT, 0, 0, nemesis->phase, NULL);
 }
 
-// One of the plan's: it draws what it drew when it was noted.
+// Replays a planned fault with its recorded random state.
 static void on_planned(sim_nemesis *nemesis, const sim_plan_fault *planned)
 {
     nemesis->prng = planned->looked;
@@ -198,8 +198,7 @@ static void on_mend(sim_nemesis *nemesis, enum sim_fault fault, uint32_t argumen
     if (disk) mend_disk(nemesis, computer);
     bool slow = fault == SIM_FAULT_DISK_SLOW || fault == SIM_FAULT_DISK_SYNC_STALL;
     bool restart = fault == SIM_FAULT_CRASH_LOOP || fault == SIM_FAULT_STOP_CLEAN;
-    // A disk that does again what it is asked needs nobody: but somebody who does not wait for that starts the node
-    // anew.
+    // A node needs no restart once its disk works again, but an impatient operator may restart it anyway.
     if (disk && !slow) restart = sk_prng_chance(&nemesis->prng, 1, 4);
     if (restart && same_life && !world->healed)
         sim_nemesis_kill(nemesis, computer, sk_prng_chance(&nemesis->prng, 1, 2));
@@ -236,7 +235,7 @@ static bool is_halted(const sim_computer *computer)
     return false;
 }
 
-// What failed just before has its answer only now.
+// A disk request that failed just before healing may complete after it.
 void sim_nemesis_tend(sim_nemesis *nemesis)
 {
     sim_world *world = nemesis->world;

@@ -1,11 +1,8 @@
-// What breaks things, as far as the seed's swarm allows: in a storm, every now and then one fault of an
-// allowed kind.
+// Injects faults: during a storm, one of the swarm's kinds at random intervals.
 //
-// The damage policy. A run is recoverable: its end demands that everything works and nothing acknowledged is missing.
-// So files are damaged only where that is a fair demand: on a computer that is down, while every other one is
-// up, whole, quiet at its disk, and holds all that this one held. (Damage to the very last batch of a log
-// cannot be told from a torn write; with two such logs, or one and a crash, an acknowledged write may be gone
-// by design. Harm to a whole file is another matter: the node must know it.)
+// The damage policy: a run must end with nothing acknowledged missing. Damage to a log's last batch looks like a torn
+// write and may lose data by design. So files are damaged only on a computer that is down, while all others are up,
+// intact, idle and hold all its data. Damage to whole files is less restricted, since the node must detect it.
 #ifndef SIM_NEMESIS_NEMESIS_H
 #define SIM_NEMESIS_NEMESIS_H
 
@@ -13,9 +10,9 @@
 
 sim_nemesis *sim_nemesis_open(sim_world *world, sk_prng prng);
 void sim_nemesis_close(sim_nemesis *nemesis);
-void sim_nemesis_storm(sim_nemesis *nemesis, bool storm);             // a phase begins
-void sim_nemesis_heal(sim_nemesis *nemesis);                          // for good: all faults end, all computers start
-void sim_nemesis_tend(sim_nemesis *nemesis);                          // healed: starts again who gave up its log since
+void sim_nemesis_storm(sim_nemesis *nemesis, bool storm); // a phase begins
+void sim_nemesis_heal(sim_nemesis *nemesis);              // for good: all faults end, all computers start
+void sim_nemesis_tend(sim_nemesis *nemesis);              // after healing: restarts nodes whose log has failed since
 void sim_nemesis_event(sim_nemesis *nemesis, const sim_event *event); // FAULT, MEND
 // A process has just started: a crash loop goes on.
 void sim_nemesis_started(sim_nemesis *nemesis, sim_computer *computer);
@@ -23,7 +20,7 @@ void sim_nemesis_started(sim_nemesis *nemesis, sim_computer *computer);
 void sim_nemesis_refound(sim_nemesis *nemesis);
 // That node is started on its old directory again.
 void sim_nemesis_start_forgotten(sim_nemesis *nemesis);
-void sim_nemesis_end_leader(sim_nemesis *nemesis); // its process; it starts again
+void sim_nemesis_end_leader(sim_nemesis *nemesis); // kills it; it restarts later
 void sim_nemesis_power_all(sim_nemesis *nemesis,
                            sk_ns down); // every computer at once; they start again after `down`
 

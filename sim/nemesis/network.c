@@ -50,7 +50,7 @@ static void isolate(sim_nemesis *nemesis, const cut *made, sk_node_id node)
     }
 }
 
-// Every node a side by lot; who is on different sides does not hear the other.
+// Splits the nodes into two random sides.
 static void cut_halves(sim_nemesis *nemesis, const cut *made)
 {
     uint64_t sides = sk_prng_next(&nemesis->prng);

@@ -1,13 +1,9 @@
-// What people do to a node's directory (see sim/nemesis/nemesis.h): its disk is lost and the node founded again with
-// its number; an old backup of it is put back; it is moved to another disk by copying; and the directory that was there
-// before is started after all.
+// Operator actions on a node's directory: replacing the disk, restoring an old backup, copying the directory, and
+// starting the previous directory again. Two directories with the same number take turns and never run at once. All
+// nodes may be restarted in any order, so that those with the least data may be alone for a while.
 //
-// Two directories of one number never run at once here: they take turns, as often as it happens, and what each has
-// forgotten by then is what a process forgets that ends. All may be restarted with it, in any order, so that those who
-// know least may be alone for a while.
-//
-// Such a run must end well. So a node's directory is only touched while those of a majority of the others are whole:
-// never replaced, or back in their seats and refilled (sim/nemesis/damage.c).
+// The run must stay recoverable, so a directory is touched only while a majority of nodes is intact
+// (sim/nemesis/damage.c).
 #include "sim/nemesis/private.h"
 
 #include "base/assert.h"
@@ -37,7 +33,7 @@ void sim_nemesis_keep_backup(sim_nemesis *nemesis)
         sim_disk_crash_image(nemesis->world->computers[shelf->backup_of].drive, sk_prng_split(&nemesis->prng));
 }
 
-// Whose directory it would be; 0: nothing can be done.
+// The node to act on; 0: none.
 static sk_node_id pick(sim_nemesis *nemesis, enum sim_fault fault)
 {
     const sim_nemesis_shelf *shelf = &nemesis->shelf;

@@ -1,5 +1,4 @@
-// What the parts of the nemesis share: nemesis.c draws and mends, nemesis_network.c, nemesis_disk.c and
-// nemesis_process.c strike.
+// Shared by the files of the nemesis. nemesis.c draws faults and ends them; the others inject them.
 #ifndef SIM_NEMESIS_PRIVATE_H
 #define SIM_NEMESIS_PRIVATE_H
 
@@ -24,9 +23,9 @@ typedef struct sim_nemesis_shelf {
 struct sim_nemesis {
     sim_world *world;
     sk_prng prng;
-    uint64_t phase; // of the FAULT events that count
+    uint64_t phase; // FAULT events of other phases are ignored
     sk_ns phase_began;
-    uint32_t looks;     // for something to break, so far
+    uint32_t looks;     // attempts to inject a fault so far
     uint64_t partition; // the newest; its MEND ends it
     uint32_t flaps;     // left of a flapping partition
     sk_node_id flapping;
@@ -45,7 +44,7 @@ sk_node_id sim_nemesis_leader_or_some(sim_nemesis *nemesis);
 sk_ns sim_nemesis_hold(sim_nemesis *nemesis); // how long a lasting fault lasts
 void sim_nemesis_mend_later(sim_nemesis *nemesis, enum sim_fault fault, uint32_t argument, uint64_t token, sk_ns wait);
 
-// One fault of a kind of theirs. False: not possible now.
+// Each injects one fault. False: it is not possible now.
 bool sim_nemesis_strike_network(sim_nemesis *nemesis, enum sim_fault fault);
 bool sim_nemesis_strike_disk(sim_nemesis *nemesis, enum sim_fault fault);
 bool sim_nemesis_strike_process(sim_nemesis *nemesis, enum sim_fault fault);
@@ -60,14 +59,14 @@ bool sim_nemesis_kill(sim_nemesis *nemesis, sim_computer *computer, bool power);
 bool sim_nemesis_may_mislead(const sim_nemesis *nemesis, const sim_computer *computer);
 void sim_nemesis_forget_disk(sim_nemesis *nemesis); // a planted bug
 
-// nemesis_operator.c: what people do to a node's directory.
-bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault); // begins: it follows some time later
+// operator.c: actions on a node's directory.
+bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault); // schedules one
 void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id id, uint64_t seed);
 void sim_nemesis_keep_backup(sim_nemesis *nemesis);
 // A rolling restart: one of the nodes in `left` (a bit for each id) now, the others later.
 void sim_nemesis_roll(sim_nemesis *nemesis, uint32_t left);
 
-// nemesis_loss.c: what only mergeable spaces must bear.
+// loss.c: faults for mergeable spaces only.
 bool sim_nemesis_strike_loss(sim_nemesis *nemesis, enum sim_fault fault);
 void sim_nemesis_back_up(sim_nemesis *nemesis); // takes a backup, if it is time for one
 void sim_nemesis_awake(sim_nemesis *nemesis, sk_node_id id);

@@ -31,7 +31,7 @@ void sim_nemesis_forget_disk(sim_nemesis *nemesis)
     nemesis->older = NULL;
 }
 
-// A new cluster needs all its nodes once: who stops for good before that stops it, too (docs/raft.md, Seats).
+// Founding needs every node once (docs/raft.md), so none may stop for good before that.
 static bool is_founded(const sim_world *world)
 {
     static const uint32_t spaces[] = {SK_SPACE_SYSTEM, SK_SPACE_DEFAULT};
@@ -120,8 +120,7 @@ static bool omit(sim_nemesis *nemesis, enum sim_fault fault, sim_computer *compu
     return true;
 }
 
-// A majority of the clocks is right, and has been for long enough to be heard of: more cannot be asked of who has
-// nothing but clocks to go by.
+// A majority of wall clocks must stay right, and must have been right long enough for the others to hear of it.
 bool sim_nemesis_may_mislead(const sim_nemesis *nemesis, const sim_computer *computer)
 {
     const sim_world *world = nemesis->world;

@@ -52,7 +52,7 @@ uint64_t sim_attempt_spent_ms(void)
     return seconds * 1000 + us / 1000;
 }
 
-// An assertion: what was written so far is wanted.
+// Flushes the recordings when an assertion fails.
 static void on_abort(int number)
 {
     fflush(NULL);

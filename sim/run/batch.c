@@ -181,8 +181,8 @@ static void show_progress(const sim_batch_options *options, const batch *shared,
             failures, left);
 }
 
-// A worker that has worked on one seed for too long gets SIGALRM. It is its own time that counts: a busy machine is no
-// loop.
+// Sends SIGALRM to a worker that has spent too long on one seed. It counts processor time, so a busy machine does not
+// trigger it.
 static void watch(const sim_batch_options *options, batch *shared)
 {
     for (uint32_t i = 0; i < options->jobs; i++) {

@@ -1,5 +1,4 @@
-// Many seeds: worker processes take the next seed from a shared counter, so that a crash or a loop without
-// end costs one seed and names it.
+// Runs many seeds in worker processes. A crash or an endless loop fails only its own seed.
 #ifndef SIM_RUN_BATCH_H
 #define SIM_RUN_BATCH_H
 
@@ -14,7 +13,7 @@ typedef struct sim_batch_failure {
     char problem[400];
 } sim_batch_failure;
 
-// A schedule that shows something: so many events, kinds of fault that fired, and acknowledged operations.
+// A schedule counts as "full" with at least this many events, kinds of fault and acknowledged operations.
 enum { SIM_FULL_EVENTS_MIN = 10000, SIM_FULL_KINDS_MIN = 3, SIM_FULL_OPERATIONS_MIN = 100 };
 
 typedef struct sim_batch_totals {
@@ -43,7 +42,7 @@ typedef struct sim_batch_options {
 typedef struct sim_batch_report {
     sim_batch_totals totals;
     sim_batch_failure failures[SIM_BATCH_FAILURES_MAX]; // by seed
-    uint32_t failure_count;                             // all; those beyond the list are not told
+    uint32_t failure_count;                             // including those that do not fit in the list
     uint64_t last;                                      // all seeds up to here were run
     double seconds, cpu_seconds;
 } sim_batch_report;

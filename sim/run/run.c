@@ -123,7 +123,7 @@ static uint64_t epoch_of_leader(const sim_world *world)
     return leader->node ? sk_node_space_facts(leader->node, SK_SPACE_DEFAULT, false).status.epoch : 0;
 }
 
-// Half of it is the long value's: long enough for two elections.
+// The long value takes half of this time, which is enough for two elections.
 static sk_ns narrow_length(const sim_world *world)
 {
     return 8 * world->swarm.timing.election_max;
@@ -210,7 +210,7 @@ static void on_phase(sim_world *world, course *at)
     sim_world_push(world, world->now + phase->length, SIM_WORLD_PHASE, 0, 0, 0, NULL);
 }
 
-// Two others are sound. In a mergeable space every write waits for its own node's disk, and has to.
+// Needs two healthy nodes besides. Not for mergeable spaces, where writes wait for the local disk.
 static bool may_hang(const sim_world *world)
 {
     bool ordered = !world->merging && !world->swarm.weights[SIM_WORKLOADS_OPERATOR];
@@ -223,7 +223,7 @@ static bool may_narrow(const sim_world *world)
            sim_checks_leader(world->checks);
 }
 
-// What comes after a stage that is done. Who has stopped for good does not come back for a second proof.
+// Crash-stop runs skip the second round, since their nodes do not restart.
 static enum stage next_stage(const sim_world *world, enum stage stage)
 {
     if (stage == STAGE_FOUND) return STAGE_WORK;
@@ -287,7 +287,7 @@ static bool probe_narrow(sim_world *world, const course *at)
     return true;
 }
 
-// Every few seconds whoever leads ends, and starts again. True: it has lasted long enough.
+// Kills the leader every few seconds. True: the stage is over.
 static bool idle(sim_world *world, const course *at)
 {
     sk_ns probe = 20 * SK_MS, since = world->now - at->since, every = world->swarm.idle / SIM_SWARM_IDLE_LEADERS;

@@ -40,8 +40,7 @@ static void drop_phase(sim_overrides *candidate, uint32_t index)
     candidate->phases &= ~((uint32_t)1 << index);
 }
 
-// Leaves out parts of half the items, of a quarter, ... of one; again at a size as long as something went.
-// `least`: so many stay.
+// Removes chunks of half the items, then a quarter, down to one, repeating a size while it helps. Keeps `least` items.
 static void reduce_set(shrink *run, uint32_t *items, uint32_t count, uint32_t least, drop *leave_out)
 {
     for (uint32_t part = count; part > 0;) {
@@ -96,7 +95,7 @@ static void reduce_phases(shrink *run)
 
 // ---- Numbers ----
 
-// The least that still fails, as if fewer failed less: between `least` and what it is now. `step`: not finer than that.
+// Binary search, down to `least` and in units of `step`, for the smallest value that still fails.
 static void reduce_number(shrink *run, uint64_t least, uint64_t now, uint64_t step,
                           void (*set)(sim_overrides *, uint64_t))
 {

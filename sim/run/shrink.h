@@ -13,7 +13,7 @@
 typedef struct sim_shrink_subject {
     uint32_t nodes, clients, operations, keys, phases;
     uint32_t faults;            // that struck; numbers 1 ... faults
-    bool habits[SIM_FAULT_END]; // kinds of fault that are no single strikes: rates, clients' manners
+    bool habits[SIM_FAULT_END]; // the RATE faults that are enabled
     sk_ns length;               // of all phases
 } sim_shrink_subject;
 

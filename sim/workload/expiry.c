@@ -2,7 +2,7 @@
 
 static sim_operation read_one(const sim_workload_draw *draw)
 {
-    // Mostly one of the newest: the old ones are gone for good, which is soon known.
+    // Prefer recent leases, since old ones have expired.
     uint32_t count = draw->keys->lease_count, newest = count < 4 ? count : 4;
     uint64_t back = sk_prng_below(draw->prng, sk_prng_chance(draw->prng, 3, 4) ? newest : count);
     enum sim_operation_kind kind = sk_prng_chance(draw->prng, 1, 4) ? SIM_OPERATION_LEFT : SIM_OPERATION_GET;
@@ -13,7 +13,7 @@ sim_operation sim_workload_expiry(const sim_workload_draw *draw)
 {
     sim_keys *keys = draw->keys;
     bool full = keys->lease_count == SIM_KEYS_LEASES_MAX;
-    // More looks than leases: it is the looking that shows when a key went.
+    // Read more often than write: reads show when a key expired.
     if (keys->lease_count && (full || draw->read || sk_prng_chance(draw->prng, 3, 4))) return read_one(draw);
     uint32_t key = sim_keys_add(keys, SIM_KEY_LEASE);
     keys->leases[keys->lease_count++] = key;

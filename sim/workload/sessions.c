@@ -52,7 +52,7 @@ bool sim_session_answered(sim_session *session, const sim_operation *op, sk_slic
         sk_buffer_clear(&session->token);
         return fine;
     } else if (op->outcome == SIM_OUTCOME_UNKNOWN) {
-        begin(session, sessions); // whoever does not know what became of an operation is no session any more
+        begin(session, sessions); // an unknown outcome ends the session
     }
     return false;
 }
@@ -73,13 +73,13 @@ static void write_operation(const sim_operation *op, size_t index, const sim_key
     snprintf(key, sizeof key, ":%s", name);
     uint64_t seen = read ? op->result : op->value;
     if (seen) snprintf(value, sizeof value, "%" PRIu64, seen);
-    // What is open for ever is a session of its own.
+    // An operation of unknown outcome gets a session of its own.
     int64_t process = done ? (int64_t)op->session : (int64_t)UINT32_MAX + (int64_t)index;
     sk_check_history_write_event(out, process, "invoke", read ? "read" : "write", key, read ? NULL : value);
     if (done) sk_check_history_write_event(out, process, "ok", read ? "read" : "write", key, value);
 }
 
-// Clocks that differ by more than what stamps are followed show one value, a concurrent one, and the first again
+// With clock skew beyond the hybrid clock's bound, a session may see a value, a concurrent one, and the first again
 // (docs/causal.md).
 static bool clocks_differ(const sim_swarm *swarm)
 {

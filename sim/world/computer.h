@@ -7,14 +7,13 @@
 bool sim_computer_up(const sim_computer *computer);      // a process runs
 bool sim_computer_running(const sim_computer *computer); // and is not paused
 
-uint64_t sim_computer_wall_ms(const sim_computer *computer); // its wall clock, as far as it does not strobe
-// Something keeps it from answering soon, until then: the check of availability leaves it alone.
+uint64_t sim_computer_wall_ms(const sim_computer *computer); // without the strobe
+// Exempts it from the availability check until then.
 void sim_computer_trouble(sim_computer *computer, sk_ns until);
-// Its clocks have gone on, as those of a machine that slept; `wall`: its wall clock, too. The caller counts
-// world->slept.
+// Advances its boot clock, and with `wall` its wall clock. The caller updates world->slept.
 void sim_computer_warp(sim_computer *computer, sk_ns length, bool wall);
 
-// Before any input: tells the node the time. After it: a turn follows soon.
+// Call before any input: sets the node's time and schedules a turn.
 void sim_computer_input(sim_computer *computer);
 sk_ns sim_computer_local(const sim_computer *computer); // its own clock
 // The first world time at which its clock shows `local` or more.

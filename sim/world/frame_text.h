@@ -1,4 +1,4 @@
-// A peer frame in words: "VOTE term 5 last 12@4". For people; what it cannot read it calls by its size.
+// Describes a peer frame for traces, such as "VOTE term 5 last 12@4".
 #ifndef SIM_WORLD_FRAME_TEXT_H
 #define SIM_WORLD_FRAME_TEXT_H
 

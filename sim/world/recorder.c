@@ -8,7 +8,7 @@
 #include "sim/world/frame_text.h"
 
 enum { SPACES_MAX = 4, TEXT_SIZE_MAX = 400 };
-enum { PRECANDIDATE = SK_ROLE_HALTED + 1 }; // Raft's; to the node it is a candidate
+enum { PRECANDIDATE = SK_ROLE_HALTED + 1 }; // its status says candidate
 
 typedef struct standing { // of a replica, as last written down
     bool known;
@@ -64,7 +64,7 @@ static uint32_t client_process(const sim_recorder *recorder, uint32_t client)
     return recorder->world->computer_count + client;
 }
 
-// The scratch text goes with it, and is empty again.
+// Writes the record with the scratch text, and clears that.
 static void write_record(sim_recorder *recorder, sim_recorder_record record)
 {
     record.time = recorder->world->now;
@@ -103,7 +103,7 @@ static void format_text(sim_recorder *recorder, const char *format, va_list argu
 uint32_t sim_recorder_send(sim_recorder *recorder, sk_node_id from, sk_node_id to, sk_slice frames)
 {
     const sim_computer *computer = &recorder->world->computers[from];
-    if (computer->turning) sim_recorder_look(recorder, computer); // what made it send comes first
+    if (computer->turning) sim_recorder_look(recorder, computer); // record the state change before the send it caused
     uint32_t first = recorder->events + 1;
     while (frames.size) {
         sk_frame frame;

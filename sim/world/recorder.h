@@ -1,18 +1,14 @@
-// What happened in a run, as the theory sees it: events of processes (nodes and clients), which are sends, receives
-// and internal ones, and marks (faults, partitions, stages, the failure), which belong to nobody.
+// Records a run as events of nodes and clients (sends, receives and internal events) and marks (faults, partitions,
+// stages, the failure). sim/explain/timeline.h reads them back.
 //
-//   world --hooks--> sim_recorder --records--> FILE --> sim_timeline: the events with their texts and vector times
-//
-// The writer only looks: a run with a recorder is the same run, to the trace hash. It writes as it goes, so that
-// the record of a run that ends in an assertion is there too. Messages are peer frames, requests and replies; links
-// and connections that open, break and end are internal events of who notices.
+// Recording does not change the trace hash. Records are written at once, so they survive an assertion.
 #ifndef SIM_WORLD_RECORDER_H
 #define SIM_WORLD_RECORDER_H
 
 #include "sim/base/causality.h"
 #include "sim/world/world.h"
 
-// What an event is about; a picture's colours, and what a short timeline leaves out first.
+// An event's topic decides its colour in diagrams and its priority in excerpts.
 #define SIM_TOPICS(X)                                                                          \
     X(LIFE, "start")        /* a process starts, runs on after a pause */                      \
     X(DEATH, "crash")       /* it is killed, loses power, is paused */                         \

@@ -1,13 +1,11 @@
-// The simulated world: computers with clocks and disks, the network between them, clients, one queue of
-// events, one seed. It is a host for src/node just as src/host is: the node code cannot tell the difference.
+// The state of a simulated run: computers with clocks and disks, the network, clients and one event queue, all driven
+// by one seed. It hosts src/node as src/host does.
 //
-//      clients ---- bytes ----> [ computer: sk_node + simulated disk + clock ] <---- frames ---- other
-//      computers
-//         ^                             ^          ^
-//         |                             |          | kill, power cut, pause, slow clock, damaged files
-//      history                       checks     nemesis (what the seed's swarm allows, phase by phase)
+//   clients --bytes--> [ computer: sk_node, disk, clock ] <--frames--> other computers
+//      |                     ^                ^
+//   history              invariants        nemesis
 //
-// One world, one thread, no globals: a process may run many one after another.
+// There are no threads or globals, so a process can run many worlds in turn.
 #ifndef SIM_WORLD_WORLD_H
 #define SIM_WORLD_WORLD_H
 
@@ -37,20 +35,20 @@ enum sim_world_event {
     SIM_WORLD_DRAIN,     // a, b: from, to: what stalled there flows again
     SIM_WORLD_DIAL,      // a, b
     SIM_WORLD_NOTICE,    // a: who notices that the connection to b is gone; c: its generation
-    SIM_WORLD_CLIENT,    // a: client; it does what it next does; c: its wake number
+    SIM_WORLD_CLIENT,    // a: the client that acts; c: its wake number
     SIM_WORLD_REQUEST,   // pointer: bytes on their way to a node
     SIM_WORLD_REPLY,     // pointer: bytes on their way to a client
     SIM_WORLD_SLOW_READ, // a: client; it takes more of what waits
     SIM_WORLD_FAULT,     // the nemesis looks for something to break; c: phase
     SIM_WORLD_MEND,      // a: fault, b: its argument; a lasting fault ends
     SIM_WORLD_PHASE,     // the next phase begins
-    SIM_WORLD_PROBE,     // healed phase: is all well yet? (mergeable: also before the first phase: is the space there?)
+    SIM_WORLD_PROBE,     // checks whether the current stage is done
     SIM_WORLD_EVENT_END,
 };
 
 // One simulated computer.
 typedef struct sim_computer {
-    sk_node_host host; // first: the node's way back
+    sk_node_host host; // host operations find the computer through it
     sk_log_sink sink;
     sim_world *world;
     sk_node_id id;
@@ -62,28 +60,28 @@ typedef struct sim_computer {
     sk_prng prng;
 
     bool turning;
-    uint64_t turn_number; // of the turn event that counts
+    uint64_t turn_number; // of the current turn event; older ones are ignored
     sk_ns turn_at;        // world time of it
-    sk_ns disk_at;        // world time of the disk event that counts; SK_NEVER: none
+    sk_ns disk_at;        // world time of the current disk event; SK_NEVER: none
     uint32_t restless;    // turns in a row after which the node wanted another at once
     bool paused;
     uint64_t pauses;
     sk_ns slow;                       // extra cost of a turn (slow CPU)
     uint64_t work;                    // of its node, as last seen
     sk_ns busy_until;                 // with that
-    uint32_t crash_loops;             // so many more times it dies soon after its start
+    uint32_t crash_loops;             // remaining crashes soon after start
     uint64_t halt_after;              // the next start's disk dies after so many requests (crash in recovery); 0: not
     bool stopping;                    // a clean stop has begun
     bool gone;                        // crash-stop: it never starts again
     bool destroyed;                   // its disk was destroyed: it must never vote again
-    uint32_t omit_send, omit_receive; // of a million frames, it loses so many
+    uint32_t omit_send, omit_receive; // frames lost per million
     bool boot_clock_zero;             // a power cut restarts its boot clock
 
     // local = boot_offset + world time * (1 + drift_ppm / 10^6)
     uint64_t boot_offset;
     int64_t drift_ppm;
     sk_ns local_last;
-    int64_t wall_error_ms;  // what its wall clock shows more than is right
+    int64_t wall_error_ms;  // how far its wall clock is ahead
     int64_t wall_strobe_ms; // added at every other look; 0: none
     bool wall_odd;
     sk_ns wall_set; // when it was last set right; 0: never
@@ -96,11 +94,11 @@ typedef struct sim_computer {
     bool replaced; // the damage was a change of directory
     bool foreign;  // it runs on a directory of an earlier cluster
 
-    // For the check that a mergeable space always answers: from when on nothing kept the node from it.
+    // For the availability check of mergeable spaces: when it last started or resumed, and when its faults end.
     sk_ns steady_since, trouble_until;
     uint32_t amnesia;       // how often its disk lost what was synced
     bool restored;          // an old backup has been put back, or what is like one
-    uint64_t restored_boot; // boot of the life before an old backup was put back: peers refuse lesser ones; 0: none
+    uint64_t restored_boot; // its boot number before the restore, below which peers refuse it; 0: none
 } sim_computer;
 
 typedef struct sim_network sim_network;
@@ -134,7 +132,7 @@ struct sim_world {
     sim_checks *checks;
     sim_nemesis *nemesis;
     sim_merging *merging;   // NULL: the data's protocol is not mergeable. See sim/invariants/merging.h
-    sk_ns slept;            // how far all clocks were set on at once: weeks that passed
+    sk_ns slept;            // total of the jumps by which all clocks were advanced
     sim_trace_tla *tla;     // NULL: not wanted. See sim/invariants/trace_tla.h
     sim_recorder *recorder; // NULL: not wanted. See sim/world/recorder.h
     const sim_plan *plan;   // NULL: the nemesis draws faults. See sim/config/plan.h
