@@ -43,7 +43,7 @@ struct sk_linear {
     uint32_t log_size;
     sk_choice *choices;
     size_t choice_count, choice_capacity;
-    struct frame *frames; // the depth-first stack
+    struct linear_frame *frames; // the depth-first stack
     size_t depth, frame_capacity;
     uint32_t *best_of_class; // index in choices + 1, of completed classes, while choices are collected
     sk_configurations seen;

@@ -12,8 +12,8 @@
 
 enum { DEPTH_STEPS = 200 * 1000 };
 
-typedef struct frame frame;
-struct frame {
+typedef struct linear_frame linear_frame;
+struct linear_frame {
     uint32_t state, first, highest; // before `taken`
     uint32_t log_size;
     size_t choices, next, end; // this frame's part of choices[]
@@ -199,17 +199,17 @@ uint32_t sk_linear_remember(sk_linear *s, uint32_t parent, uint32_t taken, bool 
 size_t sk_linear_bytes(const sk_linear *s)
 {
     return sk_configurations_bytes(&s->seen) + sk_stepper_bytes(s->stepper) + s->choice_capacity * sizeof(sk_choice) +
-           s->frame_capacity * sizeof(frame);
+           s->frame_capacity * sizeof(linear_frame);
 }
 
-static frame *push_frame(sk_linear *s)
+static linear_frame *push_frame(sk_linear *s)
 {
     if (s->depth == s->frame_capacity) {
         s->frame_capacity = s->frame_capacity ? s->frame_capacity * 2 : 64;
         s->frames = sk_realloc(s->frames, s->frame_capacity * sizeof *s->frames);
     }
-    frame *top = &s->frames[s->depth++];
-    *top = (frame){.state = s->state, .first = s->first, .highest = s->highest, .log_size = s->log_size};
+    linear_frame *top = &s->frames[s->depth++];
+    *top = (linear_frame){.state = s->state, .first = s->first, .highest = s->highest, .log_size = s->log_size};
     return top;
 }
 
@@ -233,7 +233,7 @@ void sk_linear_drop_unneeding(sk_linear *s, size_t begin, uint32_t before, uint3
 static bool enter(sk_linear *s, const sk_choice *next, uint32_t parent)
 {
     size_t begin = s->choice_count;
-    frame *top = push_frame(s);
+    linear_frame *top = push_frame(s);
     if (next) sk_linear_take(s, next->operation, next->state);
     uint32_t urgent;
     sk_linear_expand(s, begin, &urgent);
@@ -254,7 +254,7 @@ static bool enter(sk_linear *s, const sk_choice *next, uint32_t parent)
 
 static void leave(sk_linear *s)
 {
-    const frame *top = &s->frames[--s->depth];
+    const linear_frame *top = &s->frames[--s->depth];
     sk_linear_give_back(s, top->log_size);
     s->state = top->state;
     s->first = top->first;
@@ -273,7 +273,7 @@ static sk_verdict search_in_depth(sk_linear *s, bool *tired)
             *tired = true;
             return SK_VERDICT_UNKNOWN;
         }
-        frame *top = &s->frames[s->depth - 1];
+        linear_frame *top = &s->frames[s->depth - 1];
         if (top->next == top->end) {
             leave(s);
             continue;

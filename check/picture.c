@@ -65,15 +65,15 @@ static size_t label_size(const bar *at)
 
 // ---- Where everything is ----
 
-typedef struct event {
+typedef struct picture_event {
     uint32_t at; // in the history
     uint32_t bar;
     bool end;
-} event;
+} picture_event;
 
 static int compare_events(const void *a, const void *b)
 {
-    const event *left = a, *right = b;
+    const picture_event *left = a, *right = b;
     if (left->at != right->at) return left->at < right->at ? -1 : 1;
     return left->end - right->end;
 }
@@ -86,12 +86,12 @@ static double bar_width(const bar *at)
 // In order of events, each as near to the one before as labels allow.
 static void place_in_time(layout *l)
 {
-    event *events = sk_alloc((l->count * 2 + 1) * sizeof *events);
+    picture_event *events = sk_alloc((l->count * 2 + 1) * sizeof *events);
     size_t count = 0;
     for (uint32_t i = 0; i < l->count; i++) {
         const sk_check_operation *operation = l->bars[i].of->operation;
-        events[count++] = (event){.at = operation->call, .bar = i};
-        if (!l->bars[i].open) events[count++] = (event){.at = operation->ret, .bar = i, .end = true};
+        events[count++] = (picture_event){.at = operation->call, .bar = i};
+        if (!l->bars[i].open) events[count++] = (picture_event){.at = operation->ret, .bar = i, .end = true};
     }
     if (count) qsort(events, count, sizeof *events, compare_events);
     double x = LEFT;

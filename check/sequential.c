@@ -40,12 +40,12 @@ typedef struct taken {
     uint32_t before; // the key's state
 } taken;
 
-typedef struct frame {
+typedef struct sequential_frame {
     uint32_t log_size, configuration;
     size_t choices, next, end;
-} frame;
+} sequential_frame;
 
-typedef struct search {
+typedef struct sequential_search {
     sk_stepper stepper;
     sk_check_budget budget;
     item *items; // completed ones process by process, then the open ones
@@ -61,32 +61,32 @@ typedef struct search {
     uint32_t log_size;
     choice *choices;
     size_t choice_count, choice_capacity;
-    frame *frames;
+    sequential_frame *frames;
     size_t depth, frame_capacity;
     sk_configurations seen;
     uint32_t best_left, best_configuration;
     // Registers only: for each pair of key and state, how many items not yet taken need it and give it.
     sk_intern pairs;
     uint32_t *needed, *given;
-} search;
+} sequential_search;
 
 // ---- Taking and giving back ----
 
-static void mix(search *s, uint64_t kind, uint64_t place, uint64_t value)
+static void mix(sequential_search *s, uint64_t kind, uint64_t place, uint64_t value)
 {
     uint64_t hash = sk_hash_mix(sk_hash_mix(sk_hash_mix(kind, place), value), 0x9E37);
     s->hash ^= hash;
     s->hash_more ^= sk_hash_mix(sk_hash_mix(hash, value ^ place << 20), kind ^ 0xC2B2AE3D);
 }
 
-static void set_state(search *s, uint32_t key, uint32_t state)
+static void set_state(sequential_search *s, uint32_t key, uint32_t state)
 {
     mix(s, 2, key, s->states[key]);
     s->states[key] = state;
     mix(s, 2, key, state);
 }
 
-static void move(search *s, process *who, uint32_t at)
+static void move(sequential_search *s, process *who, uint32_t at)
 {
     uint64_t index = (uint64_t)(who - s->processes);
     mix(s, 1, index, who->at);
@@ -94,14 +94,14 @@ static void move(search *s, process *who, uint32_t at)
     mix(s, 1, index, at);
 }
 
-static void count_pairs(search *s, const item *what, int by)
+static void count_pairs(sequential_search *s, const item *what, int by)
 {
     if (!s->needed) return;
     if (what->needs != NO_ONE && what->operation->ok) s->needed[what->needs] += (uint32_t)by;
     if (what->gives != NO_ONE) s->given[what->gives] += (uint32_t)by;
 }
 
-static void take(search *s, uint32_t index, uint32_t state)
+static void take(sequential_search *s, uint32_t index, uint32_t state)
 {
     const item *what = &s->items[index];
     s->log[s->log_size++] = (taken){.item = index, .before = s->states[what->key]};
@@ -118,7 +118,7 @@ static void take(search *s, uint32_t index, uint32_t state)
     }
 }
 
-static void give_back(search *s, uint32_t log_size)
+static void give_back(sequential_search *s, uint32_t log_size)
 {
     while (s->log_size > log_size) {
         taken last = s->log[--s->log_size];
@@ -140,7 +140,7 @@ static void give_back(search *s, uint32_t log_size)
 // ---- What may come next ----
 
 // True if this would overwrite a value that a read still needs and that no remaining operation writes.
-static bool hopeless(search *s, const item *what, uint32_t next)
+static bool hopeless(sequential_search *s, const item *what, uint32_t next)
 {
     uint32_t state = s->states[what->key];
     if (!s->needed || next == state) return false;
@@ -150,7 +150,7 @@ static bool hopeless(search *s, const item *what, uint32_t next)
     return s->needed[id] > (what->needs == id && what->operation->ok) && s->given[id] == 0;
 }
 
-static void add_choice(search *s, uint32_t index, uint32_t state)
+static void add_choice(sequential_search *s, uint32_t index, uint32_t state)
 {
     if (s->choice_count == s->choice_capacity) {
         s->choice_capacity = s->choice_capacity ? s->choice_capacity * 2 : 256;
@@ -160,7 +160,7 @@ static void add_choice(search *s, uint32_t index, uint32_t state)
 }
 
 // Adds it in order of call, so that an order near the real one is tried first; open ones last.
-static void offer(search *s, size_t begin, uint32_t index, uint32_t state)
+static void offer(sequential_search *s, size_t begin, uint32_t index, uint32_t state)
 {
     add_choice(s, index, state);
     uint32_t call = s->items[index].operation->call;
@@ -173,7 +173,7 @@ static void offer(search *s, size_t begin, uint32_t index, uint32_t state)
     s->choices[at] = (choice){.item = index, .state = state};
 }
 
-static bool same_open_offered(const search *s, size_t begin, const item *what)
+static bool same_open_offered(const sequential_search *s, size_t begin, const item *what)
 {
     for (size_t i = begin; i < s->choice_count; i++) {
         const item *other = &s->items[s->choices[i].item];
@@ -183,7 +183,7 @@ static bool same_open_offered(const search *s, size_t begin, const item *what)
     return false;
 }
 
-static void expand(search *s, size_t begin)
+static void expand(sequential_search *s, size_t begin)
 {
     s->choice_count = begin;
     for (uint32_t p = 0; p < s->process_count; p++) { // reads change nothing: one pass takes all that fit
@@ -216,7 +216,7 @@ static void expand(search *s, size_t begin)
 
 // ---- The search ----
 
-static uint32_t remember(search *s, uint32_t parent, uint32_t index)
+static uint32_t remember(sequential_search *s, uint32_t parent, uint32_t index)
 {
     sk_configuration what = {.hash = s->hash,
                              .first = (uint32_t)(s->hash_more >> 32),
@@ -228,7 +228,7 @@ static uint32_t remember(search *s, uint32_t parent, uint32_t index)
 
 // Prunes the choices after an open operation that no read needed, as linear_search.c does: keeps only those on its key
 // whose result depends on it.
-static void drop_what_needs_not(search *s, size_t begin, uint32_t taken_open, uint32_t before)
+static void drop_what_needs_not(sequential_search *s, size_t begin, uint32_t taken_open, uint32_t before)
 {
     const item *open = &s->items[taken_open];
     size_t kept = begin;
@@ -247,15 +247,15 @@ static void drop_what_needs_not(search *s, size_t begin, uint32_t taken_open, ui
 }
 
 // Enters what taking `next` leads to. True: all completed operations are taken.
-static bool enter(search *s, const choice *next, uint32_t parent)
+static bool enter(sequential_search *s, const choice *next, uint32_t parent)
 {
     if (s->depth == s->frame_capacity) {
         s->frame_capacity = s->frame_capacity ? s->frame_capacity * 2 : 64;
         s->frames = sk_realloc(s->frames, s->frame_capacity * sizeof *s->frames);
     }
     size_t begin = s->choice_count;
-    frame *top = &s->frames[s->depth++];
-    *top = (frame){.log_size = s->log_size, .choices = begin, .next = begin, .end = begin};
+    sequential_frame *top = &s->frames[s->depth++];
+    *top = (sequential_frame){.log_size = s->log_size, .choices = begin, .next = begin, .end = begin};
     if (next) take(s, next->item, next->state);
     expand(s, begin);
     if (!s->left) return true;
@@ -273,25 +273,25 @@ static bool enter(search *s, const choice *next, uint32_t parent)
     return false;
 }
 
-static void leave(search *s)
+static void leave(sequential_search *s)
 {
-    const frame *top = &s->frames[--s->depth];
+    const sequential_frame *top = &s->frames[--s->depth];
     give_back(s, top->log_size);
     s->choice_count = top->choices;
 }
 
-static size_t bytes_held(const search *s)
+static size_t bytes_held(const sequential_search *s)
 {
     return sk_configurations_bytes(&s->seen) + sk_stepper_bytes(&s->stepper) + s->choice_capacity * sizeof(choice) +
-           s->frame_capacity * sizeof(frame);
+           s->frame_capacity * sizeof(sequential_frame);
 }
 
-static sk_verdict run(search *s)
+static sk_verdict run(sequential_search *s)
 {
     if (enter(s, NULL, SK_CONFIGURATION_NONE)) return SK_VERDICT_HOLDS;
     while (s->depth) {
         if (s->stepper.misfit || !sk_check_budget_step(&s->budget, bytes_held(s))) return SK_VERDICT_UNKNOWN;
-        frame *top = &s->frames[s->depth - 1];
+        sequential_frame *top = &s->frames[s->depth - 1];
         if (top->next == top->end) {
             leave(s);
             continue;
@@ -303,7 +303,7 @@ static sk_verdict run(search *s)
 }
 
 // Replays the choices that led to the best configuration.
-static void replay_best(search *s)
+static void replay_best(sequential_search *s)
 {
     uint32_t *path = sk_alloc((s->seen.count + 1) * sizeof *path);
     uint32_t length = 0;
@@ -330,14 +330,14 @@ static int compare_items(const void *a, const void *b)
     return left->call < right->call ? -1 : left->call > right->call;
 }
 
-static uint32_t pair_of(search *s, uint32_t key, uint32_t state)
+static uint32_t pair_of(sequential_search *s, uint32_t key, uint32_t state)
 {
     uint64_t pair[1] = {(uint64_t)key << 32 | state};
     return sk_intern_put(&s->pairs, sk_slice_make(pair, sizeof pair));
 }
 
 // Finds the register value that each operation needs, and the one it leaves.
-static void read_pairs(search *s, item *what)
+static void read_pairs(sequential_search *s, item *what)
 {
     const sk_check_operation *operation = what->operation;
     const sk_datum *needs = NULL, *gives = NULL;
@@ -353,7 +353,7 @@ static void read_pairs(search *s, item *what)
     if (gives) what->gives = pair_of(s, what->key, sk_intern_datum(&s->stepper.states, gives));
 }
 
-static void note_pairs(search *s)
+static void note_pairs(sequential_search *s)
 {
     bool reads_values =
         s->stepper.model == sk_model_find("register") || s->stepper.model == sk_model_find("cas-register");
@@ -364,7 +364,7 @@ static void note_pairs(search *s)
     for (uint32_t i = 0; i < s->count; i++) count_pairs(s, &s->items[i], 1);
 }
 
-static void find_processes(search *s, bool sessions)
+static void find_processes(sequential_search *s, bool sessions)
 {
     s->processes = sk_alloc((s->count + 1) * sizeof *s->processes);
     for (uint32_t i = 0; i < s->completed_count; i++) {
@@ -389,7 +389,7 @@ static void find_processes(search *s, bool sessions)
     }
 }
 
-static void prepare(search *s, const sk_check_history *history, const sk_model *model, bool sessions)
+static void prepare(sequential_search *s, const sk_check_history *history, const sk_model *model, bool sessions)
 {
     sk_intern keys = {0};
     s->count = (uint32_t)history->count;
@@ -420,7 +420,7 @@ static void prepare(search *s, const sk_check_history *history, const sk_model *
     sk_configurations_init(&s->seen, s->guards, words);
 }
 
-static void release(search *s)
+static void release(sequential_search *s)
 {
     void *all[] = {s->items, s->processes, s->states, s->used,   s->guards, s->open_used,
                    s->log,   s->choices,   s->frames, s->needed, s->given};
@@ -432,13 +432,13 @@ static void release(search *s)
 
 // ---- For people ----
 
-static void report_order(sk_report *report, const search *s, uint32_t from)
+static void report_order(sk_report *report, const sequential_search *s, uint32_t from)
 {
     for (uint32_t i = from; i < s->log_size; i++)
         sk_report_add(report, s->items[s->log[i].item].operation, SK_MARK_PLACED, i + 1);
 }
 
-static void report_violation(sk_report *report, search *s)
+static void report_violation(sk_report *report, sequential_search *s)
 {
     const item *culprit = NULL;
     for (uint32_t p = 0; p < s->process_count; p++) {
@@ -494,7 +494,7 @@ void sk_check_sequential(const sk_check_history *history, const sk_model *model,
                       sessions ? "sequentially consistent" : "serializable", history->count);
         return;
     }
-    search s = {.budget = {.limits = *limits}};
+    sequential_search s = {.budget = {.limits = *limits}};
     prepare(&s, history, model, sessions);
     sk_verdict verdict = run(&s);
     report->steps = s.budget.steps;

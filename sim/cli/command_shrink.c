@@ -15,7 +15,7 @@ enum {
     TRY_MS = 600,       // approximate time spent on one candidate
 };
 
-typedef struct search {
+typedef struct shrink_search {
     const sim_options *options;
     uint64_t seed;
     const sim_plan *plan;
@@ -24,7 +24,7 @@ typedef struct search {
     sim_overrides smallest;
     uint64_t begun, until; // milliseconds of processor time
     uint64_t runs, runs_ms;
-} search;
+} shrink_search;
 
 // ---- Is it the same failure? ----
 
@@ -62,7 +62,7 @@ static bool same_failure(const sim_attempt_result *a, const sim_attempt_result *
 
 // ---- Trying ----
 
-static bool fails_so(search *self, const sim_overrides *candidate, sim_attempt_result *result)
+static bool fails_so(shrink_search *self, const sim_overrides *candidate, sim_attempt_result *result)
 {
     uint64_t begun = sim_attempt_spent_ms();
     sim_attempt attempt = {
@@ -73,7 +73,7 @@ static bool fails_so(search *self, const sim_overrides *candidate, sim_attempt_r
     return same_failure(&self->drawn, result);
 }
 
-static void show_progress(const search *self)
+static void show_progress(const shrink_search *self)
 {
     if (!self->options->batch.progress) return;
     fprintf(stderr, "\r%" PRIu64 " runs, %.0f s, %" PRIu64 " events, %" PRIu64 " operations   ", self->runs,
@@ -84,7 +84,7 @@ static void show_progress(const search *self)
 // of `vary`, as often as time allows.
 static bool candidate_fails(void *context, sim_overrides *candidate)
 {
-    search *self = context;
+    shrink_search *self = context;
     uint64_t each = self->runs ? self->runs_ms / self->runs + 1 : TRY_MS;
     uint64_t variations = each > TRY_MS ? 1 : TRY_MS / each > VARIATIONS_MAX ? VARIATIONS_MAX : TRY_MS / each;
     uint64_t same = candidate->vary;
@@ -101,7 +101,7 @@ static bool candidate_fails(void *context, sim_overrides *candidate)
 }
 
 // Picks the value of `vary` that fails soonest.
-static void pick_shortest(search *self, uint64_t until)
+static void pick_shortest(shrink_search *self, uint64_t until)
 {
     for (uint64_t vary = 0; vary < 4 * VARIATIONS_MAX && sim_attempt_spent_ms() < until; vary++) {
         sim_overrides candidate = self->smallest;
@@ -159,7 +159,7 @@ static void print_size(const char *name, uint64_t drawn, uint64_t shrunk)
     printf("  %-18s %10" PRIu64 " %10" PRIu64 "\n", name, drawn, shrunk);
 }
 
-static void print_sizes(const search *self, const sim_shrink_subject *subject)
+static void print_sizes(const shrink_search *self, const sim_shrink_subject *subject)
 {
     const sim_overrides *left = &self->smallest, none = {0};
     printf("shrunk by %" PRIu64 " runs in %.1f s of processor time\n  %-18s %10s %10s\n", self->runs,
@@ -176,7 +176,7 @@ static void print_sizes(const search *self, const sim_shrink_subject *subject)
     print_size("clients", subject->clients, left->clients ? left->clients : subject->clients);
 }
 
-static void write_picture(const search *self, const sim_timeline *timeline, const sim_selection *selection)
+static void write_picture(const shrink_search *self, const sim_timeline *timeline, const sim_selection *selection)
 {
     FILE *out = fopen(self->options->svg_path, "w");
     if (!out) sim_options_fail("cannot write ", self->options->svg_path);
@@ -188,7 +188,7 @@ static void write_picture(const search *self, const sim_timeline *timeline, cons
 }
 
 // Reruns the smallest run with a recorder and prints an excerpt.
-static void tell(search *self)
+static void tell(shrink_search *self)
 {
     FILE *recorder = tmpfile();
     if (!recorder) sim_options_fail("no temporary file", "");
@@ -216,7 +216,7 @@ static void tell(search *self)
     sim_timeline_deinit(&timeline);
 }
 
-static void search_all(search *self, const sim_swarm *swarm)
+static void search_all(shrink_search *self, const sim_swarm *swarm)
 {
     sim_shrink_subject subject = subject_of(swarm, self->plan, &self->drawn);
     sim_overrides best = self->options->overrides;
@@ -234,7 +234,8 @@ static void search_all(search *self, const sim_swarm *swarm)
 
 int sim_command_shrink(const sim_options *options, uint64_t seed)
 {
-    search self = {.options = options, .seed = seed, .begun = sim_attempt_spent_ms(), .smallest = options->overrides};
+    shrink_search self = {
+        .options = options, .seed = seed, .begun = sim_attempt_spent_ms(), .smallest = options->overrides};
     sim_plan *plan = sim_attempt_plan(&options->batch, seed, &self.drawn);
     self.plan = plan;
     if (sim_overrides_any(&options->overrides)) fails_so(&self, &options->overrides, &self.drawn);

@@ -4,14 +4,14 @@
 
 enum when { WHEN_RATE, WHEN_STRIKE };
 
-typedef struct row {
+typedef struct fault_row {
     const char *name;
     enum sim_fault_domain domain;
     enum sim_fault_class class;
     enum when when;
-} row;
+} fault_row;
 
-static const row rows[] = {
+static const fault_row rows[] = {
 #define X(name, text, domain, class, when) {text, SIM_DOMAIN_##domain, SIM_CLASS_##class, WHEN_##when},
     SIM_FAULTS(X)
 #undef X

@@ -7,14 +7,14 @@
 
 #define CLASS(name) (1u << SIM_CLASS_##name)
 
-typedef struct row {
+typedef struct preset_row {
     const char *name;
     bool timing;
     int value;        // of its enumeration
     unsigned classes; // of faults that it allows
-} row;
+} preset_row;
 
-static const row rows[] = {
+static const preset_row rows[] = {
     {"synchronous", true, SIM_TIMING_SYNCHRONOUS, 0},
     {"partially-synchronous", true, SIM_TIMING_PARTIAL, CLASS(TIMING) | CLASS(LINK)},
     {"asynchronous", true, SIM_TIMING_ASYNCHRONOUS, CLASS(TIMING)},
@@ -30,7 +30,7 @@ static const row rows[] = {
     {"unrecoverable", false, SIM_FAILURE_UNRECOVERABLE, CLASS(CRASH) | CLASS(STORAGE)},
 };
 
-static const row *find(const char *name, size_t size)
+static const preset_row *find(const char *name, size_t size)
 {
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         if (strlen(rows[i].name) == size && !memcmp(rows[i].name, name, size)) return &rows[i];
@@ -45,7 +45,7 @@ static void list_names(char *problem, size_t size, const char *wrong, size_t wro
         used += snprintf(problem + used, size - (size_t)used, " %s", rows[i].name);
 }
 
-static bool take(sim_preset *out, const row *one, char *problem, size_t size)
+static bool take(sim_preset *out, const preset_row *one, char *problem, size_t size)
 {
     bool twice = one->timing ? out->timing != SIM_TIMING_DRAWN : out->failure != SIM_FAILURE_DRAWN;
     if (twice) {
@@ -64,7 +64,7 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
     *out = (sim_preset){0};
     for (;;) {
         size_t length = strcspn(text, ",");
-        const row *one = find(text, length);
+        const preset_row *one = find(text, length);
         if (!one) {
             list_names(problem, size, text, length);
             return false;

@@ -14,17 +14,17 @@ enum {
     NAMES_EVERY = 40, // rows, then the processes' names again
 };
 
-typedef struct row {
+typedef struct diagram_row {
     bool is_mark;
     uint32_t index; // of the event or the mark
     uint32_t event; // the newest event then
-} row;
+} diagram_row;
 
 typedef struct picture {
     const sim_timeline *timeline;
     const sim_selection *selection;
     FILE *out;
-    row *rows;
+    diagram_row *rows;
     uint32_t row_count;
     uint32_t column[SIM_CAUSALITY_PROCESSES_MAX]; // from 1; 0: not shown
     uint32_t columns;
@@ -112,13 +112,13 @@ static void lay_out(picture *drawn)
         bool to_the_end = i < selection->count || !i || selection->events[i - 1] == timeline->causality.count;
         while (to_the_end && mark < timeline->mark_count && timeline->marks[mark].after < event) {
             drawn->rows[drawn->row_count++] =
-                (row){.is_mark = true, .index = mark, .event = timeline->marks[mark].after};
+                (diagram_row){.is_mark = true, .index = mark, .event = timeline->marks[mark].after};
             for (uint32_t end = sim_print_marks(timeline, mark, &unused); mark < end; mark++)
                 drawn->row_of_mark[mark] = drawn->row_count;
         }
         if (i == selection->count) break;
         drawn->row_of[event] = drawn->row_count + 1;
-        drawn->rows[drawn->row_count++] = (row){.index = event, .event = event};
+        drawn->rows[drawn->row_count++] = (diagram_row){.index = event, .event = event};
         used[timeline->causality.events[event].process] = true;
     }
     sk_buffer_deinit(&unused);
@@ -334,7 +334,7 @@ static void draw_mark(const picture *drawn, uint32_t mark, uint32_t y)
 static void draw_rows(const picture *drawn)
 {
     for (uint32_t i = 0; i < drawn->row_count; i++) {
-        const row *one = &drawn->rows[i];
+        const diagram_row *one = &drawn->rows[i];
         if (one->is_mark) draw_mark(drawn, one->index, y_of_row(i));
         else draw_event(drawn, one->index, y_of_row(i));
     }

@@ -227,23 +227,23 @@ bool sim_transaction_settle(sim_history *history, const sim_answer *answer, sim_
 
 // ---- The check ----
 
-typedef struct event {
+typedef struct transaction_event {
     sk_ns time;
     bool returned;
     const sim_operation *op;
-} event;
+} transaction_event;
 
 // At equal times calls come first, so that the operations overlap.
 static int by_time(const void *left, const void *right)
 {
-    const event *a = left, *b = right;
+    const transaction_event *a = left, *b = right;
     if (a->time != b->time) return a->time < b->time ? -1 : 1;
     if (a->returned != b->returned) return a->returned ? 1 : -1;
     return (a->op > b->op) - (a->op < b->op);
 }
 
 // Each operation is a process of its own, named by its number.
-static void write_event(const sim_history *history, const event *one, sk_buffer *out)
+static void write_event(const sim_history *history, const transaction_event *one, sk_buffer *out)
 {
     const sim_operation *op = one->op;
     bool ok = one->returned && op->outcome == SIM_OUTCOME_OK;
@@ -271,13 +271,13 @@ static void write_event(const sim_history *history, const event *one, sk_buffer 
 
 static void write_history(const sim_history *history, uint32_t key, sk_buffer *out)
 {
-    event *events = sk_alloc(2 * history->count * sizeof *events);
+    transaction_event *events = sk_alloc(2 * history->count * sizeof *events);
     size_t count = 0;
     for (size_t i = 0; i < history->count; i++) {
         const sim_operation *op = &history->list[i];
         if (op->key != key || op->kind == SIM_OPERATION_WATCH) continue; // its reads count in its COMMIT
-        events[count++] = (event){op->start, false, op};
-        if (op->end != SK_NEVER) events[count++] = (event){op->end, true, op};
+        events[count++] = (transaction_event){op->start, false, op};
+        if (op->end != SK_NEVER) events[count++] = (transaction_event){op->end, true, op};
     }
     qsort(events, count, sizeof *events, by_time);
     for (size_t i = 0; i < count; i++) write_event(history, &events[i], out);

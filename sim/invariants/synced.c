@@ -1,20 +1,20 @@
 #include "sim/invariants/synced.h"
 
-typedef struct stage {
+typedef struct sync_stage {
     uint64_t number;
     sk_vector seen;
-} stage;
+} sync_stage;
 
 void sim_synced_init(sim_synced *synced)
 {
     *synced = (sim_synced){0};
-    sk_ring_init(&synced->pending, sizeof(stage));
+    sk_ring_init(&synced->pending, sizeof(sync_stage));
 }
 
 void sim_synced_restart(sim_synced *synced)
 {
     for (size_t i = 0; i < synced->pending.count; i++)
-        sk_vector_deinit(&((stage *)sk_ring_at(&synced->pending, i))->seen);
+        sk_vector_deinit(&((sync_stage *)sk_ring_at(&synced->pending, i))->seen);
     sk_ring_pop_front(&synced->pending, synced->pending.count);
 }
 
@@ -34,18 +34,18 @@ void sim_synced_lose(sim_synced *synced)
 static bool is_new(const sim_synced *synced, uint64_t number)
 {
     size_t count = synced->pending.count;
-    return !count || ((const stage *)sk_ring_at(&synced->pending, count - 1))->number < number;
+    return !count || ((const sync_stage *)sk_ring_at(&synced->pending, count - 1))->number < number;
 }
 
 void sim_synced_look(sim_synced *synced, uint64_t number, uint64_t durable, const sk_vector *seen)
 {
     if (number > durable && is_new(synced, number)) {
-        stage *last = sk_ring_push(&synced->pending);
-        *last = (stage){.number = number};
+        sync_stage *last = sk_ring_push(&synced->pending);
+        *last = (sync_stage){.number = number};
         sk_vector_copy(&last->seen, seen);
     }
     while (synced->pending.count) {
-        stage *first = sk_ring_at(&synced->pending, 0);
+        sync_stage *first = sk_ring_at(&synced->pending, 0);
         if (first->number > durable) break;
         sk_vector_join(&synced->vector, &first->seen);
         sk_vector_deinit(&first->seen);

@@ -17,7 +17,7 @@
 #include "sim/world/recorder.h"
 
 // The healed end of a run, stage by stage. Each must be over within the swarm's heal_max.
-enum stage {
+enum run_stage {
     STAGE_WORK,       // the drawn phases
     STAGE_PROVE,      // healed: every client gets a write through, all nodes become equal
     STAGE_AUDIT,      // every key is read
@@ -61,7 +61,7 @@ static const char *const stage_names[] = {"work",
 
 typedef struct course {
     uint32_t phase; // the next of the swarm's
-    enum stage stage;
+    enum run_stage stage;
     sk_ns since;
     sk_node_id hung; // whose disk hangs
     sk_node_id away; // the follower that has to catch up
@@ -129,7 +129,7 @@ static sk_ns narrow_length(const sim_world *world)
     return 8 * world->swarm.timing.election_max;
 }
 
-static void enter(sim_world *world, course *at, enum stage stage)
+static void enter(sim_world *world, course *at, enum run_stage stage)
 {
     at->stage = stage;
     at->since = world->now;
@@ -224,7 +224,7 @@ static bool may_narrow(const sim_world *world)
 }
 
 // Crash-stop runs skip the second round, since their nodes do not restart.
-static enum stage next_stage(const sim_world *world, enum stage stage)
+static enum run_stage next_stage(const sim_world *world, enum run_stage stage)
 {
     if (stage == STAGE_FOUND) return STAGE_WORK;
     if (stage == STAGE_PROVE && world->swarm.idle) return STAGE_IDLE;
@@ -238,7 +238,7 @@ static enum stage next_stage(const sim_world *world, enum stage stage)
     if (stage == STAGE_AUDIT && may_hang(world)) return STAGE_HANG;
     if (stage == STAGE_AUDIT && may_narrow(world)) return STAGE_NARROW;
     if (stage == STAGE_DESPITE || stage == STAGE_NARROW || stage == STAGE_CATCH_UP) return STAGE_AFTER;
-    return stage == STAGE_LAST_AUDIT || stage == STAGE_DISASTER ? STAGE_END : (enum stage)(stage + 1);
+    return stage == STAGE_LAST_AUDIT || stage == STAGE_DISASTER ? STAGE_END : (enum run_stage)(stage + 1);
 }
 
 static bool all_up(const sim_world *world)

@@ -17,18 +17,18 @@
 #include "base/assert.h"
 
 // Bytes on their way in one direction: read from one side, not yet taken by the other.
-typedef struct direction {
+typedef struct relay_direction {
     uint8_t bytes[SK_LINKS_PIECE];
     size_t begin, end;
-} direction;
+} relay_direction;
 
-typedef struct connection {
+typedef struct relay_connection {
     bool used;
     size_t pair;
-    int sides[2];      // caller and callee; -1: closed, or not connected yet
-    bool connecting;   // the second one is on its way
-    direction ways[2]; // ways[i] comes from sides[i]
-} connection;
+    int sides[2];            // caller and callee; -1: closed, or not connected yet
+    bool connecting;         // the second one is on its way
+    relay_direction ways[2]; // ways[i] comes from sides[i]
+} relay_connection;
 
 typedef struct pair {
     uint32_t from, to; // numbers of nodes
@@ -42,7 +42,7 @@ struct sk_links {
     uint32_t cut;
     size_t pair_count;
     pair pairs[SK_LINKS_PAIRS_MAX];
-    connection connections[SK_LINKS_CONNECTIONS_MAX];
+    relay_connection connections[SK_LINKS_CONNECTIONS_MAX];
 };
 
 static struct sockaddr_in loopback(uint16_t port)
@@ -59,14 +59,14 @@ static bool is_cut(const sk_links *links, size_t index)
     return links->cut >> (of->from - 1) & 1 || links->cut >> (of->to - 1) & 1;
 }
 
-static void end_side(connection *link, size_t side)
+static void end_side(relay_connection *link, size_t side)
 {
     if (link->sides[side] < 0) return;
     close(link->sides[side]);
     link->sides[side] = -1;
 }
 
-static void end(connection *link)
+static void end(relay_connection *link)
 {
     end_side(link, 0);
     end_side(link, 1);
@@ -74,13 +74,13 @@ static void end(connection *link)
 }
 
 // This side is gone. The other learns it now, or when the cut is healed.
-static void lost(sk_links *links, connection *link, size_t side)
+static void lost(sk_links *links, relay_connection *link, size_t side)
 {
     end_side(link, side);
     if (!is_cut(links, link->pair) || link->sides[!side] < 0) end(link);
 }
 
-static void dial(sk_links *links, connection *link)
+static void dial(sk_links *links, relay_connection *link)
 {
     struct sockaddr_in to = loopback(links->pairs[link->pair].to_port);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -92,12 +92,12 @@ static void dial(sk_links *links, connection *link)
 }
 
 // Finds a slot, if necessary by closing the pair's oldest connection.
-static connection *free_place(sk_links *links, size_t index)
+static relay_connection *free_place(sk_links *links, size_t index)
 {
-    connection *oldest = NULL;
+    relay_connection *oldest = NULL;
     size_t of_pair = 0;
     for (size_t i = 0; i < SK_LINKS_CONNECTIONS_MAX; i++) {
-        connection *link = &links->connections[i];
+        relay_connection *link = &links->connections[i];
         of_pair += link->used && link->pair == index;
         if (link->used && link->pair == index && !oldest) oldest = link;
     }
@@ -112,7 +112,7 @@ static connection *free_place(sk_links *links, size_t index)
 static void accept_one(sk_links *links, size_t index)
 {
     int fd = accept4(links->pairs[index].listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    connection *link = fd < 0 ? NULL : free_place(links, index);
+    relay_connection *link = fd < 0 ? NULL : free_place(links, index);
     if (!link) {
         if (fd >= 0) close(fd);
         return;
@@ -129,7 +129,7 @@ static void accept_one(sk_links *links, size_t index)
 // ---- Passing on ----
 
 // 0, or -1 when the side is gone.
-static int flush(direction *way, int to)
+static int flush(relay_direction *way, int to)
 {
     while (way->begin < way->end) {
         ssize_t sent = sk_socket_send(to, way->bytes + way->begin, way->end - way->begin);
@@ -140,9 +140,9 @@ static int flush(direction *way, int to)
     return 0;
 }
 
-static void pass_on(sk_links *links, connection *link, size_t side)
+static void pass_on(sk_links *links, relay_connection *link, size_t side)
 {
-    direction *way = &link->ways[side];
+    relay_direction *way = &link->ways[side];
     if (way->end) return; // the other side is slow
     ssize_t got = sk_socket_receive(link->sides[side], way->bytes, sizeof way->bytes);
     if (got == SK_EAGAIN) return;
@@ -154,7 +154,7 @@ static void pass_on(sk_links *links, connection *link, size_t side)
     if (!link->connecting && flush(way, link->sides[!side])) lost(links, link, !side);
 }
 
-static void on_side(sk_links *links, connection *link, size_t side, short events)
+static void on_side(sk_links *links, relay_connection *link, size_t side, short events)
 {
     bool cut = is_cut(links, link->pair);
     if (cut) {
@@ -181,11 +181,11 @@ static void on_side(sk_links *links, connection *link, size_t side, short events
     else if (over || events & POLLIN) pass_on(links, link, side);
 }
 
-static struct pollfd watch_side(const sk_links *links, const connection *link, size_t side)
+static struct pollfd watch_side(const sk_links *links, const relay_connection *link, size_t side)
 {
     if (!link->used || link->sides[side] < 0) return (struct pollfd){.fd = -1};
     if (is_cut(links, link->pair)) return (struct pollfd){.fd = link->sides[side], .events = POLLRDHUP};
-    const direction *from = &link->ways[side], *to = &link->ways[!side];
+    const relay_direction *from = &link->ways[side], *to = &link->ways[!side];
     bool connecting = side == 1 && link->connecting;
     return (struct pollfd){.fd = link->sides[side],
                            .events =
@@ -198,7 +198,7 @@ static void obey(sk_links *links, uint32_t mask)
 {
     links->cut = mask;
     for (size_t i = 0; i < SK_LINKS_CONNECTIONS_MAX; i++) {
-        connection *link = &links->connections[i];
+        relay_connection *link = &links->connections[i];
         if (link->used && !is_cut(links, link->pair) && (link->sides[0] < 0 || link->sides[1] < 0)) end(link);
     }
 }
@@ -233,7 +233,7 @@ static void *work(void *argument)
         for (size_t i = 0; i < SK_LINKS_CONNECTIONS_MAX; i++) {
             for (size_t side = 0; side < 2; side++) {
                 const struct pollfd *item = &items[FIRST_SIDE + 2 * i + side];
-                connection *link = &links->connections[i];
+                relay_connection *link = &links->connections[i];
                 if (item->fd >= 0 && item->revents && link->used && link->sides[side] == item->fd)
                     on_side(links, link, side, item->revents);
             }

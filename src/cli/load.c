@@ -18,11 +18,11 @@
 
 enum { READ_SIZE = 16 * 1024, EVENTS_MAX = SK_SOCKET_BATCH_MAX, READY_S = 10 };
 
-typedef struct request {
+typedef struct load_request {
     sk_ns since;
     uint8_t kind; // enum sk_load_kind
     bool busy;
-} request;
+} load_request;
 
 struct sk_load_link {
     struct load *load;
@@ -31,7 +31,7 @@ struct sk_load_link {
     bool sending;     // has bytes in the batch that is being gathered
     uint32_t waiting; // requests without their reply
     uint32_t first;   // slot of the oldest, unless multiplexed
-    request *requests;
+    load_request *requests;
     uint32_t *free_slots; // a stack of plan->pipeline - waiting slots; multiplexed only
     sk_buffer out;        // what the socket would not take yet
     sk_buffer in;         // the beginning of a reply
@@ -122,7 +122,7 @@ void sk_load_answered(sk_load_link *link, uint32_t slot)
         sk_load_error(link, text, sizeof text - 1);
         return;
     }
-    request *request = &link->requests[slot];
+    load_request *request = &link->requests[slot];
     request->busy = false;
     link->waiting--;
     if (multiplexed) link->free_slots[pipeline - link->waiting - 1] = slot;
@@ -245,7 +245,7 @@ static void add_request(sk_load_link *link, sk_ns since)
     uint32_t slot = plan->wire->multiplexed ? link->free_slots[plan->pipeline - link->waiting - 1]
                                             : (uint32_t)(((uint64_t)link->first + link->waiting) % plan->pipeline);
     link->waiting++;
-    link->requests[slot] = (request){.since = since, .kind = (uint8_t)kind, .busy = true};
+    link->requests[slot] = (load_request){.since = since, .kind = (uint8_t)kind, .busy = true};
     plan->wire->put(link, &load->out, slot, kind, key);
 }
 

@@ -28,7 +28,7 @@ enum { EXIT_CANNOT_RUN = 126, EXIT_NOT_FOUND = 127, EXIT_SIGNAL = 128 }; // as s
 
 static const sk_ns retry_pause = 100 * SK_MS, call_timeout = 5 * SK_S;
 
-typedef struct lease {
+typedef struct lock_lease {
     sk_endpoint nodes[NODES_MAX];
     size_t node_count, node_index;
     sk_remote remote;
@@ -36,7 +36,7 @@ typedef struct lease {
     char owner[128], ttl_ms[24], token[24];
     sk_ns ttl, renewed_at, give_up_at;
     char problem[256]; // of the last request that failed
-} lease;
+} lock_lease;
 
 enum answer { YES, NO, NO_ANSWER, REFUSED };
 
@@ -45,7 +45,7 @@ static sk_ns earlier(sk_ns a, sk_ns b)
     return a < b ? a : b;
 }
 
-static sk_ns lease_at(const lease *held, unsigned percent)
+static sk_ns lease_at(const lock_lease *held, unsigned percent)
 {
     return held->renewed_at + held->ttl / 100 * percent;
 }
@@ -62,7 +62,7 @@ static bool may_pass(const char *error)
 }
 
 // `words` ends with NULL. After NO_ANSWER the next request goes to the next node.
-static enum answer ask(lease *held, const char *const *words, sk_ns deadline, int64_t *number)
+static enum answer ask(lock_lease *held, const char *const *words, sk_ns deadline, int64_t *number)
 {
     sk_slice argv[WORDS_MAX];
     size_t argc = 0;
@@ -84,7 +84,7 @@ static enum answer ask(lease *held, const char *const *words, sk_ns deadline, in
     return NO_ANSWER;
 }
 
-static enum answer renew(lease *held, sk_ns deadline)
+static enum answer renew(lock_lease *held, sk_ns deadline)
 {
     sk_ns sent = sk_client_now();
     const char *words[] = {"RENEW", held->name, held->token, held->ttl_ms, NULL};
@@ -94,7 +94,7 @@ static enum answer renew(lease *held, sk_ns deadline)
 }
 
 // If no node answers, the lock expires.
-static void release(lease *held)
+static void release(lock_lease *held)
 {
     const char *words[] = {"UNLOCK", held->name, held->token, NULL};
     for (size_t i = 0; i < held->node_count; i++) {
@@ -103,7 +103,7 @@ static void release(lease *held)
 }
 
 // The owner makes it safe to ask again. The grant may have come at any time of the wait, so a RENEW begins the lease.
-static enum answer try_lock(lease *held)
+static enum answer try_lock(lock_lease *held)
 {
     sk_ns now = sk_client_now();
     sk_ns wait = held->give_up_at > now ? earlier(held->give_up_at - now, 60 * SK_S) : 0;
@@ -118,7 +118,7 @@ static enum answer try_lock(lease *held)
     return renew(held, sk_client_now() + held->ttl / 2);
 }
 
-static int acquire(lease *held)
+static int acquire(lock_lease *held)
 {
     for (size_t failures = 0;;) {
         enum answer answer = try_lock(held);
@@ -182,7 +182,7 @@ static void await(child *running, sk_ns until)
 }
 
 // Renews the lease until the command has ended. False: the lease was lost before that was seen.
-static bool keep(lease *held, child *running)
+static bool keep(lock_lease *held, child *running)
 {
     for (sk_ns next = lease_at(held, RENEW_PERCENT);;) {
         sk_ns lost_at = lease_at(held, TERM_PERCENT);
@@ -195,7 +195,7 @@ static bool keep(lease *held, child *running)
     }
 }
 
-static int supervise(lease *held, char **command)
+static int supervise(lock_lease *held, char **command)
 {
     child running = {0};
     if (!start(&running, command, held->token)) {
@@ -219,7 +219,7 @@ static int supervise(lease *held, char **command)
 
 // ---- Arguments ----
 
-static int read_nodes(const sk_arguments *arguments, lease *out)
+static int read_nodes(const sk_arguments *arguments, lock_lease *out)
 {
     const char *list = sk_cli_value(arguments, "--addr");
     if (!list || !strchr(list, ',')) return sk_cli_endpoint(arguments, &out->nodes[out->node_count++]);
@@ -235,7 +235,7 @@ static int read_nodes(const sk_arguments *arguments, lease *out)
     return 0;
 }
 
-static int read_lease(const sk_arguments *arguments, lease *out)
+static int read_lease(const sk_arguments *arguments, lock_lease *out)
 {
     const char *ttl = sk_cli_value(arguments, "--ttl"), *wait = sk_cli_value(arguments, "--wait");
     const char *limit = sk_cli_value(arguments, "--limit");
@@ -254,7 +254,7 @@ static int read_lease(const sk_arguments *arguments, lease *out)
 
 static int run(const sk_arguments *arguments)
 {
-    lease held = {0};
+    lock_lease held = {0};
     int code = read_lease(arguments, &held);
     if (code) return code;
     char host[65] = "";

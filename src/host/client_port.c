@@ -9,23 +9,23 @@
 
 #define HALF_CLOSED_MAX (10 * SK_S)
 
-typedef struct connection {
+typedef struct client_connection {
     sk_stream stream; // first: the node's handle is a pointer to it
     sk_client_port *port;
     sk_client *client; // NULL: the node has forgotten it
     sk_list link;
-} connection;
+} client_connection;
 
-static connection *connection_of(const sk_stream *stream)
+static client_connection *connection_of(const sk_stream *stream)
 {
-    return SK_CONTAINER(stream, connection, stream);
+    return SK_CONTAINER(stream, client_connection, stream);
 }
 
 // ---- Stream callbacks ----
 
 static size_t on_receive(sk_stream *stream, sk_slice input)
 {
-    const connection *one = connection_of(stream);
+    const client_connection *one = connection_of(stream);
     sk_host_input(one->port->host);
     return sk_node_client_receive(one->port->host->node, one->client, input);
 }
@@ -46,7 +46,7 @@ static bool may_grow(sk_stream *stream)
 // All replies of a client have gone.
 static void on_drained(sk_stream *stream)
 {
-    const connection *one = connection_of(stream);
+    const client_connection *one = connection_of(stream);
     // Only a client that was stalled on its output needs a turn.
     if (sk_node_client_stalled(one->client)) sk_host_input(one->port->host);
     sk_node_client_drained(one->port->host->node, one->client);
@@ -54,7 +54,7 @@ static void on_drained(sk_stream *stream)
 
 static void on_hung_up(sk_stream *stream)
 {
-    const connection *one = connection_of(stream);
+    const client_connection *one = connection_of(stream);
     sk_host_input(one->port->host);
     sk_node_client_hung_up(one->client);
 }
@@ -70,7 +70,7 @@ static void on_ended(sk_stream *stream)
 static void on_closed(sk_stream *stream, const char *why)
 {
     (void)why;
-    connection *one = connection_of(stream);
+    client_connection *one = connection_of(stream);
     sk_host *host = one->port->host;
     if (one->client && host->node) {
         sk_host_input(host);
@@ -123,7 +123,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     }
     char address[SK_ADDRESS_TEXT_MAX];
     sk_address_format(from, address);
-    connection *one = sk_alloc_zeroed(sizeof *one);
+    client_connection *one = sk_alloc_zeroed(sizeof *one);
     if (port->count < port->count_max) {
         sk_host_input(host);
         one->client = sk_node_client_open(host->node, one, address);
@@ -166,6 +166,6 @@ void sk_client_port_close(sk_client_port *port)
 {
     sk_listener_close(&port->listener);
     for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
-        sk_stream_cut(&SK_CONTAINER(at, connection, link)->stream, "this node stops");
+        sk_stream_cut(&SK_CONTAINER(at, client_connection, link)->stream, "this node stops");
     }
 }

@@ -5,11 +5,11 @@
 
 enum { END = 0xff, LONG_SIZE = 0xfe };
 
-typedef struct element {
+typedef struct compact_element {
     bool is_number;
     int64_t number;
     sk_slice text;
-} element;
+} compact_element;
 
 static int64_t extend_sign(uint64_t value, size_t bits)
 {
@@ -60,20 +60,20 @@ bool sk_compact_done(const sk_compact *list)
     return sk_reader_done(&list->in) && (list->declared == UINT64_MAX || list->declared == list->taken);
 }
 
-static element number(int64_t value)
+static compact_element number(int64_t value)
 {
-    return (element){.is_number = true, .number = value};
+    return (compact_element){.is_number = true, .number = value};
 }
 
-static element text(sk_reader *in, uint32_t size)
+static compact_element text(sk_reader *in, uint32_t size)
 {
-    return (element){.text = sk_read_bytes(in, size)};
+    return (compact_element){.text = sk_read_bytes(in, size)};
 }
 
-static element malformed(sk_reader *in)
+static compact_element malformed(sk_reader *in)
 {
     in->bad = true;
-    return (element){0};
+    return (compact_element){0};
 }
 
 // Of the back link behind a listpack's element. Redis 7 takes the longer form one size early, except at the first step.
@@ -82,11 +82,11 @@ static size_t link_size(size_t size)
     return size < 128 ? 1 : size < (1 << 14) - 1 ? 2 : size < (1 << 21) - 1 ? 3 : size < (1 << 28) - 1 ? 4 : 5;
 }
 
-static element next_of_listpack(sk_reader *in)
+static compact_element next_of_listpack(sk_reader *in)
 {
     const uint8_t *begin = in->at;
     uint32_t first = sk_read_u8(in);
-    element found;
+    compact_element found;
     if (first < 0x80) found = number(first);
     else if (first < 0xc0) found = text(in, first & 0x3f);
     else if (first < 0xe0) found = number(extend_sign((first & 0x1f) << 8 | sk_read_u8(in), 13));
@@ -108,7 +108,7 @@ static uint32_t read_short_or_long(sk_reader *in)
     return first == LONG_SIZE ? sk_read_u32(in) : first;
 }
 
-static element next_of_ziplist(sk_reader *in)
+static compact_element next_of_ziplist(sk_reader *in)
 {
     read_short_or_long(in); // the back link
     uint32_t first = sk_read_u8(in);
@@ -125,16 +125,16 @@ static element next_of_ziplist(sk_reader *in)
     }
 }
 
-static element next_of_zipmap(sk_reader *in, bool is_value)
+static compact_element next_of_zipmap(sk_reader *in, bool is_value)
 {
     uint32_t size = read_short_or_long(in);
     uint8_t padding = is_value ? sk_read_u8(in) : 0;
-    element found = text(in, size);
+    compact_element found = text(in, size);
     sk_read_bytes(in, padding);
     return found;
 }
 
-static element next(sk_compact *list)
+static compact_element next(sk_compact *list)
 {
     if (!sk_reader_left(&list->in)) return malformed(&list->in);
     list->taken++;
@@ -148,14 +148,14 @@ static element next(sk_compact *list)
 
 sk_slice sk_compact_text(sk_compact *list, char room[SK_COMPACT_TEXT_SIZE])
 {
-    element found = next(list);
+    compact_element found = next(list);
     if (!found.is_number) return found.text;
     return sk_slice_make(room, (size_t)snprintf(room, SK_COMPACT_TEXT_SIZE, "%" PRId64, found.number));
 }
 
 int64_t sk_compact_number(sk_compact *list)
 {
-    element found = next(list);
+    compact_element found = next(list);
     list->in.bad |= !found.is_number;
     return found.number;
 }

@@ -92,7 +92,7 @@ static bool parse_lock(size_t argc, const sk_slice *argv, sk_blocking *out)
     return false;
 }
 
-static const struct form {
+static const struct blocking_form {
     const char *name;
     bool (*parse)(size_t argc, const sk_slice *argv, sk_blocking *out);
     sk_blocking fixed;

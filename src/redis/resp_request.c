@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "redis/resp.h"
 
-enum state { STATE_START, STATE_INLINE, STATE_COUNT, STATE_HEADER, STATE_BYTES, STATE_FAILED };
+enum parser_parser_state { STATE_START, STATE_INLINE, STATE_COUNT, STATE_HEADER, STATE_BYTES, STATE_FAILED };
 enum { ARGUMENTS_MIN = 16, ARGUMENTS_KEPT_MAX = 4096, UNQUOTED_KEPT_MAX = 4096 };
 
 void sk_resp_parser_init(sk_resp_parser *parser, const sk_resp_limits *limits)

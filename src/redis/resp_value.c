@@ -12,11 +12,11 @@ enum { LINE_SIZE_MAX = 64 * 1024, NUMBER_TEXT_MAX = 400 };
 
 // An aggregate that lacks `left` values. Its address stays while values are added inside it: only the
 // innermost aggregate's items move.
-typedef struct frame {
+typedef struct resp_frame {
     sk_resp_value *value;
     uint64_t left;
     bool attribute; // says something about the value behind it: read over
-} frame;
+} resp_frame;
 
 typedef struct reader {
     sk_slice input;
@@ -173,10 +173,10 @@ static sk_resp_value *add_item(sk_resp_value *value)
 }
 
 // Where the next value goes; NULL: the outermost value is complete.
-static sk_resp_value *next_slot(frame *frames, size_t *depth)
+static sk_resp_value *next_slot(resp_frame *frames, size_t *depth)
 {
     while (*depth) {
-        frame *top = &frames[*depth - 1];
+        resp_frame *top = &frames[*depth - 1];
         if (top->left) {
             top->left--;
             return add_item(top->value);
@@ -192,7 +192,7 @@ static sk_resp_value *next_slot(frame *frames, size_t *depth)
 
 int sk_resp_value_parse(sk_slice input, sk_resp_value *out, size_t *used)
 {
-    frame frames[SK_RESP_DEPTH_MAX];
+    resp_frame frames[SK_RESP_DEPTH_MAX];
     size_t depth = 0;
     reader r = {.input = input};
     *out = (sk_resp_value){.type = SK_RESP_NULL};
@@ -204,7 +204,7 @@ int sk_resp_value_parse(sk_slice input, sk_resp_value *out, size_t *used)
         if (got != READ_OK) return got;
         if (!left && type != '|') continue;
         if (depth == SK_RESP_DEPTH_MAX) return SK_EPROTOCOL;
-        frames[depth++] = (frame){.value = value, .left = left, .attribute = type == '|'};
+        frames[depth++] = (resp_frame){.value = value, .left = left, .attribute = type == '|'};
     }
     *used = r.at;
     return 1;

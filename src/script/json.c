@@ -18,21 +18,21 @@ static void check_arguments(lua_State *lua)
 
 // ---- Writing ----
 
-typedef struct writing {
+typedef struct json_writer {
     lua_State *lua;
     sk_script_engine *engine;
     sk_buffer *out;
     int depth;
-} writing;
+} json_writer;
 
-static void write_value(writing *to);
+static void write_value(json_writer *to);
 
-static void refuse(writing *to, int at, const char *why)
+static void refuse(json_writer *to, int at, const char *why)
 {
     sk_lua.L_error(to->lua, "Cannot serialise %s: %s", sk_lua.typename(to->lua, sk_lua.type(to->lua, at)), why);
 }
 
-static void write_text(writing *to, int at)
+static void write_text(json_writer *to, int at)
 {
     static const char letters[] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r'};
     size_t size;
@@ -53,7 +53,7 @@ static void write_text(writing *to, int at)
     sk_buffer_append_byte(to->out, '"');
 }
 
-static void write_number(writing *to, int at)
+static void write_number(json_writer *to, int at)
 {
     double number = sk_lua.tonumber(to->lua, at);
     int invalid = to->engine->json.encode_invalid;
@@ -70,7 +70,7 @@ static void write_number(writing *to, int at)
 }
 
 // The greatest index of the table at the top if it has nothing but indices, or ARRAY_NOT.
-static int array_size(writing *to)
+static int array_size(json_writer *to)
 {
     lua_State *lua = to->lua;
     const sk_json_settings *settings = &to->engine->json;
@@ -91,7 +91,7 @@ static int array_size(writing *to)
     return is_sparse ? ARRAY_NOT : (int)greatest;
 }
 
-static void write_array(writing *to, int size)
+static void write_array(json_writer *to, int size)
 {
     sk_buffer_append_byte(to->out, '[');
     for (int i = 1; i <= size; i++) {
@@ -103,7 +103,7 @@ static void write_array(writing *to, int size)
     sk_buffer_append_byte(to->out, ']');
 }
 
-static void write_object(writing *to)
+static void write_object(json_writer *to)
 {
     lua_State *lua = to->lua;
     bool is_first = true;
@@ -127,7 +127,7 @@ static void write_object(writing *to)
     sk_buffer_append_byte(to->out, '}');
 }
 
-static void write_table(writing *to)
+static void write_table(json_writer *to)
 {
     if (++to->depth > to->engine->json.encode_depth_max || !sk_lua.checkstack(to->lua, 5))
         sk_lua.L_error(to->lua, "Cannot serialise, excessive nesting (%d)", to->depth);
@@ -137,7 +137,7 @@ static void write_table(writing *to)
     to->depth--;
 }
 
-static void write_value(writing *to)
+static void write_value(json_writer *to)
 {
     sk_script_charge(to->lua, to->engine, 1);
     sk_script_check_scratch(to->lua, to->engine);
@@ -158,7 +158,7 @@ static int run_encode(lua_State *lua)
 {
     check_arguments(lua);
     sk_script_engine *engine = sk_script_engine_of(lua);
-    writing to = {.lua = lua, .engine = engine, .out = &engine->scratch};
+    json_writer to = {.lua = lua, .engine = engine, .out = &engine->scratch};
     sk_buffer_clear(to.out);
     write_value(&to);
     sk_lua.pushlstring(lua, (const char *)to.out->data, to.out->size);
@@ -191,15 +191,15 @@ typedef struct token {
     const char *why; // T_ERROR
 } token;
 
-typedef struct reading {
+typedef struct json_reader {
     lua_State *lua;
     sk_script_engine *engine;
     const char *text, *at; // a NUL ends it
     sk_buffer *unescaped;  // of T_STRING
     int depth;
-} reading;
+} json_reader;
 
-static token broken(reading *in, const char *why)
+static token broken(json_reader *in, const char *why)
 {
     return (token){.kind = T_ERROR, .begin = in->at - in->text, .why = why};
 }
@@ -232,7 +232,7 @@ static void append_code_point(sk_buffer *out, int code)
 }
 
 // \u at in->at, and the second half of a pair.
-static bool read_unicode(reading *in)
+static bool read_unicode(json_reader *in)
 {
     int code = read_unit(in->at + 2);
     if (code < 0) return false;
@@ -250,7 +250,7 @@ static bool read_unicode(reading *in)
     return true;
 }
 
-static token read_text(reading *in)
+static token read_text(json_reader *in)
 {
     static const char from[] = "\"\\/btnfr", to[] = "\"\\/\b\t\n\f\r";
     ptrdiff_t begin = in->at++ - in->text;
@@ -283,7 +283,7 @@ static bool is_invalid_number(const char *at)
     return strncasecmp(at, "inf", 3) == 0 || strncasecmp(at, "nan", 3) == 0;
 }
 
-static token read_number(reading *in)
+static token read_number(json_reader *in)
 {
     char *end;
     token found = {.kind = T_NUMBER, .begin = in->at - in->text, .number = strtod(in->at, &end)};
@@ -292,14 +292,14 @@ static token read_number(reading *in)
     return found;
 }
 
-static token read_word(reading *in, const char *word, enum kind kind, double value)
+static token read_word(json_reader *in, const char *word, enum kind kind, double value)
 {
     token found = {.kind = kind, .begin = in->at - in->text, .number = value};
     in->at += strlen(word);
     return found;
 }
 
-static token next_token(reading *in)
+static token next_token(json_reader *in)
 {
     static const char marks[] = "{}[]:,";
     static const enum kind kinds[] = {T_OBJ_BEGIN, T_OBJ_END, T_ARR_BEGIN, T_ARR_END, T_COLON, T_COMMA};
@@ -319,20 +319,20 @@ static token next_token(reading *in)
     return broken(in, "invalid token");
 }
 
-static void refuse_token(reading *in, const char *expected, const token *found)
+static void refuse_token(json_reader *in, const char *expected, const token *found)
 {
     sk_lua.L_error(in->lua, "Expected %s but found %s at character %d", expected,
                    found->kind == T_ERROR ? found->why : kind_names[found->kind], (int)found->begin + 1);
 }
 
-static void push_value(reading *in, const token *first);
+static void push_value(json_reader *in, const token *first);
 
-static void push_text(reading *in)
+static void push_text(json_reader *in)
 {
     sk_lua.pushlstring(in->lua, (const char *)in->unescaped->data, in->unescaped->size);
 }
 
-static void descend(reading *in)
+static void descend(json_reader *in)
 {
     if (++in->depth > in->engine->json.decode_depth_max || !sk_lua.checkstack(in->lua, 4))
         sk_lua.L_error(in->lua, "Found too many nested data structures (%d) at character %d", in->depth,
@@ -340,7 +340,7 @@ static void descend(reading *in)
     sk_lua.createtable(in->lua, 0, 0);
 }
 
-static void push_object(reading *in)
+static void push_object(json_reader *in)
 {
     descend(in);
     token found = next_token(in);
@@ -361,7 +361,7 @@ static void push_object(reading *in)
     in->depth--;
 }
 
-static void push_array(reading *in)
+static void push_array(json_reader *in)
 {
     descend(in);
     token found = next_token(in);
@@ -377,7 +377,7 @@ static void push_array(reading *in)
     in->depth--;
 }
 
-static void push_value(reading *in, const token *first)
+static void push_value(json_reader *in, const token *first)
 {
     sk_script_charge(in->lua, in->engine, 1);
     switch (first->kind) {
@@ -400,7 +400,7 @@ static int run_decode(lua_State *lua)
     if (size >= 2 && (!text[0] || !text[1]))
         return sk_lua.L_error(lua, "JSON parser does not support UTF-16 or UTF-32");
     sk_script_charge(lua, engine, size / 4);
-    reading in = {.lua = lua, .engine = engine, .text = text, .at = text, .unescaped = &engine->scratch};
+    json_reader in = {.lua = lua, .engine = engine, .text = text, .at = text, .unescaped = &engine->scratch};
     token found = next_token(&in);
     push_value(&in, &found);
     found = next_token(&in);

@@ -13,24 +13,24 @@
 
 enum { INTEGER_SIZE_MAX = 32, ALIGNMENT = 8 };
 
-typedef struct layout {
+typedef struct struct_layout {
     lua_State *lua;
     const char *at;
     bool big;
     size_t alignment;
-} layout;
+} struct_layout;
 
-typedef struct item {
+typedef struct layout_item {
     char option;
     size_t size;
-} item;
+} layout_item;
 
 static bool is_power_of_two(size_t number)
 {
     return number && !(number & (number - 1));
 }
 
-static size_t read_number(layout *in, size_t otherwise)
+static size_t read_number(struct_layout *in, size_t otherwise)
 {
     if (!isdigit((unsigned char)*in->at)) return otherwise;
     size_t number = 0;
@@ -41,9 +41,9 @@ static size_t read_number(layout *in, size_t otherwise)
     return number;
 }
 
-static item next_item(layout *in)
+static layout_item next_item(struct_layout *in)
 {
-    item next = {.option = *in->at++};
+    layout_item next = {.option = *in->at++};
     switch (next.option) {
     case 'b':
     case 'B':
@@ -79,14 +79,14 @@ static item next_item(layout *in)
     return next;
 }
 
-static size_t padding(const layout *in, const item *next, size_t at)
+static size_t padding(const struct_layout *in, const layout_item *next, size_t at)
 {
     if (!next->size || next->option == 'c') return 0;
     size_t unit = next->size < in->alignment ? next->size : in->alignment;
     return (unit - (at & (unit - 1))) & (unit - 1);
 }
 
-static bool is_integer(const item *next)
+static bool is_integer(const layout_item *next)
 {
     return strchr("bBhHlLTiI", next->option) != NULL;
 }
@@ -102,7 +102,7 @@ static void write_bits(sk_buffer *out, uint64_t bits, uint8_t above, size_t size
     }
 }
 
-static void write_real(layout *in, sk_buffer *out, int argument, size_t size)
+static void write_real(struct_layout *in, sk_buffer *out, int argument, size_t size)
 {
     double number = sk_lua.L_checknumber(in->lua, argument);
     float narrow = (float)number;
@@ -113,7 +113,7 @@ static void write_real(layout *in, sk_buffer *out, int argument, size_t size)
     write_bits(out, size == 4 ? narrow_bits : bits, 0, size, in->big);
 }
 
-static void write_integer(layout *in, sk_buffer *out, int argument, size_t size)
+static void write_integer(struct_layout *in, sk_buffer *out, int argument, size_t size)
 {
     double number = sk_lua.L_checknumber(in->lua, argument);
     uint64_t bits = number >= 0x1p63    ? number < 0x1p64 ? (uint64_t)number : 0
@@ -122,7 +122,7 @@ static void write_integer(layout *in, sk_buffer *out, int argument, size_t size)
     write_bits(out, bits, number < 0 ? 0xff : 0, size, in->big);
 }
 
-static void write_text(layout *in, sk_buffer *out, int argument, const item *next)
+static void write_text(struct_layout *in, sk_buffer *out, int argument, const layout_item *next)
 {
     size_t size;
     const char *text = sk_lua.L_checklstring(in->lua, argument, &size);
@@ -135,7 +135,7 @@ static void write_text(layout *in, sk_buffer *out, int argument, const item *nex
 static int run_pack(lua_State *lua)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
-    layout in = {.lua = lua, .at = sk_lua.L_checklstring(lua, 1, NULL), .alignment = 1};
+    struct_layout in = {.lua = lua, .at = sk_lua.L_checklstring(lua, 1, NULL), .alignment = 1};
     sk_buffer *out = &engine->scratch;
     int argument = 2;
     sk_buffer_clear(out);
@@ -143,7 +143,7 @@ static int run_pack(lua_State *lua)
     while (*in.at) {
         sk_script_charge(lua, engine, 1);
         sk_script_check_scratch(lua, engine);
-        item next = next_item(&in);
+        layout_item next = next_item(&in);
         for (size_t i = padding(&in, &next, out->size); i; i--) sk_buffer_append_byte(out, 0);
         if (is_integer(&next)) write_integer(&in, out, argument++, next.size);
         else if (next.option == 'f' || next.option == 'd') write_real(&in, out, argument++, next.size);
@@ -156,14 +156,14 @@ static int run_pack(lua_State *lua)
 
 // ---- Reading ----
 
-static uint64_t read_bits(const layout *in, const uint8_t *bytes, size_t size)
+static uint64_t read_bits(const struct_layout *in, const uint8_t *bytes, size_t size)
 {
     uint64_t bits = 0;
     for (size_t i = 0; i < size && i < 8; i++) bits |= (uint64_t)bytes[in->big ? size - 1 - i : i] << 8 * i;
     return bits;
 }
 
-static void push_number(const layout *in, const item *next, const uint8_t *bytes)
+static void push_number(const struct_layout *in, const layout_item *next, const uint8_t *bytes)
 {
     uint64_t bits = read_bits(in, bytes, next->size);
     uint32_t narrow_bits = (uint32_t)bits;
@@ -179,7 +179,7 @@ static void push_number(const layout *in, const item *next, const uint8_t *bytes
 }
 
 // Its size becomes known: of 'c0' by the number before, which it takes away, of 's' by its NUL, which counts.
-static void push_text(const layout *in, item *next, const uint8_t *bytes, size_t left)
+static void push_text(const struct_layout *in, layout_item *next, const uint8_t *bytes, size_t left)
 {
     lua_State *lua = in->lua;
     if (next->option == 's') {
@@ -203,7 +203,7 @@ static void push_text(const layout *in, item *next, const uint8_t *bytes, size_t
 static int run_unpack(lua_State *lua)
 {
     size_t size;
-    layout in = {.lua = lua, .at = sk_lua.L_checklstring(lua, 1, NULL), .alignment = 1};
+    struct_layout in = {.lua = lua, .at = sk_lua.L_checklstring(lua, 1, NULL), .alignment = 1};
     const uint8_t *bytes = (const uint8_t *)sk_lua.L_checklstring(lua, 2, &size);
     ptrdiff_t from = sk_lua.L_optinteger(lua, 3, 1);
     if (from < 1) return sk_lua.L_argerror(lua, 3, "offset must be 1 or greater");
@@ -212,7 +212,7 @@ static int run_unpack(lua_State *lua)
     while (*in.at) {
         sk_script_charge(lua, sk_script_engine_of(lua), 1);
         sk_lua.L_checkstack(lua, 3, "too many results");
-        item next = next_item(&in);
+        layout_item next = next_item(&in);
         if (at <= size) at += padding(&in, &next, at);
         if (at > size || next.size > size - at) return sk_lua.L_argerror(lua, 2, "data string too short");
         if (next.option == 'c' || next.option == 's') push_text(&in, &next, bytes + at, size - at);
@@ -225,10 +225,10 @@ static int run_unpack(lua_State *lua)
 
 static int run_size(lua_State *lua)
 {
-    layout in = {.lua = lua, .at = sk_lua.L_checklstring(lua, 1, NULL), .alignment = 1};
+    struct_layout in = {.lua = lua, .at = sk_lua.L_checklstring(lua, 1, NULL), .alignment = 1};
     size_t size = 0;
     while (*in.at) {
-        item next = next_item(&in);
+        layout_item next = next_item(&in);
         if (next.option == 's') return sk_lua.L_argerror(lua, 1, "option 's' has no fixed size");
         if (next.option == 'c' && !next.size) return sk_lua.L_argerror(lua, 1, "option 'c0' has no fixed size");
         size += padding(&in, &next, size) + next.size;

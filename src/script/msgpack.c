@@ -8,11 +8,11 @@ enum { WRITTEN_DEPTH_MAX = 16, READ_DEPTH_MAX = 500 };
 
 // ---- Writing ----
 
-typedef struct writing {
+typedef struct msgpack_writer {
     lua_State *lua;
     sk_script_engine *engine;
     sk_buffer *out;
-} writing;
+} msgpack_writer;
 
 static void write_type(sk_buffer *out, uint8_t type, uint64_t value, int size)
 {
@@ -58,7 +58,7 @@ static void write_number(sk_buffer *out, double number)
     else write_type(out, 0xcb, bits, 8);
 }
 
-static void write_value(writing *to, int level);
+static void write_value(msgpack_writer *to, int level);
 
 static bool is_array(lua_State *lua, size_t *count)
 {
@@ -73,7 +73,7 @@ static bool is_array(lua_State *lua, size_t *count)
     return only_indices && greatest == (double)*count;
 }
 
-static void write_table(writing *to, int level)
+static void write_table(msgpack_writer *to, int level)
 {
     lua_State *lua = to->lua;
     size_t count;
@@ -99,7 +99,7 @@ static void write_table(writing *to, int level)
 }
 
 // Tables below the deepest level are nil, so that one that has itself ends.
-static void write_value(writing *to, int level)
+static void write_value(msgpack_writer *to, int level)
 {
     sk_script_charge(to->lua, to->engine, 1);
     sk_script_check_scratch(to->lua, to->engine);
@@ -126,7 +126,7 @@ static int run_pack(lua_State *lua)
     int count = sk_lua.gettop(lua);
     if (!count) return sk_lua.L_argerror(lua, 0, "MessagePack pack needs input.");
     sk_script_engine *engine = sk_script_engine_of(lua);
-    writing to = {.lua = lua, .engine = engine, .out = &engine->scratch};
+    msgpack_writer to = {.lua = lua, .engine = engine, .out = &engine->scratch};
     sk_buffer_clear(to.out);
     for (int i = 1; i <= count; i++) {
         sk_lua.pushvalue(lua, i);
@@ -139,16 +139,16 @@ static int run_pack(lua_State *lua)
 
 // ---- Reading ----
 
-typedef struct reading {
+typedef struct msgpack_reader {
     lua_State *lua;
     sk_script_engine *engine;
     const uint8_t *at, *end;
     int depth;
-} reading;
+} msgpack_reader;
 
-static void push_next(reading *in);
+static void push_next(msgpack_reader *in);
 
-static const uint8_t *take(reading *in, uint64_t size)
+static const uint8_t *take(msgpack_reader *in, uint64_t size)
 {
     if (size > (uint64_t)(in->end - in->at)) sk_lua.L_error(in->lua, "Missing bytes in input.");
     const uint8_t *taken = in->at;
@@ -156,7 +156,7 @@ static const uint8_t *take(reading *in, uint64_t size)
     return taken;
 }
 
-static uint64_t take_number(reading *in, int size)
+static uint64_t take_number(msgpack_reader *in, int size)
 {
     const uint8_t *bytes = take(in, (uint64_t)size);
     uint64_t value = 0;
@@ -164,13 +164,13 @@ static uint64_t take_number(reading *in, int size)
     return value;
 }
 
-static void push_text(reading *in, uint64_t size)
+static void push_text(msgpack_reader *in, uint64_t size)
 {
     const char *text = (const char *)take(in, size);
     sk_lua.pushlstring(in->lua, text, (size_t)size);
 }
 
-static void push_array(reading *in, uint64_t count)
+static void push_array(msgpack_reader *in, uint64_t count)
 {
     sk_lua.createtable(in->lua, 0, 0);
     for (uint64_t i = 1; i <= count; i++) {
@@ -179,7 +179,7 @@ static void push_array(reading *in, uint64_t count)
     }
 }
 
-static void push_map(reading *in, uint64_t count)
+static void push_map(msgpack_reader *in, uint64_t count)
 {
     sk_lua.createtable(in->lua, 0, 0);
     for (uint64_t i = 0; i < count; i++) {
@@ -189,7 +189,7 @@ static void push_map(reading *in, uint64_t count)
     }
 }
 
-static void push_real(reading *in, bool is_double)
+static void push_real(msgpack_reader *in, bool is_double)
 {
     uint64_t bits = take_number(in, is_double ? 8 : 4);
     uint32_t narrow_bits = (uint32_t)bits;
@@ -200,13 +200,13 @@ static void push_real(reading *in, bool is_double)
     sk_lua.pushnumber(in->lua, is_double ? number : (double)narrow);
 }
 
-static void push_signed(reading *in, int size)
+static void push_signed(msgpack_reader *in, int size)
 {
     int unused = 64 - 8 * size;
     sk_lua.pushnumber(in->lua, (double)((int64_t)(take_number(in, size) << unused) >> unused));
 }
 
-static void push_typed(reading *in, uint8_t type)
+static void push_typed(msgpack_reader *in, uint8_t type)
 {
     lua_State *lua = in->lua;
     switch (type) {
@@ -234,7 +234,7 @@ static void push_typed(reading *in, uint8_t type)
     }
 }
 
-static void push_next(reading *in)
+static void push_next(msgpack_reader *in)
 {
     sk_script_charge(in->lua, in->engine, 1);
     sk_lua.L_checkstack(in->lua, 4, "too many return values at once; use unpack_one or unpack_limit instead.");
@@ -261,7 +261,7 @@ static int unpack(lua_State *lua, ptrdiff_t limit, ptrdiff_t offset, bool tells_
         return sk_lua.L_error(lua, "Start offset %d greater than input length %d.", (int)offset, (int)size);
     sk_lua.settop(lua, 1);
     if (tells_place) sk_lua.pushnil(lua);
-    reading in = {.lua = lua, .engine = sk_script_engine_of(lua), .at = bytes + offset, .end = bytes + size};
+    msgpack_reader in = {.lua = lua, .engine = sk_script_engine_of(lua), .at = bytes + offset, .end = bytes + size};
     for (ptrdiff_t i = 0; in.at < in.end && i < limit; i++) push_next(&in);
     if (tells_place) {
         sk_lua.pushnumber(lua, in.at == in.end ? -1 : (double)(in.at - bytes));

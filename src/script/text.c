@@ -125,13 +125,13 @@ static int run_gmatch(lua_State *lua)
 // The text that is made is a part of engine->joined: a function that is asked for a replacement may use gsub too,
 // behind it, and may end by an error that somebody catches. So it is cut to where this part ends before something is
 // added.
-typedef struct joining {
+typedef struct text_joining {
     sk_script_engine *engine;
     lua_State *lua;
     size_t begin, end;
-} joining;
+} text_joining;
 
-static void join(joining *to, const char *data, size_t size)
+static void join(text_joining *to, const char *data, size_t size)
 {
     sk_buffer *joined = &to->engine->joined;
     if (size > to->engine->limits.memory_max || to->end > to->engine->limits.memory_max)
@@ -143,7 +143,7 @@ static void join(joining *to, const char *data, size_t size)
 }
 
 // A text in which %1 is a capture.
-static void join_text(joining *to, sk_pattern *in, const char *begin, const char *end)
+static void join_text(text_joining *to, sk_pattern *in, const char *begin, const char *end)
 {
     text given;
     given.data = sk_lua.tolstring(in->lua, 3, &given.size);
@@ -168,7 +168,7 @@ static void join_text(joining *to, sk_pattern *in, const char *begin, const char
     }
 }
 
-static void join_replacement(joining *to, sk_pattern *in, const char *begin, const char *end)
+static void join_replacement(text_joining *to, sk_pattern *in, const char *begin, const char *end)
 {
     lua_State *lua = in->lua;
     int type = sk_lua.type(lua, 3);
@@ -207,7 +207,7 @@ static int run_gsub(lua_State *lua)
     ptrdiff_t most = sk_lua.L_optinteger(lua, 4, (ptrdiff_t)subject.size + 1);
     sk_lua.settop(lua, 4);
     int depth = sk_script_enter(lua, engine);
-    joining to = {.engine = engine, .lua = lua, .begin = engine->joined.size, .end = engine->joined.size};
+    text_joining to = {.engine = engine, .lua = lua, .begin = engine->joined.size, .end = engine->joined.size};
     sk_pattern in = pattern_for(lua, subject, pattern);
     bool anchored = pattern.size && *pattern.data == '^';
     const char *at = subject.data;

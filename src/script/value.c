@@ -8,14 +8,14 @@ enum { GIVEN_DEPTH_MAX = 500, TAKEN_DEPTH_MAX = 64 };
 
 // ---- A reply becomes a value ----
 
-typedef struct reading {
+typedef struct value_reader {
     lua_State *lua;
     sk_script_engine *engine;
     const uint8_t *at, *end;
     int depth;
-} reading;
+} value_reader;
 
-static sk_slice read_line(reading *in)
+static sk_slice read_line(value_reader *in)
 {
     const uint8_t *line_end = memmem(in->at, (size_t)(in->end - in->at), "\r\n", 2);
     if (!line_end) sk_lua.L_error(in->lua, "malformed reply");
@@ -24,12 +24,12 @@ static sk_slice read_line(reading *in)
     return line;
 }
 
-static int64_t read_count(reading *in)
+static int64_t read_count(value_reader *in)
 {
     return strtoll((const char *)read_line(in).data, NULL, 10); // it ends at the \r
 }
 
-static sk_slice read_bytes(reading *in, int64_t size)
+static sk_slice read_bytes(value_reader *in, int64_t size)
 {
     if (size < 0 || in->end - in->at < 2 || size > in->end - in->at - 2) sk_lua.L_error(in->lua, "malformed reply");
     sk_slice bytes = sk_slice_make(in->at, (size_t)size);
@@ -61,9 +61,9 @@ void sk_script_push_error(lua_State *lua, const char *text, size_t size)
     sk_lua.setfield(lua, -2, "err");
 }
 
-static void push_value(reading *in);
+static void push_value(value_reader *in);
 
-static void push_elements(reading *in, int64_t count)
+static void push_elements(value_reader *in, int64_t count)
 {
     sk_lua.createtable(in->lua, count > 0 && count < in->end - in->at ? (int)count : 0, 0);
     for (int64_t i = 1; i <= count; i++) {
@@ -73,7 +73,7 @@ static void push_elements(reading *in, int64_t count)
 }
 
 // {map = {key = value}} and {set = {member = true}}
-static void push_keyed(reading *in, bool is_map, int64_t count)
+static void push_keyed(value_reader *in, bool is_map, int64_t count)
 {
     sk_lua.createtable(in->lua, 0, 1);
     sk_lua.createtable(in->lua, 0, 0);
@@ -86,7 +86,7 @@ static void push_keyed(reading *in, bool is_map, int64_t count)
     sk_lua.setfield(in->lua, -2, is_map ? "map" : "set");
 }
 
-static void push_verbatim(reading *in)
+static void push_verbatim(value_reader *in)
 {
     sk_slice bytes = read_bytes(in, read_count(in));
     if (bytes.size < 4) sk_lua.L_error(in->lua, "malformed reply");
@@ -97,14 +97,14 @@ static void push_verbatim(reading *in)
     sk_lua.setfield(in->lua, -2, "verbatim_string");
 }
 
-static void push_double(reading *in)
+static void push_double(value_reader *in)
 {
     sk_lua.createtable(in->lua, 0, 1);
     sk_lua.pushnumber(in->lua, strtod((const char *)read_line(in).data, NULL));
     sk_lua.setfield(in->lua, -2, "double");
 }
 
-static void push_counted(reading *in, uint8_t type)
+static void push_counted(value_reader *in, uint8_t type)
 {
     int64_t count = read_count(in);
     if (count < 0) sk_lua.pushboolean(in->lua, false); // RESP2's null
@@ -112,7 +112,7 @@ static void push_counted(reading *in, uint8_t type)
     else push_elements(in, count);
 }
 
-static void push_value(reading *in)
+static void push_value(value_reader *in)
 {
     lua_State *lua = in->lua;
     sk_script_charge(lua, in->engine, 1);
@@ -146,21 +146,21 @@ static void push_value(reading *in)
 
 void sk_script_push_reply(lua_State *lua, sk_script_engine *engine, sk_slice reply)
 {
-    reading in = {.lua = lua, .engine = engine, .at = reply.data, .end = reply.data + reply.size};
+    value_reader in = {.lua = lua, .engine = engine, .at = reply.data, .end = reply.data + reply.size};
     sk_script_charge(lua, engine, reply.size / SK_SCRIPT_BYTES_PER_STEP);
     push_value(&in);
 }
 
 // ---- A value becomes a reply ----
 
-typedef struct writing {
+typedef struct value_writer {
     lua_State *lua;
     sk_script_engine *engine;
     sk_reply reply;
     int depth;
-} writing;
+} value_writer;
 
-static void write_value(writing *out);
+static void write_value(value_writer *out);
 
 static sk_slice text_at(lua_State *lua, int at)
 {
@@ -184,7 +184,7 @@ static int64_t to_integer(double number)
     return number >= -0x1p63 && number < 0x1p63 ? (int64_t)number : INT64_MIN; // as amd64 converts
 }
 
-static void write_line(writing *out, char type, sk_slice text)
+static void write_line(value_writer *out, char type, sk_slice text)
 {
     sk_buffer_append_byte(out->reply.out, (uint8_t)type);
     for (size_t i = 0; i < text.size; i++)
@@ -192,13 +192,13 @@ static void write_line(writing *out, char type, sk_slice text)
     sk_buffer_append_text(out->reply.out, "\r\n");
 }
 
-static void write_error(writing *out, sk_slice text)
+static void write_error(value_writer *out, sk_slice text)
 {
     while (text.size && (text.data[text.size - 1] == '\r' || text.data[text.size - 1] == '\n')) text.size--;
     write_line(out, '-', text);
 }
 
-static bool write_verbatim(writing *out)
+static bool write_verbatim(value_writer *out)
 {
     lua_State *lua = out->lua;
     if (push_field(lua, "format", SK_LUA_STRING)) {
@@ -216,7 +216,7 @@ static bool write_verbatim(writing *out)
 }
 
 // The table at the top: {map = {...}} or {set = {...}}, whose inner table is there.
-static void write_keyed(writing *out, bool is_map)
+static void write_keyed(value_writer *out, bool is_map)
 {
     lua_State *lua = out->lua;
     size_t count = 0;
@@ -232,7 +232,7 @@ static void write_keyed(writing *out, bool is_map)
     }
 }
 
-static void write_elements(writing *out)
+static void write_elements(value_writer *out)
 {
     lua_State *lua = out->lua;
     int count = 0;
@@ -252,7 +252,7 @@ static void write_elements(writing *out)
 }
 
 // A table with one of these fields is something else than an array.
-static bool write_named(writing *out)
+static bool write_named(value_writer *out)
 {
     lua_State *lua = out->lua;
     if (push_field(lua, "err", SK_LUA_STRING)) write_error(out, text_at(lua, -1));
@@ -273,7 +273,7 @@ static bool write_named(writing *out)
     return true;
 }
 
-static void write_value(writing *out)
+static void write_value(value_writer *out)
 {
     lua_State *lua = out->lua;
     if (++out->depth > GIVEN_DEPTH_MAX) sk_lua.L_error(lua, "reached lua stack limit");
@@ -302,6 +302,6 @@ static void write_value(writing *out)
 
 void sk_script_give_reply(lua_State *lua, sk_script_engine *engine, sk_buffer *out)
 {
-    writing to = {.lua = lua, .engine = engine, .reply = {.out = out, .resp = engine->run->resp}};
+    value_writer to = {.lua = lua, .engine = engine, .reply = {.out = out, .resp = engine->run->resp}};
     write_value(&to);
 }

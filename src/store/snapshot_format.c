@@ -95,14 +95,14 @@ int sk_snapshot_header_get(const uint8_t bytes[SK_SNAPSHOT_HEADER_SIZE], const s
     return 0;
 }
 
-enum parser_state { IN_HEADER, IN_CHUNKS, AT_END, BROKEN };
+enum snapshot_format_parser_state { IN_HEADER, IN_CHUNKS, AT_END, BROKEN };
 
 struct sk_snapshot_parser {
     sk_identity identity;
     sk_snapshot_info wanted;
     sk_snapshot_info info;
     sk_snapshot_chain chain;
-    enum parser_state state;
+    enum snapshot_format_parser_state state;
     int error;
     uint64_t taken;  // bytes of the file
     sk_buffer bytes; // not parsed yet

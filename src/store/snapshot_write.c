@@ -15,7 +15,7 @@ enum {
     BUFFER_KEEP = 1 << 20,
 };
 
-enum step {
+enum file_step {
     MAKE_FOLDER,
     SYNC_TOP,
     CREATE,
@@ -39,7 +39,7 @@ typedef struct snapshot_file {
     sk_snapshot_info info;
     const char *ending; // of the unfinished file
     bool received;
-    enum step step;
+    enum file_step step;
     bool busy;     // a request is with the disk
     bool complete; // nothing more will be added
     int error;
@@ -119,7 +119,7 @@ static void on_verified_piece(snapshot_file *file, int64_t got)
 
 static void on_result(snapshot_file *file, int64_t result)
 {
-    enum step step = file->step;
+    enum file_step step = file->step;
     if (step == FAILED_CLOSE) {
         file->step = FAILED_UNLINK;
         return;

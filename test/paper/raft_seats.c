@@ -53,7 +53,7 @@ static void new_disk(cluster *c, sk_node_id id)
     c->nodes[id].boot = 0;
 }
 
-// The system space says so after a while (src/node/members/seats.h).
+// The system space says so after a while (src/node/cluster).
 static void give_seat(cluster *c, sk_node_id id)
 {
     for (sk_node_id other = 1; other <= c->count; other++)

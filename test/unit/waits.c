@@ -1,5 +1,5 @@
-// The seam of client/wait.h, with toys: a wait for a key, one that hands its slot on, one that replies in slices, and
-// pushes.
+// The seam of node/client/wait.h, with toys: a wait for a key, one that hands its slot on, one that replies in slices,
+// and pushes.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -15,7 +15,7 @@ enum {
     RESTORED_PENDING_MAX = 8192, // pending entries that go with a stream's groups in one RESTORE
 };
 
-typedef struct writing {
+typedef struct batch_writer {
     sk_rdb_sink sink; // first
     sk_key_batch *batch;
     sk_server *server;
@@ -27,11 +27,11 @@ typedef struct writing {
     sk_arena arena;
     sk_rdb_writer groups;
     uint64_t pending; // entries of this stream so far
-} writing;
+} batch_writer;
 
 // ---- Requests ----
 
-static void take_replies(writing *job)
+static void take_replies(batch_writer *job)
 {
     for (size_t i = 0; i < job->waiting_count; i++) {
         if (sk_server_reply(job->server)->type == SK_RESP_FAILURE)
@@ -40,7 +40,7 @@ static void take_replies(writing *job)
     job->waiting_count = job->bytes = 0;
 }
 
-static void end_request(writing *job)
+static void end_request(batch_writer *job)
 {
     if (!job->command) return;
     const sk_slice *argv = (const sk_slice *)(const void *)job->words.data;
@@ -52,7 +52,7 @@ static void end_request(writing *job)
     if (job->waiting_count == REQUESTS_MAX || job->bytes >= PART_SIZE) take_replies(job);
 }
 
-static void add(writing *job, sk_slice word)
+static void add(batch_writer *job, sk_slice word)
 {
     word = sk_arena_copy(&job->arena, word);
     sk_buffer_append(&job->words, &word, sizeof word);
@@ -60,7 +60,7 @@ static void add(writing *job, sk_slice word)
 }
 
 // Short words, with spaces between them.
-__attribute__((format(printf, 2, 3))) static void add_words(writing *job, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void add_words(batch_writer *job, const char *format, ...)
 {
     char text[256], *rest = text;
     va_list values;
@@ -70,12 +70,12 @@ __attribute__((format(printf, 2, 3))) static void add_words(writing *job, const 
     while (rest) add(job, sk_slice_text(strsep(&rest, " ")));
 }
 
-static void add_id(writing *job, sk_rdb_id id)
+static void add_id(batch_writer *job, sk_rdb_id id)
 {
     add_words(job, "%" PRIu64 "-%" PRIu64, id.ms, id.sequence);
 }
 
-static void begin_request(writing *job, const char *command)
+static void begin_request(batch_writer *job, const char *command)
 {
     end_request(job);
     job->command = command;
@@ -84,7 +84,7 @@ static void begin_request(writing *job, const char *command)
 }
 
 // Goes on with the request under way, if it is of this command and has room.
-static void extend_request(writing *job, const char *command)
+static void extend_request(batch_writer *job, const char *command)
 {
     bool room = job->bytes < PART_SIZE && job->words.size < PART_WORDS * sizeof(sk_slice);
     if (!job->command || strcmp(job->command, command) != 0 || !room) begin_request(job, command);
@@ -97,7 +97,7 @@ static int64_t time_to_live(const sk_dumped_key *key)
     return !key->deadline_ms ? 0 : left > 0 ? left : 1;
 }
 
-static void restore(writing *job, sk_slice payload, int64_t left_ms)
+static void restore(batch_writer *job, sk_slice payload, int64_t left_ms)
 {
     begin_request(job, "RESTORE");
     add_words(job, "%" PRId64, left_ms);
@@ -112,13 +112,13 @@ static void restore(writing *job, sk_slice payload, int64_t left_ms)
 static bool take_groups(sk_rdb_sink *sink, const sk_rdb_item *item)
 {
     static const sk_rdb_item empty_head = {.kind = SK_RDB_HEAD};
-    writing *job = (writing *)sink;
+    batch_writer *job = (batch_writer *)sink;
     if (item->kind < SK_RDB_HEAD || (item->kind == SK_RDB_PENDING && ++job->pending > RESTORED_PENDING_MAX))
         return true;
     return job->groups.sink.take(&job->groups.sink, item->kind == SK_RDB_HEAD ? &empty_head : item);
 }
 
-static void write_of_stream(writing *job, const sk_rdb_item *item)
+static void write_of_stream(batch_writer *job, const sk_rdb_item *item)
 {
     if (item->kind == SK_RDB_ENTRY) {
         begin_request(job, "XADD");
@@ -141,7 +141,7 @@ static void write_of_stream(writing *job, const sk_rdb_item *item)
 
 static bool take_element(sk_rdb_sink *sink, const sk_rdb_item *item)
 {
-    writing *job = (writing *)sink;
+    batch_writer *job = (batch_writer *)sink;
     switch (item->kind) {
     case SK_RDB_STRING:
     case SK_RDB_ELEMENT:
@@ -172,7 +172,7 @@ static bool take_element(sk_rdb_sink *sink, const sk_rdb_item *item)
     return !job->key->problem;
 }
 
-static bool walk(writing *job, bool (*take)(sk_rdb_sink *, const sk_rdb_item *))
+static bool walk(batch_writer *job, bool (*take)(sk_rdb_sink *, const sk_rdb_item *))
 {
     job->sink.take = take;
     job->pending = 0;
@@ -181,7 +181,7 @@ static bool walk(writing *job, bool (*take)(sk_rdb_sink *, const sk_rdb_item *))
     return !result;
 }
 
-static void write_in_parts(writing *job)
+static void write_in_parts(batch_writer *job)
 {
     sk_buffer groups = {0};
     job->key->problem = NULL;
@@ -205,7 +205,7 @@ static void write_in_parts(writing *job)
 
 void sk_key_batch_write(sk_key_batch *batch, sk_server *skein)
 {
-    writing job = {.batch = batch, .server = skein};
+    batch_writer job = {.batch = batch, .server = skein};
     const sk_dumped_key *end = batch->keys + batch->count;
     for (job.key = batch->keys; job.key < end; job.key++) {
         if (!job.key->payload.size) continue;

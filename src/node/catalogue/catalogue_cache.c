@@ -10,7 +10,7 @@ static const char magic[8] = {'S', 'K', 'E', 'I', 'N', 'S', 'P', '\n'};
 static const char name[] = "spaces", part[] = "spaces.part";
 
 enum { FILE_SIZE_MAX = 4 * 1024 * 1024 };
-enum step { STEP_CREATE, STEP_WRITE, STEP_CLOSE, STEP_RENAME, STEP_SYNC_FOLDER, STEP_DONE, STEP_GIVE_UP };
+enum cache_step { STEP_CREATE, STEP_WRITE, STEP_CLOSE, STEP_RENAME, STEP_SYNC_FOLDER, STEP_DONE, STEP_GIVE_UP };
 
 static const sk_ns retry_pause = 1 * SK_S;
 

@@ -358,7 +358,7 @@ static void note_outcome(sk_catalogue *catalogue, const sk_space_record *record,
         (sk_outcome){.id = record->id, .kind = kind, .version = record->fence_version};
 }
 
-static const struct step {
+static const struct change_step {
     const char *verb;
     enum sk_space_phase from, to;
     enum sk_outcome_kind outcome; // 0: it goes on
@@ -373,7 +373,7 @@ static const struct step {
     {"HEARD", SK_PHASE_UNHEARD, SK_PHASE_UNHEARD, 0, true, false},
 };
 
-static void on_step(sk_catalogue *catalogue, const struct step *step, sk_slice body, sk_buffer *reply)
+static void on_step(sk_catalogue *catalogue, const struct change_step *step, sk_slice body, sk_buffer *reply)
 {
     sk_reader reader = sk_reader_make(body);
     uint64_t id = sk_read_varint(&reader);

@@ -20,21 +20,21 @@ typedef struct view {
 } view;
 
 // A watch or a queued command.
-typedef struct item {
+typedef struct multi_item {
     const sk_command *row;
     size_t from, size; // in `bytes`, encoded
     view view;         // a watch: as the connection was then,
     uint32_t space;    // where it went,
     uint64_t ticket;   // and what it was answered
     bool prefixed;     // a command: its reply names keys, from which routing has cut the prefix
-} item;
+} multi_item;
 
-enum state { WATCHING, WATCH_SENT, QUEUEING, EXEC_SENT };
+enum multi_state { WATCHING, WATCH_SENT, QUEUEING, EXEC_SENT };
 
 typedef struct transaction {
     sk_gate gate;
     sk_node *node;
-    enum state state;
+    enum multi_state state;
     bool failed;   // a WATCH or a command was refused: EXEC does nothing
     sk_ring items; // the watches, then the commands
     sk_buffer bytes;
@@ -53,17 +53,17 @@ static void end(sk_client *client)
     sk_client_set_gate(client, SK_GATE_TRANSACTION, NULL);
 }
 
-static item *add_item(transaction *multi, const sk_command *row, size_t argc, const sk_slice *argv)
+static multi_item *add_item(transaction *multi, const sk_command *row, size_t argc, const sk_slice *argv)
 {
-    item *added = sk_ring_push(&multi->items);
-    *added = (item){.row = row, .from = multi->bytes.size};
+    multi_item *added = sk_ring_push(&multi->items);
+    *added = (multi_item){.row = row, .from = multi->bytes.size};
     sk_command_encode(&multi->bytes, argc, argv);
     added->size = multi->bytes.size - added->from;
     multi->gate.memory = multi->bytes.capacity + multi->items.count * sizeof *added;
     return added;
 }
 
-static void read_item(const transaction *multi, const item *one, sk_request_read *read)
+static void read_item(const transaction *multi, const multi_item *one, sk_request_read *read)
 {
     bool good = sk_request_read_begin(read, sk_buffer_part(&multi->bytes, one->from, one->size));
     SK_ASSERT(good);
@@ -138,7 +138,7 @@ static bool keeps(sk_gate *gate, sk_client *client, const sk_request *request, s
 
 // ---- Replies ----
 
-static void run_local(const transaction *multi, const item *one, sk_client *client, sk_buffer *out)
+static void run_local(const transaction *multi, const multi_item *one, sk_client *client, sk_buffer *out)
 {
     sk_request_read read;
     read_item(multi, one, &read);
@@ -177,7 +177,7 @@ static void reply_each(const transaction *multi, sk_client *client, sk_slice rep
     size_t size_max = out->size + replies.size + SK_TRANSACTION_REPLY_MAX;
     sk_reply_array(reply, multi->items.count - multi->watch_count);
     for (size_t i = multi->watch_count; i < multi->items.count; i++) {
-        const item *one = sk_ring_at(&multi->items, i);
+        const multi_item *one = sk_ring_at(&multi->items, i);
         size_t before = out->size;
         if (!(one->row->flags & SK_COMMAND_NODE)) pass_reply(&replies, reply);
         else if (before > size_max) sk_reply_error(reply, SK_ERR_TRANSACTION_REPLY);
@@ -207,7 +207,7 @@ static void on_answer(sk_gate *gate, sk_client *client, sk_slice answer, sk_repl
     if (multi->state == EXEC_SENT && read_head(answer, '*', &number, &rest)) {
         reply_each(multi, client, rest, reply);
     } else if (multi->state == WATCH_SENT && read_head(answer, ':', &number, &rest)) {
-        ((item *)sk_ring_at(&multi->items, multi->watch_count - 1))->ticket = (uint64_t)number;
+        ((multi_item *)sk_ring_at(&multi->items, multi->watch_count - 1))->ticket = (uint64_t)number;
         sk_reply_simple(reply, "OK");
     } else {
         multi->failed |= multi->state == WATCH_SENT;
@@ -234,7 +234,7 @@ static transaction *begin(sk_node *node, sk_client *client)
     transaction *multi = sk_alloc_zeroed(sizeof *multi);
     multi->node = node;
     multi->gate.ops = &ops;
-    sk_ring_init(&multi->items, sizeof(item));
+    sk_ring_init(&multi->items, sizeof(multi_item));
     sk_client_set_gate(client, SK_GATE_TRANSACTION, &multi->gate);
     return multi;
 }
@@ -274,7 +274,7 @@ static bool accepts(const entry *made, const sk_space *space, sk_reply *reply)
 }
 
 // Routes a command and adds it. False: the error has been replied.
-static bool add_routed(entry *made, transaction *multi, item *one, sk_node_call *call)
+static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node_call *call)
 {
     sk_request_read read;
     sk_route route;
@@ -300,7 +300,7 @@ static bool add_routed(entry *made, transaction *multi, item *one, sk_node_call 
 static bool add_watches(entry *made, transaction *multi, sk_node_call *call)
 {
     for (size_t i = 0; i < multi->watch_count; i++) {
-        item *watch = sk_ring_at(&multi->items, i);
+        multi_item *watch = sk_ring_at(&multi->items, i);
         set_view(call->client, watch->view);
         if (!add_routed(made, multi, watch, call)) return false;
         if (made->space->id != watch->space) { // the keys have gone to another space, where the ticket means nothing
@@ -316,7 +316,7 @@ static bool add_commands(entry *made, transaction *multi, sk_node_call *call)
     bool good = true;
     sk_buffer ignored = {0};
     for (size_t i = multi->watch_count; good && i < multi->items.count; i++) {
-        item *one = sk_ring_at(&multi->items, i);
+        multi_item *one = sk_ring_at(&multi->items, i);
         if (!(one->row->flags & SK_COMMAND_NODE)) good = add_routed(made, multi, one, call);
         else if (!strcmp(one->row->name, "select")) run_local(multi, one, call->client, &ignored);
     }
@@ -344,7 +344,7 @@ static void execute(transaction *multi, sk_node_call *call)
     if (good && made.space) {
         sk_transaction_end(&made.bytes);
         for (size_t i = 0; i < multi->watch_count; i++)
-            sk_transaction_add_ticket(&made.bytes, ((const item *)sk_ring_at(&multi->items, i))->ticket);
+            sk_transaction_add_ticket(&made.bytes, ((const multi_item *)sk_ring_at(&multi->items, i))->ticket);
         submit(call, &made);
     } else if (good) {
         reply_each(multi, call->client, (sk_slice){0}, &call->reply);
@@ -391,11 +391,11 @@ void sk_node_run_discard(sk_node_call *call)
 }
 
 // A watch travels as EXISTS of its keys (redis/transaction.h).
-static item *add_watch(transaction *multi, const sk_node_call *call)
+static multi_item *add_watch(transaction *multi, const sk_node_call *call)
 {
     sk_slice *argv = memcpy(sk_alloc(call->argc * sizeof *argv), call->argv, call->argc * sizeof *argv);
     argv[0] = sk_slice_text("exists");
-    item *watch = add_item(multi, sk_command_find(argv[0]), call->argc, argv);
+    multi_item *watch = add_item(multi, sk_command_find(argv[0]), call->argc, argv);
     watch->view = view_of(call->client);
     multi->watch_count++;
     multi->watched_keys += call->argc - 1;
@@ -419,7 +419,7 @@ void sk_node_run_watch(sk_node_call *call)
         return;
     }
     entry made = {0};
-    item *watch = add_watch(multi, call);
+    multi_item *watch = add_watch(multi, call);
     if (add_routed(&made, multi, watch, call)) {
         watch->space = made.space->id;
         multi->state = WATCH_SENT;

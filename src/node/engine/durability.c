@@ -2,10 +2,10 @@
 
 #include "base/assert.h"
 
-typedef struct mark {
+typedef struct durability_mark {
     uint64_t number, sequence, epoch;
     sk_ns at; // when it was appended
-} mark;
+} durability_mark;
 
 // Records that nobody waits for are flushed when they reach this size, so that they do not slow down the next urgent
 // sync.
@@ -14,7 +14,7 @@ enum { UNHURRIED_MAX = 256 * 1024 };
 
 void sk_engine_durability_init(sk_engine *engine)
 {
-    sk_ring_init(&engine->marks, sizeof(mark));
+    sk_ring_init(&engine->marks, sizeof(durability_mark));
     sk_list_init(&engine->marked);
 }
 
@@ -39,11 +39,11 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     sk_record record = effect->persist.record;
     record.protocol = space->protocol->number;
     uint64_t sequence = sk_wal_append(engine->all->wal, space->id, &record);
-    mark *last = engine->marks.count ? sk_ring_at(&engine->marks, engine->marks.count - 1) : NULL;
+    durability_mark *last = engine->marks.count ? sk_ring_at(&engine->marks, engine->marks.count - 1) : NULL;
     SK_ASSERT(!last || (effect->persist.record.number > last->number && sequence > last->sequence));
     uint64_t epoch = effect->persist.record.epoch;
-    *(mark *)sk_ring_push(&engine->marks) =
-        (mark){.number = effect->persist.record.number, .sequence = sequence, .epoch = epoch, .at = engine->env->now};
+    *(durability_mark *)sk_ring_push(&engine->marks) = (durability_mark){
+        .number = effect->persist.record.number, .sequence = sequence, .epoch = epoch, .at = engine->env->now};
     engine->persisted_epoch = epoch;
     if (!space->protocol->mergeable) sk_space_clock_logged(&space->clock, space->applied, &effect->persist.record);
     sk_ns within = may_wait(engine, effect->persist.record.kind);
@@ -58,7 +58,7 @@ uint64_t sk_engine_synced(sk_engine *engine, uint64_t sequence)
 {
     uint64_t number = 0;
     while (engine->marks.count) {
-        mark *first = sk_ring_at(&engine->marks, 0);
+        durability_mark *first = sk_ring_at(&engine->marks, 0);
         if (first->sequence > sequence) break;
         number = first->number;
         engine->durable_epoch = first->epoch;
@@ -88,7 +88,7 @@ static bool disk_is_behind(const sk_engine *engine)
 {
     if (sk_wal_is_behind(engine->all->wal)) return true;
     return engine->marks.count &&
-           engine->env->now >= ((const mark *)sk_ring_at(&engine->marks, 0))->at + engine->window;
+           engine->env->now >= ((const durability_mark *)sk_ring_at(&engine->marks, 0))->at + engine->window;
 }
 
 bool sk_engine_answers_early(const sk_engine *engine)
@@ -104,7 +104,7 @@ bool sk_engine_wants_sync(const sk_engine *engine)
 
 bool sk_engine_is_durable(const sk_engine *engine, uint64_t number)
 {
-    return engine->marks.count == 0 || ((const mark *)sk_ring_at(&engine->marks, 0))->number > number;
+    return engine->marks.count == 0 || ((const durability_mark *)sk_ring_at(&engine->marks, 0))->number > number;
 }
 
 // Lets the log drop what the replica has compacted. Entries for a slow peer stay until the log is twice its limit.

@@ -194,17 +194,17 @@ sk_ns sk_snapshot_job_deadline(const sk_engine *engine)
 
 // ---- Restoring at start ----
 
-typedef struct restoring {
+typedef struct snapshot_restoring {
     sk_engine *engine;
     const sk_snapshot_info *info;
     sk_machine_restore *restore;
     sk_snapshot_head head;
     bool head_seen;
-} restoring;
+} snapshot_restoring;
 
 static int on_chunk(void *context, sk_slice bytes)
 {
-    restoring *state = context;
+    snapshot_restoring *state = context;
     if (state->head_seen) return state->engine->space.machine->ops->restore_add(state->restore, bytes);
     state->head_seen = true;
     return sk_snapshot_head_read(&state->head, bytes, state->info);
@@ -222,7 +222,7 @@ int sk_snapshot_job_restore(sk_engine *engine)
         error = sk_snapshot_set_aside(engine->env->disk, &info, engine->env->sink);
         return error ? error : SK_ECORRUPT;
     }
-    restoring state = {.engine = engine, .info = &info};
+    snapshot_restoring state = {.engine = engine, .info = &info};
     sk_snapshot_head_init(&state.head);
     state.restore = space->machine->ops->restore_open(space->machine);
     error = sk_snapshot_read(engine->env->disk, &engine->env->identity, &info, on_chunk, &state);

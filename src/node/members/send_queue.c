@@ -275,18 +275,18 @@ sk_ns sk_send_queue_deadline(const sk_send_queue *queue)
 
 // ---- Parts ----
 
-typedef struct unfinished {
+typedef struct unfinished_frame {
     sk_list link;
     uint32_t space;
     sk_buffer bytes;
-} unfinished;
+} unfinished_frame;
 
 void sk_unfinished_init(sk_unfinished *parts)
 {
     sk_list_init(&parts->unfinished);
 }
 
-static void drop(unfinished *one)
+static void drop(unfinished_frame *one)
 {
     sk_list_remove(&one->link);
     sk_buffer_deinit(&one->bytes);
@@ -295,13 +295,13 @@ static void drop(unfinished *one)
 
 void sk_unfinished_clear(sk_unfinished *parts)
 {
-    while (!sk_list_empty(&parts->unfinished)) drop(SK_CONTAINER(parts->unfinished.next, unfinished, link));
+    while (!sk_list_empty(&parts->unfinished)) drop(SK_CONTAINER(parts->unfinished.next, unfinished_frame, link));
 }
 
-static unfinished *find(const sk_unfinished *parts, uint32_t space)
+static unfinished_frame *find(const sk_unfinished *parts, uint32_t space)
 {
     for (sk_list *at = parts->unfinished.next; at != &parts->unfinished; at = at->next) {
-        unfinished *one = SK_CONTAINER(at, unfinished, link);
+        unfinished_frame *one = SK_CONTAINER(at, unfinished_frame, link);
         if (one->space == space) return one;
     }
     return NULL;
@@ -311,7 +311,7 @@ bool sk_unfinished_add(sk_unfinished *parts, const sk_frame *part, sk_frame *fra
 {
     sk_reader reader = sk_reader_make(part->payload);
     uint64_t offset = sk_read_varint(&reader);
-    unfinished *one = find(parts, part->space);
+    unfinished_frame *one = find(parts, part->space);
     if (one && offset != one->bytes.size) { // a new one begins, or a part was lost
         drop(one);
         one = NULL;
@@ -333,6 +333,6 @@ bool sk_unfinished_add(sk_unfinished *parts, const sk_frame *part, sk_frame *fra
 
 void sk_unfinished_taken(sk_unfinished *parts, uint32_t space)
 {
-    unfinished *one = find(parts, space);
+    unfinished_frame *one = find(parts, space);
     if (one) drop(one);
 }

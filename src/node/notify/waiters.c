@@ -10,14 +10,14 @@ enum { KEYS_MAX = 1024, NAMES_SIZE_MAX = 128 * 1024, SCRATCH_KEPT = 16 * 1024 };
 static const sk_ns yield_max = 50 * SK_MS;
 static const uint64_t timeout_ms_max = (uint64_t)1 << 40; // 35 years; longer is for ever
 
-enum state { ASLEEP, CONFIRMING, TAKING, RETURNING }; // all but the first have their future under way
+enum waiter_state { ASLEEP, CONFIRMING, TAKING, RETURNING }; // all but the first have their future under way
 
 typedef struct waiter {
     sk_wait wait; // wait.client is NULL once the client has gone, or has been answered
     sk_future future;
     sk_waiters *all;
     sk_list link, yielding;
-    enum state state;
+    enum waiter_state state;
     bool confirmed; // its node has been up to date at some time since it began
     bool late;      // its timeout has passed: the attempt under way is the last
     uint8_t resp;
@@ -53,7 +53,7 @@ static bool is_error(sk_slice reply, const char *code)
     return sk_prefix_begins(sk_slice_text(code), reply);
 }
 
-static void submit(waiter *one, sk_space *space, enum state state)
+static void submit(waiter *one, sk_space *space, enum waiter_state state)
 {
     one->state = state;
     const sk_buffer *command = state == RETURNING ? &one->derived : &one->request;
@@ -310,7 +310,7 @@ static void on_taken(waiter *one, sk_slice reply)
 }
 
 // Its client has gone, or has been told UNKNOWN.
-static void on_abandoned(waiter *one, sk_space *space, enum state state, sk_slice reply)
+static void on_abandoned(waiter *one, sk_space *space, enum waiter_state state, sk_slice reply)
 {
     bool returns = state == TAKING ? sk_blocking_undo(&one->blocking, reply, &one->derived)
                                    : state == RETURNING && is_error(reply, "-CLUSTERDOWN");
@@ -334,7 +334,7 @@ static void on_resolved(waiter *one)
 {
     sk_slice reply = sk_buffer_slice(&one->future.reply);
     sk_space *space = space_of(one);
-    enum state state = one->state;
+    enum waiter_state state = one->state;
     if (sk_is_internal_reply(reply) || (state == CONFIRMING && !space)) reply = sk_slice_text(SK_REPLY_SPACE_MOVED);
     sk_client *client = one->wait.client;
     if (client && client->hung_up) sk_client_close(client);

@@ -6,25 +6,25 @@
 static const char behind[] = "-CLUSTERDOWN this node has not yet applied what was answered here before: try again, or "
                              "READMODE local or linearizable\r\n";
 
-typedef struct waiting {
+typedef struct waiting_read {
     sk_task task;
     uint64_t needs;
-} waiting;
+} waiting_read;
 
 void sk_local_reads_init(sk_local_reads *reads, sk_space *space, sk_parking *parking)
 {
     *reads = (sk_local_reads){.space = space, .parking = parking};
-    sk_ring_init(&reads->waiting, sizeof(waiting));
+    sk_ring_init(&reads->waiting, sizeof(waiting_read));
 }
 
-static waiting *oldest(const sk_local_reads *reads)
+static waiting_read *oldest(const sk_local_reads *reads)
 {
     return reads->waiting.count ? sk_ring_at(&reads->waiting, 0) : NULL;
 }
 
 static void drop_oldest(sk_local_reads *reads)
 {
-    waiting *one = oldest(reads);
+    waiting_read *one = oldest(reads);
     SK_ASSERT(one && reads->bytes >= one->task.command.size);
     reads->bytes -= one->task.command.size;
     sk_task_free(&one->task);
@@ -55,7 +55,7 @@ void sk_local_reads_add(sk_local_reads *reads, const sk_task *read, uint64_t nee
         sk_query_run(reads->parking, reads->space, read);
         return;
     }
-    *(waiting *)sk_ring_push(&reads->waiting) = (waiting){.task = sk_task_copy(read), .needs = needs};
+    *(waiting_read *)sk_ring_push(&reads->waiting) = (waiting_read){.task = sk_task_copy(read), .needs = needs};
     reads->bytes += read->command.size;
     sk_space_touch(reads->space);
 }
@@ -63,7 +63,7 @@ void sk_local_reads_add(sk_local_reads *reads, const sk_task *read, uint64_t nee
 void sk_local_reads_turn(sk_local_reads *reads)
 {
     sk_space *space = reads->space;
-    for (const waiting *one; (one = oldest(reads)); drop_oldest(reads)) {
+    for (const waiting_read *one; (one = oldest(reads)); drop_oldest(reads)) {
         const sk_task *read = &one->task;
         if (is_ready(space, one->needs)) sk_query_run(reads->parking, space, read);
         else if (read->deadline > space->env->now) return;
@@ -75,12 +75,12 @@ void sk_local_reads_turn(sk_local_reads *reads)
 
 void sk_local_reads_leave(sk_local_reads *reads)
 {
-    for (const waiting *one; (one = oldest(reads)); drop_oldest(reads))
+    for (const waiting_read *one; (one = oldest(reads)); drop_oldest(reads))
         sk_park_again(reads->parking, reads->space, &one->task, false, 0);
 }
 
 sk_ns sk_local_reads_deadline(const sk_local_reads *reads)
 {
-    const waiting *one = oldest(reads);
+    const waiting_read *one = oldest(reads);
     return one ? one->task.deadline : SK_NEVER;
 }

@@ -8,7 +8,7 @@
 #include "redis/request.h"
 #include "redis/transaction.h"
 
-enum order { ORDER_FENCE = 1, ORDER_UNFENCE = 2, ORDER_CLOSE = 3, ORDER_LIMIT = 4 };
+enum control_order { ORDER_FENCE = 1, ORDER_UNFENCE = 2, ORDER_CLOSE = 3, ORDER_LIMIT = 4 };
 enum { RULES_VERSION = 1, FENCES_MAX = SK_SPACES_CREATED_MAX };
 
 static void fences_free(sk_controls *controls)

@@ -268,9 +268,9 @@ void sk_run_bitpos(sk_command_call *call)
 
 // ---- BITOP ----
 
-enum operation { AND, OR, XOR, NOT, OPERATIONS };
+enum bitmap_operation { AND, OR, XOR, NOT, OPERATIONS };
 
-static void combine(enum operation operation, uint8_t *restrict to, const uint8_t *restrict from, size_t size)
+static void combine(enum bitmap_operation operation, uint8_t *restrict to, const uint8_t *restrict from, size_t size)
 {
     for (size_t i = 0; operation == AND && i < size; i++) to[i] &= from[i];
     for (size_t i = 0; operation == OR && i < size; i++) to[i] |= from[i];
@@ -293,7 +293,7 @@ static bool measure_sources(sk_command_call *call, size_t *shortest, size_t *lon
 void sk_run_bitop(sk_command_call *call)
 {
     static const char *const names[OPERATIONS] = {"and", "or", "xor", "not"};
-    enum operation operation = AND;
+    enum bitmap_operation operation = AND;
     size_t shortest = SIZE_MAX, longest = 0;
     while (operation < OPERATIONS && !sk_call_is(call, 1, names[operation])) operation++;
     if (operation == OPERATIONS || (operation == NOT && call->argc > 4)) {

@@ -6,14 +6,14 @@
 enum { NO_FIELD = -2, NO_DEADLINE = -1, UNCHANGED = 0, CHANGED = 1, REMOVED = 2 }; // replies, one for each field
 #define WALL_MS_MAX (((int64_t)1 << 46) - 1)                                       // as in Redis
 
-typedef struct request {
+typedef struct expire_request {
     sk_branch *hash;        // NULL: there is none
     const sk_slice *fields; // for HSETEX, each is followed by its value
     size_t count;
     uint32_t condition; // enum sk_expiry_condition; for HSETEX, IF_NONE and IF_SET speak of the fields themselves
     bool timed;         // EX, PX, EXAT, PXAT, PERSIST or KEEPTTL was given
     uint64_t deadline;  // 0 for the last two
-} request;
+} expire_request;
 
 // ---- Arguments. False: the error has been replied ----
 
@@ -24,9 +24,9 @@ static bool fail_unknown(sk_command_call *call, sk_slice word)
     return false;
 }
 
-static bool find_hash(sk_command_call *call, request *out)
+static bool find_hash(sk_command_call *call, expire_request *out)
 {
-    *out = (request){0};
+    *out = (expire_request){0};
     return sk_call_collection(call, call->argv[1], SK_TYPE_HASH, &out->hash) != SK_WRONG;
 }
 
@@ -45,7 +45,7 @@ static bool parse_time(sk_command_call *call, size_t at, int64_t unit_ms, bool r
 }
 
 // key FIELDS count field...
-static bool parse_plain(sk_command_call *call, request *out)
+static bool parse_plain(sk_command_call *call, expire_request *out)
 {
     int64_t count;
     if (!find_hash(call, out)) return false;
@@ -60,7 +60,7 @@ static bool parse_plain(sk_command_call *call, request *out)
 }
 
 // FIELDS count field... among options. Leaves *at on its last argument.
-static bool parse_fields(sk_command_call *call, size_t *at, size_t step, const char *bad_count, request *out)
+static bool parse_fields(sk_command_call *call, size_t *at, size_t step, const char *bad_count, expire_request *out)
 {
     int64_t count;
     if (out->fields) return sk_call_fail(call, "ERR FIELDS keyword specified multiple times");
@@ -74,7 +74,7 @@ static bool parse_fields(sk_command_call *call, size_t *at, size_t step, const c
     return true;
 }
 
-static bool parse_expire(sk_command_call *call, int64_t unit_ms, bool relative, request *out)
+static bool parse_expire(sk_command_call *call, int64_t unit_ms, bool relative, expire_request *out)
 {
     if (!find_hash(call, out) || !parse_time(call, 2, unit_ms, relative, &out->deadline)) return false;
     bool several = false;
@@ -93,7 +93,7 @@ static bool parse_expire(sk_command_call *call, int64_t unit_ms, bool relative, 
 }
 
 // EX, PX, EXAT or PXAT with its time, or the word `other`.
-static bool parse_time_option(sk_command_call *call, size_t *at, const char *other, request *out)
+static bool parse_time_option(sk_command_call *call, size_t *at, const char *other, expire_request *out)
 {
     sk_slice word = call->argv[*at];
     bool seconds = sk_slice_equal_nocase(word, "ex") || sk_slice_equal_nocase(word, "exat");
@@ -108,7 +108,7 @@ static bool parse_time_option(sk_command_call *call, size_t *at, const char *oth
 }
 
 // Of HSETEX, or else of HGETEX.
-static bool parse_options(sk_command_call *call, bool set, request *out)
+static bool parse_options(sk_command_call *call, bool set, expire_request *out)
 {
     for (size_t at = 2; at < call->argc; at++) {
         sk_slice word = call->argv[at];
@@ -127,7 +127,7 @@ static bool parse_options(sk_command_call *call, bool set, request *out)
 // ---- Writes ----
 
 // Checks the bound on the values named, and begins the reply.
-static bool begin_write(sk_command_call *call, const request *asked)
+static bool begin_write(sk_command_call *call, const expire_request *asked)
 {
     uint64_t bytes = 0;
     sk_value value;
@@ -141,7 +141,7 @@ static bool begin_write(sk_command_call *call, const request *asked)
 
 // The hash, to be changed. Begun at the first change, so that a command which changes nothing does not count as a
 // write.
-static sk_branch *to_change(sk_command_call *call, request *asked)
+static sk_branch *to_change(sk_command_call *call, expire_request *asked)
 {
     if (!call->keyspace->changing) asked->hash = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_HASH);
     return asked->hash;
@@ -152,7 +152,7 @@ static void end_write(sk_command_call *call)
     if (call->keyspace->changing) sk_collection_end(call->keyspace);
 }
 
-static void set_deadline(sk_command_call *call, request *asked, sk_slice field)
+static void set_deadline(sk_command_call *call, expire_request *asked, sk_slice field)
 {
     sk_value value;
     sk_hash_get(call->keyspace, to_change(call, asked), field, &value);
@@ -161,7 +161,7 @@ static void set_deadline(sk_command_call *call, request *asked, sk_slice field)
 }
 
 // `unmet` is replied for a field whose deadline does not meet the condition.
-static void set_deadlines(sk_command_call *call, request *asked, int unmet)
+static void set_deadlines(sk_command_call *call, expire_request *asked, int unmet)
 {
     if (!begin_write(call, asked)) return;
     for (size_t i = 0; i < asked->count; i++) {
@@ -177,7 +177,7 @@ static void set_deadlines(sk_command_call *call, request *asked, int unmet)
 
 static void expire(sk_command_call *call, int64_t unit_ms, bool relative)
 {
-    request asked;
+    expire_request asked;
     if (parse_expire(call, unit_ms, relative, &asked)) set_deadlines(call, &asked, UNCHANGED);
 }
 
@@ -203,13 +203,13 @@ void sk_run_hpexpireat(sk_command_call *call)
 
 void sk_run_hpersist(sk_command_call *call)
 {
-    request asked;
+    expire_request asked;
     if (!parse_plain(call, &asked)) return;
     asked.condition = SK_IF_SET;
     set_deadlines(call, &asked, NO_DEADLINE);
 }
 
-static void get_and_change(sk_command_call *call, request *asked, bool remove)
+static void get_and_change(sk_command_call *call, expire_request *asked, bool remove)
 {
     if (!begin_write(call, asked)) return;
     for (size_t i = 0; i < asked->count; i++) {
@@ -227,19 +227,19 @@ static void get_and_change(sk_command_call *call, request *asked, bool remove)
 
 void sk_run_hgetex(sk_command_call *call)
 {
-    request asked;
+    expire_request asked;
     if (find_hash(call, &asked) && parse_options(call, false, &asked)) get_and_change(call, &asked, false);
 }
 
 void sk_run_hgetdel(sk_command_call *call)
 {
-    request asked;
+    expire_request asked;
     if (parse_plain(call, &asked)) get_and_change(call, &asked, true);
 }
 
 void sk_run_hsetex(sk_command_call *call)
 {
-    request asked = {0};
+    expire_request asked = {0};
     sk_value old;
     if (!parse_options(call, true, &asked)) return;
     if (sk_call_collection(call, call->argv[1], SK_TYPE_HASH, &asked.hash) == SK_WRONG) return;
@@ -260,7 +260,7 @@ void sk_run_hsetex(sk_command_call *call)
 
 static void reply_deadlines(sk_command_call *call, int64_t unit_ms, int64_t (*in_ms)(const sk_command_call *, uint64_t))
 {
-    request asked;
+    expire_request asked;
     if (!parse_plain(call, &asked)) return;
     sk_reply_array(&call->reply, asked.count);
     for (size_t i = 0; i < asked.count; i++) {

@@ -9,7 +9,7 @@
 enum { LOOKED_MAX = 32 * SK_COLLECTION_STEPS_MAX };        // a look costs about a thirtieth of a change
 enum { COMPARED_BYTES_MAX = 8 * SK_COLLECTION_BYTES_MAX }; // most comparisons end at their first bytes
 
-typedef struct search {
+typedef struct list_search {
     const sk_branch *list;
     sk_slice element;
     bool back;
@@ -18,9 +18,9 @@ typedef struct search {
     uint64_t far;    // elements to look at; 0: all
     uint64_t *found; // indexes, in the order they were met
     size_t count, capacity;
-} search;
+} list_search;
 
-static void note(search *search, uint64_t index)
+static void note(list_search *search, uint64_t index)
 {
     if (search->count == search->capacity) {
         search->capacity = search->capacity ? search->capacity * 2 : 16;
@@ -30,7 +30,7 @@ static void note(search *search, uint64_t index)
 }
 
 // False: it would take too long; the error has been replied.
-static bool find(sk_command_call *call, search *search)
+static bool find(sk_command_call *call, list_search *search)
 {
     uint64_t size = sk_collection_count(search->list), looked = 0, compared = 0;
     uint64_t far = search->far && search->far < size ? search->far : size;
@@ -58,7 +58,7 @@ static bool find(sk_command_call *call, search *search)
 
 // ---- LPOS ----
 
-static bool parse_lpos(sk_command_call *call, search *out, bool *several)
+static bool parse_lpos(sk_command_call *call, list_search *out, bool *several)
 {
     int64_t number;
     *several = false;
@@ -97,7 +97,7 @@ static bool parse_lpos(sk_command_call *call, search *out, bool *several)
 
 void sk_run_lpos(sk_command_call *call)
 {
-    search search = {.element = call->argv[2]};
+    list_search search = {.element = call->argv[2]};
     bool several;
     sk_branch *list;
     if (!parse_lpos(call, &search, &several) ||
@@ -120,10 +120,10 @@ void sk_run_lrem(sk_command_call *call)
     sk_branch *list;
     if (!sk_call_integer(call, 2, &wanted) || sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list) == SK_WRONG)
         return;
-    search search = {.list = list,
-                     .element = call->argv[3],
-                     .back = wanted < 0,
-                     .wanted = wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted};
+    list_search search = {.list = list,
+                          .element = call->argv[3],
+                          .back = wanted < 0,
+                          .wanted = wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted};
     if (!list || find(call, &search)) {
         if (search.count) list = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_LIST);
         // Each removal moves those behind it: the last ones go first.
@@ -146,7 +146,7 @@ void sk_run_linsert(sk_command_call *call)
     enum sk_found found = sk_call_collection(call, call->argv[1], SK_TYPE_LIST, &list);
     if (found == SK_ABSENT) sk_reply_integer(&call->reply, 0);
     if (found != SK_FOUND) return;
-    search search = {.list = list, .element = call->argv[3], .wanted = 1};
+    list_search search = {.list = list, .element = call->argv[3], .wanted = 1};
     if (find(call, &search)) {
         if (search.count) {
             list = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_LIST);

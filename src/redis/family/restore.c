@@ -7,14 +7,14 @@
 #include "redis/keyspace/zset.h"
 #include "redis/table.h"
 
-typedef struct restoring {
+typedef struct restored_value {
     sk_rdb_sink sink; // first
     sk_command_call *call;
     enum sk_key_type type;
     sk_branch *branch; // NULL: a string, in keyspace->scratch
-} restoring;
+} restored_value;
 
-static sk_branch *branch_of(restoring *job, enum sk_key_type type)
+static sk_branch *branch_of(restored_value *job, enum sk_key_type type)
 {
     if (!job->branch) job->branch = sk_collection_open(job->call->keyspace, type);
     job->type = type;
@@ -57,7 +57,7 @@ static bool take_of_stream(sk_branch *stream, const sk_rdb_item *item, sk_buffer
 // Refuses duplicates.
 static bool take(sk_rdb_sink *sink, const sk_rdb_item *item)
 {
-    restoring *job = (restoring *)sink;
+    restored_value *job = (restored_value *)sink;
     sk_keyspace *keyspace = job->call->keyspace;
     uint64_t count = job->branch ? sk_collection_count(job->branch) : 0;
     sk_value value = {.bytes = item->value};
@@ -117,7 +117,7 @@ static bool parse(sk_command_call *call, uint64_t *deadline)
     return true;
 }
 
-static void store(const restoring *job, uint64_t deadline)
+static void store(const restored_value *job, uint64_t deadline)
 {
     sk_command_call *call = job->call;
     sk_value value = {.bytes = sk_buffer_slice(&call->keyspace->scratch)};
@@ -138,7 +138,7 @@ void sk_run_restore(sk_command_call *call)
 {
     uint64_t deadline = 0;
     if (!parse(call, &deadline)) return;
-    restoring job = {.sink = {take}, .call = call};
+    restored_value job = {.sink = {take}, .call = call};
     sk_rdb_reader reader = {
         .sink = &job.sink, .items_max = SK_COLLECTION_STEPS_MAX, .bytes_max = SK_COLLECTION_BYTES_MAX};
     switch (sk_rdb_read_payload(&reader, call->argv[3])) {

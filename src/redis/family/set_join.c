@@ -7,10 +7,10 @@
 
 static const enum sk_values_type SET = SK_VALUES_SET;
 
-enum operation { UNION, INTERSECTION, DIFFERENCE };
+enum set_operation { UNION, INTERSECTION, DIFFERENCE };
 
-typedef struct joining {
-    enum operation operation;
+typedef struct set_joining {
+    enum set_operation operation;
     const sk_slice *keys;
     size_t count;
     uint64_t *sizes;
@@ -20,10 +20,10 @@ typedef struct joining {
     sk_reply *body;
     uint64_t found;
     uint64_t bytes; // of the members, once for each set that they are looked for in
-} joining;
+} set_joining;
 
 // How large they are. False: one is no set; replied.
-static bool find_sets(sk_command_call *call, joining *joining)
+static bool find_sets(sk_command_call *call, set_joining *joining)
 {
     joining->sizes = sk_alloc(joining->count * sizeof *joining->sizes);
     for (size_t i = 0; i < joining->count; i++) {
@@ -36,13 +36,13 @@ static bool find_sets(sk_command_call *call, joining *joining)
     return true;
 }
 
-static bool has(sk_command_call *call, const joining *joining, size_t set, sk_slice name)
+static bool has(sk_command_call *call, const set_joining *joining, size_t set, sk_slice name)
 {
     return joining->sizes[set] && call->values->get(call, joining->keys[set], SET, name, NULL);
 }
 
 // Does a member of set `from` belong to the result? Of a union: where it is met first.
-static bool is_wanted(sk_command_call *call, const joining *joining, size_t from, sk_slice name)
+static bool is_wanted(sk_command_call *call, const set_joining *joining, size_t from, sk_slice name)
 {
     size_t others = joining->operation == UNION ? from : joining->count;
     bool all = joining->operation == INTERSECTION;
@@ -52,7 +52,7 @@ static bool is_wanted(sk_command_call *call, const joining *joining, size_t from
     return true;
 }
 
-static void add_from(sk_command_call *call, joining *joining, size_t from)
+static void add_from(sk_command_call *call, set_joining *joining, size_t from)
 {
     sk_values_cursor cursor = {0};
     sk_slice name;
@@ -72,7 +72,7 @@ static void add_from(sk_command_call *call, joining *joining, size_t from)
 }
 
 // False: replied.
-static bool join(sk_command_call *call, joining *joining)
+static bool join(sk_command_call *call, set_joining *joining)
 {
     if (!find_sets(call, joining)) return false;
     size_t first = joining->operation == INTERSECTION ? joining->smallest : 0;
@@ -85,11 +85,11 @@ static bool join(sk_command_call *call, joining *joining)
     return sk_collection_allows_bytes(call, joining->bytes);
 }
 
-static void reply_join(sk_command_call *call, enum operation operation)
+static void reply_join(sk_command_call *call, enum set_operation operation)
 {
     sk_buffer found = {0};
     sk_reply body = {.out = &found, .resp = call->reply.resp, .end = call->context->reply_max};
-    joining joining = {.operation = operation, .keys = call->argv + 1, .count = call->argc - 1, .body = &body};
+    set_joining joining = {.operation = operation, .keys = call->argv + 1, .count = call->argc - 1, .body = &body};
     if (join(call, &joining)) {
         sk_reply_set(&call->reply, (size_t)joining.found);
         sk_reply_ready(&call->reply, sk_buffer_slice(&found));
@@ -114,9 +114,9 @@ void sk_run_sdiff(sk_command_call *call)
     reply_join(call, DIFFERENCE);
 }
 
-static void store_join(sk_command_call *call, enum operation operation)
+static void store_join(sk_command_call *call, enum set_operation operation)
 {
-    joining joining = {.operation = operation, .keys = call->argv + 2, .count = call->argc - 2};
+    set_joining joining = {.operation = operation, .keys = call->argv + 2, .count = call->argc - 2};
     joining.result = sk_collection_open(call->keyspace, SK_TYPE_SET);
     if (join(call, &joining)) {
         sk_collection_replace(call->keyspace, call->argv[1], SK_TYPE_SET, joining.result);
@@ -157,7 +157,7 @@ void sk_run_sintercard(sk_command_call *call)
         }
         if (!sk_call_at_least(call, i + 1, 0, "ERR LIMIT can't be negative", &limit)) return;
     }
-    joining joining = {
+    set_joining joining = {
         .operation = INTERSECTION, .keys = call->argv + 2, .count = (size_t)count, .limit = (uint64_t)limit};
     if (join(call, &joining)) sk_reply_integer(&call->reply, (int64_t)joining.found);
     sk_free(joining.sizes);

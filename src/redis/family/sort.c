@@ -16,7 +16,7 @@ typedef struct sort_item {
     sk_slice text; // what BY found, with ALPHA
 } sort_item;
 
-typedef struct sorting {
+typedef struct sort_state {
     bool descending, alpha, unsorted;
     int64_t offset, limit;
     const sk_slice *by, *destination; // NULL: not given
@@ -26,14 +26,14 @@ typedef struct sorting {
     size_t count;
     sk_arena copies; // of elements and of what patterns found, since the next lookup may move them
     uint64_t bytes;  // that were handled so far
-} sorting;
+} sort_state;
 
 static const uint8_t *star_in(sk_slice pattern)
 {
     return pattern.size ? memchr(pattern.data, '*', pattern.size) : NULL;
 }
 
-static bool parse_options(sk_command_call *call, sorting *sort)
+static bool parse_options(sk_command_call *call, sort_state *sort)
 {
     sort->gets = sk_alloc(call->argc / 2 * sizeof *sort->gets);
     for (size_t at = 2; at < call->argc; at++) {
@@ -59,21 +59,21 @@ static bool parse_options(sk_command_call *call, sorting *sort)
 }
 
 // How many of `count` elements LIMIT leaves, from *first on.
-static uint64_t limited(const sorting *sort, uint64_t count, uint64_t *first)
+static uint64_t limited(const sort_state *sort, uint64_t count, uint64_t *first)
 {
     *first = sort->offset < 0 ? 0 : (uint64_t)sort->offset < count ? (uint64_t)sort->offset : count;
     return sort->limit >= 0 && (uint64_t)sort->limit < count - *first ? (uint64_t)sort->limit : count - *first;
 }
 
 // False: the command has handled too many bytes; replied.
-static bool spend(sk_command_call *call, sorting *sort, size_t bytes)
+static bool spend(sk_command_call *call, sort_state *sort, size_t bytes)
 {
     sort->bytes += bytes;
     return sort->bytes <= SK_COLLECTION_BYTES_MAX || sk_collection_allows_bytes(call, sort->bytes);
 }
 
 // Replaces borrowed bytes by a copy, whose address is never NULL.
-static bool keep(sk_command_call *call, sorting *sort, sk_slice *bytes)
+static bool keep(sk_command_call *call, sort_state *sort, sk_slice *bytes)
 {
     if (!spend(call, sort, bytes->size)) return false;
     *bytes = bytes->size ? sk_arena_copy(&sort->copies, *bytes) : sk_slice_text("");
@@ -82,7 +82,7 @@ static bool keep(sk_command_call *call, sorting *sort, sk_slice *bytes)
 
 // What a pattern names for an element: "#" the element, "a*b" a string, "a*b->c" a hash's field. out->data is NULL if
 // there is no such thing. False: replied.
-static bool look_up(sk_command_call *call, sorting *sort, sk_slice pattern, sk_slice element, sk_slice *out)
+static bool look_up(sk_command_call *call, sort_state *sort, sk_slice pattern, sk_slice element, sk_slice *out)
 {
     if (!spend(call, sort, pattern.size + element.size)) return false;
     const uint8_t *star = star_in(pattern);
@@ -107,7 +107,7 @@ static bool look_up(sk_command_call *call, sorting *sort, sk_slice pattern, sk_s
 }
 
 // All elements; or, if nothing is to be sorted, only those that LIMIT leaves.
-static bool load(sk_command_call *call, sorting *sort)
+static bool load(sk_command_call *call, sort_state *sort)
 {
     sk_value value;
     sk_branch *branch;
@@ -147,7 +147,7 @@ static int compare_items(const void *left, const void *right)
     return order ? order : sk_slice_compare(a->element, b->element);
 }
 
-static bool sort_ascending(sk_command_call *call, sorting *sort)
+static bool sort_ascending(sk_command_call *call, sort_state *sort)
 {
     for (size_t i = 0; i < sort->count; i++) {
         sort_item *item = &sort->items[i];
@@ -181,7 +181,7 @@ static void store_results(sk_command_call *call, sk_slice key, const sk_slice *r
     sk_reply_integer(&call->reply, (int64_t)count);
 }
 
-static void give_results(sk_command_call *call, sorting *sort)
+static void give_results(sk_command_call *call, sort_state *sort)
 {
     uint64_t first, count = limited(sort, sort->count, &first) * sort->get_count;
     if (!sk_collection_allows(call, count)) return;
@@ -197,7 +197,7 @@ static void give_results(sk_command_call *call, sorting *sort)
 
 void sk_run_sort(sk_command_call *call)
 {
-    sorting sort = {.limit = -1};
+    sort_state sort = {.limit = -1};
     if (parse_options(call, &sort) && load(call, &sort) && (sort.unsorted || sort_ascending(call, &sort)))
         give_results(call, &sort);
     sk_collection_charge(call, 0, sort.bytes);

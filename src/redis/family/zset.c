@@ -219,10 +219,10 @@ void sk_run_zrandmember(sk_command_call *call)
 
 // ---- Taking the first or the last ----
 
-enum form { FLAT, PAIRS };
+enum zset_form { FLAT, PAIRS };
 
 // `count` of them, which there are. Their number has been replied.
-static void pop(sk_command_call *call, sk_slice key, bool last, uint64_t count, enum form form)
+static void pop(sk_command_call *call, sk_slice key, bool last, uint64_t count, enum zset_form form)
 {
     sk_branch *set = sk_collection_begin(call->keyspace, key, SK_TYPE_ZSET);
     for (; count; count--) {
@@ -248,7 +248,7 @@ static void pop_end(sk_command_call *call, bool last)
     uint64_t size = set ? sk_collection_count(set) : 0;
     uint64_t count = (uint64_t)wanted < size ? (uint64_t)wanted : size;
     if (count && !sk_collection_allows_range(call, &set->tree[1], last ? size - count : 0, count)) return;
-    enum form form = call->reply.resp > 2 && call->argc == 3 ? PAIRS : FLAT;
+    enum zset_form form = call->reply.resp > 2 && call->argc == 3 ? PAIRS : FLAT;
     sk_reply_array(&call->reply, form == PAIRS ? (size_t)count : (size_t)count * 2);
     if (count) pop(call, call->argv[1], last, count, form);
 }

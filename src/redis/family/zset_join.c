@@ -12,7 +12,7 @@
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/zset.h"
 
-enum operation { UNION, INTERSECTION, DIFFERENCE };
+enum zset_operation { UNION, INTERSECTION, DIFFERENCE };
 enum aggregate { SUM, MIN, MAX };
 
 typedef struct source {
@@ -22,8 +22,8 @@ typedef struct source {
     size_t order; // among the arguments
 } source;
 
-typedef struct joining {
-    enum operation operation;
+typedef struct zset_joining {
+    enum zset_operation operation;
     bool store, count_only; // what the command is for
     size_t at;              // argv[at] is the number of keys
     source *sources;
@@ -31,7 +31,7 @@ typedef struct joining {
     enum aggregate aggregate;
     bool scored;
     int64_t limit;
-} joining;
+} zset_joining;
 
 static double score_in(const source *source, const sk_value *value)
 {
@@ -58,7 +58,7 @@ static bool find_source(sk_command_call *call, sk_slice key, source *out)
     return false;
 }
 
-static bool parse_keys(sk_command_call *call, joining *out)
+static bool parse_keys(sk_command_call *call, zset_joining *out)
 {
     int64_t count;
     if (!sk_call_integer(call, out->at, &count)) return false;
@@ -89,7 +89,7 @@ static bool parse_aggregate(sk_slice text, enum aggregate *out)
     return false;
 }
 
-static bool parse_options(sk_command_call *call, joining *out)
+static bool parse_options(sk_command_call *call, zset_joining *out)
 {
     bool weighted = out->operation != DIFFERENCE && !out->count_only;
     for (size_t i = out->at + 1 + out->count; i < call->argc; i++) {
@@ -125,7 +125,7 @@ static int smallest_first(const void *left, const void *right)
     return (a->order > b->order) - (a->order < b->order);
 }
 
-static void sort_sources(joining *joining)
+static void sort_sources(zset_joining *joining)
 {
     for (size_t i = 0; i < joining->count; i++) joining->sources[i].order = i;
     qsort(joining->sources, joining->count, sizeof(source), smallest_first);
@@ -146,7 +146,7 @@ static double weighted(const source *source, const sk_value *value)
 }
 
 // Is this member of the first source in the result, and with which score?
-static bool is_wanted(const joining *joining, sk_slice key, const sk_value *first, double *score)
+static bool is_wanted(const zset_joining *joining, sk_slice key, const sk_value *first, double *score)
 {
     bool difference = joining->operation == DIFFERENCE;
     *score = difference ? score_in(&joining->sources[0], first) : weighted(&joining->sources[0], first);
@@ -160,7 +160,7 @@ static bool is_wanted(const joining *joining, sk_slice key, const sk_value *firs
     return true;
 }
 
-static void add_source(sk_keyspace *keyspace, const joining *joining, const source *source, sk_branch *result)
+static void add_source(sk_keyspace *keyspace, const zset_joining *joining, const source *source, sk_branch *result)
 {
     sk_tree_cursor cursor;
     sk_slice key;
@@ -182,7 +182,7 @@ static void add_source(sk_keyspace *keyspace, const joining *joining, const sour
 }
 
 // A union walks every source; the others look for each member of the first in every source.
-static bool may_join(sk_command_call *call, const joining *joining)
+static bool may_join(sk_command_call *call, const zset_joining *joining)
 {
     uint64_t elements = 0, bytes = 0;
     for (size_t i = 0; i < joining->count; i++) {
@@ -193,7 +193,7 @@ static bool may_join(sk_command_call *call, const joining *joining)
     return sk_collection_allows(call, elements) && sk_collection_allows_bytes(call, bytes);
 }
 
-static void reply_result(sk_command_call *call, const joining *joining, sk_branch *result)
+static void reply_result(sk_command_call *call, const zset_joining *joining, sk_branch *result)
 {
     uint64_t count = sk_collection_count(result);
     if (joining->store) sk_collection_replace(call->keyspace, call->argv[1], SK_TYPE_ZSET, result);
@@ -208,7 +208,7 @@ static void reply_result(sk_command_call *call, const joining *joining, sk_branc
     if (!joining->store) sk_branch_release(result);
 }
 
-static void join(sk_command_call *call, joining joining)
+static void join(sk_command_call *call, zset_joining joining)
 {
     if (parse_keys(call, &joining) && parse_options(call, &joining)) {
         if (joining.operation != DIFFERENCE) sort_sources(&joining);
@@ -224,35 +224,35 @@ static void join(sk_command_call *call, joining joining)
 
 void sk_run_zunion(sk_command_call *call)
 {
-    join(call, (joining){.operation = UNION, .at = 1});
+    join(call, (zset_joining){.operation = UNION, .at = 1});
 }
 
 void sk_run_zinter(sk_command_call *call)
 {
-    join(call, (joining){.operation = INTERSECTION, .at = 1});
+    join(call, (zset_joining){.operation = INTERSECTION, .at = 1});
 }
 
 void sk_run_zdiff(sk_command_call *call)
 {
-    join(call, (joining){.operation = DIFFERENCE, .at = 1});
+    join(call, (zset_joining){.operation = DIFFERENCE, .at = 1});
 }
 
 void sk_run_zunionstore(sk_command_call *call)
 {
-    join(call, (joining){.operation = UNION, .at = 2, .store = true});
+    join(call, (zset_joining){.operation = UNION, .at = 2, .store = true});
 }
 
 void sk_run_zinterstore(sk_command_call *call)
 {
-    join(call, (joining){.operation = INTERSECTION, .at = 2, .store = true});
+    join(call, (zset_joining){.operation = INTERSECTION, .at = 2, .store = true});
 }
 
 void sk_run_zdiffstore(sk_command_call *call)
 {
-    join(call, (joining){.operation = DIFFERENCE, .at = 2, .store = true});
+    join(call, (zset_joining){.operation = DIFFERENCE, .at = 2, .store = true});
 }
 
 void sk_run_zintercard(sk_command_call *call)
 {
-    join(call, (joining){.operation = INTERSECTION, .at = 1, .count_only = true});
+    join(call, (zset_joining){.operation = INTERSECTION, .at = 1, .count_only = true});
 }

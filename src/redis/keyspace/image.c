@@ -169,10 +169,10 @@ void sk_keyspace_image_close(sk_machine_image *image)
 
 // ---- Restore ----
 
-enum stage { STAGE_BEGIN, STAGE_ENTRIES, STAGE_TREE, STAGE_ELEMENTS, STAGE_END, STAGE_BAD };
+enum image_stage { STAGE_BEGIN, STAGE_ENTRIES, STAGE_TREE, STAGE_ELEMENTS, STAGE_END, STAGE_BAD };
 
 // A collection of which not all has come.
-typedef struct unfinished {
+typedef struct unfinished_collection {
     const sk_collection_type *type;
     sk_buffer key;
     sk_value value; // without the branch
@@ -181,15 +181,15 @@ typedef struct unfinished {
     sk_tree_builder *builder;
     uint64_t left; // elements of this tree
     uint64_t last; // for type->hash
-} unfinished;
+} unfinished_collection;
 
 struct sk_machine_restore {
     sk_keyspace *keyspace;
     sk_tree_builder *builder;
     sk_tree expiries, field_expiries;
     sk_metadata metadata;
-    unfinished collection;
-    enum stage stage;
+    unfinished_collection collection;
+    enum image_stage stage;
     uint8_t version;
     uint64_t clock_ms, changes, content;
     uint64_t collected; // as in the key space
@@ -280,7 +280,7 @@ static int take_end(sk_machine_restore *restore, sk_slice *rest)
 
 // ---- Collections ----
 
-static void drop_unfinished(unfinished *collection)
+static void drop_unfinished(unfinished_collection *collection)
 {
     if (collection->builder) sk_tree_builder_drop(collection->builder);
     if (collection->branch) sk_branch_release(collection->branch);
@@ -291,7 +291,7 @@ static void drop_unfinished(unfinished *collection)
 static int begin_collection(sk_machine_restore *restore, sk_slice *rest, sk_slice key, const sk_value *value)
 {
     uint64_t form;
-    unfinished *collection = &restore->collection;
+    unfinished_collection *collection = &restore->collection;
     int got = sk_unpack(rest, &form);
     if (got != TAKE_OK) return got;
     if (form > UINT32_MAX) return TAKE_BAD;
@@ -309,7 +309,7 @@ static int begin_collection(sk_machine_restore *restore, sk_slice *rest, sk_slic
 // After the last element of a tree: the next tree, or the whole collection goes to its key.
 static int end_tree(sk_machine_restore *restore)
 {
-    unfinished *collection = &restore->collection;
+    unfinished_collection *collection = &restore->collection;
     sk_branch *branch = collection->branch;
     sk_tree_builder_finish(collection->builder, &branch->tree[collection->tree]);
     collection->builder = NULL;
@@ -331,7 +331,7 @@ static int end_tree(sk_machine_restore *restore)
 
 static int take_tree(sk_machine_restore *restore, sk_slice *bytes)
 {
-    unfinished *collection = &restore->collection;
+    unfinished_collection *collection = &restore->collection;
     int got = sk_unpack(bytes, &collection->left);
     if (got != TAKE_OK) return got;
     collection->builder =
@@ -341,7 +341,7 @@ static int take_tree(sk_machine_restore *restore, sk_slice *bytes)
     return collection->left ? TAKE_OK : end_tree(restore);
 }
 
-static bool add_element(unfinished *collection, sk_slice key, const sk_value *value)
+static bool add_element(unfinished_collection *collection, sk_slice key, const sk_value *value)
 {
     const sk_collection_type *type = collection->type;
     if (type->valid && !type->valid(collection->tree, key, value)) return false;

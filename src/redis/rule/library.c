@@ -91,14 +91,14 @@ static int run_ipairs(lua_State *lua)
 
 // ---- Sorting: stable, and bounded whatever the comparison says ----
 
-enum order { ORDER_PLAIN, ORDER_FUNCTION, ORDER_KEYS };
+enum rule_order { ORDER_PLAIN, ORDER_FUNCTION, ORDER_KEYS };
 
-typedef struct sorting {
+typedef struct rule_sorting {
     lua_State *lua;
-    enum order order;
+    enum rule_order order;
     int less;     // stack index of the function
     int from, to; // stack indices of two arrays
-} sorting;
+} rule_sorting;
 
 static size_t text_size(lua_State *lua, int at)
 {
@@ -106,7 +106,7 @@ static size_t text_size(lua_State *lua, int at)
 }
 
 // Is from[a] < from[b]?
-static bool is_less(const sorting *sort, lua_Integer a, lua_Integer b)
+static bool is_less(const rule_sorting *sort, lua_Integer a, lua_Integer b)
 {
     lua_State *lua = sort->lua;
     bool less;
@@ -129,7 +129,7 @@ static bool is_less(const sorting *sort, lua_Integer a, lua_Integer b)
 }
 
 // Both runs of from, [begin, middle) and [middle, end), into one of to.
-static void merge_runs(const sorting *sort, lua_Integer begin, lua_Integer middle, lua_Integer end)
+static void merge_runs(const rule_sorting *sort, lua_Integer begin, lua_Integer middle, lua_Integer end)
 {
     lua_Integer left = begin, right = middle;
     for (lua_Integer at = begin; at < end; at++) {
@@ -140,13 +140,13 @@ static void merge_runs(const sorting *sort, lua_Integer begin, lua_Integer middl
 }
 
 // Sorts the array at the top of the stack, which stays there.
-static void sort_array(lua_State *lua, enum order order, int less)
+static void sort_array(lua_State *lua, enum rule_order order, int less)
 {
     lua_Integer size = (lua_Integer)lua_rawlen(lua, -1);
     int array = lua_gettop(lua);
     luaL_checkstack(lua, 8, NULL);
     lua_createtable(lua, (int)(size < 1000 ? size : 1000), 0);
-    sorting sort = {.lua = lua, .order = order, .less = less, .from = array, .to = array + 1};
+    rule_sorting sort = {.lua = lua, .order = order, .less = less, .from = array, .to = array + 1};
     for (lua_Integer run = 1; run < size; run *= 2) {
         sk_rule_charge(lua, (uint64_t)size * 4);
         for (lua_Integer begin = 1; begin <= size; begin += 2 * run) {
@@ -154,7 +154,7 @@ static void sort_array(lua_State *lua, enum order order, int less)
             lua_Integer end = middle + run <= size ? middle + run : size + 1;
             merge_runs(&sort, begin, middle, end);
         }
-        sort = (sorting){.lua = lua, .order = order, .less = less, .from = sort.to, .to = sort.from};
+        sort = (rule_sorting){.lua = lua, .order = order, .less = less, .from = sort.to, .to = sort.from};
     }
     for (lua_Integer i = 1; sort.from != array && i <= size; i++) {
         lua_rawgeti(lua, sort.from, i);

@@ -1,0 +1,2 @@
+// rule: reference
+// See design.md.

@@ -1,0 +1,2 @@
+// rule: type-name
+typedef int sk_twice;

@@ -1,0 +1,2 @@
+// rule: type-name
+enum sk_twice { SK_TWICE };

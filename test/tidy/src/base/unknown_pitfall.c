@@ -1,0 +1,2 @@
+// rule: pitfall
+// R99 is not listed.
