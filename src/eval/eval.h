@@ -16,6 +16,7 @@
 enum {
     SK_EVAL_WORK_MAX = 500 * 1000,        // units (protocol/machine.h)
     SK_EVAL_BYTES_MAX = 16 * 1024 * 1024, // of its reply, and of its writes beyond the request's own size
+    SK_EVAL_ENTRY_MAX = 72 * 1024 * 1024, // of its writes and its reply together
     SK_SCRIPT_STEPS_MAX = 20 * 1000 * 1000,
     SK_SCRIPT_MEMORY_MAX = 32 * 1024 * 1024,
     SK_SCRIPT_CPU_MAX_MS = 200, // less than followers wait for their leader

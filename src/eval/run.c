@@ -24,6 +24,8 @@ void sk_eval_check_limits(sk_eval_run *run, size_t reply_size)
         sk_eval_cancel(run, sk_slice_text("-ERR too many bytes written in one step: nothing was done\r\n"));
     if (reply_size > SK_EVAL_BYTES_MAX)
         sk_eval_cancel(run, sk_slice_text("-ERR too many bytes read in one step: nothing was done\r\n"));
+    else if (run->entry->size + reply_size > SK_EVAL_ENTRY_MAX)
+        sk_eval_cancel(run, sk_slice_text("-ERR too many bytes written and read in one step: nothing was done\r\n"));
 }
 
 // ---- The fork and the entry ----

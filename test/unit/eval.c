@@ -10,6 +10,7 @@
 #include "eval/eval.h"
 #include "redis/transaction.h"
 #include "test/support/driver.h"
+#include "wire/frame.h"
 
 static const char *const commands[][6] = {
     {"sadd", "s", "1", "2", "3"},
@@ -95,8 +96,35 @@ static void a_replica_follows_the_fork(void **state)
     driver_close(&d);
 }
 
+// The request, the writes that it adds and its reply are each within their limit.
+static void an_entry_fits_in_a_frame(void **state)
+{
+    enum { MIB = 1024 * 1024 };
+    static uint8_t large[MIB];
+    static const char script[] = "local v = redis.call('get', 'k') for i = 1, 4 do redis.call('set', 'k', v) end";
+    const sk_slice key = sk_slice_text("k"), value = sk_slice_make(large, sizeof large);
+    driver d;
+    sk_script_engine *engine = NULL;
+    sk_buffer request = {0}, entry = {0};
+    driver_open(&d, (sk_keyspace_limits){0});
+    sk_transaction_begin(&request);
+    for (int i = 0; i < 63; i++) sk_transaction_add(&request, 3, (sk_slice[]){sk_slice_text("set"), key, value});
+    sk_transaction_add(&request, 3, (sk_slice[]){sk_slice_text("eval"), sk_slice_text(script), sk_slice_text("0")});
+    for (int i = 0; i < 15; i++) sk_transaction_add(&request, 2, (sk_slice[]){sk_slice_text("get"), key});
+    sk_transaction_end(&request);
+    sk_eval_setup setup = {
+        .engine = &engine, .fork = d.machine, .context = d.context, .cpu_ms = no_time, .is_foreign = never_foreign};
+    assert_false(sk_eval(&setup, sk_buffer_slice(&request), &entry));
+    assert_in_range(entry.size, 1, SK_FRAME_SIZE_MAX);
+    sk_script_engine_close(engine);
+    sk_buffer_deinit(&request);
+    sk_buffer_deinit(&entry);
+    driver_close(&d);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_replica_follows_the_fork)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_replica_follows_the_fork),
+                                       cmocka_unit_test(an_entry_fits_in_a_frame)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

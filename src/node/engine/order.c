@@ -34,6 +34,8 @@ static void run_here(sk_engine *engine, const sk_envelope *envelope)
 // A larger ordinary request is not worth running twice: it ends the batch.
 enum { BATCHED_SIZE_MAX = 64 * 1024 };
 
+_Static_assert(SK_EVAL_ENTRY_MAX + 1024 * 1024 <= SK_FRAME_SIZE_MAX, "an entry and its headers travel in one frame");
+
 static uint64_t cpu_ms(void *owner)
 {
     const sk_space *space = owner;
