@@ -205,6 +205,8 @@ static void a_watch_sees_every_change(void **state)
         {"zadd k 1 a", "zadd k 1 a\nzremrangebyscore k 5 6", true},
         {"set k 1", "set k 1", false},
         {"set k 1", "del k", false},
+        {"rpush k the-first-32-bytes-are-the-same:1 the-first-32-bytes-are-the-same:2", "rpoplpush k k", false},
+        {"rpush k a", "lrem k 0 b\nltrim k 0 -1\nlpop k 0\nlinsert k before b c", true},
         {"set k 1", "flushdb", false},
         {"set k 1", "flushdb\nset k 1", false},
         {"set k 1", "expire k 100", false},

@@ -145,7 +145,8 @@ void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_ty
     sk_value value = sk_branch_value(branch);
     value.tag = (uint8_t)type;
     count_in(keyspace, key, &value);
-    if (keyspace->content != keyspace->content_before) sk_watch_touch(keyspace, key);
+    // A list's hash does not see every reordering.
+    if (type == SK_TYPE_LIST || keyspace->content != keyspace->content_before) sk_watch_touch(keyspace, key);
 }
 
 void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t deadline)
