@@ -63,7 +63,7 @@ int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used);
 //   magic "SKEIN\0LK", format version u16, feature level u16, cluster id 16 bytes, node u32, boot u64,
 //   address for clients (sized; may be empty), mark u64, founding u64, peer port u16
 
-enum { SK_WIRE_VERSION = 2, SK_FEATURE_LEVEL = 1, SK_HELLO_ADDRESS_MAX = 64 };
+enum { SK_WIRE_VERSION = 3, SK_FEATURE_LEVEL = 1, SK_HELLO_ADDRESS_MAX = 64 };
 
 typedef struct sk_hello {
     uint16_t version;

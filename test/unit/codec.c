@@ -349,13 +349,13 @@ static void golden_hello(void **state)
     sk_buffer out = {0};
     sk_hello hello = sample_hello("10.0.0.7:6379");
     sk_hello_write(&out, &hello);
-    assert_hex(&out, "4b0000001e55b0242e00c004010000534b45494e004c4b02000100a0a1a2a3a4a5a6a7a8a9aaab"
+    assert_hex(&out, "4b0000001cbabe501524d918010000534b45494e004c4b03000100a0a1a2a3a4a5a6a7a8a9aaab"
                      "acadaeaf0700000008070605040302010d31302e302e302e373a36333739181716151413121128"
                      "27262524232221d41c");
     sk_buffer_clear(&out);
     hello = sample_hello("");
     sk_hello_write(&out, &hello);
-    assert_hex(&out, "3e000000fd20859c1ca220fb010000534b45494e004c4b02000100a0a1a2a3a4a5a6a7a8a9aaab"
+    assert_hex(&out, "3e0000007b1aada5c021d321010000534b45494e004c4b03000100a0a1a2a3a4a5a6a7a8a9aaab"
                      "acadaeaf0700000008070605040302010018171615141312112827262524232221d41c");
     sk_buffer_deinit(&out);
 }

@@ -1,7 +1,7 @@
 // Directories of earlier format versions, as their programs left them: everything in them is there, also when the list
 // of spaces is lost.
 //
-// test/golden/directory-VERSION-*: one node's files, segments without the zeros at their ends. A raft, a crdt and a
+// test/golden/directory-1-*: one node's files, segments without the zeros at their ends. A raft, a crdt and a
 // causal space, and the default one, each with keys 0, 1, ... that hold their own number; all in the log, or most in
 // snapshots.
 #include <dirent.h>
@@ -102,8 +102,38 @@ static void O20_a_directory_of_version_1(void **state)
     }
 }
 
+// The version that wrote this log had only strings in raft spaces. It refused the commands in brackets, but logged
+// them:
+//
+//     SET k v, [HINCRBY n f 1], INCR n, [SADD s a], SETNX s v, [SET k other IFNE x], [HSET, HMSET, HSETNX and
+//     HINCRBYFLOAT of h], SET ifne ifne, SET ifne v IFEQ ifne
+static void refused_commands_stay_refused(void **state)
+{
+    world w = {.host = {&host_ops}, .now = SK_S, .sink = {.write = on_log, .level = SK_LOG_ERROR}};
+    sk_node_config config;
+    world_prepare(&config);
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    w.disk = sim_disk_open(prng, NULL);
+    load_folder(w.disk, "test/golden/directory-2-refused", "");
+    load_folder(w.disk, "test/golden/directory-2-refused", "wal");
+    for (int start = 0; start < 2; start++) {
+        connection c;
+        node_open(&w, &config);
+        for (int i = 0; i < 100; i++) turn(&w, 10 * SK_MS);
+        connect_client(&w, &c, "10.0.0.9:50000");
+        assert_string_equal(ask(&w, &c, "MGET n s k ifne"), "*4\r\n$1\r\n1\r\n$1\r\nv\r\n$1\r\nv\r\n$1\r\nv\r\n");
+        assert_string_equal(ask(&w, &c, "SADD h new"), start ? ":0\r\n" : ":1\r\n");
+        disconnect(&w, &c);
+        sim_disk_crash(w.disk);
+        sk_node_close(w.node);
+    }
+    sim_disk_close(w.disk);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(O20_a_directory_of_version_1)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(O20_a_directory_of_version_1),
+                                       cmocka_unit_test(refused_commands_stay_refused)};
     return cmocka_run_group_tests_name("old_directories", tests, NULL, NULL);
 }

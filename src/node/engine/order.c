@@ -86,7 +86,8 @@ static sk_slice make_entry(sk_engine *engine, const sk_envelope *envelope)
 static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *batch)
 {
     if (envelope->origin) envelope->flags |= SK_ENVELOPE_ORIGIN;
-    if (envelope->command.size && !(envelope->flags & SK_ENVELOPE_CONTROL)) envelope->flags |= SK_ENVELOPE_GROWN;
+    if (envelope->command.size && !(envelope->flags & SK_ENVELOPE_CONTROL))
+        envelope->flags |= SK_ENVELOPE_GROWN | SK_ENVELOPE_TYPES;
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
     uint64_t proposed_ms = engine->space.clock.proposed_ms;
     sk_space_clock_stamp(&engine->space.clock, envelope);

@@ -5,6 +5,23 @@
 #include "base/hash.h"
 #include "node/catalogue/internal_reply.h"
 #include "redis/notice.h"
+#include "redis/request.h"
+
+// Versions before SK_ENVELOPE_TYPES logged these commands and then refused them. If they ran at a replay, later writes
+// to their keys, which were acknowledged, would fail.
+static bool was_refused(sk_slice command)
+{
+    sk_request_read read;
+    sk_request_read_begin(&read, command);
+    const sk_command *row = read.request.command;
+    bool refused = row && (!strcmp(row->family, "hash") || !strcmp(row->family, "set"));
+    for (size_t i = 3; row && !strcmp(row->name, "set") && i < read.request.argc; i++) {
+        refused |= sk_slice_equal_nocase(read.argv[i], "ifne");
+        i += sk_slice_equal_nocase(read.argv[i], "ifeq"); // skip its value
+    }
+    sk_request_read_end(&read);
+    return refused;
+}
 
 // Puts the machine's reply in space->reply, or an internal reply if the entry is turned away.
 static void run_command(sk_space *space, const sk_effect *effect, const sk_envelope *envelope)
@@ -22,7 +39,11 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
     // Old logs contain reads. Nobody waits for them, and the dedup table would not keep a larger reply anyway.
     context.reply_max = SK_DEDUP_REPLY_MAX;
     context.grown_max = envelope->flags & SK_ENVELOPE_GROWN ? SK_GROWN_MAX : 0;
-    space->machine->ops->apply(space->machine, &context, envelope->command, &space->reply);
+    sk_slice command = envelope->command;
+    // An empty command fails too, and does the same expiry work.
+    if (!(envelope->flags & SK_ENVELOPE_TYPES) && space->id != SK_SPACE_SYSTEM && was_refused(command))
+        command.size = 0;
+    space->machine->ops->apply(space->machine, &context, command, &space->reply);
     if (!space->reply.size) sk_buffer_append_slice(&space->reply, sk_dedup_not_kept());
 }
 

@@ -11,7 +11,8 @@
 //   command   the rest, as sk_command_encode writes it. If empty, the entry only moves the clock or uses a number
 //
 // CONTROL: the command is an order for controls.h. GROWN: it may not grow a string beyond SK_GROWN_MAX; entries of
-// older versions lack this flag and run without the limit.
+// older versions lack this flag and run without the limit. TYPES: the version that ordered it has more types than
+// strings; without this flag, what older versions refused stays refused (apply.c).
 #ifndef SK_NODE_ENVELOPE_H
 #define SK_NODE_ENVELOPE_H
 
@@ -27,6 +28,7 @@ enum {
     SK_ENVELOPE_CONTROL = 16,
     SK_ENVELOPE_ALONE = 32,
     SK_ENVELOPE_GROWN = 64,
+    SK_ENVELOPE_TYPES = 128,
     SK_ENVELOPE_SIZE_MAX = 80,
 };
 
