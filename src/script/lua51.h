@@ -65,6 +65,7 @@ typedef void sk_lua_hook(lua_State *lua, sk_lua_debug *where);
     X(type, lua_type, int, (lua_State *, int))                                                               \
     X(typename, lua_typename, const char *, (lua_State *, int))                                              \
     X(rawequal, lua_rawequal, int, (lua_State *, int, int))                                                  \
+    X(lessthan, lua_lessthan, int, (lua_State *, int, int))                                                  \
     X(isnumber, lua_isnumber, int, (lua_State *, int))                                                       \
     X(tonumber, lua_tonumber, double, (lua_State *, int))                                                    \
     X(toboolean, lua_toboolean, int, (lua_State *, int))                                                     \

@@ -73,9 +73,15 @@ static bool is_in_set(int c, const char *set, const char *end)
     return !wanted;
 }
 
+// A set is searched from its start for each character.
+static void charge_item(sk_pattern *in, const char *item, const char *item_end)
+{
+    sk_script_charge(in->lua, in->engine, 1 + (uint64_t)(item_end - item) / SK_SCRIPT_BYTES_PER_STEP);
+}
+
 static bool is_item(sk_pattern *in, const char *at, const char *item, const char *item_end)
 {
-    sk_script_charge(in->lua, in->engine, 1);
+    charge_item(in, item, item_end);
     if (at >= in->text_end) return false;
     int c = (unsigned char)*at;
     switch (*item) {
@@ -137,7 +143,7 @@ static const char *match_again(sk_pattern *in, const char *at, int digit)
     if (which < 0 || which >= in->count || in->captures[which].size == SK_CAPTURE_OPEN)
         fail(in, "invalid capture index");
     ptrdiff_t size = in->captures[which].size < 0 ? 0 : in->captures[which].size;
-    sk_script_charge(in->lua, in->engine, (uint64_t)size / SK_SCRIPT_BYTES_PER_STEP);
+    sk_script_charge(in->lua, in->engine, 1 + (uint64_t)size / SK_SCRIPT_BYTES_PER_STEP);
     bool same = in->text_end - at >= size && memcmp(in->captures[which].begin, at, (size_t)size) == 0;
     return same ? at + size : NULL;
 }
@@ -164,6 +170,7 @@ static const char *match_frontier(sk_pattern *in, const char *at, const char *se
 {
     if (set >= in->pattern_end || *set != '[') fail(in, "missing '[' after '%f' in pattern");
     const char *set_end = skip_item(in, set);
+    charge_item(in, set, set_end);
     int before = at == in->text ? 0 : (unsigned char)at[-1];
     int here = at == in->text_end ? 0 : (unsigned char)*at;
     return !is_in_set(before, set, set_end) && is_in_set(here, set, set_end) ? set_end : NULL;

@@ -183,7 +183,7 @@ static int on_error(lua_State *lua)
         sk_lua.replace(lua, 1);
     }
     bool found = false;
-    for (int level = 1; level <= 2 && !found; level++) {
+    for (int level = 1; level <= 3 && !found; level++) {
         if (!sk_lua.getstack(lua, level, &where)) return 1;
         sk_lua.getinfo(lua, "Sl", &where);
         found = where.line >= 0;

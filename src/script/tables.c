@@ -44,6 +44,20 @@ static int run_remove(lua_State *lua)
     return 1;
 }
 
+static size_t string_size(lua_State *lua, int at)
+{
+    return sk_lua.type(lua, at) == SK_LUA_STRING ? sk_lua.objlen(lua, at) : 0;
+}
+
+// The default order of a sort, counted: strings may be long, and quicksort can be made quadratic.
+static int is_less(lua_State *lua)
+{
+    size_t a = string_size(lua, 1), b = string_size(lua, 2);
+    sk_script_charge(lua, sk_script_engine_of(lua), 1 + (a < b ? a : b) / SK_SCRIPT_BYTES_PER_STEP);
+    sk_lua.pushboolean(lua, sk_lua.lessthan(lua, 1, 2));
+    return 1;
+}
+
 static int run_sort(lua_State *lua)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
@@ -52,6 +66,11 @@ static int run_sort(lua_State *lua)
     uint64_t rounds = 1;
     while (size >> rounds) rounds++;
     sk_script_charge(lua, engine, size * rounds);
+    sk_lua.settop(lua, 2);
+    if (sk_lua.type(lua, 2) == SK_LUA_NIL) {
+        sk_lua.pushcclosure(lua, is_less, 0);
+        sk_lua.replace(lua, 2);
+    }
     int depth = sk_script_enter(lua, engine);
     int given = engine->sort(lua);
     engine->depth = depth;

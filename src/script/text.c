@@ -153,6 +153,7 @@ static void join_text(text_joining *to, sk_pattern *in, const char *begin, const
         join(to, given.data + i, plain);
         i += plain;
         if (!percent) break;
+        sk_script_charge(to->lua, to->engine, 1);
         char c = ++i < given.size ? given.data[i] : '\0';
         if (c < '0' || c > '9') {
             join(to, &c, 1);
@@ -248,8 +249,11 @@ static int run_rep(lua_State *lua)
     text subject = text_argument(lua, 1);
     ptrdiff_t times = sk_lua.L_checkinteger(lua, 2);
     sk_lua.settop(lua, 2); // 5.1 has no third
-    if (subject.size && times > 0 && (size_t)times > engine->limits.memory_max / subject.size)
-        sk_script_stop_memory(lua, engine);
+    if (!subject.size) {   // LuaJIT would loop for nothing
+        sk_lua.pushstring(lua, "");
+        return 1;
+    }
+    if (times > 0 && (size_t)times > engine->limits.memory_max / subject.size) sk_script_stop_memory(lua, engine);
     if (times > 0) sk_script_charge(lua, engine, subject.size * (size_t)times / SK_SCRIPT_BYTES_PER_STEP);
     return engine->repeat(lua);
 }

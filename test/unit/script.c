@@ -94,6 +94,24 @@ static void endless_scripts_are_stopped(void **state)
     close_bench(&b);
 }
 
+// Each is one call of a C function, during which no hook runs.
+static void long_library_calls_are_counted(void **state)
+{
+    static const char *const texts[] = {
+        "local s, t = ('a'):rep(1e5), {} for i = 1, 1000 do t[i] = s end table.sort(t)",
+        "return ('a'):rep(500):find('[' .. ('b'):rep(1e5) .. 'a]*')",
+        "return ('a'):rep(500):find('%f[' .. ('b'):rep(1e5) .. ']')",
+        "return ('a'):rep(500):find('(b*)' .. ('%1'):rep(1e4) .. 'c')",
+        "return ('a'):rep(500):gsub('', ('%0'):rep(1e4))",
+    };
+    bench b;
+    open_bench(&b);
+    size_t stopped = 0;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) stopped += strstr(run(&b, texts[i]), "stopped") != NULL;
+    assert_int_equal(stopped, sizeof texts / sizeof *texts);
+    close_bench(&b);
+}
+
 static bool is_late(void *context)
 {
     (void)context;
@@ -307,6 +325,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(endless_scripts_are_stopped),
         cmocka_unit_test(greedy_scripts_are_stopped),
+        cmocka_unit_test(long_library_calls_are_counted),
         cmocka_unit_test(late_scripts_are_stopped),
         cmocka_unit_test(deep_scripts_end),
         cmocka_unit_test(bytecode_is_no_script),
