@@ -122,6 +122,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
                        .keyspace = SK_CONTAINER(fork, sk_keyspace, machine),
                        .entry = entry,
                        .entry_size_max = request.size + SK_EVAL_BYTES_MAX,
+                       .timed_work = fork->work,
                        .work_max = fork->work + SK_EVAL_WORK_MAX};
     sk_buffer answer = {0};
     sk_reply reply = {.out = &answer, .resp = setup->context.resp};

@@ -16,9 +16,20 @@ void sk_eval_cancel(sk_eval_run *run, sk_slice error)
     run->cancelled = true;
 }
 
+// Units of work are estimates. This keeps a request out of the log whose commands cost far more than they count.
+static bool takes_too_long(sk_eval_run *run)
+{
+    enum { UNITS_PER_CHECK = 256, REQUEST_CPU_MAX_MS = 1000 };
+    if (run->keyspace->machine.work - run->timed_work < UNITS_PER_CHECK) return false;
+    run->timed_work = run->keyspace->machine.work;
+    uint64_t now_ms = run->setup->cpu_ms(run->setup->owner);
+    if (!run->end_cpu_ms) run->end_cpu_ms = now_ms + REQUEST_CPU_MAX_MS;
+    return now_ms > run->end_cpu_ms;
+}
+
 void sk_eval_check_limits(sk_eval_run *run, size_t reply_size)
 {
-    if (run->keyspace->machine.work > run->work_max)
+    if (run->keyspace->machine.work > run->work_max || takes_too_long(run))
         sk_eval_cancel(run, sk_slice_text("-ERR too much work for one step: nothing was done, do it in parts\r\n"));
     if (run->entry->size > run->entry_size_max)
         sk_eval_cancel(run, sk_slice_text("-ERR too many bytes written in one step: nothing was done\r\n"));

@@ -1,11 +1,20 @@
 #include "redis/values.h"
 
+#include "redis/keyspace/collection.h"
 #include "redis/number.h"
 #include "redis/scan.h"
+
+bool sk_call_key_uses(sk_command_call *call, sk_slice key, uint64_t uses)
+{
+    enum { FREE_USES = 8, FREE_SIZE = 1024 };
+    if (uses > SK_COLLECTION_BYTES_MAX) uses = SK_COLLECTION_BYTES_MAX; // keeps the product from overflowing
+    return key.size <= FREE_SIZE || uses <= FREE_USES || sk_collection_allows_bytes(call, key.size * uses);
+}
 
 bool sk_call_values(sk_command_call *call, enum sk_values_type type, uint64_t *count)
 {
     *count = 0;
+    if (!sk_call_key_uses(call, call->argv[1], call->argc)) return false;
     if (call->values->find(call, call->argv[1], type, count) != SK_WRONG) return true;
     sk_reply_error(&call->reply, SK_ERR_WRONGTYPE);
     return false;

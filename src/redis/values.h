@@ -48,8 +48,11 @@ struct sk_values_ops {
 };
 enum { SK_VALUES_AT_ONCE = 1000 }; // members or fields
 
-// Looks up the command's set or map and sets *count, 0 if absent. False after replying WRONGTYPE.
+// Looks up the command's set or map and sets *count, 0 if absent. False after replying an error.
 bool sk_call_values(sk_command_call *call, enum sk_values_type type, uint64_t *count);
+// The operations above find the key again for each member, so a long key counts `uses` times towards the bytes that
+// one command may handle. False: the error has been replied.
+bool sk_call_key_uses(sk_command_call *call, sk_slice key, uint64_t uses);
 // Appends what two numbers as text add up to. Not REFUSED.
 enum sk_values_sum sk_values_add(sk_slice number, sk_slice more, bool whole, sk_buffer *sum);
 // SSCAN and HSCAN.

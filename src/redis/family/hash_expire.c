@@ -134,7 +134,8 @@ static bool begin_write(sk_command_call *call, const expire_request *asked)
     for (size_t i = 0; i < asked->count; i++) {
         if (sk_hash_get(call->keyspace, asked->hash, asked->fields[i], &value)) bytes += value.bytes.size;
     }
-    if (asked->count > 1 && !sk_collection_allows_bytes(call, bytes)) return false;
+    if (asked->count == 1) sk_collection_charge(call, 0, bytes);
+    else if (!sk_collection_allows_bytes(call, bytes)) return false;
     sk_reply_array(&call->reply, asked->count);
     return true;
 }

@@ -8,6 +8,7 @@
 
 enum { LOOKED_MAX = 32 * SK_COLLECTION_STEPS_MAX };        // a look costs about a thirtieth of a change
 enum { COMPARED_BYTES_MAX = 8 * SK_COLLECTION_BYTES_MAX }; // most comparisons end at their first bytes
+enum { COMPARED_BYTES_PER_STEP = 8 * SK_WORK_BYTES / SK_WORK_STEPS };
 
 typedef struct list_search {
     const sk_branch *list;
@@ -40,7 +41,10 @@ static bool find(sk_command_call *call, list_search *search)
     for (; looked < far && looked < LOOKED_MAX && search->count < SK_COLLECTION_STEPS_MAX; looked++) {
         (search->back ? sk_tree_previous : sk_tree_next)(&cursor, NULL, &value);
         if (compared > COMPARED_BYTES_MAX) return sk_collection_allows_bytes(call, compared); // refuses
-        if (value.bytes.size == search->element.size) compared += value.bytes.size;
+        if (value.bytes.size == search->element.size) {
+            compared += value.bytes.size;
+            call->steps += value.bytes.size / COMPARED_BYTES_PER_STEP;
+        }
         if (!sk_slice_equal(value.bytes, search->element)) continue;
         if (search->skip) {
             search->skip--;

@@ -81,8 +81,10 @@ void sk_run_srandmember(sk_command_call *call)
 {
     sk_draw draw;
     uint64_t count;
-    if (!sk_draw_parse(call, NULL, &draw) || !sk_call_values(call, SET, &count) || !sk_draw_begin(call, &draw, count))
-        return;
+    if (!sk_draw_parse(call, NULL, &draw) || !sk_call_values(call, SET, &count)) return;
+    uint64_t uses = draw.wanted < 0 ? 0 - (uint64_t)draw.wanted : (uint64_t)draw.wanted;
+    if (draw.wanted > 0 && uses > count) uses = count;
+    if (!sk_call_key_uses(call, call->argv[1], uses) || !sk_draw_begin(call, &draw, count)) return;
     for (size_t i = 0; i < draw.size && !call->reply.over; i++) reply_members(call, draw.index[i], 1);
     sk_draw_end(&draw);
 }
@@ -102,7 +104,7 @@ void sk_run_spop(sk_command_call *call)
     sk_prng prng;
     sk_prng_init(&prng, call->context->seed);
     uint64_t size = (uint64_t)wanted < count ? (uint64_t)wanted : count;
-    if (!sk_collection_allows(call, size)) return;
+    if (!sk_collection_allows(call, size) || !sk_call_key_uses(call, call->argv[1], size)) return;
     // The sizes of random members are not known beforehand: of very large ones it takes fewer than were asked for.
     size_t begin = call->reply.out->size, taken = 0;
     sk_buffer member = {0};

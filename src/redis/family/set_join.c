@@ -80,7 +80,11 @@ static bool join(sk_command_call *call, set_joining *joining)
     uint64_t looks = 0;
     for (size_t i = first; i < end; i++)
         looks += joining->sizes[i] * (joining->operation == UNION ? i + 1 : joining->count);
-    if (!sk_collection_allows(call, looks)) return false;
+    sk_slice longest = {0};
+    for (size_t i = 0; i < joining->count; i++) {
+        if (joining->keys[i].size > longest.size) longest = joining->keys[i];
+    }
+    if (!sk_collection_allows(call, looks) || !sk_call_key_uses(call, longest, looks)) return false;
     for (size_t i = first; i < end; i++) add_from(call, joining, i);
     return sk_collection_allows_bytes(call, joining->bytes);
 }

@@ -60,6 +60,13 @@ bool sk_call_stream_name(sk_command_call *call, size_t index)
     return false;
 }
 
+bool sk_call_stream_consumer(sk_command_call *call, size_t index)
+{
+    if (!sk_call_stream_name(call, index)) return false;
+    uint64_t max = call->keyspace->limits.memory_max, used = sk_keyspace_bytes(call->keyspace);
+    return !max || used <= max || used - max <= max / 2 + SK_COLLECTION_BYTES_MAX || sk_call_fail(call, SK_ERR_OOM);
+}
+
 bool sk_call_stream_group(sk_command_call *call, sk_branch **stream, sk_stream_group *group)
 {
     if (sk_call_collection(call, call->argv[1], SK_TYPE_STREAM, stream) == SK_WRONG) return false;

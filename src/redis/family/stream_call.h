@@ -17,6 +17,9 @@ bool sk_call_stream_ids(sk_command_call *call, size_t index);
 bool sk_call_stream_bound(sk_command_call *call, size_t index, bool last, sk_stream_id *out);
 // May a new group or consumer have this name?
 bool sk_call_stream_name(sk_command_call *call, size_t index);
+// Checks the name of a consumer that is to get entries, and the room for them. Consumers may work in a full space, so
+// that they can empty it, but not far beyond its limit.
+bool sk_call_stream_consumer(sk_command_call *call, size_t index);
 
 // The stream at argv[1] and its group argv[2].
 bool sk_call_stream_group(sk_command_call *call, sk_branch **stream, sk_stream_group *group);

@@ -175,7 +175,7 @@ void sk_run_xclaim(sk_command_call *call)
     sk_stream_group group;
     sk_stream_id id, last = {0};
     sk_slice fields;
-    if (!sk_call_stream_group(call, &stream, &group) || !sk_call_stream_name(call, 3)) return;
+    if (!sk_call_stream_group(call, &stream, &group) || !sk_call_stream_consumer(call, 3)) return;
     if (!parse_number(call, 4, "min-idle-time", "XCLAIM", &claim.idle_ms_min)) return;
     size_t end = 5, begin = call->reply.out->size, taken = 0;
     uint64_t bytes = 0;
@@ -206,7 +206,7 @@ static bool parse_autoclaim(sk_command_call *call, claiming *claim, sk_stream_id
         else if (!sk_number_parse(call->argv[++at], count) || *count < 1 || *count > INT64_MAX / 16)
             return sk_call_fail(call, "ERR COUNT must be > 0");
     }
-    return sk_call_stream_name(call, 3);
+    return sk_call_stream_consumer(call, 3);
 }
 
 // Stops early at the bounds of one command: the cursor in the reply says where to go on.

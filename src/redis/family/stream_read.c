@@ -65,7 +65,7 @@ static bool parse_options(sk_command_call *call, stream_read *read)
     }
     if (!read->grouped) return true;
     if (!read->group) return sk_call_fail(call, "ERR Missing GROUP option for XREADGROUP");
-    return sk_call_stream_name(call, read->group + 1);
+    return sk_call_stream_consumer(call, read->group + 1);
 }
 
 static bool check_stream(sk_command_call *call, const stream_read *read, size_t key)

@@ -19,6 +19,8 @@
 enum { EXPIRED_PER_APPLY = 32, EXPIRED_PER_ADVANCE = 1024 };
 enum { ARGUMENTS_MIN = 64, ARGUMENTS_KEPT_MAX = 4096, SCRATCH_KEPT_MAX = 64 * 1024 };
 enum { SLICE_BUDGET = 4096 };
+// Once a transaction has replied so much, only short replies of its writes are kept. Every replica builds them.
+enum { WRITE_REPLIES_MAX = 64 * 1024 * 1024, SHORT_REPLY_MAX = 1024 };
 
 static sk_keyspace *keyspace_of(sk_machine *machine)
 {
@@ -135,6 +137,10 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         apply_one(keyspace, &own, command, out);
         if (!each) out->size = before;
         else if (out->size == before) sk_reply_error(&reply, SK_ERR_TRANSACTION_REPLY);
+        if (used > WRITE_REPLIES_MAX && out->size - before > SHORT_REPLY_MAX) {
+            out->size = before;
+            sk_reply_error(&reply, "ERR the command ran, but the transaction's reply has no room for its result");
+        }
     }
     if (!each) sk_buffer_append_slice(out, transaction.reply);
 }
