@@ -177,7 +177,8 @@ static int take_flag(sk_options *options, int argc, char *const *argv, int *at, 
     char name[VARIABLE_MAX], wrong[SK_PROBLEM_MAX];
     size_t size = strcspn(argument, "=");
     if (strncmp(argument, "--", 2) != 0 || size < 3 || size >= sizeof name) {
-        return usage(problem, problem_size, argument, "is not understood ('skeind --help' lists what is)");
+        return usage(problem, problem_size, argument,
+                     "is not understood (write --key value, or --config FILE; see 'skeind --help')");
     }
     memcpy(name, argument + 2, size - 2);
     name[size - 2] = 0;
@@ -187,8 +188,10 @@ static int take_flag(sk_options *options, int argc, char *const *argv, int *at, 
         unknown_key("command line", name, problem, problem_size);
         return SK_EXIT_USAGE;
     }
-    if (argument[size] == 0 && *at + 1 == argc)
-        return usage(problem, problem_size, argument, "needs a value behind it");
+    if (argument[size] == 0 && (*at + 1 == argc || strncmp(argv[*at + 1], "--", 2) == 0)) {
+        bool yes_no = row && row->kind == SK_SETTING_FLAG;
+        return usage(problem, problem_size, argument, yes_no ? "needs a value: yes or no" : "needs a value");
+    }
     const char *value = argument[size] ? argument + size + 1 : argv[++*at];
     if (config) options->config = value;
     if (config || !apply) return 0;

@@ -270,6 +270,9 @@ static void command_line(void **state)
     (void)state;
     words_fail("--prot 1", SK_EXIT_USAGE, "did you mean 'port'?");
     words_fail("--port", SK_EXIT_USAGE, "needs a value");
+    words_fail("--allow-open --port 1", SK_EXIT_USAGE, "--allow-open: needs a value: yes or no");
+    words_fail("--dir --check-config", SK_EXIT_USAGE, "--dir: needs a value");
+    assert_int_equal(load_words("--dir=--odd", no_environment).status, 0);
     words_fail("port", SK_EXIT_USAGE, "is not understood");
     words_fail("--", SK_EXIT_USAGE, "is not understood");
     words_fail("-p 7379", SK_EXIT_USAGE, "is not understood");
