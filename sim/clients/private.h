@@ -30,7 +30,6 @@ struct sim_clients {
     sk_prng prng;
     bool calm;
     enum sim_clients_stage stage;
-    uint64_t audits;
     sim_connections connections;
     sim_agents *agents;
     sim_history history;

@@ -54,7 +54,7 @@ int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out)
     if (!address) address = getenv("SKEIN_ADDR");
     if (!address || !*address) address = "127.0.0.1";
     if (sk_endpoint_parse(address, SK_DEFAULT_PORT, out)) {
-        return sk_cli_usage(arguments->verb, "'%s' is no address; it looks like 192.168.1.10:7379", address);
+        return sk_cli_usage(arguments->verb, "'%s' is not an address such as 192.168.1.10:7379", address);
     }
     return 0;
 }

@@ -69,7 +69,7 @@ static int read_endpoints(const sk_arguments *arguments, sk_load_plan *plan)
         if (plan->endpoint_count == SK_LOAD_ENDPOINTS_MAX) return sk_cli_usage(arguments->verb, "too many addresses");
         snprintf(one, sizeof one, "%.*s", (int)size, list);
         if (sk_endpoint_parse(one, SK_DEFAULT_PORT, &plan->endpoints[plan->endpoint_count++])) {
-            return sk_cli_usage(arguments->verb, "'%s' is no address; it looks like 192.168.1.10:7379", one);
+            return sk_cli_usage(arguments->verb, "'%s' is not an address such as 192.168.1.10:7379", one);
         }
         list += size + (list[size] == ',');
     }

@@ -91,9 +91,10 @@ const sk_verb sk_verb_get = {
 const sk_verb sk_verb_put = {
     .name = "put",
     .usage = "KEY VALUE [--addr HOST:PORT]",
-    .summary = "sets a key; done when a majority has it on disk",
-    .help = "Exit code 0 means that a majority of the nodes has the write on disk. 75 means that it was certainly not\n"
-            "applied: try again. Anything else says on stderr what is known.\n",
+    .summary = "sets a key",
+    .help =
+        "Exit code 0 means acknowledged: in a raft space, on a majority's disks. 75 means that it was certainly not\n"
+        "applied: try again. Anything else says on stderr what is known.\n",
     .flags = flags,
     .flag_count = FLAG_COUNT,
     .run = run_put,

@@ -65,7 +65,7 @@ static int ask(sk_remote *remote, const sk_endpoint *endpoint, sk_node_view *vie
         return SK_EXIT_UNAVAILABLE;
     }
     if (reply->type == SK_RESP_FAILURE || sk_view_read_status(reply, view)) {
-        fprintf(stderr, "skein doctor: %s port %s is no Skein node\n", endpoint->host, endpoint->port);
+        fprintf(stderr, "skein doctor: %s port %s is not a Skein node\n", endpoint->host, endpoint->port);
         return SK_EXIT_FAILED;
     }
     return 0;
@@ -219,7 +219,7 @@ static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view
     double rated = 0;
     const char *text = sk_cli_value(arguments, "--seconds"), *rated_text = sk_cli_value(arguments, "--rated");
     char *end = NULL;
-    if (arguments->count > 1) return sk_cli_usage(arguments->verb, "'%s' is one word too many", arguments->list[1]);
+    if (arguments->count > 1) return sk_cli_usage(arguments->verb, "unexpected argument '%s'", arguments->list[1]);
     if (text && sk_cli_number(text, 1, DAY_S, &seconds))
         return sk_cli_usage(arguments->verb, "--seconds wants a whole number from 1 to %d", DAY_S);
     if (rated_text && ((rated = strtod(rated_text, &end)) <= 0 || *end))

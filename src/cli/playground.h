@@ -89,7 +89,6 @@ typedef struct playground {
     size_t event_count;
 
     bool ending;
-    int exit_code;
 } playground;
 
 // Prints an event, or adds it to the screen's list.

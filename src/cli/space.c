@@ -86,7 +86,7 @@ static void print_text(const sk_resp_value *value, int width)
 
 static void print_list(const sk_resp_value *reply)
 {
-    puts("number  space            prefix           protocol  reads         keys      here, now");
+    puts("number  space            prefix           protocol  reads         keys      on this node");
     for (size_t i = 0; i < reply->count; i++) {
         const sk_resp_value *row = &reply->items[i];
         print_text(field(row, "number"), 8);
@@ -97,7 +97,7 @@ static void print_list(const sk_resp_value *reply)
         print_text(field(row, "keys"), 10);
         bool writable = field(row, "writable")->integer != 0;
         bool readable = field(row, "readable")->integer != 0;
-        fputs(writable ? "written and read" : readable ? "read, not written: " : "neither written nor read: ", stdout);
+        fputs(writable ? "read-write" : readable ? "read-only: " : "unavailable: ", stdout);
         if (!writable) print_text(field(row, "why"), 1);
         putchar('\n');
     }
@@ -132,8 +132,7 @@ static int show(const sk_arguments *arguments, const sk_resp_value *reply)
 
 static int run(const sk_arguments *arguments)
 {
-    if (!arguments->count)
-        return sk_cli_usage(arguments->verb, "one of list, info, route, create, alter, drop is wanted");
+    if (!arguments->count) return sk_cli_usage(arguments->verb, "expected list, info, route, create, alter or drop");
     if (arguments->count >= WORDS_MAX) return sk_cli_usage(arguments->verb, "too many words");
     sk_endpoint endpoint;
     int code = sk_cli_endpoint(arguments, &endpoint);

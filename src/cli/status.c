@@ -33,7 +33,7 @@ static int ask_list(const sk_endpoint *entry, sk_cluster_view *cluster)
         fprintf(stderr, "skein status: %s\n", remote.problem);
         code = SK_EXIT_UNAVAILABLE;
     } else if (reply->type == SK_RESP_FAILURE) {
-        fprintf(stderr, "skein status: %s port %s is no Skein node, or refuses: %.*s\n", entry->host, entry->port,
+        fprintf(stderr, "skein status: %s port %s is not a Skein node, or refuses: %.*s\n", entry->host, entry->port,
                 (int)reply->text.size, (const char *)reply->text.data);
         code = SK_EXIT_FAILED;
     } else if (sk_view_read_list(reply, cluster)) {
@@ -56,7 +56,7 @@ static void ask_all(sk_cluster_view *cluster)
         bool known = sk_endpoint_parse(node->client_address, 0, &endpoint) == 0;
         sk_poller_init(&pollers[i], &endpoint, node);
         if (known) sk_poller_ask(&pollers[i], sk_client_now(), ANSWER_MS * SK_MS);
-        else sk_poller_reset(&pollers[i], "its address for clients is not known: the node asked has not met it");
+        else sk_poller_reset(&pollers[i], "address unknown: it has not connected to the node you asked");
     }
     for (;;) {
         size_t waiting = 0;
@@ -171,13 +171,12 @@ static void print_refusals(const sk_cluster_view *cluster, uint32_t id)
         const sk_node_view *node = &cluster->nodes[i];
         const sk_space_view *there = sk_view_space(node, id);
         if (!node->answered || (there && there->serving)) continue;
-        printf("      at node %" PRIu32 " %s: %s\n", node->id, there && there->readable ? "only read" : "neither",
+        printf("      at node %" PRIu32 " %s: %s\n", node->id, there && there->readable ? "read-only" : "unavailable",
                there ? there->why : "it is not open there yet");
     }
 }
 
-// One line for each space that clients can use: at how many nodes it is written and read, and what hinders it at the
-// others.
+// One line for each space that clients can use: how many nodes can write and read it, and why the others cannot.
 static void print_spaces(const sk_cluster_view *cluster)
 {
     const sk_node_view *most = NULL; // the node that knows the most spaces
@@ -196,10 +195,9 @@ static void print_spaces(const sk_cluster_view *cluster)
         }
         printf("space %s (%s", space->name, space->protocol);
         if (space->id > DEFAULT_SPACE) printf(", prefix %s", space->prefix);
-        printf("): written at %zu, read at %zu of %zu nodes\n", writable, readable, cluster->count);
+        printf("): writable on %zu, readable on %zu of %zu nodes\n", writable, readable, cluster->count);
         if (space->loss_window[0] && strcmp(space->loss_window, "none") != 0)
-            printf("      answers before its disk: a node that loses its power may lose the last of it: %s\n",
-                   space->loss_window);
+            printf("      replies before syncing, so a power cut can lose recent writes: %s\n", space->loss_window);
         print_refusals(cluster, space->id);
     }
 }
@@ -282,7 +280,7 @@ static void print_table(const sk_cluster_view *cluster)
 
 static int run(const sk_arguments *arguments)
 {
-    if (arguments->count) return sk_cli_usage(arguments->verb, "'%s' is one word too many", arguments->list[0]);
+    if (arguments->count) return sk_cli_usage(arguments->verb, "unexpected argument '%s'", arguments->list[0]);
     sk_endpoint entry;
     int code = sk_cli_endpoint(arguments, &entry);
     if (code) return code;

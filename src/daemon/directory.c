@@ -16,7 +16,7 @@ int sk_directory_prepare(const char *dir, char *problem, size_t problem_size)
     if (mkdir(dir, 0700) && errno != EEXIST) {
         int error = errno;
         const char *hint = error == ENOENT   ? " (make the directory above it first)"
-                           : error == EACCES ? " (choose another --dir, or give this user the one above it)"
+                           : error == EACCES ? " (choose another --dir, or let this user write to its parent directory)"
                                              : "";
         snprintf(problem, problem_size, "dir: cannot make %s: %s%s", dir, strerror(error), hint);
         return error == EACCES || error == EPERM || error == EROFS ? SK_EXIT_PERMISSION : SK_EXIT_CONFIG;

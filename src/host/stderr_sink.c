@@ -155,7 +155,8 @@ static uint64_t write_lines(sk_stderr_sink *sink, size_t size)
 static bool tell_lost(const sk_stderr_sink *sink, uint64_t lost)
 {
     char text[120], line[LINE_MAX_SIZE];
-    int size = snprintf(text, sizeof text, "msg=\"log lines were lost: nobody took them in time\" lost=%" PRIu64, lost);
+    int size = snprintf(text, sizeof text,
+                        "msg=\"log lines were lost: standard error was not read in time\" lost=%" PRIu64, lost);
     return write_out(sink->fd, line, format_line(sink, SK_LOG_WARN, text, (size_t)size, sk_clock_boot(), line));
 }
 

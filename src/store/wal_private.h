@@ -135,7 +135,6 @@ struct sk_wal {
     enum sk_wal_preparing preparing;
     sk_wal_segment *next;
     uint64_t next_was;   // the spare name under which it is prepared; 0: its final name
-    uint64_t next_need;  // bytes that the batch waiting for it takes; 0: none waits
     bool full;           // the last try to prepare met a full disk
     bool next_announced; // the last durable batch announces the next segment
     bool writing_next;   // so does the batch under way

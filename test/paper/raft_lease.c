@@ -106,7 +106,7 @@ static bool grants(cluster *c, sk_node_id voter, sk_node_id candidate)
     return vote;
 }
 
-// Nothing ends a pledge early: not the link's breaking, not a newer term, not a restart.
+// Nothing ends a granted lease early: not the link's breaking, not a newer term, not a restart.
 static void R08_a_lease_grant_is_kept_whatever_happens(void **state)
 {
     (void)state;
@@ -196,7 +196,7 @@ static void R05_R08_a_new_leader_serves_nothing_before_its_first_commit(void **s
         cluster_durable(c, id);
     }
     cluster_settle(c);
-    while (!sk_raft_lease_holds(raft_of(c, 2))) { // pledges first wait for the disk, entries still do
+    while (!sk_raft_lease_holds(raft_of(c, 2))) { // grants first wait for the disk, entries still do
         cluster_settle(c);
         c->now = raft_of(c, 2)->heartbeat_at;
     }
@@ -221,7 +221,7 @@ static void R08_no_stale_read_across_a_change_of_leader(void **state)
     size_t served = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
         cluster *c = cluster_new_idle(3, seed);
-        // longer than patience: the pledge is what holds
+        // longer than the election timeout: only the lease holds
         c->lease = (sk_lease){.length = 1200 * SK_MS, .drift_ppm = 1000};
         c->timing.heartbeat_idle = c->timing.heartbeat_active;
         cluster_start_all(c);

@@ -62,7 +62,7 @@ def status(ground):
     ground.wait_all_serve()
     code, _, said = skein("status", "-p", ground.port(1) + 50)
     check(code == 69 and "cannot connect" in said, f"nobody there: {code} {said}")
-    check(skein("status", "--addr", "nonsense:x")[0] == 64, "no address")
+    check(skein("status", "--addr", "nonsense:x")[0] == 64, "not an address")
     check(skein("status", "--no-such-flag")[0] == 64 and skein("nonsense")[0] == 64 and skein()[0] == 64, "wrong usage")
     check(skein("help", "status")[0] == 0 and skein("--help")[0] == 0 and skein("status", "--help")[0] == 0, "help")
 
@@ -136,10 +136,10 @@ def cuts():
                                              if node["id"] == leader for space in node["spaces"]))
         code, said, _ = skein("status", "-p", ground.port(leader))
         check(code == 0 and "3 of 3 nodes answer" in said, f"clients reach all of them: {said}")
-        check("space default (raft): written at 2, read at 2 of 3 nodes" in said and f"at node {leader} neither: no leader" in said,
+        check("space default (raft): writable on 2, readable on 2 of 3 nodes" in said and f"at node {leader} unavailable: no leader" in said,
               f"and it says what serves where: {said}")
-        check("space always (crdt, prefix a/): written at 3, read at 3" in said, f"a space that needs nobody: {said}")
-        check("space stale (raft, prefix s/): written at 2, read at 3" in said and f"at node {leader} only read: no leader" in said,
+        check("space always (crdt, prefix a/): writable on 3, readable on 3" in said, f"a space that needs nobody: {said}")
+        check("space stale (raft, prefix s/): writable on 2, readable on 3" in said and f"at node {leader} read-only: no leader" in said,
               f"a space that is read without a leader: {said}")
         code, said, _ = skein("status", "-p", ground.port(leader), "--json")
         here = next(node for node in json.loads(said)["nodes"] if node["id"] == leader)

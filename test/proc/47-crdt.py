@@ -59,7 +59,7 @@ def main():
                 client.call("GET", SPACE + "hello")
                 check(False, "a linearizable read of a crdt space")
             except RespError as error:
-                check("no one order" in str(error), str(error))
+                check("no total order" in str(error), str(error))
             client.call("READMODE", "default")
             replies = client.pipeline([("SET", SPACE + "p", "1"), ("INCR", SPACE + "p"), ("GET", SPACE + "p"), ("KEYS", "*"), ("DEL", SPACE + "p")])
             check(replies[:3] == ["OK", 2, b"2"] and replies[4] == 1, f"a pipeline: {replies}")

@@ -45,8 +45,8 @@ def create(ground):
         for name, (protocol, _, words) in SPACES.items():
             check(client.call("SPACE", "CREATE", name, "PREFIX", f"{name}/", "PROTOCOL", protocol, "DURABILITY", *words) == "OK", f"CREATE {name}")
         why = refused(client, "SPACE", "CREATE", "r", "PREFIX", "r/", "PROTOCOL", "raft", "DURABILITY", "GROUP", "MS", 5)
-        check("would make that majority a guess" in why, why)
-        check("could choose two leaders" in refused(client, "SPACE", "CREATE", "r", "PREFIX", "r/", "PROTOCOL", "raft", "DURABILITY", "VOLATILE"), "volatile")
+        check("could lose committed writes" in why, why)
+        check("could elect two leaders" in refused(client, "SPACE", "CREATE", "r", "PREFIX", "r/", "PROTOCOL", "raft", "DURABILITY", "VOLATILE"), "volatile")
         check("1 to 60000" in refused(client, "SPACE", "ALTER", "g", "DURABILITY", "GROUP", "MS", 0), "no window")
     for number in ground.numbers:
         with ground.client(number) as client:

@@ -13,7 +13,7 @@
 #include "redis/rule/rule.h"
 #include "test/support/mergespaces.h"
 
-static const char failure[] = "-ERR the values that were written apart here could not be made one: ";
+static const char failure[] = "-ERR the concurrent values could not be resolved: ";
 
 static void ask(merge_node *node, const char *request, const char *expected)
 {

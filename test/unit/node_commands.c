@@ -423,7 +423,7 @@ static void config(void **state)
     EXPECT("CONFIG GET maxmemory", "*2\r\n$9\r\nmaxmemory\r\n$8\r\n67108864\r\n");
     EXPECT("CONFIG SET save \"\" appendonly yes port 7379", "+OK\r\n"); // as it is
     CONTAINS("CONFIG SET appendonly no",
-             "(possibly related to argument 'appendonly') - it has no other value here\r\n");
+             "(possibly related to argument 'appendonly') - Skein supports no other value\r\n");
     CONTAINS("CONFIG SET port 1", "(possibly related to argument 'port') - this node reads it once, at start\r\n");
     CONTAINS("CONFIG SET daemonize no", "(possibly related to argument 'daemonize') - can't set immutable config\r\n");
     CONTAINS("CONFIG SET save \"\" save \"\"", "(possibly related to argument 'save') - duplicate parameter\r\n");

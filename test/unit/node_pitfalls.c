@@ -165,7 +165,7 @@ static void R18_an_older_life_is_no_peer(void **state)
     group_unlink(&g, 1, 3); // and in its place: whatever boot it says
     assert_int_equal(sk_node_peer_judge(g.nodes[1].w.node, &other, why, sizeof why), 0);
     assert_int_equal(sk_node_peer_judge(g.nodes[1].w.node, &first, why, sizeof why), SK_EPROTOCOL);
-    assert_non_null(strstr(why, "in a later life"));
+    assert_non_null(strstr(why, "an outdated copy"));
     group_close(&g);
 }
 

@@ -150,10 +150,10 @@ static void damaged_tokens(void **state)
         begins(ask(&w, &c, line), "-ERR");
         token[i] = 'x';
         snprintf(line, sizeof line, "SESSION USE %s", token);
-        begins(ask(&w, &c, line), "-ERR this is no token");
+        begins(ask(&w, &c, line), "-ERR invalid session token");
         token[i] = kept;
         snprintf(line, sizeof line, "SESSION USE %.*s", (int)i, i ? token : "\"\"");
-        if (i) begins(ask(&w, &c, line), "-ERR this is no token");
+        if (i) begins(ask(&w, &c, line), "-ERR invalid session token");
     }
     w.node->env.identity.cluster.bytes[0] ^= 1;
     snprintf(line, sizeof line, "SESSION USE %s", token);

@@ -1,4 +1,4 @@
-// sim/queue: time first, then the order of pushing.
+// The event queue: time first, then the order of pushing.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -129,7 +129,7 @@ static void O14_a_log_that_nobody_reads_loses_lines_and_holds_nobody_up(void **s
     for (int i = 0; i < 5000; i++) sk_log(&sink.base, SK_LOG_INFO, "msg=\"number %d\" fill=%0100d", i, i);
     assert_false(sk_stderr_sink_drain(&sink, 10 * SK_MS));
     read_until(ends[0], "msg=\"number 0\"");
-    read_until(ends[0], "msg=\"log lines were lost: nobody took them in time\" lost=");
+    read_until(ends[0], "msg=\"log lines were lost: standard error was not read in time\" lost=");
     char rest[4096];
     while (!sk_stderr_sink_drain(&sink, SK_MS)) assert_true(read(ends[0], rest, sizeof rest) > 0);
     sk_log(&sink.base, SK_LOG_INFO, "msg=\"after it\"");

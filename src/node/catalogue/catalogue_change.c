@@ -276,8 +276,7 @@ static bool alter_options(sk_catalogue *catalogue, const sk_space_record *record
 
 static void no_such_space(sk_slice name, sk_buffer *reply)
 {
-    sk_reply_errorf(&(sk_reply){.out = reply, .resp = 2},
-                    "ERR there is no space '%.*s': SPACE LIST shows those there are",
+    sk_reply_errorf(&(sk_reply){.out = reply, .resp = 2}, "ERR there is no space '%.*s': SPACE LIST shows all spaces",
                     (int)(name.size < 64 ? name.size : 64), (const char *)name.data);
 }
 

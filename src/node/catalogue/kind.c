@@ -15,13 +15,11 @@ static const char *quorum_durability_refused(enum sk_durability durability)
     switch (durability) {
     case SK_DURABILITY_ALWAYS: return NULL;
     case SK_DURABILITY_GROUP:
-        return "answers when a majority has the write on disk; replicas that may lose their last "
-               "milliseconds would "
-               "make that majority a guess. Use DURABILITY always";
-    case SK_DURABILITY_VOLATILE:
-        return "without a disk would forget its votes with its power and could choose two leaders. Use "
-               "DURABILITY "
+        return "needs each write on a majority's disks, or a power cut could lose committed writes. Use DURABILITY "
                "always";
+    case SK_DURABILITY_VOLATILE:
+        return "without a disk would forget its votes in a power cut and could elect two leaders. Use "
+               "DURABILITY always";
     }
     return "unknown";
 }

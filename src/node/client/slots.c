@@ -38,10 +38,8 @@ bool sk_client_is_behind(const sk_client *client)
 void sk_client_reply_too_large(const sk_client *client, sk_buffer *out)
 {
     sk_reply reply = {.out = out, .resp = client->resp};
-    sk_reply_errorf(
-        &reply,
-        "ERR the reply would be larger than %zu bytes, as much as this node makes at once: ask for less at a time",
-        client->env->config.reply_size_max);
+    sk_reply_errorf(&reply, "ERR the reply would be larger than %zu bytes, this node's limit: ask for less at a time",
+                    client->env->config.reply_size_max);
 }
 
 sk_buffer *sk_client_reply_at(sk_client *client, uint64_t number)

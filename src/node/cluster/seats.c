@@ -47,7 +47,7 @@ sk_ns sk_seats_drive(sk_cluster *cluster)
         sk_ns when = due(cluster, peer);
         if (when <= cluster->env->now) {
             sk_log(cluster->env->sink, SK_LOG_INFO,
-                   "msg=\"its number is to be another directory's: the one before is silent\" peer=%u", peer->id);
+                   "msg=\"moving the peer's vote to its new data directory: the old one is silent\" peer=%u", peer->id);
             sk_engine_step(sk_engine_of(system),
                            (sk_event){.kind = SK_EVENT_SEAT, .seat = {.peer = peer->id, .mark = peer->mark}});
             when = again;

@@ -25,7 +25,7 @@ static const char *why_not_serving(const sk_node *node, const sk_space *space, c
         return "it begins once all nodes of the cluster have been up together";
     if (!status->leader) return "no leader is known";
     if (!sk_space_is_seated(space))
-        return "another directory had this node's number: it gets it when that has been silent for 10 s";
+        return "this node replaces an earlier data directory, and votes once that one has been silent for 10 s";
     if (status->leader != node->env.identity.node && !sk_peer_linked(&node->members, status->leader))
         return "the leader is out of reach";
     return NULL;

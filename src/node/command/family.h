@@ -23,6 +23,10 @@ bool sk_call_matches(sk_slice pattern, const char *name);
 // Sends this reply even after CLIENT REPLY OFF.
 void sk_call_speak(sk_node_call *call);
 
+// One name and value of a map reply.
+void sk_pair_integer(sk_reply *reply, const char *name, uint64_t value);
+void sk_pair_text(sk_reply *reply, const char *name, const char *value);
+
 const char *sk_role_name(enum sk_role role);
 
 // ---- clients.c ----

@@ -29,46 +29,34 @@ void sk_node_run_node_list(sk_node_call *call)
     }
 }
 
-static void pair_integer(sk_reply *reply, const char *name, uint64_t value)
-{
-    sk_reply_text(reply, name);
-    sk_reply_integer(reply, (int64_t)value);
-}
-
-static void pair_text(sk_reply *reply, const char *name, const char *value)
-{
-    sk_reply_text(reply, name);
-    sk_reply_text(reply, value);
-}
-
 static void reply_space(sk_reply *reply, const sk_space_facts *facts)
 {
     const char *why = facts->status.why ? facts->status.why : facts->why_not;
     char loss[48];
     sk_reply_map(reply, 22);
-    pair_integer(reply, "id", facts->id);
-    pair_text(reply, "name", facts->name);
-    pair_integer(reply, "number", facts->number);
+    sk_pair_integer(reply, "id", facts->id);
+    sk_pair_text(reply, "name", facts->name);
+    sk_pair_integer(reply, "number", facts->number);
     sk_reply_text(reply, "prefix");
     sk_reply_bulk(reply, facts->prefix);
-    pair_text(reply, "protocol", facts->protocol);
-    pair_text(reply, "role", sk_role_name(facts->status.role));
-    pair_integer(reply, "leader", facts->status.leader);
-    pair_integer(reply, "epoch", facts->status.epoch);
-    pair_integer(reply, "first", facts->status.first);
-    pair_integer(reply, "last", facts->status.last);
-    pair_integer(reply, "committed", facts->status.committed);
-    pair_integer(reply, "applied", facts->applied);
-    pair_integer(reply, "snapshot_position", facts->snapshot_position);
-    pair_integer(reply, "clock_ms", facts->clock_ms);
-    pair_integer(reply, "keys", facts->keys);
-    pair_integer(reply, "bytes", facts->bytes);
-    pair_integer(reply, "recovering", facts->status.recovering);
-    pair_integer(reply, "serving", facts->serving);
-    pair_integer(reply, "readable", facts->readable);
-    pair_text(reply, "loss_window", sk_durability_loss(facts->durability, facts->durability_ms, loss, sizeof loss));
-    pair_integer(reply, "not_synced", facts->not_synced);
-    pair_text(reply, "why", why && (!facts->serving || facts->status.recovering) ? why : "");
+    sk_pair_text(reply, "protocol", facts->protocol);
+    sk_pair_text(reply, "role", sk_role_name(facts->status.role));
+    sk_pair_integer(reply, "leader", facts->status.leader);
+    sk_pair_integer(reply, "epoch", facts->status.epoch);
+    sk_pair_integer(reply, "first", facts->status.first);
+    sk_pair_integer(reply, "last", facts->status.last);
+    sk_pair_integer(reply, "committed", facts->status.committed);
+    sk_pair_integer(reply, "applied", facts->applied);
+    sk_pair_integer(reply, "snapshot_position", facts->snapshot_position);
+    sk_pair_integer(reply, "clock_ms", facts->clock_ms);
+    sk_pair_integer(reply, "keys", facts->keys);
+    sk_pair_integer(reply, "bytes", facts->bytes);
+    sk_pair_integer(reply, "recovering", facts->status.recovering);
+    sk_pair_integer(reply, "serving", facts->serving);
+    sk_pair_integer(reply, "readable", facts->readable);
+    sk_pair_text(reply, "loss_window", sk_durability_loss(facts->durability, facts->durability_ms, loss, sizeof loss));
+    sk_pair_integer(reply, "not_synced", facts->not_synced);
+    sk_pair_text(reply, "why", why && (!facts->serving || facts->status.recovering) ? why : "");
 }
 
 // What the default space's replica knows about each peer.
@@ -83,11 +71,11 @@ static void reply_peers(sk_node_call *call)
         sk_peer_status status = space->protocol->peer_status(space->replica, id);
         const sk_peer *peer = sk_members_peer(&call->node->members, id);
         sk_reply_map(&call->reply, 5);
-        pair_integer(&call->reply, "id", id);
-        pair_integer(&call->reply, "linked", sk_peer_linked(&node->members, id));
-        pair_integer(&call->reply, "round_trip_us", status.round_trip / SK_US);
-        pair_integer(&call->reply, "matched", status.matched);
-        pair_text(&call->reply, "why", peer && !peer->linked ? peer->why : "");
+        sk_pair_integer(&call->reply, "id", id);
+        sk_pair_integer(&call->reply, "linked", sk_peer_linked(&node->members, id));
+        sk_pair_integer(&call->reply, "round_trip_us", status.round_trip / SK_US);
+        sk_pair_integer(&call->reply, "matched", status.matched);
+        sk_pair_text(&call->reply, "why", peer && !peer->linked ? peer->why : "");
     }
 }
 
@@ -98,23 +86,23 @@ void sk_node_run_node_status(sk_node_call *call)
     sk_cpu_time cpu = node->env.host->ops->cpu_time(node->env.host);
     sk_troubles_look(node);
     sk_reply_map(reply, 17);
-    pair_integer(reply, "node", node->env.identity.node);
-    pair_integer(reply, "boot", node->env.identity.boot);
-    pair_integer(reply, "uptime_ms", (node->env.now - node->env.started) / SK_MS);
-    pair_text(reply, "version", SK_VERSION);
-    pair_integer(reply, "rss_bytes", node->env.host->ops->memory_rss(node->env.host));
-    pair_integer(reply, "cpu_us", (cpu.user + cpu.system) / SK_US);
-    pair_integer(reply, "commands", node->clients.statistics.total.commands);
-    pair_integer(reply, "disk_bytes_written", node->env.disk->bytes_written);
-    pair_integer(reply, "disk_syncs", node->env.disk->syncs);
-    pair_integer(reply, "wakeups", node->turns);
-    pair_integer(reply, "clients", node->clients.count);
-    pair_integer(reply, "clients_memory", node->clients.memory);
-    pair_integer(reply, "clients_memory_max", node->env.config.clients_memory_max);
+    sk_pair_integer(reply, "node", node->env.identity.node);
+    sk_pair_integer(reply, "boot", node->env.identity.boot);
+    sk_pair_integer(reply, "uptime_ms", (node->env.now - node->env.started) / SK_MS);
+    sk_pair_text(reply, "version", SK_VERSION);
+    sk_pair_integer(reply, "rss_bytes", node->env.host->ops->memory_rss(node->env.host));
+    sk_pair_integer(reply, "cpu_us", (cpu.user + cpu.system) / SK_US);
+    sk_pair_integer(reply, "commands", node->clients.statistics.total.commands);
+    sk_pair_integer(reply, "disk_bytes_written", node->env.disk->bytes_written);
+    sk_pair_integer(reply, "disk_syncs", node->env.disk->syncs);
+    sk_pair_integer(reply, "wakeups", node->turns);
+    sk_pair_integer(reply, "clients", node->clients.count);
+    sk_pair_integer(reply, "clients_memory", node->clients.memory);
+    sk_pair_integer(reply, "clients_memory_max", node->env.config.clients_memory_max);
     char cluster[2 * SK_CLUSTER_ID_SIZE + 1];
     for (size_t i = 0; i < SK_CLUSTER_ID_SIZE; i++)
         snprintf(cluster + 2 * i, 3, "%02x", node->env.identity.cluster.bytes[i]);
-    pair_text(reply, "cluster", cluster);
+    sk_pair_text(reply, "cluster", cluster);
     sk_reply_text(reply, "troubles");
     sk_troubles_reply(node, reply);
     sk_reply_text(reply, "spaces");

@@ -230,8 +230,8 @@ static const char *why_not(sk_node *node, const parameter *what, sk_slice value)
                                                           : "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
     if (what->set) return why_no_number(what, value);
     if (sk_slice_equal_nocase(value, value_of(node, what, now))) return NULL;
-    if (what->write == write_maxmemory) return "here it belongs to a space, and is changed alone";
-    return what->write ? "this node reads it once, at start" : "it has no other value here";
+    if (what->write == write_maxmemory) return "maxmemory must be set in a CONFIG SET of its own";
+    return what->write ? "this node reads it once, at start" : "Skein supports no other value";
 }
 
 static const parameter *find(sk_slice name)

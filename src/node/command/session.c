@@ -88,7 +88,7 @@ void sk_node_run_session_token(sk_node_call *call)
     if (seen->more) {
         sk_reply_errorf(
             &call->reply,
-            "ERR a token is about %d spaces at most, and this connection has used more: use one connection a space",
+            "ERR a token covers at most %d spaces, and this connection has used more: use one connection per space",
             SK_USED_SPACES_MAX);
         return;
     }
@@ -157,8 +157,5 @@ void sk_node_run_session_use(sk_node_call *call)
     if (status == SK_EFOREIGN) sk_reply_error(&call->reply, "ERR this token is of another cluster");
     else if (status == SK_EVERSION)
         sk_reply_error(&call->reply, "ERR this token is of a later version: upgrade this node first");
-    else
-        sk_reply_error(
-            &call->reply,
-            "ERR this is no token, or it was cut or changed on its way: give it back as SESSION TOKEN returned it");
+    else sk_reply_error(&call->reply, "ERR invalid session token: pass it exactly as SESSION TOKEN returned it");
 }

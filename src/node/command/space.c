@@ -215,7 +215,7 @@ static bool durability_and_reads_ok(sk_node_call *call, const sk_protocol *proto
         sk_reply_errorf(&call->reply, "ERR DURABILITY %s: a %s space %s", sk_durability_name(args->record.durability),
                         protocol->name, why);
     if (why || !protocol->mergeable || args->record.reads != SK_READS_LINEARIZABLE) return !why;
-    sk_reply_errorf(&call->reply, "ERR READS linearizable: a %s space has no one order of its writes. Use READS local",
+    sk_reply_errorf(&call->reply, "ERR READS linearizable: a %s space has no total order of writes. Use READS local",
                     protocol->name);
     return false;
 }
@@ -263,8 +263,7 @@ static const sk_space_record *find_named(sk_node_call *call, sk_slice name)
 {
     const sk_space_record *record = sk_catalogue_by_name(&call->node->spaces.cache.known, name);
     if (!record)
-        sk_reply_errorf(&call->reply, "ERR there is no space '%.*s': SPACE LIST shows those there are",
-                        SK_CALL_TEXT(name));
+        sk_reply_errorf(&call->reply, "ERR there is no space '%.*s': SPACE LIST shows all spaces", SK_CALL_TEXT(name));
     return record;
 }
 
@@ -332,18 +331,6 @@ void sk_node_run_space_drop(sk_node_call *call)
 
 // ---- LIST, INFO and ROUTE ----
 
-static void pair_integer(sk_reply *reply, const char *name, uint64_t value)
-{
-    sk_reply_text(reply, name);
-    sk_reply_integer(reply, (int64_t)value);
-}
-
-static void pair_text(sk_reply *reply, const char *name, const char *value)
-{
-    sk_reply_text(reply, name);
-    sk_reply_text(reply, value);
-}
-
 static void pair_bytes(sk_reply *reply, const char *name, sk_slice value)
 {
     sk_reply_text(reply, name);
@@ -356,21 +343,21 @@ static void pair_durability(sk_reply *reply, const sk_space_record *record)
     snprintf(text, sizeof text, "%s%s", sk_durability_name(record->durability), "");
     if (record->durability == SK_DURABILITY_GROUP)
         snprintf(text, sizeof text, "group %" PRIu32 " ms", record->durability_ms);
-    pair_text(reply, "durability", text);
+    sk_pair_text(reply, "durability", text);
 }
 
 enum { RECORD_PAIRS = 8 };
 
 static void reply_record(sk_reply *reply, const sk_space_record *record)
 {
-    pair_text(reply, "name", record->name);
-    pair_integer(reply, "id", record->id);
-    pair_integer(reply, "number", record->number);
+    sk_pair_text(reply, "name", record->name);
+    sk_pair_integer(reply, "id", record->id);
+    sk_pair_integer(reply, "number", record->number);
     pair_bytes(reply, "prefix", record->prefix);
-    pair_text(reply, "protocol", record->protocol);
-    pair_text(reply, "phase", sk_space_phase_name(record->phase));
+    sk_pair_text(reply, "protocol", record->protocol);
+    sk_pair_text(reply, "phase", sk_space_phase_name(record->phase));
     pair_durability(reply, record);
-    pair_text(reply, "reads", sk_reads_mode_name(record->reads));
+    sk_pair_text(reply, "reads", sk_reads_mode_name(record->reads));
 }
 
 // Stands in for the default space's record until the catalogue has one.
@@ -404,11 +391,11 @@ static void list_one(sk_node_call *call, const sk_space_record *record)
     }
     sk_reply_map(&call->reply, RECORD_PAIRS + 5);
     reply_record(&call->reply, record);
-    pair_integer(&call->reply, "keys", facts.keys);
-    pair_integer(&call->reply, "bytes", facts.bytes);
-    pair_integer(&call->reply, "writable", !why);
-    pair_integer(&call->reply, "readable", facts.readable);
-    pair_text(&call->reply, "why", why ? why : "");
+    sk_pair_integer(&call->reply, "keys", facts.keys);
+    sk_pair_integer(&call->reply, "bytes", facts.bytes);
+    sk_pair_integer(&call->reply, "writable", !why);
+    sk_pair_integer(&call->reply, "readable", facts.readable);
+    sk_pair_text(&call->reply, "why", why ? why : "");
 }
 
 void sk_node_run_space_list(sk_node_call *call)
@@ -433,16 +420,16 @@ static void reply_positions(sk_reply *reply, const sk_space_facts *facts)
 {
     char digest[24];
     snprintf(digest, sizeof digest, "%016" PRIx64, facts->digest);
-    pair_text(reply, "role", sk_role_name(facts->status.role));
-    pair_integer(reply, "leader", facts->status.leader);
-    pair_integer(reply, "epoch", facts->status.epoch);
-    pair_integer(reply, "first", facts->status.first);
-    pair_integer(reply, "last", facts->status.last);
-    pair_integer(reply, "committed", facts->status.committed);
-    pair_integer(reply, "applied", facts->applied);
-    pair_integer(reply, "snapshot_position", facts->snapshot_position);
-    pair_integer(reply, "clock_ms", facts->clock_ms);
-    pair_text(reply, "digest", digest);
+    sk_pair_text(reply, "role", sk_role_name(facts->status.role));
+    sk_pair_integer(reply, "leader", facts->status.leader);
+    sk_pair_integer(reply, "epoch", facts->status.epoch);
+    sk_pair_integer(reply, "first", facts->status.first);
+    sk_pair_integer(reply, "last", facts->status.last);
+    sk_pair_integer(reply, "committed", facts->status.committed);
+    sk_pair_integer(reply, "applied", facts->applied);
+    sk_pair_integer(reply, "snapshot_position", facts->snapshot_position);
+    sk_pair_integer(reply, "clock_ms", facts->clock_ms);
+    sk_pair_text(reply, "digest", digest);
 }
 
 void sk_node_run_space_info(sk_node_call *call)
@@ -467,23 +454,24 @@ void sk_node_run_space_info(sk_node_call *call)
     sk_reply *reply = &call->reply;
     sk_reply_map(reply, RECORD_PAIRS + 13 + 10);
     reply_record(reply, record);
-    pair_text(reply, "promise", protocol ? protocol->promise : "unknown to this version");
-    pair_text(reply, "write_needs", protocol ? sk_space_kind_of(protocol)->writable : "");
+    sk_pair_text(reply, "promise", protocol ? protocol->promise : "unknown to this version");
+    sk_pair_text(reply, "write_needs", protocol ? sk_space_kind_of(protocol)->writable : "");
     char durability_why[256] = "";
     if (volatile_refused)
         snprintf(durability_why, sizeof durability_why, "a %s space %s", protocol->name, volatile_refused);
-    pair_text(reply, "durability_why", durability_why);
-    pair_text(reply, "loss_window", sk_durability_loss(record->durability, record->durability_ms, loss, sizeof loss));
-    pair_integer(reply, "not_synced", facts.not_synced);
+    sk_pair_text(reply, "durability_why", durability_why);
+    sk_pair_text(reply, "loss_window",
+                 sk_durability_loss(record->durability, record->durability_ms, loss, sizeof loss));
+    sk_pair_integer(reply, "not_synced", facts.not_synced);
     reply_options(reply, record);
-    pair_integer(reply, "memory_max",
-                 space && !space->protocol->mergeable ? space->controls.memory_max : record->memory_max);
-    pair_integer(reply, "keys", facts.keys);
-    pair_integer(reply, "bytes", facts.bytes);
-    pair_integer(reply, "version", record->version);
-    pair_integer(reply, "writable", !why);
-    pair_integer(reply, "readable", facts.readable);
-    pair_text(reply, "why", why ? why : "");
+    sk_pair_integer(reply, "memory_max",
+                    space && !space->protocol->mergeable ? space->controls.memory_max : record->memory_max);
+    sk_pair_integer(reply, "keys", facts.keys);
+    sk_pair_integer(reply, "bytes", facts.bytes);
+    sk_pair_integer(reply, "version", record->version);
+    sk_pair_integer(reply, "writable", !why);
+    sk_pair_integer(reply, "readable", facts.readable);
+    sk_pair_text(reply, "why", why ? why : "");
     reply_positions(reply, &facts);
 }
 
@@ -508,9 +496,9 @@ void sk_node_run_space_route(sk_node_call *call)
     if (!record) record = &undecided;
     size_t cut = owner ? owner->prefix.size : 0;
     sk_reply_map(&call->reply, 5);
-    pair_text(&call->reply, "space", record->name);
-    pair_integer(&call->reply, "number", record->number);
-    pair_text(&call->reply, "protocol", record->protocol);
+    sk_pair_text(&call->reply, "space", record->name);
+    sk_pair_integer(&call->reply, "number", record->number);
+    sk_pair_text(&call->reply, "protocol", record->protocol);
     pair_bytes(&call->reply, "key", sk_slice_make(key.data + cut, key.size - cut));
-    pair_text(&call->reply, "why", why);
+    sk_pair_text(&call->reply, "why", why);
 }

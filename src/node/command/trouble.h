@@ -7,26 +7,26 @@
 
 // Name and message.
 #define SK_TROUBLES(X)                                                                                                 \
-    X(disk_full, "its disk is full: make room there; it goes on by itself then")                                       \
+    X(disk_full, "its disk is full: make room there, and it resumes by itself")                                        \
     X(disk_failing, "its disk refuses writes: see what the kernel says (dmesg); it keeps trying; replace the disk if " \
                     "that does not end")                                                                               \
     X(disk_hanging, "its disk does not answer: see what the kernel says (dmesg); replace it if that does not end")     \
-    X(refilling, "it has lost records and takes them from the others: leave them running")                             \
-    X(no_majority, "it reaches too few of the other nodes for a majority: start them, or mend the network")            \
+    X(refilling, "it has lost records and is fetching them from the other nodes: leave them running")                  \
+    X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network")          \
     X(majority_replaced,                                                                                               \
       "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \
       "all nodes, run 'skeind refound --dir DIR' on each and start them (writes that only the originals had are "      \
       "lost)")                                                                                                         \
-    X(clock_wrong, "its clock is wrong, most others say so: set it, best by NTP")                                      \
+    X(clock_wrong, "its clock is wrong according to most other nodes: set it, preferably with NTP")                    \
     X(clients_memory,                                                                                                  \
-      "its clients hold nearly as much memory as they may: find them with CLIENT LIST, or raise clients-memory-max")   \
-    X(clients_max, "it has as many clients as it may: close some, or raise clients-max")                               \
+      "its clients are close to their memory limit: find them with CLIENT LIST, or raise clients-memory-max")          \
+    X(clients_max, "it has reached its connection limit: close some, or raise clients-max")                            \
     X(no_descriptors,                                                                                                  \
       "it had no file descriptor left for a client: close some, or raise the limit (LimitNOFILE, ulimit -n)")          \
     X(log_unread, "nobody reads its log (standard error): lines are lost; read it, or write it to a file")             \
-    X(space_full, "a space is as large as it may be: delete keys, or SPACE ALTER name OPTION memory-max size")         \
+    X(space_full, "a space has reached its memory limit: delete keys, or SPACE ALTER name OPTION memory-max size")     \
     X(peer_behind,                                                                                                     \
-      "a node is so far behind that log is kept for it: see to its link; it gets a snapshot if this grows too long")
+      "old log is being kept for a node that is far behind: check its link; it gets a snapshot if it lags further")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,

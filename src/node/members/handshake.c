@@ -44,13 +44,12 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
     }
     if (hello->founding && founding && hello->founding != founding) {
         snprintf(why, why_size,
-                 "its cluster was founded apart from ours, with the same name: one of the two is left from another "
-                 "time; see "
-                 "which has your data before you touch either");
+                 "it belongs to a separately founded cluster of the same name: check which of the two has your data "
+                 "before you change either");
         return SK_EFOREIGN;
     }
     if (hello->boot > SK_BOOT_MAX) { // it would lock out the real node
-        snprintf(why, why_size, "no node has been started as often as it says");
+        snprintf(why, why_size, "its boot number is out of range");
         return SK_EPROTOCOL;
     }
     if (hello->node == members->env->identity.node) {
@@ -64,15 +63,15 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
         return SK_EFOREIGN;
     }
     if (peer->linked && hello->mark != peer->mark) {
-        snprintf(why, why_size, "node %u lives in another directory (clients: %s): stop one of the two", hello->node,
-                 peer->client_address);
+        snprintf(why, why_size, "node %u is already running from another directory (clients: %s): stop one of the two",
+                 hello->node, peer->client_address);
         return SK_EFOREIGN;
     }
     if (hello->mark == peer->mark && hello->boot < peer->boot) { // boots only compare within one directory
-        snprintf(why, why_size,
-                 "node %u was there in a later life: its disk is of some time ago: start it on an empty directory, and "
-                 "it is refilled",
-                 hello->node);
+        snprintf(
+            why, why_size,
+            "node %u runs on an outdated copy of its disk: start it on an empty directory, and its peers refill it",
+            hello->node);
         return SK_EPROTOCOL;
     }
     return 0;

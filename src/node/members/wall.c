@@ -52,7 +52,8 @@ static void warn(sk_members *members, uint64_t own_ms, uint64_t now_ms)
     if (members->wall.warned && members->env->now < members->wall.warned + pause) return;
     members->wall.warned = members->env->now;
     sk_log(members->env->sink, SK_LOG_WARN,
-           "msg=\"this machine's clock is wrong, most others say so: going by theirs; set it\" ahead_s=%lld",
+           "msg=\"this machine's clock is wrong according to most other nodes: using their time until it is set\" "
+           "ahead_s=%lld",
            ((long long)own_ms - (long long)now_ms) / 1000);
 }
 

@@ -101,19 +101,18 @@ static bool whole_refused(const sk_catalogue *known, const sk_command *command, 
 {
     if (strcmp(command->name, "flushall") != 0) return false;
     sk_reply_errorf(refusal,
-                    "ERR FLUSHALL would mean %zu other spaces too: FLUSHDB empties the default space, SELECT n and "
-                    "FLUSHDB another, "
-                    "SPACE DROP name FORCE drops one",
+                    "ERR FLUSHALL would empty %zu other spaces too: FLUSHDB empties the default space, SELECT n and "
+                    "FLUSHDB another, SPACE DROP name FORCE drops one",
                     sk_catalogue_created(known));
     return true;
 }
 
 static void cross_space(const sk_space_record *one, const sk_space_record *other, sk_reply *refusal)
 {
-    sk_reply_errorf(
-        refusal,
-        "CROSSSPACE keys of spaces '%s' and '%s' in one command: each space agrees by itself, send one command a space",
-        one ? one->name : "default", other ? other->name : "default");
+    sk_reply_errorf(refusal,
+                    "CROSSSPACE keys of spaces '%s' and '%s' in one command: spaces are replicated separately, so send "
+                    "one command per space",
+                    one ? one->name : "default", other ? other->name : "default");
 }
 
 static bool has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv)
@@ -179,7 +178,7 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     if (out->space->protocol->mergeable && client->read_mode == SK_READS_LINEARIZABLE &&
         (command->flags & SK_COMMAND_READ)) {
         sk_reply_errorf(refusal,
-                        "ERR READMODE linearizable: space '%s' has no one order of its writes. READMODE default reads "
+                        "ERR READMODE linearizable: space '%s' has no total order of writes. READMODE default reads "
                         "what this node has merged",
                         out->space->name);
         return SK_ROUTE_REFUSED;

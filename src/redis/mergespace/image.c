@@ -5,7 +5,7 @@
 //   chunks each sized, not empty, as a full walk gives them (data/mergeable.h)
 //   end    0, then content and number of live keys, eight bytes each, least significant first
 //
-// A walk is merged into an empty state: what a snapshot and a peer bring goes through one door.
+// A walk is merged into an empty state: snapshots and peers share one code path.
 #include "base/alloc.h"
 #include "base/error.h"
 #include "redis/mergespace/data.h"

@@ -50,7 +50,7 @@ static void reply_failure(sk_mergespace *space, sk_reply *reply, size_t before)
 {
     reply->out->size = before;
     sk_reply_errorf(reply,
-                    "ERR the values that were written apart here could not be made one: %.*s. SIBLINGS key [field] "
+                    "ERR the concurrent values could not be resolved: %.*s. SIBLINGS key [field] "
                     "shows them, a write "
                     "replaces them",
                     (int)space->failure.size, (const char *)space->failure.data);
@@ -58,11 +58,10 @@ static void reply_failure(sk_mergespace *space, sk_reply *reply, size_t before)
 
 void sk_merge_refuse(sk_command_call *call, const char *what)
 {
-    sk_reply_errorf(
-        &call->reply,
-        "ERR %s needs one order of all changes, which a space that always takes writes does not have; use it in a "
-        "space of PROTOCOL raft",
-        what);
+    sk_reply_errorf(&call->reply,
+                    "ERR %s needs one order of all changes, which a mergeable space does not have; use it in a "
+                    "space of PROTOCOL raft",
+                    what);
 }
 
 void sk_merge_none(sk_command_call *call)
