@@ -212,8 +212,8 @@ static int run_refound(daemon_state *daemon)
     if (!error) error = sk_identity_mark(daemon->interface, &daemon->identity, sk_random_u64());
     sk_host_disk_close(daemon->disk);
     if (error) {
-        snprintf(daemon->problem, sizeof daemon->problem, "refound: the identity file in %s cannot be used: %s", dir,
-                 sk_error_text(error));
+        snprintf(daemon->problem, sizeof daemon->problem, "refound: the identity file in %s cannot be used: %s%s", dir,
+                 sk_error_text(error), error == SK_ENOENT ? " (an empty directory needs no refound)" : "");
         return complain(status_of(error), daemon->problem);
     }
     sk_buffer text = {0};
@@ -244,6 +244,7 @@ static int open_node(daemon_state *daemon)
 {
     sk_node_config config;
     node_config(daemon, &config);
+    sk_identity_load_stop(daemon->interface, &daemon->identity);
     int error = sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_interface(daemon->host),
                              daemon->interface, daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
@@ -344,11 +345,11 @@ static int listen_ports(daemon_state *daemon)
 }
 
 // The disk's thread has ended, so the directory is opened once more without one. A failure leaves it as a crash would.
-static void end_run(daemon_state *daemon)
+static void end_run(daemon_state *daemon, uint64_t last_batch)
 {
     sk_host_disk *disk;
     if (sk_host_disk_open(&disk, NULL, daemon->options.settings.dir, daemon->problem, sizeof daemon->problem)) return;
-    (void)sk_identity_end_run(sk_host_disk_interface(disk));
+    (void)sk_identity_end_run(sk_host_disk_interface(disk), last_batch);
     sk_host_disk_close(disk);
 }
 
@@ -368,8 +369,9 @@ static int serve(daemon_state *daemon)
     // Do not wait for a hung disk. Everything that was promised to be durable already is.
     if (!clean) _exit(SK_EXIT_OK);
     sk_host_disk_close(daemon->disk);
+    uint64_t last_batch = sk_node_last_batch(daemon->node);
     sk_node_close(daemon->node);
-    end_run(daemon);
+    end_run(daemon, last_batch);
     if (sk_host_looking_up(daemon->host)) _exit(SK_EXIT_OK);
     sk_host_close(daemon->host);
     return SK_EXIT_OK;

@@ -53,6 +53,11 @@ bool sk_node_stopping(sk_node *node)
     return !sk_wal_busy(node->engines.wal);
 }
 
+uint64_t sk_node_last_batch(const sk_node *node)
+{
+    return sk_wal_last_batch(node->engines.wal);
+}
+
 // ---- A turn ----
 
 void sk_node_time(sk_node *node, sk_ns now)

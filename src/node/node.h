@@ -32,6 +32,7 @@ int sk_node_open(sk_node **node, const sk_node_config *config, const sk_identity
 void sk_node_close(sk_node *node);
 // Begins or continues a clean stop. True once all requests have ended and the log is idle.
 bool sk_node_stopping(sk_node *node);
+uint64_t sk_node_last_batch(const sk_node *node); // of its log, for sk_identity_end_run
 
 const sk_identity *sk_node_identity(const sk_node *node); // with this start's boot
 // The log is marked as damaged, or would be after a power cut. The next start would not vote until it is refilled.

@@ -1,4 +1,4 @@
-// Both files are small and written the same careful way: a .part file, sync, rename, folder sync.
+// These files are small and written the same careful way: a .part file, sync, rename, folder sync.
 #include "store/identity.h"
 
 #include <inttypes.h>
@@ -11,10 +11,12 @@
 // identity:  magic 8, version u32, node u32, cluster 16, mark u64, the file's number u64 and birth u64 (these three since version 2),
 //            founder count u32, {id u32, address sized}*, CRC-32C u32 of all before
 // boot:      magic 8, version u32, boot u64, the file's number and birth (since version 2), CRC-32C u32 of all before
+// stopped:   magic 8, version u32, batch number u64, CRC-32C u32 of all before
 static const char identity_magic[8] = {'S', 'K', 'E', 'I', 'N', 'I', 'D', '\n'};
 static const char boot_magic[8] = {'S', 'K', 'E', 'I', 'N', 'B', 'T', '\n'};
+static const char stop_magic[8] = {'S', 'K', 'E', 'I', 'N', 'S', 'T', '\n'};
 
-enum { FILE_SIZE_MAX = 4096, BOOT_VERSION = 2 };
+enum { FILE_SIZE_MAX = 4096, BOOT_VERSION = 2, STOP_VERSION = 1 };
 
 // Reads a whole small file: its size, SK_ENOENT, SK_EIO; SK_ECORRUPT when it is far too long. `which` may be NULL.
 static int64_t read_file(sk_disk *disk, const char *name, uint8_t *into, sk_disk_file *which)
@@ -200,7 +202,8 @@ int sk_identity_load(sk_disk *disk, sk_identity *out)
     int error = identity_decode(sk_slice_make(bytes, (size_t)size), which, out);
     if (!error) error = boot_read_if_whole(disk, &last);
     if (error) return error;
-    // Without its boot number it could not tell its peers that this start is a later one, so it becomes a new directory.
+    // Without its boot number it could not tell its peers that this start is a later one, so it becomes a new
+    // directory.
     // Fewer than three nodes cannot pass a seat on: they rely on the number in the log.
     if (last.copied || (!last.boot && out->founder_count > 2)) out->mark = 0;
     return 0;
@@ -240,10 +243,42 @@ int sk_identity_boot(sk_disk *disk, sk_identity *identity, uint64_t seen_max, ui
     return 0;
 }
 
-int sk_identity_end_run(sk_disk *disk)
+static void encode_stop(sk_buffer *out, const void *what, sk_disk_file which)
+{
+    (void)which;
+    sk_buffer_append(out, stop_magic, sizeof stop_magic);
+    sk_write_u32(out, STOP_VERSION);
+    sk_write_u64(out, *(const uint64_t *)what);
+    seal(out);
+}
+
+int sk_identity_end_run(sk_disk *disk, uint64_t last_batch)
 {
     boot_file last;
     int error = boot_read(disk, &last);
     if (error || last.copied) return error; // the next start must see that it is a copy
-    return replace_file(disk, "boot", encode_boot, &last.boot);
+    error = replace_file(disk, "boot", encode_boot, &last.boot);
+    return error ? error : replace_file(disk, "stopped", encode_stop, &last_batch);
+}
+
+void sk_identity_load_stop(sk_disk *disk, sk_identity *identity)
+{
+    uint8_t bytes[FILE_SIZE_MAX];
+    sk_reader reader;
+    uint32_t version;
+    int64_t size = read_file(disk, "stopped", bytes, NULL);
+    if (size < 0 || open_sealed(sk_slice_make(bytes, (size_t)size), stop_magic, STOP_VERSION, &reader, &version))
+        return;
+    uint64_t batch = sk_read_u64(&reader);
+    if (sk_reader_done(&reader)) identity->stopped_at = batch;
+}
+
+int sk_identity_forget_stop(sk_disk *disk, sk_identity *identity)
+{
+    if (!identity->stopped_at) return 0;
+    identity->stopped_at = 0;
+    sk_disk_request request = {.op = SK_DISK_UNLINK, .name = "stopped"};
+    int error = (int)sk_disk_run(disk, &request);
+    request = (sk_disk_request){.op = SK_DISK_SYNC_FOLDER};
+    return error ? error : (int)sk_disk_run(disk, &request);
 }

@@ -11,6 +11,8 @@
 //   identity   magic, format version, node id, cluster id, mark, inode and birth time, founders and addresses, CRC-32C
 //   boot       magic, version, last boot number, CRC. Replaced atomically at every start, before serving. If it is
 //              damaged, the greatest boot number in the log is used, and with three or more nodes a new mark
+//   stopped    magic, version, the log's last batch, CRC. Exists from a clean stop to the next start, which so notices
+//              an older log that was put back without the files above
 #ifndef SK_STORE_IDENTITY_H
 #define SK_STORE_IDENTITY_H
 
@@ -37,7 +39,8 @@ typedef struct sk_identity {
     uint64_t mark; // 0: it has none yet, or may be a copy
     uint32_t founder_count;
     sk_founder founders[SK_FOUNDERS_MAX];
-    uint64_t boot; // of this start, after sk_identity_boot
+    uint64_t boot;       // of this start, after sk_identity_boot
+    uint64_t stopped_at; // the log's last batch at the clean stop before this start; 0: unknown
 } sk_identity;
 
 // Reads the identity. 0, SK_ENOENT (nobody founded this directory), SK_ECORRUPT, SK_EVERSION, SK_EIO.
@@ -51,7 +54,11 @@ int sk_identity_mark(sk_disk *disk, sk_identity *identity, uint64_t random);
 // count up by one.
 int sk_identity_boot(sk_disk *disk, sk_identity *identity, uint64_t seen_max, uint64_t random);
 // Replaces `boot` by a new file with the same number, so that a backup taken during this run is recognised when it is
-// copied back. 0 or the disk's error.
-int sk_identity_end_run(sk_disk *disk);
+// copied back, and writes `stopped`. 0 or the disk's error.
+int sk_identity_end_run(sk_disk *disk, uint64_t last_batch);
+// Sets identity->stopped_at. A missing or damaged file says nothing.
+void sk_identity_load_stop(sk_disk *disk, sk_identity *identity);
+// Durably removes `stopped`, once the log has been compared with it. 0 or the disk's error.
+int sk_identity_forget_stop(sk_disk *disk, sk_identity *identity);
 
 #endif

@@ -222,6 +222,11 @@ void sk_wal_conclude(sk_wal *wal)
     sk_wal_write_next(wal);
 }
 
+uint64_t sk_wal_last_batch(const sk_wal *wal)
+{
+    return wal->synced;
+}
+
 uint64_t sk_wal_durable(const sk_wal *wal)
 {
     return wal->durable;

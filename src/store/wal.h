@@ -54,7 +54,8 @@ typedef struct sk_wal_found {
     uint64_t torn_bytes; // cut from the tail
     uint64_t records;
     uint64_t boot_max; // greatest boot number seen in the log
-    char what[120];    // a message for the operator; empty if nothing was wrong
+    uint64_t last_batch;
+    char what[120]; // a message for the operator; empty if nothing was wrong
 } sk_wal_found;
 
 typedef struct sk_wal_stats {
@@ -95,7 +96,8 @@ void sk_wal_flush(sk_wal *wal);
 // For a clean shutdown: writes an empty batch that vouches for the last one, so later damage to it is not mistaken for
 // a torn write. Does nothing if the last batch is empty.
 void sk_wal_conclude(sk_wal *wal);
-uint64_t sk_wal_durable(const sk_wal *wal); // the greatest sequence on disk
+uint64_t sk_wal_last_batch(const sk_wal *wal); // the number of the last batch on disk
+uint64_t sk_wal_durable(const sk_wal *wal);    // the greatest sequence on disk
 // True if more than a quarter of size_max is unsynced, or the disk accepts nothing. Callers should then avoid optional
 // appends, which would delay votes.
 bool sk_wal_is_behind(const sk_wal *wal);

@@ -424,7 +424,7 @@ static int recover(sk_wal_scan *scan)
     } else {
         wal->number = number_max;
     }
-    wal->synced = wal->number;
+    wal->synced = scan->found->last_batch = wal->number;
     if (oldest > wal->oldest_sealed) wal->oldest_sealed = oldest;
     wal->oldest_durable = wal->oldest_sealed;
     error = sk_wal_cut(scan);

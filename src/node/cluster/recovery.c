@@ -106,19 +106,36 @@ static int start(sk_cluster *cluster, uint64_t boot_seen, char *problem, size_t 
     return recover(cluster, problem, problem_size);
 }
 
+// A log that is intact but ends before the last clean stop was put back from a backup. The very last batch is empty
+// (sk_wal_conclude), so its loss means nothing.
+static bool log_was_put_back(const sk_cluster *cluster)
+{
+    const sk_wal_found *found = &cluster->engines->found;
+    return !found->damaged && found->last_batch + 1 < cluster->env->identity.stopped_at;
+}
+
 int sk_cluster_recover(sk_cluster *cluster, char *problem, size_t problem_size)
 {
     int error = start(cluster, 0, problem, problem_size);
     const uint64_t step_max = (uint64_t)1 << (SK_BOOT_COUNT_BITS + SK_BOOT_RANDOM_BITS);
     uint64_t boot = cluster->env->identity.boot, logged = cluster->engines->found.boot_max;
     bool first = boot < step_max && boot % (1u << SK_BOOT_COUNT_BITS) == 1;
-    if (!error && (logged >= boot || (first && logged))) {
-        // The boot file has lost count: start again, well above the log's last boot. Peers also remember starts that
-        // wrote nothing to the log, and refuse a lower number.
+    bool put_back = !error && log_was_put_back(cluster);
+    if (put_back) {
+        sk_log(cluster->env->sink, SK_LOG_WARN,
+               "msg=\"the log is older than at the last stop: this directory counts as new\"");
+        cluster->env->identity.mark = 0;
+    }
+    if (!error && (put_back || logged >= boot || (first && logged))) {
+        // A new mark is needed, or the boot file has lost count: start again, well above the log's last boot. Peers
+        // also remember starts that wrote nothing to the log, and refuse a lower number.
         sk_engines_close_all(cluster->engines);
         sk_catalogue_cache_deinit(&cluster->spaces->cache);
         error = start(cluster, logged + 1024 * step_max, problem, problem_size);
     }
-    if (!error) sk_wal_boot(cluster->engines->wal, cluster->env->identity.boot);
+    if (error) return error;
+    error = sk_identity_forget_stop(cluster->env->disk, &cluster->env->identity);
+    if (error) snprintf(problem, problem_size, "the file 'stopped' cannot be removed: %s", sk_error_text(error));
+    else sk_wal_boot(cluster->engines->wal, cluster->env->identity.boot);
     return error;
 }
