@@ -48,7 +48,7 @@ typedef struct sk_node_view {
     uint64_t clients_memory, clients_memory_max; // 0: unknown
     uint64_t cpu_us, commands;                   // since it started
     char cluster[40];                            // its id; empty: unknown
-    char troubles[SK_VIEW_TROUBLES_MAX][160];    // problems that need an operator, with advice
+    char troubles[SK_VIEW_TROUBLES_MAX][320];    // problems that need an operator, with advice
     size_t trouble_count;
     sk_space_view spaces[SK_VIEW_SPACES_MAX];
     size_t space_count;

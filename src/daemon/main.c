@@ -219,7 +219,8 @@ static int run_refound(daemon_state *daemon)
     sk_buffer text = {0};
     sk_buffer_printf(&text,
                      "node %u has given up its vote and keeps its data\n"
-                     "next: the same on the other nodes, then start all of them; they go on from the newest log\n",
+                     "next: the same on the other nodes, then start all of them; they go on from the newest log\n"
+                     "after that, never start a directory that was left out: it would continue the old history\n",
                      daemon->identity.node);
     return print_buffer(&text);
 }

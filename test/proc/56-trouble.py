@@ -78,6 +78,13 @@ class Scene:
     def clock_wrong(self):
         self.victim.control.set_wall(-86400)
 
+    def clocks_differ(self):
+        """It has heard only one other clock since its start."""
+        self.others[0].kill()
+        self.victim.kill()
+        self.victim.start()
+        self.victim.control.set_wall(-86400)
+
     def clients_memory(self):
         client = Resp(self.victim.port, 10)
         held = MEMORY * 15 // 32  # a buffer for so much may be twice as large, and is counted so

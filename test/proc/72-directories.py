@@ -126,7 +126,7 @@ def one_disk_lost(folder):
             check(missing(cluster, number, keys) == 0, f"node {number} has all that was acknowledged")
 
 
-def backup_copied_over(folder):
+def backup_copied_over(folder, part="."):
     """O02: a backup, taken while the node ran, is copied over its files. It does not vote as the node it was."""
     with Cluster(folder) as cluster:
         for number in (1, 2, 3):
@@ -142,7 +142,7 @@ def backup_copied_over(folder):
         wait_for("a write without node 3", lambda: cluster.writes(cluster.base + 11, "late"), 30)
         cluster.end(2, signal.SIGTERM)
         cluster.end(1)
-        subprocess.run(["cp", "-a", backup + "/.", cluster.directory(2)], check=True)
+        subprocess.run(["cp", "-a", os.path.join(backup, part), cluster.directory(2)], check=True)
         for number in (2, 3):
             cluster.start(number, cluster.words(number))
         time.sleep(3)
@@ -150,6 +150,11 @@ def backup_copied_over(folder):
         cluster.start(1, cluster.words(1))
         cluster.wait_writes(2, limit_s=60)
         check(missing(cluster, 2, ["late"]) == 0, "what was acknowledged after the backup is there")
+
+
+def log_copied_over(folder):
+    """O02: the same when only the log is put back, and the files that identify the directory stay."""
+    backup_copied_over(folder, "wal")
 
 
 def two_disks_lost(folder):
@@ -170,6 +175,7 @@ def two_disks_lost(folder):
             shutil.rmtree(cluster.directory(number))
             cluster.start(number, cluster.words(number))
         verb = wait_for("status names the way out", lambda: re.search(r"skeind\s+(refound)", status(cluster, 1)), 30, 0.3).group(1)
+        wait_for("status says what that costs", lambda: "the originals had are lost)" in status(cluster, 1), 10, 0.3)
         for number in (1, 2, 3):
             cluster.end(number)
         for number in (1, 2, 3):
@@ -179,6 +185,22 @@ def two_disks_lost(folder):
             for key in ("new", "r/new", "s/new"):
                 wait_for(f"{key} through node {number}", lambda: cluster.writes(cluster.base + 10 * number + 1, key), 60)
             wait_for(f"node {number} has the survivor's data", lambda: missing(cluster, number, keys) == 0, 30)
+
+
+def copy_is_not_readable(folder):
+    """O24: a copied directory refuses reads of a mergeable space until it has its seat, and status says so."""
+    with Cluster(folder) as cluster:
+        for number in (1, 2, 3):
+            cluster.start(number, cluster.words(number))
+        cluster.wait_writes(1)
+        wait_for("a space is created", lambda: creates(cluster.base + 11), 30, 0.3)
+        wait_for("a write in it", lambda: cluster.writes(cluster.base + 11, "s/k"), 30)
+        for number in (1, 2, 3):
+            cluster.end(number, signal.SIGTERM)
+        os.rename(cluster.directory(1), os.path.join(folder, "original"))
+        shutil.copytree(os.path.join(folder, "original"), cluster.directory(1))
+        cluster.start(1, cluster.words(1))
+        wait_for("status says that it is not read", lambda: "prefix s/): written at 0, read at 0" in status(cluster, 1), 15, 0.3)
 
 
 def any_directory(folder):
@@ -280,7 +302,7 @@ def other_printed_steps(folder):
 
 def main():
     for part in (printed_command, replaced_by_the_printed_words, other_printed_steps, founded_by_itself_then_moved, one_disk_lost,
-                 backup_copied_over, two_disks_lost, any_directory):
+                 backup_copied_over, log_copied_over, two_disks_lost, copy_is_not_readable, any_directory):
         folder = tempfile.mkdtemp(prefix="skein-test.")
         started = time.monotonic()
         part(folder)

@@ -62,6 +62,12 @@ static bool majority_replaced(const sk_node *node)
            original < sk_members_majority(&node->members);
 }
 
+static bool clocks_differ(sk_node *node)
+{
+    sk_wall wall = sk_wall_look(&node->members);
+    return wall.sure_ms && wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
+}
+
 static bool is_there(sk_node *node, enum sk_trouble trouble)
 {
     switch (trouble) {
@@ -74,6 +80,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;
     case SK_TROUBLE_majority_replaced: return majority_replaced(node);
     case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).now_ms != sk_wall_own_ms(&node->members);
+    case SK_TROUBLE_clocks_differ: return clocks_differ(node);
     case SK_TROUBLE_clients_memory:
         return node->clients.memory >= node->env.config.clients_memory_max - node->env.config.clients_memory_max / 8;
     case SK_TROUBLE_clients_max: return node->clients.count >= node->env.config.clients_max;

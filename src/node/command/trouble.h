@@ -11,13 +11,15 @@
     X(disk_failing, "its disk refuses writes: see what the kernel says (dmesg); it keeps trying; replace the disk if " \
                     "that does not end")                                                                               \
     X(disk_hanging, "its disk does not answer: see what the kernel says (dmesg); replace it if that does not end")     \
-    X(refilling, "it has lost records and is fetching them from the other nodes: leave them running")                  \
+    X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \
+                 "and still elect no leader, see 'Damage on half of the nodes' in docs/guarantees.md")                 \
     X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network")          \
     X(majority_replaced,                                                                                               \
       "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \
       "all nodes, run 'skeind refound --dir DIR' on each and start them (writes that only the originals had are "      \
       "lost)")                                                                                                         \
     X(clock_wrong, "its clock is wrong according to most other nodes: set it, preferably with NTP")                    \
+    X(clocks_differ, "the nodes' clocks differ and no majority says which is right: set them, preferably with NTP")    \
     X(clients_memory,                                                                                                  \
       "its clients are close to their memory limit: find them with CLIENT LIST, or raise clients-memory-max")          \
     X(clients_max, "it has reached its connection limit: close some, or raise clients-max")                            \
