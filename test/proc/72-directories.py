@@ -200,7 +200,7 @@ def copy_is_not_readable(folder):
         os.rename(cluster.directory(1), os.path.join(folder, "original"))
         shutil.copytree(os.path.join(folder, "original"), cluster.directory(1))
         cluster.start(1, cluster.words(1))
-        wait_for("status says that it is not read", lambda: "prefix s/): written at 0, read at 0" in status(cluster, 1), 15, 0.3)
+        wait_for("status says that it is not read", lambda: "prefix s/): writable on 0, readable on 0" in status(cluster, 1), 15, 0.3)
 
 
 def any_directory(folder):
