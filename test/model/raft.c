@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "protocol/raft/raft.h"
 #include "test/support/model.h"
 
 static model_limits limits(size_t nodes, model_budget budget)
