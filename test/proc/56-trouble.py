@@ -121,6 +121,8 @@ class Scene:
         for node in self.others:
             if not node.up:
                 node.start()
+        for number in self.nodes.numbers:  # any of them may be the next victim
+            self.nodes.wait_for(f"node {number} serves", lambda: self.nodes.serves(number), 60)
 
 
 def status(node):
