@@ -205,6 +205,10 @@ static int run_init(daemon_state *daemon)
 static int run_refound(daemon_state *daemon)
 {
     const char *dir = daemon->options.settings.dir;
+    if (access(dir, F_OK)) {
+        snprintf(daemon->problem, sizeof daemon->problem, "refound: there is no directory %s", dir);
+        return complain(SK_EXIT_CONFIG, daemon->problem);
+    }
     int status = open_directory(daemon, false);
     if (status) return status;
     int error = sk_identity_load(daemon->interface, &daemon->identity);

@@ -70,7 +70,7 @@ static enum sk_wait_result poll_token(sk_wait *wait, sk_reply *reply, bool late)
     }
     if (!durable) {
         if (!late) return SK_WAIT_ON;
-        sk_reply_error(reply, "TRYAGAIN this node's disk has not yet all that this session has seen");
+        sk_reply_error(reply, "TRYAGAIN this node's disk does not yet hold everything this session has seen");
         return SK_WAIT_DONE;
     }
     sk_buffer text = {0};
@@ -117,9 +117,8 @@ static enum sk_wait_result poll_use(sk_wait *wait, sk_reply *reply, bool late)
         for (size_t i = 0; i < token->count; i++) sk_used_spaces_add(&wait->client->used, token->parts[i].space);
         sk_reply_simple(reply, "OK");
     } else {
-        sk_reply_error(reply, "TRYAGAIN this node has not yet all that the session has seen: wait longer, or go on at "
-                              "the node that gave the "
-                              "token");
+        sk_reply_error(reply,
+                       "TRYAGAIN this node is behind the session: wait longer, or use the node that issued the token");
     }
     return SK_WAIT_DONE;
 }
