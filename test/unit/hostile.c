@@ -141,6 +141,26 @@ static void pending_entries_have_a_bound(void **state)
     assert_string_equal(ASK(f, "xack s g 1"), ":1\r\n");
 }
 
+static uint64_t weight(fixture *f, const char *name, const char *first, const char *second, const char *third)
+{
+    sk_slice argv[] = {sk_slice_text(name), sk_slice_text(first), sk_slice_text(second), sk_slice_text(third)};
+    return sk_keyspace_weight(f->d.machine, sk_command_find(argv[0]), 4, argv);
+}
+
+// Heavy writes are not pipelined.
+static void O11_a_write_weighs_what_it_reads(void **state)
+{
+    fixture *f = *state;
+    for (int i = 0; i < 100; i++) {
+        ASK(f, "zadd z 1 %0100d", i);
+        ASK(f, "rpush l %0100d", i);
+    }
+    assert_true(weight(f, "zunionstore", "d", "1", "z") >= 10000);
+    assert_true(weight(f, "sort", "l", "store", "d") >= 10000);
+    assert_true(weight(f, "lrem", "l", "0", "x") >= 10000);
+    assert_true(weight(f, "zadd", "z", "1", "x") < 100);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -148,7 +168,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_long_key_counts_for_each_member),  TEST(large_elements_count_as_work),
         TEST(a_slow_transaction_changes_nothing), TEST(replies_of_writes_have_a_bound),
-        TEST(pending_entries_have_a_bound),
+        TEST(pending_entries_have_a_bound),       TEST(O11_a_write_weighs_what_it_reads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -202,6 +202,20 @@ static bool collect(sk_machine *machine, size_t budget)
     return sk_tree_collect(&keyspace_of(machine)->garbage, budget);
 }
 
+// Of the values that a write may read whole: the sources of ZUNIONSTORE or SORT, the list that LREM searches.
+static uint64_t weight_of_sources(const sk_keyspace *keyspace, const sk_command *command, size_t argc,
+                                  const sk_slice *argv)
+{
+    bool searches = command->run == sk_run_lrem || command->run == sk_run_linsert;
+    uint64_t weight = 0;
+    for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key);) {
+        sk_value value;
+        if ((searches || (key.use & SK_KEY_HOW) == SK_KEY_LOOK) && sk_tree_get(&keyspace->keys, argv[key.at], &value))
+            weight += sk_value_weight(&value);
+    }
+    return weight;
+}
+
 uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv)
 {
     uint32_t needs = argc > 3 ? sk_command_needs(command, argc, argv) : command->flags;
@@ -209,7 +223,8 @@ uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command
     sk_value value;
     int64_t offset;
     bool found = sk_tree_get(&keyspace_of_const(machine)->keys, argv[command->keys[0].first], &value);
-    uint64_t weight = found ? value.bytes.size : 0;
+    uint64_t weight =
+        (found ? value.bytes.size : 0) + weight_of_sources(keyspace_of_const(machine), command, argc, argv);
     bool in_bits = command->run == sk_run_setbit;
     bool makes = (in_bits || command->run == sk_run_setrange) && sk_number_parse(argv[2], &offset) && offset > 0;
     if (makes && in_bits) offset /= 8;
