@@ -108,6 +108,14 @@ sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *rec
 
 // ---- Snapshots ----
 
+// A damaged snapshot that is left in place would cost the node its vote again at a later start. It must go before the
+// log is opened, which reads the mark of damage.
+static void set_aside_damaged(sk_cluster *cluster, uint32_t id, bool replayed)
+{
+    sk_snapshot_info info;
+    if (!replayed) (void)sk_snapshot_find(cluster->env->disk, &cluster->env->identity, id, cluster->env->sink, &info);
+}
+
 static void remove_snapshot(sk_cluster *cluster, uint32_t id, uint64_t position, const char *ending)
 {
     sk_disk_request request = {.op = SK_DISK_UNLINK};
@@ -132,7 +140,8 @@ void sk_found_in_snapshots(sk_cluster *cluster, bool replayed)
             sk_catalogue_cache_passes_over(&cluster->spaces->cache, id))
             continue;
         if (may_be_dropped(cluster, id)) remove_snapshot(cluster, id, position, ending);
-        else if (sk_snapshot_glance(cluster->env->disk, &cluster->env->identity, id, &info) < 0) continue;
+        else if (sk_snapshot_glance(cluster->env->disk, &cluster->env->identity, id, &info) < 0)
+            set_aside_damaged(cluster, id, replayed);
         else if (replayed) (void)open_found(cluster, id, ordered_protocol(cluster, id));
         else if (info.protocol) (void)add_found(cluster, id, sk_protocol_numbered(info.protocol));
     }

@@ -199,12 +199,14 @@ static void finish_closing(sk_cluster *cluster)
     }
 }
 
-// If the catalogue is empty there is nothing to learn. Catching up with the system space's leader proves that.
+// After the cache was lost, only a catalogue that has caught up with the leader is used. An older one could reopen a
+// space that this node has already reported as closed and empty.
 static void hear(sk_cluster *cluster)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
     const sk_status *status = &system->status;
-    if (!status->leader || status->recovering || !status->committed || system->applied < status->committed) return;
+    if (!status->leader || status->recovering || !status->committed || system->applied < status->last) return;
+    learn(cluster);
     cluster->spaces->cache.heard = true;
     cluster->spaces->cache.first_new_id = cluster->spaces->cache.known.next_id;
     cluster->spaces->layout_changed = true;
@@ -212,8 +214,8 @@ static void hear(sk_cluster *cluster)
 
 void sk_cluster_follow_catalogue(sk_cluster *cluster)
 {
-    learn(cluster);
-    if (cluster->spaces->cache.damaged && !cluster->spaces->cache.first_new_id) hear(cluster);
+    if (sk_catalogue_cache_lost(&cluster->spaces->cache)) hear(cluster);
+    else learn(cluster);
     finish_closing(cluster); // a turn after begin_closing, when its clients' sliced reads have ended
     sk_catalogue_cache_write(&cluster->spaces->cache, cluster->env->now);
     if (cluster->spaces->cache.durable != cluster->opened_version) {

@@ -216,7 +216,8 @@ static bool counts(const sk_space_clock *clock)
 static void look_at_offset(sk_space_clock *clock)
 {
     sk_wall_offset offset;
-    if (clock->env->now < clock->look_again) return;
+    bool agreed = last_offset(clock).source == SK_OFFSET_AGREED; // else an outage now could not be measured
+    if (agreed && clock->env->now < clock->look_again) return;
     clock->look_again = clock->env->now + look_pause;
     if (counts(clock) && is_offset_wrong(clock, sk_space_clock_now(clock), &offset)) clock->entry_wanted = true;
 }
