@@ -21,7 +21,7 @@ static void note_views(sim_clients *clients, const sim_connection *connection, b
     for (size_t i = 0; i < one->waiting.count; i++) {
         sim_operation *op = &clients->history.list[*(size_t *)sk_ring_at(&one->waiting, i)];
         if (after) {
-            op->after = op->before ? view : 0;
+            op->after = op->before || op->unseated ? view : 0;
             op->wall_ms = sim_world_wall_ms(clients->world);
             op->disk_busy |= sim_disk_under_way(computer->drive) > 0;
             if (alone && !sim_request_reads(op->kind)) sim_world_reach(clients->world, SIM_SOMETIMES_ANSWERED_ALONE);

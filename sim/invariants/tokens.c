@@ -4,8 +4,17 @@
 #include "node/command/token.h"
 #include "sim/invariants/merging.h"
 
+// A node that refills after a loss is sent settled writes without their dots. Every other node has those on disk.
+static bool may_be_settled(const sim_world *world, sk_node_id at, sk_dot dot)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        if (id != at && !sim_merging_is_synced(world->merging, id, dot)) return false;
+    }
+    return world->computers[at].amnesia > 0;
+}
+
 // Also true if it is unknown in which life of its node the write ran.
-static bool may_cover(const sim_world *world, const sk_token *token, const sim_operation *write)
+static bool may_cover(const sim_world *world, const sk_token *token, const sim_operation *write, sk_node_id at)
 {
     if (!write->before || !write->after || write->outcome != SIM_OUTCOME_OK || write->doubtful) return true;
     const sim_view *before = sim_merging_view_at(world->merging, write->before);
@@ -14,7 +23,7 @@ static bool may_cover(const sim_world *world, const sk_token *token, const sim_o
         if (sk_vector_get(&token->parts[i].seen, before->self) > sk_vector_get(&before->seen, before->self))
             return true;
     }
-    return false;
+    return may_be_settled(world, at, (sk_dot){before->self, sk_vector_get(&before->seen, before->self) + 1});
 }
 
 void sim_tokens_check(sim_world *world, const sim_operation *asked, sk_slice text)
@@ -27,7 +36,8 @@ void sim_tokens_check(sim_world *world, const sim_operation *asked, sk_slice tex
     for (const sim_operation *read = history->list; read < asked; read++) {
         if (read->connection != asked->connection || read->kind != SIM_OPERATION_MERGE_GET) continue;
         if (read->outcome != SIM_OUTCOME_OK || !read->result || read->result > history->count) continue;
-        if (may_cover(world, &token, &history->list[read->result - 1])) continue; // a value is the number of its write
+        // values number their writes
+        if (may_cover(world, &token, &history->list[read->result - 1], asked->node)) continue;
         sim_world_fail(world, SIM_VERDICT_WRONG,
                        "a token of node %" PRIu32 " leaves out #%" PRIu64 ", which its connection has read",
                        asked->node, read->result);

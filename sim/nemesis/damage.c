@@ -65,7 +65,8 @@ static bool is_whole(const sim_world *world, const sim_computer *computer)
         sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
         if (facts.applied < computer->held_last[i] || facts.status.epoch < computer->held_epoch[i]) return false;
     }
-    return !world->merging || sim_merging_covers(world->merging, computer, computer->id);
+    if (!world->merging) return true;
+    return sim_merging_is_seated(computer) && sim_merging_covers(world->merging, computer, computer->id);
 }
 
 void sim_damage_poll(sim_world *world)

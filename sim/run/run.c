@@ -246,6 +246,7 @@ static bool all_up(const sim_world *world)
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *computer = &world->computers[id];
         if (!computer->gone && !sim_computer_running(computer)) return false;
+        if (computer->node && sk_node_is_log_failing(computer->node)) return false; // it retries after up to 5 s
     }
     return true;
 }
