@@ -77,7 +77,7 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
         snprintf(
             problem, size,
             "preset byzantine: %s believes what its members say; it tolerates members that stop, not ones that lie. "
-            "Try crash-recovery or send-omission",
+            "That takes signed votes by 2f + 1 of 3f + 1. Try crash-recovery or send-omission",
             protocol);
         return false;
     }
