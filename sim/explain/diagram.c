@@ -347,8 +347,8 @@ static void draw_legend(const picture *drawn)
     static const char *const lines[] = {
         "Time goes down, a row an event, not to scale. Point at an event for its vector time.",
         "Arrow: a message; ending in a cross: it never arrives; dashed: its other end is not shown.",
-        "Cross on a line: crash or pause. Diamond: start, change of role. Dots in red instead of a line: down; thick "
-        "dashes: paused.",
+        ("Cross on a line: crash or pause. Diamond: start, change of role. Dots in red instead of a line: down; thick "
+         "dashes: paused."),
         "Shaded: a partition; those of the same shade still reach each other.",
     };
     FILE *out = drawn->out;

@@ -1,5 +1,6 @@
 # all: five minutes of measurements
 # alone: runs benchmarks
+# needs: release bench-peers
 """script/bench: each part runs, in its shortest form, and says what it promises. The figures themselves are for a quiet machine."""
 import json
 import os

@@ -70,8 +70,8 @@ static void endless_scripts_are_stopped(void **state)
         "while true do pcall(function() while true do end end) end",
         "local function f() return pcall(f) end f() while true do end",
         "while true do xpcall(function() while true do end end, function() while true do end end) end",
-        "local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) while true do pcall(function() "
-        "return t[1] end) end",
+        ("local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) while true do pcall(function() "
+         "return t[1] end) end"),
         "return ('a'):rep(60):find(('a?'):rep(60) .. ('a'):rep(60) .. 'b')",
         "return ('a'):rep(5000):find('.-.-.-.-b')",
         "while true do ('x'):rep(100000) end",
