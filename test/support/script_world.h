@@ -25,7 +25,10 @@ static inline void script_world_log(void *context, int level, sk_slice text)
 
 static inline sk_script_run script_world_run(driver *d, sk_slice text)
 {
-    sk_script_run run = {.text = text, .seed = 1, .resp = 2, .world = {d, script_world_call, script_world_log, NULL}};
+    sk_script_run run = {.text = text,
+                         .seed = 1,
+                         .resp = 2,
+                         .world = {.context = d, .call = script_world_call, .log = script_world_log}};
     sk_sha1_hex(text, run.name);
     return run;
 }
