@@ -3,6 +3,8 @@
 A test is a program NN-topic.py: exit code 0 is success; what it prints is shown when it fails, and lines that begin with
 `figure: ` always. script/test gives it a process group of its own and a time limit.
 """
+import contextlib
+import fcntl
 import functools
 import glob
 import json
@@ -92,6 +94,14 @@ def wakeups(pid):
     return total
 
 
+@contextlib.contextmanager
+def installing(folder):
+    """Tests run side by side: only one at a time may check or install a folder's packages."""
+    with open(os.path.join(folder, "package.json")) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
 def node_clients():
     """The folder with the Node.js programs, in which their client libraries are installed."""
     folder = os.path.join(ROOT, "test", "proc", "node")
@@ -100,10 +110,11 @@ def node_clients():
     # Debian's Node.js is 18; the clients' newest majors want 20.
     major = int(subprocess.run(["node", "-p", "process.versions.node.split('.')[0]"], capture_output=True, text=True, timeout=60).stdout)
     older = [] if major >= 20 else ["--no-save", "ioredis@5.11.1", "redis@5.12.1"]
-    if not all(os.path.isdir(os.path.join(folder, "node_modules", name)) for name in ("ioredis", "redis")):
-        done = subprocess.run(["npm", "install", "--no-package-lock", "--no-audit", "--no-fund", "--silent", *older], cwd=folder,
-                              capture_output=True, text=True, timeout=240)
-        check(done.returncode == 0, f"npm install: {done.stdout} {done.stderr}")
+    with installing(folder):
+        if not all(os.path.isdir(os.path.join(folder, "node_modules", name)) for name in ("ioredis", "redis")):
+            done = subprocess.run(["npm", "install", "--no-package-lock", "--no-audit", "--no-fund", "--silent", *older], cwd=folder,
+                                  capture_output=True, text=True, timeout=240)
+            check(done.returncode == 0, f"npm install: {done.stdout} {done.stderr}")
     return folder
 
 

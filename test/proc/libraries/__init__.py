@@ -5,6 +5,8 @@ import shutil
 import subprocess
 import tempfile
 
+from harness import installing
+
 FOLDER = os.path.dirname(os.path.abspath(__file__))
 MISSING = 77
 GOPATH = "/usr/share/gocode"
@@ -17,9 +19,10 @@ def has_node_modules():
     """Installs them the first time. They need Node.js 20."""
     if subprocess.run(["node", "-e", "process.exit(+(parseInt(process.versions.node) < 20))"]).returncode:
         return False
-    if os.path.exists(os.path.join(FOLDER, "node_modules", ".package-lock.json")):
-        return True
-    return bool(shutil.which("npm")) and not subprocess.run(["npm", "install", "--no-audit", "--no-fund"], cwd=FOLDER).returncode
+    with installing(FOLDER):
+        if os.path.exists(os.path.join(FOLDER, "node_modules", ".package-lock.json")):
+            return True
+        return bool(shutil.which("npm")) and not subprocess.run(["npm", "install", "--no-audit", "--no-fund"], cwd=FOLDER).returncode
 
 
 class Scenario:
