@@ -223,8 +223,8 @@ uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command
     sk_value value;
     int64_t offset;
     bool found = sk_tree_get(&keyspace_of_const(machine)->keys, argv[command->keys[0].first], &value);
-    uint64_t weight =
-        (found ? value.bytes.size : 0) + weight_of_sources(keyspace_of_const(machine), command, argc, argv);
+    uint64_t weight = weight_of_sources(keyspace_of_const(machine), command, argc, argv);
+    if (found && value.bytes.size > weight) weight = value.bytes.size;
     bool in_bits = command->run == sk_run_setbit;
     bool makes = (in_bits || command->run == sk_run_setrange) && sk_number_parse(argv[2], &offset) && offset > 0;
     if (makes && in_bits) offset /= 8;
