@@ -133,6 +133,7 @@ def backup_copied_over(folder, part="."):
             cluster.start(number, cluster.words(number))
         for number in (1, 2, 3):
             cluster.wait_writes(number)
+        wait_for("the system space is founded too", lambda: creates(cluster.base + 11), 30, 0.3)
         backup = os.path.join(folder, "backup")
         cluster.processes[2].send_signal(signal.SIGSTOP)
         os.waitpid(cluster.processes[2].pid, os.WUNTRACED)
@@ -150,6 +151,20 @@ def backup_copied_over(folder, part="."):
         cluster.start(1, cluster.words(1))
         cluster.wait_writes(2, limit_s=60)
         check(missing(cluster, 2, ["late"]) == 0, "what was acknowledged after the backup is there")
+
+
+def stopped_without_a_majority(folder):
+    """A write that timed out does not prevent a clean stop, on which recognising a backup depends."""
+    with Cluster(folder) as cluster:
+        for number in (1, 2, 3):
+            cluster.start(number, cluster.words(number))
+        cluster.wait_writes(1)
+        for number in (2, 3):
+            cluster.processes[number].send_signal(signal.SIGSTOP)
+            os.waitpid(cluster.processes[number].pid, os.WUNTRACED)
+        check(not cluster.writes(cluster.base + 11), "no write without a majority")
+        cluster.end(1, signal.SIGTERM)
+        check("clean=yes" in cluster.log(1), "a clean stop")
 
 
 def log_copied_over(folder):
@@ -302,7 +317,7 @@ def other_printed_steps(folder):
 
 def main():
     for part in (printed_command, replaced_by_the_printed_words, other_printed_steps, founded_by_itself_then_moved, one_disk_lost,
-                 backup_copied_over, log_copied_over, two_disks_lost, copy_is_not_readable, any_directory):
+                 backup_copied_over, log_copied_over, stopped_without_a_majority, two_disks_lost, copy_is_not_readable, any_directory):
         folder = tempfile.mkdtemp(prefix="skein-test.")
         started = time.monotonic()
         part(folder)

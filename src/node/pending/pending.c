@@ -21,8 +21,9 @@ void sk_pending_deinit(sk_pending *pending)
 
 bool sk_pending_is_empty(const sk_pending *pending)
 {
-    return !pending->proposals.waiting.count && !pending->proposals.sent.count && !pending->reads.count &&
-           !pending->local_reads.waiting.count && !pending->broadcast.forwarded.count;
+    // A proposal that has timed out keeps its number until a leader resolves it, but nobody waits for it.
+    return !pending->proposals.waiting.count && pending->proposals.sent.count == pending->proposals.expired_count &&
+           !pending->reads.count && !pending->local_reads.waiting.count && !pending->broadcast.forwarded.count;
 }
 
 sk_ns sk_pending_deadline(const sk_pending *pending)
