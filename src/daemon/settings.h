@@ -13,7 +13,7 @@
 #include "base/time.h"
 #include "store/identity.h"
 
-enum { SK_SETTING_VALUE_MAX = 800, SK_SETTING_COUNT_MAX = 48, SK_PROBLEM_MAX = 600 };
+enum { SK_SETTING_VALUE_MAX = 800, SK_SETTING_COUNT_MAX = 128, SK_PROBLEM_MAX = 600 };
 
 enum sk_setting_kind {
     SK_SETTING_TEXT,

@@ -8,8 +8,8 @@
 //   space   varint
 //   payload
 //
-// The first frame in each direction must be a hello. A size above SK_FRAME_SIZE_MAX, an unknown flag or kind, or a
-// wrong CRC closes the connection; there is no resynchronisation.
+// The first frame in each direction must be a hello. A size above SK_FRAME_SIZE_MAX, an unknown flag, a kind out
+// of range, or a wrong CRC closes the connection; there is no resynchronisation.
 #ifndef SK_WIRE_FRAME_H
 #define SK_WIRE_FRAME_H
 
@@ -33,7 +33,13 @@ enum sk_frame_kind {
     SK_FRAME_PUBLISH = 13, // node/pending/broadcast.h
     SK_FRAME_MESSAGE = 14,
     SK_FRAME_ADVERTS = 15, // node/notify/adverts.h
-    SK_FRAME_KIND_END = 16,
+    // From here on: only for peers of feature level 2 or higher. Those ignore kinds that they do not know.
+    SK_FRAME_MEMBERS = 16,
+    SK_FRAME_DIGEST = 23,
+    SK_FRAME_HEALTH = 24,
+    SK_FRAME_REPORT = 26,
+    SK_FRAME_TRACE = 27,
+    SK_FRAME_KIND_END = 64,
 };
 
 enum {
@@ -63,7 +69,7 @@ int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used);
 //   magic "SKEIN\0LK", format version u16, feature level u16, cluster id 16 bytes, node u32, boot u64,
 //   address for clients (sized; may be empty), mark u64, founding u64, peer port u16
 
-enum { SK_WIRE_VERSION = 3, SK_FEATURE_LEVEL = 1, SK_HELLO_ADDRESS_MAX = 64 };
+enum { SK_WIRE_VERSION = 3, SK_FEATURE_LEVEL = 2, SK_HELLO_ADDRESS_MAX = 64 };
 
 typedef struct sk_hello {
     uint16_t version;

@@ -49,7 +49,7 @@ void sk_engine_receive(sk_engine *engine, sk_peer *peer, const sk_frame *frame)
     case SK_FRAME_SNAPSHOT_OFFER:
     case SK_FRAME_SNAPSHOT_ACCEPT:
     case SK_FRAME_SNAPSHOT_PIECE: sk_transfer_receive(engine, peer->id, frame); break;
-    default: break; // a second hello: harmless
+    default: break; // a second hello, or a kind of a later version
     }
 }
 

@@ -71,6 +71,7 @@ void sk_peer_up(sk_members *members, sk_peer *peer, const sk_hello *hello)
     peer->why[0] = 0;
     peer->wall.sets = 0; // its next clock reading replaces the old ones
     peer->boot = hello->boot;
+    peer->feature_level = hello->feature_level;
     if (hello->mark != peer->mark) peer->others_until = peer->mark ? peer->down_at : members->env->started;
     peer->mark = hello->mark;
     snprintf(peer->client_address, sizeof peer->client_address, "%s", hello->client_address);
@@ -113,6 +114,7 @@ void sk_peer_queue(sk_members *members, sk_node_id to, enum sk_frame_kind kind, 
 {
     sk_peer *peer = sk_members_peer(members, to);
     if (!peer || !peer->linked) return;
+    if (kind >= SK_FRAME_MEMBERS && peer->feature_level < 2) return; // it would cut the link
     sk_send_queue_add(&peer->queue, &(sk_frame){.kind = kind, .space = space, .payload = payload}, urgent);
 }
 

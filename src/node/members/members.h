@@ -28,6 +28,7 @@ typedef struct sk_peer_wall {
 typedef struct sk_peer {
     sk_node_id id;
     char client_address[SK_HELLO_ADDRESS_MAX];
+    uint16_t feature_level; // of its latest hello
     bool linked;
     char why[200];      // why there is no link; empty: unknown
     sk_mark mark;       // identifies the data directory at the other end of the latest link
