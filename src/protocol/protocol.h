@@ -25,6 +25,11 @@
 // A read ends in query(request, position), emitted once `position` is applied, or in refuse(SK_ENOTLEADER or SK_EBUSY),
 // after which it may be retried.
 //
+// Members. The node tells every replica, leader or not, which members are wanted: in the setup, and by an event when
+// the list changes. An ordering protocol gets there by changes in its own log, and configuration() says how far it is.
+// The configuration travels in snapshots as the bytes of seats(). Link events and messages must reach a replica from
+// every linked node, in its configuration or not; and it may send to a node that is unknown or gone.
+//
 // Ownership: step borrows its event and copies what it keeps; effects and what they point to stay valid until the
 // next step of the same replica.
 #ifndef SK_PROTOCOL_PROTOCOL_H
@@ -45,11 +50,50 @@ enum { SK_NODE_ID_MAX = 255, SK_VOTERS_MAX = 9, SK_MEMBERS_MAX = 32 };
 // number is a *seat*, and only the directory that holds the seat may vote. 0: none.
 typedef uint64_t sk_mark;
 
+enum sk_member_role {
+    SK_MEMBER_VOTER,   // a new one is a learner until it has caught up
+    SK_MEMBER_LEARNER, // has the data, and no vote
+    SK_MEMBER_WITNESS, // votes, and has no data. A directory is a witness for life (sk_setup.witness)
+    SK_MEMBER_LEAVING, // to be removed. Keep it listed and linked until every space has settled without it
+};
+
 typedef struct sk_member {
     sk_node_id id;
-    bool voter;   // false: a learner (not supported yet)
-    sk_mark mark; // the seat's initial holder; 0: the founders have yet to agree
+    enum sk_member_role role;
+    sk_mark mark; // the seat's first holder; 0: not decided yet. Later holders come by SK_EVENT_SEAT
 } sk_member;
+
+// The wanted members: at most SK_MEMBERS_MAX, of which 1 to SK_VOTERS_MAX vote.
+typedef struct sk_membership {
+    uint64_t version; // rises with every change and means the same list on every node; 0: the founders
+    const sk_member *list;
+    size_t count;
+} sk_membership;
+
+// The members of one space, as committed and applied here. Empty on a witness, and on a joiner that has no log yet.
+typedef struct sk_configuration {
+    uint64_t version; // of the membership that it follows
+    // It has reached that membership: all wanted voters vote, and leaving members are no longer needed.
+    bool settled;
+    bool joint; // between two sets of voters; the members of both are listed as voters
+    sk_member list[SK_MEMBERS_MAX];
+    size_t count;
+} sk_configuration;
+
+enum sk_campaign {
+    SK_CAMPAIGN_FREELY,
+    SK_CAMPAIGN_LAST,  // only after several election timeouts without a leader, or when leadership is transferred to it
+    SK_CAMPAIGN_NEVER, // for a node that is stopping: if its log is the longest, the others may be unable to elect
+};
+
+// Local preferences. They never affect safety, and are not stored.
+typedef struct sk_policy {
+    enum sk_campaign campaign;
+    // As leader, send this follower its entries only once per `lazy_interval`, as long as the others commit without it
+    // and its own clients do not wait. 0: nobody.
+    sk_node_id lazy;
+    sk_ns lazy_interval;
+} sk_policy;
 
 // ---- Events ----
 
@@ -66,7 +110,10 @@ enum sk_event_kind {
     SK_EVENT_SNAPSHOT_TAKEN,
     SK_EVENT_SNAPSHOT_RECEIVED,
     SK_EVENT_SNAPSHOT_SENT,
-    SK_EVENT_SEAT, // the cluster has assigned a seat; a leader records that in its log
+    SK_EVENT_SEAT,     // the cluster has assigned a seat; a leader records that in its log
+    SK_EVENT_MEMBERS,  // the wanted members; a version older than one already told is ignored
+    SK_EVENT_TRANSFER, // hand leadership over; ignored unless this replica leads an ordered space
+    SK_EVENT_POLICY,
 };
 
 typedef struct sk_event {
@@ -125,6 +172,14 @@ typedef struct sk_event {
             sk_mark mark;
             uint32_t times; // how many directories held the seat before
         } seat;
+        sk_membership members;
+        // The leader serves on while `to` catches up, then steps down and has it campaign at once. If `to` has not
+        // caught up in time, nothing changes. status.transferring is set meanwhile.
+        struct {
+            sk_node_id to; // 0: the first voter that is ready
+            sk_ns within;  // 0: timing.election_max
+        } transfer;
+        sk_policy policy;
     };
 } sk_event;
 
@@ -192,7 +247,7 @@ typedef struct sk_effect {
             uint64_t at_least;
         } snapshot_offered;
         // snapshot_wanted has no fields: the log is long, take a snapshot when convenient.
-        // status has none either: the leader, role or epoch has changed.
+        // status has none either: the leader, role, epoch, configuration or `transferring` has changed.
     };
 } sk_effect;
 
@@ -223,6 +278,7 @@ typedef struct sk_status {
     uint64_t applied;   // emitted as apply
     bool recovering;    // neither votes nor counts until a live leader has refilled it
     bool seated;        // this directory holds its seat, according to its own log
+    bool transferring;  // it leads, and is trying to hand over
     // A random id drawn when the cluster was founded, the same on all replicas of the space; 0: not known yet.
     uint64_t founding;
     // Mergeable only: a peer's state is partly merged, so the machine must not be read or snapshotted.
@@ -241,6 +297,9 @@ typedef struct sk_peer_status {
     bool recovering; // it has lost records and is not counted (leader only)
     sk_mark seat;    // the holder of its seat, by our log; 0: none, or the protocol has no seats
     uint32_t times;  // how many directories held the seat before
+    bool votes;      // by our log; also set for ourselves
+    bool witness;    // likewise
+    bool absent;     // writes commit without it, on the word of a witness or by the tie-break
 } sk_peer_status;
 
 typedef struct sk_limits {
@@ -276,10 +335,18 @@ typedef struct sk_recovery {
 
 typedef struct sk_setup {
     sk_node_id self;
-    sk_mark mark;             // of the directory that holds this replica
-    uint32_t times;           // mergeable: how many directories held our seat before
-    const sk_member *members; // the founding configuration, self included
+    sk_mark mark;   // of the directory that holds this replica
+    uint32_t times; // mergeable: how many directories held our seat before
+    // The space's first configuration, the same on every replica that is given one; the log and the snapshot override
+    // it. It need not include us. A replica that joins later may be given none, and then waits for a leader.
+    const sk_member *members;
     size_t member_count;
+    // The newest membership that the node knows; empty: the same as `members`. A joiner must be given one, so that it
+    // does not take an old configuration in a partly received log for the whole cluster.
+    sk_membership wanted;
+    bool witness;   // keeps no entries, applies nothing and never leads
+    bool standby;   // keeps the log, but leads only if nobody else can, and then hands over: a witness's system space
+    bool tie_break; // of exactly two voters, the one with the lower number may go on alone
     uint64_t boot;
     uint64_t seed; // all randomness comes from here
     sk_limits limits;
@@ -349,6 +416,7 @@ typedef struct sk_protocol {
     sk_peer_status (*peer_status)(const sk_replica *replica, sk_node_id peer);
     // Encodes the seats as of the applied position, for a snapshot. NULL if the protocol has no seats.
     void (*seats)(const sk_replica *replica, sk_buffer *out);
+    void (*configuration)(const sk_replica *replica, sk_configuration *out);
     // Aborts if an invariant does not hold (verify builds run it after every step).
     void (*check)(const sk_replica *replica);
     sk_replica_detail (*detail)(const sk_replica *replica);

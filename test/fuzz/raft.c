@@ -11,7 +11,7 @@ enum { NODES = 3 };
 static sk_replica *replica_open(uint64_t boot)
 {
     sk_member members[NODES];
-    for (sk_node_id i = 0; i < NODES; i++) members[i] = (sk_member){.id = i + 1, .voter = true};
+    for (sk_node_id i = 0; i < NODES; i++) members[i] = (sk_member){.id = i + 1};
     sk_setup setup = {.self = 1,
                       .members = members,
                       .member_count = NODES,

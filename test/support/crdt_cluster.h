@@ -255,7 +255,7 @@ static inline void crdt_start(crdt_cluster *c, computer *n)
 {
     sk_mergespace_options options = {.node = n->id, .drift_max_ms = 500};
     sk_member members[CRDT_NODES_MAX];
-    for (size_t i = 0; i < c->count; i++) members[i] = (sk_member){.id = (sk_node_id)i + 1, .voter = true};
+    for (size_t i = 0; i < c->count; i++) members[i] = (sk_member){.id = (sk_node_id)i + 1};
     n->machine = sk_mergespace_open(&options);
     if (n->snapshot.size) {
         sk_machine_restore *restore = n->machine->ops->restore_open(n->machine);

@@ -288,7 +288,7 @@ static void model_open(model_world *world, sk_node_id id)
 {
     model_node *node = &world->nodes[id];
     sk_member members[MODEL_NODES_MAX];
-    for (size_t i = 0; i < world->limits->nodes; i++) members[i] = (sk_member){.id = (sk_node_id)i + 1, .voter = true};
+    for (size_t i = 0; i < world->limits->nodes; i++) members[i] = (sk_member){.id = (sk_node_id)i + 1};
     sk_setup setup = {.self = id,
                       .members = members,
                       .member_count = world->limits->nodes,

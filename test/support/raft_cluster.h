@@ -189,7 +189,7 @@ static void cluster_start(cluster *c, sk_node_id id, bool damaged)
 {
     member *m = cluster_node(c, id);
     sk_member members[NODES_MAX];
-    for (size_t i = 0; i < c->members; i++) members[i] = (sk_member){.id = (sk_node_id)i + 1, .voter = true};
+    for (size_t i = 0; i < c->members; i++) members[i] = (sk_member){.id = (sk_node_id)i + 1};
     sk_setup setup = {.self = m->number,
                       .mark = m->mark,
                       .members = members,

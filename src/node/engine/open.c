@@ -51,8 +51,8 @@ void sk_engine_open_replica(sk_engine *engine, bool first_choice)
     sk_member members[SK_FOUNDERS_MAX];
     for (uint32_t i = 0; i < engine->members->count; i++) {
         sk_node_id id = engine->members->list[i].id;
-        members[i] = (sk_member){
-            .id = id, .voter = true, .mark = sk_catalogue_first_mark(&engine->all->spaces->cache.known, space->id, id)};
+        members[i] =
+            (sk_member){.id = id, .mark = sk_catalogue_first_mark(&engine->all->spaces->cache.known, space->id, id)};
     }
     const sk_seat *seat = sk_catalogue_seat(&engine->all->spaces->cache.known, engine->env->identity.node);
     sk_setup setup = {.self = engine->env->identity.node,

@@ -160,6 +160,9 @@ static void on_event(sk_causal_replica *causal, const sk_event *event)
         break;
     case SK_EVENT_SNAPSHOT_TAKEN: sk_merger_on_snapshot(&causal->core, event); break;
     case SK_EVENT_SEAT: on_seat(causal, event); break;
+    case SK_EVENT_MEMBERS:
+    case SK_EVENT_TRANSFER:
+    case SK_EVENT_POLICY:
     case SK_EVENT_WAITING:
     case SK_EVENT_RECORDS:
     case SK_EVENT_SNAPSHOT_RECEIVED:

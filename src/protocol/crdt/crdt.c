@@ -195,6 +195,9 @@ static void on_event(sk_crdt_replica *crdt, const sk_event *event)
         break;
     case SK_EVENT_SNAPSHOT_TAKEN: on_snapshot(crdt, event); break;
     case SK_EVENT_SEAT: on_seat(crdt, event); break;
+    case SK_EVENT_MEMBERS:
+    case SK_EVENT_TRANSFER:
+    case SK_EVENT_POLICY:
     case SK_EVENT_WAITING:
     case SK_EVENT_RECORDS:
     case SK_EVENT_SNAPSHOT_RECEIVED:

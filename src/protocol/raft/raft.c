@@ -102,7 +102,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     raft->self_slot = setup->member_count;
     for (size_t i = 0; i < setup->member_count; i++) {
         sk_raft_peer *peer = &raft->peers[raft->peer_count++];
-        SK_ASSERT(setup->members[i].voter); // learners come with membership change
+        SK_ASSERT(setup->members[i].role == SK_MEMBER_VOTER); // learners come with membership change
         peer->id = setup->members[i].id;
         if (peer->id == setup->self) peer->mark = setup->mark;
         sk_ring_init(&peer->inflight, sizeof(sk_raft_inflight));
@@ -321,6 +321,9 @@ static void on_event(sk_raft_replica *raft, const sk_event *event)
     case SK_EVENT_RECEIVE: on_receive(raft, event->receive.from, event->receive.message, event->receive.arrived); break;
     case SK_EVENT_SUBMIT: on_submit(raft, event->submit.request, event->submit.command); break;
     case SK_EVENT_READ: on_read(raft, event->read.request); break;
+    case SK_EVENT_MEMBERS:
+    case SK_EVENT_TRANSFER:
+    case SK_EVENT_POLICY: break;
     case SK_EVENT_WAITING: sk_raft_await_leader(raft); break;
     case SK_EVENT_DURABLE: on_durable(raft, event->durable.number); break;
     case SK_EVENT_RECORDS:
