@@ -49,6 +49,7 @@ int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out)
         if (host && strlen(host) >= sizeof out->host) return sk_cli_usage(arguments->verb, "the host name is too long");
         snprintf(out->host, sizeof out->host, "%s", host ? host : "127.0.0.1");
         snprintf(out->port, sizeof out->port, "%lu", number);
+        out->credentials = arguments->credentials;
         return 0;
     }
     if (!address) address = getenv("SKEIN_ADDR");
@@ -56,6 +57,7 @@ int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out)
     if (sk_endpoint_parse(address, SK_DEFAULT_PORT, out)) {
         return sk_cli_usage(arguments->verb, "'%s' is not an address such as 192.168.1.10:7379", address);
     }
+    out->credentials = arguments->credentials;
     return 0;
 }
 
@@ -70,6 +72,25 @@ static int find_flag(const sk_verb *verb, const char *text, const char **value)
         if (flag->letter && strcmp(flag->letter, text) == 0) return (int)i;
     }
     return -1;
+}
+
+static const char *flag_or_variable(const sk_arguments *arguments, const char *flag, const char *variable)
+{
+    const char *value = sk_cli_value(arguments, flag);
+    if (value) return value;
+    value = getenv(variable);
+    return value && *value ? value : NULL;
+}
+
+static int read_credentials(sk_arguments *arguments)
+{
+    const char *unused;
+    if (find_flag(arguments->verb, "--pass", &unused) < 0) return 0;
+    sk_credentials *out = &arguments->credentials;
+    out->user = flag_or_variable(arguments, "--user", "SKEIN_USER");
+    out->password = flag_or_variable(arguments, "--pass", "SKEIN_PASS");
+    if (out->user && !out->password) return sk_cli_usage(arguments->verb, "--user needs --pass or $SKEIN_PASS");
+    return 0;
 }
 
 int sk_cli_parse(const sk_verb *verb, int argc, char **argv, sk_arguments *out, char **list)
@@ -96,5 +117,5 @@ int sk_cli_parse(const sk_verb *verb, int argc, char **argv, sk_arguments *out, 
         }
         out->values[index] = value ? value : "";
     }
-    return 0;
+    return read_credentials(out);
 }

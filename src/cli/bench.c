@@ -71,6 +71,7 @@ static int read_endpoints(const sk_arguments *arguments, sk_load_plan *plan)
         if (sk_endpoint_parse(one, SK_DEFAULT_PORT, &plan->endpoints[plan->endpoint_count++])) {
             return sk_cli_usage(arguments->verb, "'%s' is not an address such as 192.168.1.10:7379", one);
         }
+        plan->endpoints[plan->endpoint_count - 1].credentials = arguments->credentials;
         list += size + (list[size] == ',');
     }
     return 0;

@@ -16,7 +16,7 @@ enum sk_exit { // sysexits.h, where it has one
     SK_EXIT_NO_PERMISSION = 77,
 };
 
-enum { SK_FLAGS_MAX = 24, SK_DEFAULT_PORT = 7379 };
+enum { SK_FLAGS_MAX = 40, SK_DEFAULT_PORT = 7379 };
 
 typedef struct sk_flag {
     const char *name;   // "--addr"
@@ -33,7 +33,8 @@ typedef struct sk_arguments {
     // by index in the verb's flags; "" for a given flag without value; NULL: not given
     const char *values[SK_FLAGS_MAX];
     int count;
-    char **list; // what is not a flag
+    char **list;                // what is not a flag
+    sk_credentials credentials; // from SK_FLAGS_SERVER; sk_cli_endpoint puts them in the endpoint
 } sk_arguments;
 
 struct sk_verb {
@@ -73,8 +74,10 @@ int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out);
 int sk_cli_exit_code(sk_slice error);
 
 // Flags that every verb with a server has.
-#define SK_FLAGS_SERVER                                                                        \
-    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR)"}, \
-        {"--host", "-h", "HOST", "the same in two parts, as redis-cli has it"}, {"--port", "-p", "PORT", ""}
+#define SK_FLAGS_SERVER                                                                                       \
+    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR)"},                \
+        {"--host", "-h", "HOST", "the same in two parts, as redis-cli has it"}, {"--port", "-p", "PORT", ""}, \
+        {"--user", NULL, "NAME", "log in as this user (or $SKEIN_USER)"},                                     \
+        {"--pass", "-a", "PASSWORD", "its password (or $SKEIN_PASS, which other users cannot see)"}
 
 #endif

@@ -1,22 +1,15 @@
 #include "cli/load.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
-#include <sys/epoll.h>
+#include <stdlib.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "net/socket.h"
-#include "net/socket_batch.h"
+#include "net/stream.h"
 
-enum { READ_SIZE = 16 * 1024, EVENTS_MAX = SK_SOCKET_BATCH_MAX, READY_S = 10 };
+enum { READY_S = 10, CONNECTING_MAX = 32, TICK_MS = 10 };
 
 typedef struct load_request {
     sk_ns since;
@@ -26,16 +19,14 @@ typedef struct load_request {
 
 struct sk_load_link {
     struct load *load;
-    int socket;
-    bool ready, polled_out;
-    bool sending;     // has bytes in the batch that is being gathered
+    sk_stream stream;
+    bool ready, logging_in;
     uint32_t waiting; // requests without their reply
     uint32_t first;   // slot of the oldest, unless multiplexed
     load_request *requests;
     uint32_t *free_slots; // a stack of plan->pipeline - waiting slots; multiplexed only
-    sk_buffer out;        // what the socket would not take yet
-    sk_buffer in;         // the beginning of a reply
-    void *state;          // the wire's
+    sk_buffer out;
+    void *state; // the wire's
 };
 
 typedef struct load {
@@ -45,23 +36,18 @@ typedef struct load {
     sk_load_mark *mark;
     void *context;
     sk_load_link *links;
-    uint32_t ready;
-    int epoll;
+    uint32_t dialled, ready;
+    uv_loop_t loop;
+    uv_timer_t tick;
+    sk_streams streams;
     sk_prng prng;
     sk_ns now, started, measured_from, ends, next_progress;
-    bool filling, measuring;
+    bool filling, measuring, refilling;
     double cpu_before;
     uint64_t filled; // keys given out while filling
     uint64_t done;
     uint64_t due; // open loop: requests that have fallen due and were sent
     uint32_t next_idle;
-    sk_socket_batch *batch;
-    sk_buffer out; // what is about to be sent, one connection's behind the other's
-    sk_socket_operation sends[SK_SOCKET_BATCH_MAX];
-    size_t offsets[SK_SOCKET_BATCH_MAX]; // of each send in `out`, which may move until the batch is sent
-    sk_load_link *senders[SK_SOCKET_BATCH_MAX];
-    size_t send_count, out_taken; // the first bytes of `out` are in `sends`
-    uint8_t *input;               // READ_SIZE for each of a batch
     uint8_t *value;
 } load;
 
@@ -153,79 +139,15 @@ char *sk_load_put_number(char *at, uint64_t value, int width_min)
 
 // ---- Sending ----
 
-static void lose(sk_load_link *link)
+static bool is_open(const sk_load_link *link)
 {
-    link->load->result->lost++;
-    if (link->ready) link->load->ready--;
-    close(link->socket);
-    link->socket = -1;
-    link->waiting = 0;
+    return link->stream.state == SK_STREAM_OPEN;
 }
 
-static void watch(sk_load_link *link, bool out)
-{
-    if (link->polled_out == out) return;
-    link->polled_out = out;
-    struct epoll_event event = {.events = EPOLLIN | (out ? EPOLLOUT : 0u), .data.u32 = sk_load_number(link)};
-    epoll_ctl(link->load->epoll, EPOLL_CTL_MOD, link->socket, &event);
-}
-
-// Sends what the socket takes of link->out.
-static void push_late(sk_load_link *link)
-{
-    ssize_t sent = sk_socket_send(link->socket, link->out.data, link->out.size);
-    if (sent == SK_EIO) {
-        lose(link);
-        return;
-    }
-    if (sent > 0) sk_buffer_consume(&link->out, (size_t)sent);
-    watch(link, link->out.size > 0);
-}
-
-static void sent(sk_load_link *link, const uint8_t *bytes, size_t size, ssize_t result)
-{
-    if (result < 0 && result != SK_EAGAIN) {
-        lose(link);
-        return;
-    }
-    size_t taken = result > 0 ? (size_t)result : 0;
-    if (taken == size) return;
-    sk_buffer_append(&link->out, bytes + taken, size - taken);
-    watch(link, true);
-}
-
-// Sends all that was gathered.
-static void flush(load *load)
-{
-    for (size_t i = 0; i < load->send_count; i++) load->sends[i].bytes = load->out.data + load->offsets[i];
-    sk_socket_batch_send(load->batch, load->sends, load->send_count);
-    for (size_t i = 0; i < load->send_count; i++) {
-        load->senders[i]->sending = false;
-        sent(load->senders[i], load->sends[i].bytes, load->sends[i].size, load->sends[i].result);
-    }
-    load->send_count = 0;
-    load->out.size = load->out_taken = 0;
-}
-
-// Takes what was appended to load->out since the last call as this connection's, to be sent with the others of the
-// turn.
+// Sends link->out in this turn's batch.
 static void push(sk_load_link *link)
 {
-    load *load = link->load;
-    size_t size = load->out.size - load->out_taken;
-    if (!size) return;
-    if (link->socket < 0 || link->out.size) {
-        if (link->socket >= 0) sk_buffer_append(&link->out, load->out.data + load->out_taken, size);
-        load->out.size = load->out_taken;
-        return;
-    }
-    SK_ASSERT(!link->sending); // two sends of one connection in a batch would not wait for each other
-    link->sending = true;
-    load->senders[load->send_count] = link;
-    load->offsets[load->send_count] = load->out_taken;
-    load->sends[load->send_count++] = (sk_socket_operation){.fd = link->socket, .size = size};
-    load->out_taken = load->out.size;
-    if (load->send_count == SK_SOCKET_BATCH_MAX) flush(load);
+    if (link->out.size) sk_stream_send(&link->stream, &link->out);
 }
 
 static void add_request(sk_load_link *link, sk_ns since)
@@ -246,19 +168,19 @@ static void add_request(sk_load_link *link, sk_ns since)
                                             : (uint32_t)(((uint64_t)link->first + link->waiting) % plan->pipeline);
     link->waiting++;
     link->requests[slot] = (load_request){.since = since, .kind = (uint8_t)kind, .busy = true};
-    plan->wire->put(link, &load->out, slot, kind, key);
+    plan->wire->put(link, &link->out, slot, kind, key);
 }
 
 // Closed loop: a new burst when the last is answered, or (multiplexed) a request for each answered one.
 static void refill(sk_load_link *link)
 {
     load *load = link->load;
-    if (link->socket < 0 || load->now >= load->ends || sk_load_number(link) >= load->plan->connections) return;
+    if (!is_open(link) || load->now >= load->ends || sk_load_number(link) >= load->plan->connections) return;
     if (link->waiting && !load->plan->wire->multiplexed) return;
     uint32_t before = link->waiting;
     while (link->waiting < load->plan->pipeline && !(load->filling && load->filled == load->plan->keys))
         add_request(link, load->now);
-    if (link->waiting > before && load->plan->wire->burst_end) load->plan->wire->burst_end(link, &load->out);
+    if (link->waiting > before && load->plan->wire->burst_end) load->plan->wire->burst_end(link, &link->out);
 }
 
 // Open loop: everything that has fallen due, as far as connections have room.
@@ -271,69 +193,99 @@ static void send_due(load *load)
         sk_load_link *link = &load->links[load->next_idle];
         load->next_idle = (load->next_idle + 1) % plan->connections;
         looked++;
-        if (link->socket < 0 || link->waiting == plan->pipeline) continue;
-        if (link->sending) flush(load);
+        if (!is_open(link) || link->waiting == plan->pipeline) continue;
         looked = 0;
         add_request(link, load->started + (sk_ns)((double)load->due / (double)plan->rate * 1e9));
         load->due++;
         push(link);
     }
-    flush(load);
+    sk_streams_send(&load->streams);
 }
 
-// ---- Replies ----
+// ---- Stream callbacks ----
 
-static void take_input(sk_load_link *link, const uint8_t *data, size_t size)
+static const sk_endpoint *endpoint_of(const sk_load_link *link)
 {
-    if (link->in.size) {
-        sk_buffer_append(&link->in, data, size);
-        data = link->in.data;
-        size = link->in.size;
+    const sk_load_plan *plan = link->load->plan;
+    return &plan->endpoints[sk_load_number(link) % plan->endpoint_count];
+}
+
+static void greet(sk_load_link *link)
+{
+    if (link->load->plan->wire->greet) link->load->plan->wire->greet(link, &link->out);
+    else sk_load_ready(link);
+}
+
+static void on_opened(sk_stream *stream)
+{
+    sk_load_link *link = SK_CONTAINER(stream, sk_load_link, stream);
+    const sk_credentials *credentials = &endpoint_of(link)->credentials;
+    link->logging_in = credentials->password != NULL;
+    if (link->logging_in) sk_credentials_put(credentials, &link->out);
+    else greet(link);
+    push(link);
+}
+
+// Like a wire's `take`, for the reply to AUTH.
+static size_t take_login(sk_load_link *link, sk_slice input)
+{
+    const uint8_t *end = memchr(input.data, '\n', input.size);
+    if (!end) return 0;
+    if (input.data[0] != '+') {
+        sk_load_error(link, input.data, (size_t)(end - input.data));
+        return SIZE_MAX;
     }
-    size_t used = link->load->plan->wire->take(link, &link->load->out, data, size);
-    if (used > size) {
-        lose(link);
+    link->logging_in = false;
+    greet(link);
+    return (size_t)(end - input.data) + 1;
+}
+
+static size_t on_receive(sk_stream *stream, sk_slice input)
+{
+    sk_load_link *link = SK_CONTAINER(stream, sk_load_link, stream);
+    size_t used = link->logging_in ? take_login(link, input)
+                                   : link->load->plan->wire->take(link, &link->out, input.data, input.size);
+    if (used > input.size) {
+        sk_stream_cut(stream, "a reply cannot be read");
+        return 0;
+    }
+    if (link->load->refilling) refill(link);
+    push(link);
+    return used;
+}
+
+static void on_closed(sk_stream *stream, const char *why)
+{
+    sk_load_link *link = SK_CONTAINER(stream, sk_load_link, stream);
+    if (!why) return; // the run is over
+    link->load->result->lost++;
+    if (link->ready) {
+        link->load->ready--;
         return;
     }
-    if (link->in.size) sk_buffer_consume(&link->in, used);
-    else if (used < size) sk_buffer_append(&link->in, data + used, size - used);
+    char text[SK_REMOTE_PROBLEM_MAX];
+    snprintf(text, sizeof text, "%.60s:%s: %s", endpoint_of(link)->host, endpoint_of(link)->port, why);
+    sk_load_error(link, text, strlen(text));
 }
 
-static void received(sk_load_link *link, const uint8_t *data, ssize_t result)
-{
-    if (result == SK_EAGAIN) return;
-    if (result <= 0) lose(link);
-    else take_input(link, data, (size_t)result);
-}
+static const sk_stream_ops stream_ops = {
+    .first_read = 16 * 1024, .opened = on_opened, .receive = on_receive, .closed = on_closed};
 
 // ---- The loop ----
 
-// Waits for at most wait_ms, then takes what came; `send` says whether answered requests are replaced at once. What did
-// not fit into a read is still there in the next turn.
-static void turn(load *load, int wait_ms, bool send)
+static void on_tick(uv_timer_t *timer)
 {
-    struct epoll_event events[EVENTS_MAX];
-    sk_socket_operation reads[EVENTS_MAX];
-    sk_load_link *readers[EVENTS_MAX];
-    size_t read_count = 0;
-    int count = epoll_wait(load->epoll, events, EVENTS_MAX, wait_ms);
+    uv_stop(timer->loop);
+}
+
+// Waits for input or the next tick. `refilling` says whether answered requests are replaced at once.
+static void turn(load *load, bool refilling)
+{
+    uv_run(&load->loop, UV_RUN_ONCE);
     load->now = sk_client_now();
-    for (int i = 0; i < count; i++) {
-        sk_load_link *link = &load->links[events[i].data.u32];
-        if (link->socket >= 0 && (events[i].events & EPOLLOUT)) push_late(link);
-        if (link->socket < 0 || !(events[i].events & (EPOLLIN | EPOLLHUP | EPOLLERR))) continue;
-        readers[read_count] = link;
-        reads[read_count] =
-            (sk_socket_operation){.fd = link->socket, .bytes = load->input + read_count * READ_SIZE, .size = READ_SIZE};
-        read_count++;
-    }
-    sk_socket_batch_receive(load->batch, reads, read_count);
-    for (size_t i = 0; i < read_count; i++) {
-        received(readers[i], reads[i].bytes, reads[i].result);
-        if (send) refill(readers[i]);
-        push(readers[i]);
-    }
-    flush(load);
+    load->refilling = refilling;
+    sk_streams_receive(&load->streams);
+    sk_streams_send(&load->streams);
     if (load->now >= load->next_progress) {
         load->next_progress += SK_S;
         double total = load->filling ? 0 : (double)(load->ends - load->started) / 1e9;
@@ -357,7 +309,7 @@ static void send_first(load *load)
         refill(&load->links[i]);
         push(&load->links[i]);
     }
-    flush(load);
+    sk_streams_send(&load->streams);
 }
 
 static void fill(load *load)
@@ -365,15 +317,8 @@ static void fill(load *load)
     begin(load);
     load->filling = true;
     send_first(load);
-    while (load->done < load->plan->keys && !load->result->lost) turn(load, 100, true);
+    while (load->done < load->plan->keys && !load->result->lost) turn(load, true);
     load->filling = false;
-}
-
-static int wait_ms(const load *load)
-{
-    if (load->plan->rate) return 1;
-    sk_ns until = load->ends < load->next_progress ? load->ends : load->next_progress;
-    return until > load->now ? (int)((until - load->now) / SK_MS) + 1 : 0;
 }
 
 static double cpu_seconds(void)
@@ -401,7 +346,7 @@ static void run(load *load)
     load->ends = load->measured_from + plan->duration;
     if (!plan->rate) send_first(load);
     while (load->now < load->ends && load->result->lost < plan->connections) {
-        turn(load, wait_ms(load), !plan->rate);
+        turn(load, !plan->rate);
         if (!load->measuring && load->now >= load->measured_from) start_measuring(load);
         if (plan->rate) send_due(load);
     }
@@ -412,53 +357,38 @@ static void run(load *load)
 
 // ---- Connecting ----
 
-static int open_socket(const sk_endpoint *endpoint, char *problem, size_t size)
+// Finds out which of the endpoint's addresses answers.
+static int probe(const sk_endpoint *endpoint, sk_socket_address *out, sk_load_result *result)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *list = NULL;
-    int error = getaddrinfo(endpoint->host, endpoint->port, &hints, &list);
-    if (error) {
-        snprintf(problem, size, "%s: %s", endpoint->host, gai_strerror(error));
-        return -1;
-    }
-    int found = -1;
-    for (struct addrinfo *at = list; at && found < 0; at = at->ai_next) {
-        found = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (found < 0) {
-            snprintf(problem, size, "a socket: %s", strerror(errno));
-            continue;
-        }
-        if (connect(found, at->ai_addr, at->ai_addrlen) == 0) break;
-        snprintf(problem, size, "%s:%s: %s", endpoint->host, endpoint->port, strerror(errno));
-        close(found);
-        found = -1;
-    }
-    freeaddrinfo(list);
-    if (found < 0) return -1;
-    int on = 1;
-    setsockopt(found, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    fcntl(found, F_SETFL, fcntl(found, F_GETFL) | O_NONBLOCK);
-    return found;
+    if (sk_address_numeric(endpoint->host, (uint16_t)atoi(endpoint->port), out)) return 0;
+    sk_remote remote;
+    sk_remote_init(&remote);
+    out->size = sizeof out->bytes;
+    int error = sk_remote_open(&remote, endpoint, sk_client_now() + READY_S * SK_S);
+    if (!error) error = getpeername(remote.socket, (struct sockaddr *)&out->bytes, &out->size);
+    if (error)
+        snprintf(result->first_error, sizeof result->first_error, "%.119s",
+                 *remote.problem ? remote.problem : strerror(errno));
+    sk_remote_deinit(&remote);
+    return error ? SK_ECONNECT : 0;
 }
 
-static int connect_one(load *load, sk_load_link *link)
+static int connect_next(load *load, const sk_socket_address *address)
 {
     const sk_load_plan *plan = load->plan;
-    sk_load_result *result = load->result;
+    sk_load_link *link = &load->links[load->dialled];
     link->load = load;
-    link->socket = open_socket(&plan->endpoints[sk_load_number(link) % plan->endpoint_count], result->first_error,
-                               sizeof result->first_error);
-    if (link->socket < 0) return SK_ECONNECT;
+    if (!sk_stream_dial(&link->stream, &load->streams, &stream_ops, address)) {
+        snprintf(load->result->first_error, sizeof load->result->first_error, "a socket: %s", strerror(errno));
+        return SK_ECONNECT;
+    }
+    load->dialled++;
     link->requests = sk_alloc_zeroed(plan->pipeline * sizeof *link->requests);
     link->state = sk_alloc_zeroed(plan->wire->state_size);
     if (plan->wire->multiplexed) {
         link->free_slots = sk_alloc(plan->pipeline * sizeof *link->free_slots);
         for (uint32_t i = 0; i < plan->pipeline; i++) link->free_slots[i] = i;
     }
-    struct epoll_event event = {.events = EPOLLIN, .data.u32 = sk_load_number(link)};
-    if (epoll_ctl(load->epoll, EPOLL_CTL_ADD, link->socket, &event) < 0) return SK_ECONNECT;
-    if (plan->wire->greet) plan->wire->greet(link, &load->out);
-    else sk_load_ready(link);
-    push(link);
     return 0;
 }
 
@@ -470,29 +400,33 @@ static uint32_t link_count(const sk_load_plan *plan)
 static int connect_all(load *load)
 {
     const sk_load_plan *plan = load->plan;
-    begin(load);
-    for (uint32_t i = 0; i < link_count(plan); i++) {
-        if (connect_one(load, &load->links[i])) return SK_ECONNECT;
+    sk_socket_address addresses[SK_LOAD_ENDPOINTS_MAX];
+    for (size_t i = 0; i < plan->endpoint_count; i++) {
+        if (probe(&plan->endpoints[i], &addresses[i], load->result)) return SK_ECONNECT;
     }
-    flush(load);
+    begin(load);
+    sk_ns last_dialled = load->now;
     while (load->ready < link_count(plan)) {
-        turn(load, 100, false);
-        if (load->result->lost || load->now > load->started + READY_S * SK_S) {
-            snprintf(load->result->first_error, sizeof load->result->first_error,
-                     "%u of %u connections are ready after %d s", load->ready, link_count(plan), READY_S);
-            return SK_ECONNECT;
+        while (load->dialled < link_count(plan) && load->dialled - load->ready < CONNECTING_MAX) {
+            if (connect_next(load, &addresses[load->dialled % plan->endpoint_count])) return SK_ECONNECT;
+            last_dialled = load->now;
         }
+        turn(load, false);
+        if (!load->result->lost && load->now < last_dialled + READY_S * SK_S) continue;
+        if (!load->result->errors)
+            snprintf(load->result->first_error, sizeof load->result->first_error,
+                     "only %u of %u connections became ready", load->ready, link_count(plan));
+        return SK_ECONNECT;
     }
     return 0;
 }
 
 static void disconnect_all(load *load)
 {
-    for (uint32_t i = 0; i < link_count(load->plan); i++) {
+    for (uint32_t i = 0; i < load->dialled; i++) {
         sk_load_link *link = &load->links[i];
-        if (link->socket >= 0) close(link->socket);
+        sk_stream_cut(&link->stream, NULL);
         sk_buffer_deinit(&link->out);
-        sk_buffer_deinit(&link->in);
         sk_free(link->requests);
         sk_free(link->free_slots);
         sk_free(link->state);
@@ -510,11 +444,14 @@ int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progre
         return SK_EINVAL;
     }
     load load = {.plan = plan, .result = result, .progress = progress, .mark = mark, .context = context};
+    if (uv_loop_init(&load.loop)) {
+        snprintf(result->first_error, sizeof result->first_error, "cannot make an event loop");
+        return SK_ECONNECT;
+    }
+    sk_streams_open(&load.streams, &load.loop);
+    uv_timer_init(&load.loop, &load.tick);
+    uv_timer_start(&load.tick, on_tick, 1, plan->rate ? 1 : TICK_MS);
     load.links = sk_alloc_zeroed(link_count(plan) * sizeof *load.links);
-    for (uint32_t i = 0; i < link_count(plan); i++) load.links[i].socket = -1;
-    load.epoll = epoll_create1(EPOLL_CLOEXEC);
-    load.batch = sk_socket_batch_open(true);
-    load.input = sk_alloc((size_t)EVENTS_MAX * READ_SIZE);
     load.value = sk_alloc(plan->value_size);
     sk_prng_init(&load.prng, plan->seed);
     for (uint32_t i = 0; i < plan->value_size; i++) load.value[i] = (uint8_t)('a' + sk_prng_below(&load.prng, 26));
@@ -522,11 +459,11 @@ int sk_load_run(const sk_load_plan *plan, sk_load_result *result, sk_load_progre
     if (!error && plan->fill) fill(&load);
     if (!error) run(&load);
     disconnect_all(&load);
-    close(load.epoll);
-    sk_socket_batch_close(load.batch);
-    sk_buffer_deinit(&load.out);
+    sk_streams_close(&load.streams);
+    uv_close((uv_handle_t *)&load.tick, NULL);
+    uv_run(&load.loop, UV_RUN_DEFAULT);
+    uv_loop_close(&load.loop);
     sk_free(load.links);
-    sk_free(load.input);
     sk_free(load.value);
     return error;
 }

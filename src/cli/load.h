@@ -1,4 +1,4 @@
-// The load generator behind `skein bench` (and bench/peers.c): one thread, one epoll, thousands of connections.
+// The load generator behind `skein bench` (and bench/peers.c): one thread, one loop, thousands of connections.
 //
 //   closed loop  each connection sends `pipeline` requests and waits for all replies; on a multiplexed wire each
 //                reply triggers the next request
@@ -6,7 +6,7 @@
 //                time, so there is no coordinated omission
 //
 // The loop handles connections and time; a *wire* encodes one protocol. To keep the generator cheap, each turn reads
-// the clock once and batches I/O on up to 64 connections (net/socket_batch.h). Latency counts from the start of the
+// the clock once and batches the I/O of all connections (net/stream.h). Latency counts from the start of the
 // sending turn, so it may be one turn too long but is never too short.
 #ifndef SK_CLI_LOAD_H
 #define SK_CLI_LOAD_H

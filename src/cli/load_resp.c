@@ -5,7 +5,7 @@
 // has its own.
 #include "cli/load.h"
 
-enum { LINE_MAX = 120 };
+enum { REPLY_LINE_MAX = 120 };
 
 typedef struct resp_state {
     uint64_t bulk_left; // bytes of a bulk string to skip
@@ -13,7 +13,7 @@ typedef struct resp_state {
     uint32_t burst, burst_replies; // with WAIT: requests of the burst, and replies that it still lacks
     bool wrote;                    // the burst has a SET
     bool second;                   // open loop: the front request's first reply of two was there
-    char line[LINE_MAX];
+    char line[REPLY_LINE_MAX];
 } resp_state;
 
 static char *put_set(const sk_load_link *link, char *to, uint64_t key)
@@ -115,7 +115,7 @@ static size_t take(sk_load_link *link, sk_buffer *out, const uint8_t *data, size
         }
         uint8_t c = *data++;
         if (c == '\n') line_ended(link, state);
-        else if (c != '\r' && state->line_size < LINE_MAX) state->line[state->line_size++] = (char)c;
+        else if (c != '\r' && state->line_size < REPLY_LINE_MAX) state->line[state->line_size++] = (char)c;
     }
     return size;
 }

@@ -230,6 +230,7 @@ static int read_nodes(const sk_arguments *arguments, lock_lease *out)
         if (out->node_count == NODES_MAX || sk_endpoint_parse(address, SK_DEFAULT_PORT, &out->nodes[out->node_count++]))
             return sk_cli_usage(arguments->verb, "--addr takes up to %d addresses such as 192.168.1.10:7379",
                                 NODES_MAX);
+        out->nodes[out->node_count - 1].credentials = arguments->credentials;
         list += size + (list[size] == ',');
     }
     return 0;

@@ -45,7 +45,7 @@ static int ask_list(const sk_endpoint *entry, sk_cluster_view *cluster)
 }
 
 // NODE STATUS from every node that has an address; returns when all have answered or their time is over.
-static void ask_all(sk_cluster_view *cluster)
+static void ask_all(sk_cluster_view *cluster, const sk_credentials *credentials)
 {
     sk_poller pollers[SK_VIEW_NODES_MAX];
     struct pollfd items[SK_VIEW_NODES_MAX];
@@ -54,6 +54,7 @@ static void ask_all(sk_cluster_view *cluster)
         sk_node_view *node = &cluster->nodes[i];
         sk_endpoint endpoint = {0};
         bool known = sk_endpoint_parse(node->client_address, 0, &endpoint) == 0;
+        endpoint.credentials = *credentials;
         sk_poller_init(&pollers[i], &endpoint, node);
         if (known) sk_poller_ask(&pollers[i], sk_client_now(), ANSWER_MS * SK_MS);
         else sk_poller_reset(&pollers[i], "address unknown: it has not connected to the node you asked");
@@ -289,7 +290,7 @@ static int run(const sk_arguments *arguments)
     if (!code) {
         uint32_t ids[SK_VIEW_NODES_MAX];
         for (size_t i = 0; i < cluster->count; i++) ids[i] = cluster->nodes[i].id;
-        ask_all(cluster);
+        ask_all(cluster, &entry.credentials);
         leave_out_others(cluster, ids);
         if (sk_cli_value(arguments, "--json")) code = print_json(cluster);
         else print_table(cluster);

@@ -1,10 +1,7 @@
 #include "client/remote.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,12 +9,10 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/assert.h"
-#include "net/socket.h"
 
-enum { READ_SIZE = 64 * 1024, KEPT_SIZE = 256 * 1024 };
+enum { KEPT_SIZE = 256 * 1024 };
 
 sk_ns sk_client_now(void)
 {
@@ -59,7 +54,27 @@ int sk_endpoint_parse(const char *text, uint16_t port_default, sk_endpoint *out)
         out->host[host_size] = 0;
     }
     snprintf(out->port, sizeof out->port, "%lu", number);
+    out->credentials = (sk_credentials){0};
     return 0;
+}
+
+static void put_request(sk_buffer *out, size_t argc, const sk_slice *argv)
+{
+    sk_buffer_printf(out, "*%zu\r\n", argc);
+    for (size_t i = 0; i < argc; i++) {
+        sk_buffer_printf(out, "$%zu\r\n", argv[i].size);
+        sk_buffer_append_slice(out, argv[i]);
+        sk_buffer_append_text(out, "\r\n");
+    }
+}
+
+void sk_credentials_put(const sk_credentials *credentials, sk_buffer *out)
+{
+    sk_slice argv[3] = {sk_slice_text("AUTH")};
+    size_t argc = 1;
+    if (credentials->user) argv[argc++] = sk_slice_text(credentials->user);
+    argv[argc++] = sk_slice_text(credentials->password);
+    put_request(out, argc, argv);
 }
 
 void sk_remote_init(sk_remote *remote)
@@ -80,16 +95,24 @@ static void forget_reply(sk_remote *remote)
     remote->reply = (sk_resp_value){0};
 }
 
+static void close_stream(sk_remote *remote)
+{
+    if (remote->socket < 0) return;
+    sk_stream_cut(&remote->stream, "closed");
+    sk_stream_deinit(&remote->stream);
+    remote->socket = -1;
+}
+
 void sk_remote_close(sk_remote *remote)
 {
-    if (remote->socket >= 0) close(remote->socket);
-    remote->socket = -1;
+    close_stream(remote);
+    if (remote->state != SK_REMOTE_CLOSED) sk_streams_close(&remote->streams);
+    remote->refused = false;
     remote->state = SK_REMOTE_CLOSED;
     remote->pending = 0;
     forget_addresses(remote);
     forget_reply(remote);
     sk_buffer_reset(&remote->out, KEPT_SIZE);
-    sk_buffer_reset(&remote->in, KEPT_SIZE);
     remote->in_taken = 0;
 }
 
@@ -97,7 +120,6 @@ void sk_remote_deinit(sk_remote *remote)
 {
     sk_remote_close(remote);
     sk_buffer_deinit(&remote->out);
-    sk_buffer_deinit(&remote->in);
 }
 
 // Closes, remembers why, and hands the error through.
@@ -113,28 +135,55 @@ static int fail(sk_remote *remote, int error, const char *format, ...)
     return error;
 }
 
-// Begins with remote->address, or the first after it that takes the attempt.
-static int try_addresses(sk_remote *remote, int last_errno)
+static void send_queued(sk_remote *remote)
+{
+    if (remote->state == SK_REMOTE_OPEN && remote->out.size && !remote->refused)
+        sk_stream_send(&remote->stream, &remote->out);
+}
+
+static void on_opened(sk_stream *stream)
+{
+    sk_remote *remote = SK_CONTAINER(stream, sk_remote, stream);
+    forget_addresses(remote);
+    if (!remote->endpoint.credentials.password) {
+        remote->state = SK_REMOTE_OPEN;
+        send_queued(remote);
+        return;
+    }
+    sk_buffer login = {0};
+    sk_credentials_put(&remote->endpoint.credentials, &login);
+    sk_stream_write(stream, sk_buffer_slice(&login));
+    sk_buffer_deinit(&login);
+}
+
+// Takes only the reply to AUTH. The others stay in the stream for sk_remote_next.
+static size_t on_receive(sk_stream *stream, sk_slice input)
+{
+    sk_remote *remote = SK_CONTAINER(stream, sk_remote, stream);
+    const uint8_t *end = remote->state == SK_REMOTE_CONNECTING ? memchr(input.data, '\n', input.size) : NULL;
+    if (!end) return 0;
+    remote->state = SK_REMOTE_OPEN;
+    remote->refused = input.data[0] != '+' || stream->out;
+    send_queued(remote);
+    return remote->refused ? 0 : (size_t)(end - input.data) + 1;
+}
+
+static const sk_stream_ops stream_ops = {.first_read = SK_STREAM_READ_MAX, .opened = on_opened, .receive = on_receive};
+
+// Dials remote->address or, failing that, the ones after it. `why`: how the last attempt failed.
+static int try_addresses(sk_remote *remote, const char *why)
 {
     for (; remote->address; remote->address = remote->address->ai_next) {
-        const struct addrinfo *address = remote->address;
-        int fd = socket(address->ai_family, address->ai_socktype | SOCK_NONBLOCK | SOCK_CLOEXEC, address->ai_protocol);
-        if (fd < 0) {
-            last_errno = errno;
-            continue;
-        }
-        int yes = 1;
-        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-        if (connect(fd, address->ai_addr, address->ai_addrlen) == 0 || errno == EINPROGRESS) {
-            remote->socket = fd;
-            remote->state = SK_REMOTE_CONNECTING;
+        sk_socket_address address = {.size = remote->address->ai_addrlen};
+        memcpy(&address.bytes, remote->address->ai_addr, address.size);
+        if (sk_stream_dial(&remote->stream, &remote->streams, &stream_ops, &address)) {
+            remote->socket = remote->stream.fd;
             return 0;
         }
-        last_errno = errno;
-        close(fd);
+        why = strerror(errno);
     }
     return fail(remote, SK_ECONNECT, "cannot connect to %.100s port %s: %s", remote->endpoint.host,
-                remote->endpoint.port, strerror(last_errno));
+                remote->endpoint.port, why);
 }
 
 int sk_remote_start(sk_remote *remote, const sk_endpoint *endpoint)
@@ -149,108 +198,56 @@ int sk_remote_start(sk_remote *remote, const sk_endpoint *endpoint)
         return fail(remote, SK_ECONNECT, "cannot find %.100s: %s", endpoint->host, gai_strerror(error));
     }
     remote->address = remote->addresses;
-    return try_addresses(remote, EADDRNOTAVAIL);
+    remote->state = SK_REMOTE_CONNECTING;
+    sk_streams_open(&remote->streams, NULL);
+    return try_addresses(remote, strerror(EADDRNOTAVAIL));
 }
 
 short sk_remote_events(const sk_remote *remote)
 {
-    switch (remote->state) {
-    case SK_REMOTE_CLOSED: return 0;
-    case SK_REMOTE_CONNECTING: return POLLOUT;
-    case SK_REMOTE_OPEN: break;
-    }
-    return (short)(remote->out.size ? POLLIN | POLLOUT : POLLIN);
-}
-
-static int finish_connecting(sk_remote *remote)
-{
-    int error = sk_socket_error(remote->socket);
-    if (error) {
-        close(remote->socket);
-        remote->socket = -1;
-        remote->address = remote->address->ai_next;
-        return try_addresses(remote, error);
-    }
-    forget_addresses(remote);
-    remote->state = SK_REMOTE_OPEN;
-    return 0;
-}
-
-static int send_queued(sk_remote *remote)
-{
-    while (remote->out.size) {
-        ssize_t sent = sk_socket_send(remote->socket, remote->out.data, remote->out.size);
-        if (sent == SK_EAGAIN) return 0;
-        if (sent < 0) return fail(remote, SK_ECONNECT, "connection lost: %s", strerror(errno));
-        sk_buffer_consume(&remote->out, (size_t)sent);
-    }
-    return 0;
-}
-
-static int receive_some(sk_remote *remote)
-{
-    forget_reply(remote);
-    sk_buffer_consume(&remote->in, remote->in_taken);
-    remote->in_taken = 0;
-    bool received = false;
-    for (int round = 0; round < 16; round++) { // bounded, so that a loop of many connections stays fair
-        uint8_t *at = sk_buffer_reserve(&remote->in, READ_SIZE);
-        ssize_t got = sk_socket_receive(remote->socket, at, READ_SIZE);
-        if (got == SK_EAGAIN) return 0;
-        if (got < 0) return fail(remote, SK_ECONNECT, "connection lost: %s", strerror(errno));
-        if (got == 0) {
-            if (received) return 0; // what came before the end is still good; the end is met again in the next call
-            return fail(remote, SK_ECONNECT, "the server closed the connection");
-        }
-        remote->in.size += (size_t)got;
-        received = true;
-        if ((size_t)got < READ_SIZE) return 0;
-    }
-    return 0;
+    return remote->state == SK_REMOTE_CLOSED ? 0 : sk_stream_events(&remote->stream);
 }
 
 int sk_remote_ready(sk_remote *remote, short events)
 {
-    if (remote->state == SK_REMOTE_CONNECTING && (events & (POLLOUT | POLLERR | POLLHUP))) {
-        int error = finish_connecting(remote);
-        if (error || remote->state != SK_REMOTE_OPEN) return error;
-        events = POLLOUT;
+    if (remote->state == SK_REMOTE_CLOSED) return 0;
+    sk_stream *stream = &remote->stream;
+    forget_reply(remote);
+    sk_buffer_consume(&stream->in, remote->in_taken);
+    remote->in_taken = 0;
+    sk_stream_ready(stream, events);
+    if (stream->state != SK_STREAM_BROKEN) return 0;
+    if (remote->address) {
+        close_stream(remote);
+        remote->address = remote->address->ai_next;
+        return try_addresses(remote, stream->why);
     }
-    if (remote->state != SK_REMOTE_OPEN) return 0;
-    if (events & POLLOUT) {
-        int error = send_queued(remote);
-        if (error) return error;
-    }
-    if (events & (POLLIN | POLLERR | POLLHUP)) return receive_some(remote);
-    return 0;
+    if (stream->ended) return fail(remote, SK_ECONNECT, "the server closed the connection");
+    return fail(remote, SK_ECONNECT, "connection lost: %s", stream->why);
 }
 
 void sk_remote_request(sk_remote *remote, size_t argc, const sk_slice *argv)
 {
     SK_ASSERT(argc > 0);
-    sk_buffer_printf(&remote->out, "*%zu\r\n", argc);
-    for (size_t i = 0; i < argc; i++) {
-        sk_buffer_printf(&remote->out, "$%zu\r\n", argv[i].size);
-        sk_buffer_append_slice(&remote->out, argv[i]);
-        sk_buffer_append_text(&remote->out, "\r\n");
-    }
+    put_request(&remote->out, argc, argv);
     remote->pending++;
+    send_queued(remote);
 }
 
 int sk_remote_next(sk_remote *remote, const sk_resp_value **reply)
 {
     forget_reply(remote);
-    size_t left = remote->in.size - remote->in_taken;
-    if (left == 0) return 0;
+    size_t left = remote->stream.in.size - remote->in_taken;
+    if (left == 0 || remote->state != SK_REMOTE_OPEN || (remote->refused && !remote->pending)) return 0;
     size_t used = 0;
-    sk_slice input = sk_slice_make(remote->in.data + remote->in_taken, left);
+    sk_slice input = sk_slice_make(remote->stream.in.data + remote->in_taken, left);
     int found = sk_resp_value_parse(input, &remote->reply, &used);
     if (found < 0) return fail(remote, SK_EPROTOCOL, "the server's answer is not RESP");
     if (found == 0) {
         if (left > SK_REPLY_SIZE_MAX) return fail(remote, SK_ETOOBIG, "the server's answer is too big");
         return 0;
     }
-    remote->in_taken += used;
+    if (!remote->refused) remote->in_taken += used;
     if (remote->reply.type != SK_RESP_PUSH && remote->pending) remote->pending--;
     *reply = &remote->reply;
     return 1;

@@ -7,7 +7,7 @@
 // pipelined, even before the connection is open; replies come in order.
 //
 // Invariants: requests sent and not yet answered are counted in `pending`; after any error the socket is closed, what
-// was queued is dropped, and `problem` says in plain words what happened.
+// was queued is dropped, and `problem` says in plain words what happened. It may be moved only while it is closed.
 #ifndef SK_CLIENT_REMOTE_H
 #define SK_CLIENT_REMOTE_H
 
@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/error.h"
 #include "base/time.h"
+#include "net/stream.h"
 #include "redis/resp.h"
 
 struct addrinfo;
@@ -27,9 +28,17 @@ enum {
     SK_REPLY_SIZE_MAX = 1 << 30, // one reply; more closes the connection
 };
 
+// How to log in. No request is sent before the server has accepted the password. If it refuses, every request gets that
+// refusal as its reply.
+typedef struct sk_credentials {
+    const char *user;     // NULL: the default user
+    const char *password; // NULL: no AUTH is sent
+} sk_credentials;
+
 typedef struct sk_endpoint {
     char host[SK_HOST_SIZE_MAX];
     char port[8];
+    sk_credentials credentials;
 } sk_endpoint;
 
 typedef struct sk_remote {
@@ -42,9 +51,11 @@ typedef struct sk_remote {
     sk_endpoint endpoint;
     struct addrinfo *addresses; // the resolved addresses, while connecting
     struct addrinfo *address;   // the one being tried
+    sk_streams streams;
+    sk_stream stream;
+    bool refused; // the login failed; its reply stays at the start of the input
     sk_buffer out;
-    sk_buffer in;
-    size_t in_taken; // bytes of `in` that belong to replies handed out
+    size_t in_taken; // bytes of input that belong to replies handed out
     sk_resp_value reply;
 } sk_remote;
 
@@ -52,7 +63,11 @@ typedef struct sk_remote {
 sk_ns sk_client_now(void);
 
 // "host:port", "[v6]:port", ":port" or "host" (then `port_default`; 0: a port is required). 0 or SK_EINVAL.
+// The result has no credentials.
 int sk_endpoint_parse(const char *text, uint16_t port_default, sk_endpoint *out);
+
+// Appends the AUTH request for credentials that have a password.
+void sk_credentials_put(const sk_credentials *credentials, sk_buffer *out);
 
 void sk_remote_init(sk_remote *remote);
 void sk_remote_deinit(sk_remote *remote);

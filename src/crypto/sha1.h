@@ -1,4 +1,4 @@
-// SHA-1 (FIPS 180-4), by OpenSSL: the names that Redis gives to scripts. Not for anything that must withstand an
+// SHA-1 (FIPS 180-4), by Nettle: the names that Redis gives to scripts. Not for anything that must withstand an
 // attack.
 #ifndef SK_CRYPTO_SHA1_H
 #define SK_CRYPTO_SHA1_H

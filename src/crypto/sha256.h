@@ -1,4 +1,4 @@
-// SHA-256 (FIPS 180-4), by OpenSSL.
+// SHA-256 (FIPS 180-4), by Nettle.
 #ifndef SK_CRYPTO_SHA256_H
 #define SK_CRYPTO_SHA256_H
 

@@ -6,7 +6,7 @@
 #define SK_HOST_CLIENT_PORT_H
 
 #include "host/listener.h"
-#include "host/stream.h"
+#include "net/stream.h"
 #include "node/node.h"
 
 typedef struct sk_host sk_host;

@@ -176,6 +176,7 @@ sk_link *sk_link_dial(const sk_link_setup *setup, const sk_socket_address *to, c
         sk_free(link);
         return NULL;
     }
+    sk_socket_tune_peer(link->stream.fd);
     sk_stream_expire(&link->stream, setup->connect_timeout_ms * SK_MS, "it does not answer");
     return link;
 }

@@ -11,7 +11,7 @@
 #ifndef SK_HOST_LINK_H
 #define SK_HOST_LINK_H
 
-#include "host/stream.h"
+#include "net/stream.h"
 #include "protocol/protocol.h"
 #include "wire/frame.h"
 

@@ -80,7 +80,7 @@ int sk_socket_connect(const sk_socket_address *to)
 {
     int fd = socket(to->bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return SK_ECONNECT;
-    sk_socket_tune_peer(fd);
+    set_int(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     if (connect(fd, (const struct sockaddr *)&to->bytes, to->size) == 0 || errno == EINPROGRESS) return fd;
     close(fd);
     return SK_ECONNECT;
@@ -95,7 +95,6 @@ int sk_socket_error(int fd)
 
 void sk_socket_tune_peer(int fd)
 {
-    set_int(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     set_int(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
     set_int(fd, IPPROTO_TCP, TCP_KEEPIDLE, PEER_KEEPALIVE_S);
     set_int(fd, IPPROTO_TCP, TCP_KEEPINTVL, PEER_PROBE_S);

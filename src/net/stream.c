@@ -1,12 +1,12 @@
-#include "host/stream.h"
+#include "net/stream.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "host/clock.h"
 #include "net/socket.h"
 
 enum {
@@ -42,6 +42,7 @@ static void want(sk_stream *stream)
     else if (stream->state == SK_STREAM_OPEN && stream->ops->hung_up && !stream->hung_up) events |= UV_DISCONNECT;
     if (events == stream->events) return;
     stream->events = (uint8_t)events;
+    if (!stream->streams->loop) return;
     if (events) uv_poll_start(&stream->poll, events, on_poll);
     else uv_poll_stop(&stream->poll);
 }
@@ -54,11 +55,17 @@ static void queue(sk_list *list, sk_list *node)
 
 // ---- Ending ----
 
+void sk_stream_deinit(sk_stream *stream)
+{
+    SK_ASSERT(stream->state == SK_STREAM_BROKEN);
+    sk_buffer_deinit(&stream->in);
+    sk_buffer_deinit(&stream->own);
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     sk_stream *stream = handle->data;
-    sk_buffer_deinit(&stream->in);
-    sk_buffer_deinit(&stream->own);
+    sk_stream_deinit(stream);
     stream->ops->closed(stream, stream->why);
 }
 
@@ -72,16 +79,15 @@ void sk_stream_cut(sk_stream *stream, const char *why)
     sk_list_remove(&stream->sending);
     sk_list_remove(&stream->offered);
     sk_list_remove(&stream->expiring);
-    uv_poll_stop(&stream->poll);
+    if (stream->streams->loop) uv_close((uv_handle_t *)&stream->poll, on_closed);
     close(stream->fd);
     stream->fd = -1;
-    uv_close((uv_handle_t *)&stream->poll, on_closed);
 }
 
 static void on_sweep(uv_timer_t *timer)
 {
     sk_streams *streams = timer->data;
-    sk_ns now = sk_clock_boot();
+    sk_ns now = uv_hrtime();
     sk_list *next;
     for (sk_list *at = streams->deadlines.next; at != &streams->deadlines; at = next) {
         next = at->next;
@@ -96,7 +102,7 @@ void sk_stream_expire(sk_stream *stream, sk_ns within, const char *why)
     sk_streams *streams = stream->streams;
     sk_list_remove(&stream->expiring);
     if (!within || stream->state == SK_STREAM_BROKEN) return;
-    stream->until = sk_clock_boot() + within;
+    stream->until = uv_hrtime() + within;
     stream->why = why;
     sk_list_push_back(&streams->deadlines, &stream->expiring);
     if (!uv_is_active((uv_handle_t *)&streams->sweep)) uv_timer_start(&streams->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
@@ -382,10 +388,25 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     }
 }
 
+short sk_stream_events(const sk_stream *stream)
+{
+    bool writes = (stream->events & UV_WRITABLE) || !sk_list_empty(&stream->sending);
+    return (short)((stream->events & UV_READABLE ? POLLIN : 0) | (writes ? POLLOUT : 0));
+}
+
+void sk_stream_ready(sk_stream *stream, short events)
+{
+    SK_ASSERT(!stream->streams->loop && stream->state != SK_STREAM_BROKEN);
+    if (!events) return;
+    on_poll(&stream->poll, 0, (events & ~POLLOUT ? UV_READABLE : 0) | (events & ~POLLIN ? UV_WRITABLE : 0));
+    sk_streams_send(stream->streams);
+    sk_streams_receive(stream->streams);
+}
+
 static bool begin(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, int fd, enum sk_stream_state state)
 {
     *stream = (sk_stream){.streams = streams, .ops = ops, .fd = fd, .state = (uint8_t)state};
-    if (uv_poll_init(streams->loop, &stream->poll, fd)) {
+    if (streams->loop && uv_poll_init(streams->loop, &stream->poll, fd)) {
         close(fd);
         return false;
     }
@@ -411,19 +432,20 @@ bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops 
 
 void sk_streams_open(sk_streams *streams, uv_loop_t *loop)
 {
-    *streams = (sk_streams){.loop = loop, .batch = sk_socket_batch_open(true), .inputs = sk_alloc(INPUTS_SIZE)};
+    *streams = (sk_streams){.loop = loop, .batch = sk_socket_batch_open(loop != NULL)};
+    streams->inputs = sk_alloc(loop ? INPUTS_SIZE : SK_STREAM_READ_MAX);
     sk_list_init(&streams->reads);
     sk_list_init(&streams->sends);
     sk_list_init(&streams->offers);
     sk_list_init(&streams->deadlines);
-    uv_timer_init(loop, &streams->sweep);
+    if (loop) uv_timer_init(loop, &streams->sweep);
     streams->sweep.data = streams;
 }
 
 void sk_streams_close(sk_streams *streams)
 {
     SK_ASSERT(sk_list_empty(&streams->reads) && sk_list_empty(&streams->sends) && sk_list_empty(&streams->deadlines));
-    uv_close((uv_handle_t *)&streams->sweep, NULL);
+    if (streams->loop) uv_close((uv_handle_t *)&streams->sweep, NULL);
     sk_socket_batch_close(streams->batch);
     sk_free(streams->inputs);
 }

@@ -1,4 +1,4 @@
-// A buffered TCP connection, used for both clients and peer links.
+// A buffered TCP connection, under the daemon's ports, src/client and the load generator.
 //
 //     socket --> [ in ] --> receive        unconsumed bytes are offered again when more arrive
 //     socket <-- [ out ] <-- send, write   `drained` is called when all is sent
@@ -7,14 +7,14 @@
 //                                |--------------------- cut, an error, a deadline ------------------------------^
 //
 // All streams of a loop are read together before a turn and written together after it, many with one system call
-// (socket_batch.h).
+// (socket_batch.h). A program without a libuv loop polls the descriptor itself: see the end of this file.
 //
 // Invariants
 //   - an idle stream has no buffers; input memory grows with the bytes received, never with a claimed length
 //   - a LINGERING stream discards its input, so that a reset does not destroy its last output
 //   - a BROKEN stream's descriptor is closed; `closed` is called once, from the loop, and is the last callback
-#ifndef SK_HOST_STREAM_H
-#define SK_HOST_STREAM_H
+#ifndef SK_NET_STREAM_H
+#define SK_NET_STREAM_H
 
 #include <uv.h>
 #include "base/bytes.h"
@@ -27,7 +27,7 @@ typedef struct sk_stream sk_stream;
 
 // What the streams of one loop share.
 typedef struct sk_streams {
-    uv_loop_t *loop;
+    uv_loop_t *loop; // NULL: the owner polls
     sk_socket_batch *batch;
     uint8_t *inputs;      // where a batch of reads goes
     sk_list reads, sends; // streams in the next batches
@@ -82,6 +82,7 @@ bool sk_streams_wait(const sk_streams *streams); // whether a sk_stream_offer is
 
 // Takes over `fd`. False: it cannot be polled and is closed; nothing will be called.
 bool sk_stream_accept(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, int fd);
+// False: errno says why, and nothing will be called.
 bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, const sk_socket_address *to);
 
 // Sends *out in the batch after the turn. Until `drained`, the owner may only append to it.
@@ -99,5 +100,11 @@ void sk_stream_expire(sk_stream *stream, sk_ns within, const char *why);
 void sk_stream_finish(sk_stream *stream, sk_buffer *last);
 // Closes at once. `why` must outlive the stream. Harmless if it is BROKEN.
 void sk_stream_cut(sk_stream *stream, const char *why);
+
+// ---- Without a loop: one stream for each sk_streams, no deadlines, and no `closed` ----
+
+short sk_stream_events(const sk_stream *stream);       // for poll(2) on stream->fd
+void sk_stream_ready(sk_stream *stream, short events); // takes poll's result, then sends and receives
+void sk_stream_deinit(sk_stream *stream);              // once it is BROKEN
 
 #endif
