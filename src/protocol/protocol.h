@@ -57,6 +57,11 @@ enum sk_member_role {
     SK_MEMBER_LEAVING, // to be removed. Keep it listed and linked until every space has settled without it
 };
 
+static inline bool sk_member_votes(enum sk_member_role role)
+{
+    return role == SK_MEMBER_VOTER || role == SK_MEMBER_WITNESS;
+}
+
 typedef struct sk_member {
     sk_node_id id;
     enum sk_member_role role;
@@ -279,6 +284,7 @@ typedef struct sk_status {
     bool recovering;    // neither votes nor counts until a live leader has refilled it
     bool seated;        // this directory holds its seat, according to its own log
     bool transferring;  // it leads, and is trying to hand over
+    sk_ns disk_latency; // recent time from a record to its being durable; 0: not measured
     // A random id drawn when the cluster was founded, the same on all replicas of the space; 0: not known yet.
     uint64_t founding;
     // Mergeable only: a peer's state is partly merged, so the machine must not be read or snapshotted.

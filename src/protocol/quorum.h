@@ -1,4 +1,4 @@
-// Majorities of voters. All quorum decisions go through here, so that joint consensus can be added in one place.
+// Majorities of voters.
 #ifndef SK_PROTOCOL_QUORUM_H
 #define SK_PROTOCOL_QUORUM_H
 
@@ -16,7 +16,7 @@ static inline bool sk_quorum_granted(size_t grants, size_t voters)
     return grants >= sk_quorum_majority(voters);
 }
 
-// The greatest value that at least `needed` voters have reached; 0 if none. O(n^2) over at most nine.
+// The greatest value that at least `needed` voters have reached; 0 if none. O(n^2) over a few voters.
 static inline uint64_t sk_quorum_reached(const uint64_t *values, size_t voters, size_t needed)
 {
     uint64_t best = 0;

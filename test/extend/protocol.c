@@ -56,6 +56,11 @@ static void seats(const sk_replica *replica, sk_buffer *out)
     INNER->seats(replica, out);
 }
 
+static void configuration(const sk_replica *replica, sk_configuration *out)
+{
+    INNER->configuration(replica, out);
+}
+
 static void check(const sk_replica *replica)
 {
     INNER->check(replica);
@@ -83,6 +88,7 @@ const sk_protocol sk_relay = {
     .status = status,
     .peer_status = peer_status,
     .seats = seats,
+    .configuration = configuration,
     .check = check,
     .detail = detail,
 };

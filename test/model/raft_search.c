@@ -13,20 +13,24 @@
 // nodes back and connected, what was answered is there and the next write reaches everybody. A schedule that fails is
 // shrunk and printed.
 //
+// Seeds from 1,000,000,000 on also change the members and transfer leadership. They have five nodes, of which one to
+// five are founders; some have a witness, some the tie-break. In the end all five must become voters.
+//
 // A new fault is a function and a line in `moves`. Every move must do something sensible, or nothing, in any state,
 // because shrinking takes away what came before.
 #define CLUSTER_SCOPE 1024
-#include "test/support/raft_cluster.h"
+#include "test/support/raft_members.h"
 
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { STEPS_MAX = 64 };
+enum { STEPS_MAX = 64, WITNESS = 3 };
 
 // What script/test runs: the bugs of docs/raft.md, C7 and C8, put back, are found among these.
 static const uint64_t FIRST = 1000000, SCHEDULES = 100000;
+static const uint64_t FIRST_CHANGING = 1000000000, SCHEDULES_CHANGING = 10000;
 
 typedef struct step {
     uint8_t move; // of `moves`
@@ -47,6 +51,8 @@ typedef struct search {
     uint64_t answered;             // the greatest position of a write that was
     uint64_t read_floor[ENDS_MAX]; // by request: `answered` as the read was asked
     uint64_t losses, refills;
+    bool changing; // the members change
+    bool fixed;    // or could, but this schedule keeps the founders and damages disks instead
 } search;
 
 // ---- What every move uses ----
@@ -297,7 +303,9 @@ static void move_lose_records(search *s, step how)
     cluster *c = s->c;
     size_t damaged = 1;
     for (sk_node_id other = 1; other <= c->count; other++) damaged += other != how.node && s->damaged[other];
-    if (2 * damaged >= c->count) return;
+    if (2 * damaged >= c->members || (s->changing && !s->fixed)) return;
+    // While one voter is absent, the other has the only copy.
+    if (c->nodes[WITNESS].witness && how.node != WITNESS) return;
     member *m = &c->nodes[how.node];
     if (m->up) end_process(s, how.node, 0);
     for (size_t i = how.amount % 7; i > 0 && m->disk_count; i--) slice_drop(m->disk[--m->disk_count].record.payload);
@@ -336,6 +344,44 @@ static void move_wake(search *s, step how)
     cluster_turn(s->c, how.node);
 }
 
+// Any set of voters is wanted next. The leader hears of it, and perhaps the others.
+static void move_want(search *s, step how)
+{
+    cluster *c = s->c;
+    if (s->fixed) return;
+    char letters[NODES_MAX + 1] = {0};
+    for (sk_node_id id = 1; id <= c->count; id++) {
+        bool votes = id == how.node || how.amount >> id & 1;
+        letters[id - 1] = votes ? "vw"[c->nodes[id].witness] : "lllx-"[(how.amount / 64 + id) % 5];
+    }
+    members_decide(c, letters);
+    for (sk_node_id id = 1; id <= c->count; id++) {
+        if (how.amount & 1 || id == cluster_leader(c)) members_tell(c, id);
+    }
+    go_on(s, how.amount / 1024, 0);
+}
+
+static void move_transfer(search *s, step how)
+{
+    sk_node_id leader = cluster_leader(s->c);
+    if (!leader || !runs(s, leader)) return;
+    cluster_step(s->c, leader, (sk_event){.kind = SK_EVENT_TRANSFER, .transfer.to = how.amount & 64 ? how.node : 0});
+    go_on(s, how.amount % 40, 0);
+}
+
+// The nodes fall into two groups, and each tries to elect and to write.
+static void move_split(search *s, step how)
+{
+    for (sk_node_id a = 1; a <= s->c->count; a++) {
+        for (sk_node_id b = 1; b < a; b++)
+            ((how.amount >> a ^ how.amount >> b) & 1 ? unlink_nodes : link_nodes)(s, a, b);
+    }
+    stand(s, how.node);
+    go_on(s, how.amount / 64 % 32, 0);
+    for (sk_node_id id = 1; id <= s->c->count; id++) submit(s, id);
+    go_on(s, how.amount / 2048, 0);
+}
+
 static const struct move {
     const char *name;
     uint32_t weight; // how often, beside the others
@@ -358,15 +404,19 @@ static const struct move {
     {"snapshot", 4, move_snapshot},
     {"pause", 2, move_pause},
     {"wake", 3, move_wake},
+    // Only where the members change:
+    {"want", 20, move_want},
+    {"transfer", 6, move_transfer},
+    {"split", 15, move_split},
 };
-enum { MOVES = sizeof moves / sizeof *moves };
+enum { MOVES = sizeof moves / sizeof *moves, MOVES_FIXED = MOVES - 3 };
 
 // ---- A schedule ----
 
-static uint8_t draw_move(sk_prng *prng)
+static uint8_t draw_move(sk_prng *prng, size_t count)
 {
     uint32_t all = 0, at = 0;
-    for (size_t i = 0; i < MOVES; i++) all += moves[i].weight;
+    for (size_t i = 0; i < count; i++) all += moves[i].weight;
     uint64_t drawn = sk_prng_below(prng, all);
     while (drawn >= moves[at].weight) drawn -= moves[at++].weight;
     return (uint8_t)at;
@@ -374,7 +424,7 @@ static uint8_t draw_move(sk_prng *prng)
 
 static size_t node_count(uint64_t seed)
 {
-    return seed % 4 ? 3 : 5;
+    return seed % 4 && seed < FIRST_CHANGING ? 3 : 5;
 }
 
 static schedule draw(uint64_t seed)
@@ -387,7 +437,7 @@ static schedule draw(uint64_t seed)
     plan.count = 8 + sk_prng_below(&prng, STEPS_MAX - 8);
     for (size_t i = 0; i < plan.count; i++) {
         step *at = &plan.steps[i];
-        at->move = draw_move(&prng);
+        at->move = draw_move(&prng, seed < FIRST_CHANGING ? MOVES_FIXED : MOVES);
         at->node = (uint8_t)(sk_prng_chance(&prng, 1, 2) ? unlucky : sk_prng_between(&prng, 1, count));
         at->other = (uint8_t)(1 + (at->node + sk_prng_below(&prng, count - 1)) % count);
         at->amount = (uint16_t)sk_prng_next(&prng);
@@ -395,10 +445,20 @@ static schedule draw(uint64_t seed)
     return plan;
 }
 
+static cluster *changing_cluster(search *s, uint64_t seed)
+{
+    s->changing = true;
+    s->fixed = seed % 7 == 0;
+    cluster *c = members_new(s->fixed ? 3 : 1 + seed % 11 % 5, node_count(seed), seed);
+    c->nodes[WITNESS].witness = seed % 13 < 6;
+    for (sk_node_id id = 1; id <= c->count; id++) c->nodes[id].tie_break = seed % 17 < 3;
+    return c;
+}
+
 static search *search_open(uint64_t seed)
 {
     search *s = sk_alloc_zeroed(sizeof *s);
-    cluster *c = s->c = cluster_new_idle(node_count(seed), seed);
+    cluster *c = s->c = seed >= FIRST_CHANGING ? changing_cluster(s, seed) : cluster_new_idle(node_count(seed), seed);
     c->latency = 0;
     if (seed % 3 == 0) c->limits.window_bytes_max = 300;
     if (seed % 5 == 0) c->limits.message_bytes_max = 60;
@@ -420,7 +480,11 @@ static bool all_have(cluster *c, uint64_t request)
 {
     if (c->ends[request].kind != END_APPLIED) return false;
     for (sk_node_id id = 1; id <= c->count; id++) {
-        if (c->nodes[id].machine.position < c->ends[request].position || status_of(c, id).recovering) return false;
+        if (status_of(c, id).recovering) return false;
+        if (c->nodes[id].witness) continue;
+        if (c->nodes[id].machine.position < c->ends[request].position) return false;
+        if (c->wanted.version && (!members_of(c, id).settled || members_of(c, id).version != c->wanted.version))
+            return false;
     }
     return true;
 }
@@ -437,6 +501,7 @@ static void come_back(search *s)
         for (sk_node_id other = 1; other < id; other++) link_nodes(s, id, other);
     }
     c->latency = SK_MS;
+    if (s->changing) members_want(c, c->nodes[WITNESS].witness ? "vvwvv" : "vvvvv");
     uint64_t last = 0;
     for (int tries = 0; !all_have(c, last); tries++) {
         if (tries == 30) fail_msg("a minute after all came back, writes do not reach everybody");
@@ -445,7 +510,8 @@ static void come_back(search *s)
     }
     judge(s);
     for (sk_node_id id = 1; id <= c->count; id++) {
-        if (c->nodes[id].machine.position < s->answered) fail_msg("a write that was answered is gone");
+        if (!c->nodes[id].witness && c->nodes[id].machine.position < s->answered)
+            fail_msg("a write that was answered is gone");
     }
 }
 
@@ -574,14 +640,14 @@ static tally *tally_open(void) // seen by all processes
     return all;
 }
 
-static void no_schedule_breaks_raft(void **state)
+static void search_from(uint64_t start, uint64_t schedules)
 {
     const char *wanted = getenv("SKEIN_LONG"), *seconds = getenv("SKEIN_MODEL_SECONDS");
     bool is_long = wanted && *wanted == '1';
-    time_t end = time(NULL) + (is_long ? (seconds ? atol(seconds) : 600) : 0);
+    time_t end = time(NULL) + (is_long ? (seconds ? atol(seconds) : 600) / 2 : 0);
     tally *all = tally_open();
-    for (uint64_t first = FIRST; first == FIRST || time(NULL) < end; first += SCHEDULES) {
-        if (!search_and_show(first, first + SCHEDULES - 1, all)) fail();
+    for (uint64_t first = start; first == start || time(NULL) < end; first += schedules) {
+        if (!search_and_show(first, first + schedules - 1, all)) fail();
     }
     printf("%llu schedules: %llu writes and %llu reads answered, %llu terms, %llu times records lost, %llu refilled, "
            "%llu snapshots installed\n",
@@ -589,6 +655,16 @@ static void no_schedule_breaks_raft(void **state)
            (unsigned long long)all->terms, (unsigned long long)all->damaged, (unsigned long long)all->refilled,
            (unsigned long long)all->installed);
     assert_true(all->writes && all->reads && all->terms > all->schedules && all->refilled && all->installed);
+}
+
+static void no_schedule_breaks_raft(void **state)
+{
+    search_from(FIRST, SCHEDULES);
+}
+
+static void no_schedule_with_changing_members_does(void **state)
+{
+    search_from(FIRST_CHANGING, SCHEDULES_CHANGING);
 }
 
 int main(int argc, char **argv)
@@ -600,6 +676,7 @@ int main(int argc, char **argv)
         schedule plan = draw(first);
         return fails(&plan, stdout);
     }
-    const struct CMUnitTest tests[] = {cmocka_unit_test(no_schedule_breaks_raft)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(no_schedule_breaks_raft),
+                                       cmocka_unit_test(no_schedule_with_changing_members_does)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

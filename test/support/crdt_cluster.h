@@ -56,6 +56,8 @@ typedef struct computer {
     uint64_t answered, refused;
     sk_buffer reply; // the last answer
     uint64_t last_request;
+    sk_membership wanted; // as last told; empty: all nodes
+    bool joiner;
 } computer;
 
 typedef struct crdt_cluster {
@@ -265,7 +267,8 @@ static inline void crdt_start(crdt_cluster *c, computer *n)
     }
     sk_setup setup = {.self = n->id,
                       .members = members,
-                      .member_count = c->count,
+                      .member_count = n->joiner ? 0 : c->count,
+                      .wanted = n->wanted,
                       .boot = ++n->boot,
                       .limits = c->limits,
                       .recovery = {.snapshot_position = n->snapshot_position},

@@ -52,6 +52,17 @@ typedef struct want {
     uint64_t from, to;
 } want;
 
+typedef struct wish {
+    uint64_t version;
+    sk_member list[NODES_MAX];
+    size_t count;
+} wish;
+
+static sk_membership membership_of(const wish *wanted)
+{
+    return (sk_membership){wanted->version, wanted->list, wanted->count};
+}
+
 typedef struct member {
     sk_node_id id;     // its place here
     sk_node_id number; // as whom it stands: the same, but for a second directory under a number
@@ -67,6 +78,8 @@ typedef struct member {
     sk_ns clock_read;
     uint64_t boot;
     sk_mark mark; // of its directory
+    wish wanted;  // the membership that it was last told
+    bool joiner, witness, standby, tie_break;
     stored *disk;
     size_t disk_count, disk_capacity;
     uint64_t durable_number;
@@ -95,6 +108,7 @@ typedef struct cluster cluster;
 struct cluster {
     size_t count;                // of directories
     size_t members;              // of numbers
+    wish wanted;                 // the newest membership
     member nodes[NODES_MAX + 1]; // by id
     sk_mark mark_last;           // given to a directory; 0: directories have no marks, numbers count
     sk_ns now;
@@ -193,7 +207,11 @@ static void cluster_start(cluster *c, sk_node_id id, bool damaged)
     sk_setup setup = {.self = m->number,
                       .mark = m->mark,
                       .members = members,
-                      .member_count = c->members,
+                      .member_count = m->joiner ? 0 : c->members,
+                      .wanted = membership_of(&m->wanted),
+                      .witness = m->witness,
+                      .standby = m->standby,
+                      .tie_break = m->tie_break,
                       .boot = ++m->boot,
                       .seed = sk_prng_next(&c->prng),
                       .limits = c->limits,
@@ -613,7 +631,7 @@ static void cluster_take_snapshot(cluster *c, sk_node_id id)
 static void cluster_install(cluster *c, sk_node_id to, image from)
 {
     member *m = cluster_node(c, to);
-    if (!m->up || from.position <= m->machine.position) return;
+    if (!m->up || m->witness || from.position <= m->machine.position) return;
     enum sk_role role = status_of(c, to).role;
     if (role == SK_ROLE_LEADER || role == SK_ROLE_HALTED) return; // a node does not give it these either
     m->snapshot = m->machine = from;

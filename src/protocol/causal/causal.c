@@ -25,9 +25,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     sk_ring_init(&causal->log, sizeof(sk_causal_entry));
     sk_ring_init(&causal->staged, sizeof(sk_causal_entry));
     sk_vector_copy(&causal->floor, sk_causal_seen(causal));
-    causal->peers = sk_alloc_zeroed(setup->member_count * sizeof *causal->peers);
-    for (size_t i = 0; i < setup->member_count; i++)
-        sk_merger_add_peer(&causal->core, setup->members[i].id, &causal->peers[causal->core.peer_count].core);
+    causal->peers = sk_merger_first_peers(&causal->core, setup, sizeof *causal->peers);
     return (sk_replica *)(void *)causal;
 }
 
@@ -147,6 +145,25 @@ static void on_seat(sk_causal_replica *causal, const sk_event *event)
     sk_causal_changed(causal);
 }
 
+static void on_members(sk_causal_replica *causal, const sk_membership *members)
+{
+    if (!members->count || members->version <= causal->core.version) return;
+    sk_causal_flush(causal);
+    for (sk_causal_peer *peer = causal->peers; peer < causal->peers + causal->core.peer_count; peer++) {
+        if (sk_merger_keeps(&causal->core, members, peer->core.id)) continue;
+        peer->core.linked = false;
+        sk_causal_sync_drop(causal, peer);
+        sk_vector_deinit(&peer->has);
+    }
+    causal->peers = sk_merger_regroup(&causal->core, members, causal->peers, sizeof *causal->peers);
+    sk_causal_drop_held(causal); // they may be a removed node's, which our report would not show
+    for (size_t i = 0; i < causal->core.peer_count; i++) {
+        if (causal->peers[i].core.linked) sk_causal_report_to(causal, &causal->peers[i], true);
+    }
+    sk_causal_watch(causal);
+    sk_causal_settle(causal);
+}
+
 static void on_event(sk_causal_replica *causal, const sk_event *event)
 {
     switch (event->kind) {
@@ -160,7 +177,7 @@ static void on_event(sk_causal_replica *causal, const sk_event *event)
         break;
     case SK_EVENT_SNAPSHOT_TAKEN: sk_merger_on_snapshot(&causal->core, event); break;
     case SK_EVENT_SEAT: on_seat(causal, event); break;
-    case SK_EVENT_MEMBERS:
+    case SK_EVENT_MEMBERS: on_members(causal, &event->members); break;
     case SK_EVENT_TRANSFER:
     case SK_EVENT_POLICY:
     case SK_EVENT_WAITING:
@@ -178,6 +195,7 @@ static void step(sk_replica *replica, const sk_event *event, sk_effects *out)
     bool others = event->kind == SK_EVENT_RECEIVE || event->kind == SK_EVENT_LINK;
     if (others) sk_causal_flush(causal);
     on_event(causal, event);
+    sk_merger_members_step(&causal->core);
     causal->core.out = NULL;
 }
 
@@ -265,6 +283,7 @@ const sk_protocol sk_causal = {
     .fingerprint = fingerprint,
     .status = status,
     .peer_status = peer_status,
+    .configuration = sk_merger_configuration,
     .check = check,
     .detail = detail,
 };

@@ -31,7 +31,7 @@
 //      batches are relayed only once durable here, which rule 8 relies on. (sync.c: send_parts)
 //
 // V, including retired lives, depends only on what was delivered, so equal vectors mean equal states, also after
-// recovery. The members are the founders; vectors have no entries for other nodes (V05). Members are trusted to relay
+// recovery. Vectors have entries only for present and former members (V05). Members are trusted to relay
 // each other's changes. Code shared with crdt is in merger/merger.h.
 //
 // Invariants (sk_causal_check): those of the merger; the log starts right after `floor` <= V; held, logged and staged

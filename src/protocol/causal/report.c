@@ -61,7 +61,7 @@ uint64_t sk_causal_life_over(const sk_causal_replica *causal)
         const sk_causal_peer *peer = &causal->peers[k];
         if (peer->heard_life != causal->core.life || !sk_vector_covers(seen, &peer->core.told)) return 0;
     }
-    return over;
+    return sk_merger_members_agree(&causal->core) ? over : 0;
 }
 
 static void restart_life(sk_causal_replica *causal, const sk_causal_peer *peer)
@@ -96,8 +96,8 @@ static void report_again(sk_causal_replica *causal)
     bool any = false;
     for (size_t i = 0; i < causal->core.peer_count; i++) {
         sk_causal_peer *peer = &causal->peers[i];
-        if (!peer->core.linked ||
-            (peer->core.reported && sk_vector_compare(&peer->core.told, sk_causal_seen(causal)) == SK_ORDER_EQUAL))
+        if (!peer->core.linked || (peer->core.reported && peer->core.version == causal->core.version &&
+                                   sk_vector_compare(&peer->core.told, sk_causal_seen(causal)) == SK_ORDER_EQUAL))
             continue;
         sk_causal_report_to(causal, peer, true);
         any = true;

@@ -20,9 +20,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     sk_merger_init(&crdt->core, setup, &sk_crdt_form);
     crdt->kept = crdt->core.first;
     crdt->repeat_at = SK_NEVER;
-    crdt->peers = sk_alloc_zeroed(setup->member_count * sizeof *crdt->peers);
-    for (size_t i = 0; i < setup->member_count; i++)
-        sk_merger_add_peer(&crdt->core, setup->members[i].id, &crdt->peers[crdt->core.peer_count].core);
+    crdt->peers = sk_merger_first_peers(&crdt->core, setup, sizeof *crdt->peers);
     return (sk_replica *)(void *)crdt;
 }
 
@@ -174,6 +172,22 @@ static void on_seat(sk_crdt_replica *crdt, const sk_event *event)
     sk_crdt_report_to_all(crdt);
 }
 
+static void on_members(sk_crdt_replica *crdt, const sk_membership *members)
+{
+    if (!members->count || members->version <= crdt->core.version) return;
+    sk_crdt_flush(crdt);
+    for (sk_crdt_peer *peer = crdt->peers; peer < crdt->peers + crdt->core.peer_count; peer++) {
+        if (sk_merger_keeps(&crdt->core, members, peer->core.id)) continue;
+        peer->core.linked = false;
+        sk_crdt_sync_drop(crdt, peer);
+        sk_vector_clear(&crdt->torn); // the rest of its walk will never come; digests show what must be repaired
+        sk_buffer_deinit(&peer->held);
+    }
+    crdt->peers = sk_merger_regroup(&crdt->core, members, crdt->peers, sizeof *crdt->peers);
+    sk_crdt_report_to_all(crdt);
+    sk_crdt_settle(crdt);
+}
+
 static void on_event(sk_crdt_replica *crdt, const sk_event *event)
 {
     switch (event->kind) {
@@ -195,7 +209,7 @@ static void on_event(sk_crdt_replica *crdt, const sk_event *event)
         break;
     case SK_EVENT_SNAPSHOT_TAKEN: on_snapshot(crdt, event); break;
     case SK_EVENT_SEAT: on_seat(crdt, event); break;
-    case SK_EVENT_MEMBERS:
+    case SK_EVENT_MEMBERS: on_members(crdt, &event->members); break;
     case SK_EVENT_TRANSFER:
     case SK_EVENT_POLICY:
     case SK_EVENT_WAITING:
@@ -212,6 +226,7 @@ static void step(sk_replica *replica, const sk_event *event, sk_effects *out)
     // Log our own changes before those that arrive after them.
     if (event->kind == SK_EVENT_RECEIVE) sk_crdt_flush(crdt);
     on_event(crdt, event);
+    sk_merger_members_step(&crdt->core);
     crdt->core.out = NULL;
 }
 
@@ -287,6 +302,7 @@ const sk_protocol sk_crdt = {
     .fingerprint = fingerprint,
     .status = status,
     .peer_status = peer_status,
+    .configuration = sk_merger_configuration,
     .check = check,
     .detail = detail,
 };

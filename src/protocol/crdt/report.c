@@ -40,6 +40,7 @@ void sk_crdt_report_to_all(sk_crdt_replica *crdt)
 static bool is_satisfied(const sk_crdt_replica *crdt, const sk_crdt_peer *peer)
 {
     bool told = peer->told_here && peer->heard_life == crdt->core.life && !peer->went_back;
+    told &= peer->core.version == crdt->core.version;
     return !peer->core.linked || (told && sk_vector_compare(&peer->core.told, sk_crdt_seen(crdt)) == SK_ORDER_EQUAL);
 }
 
@@ -51,12 +52,14 @@ static bool all_satisfied(const sk_crdt_replica *crdt)
     return true;
 }
 
-// Whether we have all of the peer's own changes that it reported.
+// Whether we have all of the peer's own changes that it reported, and those of removed nodes.
 static bool has_its_own(const sk_crdt_replica *crdt, const sk_merger_peer *peer)
 {
     for (size_t i = 0; i < peer->told.count; i++) {
         sk_dot told = peer->told.list[i];
-        if (sk_actor_node(told.actor) == peer->id && !sk_vector_has(sk_crdt_seen(crdt), told)) return false;
+        sk_node_id node = sk_actor_node(told.actor);
+        bool removed = node != crdt->core.self && !sk_merger_find_peer(&crdt->core, node);
+        if ((node == peer->id || removed) && !sk_vector_has(sk_crdt_seen(crdt), told)) return false;
     }
     return true;
 }
@@ -101,6 +104,7 @@ static sk_actor lives_before(const sk_vector *vector, sk_actor present, sk_vecto
 // node (rule 8), which reports it too. The report also says whether A's disk was rolled back (rule 9).
 static bool has_nobody_more(const sk_crdt_replica *crdt, sk_actor self)
 {
+    if (!sk_merger_members_agree(&crdt->core)) return false;
     for (size_t k = 0; k < crdt->core.peer_count; k++) {
         const sk_crdt_peer *peer = &crdt->peers[k];
         if (!peer->core.reported || peer->heard_life != crdt->core.life || peer->owed) return false;

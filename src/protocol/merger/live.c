@@ -18,12 +18,14 @@ void sk_merger_step(sk_merger *merger, const sk_event *event, sk_effects *out)
     merger->sure_ms = event->sure_ms;
     merger->disk_behind = event->disk_behind;
     merger->out = out;
+    if (event->kind == SK_EVENT_LINK && event->link.peer <= SK_NODE_ID_MAX)
+        merger->linked[event->link.peer] = event->link.up;
 }
 
 bool sk_merger_admit(sk_merger *merger, const sk_event *event)
 {
     bool full = merger->answer_count >= merger->limits.pending_max || merger->disk_behind;
-    bool hidden = merger->loading || merger->unseated;
+    bool hidden = merger->loading || sk_merger_why_idle(merger);
     if (full || hidden) refuse(merger, event->submit.request, full ? SK_EBUSY : SK_EAGAIN);
     return !full && !hidden;
 }
@@ -44,7 +46,7 @@ void sk_merger_run(sk_merger *merger, const sk_event *event)
 
 void sk_merger_on_read(sk_merger *merger, const sk_event *event)
 {
-    if (merger->loading || merger->unseated) {
+    if (merger->loading || sk_merger_why_idle(merger)) {
         refuse(merger, event->read.request, SK_EAGAIN);
         return;
     }
@@ -55,7 +57,7 @@ void sk_merger_on_read(sk_merger *merger, const sk_event *event)
 
 void sk_merger_clear_due(sk_merger *merger)
 {
-    if (merger->loading || merger->unseated) return;
+    if (merger->loading || sk_merger_why_idle(merger)) return;
     sk_due next = merger->ops->next_due(merger->machine), until = sk_merger_due(merger);
     if (next.own_ms > until.own_ms && next.others_ms > until.others_ms) return;
     merger->ops->clear_due(merger->machine, merger->wall_ms, until, &merger->operations);

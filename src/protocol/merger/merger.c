@@ -12,6 +12,7 @@ void sk_merger_init(sk_merger *merger, const sk_setup *setup, const sk_merger_fo
     merger->self = setup->self;
     merger->boot = setup->boot;
     merger->mark = setup->mark;
+    merger->witness = setup->witness;
     merger->times = setup->times;
     merger->born_ms = merger->wall_ms = setup->wall_ms;
     merger->machine = setup->machine;
@@ -23,14 +24,6 @@ void sk_merger_init(sk_merger *merger, const sk_setup *setup, const sk_merger_fo
     merger->lived = setup->recovery.snapshot_epoch;
     merger->first = merger->number + 1;
     merger->report_at = SK_NEVER;
-}
-
-void sk_merger_add_peer(sk_merger *merger, sk_node_id id, sk_merger_peer *peer)
-{
-    if (id == merger->self) return;
-    SK_ASSERT(merger->peer_count < SK_MEMBERS_MAX);
-    peer->id = id;
-    merger->peers[merger->peer_count++] = peer;
 }
 
 void sk_merger_deinit(sk_merger *merger)
@@ -74,6 +67,7 @@ void sk_merger_start(sk_merger *merger, sk_ns now, uint64_t beyond, sk_effects *
     merger->now = now;
     merger->started = true;
     merger->started_at = now;
+    if (sk_merger_seen(merger)->count) merger->filling_until = 0;
     merger->out = out;
     uint64_t times = sk_life_times(merger->lived) > merger->times ? sk_life_times(merger->lived) : merger->times;
     sk_merger_begin_life(merger, times << SK_LIFE_TIME_BITS | beyond);
@@ -239,7 +233,8 @@ sk_ns sk_merger_deadline(const sk_merger *merger, sk_ns at)
 {
     if (merger->loading && merger->disk_behind) return merger->now + disk_pause;
     if (merger->operations.size || merger->answer_count || merger->loading) return 0;
-    if (merger->unseated) return at; // it clears nothing
+    if (merger->filling_until && merger->filling_until < at) at = merger->filling_until;
+    if (sk_merger_why_idle(merger)) return at; // it clears nothing
     sk_due next = merger->ops->next_due(merger->machine), until = sk_merger_due(merger);
     sk_ns own = over_at(merger, next.own_ms, until.own_ms), others = over_at(merger, next.others_ms, until.others_ms);
     if (own < at) at = own;
@@ -262,6 +257,7 @@ uint64_t sk_merger_fingerprint(const sk_merger *merger)
 
 sk_status sk_merger_status(const sk_merger *merger)
 {
+    const char *idle = sk_merger_why_idle(merger);
     return (sk_status){.role = SK_ROLE_LEADER, // every node takes writes
                        .leader = merger->self,
                        .epoch = merger->life,
@@ -270,8 +266,8 @@ sk_status sk_merger_status(const sk_merger *merger)
                        .committed = merger->number,
                        .applied = merger->number,
                        .loading = merger->loading,
-                       .seated = !merger->unseated,
-                       .why = merger->unseated  ? "another directory has this node's number"
+                       .seated = !idle,
+                       .why = idle              ? idle
                               : merger->loading ? "it takes over a peer's state"
                                                 : merger->why};
 }

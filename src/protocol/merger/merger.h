@@ -11,7 +11,7 @@
 // Each protocol decides for itself how a new life is logged, when a peer's changes are applied, whom to ask and what
 // the answer holds, when to repeat reports, when to settle, and how earlier lives are closed.
 //
-// The protocol owns the sk_merger and its peers, never moves them, and deinits them before the machine is closed.
+// The protocol owns the sk_merger and its peers, and deinits them before the machine is closed.
 // Messages and records are copied to the step's arena. Functions with effects may be called only within start or step,
 // while `out` is set. Nothing here fails: invalid input is counted and ignored.
 //
@@ -46,6 +46,10 @@ typedef struct sk_merger_peer {
     uint64_t times;    // how many directories held its seat before
     bool needs_repair; // its digest differs: ask it for everything
     sk_ns repaired_at; // when it was last asked for everything
+    enum sk_member_role role;
+    uint64_t version; // of the membership, by its last report
+    bool drained;     // it is leaving, and all its changes are in our records up to `drained_record`
+    uint64_t drained_record;
     // Its catch-up request to us.
     bool asking;
     sk_machine_walk *walk; // NULL unless we are sending it state
@@ -91,6 +95,11 @@ typedef struct sk_merger {
     sk_limits limits;
     sk_merger_peer *peers[SK_MEMBERS_MAX]; // owned by the protocol
     size_t peer_count;
+    bool linked[SK_NODE_ID_MAX + 1]; // by number: a node may link before it is listed
+    uint64_t version;                // of the membership
+    enum sk_member_role role;        // ours; leaving if we are not listed
+    bool witness;                    // has no peers and serves nothing
+    sk_ns filling_until;             // a joiner waits for its first data until then; 0: it serves
     bool started;
     bool loading; // a peer's state is partly merged and must not be read (causal only)
     const char *why;
@@ -136,9 +145,8 @@ static inline sk_actor sk_merger_self(const sk_merger *merger)
 
 // ---- merger.c: life cycle, records, messages ----
 
-// `merger` must be zeroed. The protocol then calls add_peer for each member; our own id is skipped.
+// `merger` must be zeroed. The protocol then calls sk_merger_first_peers.
 void sk_merger_init(sk_merger *merger, const sk_setup *setup, const sk_merger_form *form);
-void sk_merger_add_peer(sk_merger *merger, sk_node_id id, sk_merger_peer *peer);
 void sk_merger_deinit(sk_merger *merger); // also frees the peers' common fields
 
 // Notes a recovered record. False if it is not one of ours; otherwise its payload holds at least the kind.
@@ -177,6 +185,18 @@ sk_status sk_merger_status(const sk_merger *merger);
 sk_replica_detail sk_merger_detail(const sk_merger *merger);
 sk_peer_status sk_merger_peer_status(const sk_merger *merger, sk_node_id id);
 void sk_merger_check(const sk_merger *merger);
+
+// ---- members.c ----
+
+// These return the protocol's new array of peers, each of `peer_size` bytes and starting with an sk_merger_peer.
+// Before regrouping, the protocol ends its exchanges with the peers that are not kept. `old` is freed.
+void *sk_merger_first_peers(sk_merger *merger, const sk_setup *setup, size_t peer_size);
+void *sk_merger_regroup(sk_merger *merger, const sk_membership *members, void *old, size_t peer_size);
+bool sk_merger_keeps(const sk_merger *merger, const sk_membership *members, sk_node_id id);
+bool sk_merger_members_agree(const sk_merger *merger);   // every peer has reported our version
+void sk_merger_members_step(sk_merger *merger);          // at the end of every step
+const char *sk_merger_why_idle(const sk_merger *merger); // why it serves no clients; NULL: it does
+void sk_merger_configuration(const sk_replica *replica, sk_configuration *out); // for the protocol's row
 
 // ---- live.c: submits and answers ----
 

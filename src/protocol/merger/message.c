@@ -23,6 +23,7 @@ void sk_merger_message_write_head(const sk_merger_form *form, const sk_merger_me
     if (fields & (SK_HAS_FLAG | SK_HAS_FLAGS)) sk_write_u8(out, message->flag);
     if (fields & SK_HAS_SEEN) sk_vector_write(&message->seen, out);
     if (fields & SK_HAS_BASE) sk_vector_write(&message->base, out);
+    if (fields & SK_HAS_REPORT && message->version) sk_write_varint(out, message->version);
 }
 
 void sk_merger_message_write(const sk_merger_form *form, const sk_merger_message *message, sk_buffer *out)
@@ -60,6 +61,10 @@ int sk_merger_message_read(const sk_merger_form *form, sk_slice bytes, sk_merger
     if (fields & SK_HAS_FLAGS) out->flag = read_flags(&reader, 3);
     if (fields & SK_HAS_SEEN) sk_vector_read(&out->seen, &reader, SK_MERGER_VECTOR_MAX);
     if (fields & SK_HAS_BASE) sk_vector_read(&out->base, &reader, SK_MERGER_VECTOR_MAX);
+    if (fields & SK_HAS_REPORT && sk_reader_left(&reader)) {
+        out->version = sk_read_varint(&reader);
+        if (!out->version) reader.bad = true;
+    }
     if (fields & SK_HAS_BYTES) out->bytes = sk_read_bytes(&reader, sk_reader_left(&reader));
     return sk_reader_done(&reader) ? 0 : SK_EPROTOCOL;
 }

@@ -8,7 +8,7 @@
 enum { SK_MERGER_VECTOR_MAX = 65536 }; // entries; retirement keeps them few
 
 enum {
-    SK_HAS_REPORT = 1, // wall, life, digest
+    SK_HAS_REPORT = 1, // wall, life, digest; and at the very end the version, unless it is 0
     SK_HAS_HEARD = 2,  // after the life: heard life, wanted
     SK_HAS_SESSION = 4,
     SK_HAS_NUMBER = 8,
@@ -29,6 +29,7 @@ typedef struct sk_merger_message {
     uint8_t kind;
     uint64_t wall_ms, life, heard_life, digest;
     uint64_t session, number;
+    uint64_t version; // of the sender's membership
     bool wanted;
     uint8_t flag;
     sk_vector seen, base; // owned by whoever read the message

@@ -19,6 +19,7 @@ void sk_merger_report(sk_merger *merger, sk_node_id to, sk_merger_message *messa
 {
     message->wall_ms = merger->wall_ms;
     message->life = merger->life;
+    message->version = merger->version;
     message->digest = merger->machine->ops->digest(merger->machine);
     message->seen = *sk_merger_seen(merger);
     sk_merger_send(merger, to, message, merger->number);
@@ -31,6 +32,7 @@ void sk_merger_on_report(sk_merger *merger, sk_merger_peer *peer, const sk_merge
     sk_vector_copy(&peer->told, &report->seen);
     peer->reported = true;
     peer->life = report->life;
+    peer->version = report->version;
 }
 
 uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer)
@@ -59,6 +61,7 @@ void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, const sk_merger_
 
 void sk_merger_settle(sk_merger *merger)
 {
+    if (!sk_merger_members_agree(merger)) return;
     sk_vector stable = {0};
     sk_vector_copy(&stable, sk_merger_seen(merger));
     for (size_t i = 0; i < merger->peer_count; i++) sk_vector_meet(&stable, &merger->peers[i]->told);

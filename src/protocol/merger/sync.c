@@ -77,6 +77,7 @@ bool sk_merger_is_implausible(const sk_merger *merger, sk_actor actor)
     const sk_merger_peer *peer = sk_merger_find_peer(merger, sk_actor_node(actor));
     uint64_t known = sk_actor_node(actor) == merger->self ? merger->life : peer ? peer->life : 0;
     uint64_t life = sk_actor_life(actor), times = peer ? peer->times : merger->times;
+    if (!peer && merger->version && sk_actor_node(actor) != merger->self) times = UINT8_MAX; // it may have been removed
     bool accepted = life <= known || sk_vector_get(sk_merger_seen(merger), actor);
     // We may not have heard of the latest seat change yet.
     return (sk_life_time(life) >= SK_LIFE_PLAUSIBLE_MAX || sk_life_times(life) > times + 1) && !accepted;

@@ -78,6 +78,9 @@ void sk_raft_check(const sk_raft_replica *raft, bool whole)
     if (raft->suspect_at != SK_NEVER) SK_ASSERT(raft->role == SK_RAFT_FOLLOWER && raft->leader && !raft->suspected);
     if (raft->role == SK_RAFT_PRECANDIDATE)
         SK_ASSERT(raft->now >= raft->lease_granted_until || raft->lease_holder == raft->self);
+    SK_ASSERT(sk_raft_own(raft)->id == raft->self);
+    SK_ASSERT(raft->role == SK_RAFT_LEADER || (!raft->transfer.until && !raft->transfer.draining)); // R26
+    if (raft->witness) SK_ASSERT(raft->role == SK_RAFT_FOLLOWER && log->last == 0);
     // I9
     if (raft->recovering)
         SK_ASSERT(raft->role == SK_RAFT_FOLLOWER || raft->role == SK_RAFT_HALTED || sk_raft_founding(raft));
@@ -155,6 +158,12 @@ uint64_t sk_raft_fingerprint(const sk_raft_replica *raft)
                               raft->ask,
                               raft->round,
                               raft->term_start,
+                              raft->wanted_version,
+                              raft->stored.index,
+                              raft->stored.term,
+                              raft->passes,
+                              raft->transfer.draining,
+                              ahead(raft, raft->transfer.until),
                               ahead(raft, raft->election_at),
                               ahead(raft, raft->sticky_until),
                               ahead(raft, raft->suspect_at),

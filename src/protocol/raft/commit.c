@@ -1,24 +1,14 @@
 // Committing entries and applying them (paper 5.3, 5.4.2).
 #include "base/assert.h"
-#include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
 
 // One step's applies; the rest follows in the same turn's ticks.
 enum { APPLY_COUNT_MAX = 4096, APPLY_BYTES_MAX = 1024 * 1024 };
 
-// The one place where a majority of the configuration is counted.
-uint64_t sk_raft_majority(const sk_raft_replica *raft,
-                          uint64_t (*value)(const sk_raft_replica *raft, const sk_raft_peer *peer))
-{
-    uint64_t values[SK_VOTERS_MAX];
-    for (size_t i = 0; i < raft->peer_count; i++) values[i] = raft->peers[i].seated ? value(raft, &raft->peers[i]) : 0;
-    return sk_quorum_reached(values, raft->peer_count,
-                             sk_raft_chartering(raft) ? raft->peer_count : sk_quorum_majority(raft->peer_count));
-}
-
 // The leader counts only what is durable on its own disk (R20).
-static uint64_t durable_at(const sk_raft_replica *raft, const sk_raft_peer *peer)
+uint64_t sk_raft_durable_at(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
+    if (peer->witness) return sk_raft_witness_counts_for(raft, peer);
     if (sk_raft_is_self(raft, peer)) return raft->log.durable;
     return peer->recovering ? 0 : peer->matched;
 }
@@ -26,7 +16,8 @@ static uint64_t durable_at(const sk_raft_replica *raft, const sk_raft_peer *peer
 void sk_raft_commit_advance(sk_raft_replica *raft)
 {
     SK_ASSERT(raft->role == SK_RAFT_LEADER);
-    uint64_t index = sk_raft_majority(raft, durable_at);
+    if (raft->witnessed) sk_raft_witness_hurry(raft);
+    uint64_t index = sk_raft_earlier(sk_raft_majority(raft, sk_raft_durable_at), sk_raft_tie_limit(raft));
     if (index <= raft->commit) return;
     if (index < raft->term_start) return;      // an earlier term's entries are not counted (paper 5.4.2, R04)
     if (sk_raft_chartering(raft)) {            // all founders have the charter: from now on a majority is enough
@@ -35,7 +26,7 @@ void sk_raft_commit_advance(sk_raft_replica *raft)
         return;
     }
     SK_ASSERT(sk_raft_log_term(&raft->log, index) == raft->term);
-    if (raft->commit < raft->term_start) raft->flush = true; // from here on seats may change
+    if (!sk_raft_may_configure(raft) || raft->transfer.until) raft->flush = true; // their next step may be due
     raft->commit = index;
     for (size_t i = 0; i < raft->peer_count; i++) raft->flush |= raft->peers[i].eager;
     sk_raft_active(raft); // so that followers hear of it

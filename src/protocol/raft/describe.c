@@ -31,7 +31,11 @@ static void write_fields(const sk_raft_message *message, sk_buffer *out)
         sk_buffer_append_text(out, message->flags & SK_RAFT_GRANTED ? " granted" : " denied");
     if (message->flags & SK_RAFT_RECOVERING) sk_buffer_append_text(out, " recovering");
     if (message->flags & SK_RAFT_UNSAVED) sk_buffer_append_text(out, " unsaved");
-    if (message->flags & SK_RAFT_REFILL) sk_buffer_append_text(out, " refill");
+    if (message->flags & SK_RAFT_REFILL)
+        sk_buffer_append_text(out, message->kind == SK_RAFT_VOTE ? " handed over" : " refill");
+    if (message->configuration_index)
+        sk_buffer_printf(out, " configuration %" PRIu64 "@%" PRIu64 "%s", message->configuration_index,
+                         message->configuration_term, message->absent ? " absent" : "");
 }
 
 static enum sk_message_topic topic_of(enum sk_raft_kind kind)

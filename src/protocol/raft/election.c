@@ -3,6 +3,8 @@
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
 
+enum { PASSES_MAX = 3 }; // election timeouts that a reluctant node leaves to the others
+
 static void forget_grants(sk_raft_replica *raft)
 {
     for (size_t i = 0; i < raft->peer_count; i++) raft->peers[i].granted = false;
@@ -55,6 +57,9 @@ void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id le
     if (led) {
         sk_raft_submits_abandon(raft);
         raft->heartbeat_at = raft->quorum_until = SK_NEVER;
+        raft->transfer = (sk_raft_transfer){0};
+        raft->resting = 0;
+        raft->batch_end = 0;
     }
     if (led || raft->election_at == SK_NEVER) raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
 }
@@ -65,6 +70,7 @@ void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t pro
     if (raft->role != SK_RAFT_FOLLOWER || raft->leader != leader) {
         sk_raft_become_follower(raft, raft->term, leader);
     }
+    raft->passes = 0;
     // Cap the promise by our own idle interval.
     uint64_t bound_ms = 2 * raft->timing.heartbeat_idle / SK_MS + 1;
     sk_ns promise = (promise_ms < bound_ms ? promise_ms : bound_ms) * SK_MS;
@@ -104,22 +110,42 @@ static void become_leader(sk_raft_replica *raft)
         peer->retries = 0;
         peer->answered = raft->now;
         peer->lease_from = 0;
+        peer->goal = peer->told = peer->asked = peer->heartbeat_due = 0;
+        peer->took = SK_NEVER;
+        peer->outvoted = false;
         sk_raft_peer_restart(raft, peer, raft->log.last + 1);
     }
     raft->round = 0;
+    raft->passes = 0;
     sk_raft_term_begin(raft);
     sk_raft_heartbeat_begin(raft);
 }
 
 static void count_grants(sk_raft_replica *raft);
 
-static void count_grant(sk_raft_peer *from, bool recovering)
+static void count_grant(sk_raft_peer *from, uint8_t flags)
 {
     from->granted = true; // a flag, so a duplicate counts once (R03)
-    from->whole = !recovering;
+    from->whole = !(flags & SK_RAFT_RECOVERING);
+    from->witness = flags & SK_RAFT_WITNESS;
 }
 
-static void campaign(sk_raft_replica *raft)
+// Founding also needs the consent of every wanted member: our log may end before they were added.
+static bool is_asked(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    return peer->seat.votes || (peer->wanted.id && sk_raft_founding(raft));
+}
+
+static void ask_voters(sk_raft_replica *raft, sk_raft_message *ask, uint64_t after)
+{
+    sk_raft_witness_ask(raft, ask);
+    for (const sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
+        if (!sk_raft_is_self(raft, peer) && is_asked(raft, peer))
+            sk_raft_send(raft, peer->id, ask, after, SK_SEND_URGENT);
+    }
+}
+
+static void campaign(sk_raft_replica *raft, uint8_t flags)
 {
     sk_raft_set_role(raft, SK_RAFT_CANDIDATE);
     raft->term++;
@@ -132,15 +158,13 @@ static void campaign(sk_raft_replica *raft)
     sk_raft_state_write(raft);
     raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
     sk_raft_message ask = {.kind = SK_RAFT_VOTE,
-                           .flags = sk_raft_founding(raft) ? SK_RAFT_EVERYBODY : 0,
+                           .flags = sk_raft_founding(raft) ? SK_RAFT_EVERYBODY : flags,
                            .term = raft->term,
                            .last_index = raft->log.last,
                            .last_term = sk_raft_log_last_term(&raft->log)};
     // Held until our own vote is durable: elected by others' votes alone, we could be elected twice
     // (docs/raft.md, C1).
-    for (size_t i = 0; i < raft->peer_count; i++) {
-        if (i != raft->self_slot) sk_raft_send(raft, raft->peers[i].id, &ask, raft->state_record, SK_SEND_URGENT);
-    }
+    ask_voters(raft, &ask, raft->state_record);
 }
 
 static void precampaign(sk_raft_replica *raft)
@@ -153,7 +177,7 @@ static void precampaign(sk_raft_replica *raft)
     sk_raft_reads_abandon(raft);
     raft->attempt++;
     forget_grants(raft);
-    count_grant(&raft->peers[raft->self_slot], raft->recovering);
+    count_grant(&raft->peers[raft->self_slot], sk_raft_answer_flags(raft));
     raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
     sk_raft_message ask = {.kind = SK_RAFT_PREVOTE,
                            .flags = sk_raft_founding(raft) ? SK_RAFT_EVERYBODY : 0,
@@ -161,40 +185,81 @@ static void precampaign(sk_raft_replica *raft)
                            .last_index = raft->log.last,
                            .last_term = sk_raft_log_last_term(&raft->log),
                            .attempt = raft->attempt};
-    for (size_t i = 0; i < raft->peer_count; i++) {
-        if (i != raft->self_slot) sk_raft_send(raft, raft->peers[i].id, &ask, 0, SK_SEND_URGENT);
-    }
+    ask_voters(raft, &ask, 0);
     count_grants(raft);
+}
+
+// Whether every majority of the set contains a voter that has lost no data.
+static bool enough_are_whole(const sk_raft_replica *raft, uint8_t set)
+{
+    size_t voters = 0, damaged = 0;
+    for (const sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
+        if (!(peer->seat.votes & set)) continue;
+        voters++;
+        damaged += !peer->whole || (peer->witness && raft->recovering); // a witness cannot tell what we have lost
+    }
+    return !sk_quorum_granted(damaged, voters);
+}
+
+// Without marks, a witness could be a new directory in the place of one that had the data.
+static uint64_t has_granted(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    return peer->granted && (!peer->witness || sk_raft_seats_now(&raft->seats)->known);
 }
 
 static bool enough(const sk_raft_replica *raft)
 {
-    size_t granted = 0, seated = 0, whole = 0;
+    if (!sk_raft_founding(raft)) return sk_raft_majority(raft, has_granted) != 0;
     for (size_t i = 0; i < raft->peer_count; i++) {
-        const sk_raft_peer *peer = &raft->peers[i];
-        granted += peer->granted;
-        seated += peer->granted && peer->seated;
-        whole += peer->granted && peer->whole;
+        if (is_asked(raft, &raft->peers[i]) && !raft->peers[i].granted) return false;
     }
-    if (!sk_raft_founding(raft)) return sk_quorum_granted(seated, raft->peer_count);
-    // Every majority must contain a voter that has lost no data.
-    return granted == raft->peer_count && whole > raft->peer_count - sk_quorum_majority(raft->peer_count);
+    return enough_are_whole(raft, SK_RAFT_NEW) && enough_are_whole(raft, SK_RAFT_OLD);
 }
 
 static void count_grants(sk_raft_replica *raft)
 {
     if (!enough(raft)) return;
     if (raft->role == SK_RAFT_PRECANDIDATE) {
-        campaign(raft);
+        campaign(raft, 0);
     } else {
         become_leader(raft);
     }
+}
+
+static bool leaves_it_to_others(sk_raft_replica *raft)
+{
+    if (!sk_raft_may_stand(raft) || raft->policy.campaign == SK_CAMPAIGN_NEVER) return true;
+    bool reluctant = raft->standby || raft->policy.campaign == SK_CAMPAIGN_LAST;
+    if (!reluctant || raft->passes >= PASSES_MAX || sk_raft_alone(raft)) return false;
+    raft->passes++;
+    return true;
+}
+
+void sk_raft_on_timeout_now(sk_raft_replica *raft, const sk_raft_message *message)
+{
+    SK_ASSERT(message->term == raft->term);
+    if (raft->role != SK_RAFT_FOLLOWER) {
+        sk_raft_ignore(raft, SK_RAFT_IGNORE_wrong_role);
+        return;
+    }
+    sk_raft_commit_learn(raft, message->commit);
+    sk_raft_become_follower(raft, raft->term, 0);
+    if (raft->recovering || sk_raft_founding(raft) || !sk_raft_may_stand(raft)) return;
+    if (raft->policy.campaign == SK_CAMPAIGN_NEVER) return;
+    raft->lease_granted_until = raft->lease_fresh_ms = 0; // its holder has given it up
+    sk_raft_set_role(raft, SK_RAFT_PRECANDIDATE);
+    campaign(raft, SK_RAFT_HANDED_OVER);
 }
 
 void sk_raft_election_tick(sk_raft_replica *raft)
 {
     if (raft->now < raft->election_at) return;
     SK_ASSERT(raft->role != SK_RAFT_LEADER);
+    if (leaves_it_to_others(raft)) {
+        sk_raft_become_follower(raft, raft->term, 0);
+        raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
+        return;
+    }
     if (!raft->recovering || sk_raft_founding(raft)) {
         if (!sk_raft_lease_forbids_vote(raft, raft->self)) {
             precampaign(raft);
@@ -214,7 +279,7 @@ void sk_raft_election_durable(sk_raft_replica *raft)
     if (raft->role != SK_RAFT_CANDIDATE || raft->record_durable < raft->state_record) return;
     sk_raft_peer *own = &raft->peers[raft->self_slot];
     if (own->granted) return;
-    count_grant(own, raft->recovering);
+    count_grant(own, sk_raft_answer_flags(raft));
     count_grants(raft);
 }
 
@@ -231,6 +296,7 @@ static bool up_to_date(const sk_raft_replica *raft, const sk_raft_peer *from, co
 // A founding candidate gets votes only from founding voters. An empty replica has no vote in an established cluster.
 static bool may_lead(const sk_raft_replica *raft, const sk_raft_peer *from, const sk_raft_message *message)
 {
+    if (raft->witness) return sk_raft_witness_grants(raft, message);
     bool founding = sk_raft_founding(raft);
     if (message->flags & SK_RAFT_EVERYBODY) {
         if (!founding || !from->mark) return false;
@@ -261,7 +327,7 @@ void sk_raft_on_prevote_answer(sk_raft_replica *raft, sk_raft_peer *from, const 
         return;
     }
     if (!(message->flags & SK_RAFT_GRANTED)) return;
-    count_grant(from, message->flags & SK_RAFT_RECOVERING);
+    count_grant(from, message->flags);
     count_grants(raft);
 }
 
@@ -292,6 +358,6 @@ void sk_raft_on_vote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
         return;
     }
     if (!(message->flags & SK_RAFT_GRANTED)) return;
-    count_grant(from, message->flags & SK_RAFT_RECOVERING);
+    count_grant(from, message->flags);
     count_grants(raft);
 }

@@ -12,9 +12,12 @@ static sk_ns next_multiple(sk_ns now, sk_ns interval)
     return (now / interval + 1) * interval;
 }
 
-static bool alone(const sk_raft_replica *raft)
+bool sk_raft_alone(const sk_raft_replica *raft)
 {
-    return raft->peer_count == 1;
+    for (size_t i = 0; i < raft->peer_count; i++) {
+        if (i != raft->self_slot && sk_raft_is_fed(&raft->peers[i])) return false;
+    }
+    return true;
 }
 
 static bool is_active(const sk_raft_replica *raft)
@@ -25,36 +28,41 @@ static bool is_active(const sk_raft_replica *raft)
 static void schedule(sk_raft_replica *raft)
 {
     sk_ns interval = is_active(raft) ? raft->timing.heartbeat_active : raft->timing.heartbeat_idle;
-    raft->heartbeat_at = alone(raft) ? SK_NEVER : next_multiple(raft->now, interval);
+    raft->heartbeat_at = sk_raft_alone(raft) ? SK_NEVER : next_multiple(raft->now, interval);
 }
 
-uint64_t sk_raft_promise_ms(const sk_raft_replica *raft)
+uint64_t sk_raft_promise_ms(const sk_raft_replica *raft, const sk_raft_peer *to)
 {
+    if (to->id == raft->resting) return (raft->timing.heartbeat_idle + raft->timing.heartbeat_active) / SK_MS;
     if (raft->heartbeat_at == SK_NEVER || raft->heartbeat_at <= raft->now) return 1;
     return (raft->heartbeat_at - raft->now + SK_MS - 1) / SK_MS;
 }
 
 uint8_t sk_raft_answer_flags(const sk_raft_replica *raft)
 {
-    return (raft->recovering ? SK_RAFT_RECOVERING : 0) | (raft->eager ? SK_RAFT_EAGER : 0);
+    return (raft->recovering ? SK_RAFT_RECOVERING : 0) | (raft->eager ? SK_RAFT_EAGER : 0) |
+           (raft->witness ? SK_RAFT_WITNESS : 0);
 }
 
 // Repeats the current round to one peer. Its answer is still later than the round's start.
 void sk_raft_heartbeat_to(sk_raft_replica *raft, sk_raft_peer *peer)
 {
     SK_ASSERT(raft->role == SK_RAFT_LEADER && !sk_raft_is_self(raft, peer));
-    if (peer->down) return;
+    if (peer->down || !sk_raft_is_fed(peer)) return;
+    if (!peer->asked) peer->asked = raft->now;
+    peer->heartbeat_due = peer->id == raft->resting ? next_multiple(raft->now, raft->timing.heartbeat_idle) : 0;
     sk_raft_message message = {.kind = SK_RAFT_HEARTBEAT,
                                .flags = peer->lost ? SK_RAFT_REFILL : 0,
                                .term = raft->term,
                                .commit = raft->commit,
-                               .promise_ms = sk_raft_promise_ms(raft),
+                               .promise_ms = sk_raft_promise_ms(raft, peer),
                                .lease_ms = sk_raft_lease_ms(raft),
                                .trip_us = peer->round_trip / SK_US,
                                .round = raft->round,
                                .stamp = raft->now,
                                .heal = sk_raft_heal_of(raft, peer),
                                .boot = peer->boot};
+    sk_raft_witness_tell(raft, peer, &message);
     sk_raft_send(raft, peer->id, &message, 0, SK_SEND_URGENT);
 }
 
@@ -64,23 +72,26 @@ static void broadcast(sk_raft_replica *raft)
     sk_raft_reads_begin_round(raft);
     schedule(raft);
     for (size_t i = 0; i < raft->peer_count; i++) {
-        if (i != raft->self_slot) sk_raft_heartbeat_to(raft, &raft->peers[i]);
+        sk_raft_peer *peer = &raft->peers[i];
+        // The last round before an idle interval goes to all, because no tick would notice a missing answer.
+        bool spared = peer->id == raft->resting && raft->now < peer->heartbeat_due && is_active(raft);
+        if (i != raft->self_slot && !spared) sk_raft_heartbeat_to(raft, peer);
     }
-    if (alone(raft)) sk_raft_reads_settle(raft);
+    if (sk_raft_suffices_with(raft, NULL)) sk_raft_reads_settle(raft);
 }
 
 void sk_raft_heartbeat_begin(sk_raft_replica *raft)
 {
     raft->active_until = raft->now + 2 * raft->timing.heartbeat_active;
     schedule(raft);
-    raft->quorum_until = alone(raft) ? SK_NEVER : raft->heartbeat_at + sk_raft_election_timeout_max(raft);
+    raft->quorum_until = sk_raft_alone(raft) ? SK_NEVER : raft->heartbeat_at + sk_raft_election_timeout_max(raft);
     broadcast(raft);
     raft->flush = true;
 }
 
 void sk_raft_active(sk_raft_replica *raft)
 {
-    if (raft->role != SK_RAFT_LEADER || alone(raft)) return;
+    if (raft->role != SK_RAFT_LEADER || sk_raft_alone(raft)) return;
     raft->active_until = sk_raft_later(raft->active_until, raft->now + 2 * raft->timing.heartbeat_active);
     sk_ns soon = next_multiple(raft->now, raft->timing.heartbeat_active);
     raft->heartbeat_at = sk_raft_earlier(raft->heartbeat_at, soon);
@@ -101,6 +112,7 @@ static void tell_eager_peers(sk_raft_replica *raft)
 
 void sk_raft_heartbeat_tick(sk_raft_replica *raft)
 {
+    if (raft->now >= raft->quorum_until && sk_raft_suffices_with(raft, NULL)) raft->quorum_until = SK_NEVER;
     if (raft->now >= raft->quorum_until) {
         sk_raft_become_follower(raft, raft->term, 0); // check-quorum (R12)
         return;
@@ -133,6 +145,7 @@ void sk_raft_on_heartbeat(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
                               .boot = raft->boot,
                               .recovered = raft->recovered,
                               .received = raft->verified};
+    if (raft->witness) sk_raft_witness_store(raft, message, &answer);
     sk_raft_send(raft, from->id, &answer, 0, SK_SEND_URGENT);
 }
 
@@ -178,9 +191,12 @@ bool sk_raft_heard(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_mess
         sk_raft_ignore(raft, SK_RAFT_IGNORE_old_life);
         return false;
     }
+    from->witness = message->flags & SK_RAFT_WITNESS;
     if (message->boot > from->boot) new_life(raft, from, message);
     sk_raft_peer_recovering(raft, from, message->flags & SK_RAFT_RECOVERING);
     from->answered = raft->now;
+    from->asked = 0;
+    if (raft->transfer.until || sk_raft_members_changing(raft)) raft->flush = true;
     from->eager = message->flags & SK_RAFT_EAGER;
     if (from->eager && from->commit_told < raft->commit) raft->flush = true;
     sk_ns contact = sk_raft_majority(raft, answered_at);
@@ -234,6 +250,11 @@ void sk_raft_on_heartbeat_answer(sk_raft_replica *raft, sk_raft_peer *from, cons
     if (message->round > from->round) from->round = message->round;
     measure(raft, from, message->stamp);
     if (message->stamp <= raft->now) from->lease_from = sk_raft_later(from->lease_from, message->stamp);
+    if (from->witness) {
+        sk_raft_witness_answered(raft, from, message);
+        sk_raft_reads_settle(raft);
+        return;
+    }
     if (message->received > from->received) {
         from->received = message->received;
         from->progressed = raft->now;
@@ -244,7 +265,7 @@ void sk_raft_on_heartbeat_answer(sk_raft_replica *raft, sk_raft_peer *from, cons
         raft->flush = true;
     }
     retry_lost(raft, from);
-    if (from->progress != SK_RAFT_SNAPSHOT && from->matched < raft->log.last) {
+    if (from->progress != SK_RAFT_SNAPSHOT && from->matched < raft->log.last && from->id != raft->resting) {
         sk_raft_active(raft); // it lives and lags
         if (from->next <= raft->log.floor.index) raft->flush = true;
     }

@@ -20,9 +20,16 @@ static const uint32_t fields_of[SK_RAFT_KIND_END] = {
     [SK_RAFT_READ] = BIT(term) | BIT(boot) | BIT(request),
     [SK_RAFT_READ_ANSWER] = BIT(term) | BIT(boot) | BIT(request) | BIT(read_index),
     [SK_RAFT_SUSPECT] = BIT(term),
+    [SK_RAFT_TIMEOUT_NOW] = BIT(term) | BIT(commit),
 };
 
 _Static_assert(SK_RAFT_FIELD_COUNT <= 32, "fields_of holds a bit a field");
+
+static uint32_t fields_in(const sk_raft_message *message)
+{
+    const uint32_t for_witness = BIT(configuration_index) | BIT(configuration_term) | BIT(absent);
+    return fields_of[message->kind] | (message->flags & SK_RAFT_WITNESS ? for_witness : 0);
+}
 
 const char *sk_raft_kind_name(enum sk_raft_kind kind)
 {
@@ -38,7 +45,7 @@ sk_raft_writer sk_raft_writer_begin(sk_arena *arena, const sk_raft_message *mess
 {
     SK_ASSERT(message->kind > SK_RAFT_KIND_NONE && message->kind < SK_RAFT_KIND_END);
     SK_ASSERT(!entries_size || message->kind == SK_RAFT_APPEND);
-    uint32_t fields = fields_of[message->kind];
+    uint32_t fields = fields_in(message);
     size_t size = 2 + (size_t)__builtin_popcount(fields) * SK_VARINT_SIZE_MAX + entries_size;
     sk_raft_writer writer = {.arena = arena, .start = sk_arena_take(arena, size), .size = size};
     uint8_t *at = writer.start;
@@ -111,9 +118,8 @@ bool sk_raft_message_decode(sk_slice bytes, sk_raft_message *out)
     uint8_t kind = sk_read_u8(&reader);
     out->flags = sk_read_u8(&reader);
     if (reader.bad || kind <= SK_RAFT_KIND_NONE || kind >= SK_RAFT_KIND_END) return false;
-    if (out->flags & ~SK_RAFT_FLAGS_ALL) return false;
     out->kind = (enum sk_raft_kind)kind;
-    uint32_t fields = fields_of[kind];
+    uint32_t fields = fields_in(out);
     uint64_t greatest = 0;
     // Stamp and boot are only compared, never added to.
 #define X(name)                                                                                                   \

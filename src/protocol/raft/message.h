@@ -10,28 +10,31 @@
 #include "base/arena.h"
 #include "wire/codec.h"
 
-#define SK_RAFT_FIELDS(X)                                                                                \
-    X(term)       /* the sender's current term */                                                        \
-    X(last_index) /* a candidate's last entry */                                                         \
-    X(last_term)                                                                                         \
-    X(attempt)        /* numbers the pre-votes of one life */                                            \
-    X(previous_index) /* the entry just before those sent; in a rejection: the one that did not match */ \
-    X(previous_term)                                                                                     \
-    X(commit)         /* the leader's commit index */                                                    \
-    X(promise_ms)     /* the next message from this leader comes within so long */                       \
-    X(lease_ms)       /* the lease requested, counted from receipt; 0: none */                           \
-    X(trip_us)        /* the round trip to the receiver, as its leader measured it; 0: not known */      \
-    X(round)          /* numbers the heartbeat rounds of a term */                                       \
-    X(stamp)          /* the leader's clock, echoed */                                                   \
-    X(heal)           /* a recovering replica is healed once its durable log reaches here; 0: not yet */ \
-    X(boot)           /* the follower's life: its own in answers, whom the leader means in heartbeats */ \
-    X(recovered)      /* last index that the follower's life began with */                               \
-    X(received)       /* the follower's log equals the leader's up to here, in memory */                 \
-    X(match)          /* ... and on disk (the answer waited for it) */                                   \
-    X(conflict_index) /* first index of the conflicting term, or one past the follower's last */         \
-    X(conflict_term)  /* 0: the follower has no entry there */                                           \
-    X(request)        /* numbers the read requests of one life */                                        \
-    X(read_index)     /* reads asked for may be served once this is applied */
+#define SK_RAFT_FIELDS(X)                                                                                     \
+    X(term)       /* the sender's current term */                                                             \
+    X(last_index) /* a candidate's last entry */                                                              \
+    X(last_term)                                                                                              \
+    X(attempt)        /* numbers the pre-votes of one life */                                                 \
+    X(previous_index) /* the entry just before those sent; in a rejection: the one that did not match */      \
+    X(previous_term)                                                                                          \
+    X(commit)              /* the leader's commit index */                                                    \
+    X(promise_ms)          /* the next message from this leader comes within so long */                       \
+    X(lease_ms)            /* the lease requested, counted from receipt; 0: none */                           \
+    X(trip_us)             /* the round trip to the receiver, as its leader measured it; 0: not known */      \
+    X(round)               /* numbers the heartbeat rounds of a term */                                       \
+    X(stamp)               /* the leader's clock, echoed */                                                   \
+    X(heal)                /* a recovering replica is healed once its durable log reaches here; 0: not yet */ \
+    X(boot)                /* the follower's life: its own in answers, whom the leader means in heartbeats */ \
+    X(recovered)           /* last index that the follower's life began with */                               \
+    X(received)            /* the follower's log equals the leader's up to here, in memory */                 \
+    X(match)               /* ... and on disk (the answer waited for it) */                                   \
+    X(conflict_index)      /* first index of the conflicting term, or one past the follower's last */         \
+    X(conflict_term)       /* 0: the follower has no entry there */                                           \
+    X(request)             /* numbers the read requests of one life */                                        \
+    X(read_index)          /* reads asked for may be served once this is applied */                           \
+    X(configuration_index) /* with SK_RAFT_WITNESS: a configuration entry (witness.c) */                      \
+    X(configuration_term)                                                                                     \
+    X(absent) /* 1: the candidate is not present in that configuration */
 
 enum sk_raft_field {
 #define X(name) SK_RAFT_FIELD_##name,
@@ -43,7 +46,9 @@ enum sk_raft_field {
 #define SK_RAFT_KINDS(X) \
     X(PREVOTE)           \
     X(PREVOTE_ANSWER)    \
-    X(VOTE) X(VOTE_ANSWER) X(APPEND) X(APPEND_ANSWER) X(HEARTBEAT) X(HEARTBEAT_ANSWER) X(READ) X(READ_ANSWER) X(SUSPECT)
+    X(VOTE)              \
+    X(VOTE_ANSWER)       \
+    X(APPEND) X(APPEND_ANSWER) X(HEARTBEAT) X(HEARTBEAT_ANSWER) X(READ) X(READ_ANSWER) X(SUSPECT) X(TIMEOUT_NOW)
 
 enum sk_raft_kind {
     SK_RAFT_KIND_NONE,
@@ -61,8 +66,9 @@ enum sk_raft_flag {
     SK_RAFT_EVERYBODY = 16, // the candidate needs every vote, because it is founding the cluster
     // The sender's term and entries may not be durable: the message is information, not an acknowledgement.
     SK_RAFT_UNSAVED = 32,
-    SK_RAFT_EAGER = 64, // an answer: tell me of each commit at once, not with the next append or heartbeat
-    SK_RAFT_FLAGS_ALL = 127,
+    SK_RAFT_EAGER = 64,    // an answer: tell me of each commit at once, not with the next append or heartbeat
+    SK_RAFT_WITNESS = 128, // the fields for a witness follow; in an answer: the sender is one
+    SK_RAFT_HANDED_OVER = SK_RAFT_REFILL, // in a VOTE: the previous term's leader has stepped down for the candidate
 };
 
 // Greater numbers are invalid, and could overflow sums.

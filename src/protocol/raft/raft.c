@@ -80,7 +80,7 @@ void sk_raft_refuse(sk_raft_replica *raft, uint64_t request, int why)
 
 static sk_replica *open_replica(const sk_setup *setup)
 {
-    SK_ASSERT(setup->member_count > 0 && setup->member_count <= SK_VOTERS_MAX);
+    SK_ASSERT(setup->member_count <= SK_MEMBERS_MAX);
     SK_ASSERT(setup->timing.heartbeat_active > 0 && setup->timing.heartbeat_idle >= setup->timing.heartbeat_active);
     SK_ASSERT(setup->timing.election_min > 0 && setup->timing.election_max >= setup->timing.election_min);
     SK_ASSERT(setup->limits.inflight_count_max > 0);
@@ -93,26 +93,21 @@ static sk_replica *open_replica(const sk_setup *setup)
     raft->limits = setup->limits;
     raft->timing = setup->timing;
     raft->lease = setup->lease;
+    raft->witness = setup->witness;
+    raft->standby = setup->standby;
+    raft->tie_break = setup->tie_break;
     raft->now = setup->now;
     sk_prng_init(&raft->prng, setup->seed);
     sk_raft_position base = {setup->recovery.snapshot_position, setup->recovery.snapshot_epoch};
     sk_raft_log_init(&raft->log, base, setup->limits.window_bytes_max);
     raft->commit = raft->applied = raft->base_shown = base.index;
     raft->term = base.term;
-    raft->self_slot = setup->member_count;
-    for (size_t i = 0; i < setup->member_count; i++) {
-        sk_raft_peer *peer = &raft->peers[raft->peer_count++];
-        SK_ASSERT(setup->members[i].role == SK_MEMBER_VOTER); // learners come with membership change
-        peer->id = setup->members[i].id;
-        if (peer->id == setup->self) peer->mark = setup->mark;
-        sk_ring_init(&peer->inflight, sizeof(sk_raft_inflight));
-        if (peer->id == setup->self) raft->self_slot = i;
-    }
-    SK_ASSERT(raft->self_slot < raft->peer_count);
     sk_raft_seats_init(&raft->seats, setup->members, setup->member_count);
     if (base.index) sk_raft_seats_reset(&raft->seats, base.index, setup->recovery.snapshot_seats);
+    sk_raft_seating_changed(raft);
+    sk_raft_members_wanted(raft, &setup->wanted);
     sk_ring_init(&raft->reads, sizeof(sk_raft_read));
-    raft->election_at = raft->heartbeat_at = raft->quorum_until = raft->suspect_at = SK_NEVER;
+    raft->election_at = raft->heartbeat_at = raft->quorum_until = raft->suspect_at = raft->batch_at = SK_NEVER;
     return (sk_replica *)(void *)raft;
 }
 
@@ -120,6 +115,7 @@ static void close_replica(sk_replica *replica)
 {
     sk_raft_replica *raft = own(replica);
     for (size_t i = 0; i < raft->peer_count; i++) sk_ring_deinit(&raft->peers[i].inflight);
+    sk_free(raft->peers);
     sk_ring_deinit(&raft->reads);
     sk_raft_seats_deinit(&raft->seats);
     sk_raft_log_deinit(&raft->log);
@@ -131,7 +127,7 @@ static void close_replica(sk_replica *replica)
 static void on_submit(sk_raft_replica *raft, uint64_t request, sk_slice command)
 {
     SK_ASSERT(request != 0);
-    if (raft->role != SK_RAFT_LEADER || sk_raft_chartering(raft)) {
+    if (raft->role != SK_RAFT_LEADER || sk_raft_chartering(raft) || raft->transfer.draining) {
         sk_raft_refuse(raft, request, SK_ENOTLEADER);
         return;
     }
@@ -147,7 +143,7 @@ static void on_submit(sk_raft_replica *raft, uint64_t request, sk_slice command)
 static void on_read(sk_raft_replica *raft, uint64_t request)
 {
     SK_ASSERT(request != 0);
-    if (!raft->leader) {
+    if (!raft->leader || raft->witness) {
         sk_raft_refuse(raft, request, SK_ENOTLEADER);
     } else if (raft->submits_pending + raft->reads_pending >= raft->limits.pending_max) {
         sk_raft_refuse(raft, request, SK_EBUSY);
@@ -158,8 +154,8 @@ static void on_read(sk_raft_replica *raft, uint64_t request)
 
 static void on_link(sk_raft_replica *raft, const sk_event *event)
 {
-    sk_raft_peer *peer = sk_raft_peer_find(raft, event->link.peer);
-    if (!peer || sk_raft_is_self(raft, peer)) return;
+    sk_raft_peer *peer = sk_raft_peer_ensure(raft, event->link.peer);
+    if (sk_raft_is_self(raft, peer)) return;
     if (event->link.up && event->link.mark != peer->mark) sk_raft_peer_replaced(raft, peer, event->link.mark);
     bool was_linked = peer->linked;
     peer->linked = event->link.up;
@@ -176,6 +172,7 @@ static void on_link(sk_raft_replica *raft, const sk_event *event)
     if (raft->role == SK_RAFT_LEADER && !event->link.up && peer->progress == SK_RAFT_SNAPSHOT) {
         sk_raft_snapshot_sent(raft, peer, raft->log.base, false);
     }
+    if (raft->resting || raft->witnessed || raft->tie_break) raft->flush = true; // it may change who is needed
     if (!event->link.up && raft->leader == peer->id) sk_raft_leader_link_down(raft);
 }
 
@@ -211,6 +208,20 @@ void sk_raft_halt(sk_raft_replica *raft, const char *why)
     raft->flush = false;
 }
 
+static void leader_tick(sk_raft_replica *raft)
+{
+    for (size_t i = 0; i < raft->peer_count; i++) sk_raft_measure_lag(raft, &raft->peers[i]);
+    sk_raft_lazy_tick(raft);
+    sk_raft_heartbeat_tick(raft);
+    if (raft->role != SK_RAFT_LEADER) return;
+    sk_raft_witness_tick(raft);
+    sk_raft_tie_tick(raft);
+    sk_raft_members_tick(raft);
+    sk_raft_seating_tick(raft);
+    sk_raft_replicate(raft);
+    sk_raft_transfer_tick(raft);
+}
+
 static void on_tick(sk_raft_replica *raft)
 {
     raft->flush = false;
@@ -218,11 +229,8 @@ static void on_tick(sk_raft_replica *raft)
     sk_raft_lease_grant_tick(raft);
     sk_raft_suspect_tick(raft);
     sk_raft_election_tick(raft);
-    if (raft->role == SK_RAFT_LEADER) {
-        sk_raft_heartbeat_tick(raft);
-        if (raft->role == SK_RAFT_LEADER) sk_raft_seating_tick(raft);
-        if (raft->role == SK_RAFT_LEADER) sk_raft_replicate(raft);
-    }
+    if (raft->role == SK_RAFT_LEADER) leader_tick(raft);
+    sk_raft_peers_prune(raft);
     sk_raft_keep_for_peers(raft);
     sk_raft_reads_tick(raft);
 }
@@ -256,13 +264,16 @@ static void dispatch(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
     case SK_RAFT_PREVOTE_ANSWER: sk_raft_on_prevote_answer(raft, from, message); break;
     case SK_RAFT_VOTE: sk_raft_on_vote(raft, from, message); break;
     case SK_RAFT_VOTE_ANSWER: sk_raft_on_vote_answer(raft, from, message); break;
-    case SK_RAFT_APPEND: sk_raft_on_append(raft, from, message); break;
+    case SK_RAFT_APPEND:
+        if (!raft->witness) sk_raft_on_append(raft, from, message);
+        break;
     case SK_RAFT_APPEND_ANSWER: sk_raft_on_append_answer(raft, from, message); break;
     case SK_RAFT_HEARTBEAT: sk_raft_on_heartbeat(raft, from, message); break;
     case SK_RAFT_HEARTBEAT_ANSWER: sk_raft_on_heartbeat_answer(raft, from, message); break;
     case SK_RAFT_READ: sk_raft_on_read(raft, from, message); break;
     case SK_RAFT_READ_ANSWER: sk_raft_on_read_answer(raft, from, message); break;
     case SK_RAFT_SUSPECT: sk_raft_on_suspect(raft, from, message); break;
+    case SK_RAFT_TIMEOUT_NOW: sk_raft_on_timeout_now(raft, message); break;
     case SK_RAFT_KIND_NONE:
     case SK_RAFT_KIND_END: SK_UNREACHABLE();
     }
@@ -292,7 +303,8 @@ static void on_receive(sk_raft_replica *raft, sk_node_id id, sk_slice bytes, sk_
         dispatch(raft, from, &message);
         return;
     }
-    if (message.kind == SK_RAFT_VOTE && message.term >= raft->term && sk_raft_sticky(raft, id)) {
+    bool handed_over = message.flags & SK_RAFT_HANDED_OVER;
+    if (message.kind == SK_RAFT_VOTE && message.term >= raft->term && !handed_over && sk_raft_sticky(raft, id)) {
         sk_raft_ignore(raft, SK_RAFT_IGNORE_leader_alive);
         return;
     }
@@ -322,8 +334,14 @@ static void on_event(sk_raft_replica *raft, const sk_event *event)
     case SK_EVENT_SUBMIT: on_submit(raft, event->submit.request, event->submit.command); break;
     case SK_EVENT_READ: on_read(raft, event->read.request); break;
     case SK_EVENT_MEMBERS:
-    case SK_EVENT_TRANSFER:
-    case SK_EVENT_POLICY: break;
+        sk_raft_members_wanted(raft, &event->members);
+        sk_raft_peers_prune(raft);
+        break;
+    case SK_EVENT_TRANSFER: sk_raft_transfer_begin(raft, event->transfer.to, event->transfer.within); break;
+    case SK_EVENT_POLICY:
+        raft->policy = event->policy;
+        raft->flush = true;
+        break;
     case SK_EVENT_WAITING: sk_raft_await_leader(raft); break;
     case SK_EVENT_DURABLE: on_durable(raft, event->durable.number); break;
     case SK_EVENT_RECORDS:
@@ -374,7 +392,10 @@ static sk_status status(const sk_replica *replica)
     const sk_raft_replica *raft = own_const(replica);
     // not serving until all founders have the charter
     bool waits = raft->role == SK_RAFT_LEADER && sk_raft_chartering(raft);
-    return (sk_status){.role = waits ? SK_ROLE_CANDIDATE : roles[raft->role],
+    bool learns = raft->role == SK_RAFT_FOLLOWER && !sk_raft_own(raft)->seat.votes && !raft->witness;
+    return (sk_status){.role = waits    ? SK_ROLE_CANDIDATE
+                               : learns ? SK_ROLE_LEARNER
+                                        : roles[raft->role],
                        .leader = waits ? 0 : raft->leader,
                        .epoch = raft->term,
                        .first = raft->base_shown + 1,
@@ -383,7 +404,9 @@ static sk_status status(const sk_replica *replica)
                        .committed = raft->commit,
                        .applied = raft->applied,
                        .recovering = raft->recovering,
-                       .seated = raft->peers[raft->self_slot].seated,
+                       .seated = sk_raft_own(raft)->seated || raft->witness,
+                       .transferring = raft->transfer.until != 0,
+                       .disk_latency = raft->disk,
                        .founding = sk_raft_cluster_number(raft),
                        .why = raft->why};
 }
@@ -394,7 +417,9 @@ static void step_end(sk_raft_replica *raft)
     sk_status now = status((const sk_replica *)(const void *)raft);
     if (now.role != raft->shown.role || now.leader != raft->shown.leader || now.epoch != raft->shown.epoch ||
         now.recovering != raft->shown.recovering || now.seated != raft->shown.seated ||
-        now.founding != raft->shown.founding) {
+        now.founding != raft->shown.founding || now.transferring != raft->shown.transferring ||
+        raft->seats.applied.entry.index != raft->configuration_shown) {
+        raft->configuration_shown = raft->seats.applied.entry.index;
         sk_effects_add(raft->out, SK_EFFECT_STATUS);
         raft->shown = now;
     }
@@ -445,6 +470,8 @@ static sk_ns deadline(const sk_replica *replica)
     at = sk_raft_earlier(at, raft->suspect_at);
     if (raft->role != SK_RAFT_LEADER) return at;
     at = sk_raft_earlier(at, sk_raft_earlier(raft->heartbeat_at, raft->quorum_until));
+    at = sk_raft_earlier(at, raft->batch_at);
+    if (raft->transfer.until) at = sk_raft_earlier(at, raft->transfer.until);
     for (size_t i = 0; i < raft->peer_count; i++) {
         const sk_raft_peer *peer = &raft->peers[i];
         if (peer->blocked_until > raft->now && !peer->down) at = sk_raft_earlier(at, peer->blocked_until);
@@ -463,17 +490,20 @@ static sk_peer_status peer_status(const sk_replica *replica, sk_node_id id)
     for (size_t i = 0; i < raft->peer_count; i++) {
         const sk_raft_peer *peer = &raft->peers[i];
         if (peer->id != id) continue;
-        const sk_raft_configuration *now = sk_raft_seats_now(&raft->seats);
-        if (sk_raft_is_self(raft, peer)) return (sk_peer_status){.seat = now->marks[i], .times = now->times[i]};
-        bool leads = raft->role == SK_RAFT_LEADER;
+        const sk_raft_seat *applied = sk_raft_seat_find(&raft->seats.applied, id);
+        bool self = sk_raft_is_self(raft, peer), leads = raft->role == SK_RAFT_LEADER && !self;
+        bool outvoted = leads && peer->outvoted && peer == sk_raft_tie_partner(raft, SK_RAFT_NEW);
         return (sk_peer_status){.matched = leads ? peer->matched : 0,
                                 .round_trip = peer->round_trip,
                                 .heard = peer->heard,
                                 .linked = peer->linked,
                                 .boot = leads ? peer->boot : 0,
                                 .recovering = leads && peer->recovering,
-                                .seat = now->marks[i],
-                                .times = now->times[i]};
+                                .seat = peer->seat.mark,
+                                .times = sk_raft_seats_now(&raft->seats)->times[peer->seat.id],
+                                .votes = peer->seat.votes != 0,
+                                .witness = peer->seat.witness || (self && raft->witness),
+                                .absent = peer->seat.absent || (applied && applied->absent) || outvoted};
     }
     return (sk_peer_status){0};
 }
@@ -483,7 +513,12 @@ static void seats(const sk_replica *replica, sk_buffer *out)
     const sk_raft_replica *raft = own_const(replica);
     const sk_raft_configuration *applied = &raft->seats.applied;
     uint8_t bytes[SK_RAFT_CONFIGURATION_SIZE_MAX];
-    if (applied->known) sk_buffer_append_slice(out, sk_raft_seats_encode_all(&raft->seats, applied, bytes));
+    if (applied->known) sk_buffer_append_slice(out, sk_raft_seats_encode_all(applied, bytes));
+}
+
+static void configuration(const sk_replica *replica, sk_configuration *out)
+{
+    sk_raft_members_report(own_const(replica), out);
 }
 
 static void check(const sk_replica *replica)
@@ -514,6 +549,7 @@ const sk_protocol sk_raft = {
     .status = status,
     .peer_status = peer_status,
     .seats = seats,
+    .configuration = configuration,
     .check = check,
     .detail = detail,
     .describe = sk_raft_message_describe,

@@ -18,6 +18,8 @@
 //   charter     the configuration entry that names the founding directories
 //   founding    a replica whose log is empty, ends with a charter, gives its seat to another directory, or is damaged.
 //               To lead it needs the votes of all members, all of them founding too (seating.c)
+//   joint       a configuration with two sets of voters; a quorum is a majority of each (members.c)
+//   witness     a voter without a log. It stores which configuration says who is absent (witness.c)
 //   recovering  a replica that lost records it may have acknowledged. It follows, but neither votes nor counts
 //
 // Invariants (check.c)
@@ -31,17 +33,17 @@
 //   I7   entries that are not durable, or that a request waits for, are in memory
 //   I8   reads are queued in order, confirmed ones first; round and request numbers rise
 //   I9   a halted replica neither leads nor votes; nor does a recovering one, except in founding
-//   I10  seats change one at a time, after the previous change and an entry of the leader's term are committed
+//   I10  a seat or the voters change only after the previous change and an entry of the leader's term are committed
 //
 // Transitions (election.c: moves)
 //   follower     -> precandidate   election timeout, or the link to the leader broke
-//   precandidate -> candidate      a majority would vote for us
+//   precandidate -> candidate      a majority would vote for us, or the leader has handed over (transfer.c)
 //   candidate    -> leader         a majority did, and our own vote is durable
 //   candidate    -> precandidate   no majority in time
 //   any of them  -> follower       a newer term, or a message from this term's leader; a leader: check-quorum failed
 //   any          -> halted         the disk failed
 //
-// Membership is fixed. Quorums over `peers` are counted only by sk_raft_majority() and sk_quorum_granted().
+// Quorums are counted in peers.c.
 #ifndef SK_PROTOCOL_RAFT_RAFT_H
 #define SK_PROTOCOL_RAFT_RAFT_H
 
@@ -61,19 +63,19 @@ enum sk_raft_role {
 };
 
 // Reasons for ignoring a message or event. Each has a counter.
-#define SK_RAFT_REASONS(X)                                                             \
-    X(malformed)             /* not a message, or a field that cannot be */            \
-    X(not_member)            /* from nobody of the configuration, or from ourselves */ \
-    X(old_term)              /* an answer to an earlier term */                        \
-    X(wrong_role)            /* an answer to a role we no longer have */               \
-    X(leader_alive)          /* a candidate while the leader is alive */               \
-    X(second_leader)         /* two leaders in one term */                             \
-    X(conflict_below_commit) /* an append that would change what is committed */       \
-    X(impossible_index)      /* an answer about entries that we never sent */          \
-    X(stale)                 /* repeated or overtaken */                               \
-    X(old_life)              /* an answer from before the peer's last start */         \
-    X(read_full)             /* more read requests than we keep */                     \
-    X(snapshot_old)          /* a snapshot not newer than what is applied */           \
+#define SK_RAFT_REASONS(X)                                                            \
+    X(malformed)             /* not a message, or a field that cannot be */           \
+    X(not_member)            /* from a node that we do not know, or from ourselves */ \
+    X(old_term)              /* an answer to an earlier term */                       \
+    X(wrong_role)            /* an answer to a role we no longer have */              \
+    X(leader_alive)          /* a candidate while the leader is alive */              \
+    X(second_leader)         /* two leaders in one term */                            \
+    X(conflict_below_commit) /* an append that would change what is committed */      \
+    X(impossible_index)      /* an answer about entries that we never sent */         \
+    X(stale)                 /* repeated or overtaken */                              \
+    X(old_life)              /* an answer from before the peer's last start */        \
+    X(read_full)             /* more read requests than we keep */                    \
+    X(snapshot_old)          /* a snapshot not newer than what is applied */          \
     X(halted)
 
 enum sk_raft_reason {
@@ -98,7 +100,11 @@ typedef struct sk_raft_inflight {
 
 typedef struct sk_raft_peer {
     sk_node_id id;
-    bool seated;       // it counts towards majorities, according to our log
+    sk_raft_seat seat; // in our latest configuration; zeros if it is no member
+    sk_member wanted;  // in the wanted membership; likewise
+    bool witness;      // its answers say so
+    bool picked;       // scratch, for sk_raft_picked_suffice
+    bool seated;       // the linked directory holds the seat, according to our log
     bool granted;      // it gave us its vote or pre-vote in this attempt,
     bool whole;        // and had lost no records then
     sk_mark mark;      // the directory last linked under this id; the fields below describe it
@@ -136,6 +142,15 @@ typedef struct sk_raft_peer {
     uint64_t heal_index;   // an entry appended after it said that it is recovering; 0: none yet
     bool eager;            // its last answer had SK_RAFT_EAGER
     uint64_t commit_told;  // as of the last heartbeat sent for that reason
+    uint64_t goal;         // our last index at `goal_at`, which it has yet to reach; 0: none
+    sk_ns goal_at;
+    sk_ns took;          // to reach the previous goal; SK_NEVER: it has reached none
+    sk_ns asked;         // our first heartbeat since it last answered; 0: none
+    sk_ns heartbeat_due; // when it needs a heartbeat even if it rests
+    sk_ns awake_until;   // it does not rest before then
+    sk_ns absent_until;  // it does not return before then
+    bool outvoted;       // absent under the tie-break
+    uint64_t told;       // a witness: the configuration last named to it; `matched` is the one that it has stored
 } sk_raft_peer;
 
 // A read waiting here, or a peer's request for a read index.
@@ -149,6 +164,14 @@ typedef struct sk_raft_read {
     sk_ns since;
 } sk_raft_read;
 
+typedef struct sk_raft_transfer {
+    sk_ns until;       // 0: no transfer is under way
+    sk_node_id to;     // 0: any voter
+    uint64_t round;    // the target must answer this one
+    bool draining;     // submits are refused
+    sk_ns pause_until; // after a failure, we start none by ourselves before then
+} sk_raft_transfer;
+
 typedef struct sk_raft_replica {
     sk_node_id self;
     sk_mark mark; // 0: this directory has none
@@ -156,6 +179,8 @@ typedef struct sk_raft_replica {
     sk_limits limits;
     sk_timing timing;
     sk_lease lease;
+    sk_policy policy;
+    bool witness, standby, tie_break; // as in the setup
     sk_prng prng;
     sk_ns now;
     sk_effects *out; // within a step
@@ -167,6 +192,7 @@ typedef struct sk_raft_replica {
     bool founded_by_us; // in this life we gave this term's vote to a founding candidate
     bool by_number;     // this replica took part before marks existed
     bool recovering;
+    sk_raft_position stored;   // a witness: the newest configuration entry that it was told of
     uint64_t lease_granted_ms; // the longest lease ever granted; a restart honours one of this length
     uint64_t state_record;     // the record that holds them
     uint64_t record_last;
@@ -180,10 +206,11 @@ typedef struct sk_raft_replica {
     sk_node_id leader;
     const char *why;
     bool started;
-    bool eager;        // as in the last event
-    bool first_choice; // campaigns early, once
-    bool flush;        // something waits for the tick at the end of the turn
-    sk_status shown;   // as of the last status effect
+    bool eager;                   // as in the last event
+    bool first_choice;            // campaigns early, once
+    bool flush;                   // something waits for the tick at the end of the turn
+    sk_status shown;              // as of the last status effect
+    uint64_t configuration_shown; // likewise
 
     sk_raft_log log;
     uint64_t commit;
@@ -197,10 +224,12 @@ typedef struct sk_raft_replica {
     uint32_t submits_pending;
     uint32_t reads_pending; // of this node
 
-    sk_raft_peer peers[SK_VOTERS_MAX]; // the configuration, ourselves included
+    sk_raft_peer *peers; // ourselves included; moves when it grows (peers.c)
     size_t peer_count;
     size_t self_slot;
     sk_raft_seats seats;
+    bool joint, witnessed; // the latest configuration is joint; it has a witness
+    uint64_t wanted_version;
 
     // Measurements (timeouts.c). They rise at once and decay slowly.
     sk_ns lateness;       // of the leader's promised messages
@@ -220,6 +249,7 @@ typedef struct sk_raft_replica {
     sk_ns suspect_at;  // when to check that it has responded; SK_NEVER: no request
     bool suspected;    // SUSPECT was sent, and the leader has been silent since
     uint64_t attempt;
+    uint32_t passes; // election timeouts that we left to others since a leader was last heard
     sk_ns ask_retry_at;
     uint64_t ask; // the last READ request number of this life
 
@@ -229,6 +259,10 @@ typedef struct sk_raft_replica {
     sk_ns active_until;
     sk_ns quorum_until; // steps down then, unless a majority answers before
     uint64_t round;
+    sk_raft_transfer transfer;
+    sk_node_id resting; // the follower that is fed lazily now; 0: none
+    uint64_t batch_end; // it may be sent entries up to here
+    sk_ns batch_at;     // when it gets the rest
 
     sk_ring reads; // sk_raft_read, those answered first
     size_t reads_answered;
@@ -248,6 +282,17 @@ static inline sk_raft_peer *sk_raft_peer_find(sk_raft_replica *raft, sk_node_id 
 static inline bool sk_raft_is_self(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
     return peer == &raft->peers[raft->self_slot];
+}
+
+static inline const sk_raft_peer *sk_raft_own(const sk_raft_replica *raft)
+{
+    return &raft->peers[raft->self_slot];
+}
+
+// Whether a leader replicates to it. That includes a leaving node, so that it learns of its removal.
+static inline bool sk_raft_is_fed(const sk_raft_peer *peer)
+{
+    return peer->seat.id || peer->wanted.id;
 }
 
 static inline sk_ns sk_raft_earlier(sk_ns a, sk_ns b)
@@ -297,6 +342,7 @@ void sk_raft_on_prevote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft
 void sk_raft_on_prevote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 void sk_raft_on_vote(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 void sk_raft_on_vote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
+void sk_raft_on_timeout_now(sk_raft_replica *raft, const sk_raft_message *message);
 
 // ---- timeouts.c ----
 
@@ -341,9 +387,70 @@ void sk_raft_on_heartbeat(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
 void sk_raft_on_heartbeat_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 // Common handling of a follower's answers in this term. False: it is from an earlier life and must be ignored.
 bool sk_raft_heard(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
-uint64_t sk_raft_promise_ms(const sk_raft_replica *raft);
+uint64_t sk_raft_promise_ms(const sk_raft_replica *raft, const sk_raft_peer *to);
+bool sk_raft_alone(const sk_raft_replica *raft); // there is no other member, nor is one wanted
 uint8_t sk_raft_answer_flags(const sk_raft_replica *raft);
 bool sk_raft_round_answered(const sk_raft_replica *raft, uint64_t round);
+
+// ---- peers.c: the table of peers, and quorums ----
+
+// These three invalidate pointers to peers when they add or drop one.
+sk_raft_peer *sk_raft_peer_ensure(sk_raft_replica *raft, sk_node_id id);
+void sk_raft_peers_prune(sk_raft_replica *raft);
+void sk_raft_seating_changed(sk_raft_replica *raft); // the configuration or the linked directories changed
+
+typedef uint64_t (*sk_raft_value)(const sk_raft_replica *raft, const sk_raft_peer *peer);
+// The greatest value that a quorum of the latest configuration has reached.
+uint64_t sk_raft_majority(const sk_raft_replica *raft, sk_raft_value value);
+bool sk_raft_picked_suffice(const sk_raft_replica *raft); // the peers with `picked` set are a quorum
+bool sk_raft_suffices_with(sk_raft_replica *raft, const sk_raft_peer *other); // we and `other` (or NULL) are one
+// The other voter of `set`, if the tie-break lets us go on without it; else NULL.
+sk_raft_peer *sk_raft_tie_partner(const sk_raft_replica *raft, uint8_t set);
+
+bool sk_raft_answers(const sk_raft_replica *raft, const sk_raft_peer *peer); // lately, and is not recovering
+void sk_raft_measure_lag(const sk_raft_replica *raft, sk_raft_peer *peer);
+bool sk_raft_caught_up(const sk_raft_replica *raft, const sk_raft_peer *peer);
+// An entry has been waiting for the peer for at least this long.
+static inline sk_ns sk_raft_lag(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    return peer->goal ? raft->now - peer->goal_at : 0;
+}
+
+// ---- members.c ----
+
+void sk_raft_members_wanted(sk_raft_replica *raft, const sk_membership *wanted);
+bool sk_raft_members_changing(const sk_raft_replica *raft);
+void sk_raft_members_tick(sk_raft_replica *raft); // leader: appends the next step towards the wanted members
+void sk_raft_members_report(const sk_raft_replica *raft, sk_configuration *out);
+bool sk_raft_may_stand(const sk_raft_replica *raft);              // for election
+bool sk_raft_may_configure(const sk_raft_replica *raft);          // I10
+sk_raft_configuration sk_raft_draft(const sk_raft_replica *raft); // a copy of the latest configuration, to change
+// Appends the draft. only: the one seat that changed, or 0.
+void sk_raft_configure(sk_raft_replica *raft, sk_raft_configuration *draft, sk_node_id only);
+
+// ---- witness.c ----
+
+// On the witness:
+bool sk_raft_witness_grants(const sk_raft_replica *raft, const sk_raft_message *ask);
+void sk_raft_witness_store(sk_raft_replica *raft, const sk_raft_message *heartbeat, sk_raft_message *answer);
+// These two add to a message what a witness needs.
+void sk_raft_witness_ask(const sk_raft_replica *raft, sk_raft_message *ask);
+void sk_raft_witness_tell(const sk_raft_replica *raft, sk_raft_peer *peer, sk_raft_message *heartbeat);
+// On the leader:
+void sk_raft_witness_hurry(sk_raft_replica *raft); // tells a new configuration before the next heartbeat is due
+void sk_raft_witness_answered(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *answer);
+uint64_t sk_raft_witness_counts_for(const sk_raft_replica *raft, const sk_raft_peer *witness);
+void sk_raft_witness_review(sk_raft_replica *raft, sk_raft_configuration *draft); // notes witnesses and absent voters
+void sk_raft_witness_tick(sk_raft_replica *raft);
+uint64_t sk_raft_tie_limit(const sk_raft_replica *raft); // nothing above it commits yet
+void sk_raft_tie_tick(sk_raft_replica *raft);
+
+// ---- transfer.c, lazy.c ----
+
+void sk_raft_transfer_begin(sk_raft_replica *raft, sk_node_id to, sk_ns within);
+void sk_raft_transfer_tick(sk_raft_replica *raft); // may step down
+void sk_raft_lazy_tick(sk_raft_replica *raft);
+void sk_raft_lazy_wake(sk_raft_replica *raft, sk_raft_peer *peer); // its clients wait for us
 
 // ---- seating.c: who is counted, and who gets a seat ----
 
@@ -356,7 +463,6 @@ static inline bool sk_raft_chartering(const sk_raft_replica *raft)
 bool sk_raft_founding(const sk_raft_replica *raft);
 // The number that the first charter drew; 0 while that charter may still be replaced.
 uint64_t sk_raft_cluster_number(const sk_raft_replica *raft);
-void sk_raft_seating_changed(sk_raft_replica *raft); // the seats or the linked directories changed
 // A different directory is now linked under the peer's id: forgets what was known about the old one.
 void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark mark);
 // The end of our log for comparing with `candidate`'s. Ignores a trailing charter that names the candidate but that it
@@ -380,10 +486,9 @@ sk_ns sk_raft_retry_after(const sk_raft_replica *raft, const sk_raft_peer *peer)
 
 // ---- commit.c ----
 
-uint64_t sk_raft_majority(const sk_raft_replica *raft,
-                          uint64_t (*value)(const sk_raft_replica *raft, const sk_raft_peer *peer));
-void sk_raft_commit_advance(sk_raft_replica *raft);                // leader
-void sk_raft_commit_learn(sk_raft_replica *raft, uint64_t commit); // follower
+uint64_t sk_raft_durable_at(const sk_raft_replica *raft, const sk_raft_peer *peer); // the last index it counts for
+void sk_raft_commit_advance(sk_raft_replica *raft);                                 // leader
+void sk_raft_commit_learn(sk_raft_replica *raft, uint64_t commit);                  // follower
 void sk_raft_apply(sk_raft_replica *raft);
 void sk_raft_apply_records(sk_raft_replica *raft, const sk_event *event);
 // Refuses all uncommitted submits: their outcome is unknown.

@@ -6,7 +6,6 @@
 //   follower  asks the leader for that index, once per turn, under a fresh request number. An answer serves the
 //             reads of that request and of earlier ones
 #include "base/assert.h"
-#include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
 
 static sk_raft_read *read_at(const sk_raft_replica *raft, size_t i)
@@ -109,11 +108,11 @@ void sk_raft_on_read(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
         answer_read(raft, &read, SK_RAFT_REJECTED);
         return;
     }
+    sk_raft_lazy_wake(raft, from);
     // The request shows that the follower was still in this term after the read arrived, so it counts as an answer to a
     // round. That holds only if we know this life of it and it is not recovering.
     bool counts = message->boot == from->boot && !from->recovering && !(message->flags & SK_RAFT_UNSAVED);
-    size_t confirmed = (size_t)raft->peers[raft->self_slot].seated + (from->seated && !sk_raft_is_self(raft, from));
-    if (counts && raft->commit >= raft->term_start && sk_quorum_granted(confirmed, raft->peer_count)) {
+    if (counts && raft->commit >= raft->term_start && sk_raft_suffices_with(raft, from)) {
         read.index = raft->commit;
         answer_read(raft, &read, 0);
         sk_raft_active(raft); // it may be waiting for entries: speed up heartbeats

@@ -6,17 +6,20 @@
 #include "protocol/raft/raft.h"
 #include "wire/codec.h"
 
-enum { STATE_RECOVERING = 1, STATE_BY_NUMBER = 2, STATE_SIZE = 12 };
+enum { STATE_RECOVERING = 1, STATE_BY_NUMBER = 2, STATE_SIZE = 12, STATE_SIZE_WITNESS = 28 };
 
 // State record: vote u8, flags u8, then optionally the longest lease granted in ms (u16) and the mark voted for (u64).
+// A witness adds the index and term of the stored configuration (u64 each).
 void sk_raft_state_write(sk_raft_replica *raft)
 {
     if (!raft->state_dirty) return;
     raft->state_dirty = false;
-    uint8_t bytes[STATE_SIZE] = {(uint8_t)raft->vote, raft->recovering && !raft->healing ? STATE_RECOVERING : 0};
+    uint8_t bytes[STATE_SIZE_WITNESS] = {(uint8_t)raft->vote,
+                                         raft->recovering && !raft->healing ? STATE_RECOVERING : 0};
     if (raft->by_number && raft->mark) bytes[1] |= STATE_BY_NUMBER;
     (void)sk_put_u64(sk_put_u16(bytes + 2, (uint16_t)raft->lease_granted_ms), raft->vote_mark);
-    size_t size = raft->mark ? STATE_SIZE : raft->lease_granted_ms ? 4 : 2;
+    (void)sk_put_u64(sk_put_u64(bytes + STATE_SIZE, raft->stored.index), raft->stored.term);
+    size_t size = raft->witness ? STATE_SIZE_WITNESS : raft->mark ? STATE_SIZE : raft->lease_granted_ms ? 4 : 2;
     sk_slice payload = sk_arena_copy(&raft->out->arena, sk_slice_make(bytes, size));
     sk_raft_persist(raft, SK_RECORD_STATE, 0, raft->term, payload);
     raft->state_record = raft->record_last;
@@ -25,12 +28,18 @@ void sk_raft_state_write(sk_raft_replica *raft)
 static void recover_state(sk_raft_replica *raft, const sk_record *record)
 {
     sk_slice payload = record->payload;
+    bool of_witness = payload.size == STATE_SIZE_WITNESS;
+    if (of_witness) payload.size = STATE_SIZE;
     if (record->number < raft->state_record || (payload.size != 2 && payload.size != 4 && payload.size != STATE_SIZE))
         return; // an outdated copy, carried into a later segment
     raft->state_record = record->number;
     raft->recovering = payload.data[1] & STATE_RECOVERING;
     raft->by_number = payload.size < STATE_SIZE || payload.data[1] & STATE_BY_NUMBER;
     if (payload.size >= 4) raft->lease_granted_ms = payload.data[2] | (uint64_t)payload.data[3] << 8;
+    raft->witness = of_witness; // whatever the setup says: it has voted and been counted as what it was
+    if (of_witness)
+        raft->stored =
+            (sk_raft_position){sk_get_u64(payload.data + STATE_SIZE), sk_get_u64(payload.data + STATE_SIZE + 8)};
     if (record->epoch < raft->term) return; // a vote older than the snapshot's term is irrelevant
     raft->term = record->epoch;
     raft->vote = payload.data[0];
@@ -92,7 +101,8 @@ void sk_raft_recover(sk_raft_replica *raft, const sk_record *record)
 void sk_raft_start(sk_raft_replica *raft, bool damaged)
 {
     raft->record_durable = raft->record_last; // the store synced what it gave (R21)
-    raft->recovered = raft->log.last;
+    if (raft->log.last) raft->witness = false;
+    raft->recovered = raft->witness ? raft->stored.index : raft->log.last;
     raft->verified = raft->commit;
     sk_raft_seating_changed(raft);
     sk_raft_lease_grant_start(raft);
@@ -111,7 +121,7 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
         raft->base_shown = 0;
     }
     // A single node has no peer to refill from or to contradict, so it continues with what is left.
-    bool alone = raft->peer_count == 1;
+    bool alone = sk_raft_alone(raft) && sk_raft_may_stand(raft);
     bool newly = (damaged || behind || raft->hole) && !raft->recovering && !alone;
     if (newly) raft->recovering = true;
     if (newly || behind) sk_raft_state_changed(raft);
@@ -148,7 +158,10 @@ void sk_raft_peer_recovering(sk_raft_replica *raft, sk_raft_peer *peer, bool say
         peer->recovering = true;
         if (!peer->heal_index) {
             // Once committed without the peer, this entry makes every candidate that it may have voted for out of date.
-            sk_raft_append(raft, 0, sk_slice_make(NULL, 0));
+            // A witness can acknowledge only configuration entries.
+            sk_raft_configuration same = sk_raft_draft(raft);
+            if (peer->witness && same.known) sk_raft_configure(raft, &same, 0);
+            else sk_raft_append(raft, 0, sk_slice_make(NULL, 0));
             peer->heal_index = raft->log.last;
         }
         sk_raft_active(raft);
@@ -194,7 +207,8 @@ void sk_raft_recovery_told(sk_raft_replica *raft, bool refill, uint64_t heal)
         sk_raft_state_changed(raft);
         return;
     }
-    if (!raft->recovering || raft->healing || !heal || raft->verified < heal) return;
+    uint64_t holds = raft->witness && raft->stored.term == raft->term ? raft->stored.index : raft->verified;
+    if (!raft->recovering || raft->healing || !heal || holds < heal) return;
     // Records reach the disk in order: once this one is there, so are the entries up to `heal`.
     raft->healing = true;
     sk_raft_state_changed(raft);

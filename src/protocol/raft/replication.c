@@ -49,18 +49,18 @@ typedef struct built {
     sk_slice message;
 } built;
 
-static sk_raft_message append_header(const sk_raft_replica *raft, uint64_t next)
+static sk_raft_message append_header(const sk_raft_replica *raft, const sk_raft_peer *to, uint64_t next)
 {
     return (sk_raft_message){.kind = SK_RAFT_APPEND,
                              .term = raft->term,
                              .previous_index = next - 1,
                              .previous_term = sk_raft_log_term(&raft->log, next - 1),
                              .commit = raft->commit,
-                             .promise_ms = sk_raft_promise_ms(raft)};
+                             .promise_ms = sk_raft_promise_ms(raft, to)};
 }
 
 // Entries in memory from `next`, as many as one message holds, at least one if there is one.
-static built build(sk_raft_replica *raft, uint64_t next)
+static built build(sk_raft_replica *raft, const sk_raft_peer *peer, uint64_t next)
 {
     size_t size = 0;
     uint64_t last = next - 1;
@@ -70,7 +70,7 @@ static built build(sk_raft_replica *raft, uint64_t next)
         size += more;
         last++;
     }
-    sk_raft_message header = append_header(raft, next);
+    sk_raft_message header = append_header(raft, peer, next);
     sk_raft_writer writer = sk_raft_writer_begin(&raft->out->arena, &header, size);
     for (uint64_t i = next; i <= last; i++) {
         const sk_raft_entry *entry = sk_raft_log_entry(&raft->log, i);
@@ -81,6 +81,9 @@ static built build(sk_raft_replica *raft, uint64_t next)
 
 static bool may_send(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
+    if (!sk_raft_is_fed(peer) || peer->witness || peer->seat.witness) return false;
+    if (peer->wanted.role == SK_MEMBER_WITNESS && !peer->boot) return false; // its first answer says if it keeps a log
+    if (peer->id == raft->resting && peer->next > raft->batch_end) return false;
     if (peer->down || peer->fetching || raft->now < peer->blocked_until) return false;
     if (peer->progress == SK_RAFT_SNAPSHOT) return false;
     if (peer->progress == SK_RAFT_PROBE) return !peer->probing;
@@ -93,6 +96,7 @@ static void send_append(sk_raft_replica *raft, sk_raft_peer *peer, sk_slice mess
 {
     sk_raft_send_bytes(raft, peer->id, message, 0, SK_SEND_BULK);
     peer->sent = raft->now;
+    if (peer->id != raft->resting) peer->heartbeat_due = 0;
     if (peer->progress == SK_RAFT_PROBE) {
         peer->probing = true;
         return;
@@ -127,7 +131,7 @@ static void replicate_to(sk_raft_replica *raft, sk_raft_peer *peer, built *share
             if (answers(raft, peer)) fetch_for(raft, peer);
             return;
         }
-        if (shared->next != peer->next) *shared = build(raft, peer->next);
+        if (shared->next != peer->next) *shared = build(raft, peer, peer->next);
         send_append(raft, peer, shared->message, shared->last);
     }
 }
@@ -135,9 +139,10 @@ static void replicate_to(sk_raft_replica *raft, sk_raft_peer *peer, built *share
 void sk_raft_replicate(sk_raft_replica *raft)
 {
     SK_ASSERT(raft->role == SK_RAFT_LEADER);
-    built shared = {.next = 0};
+    built shared = {.next = 0}, lazy = {.next = 0}; // their promises differ
     for (size_t i = 0; i < raft->peer_count; i++) {
-        if (i != raft->self_slot) replicate_to(raft, &raft->peers[i], &shared);
+        if (i != raft->self_slot)
+            replicate_to(raft, &raft->peers[i], raft->peers[i].id == raft->resting ? &lazy : &shared);
     }
 }
 
@@ -172,7 +177,7 @@ static void send_records(sk_raft_replica *raft, sk_raft_peer *peer, const sk_eve
             end++;
         }
         if (end == at) return;
-        sk_raft_message header = append_header(raft, next);
+        sk_raft_message header = append_header(raft, peer, next);
         sk_raft_writer writer = sk_raft_writer_begin(&raft->out->arena, &header, size);
         for (; at < end; at++) {
             const sk_record *record = &event->records.list[at];
@@ -298,6 +303,7 @@ void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_
             append_entry(raft, &entry);
             index++;
         }
+        from = sk_raft_peer_find(raft, raft->leader); // a configuration entry may have moved the table
         sk_raft_recovery_begun(raft, was_new);
         bool founds = sk_raft_chartering(raft) && sk_raft_log_last_term(log) == raft->term;
         if (founds && raft->founded_by_us) sk_raft_recovery_chartered(raft);
@@ -440,6 +446,7 @@ void sk_raft_on_append_answer(sk_raft_replica *raft, sk_raft_peer *from, const s
         on_rejected(raft, from, message);
     } else {
         on_accepted(raft, from, message->previous_index, message->match);
+        sk_raft_measure_lag(raft, from);
         sk_raft_commit_advance(raft);
     }
     if (from->matched < raft->log.last) sk_raft_active(raft);

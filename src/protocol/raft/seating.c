@@ -5,7 +5,6 @@
 // that. Later a seat changes hands in two entries: one vacates it, and when that is committed and the newcomer has
 // caught up, another assigns it.
 #include "base/assert.h"
-#include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
 
 static const sk_raft_configuration *current_configuration(const sk_raft_replica *raft)
@@ -15,10 +14,10 @@ static const sk_raft_configuration *current_configuration(const sk_raft_replica 
 
 bool sk_raft_founding(const sk_raft_replica *raft)
 {
+    if (raft->witness) return false;
     if (!raft->mark) return false; // without marks, votes count by number
     if (!current_configuration(raft)->known) return raft->log.last == 0 && !raft->by_number;
-    return raft->recovering || sk_raft_chartering(raft) ||
-           current_configuration(raft)->marks[raft->self_slot] != raft->mark;
+    return raft->recovering || sk_raft_chartering(raft) || sk_raft_own(raft)->seat.mark != raft->mark;
 }
 
 // A charter is final once an ordinary entry follows it. The log alone must tell: after a start nothing is known to be
@@ -32,14 +31,6 @@ uint64_t sk_raft_cluster_number(const sk_raft_replica *raft)
     return first->charter && raft->log.last - first->index >= raft->seats.later.count ? now->founding : 0;
 }
 
-void sk_raft_seating_changed(sk_raft_replica *raft)
-{
-    const sk_raft_configuration *now = current_configuration(raft);
-    for (size_t i = 0; i < raft->peer_count; i++) {
-        raft->peers[i].seated = !now->known || (now->marks[i] && now->marks[i] == raft->peers[i].mark);
-    }
-}
-
 void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark mark)
 {
     SK_ASSERT(!sk_raft_is_self(raft, peer));
@@ -48,7 +39,9 @@ void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark ma
     peer->heard = peer->round_trip = peer->answered = peer->lease_from = 0;
     peer->matched = peer->received = peer->round = peer->boot = peer->acknowledged = peer->heal_index = 0;
     peer->recovering = peer->lost = false;
-    peer->granted = false;
+    peer->granted = peer->witness = false;
+    peer->goal = peer->told = 0;
+    peer->took = SK_NEVER;
     if (raft->lease_holder == peer->id) raft->lease_holder = 0; // the new directory does not inherit the lease
     if (raft->leader == peer->id) sk_raft_become_follower(raft, raft->term, 0);
     if (raft->role == SK_RAFT_LEADER) sk_raft_peer_restart(raft, peer, raft->log.last + 1);
@@ -61,8 +54,7 @@ sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer
     const sk_raft_log *log = &raft->log;
     const sk_raft_seats *seats = &raft->seats;
     uint64_t end = log->last;
-    bool named =
-        sk_raft_chartering(raft) && current_configuration(raft)->marks[candidate - raft->peers] == candidate->mark;
+    bool named = sk_raft_chartering(raft) && candidate->seat.mark == candidate->mark;
     for (size_t i = seats->later.count; named && i > 0 && end > log->floor.index; i--) {
         const sk_raft_configuration *configuration = sk_ring_at(&seats->later, i - 1);
         if (!configuration->charter || configuration->index != end) break;
@@ -73,32 +65,19 @@ sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer
 
 // ---- Leader ----
 
-static uint32_t all_places(const sk_raft_replica *raft)
-{
-    return (1u << raft->peer_count) - 1;
-}
-
-static bool all_seated(const sk_raft_replica *raft)
-{
-    for (size_t i = 0; i < raft->peer_count; i++) {
-        if (!raft->peers[i].seated) return false;
-    }
-    return true;
-}
-
-static void say(sk_raft_replica *raft, const sk_raft_configuration *configuration, uint32_t places)
-{
-    uint8_t bytes[SK_RAFT_CONFIGURATION_SIZE_MAX];
-    sk_raft_append_seats(raft, sk_raft_seats_encode(&raft->seats, configuration, places, bytes));
-}
-
-// Assigns every seat to the directory that is linked now.
+// Assigns every voter's seat to the directory that is linked now.
 static void assign_all(sk_raft_replica *raft, bool charter)
 {
-    sk_raft_configuration configuration = {.charter = charter, .founding = current_configuration(raft)->founding};
-    while (!configuration.founding) configuration.founding = sk_prng_next(&raft->prng);
-    for (size_t i = 0; i < raft->peer_count; i++) configuration.marks[i] = raft->peers[i].mark;
-    say(raft, &configuration, all_places(raft));
+    sk_raft_configuration draft = sk_raft_draft(raft);
+    draft.charter = charter;
+    // A copy of a single node starts a cluster of its own: the original may have grown since.
+    if (charter && sk_raft_alone(raft)) draft.founding = 0;
+    while (!draft.founding) draft.founding = sk_prng_next(&raft->prng);
+    for (sk_raft_seat *seat = draft.seats; seat < draft.seats + draft.count; seat++) {
+        if (seat->votes) sk_raft_seat_give(&draft, seat, sk_raft_peer_find(raft, seat->id)->mark);
+    }
+    sk_raft_witness_review(raft, &draft);
+    sk_raft_configure(raft, &draft, 0);
 }
 
 void sk_raft_term_begin(sk_raft_replica *raft)
@@ -107,20 +86,22 @@ void sk_raft_term_begin(sk_raft_replica *raft)
     if (sk_raft_founding(raft)) {
         sk_raft_recovery_chartered(raft);
         assign_all(raft, true);
-    } else if (current_configuration(raft)->known && !current_configuration(raft)->index) {
-        // The first seats came from the catalogue. A node that has lost its copy of that learns them from the log.
-        say(raft, current_configuration(raft), all_places(raft));
+    } else if (raft->witnessed || (current_configuration(raft)->known && !current_configuration(raft)->index)) {
+        // A witness counts only by a configuration of this term. And first seats that came from the catalogue must be
+        // in the log, for nodes that do not have them.
+        sk_raft_configuration draft = sk_raft_draft(raft);
+        sk_raft_witness_review(raft, &draft);
+        sk_raft_configure(raft, &draft, 0);
     } else { // nothing before it can be known committed until an entry of this term is (paper 5.4.2, thesis 6.4)
         sk_raft_append(raft, 0, sk_slice_make(NULL, 0));
     }
 }
 
-static void say_one(sk_raft_replica *raft, size_t place, sk_mark mark)
+static void assign_one(sk_raft_replica *raft, sk_node_id id, sk_mark mark)
 {
-    sk_raft_configuration configuration = *current_configuration(raft);
-    configuration.charter = false;
-    configuration.marks[place] = mark;
-    say(raft, &configuration, 1u << place);
+    sk_raft_configuration draft = sk_raft_draft(raft);
+    sk_raft_seat_give(&draft, sk_raft_seat_ensure(&draft, id), mark);
+    sk_raft_configure(raft, &draft, id);
 }
 
 // A log from before marks existed gets its seats once all founders are linked and have marks.
@@ -128,47 +109,34 @@ static bool all_are_there(const sk_raft_replica *raft)
 {
     for (size_t i = 0; i < raft->peer_count; i++) {
         const sk_raft_peer *peer = &raft->peers[i];
-        if (sk_raft_is_self(raft, peer)) continue;
+        if (sk_raft_is_self(raft, peer) || !peer->seat.votes) continue;
         if (!peer->linked || !peer->mark || peer->recovering || peer->matched < raft->term_start) return false;
     }
     return true;
 }
 
-static bool answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
+static uint64_t answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
-    if (sk_raft_is_self(raft, peer)) return true;
-    return peer->answered && !peer->recovering &&
-           raft->now - peer->answered < raft->timing.heartbeat_idle + raft->timing.election_max;
-}
-
-// Is there a majority without it?
-static bool dispensable(const sk_raft_replica *raft, const sk_raft_peer *peer)
-{
-    size_t others = 0;
-    for (size_t i = 0; i < raft->peer_count; i++) {
-        if (&raft->peers[i] != peer && answers(raft, &raft->peers[i])) others += raft->peers[i].seated;
-    }
-    return sk_quorum_granted(others, raft->peer_count);
+    return sk_raft_answers(raft, peer);
 }
 
 void sk_raft_seating_tick(sk_raft_replica *raft)
 {
     const sk_raft_configuration *now = current_configuration(raft);
-    if (!raft->mark || (now->known && all_seated(raft))) return;
-    if (raft->commit < raft->term_start || now->index > raft->commit) return; // I10
+    if (!raft->mark || !sk_raft_may_configure(raft)) return;
     if (!now->known) {
         if (all_are_there(raft)) assign_all(raft, false);
         return;
     }
     for (size_t i = 0; i < raft->peer_count; i++) {
         const sk_raft_peer *peer = &raft->peers[i];
-        if (peer->seated || !peer->mark || !peer->linked || !answers(raft, peer)) continue;
-        if (now->marks[i] && peer->successor == peer->mark && dispensable(raft, peer)) {
-            say_one(raft, i, 0);
+        if (peer->seated || !peer->seat.id || !peer->mark || !peer->linked || !answers(raft, peer)) continue;
+        if (peer->seat.mark && peer->successor == peer->mark && sk_raft_majority(raft, answers)) {
+            assign_one(raft, peer->id, 0);
             return;
         }
-        if (!now->marks[i] && peer->matched >= now->index) {
-            say_one(raft, i, peer->mark);
+        if (!peer->seat.mark && peer->matched >= now->index) {
+            assign_one(raft, peer->id, peer->mark);
             return;
         }
     }

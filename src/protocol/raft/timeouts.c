@@ -67,6 +67,8 @@ bool sk_raft_disk_hangs(const sk_raft_replica *raft)
 sk_ns sk_raft_disk_given_up_at(const sk_raft_replica *raft)
 {
     bool others_have_more = raft->commit > raft->log.durable;
+    for (size_t i = 0; raft->witnessed && i < raft->peer_count; i++) // then nothing commits without our disk
+        others_have_more |= raft->peers[i].seat.votes && raft->peers[i].matched > raft->log.durable;
     return raft->disk_record && others_have_more ? raft->disk_since + disk_timeout(raft) : SK_NEVER;
 }
 
@@ -155,6 +157,7 @@ void sk_raft_on_suspect(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft
 {
     SK_ASSERT(message->term == raft->term);
     if (raft->role == SK_RAFT_LEADER) {
+        sk_raft_lazy_wake(raft, from);
         sk_raft_heartbeat_to(raft, from);
         return;
     }

@@ -1,0 +1,125 @@
+// Following the wanted members (docs/members-protocol.md).
+//
+// Every listed node with data is a peer. Reports carry the list's version, and nothing is settled or closed until all
+// peers report ours: a peer with another list may be taking changes from a node that we do not wait for.
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "protocol/merger/merger.h"
+
+static const sk_ns fill_wait = 10 * SK_S; // a joiner that reaches no peer serves after this long
+
+static bool is_peer(const sk_merger *merger, const sk_member *member)
+{
+    return !merger->witness && member->id != merger->self && member->role != SK_MEMBER_WITNESS;
+}
+
+bool sk_merger_keeps(const sk_merger *merger, const sk_membership *members, sk_node_id id)
+{
+    for (size_t i = 0; i < members->count; i++) {
+        if (members->list[i].id == id) return is_peer(merger, &members->list[i]);
+    }
+    return false;
+}
+
+void *sk_merger_regroup(sk_merger *merger, const sk_membership *members, void *old, size_t peer_size)
+{
+    SK_ASSERT(members->count > 0 && members->count <= SK_MEMBERS_MAX);
+    uint8_t *array = sk_alloc_zeroed(members->count * peer_size);
+    size_t count = 0;
+    merger->role = SK_MEMBER_LEAVING;
+    for (const sk_member *member = members->list; member < members->list + members->count; member++) {
+        if (member->id == merger->self) merger->role = member->role;
+        if (!is_peer(merger, member)) continue;
+        sk_merger_peer *peer = (void *)(array + count++ * peer_size), *was = sk_merger_find_peer(merger, member->id);
+        if (was) {
+            memcpy(peer, was, peer_size);
+            was->told = (sk_vector){0};
+            if (merger->ask.peer == was) merger->ask.peer = peer;
+        }
+        peer->id = member->id;
+        peer->role = member->role;
+        peer->linked = merger->linked[member->id];
+        peer->drained &= member->role == SK_MEMBER_LEAVING;
+    }
+    for (size_t i = 0; i < merger->peer_count; i++) sk_vector_deinit(&merger->peers[i]->told);
+    for (size_t i = 0; i < count; i++) merger->peers[i] = (void *)(array + i * peer_size);
+    merger->peer_count = count;
+    merger->version = members->version;
+    sk_free(old);
+    if (merger->out) sk_effects_add(merger->out, SK_EFFECT_STATUS);
+    return array;
+}
+
+void *sk_merger_first_peers(sk_merger *merger, const sk_setup *setup, size_t peer_size)
+{
+    bool joined = setup->wanted.version > 0 && !setup->witness;
+    for (size_t i = 0; i < setup->member_count; i++) joined &= setup->members[i].id != setup->self;
+    if (joined && !setup->recovery.snapshot_position) merger->filling_until = setup->now + fill_wait;
+    sk_membership first = {.list = setup->members, .count = setup->member_count};
+    return sk_merger_regroup(merger, setup->wanted.count ? &setup->wanted : &first, NULL, peer_size);
+}
+
+bool sk_merger_members_agree(const sk_merger *merger)
+{
+    for (size_t i = 0; i < merger->peer_count; i++) {
+        if (merger->peers[i]->version != merger->version) return false;
+    }
+    return true;
+}
+
+const char *sk_merger_why_idle(const sk_merger *merger)
+{
+    if (merger->witness) return "this node is a witness";
+    if (merger->role == SK_MEMBER_LEAVING) return "this node is leaving the cluster";
+    if (merger->unseated) return "another directory has this node's number";
+    return merger->filling_until ? "it is new, and fetches the data from a peer" : NULL;
+}
+
+static bool is_filled(sk_merger *merger)
+{
+    if (merger->ask.peer || merger->loading) {
+        merger->filling_until = merger->now + fill_wait;
+        return false;
+    }
+    size_t linked = 0, level = 0;
+    for (size_t i = 0; i < merger->peer_count; i++) {
+        const sk_merger_peer *peer = merger->peers[i];
+        linked += peer->linked;
+        level += peer->linked && peer->reported && !sk_merger_is_ahead(merger, peer);
+    }
+    return (linked && level == linked) || !merger->peer_count || merger->now >= merger->filling_until;
+}
+
+// A leaving peer takes no more writes once it knows, so its report from then on covers all of them.
+void sk_merger_members_step(sk_merger *merger)
+{
+    if (!merger->version) return;
+    bool changed = merger->filling_until && is_filled(merger);
+    if (changed) merger->filling_until = 0;
+    for (size_t i = 0; i < merger->peer_count; i++) {
+        sk_merger_peer *peer = merger->peers[i];
+        if (peer->role != SK_MEMBER_LEAVING || peer->drained) continue;
+        if (peer->version < merger->version || sk_merger_is_ahead(merger, peer)) continue;
+        changed = peer->drained = true;
+        peer->drained_record = merger->number;
+    }
+    if (changed) sk_effects_add(merger->out, SK_EFFECT_STATUS);
+}
+
+void sk_merger_configuration(const sk_replica *replica, sk_configuration *out)
+{
+    const sk_merger *merger = (const void *)replica;
+    *out = (sk_configuration){0};
+    if (merger->witness) return;
+    out->version = merger->version;
+    out->settled = merger->role != SK_MEMBER_LEAVING; // only a node that stays can tell
+    if (out->settled) out->list[out->count++] = (sk_member){.id = merger->self, .role = merger->role};
+    for (size_t i = 0; i < merger->peer_count; i++) {
+        const sk_merger_peer *peer = merger->peers[i];
+        if (peer->role == SK_MEMBER_LEAVING) {
+            if (!peer->linked || (peer->drained && peer->drained_record <= merger->durable)) continue;
+            out->settled = false;
+        }
+        out->list[out->count++] = (sk_member){.id = peer->id, .role = peer->role};
+    }
+}

@@ -1,0 +1,108 @@
+// crdt and causal spaces follow the wanted members (docs/members-protocol.md).
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include "protocol/causal/causal.h"
+#include "test/support/crdt_cluster.h"
+
+static const sk_protocol *const protocols[] = {&sk_crdt, &sk_causal};
+static const sk_member all[] = {{.id = 1}, {.id = 2}, {.id = 3}};
+static const sk_member third_leaves[] = {{.id = 1}, {.id = 2}, {.id = 3, .role = SK_MEMBER_LEAVING}};
+
+static void tell(crdt_cluster *c, size_t node, sk_membership members)
+{
+    c->nodes[node].wanted = members;
+    if (c->nodes[node].up) crdt_step(c, &c->nodes[node], (sk_event){.kind = SK_EVENT_MEMBERS, .members = members});
+}
+
+static bool has_settled_all(crdt_cluster *c, size_t node)
+{
+    const sk_merger *merger = merger_of(c, node);
+    return sk_vector_covers(merger->ops->base(merger->machine), sk_merger_seen(merger));
+}
+
+static sk_configuration configuration_of(crdt_cluster *c, size_t node)
+{
+    sk_configuration configuration;
+    c->protocol->configuration(c->nodes[node].replica, &configuration);
+    return configuration;
+}
+
+static void a_removed_node_keeps_its_writes_and_is_waited_for_no_longer(void **state)
+{
+    for (size_t p = 0; p < 2; p++) {
+        crdt_cluster cluster, *c = &cluster;
+        crdt_open_with(c, protocols[p], 3, 1);
+        crdt_cut(c, 0, 2, true);
+        crdt_submit(c, &c->nodes[2], "INCRBY n 5");
+        crdt_run(c, 100 * SK_MS);
+        crdt_crash(c, &c->nodes[2]);
+        crdt_submit(c, &c->nodes[0], "INCRBY n 1");
+        tell(c, 0, (sk_membership){1, all, 2});
+        crdt_run(c, 5 * SK_S);
+        assert_false(has_settled_all(c, 0)); // node 2 would still accept changes from node 3
+        tell(c, 1, (sk_membership){1, all, 2});
+        crdt_run(c, 5 * SK_S);
+        assert_true(has_settled_all(c, 0) && has_settled_all(c, 1));
+        assert_string_equal(crdt_read(c, &c->nodes[0], "GET n"), "$1\r\n6\r\n");
+        crdt_close(c);
+    }
+}
+
+static void a_joiner_serves_once_it_is_filled(void **state)
+{
+    for (size_t p = 0; p < 2; p++) {
+        crdt_cluster cluster, *c = &cluster;
+        crdt_open_with(c, protocols[p], 3, 1);
+        computer *joiner = &c->nodes[2];
+        crdt_crash(c, joiner);
+        crdt_wipe(joiner);
+        for (size_t i = 0; i < 2; i++) tell(c, i, (sk_membership){1, all, 2});
+        crdt_submit(c, &c->nodes[0], "INCRBY n 5");
+        crdt_run(c, 5 * SK_S);
+        joiner->joiner = true;
+        tell(c, 2, (sk_membership){2, all, 3});
+        crdt_start(c, joiner); // it links before the others know of it
+        crdt_run(c, SK_S);
+        assert_false(c->protocol->status(joiner->replica).seated);
+        for (size_t i = 0; i < 2; i++) tell(c, i, joiner->wanted);
+        for (int ms = 0; ms < 1000 && !c->protocol->status(joiner->replica).seated; ms++) crdt_run(c, SK_MS);
+        assert_string_equal(crdt_read(c, joiner, "GET n"), "$1\r\n5\r\n");
+        crdt_submit(c, joiner, "INCRBY n 1");
+        crdt_run(c, 5 * SK_S);
+        assert_string_equal(crdt_read(c, &c->nodes[1], "GET n"), "$1\r\n6\r\n");
+        assert_true(has_settled_all(c, 0));
+        crdt_close(c);
+    }
+}
+
+static void a_leaving_node_is_needed_until_its_last_write_is_here(void **state)
+{
+    for (size_t p = 0; p < 2; p++) {
+        crdt_cluster cluster, *c = &cluster;
+        crdt_open_with(c, protocols[p], 3, 1);
+        tell(c, 0, (sk_membership){1, third_leaves, 3});
+        crdt_run(c, 5 * SK_S);
+        assert_false(configuration_of(c, 0).settled);
+        crdt_submit(c, &c->nodes[2], "INCRBY n 5");
+        tell(c, 2, c->nodes[0].wanted);
+        crdt_submit(c, &c->nodes[2], "INCRBY n 1");
+        assert_int_equal(c->nodes[2].refused, 1);
+        crdt_run(c, SK_S);
+        assert_true(configuration_of(c, 0).settled && configuration_of(c, 0).count == 2);
+        assert_string_equal(crdt_read(c, &c->nodes[0], "GET n"), "$1\r\n5\r\n");
+        crdt_close(c);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_removed_node_keeps_its_writes_and_is_waited_for_no_longer),
+        cmocka_unit_test(a_joiner_serves_once_it_is_filled),
+        cmocka_unit_test(a_leaving_node_is_needed_until_its_last_write_is_here),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
