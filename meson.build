@@ -95,7 +95,7 @@ foreach file : run_command(sources, 'src/daemon', check: true).stdout().split()
     endif
 endforeach
 daemon = static_library('daemon', daemon_parts, include_directories: include, dependencies: inih)
-daemon_dep = declare_dependency(link_with: daemon, include_directories: include, dependencies: [host_dep, core_dep, inih])
+daemon_dep = declare_dependency(link_with: daemon, include_directories: include, dependencies: [host_dep, client_dep, core_dep, inih])
 if daemon_main.length() > 0
     executable('skeind', daemon_main, include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
 endif

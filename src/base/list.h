@@ -41,6 +41,13 @@ static inline void sk_list_remove(sk_list *node)
     sk_list_init(node);
 }
 
+// Repairs a list whose head was copied from `old`.
+static inline void sk_list_moved(sk_list *head, const sk_list *old)
+{
+    if (head->next == old) sk_list_init(head);
+    else head->next->previous = head->previous->next = head;
+}
+
 #define SK_CONTAINER(pointer, type, member) ((type *)(void *)((char *)(pointer) - offsetof(type, member)))
 
 #endif

@@ -57,6 +57,7 @@ extern const sk_verb sk_verb_lock;
 extern const sk_verb sk_verb_import;
 extern const sk_verb sk_verb_export;
 extern const sk_verb sk_verb_space;
+extern const sk_verb sk_verb_member;
 extern const sk_verb sk_verb_bench;
 extern const sk_verb sk_verb_doctor;
 

@@ -93,22 +93,12 @@ int sk_found_check(const sk_settings *settings, const sk_identity *identity, cha
     uint32_t count;
     int error = sk_settings_founders(settings->peers, founders, &count, problem, problem_size);
     SK_ASSERT(error == 0);
-    for (uint32_t i = 0; i < count; i++) {
-        bool known = false;
-        for (uint32_t k = 0; k < identity->founder_count; k++)
-            known = known || identity->founders[k].id == founders[i].id;
-        if (known) continue;
-        if (identity->founder_count == 1) {
-            snprintf(problem, problem_size,
-                     "peers: %s is a cluster of one already; a cluster of several begins with empty directories",
-                     settings->dir);
-            return SK_EFOREIGN;
-        }
-        snprintf(problem, problem_size, "peers: node %u is not a founder of the cluster %s that %s belongs to",
-                 founders[i].id, id, settings->dir);
-        return SK_EFOREIGN;
-    }
-    return 0;
+    // Otherwise `peers` only says where to look first: the members may have changed since.
+    if (count < 2 || identity->founder_count > 1) return 0;
+    snprintf(problem, problem_size,
+             "peers: %s was founded as a cluster of one already: leave peers out, and grow it with skein member add",
+             settings->dir);
+    return SK_EFOREIGN;
 }
 
 // ---- How to start it ----

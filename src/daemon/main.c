@@ -11,6 +11,7 @@
 #include "base/version.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
+#include "daemon/join.h"
 #include "daemon/node_config.h"
 #include "daemon/notify.h"
 #include "daemon/options.h"
@@ -118,7 +119,10 @@ static int found(daemon_state *daemon)
     const sk_settings *settings = &daemon->options.settings;
     uint8_t random[SK_CLUSTER_ID_SIZE];
     sk_random_bytes(random, sizeof random);
-    if (!*settings->peers) sk_found_alone(settings, random, &daemon->identity);
+    if (*settings->join) {
+        int refused = sk_join(settings, daemon->log, &daemon->identity, daemon->problem, sizeof daemon->problem);
+        if (refused) return complain(status_of(refused), daemon->problem);
+    } else if (!*settings->peers) sk_found_alone(settings, random, &daemon->identity);
     else if (sk_found_identity(settings, &daemon->identity, daemon->problem, sizeof daemon->problem))
         return complain(SK_EXIT_CONFIG, daemon->problem);
     int error = sk_identity_found(daemon->interface, &daemon->identity);
@@ -129,7 +133,10 @@ static int found(daemon_state *daemon)
     char id[SK_CLUSTER_TEXT_MAX];
     sk_found_format(&daemon->identity.cluster, id);
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"%s\" cluster=%s node=%u",
-           *settings->peers ? "founded an empty directory" : "founded a cluster of one", id, daemon->identity.node);
+           *settings->join    ? "joined"
+           : *settings->peers ? "founded an empty directory"
+                              : "founded a cluster of one",
+           id, daemon->identity.node);
     return 0;
 }
 
@@ -240,6 +247,7 @@ static void node_config(const daemon_state *daemon, sk_node_config *out)
     out->process_id = (uint32_t)getpid();
     char address[SK_ADDRESS_TEXT_MAX];
     sk_address_join(settings->bind, sk_host_client_port(daemon->host), address);
+    sk_join_own_address(settings, daemon->identity.node, out->peer_address);
     out->memory_total = sk_host_memory_total();
     snprintf(out->client_address, sizeof out->client_address, "%.63s",
              *settings->advertise ? settings->advertise : address);
@@ -285,7 +293,7 @@ static void hear_signals(int how)
 // Descriptors that clients may not use: for the loop, log segments, snapshots, peer links and handshakes.
 static rlim_t descriptors_reserved(const sk_settings *settings)
 {
-    enum { LOOP = 32, SNAPSHOTS = 16, PEERS = 2 * SK_FOUNDERS_MAX + 16, SEGMENTS_BESIDES = 4 };
+    enum { LOOP = 32, SNAPSHOTS = 16, PEERS = 2 * SK_NODES_MAX + 16, SEGMENTS_BESIDES = 4 };
     return LOOP + SNAPSHOTS + PEERS + SEGMENTS_BESIDES + settings->log_size_max / settings->log_segment_size;
 }
 
@@ -337,7 +345,7 @@ static int listen_ports(daemon_state *daemon)
                              .client_port = (uint16_t)settings->port,
                              .peer_bind = settings->peer_bind,
                              .peer_port = (uint16_t)settings->peer_port,
-                             .peers_fixed = settings->peers_fixed,
+                             .peers_fixed = settings->peers_fixed || !strcmp(settings->peer_advertise, SK_ADDRESS_NONE),
                              .alone = daemon->identity.founder_count <= 1,
                              .self = daemon->identity.node,
                              .clients_max = (uint32_t)settings->clients_max,

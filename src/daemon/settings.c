@@ -18,8 +18,11 @@ static const sk_setting rows[] = {
     {"node", SK_SETTING_NUMBER, FIELD(node), "0", 0, 255, NULL,
      "this node's number in peers; 0: take it from the data directory"},
     {"peers", SK_SETTING_TEXT, FIELD(peers), "", 0, 0, NULL,
-     "the peer ports of all nodes, including this one: 1@host:port,2@host:port,3@host:port; empty: a cluster of "
+     "the peer ports of all founders, including this one: 1@host:port,2@host:port,3@host:port; empty: a cluster of "
      "one"},
+    {"join", SK_SETTING_TEXT, FIELD(join), "", 0, 0, NULL,
+     "used at the first start: join the cluster of the node with this client port, host:port"},
+    {"token", SK_SETTING_TEXT, FIELD(token), "", 0, 0, NULL, "for join: what skein member add printed"},
     {"cluster-name", SK_SETTING_TEXT, FIELD(cluster_name), "skein", 0, 0, NULL,
      "used at the first start: nodes with the same name and peers form one cluster"},
     {"cluster-id", SK_SETTING_TEXT, FIELD(cluster_id), "", 0, 0, NULL,
@@ -35,6 +38,8 @@ static const sk_setting rows[] = {
      "port for the other nodes; 0: a free one"},
     {"advertise", SK_SETTING_TEXT, FIELD(advertise), "", 0, 0, NULL,
      "host:port at which clients reach this node, as told to the other nodes; empty: bind and port"},
+    {"peer-advertise", SK_SETTING_TEXT, FIELD(peer_advertise), "", 0, 0, NULL,
+     "host:port at which the other nodes reach this one; none: it can only dial out; empty: found by itself"},
     {"allow-open", SK_SETTING_FLAG, FIELD(allow_open), "no", 0, 0, NULL,
      "yes: listen on other addresses than loopback; there is no TLS or password, so use a trusted network"},
     {"peers-fixed", SK_SETTING_FLAG, FIELD(peers_fixed), "no", 0, 0, NULL,

@@ -29,6 +29,8 @@ typedef struct sk_settings {
     char dir[240];
     uint64_t node;
     char peers[SK_SETTING_VALUE_MAX];
+    char join[SK_ADDRESS_SIZE_MAX];
+    char token[200];
     char cluster_name[64];
     char cluster_id[40];
 
@@ -37,6 +39,7 @@ typedef struct sk_settings {
     char peer_bind[64];
     uint64_t peer_port;
     char advertise[SK_ADDRESS_SIZE_MAX];
+    char peer_advertise[SK_ADDRESS_SIZE_MAX];
     bool allow_open;
     bool peers_fixed;
 

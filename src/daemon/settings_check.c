@@ -133,6 +133,13 @@ static int check_addresses(const sk_settings *settings, char *problem, size_t si
     if (*settings->advertise && !sk_address_parse(settings->advertise, &address)) {
         return refuse(problem, size, "advertise: '%s' is not host:port", settings->advertise);
     }
+    const char *peer = settings->peer_advertise;
+    if (*peer && strcmp(peer, "none") != 0 && !sk_address_parse(peer, &address))
+        return refuse(problem, size, "peer-advertise: '%s' is neither host:port nor none", peer);
+    if (*settings->join && !sk_address_parse(settings->join, &address))
+        return refuse(problem, size, "join: '%s' is not host:port", settings->join);
+    if (*settings->token && !*settings->join)
+        return refuse(problem, size, "token: needs join, the address of a member");
     return 0;
 }
 

@@ -21,9 +21,14 @@ static sk_host *host_of(sk_node_host *interface)
     return (sk_host *)interface;
 }
 
-static void face_peer_added(sk_node_host *interface, sk_node_id peer, const char *address)
+static void face_peer_added(sk_node_host *interface, sk_node_id peer, const char *address, const char *seen)
 {
-    sk_peers_add(&host_of(interface)->peers, peer, address);
+    sk_peers_add(&host_of(interface)->peers, peer, address, seen);
+}
+
+static void face_peer_removed(sk_node_host *interface, sk_node_id peer)
+{
+    sk_peers_remove(&host_of(interface)->peers, peer);
 }
 
 static void face_peer_send(sk_node_host *interface, sk_node_id peer, sk_slice frames)
@@ -68,6 +73,7 @@ static sk_cpu_time face_cpu_time(sk_node_host *interface)
 
 static const sk_node_host_ops host_ops = {
     .peer_added = face_peer_added,
+    .peer_removed = face_peer_removed,
     .peer_send = face_peer_send,
     .peer_cut = face_peer_cut,
     .client_output = face_client_output,
@@ -148,6 +154,7 @@ static void on_check(uv_check_t *handle)
     sk_streams_send(&host->streams);
     sk_heap_watch(&host->heap);
     if (host->watch && !host->watch(host->watch_context)) host->watch = NULL;
+    if (!host->stopping && sk_node_is_removed(host->node)) sk_host_stop(host);
     if (host->stopping && sk_node_stopping(host->node)) {
         finish_stop(host, true);
         return;

@@ -24,9 +24,9 @@ typedef struct sk_host_config {
     const char *peer_bind;
     uint16_t peer_port;
     bool peers_fixed; // do not advertise the peer port, so that peers keep using a proxy
-    bool alone;       // no peers: their port is not opened
+    bool alone;       // no peers: their port is opened when the first is added
     sk_node_id self;
-    // The node says who its peers are. These addresses replace the ones it gives.
+    // The node says who its peers are. These addresses are tried first; with peers_fixed, only these.
     sk_founder addresses[SK_FOUNDERS_MAX];
     uint32_t address_count;
     uint32_t clients_max;

@@ -7,9 +7,11 @@
 #include "net/socket.h"
 #include "wire/codec.h"
 
-enum { HELLO_FRAME_MAX = 256 };
+enum { HELLO_FRAME_MAX = 256 + SK_MEMBER_TABLE_SIZE_MAX };
 
-_Static_assert(8 + 2 + 10 + 8 + 2 + 2 + 16 + 4 + 8 + 1 + SK_HELLO_ADDRESS_MAX + 8 + 8 + 2 <= HELLO_FRAME_MAX,
+_Static_assert(8 + 2 + 10 + 8 + 2 + 2 + 16 + 4 + 8 + 1 + SK_HELLO_ADDRESS_MAX + 8 + 8 + 2 + 2 +
+                       SK_MEMBER_TABLE_SIZE_MAX <=
+                   HELLO_FRAME_MAX,
                "a hello fits");
 
 static sk_link *link_of(sk_stream *stream)

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "host/clock.h"
 #include "host/state.h"
+#include "net/socket.h"
 
 enum {
     HANDSHAKES_MAX = 16,
@@ -26,7 +27,7 @@ static void schedule(sk_host_peer *peer);
 
 static sk_host_peer *find(sk_peers *peers, sk_node_id id)
 {
-    for (size_t i = 0; i < peers->count; i++) {
+    for (size_t i = 0; id && i < peers->count; i++) {
         if (peers->list[i].id == id) return &peers->list[i];
     }
     return NULL;
@@ -40,6 +41,27 @@ static uint32_t backoff_min_ms(const sk_host_peer *peer)
 static uint32_t backoff_max_ms(const sk_host_peer *peer)
 {
     return peer->first ? BACKOFF_MAX_MS : SECOND_BACKOFF_MAX_MS;
+}
+
+// Entries never move, because the loop points to their handles. NULL: there is no room.
+static sk_host_peer *find_or_add(sk_peers *peers, sk_node_id id)
+{
+    sk_host_peer *peer = find(peers, id);
+    if (peer) return peer;
+    for (peer = peers->list; peer < peers->list + peers->count && peer->id;) peer++;
+    if (peer == peers->list + sizeof peers->list / sizeof *peers->list) return NULL;
+    if (peer == peers->list + peers->count) {
+        peers->count++;
+        peer->peers = peers;
+        uv_timer_init(&peers->host->loop, &peer->retry);
+        peer->retry.data = peer->lookup.data = peer;
+    }
+    peer->id = id;
+    peer->first = peers->host->config.self < id;
+    peer->address[0] = peer->recorded[0] = peer->seen[0] = peer->said[0] = 0;
+    peer->attempts = 0;
+    peer->backoff_ms = backoff_min_ms(peer);
+    return peer;
 }
 
 // Dialling never stops, so an unchanged reason is logged only now and then.
@@ -72,6 +94,7 @@ static void remember_address(sk_host_peer *peer, const sk_link *link, const sk_h
     sk_address from;
     if (!hello->peer_port || !sk_address_parse(link->address, &from)) return;
     sk_address_join(from.host, hello->peer_port, peer->seen);
+    sk_node_peer_seen(peer->peers->host->node, peer->id, peer->seen);
 }
 
 static const char *judge(sk_peers *peers, const sk_link *link, const sk_hello *hello)
@@ -83,7 +106,7 @@ static const char *judge(sk_peers *peers, const sk_link *link, const sk_hello *h
     }
     sk_host_input(peers->host);
     if (sk_node_peer_judge(peers->host->node, hello, peers->why, sizeof peers->why)) return peers->why;
-    const sk_host_peer *peer = find(peers, hello->node);
+    const sk_host_peer *peer = find_or_add(peers, hello->node);
     if (!peer) return "it is not a member of this cluster";
     return crossed(peer, link, hello->boot) ? quietly : NULL;
 }
@@ -195,7 +218,7 @@ static void on_lookup(uv_getaddrinfo_t *request, int status, struct addrinfo *li
     peer->looking = false;
     uint32_t count = 0;
     for (const struct addrinfo *at = list; at; at = at->ai_next) count++;
-    if (peer->peers->closing || peer->link || peer->trying) {
+    if (peer->peers->closing || !peer->id || peer->link || peer->trying) {
         // nothing to do any more
     } else if (status || count == 0) {
         char why[SK_LINK_WHY_MAX];
@@ -204,7 +227,7 @@ static void on_lookup(uv_getaddrinfo_t *request, int status, struct addrinfo *li
         schedule(peer);
     } else {
         const struct addrinfo *chosen = list;
-        for (uint32_t skip = peer->attempts / 2 % count; skip; skip--) chosen = chosen->ai_next;
+        for (uint32_t skip = (uint32_t)sk_prng_below(&peer->peers->prng, count); skip; skip--) chosen = chosen->ai_next;
         sk_socket_address address = {.size = chosen->ai_addrlen};
         memcpy(&address.bytes, chosen->ai_addr, chosen->ai_addrlen);
         dial(peer, &address);
@@ -212,12 +235,26 @@ static void on_lookup(uv_getaddrinfo_t *request, int status, struct addrinfo *li
     uv_freeaddrinfo(list);
 }
 
+// False: it has none.
+static bool next_address(sk_host_peer *peer, sk_address *out)
+{
+    const sk_host_config *config = &peer->peers->host->config;
+    const char *choices[] = {"", peer->address, peer->seen};
+    for (uint32_t i = 0; i < config->address_count; i++) {
+        if (config->addresses[i].id == peer->id) choices[0] = config->addresses[i].address;
+    }
+    if ((*choices[0] && config->peers_fixed) || !strcmp(choices[0], choices[1])) choices[1] = "";
+    for (int tries = 0; tries < 3; tries++) {
+        if (sk_address_parse(choices[peer->attempts++ % 3], out) && !sk_address_is_any(out->host)) return true;
+    }
+    return false;
+}
+
 static void attempt(sk_host_peer *peer)
 {
     if (peer->peers->closing || peer->link || peer->trying || peer->looking) return;
-    bool moved = peer->attempts++ % 2 && *peer->seen;
     sk_address address;
-    if (!sk_address_parse(moved ? peer->seen : peer->address, &address)) return; // checked when configured
+    if (!next_address(peer, &address)) return;
     sk_socket_address numeric;
     if (sk_address_numeric(address.host, address.port, &numeric)) {
         dial(peer, &numeric);
@@ -299,27 +336,48 @@ void sk_peers_start(sk_peers *peers)
     if (!peers->alone) sk_listener_start(&peers->listener);
 }
 
-void sk_peers_add(sk_peers *peers, sk_node_id id, const char *address)
+// A cluster of one grows. Without the port it can still dial the others.
+static void open_port(sk_peers *peers)
 {
-    const sk_host_config *config = &peers->host->config;
-    SK_ASSERT(!peers->alone && peers->count < SK_FOUNDERS_MAX && !find(peers, id));
-    for (uint32_t i = 0; i < config->address_count; i++) {
-        if (config->addresses[i].id == id) address = config->addresses[i].address;
+    sk_host *host = peers->host;
+    uint16_t port = host->config.peer_port;
+    int listener = sk_socket_listen(host->config.peer_bind, &port, peers->why, sizeof peers->why);
+    if (listener < 0) {
+        sk_log(host->sink, SK_LOG_ERROR, "msg=\"the peer port cannot be opened\" why=\"%s\"", peers->why);
+        return;
     }
-    sk_host_peer *peer = &peers->list[peers->count++];
-    *peer = (sk_host_peer){.peers = peers, .id = id, .first = config->self < id};
-    peer->backoff_ms = backoff_min_ms(peer);
+    host->peer_port = port;
+    peers->alone = false;
+    sk_listener_open(&peers->listener, &host->loop, listener, host->sink, on_accepted, peers);
+    sk_listener_start(&peers->listener);
+}
+
+void sk_peers_add(sk_peers *peers, sk_node_id id, const char *address, const char *seen)
+{
+    if (peers->alone) open_port(peers);
+    sk_host_peer *peer = find_or_add(peers, id);
+    if (!peer) return;
+    if (*seen && strcmp(peer->recorded, seen) != 0) snprintf(peer->seen, sizeof peer->seen, "%s", seen);
+    snprintf(peer->recorded, sizeof peer->recorded, "%s", seen);
     snprintf(peer->address, sizeof peer->address, "%s", address);
-    uv_timer_init(&peers->host->loop, &peer->retry);
-    peer->retry.data = peer->lookup.data = peer;
     attempt(peer);
+}
+
+void sk_peers_remove(sk_peers *peers, sk_node_id id)
+{
+    sk_host_peer *peer = find(peers, id);
+    if (!peer) return;
+    if (peer->link) sk_link_cut(peer->link, quietly);
+    if (peer->trying) sk_link_cut(peer->trying, quietly);
+    uv_timer_stop(&peer->retry);
+    peer->link = peer->trying = NULL;
+    peer->id = 0;
 }
 
 void sk_peers_close(sk_peers *peers)
 {
     peers->closing = true;
-    if (peers->alone) return;
-    sk_listener_close(&peers->listener);
+    if (!peers->alone) sk_listener_close(&peers->listener);
     for (size_t i = 0; i < peers->count; i++) {
         sk_host_peer *peer = &peers->list[i];
         uv_close((uv_handle_t *)&peer->retry, NULL);

@@ -4,8 +4,8 @@
 //     lower number    50 ms, doubling to 1 s, with jitter
 //     higher number   1 s, doubling to 4 s; at once after its own start
 //
-// Dialling alternates between the configured address and the one the peer last connected from, with the port from its
-// hello.
+// Dialling takes a peer's addresses in turn: that in our settings, that in the member table, and the one it last
+// connected from, with the port from its hello. A peer without any address has to dial us.
 //
 // Of two connections to one peer the newer wins, since the older is probably dead. There are two exceptions: one from
 // an earlier boot of the peer loses, and if both sides dialled at once, the lower number's wins.
@@ -22,12 +22,13 @@ typedef struct sk_peers sk_peers;
 
 typedef struct sk_host_peer {
     sk_peers *peers;
-    sk_node_id id;
-    char address[SK_ADDRESS_SIZE_MAX]; // as configured
-    char seen[SK_ADDRESS_TEXT_MAX];    // its address according to the last link; empty: unknown
-    bool first;                        // when both dial at once, ours stays
-    sk_link *link;                     // UP
-    sk_link *trying;                   // dialled, not UP yet
+    sk_node_id id;                      // 0: this entry is free
+    char address[SK_ADDRESS_SIZE_MAX];  // from the member table,
+    char recorded[SK_ADDRESS_SIZE_MAX]; // and where that says it was seen
+    char seen[SK_ADDRESS_TEXT_MAX];     // its address according to the last link; empty: unknown
+    bool first;                         // when both dial at once, ours stays
+    sk_link *link;                      // UP
+    sk_link *trying;                    // dialled, not UP yet
     uv_timer_t retry;
     uint32_t backoff_ms;
     uint32_t attempts;
@@ -39,7 +40,7 @@ typedef struct sk_host_peer {
 
 struct sk_peers {
     sk_host *host;
-    bool alone; // no port, nobody to dial
+    bool alone; // the port is not open
     sk_listener listener;
     sk_link_setup setup;
     sk_prng prng;
@@ -47,7 +48,7 @@ struct sk_peers {
     uint32_t handshakes; // accepted, no hello yet
     sk_list links;       // all
     size_t count;
-    sk_host_peer list[SK_FOUNDERS_MAX];
+    sk_host_peer list[2 * SK_NODES_MAX]; // a hello may add peers a turn before the node removes the old ones
     char why[SK_LINK_WHY_MAX];
 };
 
@@ -56,7 +57,8 @@ void sk_peers_start(sk_peers *peers);
 void sk_peers_close(sk_peers *peers); // run the loop afterwards to release the handles
 
 // The node's calls (node.h).
-void sk_peers_add(sk_peers *peers, sk_node_id id, const char *address);
+void sk_peers_add(sk_peers *peers, sk_node_id id, const char *address, const char *seen);
+void sk_peers_remove(sk_peers *peers, sk_node_id id);
 void sk_peers_send(sk_peers *peers, sk_node_id peer, sk_slice frames);
 void sk_peers_cut(sk_peers *peers, sk_node_id peer, const char *why);
 

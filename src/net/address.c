@@ -103,3 +103,8 @@ void sk_address_format(const sk_socket_address *address, char out[SK_ADDRESS_TEX
     }
     sk_address_join(host, port, out);
 }
+
+bool sk_address_is_any(const char *host)
+{
+    return !strcmp(host, "0.0.0.0") || !strcmp(host, "::");
+}

@@ -15,7 +15,11 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     node->env = (sk_env){
         .config = *config, .identity = *identity, .host = host, .disk = disk, .sink = sink, .now = now, .started = now};
     sk_prng_init(&node->env.prng, config->seed ^ identity->node);
-    sk_members_init(&node->members, &node->env);
+    if (!sk_members_init(&node->members, &node->env)) {
+        snprintf(problem, problem_size, "the identity file does not list its own node among the members");
+        sk_free(node);
+        return SK_ECORRUPT;
+    }
     sk_clients_init(&node->clients, &node->env);
     sk_parking_init(&node->parking);
     sk_engines_init(&node->engines, &node->members, &node->spaces, &node->parking);
@@ -58,6 +62,43 @@ uint64_t sk_node_last_batch(const sk_node *node)
     return sk_wal_last_batch(node->engines.wal);
 }
 
+// ---- Members ----
+
+// Tells every room of a newer member table.
+static void take_members(sk_node *node, const sk_member_table *table)
+{
+    sk_members *members = &node->members;
+    if (!sk_members_are_behind(members, table)) return;
+    bool stays = sk_member_table_find(table, node->env.identity.node) != NULL;
+    bool roles = stays && table->roles_version != members->table.roles_version;
+    sk_member_table copy = *table; // stepping the system space may change the original
+    for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        if (stays && sk_member_table_find(&copy, peer->id)) continue;
+        sk_node_peer_down(node, peer->id);
+        for (size_t i = 0; i < node->spaces.count; i++)
+            sk_broadcast_forget(&sk_engine_of(node->spaces.list[i])->pending.broadcast, peer);
+    }
+    sk_members_take(members, &copy);
+    for (size_t i = 0; roles && i < node->spaces.count; i++) sk_engine_tell_members(sk_engine_of(node->spaces.list[i]));
+    node->spaces.status_changed = true;
+}
+
+static void receive_members(sk_node *node, sk_slice bytes)
+{
+    sk_member_table table;
+    if (sk_member_table_decode(&table, bytes)) take_members(node, &table);
+}
+
+const sk_member_table *sk_node_members(const sk_node *node)
+{
+    return &node->members.table;
+}
+
+bool sk_node_is_removed(const sk_node *node)
+{
+    return node->members.removed;
+}
+
 // ---- A turn ----
 
 void sk_node_time(sk_node *node, sk_ns now)
@@ -70,6 +111,7 @@ sk_ns sk_node_turn(sk_node *node)
     node->turns++;
     node->env.turning = true;
     sk_statistics_turn(&node->clients.statistics, node->env.now);
+    take_members(node, sk_cluster_member_table(&node->cluster));
     sk_members_announce(&node->members);
     sk_clients_shed(&node->clients);
     sk_troubles_turn(node);
@@ -93,7 +135,7 @@ sk_ns sk_node_turn(sk_node *node)
     node->env.turning = false;
 
     sk_ns at = sk_engines_end_turn(&node->engines, more);
-    if (more) return 0;
+    if (more || sk_members_are_behind(&node->members, sk_cluster_member_table(&node->cluster))) return 0;
     at = sk_earlier(at, sk_clients_deadline(&node->clients));
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_peers_deadline(&node->members));
@@ -105,7 +147,8 @@ sk_ns sk_node_turn(sk_node *node)
 
 static uint64_t founding(const sk_node *node)
 {
-    return node->spaces.list[SK_SPACE_SYSTEM]->status.founding;
+    uint64_t logged = node->spaces.list[SK_SPACE_SYSTEM]->status.founding;
+    return logged ? logged : node->members.table.founding;
 }
 
 void sk_node_hello(const sk_node *node, sk_hello *out)
@@ -113,8 +156,10 @@ void sk_node_hello(const sk_node *node, sk_hello *out)
     sk_handshake_hello(&node->members, founding(node), out);
 }
 
-int sk_node_peer_judge(const sk_node *node, const sk_hello *hello, char *why, size_t why_size)
+int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t why_size)
 {
+    sk_member_table table;
+    if (sk_handshake_table(&node->members, founding(node), hello, &table)) take_members(node, &table);
     return sk_handshake_judge(&node->members, founding(node), hello, why, why_size);
 }
 
@@ -144,6 +189,12 @@ void sk_node_peer_absent(sk_node *node, sk_node_id id, const char *why)
     if (peer) snprintf(peer->why, sizeof peer->why, "%s", why);
 }
 
+void sk_node_peer_seen(sk_node *node, sk_node_id id, const char *address)
+{
+    sk_peer *peer = sk_members_peer(&node->members, id);
+    if (peer) (void)sk_member_address_set(peer->seen, sk_slice_text(address));
+}
+
 static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
 {
     sk_space *space = sk_spaces_find(&node->spaces, frame->space);
@@ -156,7 +207,9 @@ void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)
     sk_peer *peer = sk_members_peer(&node->members, id);
     if (!peer || !peer->linked || sk_peer_flow_control(&node->members, peer, frame)) return;
     sk_frame whole;
-    if (frame->kind != SK_FRAME_PART) {
+    if (frame->kind == SK_FRAME_MEMBERS) {
+        receive_members(node, frame->payload);
+    } else if (frame->kind != SK_FRAME_PART) {
         receive(node, peer, frame);
     } else if (sk_unfinished_add(&peer->parts, frame, &whole)) {
         receive(node, peer, &whole);

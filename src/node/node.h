@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "node/env/config.h"
 #include "node/env/host.h"
+#include "node/members/table.h"
 #include "node/space/facts.h"
 #include "protocol/protocol.h"
 #include "store/disk.h"
@@ -41,17 +42,22 @@ bool sk_node_is_marked(const sk_node *node);
 void sk_node_lacks_descriptors(sk_node *node);
 bool sk_node_is_log_failing(const sk_node *node); // the log could not be written when it was last tried
 
+const sk_member_table *sk_node_members(const sk_node *node);
+bool sk_node_is_removed(const sk_node *node); // from the cluster: the host should stop it
+
 void sk_node_time(sk_node *node, sk_ns now); // never less than before
 sk_ns sk_node_turn(sk_node *node);
 
 // ---- Peers: the host keeps one connection to each, has exchanged hellos, and gives whole frames ----
 
-// 0 to accept the link. Else SK_EFOREIGN or SK_EPROTOCOL, with the reason in `why`.
-int sk_node_peer_judge(const sk_node *node, const sk_hello *hello, char *why, size_t why_size);
+// 0 to accept the link. Else SK_EFOREIGN or SK_EPROTOCOL, with the reason in `why`. This is an input: the node
+// first takes a newer member table from the hello, so the host must have authenticated the peer by now.
+int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t why_size);
 void sk_node_hello(const sk_node *node, sk_hello *out); // what this node says
 void sk_node_peer_up(sk_node *node, const sk_hello *hello);
 void sk_node_peer_down(sk_node *node, sk_node_id peer);
-void sk_node_peer_absent(sk_node *node, sk_node_id peer, const char *why); // for people: why there is no link
+void sk_node_peer_absent(sk_node *node, sk_node_id peer, const char *why);   // for people: why there is no link
+void sk_node_peer_seen(sk_node *node, sk_node_id peer, const char *address); // its peer port, going by the link
 void sk_node_peer_receive(sk_node *node, sk_node_id peer, const sk_frame *frame);
 
 // ---- Clients ----

@@ -306,6 +306,7 @@ typedef struct sk_peer_status {
     bool votes;      // by our log; also set for ourselves
     bool witness;    // likewise
     bool absent;     // writes commit without it, on the word of a witness or by the tie-break
+    bool has_ours;   // mergeable: nothing that we hold would be lost to it if we left
 } sk_peer_status;
 
 typedef struct sk_limits {

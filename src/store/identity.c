@@ -9,7 +9,7 @@
 #include "wire/codec.h"
 
 // identity:  magic 8, version u32, node u32, cluster 16, mark u64, the file's number u64 and birth u64 (these three since version 2),
-//            founder count u32, {id u32, address sized}*, CRC-32C u32 of all before
+//            founder count u32, {id u32, address sized}*, member table (sized; only if it joined), CRC-32C u32 of all before
 // boot:      magic 8, version u32, boot u64, the file's number and birth (since version 2), CRC-32C u32 of all before
 // stopped:   magic 8, version u32, batch number u64, CRC-32C u32 of all before
 static const char identity_magic[8] = {'S', 'K', 'E', 'I', 'N', 'I', 'D', '\n'};
@@ -124,6 +124,7 @@ static void encode_identity(sk_buffer *out, const void *what, sk_disk_file which
         sk_write_u32(out, founder->id);
         sk_write_sized(out, sk_slice_make(founder->address, strnlen(founder->address, SK_ADDRESS_SIZE_MAX - 1)));
     }
+    if (identity->joined_size) sk_write_sized(out, sk_slice_make(identity->joined, identity->joined_size));
     seal(out);
 }
 
@@ -148,6 +149,12 @@ static int identity_decode(sk_slice file, sk_disk_file which, sk_identity *out)
         sk_slice address = sk_read_sized(&reader);
         if (address.size >= SK_ADDRESS_SIZE_MAX) return SK_ECORRUPT;
         if (address.size > 0) memcpy(out->founders[i].address, address.data, address.size);
+    }
+    if (sk_reader_left(&reader)) {
+        sk_slice table = sk_read_sized(&reader);
+        if (!table.size || table.size > sizeof out->joined) return SK_ECORRUPT;
+        memcpy(out->joined, table.data, table.size);
+        out->joined_size = (uint32_t)table.size;
     }
     return sk_reader_done(&reader) ? 0 : SK_ECORRUPT;
 }

@@ -18,6 +18,7 @@
 
 #include "base/bytes.h"
 #include "store/disk.h"
+#include "wire/frame.h"
 
 enum { SK_CLUSTER_ID_SIZE = 16, SK_ADDRESS_SIZE_MAX = 64, SK_FOUNDERS_MAX = 9, SK_FORMAT_VERSION = 1 };
 enum { SK_IDENTITY_VERSION = 2 }; // 1: without mark and file
@@ -39,6 +40,10 @@ typedef struct sk_identity {
     uint64_t mark; // 0: it has none yet, or may be a copy
     uint32_t founder_count;
     sk_founder founders[SK_FOUNDERS_MAX];
+    // A directory that joined a running cluster keeps the member table of that moment, and lists those members as
+    // founders.
+    uint32_t joined_size; // 0: it is a founder's
+    uint8_t joined[SK_MEMBER_TABLE_SIZE_MAX];
     uint64_t boot;       // of this start, after sk_identity_boot
     uint64_t stopped_at; // the log's last batch at the clean stop before this start; 0: unknown
 } sk_identity;

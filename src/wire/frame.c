@@ -67,6 +67,7 @@ void sk_hello_write(sk_buffer *out, const sk_hello *hello)
     sk_write_u64(&payload, hello->mark);
     sk_write_u64(&payload, hello->founding);
     sk_write_u16(&payload, hello->peer_port);
+    if (hello->members_size) sk_write_sized(&payload, sk_slice_make(hello->members, hello->members_size));
     sk_frame_write(out, &(sk_frame){.kind = SK_FRAME_HELLO, .payload = sk_buffer_slice(&payload)});
     sk_buffer_deinit(&payload);
 }
@@ -91,6 +92,12 @@ int sk_hello_read(sk_slice payload, sk_hello *out)
     hello.mark = sk_read_u64(&reader);
     hello.founding = sk_read_u64(&reader);
     hello.peer_port = sk_read_u16(&reader);
+    if (sk_reader_left(&reader)) {
+        sk_slice members = sk_read_sized(&reader);
+        if (!members.size || members.size > sizeof hello.members) return SK_EPROTOCOL;
+        memcpy(hello.members, members.data, members.size);
+        hello.members_size = (uint16_t)members.size;
+    }
     if (!sk_reader_done(&reader) || address.size >= sizeof hello.client_address) return SK_EPROTOCOL;
     memcpy(hello.cluster, cluster.data, sizeof hello.cluster);
     if (address.size) memcpy(hello.client_address, address.data, address.size);

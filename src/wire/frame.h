@@ -67,9 +67,11 @@ int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used);
 
 // ---- Hello ----
 //   magic "SKEIN\0LK", format version u16, feature level u16, cluster id 16 bytes, node u32, boot u64,
-//   address for clients (sized; may be empty), mark u64, founding u64, peer port u16
+//   address for clients (sized; may be empty), mark u64, founding u64, peer port u16, and the member table
+//   (node/members/table.h) once it has changed
 
 enum { SK_WIRE_VERSION = 3, SK_FEATURE_LEVEL = 2, SK_HELLO_ADDRESS_MAX = 64 };
+enum { SK_MEMBER_TABLE_SIZE_MAX = 2400 };
 
 typedef struct sk_hello {
     uint16_t version;
@@ -81,6 +83,8 @@ typedef struct sk_hello {
     uint64_t mark;                             // which directory it is (store/identity.h)
     uint64_t founding;                         // of its cluster: drawn when it first served; 0: not known yet
     uint16_t peer_port;                        // where it listens for peers; 0: nowhere
+    uint16_t members_size;
+    uint8_t members[SK_MEMBER_TABLE_SIZE_MAX];
 } sk_hello;
 
 void sk_hello_write(sk_buffer *out, const sk_hello *hello); // the whole frame

@@ -441,7 +441,7 @@ static void another_directory_is_refused(void **state)
         {"--node 1", NULL},
         {"--peers 1@elsewhere:9,2@b:2 --cluster-name another", NULL}, // addresses may move
         {"--node 2", "belongs to node 1"},
-        {"--peers 1@a:1,3@c:3", "node 3 is not a founder"},
+        {"--peers 1@a:1,3@c:3", NULL}, // it may have joined since
         {"--cluster-id 000102030405060708090a0b0c0d0e0f", "belongs to cluster df93bc1f270ef3718d2cec48135afe22"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         got = load_words(cases[i].words, no_environment);

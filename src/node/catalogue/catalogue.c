@@ -125,10 +125,20 @@ const sk_seat *sk_catalogue_seat(const sk_catalogue *catalogue, sk_node_id node)
 sk_mark sk_catalogue_first_mark(const sk_catalogue *catalogue, uint32_t space, sk_node_id node)
 {
     const sk_space_record *record = sk_catalogue_by_id(catalogue, space);
-    for (size_t i = 0; record && i < catalogue->seat_count; i++) {
-        if (catalogue->seats[i].node == node) return record->marks[i];
+    for (size_t i = 0; record && i < record->first_count; i++) {
+        if (record->first[i].id == node) return record->first[i].mark;
     }
     return 0;
+}
+
+void sk_catalogue_forget_members(sk_catalogue *catalogue)
+{
+    catalogue->members = (sk_member_table){0};
+    catalogue->tokens.count = catalogue->seat_count = 0;
+    for (size_t i = 0; i < catalogue->count; i++) {
+        catalogue->records[i].first_count = 0;
+        catalogue->records[i].first_complete = false;
+    }
 }
 
 const char *sk_space_phase_name(enum sk_space_phase phase)
@@ -321,14 +331,15 @@ static void write_seats(const sk_catalogue *catalogue, sk_buffer *out)
         sk_write_varint(out, catalogue->seats[i].node);
         sk_write_u64(out, catalogue->seats[i].mark);
         sk_write_varint(out, catalogue->seats[i].times);
-        for (size_t k = 0; k < catalogue->count; k++) sk_write_u64(out, catalogue->records[k].marks[i]);
+        for (size_t k = 0; k < catalogue->count; k++)
+            sk_write_u64(out, sk_catalogue_first_mark(catalogue, catalogue->records[k].id, catalogue->seats[i].node));
     }
 }
 
 static bool read_seats(sk_catalogue *fresh, sk_reader *reader)
 {
     uint64_t count = sk_read_varint(reader);
-    if (reader->bad || count > SK_VOTERS_MAX) return false;
+    if (reader->bad || count > SK_NODES_MAX) return false;
     for (size_t i = 0; i < count; i++) {
         uint64_t node = sk_read_varint(reader);
         sk_mark mark = sk_read_u64(reader);
@@ -336,9 +347,49 @@ static bool read_seats(sk_catalogue *fresh, sk_reader *reader)
         if (reader->bad || node > SK_NODE_ID_MAX || node <= (i ? fresh->seats[i - 1].node : 0) || times > UINT32_MAX)
             return false;
         fresh->seats[fresh->seat_count++] = (sk_seat){.node = (sk_node_id)node, .mark = mark, .times = (uint32_t)times};
-        for (size_t k = 0; k < fresh->count; k++) fresh->records[k].marks[i] = sk_read_u64(reader);
+        for (size_t k = 0; k < fresh->count; k++) {
+            sk_space_record *record = &fresh->records[k];
+            sk_member first = {.id = (sk_node_id)node, .mark = sk_read_u64(reader)};
+            if (first.mark && record->first_count == SK_VOTERS_MAX) return false;
+            if (first.mark) record->first[record->first_count++] = first;
+        }
     }
     return !reader->bad;
+}
+
+// The spaces' first voters come again here, because removed members have no seats.
+static void write_members(const sk_catalogue *catalogue, sk_buffer *out)
+{
+    sk_member_table_write(&catalogue->members, out);
+    sk_join_tokens_write(&catalogue->tokens, out);
+    for (size_t k = 0; k < catalogue->count; k++) {
+        const sk_space_record *record = &catalogue->records[k];
+        sk_write_u8(out, record->first_complete);
+        sk_write_u8(out, record->first_count);
+        for (size_t i = 0; i < record->first_count; i++) {
+            sk_write_u8(out, (uint8_t)record->first[i].id);
+            sk_write_u8(out, record->first[i].role == SK_MEMBER_WITNESS);
+            sk_write_u64(out, record->first[i].mark);
+        }
+    }
+}
+
+static bool read_members(sk_catalogue *fresh, sk_reader *reader)
+{
+    if (!sk_member_table_read(&fresh->members, reader) || !sk_join_tokens_read(&fresh->tokens, reader)) return false;
+    for (size_t k = 0; k < fresh->count; k++) {
+        sk_space_record *record = &fresh->records[k];
+        record->first_complete = sk_read_u8(reader) != 0;
+        record->first_count = sk_read_u8(reader);
+        if (record->first_count > SK_VOTERS_MAX) return false;
+        for (size_t i = 0; i < record->first_count; i++) {
+            record->first[i].id = sk_read_u8(reader);
+            record->first[i].role = sk_read_u8(reader) ? SK_MEMBER_WITNESS : SK_MEMBER_VOTER;
+            record->first[i].mark = sk_read_u64(reader);
+            if (record->first[i].id <= (i ? record->first[i - 1].id : 0)) return false;
+        }
+    }
+    return true;
 }
 
 void sk_catalogue_encode(const sk_catalogue *catalogue, sk_buffer *out)
@@ -360,7 +411,8 @@ void sk_catalogue_encode(const sk_catalogue *catalogue, sk_buffer *out)
     }
     sk_write_varint(out, catalogue->count);
     for (size_t i = 0; i < catalogue->count; i++) sk_space_record_write(out, &catalogue->records[i]);
-    if (catalogue->seat_count) write_seats(catalogue, out);
+    if (catalogue->seat_count || catalogue->members.version) write_seats(catalogue, out);
+    if (catalogue->members.version) write_members(catalogue, out);
 }
 
 static bool read_used(sk_catalogue *fresh, sk_reader *reader)
@@ -410,6 +462,7 @@ static bool read_all(sk_catalogue *fresh, sk_reader *reader)
         sk_catalogue_add(fresh, &record);
     }
     if (sk_reader_left(reader) && !read_seats(fresh, reader)) return false; // absent in older versions
+    if (sk_reader_left(reader) && !read_members(fresh, reader)) return false;
     return sk_reader_done(reader);
 }
 

@@ -2,6 +2,7 @@
 // room is data only:
 //
 //   catalogue_change.c    how requests change it
+//   member_change.h       how requests change its member table
 //   catalogue_machine.h   the system space's machine, which holds it
 //   catalogue_cache.h     this node's copy on disk, for use before a majority has been heard
 //   kind.h                what a space of each protocol is made of
@@ -38,6 +39,7 @@
 
 #include "base/bytes.h"
 #include "node/catalogue/kind.h"
+#include "node/catalogue/member_change.h"
 #include "wire/codec.h"
 
 enum {
@@ -74,14 +76,17 @@ typedef struct sk_space_record {
     enum sk_durability durability;
     uint32_t durability_ms;
     enum sk_reads_mode reads;
-    uint64_t version;             // of its last change
-    uint64_t fence_version;       // of its creation or, dropping, of the DROP
-    uint64_t limit_version;       // when memory_max was last set
-    uint64_t memory_max;          // logical bytes; 0: no bound
-    bool forced;                  // dropping: even when it holds keys
-    sk_slice prefix;              // owned
-    sk_slice options;             // owned: names and values in turn, as sk_command_encode writes them
-    sk_mark marks[SK_VOTERS_MAX]; // the seat holders at its creation, in the order of `seats`; 0: not known yet
+    uint64_t version;       // of its last change
+    uint64_t fence_version; // of its creation or, dropping, of the DROP
+    uint64_t limit_version; // when memory_max was last set
+    uint64_t memory_max;    // logical bytes; 0: no bound
+    bool forced;            // dropping: even when it holds keys
+    sk_slice prefix;        // owned
+    sk_slice options;       // owned: names and values in turn, as sk_command_encode writes them
+    // The voters at its creation. Unless `first_complete`, they were the founders, and only those with a seat are here.
+    sk_member first[SK_VOTERS_MAX];
+    uint8_t first_count;
+    bool first_complete;
 } sk_space_record;
 
 // Why a DROP without FORCE is refused.
@@ -111,7 +116,9 @@ typedef struct sk_catalogue {
     size_t used_count;
     sk_outcome outcomes[SK_OUTCOMES_MAX]; // the newest last
     size_t outcome_count;
-    sk_seat seats[SK_VOTERS_MAX]; // by node; none is ever removed
+    sk_member_table members; // empty until the first change
+    sk_join_tokens tokens;
+    sk_seat seats[SK_NODES_MAX]; // by node
     size_t seat_count;
     const sk_space_record **by_prefix; // created spaces that own their prefix, sorted by it
     size_t by_prefix_count;
@@ -133,6 +140,8 @@ const sk_space_record *sk_catalogue_under_way(const sk_catalogue *catalogue);
 // The outcome of the CREATE or DROP of this version; NULL: not finished, or forgotten.
 const sk_outcome *sk_catalogue_outcome(const sk_catalogue *catalogue, uint32_t id, uint64_t version);
 const sk_seat *sk_catalogue_seat(const sk_catalogue *catalogue, sk_node_id node); // NULL: not known yet
+// For a new cluster that is made from this one's data: drops members, tokens and seats.
+void sk_catalogue_forget_members(sk_catalogue *catalogue);
 // Who held the seat when the space was created; 0: not known then.
 sk_mark sk_catalogue_first_mark(const sk_catalogue *catalogue, uint32_t space, sk_node_id node);
 const char *sk_space_phase_name(enum sk_space_phase phase);
@@ -160,6 +169,7 @@ bool sk_catalogue_merge_options(sk_slice old, sk_slice given, sk_buffer *out);
 #define SK_CATALOGUE_COMMAND "SPACE"
 void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max); // decides the default space's bound, once
 void sk_catalogue_write_seat(sk_buffer *out, sk_node_id node, sk_mark mark);
+void sk_catalogue_write_member(sk_buffer *out, const sk_member_change *change, const sk_member_table *known);
 void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record); // id 0; number 0: the lowest free
 // `record` has the name and the new values; `what` is a mask of sk_alter.
 void sk_catalogue_write_alter(sk_buffer *out, const sk_space_record *record, uint32_t what);

@@ -31,6 +31,14 @@ void sk_catalogue_write_seat(sk_buffer *out, sk_node_id node, sk_mark mark)
     sk_buffer_deinit(&body);
 }
 
+void sk_catalogue_write_member(sk_buffer *out, const sk_member_change *change, const sk_member_table *known)
+{
+    sk_buffer body = {0};
+    sk_member_change_write(change, known, &body);
+    write_request(out, "MEMBER", sk_buffer_slice(&body));
+    sk_buffer_deinit(&body);
+}
+
 void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record)
 {
     sk_buffer body = {0};
@@ -123,20 +131,46 @@ static void on_seat(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
     while (at < catalogue->seat_count && catalogue->seats[at].node < node) at++;
     bool known = at < catalogue->seat_count && catalogue->seats[at].node == node;
     if (known && catalogue->seats[at].mark == mark) return;
-    if (!known && catalogue->seat_count == SK_VOTERS_MAX) return;
+    if (!known && catalogue->seat_count == SK_NODES_MAX) return;
+    if (sk_member_table_is_removed(&catalogue->members, (sk_node_id)node)) return;
     catalogue->version++;
     if (known) {
         catalogue->seats[at].mark = mark;
         catalogue->seats[at].times++;
         return;
     }
-    for (size_t i = catalogue->seat_count++; i > at; i--) {
-        catalogue->seats[i] = catalogue->seats[i - 1];
-        for (size_t k = 0; k < catalogue->count; k++)
-            catalogue->records[k].marks[i] = catalogue->records[k].marks[i - 1];
-    }
+    for (size_t i = catalogue->seat_count++; i > at; i--) catalogue->seats[i] = catalogue->seats[i - 1];
     catalogue->seats[at] = (sk_seat){.node = (sk_node_id)node, .mark = mark};
-    for (size_t k = 0; k < catalogue->count; k++) catalogue->records[k].marks[at] = 0;
+}
+
+static void on_member(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
+{
+    uint32_t before = catalogue->members.version;
+    sk_member_change_apply(&catalogue->members, &catalogue->tokens, body, reply);
+    if (catalogue->members.version == before) return;
+    catalogue->version++;
+    size_t kept = 0;
+    for (size_t i = 0; i < catalogue->seat_count; i++) {
+        if (sk_member_table_find(&catalogue->members, catalogue->seats[i].node))
+            catalogue->seats[kept++] = catalogue->seats[i];
+    }
+    catalogue->seat_count = kept;
+}
+
+// A new space starts with the active voters, and then follows the member table like any other.
+static void choose_first_voters(const sk_catalogue *catalogue, sk_space_record *record)
+{
+    const sk_member_table *table = &catalogue->members;
+    record->first_complete = table->version != 0;
+    for (size_t i = 0; !table->version && i < catalogue->seat_count && i < SK_VOTERS_MAX; i++)
+        record->first[record->first_count++] =
+            (sk_member){.id = catalogue->seats[i].node, .mark = catalogue->seats[i].mark};
+    for (const sk_member_record *member = table->list; member < table->list + table->count; member++) {
+        const sk_seat *seat = sk_catalogue_seat(catalogue, member->id);
+        if (sk_member_is_voting(member))
+            record->first[record->first_count++] =
+                (sk_member){.id = member->id, .role = member->role, .mark = seat ? seat->mark : 0};
+    }
 }
 
 static bool busy(const sk_catalogue *catalogue, sk_buffer *reply)
@@ -225,7 +259,7 @@ static void on_create(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
     wanted.phase = SK_PHASE_CREATING;
     wanted.forced = false;
     wanted.version = wanted.fence_version = wanted.limit_version = catalogue->version;
-    for (size_t i = 0; i < catalogue->seat_count; i++) wanted.marks[i] = catalogue->seats[i].mark;
+    choose_first_voters(catalogue, &wanted);
     sk_catalogue_number_use(catalogue, number);
     begun(sk_catalogue_add(catalogue, &wanted), reply);
 }
@@ -395,7 +429,8 @@ void sk_catalogue_apply(sk_catalogue *catalogue, size_t argc, const sk_slice *ar
     static const struct {
         const char *verb;
         void (*run)(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply);
-    } changes[] = {{"INIT", on_init}, {"SEAT", on_seat}, {"CREATE", on_create}, {"ALTER", on_alter}, {"DROP", on_drop}};
+    } changes[] = {{"INIT", on_init},     {"SEAT", on_seat},   {"MEMBER", on_member},
+                   {"CREATE", on_create}, {"ALTER", on_alter}, {"DROP", on_drop}};
     size_t before = reply->size;
     for (size_t i = 0; argc == 3 && i < sizeof changes / sizeof *changes; i++) {
         if (sk_slice_equal(argv[1], sk_slice_text(changes[i].verb))) changes[i].run(catalogue, argv[2], reply);

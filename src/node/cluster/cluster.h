@@ -4,6 +4,7 @@
 //   found.c          start: spaces that have data here but are missing from the cached catalogue
 //   spaces.c         opens, alters and closes spaces as the catalogue says
 //   driver.c         the leader's next step of a SPACE CREATE or SPACE DROP
+//   membership.c     the steps by which members join, rest, move and leave
 //   seats.c          which data directory stands for which node id
 //   drop_reports.c   what each node reports when a mergeable space is dropped
 //   outcomes.c       answers the clients that wait for a CREATE or DROP
@@ -45,6 +46,11 @@ typedef struct sk_cluster {
     sk_ns dropping_since;  // and since when
     sk_drop_report report; // the last one that this node proposed
     sk_ns reported_at, report_again_at;
+
+    bool resting; // sk_cluster_rest
+    uint32_t voters_min;
+    enum sk_member_verb own_step; // the last change that this node proposed for itself,
+    sk_ns own_step_at;            // and when it may repeat that; SK_NEVER: at any time
 } sk_cluster;
 
 void sk_cluster_init(sk_cluster *cluster, sk_engines *engines, sk_clients *clients);
@@ -55,6 +61,15 @@ void sk_cluster_turn(sk_cluster *cluster); // before the engines' turn
 void sk_cluster_answer_waiters(sk_cluster *cluster);
 sk_ns sk_cluster_deadline(const sk_cluster *cluster);
 bool sk_cluster_is_idle(const sk_cluster *cluster); // it has no request at the disk
+
+// Proposes a change of the members. The reply arrives in the slot; `client` may be NULL.
+void sk_cluster_change_members(sk_cluster *cluster, sk_client *client, uint64_t slot, sk_member_change change);
+const char *sk_cluster_members_frozen(const sk_cluster *cluster); // the error if none may be proposed now, else NULL
+const sk_member_table *sk_cluster_member_table(const sk_cluster *cluster); // the newest in a catalogue here
+bool sk_cluster_has_mergeable(const sk_cluster *cluster);
+// While `resting`, this node asks to be a learner, provided that `voters_min` active voters with data remain.
+// Afterwards it asks for its vote back. May be called at any time.
+void sk_cluster_rest(sk_cluster *cluster, bool resting, uint32_t voters_min);
 
 sk_drop_reports sk_drop_reports_of(const sk_cluster *cluster, uint64_t drop);
 // The first member whose disk has an older catalogue than `version`; 0: none.
@@ -76,6 +91,8 @@ void sk_found_system_record(sk_cluster *cluster, const sk_record *record);
 // replayed.
 void sk_found_in_snapshots(sk_cluster *cluster, bool replayed);
 
+void sk_membership_turn(sk_cluster *cluster);
+bool sk_membership_drive(sk_cluster *cluster, const sk_catalogue *catalogue); // true: somebody is joining or leaving
 void sk_driver_turn(sk_cluster *cluster);
 sk_ns sk_seats_drive(sk_cluster *cluster); // returns when to call it again; SK_NEVER: when something changes
 void sk_drop_reports_turn(sk_cluster *cluster);

@@ -151,6 +151,7 @@ static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
         return true;
     }
     bool asked = drive_fences(cluster, catalogue);
+    asked |= sk_membership_drive(cluster, catalogue);
     for (size_t i = 0; i < catalogue->count; i++) {
         const sk_space_record *record = &catalogue->records[i];
         if (record->phase == SK_PHASE_UNHEARD) asked |= drive_unheard(cluster, record);

@@ -61,6 +61,8 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
         snprintf(problem, problem_size, "the directory cannot be used: %s", sk_error_text(error));
         return error;
     }
+    const sk_member_table *table = sk_cluster_member_table(cluster);
+    if (sk_members_are_behind(cluster->members, table)) sk_members_take(cluster->members, table);
     for (size_t i = 0; i < cluster->spaces->count; i++)
         sk_engine_open_replica(sk_engine_of(cluster->spaces->list[i]), false);
     error = sk_wal_open(&cluster->engines->wal, cluster->env->disk, &cluster->env->identity, &cluster->env->config.wal,

@@ -11,7 +11,7 @@ void sk_cluster_init(sk_cluster *cluster, sk_engines *engines, sk_clients *clien
                             .parking = engines->parking,
                             .engines = engines};
     cluster->spaces_look = cluster->driver_look = true;
-    cluster->driver_at = cluster->report_again_at = SK_NEVER;
+    cluster->driver_at = cluster->report_again_at = cluster->own_step_at = SK_NEVER;
     sk_list_init(&cluster->unlinking);
 }
 
@@ -53,13 +53,14 @@ void sk_cluster_turn(sk_cluster *cluster)
         cluster->parking->look = true;
     }
     sk_drop_reports_turn(cluster);
+    sk_membership_turn(cluster);
     notice_changes(cluster);
     sk_driver_turn(cluster);
 }
 
 sk_ns sk_cluster_deadline(const sk_cluster *cluster)
 {
-    return sk_earlier(sk_catalogue_cache_deadline(&cluster->spaces->cache),
+    return sk_earlier(sk_earlier(sk_catalogue_cache_deadline(&cluster->spaces->cache), cluster->own_step_at),
                       sk_earlier(cluster->driver_at, cluster->report_again_at));
 }
 

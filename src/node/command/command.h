@@ -13,6 +13,8 @@
 #include "node/notify/notify.h"
 #include "node/space/facts.h"
 
+#define SK_ERR_NODE_LEAVING "TRYAGAIN this node is leaving the cluster: certainly not applied, use another node"
+
 typedef struct sk_node sk_node;
 
 typedef struct sk_node_call {

@@ -69,6 +69,10 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     }
     if (!asked.command)
         return sk_client_refuse(client, own ? &own->row : sk_row_of_request(node->commands, argc, argv), refusal);
+    if (sk_members_is_leaving(&node->members) && !own) {
+        sk_reply_error(&reply, SK_ERR_NODE_LEAVING);
+        return sk_client_refuse(client, asked.command, refusal);
+    }
     if (!own) return sk_notifier_admit(&node->notifier, client, &asked);
     node_request(node, client, own, argc, argv);
     return true;

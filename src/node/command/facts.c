@@ -18,9 +18,12 @@ static const char *why_disk(const sk_node *node, const sk_space *space)
 
 static const char *why_not_serving(const sk_node *node, const sk_space *space, const sk_status *status)
 {
+    if (sk_members_is_leaving(&node->members)) return "this node is leaving the cluster";
     const char *disk = why_disk(node, space);
     if (disk) return disk;
     if (status->why) return status->why;
+    if (node->members.self->state == SK_STATE_JOINING && !sk_space_is_seated(space))
+        return "this node is joining the cluster";
     if (!status->leader && !status->last && !space->protocol->mergeable)
         return "it begins once all nodes of the cluster have been up together";
     if (!status->leader) return "no leader is known";

@@ -12,20 +12,23 @@ void sk_node_run_node_list(sk_node_call *call)
     sk_reply *reply = &call->reply;
     sk_reply_array(reply, node->members.count);
     for (uint32_t i = 0; i < node->members.count; i++) {
-        const sk_founder *founder = &node->members.list[i];
-        bool self = founder->id == node->env.identity.node;
-        const sk_peer *peer = self ? NULL : sk_members_peer(&call->node->members, founder->id);
-        sk_reply_array(reply, 10);
+        const sk_member_record *member = &node->members.list[i];
+        bool self = member->id == node->env.identity.node;
+        const sk_peer *peer = self ? NULL : sk_members_peer(&call->node->members, member->id);
+        sk_reply_array(reply, 16);
         sk_reply_text(reply, "id");
-        sk_reply_integer(reply, founder->id);
+        sk_reply_integer(reply, member->id);
         sk_reply_text(reply, "peer_address");
-        sk_reply_text(reply, founder->address);
+        sk_reply_text(reply, member->address);
         sk_reply_text(reply, "client_address");
         sk_reply_text(reply, self ? node->env.config.client_address : peer ? peer->client_address : "");
         sk_reply_text(reply, "linked");
         sk_reply_integer(reply, self || (peer && peer->linked));
         sk_reply_text(reply, "self");
         sk_reply_integer(reply, self);
+        sk_pair_text(reply, "role", sk_member_role_name(member->role));
+        sk_pair_text(reply, "state", sk_member_state_name(member->state));
+        sk_pair_text(reply, "seen_at", member->seen);
     }
 }
 

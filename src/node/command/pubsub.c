@@ -71,7 +71,7 @@ static size_t list_names(const sk_adverts *adverts, uint8_t kind, const sk_slice
 {
     sk_slice prefix = sk_slice_make(&kind, 1), advert;
     size_t count = 0;
-    for (size_t table = 0; table < adverts->members->count; table++) {
+    for (size_t table = 0; table < adverts->members->slot_end; table++) {
         sk_tree_cursor cursor;
         sk_tree_seek(&cursor, &adverts->tables[table], prefix);
         while (sk_adverts_next(&cursor, prefix, &advert, NULL)) {

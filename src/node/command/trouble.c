@@ -46,16 +46,17 @@ static bool is_full(const sk_space *space)
 
 static bool reaches_majority(const sk_node *node)
 {
-    return sk_members_linked(&node->members) + 1 >= sk_members_majority(&node->members);
+    return sk_members_reach_majority(&node->members);
 }
 
 // This directory still has its seat, so no new founding can begin, and too few others have theirs for an election.
 static bool majority_replaced(const sk_node *node)
 {
     const sk_space *system = node->spaces.list[SK_SPACE_SYSTEM];
-    size_t original = 1;
+    size_t original = sk_member_is_voting(node->members.self);
     for (size_t i = 0; i < node->members.peer_count; i++) {
         const sk_peer *peer = &node->members.peers[i];
+        if (!peer->votes) continue;
         original += !peer->linked || system->protocol->peer_status(system->replica, peer->id).seat == peer->mark;
     }
     return system->status.founding && system->status.seated && !system->status.leader &&

@@ -45,21 +45,51 @@ sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, con
     return &engine->space;
 }
 
+// A node that joined does not know the founders, and learns them from the log.
+static size_t first_members(const sk_engine *engine, sk_member out[SK_VOTERS_MAX])
+{
+    const sk_catalogue *known = &engine->all->spaces->cache.known;
+    const sk_space_record *record = sk_catalogue_by_id(known, engine->space.id);
+    const sk_identity *identity = &engine->env->identity;
+    if (record && record->first_complete) {
+        memcpy(out, record->first, sizeof record->first);
+        return record->first_count;
+    }
+    if (identity->joined_size) return 0;
+    for (uint32_t i = 0; i < identity->founder_count; i++) {
+        sk_node_id id = identity->founders[i].id;
+        out[i] = (sk_member){.id = id, .mark = sk_catalogue_first_mark(known, engine->space.id, id)};
+    }
+    return identity->founder_count;
+}
+
+static sk_membership wanted_members(const sk_engine *engine, sk_member list[SK_NODES_MAX])
+{
+    const sk_member_table *table = &engine->members->table;
+    for (uint32_t i = 0; i < table->count; i++)
+        list[i] = (sk_member){.id = table->list[i].id, .role = sk_member_wanted_role(&table->list[i])};
+    return (sk_membership){.version = table->roles_version, .list = list, .count = table->count};
+}
+
+void sk_engine_tell_members(sk_engine *engine)
+{
+    sk_member list[SK_NODES_MAX];
+    if (engine->space.closing) return;
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_MEMBERS, .members = wanted_members(engine, list)});
+    sk_engine_tell_seats(engine);
+}
+
 void sk_engine_open_replica(sk_engine *engine, bool first_choice)
 {
     sk_space *space = &engine->space;
-    sk_member members[SK_FOUNDERS_MAX];
-    for (uint32_t i = 0; i < engine->members->count; i++) {
-        sk_node_id id = engine->members->list[i].id;
-        members[i] =
-            (sk_member){.id = id, .mark = sk_catalogue_first_mark(&engine->all->spaces->cache.known, space->id, id)};
-    }
+    sk_member members[SK_VOTERS_MAX], wanted[SK_NODES_MAX];
     const sk_seat *seat = sk_catalogue_seat(&engine->all->spaces->cache.known, engine->env->identity.node);
     sk_setup setup = {.self = engine->env->identity.node,
                       .mark = engine->env->identity.mark,
                       .times = seat && seat->mark == engine->env->identity.mark ? seat->times : 0,
                       .members = members,
-                      .member_count = engine->members->count,
+                      .member_count = first_members(engine, members),
+                      .wanted = wanted_members(engine, wanted),
                       .boot = engine->env->identity.boot,
                       .seed = sk_prng_next(&engine->env->prng),
                       .limits = engine->env->config.limits,

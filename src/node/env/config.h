@@ -32,6 +32,7 @@ typedef struct sk_node_config {
     size_t send_chunk;            // bulk data goes to a peer in chunks of this size, with heartbeats between
     uint64_t seed;                // from the host's entropy
     char client_address[SK_ADDRESS_SIZE_MAX]; // told to peers and shown by NODE LIST
+    char peer_address[SK_ADDRESS_SIZE_MAX];   // for the member table; empty: leave that as it is
     uint32_t resp_port, process_id;           // for INFO
     uint64_t memory_total;                    // available to the process, for INFO; 0: unknown
 } sk_node_config;

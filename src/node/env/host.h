@@ -8,8 +8,10 @@
 typedef struct sk_node_host sk_node_host;
 
 typedef struct sk_node_host_ops {
-    // This node is a member: keep a link to it from now on. NULL in a host that does not dial.
-    void (*peer_added)(sk_node_host *host, sk_node_id peer, const char *address);
+    // Keep a link to this member from now on. Called again when its addresses change; they may be empty or invalid.
+    // This and peer_removed are NULL in a host that does not dial.
+    void (*peer_added)(sk_node_host *host, sk_node_id peer, const char *address, const char *seen);
+    void (*peer_removed)(sk_node_host *host, sk_node_id peer); // close its link, and forget it
     // Sends whole frames, borrowed during the call. They are dropped if the link has gone.
     void (*peer_send)(sk_node_host *host, sk_node_id peer, sk_slice frames);
     // Cuts the link. `why` is static text.

@@ -12,6 +12,19 @@ void sk_handshake_hello(const sk_members *members, uint64_t founding, sk_hello *
                       .founding = founding};
     memcpy(out->cluster, members->env->identity.cluster.bytes, sizeof out->cluster);
     snprintf(out->client_address, sizeof out->client_address, "%s", members->env->config.client_address);
+    if (!members->table.version) return;
+    sk_buffer table = {0};
+    sk_member_table_write(&members->table, &table);
+    memcpy(out->members, table.data, table.size);
+    out->members_size = (uint16_t)table.size;
+    sk_buffer_deinit(&table);
+}
+
+bool sk_handshake_table(const sk_members *members, uint64_t founding, const sk_hello *hello, sk_member_table *out)
+{
+    if (memcmp(hello->cluster, members->env->identity.cluster.bytes, sizeof hello->cluster) != 0) return false;
+    if (founding && hello->founding != founding) return false;
+    return sk_member_table_decode(out, sk_slice_make(hello->members, hello->members_size));
 }
 
 static const sk_peer *peer_of(const sk_members *members, sk_node_id id)
@@ -57,9 +70,14 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
                  hello->node);
         return SK_EFOREIGN;
     }
+    if (members->removed || sk_member_table_is_removed(&members->table, hello->node)) {
+        snprintf(why, why_size, "node %u has been removed from this cluster",
+                 members->removed ? members->env->identity.node : hello->node);
+        return SK_EFOREIGN;
+    }
     const sk_peer *peer = peer_of(members, hello->node);
     if (!peer) {
-        snprintf(why, why_size, "node %u is not a member of this cluster, and none can be added yet", hello->node);
+        snprintf(why, why_size, "node %u is not a member of this cluster: see skein member add", hello->node);
         return SK_EFOREIGN;
     }
     if (peer->linked && hello->mark != peer->mark) {

@@ -5,6 +5,8 @@
 #include "node/members/members.h"
 
 void sk_handshake_hello(const sk_members *members, uint64_t founding, sk_hello *out);
+// The member table in a hello. False: there is none, or it is another cluster's.
+bool sk_handshake_table(const sk_members *members, uint64_t founding, const sk_hello *hello, sk_member_table *out);
 // 0 to accept the link. Else SK_EFOREIGN or SK_EPROTOCOL, with the reason in `why`.
 int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_hello *hello, char *why, size_t why_size);
 

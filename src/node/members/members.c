@@ -6,39 +6,127 @@
 
 enum { PEER_BUFFER_KEPT = 256 * 1024 };
 
-static void add(sk_members *members, const sk_founder *member)
+static void add_peer(sk_members *members, sk_node_id id)
 {
-    SK_ASSERT(members->count < SK_FOUNDERS_MAX);
-    members->list[members->count++] = *member;
-    if (member->id == members->env->identity.node) return;
+    SK_ASSERT(members->peer_count < SK_NODES_MAX - 1);
+    uint32_t used = 0, slot = 1;
+    for (size_t i = 0; i < members->peer_count; i++) used |= 1u << members->peers[i].slot;
+    while (used >> slot & 1) slot++;
+    if (members->slot_end <= slot) members->slot_end = slot + 1;
     sk_peer *peer = &members->peers[members->peer_count++];
-    peer->id = member->id;
+    *peer = (sk_peer){.id = id, .slot = slot};
     sk_send_queue_init(&peer->queue, members->env->config.send_chunk, members->env->config.timing.election_min / 3);
     sk_unfinished_init(&peer->parts);
 }
 
-void sk_members_init(sk_members *members, sk_env *env)
+static void remove_peer(sk_members *members, sk_peer *peer)
 {
-    SK_ASSERT(env->identity.founder_count >= 1);
-    *members = (sk_members){.env = env};
-    for (uint32_t i = 0; i < env->identity.founder_count; i++) add(members, &env->identity.founders[i]);
+    sk_send_queue_deinit(&peer->queue);
+    sk_unfinished_clear(&peer->parts);
+    const sk_peer *last = &members->peers[--members->peer_count];
+    if (peer == last) return;
+    *peer = *last;
+    sk_list_moved(&peer->queue.streams, &last->queue.streams);
+    sk_list_moved(&peer->queue.spare, &last->queue.spare);
+    sk_list_moved(&peer->parts.unfinished, &last->parts.unfinished);
+}
+
+static void set_table(sk_members *members, const sk_member_table *table)
+{
+    members->table = *table;
+    members->list = members->table.list;
+    members->count = table->count;
+    members->self = sk_member_table_find(&members->table, members->env->identity.node);
+    members->announced = false;
+    SK_ASSERT(members->self);
+    for (size_t i = members->peer_count; i-- > 0;) {
+        if (!sk_member_table_find(table, members->peers[i].id)) remove_peer(members, &members->peers[i]);
+    }
+    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
+        if (member == members->self) continue;
+        if (!sk_members_peer(members, member->id)) add_peer(members, member->id);
+        sk_members_peer(members, member->id)->votes = sk_member_is_voting(member);
+    }
+}
+
+bool sk_members_init(sk_members *members, sk_env *env)
+{
+    *members = (sk_members){.env = env, .slot_end = 1};
+    sk_member_table table;
+    if (!env->identity.joined_size) sk_member_table_of_founders(&table, &env->identity);
+    else if (!sk_member_table_decode(&table, sk_slice_make(env->identity.joined, env->identity.joined_size)))
+        return false;
+    if (!sk_member_table_find(&table, env->identity.node)) return false;
+    set_table(members, &table);
+    return true;
 }
 
 void sk_members_deinit(sk_members *members)
 {
-    for (size_t i = 0; i < members->peer_count; i++) {
-        sk_send_queue_deinit(&members->peers[i].queue);
-        sk_unfinished_clear(&members->peers[i].parts);
+    while (members->peer_count) remove_peer(members, &members->peers[members->peer_count - 1]);
+}
+
+static void log_changes(const sk_members *members, const sk_member_table *table)
+{
+    for (uint32_t i = 0; i < members->count; i++) {
+        if (!sk_member_table_find(table, members->list[i].id))
+            sk_log(members->env->sink, SK_LOG_INFO, "msg=\"member removed\" node=%u", members->list[i].id);
     }
+    for (const sk_member_record *now = table->list; now < table->list + table->count; now++) {
+        const sk_member_record *was = sk_member_table_find(&members->table, now->id);
+        if (was && was->role == now->role && was->state == now->state && !strcmp(was->address, now->address)) continue;
+        sk_log(members->env->sink, SK_LOG_INFO, "msg=\"member\" node=%u role=%s state=%s address=%s", now->id,
+               sk_member_role_name(now->role), sk_member_state_name(now->state), now->address);
+    }
+}
+
+static void send_table(sk_members *members, sk_node_id to)
+{
+    sk_buffer bytes = {0};
+    sk_member_table_write(&members->table, &bytes);
+    sk_peer_queue(members, to, SK_FRAME_MEMBERS, 0, sk_buffer_slice(&bytes), true);
+    sk_buffer_deinit(&bytes);
+}
+
+void sk_members_take(sk_members *members, const sk_member_table *table)
+{
+    SK_ASSERT(table->version > members->table.version && !members->removed);
+    if (!sk_member_table_find(table, members->env->identity.node)) {
+        sk_log(members->env->sink, SK_LOG_WARN,
+               "msg=\"this node has been removed from the cluster: to add it again, join with an empty directory\"");
+        members->removed = true;
+        return;
+    }
+    log_changes(members, table);
+    set_table(members, table);
+    for (size_t i = 0; i < members->peer_count; i++) send_table(members, members->peers[i].id);
+}
+
+// The table is the last frame on its link. If that is lost, it finds the table in our next hello.
+static void announce_removed(sk_members *members, sk_node_id id)
+{
+    sk_node_host *host = members->env->host;
+    sk_buffer table = {0}, frame = {0};
+    sk_member_table_write(&members->table, &table);
+    sk_frame_write(&frame, &(sk_frame){.kind = SK_FRAME_MEMBERS, .payload = sk_buffer_slice(&table)});
+    host->ops->peer_send(host, id, sk_buffer_slice(&frame));
+    host->ops->peer_removed(host, id);
+    sk_buffer_deinit(&table);
+    sk_buffer_deinit(&frame);
 }
 
 void sk_members_announce(sk_members *members)
 {
     sk_node_host *host = members->env->host;
-    while (members->announced < members->count) {
-        const sk_founder *member = &members->list[members->announced++];
-        if (host->ops->peer_added && member->id != members->env->identity.node)
-            host->ops->peer_added(host, member->id, member->address);
+    if (members->announced || !host->ops->peer_added) return;
+    members->announced = true;
+    for (sk_node_id id = 1; id <= SK_NODE_ID_MAX; id++) {
+        if (sk_member_table_is_removed(&members->table, id) && !(members->dropped[id / 8] >> id % 8 & 1))
+            announce_removed(members, id);
+    }
+    memcpy(members->dropped, members->table.removed, sizeof members->dropped);
+    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
+        if (member != members->self) host->ops->peer_added(host, member->id, member->address, member->seen);
     }
 }
 
@@ -52,7 +140,22 @@ sk_peer *sk_members_peer(sk_members *members, sk_node_id id)
 
 uint32_t sk_members_majority(const sk_members *members)
 {
-    return (uint32_t)sk_quorum_majority(members->count);
+    size_t voters = 0;
+    for (uint32_t i = 0; i < members->count; i++) voters += sk_member_is_voting(&members->list[i]);
+    return (uint32_t)sk_quorum_majority(voters ? voters : 1);
+}
+
+bool sk_members_reach_majority(const sk_members *members)
+{
+    uint32_t reached = sk_member_is_voting(members->self);
+    for (size_t i = 0; i < members->peer_count; i++) reached += members->peers[i].linked && members->peers[i].votes;
+    return reached >= sk_members_majority(members);
+}
+
+bool sk_members_is_voter(const sk_members *members, sk_node_id id)
+{
+    const sk_member_record *member = sk_member_table_find(&members->table, id);
+    return member && sk_member_is_voting(member);
 }
 
 uint32_t sk_members_linked(const sk_members *members)
@@ -75,6 +178,7 @@ void sk_peer_up(sk_members *members, sk_peer *peer, const sk_hello *hello)
     if (hello->mark != peer->mark) peer->others_until = peer->mark ? peer->down_at : members->env->started;
     peer->mark = hello->mark;
     snprintf(peer->client_address, sizeof peer->client_address, "%s", hello->client_address);
+    if (members->table.version) send_table(members, peer->id); // it may have changed since our hello
 }
 
 void sk_peer_down(sk_members *members, sk_peer *peer)

@@ -1,7 +1,8 @@
 // Who belongs to the cluster, and this node's links to them. No other room keeps a list of members or works out what a
-// majority is. A *peer* is a member other than this node. The host hears of peers from here (peer_added), replicas get
-// the list when they open, and spaces keep state for a peer, by its id, from its first link on.
+// majority is. A *peer* is a member other than this node. Members come and go, and the others then move in `list` and
+// `peers`. So keep state for a peer by its id or its slot, and no pointer to it beyond one input or turn.
 //
+//   table.h        the members, as data
 //   members.c      the list, links coming and going, frames in and out
 //   send_queue.h   what waits to be sent to one peer
 //   handshake.h    whether to accept a new link
@@ -11,6 +12,7 @@
 
 #include "node/env/env.h"
 #include "node/members/send_queue.h"
+#include "node/members/table.h"
 
 typedef struct sk_own_wall {
     bool known;
@@ -27,8 +29,11 @@ typedef struct sk_peer_wall {
 
 typedef struct sk_peer {
     sk_node_id id;
+    uint32_t slot; // 1 to SK_NODES_MAX - 1; it does not change, and is used again after the peer's removal
+    char seen[SK_ADDRESS_SIZE_MAX]; // its peer port according to the link, until that is compared with the table
     char client_address[SK_HELLO_ADDRESS_MAX];
     uint16_t feature_level; // of its latest hello
+    bool votes;             // sk_member_is_voting
     bool linked;
     char why[200];      // why there is no link; empty: unknown
     sk_mark mark;       // identifies the data directory at the other end of the latest link
@@ -43,20 +48,39 @@ typedef struct sk_peer {
 
 typedef struct sk_members {
     sk_env *env;
-    sk_founder list[SK_FOUNDERS_MAX]; // including this node
+    sk_member_table table;               // the newest known, from the catalogue or from a peer
+    const sk_member_record *list, *self; // in `table`; the list includes this node
     uint32_t count;
-    uint32_t announced; // how many of them the host has been told about
-    sk_peer peers[SK_FOUNDERS_MAX];
+    bool removed;   // this node is no longer a member. It keeps the last table that listed it, and accepts no link
+    bool announced; // the host knows this table
+    uint8_t dropped[(SK_NODE_ID_MAX + 1) / 8]; // the part of table.removed that the host knows
+    uint32_t slot_end;                         // above every peer's slot
+    sk_peer peers[SK_NODES_MAX - 1];
     size_t peer_count;
     sk_own_wall wall;
 } sk_members;
 
-void sk_members_init(sk_members *members, sk_env *env);
+bool sk_members_init(sk_members *members, sk_env *env); // false: the identity does not list its own node
 void sk_members_deinit(sk_members *members);
-void sk_members_announce(sk_members *members);                // tells the host about new peers; once a turn
+// Takes a newer table. Peers that it does not list must be unlinked first, and all of them if it does not list us.
+void sk_members_take(sk_members *members, const sk_member_table *table);
+void sk_members_announce(sk_members *members);                // tells the host about changes; once a turn
 sk_peer *sk_members_peer(sk_members *members, sk_node_id id); // NULL: not a peer
-uint32_t sk_members_majority(const sk_members *members);
+uint32_t sk_members_majority(const sk_members *members);      // of the voters
+bool sk_members_reach_majority(const sk_members *members);
+bool sk_members_is_voter(const sk_members *members, sk_node_id id);
 uint32_t sk_members_linked(const sk_members *members); // the number of peers with a link
+
+static inline bool sk_members_are_behind(const sk_members *members, const sk_member_table *table)
+{
+    return table->version > members->table.version && !members->removed;
+}
+
+// This node takes no more requests for data.
+static inline bool sk_members_is_leaving(const sk_members *members)
+{
+    return members->removed || members->self->state == SK_STATE_LEAVING;
+}
 
 // ---- Links ----
 

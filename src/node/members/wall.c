@@ -29,14 +29,14 @@ void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_
     *wall = (sk_peer_wall){.known = true, .ahead_ms = ahead_ms, .sets = number};
 }
 
-// Collects the known clocks in descending order. Returns their number.
+// Collects the voters' known clocks in descending order. Returns their number.
 static size_t gather(const sk_members *members, uint64_t own_ms, uint64_t *out)
 {
     size_t count = 0;
-    out[count++] = own_ms;
+    if (sk_member_is_voting(members->self)) out[count++] = own_ms;
     for (size_t i = 0; i < members->peer_count; i++) {
         const sk_peer_wall *wall = &members->peers[i].wall;
-        if (!wall->known) continue;
+        if (!wall->known || !members->peers[i].votes) continue;
         int64_t ms = (int64_t)own_ms + wall->ahead_ms;
         uint64_t one = ms > 0 ? (uint64_t)ms : 0;
         size_t at = count++;

@@ -7,12 +7,12 @@ enum { ENTRY_OVERHEAD = 24, CHANGES_KEPT = 16 * 1024, BYTES_MAX = 16 * 1024 * 10
 void sk_adverts_init(sk_adverts *adverts, sk_members *members)
 {
     *adverts = (sk_adverts){.members = members};
-    for (size_t i = 0; i < SK_FOUNDERS_MAX; i++) sk_tree_init(&adverts->tables[i], &adverts->garbage);
+    for (size_t i = 0; i < SK_NODES_MAX; i++) sk_tree_init(&adverts->tables[i], &adverts->garbage);
 }
 
 void sk_adverts_deinit(sk_adverts *adverts)
 {
-    for (size_t i = 0; i < SK_FOUNDERS_MAX; i++) sk_tree_drop(&adverts->tables[i]);
+    for (size_t i = 0; i < SK_NODES_MAX; i++) sk_tree_drop(&adverts->tables[i]);
     sk_tree_garbage_deinit(&adverts->garbage);
     sk_buffer_deinit(&adverts->changes);
 }
@@ -24,7 +24,7 @@ static uint64_t weight_of(const sk_tree *table)
 
 static sk_tree *table_of(sk_adverts *adverts, const sk_peer *peer)
 {
-    return &adverts->tables[1 + (peer - adverts->members->peers)];
+    return &adverts->tables[peer->slot];
 }
 
 static void store(sk_tree *table, sk_slice name, uint64_t number)

@@ -15,7 +15,7 @@ enum sk_advert_kind { SK_ADVERT_CHANNEL, SK_ADVERT_PATTERN, SK_ADVERT_SHARD, SK_
 
 typedef struct sk_adverts {
     sk_members *members;
-    sk_tree tables[SK_FOUNDERS_MAX]; // name -> meta. This node's first, then one for each peer
+    sk_tree tables[SK_NODES_MAX]; // name -> meta. This node's first, then the peers' by slot
     sk_tree_garbage garbage;
     sk_buffer changes; // not sent yet
 } sk_adverts;

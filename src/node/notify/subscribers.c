@@ -127,7 +127,7 @@ uint64_t sk_subscribers_of(sk_subscribers *subscribers, enum sk_advert_kind kind
 {
     sk_topic topic = topic_of(subscribers, kind, name);
     uint64_t count = 0;
-    for (size_t i = 0; i < subscribers->adverts->members->count; i++)
+    for (size_t i = 0; i < subscribers->adverts->members->slot_end; i++)
         count += sk_adverts_get(subscribers->adverts, i, topic.name);
     return count;
 }
@@ -136,7 +136,7 @@ uint64_t sk_subscribers_reached(sk_subscribers *subscribers, const sk_notice *me
 {
     if (message->kind == SK_NOTICE_SHARD_MESSAGE) return sk_subscribers_of(subscribers, SK_ADVERT_SHARD, message->name);
     uint64_t count = sk_subscribers_of(subscribers, SK_ADVERT_CHANNEL, message->name), number;
-    for (size_t i = 0; i < subscribers->adverts->members->count; i++) {
+    for (size_t i = 0; i < subscribers->adverts->members->slot_end; i++) {
         sk_tree_cursor cursor;
         sk_tree_seek(&cursor, &subscribers->adverts->tables[i], PATTERNS);
         for (sk_slice name; sk_adverts_next(&cursor, PATTERNS, &name, &number);) {

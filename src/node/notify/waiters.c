@@ -118,7 +118,7 @@ static bool yields(waiter *one, const sk_topic *queue, uint64_t supply)
     const sk_members *members = waiters->adverts->members;
     uint64_t earlier = 0;
     for (size_t i = 0; i < members->peer_count; i++) {
-        uint64_t ticket = sk_adverts_get(waiters->adverts, 1 + i, queue->name);
+        uint64_t ticket = sk_adverts_get(waiters->adverts, members->peers[i].slot, queue->name);
         if (ticket == one->ticket) earlier += members->peers[i].id < waiters->env->identity.node;
         else earlier += ticket && ticket < one->ticket;
     }

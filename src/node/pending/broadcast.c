@@ -28,14 +28,14 @@ typedef struct publisher {
 
 static size_t source_count(const sk_broadcast *broadcast)
 {
-    return broadcast->sources ? SK_FOUNDERS_MAX : 0;
+    return broadcast->sources ? SK_NODES_MAX : 0;
 }
 
 static sk_message_source *source_at(sk_broadcast *broadcast, size_t index)
 {
     if (!broadcast->sources) {
-        broadcast->sources = sk_alloc_zeroed(SK_FOUNDERS_MAX * sizeof *broadcast->sources);
-        for (size_t i = 0; i < SK_FOUNDERS_MAX; i++) sk_ring_init(&broadcast->sources[i].held, sizeof(held));
+        broadcast->sources = sk_alloc_zeroed(SK_NODES_MAX * sizeof *broadcast->sources);
+        for (size_t i = 0; i < SK_NODES_MAX; i++) sk_ring_init(&broadcast->sources[i].held, sizeof(held));
     }
     return &broadcast->sources[index];
 }
@@ -96,6 +96,14 @@ void sk_broadcast_deinit(sk_broadcast *broadcast)
     sk_ring_deinit(&broadcast->forwarded);
 }
 
+void sk_broadcast_forget(sk_broadcast *broadcast, const sk_peer *peer)
+{
+    if (!broadcast->sources) return;
+    sk_message_source *source = &broadcast->sources[peer->slot];
+    while (first_of(source)) release_first(broadcast, source, false);
+    *source = (sk_message_source){.held = source->held};
+}
+
 // ---- Delivery ----
 
 static void deliver_ordered(sk_broadcast *broadcast)
@@ -122,7 +130,7 @@ static bool follows_undelivered(const sk_broadcast *broadcast, size_t from, cons
     for (size_t i = 0; i < members->peer_count; i++) {
         if (i == from) continue;
         const sk_peer *peer = &members->peers[i];
-        const held *other = first_of(&broadcast->sources[i]);
+        const held *other = first_of(&broadcast->sources[peer->slot]);
         if (other && other->counter <= sk_vector_get(&message->messages, sk_actor_make(peer->id, other->epoch)))
             return true;
         sk_actor actor = sk_actor_make(peer->id, peer->boot);
@@ -149,7 +157,8 @@ static void forget_old_actors(sk_vector *vector)
 static bool deliver_causal(sk_broadcast *broadcast, size_t from)
 {
     const sk_space *space = broadcast->space;
-    const held *first = first_of(&broadcast->sources[from]);
+    sk_message_source *source = &broadcast->sources[space->members->peers[from].slot];
+    const held *first = first_of(source);
     if (!first) return false;
     sk_dot dot = {.actor = sk_actor_make(space->members->peers[from].id, first->epoch), .counter = first->counter};
     bool overtaken = sk_vector_has(&broadcast->delivered, dot);
@@ -160,7 +169,7 @@ static bool deliver_causal(sk_broadcast *broadcast, size_t from)
     if (ready) sk_vector_join(&broadcast->delivered, &first->messages);
     sk_vector_raise(&broadcast->delivered, dot.actor, dot.counter);
     forget_old_actors(&broadcast->delivered);
-    release_first(broadcast, &broadcast->sources[from], ready);
+    release_first(broadcast, source, ready);
     return true;
 }
 
@@ -263,7 +272,7 @@ bool sk_broadcast_is_ready(const sk_broadcast *broadcast, const sk_notice *messa
     for (size_t i = 0; i < members->peer_count; i++) {
         if (members->peers[i].queue.waiting > broadcast->env->config.peer_output_max / 8) return false;
     }
-    if (sk_space_leads(space)) return sk_members_linked(members) + 1 >= sk_members_majority(members);
+    if (sk_space_leads(space)) return sk_members_reach_majority(members);
     return sk_peer_linked(members, space->status.leader);
 }
 
@@ -342,7 +351,7 @@ static void on_ordered(sk_broadcast *broadcast, held *message, sk_reader *reader
 
 void sk_broadcast_receive(sk_broadcast *broadcast, const sk_peer *peer, const sk_frame *frame)
 {
-    sk_message_source *source = source_at(broadcast, (size_t)(peer - broadcast->space->members->peers));
+    sk_message_source *source = source_at(broadcast, peer->slot);
     sk_reader reader = sk_reader_make(frame->payload);
     if (frame->kind == SK_FRAME_PUBLISH) {
         on_publish(broadcast, peer, source, &reader);

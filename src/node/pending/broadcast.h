@@ -31,7 +31,7 @@ typedef struct sk_broadcast {
     sk_env *env;
     sk_space *space;
     uint64_t epoch, counter; // of the last message that this node stamped
-    // One for each peer, from the first use on. In an ordered space the first has the messages of all leaders.
+    // By the peer's slot, from the first use on. In an ordered space the first has the messages of all leaders.
     sk_message_source *sources;
     size_t held_bytes;
     sk_vector delivered; // causal: messages that were delivered or given up
@@ -42,6 +42,7 @@ typedef struct sk_broadcast {
 
 void sk_broadcast_init(sk_broadcast *broadcast, sk_space *space);
 void sk_broadcast_deinit(sk_broadcast *broadcast);
+void sk_broadcast_forget(sk_broadcast *broadcast, const sk_peer *peer); // it is being removed
 
 // False in an ordered space without a leader, or with too much under way: the message should go through the log.
 bool sk_broadcast_is_ready(const sk_broadcast *broadcast, const sk_notice *message);

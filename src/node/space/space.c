@@ -136,5 +136,6 @@ uint64_t sk_space_own_life(const sk_space *space)
 
 bool sk_space_is_seated(const sk_space *space)
 {
-    return space->protocol->mergeable || !space->protocol->seats || space->members->count == 1 || space->status.seated;
+    return space->protocol->mergeable || !space->protocol->seats ||
+           (space->members->count == 1 && !space->members->table.roles_version) || space->status.seated;
 }

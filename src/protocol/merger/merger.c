@@ -280,6 +280,18 @@ sk_replica_detail sk_merger_detail(const sk_merger *merger)
                                .catching_up = merger->loading};
 }
 
+// Linked peers' current lives are left out: they grow all the time, and their own nodes have them.
+static bool has_ours(const sk_merger *merger, const sk_merger_peer *peer)
+{
+    const sk_vector *seen = sk_merger_seen(merger);
+    for (size_t i = 0; i < seen->count; i++) {
+        if (sk_vector_has(&peer->told, seen->list[i])) continue;
+        const sk_merger_peer *source = sk_merger_find_peer(merger, sk_actor_node(seen->list[i].actor));
+        if (!source || !source->linked || source->life != sk_actor_life(seen->list[i].actor)) return false;
+    }
+    return peer->reported && peer->version == merger->version;
+}
+
 sk_peer_status sk_merger_peer_status(const sk_merger *merger, sk_node_id id)
 {
     if (id == merger->self)
@@ -289,6 +301,7 @@ sk_peer_status sk_merger_peer_status(const sk_merger *merger, sk_node_id id)
     return (sk_peer_status){.matched = sk_vector_get(&peer->told, sk_merger_self(merger)),
                             .round_trip = peer->round_trip,
                             .heard = peer->heard,
+                            .has_ours = has_ours(merger, peer),
                             .linked = peer->linked};
 }
 

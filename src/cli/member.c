@@ -1,0 +1,243 @@
+// skein member: a front end to the NODE commands that list and change the members.
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/log.h"
+#include "cli/cli.h"
+#include "net/address.h"
+
+static const sk_flag flags[] = {
+    SK_FLAGS_SERVER,
+    {"--learner", NULL, NULL, "add, token: the new node gets the data, but no vote"},
+    {"--node", NULL, "N", "add, token: its number (default: the lowest that was never used)"},
+    {"--count", NULL, "N", "add, token: how many nodes may join with the token (default 1)"},
+    {"--ttl", NULL, "SECONDS", "add, token, replace: how long the token is valid (default 3600)"},
+    {"--new-number", NULL, NULL, "replace: join under a new number, then remove the old node; it may be running"},
+    {"--force", NULL, NULL, "remove: give up writes to crdt and causal spaces that only this node has"},
+    {"--no-wait", NULL, NULL, "remove, leave, promote, demote: return once the change is recorded"},
+};
+
+enum { CALL_TIMEOUT_S = 10, WAIT_S = 60, POLL_MS = 50, SECRET_SIZE = 16, WORDS_MAX = 16, MEMBERS_MAX = 32 };
+
+typedef struct member_session {
+    const sk_arguments *arguments;
+    sk_endpoint endpoint;
+    sk_remote remote;
+    const sk_resp_value *reply;
+} member_session;
+
+typedef struct member_row {
+    unsigned long id;
+    bool linked, self;
+    char role[16], state[16];
+    char peers[SK_ADDRESS_TEXT_MAX], seen[SK_ADDRESS_TEXT_MAX], clients[SK_ADDRESS_TEXT_MAX];
+} member_row;
+
+typedef struct member_rows {
+    member_row list[MEMBERS_MAX];
+    size_t count;
+} member_rows;
+
+// Sends NODE and the words up to a NULL. Returns an exit code, and has printed the error unless `quiet`.
+static int call(member_session *session, const char *const *words, bool quiet)
+{
+    sk_slice argv[WORDS_MAX + 1] = {sk_slice_text("NODE")};
+    size_t argc = 1;
+    for (; *words; words++) argv[argc++] = sk_slice_text(*words);
+    sk_ns deadline = sk_client_now() + CALL_TIMEOUT_S * SK_S;
+    sk_remote *remote = &session->remote;
+    int error = remote->state == SK_REMOTE_CLOSED ? sk_remote_open(remote, &session->endpoint, deadline) : 0;
+    if (!error) error = sk_remote_call(remote, argc, argv, deadline, &session->reply);
+    if (!error && session->reply->type != SK_RESP_FAILURE) return SK_EXIT_OK;
+    sk_slice text = error ? sk_slice_text(remote->problem) : session->reply->text;
+    if (!quiet) fprintf(stderr, "skein member: %.*s\n", (int)text.size, (const char *)text.data);
+    return error ? SK_EXIT_UNAVAILABLE : sk_cli_exit_code(text);
+}
+
+// ---- The list ----
+
+static const sk_resp_value *field(const sk_resp_value *row, const char *name)
+{
+    static const sk_resp_value nothing = {.type = SK_RESP_BULK};
+    for (size_t i = 0; i + 1 < row->count; i += 2) {
+        if (sk_slice_equal(row->items[i].text, sk_slice_text(name))) return &row->items[i + 1];
+    }
+    return &nothing;
+}
+
+static int fetch_rows(member_session *session, member_rows *out, bool quiet)
+{
+    int code = call(session, (const char *[]){"LIST", NULL}, quiet);
+    for (out->count = 0; !code && out->count < session->reply->count && out->count < MEMBERS_MAX; out->count++) {
+        const sk_resp_value *item = &session->reply->items[out->count];
+        member_row *row = &out->list[out->count];
+        row->id = (unsigned long)field(item, "id")->integer;
+        row->linked = field(item, "linked")->integer != 0;
+        row->self = field(item, "self")->integer != 0;
+        sk_log_escape(row->role, sizeof row->role, field(item, "role")->text);
+        sk_log_escape(row->state, sizeof row->state, field(item, "state")->text);
+        sk_log_escape(row->peers, sizeof row->peers, field(item, "peer_address")->text);
+        sk_log_escape(row->seen, sizeof row->seen, field(item, "seen_at")->text);
+        sk_log_escape(row->clients, sizeof row->clients, field(item, "client_address")->text);
+    }
+    return code;
+}
+
+// 0: the node that was asked.
+static const member_row *find_row(const member_rows *rows, unsigned long id)
+{
+    for (size_t i = 0; i < rows->count; i++) {
+        if (id ? rows->list[i].id == id : rows->list[i].self) return &rows->list[i];
+    }
+    return NULL;
+}
+
+static int run_list(member_session *session)
+{
+    member_rows rows;
+    int code = fetch_rows(session, &rows, false);
+    if (!code) puts("node  role     state    link       clients                peers");
+    for (const member_row *row = rows.list; row < rows.list + rows.count; row++) {
+        printf("%-5lu %-8s %-8s %-10s %-22s %s", row->id, row->role, row->state,
+               row->self     ? "this node"
+               : row->linked ? "up"
+                             : "down",
+               row->clients, row->peers);
+        if (*row->seen && strcmp(row->seen, row->peers) != 0) printf(" (seen at %s)", row->seen);
+        putchar('\n');
+    }
+    return code;
+}
+
+// ---- Tokens ----
+
+// The address that we used is of no help to another machine if it is loopback. The node may know a better one.
+static void print_join(member_session *session, const char *token)
+{
+    member_rows rows;
+    sk_address own;
+    unsigned long port = 0;
+    char address[SK_ADDRESS_TEXT_MAX];
+    (void)sk_cli_number(session->endpoint.port, 1, 65535, &port);
+    sk_address_join(session->endpoint.host, (uint16_t)port, address);
+    const member_row *self = fetch_rows(session, &rows, true) ? NULL : find_row(&rows, 0);
+    if (self && sk_address_is_loopback(session->endpoint.host) && sk_address_parse(self->clients, &own))
+        sk_address_join(sk_address_is_any(own.host) ? "THIS-HOST" : own.host, own.port, address);
+    printf("On the new machine, with an empty directory and its own network settings:\n\n"
+           "    skeind --join %s --token %s\n",
+           address, token);
+}
+
+// `replaces` may be NULL.
+static int run_token(member_session *session, const char *replaces, bool bare)
+{
+    const sk_arguments *arguments = session->arguments;
+    uint8_t random[SECRET_SIZE];
+    char secret[2 * SECRET_SIZE + 1];
+    if (getrandom(random, sizeof random, 0) != sizeof random) {
+        perror("skein member: getrandom");
+        return SK_EXIT_SOFTWARE;
+    }
+    for (size_t i = 0; i < sizeof random; i++) snprintf(secret + 2 * i, 3, "%02x", random[i]);
+    const char *id = sk_cli_value(arguments, "--node");
+    if (!id && !sk_cli_value(arguments, "--new-number")) id = replaces;
+    const char *options[][2] = {{"ID", id},
+                                {"REPLACES", replaces},
+                                {"TTL", sk_cli_value(arguments, "--ttl")},
+                                {"USES", sk_cli_value(arguments, "--count")}};
+    const char *words[WORDS_MAX] = {"TOKEN", secret}, **next = words + 2;
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        if (!options[i][1]) continue;
+        *next++ = options[i][0];
+        *next++ = options[i][1];
+    }
+    if (sk_cli_value(arguments, "--learner")) *next = "LEARNER";
+    int code = call(session, words, false);
+    if (!code && bare) puts(secret);
+    else if (!code) print_join(session, secret);
+    return code;
+}
+
+// ---- Changes ----
+
+// Waits until the member has the role, or is gone if `role` is NULL. A node stops when it has been removed.
+static int await(member_session *session, unsigned long id, const char *role, bool self)
+{
+    for (sk_ns end = sk_client_now() + WAIT_S * SK_S; sk_client_now() < end; poll(NULL, 0, POLL_MS)) {
+        member_rows rows;
+        int code = fetch_rows(session, &rows, self && !role);
+        const member_row *row = find_row(&rows, id);
+        if (code && !(self && !role && code == SK_EXIT_UNAVAILABLE)) return code;
+        if (row && (!role || strcmp(row->role, role) != 0 || strcmp(row->state, "active") != 0)) continue;
+        if (row) printf("node %lu is a %s\n", id, role);
+        else if (code) printf("node %lu has stopped; skein member list on another node shows whether it is gone\n", id);
+        else printf("node %lu has been removed\n", id);
+        return role && !row ? SK_EXIT_FAILED : SK_EXIT_OK;
+    }
+    fprintf(stderr,
+            "skein member: the change is recorded but not finished, and goes on by itself: see skein member list\n");
+    return SK_EXIT_TRY_LATER;
+}
+
+// `id` 0: the node that is asked.
+static int run_change(member_session *session, const char *verb, unsigned long id, const char *role)
+{
+    member_rows rows;
+    int code = fetch_rows(session, &rows, false);
+    if (code) return code;
+    const member_row *row = find_row(&rows, id);
+    if (row) id = row->id;
+    char number[24];
+    snprintf(number, sizeof number, "%lu", id);
+    bool force = !role && sk_cli_value(session->arguments, "--force");
+    code = call(session, (const char *[]){verb, number, force ? "FORCE" : NULL, NULL}, false);
+    return code || sk_cli_value(session->arguments, "--no-wait") ? code : await(session, id, role, row && row->self);
+}
+
+static int dispatch(member_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    const char *name = arguments->count ? arguments->list[0] : "list";
+    unsigned long id;
+    if (arguments->count <= 1) {
+        if (!strcmp(name, "list")) return run_list(session);
+        if (!strcmp(name, "add")) return run_token(session, NULL, false);
+        if (!strcmp(name, "token")) return run_token(session, NULL, true);
+        if (!strcmp(name, "leave")) return run_change(session, "REMOVE", 0, NULL);
+    } else if (arguments->count == 2 && !sk_cli_number(arguments->list[1], 1, 255, &id)) {
+        if (!strcmp(name, "replace")) return run_token(session, arguments->list[1], false);
+        if (!strcmp(name, "remove")) return run_change(session, "REMOVE", id, NULL);
+        if (!strcmp(name, "promote")) return run_change(session, "PROMOTE", id, "voter");
+        if (!strcmp(name, "demote")) return run_change(session, "DEMOTE", id, "learner");
+    }
+    return sk_cli_usage(arguments->verb, "expected %s", arguments->verb->usage);
+}
+
+static int run(const sk_arguments *arguments)
+{
+    member_session session = {.arguments = arguments};
+    int code = sk_cli_endpoint(arguments, &session.endpoint);
+    if (code) return code;
+    sk_remote_init(&session.remote);
+    code = dispatch(&session);
+    sk_remote_deinit(&session.remote);
+    return code;
+}
+
+const sk_verb sk_verb_member = {
+    .name = "member",
+    .usage = "list | add | token | replace N | remove N | leave | promote N | demote N",
+    .summary = "lists, adds, replaces and removes the nodes of a running cluster",
+    .help = "  list                 the members, their roles and addresses\n"
+            "  add                  prints the command that makes a new machine join\n"
+            "  token                the same, but prints only the token\n"
+            "  replace N            prints the command for a machine that takes the place of dead node N\n"
+            "  remove N             removes node N for good; if it runs, it hands over first and then stops\n"
+            "  leave                removes the node that is asked\n"
+            "  promote N, demote N  makes it a voter, or a learner, which has the data and no vote\n",
+    .flags = flags,
+    .flag_count = sizeof flags / sizeof flags[0],
+    .run = run,
+};

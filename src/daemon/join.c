@@ -1,0 +1,120 @@
+#include "daemon/join.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+
+#include "client/remote.h"
+#include "host/clock.h"
+#include "net/address.h"
+#include "node/members/table.h"
+
+static const sk_ns patience = 15 * SK_S;
+static const sk_ns token_patience = 2 * SK_S; // the member may not have heard of a new token yet
+enum { RETRY_PAUSE_MS = 200 };
+
+static void set_address(char out[SK_ADDRESS_SIZE_MAX], const char *host, uint64_t port)
+{
+    char text[SK_ADDRESS_TEXT_MAX];
+    sk_address_join(host, (uint16_t)port, text);
+    if (port && !sk_address_is_any(host)) (void)sk_member_address_set(out, sk_slice_text(text));
+}
+
+void sk_join_own_address(const sk_settings *settings, uint32_t node, char out[SK_ADDRESS_SIZE_MAX])
+{
+    sk_founder founders[SK_FOUNDERS_MAX];
+    uint32_t count = 0;
+    char problem[SK_PROBLEM_MAX];
+    *out = 0;
+    (void)sk_member_address_set(out, sk_slice_text(settings->peer_advertise));
+    if (*out || settings->peers_fixed) return;
+    set_address(out, settings->peer_bind, settings->peer_port);
+    (void)sk_settings_founders(settings->peers, founders, &count, problem, sizeof problem);
+    for (uint32_t i = 0; i < count; i++) {
+        if (founders[i].id == node) (void)sk_member_address_set(out, sk_slice_text(founders[i].address));
+    }
+}
+
+// A node that listens on every interface gives the one by which it reaches the member.
+static void first_address(const sk_settings *settings, const sk_remote *remote, char out[SK_ADDRESS_SIZE_MAX])
+{
+    sk_socket_address local = {.size = sizeof local.bytes};
+    char text[SK_ADDRESS_TEXT_MAX];
+    sk_address address;
+    sk_join_own_address(settings, 0, out);
+    if (*out || getsockname(remote->socket, (struct sockaddr *)&local.bytes, &local.size)) return;
+    sk_address_format(&local, text);
+    if (sk_address_parse(text, &address)) set_address(out, address.host, settings->peer_port);
+}
+
+static bool read_identity(const sk_resp_value *reply, const sk_endpoint *member, sk_identity *out)
+{
+    sk_member_table table;
+    if (reply->type != SK_RESP_ARRAY || reply->count < 3 || !sk_member_table_decode(&table, reply->items[2].text))
+        return false;
+    // A cluster of one that listens on every interface does not know its own address. We have just used it.
+    for (sk_member_record *record = table.list; record < table.list + table.count; record++) {
+        sk_address address;
+        if (!*record->seen && sk_address_parse(record->address, &address) && sk_address_is_any(address.host))
+            set_address(record->seen, member->host, address.port);
+    }
+    return sk_member_table_identity(&table, (sk_node_id)reply->items[0].integer, reply->items[1].text, out);
+}
+
+static int error_of(const char *text)
+{
+    if (!strncmp(text, "BADTOKEN", 8)) return SK_ENOENT;
+    return !strncmp(text, "CLUSTERDOWN", 11) || !strncmp(text, "UNKNOWN", 7) || !strncmp(text, "TRYAGAIN", 8)
+               ? SK_EBUSY
+               : SK_EINVAL;
+}
+
+// One attempt. Returns what sk_join does, or SK_ENOENT for a token that the member does not accept.
+static int ask(const sk_settings *settings, const char *nonce, sk_ns deadline, sk_identity *out, char *why, size_t size)
+{
+    sk_endpoint member;
+    sk_remote remote;
+    const sk_resp_value *reply = NULL;
+    sk_remote_init(&remote);
+    int error = sk_endpoint_parse(settings->join, 0, &member);
+    if (!error) error = sk_remote_open(&remote, &member, deadline);
+    if (!error) {
+        char address[SK_ADDRESS_SIZE_MAX];
+        first_address(settings, &remote, address);
+        sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("JOIN"),
+                           sk_slice_make(settings->token, strcspn(settings->token, ".")), sk_slice_text(nonce),
+                           sk_slice_text(address)};
+        error = sk_remote_call(&remote, sizeof argv / sizeof *argv, argv, deadline, &reply);
+    }
+    if (error) {
+        snprintf(why, size, "%s (join needs a member's client port)", remote.problem);
+        error = SK_EBUSY;
+    } else if (reply->type == SK_RESP_FAILURE) {
+        error = error_of(sk_log_escape(why, size, reply->text));
+    } else if (!read_identity(reply, &member, out)) {
+        snprintf(why, size, "its answer is not that of a Skein node");
+        error = SK_EINVAL;
+    }
+    sk_remote_deinit(&remote);
+    return error;
+}
+
+int sk_join(const sk_settings *settings, sk_log_sink *log, sk_identity *out, char *problem, size_t problem_size)
+{
+    if (!*settings->token || settings->node) {
+        snprintf(problem, problem_size, "%s",
+                 settings->node ? "node: leave it out with join (the token decides: skein member add --node N)"
+                                : "token: is missing (skein member add prints one)");
+        return SK_EINVAL;
+    }
+    char nonce[33], why[300];
+    snprintf(nonce, sizeof nonce, "%016" PRIx64 "%016" PRIx64, sk_random_u64(), sk_random_u64());
+    sk_log(log, SK_LOG_INFO, "msg=\"asking to join\" member=%s", settings->join);
+    for (sk_ns began = sk_client_now();; poll(NULL, 0, RETRY_PAUSE_MS)) {
+        int error = ask(settings, nonce, sk_client_now() + patience, out, why, sizeof why);
+        if (!error) return 0;
+        if (error != SK_EINVAL && sk_client_now() - began < (error == SK_EBUSY ? patience : token_patience)) continue;
+        snprintf(problem, problem_size, "join: %s: %s", settings->join, why);
+        return error == SK_EBUSY ? SK_EBUSY : SK_EINVAL;
+    }
+}

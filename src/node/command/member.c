@@ -1,0 +1,147 @@
+// The NODE subcommands that change the members (docs/members.md). The reply comes when the system space has recorded
+// the change. The spaces follow by themselves, and NODE LIST shows how far they are.
+#include "node/command/family.h"
+
+#include "node/members/wall.h"
+#include "protocol/quorum.h"
+#include "redis/number.h"
+
+enum { SECRET_SIZE_MIN = 32, SECRET_SIZE_MAX = 128, TTL_DEFAULT_S = 3600, TTL_MAX_S = 30 * 24 * 3600 };
+
+static void submit(sk_node_call *call, const sk_member_change *change)
+{
+    const char *frozen = sk_cluster_members_frozen(&call->node->cluster);
+    call->deferred = !frozen;
+    if (frozen) sk_reply_error(&call->reply, frozen);
+    else sk_cluster_change_members(&call->node->cluster, call->client, call->slot, *change);
+}
+
+// This and the next functions reply with an error when they return false.
+static bool read_number(sk_node_call *call, size_t at, uint32_t max, uint32_t *out)
+{
+    int64_t number;
+    if (at >= call->argc || !sk_number_parse(call->argv[at], &number) || number < 1 || number > max) {
+        sk_reply_errorf(&call->reply, "ERR expected a number from 1 to %u after %.*s", max,
+                        SK_CALL_TEXT(call->argv[at - 1]));
+        return false;
+    }
+    *out = (uint32_t)number;
+    return true;
+}
+
+static bool require(sk_node_call *call, bool condition, const char *error)
+{
+    if (!condition) sk_reply_error(&call->reply, error);
+    return condition;
+}
+
+static bool read_secret(sk_node_call *call, sk_join_token *token)
+{
+    sk_slice secret = call->argv[2];
+    bool fits = secret.size >= SECRET_SIZE_MIN && secret.size <= SECRET_SIZE_MAX;
+    if (fits) sk_sha256(secret, token->hash);
+    return require(call, fits, "ERR a token has 32 to 128 random characters");
+}
+
+static bool read_flag(sk_node_call *call, size_t at, const char *name, bool *out)
+{
+    *out = call->argc == at + 1 && sk_slice_equal_nocase(call->argv[at], name);
+    return require(call, *out || call->argc == at, SK_ERR_SYNTAX);
+}
+
+static bool is_reachable(const sk_node *node, sk_node_id id)
+{
+    return id == node->env.identity.node || sk_peer_linked(&node->members, id);
+}
+
+static bool majority_remains(sk_node_call *call, sk_node_id without)
+{
+    const sk_members *members = &call->node->members;
+    size_t voters = 0, reachable = 0;
+    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
+        if (member->id == without || !sk_member_is_voting(member)) continue;
+        voters++;
+        reachable += is_reachable(call->node, member->id);
+    }
+    if (!voters || sk_quorum_granted(reachable, voters)) return true;
+    sk_reply_errorf(&call->reply,
+                    "ERR without node %u only %zu of %zu voters are reachable, which is no majority: bring back or "
+                    "remove the unreachable ones first",
+                    without, reachable, voters);
+    return false;
+}
+
+// NODE TOKEN secret [TTL seconds] [USES count] [ID number] [REPLACES number] [LEARNER]
+void sk_node_run_node_token(sk_node_call *call)
+{
+    sk_member_change change = {.verb = SK_CHANGE_TOKEN};
+    sk_join_token *token = &change.token;
+    uint32_t ttl_s = TTL_DEFAULT_S, uses = 1;
+    bool ok = read_secret(call, token);
+    for (size_t i = 3; ok && i < call->argc; i++) {
+        sk_slice word = call->argv[i];
+        if (sk_slice_equal_nocase(word, "ttl")) ok = read_number(call, ++i, TTL_MAX_S, &ttl_s);
+        else if (sk_slice_equal_nocase(word, "uses")) ok = read_number(call, ++i, SK_NODES_MAX, &uses);
+        else if (sk_slice_equal_nocase(word, "id")) ok = read_number(call, ++i, SK_NODE_ID_MAX, &token->node);
+        else if (sk_slice_equal_nocase(word, "replaces")) ok = read_number(call, ++i, SK_NODE_ID_MAX, &token->replaces);
+        else ok = token->learner = require(call, sk_slice_equal_nocase(word, "learner"), SK_ERR_SYNTAX);
+    }
+    token->release = token->replaces && !is_reachable(call->node, token->replaces);
+    ok = ok && require(call, uses == 1 || !(token->node || token->replaces), "ERR a token for one node has one use");
+    ok = ok && require(call, !token->replaces || token->node != token->replaces || token->release,
+                       "ERR that node is running: stop it first, or give its replacement a new number");
+    token->uses = (uint8_t)uses;
+    token->expires_ms = sk_wall_look(&call->node->members).now_ms + (uint64_t)ttl_s * 1000;
+    if (ok) submit(call, &change);
+}
+
+// The table stores a hash of the nonce and the token. So neither reading the table nor holding another token lets
+// anybody repeat a member's JOIN.
+static uint64_t hash_nonce(const sk_join_token *token, sk_slice nonce)
+{
+    uint8_t both[2 * SK_SHA256_SIZE], hash[SK_SHA256_SIZE];
+    memcpy(both, token->hash, SK_SHA256_SIZE);
+    sk_sha256(nonce, both + SK_SHA256_SIZE);
+    sk_sha256(sk_slice_make(both, sizeof both), hash);
+    return sk_get_u64(hash) | 1;
+}
+
+// NODE JOIN secret nonce address [WITNESS]. It needs no login, so a wrong token must not get as far as the log.
+void sk_node_run_node_join(sk_node_call *call)
+{
+    const sk_catalogue *known = &call->node->spaces.cache.known;
+    sk_member_change change = {.verb = SK_CHANGE_JOIN, .now_ms = sk_wall_look(&call->node->members).now_ms};
+    if (!read_secret(call, &change.token) || !read_flag(call, 5, "witness", &change.flag)) return;
+    if (!require(call, call->argv[3].size <= SECRET_SIZE_MAX, "ERR the nonce is too long")) return;
+    if (!require(call, sk_member_address_set(change.address, call->argv[4]), "ERR that is not an address")) return;
+    change.number = hash_nonce(&change.token, call->argv[3]);
+    if (require(call, sk_join_token_for(&known->members, &known->tokens, &change) != NULL, SK_ERR_JOIN_TOKEN))
+        submit(call, &change);
+}
+
+// NODE REMOVE number [FORCE]
+void sk_node_run_node_remove(sk_node_call *call)
+{
+    const sk_node *node = call->node;
+    sk_member_change change = {.verb = SK_CHANGE_REMOVE};
+    if (!read_number(call, 2, SK_NODE_ID_MAX, &change.node) || !read_flag(call, 3, "force", &change.flag)) return;
+    bool away = sk_member_table_find(&node->members.table, change.node) && !is_reachable(node, change.node);
+    if (require(call, change.flag || !away || !sk_cluster_has_mergeable(&node->cluster),
+                "ERR that node is away, and may hold writes to crdt or causal spaces that no other node has: bring it "
+                "back, or remove it by force") &&
+        majority_remains(call, change.node))
+        submit(call, &change);
+}
+
+void sk_node_run_node_promote(sk_node_call *call)
+{
+    sk_member_change change = {.verb = SK_CHANGE_PROMOTE};
+    if (read_number(call, 2, SK_NODE_ID_MAX, &change.node)) submit(call, &change);
+}
+
+void sk_node_run_node_demote(sk_node_call *call)
+{
+    sk_member_change change = {.verb = SK_CHANGE_DEMOTE};
+    if (read_number(call, 2, SK_NODE_ID_MAX, &change.node) && majority_remains(call, change.node))
+        submit(call, &change);
+}
