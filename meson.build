@@ -1,4 +1,5 @@
-project('skein', 'c', version: '0.1.0', license: 'Apache-2.0', meson_version: '>=1.0',
+project('skein', 'c', version: run_command('script/version', check: true).stdout().strip(),
+        license: 'Apache-2.0', meson_version: '>=1.0',
         default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=release', 'b_ndebug=false',
                           'b_pie=true', 'b_lundef=false'])
 

@@ -25,6 +25,8 @@
     X(RECOVERING, "replica-recovering")                             \
     X(RECOVERING_HEALED, "recovering-replica-healed")               \
     X(LOG_CAME_BACK, "log-failed-and-was-written-again")            \
+    X(SCRUB_REPAIRED, "scrub-replaced-a-file")                      \
+    X(SCRUB_COMPARED, "scrub-compared-replicas")                    \
     X(ALL_DOWN, "all-nodes-down")                                   \
     X(DIED_IN_RECOVERY, "died-in-recovery")                         \
     X(STOPPED_CLEANLY, "stopped-cleanly")                           \

@@ -121,7 +121,8 @@ enum sim_fault_domain { SIM_DOMAIN_NETWORK, SIM_DOMAIN_DISK, SIM_DOMAIN_PROCESS,
     X(CLIENT_UNREAD, "client-reads-nothing", CLIENT, CLIENT, RATE)               \
     X(CLIENT_UNFINISHED, "client-finishes-nothing", CLIENT, CLIENT, RATE)        \
     X(ROLLING_RESTART, "rolling-restart", PROCESS, CRASH, STRIKE)                \
-    X(OPERATOR_REFOUND, "cluster-founded-again", PROCESS, OPERATOR, RATE)
+    X(OPERATOR_REFOUND, "cluster-founded-again", PROCESS, OPERATOR, RATE)        \
+    X(DISK_ROT, "disk-rot-while-running", DISK, STORAGE, STRIKE)
 
 enum sim_fault {
 #define X(name, text, domain, class, when) SIM_FAULT_##name,

@@ -88,6 +88,7 @@ static int64_t do_write(sim_disk *disk, const sk_disk_request *request, size_t s
     uint64_t end = offset + size;
     if (end > file->size && no_room(disk, end - file->size)) return SK_ENOSPC;
     sim_file_write(file, offset, request->bytes.data, size);
+    if (disk->rot_file == file->which.number && !request->offset) disk->rot_file = 0;
     disk->face.bytes_written += size;
     return 0;
 }
@@ -100,6 +101,8 @@ static int64_t do_read(sim_disk *disk, const sk_disk_request *request)
     uint64_t size = file->size - request->offset;
     if (size > request->into_size) size = request->into_size;
     if (size > 0) memcpy(request->into, file->data + request->offset, size);
+    uint64_t rot_at = disk->rot_offset - request->offset;
+    if (disk->rot_file && disk->rot_file == file->which.number && rot_at < size) request->into[rot_at] ^= 1;
     return (int64_t)size;
 }
 
@@ -486,6 +489,7 @@ static void overtake(sim_disk *disk)
 
 void sim_disk_kill(sim_disk *disk)
 {
+    disk->rot_file = 0;
     overtake(disk);
     for (size_t i = 0; i < disk->handle_count; i++) {
         if (disk->handles[i]) sim_file_drop(disk->handles[i]);

@@ -79,6 +79,21 @@ bool sim_disk_flip(sim_disk *disk, const char *name, uint64_t offset, uint8_t ma
     return true;
 }
 
+bool sim_disk_rot(sim_disk *disk, const char *name, uint64_t offset)
+{
+    const sim_file *file = sim_names_find(&disk->names, name);
+    if (!file || offset >= file->size) return false;
+    disk->rot_file = file->which.number;
+    disk->rot_offset = offset;
+    return true;
+}
+
+bool sim_disk_is_rotten(const sim_disk *disk, const char *name)
+{
+    const sim_file *file = sim_names_find(&disk->names, name);
+    return file && disk->rot_file && file->which.number == disk->rot_file;
+}
+
 static bool change_sector(sim_disk *disk, const char *name, uint64_t offset, bool garble)
 {
     sim_file *file = file_at(disk, name, offset);

@@ -73,6 +73,7 @@ typedef struct sim_rule {
 
 struct sim_disk {
     sk_disk face;
+    uint64_t rot_file, rot_offset; // see sim_disk_rot; file 0: none
     sk_prng prng;
     sim_disk_config config;
     sim_disk_counts counts;

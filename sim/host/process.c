@@ -280,6 +280,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->wal.size_max = swarm->wal_size_max;
     config->request_timeout = swarm->request_timeout;
     config->seat_timeout = swarm->seat_timeout;
+    config->scrub_interval = swarm->fault[SIM_FAULT_DISK_ROT] ? 2 * SK_S : 0;
     config->space_memory_max = swarm->space_memory_max;
     config->client_pending_max = swarm->client_pending_max;
     config->origin_pending_max = swarm->origin_pending_max;

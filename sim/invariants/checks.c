@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "sim/invariants/merging.h"
+#include "sim/invariants/scrub.h"
 #include "sim/world/computer.h"
 
 enum { SPACES_MAX = 256 }; // spaces with higher ids are not checked
@@ -263,6 +264,7 @@ void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
     }
     size_t count = sk_node_space_count(computer->node);
     for (size_t i = 0; i < count; i++) look_at(checks, computer, i);
+    sim_scrub_check(computer);
     if (checks->world->merging) sim_merging_look(checks->world->merging, computer);
 #ifdef SK_VERIFY
     sk_node_check(computer->node);
@@ -365,6 +367,10 @@ bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
             if (!seen[facts.id]) first[facts.id] = facts;
             seen[facts.id] = true;
             if (!same(&facts, &first[facts.id], id, why, size)) return false;
+        }
+        if (sim_scrub_has_bad_file(computer)) {
+            snprintf(why, size, "node %" PRIu32 " still needs a file with a bad bit", id);
+            return false;
         }
         if (!sim_checks_counted(checks, computer)) {
             snprintf(why, size, "node %" PRIu32 " has no vote in some space", id);

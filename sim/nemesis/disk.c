@@ -5,6 +5,7 @@
 #include <string.h>
 #include "sim/host/process.h"
 #include "sim/invariants/checks.h"
+#include "sim/invariants/scrub.h"
 #include "sim/nemesis/damage.h"
 
 // Schedules the end of the fault, which may also restart the node.
@@ -125,6 +126,20 @@ static bool damage_files(sim_nemesis *nemesis, enum sim_fault fault, sim_compute
     return false;
 }
 
+// Only the scrub can find this. The offset is a multiple of 8, so that it is never in a batch's padding.
+static bool rot(sim_nemesis *nemesis, sim_computer *computer)
+{
+    if (!computer->node || sim_scrub_has_bad_file(computer)) return false;
+    char name[SK_DISK_NAME_MAX];
+    size_t count = 0;
+    while (sim_scrub_needed_file(computer, count, name)) count++;
+    if (!count) return false;
+    uint64_t size = sim_scrub_needed_file(computer, (size_t)sk_prng_below(&nemesis->prng, count), name);
+    SIM_TRACE(&nemesis->world->trace, "disk %" PRIu32 ": a bit of %s goes bad", computer->id, name);
+    computer->rotted_boot = computer->boots;
+    return sim_disk_rot(computer->drive, name, sk_prng_below(&nemesis->prng, size) / 8 * 8);
+}
+
 #define BIT(op) (1u << SK_DISK_##op)
 
 // One of the next requests of these kinds fails: it alone, a few, or all from there on.
@@ -183,6 +198,7 @@ bool sim_nemesis_strike_disk(sim_nemesis *nemesis, enum sim_fault fault)
         knobs->capacity = sim_disk_used(computer->drive) + sk_prng_below(&nemesis->prng, 20000);
         mend_requests_later(nemesis, fault, computer);
         return true;
+    case SIM_FAULT_DISK_ROT: return rot(nemesis, computer);
     default: return damage_files(nemesis, fault, computer);
     }
 }

@@ -1,8 +1,9 @@
-// Our version (as in meson.build), and the Redis version whose commands, replies and errors we follow.
+// Our version, which the build and the packages take from here, and the Redis version whose commands, replies and
+// errors we follow.
 #ifndef SK_BASE_VERSION_H
 #define SK_BASE_VERSION_H
 
-#define SK_VERSION       "0.1.0"
+#define SK_VERSION       "0.2.0"
 #define SK_REDIS_VERSION "7.2.4"
 
 #endif

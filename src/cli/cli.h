@@ -54,6 +54,8 @@ extern const sk_verb sk_verb_get;
 extern const sk_verb sk_verb_put;
 extern const sk_verb sk_verb_del;
 extern const sk_verb sk_verb_lock;
+extern const sk_verb sk_verb_agent;
+extern const sk_verb sk_verb_service;
 extern const sk_verb sk_verb_import;
 extern const sk_verb sk_verb_export;
 extern const sk_verb sk_verb_space;

@@ -12,6 +12,7 @@
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/join.h"
+#include "daemon/identity_copy.h"
 #include "daemon/node_config.h"
 #include "daemon/notify.h"
 #include "daemon/options.h"
@@ -22,6 +23,7 @@
 #include "host/memory.h"
 #include "host/stderr_sink.h"
 #include "node/node.h"
+#include "store/snapshot.h"
 
 typedef struct daemon_state {
     sk_options options;
@@ -358,10 +360,11 @@ static int listen_ports(daemon_state *daemon)
 }
 
 // The disk's thread has ended, so the directory is opened once more without one. A failure leaves it as a crash would.
-static void end_run(daemon_state *daemon, uint64_t last_batch)
+static void end_run(daemon_state *daemon, uint64_t last_batch, const sk_snapshot_info *wrong)
 {
     sk_host_disk *disk;
     if (sk_host_disk_open(&disk, NULL, daemon->options.settings.dir, daemon->problem, sizeof daemon->problem)) return;
+    if (wrong->position) (void)sk_snapshot_set_aside(sk_host_disk_interface(disk), wrong, daemon->log);
     (void)sk_identity_end_run(sk_host_disk_interface(disk), last_batch);
     sk_host_disk_close(disk);
 }
@@ -379,15 +382,17 @@ static int serve(daemon_state *daemon)
     sk_directory_remove_pid(daemon->options.settings.dir);
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"stopped\" clean=%s", clean ? "yes" : "no");
     (void)sk_stderr_sink_drain(&daemon->sink, LOG_WAIT);
+    sk_snapshot_info wrong = {0};
+    status = sk_node_outvoted(daemon->node, &wrong.space, &wrong.position) ? SK_EXIT_FAILED : SK_EXIT_OK;
     // Do not wait for a hung disk. Everything that was promised to be durable already is.
-    if (!clean) _exit(SK_EXIT_OK);
+    if (!clean) _exit(status);
     sk_host_disk_close(daemon->disk);
     uint64_t last_batch = sk_node_last_batch(daemon->node);
     sk_node_close(daemon->node);
-    end_run(daemon, last_batch);
-    if (sk_host_looking_up(daemon->host)) _exit(SK_EXIT_OK);
+    end_run(daemon, last_batch, &wrong);
+    if (sk_host_looking_up(daemon->host)) _exit(status);
     sk_host_close(daemon->host);
-    return SK_EXIT_OK;
+    return status;
 }
 
 static int run_daemon(daemon_state *daemon)
@@ -400,7 +405,9 @@ static int run_daemon(daemon_state *daemon)
     if (sk_host_watch_signals(daemon->host)) return complain(SK_EXIT_FAILED, "cannot wait for signals");
     hear_signals(SIG_UNBLOCK);
     // The identity says whether there are peers, and so which ports to open.
+    sk_identity_copy_repair(daemon->interface, daemon->log);
     status = establish_identity(daemon);
+    if (!status) sk_identity_copy_keep(daemon->interface, &daemon->identity, daemon->log);
     if (!status) status = listen_ports(daemon);
     if (status) return status;
     say_start(daemon);

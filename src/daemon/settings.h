@@ -46,6 +46,7 @@ typedef struct sk_settings {
     enum sk_log_level log_level;
     sk_ns request_timeout;
     sk_ns stop_timeout;
+    sk_ns scrub_interval;
 
     sk_ns heartbeat_active, heartbeat_idle, election_min, election_max;
     char reads[16];

@@ -244,7 +244,9 @@ int64_t sk_host_disk_execute(int directory, sk_disk_request *request)
         error = request->bytes.size == 0 && fcntl(fd, F_GETFD) < 0 ? last_error() : 0;
         if (!error) error = write_all(fd, request->bytes.data, request->bytes.size, request->offset);
         return !error && request->sync ? sync_data(fd) : error;
-    case SK_DISK_READ: return read_all(fd, request->into, request->into_size, request->offset);
+    case SK_DISK_READ:
+        if (request->uncached) (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+        return read_all(fd, request->into, request->into_size, request->offset);
     case SK_DISK_SYNC: return sync_data(fd);
     case SK_DISK_TRUNCATE: return resize(fd, request->size);
     case SK_DISK_RENAME: return rename_file(directory, request);

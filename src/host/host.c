@@ -56,6 +56,11 @@ static void face_client_resume(sk_node_host *interface, void *handle)
     sk_client_port_resume_client(handle);
 }
 
+static void face_stop(sk_node_host *interface)
+{
+    if (!host_of(interface)->stopping) sk_host_stop(host_of(interface));
+}
+
 static uint64_t face_wall_us(sk_node_host *interface)
 {
     return sk_clock_wall_us();
@@ -79,6 +84,7 @@ static const sk_node_host_ops host_ops = {
     .client_output = face_client_output,
     .client_close = face_client_close,
     .client_resume = face_client_resume,
+    .stop = face_stop,
     .wall_us = face_wall_us,
     .memory_rss = face_memory_rss,
     .cpu_time = face_cpu_time,

@@ -23,6 +23,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_clients_init(&node->clients, &node->env);
     sk_parking_init(&node->parking);
     sk_engines_init(&node->engines, &node->members, &node->spaces, &node->parking);
+    sk_scrub_init(&node->scrub, &node->engines);
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);
     sk_notifier_init(&node->notifier, &node->router, &node->engines);
     sk_cluster_init(&node->cluster, &node->engines, &node->clients);
@@ -40,6 +41,7 @@ void sk_node_close(sk_node *node)
     sk_cluster_deinit(&node->cluster);
     sk_notifier_deinit(&node->notifier);
     sk_router_deinit(&node->router);
+    sk_scrub_deinit(&node->scrub);
     sk_engines_deinit(&node->engines);
     sk_parking_deinit(&node->parking);
     sk_catalogue_cache_deinit(&node->spaces.cache);
@@ -53,6 +55,7 @@ bool sk_node_stopping(sk_node *node)
     node->env.stopping = true;
     if (!sk_engines_are_idle(&node->engines) || !sk_cluster_is_idle(&node->cluster)) return false;
     if (!sk_list_empty(&node->clients.dirty)) return false;
+    if (!sk_scrub_is_idle(&node->scrub)) return false;
     sk_wal_conclude(node->engines.wal);
     return !sk_wal_busy(node->engines.wal);
 }
@@ -120,6 +123,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_cluster_turn(&node->cluster);
     sk_router_retry(&node->router);
     sk_cluster_answer_waiters(&node->cluster);
+    sk_scrub_turn(&node->scrub);
 
     // Replication comes first, so that the disk and the peers work while we do the rest.
     sk_engines_turn(&node->engines);
@@ -139,6 +143,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_clients_deadline(&node->clients));
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_peers_deadline(&node->members));
+    at = sk_earlier(at, sk_scrub_deadline(&node->scrub));
     at = sk_earlier(at, sk_parking_deadline(&node->parking));
     return sk_earlier(at, sk_cluster_deadline(&node->cluster));
 }
@@ -199,6 +204,7 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
 {
     sk_space *space = sk_spaces_find(&node->spaces, frame->space);
     if (frame->kind == SK_FRAME_ADVERTS) sk_notifier_receive(&node->notifier, peer, frame->payload);
+    else if (space && frame->kind == SK_FRAME_DIGEST) sk_scrub_receive(&node->scrub, space, peer->id, frame->payload);
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
 }
 
@@ -272,6 +278,15 @@ void sk_node_lacks_descriptors(sk_node *node)
 const sk_identity *sk_node_identity(const sk_node *node)
 {
     return &node->env.identity;
+}
+
+bool sk_node_outvoted(const sk_node *node, uint32_t *space, uint64_t *snapshot)
+{
+bool outvoted = node->scrub.phase == SK_SCRUB_OUTVOTED;
+    const sk_space *found = outvoted ? sk_spaces_find(&node->spaces, (uint32_t)node->scrub.item) : NULL;
+    *space = found ? found->id : 0;
+    *snapshot = found ? sk_engine_of(found)->snapshot.position : 0;
+    return outvoted;
 }
 
 bool sk_node_is_marked(const sk_node *node)

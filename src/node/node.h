@@ -34,6 +34,9 @@ void sk_node_close(sk_node *node);
 // Begins or continues a clean stop. True once all requests have ended and the log is idle.
 bool sk_node_stopping(sk_node *node);
 uint64_t sk_node_last_batch(const sk_node *node); // of its log, for sk_identity_end_run
+// True: the scrub has found that a majority holds other data in this space. Once the node is closed, the host sets the
+// snapshot at that position aside (0: there is none), so that the next start rebuilds the space.
+bool sk_node_outvoted(const sk_node *node, uint32_t *space, uint64_t *snapshot);
 
 const sk_identity *sk_node_identity(const sk_node *node); // with this start's boot
 // The log is marked as damaged, or would be after a power cut. The next start would not vote until it is refilled.

@@ -48,6 +48,10 @@ size_t sk_resp_parser_wants(const sk_resp_parser *parser);
 // a reply, as Redis does.
 bool sk_resp_is_http(sk_slice name);
 
+// Splits a line as an inline request is split, quotes included, and appends each word with a NUL behind it. Returns
+// their number; 0 if the line is malformed or a word contains a NUL.
+size_t sk_resp_split_line(sk_slice line, sk_buffer *words);
+
 // ---- Replies ----
 
 typedef struct sk_reply {

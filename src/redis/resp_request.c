@@ -297,3 +297,24 @@ bool sk_resp_is_http(sk_slice name)
 {
     return sk_slice_equal_nocase(name, "post") || sk_slice_equal_nocase(name, "host:");
 }
+
+size_t sk_resp_split_line(sk_slice line, sk_buffer *words)
+{
+    sk_buffer input = {0};
+    sk_buffer_append_byte(&input, ' '); // a leading '*' would begin an array
+    sk_buffer_append_slice(&input, line);
+    sk_buffer_append_byte(&input, '\n');
+    sk_resp_parser parser;
+    sk_resp_parser_init(&parser, &(sk_resp_limits){input.size, input.size, input.size, input.size});
+    size_t used = 0;
+    bool good = sk_resp_parse(&parser, sk_buffer_slice(&input), &used) == SK_RESP_REQUEST && used == input.size;
+    for (size_t i = 0; good && i < parser.argc; i++) {
+        good = !parser.argv[i].size || !memchr(parser.argv[i].data, 0, parser.argv[i].size);
+        sk_buffer_append_slice(words, parser.argv[i]);
+        sk_buffer_append_byte(words, 0);
+    }
+    size_t count = good ? parser.argc : 0;
+    sk_resp_parser_deinit(&parser);
+    sk_buffer_deinit(&input);
+    return count;
+}

@@ -67,6 +67,7 @@ struct sk_disk_request {
     uint8_t *into;
     size_t into_size;
     bool sync;
+    bool uncached; // READ: first drop the file from the page cache, so that the device is read
     sk_buffer *listing;
 
     int64_t result; // 0 (READ: bytes) or a negative SK_E*

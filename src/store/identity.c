@@ -227,6 +227,22 @@ int sk_identity_found(sk_disk *disk, const sk_identity *identity)
     return replace_file(disk, "identity", encode_identity, identity);
 }
 
+int sk_identity_read(sk_disk *disk, const char *name, sk_identity *out)
+{
+    uint8_t bytes[FILE_SIZE_MAX];
+    int64_t size = read_file(disk, name, bytes, NULL);
+    int error = size < 0 ? (int)size : identity_decode(sk_slice_make(bytes, (size_t)size), (sk_disk_file){0}, out);
+    out->mark = 0;
+    return error;
+}
+
+int sk_identity_write(sk_disk *disk, const char *name, const sk_identity *identity)
+{
+    sk_identity unmarked = *identity;
+    unmarked.mark = 0;
+    return replace_file(disk, name, encode_identity, &unmarked);
+}
+
 int sk_identity_mark(sk_disk *disk, sk_identity *identity, uint64_t random)
 {
     if (identity->mark) return 0;

@@ -52,6 +52,9 @@ typedef struct sk_identity {
 int sk_identity_load(sk_disk *disk, sk_identity *out);
 // Founds a directory. SK_EEXIST if it has an identity, whatever it is; then nothing is changed.
 int sk_identity_found(sk_disk *disk, const sk_identity *identity);
+// Read and replace an identity under any file name, without its mark. Errors as above.
+int sk_identity_read(sk_disk *disk, const char *name, sk_identity *out);
+int sk_identity_write(sk_disk *disk, const char *name, const sk_identity *identity);
 // Durably gives the directory a mark if it has none. `random` must be real entropy. 0 or the disk's error.
 int sk_identity_mark(sk_disk *disk, sk_identity *identity, uint64_t random);
 // Sets identity->boot to a durable new number above the boot file's and `seen_max`. The step is random

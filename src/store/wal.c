@@ -280,6 +280,7 @@ static void take_back(sk_wal *wal)
 
 static void settle_written(sk_wal *wal)
 {
+    wal->current->durable = wal->current->used;
     if (wal->written) {
         sk_wal_index_batch(wal, wal->written, wal->written_at, wal->current->used);
         batch_give_back(wal, wal->written);
@@ -350,7 +351,7 @@ static uint32_t carry_build(sk_wal *wal)
 // False: not yet.
 static bool make_room(sk_wal *wal, uint64_t size, bool empty)
 {
-    uint64_t left = wal->current->size - wal->current->used;
+    uint64_t left = wal->current->condemned ? 0 : wal->current->size - wal->current->used;
     bool says_next = wal->preparing == SK_WAL_PREPARED && !wal->next_announced;
     // An empty batch leaves room for the one that announces the next segment.
     uint64_t kept = !empty ? SK_WAL_TAIL : says_next ? 0 : SK_WAL_BATCH_HEADER_SIZE;

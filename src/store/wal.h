@@ -129,6 +129,17 @@ bool sk_wal_is_marked(const sk_wal *wal);
 // A space was dropped: nothing of it is needed.
 void sk_wal_forget(sk_wal *wal, uint32_t space);
 
+// For the scrub (verify.h): a segment's file has `size` bytes, and whole batches up to `durable`.
+typedef struct sk_wal_extent {
+    uint64_t segment, size, durable;
+} sk_wal_extent;
+sk_wal_extent sk_wal_extent_from(const sk_wal *wal, uint64_t segment); // this one or the next; segment 0: none
+uint64_t sk_wal_current_segment(const sk_wal *wal);
+// A segment is damaged. It takes no more batches, and the log counts as far over its size until snapshots have freed
+// it. Then it is moved to lost/. False: that was known, or it is no longer part of the log.
+bool sk_wal_condemn(sk_wal *wal, uint64_t segment);
+bool sk_wal_has_condemned(const sk_wal *wal);
+
 // Reads back entries. Owned by the caller, who sets the first fields and keeps it until `done`.
 typedef struct sk_wal_read sk_wal_read;
 struct sk_wal_read {

@@ -262,7 +262,7 @@ static int keep(sk_wal_scan *scan, sk_wal_file *file)
     int error = write_again(scan, file, unsynced < file->used ? unsynced : file->used, file->used);
     if (error) return error;
     sk_wal_segment *segment = sk_wal_segment_new(wal, file->number, file->size);
-    segment->used = file->used;
+    segment->used = segment->durable = file->used;
     segment->recycled = file->recycled;
     // A file cut at an odd place takes no more batches.
     if (segment->used != sk_wal_aligned(segment->used)) segment->used = segment->size;

@@ -203,12 +203,12 @@ uint64_t sk_wal_oldest_needed(const sk_wal *wal)
 
 bool sk_wal_over(const sk_wal *wal)
 {
-    return wal->full || wal->stats.size > wal->config.size_max;
+    return wal->full || wal->condemned || wal->stats.size > wal->config.size_max;
 }
 
 bool sk_wal_is_far_over(const sk_wal *wal)
 {
-    return wal->full || wal->stats.size > 2 * wal->config.size_max;
+    return wal->full || wal->condemned || wal->stats.size > 2 * wal->config.size_max;
 }
 
 bool sk_wal_pressed(const sk_wal *wal, uint32_t id)

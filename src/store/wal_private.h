@@ -27,11 +27,13 @@ typedef struct sk_wal_segment {
     sk_list link; // wal->segments, in order of number; wal->going; or alone
     sk_wal *wal;
     uint64_t number;
-    uint64_t size; // of the file
-    uint64_t used; // bytes of it written, or submitted
+    uint64_t size;    // of the file
+    uint64_t used;    // bytes of it written, or submitted
+    uint64_t durable; // the end of its last synced batch; 0: it has none
     int file;
     uint32_t seed;
     uint32_t readers;
+    bool condemned;          // see sk_wal_condemn
     bool recycled;           // an older segment's bytes follow its last batch
     bool unlinked;           // closed and freed when the last reader has gone
     sk_disk_request request; // unlink, then close; or rename to a spare
@@ -132,6 +134,7 @@ struct sk_wal {
     uint64_t spares_coming;  // being renamed
     bool scarce;             // the disk was full: keep no spares
     sk_wal_segment *current; // the last of them
+    uint64_t condemned;      // how many of them are
     enum sk_wal_preparing preparing;
     sk_wal_segment *next;
     uint64_t next_was;   // the spare name under which it is prepared; 0: its final name

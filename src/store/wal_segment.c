@@ -394,7 +394,8 @@ static void unlinked(sk_disk_request *request)
 static void drop(sk_wal *wal, sk_wal_segment *segment, bool spare)
 {
     sk_list_push_back(&wal->going, &segment->link);
-    segment->request = (sk_disk_request){.op = SK_DISK_UNLINK};
+    segment->request = (sk_disk_request){.op = segment->condemned ? SK_DISK_RENAME : SK_DISK_UNLINK};
+    if (segment->condemned) sk_wal_segment_name(segment->request.name_new, "lost", segment->number);
     if (spare) sk_wal_spare_name(segment->request.name, segment->number);
     else sk_wal_segment_name(segment->request.name, "wal", segment->number);
     sk_wal_submit(wal, &segment->request, unlinked, segment);
@@ -453,9 +454,43 @@ void sk_wal_free_segments(sk_wal *wal)
         sk_list_remove(&segment->link);
         wal->stats.segments--;
         wal->stats.size -= segment->size;
-        if (segment->readers == 0 && spare_wanted(wal, segment->size)) keep_spare(wal, segment);
+        wal->condemned -= segment->condemned;
+        if (!segment->condemned && segment->readers == 0 && spare_wanted(wal, segment->size)) keep_spare(wal, segment);
         else drop(wal, segment, false);
     }
+}
+
+// ---- For the scrub ----
+
+sk_wal_extent sk_wal_extent_from(const sk_wal *wal, uint64_t number)
+{
+    for (const sk_list *node = wal->segments.next; node != &wal->segments; node = node->next) {
+        const sk_wal_segment *segment = SK_CONTAINER(node, sk_wal_segment, link);
+        if (segment->number >= number && segment->durable > SK_WAL_HEADER_SIZE)
+            return (sk_wal_extent){segment->number, segment->size, segment->durable};
+    }
+    return (sk_wal_extent){0};
+}
+
+uint64_t sk_wal_current_segment(const sk_wal *wal)
+{
+    return wal->current->number;
+}
+
+bool sk_wal_condemn(sk_wal *wal, uint64_t number)
+{
+    sk_wal_segment *segment = sk_wal_segment_find(wal, number);
+    if (!segment || segment->condemned) return false;
+    SK_ASSERT(segment->durable);
+    segment->condemned = true;
+    wal->condemned++;
+    wal->batch_wanted = true;
+    return true;
+}
+
+bool sk_wal_has_condemned(const sk_wal *wal)
+{
+    return wal->condemned != 0;
 }
 
 // ---- At start ----
@@ -488,6 +523,7 @@ static int write_batch_now(sk_wal *wal, sk_wal_segment *segment, sk_buffer *batc
     wal->number = wal->synced = header.number;
     wal->chain = header.header;
     segment->used += size;
+    segment->durable = segment->used;
     wal->stats.batches++;
     return 0;
 }

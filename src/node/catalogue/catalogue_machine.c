@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/list.h"
+#include "node/catalogue/services.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/image.h"
 
@@ -59,6 +60,7 @@ static int load(catalogue_machine *machine)
 static void apply(sk_machine *base, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     catalogue_machine *machine = own(base);
+    if (sk_services_apply(keyspace_of(machine), context, command, reply)) return;
     sk_slice argv[3];
     int argc = sk_command_decode(command, argv, 3);
     if (argc != 3 || !sk_slice_equal(argv[0], sk_slice_text(SK_CATALOGUE_COMMAND))) {
@@ -80,6 +82,7 @@ static void advance(sk_machine *base, uint64_t clock_ms)
 static sk_machine_job *query(sk_machine *base, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_machine *keyspace = own(base)->keyspace;
+    if (sk_services_query(keyspace_of(own(base)), command, reply)) return NULL;
     return keyspace->ops->query(keyspace, context, command, reply);
 }
 

@@ -43,6 +43,21 @@ void sk_call_speak(sk_node_call *call)
     call->reply.out = &call->client->out;
 }
 
+void sk_call_read(sk_node_call *call, sk_space *space, size_t argc, const sk_slice *argv)
+{
+    sk_buffer command = {0};
+    sk_command_encode(&command, argc, argv);
+    sk_task read = {.client = call->client,
+                    .slot = call->slot,
+                    .routing = sk_space_routing(space),
+                    .command = sk_buffer_slice(&command),
+                    .resp = call->client->resp};
+    call->deferred = true;
+    call->client->space = space->id;
+    sk_reads_add(&sk_engine_of(space)->pending.reads, &read);
+    sk_buffer_deinit(&command);
+}
+
 const char *sk_role_name(enum sk_role role)
 {
     switch (role) {

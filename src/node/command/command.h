@@ -11,6 +11,7 @@
 
 #include "node/cluster/cluster.h"
 #include "node/notify/notify.h"
+#include "node/scrub/scrub.h"
 #include "node/space/facts.h"
 
 #define SK_ERR_NODE_LEAVING "TRYAGAIN this node is leaving the cluster: certainly not applied, use another node"
@@ -57,6 +58,7 @@ struct sk_node {
     sk_spaces spaces;
     sk_parking parking;
     sk_engines engines;
+    sk_scrub scrub;
     sk_router router;
     sk_notifier notifier;
     sk_cluster cluster;

@@ -23,6 +23,9 @@ bool sk_call_matches(sk_slice pattern, const char *name);
 // Sends this reply even after CLIENT REPLY OFF.
 void sk_call_speak(sk_node_call *call);
 
+// Answers the call with a linearizable read of an ordered space.
+void sk_call_read(sk_node_call *call, sk_space *space, size_t argc, const sk_slice *argv);
+
 // One name and value of a map reply.
 void sk_pair_integer(sk_reply *reply, const char *name, uint64_t value);
 void sk_pair_text(sk_reply *reply, const char *name, const char *value);

@@ -76,6 +76,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_disk_failing:
         return sk_wal_is_failing(node->engines.wal) && !sk_wal_stats_of(node->engines.wal).full;
     case SK_TROUBLE_disk_hanging: return disk_hangs(node);
+    case SK_TROUBLE_file_damaged: return sk_scrub_is_repairing(&node->scrub);
+    case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ;
     case SK_TROUBLE_refilling:
         return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
     case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;

@@ -11,6 +11,9 @@
     X(disk_failing, "its disk refuses writes: see what the kernel says (dmesg); it keeps trying; replace the disk if " \
                     "that does not end")                                                                               \
     X(disk_hanging, "its disk does not answer: see what the kernel says (dmesg); replace it if that does not end")     \
+    X(file_damaged, "the scrub found a damaged file and is replacing it: keep this node and a majority running")       \
+    X(replicas_differ,                                                                                                 \
+      "a peer holds other data than it does: its log says where; see 'The scrub' in docs/recovery.md")                 \
     X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \
                  "and still elect no leader, see 'Damage on half of the nodes' in docs/guarantees.md")                 \
     X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network")          \

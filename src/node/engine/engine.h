@@ -89,6 +89,8 @@ typedef struct sk_engine {
     sk_snapshot_info snapshot; // the newest on disk; position 0: none
     sk_buffer seats;           // the protocol's part of the last snapshot restored or installed
     bool snapshot_wanted;
+    bool snapshot_damaged;      // found by the scrub: write another, even at the same position
+    sk_machine_image *exported; // being read by a backup; NULL: none
     sk_snapshot_job job;
     sk_transfers transfers;
 

@@ -133,6 +133,7 @@ void sk_engine_close(sk_engine *engine)
     sk_transfers_deinit(engine);
     if (engine->job.writer) sk_snapshot_writer_drop(engine->job.writer);
     if (engine->job.image) space->machine->ops->image_close(engine->job.image);
+    if (engine->exported) space->machine->ops->image_close(engine->exported);
     if (space->replica) space->protocol->close(space->replica);
     sk_engine_step_deinit(engine);
     sk_ring_deinit(&engine->marks);

@@ -127,7 +127,8 @@ static void on_written(void *context, int error, const sk_snapshot_info *info)
     engine->job.failures = 0;
     sk_log(engine->env->sink, SK_LOG_DEBUG, "msg=\"snapshot taken\" space=%s position=%llu bytes=%llu",
            engine->space.name, (unsigned long long)info->position, (unsigned long long)info->size);
-    if (info->position > engine->snapshot.position) engine->snapshot = *info;
+    if (info->position >= engine->snapshot.position) engine->snapshot = *info;
+    engine->snapshot_damaged = false;
     engine->snapshots_taken++;
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SNAPSHOT_TAKEN,
                                       .snapshot = {.position = info->position, .epoch = info->epoch, .ok = true}});
@@ -145,7 +146,8 @@ static bool is_room(const sk_engines *engines)
 static bool wanted(const sk_engine *engine)
 {
     if (engine->job.writer || engine->job.retry_at > engine->env->now) return false;
-    if (engine->space.applied <= engine->snapshot.position || engine->space.status.loading) return false;
+    if (engine->space.applied < engine->snapshot.position || engine->space.status.loading) return false;
+    if (engine->space.applied == engine->snapshot.position && !engine->snapshot_damaged) return false;
     bool pressed = sk_wal_pressed(engine->all->wal, engine->space.id) && !sk_engine_keeps_log(engine);
     return (engine->snapshot_wanted || pressed) && is_room(engine->all);
 }

@@ -19,6 +19,7 @@ void sk_node_config_default(sk_node_config *config)
         .wal = {.segment_size = 8 * 1024 * 1024, .size_max = 96 * 1024 * 1024},
         .seat_timeout = 10 * SK_S,
         .request_timeout = 2 * SK_S,
+        .scrub_interval = 24 * 3600 * SK_S,
         .request_size_max = 64 * 1024 * 1024,
         .client_output_max = 256 * 1024 * 1024,
         .client_pending_max = 1024,

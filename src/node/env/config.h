@@ -16,6 +16,7 @@ typedef struct sk_node_config {
     sk_wal_config wal;
     sk_ns request_timeout;
     sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it
+    sk_ns scrub_interval;      // between passes of the scrub; 0: only on request
     sk_ns commit_delay;        // how long an entry may wait for others to share its sync
     uint64_t space_memory_max; // logical bytes of a space's data; 0: no bound
     size_t request_size_max;   // one client request

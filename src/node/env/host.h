@@ -24,6 +24,8 @@ typedef struct sk_node_host_ops {
     // The node can take more from this client: call sk_node_client_receive again with what is left, even if nothing new
     // came.
     void (*client_resume)(sk_node_host *host, void *handle);
+    // Begin a clean stop: see sk_node_outvoted. May be NULL.
+    void (*stop)(sk_node_host *host);
     uint64_t (*wall_us)(sk_node_host *host);     // UTC since 1970, by this machine's clock
     size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
     sk_cpu_time (*cpu_time)(sk_node_host *host); // used by the process; zeros: unknown

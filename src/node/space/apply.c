@@ -52,7 +52,12 @@ static void obey(sk_space *space, const sk_envelope *envelope)
     space->machine->ops->advance(space->machine, space->clock.applied_ms);
     sk_controls_apply(&space->controls, space->kind, space->machine, envelope->command);
     sk_buffer_append_text(&space->reply, "+OK\r\n");
-    space->all->layout_changed = true;
+    if (sk_slice_equal(envelope->command, sk_controls_checkpoint())) {
+        space->checkpoint = space->applied;
+        space->checkpoint_digest = sk_space_digest(space);
+    } else {
+        space->all->layout_changed = true;
+    }
 }
 
 static bool execute(sk_space *space, const sk_effect *effect, sk_applied *out)

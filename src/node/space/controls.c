@@ -8,7 +8,7 @@
 #include "redis/request.h"
 #include "redis/transaction.h"
 
-enum control_order { ORDER_FENCE = 1, ORDER_UNFENCE = 2, ORDER_CLOSE = 3, ORDER_LIMIT = 4 };
+enum control_order { ORDER_FENCE = 1, ORDER_UNFENCE = 2, ORDER_CLOSE = 3, ORDER_LIMIT = 4, ORDER_CHECKPOINT = 16 };
 enum { RULES_VERSION = 1, FENCES_MAX = SK_SPACES_CREATED_MAX };
 
 static void fences_free(sk_controls *controls)
@@ -196,6 +196,12 @@ void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_m
     sk_write_u8(out, ORDER_LIMIT);
     sk_write_varint(out, version);
     sk_write_varint(out, memory_max);
+}
+
+sk_slice sk_controls_checkpoint(void)
+{
+    static const uint8_t order = ORDER_CHECKPOINT;
+    return sk_slice_make(&order, 1);
 }
 
 static void on_fence(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_reader *order)

@@ -51,6 +51,7 @@ void sk_controls_write_fence(sk_buffer *out, uint32_t id, uint64_t version, sk_s
 void sk_controls_write_unfence(sk_buffer *out, uint32_t id);
 void sk_controls_write_close(sk_buffer *out, uint64_t version, bool force);
 void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_max);
+sk_slice sk_controls_checkpoint(void); // changes nothing: every replica notes its digest there, for the scrub
 // Applies an order. A malformed one is ignored.
 void sk_controls_apply(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_slice order);
 

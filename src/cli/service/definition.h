@@ -1,0 +1,28 @@
+// A service as an agent sees it: one item of SERVICE LIST. The agent keeps a file for each service that it runs and may
+// run alone, to start it after a reboot without the cluster.
+#ifndef SK_CLI_SERVICE_DEFINITION_H
+#define SK_CLI_SERVICE_DEFINITION_H
+
+#include "base/arena.h"
+#include "cli/cli.h"
+
+typedef struct sk_service {
+    const char *name, *revision, *command, *on, *strategy, *lock, *restore, *failed;
+    unsigned long attempts, backoff_ms, lease_ms;
+    bool alone;
+    sk_slice encoded; // all of it, in RESP
+} sk_service;
+
+// The results live in the arena. False: it is malformed, or cannot be read.
+bool sk_service_read(const sk_resp_value *item, sk_arena *arena, sk_service *out);
+bool sk_service_load(int directory, const char *name, sk_arena *arena, sk_service *out);
+// Durably write and remove its file. False: see errno.
+bool sk_service_save(int directory, const sk_service *service);
+void sk_service_forget(int directory, const char *name);
+
+// The argument vector for a command line; NULL unless it names a program that is in `programs` itself.
+char **sk_service_command(const char *programs, const char *line, sk_arena *arena);
+// Does an agent with these programs and labels have all that the service needs?
+bool sk_service_suits(const sk_service *service, const char *programs, const char *labels, sk_arena *arena);
+
+#endif

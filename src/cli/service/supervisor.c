@@ -1,0 +1,211 @@
+#include "cli/service/supervisor.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/migrate/server.h"
+
+// A program that has run for `healthy_after` begins again with its first attempt.
+static const sk_ns healthy_after = 60 * SK_S, backoff_max = 60 * SK_S, stop_grace = 10 * SK_S;
+static const sk_ns look_pause = 1 * SK_S, call_timeout = 3 * SK_S, handicap_step = 100 * SK_MS;
+
+typedef struct supervisor {
+    const sk_agent_setup *setup;
+    const sk_service *service;
+    bool alone;
+    sk_lock_lease lease;
+    sk_child child;
+    unsigned long failures; // in a row
+} supervisor;
+
+enum tenure_end { TENURE_OVER, TENURE_HAND_OVER, TENURE_RETIRE, TENURE_FAIL };
+
+#define SAY(self, format, ...) fprintf(stderr, "skein agent: %s: " format "\n", (self)->service->name, __VA_ARGS__)
+
+static bool has_strategy(const supervisor *self, const char *name)
+{
+    return !strcmp(self->service->strategy, name);
+}
+
+static void pause_for(supervisor *self, sk_ns time)
+{
+    if (!self->child.interrupted) sk_child_wait(&self->child, time == SK_NEVER ? time : sk_client_now() + time);
+}
+
+static sk_ns backoff(const supervisor *self)
+{
+    sk_ns time = self->service->backoff_ms * SK_MS;
+    for (unsigned long i = 1; i < self->failures && time < backoff_max; i++) time *= 2;
+    return time;
+}
+
+// ---- Running ----
+
+// Waits for the program's end, a signal, or that time. False: the lease is lost.
+static bool keep(supervisor *self, sk_ns until)
+{
+    if (!self->alone) return sk_child_keep(&self->child, &self->lease, until);
+    sk_child_wait(&self->child, until);
+    return true;
+}
+
+static char *variable(sk_arena *arena, const char *name, const char *value)
+{
+    char *text = sk_arena_take(arena, strlen(name) + strlen(value) + 1);
+    strcpy(stpcpy(text, name), value);
+    return text;
+}
+
+// The agent's own environment may hold its password, so the program gets none of it but PATH.
+static void start(supervisor *self, const char *line)
+{
+    sk_arena arena = {0};
+    char **command = sk_service_command(self->setup->programs, line, &arena);
+    const char *path = getenv("PATH");
+    char *environment[] = {variable(&arena, "PATH=", path ? path : "/usr/bin:/bin"),
+                           variable(&arena, "SKEIN_SERVICE=", self->service->name),
+                           variable(&arena, "SKEIN_LOCK=", self->service->lock),
+                           variable(&arena, "SKEIN_LOCK_TOKEN=", self->lease.token), NULL};
+    self->child.code = SK_EXIT_FAILED;
+    if (command && sk_child_start(&self->child, command, environment, true))
+        SAY(self, "started %s with token %s", command[0], self->lease.token);
+    else SAY(self, "cannot start %s", line);
+    sk_arena_deinit(&arena);
+}
+
+// Runs a command and leaves no process of it. False: the lease is lost, or we are to stop.
+static bool run_once(supervisor *self, const char *line)
+{
+    sk_child *child = &self->child;
+    bool kept = keep(self, 0);
+    if (!kept || child->interrupted) return false;
+    start(self, line);
+    if (child->pid) kept = keep(self, SK_NEVER);
+    sk_ns grace_end = sk_client_now() + stop_grace; // it has been passed our signal
+    while (kept && child->pid && sk_client_now() < grace_end) kept = keep(self, grace_end);
+    sk_child_stop(child, kept ? 0 : sk_lease_at(&self->lease, SK_LEASE_KILL_PERCENT));
+    SAY(self, "%s with status %d", kept ? "ended" : "lost its lease and was stopped", child->code);
+    return kept && !child->interrupted;
+}
+
+static enum tenure_end run_tenure(supervisor *self)
+{
+    for (bool restored = false;;) {
+        sk_ns began = sk_client_now();
+        if (!run_once(self, self->service->command)) return TENURE_OVER;
+        if (sk_client_now() - began >= healthy_after) {
+            self->failures = 0;
+            restored = false;
+        }
+        self->failures++;
+        if (has_strategy(self, "failover")) return TENURE_HAND_OVER;
+        if (self->failures <= self->service->attempts) {
+            if (!keep(self, sk_client_now() + backoff(self))) return TENURE_OVER;
+            continue;
+        }
+        if (has_strategy(self, "replace")) return TENURE_RETIRE;
+        if (!has_strategy(self, "restore") || restored) return TENURE_FAIL;
+        if (!run_once(self, self->service->restore)) return TENURE_OVER;
+        if (self->child.code) return TENURE_FAIL;
+        restored = true;
+        self->failures = 0;
+    }
+}
+
+// ---- The lock ----
+
+// The least loaded machine asks first.
+static sk_ns handicap(supervisor *self)
+{
+    double load = 0;
+    (void)getloadavg(&load, 1);
+    return (sk_ns)((double)handicap_step * load / (load + (double)sysconf(_SC_NPROCESSORS_ONLN)));
+}
+
+// Does the cluster still want this very registration to run? The agent's list may be a second old.
+static bool is_wanted(supervisor *self)
+{
+    const char *words[] = {"SERVICE", "LIST", NULL};
+    if (sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout) != SK_ANSWER_NO) return false;
+    for (size_t i = 0; i < self->lease.reply->count; i++) {
+        const sk_resp_value *item = &self->lease.reply->items[i];
+        if (sk_slice_equal(sk_resp_field(item, "revision")->text, sk_slice_text(self->service->revision)))
+            return !sk_resp_field(item, "failed")->text.size;
+    }
+    return false;
+}
+
+// Looks at the lock, and takes it if it is free. Returns 0 if we hold it, else when to look again.
+static sk_ns try_to_take(supervisor *self)
+{
+    sk_lock_lease *lease = &self->lease;
+    const char *words[] = {"HOLDERS", lease->name, NULL};
+    enum sk_answer answer = sk_lease_ask(lease, words, sk_client_now() + call_timeout);
+    if (answer == SK_ANSWER_NO) {
+        const sk_resp_value *holder = sk_resp_item(lease->reply, 0);
+        int64_t left_ms = sk_resp_item(holder, 2)->integer;
+        if (left_ms > 0 && !sk_slice_equal(sk_resp_item(holder, 1)->text, sk_slice_text(lease->owner))) {
+            sk_service_forget(self->setup->state, self->service->name);
+            return (sk_ns)left_ms < look_pause / SK_MS ? (sk_ns)left_ms * SK_MS : look_pause;
+        }
+        pause_for(self, handicap(self));
+        answer = sk_lease_try_lock(lease);
+    }
+    if (answer == SK_ANSWER_REFUSED) {
+        SAY(self, "cannot use the lock %s: %s", lease->name, lease->problem);
+        return 10 * look_pause;
+    }
+    if (answer != SK_ANSWER_YES) return SK_LEASE_RETRY;
+    if (is_wanted(self)) return 0;
+    sk_lease_release(lease);
+    return look_pause;
+}
+
+// Before the lock is released, so that the next holder sees it.
+static void report_failure(supervisor *self)
+{
+    char why[200];
+    snprintf(why, sizeof why, "status %d on %.*s", self->child.code, (int)strcspn(self->lease.owner, ":"),
+             self->lease.owner);
+    const char *words[] = {"SERVICE", "FAIL", self->service->name, self->service->revision, why, NULL};
+    if (sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout) != SK_ANSWER_NO)
+        SAY(self, "could not mark it as failed: %s", self->lease.problem);
+}
+
+// Runs it here for as long as that goes. Returns how long to leave it to the others afterwards.
+static sk_ns hold(supervisor *self)
+{
+    int state = self->setup->state;
+    if (!self->alone && self->service->alone && state >= 0 && !sk_service_save(state, self->service))
+        SAY(self, "cannot note that it runs here: %s", strerror(errno));
+    enum tenure_end end = run_tenure(self);
+    if (!self->alone) {
+        if (end != TENURE_OVER) sk_service_forget(state, self->service->name);
+        if (end == TENURE_FAIL) report_failure(self);
+        sk_lease_release(&self->lease);
+    }
+    if (end == TENURE_OVER) return SK_LEASE_RETRY;
+    if (end == TENURE_HAND_OVER) return 2 * look_pause + backoff(self);
+    SAY(self, "given up %s, until it is registered again", end == TENURE_FAIL ? "everywhere" : "here");
+    return SK_NEVER;
+}
+
+void sk_supervise(const sk_agent_setup *setup, const sk_service *service, bool alone)
+{
+    supervisor self = {.setup = setup, .service = service, .alone = alone, .lease = setup->nodes};
+    sk_lock_lease *lease = &self.lease;
+    lease->name = service->lock;
+    lease->limit = "1";
+    lease->ttl = service->lease_ms * SK_MS;
+    snprintf(lease->ttl_ms, sizeof lease->ttl_ms, "%lu", service->lease_ms);
+    strcpy(lease->token, "0");
+    sk_lease_choose_owner(lease, setup->name);
+    sk_child_init(&self.child);
+    while (!self.child.interrupted) {
+        sk_ns pause = alone ? 0 : try_to_take(&self);
+        pause_for(&self, pause ? pause : hold(&self));
+    }
+    sk_remote_deinit(&lease->remote);
+}

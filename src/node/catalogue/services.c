@@ -1,0 +1,110 @@
+#include "node/catalogue/services.h"
+
+#include <stdio.h>
+#include "node/catalogue/catalogue.h"
+#include "redis/number.h"
+
+static const char definitions[] = "service/", failures[] = "service-failed/";
+enum { KEY_SIZE_MAX = sizeof failures + SK_SPACE_NAME_MAX };
+
+static sk_slice key_of(char out[KEY_SIZE_MAX], const char *prefix, sk_slice name)
+{
+    snprintf(out, KEY_SIZE_MAX, "%s%.*s", prefix, (int)name.size, (const char *)name.data);
+    return sk_slice_text(out);
+}
+
+static size_t count_services(const sk_keyspace *keyspace)
+{
+    size_t count = 0;
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, &keyspace->keys, sk_slice_text(definitions));
+    for (sk_slice key; sk_tree_next(&cursor, &key, NULL) && sk_prefix_begins(sk_slice_text(definitions), key);) count++;
+    return count;
+}
+
+// The number of words; 0 if they are malformed or too many.
+static size_t decode(sk_slice bytes, sk_slice words[SK_SERVICE_WORDS_MAX])
+{
+    int count = sk_command_decode(bytes, words, SK_SERVICE_WORDS_MAX);
+    return count >= 2 && count <= SK_SERVICE_WORDS_MAX ? (size_t)count : 0;
+}
+
+// `words` has room for the revision in front of the options.
+static void put_definition(sk_keyspace *keyspace, sk_slice key, size_t count, sk_slice *words)
+{
+    uint8_t digits[SK_NUMBER_SIZE_MAX];
+    int64_t revision = (int64_t)sk_metadata_next(&keyspace->metadata, "service", 0);
+    words[0] = sk_slice_text("revision");
+    words[1] = sk_slice_make(digits, sk_number_format(digits, revision));
+    sk_buffer bytes = {0};
+    sk_command_encode(&bytes, count, words);
+    sk_keyspace_put(keyspace, key, (sk_value){.bytes = sk_buffer_slice(&bytes)});
+    sk_buffer_deinit(&bytes);
+}
+
+// NULL, or the error to reply. The node that took the request has checked the options (command/service.c).
+static const char *change(sk_keyspace *keyspace, size_t argc, sk_slice *argv)
+{
+    char key_room[KEY_SIZE_MAX], failure_room[KEY_SIZE_MAX];
+    sk_slice key = key_of(key_room, definitions, argv[2]), failure = key_of(failure_room, failures, argv[2]);
+    sk_slice words[SK_SERVICE_WORDS_MAX];
+    sk_value value;
+    bool known = sk_keyspace_look(keyspace, key, &value);
+    if (sk_slice_equal_nocase(argv[1], "register")) {
+        if (!known && count_services(keyspace) >= SK_SERVICES_MAX) return "ERR too many services: remove one first";
+        put_definition(keyspace, key, argc - 1, argv + 1);
+        sk_keyspace_remove(keyspace, failure);
+    } else if (!known) {
+        return "ERR no such service";
+    } else if (sk_slice_equal_nocase(argv[1], "remove")) {
+        sk_keyspace_remove(keyspace, key);
+        sk_keyspace_remove(keyspace, failure);
+    } else if (argc == 5 && decode(value.bytes, words) && sk_slice_equal(words[1], argv[3])) {
+        sk_keyspace_put(keyspace, failure, (sk_value){.bytes = argv[4]});
+    } else {
+        return "STALE the service has been registered again";
+    }
+    return NULL;
+}
+
+bool sk_services_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command, sk_buffer *out)
+{
+    sk_slice argv[SK_SERVICE_WORDS_MAX];
+    size_t argc = decode(command, argv);
+    if (argc < 3 || !sk_slice_equal_nocase(argv[0], SK_SERVICES_COMMAND)) return false;
+    keyspace->machine.ops->advance(&keyspace->machine, context->clock_ms);
+    sk_reply reply = {.out = out, .resp = context->resp};
+    const char *error = change(keyspace, argc, argv);
+    if (error) sk_reply_error(&reply, error);
+    else sk_reply_simple(&reply, "OK");
+    return true;
+}
+
+static void reply_service(const sk_keyspace *keyspace, sk_slice name, sk_slice definition, sk_reply *reply)
+{
+    char room[KEY_SIZE_MAX];
+    sk_slice words[SK_SERVICE_WORDS_MAX];
+    size_t count = decode(definition, words);
+    sk_value failure;
+    bool failed = sk_keyspace_look(keyspace, key_of(room, failures, name), &failure);
+    sk_reply_array(reply, count + 4);
+    sk_reply_text(reply, "name");
+    sk_reply_bulk(reply, name);
+    for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, words[i]);
+    sk_reply_text(reply, "failed");
+    sk_reply_bulk(reply, failed ? failure.bytes : sk_slice_text(""));
+}
+
+bool sk_services_query(sk_keyspace *keyspace, sk_slice command, sk_buffer *out)
+{
+    sk_slice argv[SK_SERVICE_WORDS_MAX], key;
+    if (!decode(command, argv) || !sk_slice_equal_nocase(argv[0], SK_SERVICES_COMMAND)) return false;
+    sk_reply reply = {.out = out, .resp = 2};
+    size_t left = count_services(keyspace), skip = strlen(definitions);
+    sk_reply_array(&reply, left);
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, &keyspace->keys, sk_slice_text(definitions));
+    for (sk_value value; left && sk_tree_next(&cursor, &key, &value); left--)
+        reply_service(keyspace, sk_slice_make(key.data + skip, key.size - skip), value.bytes, &reply);
+    return true;
+}

@@ -1,0 +1,165 @@
+# all: many clusters, and new directories wait 10 s for their seats
+"""Each file of a node is damaged in each of four ways, while the node is stopped and while it runs."""
+import glob
+import os
+import re
+import shutil
+import signal
+import struct
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import check, expect, figure, run, wait_for
+from nodes import Nodes
+
+SETTINGS = ["--log-segment-size", "64kb", "--snapshot-entries", "100", "--space-memory-max", "100mb"]
+SPACES = 3  # system, default and one crdt space
+
+
+def flip(path, _):
+    with open(path, "r+b") as file:
+        data = file.read() or b"\0"
+        at = min(72, len(data) // 2)  # in a segment's first batch, or a snapshot's first chunk
+        file.seek(at)
+        file.write(bytes([data[at] ^ 4]))
+
+
+def delete(path, _):
+    os.unlink(path)
+
+
+def truncate(path, _):
+    os.truncate(path, os.path.getsize(path) // 2)
+
+
+def swap(path, other):
+    shutil.copy(other, path + ".new")
+    os.rename(path + ".new", path)
+
+
+class Site(Nodes):
+    def fill(self):
+        self.written = {}
+        self.create_space("c", "crdt")
+        self.write(150)
+        for number in self.processes:
+            wait_for("snapshots", lambda: self.file(number, "snap/*1-*.snap") and self.file(number, "snap/*2-*.snap") or self.write(10))
+
+    def write(self, count):
+        for _ in range(count):
+            new = {f"{prefix}{len(self.written)}": os.urandom(50) for prefix in ("k", "c:")}
+            self.pipeline(1, [("SET", *pair) for pair in new.items()])
+            self.written.update(new)
+
+    def file(self, number, pattern):
+        return min(glob.glob(self.path(number, pattern)), default=None)
+
+    def check_whole(self):
+        reads = [("READMODE", "local")] + [("GET", key) for key in self.written]
+        self.call(1, "SET", "seated", 1)
+        for number in self.processes:
+            wait_for(f"node {number} has every write", lambda: self.pipeline(number, reads)[1:] == list(self.written.values()), 60)
+
+        def equal():
+            found = self.scrub(1)
+            expect((found["damaged"], found["different"]), (0, 0))
+            return found["equal"] == SPACES * (len(self.processes) - 1) and not self.file(1, "wal/damaged")
+        wait_for("all digests are equal", equal, 60)
+
+
+def while_stopped(damage, patterns):
+    with Site(3, SETTINGS) as site:
+        site.fill()
+        site.end(2, signal.SIGTERM)
+        shutil.copytree(site.path(2), site.path("other"))
+        site.start(2)
+        for pattern in patterns:
+            site.write(110 if pattern.startswith("snap") else 2)
+            site.check_whole()
+            expect(site.end(1, signal.SIGTERM), 0)
+            damage(site.file(1, pattern), site.file("other", pattern))
+            site.start(1)
+            site.check_whole()
+            said = re.search(r"level=(warn|error).*(damaged|gone|counts as new|log recovered)", site.log(1))
+            check(said or pattern in WITHOUT_DATA, f"{damage.__name__} {pattern}: it did not say so")
+    return len(patterns)
+
+
+def while_running(damage):
+    """Alone, so that what it reads after the crash can only come from the repaired files."""
+    with Site(1, SETTINGS) as site, Site(1, SETTINGS) as other:
+        site.fill()
+        other.fill()
+        for pattern in DATA:
+            damage(site.file(1, pattern), other.file(1, pattern))
+            expect(site.scrub(1)["damaged"], 1)
+            site.check_whole()
+            expect(site.log(1).count("found a bad file"), 1)
+            site.end(1)
+            site.start(1)
+            site.check_whole()
+            check("damaged" not in site.log(1).replace("damaged=0", ""), "the start found damage")
+        check(damage is delete or site.file(1, "lost/*.log"), "the segment is not in lost/")
+    return len(DATA)
+
+
+def comparing():
+    with Site(3, SETTINGS) as site:
+        site.fill()
+        done = threading.Event()
+
+        def load():
+            while not done.is_set():
+                site.pipeline(2, [("INCR", "busy")] * 5)
+        threading.Thread(target=load, daemon=True).start()
+        site.check_whole()
+        done.set()
+        site.end(3)
+        found = site.scrub(1)
+        check(found["not_compared"] >= SPACES >= found["equal"], f"an absent peer: {found}")
+    return 0
+
+
+def diverging():
+    """A logged value is changed by the CRC's polynomial, so its batch stays valid. Only the digests can show that."""
+    with Site(3, SETTINGS) as site:
+        site.fill()
+        value = b"the value that all nodes were given"
+        forged = bytes(a ^ b for a, b in zip(value, struct.pack("<Q", 0x105ec76f1).ljust(len(value), b"\0")))
+        site.call(1, "SET", "victim", value)
+        expect(site.call(1, "GET", "victim"), value)
+        site.end(1, signal.SIGTERM)
+        for path in glob.glob(site.path(1, "wal/*.log")):
+            with open(path, "r+b") as file:
+                data = file.read().replace(value, forged)
+                file.seek(0)
+                file.write(data)
+        site.start(1)
+        expect(site.call(1, "GET", "victim"), forged)
+        wait_for("node 2 sees a difference", lambda: site.scrub(2)["different"], 60)
+        check(b"replicas_differ" in site.call(2, "INFO"), "no trouble is shown")
+        site.call(1, "SCRUB", "START")
+        expect(site.processes[1].wait(60), 1)
+        site.start(1)
+        site.check_whole()
+        expect(site.call(1, "GET", "victim"), value)
+    return 0
+
+
+DATA = ["wal/*.log", "snap/*1-*.snap", "snap/*2-*.snap"]
+WITHOUT_DATA = ["began", "lock", "wal/reserve", "identity.copy", "stopped"]
+
+
+def main():
+    ways = (flip, delete, truncate, swap)
+    groups = (["identity", "boot"], DATA[::-1] + ["spaces"], WITHOUT_DATA)
+    with ThreadPoolExecutor(16) as pool:
+        stopped = [pool.submit(while_stopped, damage, group) for damage in ways for group in groups]
+        running = [pool.submit(while_running, damage) for damage in ways]
+        for job in [pool.submit(comparing), pool.submit(diverging)]:
+            job.result()
+    figure("repaired_at_start", sum(job.result() for job in stopped))
+    figure("repaired_while_running", sum(job.result() for job in running))
+
+
+run(main)
