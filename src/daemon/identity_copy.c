@@ -49,6 +49,9 @@ void sk_identity_copy_repair(sk_disk *disk, sk_log_sink *sink)
 
 void sk_identity_copy_keep(sk_disk *disk, const sk_identity *identity, sk_log_sink *sink)
 {
+    if (!identity->mark && wrote_log(disk, identity))
+        sk_log(sink, SK_LOG_WARN,
+               "msg=\"this directory counts as new: it is a copy, or 'identity' or 'boot' was damaged\"");
     sk_identity copy;
     int error = sk_identity_read(disk, copy_name, &copy);
     if (!error && same_node(identity, &copy)) return;

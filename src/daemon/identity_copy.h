@@ -8,6 +8,7 @@
 
 // Replaces an identity that is missing, damaged or another node's, if the log confirms the copy.
 void sk_identity_copy_repair(sk_disk *disk, sk_log_sink *sink);
+// Writes the copy unless it is intact, and warns if a directory with a log has lost its mark.
 void sk_identity_copy_keep(sk_disk *disk, const sk_identity *identity, sk_log_sink *sink);
 
 #endif

@@ -282,7 +282,7 @@ const sk_identity *sk_node_identity(const sk_node *node)
 
 bool sk_node_outvoted(const sk_node *node, uint32_t *space, uint64_t *snapshot)
 {
-bool outvoted = node->scrub.phase == SK_SCRUB_OUTVOTED;
+    bool outvoted = node->scrub.phase == SK_SCRUB_OUTVOTED;
     const sk_space *found = outvoted ? sk_spaces_find(&node->spaces, (uint32_t)node->scrub.item) : NULL;
     *space = found ? found->id : 0;
     *snapshot = found ? sk_engine_of(found)->snapshot.position : 0;

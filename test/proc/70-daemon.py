@@ -118,6 +118,7 @@ def alone(folder):
     expect(CONFIG, "a cluster of one already", "--dir", directory, "--peers", "1@127.0.0.1:1,2@127.0.0.1:2")
     expect(CONFIG, "belongs to cluster", "--dir", directory, "--cluster-id", "0" * 32)
     os.remove(os.path.join(directory, "identity"))
+    os.remove(os.path.join(directory, "identity.copy"))
     expect(CONFIG, "its identity file is gone", "--dir", directory, "--port", "0")
 
 

@@ -83,7 +83,8 @@ int sk_lease_read_nodes(const sk_arguments *arguments, sk_lock_lease *out)
         char address[SK_HOST_SIZE_MAX + 16];
         size_t size = strcspn(list, ",");
         snprintf(address, sizeof address, "%.*s", (int)size, list);
-        if (out->node_count == SK_LEASE_NODES_MAX || sk_endpoint_parse(address, SK_DEFAULT_PORT, &out->nodes[out->node_count++]))
+        if (out->node_count == SK_LEASE_NODES_MAX ||
+            sk_endpoint_parse(address, SK_DEFAULT_PORT, &out->nodes[out->node_count++]))
             return sk_cli_usage(arguments->verb, "--addr takes up to %d addresses such as 192.168.1.10:7379",
                                 SK_LEASE_NODES_MAX);
         out->nodes[out->node_count - 1].credentials = arguments->credentials;

@@ -87,6 +87,7 @@ void sk_cluster_open_and_close(sk_cluster *cluster);
 sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *record);
 // call for every replayed record of the system space
 void sk_found_system_record(sk_cluster *cluster, const sk_record *record);
+void sk_found_forget_dropped(sk_cluster *cluster); // after the log is replayed
 // Removes the snapshots of dropped spaces and opens the spaces of the others. Call before and after the log is
 // replayed.
 void sk_found_in_snapshots(sk_cluster *cluster, bool replayed);

@@ -106,6 +106,15 @@ sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *rec
     return open_found(cluster, id, protocol);
 }
 
+// Replay has indexed the records of dropped spaces too. Nobody would release them, and the log would grow for ever.
+void sk_found_forget_dropped(sk_cluster *cluster)
+{
+    for (uint32_t id = SK_SPACE_FIRST_ID; may_be_dropped(cluster, id); id++) {
+        if (!sk_space_record_is_open(sk_catalogue_by_id(&cluster->spaces->cache.known, id)))
+            sk_wal_forget(cluster->engines->wal, id);
+    }
+}
+
 // ---- Snapshots ----
 
 // A damaged snapshot that is left in place would cost the node its vote again at a later start. It must go before the

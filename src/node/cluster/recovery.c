@@ -74,6 +74,7 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
     if (cluster->engines->found.what[0])
         sk_log(cluster->env->sink, SK_LOG_WARN, "msg=\"log recovered\" found=\"%s\"", cluster->engines->found.what);
     cluster->engines->healing = cluster->engines->found.damaged;
+    sk_found_forget_dropped(cluster);
     sk_found_in_snapshots(cluster, true);
     for (size_t i = 0; i < cluster->spaces->count; i++) {
         bool found = cluster->spaces->cache.damaged && cluster->spaces->list[i]->id >= SK_SPACE_FIRST_ID;

@@ -205,7 +205,7 @@ void sk_scrub_turn(sk_scrub *scrub)
     case SK_SCRUB_LOG: begin_segment(scrub); break;
     case SK_SCRUB_SNAPSHOTS: begin_snapshot(scrub); break;
     case SK_SCRUB_DIGESTS: compare(scrub); break;
-case SK_SCRUB_OUTVOTED: stop_when_ready(scrub); break;
+    case SK_SCRUB_OUTVOTED: stop_when_ready(scrub); break;
     }
 }
 

@@ -37,7 +37,7 @@ typedef struct sk_scrub {
     sk_scrub_counts counts; // since the start
     sk_scrub_counts before; // `counts` when the latest pass began
     bool replicas_differ;   // until a pass finds all equal
-    sk_ns stop_by; // when it has been outvoted, in the space `item`
+    sk_ns stop_by;          // when it has been outvoted, in the space `item`
 } sk_scrub;
 
 void sk_scrub_init(sk_scrub *scrub, sk_engines *engines);
