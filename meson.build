@@ -66,7 +66,8 @@ net = static_library('net', net_sources, include_directories: include, dependenc
 net_dep = declare_dependency(link_with: net, include_directories: include, dependencies: [core_dep, uring, uv])
 
 host_sources = run_command(sources, 'src/host', check: true).stdout().split()
-host = static_library('host', host_sources, include_directories: include, dependencies: [net_dep, uv])
+subdir('src/host/http') # page
+host = static_library('host', host_sources, page, include_directories: include, dependencies: [net_dep, uv])
 host_dep = declare_dependency(link_with: host, include_directories: include, dependencies: [net_dep, uv, threads])
 
 client_sources = run_command(sources, 'src/client', check: true).stdout().split()

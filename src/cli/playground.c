@@ -106,6 +106,8 @@ static void announce_ready(playground *ground)
     for (uint32_t i = 0; i < ground->node_count; i++) {
         used += (size_t)snprintf(text + used, sizeof text - used, " 127.0.0.1:%u", ground->nodes[i].port);
     }
+    if (ground->nodes[0].http_port)
+        sk_playground_say(ground, "dashboard http://127.0.0.1:%u/", ground->nodes[0].http_port);
     ground->ready = true;
     if (ground->screen) sk_playground_say(ground, "ready");
     else sk_playground_say(ground, "%s", text);

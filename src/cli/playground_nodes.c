@@ -22,7 +22,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 
-enum { END_LIMIT_S = 10, ARGUMENTS_MAX = 64, PEER_PORT_DISTANCE = 100, LOG_TAIL_SIZE = 2000 };
+enum { END_LIMIT_S = 10, ARGUMENTS_MAX = 64, HTTP_PORT_DISTANCE = 80, PEER_PORT_DISTANCE = 100, LOG_TAIL_SIZE = 2000 };
 
 static int can_run(const char *path)
 {
@@ -210,7 +210,7 @@ typedef struct command_line {
     char *argv[ARGUMENTS_MAX];
     int argc;
     char directory[SK_PLAYGROUND_PATH_MAX + 32];
-    char number[16], port[8], peer_port[8], peers[SK_PLAYGROUND_NODES_MAX * 32];
+    char number[16], port[8], peer_port[8], http_port[8], peers[SK_PLAYGROUND_NODES_MAX * 32];
 } command_line;
 
 static void add(command_line *line, const char *text)
@@ -280,6 +280,10 @@ int sk_playground_start_node(playground *ground, playground_node *node)
     add(&line, line.peer_port);
     add(&line, "--peers-fixed"); // keep the nodes on the relay
     add(&line, "yes");
+    node->http_port = try_port((uint16_t)(node->port + HTTP_PORT_DISTANCE)); // 0: any
+    snprintf(line.http_port, sizeof line.http_port, "%u", node->http_port);
+    add(&line, "--http-port");
+    add(&line, line.http_port);
     for (int i = 0; i < ground->extra_count; i++) add(&line, ground->extra[i]);
     pid_t pid = spawn(ground, node, line.argv);
     if (pid < 0) return SK_EFAILED;

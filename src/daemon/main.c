@@ -20,6 +20,7 @@
 #include "host/clock.h"
 #include "host/disk.h"
 #include "host/host.h"
+#include "host/http/port.h"
 #include "host/memory.h"
 #include "host/stderr_sink.h"
 #include "node/node.h"
@@ -35,6 +36,7 @@ typedef struct daemon_state {
     sk_node *node;
     sk_identity identity;
     sk_ns started;
+    uint16_t http_port; // 0: none
     char problem[SK_PROBLEM_MAX];
 } daemon_state;
 
@@ -247,6 +249,8 @@ static void node_config(const daemon_state *daemon, sk_node_config *out)
     out->seed = sk_random_u64();
     out->resp_port = sk_host_client_port(daemon->host);
     out->process_id = (uint32_t)getpid();
+    out->http_port = daemon->http_port;
+    out->history = &daemon->sink.history;
     char address[SK_ADDRESS_TEXT_MAX];
     sk_address_join(settings->bind, sk_host_client_port(daemon->host), address);
     sk_join_own_address(settings, daemon->identity.node, out->peer_address);
@@ -264,6 +268,8 @@ static int open_node(daemon_state *daemon)
                              daemon->interface, daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
     sk_host_serve(daemon->host, daemon->node);
+    const sk_settings *settings = &daemon->options.settings;
+    if (*settings->trace_endpoint) sk_host_trace(daemon->host, settings->trace_endpoint, settings->trace_one_in);
     return 0;
 }
 
@@ -296,7 +302,10 @@ static void hear_signals(int how)
 static rlim_t descriptors_reserved(const sk_settings *settings)
 {
     enum { LOOP = 32, SNAPSHOTS = 16, PEERS = 2 * SK_NODES_MAX + 16, SEGMENTS_BESIDES = 4 };
-    return LOOP + SNAPSHOTS + PEERS + SEGMENTS_BESIDES + settings->log_size_max / settings->log_segment_size;
+    uint16_t port;
+    const char *bind;
+    rlim_t http = sk_settings_http(settings, &port, &bind) ? 3 * SK_HTTP_CONNECTIONS_MAX : 0; // each has a socket pair
+    return http + LOOP + SNAPSHOTS + PEERS + SEGMENTS_BESIDES + settings->log_size_max / settings->log_segment_size;
 }
 
 // Raises the soft limit on descriptors, or lowers clients-max to fit it.
@@ -359,6 +368,25 @@ static int listen_ports(daemon_state *daemon)
     return error ? complain(status_of(error), daemon->problem) : 0;
 }
 
+// Only a port that was asked for by number is worth failing for.
+static int listen_http(daemon_state *daemon)
+{
+    const sk_settings *settings = &daemon->options.settings;
+    uint16_t port;
+    const char *bind;
+    if (!sk_settings_http(settings, &port, &bind)) return 0;
+    int error =
+        sk_host_listen_http(daemon->host, bind, &port, settings->http_hosts, daemon->problem, sizeof daemon->problem);
+    if (error && strcmp(settings->http_port, "auto") != 0) return complain(status_of(error), daemon->problem);
+    char address[SK_ADDRESS_TEXT_MAX];
+    sk_address_join(bind, port, address);
+    if (error)
+        sk_log(daemon->log, SK_LOG_WARN, "msg=\"no dashboard or metrics: set http-port\" why=\"%s\"", daemon->problem);
+    else sk_log(daemon->log, SK_LOG_INFO, "msg=\"dashboard and metrics\" http=%s", address);
+    daemon->http_port = error ? 0 : port;
+    return 0;
+}
+
 // The disk's thread has ended, so the directory is opened once more without one. A failure leaves it as a crash would.
 static void end_run(daemon_state *daemon, uint64_t last_batch, const sk_snapshot_info *wrong)
 {
@@ -409,6 +437,7 @@ static int run_daemon(daemon_state *daemon)
     status = establish_identity(daemon);
     if (!status) sk_identity_copy_keep(daemon->interface, &daemon->identity, daemon->log);
     if (!status) status = listen_ports(daemon);
+    if (!status) status = listen_http(daemon);
     if (status) return status;
     say_start(daemon);
     return serve(daemon);

@@ -21,6 +21,7 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
                               .log_bytes_max = settings->snapshot_bytes};
     out->scrub_interval = settings->scrub_interval;
     out->commit_delay = settings->commit_delay;
+    out->flash_endurance = settings->flash_endurance;
     out->wal.segment_size = settings->log_segment_size;
     out->wal.size_max = settings->log_size_max;
     out->request_timeout = settings->request_timeout;

@@ -66,6 +66,21 @@ static const sk_setting rows[] = {
     {"clock-drift-max", SK_SETTING_NUMBER, FIELD(clock_drift_max), "1000", 0, 500000, NULL,
      "with reads = lease: the greatest rate error of any node's clock, in parts per million"},
 
+    {"http-port", SK_SETTING_TEXT, FIELD(http_port), "auto", 0, 0, "Monitoring",
+     "the port for the dashboard, /metrics, /live and /ready: a number, 0 for any free one, or off; auto: 7381 if port "
+     "is 7379, else off"},
+    {"http-bind", SK_SETTING_TEXT, FIELD(http_bind), "", 0, 0, NULL,
+     "address of the HTTP port; empty: the same as bind"},
+    {"http-hosts", SK_SETTING_TEXT, FIELD(http_hosts), "", 0, 0, NULL,
+     "domain names by which HTTP clients may call this node, with commas between them; addresses, names without a dot "
+     "and .local always work"},
+    {"flash-endurance", SK_SETTING_SIZE, FIELD(flash_endurance), "0", 0, 1024 * 1024 * 1024 * GB, NULL,
+     "the bytes that the disk is rated to write in its life, such as 20tb, for a forecast; 0: unknown"},
+    {"trace-endpoint", SK_SETTING_TEXT, FIELD(trace_endpoint), "", 0, 0, NULL,
+     "the OpenTelemetry collector that gets traces, such as http://127.0.0.1:4318; empty: no tracing"},
+    {"trace-one-in", SK_SETTING_NUMBER, FIELD(trace_one_in), "1000", 0, UINT32_MAX, NULL,
+     "trace one in so many of the commands that come without CLIENT TRACE; 0: none of them"},
+
     {"commit-delay", SK_SETTING_TIME, FIELD(commit_delay), "0", 0, 100 * SK_MS, "Disk",
      "how long a write may wait to be synced together with others: less flash wear, slower replies; 0: group "
      "only the writes that arrive while the disk is busy"},

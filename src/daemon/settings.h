@@ -52,6 +52,11 @@ typedef struct sk_settings {
     char reads[16];
     uint64_t clock_drift_max;
 
+    char http_port[8], http_bind[64], http_hosts[240];
+    uint64_t flash_endurance;
+    char trace_endpoint[240];
+    uint64_t trace_one_in;
+
     sk_ns commit_delay;
     uint64_t log_segment_size, log_size_max, log_memory_max;
     uint64_t snapshot_entries, snapshot_bytes, snapshot_inflight_max;
@@ -98,6 +103,8 @@ void sk_settings_fit_memory(sk_settings *settings, uint64_t memory);
 // founders.
 int sk_settings_founders(const char *peers, sk_founder founders[SK_FOUNDERS_MAX], uint32_t *count, char *problem,
                          size_t problem_size);
+// The port and address that http-port and http-bind come to. False: HTTP is off.
+bool sk_settings_http(const sk_settings *settings, uint16_t *port, const char **bind);
 // 32 hexadecimal digits. False: something else.
 bool sk_settings_cluster_id(const char *text, sk_cluster_id *out);
 

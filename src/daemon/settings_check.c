@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "daemon/settings.h"
 #include "daemon/units.h"
+#include "host/http/exporter.h"
 #include "net/address.h"
 #include "protocol/protocol.h"
 
@@ -143,6 +144,34 @@ static int check_addresses(const sk_settings *settings, char *problem, size_t si
     return 0;
 }
 
+bool sk_settings_http(const sk_settings *settings, uint16_t *port, const char **bind)
+{
+    enum { CLIENT_PORT = 7379, HTTP_PORT = 7381 };
+    uint64_t number = HTTP_PORT;
+    // Nodes that share a machine have other client ports, and so do not compete for this one.
+    bool on = strcmp(settings->http_port, "auto") == 0
+                  ? settings->port == CLIENT_PORT
+                  : !sk_units_number(settings->http_port, &number) && number <= UINT16_MAX;
+    *port = on ? (uint16_t)number : 0;
+    *bind = *settings->http_bind ? settings->http_bind : settings->bind;
+    return on;
+}
+
+static int check_monitoring(const sk_settings *settings, char *problem, size_t size)
+{
+    sk_collector collector;
+    if (*settings->trace_endpoint && !sk_collector_parse(settings->trace_endpoint, &collector)) {
+        return refuse(problem, size,
+                      "trace-endpoint: '%s' is not http://host:port (for https, put a collector on this machine)",
+                      settings->trace_endpoint);
+    }
+    uint16_t port;
+    const char *bind;
+    if (sk_settings_http(settings, &port, &bind)) return check_bind(settings, "http-bind", bind, problem, size);
+    if (strcmp(settings->http_port, "auto") == 0 || strcmp(settings->http_port, "off") == 0) return 0;
+    return refuse(problem, size, "http-port: '%s' is not a port, auto or off", settings->http_port);
+}
+
 static int check_cluster(const sk_settings *settings, char *problem, size_t size)
 {
     char wrong[SK_PROBLEM_MAX];
@@ -171,6 +200,7 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (!*settings->dir) return refuse(problem, size, "dir: is empty (name the directory for this node's data)");
     int error = check_addresses(settings, problem, size);
     if (!error) error = check_cluster(settings, problem, size);
+    if (!error) error = check_monitoring(settings, problem, size);
     if (error) return error;
     if (settings->election_min > settings->election_max) {
         return refuse(problem, size, "election-min: is greater than election-max");

@@ -11,8 +11,13 @@ typedef struct unit {
 } unit;
 
 // Largest first, so that formatting finds the shortest text; the first of a factor is the one shown.
-static const unit sizes[] = {
-    {"gb", 1024 * 1024 * 1024}, {"mb", 1024 * 1024}, {"kb", 1024}, {"b", 1}, {"", 1}, {NULL, 0}};
+static const unit sizes[] = {{"tb", (uint64_t)1 << 40},
+                             {"gb", 1024 * 1024 * 1024},
+                             {"mb", 1024 * 1024},
+                             {"kb", 1024},
+                             {"b", 1},
+                             {"", 1},
+                             {NULL, 0}};
 static const unit times[] = {{"h", 3600 * SK_S}, {"min", 60 * SK_S}, {"s", SK_S},
                              {"ms", SK_MS},      {"us", SK_US},      {NULL, 0}};
 

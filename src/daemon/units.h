@@ -11,7 +11,7 @@ enum { SK_UNITS_TEXT_MAX = 40 };
 
 // Each returns NULL, or a static text that says what is expected; then `out` is unchanged.
 const char *sk_units_number(const char *text, uint64_t *out);
-const char *sk_units_size(const char *text, uint64_t *out); // bytes: a bare number, or with b, kb, mb, gb
+const char *sk_units_size(const char *text, uint64_t *out); // bytes: a bare number, or with b, kb, mb, gb, tb
 const char *sk_units_time(const char *text, sk_ns *out);    // us, ms, s, min, h; a bare 0 is allowed
 const char *sk_units_flag(const char *text, bool *out);     // yes or no
 

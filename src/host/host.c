@@ -9,6 +9,7 @@
 #include "host/clock.h"
 #include "net/socket.h"
 #include "host/state.h"
+#include "node/observe/metric.h"
 
 // When turns follow this closely, the timer is not re-armed for a later deadline. One early wake-up is cheaper than a
 // system call per turn.
@@ -43,17 +44,20 @@ static void face_peer_cut(sk_node_host *interface, sk_node_id peer, const char *
 
 static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
 {
-    sk_client_port_output(handle, out);
+    if (sk_http_port_owns(handle)) sk_http_port_output(handle, out);
+    else sk_client_port_output(handle, out);
 }
 
 static void face_client_close(sk_node_host *interface, void *handle, sk_buffer *out)
 {
-    sk_client_port_close_client(handle, out);
+    if (sk_http_port_owns(handle)) sk_http_port_close_client(handle, out);
+    else sk_client_port_close_client(handle, out);
 }
 
 static void face_client_resume(sk_node_host *interface, void *handle)
 {
-    sk_client_port_resume_client(handle);
+    if (sk_http_port_owns(handle)) sk_http_port_resume_client(handle);
+    else sk_client_port_resume_client(handle);
 }
 
 static void face_stop(sk_node_host *interface)
@@ -76,6 +80,16 @@ static sk_cpu_time face_cpu_time(sk_node_host *interface)
     return sk_clock_cpu();
 }
 
+static void face_metrics(sk_node_host *interface, sk_buffer *out)
+{
+    const sk_host *host = host_of(interface);
+    sk_metric_single(out, "skein_http_requests_total", host->http.requests, "Well-formed HTTP requests.");
+    if (!host->exporter.tracer) return;
+    sk_metric_single(out, "skein_spans_exported_total", host->exporter.exported, "Spans that the collector took.");
+    sk_metric_single(out, "skein_spans_dropped_total", host->exporter.lost + host->exporter.tracer->dropped,
+                     "Spans that found no room, never ended, or could not be sent.");
+}
+
 static const sk_node_host_ops host_ops = {
     .peer_added = face_peer_added,
     .peer_removed = face_peer_removed,
@@ -88,6 +102,7 @@ static const sk_node_host_ops host_ops = {
     .wall_us = face_wall_us,
     .memory_rss = face_memory_rss,
     .cpu_time = face_cpu_time,
+    .metrics = face_metrics,
 };
 
 // ---- The deadline ----
@@ -157,6 +172,8 @@ static void on_check(uv_check_t *handle)
     sk_node_time(host->node, sk_clock_boot());
     sk_ns next = sk_node_turn(host->node);
     host->timed = false;
+    if (host->http.due) sk_http_port_turn(&host->http);
+    if (host->exporter.tracer) sk_exporter_turn(&host->exporter);
     sk_streams_send(&host->streams);
     sk_heap_watch(&host->heap);
     if (host->watch && !host->watch(host->watch_context)) host->watch = NULL;
@@ -266,8 +283,20 @@ int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, s
     return 0;
 }
 
+int sk_host_listen_http(sk_host *host, const char *bind, uint16_t *port, const char *hosts, char *problem,
+                        size_t problem_size)
+{
+    SK_ASSERT(host->listening && !host->http.host);
+    int listener = sk_socket_listen(bind, port, problem, problem_size);
+    if (listener < 0) return listener;
+    sk_http_port_open(&host->http, host, listener, hosts);
+    return 0;
+}
+
 void sk_host_close(sk_host *host)
 {
+    if (host->http.host) sk_http_port_close(&host->http);
+    if (host->exporter.tracer) sk_exporter_close(&host->exporter);
     if (host->listening) {
         sk_client_port_close(&host->clients);
         sk_peers_close(&host->peers);
@@ -310,6 +339,15 @@ void sk_host_serve(sk_host *host, sk_node *node)
     host->node = node;
 }
 
+void sk_host_trace(sk_host *host, const char *url, uint64_t one_in)
+{
+    sk_collector collector;
+    bool good = sk_collector_parse(url, &collector);
+    SK_ASSERT(good);
+    sk_tracer *tracer = sk_node_trace(host->node, sk_random_u64(), one_in);
+    sk_exporter_open(&host->exporter, tracer, &collector, &host->streams, host->sink);
+}
+
 void sk_host_set_watch(sk_host *host, sk_host_watch *watch, void *context)
 {
     host->watch = watch;
@@ -325,12 +363,14 @@ void sk_host_run(sk_host *host)
     host->running = true;
     sk_client_port_start(&host->clients);
     sk_peers_start(&host->peers);
+    if (host->http.host) sk_listener_start(&host->http.listener);
     uv_run(&host->loop, UV_RUN_DEFAULT);
     host->node = NULL;
 }
 
 bool sk_host_looking_up(const sk_host *host)
 {
+    if (host->exporter.stage == SK_EXPORT_LOOKING_UP) return true;
     for (size_t i = 0; i < host->peers.count; i++) {
         if (host->peers.list[i].looking) return true;
     }

@@ -39,6 +39,9 @@ int sk_host_open(sk_host **host, sk_log_sink *sink);
 // Binds the ports; nothing is accepted before run. 0, or SK_EBUSY (an address is taken), SK_EINVAL, SK_EIO;
 // then `problem` says it in plain words. The config's texts must outlive the host.
 int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, size_t problem_size);
+// Binds the HTTP port as well. `*port` 0 takes a free one. Errors and lifetimes as above.
+int sk_host_listen_http(sk_host *host, const char *bind, uint16_t *port, const char *hosts, char *problem,
+                        size_t problem_size);
 // After run has returned (or was never called), and after the disk is closed.
 void sk_host_close(sk_host *host);
 
@@ -49,6 +52,8 @@ sk_node_host *sk_host_interface(sk_host *host); // for sk_node_open
 
 // Sets the node to serve. Call before run.
 void sk_host_serve(sk_host *host, sk_node *node);
+// Traces that node, and exports to `url`, which sk_collector_parse must accept.
+void sk_host_trace(sk_host *host, const char *url, uint64_t one_in);
 
 // Called after every turn, until it returns false.
 typedef bool sk_host_watch(void *context);

@@ -5,6 +5,8 @@
 #include "host/client_port.h"
 #include "host/heap.h"
 #include "host/host.h"
+#include "host/http/exporter.h"
+#include "host/http/port.h"
 #include "host/peers.h"
 
 struct sk_host {
@@ -36,6 +38,8 @@ struct sk_host {
     sk_streams streams;
     sk_client_port clients;
     sk_peers peers;
+    sk_http_port http;
+    sk_exporter exporter;
 };
 
 #endif

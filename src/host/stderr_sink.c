@@ -108,6 +108,7 @@ static void sink_write(sk_log_sink *base, enum sk_log_level level, const char *l
     sk_ns now = sk_clock_boot();
     sk_buffer summary = {0};
     bool admitted = sk_stderr_sink_admit(sink, level, line, now, &summary);
+    if (admitted) sk_log_history_add(&sink->history, now, level, line);
     const char *at = (const char *)summary.data;
     for (size_t left = summary.size; left;) {
         size_t size = (size_t)((const char *)memchr(at, '\n', left) - at);

@@ -15,7 +15,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
-#include "base/log.h"
+#include "base/log_history.h"
 #include "base/time.h"
 
 enum { SK_SINK_SLOTS = 32, SK_SINK_BURST = 5, SK_SINK_MESSAGE_MAX = 80, SK_SINK_WAITING_MAX = 32 * 1024 };
@@ -35,6 +35,7 @@ typedef struct sk_stderr_sink {
     int fd;
     bool journal;
     sk_sink_slot slots[SK_SINK_SLOTS];
+    sk_log_history history; // of the lines that the rate limit admitted
 
     pthread_t thread;
     atomic_size_t unwritten; // bytes that wait or are being written

@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/client/wait.h"
+#include "node/command/report.h"
 #include "node/command/trouble.h"
 #include "node/members/handshake.h"
 
@@ -28,6 +29,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_notifier_init(&node->notifier, &node->router, &node->engines);
     sk_cluster_init(&node->cluster, &node->engines, &node->clients);
     node->commands = &sk_node_commands;
+    sk_reports_init(&node->reports, &node->members);
 
     int error = sk_cluster_recover(&node->cluster, problem, problem_size);
     if (error) sk_node_close(node);
@@ -45,6 +47,8 @@ void sk_node_close(sk_node *node)
     sk_engines_deinit(&node->engines);
     sk_parking_deinit(&node->parking);
     sk_catalogue_cache_deinit(&node->spaces.cache);
+    sk_reports_deinit(&node->reports);
+    if (node->clients.tracer) sk_tracer_close(node->clients.tracer);
     sk_members_deinit(&node->members);
     sk_buffer_deinit(&node->env.scratch);
     sk_free(node);
@@ -63,6 +67,12 @@ bool sk_node_stopping(sk_node *node)
 uint64_t sk_node_last_batch(const sk_node *node)
 {
     return sk_wal_last_batch(node->engines.wal);
+}
+
+sk_tracer *sk_node_trace(sk_node *node, uint64_t seed, uint64_t one_in)
+{
+    SK_ASSERT(!node->clients.tracer);
+    return node->clients.tracer = node->engines.tracer = sk_tracer_open(&node->members, seed, one_in);
 }
 
 // ---- Members ----
@@ -118,6 +128,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_members_announce(&node->members);
     sk_clients_shed(&node->clients);
     sk_troubles_turn(node);
+    sk_wear_turn(&node->wear, &node->env);
 
     // Spaces open and close, and the requests that waited for that go on.
     sk_cluster_turn(&node->cluster);
@@ -204,6 +215,7 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
 {
     sk_space *space = sk_spaces_find(&node->spaces, frame->space);
     if (frame->kind == SK_FRAME_ADVERTS) sk_notifier_receive(&node->notifier, peer, frame->payload);
+    else if (frame->kind == SK_FRAME_REPORT) sk_report_receive(node, peer->id, frame->payload);
     else if (space && frame->kind == SK_FRAME_DIGEST) sk_scrub_receive(&node->scrub, space, peer->id, frame->payload);
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
 }

@@ -48,6 +48,9 @@ bool sk_node_is_log_failing(const sk_node *node); // the log could not be writte
 const sk_member_table *sk_node_members(const sk_node *node);
 bool sk_node_is_removed(const sk_node *node); // from the cluster: the host should stop it
 
+// Switches tracing on (observe/tracer.h). The node owns the tracer, and the host takes spans from it.
+struct sk_tracer *sk_node_trace(sk_node *node, uint64_t seed, uint64_t one_in);
+
 void sk_node_time(sk_node *node, sk_ns now); // never less than before
 sk_ns sk_node_turn(sk_node *node);
 

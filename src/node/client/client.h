@@ -23,6 +23,7 @@
 #include "node/client/statistics.h"
 #include "node/client/used_spaces.h"
 #include "node/env/env.h"
+#include "node/observe/tracer.h"
 #include "redis/request.h"
 
 typedef struct sk_client sk_client;
@@ -142,6 +143,7 @@ typedef struct sk_clients {
 
     uint64_t connections, rejected, shed; // for INFO; shed: closed for holding too much memory
     sk_statistics statistics;
+    sk_tracer *tracer; // NULL: tracing is off
     sk_slow_log slow_log;
 } sk_clients;
 

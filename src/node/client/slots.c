@@ -22,7 +22,9 @@ uint64_t sk_client_open_slot(sk_client *client, const sk_command *command)
     if (client->reply_mode == SK_REPLY_SKIP) client->reply_mode = SK_REPLY_ON;
     *(sk_reply_slot *)sk_ring_push(&client->slots) =
         (sk_reply_slot){.command = command, .since = client->env->now, .silent = silent};
-    return client->slot_first + client->slots.count - 1;
+    uint64_t number = client->slot_first + client->slots.count - 1;
+    if (client->all->tracer && command) sk_tracer_request(client->all->tracer, client->id, number, command);
+    return number;
 }
 
 bool sk_client_hears(const sk_client *client, uint64_t number)
@@ -77,6 +79,14 @@ static void count(const sk_client *client, const sk_reply_slot *at)
         sk_slow_log_add(&client->all->slow_log, at->command, client->env->now, took, client->address, client->name);
 }
 
+static void end_trace(const sk_client *client, uint64_t number)
+{
+    const sk_buffer *in = client->reply_in;
+    sk_slice reply =
+        sk_buffer_part(in, client->reply_from, in->size > client->reply_from ? in->size - client->reply_from : 0);
+    sk_tracer_reply(client->all->tracer, client->id, number, sk_client_slot(client, number)->command, reply);
+}
+
 // Pushes that waited for the end of a reply go before the next one.
 static void land_pushes(sk_client *client)
 {
@@ -104,6 +114,7 @@ void sk_client_complete(sk_client *client, uint64_t number)
         sk_buffer_deinit(&at->key_prefix);
     }
     count(client, at);
+    if (client->all->tracer) end_trace(client, number);
     client->placed -= at->placed;
     client->held += at->reply.size;
     while (client->slots.count) {

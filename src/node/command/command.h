@@ -6,11 +6,14 @@
 //   commands.def   one row per command. To add one: a row there, and its function in the family's file (family.h)
 //   rows.c         looks rows up
 //   facts.c, trouble.h   how the spaces and the node are doing
+//   metrics.c, report.h  the same for Prometheus and for the dashboard
 #ifndef SK_NODE_COMMAND_COMMAND_H
 #define SK_NODE_COMMAND_COMMAND_H
 
 #include "node/cluster/cluster.h"
 #include "node/notify/notify.h"
+#include "node/observe/reports.h"
+#include "node/observe/wear.h"
 #include "node/scrub/scrub.h"
 #include "node/space/facts.h"
 
@@ -65,6 +68,8 @@ struct sk_node {
 
     const sk_command_table *commands;
     sk_troubles troubles;
+    sk_reports reports;
+    sk_wear wear;
     uint64_t turns; // for INFO
 };
 

@@ -1,5 +1,6 @@
 #include "node/command/trouble.h"
 
+#include "node/command/memory_use.h"
 #include "node/engine/durability.h"
 #include "node/members/wall.h"
 
@@ -39,8 +40,7 @@ static bool keeps_log(const sk_space *space)
 
 static bool is_full(const sk_space *space)
 {
-    const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
-    uint64_t most = space->protocol->mergeable ? (record ? record->memory_max : 0) : space->controls.memory_max;
+    uint64_t most = sk_memory_limit_of(space);
     return most && space->kind->facts(space->machine).bytes >= most - most / 32;
 }
 

@@ -39,6 +39,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     sk_record record = effect->persist.record;
     record.protocol = space->protocol->number;
     uint64_t sequence = sk_wal_append(engine->all->wal, space->id, &record);
+    if (engine->all->tracer) sk_tracer_append(engine->all->tracer, space->id, sequence);
     durability_mark *last = engine->marks.count ? sk_ring_at(&engine->marks, engine->marks.count - 1) : NULL;
     SK_ASSERT(!last || (effect->persist.record.number > last->number && sequence > last->sequence));
     uint64_t epoch = effect->persist.record.epoch;

@@ -14,6 +14,7 @@
 #define SK_NODE_ENGINE_ENGINE_H
 
 #include "node/engine/backlog.h"
+#include "node/engine/meter.h"
 #include "node/pending/pending.h"
 #include "store/snapshot.h"
 
@@ -31,6 +32,8 @@ typedef struct sk_engines {
     sk_ns eager_until;     // see sk_event.eager
     bool stepping;
     sk_list spare_read_groups;
+    sk_tracer *tracer;           // NULL: tracing is off
+    sk_durations commits, syncs; // for metrics
 
     // The write-ahead log.
     sk_wal *wal;
@@ -95,12 +98,18 @@ typedef struct sk_engine {
     sk_transfers transfers;
 
     uint64_t snapshots_taken, snapshots_installed, fetched; // for INFO
+    sk_meter meter;
 } sk_engine;
 
 // Every space is embedded in its engine.
 static inline sk_engine *sk_engine_of(const sk_space *space)
 {
     return SK_CONTAINER(space, sk_engine, space);
+}
+
+static inline sk_write_id sk_write_id_of(const sk_engine *engine, const sk_envelope *envelope)
+{
+    return (sk_write_id){engine->space.id, envelope->origin, envelope->boot, envelope->number};
 }
 
 // May this turn apply more? Entries get four times the budget of reads, because every node has to run them.

@@ -12,6 +12,8 @@ static void on_durable(sk_wal_owner *owner, uint64_t sequence)
 {
     sk_engines *engines = SK_CONTAINER(owner, sk_engines, wal_owner);
     engines->log_pause = log_pause_min;
+    sk_durations_add(&engines->syncs, sk_wal_stats_of(engines->wal).sync_last);
+    if (engines->tracer) sk_tracer_durable(engines->tracer, sequence);
     sk_list some;
     sk_list_init(&some);
     while (!sk_list_empty(&engines->marked)) {

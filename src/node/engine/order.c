@@ -29,6 +29,16 @@ static void run_here(sk_engine *engine, const sk_envelope *envelope)
                                                  .resp = envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2}});
 }
 
+// There is nothing to agree on, so the order span is empty.
+static void run_here_traced(sk_engine *engine, const sk_envelope *envelope)
+{
+    sk_write_id write = sk_write_id_of(engine, envelope);
+    sk_tracer_order(engine->all->tracer, write, engine->space.name);
+    sk_tracer_commit(engine->all->tracer, write);
+    run_here(engine, envelope);
+    sk_tracer_applied(engine->all->tracer, write);
+}
+
 // ---- Scripts ----
 
 // A larger ordinary request is not worth running twice: it ends the batch.
@@ -91,6 +101,7 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
     uint64_t proposed_ms = engine->space.clock.proposed_ms;
     sk_space_clock_stamp(&engine->space.clock, envelope);
+    if (engine->all->tracer) sk_tracer_order(engine->all->tracer, sk_write_id_of(engine, envelope), engine->space.name);
     if (batch) evaluate(engine, batch, envelope);
     sk_slice entry = make_entry(engine, envelope);
     uint64_t request = sk_submit_id(envelope);
@@ -145,7 +156,8 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
 {
     sk_space *space = &engine->space;
     if (space->protocol->mergeable) {
-        run_here(engine, envelope);
+        if (engine->all->tracer) run_here_traced(engine, envelope);
+        else run_here(engine, envelope);
     } else if (space->scripts.waiting.count || is_script(space, envelope)) {
         envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);

@@ -17,6 +17,7 @@ void sk_engine_link_down(sk_engine *engine, sk_node_id peer)
 {
     // what was on its way may be lost
     if (engine->pending.proposals.leader == peer) engine->pending.proposals.leader = 0;
+    sk_meter_link_down(&engine->meter, &engine->space, peer);
     sk_transfer_link_down(engine, peer);
     sk_engine_drop_held(engine, peer);
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = peer, .up = false}});
@@ -40,6 +41,9 @@ void sk_engine_receive(sk_engine *engine, sk_peer *peer, const sk_frame *frame)
                                   .receive = {.from = peer->id,
                                               .message = frame->payload,
                                               .arrived = sk_send_queue_arrived(&peer->queue, engine->env->now)}});
+        break;
+    case SK_FRAME_TRACE:
+        if (engine->all->tracer) sk_tracer_receive(engine->all->tracer, peer->id, frame);
         break;
     case SK_FRAME_FORWARD: on_forward(engine, peer, frame->payload); break;
     case SK_FRAME_ANSWER: sk_proposals_answer_frame(&engine->pending.proposals, frame->payload); break;

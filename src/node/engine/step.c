@@ -170,6 +170,7 @@ static void on_status(sk_engine *engine)
     if (sk_space_leads(space) && status.role != SK_ROLE_LEADER)
         sk_peers_forget(engine->members, SK_FRAME_PROTOCOL, space->id);
     space->status = status;
+    sk_meter_status(&engine->meter, space);
     engine->all->spaces->status_changed = true;
     bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;
     if ((elected || resigned) && !space->protocol->mergeable)
@@ -199,8 +200,11 @@ static void apply_or_query(sk_engine *engine, const sk_effect *effect, const sk_
     }
     uint64_t work = engine->space.machine->work;
     sk_applied applied;
-    if (sk_space_apply(&engine->space, effect, envelope, &applied))
-        sk_pending_applied(&engine->pending, &applied, effect->apply.request != 0);
+    sk_tracer *tracer = envelope ? engine->all->tracer : NULL;
+    if (tracer) sk_tracer_commit(tracer, sk_write_id_of(engine, envelope));
+    bool has_result = sk_space_apply(&engine->space, effect, envelope, &applied);
+    if (tracer) sk_tracer_applied(tracer, sk_write_id_of(engine, envelope));
+    if (has_result) sk_pending_applied(&engine->pending, &applied, effect->apply.request != 0);
     sk_broadcast_deliver(&engine->pending.broadcast);
     engine->all->ordered_work += engine->space.machine->work - work;
 }

@@ -30,6 +30,7 @@ static void turn(sk_engine *engine)
     }
     sk_answers_release(engine);
     space->status = space->protocol->status(space->replica);
+    sk_meter_turn(&engine->meter, space, &engine->all->commits);
     sk_engine_release_log(engine);
     sk_forward_flush(&engine->pending.forwards);
 }

@@ -2,6 +2,7 @@
 #ifndef SK_NODE_ENV_CONFIG_H
 #define SK_NODE_ENV_CONFIG_H
 
+#include "base/log_history.h"
 #include "protocol/protocol.h"
 #include "store/identity.h"
 #include "store/wal.h"
@@ -32,10 +33,12 @@ typedef struct sk_node_config {
     size_t peer_output_max;       // bytes that wait for a peer; beyond: its link is cut
     size_t send_chunk;            // bulk data goes to a peer in chunks of this size, with heartbeats between
     uint64_t seed;                // from the host's entropy
-    char client_address[SK_ADDRESS_SIZE_MAX]; // told to peers and shown by NODE LIST
-    char peer_address[SK_ADDRESS_SIZE_MAX];   // for the member table; empty: leave that as it is
-    uint32_t resp_port, process_id;           // for INFO
-    uint64_t memory_total;                    // available to the process, for INFO; 0: unknown
+    char client_address[SK_ADDRESS_SIZE_MAX];  // told to peers and shown by NODE LIST
+    char peer_address[SK_ADDRESS_SIZE_MAX];    // for the member table; empty: leave that as it is
+    uint32_t resp_port, http_port, process_id; // for INFO
+    uint64_t flash_endurance;                  // bytes that the disk is rated for; 0: unknown
+    const sk_log_history *history;             // for the time line; NULL: none
+    uint64_t memory_total;                     // available to the process, for INFO; 0: unknown
 } sk_node_config;
 
 // Fills in the defaults. Seed, address, port and process id stay zero.

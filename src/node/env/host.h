@@ -29,6 +29,8 @@ typedef struct sk_node_host_ops {
     uint64_t (*wall_us)(sk_node_host *host);     // UTC since 1970, by this machine's clock
     size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
     sk_cpu_time (*cpu_time)(sk_node_host *host); // used by the process; zeros: unknown
+    // Appends the host's own metrics (observe/metric.h). May be NULL.
+    void (*metrics)(sk_node_host *host, sk_buffer *out);
 } sk_node_host_ops;
 
 struct sk_node_host {

@@ -194,6 +194,13 @@ static void run_merging_read(sk_proposals *proposals, size_t index)
     pop_answered(proposals);
 }
 
+static void trace_delivery(const sk_proposals *proposals, const sk_task *task, size_t index)
+{
+    sk_write_id write = {proposals->space->id, proposals->env->identity.node, proposals->life,
+                         number_at(proposals, index)};
+    sk_tracer_deliver(task->client->all->tracer, task->client->id, task->slot, write, proposals->leader);
+}
+
 bool sk_proposals_next(sk_proposals *proposals, sk_envelope *out)
 {
     size_t index = proposals->sent_count++;
@@ -202,6 +209,7 @@ bool sk_proposals_next(sk_proposals *proposals, sk_envelope *out)
         run_merging_read(proposals, index);
         return false;
     }
+    if (item->task.client && item->task.client->all->tracer) trace_delivery(proposals, &item->task, index);
     *out = (sk_envelope){.origin = proposals->env->identity.node,
                          .boot = proposals->life,
                          .number = number_at(proposals, index),
@@ -225,6 +233,7 @@ void sk_proposals_forward(sk_proposals *proposals)
         while (proposals->sent_count < proposals->sent.count && frame->size < FORWARD_BYTES_MAX) {
             size_t index = proposals->sent_count++;
             const sk_proposal *item = item_at(&proposals->sent, index);
+            if (item->task.client && item->task.client->all->tracer) trace_delivery(proposals, &item->task, index);
             sk_write_varint(frame, number_at(proposals, index));
             uint8_t flags =
                 (uint8_t)((item->task.routing ? SK_FORWARD_ROUTED : 0) | (item->control ? SK_FORWARD_CONTROL : 0));

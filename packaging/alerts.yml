@@ -1,0 +1,26 @@
+# Alert rules for Prometheus; see docs/monitoring.md.
+groups:
+  - name: skein
+    rules:
+      - alert: SkeinSpaceNotWritable
+        expr: max by (job, space) (skein_space_writable) == 0
+        for: 1m
+        annotations: {summary: "No node takes writes for the space {{ $labels.space }}."}
+      - alert: SkeinPeerOutOfReach
+        expr: min by (job, peer) (skein_peer_linked) == 0
+        for: 5m
+        annotations: {summary: "Node {{ $labels.peer }} is down, or a link to it is."}
+      - alert: SkeinTrouble
+        expr: skein_trouble == 1
+        for: 2m
+        annotations: {summary: "{{ $labels.instance }} reports {{ $labels.trouble }}; skein status says what to do."}
+      - alert: SkeinFrequentElections
+        expr: sum without (cause) (increase(skein_leader_changes_total{cause=~"timeout|link_lost"}[15m])) > 4
+        annotations: {summary: "The space {{ $labels.space }} keeps losing its leader."}
+      - alert: SkeinChangesUnsent
+        expr: skein_space_oldest_unsent_seconds > 3600
+        annotations: {summary: "Changes to {{ $labels.space }} have not reached every node for an hour."}
+      - alert: SkeinFlashWear
+        expr: skein_flash_life_seconds < 2 * 365 * 86400
+        for: 6h
+        annotations: {summary: "At this rate the flash of {{ $labels.instance }} lasts less than two years."}

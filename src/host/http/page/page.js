@@ -1,0 +1,292 @@
+// Follows /events and draws each report. Text from the cluster only ever becomes text nodes.
+import {
+  bytes, capital, causes, counted, duration, eventsOf, gathered, latency, linksOf, named, number, sidesOf, spacesOf, verdictOf,
+} from "./model.js";
+
+const SAMPLES = 45; // in a node's graph
+const SILENCE_MS = 10000;
+const RETRY_MS = 2000;
+
+const $ = (selector) => document.querySelector(selector);
+const trends = new Map(); // by node: its previous report, and rates
+let login = null; // only in memory, so that no other page can make the browser send it
+let watching = new AbortController();
+
+// ---- Elements ----
+
+const shapes = new Set(["svg", "g", "line", "polyline", "circle", "rect", "text"]);
+
+// `attributes` may be just the class. Children that are false, null or undefined are left out.
+function make(tag, attributes, ...children) {
+  const element = shapes.has(tag) ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag);
+  for (const pair of Object.entries(typeof attributes === "string" ? { class: attributes } : attributes)) element.setAttribute(...pair);
+  element.append(...children.flat(2).filter((child) => child || child === 0));
+  return element;
+}
+
+// Replaces only what differs, so that selections, focus and scrolling survive.
+function update(parent, children) {
+  children.forEach((child, index) => {
+    const old = parent.childNodes[index];
+    if (!old) parent.append(child);
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) update(old, [...child.childNodes]);
+    else old.replaceWith(child);
+  });
+  while (parent.childNodes.length > children.length) parent.lastChild.remove();
+}
+
+const quiet = (text) => make("span", "quiet", text);
+const ago = (ms) => `${duration(ms)} ago`;
+
+// ---- Nodes ----
+
+function trendOf({ id, report }) {
+  let trend = trends.get(id);
+  if (!trend || report.uptime_ms < trend.report.uptime_ms) trends.set(id, (trend = { report, rates: [] }));
+  const ms = report.uptime_ms - trend.report.uptime_ms;
+  if (ms < 1000) return trend;
+  trend.rates = [...trend.rates, (Math.max(0, report.commands - trend.report.commands) * 1000) / ms].slice(-SAMPLES);
+  trend.processor = (report.cpu_us - trend.report.cpu_us) / ms / 10;
+  trend.report = report;
+  return trend;
+}
+
+function drawRate(rates) {
+  const top = Math.max(10, ...rates);
+  const points = rates.map((rate, index) => `${SAMPLES - rates.length + index},${1 - rate / top}`).join(" ");
+  return make("div", "rate", make("b", "", rates.length ? number(rates.at(-1)) : "–"), quiet("commands/s"),
+    make("svg", { viewBox: `0 0 ${SAMPLES - 1} 1`, preserveAspectRatio: "none", "aria-hidden": true },
+      make("line", { x2: SAMPLES - 1, y1: 1, y2: 1 }), make("polyline", { points })));
+}
+
+function factsOf(report, trend) {
+  const flash = "daily_bytes" in report ? `${bytes(report.daily_bytes)} a day` : `${bytes(report.written_bytes)} so far`;
+  return [
+    ["Clients", number(report.clients)],
+    ["Processor", "processor" in trend ? `${number(trend.processor)} %` : "–"],
+    ["Memory", bytes(report.resident_bytes), `data ${bytes(report.data_bytes)}, buffers ${bytes(report.buffer_bytes)}`],
+    ["Last disk sync", latency(report.fsync_us)],
+    ["Flash writes", flash, "flash_life_ms" in report && `lasts ${duration(report.flash_life_ms)}`],
+    "battery" in report && ["Battery", `${Math.round(report.battery / 10)} %`, report.charging && "charging"],
+  ].filter(Boolean);
+}
+
+function drawNode(node, spaces) {
+  const heading = (tone, tag) => make("div", "row", make("h3", "", `Node ${node.id}`), make("span", `tag ${tone}`, tag));
+  const { report } = node;
+  if (!report) {
+    return make("article", "card absent", heading("bad", "out of reach"),
+      make("p", "quiet", node.address, "lost_ms" in node && ` · lost ${ago(node.lost_ms)}`), make("p", "note bad", capital(node.why)));
+  }
+  const led = spaces.filter((space) => space.lead?.leader === node.id).length;
+  const trend = trendOf(node);
+  return make("article", "card",
+    led ? heading("good", `leads ${counted(led, "space")}`) : heading("none", node.role),
+    make("p", "quiet", `${node.address} · up ${duration(report.uptime_ms)} · ${report.version}`),
+    drawRate(trend.rates),
+    make("dl", "", factsOf(report, trend).map(([name, value, aside]) =>
+      [make("dt", "", name), make("dd", "", aside && quiet(`${aside} · `), value)])),
+    report.troubles.map((text) => make("p", "note warn", capital(text))));
+}
+
+// ---- Spaces ----
+
+function drawAccess(id, view) {
+  const [tone, text] = !view ? ["none", "unknown"]
+    : view.writable ? ["good", "read, write"]
+    : view.readable ? ["warn", "read only"]
+    : ["bad", "unavailable"];
+  return make("span", { class: `tag ${tone}`, title: `Through node ${id}` }, make("b", "", id), ` ${text}`);
+}
+
+function drawLeader({ facts, lead }) {
+  if (!("leader" in facts)) return make("p", "quiet", "Needs no leader: changes merge.");
+  if (!lead) return make("p", "toned bad", "No leader in reach.");
+  return make("p", "", `Node ${lead.leader} leads`, lead.why_leader ? `: ${lead.why_leader}. ` : ". ",
+    quiet(`Elected ${ago(lead.elected_ms)}, ${causes[lead.cause]}.`));
+}
+
+function drawHandover(space, nodes) {
+  const others = nodes.filter((node) => node.report && node.role === "voter" && node.id !== space.lead.leader);
+  return others.length > 0 && make("select", { name: space.name, "aria-label": `Hand over ${space.name}` },
+    make("option", { value: "" }, "Hand over to…"), others.map(({ id }) => make("option", { value: id }, `node ${id}`)));
+}
+
+function drawSpace(space, nodes) {
+  const { facts, views, lags } = space;
+  const hindrances = new Map();
+  for (const [id, { why_not }] of views) if (why_not) hindrances.set(why_not, [...(hindrances.get(why_not) ?? []), id]);
+  const behind = [...lags].map(([id, lag]) => `node ${id} is ${counted(lag, "change")} behind`).join(", ");
+  return make("div", "space",
+    make("div", "", make("b", "", space.name), quiet(` ${facts.protocol} `), facts.prefix && make("code", "", `${facts.prefix}*`),
+      make("p", "quiet", `${counted(facts.keys, "key")} · ${bytes(facts.bytes)}`, facts.bytes_max > 0 && ` of ${bytes(facts.bytes_max)}`),
+      login && space.lead && drawHandover(space, nodes)),
+    make("div", "",
+      make("div", "access", nodes.filter((node) => node.role !== "witness").map(({ id }) => drawAccess(id, views.get(id)))),
+      drawLeader(space),
+      [...hindrances].map(([why, ids]) => make("p", "toned bad", `On ${named(ids)}: ${why}.`)),
+      behind && make("p", "toned warn", `${capital(behind)}; the oldest has waited ${duration(space.unsentMs)}.`)));
+}
+
+// ---- Links ----
+
+function describeLinks(cluster, links) {
+  const { near, far, majority } = sidesOf(cluster, links);
+  const within = links.filter((link) => near.includes(link.a) && near.includes(link.b));
+  const lines = [
+    ...within.filter((link) => link.up === false).map(({ a, b }) => `No link between ${named([a, b])}.`),
+    ...within.filter((link) => link.up && link.flapping).map(({ a, b }) => `The link between ${named([a, b])} is unsteady.`),
+  ];
+  if (far.length) lines.unshift(`This side: ${named(near)}, ${majority ? "a" : "no"} majority.`, `Down or cut off: ${named(far)}.`);
+  return lines.length ? lines : [links.length ? "Every node reaches every other." : "A cluster of one."];
+}
+
+function drawLinks(cluster, links, leader) {
+  const count = cluster.nodes.length;
+  const places = new Map(cluster.nodes.map(({ id }, index) => {
+    const angle = (2 * Math.PI * (index - (count % 2 ? 0 : 0.5))) / count;
+    return [id, { x: Math.round(110 * Math.sin(angle)), y: Math.round(-110 * Math.cos(angle)) }];
+  }));
+  const edges = links.map((link) => {
+    const a = places.get(link.a), b = places.get(link.b), x = (a.x + b.x) / 2, y = (a.y + b.y) / 2;
+    const tone = link.up ? (link.flapping ? "warn" : "good") : link.up === false ? "bad" : "none";
+    const labelled = link.up && link.roundTripUs > 0 && (count <= 3 || (count <= 6 && [link.a, link.b].includes(cluster.self)));
+    return {
+      line: make("line", { class: tone, x1: a.x, y1: a.y, x2: b.x, y2: b.y }),
+      label: labelled && [make("rect", { x: x - 24, y: y - 9, width: 48, height: 18 }), make("text", { x, y }, latency(link.roundTripUs))],
+    };
+  });
+  const dots = cluster.nodes.map(({ id, report }) => {
+    const { x, y } = places.get(id);
+    return make("g", !report ? "bad" : id === leader ? "good leads" : "good", make("circle", { cx: x, cy: y, r: 20 }), make("text", { x, y }, id));
+  });
+  const heights = [...places.values()].map(({ y }) => y), top = Math.min(...heights) - 34;
+  const box = { viewBox: `-150 ${top} 300 ${Math.max(...heights) + 34 - top}`, "aria-hidden": true };
+  return [make("svg", box, edges.map((edge) => edge.line), edges.map((edge) => edge.label), dots),
+    ...describeLinks(cluster, links).map((text) => make("p", "quiet", text))];
+}
+
+// ---- The page ----
+
+function drawEvent({ title, detail, level, ageMs, ids }) {
+  const tone = { warn: "toned warn", error: "toned bad" }[level] ?? "";
+  return make("div", "event", make("time", "", ago(ageMs)),
+    make("span", "", make("span", tone, title), detail && quiet(` · ${detail}`)), quiet(named(ids)));
+}
+
+function drawSlow({ command, took_us, id, ageMs }) {
+  return make("div", "row", make("span", "", make("code", "", command.replace("|", " ").toUpperCase()), quiet(` node ${id}, ${ago(ageMs)}`)),
+    make("span", "", latency(took_us)));
+}
+
+function showVerdict({ tone, title, detail }) {
+  update($("#verdict"), [make("h1", tone, title), make("p", "quiet", detail)]);
+  document.title = `${title} · Skein`;
+}
+
+function show(cluster) {
+  const spaces = spacesOf(cluster), links = linksOf(cluster);
+  const orNothing = (list) => (list.length ? list : [make("p", "quiet", "Nothing so far.")]);
+  showVerdict(verdictOf(cluster, spaces, links));
+  $("#source").textContent = `Live from node ${cluster.self}`;
+  update($("#nodes"), cluster.nodes.map((node) => drawNode(node, spaces)));
+  update($("#spaces"), spaces.map((space) => drawSpace(space, cluster.nodes)));
+  update($("#links"), drawLinks(cluster, links, spaces[0].lead?.leader));
+  update($("#events"), orNothing(eventsOf(cluster).map(drawEvent)));
+  update($("#slow"), orNothing(gathered(cluster, "slow").slice(0, 10).map(drawSlow)));
+  $("main").hidden = false;
+  $("main").classList.remove("stale");
+}
+
+// ---- The connection ----
+
+function request(path, options) {
+  const headers = { "X-Requested-With": "skein", ...(login && { Authorization: login.header }) };
+  return fetch(path, { ...options, headers, credentials: "omit" });
+}
+
+// EventSource cannot send a login, so we read the stream ourselves.
+async function* eventsIn(response) {
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = "", part; !(part = await reader.read()).done;) {
+    const events = (rest + part.value).split("\n\n");
+    rest = events.pop();
+    for (const event of events) yield JSON.parse(event.slice("data: ".length));
+  }
+}
+
+function setLogin(value) {
+  login = value;
+  $("#account").textContent = login ? `Log out ${login.user}` : "Log in";
+  $("#outcome").textContent = "";
+}
+
+function askForLogin(refusal) {
+  const detail = login ? capital(refusal.replace(/^[A-Z]+ /, "")) : "Any user who may run NODE REPORT will do.";
+  showVerdict({ tone: login ? "warn" : "none", title: "Log in to see this cluster", detail });
+  setLogin(null);
+  $("#source").textContent = "";
+  $("main").hidden = true;
+  $("#login").hidden = false;
+}
+
+async function watch() {
+  watching.abort();
+  const mine = (watching = new AbortController());
+  const arm = () => setTimeout(() => mine.abort(), SILENCE_MS);
+  let silence = arm(), problem = "It does not answer";
+  try {
+    const response = await request("events", { signal: mine.signal });
+    if (response.status === 401 || response.status === 403) return askForLogin(await response.text());
+    if (!response.ok) problem = capital((await response.text()).trim());
+    for await (const cluster of response.ok ? eventsIn(response) : []) {
+      clearTimeout(silence);
+      silence = arm();
+      show(cluster);
+    }
+  } catch (error) {
+    console.warn(error);
+  }
+  if (watching !== mine) return;
+  showVerdict({ tone: "none", title: "No contact with this node", detail: `${problem}. Trying again; the other nodes have this page too.` });
+  $("#source").textContent = "Not live";
+  $("main").classList.add("stale");
+  setTimeout(() => watching === mine && watch(), RETRY_MS);
+}
+
+$("#account").addEventListener("click", () => {
+  if (login) {
+    setLogin(null);
+    watch();
+  } else {
+    $("#login").hidden = !$("#login").hidden && !$("main").hidden;
+    $("#login").password.focus();
+  }
+});
+
+$("#login").addEventListener("submit", (event) => {
+  event.preventDefault();
+  const { user, password } = event.target;
+  const encoded = btoa(String.fromCharCode(...new TextEncoder().encode(`${user.value}:${password.value}`)));
+  setLogin({ user: user.value, header: `Basic ${encoded}` });
+  password.value = "";
+  event.target.hidden = true;
+  watch();
+});
+
+$("#spaces").addEventListener("change", async ({ target }) => {
+  const { name, value } = target;
+  target.value = "";
+  if (!confirm(`Hand over ${name} to node ${value}?`)) return;
+  const response = await request(`leader/${name}/${value}`, { method: "POST" }).catch(() => null);
+  $("#outcome").textContent = response?.ok ? `Handed over ${name} to node ${value}.` : (await response?.text()) ?? "No answer.";
+});
+
+// A page that nobody looks at costs the nodes nothing.
+document.addEventListener("visibilitychange", () => {
+  watching.abort();
+  watching = new AbortController();
+  if (!document.hidden) watch();
+});
+
+watch();

@@ -1,0 +1,321 @@
+#include "host/http/port.h"
+
+#include <unistd.h>
+#include "base/alloc.h"
+#include "host/http/head.h"
+#include "host/http/routes.h"
+#include "host/state.h"
+#include "redis/resp.h"
+
+enum { EVENT_INTERVAL_MS = 2000 };
+
+static const sk_ns head_time_max = 5 * SK_S, response_time_max = 30 * SK_S;
+
+typedef struct http_connection {
+    sk_stream stream; // first: the node's handle is a pointer to it
+    sk_http_port *port;
+    sk_list link;
+    char address[SK_ADDRESS_TEXT_MAX];
+    enum { READING, LOGGING_IN, ASKING, PAUSED, SENDING, FINISHED } stage; // PAUSED: until the next event
+    bool due, streaming;
+    sk_buffer head, out;
+    sk_http_exchange exchange;
+    sk_http_route route;
+    sk_client *client;
+    sk_slice unsent; // of the command, to the node
+    sk_buffer reply;
+} http_connection;
+
+static http_connection *connection_of(const sk_stream *stream)
+{
+    return SK_CONTAINER(stream, http_connection, stream);
+}
+
+static void schedule(http_connection *one)
+{
+    one->due = one->port->due = true;
+}
+
+// Gives up all but the stream and its output.
+static void release(http_connection *one)
+{
+    sk_host *host = one->port->host;
+    if (one->client && host->node) sk_node_client_gone(host->node, one->client);
+    one->client = NULL;
+    if (one->streaming && --one->port->event_streams == 0) uv_timer_stop(&one->port->tick);
+    one->streaming = false;
+    sk_http_end(&one->exchange);
+    sk_http_route_deinit(&one->route);
+    sk_buffer_deinit(&one->head);
+    sk_buffer_deinit(&one->reply);
+}
+
+// ---- Responses ----
+
+// The connection closes when its output is sent.
+static void conclude(http_connection *one)
+{
+    release(one);
+    one->stage = one->out.size ? SENDING : FINISHED;
+    if (one->out.size) sk_stream_send(&one->stream, &one->out);
+    else sk_stream_finish(&one->stream, &one->out);
+}
+
+// For requests that do not get as far as the library.
+static void refuse(http_connection *one, const char *status, const char *text)
+{
+    sk_buffer_printf(&one->out,
+                     "HTTP/1.1 %s\r\nConnection: close\r\nContent-Type: " SK_HTTP_TEXT
+                     "\r\nContent-Length: %zu\r\n\r\n%s\n",
+                     status, strlen(text) + 1, text);
+    conclude(one);
+}
+
+static void respond(http_connection *one, const sk_http_response *response)
+{
+    if (!one->streaming) sk_http_respond(&one->exchange, response);
+    conclude(one);
+}
+
+static void fail(http_connection *one, unsigned status, sk_slice text)
+{
+    respond(one, &(sk_http_response){.status = status, .type = SK_HTTP_TEXT, .body = text});
+}
+
+static void ask(http_connection *one, bool login)
+{
+    one->stage = login ? LOGGING_IN : ASKING;
+    one->unsent = sk_buffer_slice(login ? &one->route.login : &one->route.command);
+}
+
+// A reader that has not taken the last event gets no new one, and so runs into its deadline.
+static void on_tick(uv_timer_t *timer)
+{
+    sk_http_port *port = timer->data;
+    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
+        http_connection *one = SK_CONTAINER(at, http_connection, link);
+        if (one->stage != PAUSED || one->out.size) continue;
+        ask(one, false);
+        schedule(one);
+    }
+    sk_host_input(port->host);
+}
+
+static void send_event(http_connection *one, sk_slice data)
+{
+    sk_http_port *port = one->port;
+    if (!one->streaming && port->event_streams == SK_HTTP_EVENT_STREAMS_MAX) {
+        fail(one, 503, sk_slice_text("too many dashboards are open on this node\n"));
+        return;
+    }
+    if (!one->streaming) {
+        one->streaming = true;
+        if (port->event_streams++ == 0) uv_timer_start(&port->tick, on_tick, EVENT_INTERVAL_MS, EVENT_INTERVAL_MS);
+        sk_http_respond(&one->exchange, &one->route.response);
+    }
+    sk_buffer event = {0};
+    sk_buffer_printf(&event, "data: %.*s\n\n", (int)data.size, (const char *)data.data);
+    sk_http_push(&one->exchange, sk_buffer_slice(&event));
+    sk_buffer_deinit(&event);
+    one->stage = PAUSED;
+    sk_stream_expire(&one->stream, response_time_max, "it does not read its events");
+    if (one->exchange.library) sk_stream_send(&one->stream, &one->out);
+    else conclude(one); // HEAD
+}
+
+// ---- Requests ----
+
+static void take_reply(http_connection *one)
+{
+    sk_resp_value reply = {0};
+    size_t used;
+    if (!one->reply.size || sk_resp_value_parse(sk_buffer_slice(&one->reply), &reply, &used) != 1) {
+        sk_resp_value_deinit(&reply);
+        if (!one->client) fail(one, 503, sk_slice_text("the node closed this client\n"));
+        return;
+    }
+    one->route.response.body = reply.text;
+    if (one->reply.data[0] == '-') fail(one, sk_http_status_of(reply.text), reply.text);
+    else if (one->stage == LOGGING_IN) ask(one, false);
+    else if (one->route.response.endless) send_event(one, reply.text);
+    else respond(one, &one->route.response);
+    sk_resp_value_deinit(&reply);
+    sk_buffer_deinit(&one->reply);
+}
+
+static void route(http_connection *one)
+{
+    sk_host *host = one->port->host;
+    one->port->requests++;
+    sk_stream_expire(&one->stream, response_time_max, "its response took too long");
+    sk_http_route_find(&one->route, &one->exchange.request, host->node, one->port->hosts);
+    if (host->stopping) fail(one, 503, sk_slice_text("this node is stopping\n"));
+    else if (!one->route.command.size) respond(one, &one->route.response);
+    else if ((one->client = sk_node_client_open(host->node, one, one->address))) ask(one, one->route.login.size);
+    else fail(one, 503, sk_slice_text("this node has reached clients-max\n"));
+}
+
+static void take_head(http_connection *one)
+{
+    sk_http_port *port = one->port;
+    size_t size = 0;
+    switch (sk_http_check_head(sk_buffer_slice(&one->head), &size)) {
+    case SK_HTTP_MORE: return;
+    case SK_HTTP_BAD: refuse(one, "400 Bad Request", "the request is malformed, or has a body"); return;
+    case SK_HTTP_TOO_LONG: refuse(one, "431 Request Header Fields Too Large", "the limit is 8192 bytes"); return;
+    case SK_HTTP_WHOLE: break;
+    }
+    if (!port->library) port->library = sk_http_library_open();
+    if (!port->library)
+        refuse(one, "503 Service Unavailable", "HTTP needs libmicrohttpd (on Debian: apt install libmicrohttpd12)");
+    else if (sk_http_begin(&one->exchange, port->library, sk_buffer_part(&one->head, 0, size), &one->out)) route(one);
+    else conclude(one);
+}
+
+static void work(http_connection *one)
+{
+    sk_host *host = one->port->host;
+    if (one->stage == READING) take_head(one);
+    else if (one->stage == LOGGING_IN || one->stage == ASKING) take_reply(one);
+    else if (one->stage == SENDING && !one->out.size) conclude(one);
+    if (one->stream.ended && (one->stage == READING || one->streaming)) sk_stream_cut(&one->stream, "it has gone");
+    if (!one->client || !one->unsent.size) return;
+    sk_host_input(host);
+    size_t used = sk_node_client_receive(host->node, one->client, one->unsent);
+    one->unsent = sk_slice_make(one->unsent.data + used, one->unsent.size - used);
+}
+
+void sk_http_port_turn(sk_http_port *port)
+{
+    port->due = false;
+    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
+        http_connection *one = SK_CONTAINER(at, http_connection, link);
+        if (!one->due || one->stream.state != SK_STREAM_OPEN) continue;
+        one->due = false;
+        work(one);
+    }
+}
+
+// ---- Stream callbacks ----
+
+// What follows the head is never looked at.
+static size_t on_receive(sk_stream *stream, sk_slice input)
+{
+    http_connection *one = connection_of(stream);
+    if (one->stage == READING) sk_buffer_append_slice(&one->head, input);
+    else if (one->streaming) sk_stream_cut(stream, "it sent more than one request");
+    schedule(one);
+    return input.size;
+}
+
+static void on_drained(sk_stream *stream)
+{
+    http_connection *one = connection_of(stream);
+    if (one->stage != SENDING) return;
+    schedule(one);
+    sk_host_input(one->port->host);
+}
+
+static void on_ended(sk_stream *stream)
+{
+    schedule(connection_of(stream));
+}
+
+static void on_closed(sk_stream *stream, const char *why)
+{
+    http_connection *one = connection_of(stream);
+    release(one);
+    sk_buffer_deinit(&one->out);
+    sk_list_remove(&one->link);
+    one->port->count--;
+    sk_free(one);
+}
+
+static const sk_stream_ops stream_ops = {
+    .first_read = SK_HTTP_HEAD_MAX,
+    .receive = on_receive,
+    .drained = on_drained,
+    .ended = on_ended,
+    .closed = on_closed,
+};
+
+// ---- Calls from the node ----
+
+bool sk_http_port_owns(const void *handle)
+{
+    return ((const sk_stream *)handle)->ops == &stream_ops;
+}
+
+void sk_http_port_output(void *handle, sk_buffer *out)
+{
+    sk_buffer_append_slice(&connection_of(handle)->reply, sk_buffer_slice(out));
+    sk_buffer_clear(out);
+    schedule(handle);
+}
+
+void sk_http_port_close_client(void *handle, sk_buffer *out)
+{
+    sk_http_port_output(handle, out);
+    sk_buffer_deinit(out);
+    connection_of(handle)->client = NULL;
+}
+
+void sk_http_port_resume_client(void *handle)
+{
+    schedule(handle);
+}
+
+// ---- Accepting ----
+
+// Closes the oldest connection that is not being served, so that slow clients cannot keep others out.
+static bool make_room(sk_http_port *port)
+{
+    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
+        http_connection *one = SK_CONTAINER(at, http_connection, link);
+        if (one->stream.state == SK_STREAM_BROKEN || one->stage == ASKING || one->stage == PAUSED) continue;
+        sk_stream_cut(&one->stream, "its place is needed");
+        return true;
+    }
+    return false;
+}
+
+static void on_accepted(void *owner, int fd, const sk_socket_address *from)
+{
+    sk_http_port *port = owner;
+    if (fd < 0) return;
+    if (port->count >= SK_HTTP_CONNECTIONS_MAX && !make_room(port)) {
+        close(fd);
+        return;
+    }
+    http_connection *one = sk_alloc_zeroed(sizeof *one);
+    one->port = port;
+    sk_address_format(from, one->address);
+    if (!sk_stream_accept(&one->stream, &port->host->streams, &stream_ops, fd)) {
+        sk_free(one);
+        return;
+    }
+    sk_list_push_back(&port->connections, &one->link);
+    port->count++;
+    sk_stream_expire(&one->stream, head_time_max, "its request took too long");
+}
+
+void sk_http_port_open(sk_http_port *port, sk_host *host, int listener, const char *hosts)
+{
+    *port = (sk_http_port){.host = host, .hosts = hosts};
+    sk_list_init(&port->connections);
+    uv_timer_init(&host->loop, &port->tick);
+    port->tick.data = port;
+    sk_listener_open(&port->listener, &host->loop, listener, host->sink, on_accepted, port);
+}
+
+void sk_http_port_close(sk_http_port *port)
+{
+    sk_listener_close(&port->listener);
+    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
+        http_connection *one = SK_CONTAINER(at, http_connection, link);
+        release(one);
+        sk_stream_cut(&one->stream, "this node stops");
+    }
+    uv_close((uv_handle_t *)&port->tick, NULL);
+    if (port->library) sk_http_library_close(port->library);
+}

@@ -1,0 +1,40 @@
+// The HTTP port. A connection carries one request, without a body.
+//
+//     stream --> head.h --> exchange.h --> routes.h --> a client of the node: AUTH, then the route's command
+//
+// Callbacks only take note of input. All work is done in sk_http_port_turn, outside the node's turn.
+#ifndef SK_HOST_HTTP_PORT_H
+#define SK_HOST_HTTP_PORT_H
+
+#include "host/http/exchange.h"
+#include "host/listener.h"
+#include "net/stream.h"
+
+enum { SK_HTTP_CONNECTIONS_MAX = 64, SK_HTTP_EVENT_STREAMS_MAX = 16 };
+
+typedef struct sk_host sk_host;
+
+typedef struct sk_http_port {
+    sk_host *host; // NULL: the port is off
+    const char *hosts;
+    sk_listener listener;
+    uv_timer_t tick; // runs while there are event streams
+    sk_http_library *library;
+    sk_list connections; // oldest first
+    uint32_t count, event_streams;
+    bool due; // some connection has work
+    uint64_t requests;
+} sk_http_port;
+
+// Takes over the listening socket. `hosts` (the setting http-hosts) must outlive the port.
+void sk_http_port_open(sk_http_port *port, sk_host *host, int listener, const char *hosts);
+void sk_http_port_turn(sk_http_port *port); // after the node's turn, if `due`
+void sk_http_port_close(sk_http_port *port);
+
+// The node's calls for a client (node/env/host.h), if the handle is one of this port.
+bool sk_http_port_owns(const void *handle);
+void sk_http_port_output(void *handle, sk_buffer *out);
+void sk_http_port_close_client(void *handle, sk_buffer *out);
+void sk_http_port_resume_client(void *handle);
+
+#endif

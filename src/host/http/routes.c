@@ -1,0 +1,133 @@
+#include "host/http/routes.h"
+
+#include "host/http/head.h"
+#include "redis/resp.h"
+
+// The build makes these lists of bytes from the files in page/.
+static const uint8_t page_html[] = {
+#include "host/http/index.html.inc"
+};
+static const uint8_t page_css[] = {
+#include "host/http/page.css.inc"
+};
+static const uint8_t page_js[] = {
+#include "host/http/page.js.inc"
+};
+static const uint8_t model_js[] = {
+#include "host/http/model.js.inc"
+};
+static const uint8_t icon_svg[] = {
+#include "host/http/icon.svg.inc"
+};
+
+static const struct fixed_route {
+    const char *path, *type;
+    sk_slice body;
+    const char *subcommand; // of NODE
+    bool endless;
+} fixed_routes[] = {
+    {"/", "text/html; charset=utf-8", .body = {page_html, sizeof page_html}},
+    {"/page.css", "text/css; charset=utf-8", .body = {page_css, sizeof page_css}},
+    {"/page.js", "text/javascript; charset=utf-8", .body = {page_js, sizeof page_js}},
+    {"/model.js", "text/javascript; charset=utf-8", .body = {model_js, sizeof model_js}},
+    {"/icon.svg", "image/svg+xml", .body = {icon_svg, sizeof icon_svg}},
+    {"/live", SK_HTTP_TEXT, .body = {(const uint8_t *)"live\n", 5}},
+    {"/metrics", "text/plain; version=0.0.4; charset=utf-8", .subcommand = "METRICS"},
+    {"/report", "application/json", .subcommand = "REPORT"},
+    {"/events", "text/event-stream", .subcommand = "REPORT", .endless = true},
+};
+
+static void answer(sk_http_route *route, unsigned status, const char *text)
+{
+    sk_buffer_printf(&route->text, "%s\n", text);
+    route->response = (sk_http_response){.status = status, .type = SK_HTTP_TEXT, .body = sk_buffer_slice(&route->text)};
+}
+
+static void encode(sk_buffer *out, size_t argc, const sk_slice *argv)
+{
+    sk_reply writer = {.out = out, .resp = 2};
+    sk_reply_array(&writer, argc);
+    for (size_t i = 0; i < argc; i++) sk_reply_bulk(&writer, argv[i]);
+}
+
+static void set_command(sk_http_route *route, const sk_http_request *request, size_t argc, const sk_slice *argv)
+{
+    sk_buffer text = {0};
+    sk_slice login[3] = {sk_slice_text("AUTH")};
+    if (request->authorization && !sk_http_basic(request->authorization, &text, &login[1], &login[2])) {
+        answer(route, 401, "only Basic authorization is supported");
+    } else {
+        if (request->authorization) encode(&route->login, 3, login);
+        encode(&route->command, argc, argv);
+    }
+    sk_buffer_deinit(&text);
+}
+
+// Of one space or, if `name` is NULL, of all. The answer needs no login, so it names no spaces.
+static void route_ready(sk_http_route *route, sk_node *node, const char *name)
+{
+    bool found = false;
+    const char *why = NULL;
+    for (size_t i = 0; !why && i < sk_node_space_count(node); i++) {
+        sk_space_facts facts = sk_node_space_facts(node, i, false);
+        if (name && strcmp(name, facts.name) != 0) continue;
+        found = true;
+        why = facts.why_not;
+    }
+    if (!found) answer(route, 404, "no such space");
+    else answer(route, why ? 503 : 200, why ? why : "ready");
+}
+
+// What follows the prefix, or NULL.
+static const char *after(const char *path, const char *prefix)
+{
+    return strncmp(path, prefix, strlen(prefix)) == 0 ? path + strlen(prefix) : NULL;
+}
+
+static void route_get(sk_http_route *route, const sk_http_request *request, sk_node *node)
+{
+    for (size_t i = 0; i < sizeof fixed_routes / sizeof fixed_routes[0]; i++) {
+        const struct fixed_route *row = &fixed_routes[i];
+        if (strcmp(request->path, row->path) != 0) continue;
+        route->response =
+            (sk_http_response){.status = 200, .type = row->type, .body = row->body, .endless = row->endless};
+        if (row->subcommand)
+            set_command(route, request, 2, (sk_slice[]){sk_slice_text("NODE"), sk_slice_text(row->subcommand)});
+        return;
+    }
+    const char *space = after(request->path, "/ready/");
+    if (space || strcmp(request->path, "/ready") == 0) route_ready(route, node, space);
+    else answer(route, 404, "not found: try /, /metrics, /live or /ready");
+}
+
+void sk_http_route_find(sk_http_route *route, const sk_http_request *request, sk_node *node, const char *hosts)
+{
+    if (hosts && request->host && !sk_http_host_allowed(request->host, hosts)) {
+        answer(route, 403, "this host name is not allowed: use the node's address, or add the name to http-hosts");
+    } else if (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD")) {
+        route_get(route, request, node);
+    } else {
+        answer(route, 405, "method not allowed");
+        route->response.allow = "GET, HEAD";
+    }
+}
+
+void sk_http_route_deinit(sk_http_route *route)
+{
+    sk_buffer_deinit(&route->text);
+    sk_buffer_deinit(&route->login);
+    sk_buffer_deinit(&route->command);
+}
+
+unsigned sk_http_status_of(sk_slice error)
+{
+    static const struct {
+        const char *code;
+        unsigned status;
+    } rows[] = {{"NOAUTH", 401}, {"WRONGPASS", 401}, {"NOPERM", 403}, {"ERR", 400}};
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        size_t size = strlen(rows[i].code);
+        if (error.size >= size && memcmp(error.data, rows[i].code, size) == 0) return rows[i].status;
+    }
+    return 503;
+}

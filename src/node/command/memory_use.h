@@ -1,0 +1,18 @@
+// A node's memory by purpose. The parts do not add up to the resident size: data counts its logical bytes, and the
+// program, the recent log and the allocator's overhead are not counted.
+#ifndef SK_NODE_COMMAND_MEMORY_USE_H
+#define SK_NODE_COMMAND_MEMORY_USE_H
+
+#include "node/command/command.h"
+
+typedef struct sk_memory_use {
+    uint64_t data;     // keys and values
+    uint64_t clients;  // their unfinished requests and unread replies
+    uint64_t requests; // waiting in a space
+    uint64_t peers;    // waiting to be sent
+} sk_memory_use;
+
+sk_memory_use sk_memory_use_of(const sk_node *node);
+uint64_t sk_memory_limit_of(const sk_space *space); // its memory-max; 0: none
+
+#endif

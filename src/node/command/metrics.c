@@ -1,0 +1,211 @@
+// NODE METRICS, which is also /metrics. Labels name spaces, peers and fixed categories, never keys or clients.
+#include "node/command/family.h"
+
+#include <stdio.h>
+#include "base/alloc.h"
+#include "base/version.h"
+#include "node/command/memory_use.h"
+#include "node/command/trouble.h"
+#include "node/members/wall.h"
+
+enum { FAMILIES_MAX = 32, WATTS_PER_CORE = 5 };
+
+static void write_process(sk_node *node, sk_buffer *out)
+{
+    sk_env *env = &node->env;
+    sk_cpu_time cpu = env->host->ops->cpu_time(env->host);
+    sk_ns wall = sk_wall_own_ms(&node->members) * SK_MS, uptime = env->now - env->started;
+    sk_metric metric = sk_metric_begin(out, "skein_build_info", "The version and this node's number.");
+    sk_metric_sample(&metric, 1, "version=\"%s\",node=\"%u\"", SK_VERSION, env->identity.node);
+    sk_metric_single(out, "process_start_time_seconds", wall > uptime ? (wall - uptime) / SK_S * SK_S : 0,
+                     "When the node started, since 1970.");
+    sk_metric_single(out, "process_cpu_seconds_total", cpu.user + cpu.system, "Processor time used.");
+    sk_metric_single(out, "process_resident_memory_bytes", env->host->ops->memory_rss(env->host), "Resident memory.");
+    sk_metric_single(out, "skein_wakeups_total", node->turns, "Iterations of the event loop.");
+    sk_metric_single(out, "skein_energy_estimated_joules_total", (cpu.user + cpu.system) * WATTS_PER_CORE,
+                     "Processor time at 5 W per core. Not a measurement.");
+
+    sk_memory_use use = sk_memory_use_of(node);
+    metric = sk_metric_begin(out, "skein_memory_bytes", "Memory by purpose. Data counts its logical size.");
+    sk_metric_sample(&metric, use.data, "purpose=\"data\"");
+    sk_metric_sample(&metric, use.clients, "purpose=\"clients\"");
+    sk_metric_sample(&metric, use.requests, "purpose=\"requests\"");
+    sk_metric_sample(&metric, use.peers, "purpose=\"peers\"");
+
+    metric = sk_metric_begin(out, "skein_trouble", "1 while the node has this problem. skein status says what to do.");
+#define X(name, text) sk_metric_sample(&metric, node->troubles.now >> SK_TROUBLE_##name & 1, "trouble=\"" #name "\"");
+    SK_TROUBLES(X)
+#undef X
+}
+
+// ---- Clients ----
+
+typedef struct family_counts {
+    const char *name;
+    uint64_t errors;
+    sk_durations durations;
+} family_counts;
+
+// Returns the number of families that have been used.
+static size_t count_families(const sk_node *node, family_counts families[FAMILIES_MAX])
+{
+    size_t count = 0;
+    for (size_t row = 0; row < sk_row_count(node->commands); row++) {
+        const sk_command_counts *counts = sk_statistics_of(&node->clients.statistics, sk_row_at(node->commands, row));
+        if (!counts) continue;
+        size_t at = 0;
+        while (at < count && strcmp(families[at].name, counts->command->family) != 0) at++;
+        SK_ASSERT(at < FAMILIES_MAX);
+        if (at == count) families[count++] = (family_counts){.name = counts->command->family};
+        families[at].errors += counts->failed + counts->rejected;
+        families[at].durations.sum += counts->took;
+        for (size_t i = 0; i < SK_LATENCY_BUCKETS; i++)
+            families[at].durations.counts[sk_durations_bucket(sk_latency_bucket_end(i))] += counts->latency[i];
+    }
+    return count;
+}
+
+static void write_commands(const sk_node *node, sk_buffer *out)
+{
+    family_counts families[FAMILIES_MAX];
+    size_t count = count_families(node, families);
+    sk_metric metric =
+        sk_metric_begin_histogram(out, "skein_command_duration_seconds",
+                                  "From request to reply. A command that is answered at once counts as 0.");
+    for (size_t i = 0; i < count; i++) {
+        char labels[64];
+        snprintf(labels, sizeof labels, "family=\"%s\"", families[i].name);
+        sk_metric_durations(&metric, &families[i].durations, labels);
+    }
+    metric = sk_metric_begin(out, "skein_command_errors_total", "Commands that failed or were rejected.");
+    for (size_t i = 0; i < count; i++) sk_metric_sample(&metric, families[i].errors, "family=\"%s\"", families[i].name);
+}
+
+static void write_clients(const sk_node *node, sk_buffer *out)
+{
+    const sk_clients *clients = &node->clients;
+    sk_metric_single(out, "skein_clients", clients->count, "Connected clients.");
+    sk_metric_single(out, "skein_clients_limit", node->env.config.clients_max, "The setting clients-max.");
+    sk_metric_single(out, "skein_client_connections_total", clients->connections, "Connections accepted.");
+    sk_metric_single(out, "skein_client_evictions_total", clients->shed, "Clients closed for holding too much memory.");
+    sk_metric_single(out, "skein_client_received_bytes_total", clients->statistics.total.input_bytes,
+                     "Bytes of requests.");
+    sk_metric_single(out, "skein_client_sent_bytes_total", clients->statistics.total.output_bytes, "Bytes of replies.");
+}
+
+// ---- Disk ----
+
+static void write_disk(const sk_node *node, sk_buffer *out)
+{
+    sk_wal_stats wal = sk_wal_stats_of(node->engines.wal);
+    sk_metric metric =
+        sk_metric_begin_histogram(out, "skein_wal_fsync_seconds", "Writing and syncing a batch of the log.");
+    sk_metric_durations(&metric, &node->engines.syncs, "");
+    metric = sk_metric_begin_histogram(out, "skein_commit_seconds",
+                                       "From append to commit, at the leader. One entry per space is timed at a time.");
+    sk_metric_durations(&metric, &node->engines.commits, "");
+    sk_metric_single(out, "skein_wal_size_bytes", wal.size, "The size of the log on disk.");
+    sk_metric_single(out, "skein_wal_failures_total", wal.failures, "Failed writes and syncs of the log.");
+    sk_metric_single(out, "skein_flash_written_bytes_total", node->env.disk->bytes_written,
+                     "Bytes written to the data directory.");
+    sk_metric_single(out, "skein_flash_syncs_total", node->env.disk->syncs, "Syncs in the data directory.");
+    sk_wear_forecast forecast = sk_wear_predict(&node->wear, &node->env);
+    if (forecast.known)
+        sk_metric_single(out, "skein_flash_daily_bytes", forecast.daily_bytes,
+                         "Bytes written per day at the recent rate.");
+    if (forecast.life)
+        sk_metric_single(out, "skein_flash_life_seconds", forecast.life,
+                         "How long flash-endurance lasts at the recent rate.");
+}
+
+// ---- Spaces ----
+
+typedef struct space_figures {
+    const sk_engine *engine;
+    sk_space_facts facts;
+    sk_unsent unsent;
+} space_figures;
+
+// Name, value for the space_figures `one`, help.
+#define SPACE_METRICS(X)                                                                                          \
+    X("writable", one->facts.serving, "1 if the space takes writes through this node.")                           \
+    X("readable", one->facts.readable, "1 if the space can be read here in its default read mode.")               \
+    X("leader", one->engine->space.protocol->mergeable ? 0 : one->facts.status.leader, "The leading node, or 0.") \
+    X("term", one->facts.status.epoch, "The current term.")                                                       \
+    X("committed_position", one->facts.status.committed, "The last committed position.")                          \
+    X("applied_position", one->facts.applied, "The last applied position.")                                       \
+    X("keys", one->facts.keys, "Keys in the space.")                                                              \
+    X("size_bytes", one->facts.bytes, "The logical size of its data.")                                            \
+    X("limit_bytes", sk_memory_limit_of(&one->engine->space), "Its memory-max, or 0.")                            \
+    X("unsynced_records", one->facts.not_synced, "Records that are not on this node's disk yet.")                 \
+    X("unsent_changes", one->unsent.count, "Changes from this node that the slowest peer has not confirmed.")     \
+    X("oldest_unsent_seconds", one->unsent.age, "The age of the oldest such change.")                             \
+    X("snapshots_taken_total", one->engine->snapshots_taken, "Snapshots written.")                                \
+    X("snapshots_installed_total", one->engine->snapshots_installed, "Snapshots received from a peer.")
+
+static void write_spaces(const sk_node *node, sk_buffer *out)
+{
+    space_figures *all = sk_alloc(node->spaces.count * sizeof *all), *end = all, *one;
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        const sk_engine *engine = sk_engine_of(node->spaces.list[i]);
+        if (engine->space.closing) continue; // its name may be in use again
+        *end++ =
+            (space_figures){engine, sk_facts_of_space(node, i, false), sk_meter_unsent(&engine->meter, &engine->space)};
+    }
+    sk_metric metric = sk_metric_begin(out, "skein_space_info", "The protocol of each space.");
+    for (one = all; one < end; one++)
+        sk_metric_sample(&metric, 1, "space=\"%s\",protocol=\"%s\"", one->facts.name, one->facts.protocol);
+#define X(suffix, value, help)                                  \
+    metric = sk_metric_begin(out, "skein_space_" suffix, help); \
+    for (one = all; one < end; one++) sk_metric_sample(&metric, (value), "space=\"%s\"", one->facts.name);
+    SPACE_METRICS(X)
+#undef X
+    metric = sk_metric_begin(out, "skein_leader_changes_total", "New leaders that this node has seen, by cause.");
+    for (one = all; one < end; one++) {
+        if (one->engine->space.protocol->mergeable) continue;
+        for (enum sk_election_cause cause = 0; cause < SK_ELECTION_CAUSES; cause++)
+            sk_metric_sample(&metric, one->engine->meter.elections[cause], "space=\"%s\",cause=\"%s\"", one->facts.name,
+                             sk_election_cause_name(cause));
+    }
+    sk_free(all);
+}
+
+// ---- Peers ----
+
+static void write_peers(sk_node *node, sk_buffer *out)
+{
+    const sk_members *members = &node->members;
+    const sk_peer *end = members->peers + members->peer_count, *peer;
+    sk_metric_single(out, "skein_members", members->count, "Nodes in the cluster.");
+    sk_metric_single(out, "skein_quorum_reachable", sk_members_reach_majority(members),
+                     "1 if this node has links to a majority.");
+    sk_metric metric = sk_metric_begin(out, "skein_peer_linked", "1 if there is a link to the peer.");
+    for (peer = members->peers; peer < end; peer++) sk_metric_sample(&metric, peer->linked, "peer=\"%u\"", peer->id);
+    metric = sk_metric_begin(out, "skein_peer_rtt_seconds", "The round trip to the peer, once it is measured.");
+    for (peer = members->peers; peer < end; peer++) {
+        sk_ns trip = peer->queue.trip;
+        if (peer->linked && trip) sk_metric_sample(&metric, trip, "peer=\"%u\"", peer->id);
+    }
+    metric = sk_metric_begin(out, "skein_peer_lag_changes", "Changes from this node that the peer has not confirmed.");
+    for (peer = members->peers; peer < end; peer++) {
+        uint64_t lag = 0;
+        for (size_t i = 0; i < node->spaces.count; i++) lag += sk_meter_lag(node->spaces.list[i], peer->id);
+        sk_metric_sample(&metric, lag, "peer=\"%u\"", peer->id);
+    }
+}
+
+void sk_node_run_node_metrics(sk_node_call *call)
+{
+    sk_node *node = call->node;
+    sk_buffer text = {0};
+    sk_troubles_look(node);
+    write_process(node, &text);
+    write_commands(node, &text);
+    write_clients(node, &text);
+    write_disk(node, &text);
+    write_spaces(node, &text);
+    write_peers(node, &text);
+    if (node->env.host->ops->metrics) node->env.host->ops->metrics(node->env.host, &text);
+    sk_reply_verbatim(&call->reply, "txt", sk_buffer_slice(&text));
+    sk_buffer_deinit(&text);
+}
