@@ -70,6 +70,8 @@ def simulations(protocol):
     yield run("", "release", "--seeds", "1..25")
     yield run("-regressions", "verify", "--seed-file", f"test/sim/seeds/{protocol}")
     yield run("-verify", "verify", "--seeds", f"1..{400 * times}")
+    yield run("-churn", "release", "--preset", "churn", "--seeds", "1..40")
+    yield run("-churn-verify", "verify", "--preset", "churn", "--seeds", f"1..{200 * times}")
     yield run("-debug", "debug", "--seeds", f"1..{20 * times}", quick=False)
     if protocol == "raft":
         yield run("-types", "release", "--workload", "types", "--seeds", "1..10")

@@ -34,6 +34,9 @@
     X(ANSWERED_ALONE, "answered-without-a-peer")                    \
     X(RESTORED, "restored-node-back")                               \
     X(RESEATED, "new-directory-got-its-seat")                       \
+    X(MEMBER_PROMOTED, "member-got-its-vote")                       \
+    X(MEMBER_REMOVED, "member-gone")                                \
+    X(MEMBER_RESTED, "member-rested")                               \
     X(SESSION_MOVED, "session-moved-with-its-token")                \
     X(WINDOW_CUT, "ended-within-its-window")
 

@@ -28,7 +28,8 @@ static void note_views(sim_clients *clients, const sim_connection *connection, b
         } else if (!op->before) {
             op->before = view;
             op->arrived = clients->world->now;
-            op->unseated |= computer->damaged_boot && !sim_merging_is_seated(computer);
+            op->unseated |=
+                (computer->damaged_boot || computer->identity.joined_size) && !sim_merging_is_seated(computer);
             op->doubtful |= sim_merging_is_bygone(clients->world->merging, computer);
         }
     }

@@ -18,6 +18,7 @@ enum sim_fault_class {
     SIM_CLASS_CLIENT,
     SIM_CLASS_LOSS,     // mergeable spaces only: weeks offline, an old disk
     SIM_CLASS_OPERATOR, // replaced, restored or copied data directories
+    SIM_CLASS_MEMBERS,  // changes of members and leaders; only in the preset `churn`
     SIM_CLASS_END
 };
 
@@ -122,7 +123,16 @@ enum sim_fault_domain { SIM_DOMAIN_NETWORK, SIM_DOMAIN_DISK, SIM_DOMAIN_PROCESS,
     X(CLIENT_UNFINISHED, "client-finishes-nothing", CLIENT, CLIENT, RATE)        \
     X(ROLLING_RESTART, "rolling-restart", PROCESS, CRASH, STRIKE)                \
     X(OPERATOR_REFOUND, "cluster-founded-again", PROCESS, OPERATOR, RATE)        \
-    X(DISK_ROT, "disk-rot-while-running", DISK, STORAGE, STRIKE)
+    X(DISK_ROT, "disk-rot-while-running", DISK, STORAGE, STRIKE)                 \
+    X(MEMBER_ADD, "member-added", PROCESS, MEMBERS, STRIKE)                      \
+    X(MEMBER_REMOVE, "member-removed", PROCESS, MEMBERS, STRIKE)                 \
+    X(MEMBER_REPLACE, "member-replaced", PROCESS, MEMBERS, STRIKE)               \
+    X(MEMBER_PROMOTE, "member-promoted", PROCESS, MEMBERS, STRIKE)               \
+    X(MEMBER_DEMOTE, "member-demoted", PROCESS, MEMBERS, STRIKE)                 \
+    X(MEMBER_MOVE, "member-moved", PROCESS, MEMBERS, STRIKE)                     \
+    X(MEMBER_TRANSFER, "leadership-transferred", PROCESS, MEMBERS, STRIKE)       \
+    X(MEMBER_BATTERY, "battery-low", PROCESS, MEMBERS, STRIKE)                   \
+    X(MEMBER_AMBUSH, "partition-at-member-change", PROCESS, MEMBERS, RATE)
 
 enum sim_fault {
 #define X(name, text, domain, class, when) SIM_FAULT_##name,

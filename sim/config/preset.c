@@ -24,6 +24,7 @@ static const preset_row rows[] = {
     {"long-values", false, SIM_FAILURE_LONG_VALUES, CLASS(TIMING)},
     {"slow-catch-up", false, SIM_FAILURE_SLOW_CATCH_UP, CLASS(TIMING)},
     {"operator", false, SIM_FAILURE_OPERATOR, CLASS(CRASH) | CLASS(STORAGE) | CLASS(LOSS) | CLASS(OPERATOR)},
+    {"churn", false, SIM_FAILURE_CHURN, CLASS(CRASH) | CLASS(STORAGE) | CLASS(OPERATOR) | CLASS(MEMBERS)},
     {"send-omission", false, SIM_FAILURE_SEND_OMISSION, CLASS(SEND_OMISSION)},
     {"receive-omission", false, SIM_FAILURE_RECEIVE_OMISSION, CLASS(RECEIVE_OMISSION)},
     {"byzantine", false, SIM_FAILURE_BYZANTINE, CLASS(CRASH)},
@@ -88,7 +89,9 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
         return false;
     }
     // With these the seed draws whatever else happens.
-    if (out->failure == SIM_FAILURE_UNRECOVERABLE || out->failure == SIM_FAILURE_OPERATOR) return true;
+    if (out->failure == SIM_FAILURE_UNRECOVERABLE || out->failure == SIM_FAILURE_OPERATOR ||
+        out->failure == SIM_FAILURE_CHURN)
+        return true;
     if (out->timing == SIM_TIMING_DRAWN) out->timing = SIM_TIMING_PARTIAL;
     if (out->failure == SIM_FAILURE_DRAWN) out->failure = SIM_FAILURE_NONE;
     return true;
@@ -104,6 +107,7 @@ static unsigned classes_of(bool timing, int value)
 
 bool sim_preset_allows(const sim_preset *preset, enum sim_fault fault)
 {
+    if (sim_fault_class_of(fault) == SIM_CLASS_MEMBERS) return preset->failure == SIM_FAILURE_CHURN;
     if (preset->timing == SIM_TIMING_DRAWN) return true;
     unsigned allowed =
         CLASS(WALL) | CLASS(CLIENT) | classes_of(true, (int)preset->timing) | classes_of(false, (int)preset->failure);

@@ -12,6 +12,7 @@
 //             long-values             nothing fails; at the end a value takes seconds over slow lines, and no leader may change for it
 //             slow-catch-up           nothing fails; at the end a follower must catch up over a slow link while clients write
 //             operator                short runs in which directories, files, clocks and spaces are handled all the time
+//             churn                   the same, while members are added, removed, replaced, moved, promoted and demoted
 //             byzantine               a process may do anything; no protocol tolerates that yet
 //             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
 //
@@ -40,6 +41,7 @@ enum sim_preset_failure {
     SIM_FAILURE_LONG_VALUES,
     SIM_FAILURE_SLOW_CATCH_UP,
     SIM_FAILURE_OPERATOR,
+    SIM_FAILURE_CHURN,
     SIM_FAILURE_SEND_OMISSION,
     SIM_FAILURE_RECEIVE_OMISSION,
     SIM_FAILURE_BYZANTINE,

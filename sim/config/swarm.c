@@ -204,6 +204,21 @@ static uint64_t operator_density(enum sim_fault fault)
     }
 }
 
+// Likewise for `churn`. Wrong clocks are left out: a majority of them must be right, whoever the voters are.
+static uint64_t churn_density(enum sim_fault fault)
+{
+    if (fault == SIM_FAULT_OPERATOR_REFOUND) return 0;
+    if (fault == SIM_FAULT_MEMBER_ADD || fault == SIM_FAULT_MEMBER_PROMOTE) return 100;
+    switch (sim_fault_class_of(fault)) {
+    case SIM_CLASS_MEMBERS: return fault == SIM_FAULT_MEMBER_AMBUSH || fault == SIM_FAULT_MEMBER_MOVE ? 40 : 75;
+    case SIM_CLASS_OPERATOR: return 50;
+    case SIM_CLASS_WALL:
+    case SIM_CLASS_LOSS: return 0;
+    case SIM_CLASS_STORAGE: return 4;
+    default: return operator_density(fault) / 2;
+    }
+}
+
 static void switch_off(sim_swarm *swarm, enum sim_fault_class class)
 {
     for (int i = 0; i < SIM_FAULT_END; i++) swarm->fault[i] &= sim_fault_class_of((enum sim_fault)i) != class;
@@ -217,6 +232,7 @@ static void draw_faults(sim_swarm *swarm, sk_prng prng)
     if (swarm->preset.timing != SIM_TIMING_DRAWN) density = 60; // few kinds are left
     for (int i = 0; i < SIM_FAULT_END; i++) {
         if (swarm->preset.failure == SIM_FAILURE_OPERATOR) density = operator_density((enum sim_fault)i);
+        if (swarm->preset.failure == SIM_FAILURE_CHURN) density = churn_density((enum sim_fault)i);
         bool drawn = sk_prng_chance(&prng, density, 100);
         swarm->fault[i] = drawn && sim_preset_allows(&swarm->preset, (enum sim_fault)i);
         if (sim_fault_class_of((enum sim_fault)i) == SIM_CLASS_LOSS) swarm->fault[i] &= swarm->mergeable;
@@ -265,6 +281,17 @@ static void shape_operator(sim_swarm *swarm, sk_prng prng, const sim_swarm_optio
     if (!given->workload) swarm->weights[SIM_WORKLOADS_OPERATOR] = sk_prng_chance(&prng, 1, 3) ? 6 : 0;
 }
 
+static void shape_churn(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    shape_operator(swarm, sk_prng_split(&prng), given);
+    uint32_t nodes = (uint32_t)PICK(1, 2, 3, 3, 3, 3, 4, 4);
+    if (!given->nodes) swarm->node_count = nodes;
+    swarm->voters_min = sk_prng_chance(&prng, 2, 3) && swarm->node_count >= 3 ? 3 : 1;
+    swarm->fault_mean = PICK_US(150000, 300000, 500000);
+    swarm->think_mean *= 2;
+    swarm->idle = 0;
+}
+
 // The preset `slow-catch-up`: steady small writes, frequent snapshots, and a log that may grow for a slow follower.
 static void shape_slow_catch_up(sim_swarm *swarm)
 {
@@ -304,6 +331,7 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     draw_durability(swarm, sk_prng_split(&prng), given);
     draw_quiet(swarm, sk_prng_split(&prng));
     if (swarm->preset.failure == SIM_FAILURE_OPERATOR) shape_operator(swarm, sk_prng_split(&prng), given);
+    if (swarm->preset.failure == SIM_FAILURE_CHURN) shape_churn(swarm, sk_prng_split(&prng), given);
     if (swarm->preset.failure == SIM_FAILURE_SLOW_CATCH_UP) shape_slow_catch_up(swarm);
     keep_promises(swarm);
     set_bounds(swarm);

@@ -105,6 +105,7 @@ typedef struct sim_swarm {
     // Never drawn: set by sim_overrides_apply.
     bool operations_end; // after operations_max no more operations, until healing
     uint64_t vary;       // other delays and clients' choices
+    uint32_t voters_min; // that the operator keeps: 1, or 3 where directories get lost. 0: the members never change
 } sim_swarm;
 
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given);

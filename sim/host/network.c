@@ -356,6 +356,21 @@ static void send_hello(sim_network *network, const connection *pair, sk_node_id 
     post(network, sent, true);
 }
 
+static bool knows_address(const sim_computer *from, const sim_computer *to)
+{
+    return !to->gone && strcmp(to->address, SK_ADDRESS_NONE) != 0 && !strcmp(from->dials[to->id], to->address);
+}
+
+// In the end the operator gives the members' addresses to a node whose peers have all been replaced.
+static bool can_dial(const sim_world *world, sk_node_id from, sk_node_id to)
+{
+    if (!world->swarm.voters_min || knows_address(&world->computers[from], &world->computers[to])) return true;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        if (knows_address(&world->computers[from], &world->computers[id])) return false;
+    }
+    return world->healed;
+}
+
 static void on_dial(sim_network *network, sk_node_id a, sk_node_id b)
 {
     connection *pair = pair_of(network, a, b);
@@ -364,7 +379,7 @@ static void on_dial(sim_network *network, sk_node_id a, sk_node_id b)
     if (pair->open) return;
     if (!world->computers[a].node || !world->computers[b].node) return; // it dials when it starts
     bool possible = sim_computer_running(&world->computers[a]) && sim_computer_running(&world->computers[b]) &&
-                    !pair->to[0].blocked && !pair->to[1].blocked;
+                    !pair->to[0].blocked && !pair->to[1].blocked && (can_dial(world, a, b) || can_dial(world, b, a));
     if (possible && pair->refused_until > world->now) {
         sim_world_count(world, SIM_FAULT_NET_REFUSED);
         possible = false;
@@ -403,6 +418,7 @@ static void on_hello(sim_network *network, const message *got)
     if (world->recorder) sim_recorder_receive(world->recorder, got->from, got->to, got->event, &frame);
     int error = sk_hello_read(frame.payload, &hello);
     SK_ASSERT(error == 0);
+    if (hello.members_size) sim_computer_input(computer);
     error = sk_node_peer_judge(computer->node, &hello, why, sizeof why);
     if (error) {
         SIM_TRACE(&world->trace, "link %" PRIu32 " refuses %" PRIu32 ": %s", got->to, got->from, why);

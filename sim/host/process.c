@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "sim/clients/clients.h"
 #include "sim/clients/greedy.h"
+#include "sim/host/console.h"
 #include "sim/host/network.h"
 #include "sim/invariants/checks.h"
 #include "sim/invariants/loss.h"
@@ -136,6 +137,18 @@ static sim_computer *computer_of(sk_node_host *host)
     return SK_CONTAINER(host, sim_computer, host);
 }
 
+static void host_peer_added(sk_node_host *host, sk_node_id peer, const char *address, const char *seen)
+{
+    snprintf(computer_of(host)->dials[peer], SK_ADDRESS_SIZE_MAX, "%s", address);
+}
+
+static void host_peer_removed(sk_node_host *host, sk_node_id peer)
+{
+    sim_computer *computer = computer_of(host);
+    computer->dials[peer][0] = 0;
+    sim_network_break(computer->world->network, computer->id, peer, 10 * SK_MS);
+}
+
 static void host_peer_send(sk_node_host *host, sk_node_id peer, sk_slice frames)
 {
     sim_computer *computer = computer_of(host);
@@ -153,17 +166,25 @@ static void host_peer_cut(sk_node_host *host, sk_node_id peer, const char *why)
 
 static void host_client_output(sk_node_host *host, void *handle, sk_buffer *out)
 {
-    sim_clients_output(computer_of(host)->world->clients, handle, out);
+    sim_console *console = sim_console_of(computer_of(host), handle);
+    if (console) sim_console_output(computer_of(host), console, out);
+    else sim_clients_output(computer_of(host)->world->clients, handle, out);
 }
 
 static void host_client_close(sk_node_host *host, void *handle, sk_buffer *out)
 {
+    sim_console *console = sim_console_of(computer_of(host), handle);
+    if (console) {
+        console->client = NULL;
+        sk_buffer_deinit(out);
+        return;
+    }
     sim_clients_node_closes(computer_of(host)->world->clients, handle, out);
 }
 
 static void host_client_resume(sk_node_host *host, void *handle)
 {
-    sim_clients_node_resumes(computer_of(host)->world->clients, handle);
+    if (!sim_console_of(computer_of(host), handle)) sim_clients_node_resumes(computer_of(host)->world->clients, handle);
 }
 
 static uint64_t host_wall_us(sk_node_host *host)
@@ -185,6 +206,8 @@ static sk_cpu_time host_cpu_time(sk_node_host *host)
 }
 
 static const sk_node_host_ops host_ops = {
+    .peer_added = host_peer_added,
+    .peer_removed = host_peer_removed,
     .peer_send = host_peer_send,
     .peer_cut = host_peer_cut,
     .client_output = host_client_output,
@@ -225,9 +248,10 @@ void sim_computer_init(sim_computer *computer, sim_world *world, sk_node_id id)
         computer->drift_ppm = (int64_t)sk_prng_below(&computer->prng, 2 * span + 1) - (int64_t)span;
         sim_world_count(world, SIM_FAULT_CLOCK_DRIFT);
     }
-    sk_identity identity = world->founding;
-    identity.node = id;
-    int error = sk_identity_found(computer->disk, &identity);
+    snprintf(computer->address, sizeof computer->address, "10.0.0.%" PRIu32 ":7379", id);
+    computer->identity = world->founding;
+    computer->identity.node = id;
+    int error = sk_identity_found(computer->disk, &computer->identity);
     SK_ASSERT(error == 0);
     if (world->plant == SIM_PLANT_LYING_FSYNC) sim_disk_lie(computer->drive, true);
 }
@@ -239,6 +263,7 @@ void sim_computer_deinit(sim_computer *computer)
         sk_node_close(computer->node);
         computer->node = NULL;
     }
+    sim_consoles_clear(computer);
     sim_disk_close(computer->drive);
 }
 
@@ -292,6 +317,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->reply_size_max = 2 << 20;
     config->seed = seed;
     snprintf(config->client_address, sizeof config->client_address, "10.0.0.%" PRIu32 ":6379", computer->id);
+    memcpy(config->peer_address, computer->address, sizeof config->peer_address);
     config->resp_port = 6379;
 }
 
@@ -401,6 +427,8 @@ void sim_computer_kill(sim_computer *computer, bool power)
     sim_checks_stopped(world->checks, computer->id);
     sk_node_close(computer->node);
     sim_disk_kill(computer->drive); // drops requests submitted while closing
+    sim_consoles_clear(computer);
+    memset(computer->dials, 0, sizeof computer->dials);
     computer->node = NULL;
     computer->paused = computer->stopping = false;
     computer->turn_at = computer->disk_at = SK_NEVER;

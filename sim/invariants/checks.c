@@ -430,7 +430,7 @@ static bool followed(const sim_world *world, uint32_t space, const sk_status *le
         followers += facts_of(computer, space, &facts) && facts.status.leader == leader->leader &&
                      facts.status.epoch == leader->epoch;
     }
-    return followers > world->computer_count / 2;
+    return followers > sk_member_table_wanted_voters(&world->members) / 2;
 }
 
 bool sim_checks_led(const sim_checks *checks, char *why, size_t size)

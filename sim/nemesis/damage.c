@@ -34,11 +34,22 @@ static bool may_refill(const sim_computer *computer)
     return false;
 }
 
+bool sim_damage_is_alone(const sim_world *world, const sim_computer *computer)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        if (id != computer->id && world->computers[id].damaged_boot && !sk_member_table_is_removed(&world->members, id))
+            return false;
+    }
+    return world->swarm.voters_min >= 3 && !computer->gone;
+}
+
 bool sim_damage_allowed(const sim_world *world, const sim_computer *computer, bool known)
 {
     if (world->computer_count < 3 || (computer->damaged_boot && !known)) return false;
+    if (world->swarm.voters_min && !sim_damage_is_alone(world, computer)) return false;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *other = &world->computers[id];
+        if (world->swarm.voters_min && other->gone) continue;
         bool enough = known && !world->merging && !other->damaged_boot && !other->gone && !may_refill(other);
         if (id != computer->id && !enough && !covers(other, computer)) return false;
     }

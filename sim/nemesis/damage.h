@@ -10,5 +10,7 @@ bool sim_damage_allowed(const sim_world *world, const sim_computer *computer, bo
 void sim_damage_note(sim_computer *computer);
 // Notes who has healed; called now and then.
 void sim_damage_poll(sim_world *world);
+// While members change: would it be the only damaged one, among at least three voters?
+bool sim_damage_is_alone(const sim_world *world, const sim_computer *computer);
 
 #endif

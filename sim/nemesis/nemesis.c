@@ -32,7 +32,11 @@ void sim_nemesis_close(sim_nemesis *nemesis)
 
 sk_node_id sim_nemesis_some(sim_nemesis *nemesis)
 {
-    return (sk_node_id)sk_prng_between(&nemesis->prng, 1, nemesis->world->computer_count);
+    const sim_world *world = nemesis->world;
+    sk_node_id id;
+    do id = (sk_node_id)sk_prng_between(&nemesis->prng, 1, world->computer_count);
+    while (world->swarm.voters_min && world->computers[id].gone);
+    return id;
 }
 
 sk_ns sim_nemesis_hold(sim_nemesis *nemesis)
@@ -61,6 +65,7 @@ static bool strike(sim_nemesis *nemesis, enum sim_fault fault)
 {
     if (!sim_fault_strikes(fault)) return false;
     if (sim_fault_class_of(fault) == SIM_CLASS_OPERATOR) return sim_nemesis_strike_operator(nemesis, fault);
+    if (sim_fault_class_of(fault) == SIM_CLASS_MEMBERS) return sim_nemesis_strike_members(nemesis, fault);
     switch (sim_fault_domain_of(fault)) {
     case SIM_DOMAIN_NETWORK: return sim_nemesis_strike_network(nemesis, fault);
     case SIM_DOMAIN_DISK: return sim_nemesis_strike_disk(nemesis, fault);
@@ -170,6 +175,10 @@ static void on_mend(sim_nemesis *nemesis, enum sim_fault fault, uint32_t argumen
     }
     if (sim_fault_class_of(fault) == SIM_CLASS_OPERATOR) {
         sim_nemesis_operate(nemesis, fault, argument, token);
+        return;
+    }
+    if (sim_fault_class_of(fault) == SIM_CLASS_MEMBERS) {
+        sim_nemesis_mend_members(nemesis, fault, argument);
         return;
     }
     if (fault == SIM_FAULT_ROLLING_RESTART) {

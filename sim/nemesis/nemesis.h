@@ -13,7 +13,10 @@ void sim_nemesis_close(sim_nemesis *nemesis);
 void sim_nemesis_storm(sim_nemesis *nemesis, bool storm); // a phase begins
 void sim_nemesis_heal(sim_nemesis *nemesis);              // for good: all faults end, all computers start
 void sim_nemesis_tend(sim_nemesis *nemesis);              // after healing: restarts nodes whose log has failed since
-void sim_nemesis_event(sim_nemesis *nemesis, const sim_event *event); // FAULT, MEND
+void sim_nemesis_event(sim_nemesis *nemesis, const sim_event *event);  // FAULT, MEND
+void sim_nemesis_turned(sim_nemesis *nemesis, sim_computer *computer); // after each turn of a node
+void sim_nemesis_tend_members(sim_nemesis *nemesis); // after healing: clears away machines that are gone
+bool sim_nemesis_is_joining(const sim_nemesis *nemesis);
 // A process has just started: a crash loop goes on.
 void sim_nemesis_started(sim_nemesis *nemesis, sim_computer *computer);
 // All nodes start on empty directories, with the same cluster name. The old directory of one of them is kept.

@@ -50,15 +50,22 @@ static void isolate(sim_nemesis *nemesis, const cut *made, sk_node_id node)
     }
 }
 
-// Splits the nodes into two random sides.
-static void cut_halves(sim_nemesis *nemesis, const cut *made)
+// Splits the nodes into two sides, by a bit for each id.
+static void cut_sides(sim_nemesis *nemesis, const cut *made, uint64_t sides)
 {
-    uint64_t sides = sk_prng_next(&nemesis->prng);
     for (sk_node_id a = 1; a <= nemesis->world->computer_count; a++) {
         for (sk_node_id b = a + 1; b <= nemesis->world->computer_count; b++) {
             if (((sides >> a) ^ (sides >> b)) & 1) cut_both(made, a, b);
         }
     }
+}
+
+void sim_nemesis_cut_off(sim_nemesis *nemesis, uint32_t side, sk_ns hold)
+{
+    cut made = cut_begin(nemesis);
+    made.silent = true;
+    cut_sides(nemesis, &made, side);
+    sim_nemesis_mend_later(nemesis, SIM_FAULT_NET_HALVES, 0, nemesis->partition, hold);
 }
 
 // Two halves that hear each other only through one node.
@@ -101,7 +108,7 @@ static void partition(sim_nemesis *nemesis, enum sim_fault fault)
     switch (fault) {
     case SIM_FAULT_NET_ISOLATE: isolate(nemesis, &made, sim_nemesis_some(nemesis)); break;
     case SIM_FAULT_NET_LEADER: isolate(nemesis, &made, sim_nemesis_leader_or_some(nemesis)); break;
-    case SIM_FAULT_NET_HALVES: cut_halves(nemesis, &made); break;
+    case SIM_FAULT_NET_HALVES: cut_sides(nemesis, &made, sk_prng_next(&nemesis->prng)); break;
     case SIM_FAULT_NET_BRIDGE: cut_bridge(nemesis, &made); break;
     case SIM_FAULT_NET_RING: cut_ring(nemesis, &made); break;
     case SIM_FAULT_NET_RANDOM: cut_random(nemesis, &made, false); break;

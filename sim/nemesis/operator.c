@@ -12,10 +12,11 @@
 #include "sim/invariants/loss.h"
 #include "sim/nemesis/damage.h"
 
-static bool may_touch(const sim_world *world, const sim_computer *computer)
+bool sim_nemesis_may_touch(const sim_world *world, const sim_computer *computer)
 {
     uint32_t whole = 0;
     if (world->healed || world->computer_count < 3) return false;
+    if (world->swarm.voters_min) return sim_damage_is_alone(world, computer);
     for (sk_node_id id = 1; id <= world->computer_count; id++)
         whole += id != computer->id && !world->computers[id].damaged_boot;
     return whole > world->computer_count / 2;
@@ -48,7 +49,7 @@ bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault)
     sim_world *world = nemesis->world;
     sk_node_id id = pick(nemesis, fault), away = sim_nemesis_some(nemesis);
     sk_ns wait = sk_prng_below(&nemesis->prng, 2 * SK_S);
-    if (!id || !may_touch(world, &world->computers[id])) return false;
+    if (!id || !sim_nemesis_may_touch(world, &world->computers[id])) return false;
     if (away != id && world->computers[away].node && sk_prng_chance(&nemesis->prng, 1, 2)) {
         sim_computer_kill(&world->computers[away], false);
         sim_computer_restart_at(&world->computers[away], world->now + wait + sk_prng_below(&nemesis->prng, SK_S));
@@ -57,14 +58,12 @@ bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault)
     return true;
 }
 
-static void found_again(sim_nemesis *nemesis, sim_computer *computer)
+void sim_nemesis_wipe(sim_nemesis *nemesis, sim_computer *computer)
 {
-    sk_identity identity = computer->world->founding;
-    identity.node = computer->id;
     *sim_disk_knobs(computer->drive) = nemesis->knobs; // a new disk has none of the faults of the old one
     sim_disk_rules_clear(computer->drive);
     sim_disk_wipe(computer->drive);
-    int error = sk_identity_found(computer->disk, &identity);
+    int error = sk_identity_found(computer->disk, &computer->identity);
     SK_ASSERT(error == 0);
 }
 
@@ -82,7 +81,7 @@ static void change_directory(sim_nemesis *nemesis, enum sim_fault fault, sim_com
     sim_disk *before = fault == SIM_FAULT_OPERATOR_SWAP ? shelf->other : NULL;
     if (before) shelf->other = NULL;
     if (before || sk_prng_chance(prng, 1, 2)) put_aside(nemesis, computer, sk_prng_split(prng));
-    if (fault == SIM_FAULT_OPERATOR_REPLACE) found_again(nemesis, computer);
+    if (fault == SIM_FAULT_OPERATOR_REPLACE) sim_nemesis_wipe(nemesis, computer);
     if (fault == SIM_FAULT_OPERATOR_BACKUP) sim_disk_roll_back(computer->drive, shelf->backup);
     if (fault == SIM_FAULT_OPERATOR_BACKUP || fault == SIM_FAULT_OPERATOR_COPY) sim_disk_copied(computer->drive);
     if (!before) return;
@@ -99,7 +98,7 @@ void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id 
     bool shelved = fault == SIM_FAULT_OPERATOR_BACKUP || fault == SIM_FAULT_OPERATOR_SWAP;
     if (shelved && id != pick(nemesis, fault)) return; // another took its place
     sim_damage_poll(world);
-    if (!may_touch(world, computer)) return;
+    if (!sim_nemesis_may_touch(world, computer)) return;
     bool all = sk_prng_chance(&prng, 1, 3);
     sk_ns longest = sk_prng_chance(&prng, 1, 3) ? SK_S / 10 : 6 * world->swarm.timing.election_max;
     for (sk_node_id other = 1; other <= world->computer_count; other++) {
@@ -120,6 +119,7 @@ void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id 
 void sim_nemesis_roll(sim_nemesis *nemesis, uint32_t left)
 {
     sim_world *world = nemesis->world;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) left &= ~((uint32_t)world->computers[id].gone << id);
     if (!left || world->healed) return;
     sk_node_id id = sim_nemesis_some(nemesis);
     while (!(left >> id & 1)) id = sim_nemesis_some(nemesis);
@@ -136,7 +136,7 @@ void sim_nemesis_refound(sim_nemesis *nemesis)
     sim_nemesis_power_all(nemesis, SK_MS);
     sim_computer *forgotten = &world->computers[sim_nemesis_some(nemesis)];
     put_aside(nemesis, forgotten, sk_prng_split(&nemesis->prng));
-    for (sk_node_id id = 1; id <= world->computer_count; id++) found_again(nemesis, &world->computers[id]);
+    for (sk_node_id id = 1; id <= world->computer_count; id++) sim_nemesis_wipe(nemesis, &world->computers[id]);
     sim_world_count(world, SIM_FAULT_OPERATOR_REFOUND);
 }
 

@@ -20,6 +20,15 @@ typedef struct sim_nemesis_shelf {
     sk_node_id other_of;
 } sim_nemesis_shelf;
 
+// The machine that is asking to join.
+typedef struct sim_join {
+    sk_node_id id; // 0: none
+    sk_node_id replaces, via;
+    bool learner, has_token;
+    uint32_t secret, tries;
+    sk_ns asked;
+} sim_join;
+
 struct sim_nemesis {
     sim_world *world;
     sk_prng prng;
@@ -37,6 +46,11 @@ struct sim_nemesis {
     sim_nemesis_shelf shelf;
     sim_disk *older; // planted bug: what a computer's disk held some time ago
     sk_node_id older_of;
+    sim_join join;
+    sk_node_id mover; // the computer whose address changes; 0: none yet
+    uint32_t orders;
+    uint64_t voters[SK_VOTERS_MAX + 1]; // by id: its table's version and its default space's voters, as last seen
+    uint32_t ambushed;                  // the bit of the leader that was last cut off alone
 };
 
 sk_node_id sim_nemesis_some(sim_nemesis *nemesis);
@@ -49,7 +63,8 @@ bool sim_nemesis_strike_network(sim_nemesis *nemesis, enum sim_fault fault);
 bool sim_nemesis_strike_disk(sim_nemesis *nemesis, enum sim_fault fault);
 bool sim_nemesis_strike_process(sim_nemesis *nemesis, enum sim_fault fault);
 
-void sim_nemesis_unblock(sim_nemesis *nemesis); // the newest partition ends
+void sim_nemesis_unblock(sim_nemesis *nemesis);                            // the newest partition ends
+void sim_nemesis_cut_off(sim_nemesis *nemesis, uint32_t side, sk_ns hold); // silently; `side` has a bit for each id
 void sim_nemesis_mend_way(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id from, sk_node_id to);
 void sim_nemesis_flap(sim_nemesis *nemesis); // the flapping one goes on
 // The process dies, by power or not, and starts again later (not in a crash-stop run, where at most a minority dies).
@@ -62,9 +77,17 @@ void sim_nemesis_forget_disk(sim_nemesis *nemesis); // a planted bug
 // operator.c: actions on a node's directory.
 bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault); // schedules one
 void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id id, uint64_t seed);
+bool sim_nemesis_may_touch(const sim_world *world, const sim_computer *computer); // may its directory be lost?
+void sim_nemesis_wipe(sim_nemesis *nemesis, sim_computer *computer);
 void sim_nemesis_keep_backup(sim_nemesis *nemesis);
 // A rolling restart: one of the nodes in `left` (a bit for each id) now, the others later.
 void sim_nemesis_roll(sim_nemesis *nemesis, uint32_t left);
+
+// members.c, join.c: changes of the members.
+bool sim_nemesis_strike_members(sim_nemesis *nemesis, enum sim_fault fault);
+void sim_nemesis_mend_members(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id id);
+void sim_join_begin(sim_nemesis *nemesis, sk_node_id id, sk_node_id replaces); // id 0: a new computer
+void sim_join_poll(sim_nemesis *nemesis);
 
 // loss.c: faults for mergeable spaces only.
 bool sim_nemesis_strike_loss(sim_nemesis *nemesis, enum sim_fault fault);

@@ -76,6 +76,7 @@ sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t
     sim_plant_swarm(plant, &world->swarm);
     world->events_max = events_max;
     world->computer_count = swarm->node_count;
+    world->computer_max = swarm->voters_min ? SK_VOTERS_MAX : swarm->node_count;
     world->trace.now = &world->now;
     world->trace.lines = lines;
     sk_prng prng;
@@ -88,6 +89,7 @@ sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t
         founder->id = id;
         snprintf(founder->address, sizeof founder->address, "10.0.0.%" PRIu32 ":7379", id);
     }
+    sk_member_table_of_founders(&world->members, &world->founding);
     world->network = sim_network_open(world, sk_prng_split(&prng));
     world->checks = sim_checks_open(world);
     if (swarm->mergeable) world->merging = sim_merging_open(world);
@@ -213,6 +215,7 @@ static void on_phase(sim_world *world, course *at)
 // Needs two healthy nodes besides. Not for mergeable spaces, where writes wait for the local disk.
 static bool may_hang(const sim_world *world)
 {
+    if (world->swarm.voters_min) return false; // too few voters may be left
     bool ordered = !world->merging && !world->swarm.weights[SIM_WORKLOADS_OPERATOR];
     return world->computer_count > 2 && ordered && sim_checks_leader(world->checks) && world->swarm.seed % 4 == 0;
 }
@@ -339,8 +342,9 @@ static void on_probe(sim_world *world, course *at)
 {
     char why[240] = "";
     if (at->stage == STAGE_PROVE) sim_nemesis_tend(world->nemesis);
+    if (world->healed) sim_nemesis_tend_members(world->nemesis);
     if (at->stage == STAGE_PROVE) check_lead(world);
-    bool done = stage_done(world, at, why, sizeof why);
+    bool done = stage_done(world, at, why, sizeof why) && !sim_nemesis_is_joining(world->nemesis);
     if (world->over) return;
     if (done) {
         if (at->stage == STAGE_DESPITE) sim_computer_hurry_disk(&world->computers[at->hung]);
@@ -367,7 +371,9 @@ static void dispatch(sim_world *world, course *at, const sim_event *event)
     sim_computer *computer = &world->computers[event->a <= world->computer_count ? event->a : 0];
     switch ((enum sim_world_event)event->kind) {
     case SIM_WORLD_TURN:
-        if (event->c == computer->turn_number) sim_computer_turn(computer);
+        if (event->c != computer->turn_number) break;
+        sim_computer_turn(computer);
+        sim_nemesis_turned(world->nemesis, computer);
         break;
     case SIM_WORLD_DISK:
         if (event->time == computer->disk_at) sim_computer_disk(computer);

@@ -46,9 +46,8 @@ sim_recorder *sim_recorder_open(FILE *out, const sim_world *world)
     recorder->out = out;
     recorder->world = world;
     recorder->looked = SK_NEVER;
-    sim_recorder_head head = {.magic = SIM_RECORDER_MAGIC,
-                              .node_count = world->computer_count,
-                              .client_count = world->swarm.client_count + 1};
+    sim_recorder_head head = {
+        .magic = SIM_RECORDER_MAGIC, .node_count = world->computer_max, .client_count = world->swarm.client_count + 1};
     SK_ASSERT(head.node_count + head.client_count <= SIM_CAUSALITY_PROCESSES_MAX);
     fwrite(&head, sizeof head, 1, out);
     return recorder;
@@ -61,7 +60,7 @@ static uint32_t node_process(sk_node_id id)
 
 static uint32_t client_process(const sim_recorder *recorder, uint32_t client)
 {
-    return recorder->world->computer_count + client;
+    return recorder->world->computer_max + client;
 }
 
 // Writes the record with the scratch text, and clears that.

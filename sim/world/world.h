@@ -46,6 +46,13 @@ enum sim_world_event {
     SIM_WORLD_EVENT_END,
 };
 
+// See sim/host/console.h.
+typedef struct sim_console {
+    sk_client *client; // NULL: closed
+    sk_buffer reply;
+} sim_console;
+enum { SIM_CONSOLE_JOIN, SIM_CONSOLES = 4 };
+
 // One simulated computer.
 typedef struct sim_computer {
     sk_node_host host; // host operations find the computer through it
@@ -72,7 +79,7 @@ typedef struct sim_computer {
     uint32_t crash_loops;             // remaining crashes soon after start
     uint64_t halt_after;              // the next start's disk dies after so many requests (crash in recovery); 0: not
     bool stopping;                    // a clean stop has begun
-    bool gone;                        // crash-stop: it never starts again
+    bool gone;                        // it does not start: crash-stop, removed, or not joined yet
     bool destroyed;                   // its disk was destroyed: it must never vote again
     uint32_t omit_send, omit_receive; // frames lost per million
     bool boot_clock_zero;             // a power cut restarts its boot clock
@@ -100,6 +107,13 @@ typedef struct sim_computer {
     uint32_t amnesia;       // how often its disk lost what was synced
     bool restored;          // an old backup has been put back, or what is like one
     uint64_t restored_boot; // its boot number before the restore, below which peers refuse it; 0: none
+
+    sk_identity identity; // what an empty directory is given
+    char address[SK_ADDRESS_SIZE_MAX];
+    char dials[SK_VOTERS_MAX + 1][SK_ADDRESS_SIZE_MAX]; // by id: where its node looks for that peer; empty: nowhere
+    sim_console consoles[SIM_CONSOLES];
+    bool given_up; // the operator no longer counts on its vote
+    bool forced;   // it may be removed without handing over its writes
 } sim_computer;
 
 typedef struct sim_network sim_network;
@@ -124,7 +138,8 @@ struct sim_world {
     sk_ns led_after;                           // and a leader had committed so long after that
     uint64_t checked;                          // positions whose digests were compared between nodes
     sim_computer computers[SK_VOTERS_MAX + 1]; // by id; 0 unused
-    uint32_t computer_count;
+    uint32_t computer_count, computer_max;     // the count grows when machines join
+    sk_member_table members;                   // the newest that any node has had
     sk_identity founding;
 
     sim_history *history; // what the clients asked and got; they own it

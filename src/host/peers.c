@@ -334,6 +334,13 @@ void sk_peers_open(sk_peers *peers, sk_host *host, int listener)
 void sk_peers_start(sk_peers *peers)
 {
     if (!peers->alone) sk_listener_start(&peers->listener);
+    // Configured nodes that we do not know may have joined while we were away. Their hello will say so.
+    const sk_host_config *config = &peers->host->config;
+    const sk_member_table *table = sk_node_members(peers->host->node);
+    for (const sk_founder *hint = config->addresses; hint < config->addresses + config->address_count; hint++) {
+        if (!sk_member_table_find(table, hint->id) && !sk_member_table_is_removed(table, hint->id))
+            sk_peers_add(peers, hint->id, "", "");
+    }
 }
 
 // A cluster of one grows. Without the port it can still dial the others.

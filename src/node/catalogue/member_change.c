@@ -132,6 +132,7 @@ static void begin_leaving(member_draft *draft, sk_member_record *member, bool re
 static const char *on_role(member_draft *draft, sk_member_record *member, enum sk_member_role role)
 {
     if (member->role == SK_MEMBER_WITNESS) return "ERR a witness keeps its role: remove it, and add another node";
+    if (member->role != role) member->replaces = 0;
     if (member->role != role || member->state == SK_STATE_LEAVING) set_role(draft, member, role, SK_STATE_JOINING);
     return NULL;
 }
