@@ -30,6 +30,7 @@ static const char usage[] =
     "                    crash-stop             a minority ends for good\n"
     "                    crash-recovery         any process ends, and starts on what its disk has synced\n"
     "                    send-omission, receive-omission   a minority loses what it sends, or what it gets\n"
+    "                    churn                  members are added, removed, replaced and moved; short runs\n"
     "                    byzantine              members that lie: only for protocols that can bear it\n"
     "                    unrecoverable          the disks of a majority are destroyed: the cluster must halt safely\n"
     "  --workload W      one workload instead of a drawn mixture; help lists them\n"
