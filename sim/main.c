@@ -107,6 +107,8 @@ static void on_abort(int signal)
 
 int main(int argc, char **argv)
 {
+    if (argc > 1 && strcmp(argv[1], "detectors") == 0) return sim_command_detectors(argc, argv);
+    if (argc > 1 && strcmp(argv[1], "energy") == 0) return sim_command_energy(argc, argv);
     sim_options all = sim_options_parse(argc, argv);
     all.batch.progress = isatty(STDERR_FILENO);
     if (all.command == SIM_COMMAND_SHRINK) return sim_command_shrink(&all, all.batch.first);

@@ -7,5 +7,8 @@
 // Both return the process's exit status.
 int sim_command_trace(const sim_options *options);
 int sim_command_shrink(const sim_options *options, uint64_t seed);
+// These have options of their own.
+int sim_command_detectors(int argc, char **argv);
+int sim_command_energy(int argc, char **argv);
 
 #endif

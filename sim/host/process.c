@@ -315,6 +315,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->turn_work_max = swarm->turn_work_max;
     config->clients_memory_max = SIM_GREEDY_MEMORY_MAX;
     config->reply_size_max = 2 << 20;
+    config->leadership.dwell = 0; // some stages demand that the leader stays
     config->seed = seed;
     snprintf(config->client_address, sizeof config->client_address, "10.0.0.%" PRIu32 ":6379", computer->id);
     memcpy(config->peer_address, computer->address, sizeof config->peer_address);

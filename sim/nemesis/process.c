@@ -172,6 +172,10 @@ bool sim_nemesis_strike_process(sim_nemesis *nemesis, enum sim_fault fault)
     case SIM_FAULT_STOP_CLEAN:
         if (!computer->node) return false;
         computer->stopping = true;
+        if (sim_computer_running(computer)) {
+            sim_computer_input(computer);
+            sk_node_drain(computer->node);
+        }
         sim_nemesis_mend_later(nemesis, fault, computer->id, computer->boots, 3 * SK_S); // or else it is killed
         return true;
     case SIM_FAULT_ROLLING_RESTART: sim_nemesis_roll(nemesis, (2u << world->computer_count) - 2); return true;

@@ -50,6 +50,7 @@ struct sk_verb {
 extern const sk_verb sk_verb_check;
 extern const sk_verb sk_verb_status;
 extern const sk_verb sk_verb_top;
+extern const sk_verb sk_verb_leader;
 extern const sk_verb sk_verb_playground;
 extern const sk_verb sk_verb_get;
 extern const sk_verb sk_verb_put;

@@ -5,12 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "cli/cli.h"
 #include "cli/disk_probe.h"
 #include "cli/doctor.h"
 #include "cli/view.h"
+#include "net/socket.h"
 
 enum { ANSWER_S = 2, DAY_S = 86400, SLOW_MS = 10, PAGE_SIZE = 4096 };
 
@@ -213,6 +215,19 @@ static bool asks_node(const sk_arguments *arguments)
            sk_cli_value(arguments, "--port") || (variable && *variable);
 }
 
+static void print_kernel(void)
+{
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) return;
+    if (sk_socket_fit_retransmission(fd, 0))
+        puts("this kernel lets a node resend a lost packet to its peers after 20 ms instead of 200");
+    else
+        puts("this kernel waits at least 200 ms before it resends a lost packet. On lossy links use Linux 6.15 or "
+             "later,\n"
+             "  or run for each peer: ip route replace PEER_ADDRESS dev INTERFACE [via GATEWAY] rto_min 20ms");
+    close(fd);
+}
+
 static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view *view)
 {
     unsigned long seconds = 5;
@@ -241,6 +256,7 @@ static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view
             fputs("  to measure a disk without a node, name a directory on it: skein doctor DIRECTORY\n", stderr);
         if (!code && !json) print_node(&endpoint, view, &forecast, rated);
     }
+    if (!json && !code) print_kernel();
     if (json && (directory || !code)) print_json(directory, probe, view, &forecast, rated);
     return code;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "cli/ask.h"
 #include "cli/poller.h"
 #include "cli/cli.h"
 #include "cli/consumption.h"
@@ -151,7 +152,7 @@ static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *nod
     return object;
 }
 
-static int print_json(const sk_cluster_view *cluster)
+static int print_json(const sk_cluster_view *cluster, json_t *partitions)
 {
     json_t *nodes = json_array();
     for (size_t i = 0; i < cluster->count; i++) json_array_append_new(nodes, node_json(cluster, &cluster->nodes[i]));
@@ -159,6 +160,7 @@ static int print_json(const sk_cluster_view *cluster)
     json_t *root = json_pack("{s:o,s:i,s:f}", "nodes", nodes, "leader", leader ? (int)leader->id : 0,
                              "commands_per_joule_estimated", sk_view_per_joule(cluster));
     if (!root) return SK_EXIT_SOFTWARE;
+    if (partitions) json_object_set(root, "partitions", partitions);
     int error = json_dumpf(root, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
     fputc('\n', stdout);
     json_decref(root);
@@ -226,6 +228,30 @@ static void print_links(const sk_cluster_view *cluster)
     }
 }
 
+// The view of the node that was asked. Prints nothing if the network has always been whole.
+static void print_partitions(const json_t *view)
+{
+    const json_t *cuts = json_object_get(view, "cuts"), *peers = json_object_get(view, "peers");
+    long long self = sk_ask_number(view, "node");
+    if (json_array_size(cuts))
+        printf("partition for %lld s: the side of node %lld has %s quorum\n", sk_ask_number(view, "for_ms") / 1000,
+               self, sk_ask_number(view, "quorum") ? "a" : "no");
+    for (size_t i = 0; i < json_array_size(cuts); i++) {
+        const json_t *cut = json_array_get(cuts, i);
+        printf("      node %lld has not heard node %lld for %lld s\n", sk_ask_number(cut, "to"),
+               sk_ask_number(cut, "from"), sk_ask_number(cut, "for_ms") / 1000);
+    }
+    for (size_t i = 0; i < json_array_size(peers); i++) {
+        const json_t *peer = json_array_get(peers, i);
+        if (sk_ask_number(peer, "flapping"))
+            printf("the link from node %lld to node %lld keeps breaking\n", self, sk_ask_number(peer, "id"));
+    }
+    if (sk_ask_number(view, "ended"))
+        printf("earlier partitions or outages seen by node %lld: %lld; the last took %.1f s, the longest %.1f s\n",
+               self, sk_ask_number(view, "ended"), (double)sk_ask_number(view, "last_ms") / 1000,
+               (double)sk_ask_number(view, "longest_ms") / 1000);
+}
+
 static void print_energy(const sk_cluster_view *cluster)
 {
     double per_joule = sk_view_per_joule(cluster);
@@ -252,7 +278,7 @@ static void print_clients_memory(const sk_cluster_view *cluster)
            sk_view_bytes(bound, sizeof bound, most->clients_memory_max), most->id);
 }
 
-static void print_table(const sk_cluster_view *cluster)
+static void print_table(const sk_cluster_view *cluster, const json_t *partitions)
 {
     puts(sk_view_heading);
     size_t answered = 0;
@@ -274,6 +300,7 @@ static void print_table(const sk_cluster_view *cluster)
     printf("%zu of %zu nodes answer\n", answered, cluster->count);
     print_troubles(cluster);
     print_links(cluster);
+    print_partitions(partitions);
     print_energy(cluster);
     print_clients_memory(cluster);
     print_spaces(cluster);
@@ -292,8 +319,11 @@ static int run(const sk_arguments *arguments)
         for (size_t i = 0; i < cluster->count; i++) ids[i] = cluster->nodes[i].id;
         ask_all(cluster, &entry.credentials);
         leave_out_others(cluster, ids);
-        if (sk_cli_value(arguments, "--json")) code = print_json(cluster);
-        else print_table(cluster);
+        json_t *partitions; // NULL from an older node
+        sk_ask(NULL, &entry, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
+        if (sk_cli_value(arguments, "--json")) code = print_json(cluster, partitions);
+        else print_table(cluster, partitions);
+        json_decref(partitions);
     }
     sk_free(cluster);
     return code;

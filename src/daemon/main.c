@@ -359,6 +359,7 @@ static int listen_ports(daemon_state *daemon)
                              .peers_fixed = settings->peers_fixed || !strcmp(settings->peer_advertise, SK_ADDRESS_NONE),
                              .alone = daemon->identity.founder_count <= 1,
                              .self = daemon->identity.node,
+                             .power_supply = settings->power_supply,
                              .clients_max = (uint32_t)settings->clients_max,
                              .peer_output_max = settings->peer_output_max,
                              .stop_timeout = settings->stop_timeout};

@@ -1,6 +1,7 @@
 #include "daemon/node_config.h"
 
 #include <string.h>
+#include "detect/detector.h"
 
 void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
 {
@@ -20,6 +21,17 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
                               .log_entries_max = settings->snapshot_entries,
                               .log_bytes_max = settings->snapshot_bytes};
     out->scrub_interval = settings->scrub_interval;
+    sk_ns drain_max = settings->stop_timeout / 2;
+    out->leadership = (sk_leadership_config){
+        .priority = (uint32_t)settings->leader_priority,
+        .battery_low = (uint32_t)settings->battery_low * 10,
+        .battery_critical = (uint32_t)settings->battery_critical * 10,
+        .voters_min = (uint32_t)settings->battery_voters_min,
+        .dwell = settings->leader_dwell,
+        .lazy_interval = settings->lazy_interval,
+        .drain_timeout = settings->drain_timeout < drain_max ? settings->drain_timeout : drain_max};
+    out->detector = sk_detect_method_named(settings->detector);
+    out->one_master = settings->one_master;
     out->commit_delay = settings->commit_delay;
     out->flash_endurance = settings->flash_endurance;
     out->wal.segment_size = settings->log_segment_size;

@@ -81,6 +81,31 @@ static const sk_setting rows[] = {
     {"trace-one-in", SK_SETTING_NUMBER, FIELD(trace_one_in), "1000", 0, UINT32_MAX, NULL,
      "trace one in so many of the commands that come without CLIENT TRACE; 0: none of them"},
 
+    {"leader-priority", SK_SETTING_NUMBER, FIELD(leader_priority), "50", 0, 100, "Leadership and energy",
+     "of nodes with enough battery, one with the highest priority leads; 0: also campaigns last"},
+    {"leader-dwell", SK_SETTING_TIME, FIELD(leader_dwell), "60s", 0, 86400 * SK_S, NULL,
+     "how long another node must be the better leader before it takes over; 0: hand over only on a stop, a low battery "
+     "or request"},
+    {"drain-timeout", SK_SETTING_TIME, FIELD(drain_timeout), "2s", 0, 300 * SK_S, NULL,
+     "how long a stopping node serves on while it hands over leadership and tells clients to move; at most half of "
+     "stop-timeout; 0: do neither"},
+    {"one-master", SK_SETTING_FLAG, FIELD(one_master), "no", 0, 0, NULL,
+     "yes: only the leader says role:master, for clients that are given several addresses and insist on one master "
+     "(Valkey GLIDE); all nodes still take writes"},
+    {"detector", SK_SETTING_TEXT, FIELD(detector), "swim", 0, 0, NULL,
+     "the failure detector: swim, phi or timeout; it probes every second heartbeat-idle"},
+    {"power-supply", SK_SETTING_TEXT, FIELD(power_supply), "/sys/class/power_supply", 0, 0, NULL,
+     "the folder in which to look for batteries; empty: ignore them"},
+    {"battery-low", SK_SETTING_NUMBER, FIELD(battery_low), "30", 0, 90, NULL,
+     "the percentage of charge below which a node avoids leading; 0: never"},
+    {"battery-critical", SK_SETTING_NUMBER, FIELD(battery_critical), "10", 0, 90, NULL,
+     "the percentage of charge below which a node asks to become a learner; 0: never"},
+    {"battery-voters-min", SK_SETTING_NUMBER, FIELD(battery_voters_min), "3", 1, 9, NULL,
+     "a node with a critical battery keeps its vote unless this many better charged voters remain"},
+    {"lazy-interval", SK_SETTING_TIME, FIELD(lazy_interval), "1s", 0, 60 * SK_S, NULL,
+     "the follower with the weakest battery, or a very slow disk, gets its entries in batches this often while the "
+     "majority does not need it; 0: always at once"},
+
     {"commit-delay", SK_SETTING_TIME, FIELD(commit_delay), "0", 0, 100 * SK_MS, "Disk",
      "how long a write may wait to be synced together with others: less flash wear, slower replies; 0: group "
      "only the writes that arrive while the disk is busy"},

@@ -57,6 +57,12 @@ typedef struct sk_settings {
     char trace_endpoint[240];
     uint64_t trace_one_in;
 
+    uint64_t leader_priority, battery_low, battery_critical, battery_voters_min;
+    sk_ns leader_dwell, drain_timeout, lazy_interval;
+    bool one_master;
+    char detector[16];
+    char power_supply[240];
+
     sk_ns commit_delay;
     uint64_t log_segment_size, log_size_max, log_memory_max;
     uint64_t snapshot_entries, snapshot_bytes, snapshot_inflight_max;

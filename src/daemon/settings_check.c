@@ -8,6 +8,7 @@
 #include "daemon/settings.h"
 #include "daemon/units.h"
 #include "host/http/exporter.h"
+#include "detect/detector.h"
 #include "net/address.h"
 #include "protocol/protocol.h"
 
@@ -208,6 +209,10 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (settings->heartbeat_active > settings->heartbeat_idle) {
         return refuse(problem, size, "heartbeat-active: is greater than heartbeat-idle");
     }
+    if (!sk_detect_method_named(settings->detector))
+        return refuse(problem, size, "detector: '%s' is none of swim, phi, timeout", settings->detector);
+    if (settings->battery_critical > settings->battery_low)
+        return refuse(problem, size, "battery-critical: is greater than battery-low");
     bool leases = strcmp(settings->reads, "lease") == 0;
     if (!leases && strcmp(settings->reads, "quorum") != 0)
         return refuse(problem, size, "reads: '%s' is neither quorum nor lease", settings->reads);

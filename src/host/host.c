@@ -42,6 +42,11 @@ static void face_peer_cut(sk_node_host *interface, sk_node_id peer, const char *
     sk_peers_cut(&host_of(interface)->peers, peer, why);
 }
 
+static void face_peer_measured(sk_node_host *interface, sk_node_id peer, sk_ns round_trip)
+{
+    sk_peers_measured(&host_of(interface)->peers, peer, round_trip);
+}
+
 static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
 {
     if (sk_http_port_owns(handle)) sk_http_port_output(handle, out);
@@ -70,6 +75,12 @@ static uint64_t face_wall_us(sk_node_host *interface)
     return sk_clock_wall_us();
 }
 
+static sk_profile face_profile(sk_node_host *interface)
+{
+    sk_host *host = host_of(interface);
+    return sk_sensors_read(&host->sensors, host->config.power_supply);
+}
+
 static size_t face_memory_rss(sk_node_host *interface)
 {
     return sk_memory_rss();
@@ -95,11 +106,13 @@ static const sk_node_host_ops host_ops = {
     .peer_removed = face_peer_removed,
     .peer_send = face_peer_send,
     .peer_cut = face_peer_cut,
+    .peer_measured = face_peer_measured,
     .client_output = face_client_output,
     .client_close = face_client_close,
     .client_resume = face_client_resume,
     .stop = face_stop,
     .wall_us = face_wall_us,
+    .profile = face_profile,
     .memory_rss = face_memory_rss,
     .cpu_time = face_cpu_time,
     .metrics = face_metrics,
@@ -178,6 +191,7 @@ static void on_check(uv_check_t *handle)
     sk_heap_watch(&host->heap);
     if (host->watch && !host->watch(host->watch_context)) host->watch = NULL;
     if (!host->stopping && sk_node_is_removed(host->node)) sk_host_stop(host);
+    if (host->stopping && !sk_node_is_draining(host->node)) sk_client_port_stop(&host->clients);
     if (host->stopping && sk_node_stopping(host->node)) {
         finish_stop(host, true);
         return;
@@ -205,7 +219,8 @@ void sk_host_stop(sk_host *host)
         return;
     }
     host->stopping = true;
-    sk_client_port_stop(&host->clients);
+    sk_host_input(host);
+    if (host->node) sk_node_drain(host->node);
     uv_timer_start(&host->stop_timer, on_stop_timeout, host->config.stop_timeout / SK_MS, 0);
     uv_idle_start(&host->again, on_again);
 }

@@ -29,6 +29,7 @@ typedef struct sk_host_config {
     // The node says who its peers are. These addresses are tried first; with peers_fixed, only these.
     sk_founder addresses[SK_FOUNDERS_MAX];
     uint32_t address_count;
+    const char *power_supply; // the folder with the batteries; NULL: none
     uint32_t clients_max;
     size_t peer_output_max;
     sk_ns stop_timeout;

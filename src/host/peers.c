@@ -406,3 +406,10 @@ void sk_peers_cut(sk_peers *peers, sk_node_id id, const char *why)
     const sk_host_peer *peer = find(peers, id);
     if (peer && peer->link) sk_link_cut(peer->link, why);
 }
+
+void sk_peers_measured(sk_peers *peers, sk_node_id id, sk_ns round_trip)
+{
+    const sk_host_peer *peer = find(peers, id);
+    if (peer && peer->link && peer->link->state == SK_LINK_UP)
+        sk_socket_fit_retransmission(peer->link->stream.fd, round_trip);
+}

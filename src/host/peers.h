@@ -61,5 +61,7 @@ void sk_peers_add(sk_peers *peers, sk_node_id id, const char *address, const cha
 void sk_peers_remove(sk_peers *peers, sk_node_id id);
 void sk_peers_send(sk_peers *peers, sk_node_id peer, sk_slice frames);
 void sk_peers_cut(sk_peers *peers, sk_node_id peer, const char *why);
+// Fits the retransmission timeout of its link to the round trip.
+void sk_peers_measured(sk_peers *peers, sk_node_id id, sk_ns round_trip);
 
 #endif

@@ -8,6 +8,7 @@
 #include "host/http/exporter.h"
 #include "host/http/port.h"
 #include "host/peers.h"
+#include "host/sensors.h"
 
 struct sk_host {
     sk_node_host interface; // first: the node's pointer to it is a pointer to this
@@ -16,6 +17,7 @@ struct sk_host {
     uv_loop_t loop;
     sk_node *node; // NULL: nobody is served
     sk_heap heap;
+    sk_sensors sensors;
 
     uv_check_t check;
     uv_idle_t again; // active: the next iteration does not wait

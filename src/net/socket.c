@@ -102,6 +102,15 @@ void sk_socket_tune_peer(int fd)
     set_int(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, PEER_SILENCE_MS_MAX);
 }
 
+bool sk_socket_fit_retransmission(int fd, sk_ns round_trip)
+{
+    // TCP_RTO_MIN_US, which older headers lack. The kernel takes no less than two ticks: 20 ms at 100 Hz.
+    enum { RTO_MIN_OPTION = 45, LEAST_US = 20000, MOST_US = 200000 };
+    sk_ns wanted_us = 2 * (round_trip / SK_US);
+    int us = wanted_us < LEAST_US ? LEAST_US : wanted_us > MOST_US ? MOST_US : (int)wanted_us;
+    return setsockopt(fd, IPPROTO_TCP, RTO_MIN_OPTION, &us, sizeof us) == 0;
+}
+
 ssize_t sk_socket_send(int fd, const void *data, size_t size)
 {
     for (;;) {

@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 #include "base/bytes.h"
+#include "base/time.h"
 #include "net/address.h"
 
 // A listening descriptor, or SK_EBUSY (the address is taken), SK_EINVAL or SK_EIO; then `problem` says it in
@@ -18,6 +19,9 @@ int sk_socket_connect(const sk_socket_address *to);
 int sk_socket_error(int fd); // pending errno; 0: none
 // For links between nodes: a silently dead peer is noticed within about five seconds.
 void sk_socket_tune_peer(int fd);
+// Lowers the least retransmission timeout from Linux's 200 ms to two round trips, but not below 20 ms. False: the
+// kernel is older than 6.15 and cannot do that.
+bool sk_socket_fit_retransmission(int fd, sk_ns round_trip);
 
 // Never block. Return the bytes moved, 0 (receive: end of stream), SK_EAGAIN, or SK_EIO with errno set.
 ssize_t sk_socket_send(int fd, const void *data, size_t size);

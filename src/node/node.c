@@ -21,6 +21,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
         sk_free(node);
         return SK_ECORRUPT;
     }
+    sk_health_init(&node->health, &node->members);
     sk_clients_init(&node->clients, &node->env);
     sk_parking_init(&node->parking);
     sk_engines_init(&node->engines, &node->members, &node->spaces, &node->parking);
@@ -28,6 +29,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);
     sk_notifier_init(&node->notifier, &node->router, &node->engines);
     sk_cluster_init(&node->cluster, &node->engines, &node->clients);
+    sk_lead_init(&node->lead, &node->health, &node->cluster);
     node->commands = &sk_node_commands;
     sk_reports_init(&node->reports, &node->members);
 
@@ -40,6 +42,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
 void sk_node_close(sk_node *node)
 {
     sk_clients_deinit(&node->clients); // first, because their waits may use the spaces
+    sk_lead_deinit(&node->lead);
     sk_cluster_deinit(&node->cluster);
     sk_notifier_deinit(&node->notifier);
     sk_router_deinit(&node->router);
@@ -49,13 +52,25 @@ void sk_node_close(sk_node *node)
     sk_catalogue_cache_deinit(&node->spaces.cache);
     sk_reports_deinit(&node->reports);
     if (node->clients.tracer) sk_tracer_close(node->clients.tracer);
+    sk_health_deinit(&node->health);
     sk_members_deinit(&node->members);
     sk_buffer_deinit(&node->env.scratch);
     sk_free(node);
 }
 
+void sk_node_drain(sk_node *node)
+{
+    sk_lead_drain(&node->lead);
+}
+
+bool sk_node_is_draining(const sk_node *node)
+{
+    return node->lead.draining;
+}
+
 bool sk_node_stopping(sk_node *node)
 {
+    if (node->lead.draining) return false;
     node->env.stopping = true;
     if (!sk_engines_are_idle(&node->engines) || !sk_cluster_is_idle(&node->cluster)) return false;
     if (!sk_list_empty(&node->clients.dirty)) return false;
@@ -92,6 +107,7 @@ static void take_members(sk_node *node, const sk_member_table *table)
             sk_broadcast_forget(&sk_engine_of(node->spaces.list[i])->pending.broadcast, peer);
     }
     sk_members_take(members, &copy);
+    node->health.stale = true;
     for (size_t i = 0; roles && i < node->spaces.count; i++) sk_engine_tell_members(sk_engine_of(node->spaces.list[i]));
     node->spaces.status_changed = true;
 }
@@ -129,6 +145,8 @@ sk_ns sk_node_turn(sk_node *node)
     sk_clients_shed(&node->clients);
     sk_troubles_turn(node);
     sk_wear_turn(&node->wear, &node->env);
+    sk_health_turn(&node->health);
+    sk_lead_turn(&node->lead);
 
     // Spaces open and close, and the requests that waited for that go on.
     sk_cluster_turn(&node->cluster);
@@ -153,6 +171,8 @@ sk_ns sk_node_turn(sk_node *node)
     if (more || sk_members_are_behind(&node->members, sk_cluster_member_table(&node->cluster))) return 0;
     at = sk_earlier(at, sk_clients_deadline(&node->clients));
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
+    at = sk_earlier(at, sk_health_deadline(&node->health));
+    at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_peers_deadline(&node->members));
     at = sk_earlier(at, sk_scrub_deadline(&node->scrub));
     at = sk_earlier(at, sk_parking_deadline(&node->parking));
@@ -185,6 +205,7 @@ void sk_node_peer_up(sk_node *node, const sk_hello *hello)
     SK_ASSERT(peer);
     sk_node_peer_down(node, peer->id);
     sk_peer_up(&node->members, peer, hello);
+    sk_health_link_changed(&node->health, peer);
     sk_adverts_link(&node->notifier.adverts, peer);
     node->spaces.status_changed = true;
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_link_up(sk_engine_of(node->spaces.list[i]), peer);
@@ -195,6 +216,7 @@ void sk_node_peer_down(sk_node *node, sk_node_id id)
     sk_peer *peer = sk_members_peer(&node->members, id);
     if (!peer || !peer->linked) return;
     sk_peer_down(&node->members, peer);
+    sk_health_link_changed(&node->health, peer);
     sk_adverts_link(&node->notifier.adverts, peer);
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_link_down(sk_engine_of(node->spaces.list[i]), id);
 }
@@ -217,6 +239,7 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
     if (frame->kind == SK_FRAME_ADVERTS) sk_notifier_receive(&node->notifier, peer, frame->payload);
     else if (frame->kind == SK_FRAME_REPORT) sk_report_receive(node, peer->id, frame->payload);
     else if (space && frame->kind == SK_FRAME_DIGEST) sk_scrub_receive(&node->scrub, space, peer->id, frame->payload);
+    else if (frame->kind == SK_FRAME_HEALTH) sk_health_receive(&node->health, peer, frame->payload);
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
 }
 

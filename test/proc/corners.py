@@ -22,7 +22,7 @@ config set slowlog-log-slower-than x ; config set slowlog-log-slower-than -2 ; c
 config set slowlog-max-len 0 ; slowlog len ; config get slowlog-max-len ; config set slowlog-max-len 128 slowlog-log-slower-than -1 ; slowlog reset ; slowlog len ; slowlog get ; config get slowlog-log-slower-than ; config set slowlog-log-slower-than 10000
 slowlog get -2 ; slowlog get x ; slowlog get 1 2 ; slowlog foo
 latency latest ; latency history ; latency history x ; latency reset ; latency reset x ; latency histogram nosuch ; latency foo
-client setname 'a b' ; client setname x ; client getname ; client setname '' ; client getname ; client id x ; client ; client foo ; client maint_notifications on
+client setname 'a b' ; client setname x ; client getname ; client setname '' ; client getname ; client id x ; client ; client foo
 client no-evict x ; client no-evict on ; client reply on ; client reply x ; client getredir ; client trackinginfo ; client tracking ; client tracking off ; client tracking x
 client caching yes ; client list type foo ; client list id x ; client list foo ; client kill 1.1.1.1:1 ; client kill id x ; client kill foo x ; client kill id 123456789
 client unblock x ; client unblock 999999 ; client unblock 999999 error ; client unblock 999999 x ; client unblock ; module list ; module foo

@@ -184,8 +184,7 @@ static void handshakes(void **state)
     sk_resp_value value = ask_value(&w, &c, "HELLO 3");
     assert_int_equal(value.type, SK_RESP_MAP);
     sk_resp_value_deinit(&value);
-    EXPECT("CLIENT MAINT_NOTIFICATIONS ON moving-endpoint-type external-fqdn",
-           "-ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.\r\n");
+    EXPECT("CLIENT MAINT_NOTIFICATIONS ON moving-endpoint-type external-fqdn", "+OK\r\n");
     EXPECT("client SETINFO LIB-NAME ioredis\r\nCLIENT SETINFO LIB-VER 6.0.0\r\nSELECT 1\r\nREADONLY",
            "+OK\r\n+OK\r\n+OK\r\n-ERR This instance has cluster support disabled\r\n");
     EXPECT("CONFIG GET save", "%1\r\n$4\r\nsave\r\n$0\r\n\r\n");

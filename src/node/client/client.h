@@ -154,6 +154,9 @@ enum {
 
 enum sk_client_reply_mode { SK_REPLY_ON, SK_REPLY_OFF, SK_REPLY_SKIP }; // SKIP: only the next reply
 
+// Whether a client wants a MOVING push before this node stops, and with another node's address in it.
+enum sk_maintenance { SK_MAINTENANCE_OFF, SK_MAINTENANCE_ADDRESS, SK_MAINTENANCE_NO_ADDRESS, SK_MAINTENANCE_TOLD };
+
 struct sk_client {
     sk_env *env;
     sk_clients *all;
@@ -210,6 +213,7 @@ struct sk_client {
     char address[SK_ADDRESS_SIZE_MAX];
     char name[SK_CLIENT_NAME_MAX];
     char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
+    enum sk_maintenance maintenance;
 };
 
 void sk_clients_init(sk_clients *clients, sk_env *env);

@@ -11,6 +11,7 @@
 #define SK_NODE_COMMAND_COMMAND_H
 
 #include "node/cluster/cluster.h"
+#include "node/lead/lead.h"
 #include "node/notify/notify.h"
 #include "node/observe/reports.h"
 #include "node/observe/wear.h"
@@ -57,6 +58,7 @@ typedef struct sk_troubles {
 struct sk_node {
     sk_env env;
     sk_members members;
+    sk_health health;
     sk_clients clients;
     sk_spaces spaces;
     sk_parking parking;
@@ -65,6 +67,7 @@ struct sk_node {
     sk_router router;
     sk_notifier notifier;
     sk_cluster cluster;
+    sk_lead lead;
 
     const sk_command_table *commands;
     sk_troubles troubles;

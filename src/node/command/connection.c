@@ -63,7 +63,7 @@ static void hello_reply(sk_node_call *call)
     sk_reply_text(reply, "mode");
     sk_reply_text(reply, "standalone");
     sk_reply_text(reply, "role");
-    sk_reply_text(reply, "master");
+    sk_reply_text(reply, sk_role_is_master(call->node) ? "master" : "replica");
     sk_reply_text(reply, "modules");
     sk_reply_array(reply, 0);
     sk_reply_text(reply, "skein");
@@ -149,6 +149,7 @@ void sk_node_run_reset(sk_node_call *call)
     memset(client->name, 0, sizeof client->name);
     client->selected = client->bound = 0;
     client->read_mode = SK_READS_DEFAULT;
+    client->maintenance = SK_MAINTENANCE_OFF;
     client->used = (sk_used_spaces){0};
     client->reply_mode = SK_REPLY_ON;
     sk_client_set_gate(client, SK_GATE_SUBSCRIBER, NULL);

@@ -37,6 +37,11 @@ const char *sk_role_name(enum sk_role role);
 // False: not a valid client name; the error has been replied. An empty name is valid.
 bool sk_client_name_ok(sk_node_call *call, sk_slice name);
 
+// ---- role.c ----
+
+bool sk_role_is_master(const sk_node *node);
+void sk_role_append_info(sk_node *node, sk_buffer *out);
+
 // ---- transactions.c ----
 
 int64_t sk_client_queued(const sk_client *client); // commands since MULTI; -1 outside of one

@@ -209,7 +209,8 @@ static void section_latencystats(sk_node *node, sk_buffer *out)
 static void section_replication(sk_node *node, sk_buffer *out)
 {
     const sk_space *space = sk_spaces_find(&node->spaces, SK_SPACE_DEFAULT);
-    sk_buffer_append_text(out, "role:master\r\nconnected_slaves:0\r\nmaster_failover_state:no-failover\r\n");
+    sk_role_append_info(node, out);
+    sk_buffer_append_text(out, "connected_slaves:0\r\nmaster_failover_state:no-failover\r\n");
     append_run_id(node, "master_replid", 0, out);
     sk_buffer_printf(out, "master_repl_offset:%" PRIu64 "\r\nsecond_repl_offset:-1\r\nrepl_backlog_active:0\r\n",
                      space ? space->applied : 0);

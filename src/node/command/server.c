@@ -396,15 +396,3 @@ void sk_node_run_module_list(sk_node_call *call)
 {
     sk_reply_array(&call->reply, 0);
 }
-
-// ---- Roles ----
-
-// Every node answers for the whole, as a standalone master without replicas.
-void sk_node_run_role(sk_node_call *call)
-{
-    const sk_space *space = sk_spaces_find(&call->node->spaces, SK_SPACE_DEFAULT);
-    sk_reply_array(&call->reply, 3);
-    sk_reply_text(&call->reply, "master");
-    sk_reply_integer(&call->reply, space ? (int64_t)space->applied : 0);
-    sk_reply_array(&call->reply, 0);
-}

@@ -42,6 +42,7 @@ typedef struct sk_engines {
     sk_ns sync_at;      // when the records appended since the last flush must go to the disk; SK_NEVER: there are none
     size_t unsynced;    // their bytes
     sk_list marked;     // engines with records that are not durable yet
+    sk_ns sync_latency; // smoothed
     sk_ns log_again_at, log_pause; // backoff after a failed write
     bool healing;                  // the log was damaged and some space is still being refilled
     sk_ns unmark_at;               // when to remove the log's damage mark

@@ -8,12 +8,20 @@ enum { UNSYNCED_MAX = 1 << 20 }; // bytes that may wait in memory
 // Backoff between attempts to write a failing log.
 static const sk_ns log_pause_min = 100 * SK_MS, log_pause_max = 5 * SK_S;
 
+// A sample counts as at most a few times the mean, so that one stall does not make a disk look slow.
+static void time_sync(sk_engines *engines)
+{
+    sk_ns sample = sk_earlier(sk_wal_stats_of(engines->wal).sync_last, 4 * engines->sync_latency + 10 * SK_MS);
+    engines->sync_latency = (7 * engines->sync_latency + sample) / 8;
+}
+
 static void on_durable(sk_wal_owner *owner, uint64_t sequence)
 {
     sk_engines *engines = SK_CONTAINER(owner, sk_engines, wal_owner);
     engines->log_pause = log_pause_min;
     sk_durations_add(&engines->syncs, sk_wal_stats_of(engines->wal).sync_last);
     if (engines->tracer) sk_tracer_durable(engines->tracer, sequence);
+    time_sync(engines);
     sk_list some;
     sk_list_init(&some);
     while (!sk_list_empty(&engines->marked)) {

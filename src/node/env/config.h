@@ -3,17 +3,32 @@
 #define SK_NODE_ENV_CONFIG_H
 
 #include "base/log_history.h"
+#include "detect/methods.h"
 #include "protocol/protocol.h"
 #include "store/identity.h"
 #include "store/wal.h"
 
 enum { SK_SEND_CHUNK = 64 * 1024 }; // the default of send_chunk
 
+enum { SK_PRIORITY_MAX = 100 };
+
+typedef struct sk_leadership_config {
+    uint32_t priority;
+    uint32_t battery_low, battery_critical; // thousandths; 0: never
+    uint32_t voters_min;                    // that remain when a node gives up its vote to save energy
+    sk_ns dwell;         // how long another node must be better before it takes over; 0: it never does
+    sk_ns lazy_interval; // 0: no follower is fed lazily
+    sk_ns drain_timeout; // 0: a stop begins without hand-over and notices
+} sk_leadership_config;
+
 typedef struct sk_node_config {
     const sk_protocol *protocol; // of the system and the default space: an ordered one, the same on every node
     sk_timing timing;
     sk_lease lease; // of the default space
     sk_limits limits;
+    const sk_detect_method *detector;
+    sk_leadership_config leadership;
+    bool one_master; // only the leader of the default space calls itself a master
     sk_wal_config wal;
     sk_ns request_timeout;
     sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it

@@ -3,6 +3,7 @@
 #define SK_NODE_ENV_HOST_H
 
 #include "base/time.h"
+#include "node/env/profile.h"
 #include "protocol/protocol.h"
 
 typedef struct sk_node_host sk_node_host;
@@ -16,6 +17,8 @@ typedef struct sk_node_host_ops {
     void (*peer_send)(sk_node_host *host, sk_node_id peer, sk_slice frames);
     // Cuts the link. `why` is static text.
     void (*peer_cut)(sk_node_host *host, sk_node_id peer, const char *why);
+    // The smoothed round trip to a linked peer, about once a second. May be NULL.
+    void (*peer_measured)(sk_node_host *host, sk_node_id peer, sk_ns round_trip);
     // Write as much of `out` as possible and consume it. If some is left, write it later and then call
     // sk_node_client_drained.
     void (*client_output)(sk_node_host *host, void *handle, sk_buffer *out);
@@ -27,6 +30,7 @@ typedef struct sk_node_host_ops {
     // Begin a clean stop: see sk_node_outvoted. May be NULL.
     void (*stop)(sk_node_host *host);
     uint64_t (*wall_us)(sk_node_host *host);     // UTC since 1970, by this machine's clock
+    sk_profile (*profile)(sk_node_host *host);   // battery and load; may be NULL
     size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
     sk_cpu_time (*cpu_time)(sk_node_host *host); // used by the process; zeros: unknown
     // Appends the host's own metrics (observe/metric.h). May be NULL.

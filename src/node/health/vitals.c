@@ -1,0 +1,81 @@
+#include "node/health/vitals.h"
+
+#include "wire/codec.h"
+
+enum { HAS_BATTERY = 1, CHARGING = 2, STOPPING = 4 };
+enum { HYSTERESIS = SK_PROFILE_FULL / 10, FORECAST_MINUTES = 5 };
+
+void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
+{
+    const sk_profile *profile = &vitals->profile;
+    int flags = profile->has_battery * HAS_BATTERY | profile->charging * CHARGING | vitals->stopping * STOPPING;
+    int64_t age_ms = (int64_t)(now / SK_MS) - vitals->taken_ms;
+    uint32_t fields[] = {vitals->id,       age_ms < UINT32_MAX ? (uint32_t)age_ms : UINT32_MAX,
+                         (uint32_t)flags,  profile->battery,
+                         profile->drain,   profile->processor,
+                         vitals->level,    vitals->priority,
+                         vitals->disk_us,  vitals->round_trip_us,
+                         vitals->loss_ppm, vitals->successor,
+                         vitals->reason,   vitals->unheard_count};
+    uint8_t bytes[sizeof fields / sizeof fields[0] * SK_VARINT_SIZE_MAX + SK_MEMBERS_MAX], *at = bytes;
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) at = sk_put_varint(at, fields[i]);
+    memcpy(at, vitals->unheard, vitals->unheard_count);
+    sk_write_sized(out, sk_slice_make(bytes, (size_t)(at - bytes) + vitals->unheard_count));
+}
+
+static uint32_t read_up_to(sk_reader *reader, uint32_t max)
+{
+    uint64_t value = sk_read_varint(reader);
+    if (value > max) reader->bad = true;
+    return reader->bad ? 0 : (uint32_t)value;
+}
+
+bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    *out = (sk_vitals){.id = read_up_to(&reader, SK_NODE_ID_MAX)};
+    out->taken_ms = (int64_t)(now / SK_MS) - read_up_to(&reader, UINT32_MAX);
+    uint32_t flags = read_up_to(&reader, UINT32_MAX);
+    out->profile.has_battery = flags & HAS_BATTERY;
+    out->profile.charging = flags & CHARGING;
+    out->stopping = flags & STOPPING;
+    out->profile.battery = read_up_to(&reader, SK_PROFILE_FULL);
+    out->profile.drain = read_up_to(&reader, SK_PROFILE_DRAIN_MAX);
+    out->profile.processor = read_up_to(&reader, SK_PROFILE_FULL);
+    out->level = (enum sk_energy_level)read_up_to(&reader, SK_ENERGY_CRITICAL);
+    out->priority = read_up_to(&reader, SK_PRIORITY_MAX);
+    out->disk_us = read_up_to(&reader, UINT32_MAX);
+    out->round_trip_us = read_up_to(&reader, UINT32_MAX);
+    out->loss_ppm = read_up_to(&reader, 1000000);
+    out->successor = read_up_to(&reader, SK_NODE_ID_MAX);
+    out->reason = (enum sk_handover)read_up_to(&reader, SK_HANDOVER_FITNESS);
+    out->unheard_count = read_up_to(&reader, SK_MEMBERS_MAX);
+    for (size_t i = 0; i < out->unheard_count; i++) out->unheard[i] = sk_read_u8(&reader);
+    return !reader.bad;
+}
+
+bool sk_vitals_hears(const sk_vitals *vitals, sk_node_id id)
+{
+    return !memchr(vitals->unheard, (int)id, vitals->unheard_count);
+}
+
+static bool is_below(uint32_t charge, uint32_t threshold, bool was_below)
+{
+    return threshold && charge < threshold + (was_below ? HYSTERESIS : 0);
+}
+
+// Goes by the charge expected in a few minutes, so that a battery that drains fast gets its warning in time.
+enum sk_energy_level sk_energy_level_next(enum sk_energy_level level, const sk_profile *profile,
+                                          const sk_leadership_config *config)
+{
+    if (!profile->has_battery) return SK_ENERGY_NORMAL;
+    uint32_t used = profile->charging ? 0 : profile->drain * FORECAST_MINUTES / 60;
+    uint32_t charge = profile->battery > used ? profile->battery - used : 0;
+    if (is_below(charge, config->battery_critical, level == SK_ENERGY_CRITICAL)) return SK_ENERGY_CRITICAL;
+    return is_below(charge, config->battery_low, level != SK_ENERGY_NORMAL) ? SK_ENERGY_LOW : SK_ENERGY_NORMAL;
+}
+
+const char *sk_energy_level_name(enum sk_energy_level level)
+{
+    return level == SK_ENERGY_NORMAL ? "normal" : level == SK_ENERGY_LOW ? "low" : "critical";
+}

@@ -1,0 +1,47 @@
+// What a node tells the others about itself. It is advice: it is never stored, and safety does not depend on it.
+//
+//   varints: id, age in ms, flags, battery, drain, processor, level, priority, disk_us, round_trip_us, loss_ppm,
+//   successor, reason; sized: the ids of `unheard`, a byte each. Further bytes are ignored.
+#ifndef SK_NODE_HEALTH_VITALS_H
+#define SK_NODE_HEALTH_VITALS_H
+
+#include "node/env/config.h"
+#include "node/env/profile.h"
+
+enum sk_energy_level { SK_ENERGY_NORMAL, SK_ENERGY_LOW, SK_ENERGY_CRITICAL };
+
+// Why a leader hands over.
+enum sk_handover {
+    SK_HANDOVER_NONE,
+    SK_HANDOVER_OPERATOR,
+    SK_HANDOVER_STOP,
+    SK_HANDOVER_BATTERY,
+    SK_HANDOVER_PRIORITY,
+    SK_HANDOVER_FITNESS,
+};
+
+typedef struct sk_vitals {
+    sk_node_id id;
+    int64_t taken_ms; // when the node said this, by our clock
+    sk_profile profile;
+    enum sk_energy_level level;
+    uint32_t priority;
+    bool stopping;
+    uint32_t disk_us;                 // of a sync of the log
+    uint32_t round_trip_us, loss_ppm; // means over the peers that it hears
+    sk_node_id successor;             // whom it is handing leadership to; 0: nobody
+    enum sk_handover reason;
+    uint8_t unheard[SK_MEMBERS_MAX]; // the members that it does not hear
+    uint32_t unheard_count;
+} sk_vitals;
+
+void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now); // with its size in front
+bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out);           // false: malformed
+bool sk_vitals_hears(const sk_vitals *vitals, sk_node_id id);
+
+// The level for a new reading. It is entered below its threshold, and left a tenth of a full charge above that.
+enum sk_energy_level sk_energy_level_next(enum sk_energy_level level, const sk_profile *profile,
+                                          const sk_leadership_config *config);
+const char *sk_energy_level_name(enum sk_energy_level level);
+
+#endif
