@@ -40,6 +40,7 @@ threads = dependency('threads')
 math = cc.find_library('m', required: false)
 xxhash = dependency('libxxhash')
 crypto = dependency('nettle')
+openssl = dependency('openssl', version: '>=3').partial_dependency(compile_args: true) # loaded on use
 uv = dependency('libuv')
 uring = dependency('liburing')
 inih = dependency('inih')
@@ -61,8 +62,8 @@ check_sources = run_command(sources, 'check', check: true).stdout().split()
 check = static_library('check', check_sources, include_directories: include)
 check_dep = declare_dependency(link_with: check, include_directories: include, dependencies: core_dep)
 
-net_sources = run_command(sources, 'src/net', check: true).stdout().split()
-net = static_library('net', net_sources, include_directories: include, dependencies: [uring, uv])
+net_sources = run_command(sources, 'src/tls', 'src/net', check: true).stdout().split()
+net = static_library('net', net_sources, include_directories: include, dependencies: [uring, uv, openssl])
 net_dep = declare_dependency(link_with: net, include_directories: include, dependencies: [core_dep, uring, uv])
 
 host_sources = run_command(sources, 'src/host', check: true).stdout().split()

@@ -90,7 +90,14 @@ static int read_credentials(sk_arguments *arguments)
     out->user = flag_or_variable(arguments, "--user", "SKEIN_USER");
     out->password = flag_or_variable(arguments, "--pass", "SKEIN_PASS");
     if (out->user && !out->password) return sk_cli_usage(arguments->verb, "--user needs --pass or $SKEIN_PASS");
-    return 0;
+    sk_tls_config config = {.authorities = flag_or_variable(arguments, "--cacert", "SKEIN_CACERT"),
+                            .certificate = flag_or_variable(arguments, "--cert", "SKEIN_CERT"),
+                            .key = flag_or_variable(arguments, "--key", "SKEIN_KEY")};
+    if (!config.certificate != !config.key) return sk_cli_usage(arguments->verb, "--cert and --key go together");
+    if (!config.authorities && !config.certificate && !sk_cli_value(arguments, "--tls")) return 0;
+    sk_tls_problem problem;
+    out->tls = sk_tls_open(&config, &problem);
+    return out->tls ? 0 : sk_cli_usage(arguments->verb, "%s", problem.text);
 }
 
 int sk_cli_parse(const sk_verb *verb, int argc, char **argv, sk_arguments *out, char **list)

@@ -52,6 +52,7 @@ extern const sk_verb sk_verb_status;
 extern const sk_verb sk_verb_top;
 extern const sk_verb sk_verb_leader;
 extern const sk_verb sk_verb_playground;
+extern const sk_verb sk_verb_pki;
 extern const sk_verb sk_verb_get;
 extern const sk_verb sk_verb_put;
 extern const sk_verb sk_verb_del;
@@ -82,6 +83,10 @@ int sk_cli_exit_code(sk_slice error);
 #define SK_FLAGS_SERVER                                                                                       \
     {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR)"},                \
         {"--host", "-h", "HOST", "the same in two parts, as redis-cli has it"}, {"--port", "-p", "PORT", ""}, \
+        {"--tls", NULL, NULL, "use TLS; the next three imply it"},                                            \
+        {"--cacert", NULL, "FILE", "the authorities to trust (or $SKEIN_CACERT; default: the system's)"},     \
+        {"--cert", NULL, "FILE", "a certificate to log in with (or $SKEIN_CERT)"},                            \
+        {"--key", NULL, "FILE", "its private key (or $SKEIN_KEY)"},                                           \
         {"--user", NULL, "NAME", "log in as this user (or $SKEIN_USER)"},                                     \
         {"--pass", "-a", "PASSWORD", "its password (or $SKEIN_PASS, which other users cannot see)"}
 

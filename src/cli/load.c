@@ -378,7 +378,7 @@ static int connect_next(load *load, const sk_socket_address *address)
     const sk_load_plan *plan = load->plan;
     sk_load_link *link = &load->links[load->dialled];
     link->load = load;
-    if (!sk_stream_dial(&link->stream, &load->streams, &stream_ops, address)) {
+    if (!sk_endpoint_dial(endpoint_of(link), address, &link->stream, &load->streams, &stream_ops)) {
         snprintf(load->result->first_error, sizeof load->result->first_error, "a socket: %s", strerror(errno));
         return SK_ECONNECT;
     }

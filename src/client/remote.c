@@ -58,6 +58,15 @@ int sk_endpoint_parse(const char *text, uint16_t port_default, sk_endpoint *out)
     return 0;
 }
 
+bool sk_endpoint_dial(const sk_endpoint *endpoint, const sk_socket_address *address, sk_stream *stream,
+                      sk_streams *streams, const sk_stream_ops *ops)
+{
+    if (!sk_stream_dial(stream, streams, ops, address)) return false;
+    sk_tls *tls = endpoint->credentials.tls;
+    if (tls) sk_stream_secure(stream, sk_tls_session_open(tls, SK_TLS_CLIENT, endpoint->host));
+    return true;
+}
+
 static void put_request(sk_buffer *out, size_t argc, const sk_slice *argv)
 {
     sk_buffer_printf(out, "*%zu\r\n", argc);
@@ -176,7 +185,7 @@ static int try_addresses(sk_remote *remote, const char *why)
     for (; remote->address; remote->address = remote->address->ai_next) {
         sk_socket_address address = {.size = remote->address->ai_addrlen};
         memcpy(&address.bytes, remote->address->ai_addr, address.size);
-        if (sk_stream_dial(&remote->stream, &remote->streams, &stream_ops, &address)) {
+        if (sk_endpoint_dial(&remote->endpoint, &address, &remote->stream, &remote->streams, &stream_ops)) {
             remote->socket = remote->stream.fd;
             return 0;
         }
@@ -218,8 +227,8 @@ int sk_remote_ready(sk_remote *remote, short events)
     sk_stream_ready(stream, events);
     if (stream->state != SK_STREAM_BROKEN) return 0;
     if (remote->address) {
+        remote->address = stream->tls_failed ? NULL : remote->address->ai_next;
         close_stream(remote);
-        remote->address = remote->address->ai_next;
         return try_addresses(remote, stream->why);
     }
     if (stream->ended) return fail(remote, SK_ECONNECT, "the server closed the connection");

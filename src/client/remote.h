@@ -31,6 +31,7 @@ enum {
 // How to log in. No request is sent before the server has accepted the password. If it refuses, every request gets that
 // refusal as its reply.
 typedef struct sk_credentials {
+    sk_tls *tls;          // NULL: plain TCP
     const char *user;     // NULL: the default user
     const char *password; // NULL: no AUTH is sent
 } sk_credentials;
@@ -66,6 +67,10 @@ sk_ns sk_client_now(void);
 // The result has no credentials.
 int sk_endpoint_parse(const char *text, uint16_t port_default, sk_endpoint *out);
 
+// Dials `address`, which is one of the endpoint's, with TLS if its credentials say so. The endpoint must outlive the
+// stream.
+bool sk_endpoint_dial(const sk_endpoint *endpoint, const sk_socket_address *address, sk_stream *stream,
+                      sk_streams *streams, const sk_stream_ops *ops);
 // Appends the AUTH request for credentials that have a password.
 void sk_credentials_put(const sk_credentials *credentials, sk_buffer *out);
 

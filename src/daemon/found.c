@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "crypto/sha256.h"
+#include "daemon/security_config.h"
 #include "net/address.h"
 
 void sk_found_format(const sk_cluster_id *id, char out[SK_CLUSTER_TEXT_MAX])
@@ -140,7 +141,13 @@ void sk_found_command(const sk_settings *settings, const sk_identity *identity, 
     sk_buffer_append_text(out, "skeind --dir ");
     append_word(out, settings->dir);
     sk_buffer_printf(out, " --bind %s --peer-bind %s --peer-port %u", bind, bind, (unsigned)own.port);
-    if (!sk_address_is_loopback(bind)) sk_buffer_append_text(out, " --allow-open yes");
+    if (*settings->tls_dir) {
+        sk_buffer_append_text(out, " --tls-dir ");
+        append_word(out, settings->tls_dir);
+    }
+    char tls_dir[SK_TLS_PATH_MAX];
+    if (!sk_address_is_loopback(bind) && !sk_settings_tls_dir(settings, tls_dir))
+        sk_buffer_append_text(out, " --allow-open yes");
     unsigned port = shares_machine(identity, &own) ? own.port < 64536 ? own.port + 1000u : own.port - 1000u
                                                    : (unsigned)settings->port;
     if (port != PORT_DEFAULT) sk_buffer_printf(out, " --port %u", port);

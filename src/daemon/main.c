@@ -16,6 +16,8 @@
 #include "daemon/node_config.h"
 #include "daemon/notify.h"
 #include "daemon/options.h"
+#include "daemon/sandbox.h"
+#include "daemon/security_config.h"
 #include "net/address.h"
 #include "host/clock.h"
 #include "host/disk.h"
@@ -295,13 +297,14 @@ static void hear_signals(int how)
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGHUP);
     sigprocmask(how, &set, NULL);
 }
 
 // Descriptors that clients may not use: for the loop, log segments, snapshots, peer links and handshakes.
 static rlim_t descriptors_reserved(const sk_settings *settings)
 {
-    enum { LOOP = 32, SNAPSHOTS = 16, PEERS = 2 * SK_NODES_MAX + 16, SEGMENTS_BESIDES = 4 };
+    enum { LOOP = 32, SNAPSHOTS = 16, PEERS = 2 * SK_NODES_MAX + SK_PORT_PENDING_MAX, SEGMENTS_BESIDES = 4 };
     uint16_t port;
     const char *bind;
     rlim_t http = sk_settings_http(settings, &port, &bind) ? 3 * SK_HTTP_CONNECTIONS_MAX : 0; // each has a socket pair
@@ -344,8 +347,10 @@ static void say_start(const daemon_state *daemon)
            settings->space_memory_max, settings->clients_max, settings->clients_memory_max, settings->request_size_max,
            settings->client_output_max, settings->forward_bytes_max, settings->log_memory_max,
            settings->peer_output_max, settings->log_size_max, 2 * settings->log_size_max);
-    if (!sk_address_is_loopback(settings->bind) || !sk_address_is_loopback(settings->peer_bind)) {
-        sk_log(daemon->log, SK_LOG_WARN, "msg=\"open to the network without TLS or a password, as allow-open says\"");
+    if (settings->allow_open &&
+        (!sk_address_is_loopback(settings->bind) || !sk_address_is_loopback(settings->peer_bind))) {
+        sk_log(daemon->log, SK_LOG_WARN,
+               "msg=\"allow-open is set: other machines are served even without TLS or users\"");
     }
 }
 
@@ -360,6 +365,7 @@ static int listen_ports(daemon_state *daemon)
                              .alone = daemon->identity.founder_count <= 1,
                              .self = daemon->identity.node,
                              .power_supply = settings->power_supply,
+                             .security = sk_settings_security_config(settings),
                              .clients_max = (uint32_t)settings->clients_max,
                              .peer_output_max = settings->peer_output_max,
                              .stop_timeout = settings->stop_timeout};
@@ -441,6 +447,8 @@ static int run_daemon(daemon_state *daemon)
     if (!status) status = listen_http(daemon);
     if (status) return status;
     say_start(daemon);
+    const char *why = sk_sandbox_enter(daemon->options.settings.seccomp);
+    if (why) sk_log(daemon->log, SK_LOG_WARN, "msg=\"running without a seccomp filter\" why=\"%s\"", why);
     return serve(daemon);
 }
 

@@ -43,6 +43,13 @@ typedef struct sk_settings {
     bool allow_open;
     bool peers_fixed;
 
+    char tls_dir[240];
+    char tls_version_min[8];
+    bool tls_on_loopback, tls_auth_clients;
+    uint64_t logins_max;
+    sk_ns first_byte_timeout, handshake_timeout, login_timeout;
+    char seccomp[8];
+
     enum sk_log_level log_level;
     sk_ns request_timeout;
     sk_ns stop_timeout;

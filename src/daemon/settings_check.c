@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "daemon/security_config.h"
 #include "daemon/settings.h"
 #include "daemon/units.h"
 #include "host/http/exporter.h"
@@ -113,13 +114,28 @@ static int check_bind(const sk_settings *settings, const char *key, const char *
         return refuse(problem, size, "%s: '%s' is not an address of this machine (write an IP address, or localhost)",
                       key, host);
     }
-    if (sk_address_is_loopback(host) || settings->allow_open) return 0;
-    return refuse(problem, size,
-                  "%s: %s can be reached from other machines, and there is no TLS and no password yet: "
-                  "whoever reaches it may "
-                  "read and change everything (keep 127.0.0.1, or, on a network you trust wholly, set "
-                  "allow-open = yes)",
-                  key, host);
+    char dir[SK_TLS_PATH_MAX];
+    if (sk_address_is_loopback(host) || settings->allow_open || sk_settings_tls_dir(settings, dir)) return 0;
+    return refuse(
+        problem, size,
+        "%s: %s can be reached from other machines, so it needs TLS and users. Run `skein pki init ADDRESS --dir %s`, "
+        "start skeind, then `redis-cli -h %s -p %u ACL SETUSER default '>PASSWORD'` (or, on a network that you trust "
+        "entirely, set allow-open = yes)",
+        key, host, dir, host, (unsigned)settings->port);
+}
+
+static int check_security(const sk_settings *settings, char *problem, size_t size)
+{
+    char dir[SK_TLS_PATH_MAX];
+    if ((settings->tls_on_loopback || settings->tls_auth_clients) && !sk_settings_tls_dir(settings, dir))
+        return refuse(problem, size, "tls-on-loopback and tls-auth-clients need TLS: run `skein pki init --dir %s`",
+                      dir);
+    if (strcmp(settings->tls_version_min, "1.2") != 0 && strcmp(settings->tls_version_min, "1.3") != 0)
+        return refuse(problem, size, "tls-version-min: '%s' is neither 1.2 nor 1.3", settings->tls_version_min);
+    const char *mode = settings->seccomp;
+    if (strcmp(mode, "deny") != 0 && strcmp(mode, "kill") != 0 && strcmp(mode, "off") != 0)
+        return refuse(problem, size, "seccomp: '%s' is none of deny, kill, off", mode);
+    return 0;
 }
 
 static int check_addresses(const sk_settings *settings, char *problem, size_t size)
@@ -200,6 +216,7 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
 {
     if (!*settings->dir) return refuse(problem, size, "dir: is empty (name the directory for this node's data)");
     int error = check_addresses(settings, problem, size);
+    if (!error) error = check_security(settings, problem, size);
     if (!error) error = check_cluster(settings, problem, size);
     if (!error) error = check_monitoring(settings, problem, size);
     if (error) return error;

@@ -8,11 +8,13 @@
 #include "host/state.h"
 
 #define HALF_CLOSED_MAX (10 * SK_S)
+#define TOO_MANY        "max number of clients reached"
 
 typedef struct client_connection {
     sk_stream stream; // first: the node's handle is a pointer to it
     sk_client_port *port;
-    sk_client *client; // NULL: the node has forgotten it
+    sk_client *client; // NULL: not opened yet, or the node has forgotten it
+    char address[SK_ADDRESS_TEXT_MAX];
     sk_list link;
 } client_connection;
 
@@ -21,18 +23,51 @@ static client_connection *connection_of(const sk_stream *stream)
     return SK_CONTAINER(stream, client_connection, stream);
 }
 
+static void deny(sk_stream *stream, const char *code, const char *why)
+{
+    sk_buffer reply = {0};
+    sk_buffer_printf(&reply, "-%s %s\r\n", code, why);
+    sk_stream_finish(stream, &reply);
+}
+
+static void notice_login(sk_stream *stream)
+{
+    if (stream->limits) sk_stream_trust(stream);
+}
+
 // ---- Stream callbacks ----
+
+static void on_opened(sk_stream *stream)
+{
+    client_connection *one = connection_of(stream);
+    sk_host *host = one->port->host;
+    sk_host_input(host);
+    const char *why = sk_security_denies(&host->security, stream, SK_PORT_CLIENT, false);
+    if (why) {
+        deny(stream, "DENIED", why);
+        return;
+    }
+    one->client = sk_node_client_open(host->node, one, one->address);
+    if (!one->client) {
+        deny(stream, "ERR", TOO_MANY);
+        return;
+    }
+    notice_login(stream);
+}
 
 static size_t on_receive(sk_stream *stream, sk_slice input)
 {
     const client_connection *one = connection_of(stream);
     sk_host_input(one->port->host);
-    return sk_node_client_receive(one->port->host->node, one->client, input);
+    size_t used = sk_node_client_receive(one->port->host->node, one->client, input);
+    notice_login(stream);
+    return used;
 }
 
 static bool is_full(const sk_stream *stream)
 {
-    return sk_node_client_stalled(connection_of(stream)->client);
+    const sk_client *client = connection_of(stream)->client;
+    return client && sk_node_client_stalled(client);
 }
 
 static bool may_grow(sk_stream *stream)
@@ -69,9 +104,10 @@ static void on_ended(sk_stream *stream)
 
 static void on_closed(sk_stream *stream, const char *why)
 {
-    (void)why;
     client_connection *one = connection_of(stream);
     sk_host *host = one->port->host;
+    if (stream->tls_failed)
+        sk_log(host->sink, SK_LOG_WARN, "msg=\"TLS with a client failed\" from=%s why=\"%s\"", one->address, why);
     if (one->client && host->node) {
         sk_host_input(host);
         sk_node_client_gone(host->node, one->client);
@@ -83,6 +119,7 @@ static void on_closed(sk_stream *stream, const char *why)
 
 static const sk_stream_ops stream_ops = {
     .first_read = 8 * 1024,
+    .opened = on_opened,
     .receive = on_receive,
     .full = is_full,
     .may_grow = may_grow,
@@ -96,11 +133,13 @@ static const sk_stream_ops stream_ops = {
 
 void sk_client_port_output(void *handle, sk_buffer *out)
 {
+    notice_login(handle);
     sk_stream_send(handle, out);
 }
 
 void sk_client_port_close_client(void *handle, sk_buffer *out)
 {
+    notice_login(handle);
     connection_of(handle)->client = NULL;
     sk_stream_finish(handle, out);
 }
@@ -114,35 +153,29 @@ void sk_client_port_resume_client(void *handle)
 
 static void on_accepted(void *owner, int fd, const sk_socket_address *from)
 {
-    static const char too_many[] = "-ERR max number of clients reached\r\n";
+    static const char too_many[] = "-ERR " TOO_MANY "\r\n";
     sk_client_port *port = owner;
     sk_host *host = port->host;
     if (fd < 0) {
         sk_node_lacks_descriptors(host->node);
         return;
     }
-    char address[SK_ADDRESS_TEXT_MAX];
-    sk_address_format(from, address);
-    client_connection *one = sk_alloc_zeroed(sizeof *one);
-    if (port->count < port->count_max) {
-        sk_host_input(host);
-        one->client = sk_node_client_open(host->node, one, address);
-    }
-    if (!one->client) {
+    if (port->count >= port->count_max) {
         (void)sk_socket_send(fd, too_many, sizeof too_many - 1);
         sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: clients-max is reached\" clients=%u", port->count);
         close(fd);
-        sk_free(one);
         return;
     }
+    client_connection *one = sk_alloc_zeroed(sizeof *one);
     one->port = port;
+    sk_address_format(from, one->address);
     if (!sk_stream_accept(&one->stream, &host->streams, &stream_ops, fd)) {
-        sk_node_client_gone(host->node, one->client);
         sk_free(one);
         return;
     }
     sk_list_push_back(&port->connections, &one->link);
     port->count++;
+    sk_security_admit(&host->security, &one->stream, SK_PORT_CLIENT, from);
 }
 
 void sk_client_port_open(sk_client_port *port, sk_host *host, int listener, uint32_t count_max)

@@ -47,6 +47,11 @@ static void face_peer_measured(sk_node_host *interface, sk_node_id peer, sk_ns r
     sk_peers_measured(&host_of(interface)->peers, peer, round_trip);
 }
 
+static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
+{
+    sk_security_describe(&host_of(interface)->security, out);
+}
+
 static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
 {
     if (sk_http_port_owns(handle)) sk_http_port_output(handle, out);
@@ -95,6 +100,7 @@ static void face_metrics(sk_node_host *interface, sk_buffer *out)
 {
     const sk_host *host = host_of(interface);
     sk_metric_single(out, "skein_http_requests_total", host->http.requests, "Well-formed HTTP requests.");
+    sk_security_metrics(&host->security, out);
     if (!host->exporter.tracer) return;
     sk_metric_single(out, "skein_spans_exported_total", host->exporter.exported, "Spans that the collector took.");
     sk_metric_single(out, "skein_spans_dropped_total", host->exporter.lost + host->exporter.tracer->dropped,
@@ -107,6 +113,7 @@ static const sk_node_host_ops host_ops = {
     .peer_send = face_peer_send,
     .peer_cut = face_peer_cut,
     .peer_measured = face_peer_measured,
+    .tls_facts = face_tls_facts,
     .client_output = face_client_output,
     .client_close = face_client_close,
     .client_resume = face_client_resume,
@@ -228,6 +235,10 @@ void sk_host_stop(sk_host *host)
 static void on_signal(uv_signal_t *handle, int number)
 {
     sk_host *host = handle->data;
+    if (number == SIGHUP) {
+        if (host->running) sk_security_reload(&host->security);
+        return;
+    }
     sk_log(host->sink, SK_LOG_INFO, "msg=\"%s\" signal=%s", host->stopping ? "stopping at once" : "stopping",
            number == SIGTERM ? "SIGTERM" : "SIGINT");
     sk_host_stop(host);
@@ -235,9 +246,9 @@ static void on_signal(uv_signal_t *handle, int number)
 
 int sk_host_watch_signals(sk_host *host)
 {
-    static const int numbers[2] = {SIGTERM, SIGINT};
+    static const int numbers[3] = {SIGTERM, SIGINT, SIGHUP};
     SK_ASSERT(!host->signals_watched);
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < 3; i++) {
         uv_signal_init(&host->loop, &host->signals[i]);
         host->signals[i].data = host;
         if (uv_signal_start(&host->signals[i], on_signal, numbers[i])) return SK_EIO;
@@ -277,6 +288,8 @@ err_after_host:
 int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, size_t problem_size)
 {
     SK_ASSERT(!host->listening);
+    if (sk_security_open(&host->security, &config->security, config->self, host->sink, problem, problem_size))
+        return SK_EINVAL;
     uint16_t client_port = config->client_port, peer_port = config->peer_port;
     int peers = -1;
     int clients = sk_socket_listen(config->client_bind, &client_port, problem, problem_size);
@@ -293,6 +306,7 @@ int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, s
     host->peer_port = config->alone ? 0 : peer_port;
     host->listening = true;
     sk_streams_open(&host->streams, &host->loop);
+    sk_security_start(&host->security, &host->streams);
     sk_client_port_open(&host->clients, host, clients, config->clients_max);
     sk_peers_open(&host->peers, host, peers);
     return 0;
@@ -315,14 +329,16 @@ void sk_host_close(sk_host *host)
     if (host->listening) {
         sk_client_port_close(&host->clients);
         sk_peers_close(&host->peers);
+        sk_security_stop(&host->security);
         sk_streams_close(&host->streams);
     }
     uv_close((uv_handle_t *)&host->deadline_poll, NULL);
     uv_close((uv_handle_t *)&host->check, NULL);
     uv_close((uv_handle_t *)&host->again, NULL);
     uv_close((uv_handle_t *)&host->stop_timer, NULL);
-    for (int i = 0; host->signals_watched && i < 2; i++) uv_close((uv_handle_t *)&host->signals[i], NULL);
+    for (int i = 0; host->signals_watched && i < 3; i++) uv_close((uv_handle_t *)&host->signals[i], NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
+    sk_security_close(&host->security);
     int error = uv_loop_close(&host->loop);
     SK_ASSERT(error == 0);
     close(host->deadline_fd);

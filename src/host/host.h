@@ -7,12 +7,13 @@
 //     arm the deadline, only when it moved; nothing armed, nothing polled: no wake-up
 // so everything read in one iteration is one batch for the log.
 //
-// An idle client costs its handle (under 400 bytes) plus the node's state for it. Only unfinished requests and unsent
-// replies hold buffers; all reads share one (stream.h).
+// An idle client costs its handle (about 500 bytes without TLS) plus the node's state for it. Only unfinished requests
+// and unsent replies hold buffers; all reads share one (stream.h).
 #ifndef SK_HOST_HOST_H
 #define SK_HOST_HOST_H
 
 #include <uv.h>
+#include "host/security.h"
 #include "net/address.h"
 #include "node/node.h"
 
@@ -30,6 +31,7 @@ typedef struct sk_host_config {
     sk_founder addresses[SK_FOUNDERS_MAX];
     uint32_t address_count;
     const char *power_supply; // the folder with the batteries; NULL: none
+    sk_security_config security;
     uint32_t clients_max;
     size_t peer_output_max;
     sk_ns stop_timeout;
@@ -60,7 +62,7 @@ void sk_host_trace(sk_host *host, const char *url, uint64_t one_in);
 typedef bool sk_host_watch(void *context);
 void sk_host_set_watch(sk_host *host, sk_host_watch *watch, void *context);
 
-// SIGTERM and SIGINT stop the host from now on, the second at once.
+// SIGTERM and SIGINT stop the host from now on, the second at once. SIGHUP reloads the certificates.
 int sk_host_watch_signals(sk_host *host);
 // Whether a DNS lookup is running. It cannot be cancelled, so close would block.
 bool sk_host_looking_up(const sk_host *host);

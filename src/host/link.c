@@ -103,6 +103,7 @@ static void on_hello(sk_link *link, const sk_frame *frame)
             sk_link_cut(link, why);
         } else {
             link->state = SK_LINK_UP;
+            sk_stream_trust(&link->stream);
             sk_stream_expire(&link->stream, 0, NULL);
         }
     }
@@ -149,6 +150,7 @@ static size_t on_receive(sk_stream *stream, sk_slice input)
 static void on_opened(sk_stream *stream)
 {
     sk_link *link = link_of(stream);
+    if (!link->dialled) return;
     link->state = SK_LINK_GREETING;
     sk_stream_expire(stream, link->setup->hello_timeout_ms * SK_MS, "it sent no hello in time");
     send_hello(link);

@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "net/socket.h"
 
-enum { BURST = 64, PAUSE_MS = 200 };
+enum { BURST = 16, PAUSE_MS = 200 };
 
 static void on_pause_over(uv_timer_t *timer)
 {

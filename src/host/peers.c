@@ -9,7 +9,6 @@
 #include "net/socket.h"
 
 enum {
-    HANDSHAKES_MAX = 16,
     BACKOFF_MIN_MS = 50,
     BACKOFF_MAX_MS = 1000,
     SECOND_BACKOFF_MIN_MS = 1000, // for the node with the higher number
@@ -99,6 +98,11 @@ static void remember_address(sk_host_peer *peer, const sk_link *link, const sk_h
 
 static const char *judge(sk_peers *peers, const sk_link *link, const sk_hello *hello)
 {
+    uint32_t certified = link->stream.tls ? sk_tls_other(link->stream.tls).node : hello->node;
+    if (certified != hello->node) {
+        snprintf(peers->why, sizeof peers->why, "node %u has the certificate of node %u", hello->node, certified);
+        return peers->why;
+    }
     if (hello->node == peers->host->config.self) return "it is this node itself: check the addresses in peers";
     if (link->peer && link->peer != hello->node) {
         snprintf(peers->why, sizeof peers->why, "node %u answers there: check the addresses in peers", hello->node);
@@ -139,7 +143,6 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
         sk_link_cut(other, quietly);
     }
     peer->trying = NULL;
-    if (!link->dialled) peers->handshakes--;
     uv_timer_stop(&peer->retry);
     peer->link = link;
     link->peer = peer->id;
@@ -184,7 +187,6 @@ static void on_closed(sk_link *link, const char *why)
         if (!told) say_no_link(peer, link->address, why);
         schedule(peer);
     } else if (!link->dialled && link->since == 0) {
-        peers->handshakes--;
         if (!told)
             sk_log(sink, SK_LOG_WARN, "msg=\"connection to the peer port refused\" from=%s why=\"%s\"", link->address,
                    why);
@@ -205,6 +207,8 @@ static void dial(sk_host_peer *peer, const sk_socket_address *to)
     own_hello(peer->peers, &own);
     peer->trying = sk_link_dial(&peer->peers->setup, to, &own);
     if (peer->trying) {
+        sk_tls *tls = peer->peers->host->security.tls;
+        if (tls) sk_stream_secure(&peer->trying->stream, sk_tls_session_open(tls, SK_TLS_PEER_DIALS, NULL));
         peer->trying->peer = peer->id;
         sk_list_push_back(&peer->peers->links, &peer->trying->siblings);
     } else {
@@ -284,17 +288,6 @@ static void schedule(sk_host_peer *peer)
 
 // ---- Accepting ----
 
-// Closes the oldest connection without a hello, so that silent ones cannot lock out a real peer.
-static void crowd_out(sk_peers *peers)
-{
-    for (sk_list *at = peers->links.next; at != &peers->links; at = at->next) {
-        sk_link *link = SK_CONTAINER(at, sk_link, siblings);
-        if (link->dialled || link->state != SK_LINK_GREETING) continue;
-        sk_link_cut(link, "too many connections without a hello");
-        return;
-    }
-}
-
 static void on_accepted(void *owner, int fd, const sk_socket_address *from)
 {
     sk_peers *peers = owner;
@@ -302,13 +295,12 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         sk_node_lacks_descriptors(peers->host->node);
         return;
     }
-    if (peers->handshakes >= HANDSHAKES_MAX) crowd_out(peers);
     sk_hello own;
     own_hello(peers, &own);
     sk_link *link = sk_link_accepted(&peers->setup, fd, from, &own);
     if (!link) return;
     sk_list_push_back(&peers->links, &link->siblings);
-    peers->handshakes++;
+    sk_security_admit(&peers->host->security, &link->stream, SK_PORT_PEER, from);
 }
 
 // ---- Life cycle ----
@@ -325,6 +317,7 @@ void sk_peers_open(sk_peers *peers, sk_host *host, int listener)
                                    .out_max = config->peer_output_max,
                                    .hello_timeout_ms = HELLO_TIMEOUT_MS,
                                    .connect_timeout_ms = CONNECT_TIMEOUT_MS};
+    if (host->security.tls) peers->setup.hello_timeout_ms += (uint32_t)(config->security.clients.handshake / SK_MS);
     sk_prng_init(&peers->prng, sk_random_u64());
     sk_list_init(&peers->links);
     if (peers->alone) return;

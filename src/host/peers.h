@@ -45,8 +45,7 @@ struct sk_peers {
     sk_link_setup setup;
     sk_prng prng;
     bool closing;
-    uint32_t handshakes; // accepted, no hello yet
-    sk_list links;       // all
+    sk_list links; // all
     size_t count;
     sk_host_peer list[2 * SK_NODES_MAX]; // a hello may add peers a turn before the node removes the old ones
     char why[SK_LINK_WHY_MAX];

@@ -28,7 +28,7 @@ struct sk_host {
     sk_ns armed; // SK_NEVER: disarmed
     sk_ns armed_at;
 
-    uv_signal_t signals[2];
+    uv_signal_t signals[3];
     bool signals_watched;
     uv_timer_t stop_timer;
     bool listening, running, stopping, stopped_clean;
@@ -38,6 +38,7 @@ struct sk_host {
 
     uint16_t client_port, peer_port;
     sk_streams streams;
+    sk_security security;
     sk_client_port clients;
     sk_peers peers;
     sk_http_port http;

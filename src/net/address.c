@@ -80,6 +80,14 @@ bool sk_address_is_loopback(const char *host)
     return IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr);
 }
 
+void sk_address_host(const sk_socket_address *address, uint8_t out[16])
+{
+    const char *bytes = (const char *)&address->bytes;
+    memcpy(out, (uint8_t[12]){[10] = 0xff, 0xff}, 12);
+    if (address->bytes.ss_family == AF_INET) memcpy(out + 12, bytes + offsetof(struct sockaddr_in, sin_addr), 4);
+    else memcpy(out, bytes + offsetof(struct sockaddr_in6, sin6_addr), 16);
+}
+
 void sk_address_join(const char *host, uint16_t port, char out[SK_ADDRESS_TEXT_MAX])
 {
     bool v6 = strchr(host, ':') != NULL;

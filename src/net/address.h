@@ -27,6 +27,8 @@ bool sk_address_numeric(const char *host, uint16_t port, sk_socket_address *out)
 // 127.0.0.0/8, ::1 and localhost: nobody outside this machine can reach it.
 bool sk_address_is_loopback(const char *host);
 bool sk_address_is_any(const char *host); // 0.0.0.0 or ::, which can be bound but not dialled
+// The address without its port, as IPv6; IPv4 is mapped.
+void sk_address_host(const sk_socket_address *address, uint8_t out[16]);
 // host:port of a socket address, as parse takes it.
 void sk_address_format(const sk_socket_address *address, char out[SK_ADDRESS_TEXT_MAX]);
 // The same from a host and a port as configured.

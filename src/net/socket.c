@@ -93,6 +93,19 @@ int sk_socket_error(int fd)
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) ? errno : error;
 }
 
+bool sk_socket_is_local(int fd)
+{
+    static const uint8_t loopback[13] = {[10] = 0xff, 0xff, 127};
+    sk_socket_address from = {.size = sizeof from.bytes}, to = from;
+    uint8_t source[16], destination[16];
+    if (getpeername(fd, (struct sockaddr *)&from.bytes, &from.size)) return false;
+    sk_address_host(&from, source);
+    if (!memcmp(source, loopback, sizeof loopback)) return true;
+    if (getsockname(fd, (struct sockaddr *)&to.bytes, &to.size)) return false;
+    sk_address_host(&to, destination);
+    return !memcmp(source, destination, sizeof source);
+}
+
 void sk_socket_tune_peer(int fd)
 {
     set_int(fd, SOL_SOCKET, SO_KEEPALIVE, 1);

@@ -17,6 +17,8 @@ int sk_socket_accept(int listener, sk_socket_address *from);
 // Begins to connect; finished when writable and sk_socket_error is 0. A descriptor or SK_ECONNECT.
 int sk_socket_connect(const sk_socket_address *to);
 int sk_socket_error(int fd); // pending errno; 0: none
+// Whether an accepted connection comes from this machine: from loopback, or from the address that it goes to.
+bool sk_socket_is_local(int fd);
 // For links between nodes: a silently dead peer is noticed within about five seconds.
 void sk_socket_tune_peer(int fd);
 // Lowers the least retransmission timeout from Linux's 200 ms to two round trips, but not below 20 ms. False: the

@@ -14,10 +14,25 @@ struct sk_socket_batch {
     struct io_uring ring;
 };
 
+// A seccomp filter does not see what goes through a ring, so the ring itself allows only sending and receiving.
+static bool open_ring(struct io_uring *ring)
+{
+    struct io_uring_restriction only[] = {{.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_SEND},
+                                          {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_RECV}};
+    if (io_uring_queue_init(SK_SOCKET_BATCH_MAX, ring, IORING_SETUP_R_DISABLED)) return false;
+    // liburing 2.3 does not export its wrappers for these two.
+    unsigned fd = (unsigned)ring->ring_fd;
+    if (!io_uring_register(fd, IORING_REGISTER_RESTRICTIONS, only, 2) &&
+        !io_uring_register(fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0))
+        return true;
+    io_uring_queue_exit(ring);
+    return false;
+}
+
 sk_socket_batch *sk_socket_batch_open(bool ring)
 {
     sk_socket_batch *batch = sk_alloc_zeroed(sizeof *batch);
-    batch->is_ring = ring && io_uring_queue_init(SK_SOCKET_BATCH_MAX, &batch->ring, 0) == 0;
+    batch->is_ring = ring && open_ring(&batch->ring);
     return batch;
 }
 

@@ -18,6 +18,8 @@ enum {
     OUT_KEEP = 4 * 1024,
     // Sent bytes are removed in steps of this size, so that a long remainder is rarely moved.
     CONSUME_MIN = 256 * 1024,
+    ENCRYPT_MAX = 96 * 1024, // how far encryption may be ahead of the socket
+    RECHECK_STEP = 2,
 };
 
 #define ENDING_MAX    (5 * SK_S)
@@ -27,6 +29,21 @@ _Static_assert(INPUTS_SIZE >= (int)SK_STREAM_READ_MAX && PREFIX_MAX < (int)SK_ST
 
 static const char broke[] = "the connection broke";
 
+typedef struct sk_stream_limits {
+    sk_budget_entry entry;
+    sk_stream *stream;
+} sk_stream_limits;
+
+static sk_stream *stream_of(const sk_budget_entry *entry)
+{
+    return SK_CONTAINER(entry, sk_stream_limits, entry)->stream;
+}
+
+static size_t encrypted_unsent(const sk_stream *stream)
+{
+    return stream->tls ? stream->tls->wire.size : 0;
+}
+
 // ---- Polling ----
 
 static void on_poll(uv_poll_t *handle, int status, int events);
@@ -35,9 +52,11 @@ static void on_poll(uv_poll_t *handle, int status, int events);
 static void want(sk_stream *stream)
 {
     if (stream->state == SK_STREAM_BROKEN) return;
-    int events = stream->out || stream->state == SK_STREAM_CONNECTING ? UV_WRITABLE : 0;
-    bool reads = stream->state == SK_STREAM_LINGERING;
+    int events = stream->out || encrypted_unsent(stream) || stream->state == SK_STREAM_CONNECTING ? UV_WRITABLE : 0;
+    bool reads = stream->state == SK_STREAM_LINGERING || stream->state == SK_STREAM_HANDSHAKE;
     if (stream->state == SK_STREAM_OPEN) reads = !stream->ended && !(stream->ops->full && stream->ops->full(stream));
+    const sk_budget_entry *entry = stream->limits ? &stream->limits->entry : NULL;
+    if (entry && (entry->received >= SK_BUDGET_INPUT_MAX || !sk_list_empty(&entry->waiting))) reads = false;
     if (reads) events |= UV_READABLE;
     else if (stream->state == SK_STREAM_OPEN && stream->ops->hung_up && !stream->hung_up) events |= UV_DISCONNECT;
     if (events == stream->events) return;
@@ -60,6 +79,8 @@ void sk_stream_deinit(sk_stream *stream)
     SK_ASSERT(stream->state == SK_STREAM_BROKEN);
     sk_buffer_deinit(&stream->in);
     sk_buffer_deinit(&stream->own);
+    sk_tls_session_close(stream->tls);
+    stream->tls = NULL;
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -69,11 +90,34 @@ static void on_closed(uv_handle_t *handle)
     stream->ops->closed(stream, stream->why);
 }
 
+void sk_stream_trust(sk_stream *stream)
+{
+    if (!stream->limits) return;
+    sk_budget_remove(&stream->limits->entry);
+    sk_free(stream->limits);
+    stream->limits = NULL;
+    want(stream);
+}
+
+// One attempt to send close_notify or an alert. Unsent data before it would have to go first, so then there is none.
+static void end_tls(sk_stream *stream)
+{
+    sk_tls_session *tls = stream->tls;
+    if (!tls || stream->state == SK_STREAM_LINGERING || (tls->wire.size && !tls->failure)) return;
+    sk_tls_end(tls);
+    if (tls->wire.size) (void)sk_socket_send(stream->fd, tls->wire.data, tls->wire.size);
+    sk_buffer_clear(&tls->wire);
+}
+
 void sk_stream_cut(sk_stream *stream, const char *why)
 {
     if (stream->state == SK_STREAM_BROKEN) return;
+    end_tls(stream);
     stream->state = SK_STREAM_BROKEN;
-    stream->why = why;
+    stream->tls_failed = stream->tls && stream->tls->failure;
+    stream->why = stream->tls_failed ? stream->tls->failure : why;
+    sk_stream_trust(stream);
+    sk_list_remove(&stream->secured);
     stream->out = NULL;
     sk_list_remove(&stream->reading);
     sk_list_remove(&stream->sending);
@@ -82,6 +126,25 @@ void sk_stream_cut(sk_stream *stream, const char *why)
     if (stream->streams->loop) uv_close((uv_handle_t *)&stream->poll, on_closed);
     close(stream->fd);
     stream->fd = -1;
+}
+
+static void refuse(const sk_budget_entry *entry, enum sk_close_reason reason)
+{
+    sk_stream_cut(stream_of(entry), sk_budget_count(entry->budget, reason));
+}
+
+// Returns how many connections are left in it.
+static uint32_t sweep_budget(sk_budget *budget, sk_ns now)
+{
+    for (size_t i = 0; i < SK_BUDGET_SOURCES; i++) {
+        sk_list *entries = &budget->sources[i].entries, *next;
+        for (sk_list *at = entries->next; at != entries; at = next) {
+            next = at->next;
+            const sk_budget_entry *entry = SK_CONTAINER(at, sk_budget_entry, link);
+            if (entry->until <= now) refuse(entry, entry->timeout);
+        }
+    }
+    return budget->count;
 }
 
 static void on_sweep(uv_timer_t *timer)
@@ -94,7 +157,15 @@ static void on_sweep(uv_timer_t *timer)
         sk_stream *stream = SK_CONTAINER(at, sk_stream, expiring);
         if (stream->until <= now) sk_stream_cut(stream, stream->why);
     }
-    if (sk_list_empty(&streams->deadlines)) uv_timer_stop(timer);
+    uint32_t limited = 0;
+    for (sk_list *at = streams->budgets.next; at != &streams->budgets; at = at->next)
+        limited += sweep_budget(SK_CONTAINER(at, sk_budget, link), now);
+    if (!limited && sk_list_empty(&streams->deadlines)) uv_timer_stop(timer);
+}
+
+static void start_sweeping(sk_streams *streams)
+{
+    if (!uv_is_active((uv_handle_t *)&streams->sweep)) uv_timer_start(&streams->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
 }
 
 void sk_stream_expire(sk_stream *stream, sk_ns within, const char *why)
@@ -105,16 +176,19 @@ void sk_stream_expire(sk_stream *stream, sk_ns within, const char *why)
     stream->until = uv_hrtime() + within;
     stream->why = why;
     sk_list_push_back(&streams->deadlines, &stream->expiring);
-    if (!uv_is_active((uv_handle_t *)&streams->sweep)) uv_timer_start(&streams->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
+    start_sweeping(streams);
 }
 
 static void linger(sk_stream *stream)
 {
+    end_tls(stream);
+    stream->state = SK_STREAM_LINGERING;
+    stream->out = NULL;
+    sk_list_remove(&stream->sending);
     if (stream->ended || shutdown(stream->fd, SHUT_WR)) {
         sk_stream_cut(stream, broke);
         return;
     }
-    stream->state = SK_STREAM_LINGERING;
     sk_stream_expire(stream, LINGERING_MAX, broke);
     want(stream);
 }
@@ -130,7 +204,8 @@ void sk_stream_finish(sk_stream *stream, sk_buffer *last)
     sk_list_remove(&stream->reading);
     sk_list_remove(&stream->offered);
     sk_buffer_deinit(&stream->in);
-    if (stream->own.size <= stream->written) { // less: the owner discarded its pending output
+    if (stream->own.size < stream->written) stream->written = stream->own.size; // the owner discarded its output
+    if (stream->own.size == stream->written && !encrypted_unsent(stream)) {
         linger(stream);
         return;
     }
@@ -141,9 +216,39 @@ void sk_stream_finish(sk_stream *stream, sk_buffer *last)
 
 // ---- Sending ----
 
+static size_t plain_unsent(const sk_stream *stream)
+{
+    return stream->out && stream->out->size > stream->written ? stream->out->size - stream->written : 0;
+}
+
 size_t sk_stream_unsent(const sk_stream *stream)
 {
-    return stream->out ? stream->out->size - stream->written : 0;
+    return plain_unsent(stream) + encrypted_unsent(stream);
+}
+
+// What this stream sends next. False: it was cut.
+static bool prepare_send(sk_stream *stream, sk_socket_operation *operation)
+{
+    size_t size = plain_unsent(stream);
+    if (stream->limits && stream->out && stream->limits->entry.sent + stream->out->size > SK_BUDGET_OUTPUT_MAX) {
+        refuse(&stream->limits->entry, SK_CLOSE_output);
+        return false;
+    }
+    *operation = (sk_socket_operation){
+        .fd = stream->fd, .bytes = size ? stream->out->data + stream->written : NULL, .size = size};
+    sk_tls_session *tls = stream->tls;
+    if (!tls) return true;
+    if (size && !tls->wire.size) {
+        if (size > ENCRYPT_MAX) size = ENCRYPT_MAX;
+        if (!sk_tls_encrypt(tls, sk_slice_make(operation->bytes, size))) {
+            sk_stream_cut(stream, broke);
+            return false;
+        }
+        stream->written += size;
+    }
+    operation->bytes = tls->wire.data;
+    operation->size = tls->wire.size;
+    return true;
 }
 
 // Handles the result of a send.
@@ -154,8 +259,15 @@ static void sent(sk_stream *stream, ssize_t result)
         sk_stream_cut(stream, broke);
         return;
     }
-    if (result > 0) stream->written += (size_t)result;
-    if (stream->written < out->size) {
+    if (result > 0 && !stream->tls) stream->written += (size_t)result;
+    else if (result > 0 && (size_t)result < stream->tls->wire.size)
+        sk_buffer_consume(&stream->tls->wire, (size_t)result);
+    else if (result > 0) sk_buffer_deinit(&stream->tls->wire);
+    if (!out) {
+        want(stream);
+        return;
+    }
+    if (sk_stream_unsent(stream)) {
         if (stream->written >= CONSUME_MIN && stream->written >= out->size / 4) {
             sk_buffer_consume(out, stream->written);
             stream->written = 0;
@@ -163,6 +275,7 @@ static void sent(sk_stream *stream, ssize_t result)
         want(stream);
         return;
     }
+    if (stream->limits) stream->limits->entry.sent += out->size;
     sk_buffer_reset(out, OUT_KEEP);
     stream->written = 0;
     stream->out = NULL;
@@ -184,9 +297,7 @@ void sk_streams_send(sk_streams *streams)
         while (count < SK_SOCKET_BATCH_MAX && !sk_list_empty(&streams->sends)) {
             sk_stream *stream = SK_CONTAINER(streams->sends.next, sk_stream, sending);
             sk_list_remove(&stream->sending);
-            writers[count] = stream;
-            list[count++] = (sk_socket_operation){
-                .fd = stream->fd, .bytes = stream->out->data + stream->written, .size = sk_stream_unsent(stream)};
+            if (prepare_send(stream, &list[count])) writers[count++] = stream;
         }
         sk_socket_batch_send(streams->batch, list, count);
         for (size_t i = 0; i < count; i++) {
@@ -203,19 +314,41 @@ void sk_stream_send(sk_stream *stream, sk_buffer *out)
     queue(&stream->streams->sends, &stream->sending);
 }
 
+// Sends what TLS has produced, outside the batch.
+static void send_now(sk_stream *stream)
+{
+    SK_ASSERT(!stream->out);
+    sent(stream, sk_socket_send(stream->fd, stream->tls->wire.data, stream->tls->wire.size));
+}
+
+// Returns how many of the bytes were taken, or SK_EAGAIN or SK_EIO.
+static ssize_t write_some(sk_stream *stream, sk_slice bytes)
+{
+    if (!stream->tls) return sk_socket_send(stream->fd, bytes.data, bytes.size);
+    size_t taken = 0;
+    while (taken < bytes.size && !stream->tls->wire.size) {
+        size_t size = bytes.size - taken < ENCRYPT_MAX ? bytes.size - taken : ENCRYPT_MAX;
+        if (!sk_tls_encrypt(stream->tls, sk_slice_make(bytes.data + taken, size))) return SK_EIO;
+        send_now(stream);
+        if (stream->state == SK_STREAM_BROKEN) return SK_EIO;
+        taken += size;
+    }
+    return (ssize_t)taken;
+}
+
 void sk_stream_write(sk_stream *stream, sk_slice bytes)
 {
     if (stream->state != SK_STREAM_OPEN) return;
     SK_ASSERT(!stream->out || stream->out == &stream->own);
     size_t taken = 0;
     if (!stream->out) {
-        ssize_t result = sk_socket_send(stream->fd, bytes.data, bytes.size);
+        ssize_t result = write_some(stream, bytes);
         if (result == SK_EIO) {
             sk_stream_cut(stream, broke);
             return;
         }
         if (result > 0) taken = (size_t)result;
-        if (taken == bytes.size) return;
+        if (taken == bytes.size && !encrypted_unsent(stream)) return;
         stream->out = &stream->own;
     }
     sk_buffer_append(&stream->own, bytes.data + taken, bytes.size - taken);
@@ -280,35 +413,120 @@ static bool prepare_read(sk_stream *stream, uint8_t *room, sk_read *read, sk_soc
     sk_buffer *in = &stream->in;
     *read = (sk_read){.stream = stream};
     *operation = (sk_socket_operation){.fd = stream->fd};
-    if (in->size > PREFIX_MAX) {
-        if (stream->ops->may_grow && !stream->ops->may_grow(stream)) return false;
+    if (in->size > PREFIX_MAX && stream->ops->may_grow && !stream->ops->may_grow(stream)) return false;
+    if (stream->tls) {
+        operation->bytes = room;
+        operation->size = read_size(stream);
+    } else if (in->size > PREFIX_MAX) {
         operation->bytes = sk_buffer_reserve(in, LONG_READ);
         operation->size = in->capacity - in->size;
-        return true;
+    } else {
+        if (in->size) memcpy(room, in->data, in->size);
+        read->start = room;
+        operation->bytes = room + in->size;
+        operation->size = read_size(stream) - in->size;
     }
-    if (in->size) memcpy(room, in->data, in->size);
-    read->start = room;
-    operation->bytes = room + in->size;
-    operation->size = read_size(stream) - in->size;
-    return true;
+    size_t allowed = stream->limits ? SK_BUDGET_INPUT_MAX - stream->limits->entry.received : SIZE_MAX;
+    if (operation->size > allowed) operation->size = allowed;
+    return allowed > 0;
+}
+
+static void open_now(sk_stream *stream)
+{
+    stream->state = SK_STREAM_OPEN;
+    if (stream->tls) queue(&stream->streams->checked, &stream->secured);
+    if (stream->ops->opened) stream->ops->opened(stream);
+    want(stream);
+}
+
+static void on_tls_failure(sk_stream *stream)
+{
+    if (stream->state == SK_STREAM_HANDSHAKE && stream->limits) {
+        sk_budget_count(stream->limits->entry.budget, SK_CLOSE_handshake_failed);
+        linger(stream); // so that the alert arrives
+    } else {
+        sk_stream_cut(stream, broke);
+    }
+}
+
+static void decrypt(sk_stream *stream, sk_slice input)
+{
+    sk_tls_session *tls = stream->tls;
+    sk_buffer *shared = &stream->streams->plain;
+    size_t kept = stream->in.size;
+    sk_buffer_clear(shared);
+    // The second condition: it provokes alerts and does not read them.
+    if (!sk_tls_decrypt(tls, input, kept ? &stream->in : shared) || tls->wire.size > 2 * ENCRYPT_MAX) {
+        on_tls_failure(stream);
+        return;
+    }
+    if (tls->ended) shutdown(stream->fd, SHUT_RD); // the next read finds the end, as without TLS
+    if (tls->wire.size && !stream->out) send_now(stream);
+    if (stream->state == SK_STREAM_HANDSHAKE && tls->established) open_now(stream);
+    if (stream->state != SK_STREAM_OPEN) return;
+    if (shared->size) offer_fresh(stream, shared->data, shared->size);
+    else if (stream->in.size > kept) offer_kept(stream);
 }
 
 static void received(const sk_read *read, const sk_socket_operation *operation)
 {
     sk_stream *stream = read->stream;
     ssize_t got = operation->result;
-    if (stream->state == SK_STREAM_BROKEN || got == SK_EAGAIN) return;
-    if (got == SK_EIO) {
+    if (stream->state == SK_STREAM_BROKEN) return;
+    if (got == SK_EAGAIN) {
+        // nothing came
+    } else if (got == SK_EIO) {
         sk_stream_cut(stream, broke);
-    } else if (got == 0) {
+    } else if (got == 0 || (stream->tls && stream->tls->ended)) {
         on_end(stream);
+    } else if (stream->tls) {
+        if (stream->state <= SK_STREAM_OPEN) decrypt(stream, sk_slice_make(operation->bytes, (size_t)got));
     } else if (stream->state == SK_STREAM_OPEN && read->start) {
         offer_fresh(stream, read->start, (size_t)(operation->bytes - read->start) + (size_t)got);
     } else if (stream->state == SK_STREAM_OPEN) {
         stream->in.size += (size_t)got;
         offer_kept(stream);
     }
+    if (stream->limits && got > 0) {
+        stream->limits->entry.received += (size_t)got;
+        if (stream->state == SK_STREAM_OPEN)
+            sk_budget_advance(&stream->limits->entry, SK_CLOSE_login_timeout, uv_hrtime());
+    }
     want(stream);
+}
+
+static sk_ns processor_time(void)
+{
+    struct timespec used = {0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (sk_ns)used.tv_sec * SK_S + (sk_ns)used.tv_nsec;
+}
+
+static void on_resume(uv_timer_t *timer)
+{
+    // Only there to wake the loop.
+}
+
+// Gives accepted handshakes their input, as far as each port's share of time allows.
+static void run_handshakes(sk_streams *streams)
+{
+    bool waiting = false;
+    for (sk_list *at = streams->budgets.next; at != &streams->budgets; at = at->next) {
+        sk_budget *budget = SK_CONTAINER(at, sk_budget, link);
+        sk_ns now = budget->waiting_count ? uv_hrtime() : 0;
+        for (const sk_budget_entry *entry; (entry = sk_budget_next(budget, now));) {
+            sk_ns before = processor_time();
+            sk_read read;
+            sk_socket_operation operation;
+            if (!prepare_read(stream_of(entry), streams->inputs, &read, &operation)) continue;
+            sk_socket_batch_receive(streams->batch, &operation, 1);
+            received(&read, &operation);
+            sk_budget_charge(budget, processor_time() - before, now);
+        }
+        waiting = waiting || budget->waiting_count;
+    }
+    if (waiting) uv_timer_start(&streams->resume, on_resume, 1, 1);
+    else if (streams->loop) uv_timer_stop(&streams->resume);
 }
 
 // Streams that are offered again meanwhile wait for the next round.
@@ -344,6 +562,7 @@ void sk_streams_receive(sk_streams *streams)
         sk_socket_batch_receive(streams->batch, list, count);
         for (size_t i = 0; i < count; i++) received(&reads[i], &list[i]);
     }
+    run_handshakes(streams);
     offer_again(streams);
 }
 
@@ -366,9 +585,33 @@ static void on_connected(sk_stream *stream)
         sk_stream_cut(stream, strerror(error));
         return;
     }
-    stream->state = SK_STREAM_OPEN;
+    if (!stream->tls) {
+        open_now(stream);
+        return;
+    }
+    stream->state = SK_STREAM_HANDSHAKE;
+    decrypt(stream, (sk_slice){0});
     want(stream);
-    if (stream->ops->opened) stream->ops->opened(stream);
+}
+
+// An accepted stream has input during its handshake. The first byte shows whether it is TLS at all.
+static void on_handshake_input(sk_stream *stream)
+{
+    sk_budget_entry *entry = &stream->limits->entry;
+    uint8_t first = SK_TLS_FIRST_BYTE;
+    if (!entry->received && recv(stream->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) != 1) {
+        queue(&stream->streams->reads, &stream->reading); // finds the end or the error
+    } else if (first == SK_TLS_FIRST_BYTE) {
+        sk_budget_advance(entry, SK_CLOSE_handshake_timeout, uv_hrtime());
+        sk_budget_wait(entry);
+        want(stream);
+    } else if (stream->plain_allowed) {
+        sk_tls_session_close(stream->tls);
+        stream->tls = NULL;
+        open_now(stream);
+    } else {
+        refuse(entry, SK_CLOSE_no_tls);
+    }
 }
 
 static void on_poll(uv_poll_t *handle, int status, int events)
@@ -379,8 +622,11 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     } else if (status < 0) {
         sk_stream_cut(stream, broke);
     } else {
-        if (stream->out && (events & UV_WRITABLE)) queue(&stream->streams->sends, &stream->sending);
-        if (events & UV_READABLE) queue(&stream->streams->reads, &stream->reading);
+        if ((stream->out || encrypted_unsent(stream)) && (events & UV_WRITABLE))
+            queue(&stream->streams->sends, &stream->sending);
+        bool limited_handshake = stream->state == SK_STREAM_HANDSHAKE && stream->limits;
+        if ((events & UV_READABLE) && limited_handshake) on_handshake_input(stream);
+        else if (events & UV_READABLE) queue(&stream->streams->reads, &stream->reading);
     }
     if (events & UV_DISCONNECT) {
         on_hang_up(stream);
@@ -415,6 +661,7 @@ static bool begin(sk_stream *stream, sk_streams *streams, const sk_stream_ops *o
     sk_list_init(&stream->sending);
     sk_list_init(&stream->offered);
     sk_list_init(&stream->expiring);
+    sk_list_init(&stream->secured);
     want(stream);
     return true;
 }
@@ -430,6 +677,44 @@ bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops 
     return fd >= 0 && begin(stream, streams, ops, fd, SK_STREAM_CONNECTING);
 }
 
+void sk_stream_limit(sk_stream *stream, sk_budget *budget, const sk_socket_address *from)
+{
+    SK_ASSERT(stream->state == SK_STREAM_OPEN && !stream->limits);
+    const sk_budget_entry *victim = sk_budget_victim(budget);
+    if (victim) refuse(victim, SK_CLOSE_crowded);
+    stream->limits = sk_alloc(sizeof *stream->limits);
+    stream->limits->stream = stream;
+    sk_budget_add(budget, &stream->limits->entry, from, uv_hrtime());
+    if (sk_list_empty(&budget->link)) sk_list_push_back(&stream->streams->budgets, &budget->link);
+    start_sweeping(stream->streams);
+}
+
+void sk_stream_secure(sk_stream *stream, sk_tls_session *session)
+{
+    SK_ASSERT(!stream->tls && (stream->state == SK_STREAM_CONNECTING || stream->state == SK_STREAM_OPEN));
+    stream->tls = session;
+    if (stream->state == SK_STREAM_OPEN) stream->state = SK_STREAM_HANDSHAKE;
+    want(stream);
+}
+
+// ---- All streams ----
+
+void sk_streams_recheck_begin(sk_streams *streams)
+{
+    while (!sk_list_empty(&streams->checked)) queue(&streams->unchecked, streams->checked.next);
+}
+
+bool sk_streams_recheck_step(sk_streams *streams)
+{
+    for (int i = 0; i < RECHECK_STEP && !sk_list_empty(&streams->unchecked); i++) {
+        sk_stream *stream = SK_CONTAINER(streams->unchecked.next, sk_stream, secured);
+        queue(&streams->checked, &stream->secured);
+        const char *why = sk_tls_recheck(stream->tls);
+        if (why) sk_stream_cut(stream, why);
+    }
+    return !sk_list_empty(&streams->unchecked);
+}
+
 void sk_streams_open(sk_streams *streams, uv_loop_t *loop)
 {
     *streams = (sk_streams){.loop = loop, .batch = sk_socket_batch_open(loop != NULL)};
@@ -438,7 +723,12 @@ void sk_streams_open(sk_streams *streams, uv_loop_t *loop)
     sk_list_init(&streams->sends);
     sk_list_init(&streams->offers);
     sk_list_init(&streams->deadlines);
-    if (loop) uv_timer_init(loop, &streams->sweep);
+    sk_list_init(&streams->budgets);
+    sk_list_init(&streams->checked);
+    sk_list_init(&streams->unchecked);
+    if (!loop) return;
+    uv_timer_init(loop, &streams->resume);
+    uv_timer_init(loop, &streams->sweep);
     streams->sweep.data = streams;
 }
 
@@ -446,6 +736,8 @@ void sk_streams_close(sk_streams *streams)
 {
     SK_ASSERT(sk_list_empty(&streams->reads) && sk_list_empty(&streams->sends) && sk_list_empty(&streams->deadlines));
     if (streams->loop) uv_close((uv_handle_t *)&streams->sweep, NULL);
+    if (streams->loop) uv_close((uv_handle_t *)&streams->resume, NULL);
+    sk_buffer_deinit(&streams->plain);
     sk_socket_batch_close(streams->batch);
     sk_free(streams->inputs);
 }

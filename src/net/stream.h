@@ -6,6 +6,8 @@
 //     CONNECTING --connected--> OPEN --finish--> ENDING --all is sent--> LINGERING --it ended, or a second--> BROKEN
 //                                |--------------------- cut, an error, a deadline ------------------------------^
 //
+// With TLS, HANDSHAKE comes before OPEN, and the owner sees only plain text.
+//
 // All streams of a loop are read together before a turn and written together after it, many with one system call
 // (socket_batch.h). A program without a libuv loop polls the descriptor itself: see the end of this file.
 //
@@ -21,7 +23,9 @@
 #include "base/list.h"
 #include "base/time.h"
 #include "net/address.h"
+#include "net/budget.h"
 #include "net/socket_batch.h"
+#include "tls/session.h"
 
 typedef struct sk_stream sk_stream;
 
@@ -34,12 +38,16 @@ typedef struct sk_streams {
     sk_list offers;       // to be offered their input again
     sk_list deadlines;
     uv_timer_t sweep; // runs while any stream has a deadline
+    sk_list budgets;
+    uv_timer_t resume;          // runs while handshakes wait for their budget
+    sk_buffer plain;            // where input is decrypted to
+    sk_list checked, unchecked; // streams with TLS: see sk_streams_recheck_begin
 } sk_streams;
 
 // The owner's callbacks. Only `receive` and `closed` are required.
 typedef struct sk_stream_ops {
     size_t first_read;                 // size of a read when no input is buffered
-    void (*opened)(sk_stream *stream); // a dialled one is connected
+    void (*opened)(sk_stream *stream); // it was CONNECTING or in its HANDSHAKE, and is OPEN now
     // Gets all unconsumed input and returns how much of it was consumed.
     size_t (*receive)(sk_stream *stream, sk_slice input);
     // True pauses reading until sk_stream_offer.
@@ -54,7 +62,14 @@ typedef struct sk_stream_ops {
 } sk_stream_ops;
 
 enum { SK_STREAM_READ_MAX = 64 * 1024 }; // of first_read
-enum sk_stream_state { SK_STREAM_CONNECTING, SK_STREAM_OPEN, SK_STREAM_ENDING, SK_STREAM_LINGERING, SK_STREAM_BROKEN };
+enum sk_stream_state {
+    SK_STREAM_CONNECTING,
+    SK_STREAM_HANDSHAKE,
+    SK_STREAM_OPEN,
+    SK_STREAM_ENDING,
+    SK_STREAM_LINGERING,
+    SK_STREAM_BROKEN
+};
 
 struct sk_stream {
     uv_poll_t poll;
@@ -65,13 +80,17 @@ struct sk_stream {
     uint8_t events; // polled for
     bool ended;     // by the other side
     bool hung_up;
-    sk_buffer in;   // unconsumed input
-    sk_buffer *out; // what is being sent: the owner's buffer, or `own`; NULL: nothing
+    bool tls_failed;                 // that is why it is BROKEN
+    bool plain_allowed;              // an accepted stream that does not begin like TLS goes on without it
+    sk_tls_session *tls;             // NULL: plain
+    struct sk_stream_limits *limits; // NULL: trusted
+    sk_buffer in;                    // unconsumed input
+    sk_buffer *out;                  // what is being sent: the owner's buffer, or `own`; NULL: nothing
     sk_buffer own;
     size_t written;  // of *out
     const char *why; // the reason for closing, now or at the deadline
     sk_ns until;
-    sk_list reading, sending, offered, expiring; // in the lists of sk_streams
+    sk_list reading, sending, offered, expiring, secured; // in the lists of sk_streams
 };
 
 void sk_streams_open(sk_streams *streams, uv_loop_t *loop);
@@ -84,6 +103,15 @@ bool sk_streams_wait(const sk_streams *streams); // whether a sk_stream_offer is
 bool sk_stream_accept(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, int fd);
 // False: errno says why, and nothing will be called.
 bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, const sk_socket_address *to);
+
+// Right after accept: the budget applies until sk_stream_trust. It must outlive the sk_streams.
+void sk_stream_limit(sk_stream *stream, sk_budget *budget, const sk_socket_address *from);
+void sk_stream_trust(sk_stream *stream); // harmless if it is trusted already
+// Right after dial or limit. Takes over the session.
+void sk_stream_secure(sk_stream *stream, sk_tls_session *session);
+// Cuts the streams whose certificate is no longer valid. Each step checks a few, and returns whether more are left.
+void sk_streams_recheck_begin(sk_streams *streams);
+bool sk_streams_recheck_step(sk_streams *streams);
 
 // Sends *out in the batch after the turn. Until `drained`, the owner may only append to it.
 void sk_stream_send(sk_stream *stream, sk_buffer *out);

@@ -20,6 +20,7 @@ MEMORY = 8 << 20
 SETTINGS = {"clients-memory-max": MEMORY, "clients-max": 40, "request-size-max": MEMORY}
 # Not provoked here: it takes more log than a short test writes, or a reader that never comes (test/unit/stderr_sink.c).
 ELSEWHERE = {"peer_behind", "log_unread", "majority_replaced"}  # the last: 72-directories
+ELSEWHERE |= {"certificate_expiring", "certificate_refused"}  # 57-tls
 
 
 def table():

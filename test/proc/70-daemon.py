@@ -67,9 +67,9 @@ def start_matrix(folder):
     """Security list 1: nothing but loopback without a plain word."""
     for key in ("--bind", "--peer-bind"):
         for address in ("0.0.0.0", "::", "192.0.2.1"):
-            expect(CONFIG, "no TLS and no password", key, address, "--dir", os.path.join(folder, "open"))
+            expect(CONFIG, "needs TLS and users", key, address, "--dir", os.path.join(folder, "open"))
     check(not os.path.exists(os.path.join(folder, "open")), "a refused start makes no directory")
-    expect(CONFIG, "no TLS", "--dir", folder, env={"SKEIN_BIND": "0.0.0.0"})
+    expect(CONFIG, "needs TLS", "--dir", folder, env={"SKEIN_BIND": "0.0.0.0"})
     expect(USAGE, "did you mean 'port'", "--prot", "1")
     expect(UNAVAILABLE, "cannot listen", "--dir", os.path.join(folder, "taken"), "--port", str(taken_port()))
     expect(CONFIG, "is not a directory", "--dir", "/dev/null")

@@ -252,7 +252,7 @@ static void open_addresses_are_refused(void **state)
     for (size_t i = 0; i < sizeof open / sizeof open[0]; i++) {
         snprintf(words, sizeof words, "--bind %s", open[i]);
         words_fail(words, SK_EXIT_CONFIG, "bind: ");
-        words_fail(words, SK_EXIT_CONFIG, "there is no TLS and no password yet");
+        words_fail(words, SK_EXIT_CONFIG, "it needs TLS and users");
         snprintf(words, sizeof words, "--peer-bind %s", open[i]);
         words_fail(words, SK_EXIT_CONFIG, "peer-bind: ");
         snprintf(words, sizeof words, "--bind %s --peer-bind %s --allow-open yes", open[i], open[i]);

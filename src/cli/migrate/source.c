@@ -41,7 +41,7 @@ static const char *unescape(char *text)
     return text;
 }
 
-static int open_server(sk_import_source *source, const char *url, const char *database)
+static int open_server(sk_import_source *source, const char *url, const char *database, bool tls)
 {
     sk_server *server = &source->server;
     char *host = source->url = strcpy(sk_alloc(strlen(url) + 1), url);
@@ -60,6 +60,11 @@ static int open_server(sk_import_source *source, const char *url, const char *da
     if (parse_database(source, database)) return server->code;
     if (sk_endpoint_parse(host, REDIS_PORT, &server->endpoint))
         return fail(source, SK_EXIT_USAGE, "the address must look like redis://192.168.1.10:6379");
+    sk_tls_problem problem;
+    if (tls && !(server->endpoint.credentials.tls = sk_tls_open(&(sk_tls_config){.allow_1_2 = true}, &problem))) {
+        sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text(problem.text));
+        return server->code;
+    }
     return sk_server_open(server);
 }
 
@@ -137,13 +142,12 @@ static int next_of_file(sk_import_source *source, uint64_t *position, sk_key_bat
 
 int sk_import_source_init(sk_import_source *source, const char *name, const char *database, const char *pattern)
 {
-    static const char scheme[] = "redis://";
+    static const char scheme[] = "redis://", secure[] = "rediss://";
     *source = (sk_import_source){.pattern = pattern};
     sk_server_init(&source->server);
-    if (strncmp(name, scheme, strlen(scheme)) == 0) return open_server(source, name + strlen(scheme), database);
-    if (strstr(name, "://"))
-        return fail(source, SK_EXIT_USAGE,
-                    "only redis:// is supported; for TLS, fetch a file with redis-cli --tls --rdb");
+    if (strncmp(name, scheme, strlen(scheme)) == 0) return open_server(source, name + strlen(scheme), database, false);
+    if (strncmp(name, secure, strlen(secure)) == 0) return open_server(source, name + strlen(secure), database, true);
+    if (strstr(name, "://")) return fail(source, SK_EXIT_USAGE, "only redis:// and rediss:// are supported");
     return parse_database(source, database) ? source->server.code : map_file(source, name);
 }
 
@@ -157,5 +161,6 @@ void sk_import_source_deinit(sk_import_source *source)
     if (source->mapped.size) munmap((void *)source->mapped.data, source->mapped.size);
     sk_rdb_file_deinit(&source->file);
     sk_server_deinit(&source->server);
+    sk_tls_close(source->server.endpoint.credentials.tls);
     sk_free(source->url);
 }

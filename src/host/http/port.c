@@ -165,6 +165,12 @@ static void take_head(http_connection *one)
     case SK_HTTP_TOO_LONG: refuse(one, "431 Request Header Fields Too Large", "the limit is 8192 bytes"); return;
     case SK_HTTP_WHOLE: break;
     }
+    sk_stream_trust(&one->stream); // from here on, this file's limits apply
+    const char *why = sk_security_denies(&port->host->security, &one->stream, SK_PORT_HTTP, false);
+    if (why) {
+        refuse(one, "403 Forbidden", why);
+        return;
+    }
     if (!port->library) port->library = sk_http_library_open();
     if (!port->library)
         refuse(one, "503 Service Unavailable", "HTTP needs libmicrohttpd (on Debian: apt install libmicrohttpd12)");
@@ -297,6 +303,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     sk_list_push_back(&port->connections, &one->link);
     port->count++;
     sk_stream_expire(&one->stream, head_time_max, "its request took too long");
+    sk_security_admit(&port->host->security, &one->stream, SK_PORT_HTTP, from);
 }
 
 void sk_http_port_open(sk_http_port *port, sk_host *host, int listener, const char *hosts)

@@ -69,6 +69,14 @@ static bool clocks_differ(sk_node *node)
     return wall.sure_ms && wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
 }
 
+static bool certificate_expiring(sk_node *node)
+{
+    sk_tls_facts tls = sk_node_host_tls(node->env.host);
+    if (!tls.on) return false;
+    int64_t soon = (int64_t)(sk_wall_look(&node->members).now_ms / 1000) + 30 * 86400;
+    return tls.certificate_expires < soon || tls.authority_expires < soon;
+}
+
 static bool is_there(sk_node *node, enum sk_trouble trouble)
 {
     switch (trouble) {
@@ -84,6 +92,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_majority_replaced: return majority_replaced(node);
     case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).now_ms != sk_wall_own_ms(&node->members);
     case SK_TROUBLE_clocks_differ: return clocks_differ(node);
+    case SK_TROUBLE_certificate_expiring: return certificate_expiring(node);
+    case SK_TROUBLE_certificate_refused: return sk_node_host_tls(node->env.host).reload_failed;
     case SK_TROUBLE_clients_memory:
         return node->clients.memory >= node->env.config.clients_memory_max - node->env.config.clients_memory_max / 8;
     case SK_TROUBLE_clients_max: return node->clients.count >= node->env.config.clients_max;

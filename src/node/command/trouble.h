@@ -23,6 +23,8 @@
       "lost)")                                                                                                         \
     X(clock_wrong, "its clock is wrong according to most other nodes: set it, preferably with NTP")                    \
     X(clocks_differ, "the nodes' clocks differ and no majority says which is right: set them, preferably with NTP")    \
+    X(certificate_expiring, "its certificate or its authority expires within 30 days: renew it (skein help pki)")      \
+    X(certificate_refused, "it could not reload its certificates and uses the old ones: its log says why")             \
     X(clients_memory,                                                                                                  \
       "its clients are close to their memory limit: find them with CLIENT LIST, or raise clients-memory-max")          \
     X(clients_max, "it has reached its connection limit: close some, or raise clients-max")                            \

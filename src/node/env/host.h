@@ -8,6 +8,13 @@
 
 typedef struct sk_node_host sk_node_host;
 
+typedef struct sk_tls_facts {
+    bool on;
+    bool reload_failed;                             // the last time; the certificates from before are in use
+    int64_t certificate_expires, authority_expires; // seconds since 1970
+    const char *authority;                          // its fingerprint
+} sk_tls_facts;
+
 typedef struct sk_node_host_ops {
     // Keep a link to this member from now on. Called again when its addresses change; they may be empty or invalid.
     // This and peer_removed are NULL in a host that does not dial.
@@ -15,6 +22,8 @@ typedef struct sk_node_host_ops {
     void (*peer_removed)(sk_node_host *host, sk_node_id peer); // close its link, and forget it
     // Sends whole frames, borrowed during the call. They are dropped if the link has gone.
     void (*peer_send)(sk_node_host *host, sk_node_id peer, sk_slice frames);
+    // NULL in a host without TLS: use sk_node_host_tls.
+    void (*tls_facts)(sk_node_host *host, sk_tls_facts *out);
     // Cuts the link. `why` is static text.
     void (*peer_cut)(sk_node_host *host, sk_node_id peer, const char *why);
     // The smoothed round trip to a linked peer, about once a second. May be NULL.
@@ -40,5 +49,12 @@ typedef struct sk_node_host_ops {
 struct sk_node_host {
     const sk_node_host_ops *ops;
 };
+
+static inline sk_tls_facts sk_node_host_tls(sk_node_host *host)
+{
+    sk_tls_facts facts = {0};
+    if (host->ops->tls_facts) host->ops->tls_facts(host, &facts);
+    return facts;
+}
 
 #endif

@@ -1,0 +1,30 @@
+#include "daemon/security_config.h"
+
+#include "tls/pki.h"
+
+enum { CLIENT_HANDSHAKE_PERCENT = 25 };
+
+bool sk_settings_tls_dir(const sk_settings *settings, char out[SK_TLS_PATH_MAX])
+{
+    if (*settings->tls_dir) snprintf(out, SK_TLS_PATH_MAX, "%s", settings->tls_dir);
+    else snprintf(out, SK_TLS_PATH_MAX, "%s/tls", settings->dir);
+    return *settings->tls_dir || sk_pki_has(settings->dir, "tls");
+}
+
+sk_security_config sk_settings_security_config(const sk_settings *settings)
+{
+    uint64_t half = (settings->clients_max + 1) / 2; // the rest is kept for clients that have logged in
+    sk_security_config config = {
+        .tls_1_2 = !strcmp(settings->tls_version_min, "1.2"),
+        .tls_on_loopback = settings->tls_on_loopback,
+        .client_certificates = settings->tls_auth_clients,
+        .allow_open = settings->allow_open,
+        .clients = {.connections = (uint32_t)(settings->logins_max < half ? settings->logins_max : half),
+                    .handshake_percent = CLIENT_HANDSHAKE_PERCENT,
+                    .first_byte = settings->first_byte_timeout,
+                    .handshake = settings->handshake_timeout,
+                    .login = settings->login_timeout},
+    };
+    if (!sk_settings_tls_dir(settings, config.tls_dir)) *config.tls_dir = 0;
+    return config;
+}

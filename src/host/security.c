@@ -1,0 +1,174 @@
+#include "host/security.h"
+
+#include <inttypes.h>
+
+#include "host/clock.h"
+#include "net/socket.h"
+#include "node/observe/metric.h"
+
+enum { REVIEW_MS = 3600 * 1000, OTHER_HANDSHAKE_PERCENT = 10 };
+
+// ---- Certificates ----
+
+static bool load(sk_security *security, sk_tls_problem *problem)
+{
+    const char *dir = security->config.tls_dir;
+    char authorities[SK_TLS_PATH_MAX + 16], certificate[SK_TLS_PATH_MAX + 16], key[SK_TLS_PATH_MAX + 16];
+    snprintf(authorities, sizeof authorities, "%s/" SK_TLS_AUTHORITIES, dir);
+    snprintf(certificate, sizeof certificate, "%s/" SK_TLS_NODE_CERT, dir);
+    snprintf(key, sizeof key, "%s/" SK_TLS_NODE_KEY, dir);
+    sk_tls_config config = {.authorities = authorities,
+                            .certificate = certificate,
+                            .key = key,
+                            .node = security->self,
+                            .allow_1_2 = security->config.tls_1_2};
+    if (security->tls ? !sk_tls_reload(security->tls, &config, problem)
+                      : !(security->tls = sk_tls_open(&config, problem)))
+        return false;
+    const sk_tls *tls = security->tls;
+    int64_t now = (int64_t)(sk_clock_wall_us() / 1000000);
+    sk_log(security->sink, SK_LOG_INFO, "msg=\"certificates loaded\" certificate=%s authority=%s days_left=%" PRId64,
+           tls->own.fingerprint, tls->authority.fingerprint, (tls->own.not_after - now) / SK_TLS_DAY_S);
+    if (now < tls->time_min)
+        sk_log(security->sink, SK_LOG_WARN,
+               "msg=\"the clock is earlier than this node's certificate: until it is set, expiry is judged by that "
+               "certificate's first day\"");
+    return true;
+}
+
+// A few connections in each turn, since every one costs a signature check.
+static void on_review_step(uv_timer_t *timer);
+
+static void on_review(uv_timer_t *timer)
+{
+    sk_security *security = timer->data;
+    sk_streams_recheck_begin(security->streams);
+    uv_timer_start(timer, on_review_step, 1, 1);
+}
+
+static void on_review_step(uv_timer_t *timer)
+{
+    sk_security *security = timer->data;
+    if (!sk_streams_recheck_step(security->streams)) uv_timer_start(timer, on_review, REVIEW_MS, 0);
+}
+
+void sk_security_reload(sk_security *security)
+{
+    if (!security->tls) {
+        sk_log(security->sink, SK_LOG_INFO, "msg=\"no certificates to reload: turning TLS on takes a restart\"");
+        return;
+    }
+    sk_tls_problem problem;
+    security->reload_failed = !load(security, &problem);
+    if (security->reload_failed)
+        sk_log(security->sink, SK_LOG_ERROR, "msg=\"certificates not reloaded: the old ones stay in use\" why=\"%s\"",
+               problem.text);
+    on_review(&security->review);
+}
+
+void sk_security_describe(const sk_security *security, sk_tls_facts *out)
+{
+    const sk_tls *tls = security->tls;
+    *out = (sk_tls_facts){0};
+    if (!tls) return;
+    *out = (sk_tls_facts){.on = true,
+                          .reload_failed = security->reload_failed,
+                          .certificate_expires = tls->own.not_after,
+                          .authority_expires = tls->authority.not_after,
+                          .authority = tls->authority.fingerprint};
+}
+
+// ---- Connections ----
+
+void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port port, const sk_socket_address *from)
+{
+    sk_stream_limit(stream, &security->budgets[port], from);
+    if (!security->tls) {
+        if (stream->ops->opened) stream->ops->opened(stream);
+        return;
+    }
+    enum sk_tls_role role = SK_TLS_SERVER; // a browser would ask its user for a certificate
+    if (port == SK_PORT_PEER) role = SK_TLS_PEER_ACCEPTS;
+    if (port == SK_PORT_CLIENT)
+        role = security->config.client_certificates ? SK_TLS_SERVER_REQUIRED : SK_TLS_SERVER_OPTIONAL;
+    sk_stream_secure(stream, sk_tls_session_open(security->tls, role, NULL));
+    stream->plain_allowed = port != SK_PORT_PEER;
+}
+
+const char *sk_security_denies(sk_security *security, const sk_stream *stream, enum sk_port port, bool has_users)
+{
+    if (security->tls && !stream->tls && (security->config.tls_on_loopback || !sk_socket_is_local(stream->fd))) {
+        sk_budget_count(&security->budgets[port], SK_CLOSE_no_tls);
+        return port == SK_PORT_HTTP ? "this port needs TLS: use https"
+                                    : "this port needs TLS: connect with --tls --cacert ca.crt";
+    }
+    if (has_users || security->config.allow_open || sk_socket_is_local(stream->fd)) return NULL;
+    sk_budget_count(&security->budgets[port], SK_CLOSE_no_users);
+    return "other machines are served only once every client has to log in: from the node's own machine, send ACL "
+           "SETUSER default '>PASSWORD'";
+}
+
+// ---- Metrics ----
+
+// Some authorities are valid until the year 9999.
+static sk_ns nanoseconds(int64_t seconds)
+{
+    return (uint64_t)seconds < UINT64_MAX / SK_S ? (sk_ns)seconds * SK_S : UINT64_MAX;
+}
+
+void sk_security_metrics(const sk_security *security, sk_buffer *out)
+{
+    static const char *const ports[SK_PORT_COUNT] = {"client", "peer", "http"};
+#define X(name, text) #name,
+    static const char *const reasons[] = {SK_CLOSE_REASONS(X)};
+#undef X
+    sk_metric metric = sk_metric_begin(out, "skein_connections_pending", "Connections that have not logged in yet.");
+    for (int port = 0; port < SK_PORT_COUNT; port++)
+        sk_metric_sample(&metric, security->budgets[port].count, "port=\"%s\"", ports[port]);
+    metric = sk_metric_begin(out, "skein_connections_refused_total", "Connections closed before they logged in.");
+    for (int port = 0; port < SK_PORT_COUNT; port++) {
+        for (int i = 0; i < SK_CLOSE_REASON_COUNT; i++)
+            sk_metric_sample(&metric, security->budgets[port].closed[i], "port=\"%s\",reason=\"%s\"", ports[port],
+                             reasons[i]);
+    }
+    if (!security->tls) return;
+    metric =
+        sk_metric_begin(out, "skein_certificate_expiry_timestamp_seconds", "When a certificate expires, since 1970.");
+    sk_metric_sample(&metric, nanoseconds(security->tls->own.not_after), "certificate=\"node\"");
+    sk_metric_sample(&metric, nanoseconds(security->tls->authority.not_after), "certificate=\"authority\"");
+}
+
+// ---- Life cycle ----
+
+int sk_security_open(sk_security *security, const sk_security_config *config, sk_node_id self, sk_log_sink *sink,
+                     char *problem, size_t problem_size)
+{
+    *security = (sk_security){.config = *config, .self = self, .sink = sink};
+    sk_budget_limits other = config->clients;
+    other.connections = SK_PORT_PENDING_MAX;
+    other.handshake_percent = OTHER_HANDSHAKE_PERCENT;
+    for (int port = 0; port < SK_PORT_COUNT; port++)
+        sk_budget_init(&security->budgets[port], port == SK_PORT_CLIENT ? &config->clients : &other, sk_random_u64());
+    sk_tls_problem why;
+    if (!*config->tls_dir || load(security, &why)) return 0;
+    snprintf(problem, problem_size, "tls-dir: %s", why.text);
+    return SK_EINVAL;
+}
+
+void sk_security_start(sk_security *security, sk_streams *streams)
+{
+    security->streams = streams;
+    uv_timer_init(streams->loop, &security->review);
+    security->review.data = security;
+    if (security->tls) uv_timer_start(&security->review, on_review, REVIEW_MS, 0);
+}
+
+void sk_security_stop(sk_security *security)
+{
+    uv_close((uv_handle_t *)&security->review, NULL);
+}
+
+void sk_security_close(sk_security *security)
+{
+    sk_tls_close(security->tls);
+}

@@ -1,0 +1,52 @@
+// TLS and budgets of a node's ports.
+//
+// SIGHUP reloads the certificates. After that, and every hour, the certificates of open connections are checked again.
+#ifndef SK_HOST_SECURITY_H
+#define SK_HOST_SECURITY_H
+
+#include "base/log.h"
+#include "net/stream.h"
+#include "node/env/host.h"
+
+enum sk_port { SK_PORT_CLIENT, SK_PORT_PEER, SK_PORT_HTTP, SK_PORT_COUNT };
+enum { SK_PORT_PENDING_MAX = 32 }; // connections before login, on the peer port and on the HTTP port
+
+typedef struct sk_security_config {
+    char tls_dir[SK_TLS_PATH_MAX]; // empty: no TLS
+    bool tls_1_2;
+    bool tls_on_loopback;     // local clients need TLS too
+    bool client_certificates; // are required on the client port
+    bool allow_open;          // remote clients need no users
+    sk_budget_limits clients; // the other ports have the same deadlines
+} sk_security_config;
+
+typedef struct sk_security {
+    sk_security_config config;
+    sk_node_id self;
+    sk_streams *streams;
+    sk_log_sink *sink;
+    sk_tls *tls; // NULL: off
+    bool reload_failed;
+    uv_timer_t review;
+    sk_budget budgets[SK_PORT_COUNT];
+} sk_security;
+
+// 0, or SK_EINVAL with `problem`.
+int sk_security_open(sk_security *security, const sk_security_config *config, sk_node_id self, sk_log_sink *sink,
+                     char *problem, size_t problem_size);
+void sk_security_start(sk_security *security, sk_streams *streams);
+void sk_security_stop(sk_security *security);
+void sk_security_close(sk_security *security); // once the loop has released all streams
+void sk_security_reload(sk_security *security);
+
+// Puts a stream that was just accepted under the port's budget until sk_stream_trust, and starts TLS if the node has
+// it.
+// The stream's `opened` is called when it can be used, which may be at once.
+void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port port, const sk_socket_address *from);
+// For an opened stream of the client or HTTP port: NULL, or why it is not served and what to do about that.
+const char *sk_security_denies(sk_security *security, const sk_stream *stream, enum sk_port port, bool has_users);
+
+void sk_security_describe(const sk_security *security, sk_tls_facts *out);
+void sk_security_metrics(const sk_security *security, sk_buffer *out);
+
+#endif

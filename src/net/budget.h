@@ -1,0 +1,83 @@
+// What the connections to one port may use before they have logged in. This is the bookkeeping; stream.c enforces it.
+//
+// Connections are grouped by source address. When there are too many, the source with the most loses its oldest, and
+// sources take turns at TLS handshakes. So a flood from a few machines displaces only its own connections.
+#ifndef SK_NET_BUDGET_H
+#define SK_NET_BUDGET_H
+
+#include "base/list.h"
+#include "base/time.h"
+#include "net/address.h"
+
+// Why connections were closed: the counter's name, and the text for the log.
+#define SK_CLOSE_REASONS(X)                                  \
+    X(crowded, "too many connections have not logged in")    \
+    X(first_byte_timeout, "it sent nothing in time")         \
+    X(handshake_timeout, "its TLS handshake took too long")  \
+    X(login_timeout, "it did not log in in time")            \
+    X(output, "it caused too much output before logging in") \
+    X(handshake_failed, "its TLS handshake failed")          \
+    X(no_tls, "it does not use TLS")                         \
+    X(no_users, "it is not local, and the cluster has no users")
+
+enum sk_close_reason {
+#define X(name, text) SK_CLOSE_##name,
+    SK_CLOSE_REASONS(X)
+#undef X
+        SK_CLOSE_REASON_COUNT
+};
+
+enum {
+    SK_BUDGET_SOURCES = 64,
+    SK_BUDGET_INPUT_MAX = 32 * 1024, // a handshake and one full TLS record; the rest is read after the login
+    SK_BUDGET_OUTPUT_MAX = 16 * 1024,
+};
+
+typedef struct sk_budget_limits {
+    uint32_t connections;
+    uint32_t handshake_percent;         // of the loop's time
+    sk_ns first_byte, handshake, login; // each counts from the end of the one before
+} sk_budget_limits;
+
+typedef struct sk_budget_source {
+    sk_list entries, waiting; // the oldest first
+    uint32_t count;
+} sk_budget_source;
+
+typedef struct sk_budget {
+    sk_budget_limits limits;
+    uint64_t seed;
+    uint32_t count, waiting_count;
+    uint32_t next_source;
+    sk_ns resume_at; // until then handshakes have had their share
+    sk_budget_source sources[SK_BUDGET_SOURCES];
+    uint64_t closed[SK_CLOSE_REASON_COUNT];
+    sk_list link; // for sk_streams
+} sk_budget;
+
+// One connection.
+typedef struct sk_budget_entry {
+    sk_budget *budget;
+    sk_budget_source *source;
+    sk_list link, waiting;
+    sk_ns until;
+    enum sk_close_reason timeout; // what `until` is the deadline for
+    size_t received, sent;
+} sk_budget_entry;
+
+// `seed` must be unpredictable: it decides which addresses share a group.
+void sk_budget_init(sk_budget *budget, const sk_budget_limits *limits, uint64_t seed);
+// Counts a closed connection and returns the reason's text.
+const char *sk_budget_count(sk_budget *budget, enum sk_close_reason reason);
+
+sk_budget_entry *sk_budget_victim(sk_budget *budget); // which must go before another is added; NULL: there is room
+void sk_budget_add(sk_budget *budget, sk_budget_entry *entry, const sk_socket_address *from, sk_ns now);
+void sk_budget_remove(sk_budget_entry *entry);
+// Starts the time for the handshake or the login, unless it has started.
+void sk_budget_advance(sk_budget_entry *entry, enum sk_close_reason timeout, sk_ns now);
+
+void sk_budget_wait(sk_budget_entry *entry);                     // it has input for its handshake
+sk_budget_entry *sk_budget_next(sk_budget *budget, sk_ns now);   // whose turn it is; NULL: nobody's yet
+void sk_budget_charge(sk_budget *budget, sk_ns cost, sk_ns now); // processor time of a step that began at `now`
+
+#endif

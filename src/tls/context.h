@@ -1,0 +1,34 @@
+// What one side's TLS connections share: its certificate and key, and the authorities that it trusts.
+//
+// TLS 1.3, and 1.2 only on request. There is no resumption, early data or renegotiation, so every connection's
+// certificate is checked against the authorities of the moment.
+#ifndef SK_TLS_CONTEXT_H
+#define SK_TLS_CONTEXT_H
+
+#include <stdbool.h>
+#include "tls/certificate.h"
+
+typedef struct sk_tls_config {
+    const char *authorities;       // a PEM file; NULL: the system's
+    const char *pin;               // instead: the fingerprint of the authority of the node that is dialled
+    const char *certificate, *key; // PEM files; NULL: none
+    uint32_t node;                 // the certificate must be this node's, and trusted; 0: it is not checked
+    bool allow_1_2;
+} sk_tls_config;
+
+typedef struct sk_tls {
+    struct ssl_ctx_st *context;
+    struct x509_store_st *authorities;
+    struct bio_method_st *transport; // made by the first session
+    const char *pin;
+    int64_t time_min;              // see verify.h
+    sk_certificate own, authority; // of a node: its certificate and the root above it
+} sk_tls;
+
+// NULL with `problem`. config->pin must outlive it.
+sk_tls *sk_tls_open(const sk_tls_config *config, sk_tls_problem *problem);
+// Reads the files again. Open sessions go on. After a failure nothing has changed.
+bool sk_tls_reload(sk_tls *tls, const sk_tls_config *config, sk_tls_problem *problem);
+void sk_tls_close(sk_tls *tls); // after its sessions; NULL is allowed
+
+#endif

@@ -1,0 +1,341 @@
+#include "tls/pki.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "tls/x509.h"
+
+enum { PUBLIC_KEY_MAX = 2048, HOSTS_MAX = 1024 };
+
+// ---- Files ----
+
+static const char *path_of(const char *dir, const char *name, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/%s", dir, name);
+    return out;
+}
+
+bool sk_pki_has(const char *dir, const char *name)
+{
+    char path[PATH_MAX];
+    return access(path_of(dir, name, path), F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
+
+// What root creates in the daemon's directory must belong to the daemon.
+static bool inherit_owner(int parent, int fd)
+{
+    struct stat status;
+    return geteuid() != 0 ||
+           (!fstat(parent, &status) && (status.st_uid == 0 || !fchown(fd, status.st_uid, status.st_gid)));
+}
+
+// Creates what is missing of the path. A descriptor, or -1 with errno.
+static int open_directory(const char *dir)
+{
+    char path[PATH_MAX], *rest = NULL;
+    snprintf(path, sizeof path, "%s", dir);
+    int fd = open(dir, O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0 || errno != ENOENT) return fd;
+    fd = open(*dir == '/' ? "/" : ".", O_DIRECTORY | O_CLOEXEC);
+    for (const char *name = strtok_r(path, "/", &rest); name && fd >= 0; name = strtok_r(NULL, "/", &rest)) {
+        int parent = fd;
+        bool made = mkdirat(parent, name, 0700) == 0;
+        fd = made || errno == EEXIST ? openat(parent, name, O_DIRECTORY | O_CLOEXEC | (made ? O_NOFOLLOW : 0)) : -1;
+        if (made && fd >= 0 && (!inherit_owner(parent, fd) || fsync(parent))) {
+            close(fd);
+            fd = -1;
+        }
+        close(parent);
+    }
+    return fd;
+}
+
+static bool write_file(const char *dir, const char *name, const sk_buffer *text, mode_t mode, sk_tls_problem *problem)
+{
+    char temporary[32];
+    snprintf(temporary, sizeof temporary, "%s.new", name);
+    int parent = open_directory(dir);
+    if (parent < 0) return sk_tls_fail(problem, "cannot create %s: %s", dir, strerror(errno));
+    unlinkat(parent, temporary, 0);
+    int fd = openat(parent, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    if (fd >= 0) errno = ENOSPC; // a short write sets none
+    bool ok = fd >= 0 && inherit_owner(parent, fd) && write(fd, text->data, text->size) == (ssize_t)text->size &&
+              !fsync(fd) && !renameat(parent, temporary, parent, name) && !fsync(parent);
+    if (!ok) sk_tls_fail(problem, "cannot write %s/%s: %s", dir, name, strerror(errno));
+    if (fd >= 0) close(fd);
+    close(parent);
+    return ok;
+}
+
+// ---- PEM text ----
+
+// Moves what was written to `bio` to `out`, and frees `bio`.
+static bool take_text(BIO *bio, bool written, sk_buffer *out, sk_tls_problem *problem)
+{
+    char *text = NULL;
+    long size = written ? sk_ssl.BIO_get_mem_data(bio, &text) : 0;
+    sk_buffer_append(out, text, (size_t)size);
+    sk_ssl.BIO_free(bio);
+    return written || sk_tls_fail(problem, "OpenSSL failed: %s", sk_openssl_reason());
+}
+
+static bool put_certificate(const X509 *certificate, sk_buffer *out, sk_tls_problem *problem)
+{
+    BIO *bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
+    return take_text(bio, bio && certificate && sk_ssl.PEM_write_bio_X509(bio, certificate), out, problem);
+}
+
+static bool put_list(const sk_x509_list *list, sk_buffer *out, sk_tls_problem *problem)
+{
+    for (int i = 0; sk_x509_at(list, i); i++) {
+        if (!put_certificate(sk_x509_at(list, i), out, problem)) return false;
+    }
+    return true;
+}
+
+static EVP_PKEY *make_key(sk_pki_bundle *bundle, sk_tls_problem *problem)
+{
+    if (!sk_x509_ready(problem)) return NULL;
+    EVP_PKEY *key = sk_ssl.EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    BIO *bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
+    if (take_text(bio, key && bio && sk_ssl.PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL), &bundle->key,
+                  problem)) {
+        bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
+        if (take_text(bio, bio && sk_ssl.PEM_write_bio_PUBKEY(bio, key), &bundle->public_key, problem)) return key;
+    }
+    sk_ssl.EVP_PKEY_free(key);
+    return NULL;
+}
+
+static EVP_PKEY *parse_public_key(const sk_buffer *text, sk_tls_problem *problem)
+{
+    BIO *bio = text->size <= PUBLIC_KEY_MAX ? sk_ssl.BIO_new_mem_buf(text->data, (int)text->size) : NULL;
+    EVP_PKEY *key = bio ? sk_ssl.PEM_read_bio_PUBKEY(bio, NULL, NULL, "") : NULL;
+    sk_ssl.BIO_free(bio);
+    if (!key) sk_tls_fail(problem, "the public key cannot be read");
+    return key;
+}
+
+// ---- Certificates ----
+
+typedef struct authority {
+    sk_x509_list *trusted;
+    X509 *issuer; // the one of them that `key` belongs to
+    EVP_PKEY *key;
+} authority;
+
+typedef struct profile {
+    const char *name;
+    int days;
+    const char *constraints, *usage, *purposes, *names; // extensions in OpenSSL's notation; NULL: left out
+} profile;
+
+static bool extend(X509 *certificate, X509 *issuer, int id, const char *value)
+{
+    if (!value) return true;
+    X509V3_CTX context = {0};
+    sk_ssl.X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
+    X509_EXTENSION *extension = sk_ssl.X509V3_EXT_nconf_nid(NULL, &context, id, value);
+    bool ok = extension && sk_ssl.X509_add_ext(certificate, extension, -1);
+    sk_ssl.X509_EXTENSION_free(extension);
+    return ok;
+}
+
+// Appends a certificate for `key`, self-signed if by->issuer is NULL. It starts a day ago, since clocks differ.
+static bool certify(const authority *by, const profile *what, EVP_PKEY *key, sk_buffer *out, sk_tls_problem *problem)
+{
+    if (time(NULL) < (by->issuer ? sk_x509_describe(by->issuer).not_before : SK_TLS_CLOCK_MIN))
+        return sk_tls_fail(problem, "set this machine's clock before it issues certificates");
+    X509 *made = sk_ssl.X509_new();
+    X509 *issuer = by->issuer ? by->issuer : made;
+    uint64_t serial;
+    bool ok = made && sk_ssl.X509_set_version(made, X509_VERSION_3) && sk_ssl.X509_set_pubkey(made, key) &&
+              sk_ssl.RAND_bytes((uint8_t *)&serial, sizeof serial) == 1 &&
+              sk_ssl.ASN1_INTEGER_set_uint64(sk_ssl.X509_get_serialNumber(made), serial) &&
+              sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notBefore(made), -1, 0, NULL) &&
+              sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notAfter(made), what->days, 0, NULL) &&
+              sk_ssl.X509_NAME_add_entry_by_NID(sk_ssl.X509_get_subject_name(made), NID_commonName, MBSTRING_ASC,
+                                                (const uint8_t *)what->name, -1, -1, 0) &&
+              sk_ssl.X509_set_issuer_name(made, sk_ssl.X509_get_subject_name(issuer));
+    ok = ok && extend(made, issuer, NID_basic_constraints, what->constraints) &&
+         extend(made, issuer, NID_key_usage, what->usage) && extend(made, issuer, NID_ext_key_usage, what->purposes) &&
+         extend(made, issuer, NID_subject_alt_name, what->names) &&
+         extend(made, issuer, NID_subject_key_identifier, "hash") &&
+         extend(made, issuer, NID_authority_key_identifier, by->issuer ? "keyid" : NULL) &&
+         sk_ssl.X509_sign(made, by->key, sk_ssl.EVP_sha256()) > 0;
+    ok = put_certificate(ok ? made : NULL, out, problem);
+    sk_ssl.X509_free(made);
+    return ok;
+}
+
+// The alternative names of a node, ending with NUL. Hosts may come from a joining node, so they are checked.
+static bool node_names(const sk_pki_subject *subject, sk_buffer *out, sk_tls_problem *problem)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+    char hosts[HOSTS_MAX], *rest = NULL;
+    if (snprintf(hosts, sizeof hosts, "%s", subject->hosts) >= HOSTS_MAX) return sk_tls_fail(problem, "too many hosts");
+    sk_buffer_printf(out, "URI:" SK_TLS_NODE_URI "%u,DNS:localhost,IP:127.0.0.1,IP:::1", subject->node);
+    for (const char *host = strtok_r(hosts, ",", &rest); host; host = strtok_r(NULL, ",", &rest)) {
+        struct in6_addr address;
+        bool numeric = inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
+        if (!numeric && host[strspn(host, allowed)])
+            return sk_tls_fail(problem, "a host must be a DNS name or an IP address, without a port");
+        sk_buffer_printf(out, ",%s:%s", numeric ? "IP" : "DNS", host);
+    }
+    sk_buffer_append_byte(out, 0);
+    return true;
+}
+
+static bool check_user(const char *user, sk_tls_problem *problem)
+{
+    size_t size = 0;
+    while (user[size] > ' ' && user[size] <= '~') size++;
+    return (size && size < SK_TLS_NAME_MAX && !user[size]) ||
+           sk_tls_fail(problem, "a user's name must be 1 to 64 ASCII characters without spaces");
+}
+
+// ---- The authority ----
+
+static void authority_deinit(authority *by)
+{
+    sk_x509_list_free(by->trusted);
+    if (by->key) sk_ssl.EVP_PKEY_free(by->key);
+}
+
+// Deinit it after a failure too.
+static bool authority_init(authority *by, const char *dir, sk_tls_problem *problem)
+{
+    char path[PATH_MAX];
+    *by = (authority){0};
+    if (!sk_pki_has(dir, SK_TLS_AUTHORITY_KEY))
+        return sk_tls_fail(
+            problem, "%s has no " SK_TLS_AUTHORITY_KEY ": certificates are issued where `skein pki init` was run", dir);
+    if (!(by->trusted = sk_x509_read(path_of(dir, SK_TLS_AUTHORITIES, path), problem))) return false;
+    if (!(by->key = sk_x509_read_key(path_of(dir, SK_TLS_AUTHORITY_KEY, path), problem))) return false;
+    for (int i = 0; (by->issuer = sk_x509_at(by->trusted, i)); i++) {
+        if (sk_ssl.X509_check_private_key(by->issuer, by->key)) return true;
+        sk_ssl.ERR_clear_error();
+    }
+    return sk_tls_fail(problem, "%s belongs to none of the certificates in " SK_TLS_AUTHORITIES, path);
+}
+
+bool sk_pki_add_authority(const char *dir, sk_tls_problem *problem)
+{
+    char path[PATH_MAX], name[SK_TLS_NAME_MAX];
+    sk_pki_bundle made = {0};
+    authority by = {.key = make_key(&made, problem)};
+    if (!by.key) {
+        sk_pki_bundle_deinit(&made);
+        return false;
+    }
+    uint32_t number = 0; // some clients tell authorities apart only by name
+    sk_ssl.RAND_bytes((uint8_t *)&number, sizeof number);
+    snprintf(name, sizeof name, "Skein authority %08x", number);
+    profile what = {.name = name,
+                    .days = SK_PKI_AUTHORITY_DAYS,
+                    .constraints = "critical,CA:TRUE,pathlen:0",
+                    .usage = "critical,keyCertSign,cRLSign"};
+    bool ok = !sk_pki_has(dir, SK_TLS_AUTHORITIES) ||
+              (by.trusted = sk_x509_read(path_of(dir, SK_TLS_AUTHORITIES, path), problem));
+    // The key comes last: after a crash in between, the old key still has its certificate.
+    ok = ok && certify(&by, &what, by.key, &made.authorities, problem) &&
+         put_list(by.trusted, &made.authorities, problem) &&
+         write_file(dir, SK_TLS_AUTHORITIES, &made.authorities, 0644, problem) &&
+         write_file(dir, SK_TLS_AUTHORITY_KEY, &made.key, 0600, problem);
+    authority_deinit(&by);
+    sk_pki_bundle_deinit(&made);
+    return ok;
+}
+
+bool sk_pki_retire(const char *dir, sk_tls_problem *problem)
+{
+    authority by;
+    sk_buffer text = {0};
+    bool ok = authority_init(&by, dir, problem) && put_certificate(by.issuer, &text, problem) &&
+              write_file(dir, SK_TLS_AUTHORITIES, &text, 0644, problem);
+    sk_buffer_deinit(&text);
+    authority_deinit(&by);
+    return ok;
+}
+
+// ---- Issuing ----
+
+bool sk_pki_make_key(sk_pki_bundle *bundle, sk_tls_problem *problem)
+{
+    EVP_PKEY *key = make_key(bundle, problem);
+    if (!key) return false;
+    sk_ssl.EVP_PKEY_free(key);
+    return true;
+}
+
+bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *bundle, sk_tls_problem *problem)
+{
+    authority by;
+    sk_buffer names = {0};
+    bool ok = authority_init(&by, dir, problem) &&
+              (subject->node ? node_names(subject, &names, problem) : check_user(subject->user, problem));
+    EVP_PKEY *key = ok ? parse_public_key(&bundle->public_key, problem) : NULL;
+    char node[SK_TLS_NAME_MAX];
+    snprintf(node, sizeof node, "node %u", subject->node);
+    profile what = {.name = subject->node ? node : subject->user,
+                    .days = subject->days,
+                    .constraints = "critical,CA:FALSE",
+                    .usage = "critical,digitalSignature",
+                    .purposes = subject->node ? "serverAuth,clientAuth" : "clientAuth",
+                    .names = (const char *)names.data};
+    ok = key && certify(&by, &what, key, &bundle->certificate, problem) &&
+         put_list(by.trusted, &bundle->authorities, problem);
+    if (key) sk_ssl.EVP_PKEY_free(key);
+    sk_buffer_deinit(&names);
+    authority_deinit(&by);
+    return ok;
+}
+
+bool sk_pki_save(const char *out, bool node, const sk_pki_bundle *bundle, sk_tls_problem *problem)
+{
+    return write_file(out, SK_TLS_AUTHORITIES, &bundle->authorities, 0644, problem) &&
+           write_file(out, node ? SK_TLS_NODE_KEY : "client.key", &bundle->key, 0600, problem) &&
+           write_file(out, node ? SK_TLS_NODE_CERT : "client.crt", &bundle->certificate, 0644, problem);
+}
+
+void sk_pki_bundle_deinit(sk_pki_bundle *bundle)
+{
+    if (bundle->key.data) explicit_bzero(bundle->key.data, bundle->key.size);
+    sk_buffer_deinit(&bundle->key);
+    sk_buffer_deinit(&bundle->public_key);
+    sk_buffer_deinit(&bundle->certificate);
+    sk_buffer_deinit(&bundle->authorities);
+}
+
+bool sk_pki_issue(const char *dir, const sk_pki_subject *subject, const char *out, sk_tls_problem *problem)
+{
+    sk_pki_bundle bundle = {0};
+    bool ok = sk_pki_make_key(&bundle, problem) && sk_pki_sign(dir, subject, &bundle, problem) &&
+              sk_pki_save(out, subject->node != 0, &bundle, problem);
+    sk_pki_bundle_deinit(&bundle);
+    return ok;
+}
+
+bool sk_pki_init(const char *dir, const sk_pki_subject *node, sk_tls_problem *problem)
+{
+    sk_buffer names = {0};
+    bool valid = node_names(node, &names, problem); // a mistyped host leaves nothing behind
+    sk_buffer_deinit(&names);
+    return valid && sk_pki_add_authority(dir, problem) && sk_pki_issue(dir, node, dir, problem);
+}
+
+bool sk_pki_describe(const char *dir, const char *name, sk_certificate *out, size_t *count, sk_tls_problem *problem)
+{
+    char path[PATH_MAX];
+    sk_x509_list *list = sk_x509_read(path_of(dir, name, path), problem);
+    if (!list) return false;
+    int found = 0;
+    for (; (size_t)found < *count && sk_x509_at(list, found); found++)
+        out[found] = sk_x509_describe(sk_x509_at(list, found));
+    *count = (size_t)found;
+    sk_x509_list_free(list);
+    return true;
+}

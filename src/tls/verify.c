@@ -1,0 +1,76 @@
+#include "tls/verify.h"
+
+#include <string.h>
+
+enum { DEPTH_MAX = 4, SECURITY_LEVEL = 2 }; // 112 bits: no SHA-1, no RSA below 2048 bits
+
+static int allow_too_new(int ok, X509_STORE_CTX *context)
+{
+    return ok || sk_ssl.X509_STORE_CTX_get_error(context) == X509_V_ERR_CERT_NOT_YET_VALID;
+}
+
+static X509_STORE *pinned_store(const char *pin, const sk_x509_list *others)
+{
+    X509_STORE *store = sk_ssl.X509_STORE_new();
+    X509 *one;
+    for (int i = 0; store && *pin && (one = sk_x509_at(others, i)); i++) {
+        sk_certificate facts = sk_x509_describe(one);
+        if (!strcmp(facts.fingerprint, pin)) sk_ssl.X509_STORE_add_cert(store, one);
+    }
+    return store;
+}
+
+static bool set_rules(X509_STORE_CTX *context, const sk_verify *rules)
+{
+    X509_VERIFY_PARAM *parameters = sk_ssl.X509_STORE_CTX_get0_param(context);
+    sk_ssl.X509_VERIFY_PARAM_set_depth(parameters, DEPTH_MAX);
+    sk_ssl.X509_VERIFY_PARAM_set_auth_level(parameters, SECURITY_LEVEL);
+    sk_ssl.X509_VERIFY_PARAM_set_hostflags(parameters, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+    if (time(NULL) < rules->time_min) {
+        sk_ssl.X509_VERIFY_PARAM_set_time(parameters, (time_t)rules->time_min);
+        sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);
+    }
+    if (rules->host && !sk_ssl.X509_VERIFY_PARAM_set1_ip_asc(parameters, rules->host) &&
+        !(*rules->host && sk_ssl.X509_VERIFY_PARAM_set1_host(parameters, rules->host, 0)))
+        return false;
+    return sk_ssl.X509_STORE_CTX_set_purpose(context,
+                                             rules->server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT);
+}
+
+// A node both dials and accepts, and its certificate has to say so.
+static bool is_node(X509 *leaf)
+{
+    const uint32_t both = XKU_SSL_SERVER | XKU_SSL_CLIENT;
+    return (sk_ssl.X509_get_extension_flags(leaf) & (EXFLAG_XKUSAGE | EXFLAG_CA)) == EXFLAG_XKUSAGE &&
+           (sk_ssl.X509_get_extended_key_usage(leaf) & both) == both && sk_x509_describe(leaf).node;
+}
+
+int sk_verify_chain(const sk_verify *rules, X509 *leaf, sk_x509_list *others, sk_x509_list **path)
+{
+    X509_STORE *store = rules->pin ? pinned_store(rules->pin, others) : rules->authorities;
+    X509_STORE_CTX *context = sk_ssl.X509_STORE_CTX_new();
+    int result = X509_V_ERR_UNSPECIFIED;
+    if (store && context && sk_ssl.X509_STORE_CTX_init(context, store, leaf, others) && set_rules(context, rules)) {
+        if (sk_ssl.X509_verify_cert(context) == 1) result = X509_V_OK;
+        else if (sk_ssl.X509_STORE_CTX_get_error(context)) result = sk_ssl.X509_STORE_CTX_get_error(context);
+    }
+    if (!result && rules->node && !is_node(leaf)) result = X509_V_ERR_CERT_REJECTED;
+    if (!result && path && !(*path = sk_ssl.X509_STORE_CTX_get1_chain(context))) result = X509_V_ERR_OUT_OF_MEM;
+    sk_ssl.X509_STORE_CTX_free(context);
+    if (rules->pin) sk_ssl.X509_STORE_free(store);
+    sk_ssl.ERR_clear_error();
+    return result;
+}
+
+const char *sk_verify_text(int error)
+{
+    switch (error) {
+    case X509_V_ERR_CERT_REJECTED: return "certificate is not a node's";
+    case X509_V_ERR_HOSTNAME_MISMATCH:
+    case X509_V_ERR_IP_ADDRESS_MISMATCH: return "certificate is for another host";
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY: return "certificate is from an unknown authority";
+    default: return sk_ssl.X509_verify_cert_error_string(error);
+    }
+}

@@ -1,0 +1,24 @@
+// Decides whether a certificate is trusted: in a handshake, for connections that stay open, and for a node's own
+// certificate when it is loaded. For src/tls only.
+#ifndef SK_TLS_VERIFY_H
+#define SK_TLS_VERIFY_H
+
+#include "tls/x509.h"
+
+typedef struct sk_verify {
+    X509_STORE *authorities;
+    const char *pin;  // if set, only the chain's certificate with this fingerprint is trusted
+    bool server;      // what it is used as; else a client
+    bool node;        // it must be a node's
+    const char *host; // if set, it must have this name or address
+    // A time that is known to have passed. While the clock is earlier, expiry is judged by this time instead, and no
+    // certificate is too new.
+    int64_t time_min;
+} sk_verify;
+
+// X509_V_OK or the error. If `path` is given, success stores there the chain from `leaf` to its root, for the caller to
+// free.
+int sk_verify_chain(const sk_verify *rules, X509 *leaf, sk_x509_list *others, sk_x509_list **path);
+const char *sk_verify_text(int error); // static
+
+#endif

@@ -1,0 +1,139 @@
+#include "tls/x509.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/stat.h>
+
+bool sk_tls_fail(sk_tls_problem *problem, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(problem->text, sizeof problem->text, format, arguments);
+    va_end(arguments);
+    if (sk_ssl.ERR_clear_error) sk_ssl.ERR_clear_error();
+    return false;
+}
+
+bool sk_x509_ready(sk_tls_problem *problem)
+{
+    return sk_openssl_load() ||
+           sk_tls_fail(problem, "TLS needs OpenSSL 3 (libssl.so.3; on Debian: apt install libssl3)");
+}
+
+X509 *sk_x509_at(const sk_x509_list *list, int index)
+{
+    const OPENSSL_STACK *stack = (const OPENSSL_STACK *)list;
+    return index < sk_ssl.OPENSSL_sk_num(stack) ? sk_ssl.OPENSSL_sk_value(stack, index) : NULL;
+}
+
+void sk_x509_list_free(sk_x509_list *list)
+{
+    if (!list) return;
+    for (int i = 0; sk_x509_at(list, i); i++) sk_ssl.X509_free(sk_x509_at(list, i));
+    sk_ssl.OPENSSL_sk_free((OPENSSL_STACK *)list);
+}
+
+// ---- Files ----
+
+static FILE *open_file(const char *path, sk_tls_problem *problem)
+{
+    if (!sk_x509_ready(problem)) return NULL;
+    FILE *file = fopen(path, "re");
+    if (!file) sk_tls_fail(problem, "cannot read %s: %s", path, strerror(errno));
+    return file;
+}
+
+sk_x509_list *sk_x509_read(const char *path, sk_tls_problem *problem)
+{
+    FILE *file = open_file(path, problem);
+    if (!file) return NULL;
+    sk_x509_list *list = (sk_x509_list *)sk_ssl.OPENSSL_sk_new_null();
+    X509 *one = NULL;
+    while (list && (one = sk_ssl.PEM_read_X509(file, NULL, NULL, "")) &&
+           sk_ssl.OPENSSL_sk_push((OPENSSL_STACK *)list, one))
+        continue;
+    sk_ssl.X509_free(one);
+    fclose(file);
+    bool whole = ERR_GET_REASON(sk_ssl.ERR_peek_error()) == PEM_R_NO_START_LINE;
+    sk_ssl.ERR_clear_error();
+    if (whole && sk_x509_at(list, 0)) return list;
+    sk_x509_list_free(list);
+    sk_tls_fail(problem, "%s is not a complete PEM file of certificates", path);
+    return NULL;
+}
+
+EVP_PKEY *sk_x509_read_key(const char *path, sk_tls_problem *problem)
+{
+    FILE *file = open_file(path, problem);
+    if (!file) return NULL;
+    setbuf(file, NULL); // leaves no copy in freed memory
+    struct stat status;
+    EVP_PKEY *key = NULL;
+    if (fstat(fileno(file), &status) || (status.st_mode & S_IRWXO))
+        sk_tls_fail(problem, "%s is open to all users (chmod 600 it)", path);
+    else if (!(key = sk_ssl.PEM_read_PrivateKey(file, NULL, NULL, "")))
+        sk_tls_fail(problem, "%s is not a PEM private key without a passphrase", path);
+    fclose(file);
+    return key;
+}
+
+// ---- Contents ----
+
+// Leaves `out` empty unless the string is printable ASCII and fits.
+static void copy_text(const ASN1_STRING *string, char out[SK_TLS_NAME_MAX])
+{
+    *out = 0;
+    if (string->length <= 0 || string->length >= SK_TLS_NAME_MAX) return;
+    for (int i = 0; i < string->length; i++) {
+        if (string->data[i] < ' ' || string->data[i] > '~') return;
+    }
+    memcpy(out, string->data, (size_t)string->length);
+    out[string->length] = 0;
+}
+
+// 0 unless it names exactly one node.
+static uint32_t node_of(X509 *certificate)
+{
+    OPENSSL_STACK *names = sk_ssl.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    uint32_t node = 0, count = 0;
+    for (int i = 0; i < sk_ssl.OPENSSL_sk_num(names); i++) {
+        const GENERAL_NAME *name = sk_ssl.OPENSSL_sk_value(names, i);
+        char uri[SK_TLS_NAME_MAX] = "";
+        if (name->type == GEN_URI) copy_text(name->d.uniformResourceIdentifier, uri);
+        if (strncmp(uri, SK_TLS_NODE_URI, strlen(SK_TLS_NODE_URI)) != 0) continue;
+        const char *number = uri + strlen(SK_TLS_NODE_URI);
+        size_t digits = strspn(number, "0123456789");
+        if (*number != '0' && digits <= 9 && !number[digits]) node = (uint32_t)atoi(number);
+        count++;
+    }
+    sk_ssl.GENERAL_NAMES_free((GENERAL_NAMES *)names);
+    return count == 1 ? node : 0;
+}
+
+// Not by way of time_t, which may end in 2038.
+static int64_t seconds_of(const ASN1_TIME *when)
+{
+    const struct tm epoch = {.tm_year = 70, .tm_mday = 1};
+    struct tm parts;
+    int days, seconds;
+    if (!sk_ssl.ASN1_TIME_to_tm(when, &parts) || !sk_ssl.OPENSSL_gmtime_diff(&days, &seconds, &epoch, &parts)) return 0;
+    return (int64_t)days * SK_TLS_DAY_S + seconds;
+}
+
+sk_certificate sk_x509_describe(X509 *certificate)
+{
+    sk_certificate out = {.node = node_of(certificate),
+                          .not_before = seconds_of(sk_ssl.X509_get0_notBefore(certificate)),
+                          .not_after = seconds_of(sk_ssl.X509_get0_notAfter(certificate))};
+    const X509_NAME *subject = sk_ssl.X509_get_subject_name(certificate);
+    int at = sk_ssl.X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (at >= 0 && sk_ssl.X509_NAME_get_index_by_NID(subject, NID_commonName, at) < 0)
+        copy_text(sk_ssl.X509_NAME_ENTRY_get_data(sk_ssl.X509_NAME_get_entry(subject, at)), out.name);
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    if (sk_ssl.X509_digest(certificate, sk_ssl.EVP_sha256(), digest, NULL)) {
+        for (size_t i = 0; i < SK_TLS_FINGERPRINT_MAX / 2; i++) snprintf(out.fingerprint + 2 * i, 3, "%02x", digest[i]);
+    }
+    sk_ssl.ERR_clear_error();
+    return out;
+}
