@@ -26,14 +26,14 @@ size_t sk_configurations_bytes(const sk_configurations *seen)
            seen->slot_count * sizeof *seen->slots;
 }
 
-static bool same_but_open(const sk_configurations *seen, const sk_configuration *a, const sk_configuration *b,
+static bool same_but_open(const sk_configurations *seen, const sk_search_state *a, const sk_search_state *b,
                           const uint64_t *window)
 {
     return a->hash == b->hash && a->first == b->first && a->state == b->state && a->window == b->window &&
            (!a->window || memcmp(&seen->words[a->words], window, a->window * sizeof *window) == 0);
 }
 
-static bool no_more_used(const sk_configurations *seen, const sk_configuration *old, const uint64_t *open)
+static bool no_more_used(const sk_configurations *seen, const sk_search_state *old, const uint64_t *open)
 {
     const uint64_t *used = &seen->words[old->words + old->window];
     for (uint32_t i = 0; i < seen->open_words; i++) {
@@ -77,14 +77,14 @@ static size_t put_words(sk_configurations *seen, const uint64_t *window, uint32_
     return at;
 }
 
-uint32_t sk_configurations_add(sk_configurations *seen, sk_configuration what, const uint64_t *window,
+uint32_t sk_configurations_add(sk_configurations *seen, sk_search_state what, const uint64_t *window,
                                const uint64_t *open)
 {
     if (seen->chain_count * 2 >= seen->slot_count) grow_slots(seen);
     size_t slot = find_slot(seen, what.hash);
     uint32_t head = seen->slots[slot] ? seen->slots[slot] - 1 : SK_CONFIGURATION_NONE;
     for (uint32_t at = head; at != SK_CONFIGURATION_NONE; at = seen->list[at].next) {
-        const sk_configuration *old = &seen->list[at];
+        const sk_search_state *old = &seen->list[at];
         if (same_but_open(seen, old, &what, window) && no_more_used(seen, old, open)) return SK_CONFIGURATION_NONE;
     }
     SK_ASSERT(seen->count < SK_CONFIGURATION_NONE);
@@ -102,11 +102,11 @@ uint32_t sk_configurations_add(sk_configurations *seen, sk_configuration what, c
 
 bool sk_configurations_dominated(const sk_configurations *seen, uint32_t index)
 {
-    const sk_configuration *what = &seen->list[index];
+    const sk_search_state *what = &seen->list[index];
     const uint64_t *window = &seen->words[what->words], *open = window + what->window;
     uint32_t head = seen->slots[find_slot(seen, what->hash)] - 1;
     for (uint32_t at = head; at != index; at = seen->list[at].next) { // later ones come first
-        const sk_configuration *other = &seen->list[at];
+        const sk_search_state *other = &seen->list[at];
         if (same_but_open(seen, other, what, window) && no_more_used(seen, other, open)) return true;
     }
     return false;

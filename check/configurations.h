@@ -12,7 +12,7 @@
 
 enum { SK_CONFIGURATION_NONE = UINT32_MAX };
 
-typedef struct sk_configuration {
+typedef struct sk_search_state {
     uint64_t hash;  // of everything but the open counters
     size_t words;   // where its words begin: the window's, then the open counters'
     uint32_t first; // first completed operation that was not taken
@@ -23,10 +23,10 @@ typedef struct sk_configuration {
     uint32_t taken;     // the operation that led here from the parent
     uint64_t done_hash; // the caller's, as is
     bool unneeded;      // `taken` is open, and nothing taken since needed it
-} sk_configuration;
+} sk_search_state;
 
 typedef struct sk_configurations {
-    sk_configuration *list;
+    sk_search_state *list;
     size_t count, capacity;
     uint64_t *words;
     size_t word_count, word_capacity;
@@ -40,7 +40,7 @@ void sk_configurations_init(sk_configurations *seen, const uint64_t *guards, uin
 void sk_configurations_deinit(sk_configurations *seen);
 // Adds a configuration and returns its index. The caller sets hash, first, state, window, parent and taken. Returns
 // SK_CONFIGURATION_NONE if an equal or dominating one is already there.
-uint32_t sk_configurations_add(sk_configurations *seen, sk_configuration what, const uint64_t *window,
+uint32_t sk_configurations_add(sk_configurations *seen, sk_search_state what, const uint64_t *window,
                                const uint64_t *open);
 // Has another configuration been added that dominates this one?
 bool sk_configurations_dominated(const sk_configurations *seen, uint32_t index);

@@ -47,7 +47,7 @@ static waiting pop(layers *l)
 // Sets the search's state to a configuration.
 static void restore(sk_linear *s, uint32_t configuration)
 {
-    const sk_configuration *to = &s->seen.list[configuration];
+    const sk_search_state *to = &s->seen.list[configuration];
     const uint64_t *words = &s->seen.words[to->words], *open = words + to->window;
     uint32_t from = (s->first < to->first ? s->first : to->first) / 64, window = to->first / 64;
     uint32_t end = s->highest > s->first ? (s->highest - 1) / 64 : s->first / 64;
@@ -102,7 +102,7 @@ static bool follow_all(sk_linear *s, layers *l, waiting from)
     restore(s, from.configuration);
     s->done_count = (uint32_t)(from.rank >> 32);
     sk_linear_expand(s, 0, &urgent);
-    const sk_configuration *at = &s->seen.list[from.configuration];
+    const sk_search_state *at = &s->seen.list[from.configuration];
     if (at->unneeded) sk_linear_drop_unneeding(s, 0, s->seen.list[at->parent].state, at->taken);
     size_t end = s->choice_count;
     for (size_t i = 0; i < end; i++) {

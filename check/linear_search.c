@@ -185,14 +185,14 @@ uint32_t sk_linear_remember(sk_linear *s, uint32_t parent, uint32_t taken, bool 
 {
     uint32_t from = s->first / 64;
     uint32_t window = s->highest > s->first ? (s->highest - 1) / 64 - from + 1 : 0;
-    sk_configuration what = {.hash = sk_hash_mix(s->done_hash, s->state + 1),
-                             .first = s->first,
-                             .state = s->state,
-                             .window = window,
-                             .parent = parent,
-                             .taken = taken,
-                             .done_hash = s->done_hash,
-                             .unneeded = unneeded};
+    sk_search_state what = {.hash = sk_hash_mix(s->done_hash, s->state + 1),
+                            .first = s->first,
+                            .state = s->state,
+                            .window = window,
+                            .parent = parent,
+                            .taken = taken,
+                            .done_hash = s->done_hash,
+                            .unneeded = unneeded};
     return sk_configurations_add(&s->seen, what, &s->done[from], s->open_used);
 }
 

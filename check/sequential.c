@@ -218,11 +218,11 @@ static void expand(sequential_search *s, size_t begin)
 
 static uint32_t remember(sequential_search *s, uint32_t parent, uint32_t index)
 {
-    sk_configuration what = {.hash = s->hash,
-                             .first = (uint32_t)(s->hash_more >> 32),
-                             .state = (uint32_t)s->hash_more,
-                             .parent = parent,
-                             .taken = index};
+    sk_search_state what = {.hash = s->hash,
+                            .first = (uint32_t)(s->hash_more >> 32),
+                            .state = (uint32_t)s->hash_more,
+                            .parent = parent,
+                            .taken = index};
     return sk_configurations_add(&s->seen, what, NULL, s->open_used);
 }
 

@@ -34,6 +34,7 @@ static const char usage[] =
     "                    send-omission, receive-omission   a minority loses what it sends, or what it gets\n"
     "                    churn                  members are added, removed, replaced and moved; short runs\n"
     "                    byzantine              members that lie: only for protocols that can bear it\n"
+    "                    witness, tie-break     crash-recovery with a witness, or of two nodes with the tie-break\n"
     "                    unrecoverable          the disks of a majority are destroyed: the cluster must halt safely\n"
     "  --workload W      one workload instead of a drawn mixture; help lists them\n"
     "  --durability D    always, group or volatile for a mergeable protocol, instead of a drawn one\n"

@@ -25,6 +25,8 @@ static const preset_row rows[] = {
     {"slow-catch-up", false, SIM_FAILURE_SLOW_CATCH_UP, CLASS(TIMING)},
     {"operator", false, SIM_FAILURE_OPERATOR, CLASS(CRASH) | CLASS(STORAGE) | CLASS(LOSS) | CLASS(OPERATOR)},
     {"churn", false, SIM_FAILURE_CHURN, CLASS(CRASH) | CLASS(STORAGE) | CLASS(OPERATOR) | CLASS(MEMBERS)},
+    {"witness", false, SIM_FAILURE_WITNESS, CLASS(CRASH)},
+    {"tie-break", false, SIM_FAILURE_TIE_BREAK, CLASS(CRASH)},
     {"send-omission", false, SIM_FAILURE_SEND_OMISSION, CLASS(SEND_OMISSION)},
     {"receive-omission", false, SIM_FAILURE_RECEIVE_OMISSION, CLASS(RECEIVE_OMISSION)},
     {"byzantine", false, SIM_FAILURE_BYZANTINE, CLASS(CRASH)},
@@ -86,6 +88,10 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
         snprintf(problem, size,
                  "preset unrecoverable: a %s space needs no majority, so there is none to lose; try crash-stop",
                  protocol);
+        return false;
+    }
+    if (out->failure == SIM_FAILURE_WITNESS && sk_protocol_find(protocol)->mergeable) {
+        snprintf(problem, size, "preset witness: a %s space has no votes, so a witness takes no part in it", protocol);
         return false;
     }
     // With these the seed draws whatever else happens.

@@ -46,6 +46,8 @@ enum sim_preset_failure {
     SIM_FAILURE_RECEIVE_OMISSION,
     SIM_FAILURE_BYZANTINE,
     SIM_FAILURE_UNRECOVERABLE,
+    SIM_FAILURE_WITNESS,   // crash-recovery, and the last node is a witness
+    SIM_FAILURE_TIE_BREAK, // crash-recovery of two nodes with the tie-break
 };
 
 typedef struct sim_preset {

@@ -333,6 +333,9 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     if (swarm->preset.failure == SIM_FAILURE_OPERATOR) shape_operator(swarm, sk_prng_split(&prng), given);
     if (swarm->preset.failure == SIM_FAILURE_CHURN) shape_churn(swarm, sk_prng_split(&prng), given);
     if (swarm->preset.failure == SIM_FAILURE_SLOW_CATCH_UP) shape_slow_catch_up(swarm);
+    bool two = swarm->preset.failure == SIM_FAILURE_TIE_BREAK;
+    if (two || swarm->preset.failure == SIM_FAILURE_WITNESS) shape_operator(swarm, sk_prng_split(&prng), given);
+    if (two && !given->nodes) swarm->node_count = 2;
     keep_promises(swarm);
     set_bounds(swarm);
 }

@@ -108,6 +108,11 @@ typedef struct sim_swarm {
     uint32_t voters_min; // that the operator keeps: 1, or 3 where directories get lost. 0: the members never change
 } sim_swarm;
 
+static inline bool sim_swarm_is_witness(const sim_swarm *swarm, sk_node_id id)
+{
+    return swarm->preset.failure == SIM_FAILURE_WITNESS && id > 1 && id == swarm->node_count;
+}
+
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given);
 // The durability as a number: 0 for always, -1 for volatile, else the group's milliseconds.
 int64_t sim_swarm_window(const sim_swarm *swarm);

@@ -251,6 +251,7 @@ void sim_computer_init(sim_computer *computer, sim_world *world, sk_node_id id)
     snprintf(computer->address, sizeof computer->address, "10.0.0.%" PRIu32 ":7379", id);
     computer->identity = world->founding;
     computer->identity.node = id;
+    computer->identity.witness = sim_swarm_is_witness(&world->swarm, id);
     int error = sk_identity_found(computer->disk, &computer->identity);
     SK_ASSERT(error == 0);
     if (world->plant == SIM_PLANT_LYING_FSYNC) sim_disk_lie(computer->drive, true);
@@ -300,6 +301,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->protocol = swarm->ordered;
     config->timing = swarm->timing;
     config->lease = swarm->lease;
+    config->tie_break = swarm->preset.failure == SIM_FAILURE_TIE_BREAK;
     config->limits = swarm->limits;
     config->wal.segment_size = swarm->segment_size;
     config->wal.size_max = swarm->wal_size_max;

@@ -307,8 +307,8 @@ static bool counted_in(const sim_checks *checks, const sim_computer *computer, c
     if (!replica) return false;
     sk_peer_status peer = protocol->peer_status(replica, computer->id);
     const sk_identity *identity = sk_node_identity(computer->node);
-    return peer.seat == identity->mark && peer.boot == identity->boot && !peer.recovering &&
-           peer.matched >= memory->committed;
+    return peer.seat == identity->mark && peer.boot == identity->boot && !peer.recovering && !peer.absent &&
+           (peer.witness || peer.matched >= memory->committed);
 }
 
 bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer)
@@ -363,7 +363,7 @@ bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
         for (size_t i = 0; i < count; i++) {
             if (sk_node_space_progress(computer->node, i).protocol->mergeable) continue;
             sk_space_facts facts = sk_node_space_facts(computer->node, i, true);
-            if (facts.id >= SPACES_MAX) continue;
+            if (facts.id >= SPACES_MAX || facts.status.role == SK_ROLE_WITNESS) continue;
             if (!seen[facts.id]) first[facts.id] = facts;
             seen[facts.id] = true;
             if (!same(&facts, &first[facts.id], id, why, size)) return false;

@@ -206,7 +206,7 @@ static bool space_converged(const sim_world *world, uint32_t space, char *why, s
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *computer = &world->computers[id];
         look now;
-        if (computer->gone) continue;
+        if (computer->gone || computer->identity.witness) continue;
         if (!sim_computer_running(computer) || !look_into(computer, space, &now)) {
             snprintf(why, size, "node %" PRIu32 " does not serve space %" PRIu32, id, space);
             return false;

@@ -8,7 +8,7 @@
 #include "sim/world/frame_text.h"
 
 enum { SPACES_MAX = 4, TEXT_SIZE_MAX = 400 };
-enum { PRECANDIDATE = SK_ROLE_HALTED + 1 }; // its status says candidate
+enum { PRECANDIDATE = SK_ROLE_WITNESS + 1 }; // its status says candidate
 
 typedef struct standing { // of a replica, as last written down
     bool known;
@@ -145,7 +145,8 @@ static void space_prefix(uint32_t space, sk_buffer *out)
 static void look_at_role(sim_recorder *recorder, sk_node_id id, const standing *before, const standing *now,
                          const sk_space_facts *facts)
 {
-    static const char *const names[] = {"follower", "candidate", "leader", "learner", "halted", "precandidate"};
+    static const char *const names[] = {"follower", "candidate", "leader",      "learner",
+                                        "halted",   "witness",   "precandidate"};
     if (before->known && before->role == now->role && before->epoch == now->epoch &&
         before->recovering == now->recovering)
         return;

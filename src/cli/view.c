@@ -215,7 +215,7 @@ uint64_t sk_view_lag(const sk_cluster_view *cluster, const sk_node_view *node)
 {
     const sk_node_view *leader = sk_view_leader(cluster);
     const sk_space_view *space = sk_view_default_space(node);
-    if (!leader || !space) return 0;
+    if (!leader || !space || !strcmp(space->role, "witness")) return 0;
     uint64_t committed = sk_view_default_space(leader)->committed;
     return committed > space->applied ? committed - space->applied : 0;
 }

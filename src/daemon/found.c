@@ -37,12 +37,14 @@ static int refuse(int error, char *problem, size_t size, const char *what)
 
 int sk_found_identity(const sk_settings *settings, sk_identity *out, char *problem, size_t problem_size)
 {
-    *out = (sk_identity){.node = (uint32_t)settings->node};
+    *out = (sk_identity){.node = (uint32_t)settings->node, .witness = settings->witness};
     char wrong[SK_PROBLEM_MAX];
     if (sk_settings_founders(settings->peers, out->founders, &out->founder_count, wrong, sizeof wrong)) {
         return refuse(SK_EINVAL, problem, problem_size, wrong);
     }
     SK_ASSERT(out->founder_count);
+    if (out->witness && out->founder_count < 2)
+        return refuse(SK_EINVAL, problem, problem_size, "witness: peers must list the nodes with data too");
     if (out->node == 0)
         return refuse(SK_EINVAL, problem, problem_size, "node: is missing (which of peers is this one? --node N)");
     if (*settings->cluster_id) {
@@ -76,6 +78,11 @@ int sk_found_check(const sk_settings *settings, const sk_identity *identity, cha
                  "node: the settings say %u, but %s belongs to node %u (one of the two is wrong; never copy "
                  "a node's directory)",
                  (unsigned)settings->node, settings->dir, identity->node);
+        return SK_EFOREIGN;
+    }
+    if (settings->witness && !identity->witness) {
+        snprintf(problem, problem_size,
+                 "witness: %s belongs to a node with data (a witness starts on an empty directory)", settings->dir);
         return SK_EFOREIGN;
     }
     char id[SK_CLUSTER_TEXT_MAX];

@@ -81,10 +81,13 @@ static int ask(const sk_settings *settings, const char *nonce, sk_ns deadline, s
     if (!error) {
         char address[SK_ADDRESS_SIZE_MAX];
         first_address(settings, &remote, address);
-        sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("JOIN"),
-                           sk_slice_make(settings->token, strcspn(settings->token, ".")), sk_slice_text(nonce),
-                           sk_slice_text(address)};
-        error = sk_remote_call(&remote, sizeof argv / sizeof *argv, argv, deadline, &reply);
+        sk_slice argv[] = {sk_slice_text("NODE"),
+                           sk_slice_text("JOIN"),
+                           sk_slice_make(settings->token, strcspn(settings->token, ".")),
+                           sk_slice_text(nonce),
+                           sk_slice_text(address),
+                           sk_slice_text("WITNESS")};
+        error = sk_remote_call(&remote, sizeof argv / sizeof *argv - !settings->witness, argv, deadline, &reply);
     }
     if (error) {
         snprintf(why, size, "%s (join needs a member's client port)", remote.problem);

@@ -125,12 +125,15 @@ static int found(daemon_state *daemon)
     const sk_settings *settings = &daemon->options.settings;
     uint8_t random[SK_CLUSTER_ID_SIZE];
     sk_random_bytes(random, sizeof random);
+    if (settings->witness && !*settings->join && !*settings->peers)
+        return complain(SK_EXIT_CONFIG, "witness: needs a cluster (give --peers or --join)");
     if (*settings->join) {
         int refused = sk_join(settings, daemon->log, &daemon->identity, daemon->problem, sizeof daemon->problem);
         if (refused) return complain(status_of(refused), daemon->problem);
     } else if (!*settings->peers) sk_found_alone(settings, random, &daemon->identity);
     else if (sk_found_identity(settings, &daemon->identity, daemon->problem, sizeof daemon->problem))
         return complain(SK_EXIT_CONFIG, daemon->problem);
+    daemon->identity.witness = settings->witness;
     int error = sk_identity_found(daemon->interface, &daemon->identity);
     if (error) {
         snprintf(daemon->problem, sizeof daemon->problem, "dir: cannot write the identity: %s", sk_error_text(error));
@@ -248,6 +251,7 @@ static void node_config(const daemon_state *daemon, sk_node_config *out)
 {
     const sk_settings *settings = &daemon->options.settings;
     sk_settings_node_config(settings, out);
+    if (daemon->identity.witness) sk_node_config_witness(out);
     out->seed = sk_random_u64();
     out->resp_port = sk_host_client_port(daemon->host);
     out->process_id = (uint32_t)getpid();
@@ -279,7 +283,7 @@ static int open_node(daemon_state *daemon)
 static bool watch_readiness(void *context)
 {
     daemon_state *daemon = context;
-    size_t count = sk_node_space_count(daemon->node);
+    size_t count = daemon->identity.witness ? 1 : sk_node_space_count(daemon->node); // the system space is first
     for (size_t i = 0; i < count; i++) {
         if (!sk_node_space_facts(daemon->node, i, false).serving) return true;
     }

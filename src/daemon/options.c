@@ -188,11 +188,12 @@ static int take_flag(sk_options *options, int argc, char *const *argv, int *at, 
         unknown_key("command line", name, problem, problem_size);
         return SK_EXIT_USAGE;
     }
-    if (argument[size] == 0 && (*at + 1 == argc || strncmp(argv[*at + 1], "--", 2) == 0)) {
+    bool bare = argument[size] == 0 && (*at + 1 == argc || strncmp(argv[*at + 1], "--", 2) == 0);
+    if (bare && strcmp(name, "witness") != 0) { // other flags weaken a guarantee, and need an explicit yes
         bool yes_no = row && row->kind == SK_SETTING_FLAG;
         return usage(problem, problem_size, argument, yes_no ? "needs a value: yes or no" : "needs a value");
     }
-    const char *value = argument[size] ? argument + size + 1 : argv[++*at];
+    const char *value = bare ? "yes" : argument[size] ? argument + size + 1 : argv[++*at];
     if (config) options->config = value;
     if (config || !apply) return 0;
     if (sk_settings_set(&options->settings, row, value, wrong, sizeof wrong)) {

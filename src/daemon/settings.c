@@ -23,6 +23,11 @@ static const sk_setting rows[] = {
     {"join", SK_SETTING_TEXT, FIELD(join), "", 0, 0, NULL,
      "used at the first start: join the cluster of the node with this client port, host:port"},
     {"token", SK_SETTING_TEXT, FIELD(token), "", 0, 0, NULL, "for join: what skein member add printed"},
+    {"witness", SK_SETTING_FLAG, FIELD(witness), "no", 0, 0, NULL,
+     "used at the first start: this node votes, but stores no keys and serves no clients"},
+    {"two-node-tie-break", SK_SETTING_FLAG, FIELD(two_node_tie_break), "no", 0, 0, NULL,
+     "of exactly two voters, the lower number goes on alone; writes are then on one disk, and the other never takes "
+     "over"},
     {"cluster-name", SK_SETTING_TEXT, FIELD(cluster_name), "skein", 0, 0, NULL,
      "used at the first start: nodes with the same name and peers form one cluster"},
     {"cluster-id", SK_SETTING_TEXT, FIELD(cluster_id), "", 0, 0, NULL,

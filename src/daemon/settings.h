@@ -31,6 +31,8 @@ typedef struct sk_settings {
     char peers[SK_SETTING_VALUE_MAX];
     char join[SK_ADDRESS_SIZE_MAX];
     char token[200];
+    bool witness;
+    bool two_node_tie_break;
     char cluster_name[64];
     char cluster_id[40];
 

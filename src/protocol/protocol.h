@@ -270,7 +270,7 @@ void sk_effects_deinit(sk_effects *out);
 
 // ---- Setup, status ----
 
-enum sk_role { SK_ROLE_FOLLOWER, SK_ROLE_CANDIDATE, SK_ROLE_LEADER, SK_ROLE_LEARNER, SK_ROLE_HALTED };
+enum sk_role { SK_ROLE_FOLLOWER, SK_ROLE_CANDIDATE, SK_ROLE_LEADER, SK_ROLE_LEARNER, SK_ROLE_HALTED, SK_ROLE_WITNESS };
 
 typedef struct sk_status {
     enum sk_role role;
@@ -423,7 +423,7 @@ typedef struct sk_protocol {
     sk_peer_status (*peer_status)(const sk_replica *replica, sk_node_id peer);
     // Encodes the seats as of the applied position, for a snapshot. NULL if the protocol has no seats.
     void (*seats)(const sk_replica *replica, sk_buffer *out);
-    void (*configuration)(const sk_replica *replica, sk_configuration *out);
+    void (*configuration)(const sk_replica *replica, sk_configuration *out); // NULL for a mergeable protocol
     // Aborts if an invariant does not hold (verify builds run it after every step).
     void (*check)(const sk_replica *replica);
     sk_replica_detail (*detail)(const sk_replica *replica);

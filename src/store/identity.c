@@ -113,7 +113,7 @@ static void encode_identity(sk_buffer *out, const void *what, sk_disk_file which
 {
     const sk_identity *identity = what;
     sk_buffer_append(out, identity_magic, sizeof identity_magic);
-    sk_write_u32(out, SK_IDENTITY_VERSION);
+    sk_write_u32(out, identity->witness ? SK_IDENTITY_VERSION_WITNESS : SK_IDENTITY_VERSION);
     sk_write_u32(out, identity->node);
     sk_buffer_append(out, identity->cluster.bytes, SK_CLUSTER_ID_SIZE);
     sk_write_u64(out, identity->mark);
@@ -132,9 +132,10 @@ static int identity_decode(sk_slice file, sk_disk_file which, sk_identity *out)
 {
     sk_reader reader;
     uint32_t version;
-    int error = open_sealed(file, identity_magic, SK_IDENTITY_VERSION, &reader, &version);
+    int error = open_sealed(file, identity_magic, SK_IDENTITY_VERSION_WITNESS, &reader, &version);
     if (error) return error;
     memset(out, 0, sizeof *out);
+    out->witness = version == SK_IDENTITY_VERSION_WITNESS;
     out->node = sk_read_u32(&reader);
     sk_slice cluster = sk_read_bytes(&reader, SK_CLUSTER_ID_SIZE);
     if (cluster.size == SK_CLUSTER_ID_SIZE) memcpy(out->cluster.bytes, cluster.data, SK_CLUSTER_ID_SIZE);

@@ -21,7 +21,8 @@
 #include "wire/frame.h"
 
 enum { SK_CLUSTER_ID_SIZE = 16, SK_ADDRESS_SIZE_MAX = 64, SK_FOUNDERS_MAX = 9, SK_FORMAT_VERSION = 1 };
-enum { SK_IDENTITY_VERSION = 2 }; // 1: without mark and file
+enum { SK_IDENTITY_VERSION = 2 };         // 1: without mark and file
+enum { SK_IDENTITY_VERSION_WITNESS = 3 }; // the layout of 2. Older programs must not open a witness's directory
 enum { SK_BOOT_COUNT_BITS = 8, SK_BOOT_RANDOM_BITS = 16 };
 #define SK_BOOT_MAX (((uint64_t)1 << 56) - 1) // allows at least 2^32 starts; greater numbers are invalid
 
@@ -37,6 +38,7 @@ typedef struct sk_founder {
 typedef struct sk_identity {
     sk_cluster_id cluster;
     uint32_t node;
+    bool witness;  // it keeps the system space and no other data, for life
     uint64_t mark; // 0: it has none yet, or may be a copy
     uint32_t founder_count;
     sk_founder founders[SK_FOUNDERS_MAX];

@@ -9,7 +9,6 @@
 
 static const sk_protocol *const protocols[] = {&sk_crdt, &sk_causal};
 static const sk_member all[] = {{.id = 1}, {.id = 2}, {.id = 3}};
-static const sk_member third_leaves[] = {{.id = 1}, {.id = 2}, {.id = 3, .role = SK_MEMBER_LEAVING}};
 
 static void tell(crdt_cluster *c, size_t node, sk_membership members)
 {
@@ -21,13 +20,6 @@ static bool has_settled_all(crdt_cluster *c, size_t node)
 {
     const sk_merger *merger = merger_of(c, node);
     return sk_vector_covers(merger->ops->base(merger->machine), sk_merger_seen(merger));
-}
-
-static sk_configuration configuration_of(crdt_cluster *c, size_t node)
-{
-    sk_configuration configuration;
-    c->protocol->configuration(c->nodes[node].replica, &configuration);
-    return configuration;
 }
 
 static void a_removed_node_keeps_its_writes_and_is_waited_for_no_longer(void **state)
@@ -78,31 +70,11 @@ static void a_joiner_serves_once_it_is_filled(void **state)
     }
 }
 
-static void a_leaving_node_is_needed_until_its_last_write_is_here(void **state)
-{
-    for (size_t p = 0; p < 2; p++) {
-        crdt_cluster cluster, *c = &cluster;
-        crdt_open_with(c, protocols[p], 3, 1);
-        tell(c, 0, (sk_membership){1, third_leaves, 3});
-        crdt_run(c, 5 * SK_S);
-        assert_false(configuration_of(c, 0).settled);
-        crdt_submit(c, &c->nodes[2], "INCRBY n 5");
-        tell(c, 2, c->nodes[0].wanted);
-        crdt_submit(c, &c->nodes[2], "INCRBY n 1");
-        assert_int_equal(c->nodes[2].refused, 1);
-        crdt_run(c, SK_S);
-        assert_true(configuration_of(c, 0).settled && configuration_of(c, 0).count == 2);
-        assert_string_equal(crdt_read(c, &c->nodes[0], "GET n"), "$1\r\n5\r\n");
-        crdt_close(c);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_removed_node_keeps_its_writes_and_is_waited_for_no_longer),
         cmocka_unit_test(a_joiner_serves_once_it_is_filled),
-        cmocka_unit_test(a_leaving_node_is_needed_until_its_last_write_is_here),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -85,7 +85,7 @@ static bool read_change(sk_member_change *change, sk_reader *reader)
     change->now_ms = sk_read_varint(reader);
     change->founding = sk_read_u64(reader);
     read_into(reader, change->cluster.bytes, SK_CLUSTER_ID_SIZE);
-    return !reader->bad && change->verb >= SK_CHANGE_TOKEN && change->verb <= SK_CHANGE_GONE;
+    return !reader->bad && change->verb >= SK_CHANGE_TOKEN && change->verb <= SK_CHANGE_WITNESS;
 }
 
 // ---- Members ----
@@ -162,6 +162,7 @@ static void on_step(member_draft *draft, sk_member_record *member, const sk_memb
 {
     switch (member->state) {
     case SK_STATE_ACTIVE:
+        if (change->verb == SK_CHANGE_WITNESS) set_role(draft, member, SK_MEMBER_WITNESS, SK_STATE_ACTIVE);
         if (change->verb == SK_CHANGE_REST && member->role == SK_MEMBER_VOTER &&
             voters_with_data(&draft->table) > change->number)
             set_role(draft, member, member->role, SK_STATE_RESTING);

@@ -42,6 +42,7 @@ enum sk_member_verb {
     SK_CHANGE_DRAINED,
     SK_CHANGE_READY,
     SK_CHANGE_GONE,
+    SK_CHANGE_WITNESS, // from a founder: the list of founders does not say that it is one
 };
 
 typedef struct sk_member_change {

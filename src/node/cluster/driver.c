@@ -179,6 +179,7 @@ void sk_driver_turn(sk_cluster *cluster)
     // Once it has applied an entry of its own term, it knows all earlier decisions.
     if (!sk_space_leads(system) || system->applied_epoch != system->status.epoch || cluster->env->stopping) return;
     cluster->driver_at = sk_seats_drive(cluster);
+    if (cluster->env->identity.witness) return; // it cannot see the other spaces, and is about to hand over
     bool asked = drive(cluster, sk_catalogue_machine_get(system->machine, NULL));
     if (asked) look_by(cluster, cluster->env->now + step_pause);
 }

@@ -100,6 +100,7 @@ sk_drop_reports sk_drop_reports_of(const sk_cluster *cluster, uint64_t drop)
     bool any = false;
     for (uint32_t i = 0; i < cluster->members->count; i++) {
         sk_node_id id = cluster->members->list[i].id;
+        if (sk_members_is_witness(cluster->members, id)) continue;
         sk_drop_report report = report_of(cluster, id);
         if (report.drop != drop) {
             if (!reports.missing) reports.missing = id;
@@ -117,6 +118,7 @@ sk_node_id sk_drop_reports_unheard(const sk_cluster *cluster, uint64_t version)
 {
     for (uint32_t i = 0; i < cluster->members->count; i++) {
         sk_node_id id = cluster->members->list[i].id;
+        if (sk_members_is_witness(cluster->members, id)) continue;
         if (report_of(cluster, id).heard < version) return id;
     }
     return 0;

@@ -4,7 +4,7 @@
 //     the system space's leader   READY     every space has given a joining member its role
 //                                 GONE      no space counts a leaving member's vote, and it holds nothing alone
 //     every node, for itself      DRAINED   it is leaving, has answered its clients, and peers have its writes
-//                                 ADDRESS, REST, WAKE
+//                                 ADDRESS, REST, WAKE, WITNESS
 #include "node/cluster/cluster.h"
 
 #include "node/catalogue/catalogue_machine.h"
@@ -30,7 +30,8 @@ const char *sk_cluster_members_frozen(const sk_cluster *cluster)
         if (cluster->members->peers[i].feature_level == 1)
             return "ERR a member runs a version that cannot change members: update it first";
     }
-    if (!cluster->members->table.version && !cluster->spaces->list[SK_SPACE_DEFAULT]->applied)
+    const sk_space *space = cluster->spaces->list[SK_SPACE_DEFAULT];
+    if (!cluster->members->table.version && !(cluster->env->identity.witness ? space->status.leader : space->applied))
         return "CLUSTERDOWN this node has not served yet: certainly not applied, try again";
     if (sk_proposals_full(&sk_engine_of(cluster->spaces->list[SK_SPACE_SYSTEM])->pending.proposals))
         return "CLUSTERDOWN too many requests wait for the system space: certainly not applied, try again";
@@ -68,7 +69,8 @@ static bool has_followed(const sk_space *space, const sk_member_record *member)
         if (configuration.list[i].id == member->id) role = configuration.list[i].role;
     }
     if (member->state == SK_STATE_LEAVING) return role == SK_MEMBER_LEARNER || role == SK_MEMBER_LEAVING;
-    return role == member->role;
+    // In the system space a witness is an ordinary voter.
+    return role == member->role || (sk_member_votes(role) && sk_member_votes(member->role));
 }
 
 static bool all_have_followed(const sk_cluster *cluster, const sk_catalogue *catalogue, const sk_member_record *member)
@@ -154,6 +156,7 @@ static enum sk_member_verb own_step(const sk_cluster *cluster, const sk_member_r
 {
     const char *address = cluster->env->config.peer_address;
     if (self->state == SK_STATE_LEAVING) return !self->released && is_drained(cluster, self) ? SK_CHANGE_DRAINED : 0;
+    if (cluster->env->identity.witness && self->role == SK_MEMBER_VOTER) return SK_CHANGE_WITNESS;
     if (self->state == SK_STATE_RESTING && !cluster->resting) return SK_CHANGE_WAKE;
     if (cluster->resting && self->role == SK_MEMBER_VOTER && sk_member_is_voting(self) &&
         other_voters(cluster->members) >= cluster->voters_min)

@@ -40,7 +40,11 @@ static int64_t certain(const sk_node *node, const sk_acks_part *part)
 {
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
     if (!space || space->closing || space->protocol->mergeable || sk_space_leads(space)) return INT64_MAX;
-    return sk_peer_linked(&node->members, space->status.leader) ? sk_members_majority(&node->members) - 1 : 0;
+    if (!sk_peer_linked(&node->members, space->status.leader)) return 0;
+    int64_t others = sk_members_majority(&node->members) - 1; // the leader is one of them
+    for (size_t i = 0; i < node->members.peer_count && others > 1; i++)
+        others -= space->protocol->peer_status(space->replica, node->members.peers[i].id).witness;
+    return others;
 }
 
 int64_t sk_acks_count(const sk_acks *acks)
@@ -48,7 +52,7 @@ int64_t sk_acks_count(const sk_acks *acks)
     const sk_node *node = acks->node;
     int64_t count = 0;
     for (size_t i = 0; i < node->members.peer_count; i++) {
-        bool all = node->members.peers[i].linked;
+        bool all = node->members.peers[i].linked && !sk_members_is_witness(&node->members, node->members.peers[i].id);
         for (size_t k = 0; all && k < acks->count; k++) all = has(node, &node->members.peers[i], &acks->parts[k]);
         count += all;
     }

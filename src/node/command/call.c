@@ -66,6 +66,7 @@ const char *sk_role_name(enum sk_role role)
     case SK_ROLE_LEADER: return "leader";
     case SK_ROLE_LEARNER: return "learner";
     case SK_ROLE_HALTED: return "halted";
+    case SK_ROLE_WITNESS: return "witness";
     }
     return "unknown";
 }

@@ -48,6 +48,12 @@ static bool is_kept(sk_client *client, const sk_request *request, sk_reply *repl
     return false;
 }
 
+// Whether one of the node's own commands needs the data or the messages of a space.
+static bool needs_data(const sk_command *row)
+{
+    return !strcmp(row->family, "pubsub") || !strcmp(row->family, "transactions") || !strcmp(row->family, "generic");
+}
+
 // False: the request must wait for earlier ones.
 static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv)
 {
@@ -69,6 +75,11 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     }
     if (!asked.command)
         return sk_client_refuse(client, own ? &own->row : sk_row_of_request(node->commands, argc, argv), refusal);
+    if (node->env.identity.witness && (!own || needs_data(&own->row))) {
+        sk_reply_error(&reply,
+                       "CLUSTERDOWN this node is a witness and has no data: certainly not applied, use another node");
+        return sk_client_refuse(client, asked.command, refusal);
+    }
     if (sk_members_is_leaving(&node->members) && !own) {
         sk_reply_error(&reply, SK_ERR_NODE_LEAVING);
         return sk_client_refuse(client, asked.command, refusal);

@@ -19,6 +19,7 @@ static const char *why_disk(const sk_node *node, const sk_space *space)
 static const char *why_not_serving(const sk_node *node, const sk_space *space, const sk_status *status)
 {
     if (sk_members_is_leaving(&node->members)) return "this node is leaving the cluster";
+    if (status->role == SK_ROLE_WITNESS) return "this node is a witness";
     const char *disk = why_disk(node, space);
     if (disk) return disk;
     if (status->why) return status->why;
@@ -60,7 +61,7 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
     facts.why_not = why_not_serving(node, space, &facts.status);
     facts.serving = !facts.why_not;
     bool local = space->read_mode == SK_READS_SESSION || space->read_mode == SK_READS_LOCAL;
-    facts.readable = facts.serving || (local && !sk_space_is_loading(space));
+    facts.readable = facts.serving || (local && facts.status.role != SK_ROLE_WITNESS && !sk_space_is_loading(space));
     if (with_digest) {
         facts.digest_position = space->applied;
         facts.digest = sk_space_digest(space);

@@ -308,7 +308,7 @@ static bool drop_refused(sk_node_call *call)
         return true;
     }
     for (size_t i = 0; i < node->members.peer_count; i++) {
-        if (node->members.peers[i].linked) continue;
+        if (node->members.peers[i].linked || sk_members_is_witness(&node->members, node->members.peers[i].id)) continue;
         sk_reply_errorf(&call->reply, SK_ERR_SPACE_MISSES_NODE, node->members.peers[i].id);
         return true;
     }

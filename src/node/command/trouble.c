@@ -44,6 +44,14 @@ static bool is_full(const sk_space *space)
     return most && space->kind->facts(space->machine).bytes >= most - most / 32;
 }
 
+static bool has_absent_voter(const sk_space *space)
+{
+    for (size_t i = 0; sk_space_leads(space) && i < space->members->peer_count; i++) {
+        if (space->protocol->peer_status(space->replica, space->members->peers[i].id).absent) return true;
+    }
+    return false;
+}
+
 static bool reaches_majority(const sk_node *node)
 {
     return sk_members_reach_majority(&node->members);
@@ -90,6 +98,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
         return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
     case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;
     case SK_TROUBLE_majority_replaced: return majority_replaced(node);
+    case SK_TROUBLE_voter_absent: return any_space(node, has_absent_voter);
     case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).now_ms != sk_wall_own_ms(&node->members);
     case SK_TROUBLE_clocks_differ: return clocks_differ(node);
     case SK_TROUBLE_certificate_expiring: return certificate_expiring(node);

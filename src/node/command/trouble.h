@@ -21,6 +21,8 @@
       "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \
       "all nodes, run 'skeind refound --dir DIR' on each and start them (writes that only the originals had are "      \
       "lost)")                                                                                                         \
+    X(voter_absent, "writes are acknowledged without an absent node, so there may be only one copy: bring it back "    \
+                    "before stopping another")                                                                         \
     X(clock_wrong, "its clock is wrong according to most other nodes: set it, preferably with NTP")                    \
     X(clocks_differ, "the nodes' clocks differ and no majority says which is right: set them, preferably with NTP")    \
     X(certificate_expiring, "its certificate or its authority expires within 30 days: renew it (skein help pki)")      \

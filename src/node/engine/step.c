@@ -161,7 +161,7 @@ static void on_status(sk_engine *engine)
         status.role == SK_ROLE_LEADER && (space->status.role != SK_ROLE_LEADER || status.epoch != space->status.epoch);
     if (status.leader != space->status.leader || status.epoch != space->status.epoch ||
         status.role != space->status.role) {
-        static const char *const roles[] = {"follower", "candidate", "leader", "learner", "halted"};
+        static const char *const roles[] = {"follower", "candidate", "leader", "learner", "halted", "witness"};
         sk_log(engine->env->sink, space->id == SK_SPACE_DEFAULT ? SK_LOG_INFO : SK_LOG_DEBUG,
                "msg=\"status\" space=%s role=%s leader=%u epoch=%llu%s%s", space->name, roles[status.role],
                status.leader, (unsigned long long)status.epoch, status.why ? " why=" : "",

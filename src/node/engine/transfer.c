@@ -221,6 +221,7 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
 // A halted replica or a leader would ignore the snapshot, and the machine would get ahead of it.
 static bool would_follow(const sk_engine *engine)
 {
+    if (engine->space.status.role == SK_ROLE_WITNESS) return false;
     return engine->space.status.role != SK_ROLE_HALTED && !sk_space_leads(&engine->space);
 }
 

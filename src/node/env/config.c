@@ -42,3 +42,10 @@ void sk_node_config_default(sk_node_config *config)
         .send_chunk = SK_SEND_CHUNK,
     };
 }
+
+void sk_node_config_witness(sk_node_config *config)
+{
+    config->wal.segment_size = 64 * 1024;
+    config->wal.size_max = 256 * 1024;
+    config->limits.log_bytes_max = config->limits.window_bytes_max = 64 * 1024;
+}

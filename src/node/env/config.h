@@ -25,6 +25,7 @@ typedef struct sk_node_config {
     const sk_protocol *protocol; // of the system and the default space: an ordered one, the same on every node
     sk_timing timing;
     sk_lease lease; // of the default space
+    bool tie_break; // as in sk_setup
     sk_limits limits;
     const sk_detect_method *detector;
     sk_leadership_config leadership;
@@ -58,5 +59,6 @@ typedef struct sk_node_config {
 
 // Fills in the defaults. Seed, address, port and process id stay zero.
 void sk_node_config_default(sk_node_config *config);
+void sk_node_config_witness(sk_node_config *config); // shrinks the log to what the system space needs
 
 #endif

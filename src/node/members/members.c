@@ -145,11 +145,21 @@ uint32_t sk_members_majority(const sk_members *members)
     return (uint32_t)sk_quorum_majority(voters ? voters : 1);
 }
 
+static bool wins_tie(const sk_members *members)
+{
+    size_t lower = 0, higher = 0;
+    for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        lower += peer->votes && peer->id < members->self->id;
+        higher += peer->votes && peer->id > members->self->id;
+    }
+    return members->env->config.tie_break && sk_member_is_voting(members->self) && !lower && higher == 1;
+}
+
 bool sk_members_reach_majority(const sk_members *members)
 {
     uint32_t reached = sk_member_is_voting(members->self);
     for (size_t i = 0; i < members->peer_count; i++) reached += members->peers[i].linked && members->peers[i].votes;
-    return reached >= sk_members_majority(members);
+    return reached >= sk_members_majority(members) || wins_tie(members);
 }
 
 bool sk_members_is_voter(const sk_members *members, sk_node_id id)

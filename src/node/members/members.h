@@ -104,4 +104,10 @@ void sk_peers_forget(sk_members *members, enum sk_frame_kind kind, uint32_t spac
 void sk_peers_flush(sk_members *members); // at the end of a turn
 sk_ns sk_peers_deadline(const sk_members *members);
 
+static inline bool sk_members_is_witness(const sk_members *members, sk_node_id id)
+{
+    const sk_member_record *member = sk_member_table_find(&members->table, id);
+    return member && member->role == SK_MEMBER_WITNESS;
+}
+
 #endif

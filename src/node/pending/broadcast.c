@@ -204,6 +204,7 @@ static void send_to_all(sk_broadcast *broadcast, const sk_buffer *frame)
 {
     sk_members *members = broadcast->space->members;
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        if (sk_members_is_witness(members, peer->id)) continue;
         if (peer->queue.waiting + frame->size <= broadcast->env->config.peer_output_max / 2)
             sk_peer_queue(members, peer->id, SK_FRAME_MESSAGE, broadcast->space->id, sk_buffer_slice(frame), false);
     }

@@ -43,8 +43,11 @@ void sk_comparison_begin(sk_comparison *comparison, const sk_space *space)
 {
     *comparison = (sk_comparison){.from = space->applied};
     SK_ASSERT(space->members->peer_count <= SK_MEMBERS_MAX);
-    for (size_t i = 0; i < space->members->peer_count; i++)
-        comparison->peers[comparison->count++].id = space->members->peers[i].id;
+    for (size_t i = 0; i < space->members->peer_count && space->status.role != SK_ROLE_WITNESS; i++) {
+        sk_node_id id = space->members->peers[i].id;
+        if (space->id == SK_SPACE_SYSTEM || !sk_members_is_witness(space->members, id))
+            comparison->peers[comparison->count++].id = id;
+    }
 }
 
 static void order_checkpoint(sk_comparison *comparison, sk_space *space)

@@ -283,7 +283,6 @@ const sk_protocol sk_causal = {
     .fingerprint = fingerprint,
     .status = status,
     .peer_status = peer_status,
-    .configuration = sk_merger_configuration,
     .check = check,
     .detail = detail,
 };

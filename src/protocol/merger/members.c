@@ -37,9 +37,7 @@ void *sk_merger_regroup(sk_merger *merger, const sk_membership *members, void *o
             if (merger->ask.peer == was) merger->ask.peer = peer;
         }
         peer->id = member->id;
-        peer->role = member->role;
         peer->linked = merger->linked[member->id];
-        peer->drained &= member->role == SK_MEMBER_LEAVING;
     }
     for (size_t i = 0; i < merger->peer_count; i++) sk_vector_deinit(&merger->peers[i]->told);
     for (size_t i = 0; i < count; i++) merger->peers[i] = (void *)(array + i * peer_size);
@@ -69,7 +67,7 @@ bool sk_merger_members_agree(const sk_merger *merger)
 
 const char *sk_merger_why_idle(const sk_merger *merger)
 {
-    if (merger->witness) return "this node is a witness";
+    if (merger->witness || merger->role == SK_MEMBER_WITNESS) return "this node is a witness";
     if (merger->role == SK_MEMBER_LEAVING) return "this node is leaving the cluster";
     if (merger->unseated) return "another directory has this node's number";
     return merger->filling_until ? "it is new, and fetches the data from a peer" : NULL;
@@ -90,36 +88,9 @@ static bool is_filled(sk_merger *merger)
     return (linked && level == linked) || !merger->peer_count || merger->now >= merger->filling_until;
 }
 
-// A leaving peer takes no more writes once it knows, so its report from then on covers all of them.
 void sk_merger_members_step(sk_merger *merger)
 {
-    if (!merger->version) return;
-    bool changed = merger->filling_until && is_filled(merger);
-    if (changed) merger->filling_until = 0;
-    for (size_t i = 0; i < merger->peer_count; i++) {
-        sk_merger_peer *peer = merger->peers[i];
-        if (peer->role != SK_MEMBER_LEAVING || peer->drained) continue;
-        if (peer->version < merger->version || sk_merger_is_ahead(merger, peer)) continue;
-        changed = peer->drained = true;
-        peer->drained_record = merger->number;
-    }
-    if (changed) sk_effects_add(merger->out, SK_EFFECT_STATUS);
-}
-
-void sk_merger_configuration(const sk_replica *replica, sk_configuration *out)
-{
-    const sk_merger *merger = (const void *)replica;
-    *out = (sk_configuration){0};
-    if (merger->witness) return;
-    out->version = merger->version;
-    out->settled = merger->role != SK_MEMBER_LEAVING; // only a node that stays can tell
-    if (out->settled) out->list[out->count++] = (sk_member){.id = merger->self, .role = merger->role};
-    for (size_t i = 0; i < merger->peer_count; i++) {
-        const sk_merger_peer *peer = merger->peers[i];
-        if (peer->role == SK_MEMBER_LEAVING) {
-            if (!peer->linked || (peer->drained && peer->drained_record <= merger->durable)) continue;
-            out->settled = false;
-        }
-        out->list[out->count++] = (sk_member){.id = peer->id, .role = peer->role};
-    }
+    if (!merger->filling_until || !is_filled(merger)) return;
+    merger->filling_until = 0;
+    sk_effects_add(merger->out, SK_EFFECT_STATUS);
 }

@@ -258,7 +258,7 @@ uint64_t sk_merger_fingerprint(const sk_merger *merger)
 sk_status sk_merger_status(const sk_merger *merger)
 {
     const char *idle = sk_merger_why_idle(merger);
-    return (sk_status){.role = SK_ROLE_LEADER, // every node takes writes
+    return (sk_status){.role = merger->witness ? SK_ROLE_WITNESS : SK_ROLE_LEADER, // every node takes writes
                        .leader = merger->self,
                        .epoch = merger->life,
                        .first = merger->first,

@@ -46,10 +46,7 @@ typedef struct sk_merger_peer {
     uint64_t times;    // how many directories held its seat before
     bool needs_repair; // its digest differs: ask it for everything
     sk_ns repaired_at; // when it was last asked for everything
-    enum sk_member_role role;
-    uint64_t version; // of the membership, by its last report
-    bool drained;     // it is leaving, and all its changes are in our records up to `drained_record`
-    uint64_t drained_record;
+    uint64_t version;  // of the membership, by its last report
     // Its catch-up request to us.
     bool asking;
     sk_machine_walk *walk; // NULL unless we are sending it state
@@ -196,7 +193,6 @@ bool sk_merger_keeps(const sk_merger *merger, const sk_membership *members, sk_n
 bool sk_merger_members_agree(const sk_merger *merger);   // every peer has reported our version
 void sk_merger_members_step(sk_merger *merger);          // at the end of every step
 const char *sk_merger_why_idle(const sk_merger *merger); // why it serves no clients; NULL: it does
-void sk_merger_configuration(const sk_replica *replica, sk_configuration *out); // for the protocol's row
 
 // ---- live.c: submits and answers ----
 

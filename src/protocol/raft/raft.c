@@ -392,10 +392,9 @@ static sk_status status(const sk_replica *replica)
     const sk_raft_replica *raft = own_const(replica);
     // not serving until all founders have the charter
     bool waits = raft->role == SK_RAFT_LEADER && sk_raft_chartering(raft);
-    bool learns = raft->role == SK_RAFT_FOLLOWER && !sk_raft_own(raft)->seat.votes && !raft->witness;
-    return (sk_status){.role = waits    ? SK_ROLE_CANDIDATE
-                               : learns ? SK_ROLE_LEARNER
-                                        : roles[raft->role],
+    enum sk_role role = waits ? SK_ROLE_CANDIDATE : roles[raft->role];
+    if (role == SK_ROLE_FOLLOWER && !sk_raft_own(raft)->seat.votes) role = SK_ROLE_LEARNER;
+    return (sk_status){.role = raft->witness ? SK_ROLE_WITNESS : role,
                        .leader = waits ? 0 : raft->leader,
                        .epoch = raft->term,
                        .first = raft->base_shown + 1,
@@ -493,7 +492,7 @@ static sk_peer_status peer_status(const sk_replica *replica, sk_node_id id)
         const sk_raft_seat *applied = sk_raft_seat_find(&raft->seats.applied, id);
         bool self = sk_raft_is_self(raft, peer), leads = raft->role == SK_RAFT_LEADER && !self;
         bool outvoted = leads && peer->outvoted && peer == sk_raft_tie_partner(raft, SK_RAFT_NEW);
-        return (sk_peer_status){.matched = leads ? peer->matched : 0,
+        return (sk_peer_status){.matched = leads && !peer->witness ? peer->matched : 0,
                                 .round_trip = peer->round_trip,
                                 .heard = peer->heard,
                                 .linked = peer->linked,

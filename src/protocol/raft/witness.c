@@ -1,4 +1,4 @@
-// The witness, a voter without a log, and the two-node tie-break (docs/raft.md, Witness).
+// The witness, a voter without a log, and the two-node tie-break (docs/witness.md).
 //
 // A configuration says which voters with data are *absent*; the others are *present*. A witness stores the position of
 // one configuration entry.
