@@ -20,6 +20,9 @@ groups:
       - alert: SkeinChangesUnsent
         expr: skein_space_oldest_unsent_seconds > 3600
         annotations: {summary: "Changes to {{ $labels.space }} have not reached every node for an hour."}
+      - alert: SkeinScrubFinding
+        expr: increase(skein_scrub_findings_total[1d]) > 0
+        annotations: {summary: "The scrub on {{ $labels.instance }} found a {{ $labels.finding }}."}
       - alert: SkeinFlashWear
         expr: skein_flash_life_seconds < 2 * 365 * 86400
         for: 6h

@@ -74,6 +74,18 @@ def counts(ground, port, number):
     check("secret" not in get(port, "/metrics") + get(port, "/report"), "a key is shown")
 
 
+def handover(ground, ports, leader):
+    to = leader % 3 + 1
+    path, ours = f"/leader/default/{to}", {"X-Requested-With": "test"}
+    expect(status(ports[leader], path, "GET", "default:", ours), 405)
+    expect(status(ports[leader], path, "POST", "default:"), 403)
+    expect(status(ports[leader], path, "POST", None, ours), 401)
+    expect(status(ports[leader], "/leader/default/9", "POST", "default:", ours), 400)
+    expect(status(ports[to], path, "POST", "default:", ours), 409)
+    wait_for("the handover begins", lambda: status(ports[leader], path, "POST", "default:", ours) == 202)
+    wait_for("it is counted", lambda: metrics(ports[to])['skein_leader_changes_total{space="default",cause="handover"}'])
+
+
 def nodes_die(ground, ports, leader):
     last, other = (number for number in ground.numbers if number != leader)
     port = ports[last]
@@ -93,7 +105,7 @@ def nodes_die(ground, ports, leader):
     expect([status(port, path) for path in ("/live", "/ready", "/ready/meters")], [200, 503, 200])
     with ground.client(last, 30) as client:
         client.call("INCR", "meters:a")
-    expect(metrics(port)["skein_quorum_reachable"], 0)
+    wait_for("it has no quorum", lambda: metrics(port)["skein_quorum_reachable"] == 0)
     unsent = 'skein_space_oldest_unsent_seconds{space="meters"}'
     wait_for("a change waits", lambda: metrics(port)[unsent] > 0.1)
     ground.act("start", other)
@@ -117,6 +129,7 @@ def main():
         ground.create_space("meters", "crdt", 2)
         leader = ground.leader()
         counts(ground, ports[leader], leader)
+        handover(ground, ports, ground.leader())
         nodes_die(ground, ports, ground.leader())
 
 

@@ -89,6 +89,9 @@ def main():
         follower = leader % 3 + 1
         with ground.client(follower, 30) as client, ground.client(leader, 30) as direct:
             bad_contexts(client)
+            for _ in range(130):  # contexts that are never used must not take up the room
+                with ground.client(follower, 30) as brief:
+                    traced(brief)
             unsampled = traced(client, ("SET", "secret", "a"), flags="00")
             write = traced(client, ("SET", "secret", "a"), options=("BAGGAGE", 'site=north;p, who = "x\\', "STATE", "a=1"))
             transaction = traced(direct, ("MULTI",), ("SET", "secret", "b"), ("EXEC",))

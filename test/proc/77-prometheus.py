@@ -18,8 +18,8 @@ EXPORTED = """uptime_in_seconds connected_clients blocked_clients memory_used_by
     commands_total commands_duration_seconds_total commands_failed_calls_total keyspace_hits_total keyspace_misses_total
     net_input_bytes_total net_output_bytes_total db_keys db_keys_expiring expired_keys_total evicted_keys_total errors_total
     latency_percentiles_usec slowlog_length instance_info config_maxclients""".split()
-# These need a battery, TLS, or more uptime than this test has.
-OPTIONAL = re.compile("battery|tls|flash_life")
+# These need TLS, or more uptime than this test has.
+OPTIONAL = re.compile("tls|flash_life")
 
 
 @contextlib.contextmanager
@@ -58,7 +58,7 @@ def main():
         cannot_run("apt install prometheus prometheus-redis-exporter")
     with Playground() as ground, tempfile.TemporaryDirectory() as folder, ground.client(1, 30) as client:
         ground.create_space("meters", "crdt", 2)
-        client.pipeline([("SET", "a", "x", "EX", 1000), ("GET", "a"), ("INCR", "a"), ("INCR", "meters:a")])
+        client.pipeline([("SET", "a", "x", "EX", 1000), ("GET", "a"), ("INCR", "a"), ("INCR", "meters:a"), ("NODE", "PROFILE", "battery", 0.9)])
         ports = [http_port(ground, number) for number in ground.numbers]
         promtool("metrics", text=get(ports[0], "/metrics"))
         promtool("rules", ALERTS)

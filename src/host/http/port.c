@@ -137,6 +137,7 @@ static void take_reply(http_connection *one)
     one->route.response.body = reply.text;
     if (one->reply.data[0] == '-') fail(one, sk_http_status_of(reply.text), reply.text);
     else if (one->stage == LOGGING_IN) ask(one, false);
+    else if (one->route.if_zero && !reply.integer) fail(one, 409, sk_slice_text(one->route.if_zero));
     else if (one->route.response.endless) send_event(one, reply.text);
     else respond(one, &one->route.response);
     sk_resp_value_deinit(&reply);

@@ -100,15 +100,37 @@ static void route_get(sk_http_route *route, const sk_http_request *request, sk_n
     else answer(route, 404, "not found: try /, /metrics, /live or /ready");
 }
 
+// POST /leader/SPACE/NODE. A page of another site cannot send X-Requested-With, since we allow no CORS.
+static void route_handover(sk_http_route *route, const sk_http_request *request, const char *space)
+{
+    const char *slash = strchr(space, '/');
+    if (!slash) {
+        answer(route, 404, "not found: the path is /leader/SPACE/NODE");
+    } else if (!request->requested_with) {
+        answer(route, 403, "a change needs the header X-Requested-With, with any value");
+    } else if (!request->authorization) {
+        answer(route, 401, "a change needs a login");
+    } else {
+        sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("TRANSFER"), sk_slice_text(slash + 1),
+                           sk_slice_make(space, (size_t)(slash - space))};
+        route->response = (sk_http_response){.status = 202, .type = SK_HTTP_TEXT};
+        route->if_zero = "nothing to do: this node does not lead the space, or is the one named\n";
+        set_command(route, request, 4, argv);
+    }
+}
+
 void sk_http_route_find(sk_http_route *route, const sk_http_request *request, sk_node *node, const char *hosts)
 {
+    const char *handover = after(request->path, "/leader/");
     if (hosts && request->host && !sk_http_host_allowed(request->host, hosts)) {
         answer(route, 403, "this host name is not allowed: use the node's address, or add the name to http-hosts");
-    } else if (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD")) {
+    } else if (handover && !strcmp(request->method, "POST")) {
+        route_handover(route, request, handover);
+    } else if (!handover && (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD"))) {
         route_get(route, request, node);
     } else {
         answer(route, 405, "method not allowed");
-        route->response.allow = "GET, HEAD";
+        route->response.allow = handover ? "POST" : "GET, HEAD";
     }
 }
 

@@ -12,6 +12,7 @@ typedef struct sk_http_route {
     sk_http_response response; // with a command: its reply is the body; if endless, it is repeated as events
     sk_buffer text;            // owns the body, unless that is static
     sk_buffer login, command;  // in RESP; empty: none
+    const char *if_zero;       // the text of a 409, if the command replies 0
 } sk_http_route;
 
 // `route` must be zeroed. `hosts` is the setting http-hosts; NULL: any name will do.

@@ -65,6 +65,7 @@ sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address
 
 void sk_client_free(sk_client *client)
 {
+    if (client->all->tracer) sk_tracer_forget(client->all->tracer, client->id);
     sk_client_memory_forget(client);
     sk_wait_end(client);
     for (int kind = 0; kind < SK_GATES; kind++) sk_client_set_gate(client, (enum sk_gate_kind)kind, NULL);

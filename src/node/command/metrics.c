@@ -24,6 +24,12 @@ static void write_process(sk_node *node, sk_buffer *out)
     sk_metric_single(out, "skein_wakeups_total", node->turns, "Iterations of the event loop.");
     sk_metric_single(out, "skein_energy_estimated_joules_total", (cpu.user + cpu.system) * WATTS_PER_CORE,
                      "Processor time at 5 W per core. Not a measurement.");
+    const sk_profile *profile = &sk_health_own(&node->health)->profile;
+    if (profile->has_battery) {
+        sk_metric_single(out, "skein_battery_ratio", profile->battery * SK_S / SK_PROFILE_FULL,
+                         "The battery's charge.");
+        sk_metric_single(out, "skein_battery_charging", profile->charging, "1 while the battery is charging.");
+    }
 
     sk_memory_use use = sk_memory_use_of(node);
     metric = sk_metric_begin(out, "skein_memory_bytes", "Memory by purpose. Data counts its logical size.");
@@ -118,6 +124,15 @@ static void write_disk(const sk_node *node, sk_buffer *out)
                          "How long flash-endurance lasts at the recent rate.");
 }
 
+static void write_scrub(const sk_scrub_counts *counts, sk_buffer *out)
+{
+    sk_metric_single(out, "skein_scrub_passes_total", counts->passes, "Completed scrubs.");
+    sk_metric metric = sk_metric_begin(out, "skein_scrub_findings_total", "What scrubs have found.");
+    sk_metric_sample(&metric, counts->damaged, "finding=\"damaged_file\"");
+    sk_metric_sample(&metric, counts->unreadable, "finding=\"unreadable_file\"");
+    sk_metric_sample(&metric, counts->different, "finding=\"different_replica\"");
+}
+
 // ---- Spaces ----
 
 typedef struct space_figures {
@@ -160,14 +175,21 @@ static void write_spaces(const sk_node *node, sk_buffer *out)
     for (one = all; one < end; one++) sk_metric_sample(&metric, (value), "space=\"%s\"", one->facts.name);
     SPACE_METRICS(X)
 #undef X
-    metric = sk_metric_begin(out, "skein_leader_changes_total", "New leaders that this node has seen, by cause.");
-    for (one = all; one < end; one++) {
-        if (one->engine->space.protocol->mergeable) continue;
+    sk_free(all);
+}
+
+static void write_elections(const sk_node *node, sk_buffer *out)
+{
+    sk_metric metric =
+        sk_metric_begin(out, "skein_leader_changes_total", "New leaders that this node has seen, by cause.");
+    for (size_t i = 0; i < node->lead.count; i++) {
+        const sk_tenure *tenure = &node->lead.tenures[i];
+        const sk_space *space = sk_spaces_find(&node->spaces, tenure->space);
+        if (!space || space->closing || space->protocol->mergeable) continue;
         for (enum sk_election_cause cause = 0; cause < SK_ELECTION_CAUSES; cause++)
-            sk_metric_sample(&metric, one->engine->meter.elections[cause], "space=\"%s\",cause=\"%s\"", one->facts.name,
+            sk_metric_sample(&metric, tenure->elections.counts[cause], "space=\"%s\",cause=\"%s\"", space->name,
                              sk_election_cause_name(cause));
     }
-    sk_free(all);
 }
 
 // ---- Peers ----
@@ -175,21 +197,28 @@ static void write_spaces(const sk_node *node, sk_buffer *out)
 static void write_peers(sk_node *node, sk_buffer *out)
 {
     const sk_members *members = &node->members;
+    const sk_health *health = &node->health;
     const sk_peer *end = members->peers + members->peer_count, *peer;
     sk_metric_single(out, "skein_members", members->count, "Nodes in the cluster.");
-    sk_metric_single(out, "skein_quorum_reachable", sk_members_reach_majority(members),
-                     "1 if this node has links to a majority.");
-    sk_metric metric = sk_metric_begin(out, "skein_peer_linked", "1 if there is a link to the peer.");
-    for (peer = members->peers; peer < end; peer++) sk_metric_sample(&metric, peer->linked, "peer=\"%u\"", peer->id);
+    sk_metric_single(out, "skein_quorum_reachable", health->partitions.quorum, "1 if this node's side has a majority.");
+    sk_metric_single(out, "skein_partitions_total", health->partitions.count,
+                     "Partitions and outages of nodes that have ended.");
+    sk_metric metric = sk_metric_begin(out, "skein_peer_linked", "1 if there is a link to the peer and it answers.");
+    for (peer = members->peers; peer < end; peer++)
+        sk_metric_sample(&metric, sk_health_link(health, peer->id).heard, "peer=\"%u\"", peer->id);
+    metric = sk_metric_begin(out, "skein_peer_loss_ratio", "The share of probes that the peer did not answer in time.");
+    for (peer = members->peers; peer < end; peer++)
+        sk_metric_sample(&metric, (uint64_t)sk_health_link(health, peer->id).loss_ppm * 1000, "peer=\"%u\"", peer->id);
     metric = sk_metric_begin(out, "skein_peer_rtt_seconds", "The round trip to the peer, once it is measured.");
     for (peer = members->peers; peer < end; peer++) {
-        sk_ns trip = peer->queue.trip;
+        sk_ns trip = sk_health_link(health, peer->id).round_trip;
         if (peer->linked && trip) sk_metric_sample(&metric, trip, "peer=\"%u\"", peer->id);
     }
     metric = sk_metric_begin(out, "skein_peer_lag_changes", "Changes from this node that the peer has not confirmed.");
     for (peer = members->peers; peer < end; peer++) {
         uint64_t lag = 0;
-        for (size_t i = 0; i < node->spaces.count; i++) lag += sk_meter_lag(node->spaces.list[i], peer->id);
+        for (size_t i = 0; i < node->spaces.count; i++)
+            lag += sk_meter_lag(&sk_engine_of(node->spaces.list[i])->meter, node->spaces.list[i], peer->id);
         sk_metric_sample(&metric, lag, "peer=\"%u\"", peer->id);
     }
 }
@@ -203,7 +232,9 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_commands(node, &text);
     write_clients(node, &text);
     write_disk(node, &text);
+    write_scrub(&node->scrub.counts, &text);
     write_spaces(node, &text);
+    write_elections(node, &text);
     write_peers(node, &text);
     if (node->env.host->ops->metrics) node->env.host->ops->metrics(node->env.host, &text);
     sk_reply_verbatim(&call->reply, "txt", sk_buffer_slice(&text));

@@ -13,6 +13,7 @@ enum { SLOW_SHOWN = 6, PREFIX_SHOWN = 64 };
 
 // How long we wait for the peers before we use their earlier reports, and how long one may leave a question open.
 static const sk_ns patience = 500 * SK_MS, silent_after = 3 * SK_S;
+static const sk_ns outdated_after = 10 * SK_S;
 
 static void write_age(const sk_node *node, sk_buffer *out, const char *name, sk_ns at)
 {
@@ -20,6 +21,19 @@ static void write_age(const sk_node *node, sk_buffer *out, const char *name, sk_
 }
 
 // ---- One node ----
+
+static void write_leader(const sk_node *node, const sk_space *space, sk_buffer *out)
+{
+    sk_json_number(out, "leader", space->status.leader);
+    sk_json_number(out, "term", space->status.epoch);
+    const sk_tenure *tenure = sk_lead_tenure(&node->lead, space);
+    if (!tenure || !sk_space_leads(space)) return;
+    char why[SK_LEAD_WHY_MAX];
+    sk_lead_why(&node->lead, space, why, sizeof why);
+    sk_json_text(out, "why_leader", why);
+    sk_json_text(out, "cause", sk_election_cause_name(tenure->elections.last));
+    write_age(node, out, "elected_ms", tenure->since);
+}
 
 static void write_space(sk_node *node, size_t index, sk_buffer *out)
 {
@@ -37,16 +51,11 @@ static void write_space(sk_node *node, size_t index, sk_buffer *out)
     sk_json_number(out, "keys", facts.keys);
     sk_json_number(out, "bytes", facts.bytes);
     sk_json_number(out, "bytes_max", sk_memory_limit_of(space));
-    if (!space->protocol->mergeable) {
-        sk_json_number(out, "leader", facts.status.leader);
-        sk_json_number(out, "term", facts.status.epoch);
-        sk_json_text(out, "cause", sk_election_cause_name(meter->cause));
-        write_age(node, out, "elected_ms", meter->elected_at);
-    }
+    if (!space->protocol->mergeable) write_leader(node, space, out);
     sk_json_number(out, "unsent_ms", sk_meter_unsent(meter, space).age / SK_MS);
     sk_json_open(out, "lags", '['); // in the order of "links"
     for (size_t i = 0; i < node->members.peer_count; i++)
-        sk_json_number(out, NULL, sk_meter_lag(space, node->members.peers[i].id));
+        sk_json_number(out, NULL, sk_meter_lag(meter, space, node->members.peers[i].id));
     sk_json_close(out, ']');
     sk_json_close(out, '}');
 }
@@ -56,10 +65,12 @@ static void write_links(sk_node *node, sk_buffer *out)
     sk_json_open(out, "links", '[');
     for (size_t i = 0; i < node->members.peer_count; i++) {
         const sk_peer *peer = &node->members.peers[i];
+        sk_link_quality link = sk_health_link(&node->health, peer->id);
         sk_json_open(out, NULL, '{');
         sk_json_number(out, "to", peer->id);
-        sk_json_flag(out, "up", peer->linked);
-        sk_json_number(out, "round_trip_us", peer->queue.trip / SK_US);
+        sk_json_flag(out, "up", link.heard);
+        sk_json_flag(out, "flapping", link.flapping);
+        sk_json_number(out, "round_trip_us", link.round_trip / SK_US);
         sk_json_close(out, '}');
     }
     sk_json_close(out, ']');
@@ -70,6 +81,12 @@ static void write_resources(sk_node *node, sk_buffer *out)
     sk_env *env = &node->env;
     sk_cpu_time cpu = env->host->ops->cpu_time(env->host);
     sk_json_number(out, "cpu_us", (cpu.user + cpu.system) / SK_US);
+    const sk_vitals *vitals = sk_health_own(&node->health);
+    if (vitals->profile.has_battery) {
+        sk_json_number(out, "battery", vitals->profile.battery); // in thousandths
+        sk_json_flag(out, "charging", vitals->profile.charging);
+        sk_json_text(out, "energy", sk_energy_level_name(vitals->level));
+    }
 
     sk_memory_use use = sk_memory_use_of(node);
     sk_json_number(out, "resident_bytes", env->host->ops->memory_rss(env->host));
@@ -167,8 +184,12 @@ static const char *why_no_report(const sk_node *node, const sk_peer *peer, const
 {
     if (!peer->linked) return *peer->why ? peer->why : "there is no link";
     if (peer->feature_level < 2) return "its version is too old to report";
-    if (report && report->asked_at && node->env.now > report->asked_at + silent_after) return "it does not answer";
-    return report && report->json.size ? NULL : "it has not answered yet";
+    bool open = report && report->asked_at;
+    bool silent = !sk_health_link(&node->health, peer->id).heard;
+    if (open && (silent || node->env.now > report->asked_at + silent_after)) return "it does not answer";
+    return report && report->json.size && node->env.now < report->received_at + outdated_after
+               ? NULL
+               : "it has not answered yet";
 }
 
 static void write_peer(const sk_node *node, const sk_peer *peer, sk_buffer *out)

@@ -99,7 +99,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;
     case SK_TROUBLE_majority_replaced: return majority_replaced(node);
     case SK_TROUBLE_voter_absent: return any_space(node, has_absent_voter);
-    case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).now_ms != sk_wall_own_ms(&node->members);
+    case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).own_wrong;
     case SK_TROUBLE_clocks_differ: return clocks_differ(node);
     case SK_TROUBLE_certificate_expiring: return certificate_expiring(node);
     case SK_TROUBLE_certificate_refused: return sk_node_host_tls(node->env.host).reload_failed;

@@ -1,42 +1,5 @@
 #include "node/engine/meter.h"
 
-#include <inttypes.h>
-
-// ---- Elections ----
-
-const char *sk_election_cause_name(enum sk_election_cause cause)
-{
-    static const char *const names[SK_ELECTION_CAUSES] = {"start", "link_lost", "timeout", "handover"};
-    return names[cause];
-}
-
-void sk_meter_link_down(sk_meter *meter, const sk_space *space, sk_node_id peer)
-{
-    bool alone = !sk_members_reach_majority(space->members);
-    if (meter->next_cause == SK_ELECTION_TIMEOUT && (peer == meter->leader || alone))
-        meter->next_cause = SK_ELECTION_LINK_LOST;
-}
-
-void sk_meter_status(sk_meter *meter, const sk_space *space)
-{
-    const sk_status *status = &space->status;
-    if (space->protocol->mergeable || !status->leader) return;
-    if (status->leader != meter->leader || status->epoch != meter->epoch) {
-        meter->cause = meter->next_cause;
-        meter->elections[meter->cause]++;
-        sk_log(space->env->sink, space->id == SK_SPACE_DEFAULT ? SK_LOG_INFO : SK_LOG_DEBUG,
-               "msg=\"new leader\" space=%s node=%u term=%" PRIu64 " cause=%s", space->name, status->leader,
-               status->epoch, sk_election_cause_name(meter->cause));
-        meter->leader = status->leader;
-        meter->epoch = status->epoch;
-        meter->elected_at = space->env->now;
-        meter->timed = meter->mark_count = 0;
-    }
-    meter->next_cause = status->transferring ? SK_ELECTION_HANDOVER : SK_ELECTION_TIMEOUT;
-}
-
-// ---- Replication ----
-
 // How far the peers should get by what this node sends. 0: it sends nothing.
 static uint64_t own_position(const sk_space *space)
 {
@@ -45,19 +8,21 @@ static uint64_t own_position(const sk_space *space)
     return sk_space_leads(space) ? space->status.last : 0;
 }
 
-uint64_t sk_meter_lag(const sk_space *space, sk_node_id peer)
+uint64_t sk_meter_lag(const sk_meter *meter, const sk_space *space, sk_node_id peer)
 {
     const sk_member_record *member = sk_member_table_find(&space->members->table, peer);
     if (!member || member->role == SK_MEMBER_WITNESS) return 0; // it is sent no data
     uint64_t own = own_position(space), matched = space->protocol->peer_status(space->replica, peer).matched;
+    // A new leader does not know what an absent peer has. Count only what it certainly lacks.
+    if (!matched && !space->protocol->mergeable) matched = meter->inherited;
     return own > matched ? own - matched : 0;
 }
 
-static uint64_t greatest_lag(const sk_space *space)
+static uint64_t greatest_lag(const sk_meter *meter, const sk_space *space)
 {
     uint64_t greatest = 0;
     for (size_t i = 0; i < space->members->peer_count; i++) {
-        uint64_t lag = sk_meter_lag(space, space->members->peers[i].id);
+        uint64_t lag = sk_meter_lag(meter, space, space->members->peers[i].id);
         if (lag > greatest) greatest = lag;
     }
     return greatest;
@@ -66,7 +31,7 @@ static uint64_t greatest_lag(const sk_space *space)
 // The number of marks that all peers have passed.
 static size_t marks_passed(const sk_meter *meter, const sk_space *space)
 {
-    uint64_t everywhere = own_position(space) - greatest_lag(space);
+    uint64_t everywhere = own_position(space) - greatest_lag(meter, space);
     size_t count = 0;
     while (count < meter->mark_count && meter->marks[count].position <= everywhere) count++;
     return count;
@@ -77,7 +42,6 @@ static void mark(sk_meter *meter, const sk_space *space, uint64_t position)
 {
     sk_ns now = space->env->now;
     // a new life
-    if (meter->mark_count && position < meter->marks[meter->mark_count - 1].position) meter->mark_count = 0;
     if (meter->mark_count && position == meter->marks[meter->mark_count - 1].position) return;
     if (!meter->mark_count || now >= meter->marks[meter->mark_count - 1].at + SK_S) {
         size_t passed = marks_passed(meter, space);
@@ -92,6 +56,8 @@ void sk_meter_turn(sk_meter *meter, const sk_space *space, sk_durations *commits
 {
     uint64_t position = own_position(space);
     if (!position) return;
+    if (meter->epoch != space->status.epoch)
+        *meter = (sk_meter){.epoch = space->status.epoch, .inherited = position - 1};
     mark(meter, space, position);
     if (space->protocol->mergeable) return;
     if (meter->timed && meter->timed <= space->status.committed) {
@@ -108,7 +74,7 @@ void sk_meter_turn(sk_meter *meter, const sk_space *space, sk_durations *commits
 
 sk_unsent sk_meter_unsent(const sk_meter *meter, const sk_space *space)
 {
-    sk_unsent unsent = {.count = greatest_lag(space)};
+    sk_unsent unsent = {.count = greatest_lag(meter, space)};
     size_t passed = marks_passed(meter, space);
     if (unsent.count && passed < meter->mark_count) unsent.age = space->env->now - meter->marks[passed].at;
     return unsent;

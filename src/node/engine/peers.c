@@ -17,7 +17,6 @@ void sk_engine_link_down(sk_engine *engine, sk_node_id peer)
 {
     // what was on its way may be lost
     if (engine->pending.proposals.leader == peer) engine->pending.proposals.leader = 0;
-    sk_meter_link_down(&engine->meter, &engine->space, peer);
     sk_transfer_link_down(engine, peer);
     sk_engine_drop_held(engine, peer);
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = peer, .up = false}});

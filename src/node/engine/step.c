@@ -170,7 +170,6 @@ static void on_status(sk_engine *engine)
     if (sk_space_leads(space) && status.role != SK_ROLE_LEADER)
         sk_peers_forget(engine->members, SK_FRAME_PROTOCOL, space->id);
     space->status = status;
-    sk_meter_status(&engine->meter, space);
     engine->all->spaces->status_changed = true;
     bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;
     if ((elected || resigned) && !space->protocol->mergeable)

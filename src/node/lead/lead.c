@@ -52,14 +52,18 @@ static void follow_leader(sk_lead *lead, const sk_space *space, sk_tenure *tenur
     const sk_status *status = &space->status;
     sk_ns now = lead->env->now;
     if (!status->leader) return;
-    if (status->leader != tenure->leader || status->epoch != tenure->epoch)
+    if (status->leader != tenure->leader || status->epoch != tenure->epoch) {
+        sk_elections_count(&tenure->elections, lead->health, space, tenure->leader);
         *tenure = (sk_tenure){.space = space->id,
                               .leader = status->leader,
                               .epoch = status->epoch,
                               .since = now,
                               .predecessor = tenure->leader,
                               .unrivalled_at = now,
-                              .policy = tenure->policy};
+                              .policy = tenure->policy,
+                              .elections = tenure->elections};
+    }
+    tenure->elections.led_at = now;
     // The predecessor's announcement may arrive after the new leader's first message.
     if (tenure->reason || now > tenure->since + lead->env->config.timing.election_max) return;
     const sk_vitals *before = sk_health_vitals(lead->health, tenure->predecessor);

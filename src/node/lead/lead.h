@@ -3,6 +3,7 @@
 //
 //   lead.c         hand-overs, and why a node leads
 //   preference.h   which of two nodes should lead
+//   elections.h    counts changes of leader
 //   spare.h        which follower is fed lazily; when this node gives up its vote
 //   moving.h       tells clients where to go before a stop
 #ifndef SK_NODE_LEAD_LEAD_H
@@ -10,6 +11,7 @@
 
 #include "node/cluster/cluster.h"
 #include "node/health/health.h"
+#include "node/lead/elections.h"
 
 // The leadership of one space, as this node has seen it.
 typedef struct sk_tenure {
@@ -22,7 +24,8 @@ typedef struct sk_tenure {
     sk_ns unrivalled_at;     // when we last led without a better node in sight
     sk_node_id tried;        // the target of our last transfer in this epoch
     sk_ns retry_at;
-    sk_policy policy; // as the replica has it
+    sk_policy policy;       // as the replica has it
+    sk_elections elections; // of all tenures so far
 } sk_tenure;
 
 typedef struct sk_lead {

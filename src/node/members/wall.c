@@ -72,7 +72,8 @@ sk_wall sk_wall_look(sk_members *members)
     SK_ASSERT(wall.sure_ms <= wall.most_ms);
     if (own_ms > wall.most_ms + SK_WALL_APART_MS) wall.now_ms = wall.most_ms;
     if (own_ms + SK_WALL_APART_MS < wall.sure_ms) wall.now_ms = wall.sure_ms;
-    if (wall.now_ms != own_ms) warn(members, own_ms, wall.now_ms);
+    wall.own_wrong = wall.now_ms != own_ms;
+    if (wall.own_wrong) warn(members, own_ms, wall.now_ms);
     bool apart = wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
     wall.agreed = !apart && wall.sure_ms >= SK_WALL_BEGIN_MS && wall.most_ms < SK_WALL_END_MS;
     return wall;

@@ -32,6 +32,7 @@ typedef struct sk_wall {
     uint64_t most_ms;
     uint64_t earliest_ms; // of the known clocks that are set at all: no deadline ends early by it
     bool agreed;          // a majority is known, and sure_ms and most_ms are close and in range
+    bool own_wrong;       // a majority contradicts our clock
 } sk_wall;
 
 uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or wrong

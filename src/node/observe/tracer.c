@@ -228,11 +228,16 @@ static trace *find_request(sk_tracer *tracer, uint64_t client, uint64_t slot)
     return NULL;
 }
 
-void sk_tracer_expect(sk_tracer *tracer, uint64_t client, const sk_span_context *context)
+void sk_tracer_forget(sk_tracer *tracer, uint64_t client)
 {
     trace *one = find_request(tracer, client, 0);
     if (one) end_trace(tracer, one);
-    one = begin_trace(tracer, &tracer->requests, context);
+}
+
+void sk_tracer_expect(sk_tracer *tracer, uint64_t client, const sk_span_context *context)
+{
+    sk_tracer_forget(tracer, client);
+    trace *one = begin_trace(tracer, &tracer->requests, context);
     if (one) one->client = client;
 }
 

@@ -48,6 +48,7 @@ uint64_t sk_tracer_take(sk_tracer *tracer, sk_buffer *body);
 // ---- At the origin. A request is named by its client's id and its slot ----
 
 void sk_tracer_expect(sk_tracer *tracer, uint64_t client, const sk_span_context *context); // for its next command
+void sk_tracer_forget(sk_tracer *tracer, uint64_t client);                                 // such a context, unused
 void sk_tracer_request(sk_tracer *tracer, uint64_t client, uint64_t slot, const sk_command *command);
 void sk_tracer_deliver(sk_tracer *tracer, uint64_t client, uint64_t slot, sk_write_id write, sk_node_id leader);
 void sk_tracer_reply(sk_tracer *tracer, uint64_t client, uint64_t slot, const sk_command *command, sk_slice reply);

@@ -40,7 +40,7 @@ export function spacesOf(cluster) {
       const space = spaces.get(view.name);
       if (node.role !== "witness") space.views.set(node.id, view);
       if (!space.facts || view.keys > space.facts.keys) space.facts = view;
-      if (view.leader === node.id && view.term >= (space.lead?.term ?? 0)) space.lead = view;
+      if (view.why_leader && view.term >= (space.lead?.term ?? 0)) space.lead = view;
       if (view.unsent_ms < 2000) continue; // on their way
       space.unsentMs = Math.max(space.unsentMs ?? 0, view.unsent_ms);
       view.lags.forEach((lag, index) => {
@@ -84,6 +84,7 @@ export function sidesOf(cluster, links) {
 export function verdictOf(cluster, spaces, links) {
   const absent = idsOf(cluster.nodes.filter((node) => !node.report));
   const troubled = idsOf(reporting(cluster).filter((node) => node.report.troubles.length));
+  const drained = idsOf(reporting(cluster).filter((node) => (node.report.energy ?? "normal") !== "normal"));
   const stuck = spaces.filter((space) => ![...space.views.values()].some((view) => view.writable));
   const hindered = spaces.some((space) => [...space.views.values()].some((view) => !view.writable));
   const present = `${reporting(cluster).length} of ${counted(cluster.nodes.length, "node")} in reach.`;
@@ -95,6 +96,7 @@ export function verdictOf(cluster, spaces, links) {
   const warning = (title) => ({ tone: "warn", title: capital(title), detail: `${present} Every space still takes writes.` });
   if (absent.length) return warning(`${named(absent)} ${absent.length > 1 ? "are" : "is"} out of reach`);
   if (troubled.length) return warning(`${named(troubled)} ${troubled.length > 1 ? "need" : "needs"} attention`);
+  if (drained.length) return warning(`${named(drained)} ${drained.length > 1 ? "are" : "is"} low on battery`);
   if (links.some((link) => !link.up)) return warning("a link is down");
   if (hindered) return warning("not every node takes writes");
   return { tone: "good", title: "All is well", detail: `${present} Every space can be read and written.` };
@@ -108,12 +110,16 @@ const phrases = new Map(Object.entries({
   "peer link lost": (line) => [`Lost the link to node ${line.peer}`, line.why],
   "skeind starts": (line) => ["Started", `version ${line.version}`],
   "space opened": (line) => [`Opened the space ${line.space}`, line.protocol],
+  "handing leadership over": (line) => [`Handing over to node ${line.to}`, line.reason],
+  "peer seems dead": (line) => [`Node ${line.peer} seems dead`, ""],
+  "peer is alive again": (line) => [`Node ${line.peer} is alive again`, ""],
   ready: () => ["Ready to serve", ""],
 }));
 
 function phrase(text) {
   const pairs = [...text.matchAll(/(\w+)=(?:"([^"]*)"?|(\S*))/g)].map((match) => [match[1], match[2] ?? match[3]]);
-  const { msg = text, ...fields } = Object.fromEntries(pairs);
+  const { msg = text, trouble, ...fields } = Object.fromEntries(pairs);
+  if (trouble) return [capital(msg.split(": ")[1] ?? msg), trouble.replaceAll("_", " ")];
   const details = Object.entries(fields).map(([name, value]) => `${name.replaceAll("_", " ")} ${value}`);
   return phrases.get(msg)?.(fields) ?? [capital(msg), details.join(", ")];
 }
@@ -129,8 +135,8 @@ export function eventsOf(cluster) {
   const events = [];
   for (const { line, level, id, ageMs } of gathered(cluster, "events")) {
     const [title, detail] = phrase(line);
-    const same = events.find((event) => event.title === title && ageMs - event.ageMs < 2000 && !event.ids.includes(id));
-    if (same) same.ids = [...same.ids, id].sort((a, b) => a - b);
+    const same = events.find((event) => event.title === title && event.detail === detail && ageMs - event.ageMs < 2000);
+    if (same) same.ids = [...new Set(same.ids).add(id)].sort((a, b) => a - b);
     else events.push({ title, detail, level, ageMs, ids: [id] });
   }
   return events;

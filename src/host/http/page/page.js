@@ -64,10 +64,12 @@ function factsOf(report, trend) {
   return [
     ["Clients", number(report.clients)],
     ["Processor", "processor" in trend ? `${number(trend.processor)} %` : "–"],
-    ["Memory", bytes(report.resident_bytes), `data ${bytes(report.data_bytes)}, buffers ${bytes(report.buffer_bytes)}`],
+    ["Memory", bytes(report.resident_bytes)],
+    ["Data, buffers", `${bytes(report.data_bytes)}, ${bytes(report.buffer_bytes)}`],
     ["Last disk sync", latency(report.fsync_us)],
-    ["Flash writes", flash, "flash_life_ms" in report && `lasts ${duration(report.flash_life_ms)}`],
-    "battery" in report && ["Battery", `${Math.round(report.battery / 10)} %`, report.charging && "charging"],
+    ["Flash writes", flash],
+    "flash_life_ms" in report && ["Flash life at that rate", duration(report.flash_life_ms).replace(/^100\sy/, "over $&")],
+    "battery" in report && ["Battery", `${Math.round(report.battery / 10)} %`, report.charging ? "charging" : report.energy !== "normal" && report.energy],
   ].filter(Boolean);
 }
 
@@ -96,14 +98,14 @@ function drawAccess(id, view) {
     : view.writable ? ["good", "read, write"]
     : view.readable ? ["warn", "read only"]
     : ["bad", "unavailable"];
-  return make("span", { class: `tag ${tone}`, title: `Through node ${id}` }, make("b", "", id), ` ${text}`);
+  return make("span", `tag ${tone}`, make("b", "", `Node ${id}`), ` ${text}`);
 }
 
 function drawLeader({ facts, lead }) {
   if (!("leader" in facts)) return make("p", "quiet", "Needs no leader: changes merge.");
-  if (!lead) return make("p", "toned bad", "No leader in reach.");
-  return make("p", "", `Node ${lead.leader} leads`, lead.why_leader ? `: ${lead.why_leader}. ` : ". ",
-    quiet(`Elected ${ago(lead.elected_ms)}, ${causes[lead.cause]}.`));
+  if (!lead) return null; // the nodes say why
+  const why = lead.why_leader.replace(/^elected/, `elected ${causes[lead.cause]}`);
+  return make("p", "", `Node ${lead.leader} has led for ${duration(lead.elected_ms)}. `, quiet(`${capital(why)}.`));
 }
 
 function drawHandover(space, nodes) {
@@ -112,7 +114,7 @@ function drawHandover(space, nodes) {
     make("option", { value: "" }, "Hand over to…"), others.map(({ id }) => make("option", { value: id }, `node ${id}`)));
 }
 
-function drawSpace(space, nodes) {
+function drawSpace(space, { nodes, self }) {
   const { facts, views, lags } = space;
   const hindrances = new Map();
   for (const [id, { why_not }] of views) if (why_not) hindrances.set(why_not, [...(hindrances.get(why_not) ?? []), id]);
@@ -120,7 +122,7 @@ function drawSpace(space, nodes) {
   return make("div", "space",
     make("div", "", make("b", "", space.name), quiet(` ${facts.protocol} `), facts.prefix && make("code", "", `${facts.prefix}*`),
       make("p", "quiet", `${counted(facts.keys, "key")} · ${bytes(facts.bytes)}`, facts.bytes_max > 0 && ` of ${bytes(facts.bytes_max)}`),
-      login && space.lead && drawHandover(space, nodes)),
+      login && space.lead?.leader === self && drawHandover(space, nodes)),
     make("div", "",
       make("div", "access", nodes.filter((node) => node.role !== "witness").map(({ id }) => drawAccess(id, views.get(id)))),
       drawLeader(space),
@@ -190,7 +192,7 @@ function show(cluster) {
   showVerdict(verdictOf(cluster, spaces, links));
   $("#source").textContent = `Live from node ${cluster.self}`;
   update($("#nodes"), cluster.nodes.map((node) => drawNode(node, spaces)));
-  update($("#spaces"), spaces.map((space) => drawSpace(space, cluster.nodes)));
+  update($("#spaces"), spaces.map((space) => drawSpace(space, cluster)));
   update($("#links"), drawLinks(cluster, links, spaces[0].lead?.leader));
   update($("#events"), orNothing(eventsOf(cluster).map(drawEvent)));
   update($("#slow"), orNothing(gathered(cluster, "slow").slice(0, 10).map(drawSlow)));
@@ -218,7 +220,7 @@ async function* eventsIn(response) {
 function setLogin(value) {
   login = value;
   $("#account").textContent = login ? `Log out ${login.user}` : "Log in";
-  $("#outcome").textContent = "";
+  $("#outcome").textContent = login ? "A space can be handed over on the page of the node that leads it." : "";
 }
 
 function askForLogin(refusal) {
@@ -279,7 +281,7 @@ $("#spaces").addEventListener("change", async ({ target }) => {
   target.value = "";
   if (!confirm(`Hand over ${name} to node ${value}?`)) return;
   const response = await request(`leader/${name}/${value}`, { method: "POST" }).catch(() => null);
-  $("#outcome").textContent = response?.ok ? `Handed over ${name} to node ${value}.` : (await response?.text()) ?? "No answer.";
+  $("#outcome").textContent = response?.ok ? `Asked node ${value} to take over ${name}.` : (await response?.text()) ?? "No answer.";
 });
 
 // A page that nobody looks at costs the nodes nothing.
