@@ -1,0 +1,174 @@
+// skein backup fetches a backup from a node. skein restore and skein recover work on a directory, so skeind does them.
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/migrate/server.h"
+#include "cli/playground.h"
+#include "wire/backup.h"
+
+static void check_io(sk_server *node, bool good)
+{
+    char why[SK_SERVER_PROBLEM_MAX];
+    if (good) return;
+    snprintf(why, sizeof why, "cannot write the file: %s", strerror(errno));
+    sk_server_fail(node, SK_EXIT_CANNOT_CREATE, sk_slice_text(why));
+}
+
+static void sync_space(sk_server *node, sk_slice name)
+{
+    sk_server_send(node, "BACKUP SYNC %s", name);
+    sk_server_needed_reply(node);
+}
+
+// Afterwards the node has applied every write to a raft space that was acknowledged before.
+static void catch_up(sk_server *node, const char *only)
+{
+    sk_arena arena = {0};
+    sync_space(node, sk_slice_text("system"));
+    sk_server_send(node, "SPACE LIST");
+    sk_resp_value spaces = sk_resp_copy(&arena, sk_server_needed_reply(node));
+    for (size_t i = 0; i < spaces.count; i++) {
+        sk_slice name = sk_resp_field(&spaces.items[i], "name")->text;
+        if (!only || sk_slice_equal(name, sk_slice_text(only))) sync_space(node, name);
+    }
+    sk_arena_deinit(&arena);
+}
+
+static size_t fetch(sk_server *node, const char *only, FILE *file)
+{
+    if (only) sk_server_send(node, "BACKUP BEGIN %s", sk_slice_text(only));
+    else sk_server_send(node, "BACKUP BEGIN");
+    for (size_t size = 0;; sk_server_send(node, "BACKUP NEXT")) {
+        const sk_resp_value *reply = sk_server_needed_reply(node);
+        sk_slice piece = sk_resp_item(reply, 0)->text;
+        check_io(node, !piece.size || fwrite(piece.data, 1, piece.size, file) == piece.size);
+        size += piece.size;
+        if (node->code || !sk_resp_item(reply, 1)->integer) return size;
+    }
+}
+
+// From the device, not from the page cache.
+static void read_back(sk_server *node, int file, size_t size)
+{
+    (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+    void *bytes = mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);
+    check_io(node, bytes != MAP_FAILED);
+    if (bytes == MAP_FAILED) return;
+    if (!sk_backup_is_whole(sk_slice_make(bytes, size)))
+        sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text("the file does not match the node's checksums"));
+    munmap(bytes, size);
+}
+
+// An earlier backup of that name is replaced only by a whole one.
+static void write_file(sk_server *node, const char *only, const char *path)
+{
+    char temporary[PATH_MAX];
+    snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
+    int descriptor = mkstemp(temporary);
+    FILE *file = descriptor < 0 ? NULL : fdopen(descriptor, "w");
+    check_io(node, file != NULL);
+    if (!file) return;
+    size_t size = fetch(node, only, file);
+    check_io(node, !fflush(file) && !fsync(descriptor));
+    if (!node->code) read_back(node, descriptor, size);
+    check_io(node, !fclose(file));
+    if (!node->code) check_io(node, !rename(temporary, path));
+    if (node->code) unlink(temporary);
+    int folder = open(dirname(temporary), O_RDONLY | O_DIRECTORY);
+    check_io(node, folder >= 0 && !fsync(folder));
+    if (folder >= 0) close(folder);
+    if (!node->code) printf("%s: %zu bytes, read back and verified\n", path, size);
+}
+
+static int run_backup(const sk_arguments *arguments)
+{
+    const char *only = sk_cli_value(arguments, "--space");
+    struct stat facts;
+    if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file name is wanted");
+    if (!lstat(arguments->list[0], &facts) && !S_ISREG(facts.st_mode))
+        return sk_cli_usage(arguments->verb, "'%s' is not a regular file", arguments->list[0]);
+    sk_server node;
+    sk_server_init(&node);
+    int code = sk_cli_endpoint(arguments, &node.endpoint);
+    if (code) return code;
+    if (!sk_server_open(&node) && !sk_cli_value(arguments, "--stale")) catch_up(&node, only);
+    if (!node.code) write_file(&node, only, arguments->list[0]);
+    if (node.code) fprintf(stderr, "skein backup: %s\n", node.problem);
+    sk_server_deinit(&node);
+    return node.code;
+}
+
+static int run_in_skeind(const sk_arguments *arguments)
+{
+    const sk_verb *verb = arguments->verb;
+    bool restore = verb == &sk_verb_restore;
+    if (arguments->count != restore || !(sk_cli_value(arguments, "--dir") || (restore && sk_cli_value(arguments, "--check"))))
+        return sk_cli_usage(verb, "this is wanted: %s", verb->usage);
+    char skeind[PATH_MAX];
+    const char *argv[4 + 2 * SK_FLAGS_MAX] = {skeind, verb->name}, **at = argv + 2;
+    if (restore) *at++ = arguments->list[0];
+    for (size_t i = 0; i < verb->flag_count; i++) {
+        if (arguments->values[i]) *at++ = verb->flags[i].name;
+        if (arguments->values[i] && verb->flags[i].value) *at++ = arguments->values[i];
+    }
+    if (!sk_playground_find_skeind(skeind, sizeof skeind)) execv(skeind, (char **)(uintptr_t)argv);
+    fprintf(stderr, "skein %s: needs skeind, beside this program or in PATH\n", verb->name);
+    return SK_EXIT_UNAVAILABLE;
+}
+
+static const sk_flag backup_flags[] = {
+    SK_FLAGS_SERVER,
+    {"--space", NULL, "NAME", "the keys of this space only"},
+    {"--stale", NULL, NULL, "take what this node has, even if it reaches no majority"},
+};
+
+const sk_verb sk_verb_backup = {
+    .name = "backup",
+    .usage = "FILE [flags]",
+    .summary = "saves a running cluster to a file",
+    .help = "Saves all spaces as one node has them at one instant, with their settings, users, services and scripts.\n"
+            "The cluster serves meanwhile. The file is not encrypted.\n",
+    .flags = backup_flags,
+    .flag_count = sizeof backup_flags / sizeof backup_flags[0],
+    .run = run_backup,
+};
+
+static const sk_flag restore_flags[] = {
+    {"--dir", NULL, "DIR", "the data directory to make"},
+    {"--space", NULL, "NAME", "leave all other spaces empty"},
+    {"--check", NULL, NULL, "only load the backup and show what it holds"},
+    {"--force", NULL, NULL, "if DIR holds a node, move its files to DIR/lost"},
+};
+
+const sk_verb sk_verb_restore = {
+    .name = "restore",
+    .usage = "FILE --dir DIR | FILE --check",
+    .summary = "makes a new cluster from a backup",
+    .help = "Makes DIR a cluster of one with a new id. Start it, then add the other machines with skein member add.\n",
+    .flags = restore_flags,
+    .flag_count = sizeof restore_flags / sizeof restore_flags[0],
+    .run = run_in_skeind,
+};
+
+static const sk_flag recover_flags[] = {
+    {"--dir", NULL, "DIR", "the data directory of a stopped node"},
+    {"--force", NULL, NULL, "do it; without this it only shows what the node has"},
+};
+
+const sk_verb sk_verb_recover = {
+    .name = "recover",
+    .usage = "--dir DIR [--force]",
+    .summary = "makes a new cluster from one survivor, when the majority is lost for good",
+    .help = "Makes DIR a cluster of one with a new id, with everything that is in its log. Writes that only other nodes\n"
+            "had are lost. Start it, then add the other machines, with empty directories, by skein member add.\n",
+    .flags = recover_flags,
+    .flag_count = sizeof recover_flags / sizeof recover_flags[0],
+    .run = run_in_skeind,
+};

@@ -1,0 +1,257 @@
+#include "daemon/recover.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/directory.h"
+#include "daemon/found.h"
+#include "daemon/identity_copy.h"
+#include "daemon/node_config.h"
+#include "host/clock.h"
+#include "host/disk.h"
+#include "node/backup/restore.h"
+#include "node/backup/salvage.h"
+#include "node/command/command.h"
+#include "node/node.h"
+
+#define MARKER "restoring"
+
+// What belongs to one cluster. Certificates and the audit log stay.
+static const char *const cluster_files[] = {"identity", "identity.copy", "boot", "stopped", "began", "spaces", "wal", "snap"};
+enum { CLUSTER_FILE_COUNT = sizeof cluster_files / sizeof *cluster_files };
+
+typedef struct recovery {
+    const sk_options *options;
+    sk_log_sink *log;
+    sk_host_disk *locked; // NULL: the directory is not open
+    int directory;
+    sk_serial_disk disk;
+    sk_restore restore;
+    char old_files[48]; // where they go, in the directory
+    sk_buffer text;     // for standard output
+} recovery;
+
+#define FAIL(status, format, ...) (fprintf(stderr, "skeind: " format "\n", __VA_ARGS__), (status))
+
+static void begin(recovery *job, const sk_options *options, sk_log_sink *log)
+{
+    *job = (recovery){.options = options, .log = log, .restore = {.only = options->space, .mark = sk_random_u64() | 1}};
+    sk_random_bytes(job->restore.cluster.bytes, SK_CLUSTER_ID_SIZE);
+    snprintf(job->old_files, sizeof job->old_files, "lost/cluster-%" PRIu64, sk_clock_wall_us() / 1000);
+}
+
+static int end(recovery *job, int status)
+{
+    if (job->text.size) fwrite(job->text.data, 1, job->text.size, stdout);
+    sk_buffer_deinit(&job->text);
+    if (job->restore.file.size) munmap((void *)(uintptr_t)job->restore.file.data, job->restore.file.size);
+    if (!job->locked) return status;
+    close(job->directory);
+    sk_host_disk_close(job->locked);
+    return status;
+}
+
+// ---- The directory ----
+
+bool sk_restore_is_unfinished(sk_disk *disk)
+{
+    sk_disk_request request = {.op = SK_DISK_OPEN, .name = MARKER};
+    if (sk_disk_run(disk, &request) < 0) return false;
+    request.op = SK_DISK_CLOSE;
+    (void)sk_disk_run(disk, &request);
+    return true;
+}
+
+static int open_directory(recovery *job)
+{
+    const char *dir = job->options->settings.dir;
+    char problem[SK_PROBLEM_MAX];
+    struct stat facts;
+    int status = sk_directory_prepare(dir, problem, sizeof problem);
+    if (status) return FAIL(status, "%s", problem);
+    if (stat(dir, &facts) || facts.st_uid != geteuid())
+        return FAIL(SK_EXIT_PERMISSION, "run this as the owner of %s (sudo -u skein ...), who must read the new files", dir);
+    int error = sk_host_disk_open(&job->locked, NULL, dir, problem, sizeof problem);
+    if (error) return FAIL(error == SK_ELOCKED ? SK_EXIT_BUSY : SK_EXIT_DISK, "%s", problem);
+    sk_serial_disk_init(&job->disk, sk_host_disk_interface(job->locked));
+    job->directory = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return job->directory < 0 ? FAIL(SK_EXIT_DISK, "%s: %s", dir, strerror(errno)) : 0;
+}
+
+static bool holds_cluster(const recovery *job)
+{
+    for (size_t i = 0; i < CLUSTER_FILE_COUNT; i++) {
+        if (!faccessat(job->directory, cluster_files[i], F_OK, 0)) return true;
+    }
+    return false;
+}
+
+// False: see errno.
+static bool clear_directory(recovery *job)
+{
+    int marker = openat(job->directory, MARKER, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (marker < 0 || close(marker) || fsync(job->directory)) return false;
+    if (!holds_cluster(job)) return true;
+    (void)mkdirat(job->directory, "lost", 0700);
+    if (mkdirat(job->directory, job->old_files, 0700)) return false;
+    for (size_t i = 0; i < CLUSTER_FILE_COUNT; i++) {
+        char name[PATH_MAX];
+        snprintf(name, sizeof name, "%s/%s", job->old_files, cluster_files[i]);
+        if (renameat(job->directory, cluster_files[i], job->directory, name) && errno != ENOENT) return false;
+    }
+    return !syncfs(job->directory);
+}
+
+// ---- Restoring ----
+
+static int map_backup(recovery *job, const char *path)
+{
+    struct stat facts;
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) return FAIL(SK_EXIT_FAILED, "%s: %s", path, strerror(errno));
+    void *bytes = fstat(file, &facts) ? MAP_FAILED : mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, file, 0);
+    close(file);
+    if (bytes == MAP_FAILED) return FAIL(SK_EXIT_FAILED, "%s is empty, too large, or not a regular file", path);
+    job->restore.file = sk_slice_make(bytes, (size_t)facts.st_size);
+    return 0;
+}
+
+// Loads all of it before the directory is touched.
+static int check_backup(recovery *job, const char *path)
+{
+    sk_restore *restore = &job->restore;
+    int status = map_backup(job, path);
+    if (status) return status;
+    sk_buffer table = {0};
+    restore->report = &table;
+    int error = sk_restore_run(restore);
+    restore->report = NULL;
+    char cluster[SK_CLUSTER_TEXT_MAX], when[32] = "?";
+    sk_found_format(&restore->old_cluster, cluster);
+    struct tm parts;
+    if (gmtime_r(&(time_t){(time_t)(restore->taken_ms / 1000)}, &parts)) strftime(when, sizeof when, "%F %T UTC", &parts);
+    if (!error) {
+        sk_buffer_printf(&job->text, "Node %u of cluster %s, at %s:\n", restore->node, cluster, when);
+        sk_buffer_append_slice(&job->text, sk_buffer_slice(&table));
+    }
+    sk_buffer_deinit(&table);
+    if (error == SK_ENOENT) return FAIL(SK_EXIT_FAILED, "%s does not hold the space %s", path, restore->only);
+    return error ? FAIL(SK_EXIT_FAILED, "%s is not a whole Skein backup: %s", path, sk_error_text(error)) : 0;
+}
+
+static void record_event(recovery *job, const char *event)
+{
+    char old[SK_CLUSTER_TEXT_MAX], now[SK_CLUSTER_TEXT_MAX], what[160];
+    sk_found_format(&job->restore.old_cluster, old);
+    sk_found_format(&job->restore.cluster, now);
+    snprintf(what, sizeof what, "old_cluster=%s cluster=%s node=%u", old, now, job->restore.node);
+    sk_log(job->log, SK_LOG_WARN, "msg=\"%s: this directory is now a new cluster\" %s", event, what);
+}
+
+static int found_cluster(recovery *job, const char *path, const char *event)
+{
+    const char *dir = job->options->settings.dir;
+    job->restore.disk = &job->disk;
+    int error = 0;
+    if (!clear_directory(job) || (error = sk_restore_run(&job->restore)) || unlinkat(job->directory, MARKER, 0) ||
+        fsync(job->directory))
+        return FAIL(SK_EXIT_DISK, "cannot write to %s: %s. When that is mended: skein restore %s --dir %s", dir,
+                    error ? sk_error_text(error) : strerror(errno), path, dir);
+    record_event(job, event);
+    sk_buffer_printf(&job->text,
+                     "%s is now node %u of a NEW cluster of one. Nodes of the old cluster cannot link to it.\n"
+                     "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
+                     "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
+                     dir, job->restore.node);
+    return 0;
+}
+
+int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
+{
+    recovery job;
+    begin(&job, options, log);
+    int status = check_backup(&job, options->backup);
+    if (status || options->check) return end(&job, status);
+    status = open_directory(&job);
+    if (!status && holds_cluster(&job) && !options->force && !sk_restore_is_unfinished(&job.disk.disk))
+        status = FAIL(SK_EXIT_FAILED, "%s holds a node already; --force moves its files to lost/", options->settings.dir);
+    return end(&job, status ? status : found_cluster(&job, options->backup, "restore"));
+}
+
+// ---- Recovering ----
+
+static uint64_t wall_us(sk_node_host *host)
+{
+    return sk_clock_wall_us();
+}
+
+static int write_backup(sk_node *node, const char *path)
+{
+    FILE *file = fopen(path, "wxe");
+    if (!file) return FAIL(SK_EXIT_DISK, "%s: %s", path, strerror(errno));
+    sk_buffer piece = {0};
+    sk_export_begin(&node->backup, &node->spaces, NULL, &piece);
+    for (bool more = true; more; sk_buffer_clear(&piece)) {
+        more = sk_export_next(&node->backup, &piece) > 0;
+        more &= fwrite(piece.data, 1, piece.size, file) == piece.size;
+    }
+    sk_buffer_deinit(&piece);
+    bool good = !ferror(file) && !fflush(file) && !fsync(fileno(file));
+    return !fclose(file) && good ? 0 : FAIL(SK_EXIT_DISK, "%s: %s", path, strerror(errno));
+}
+
+// The node never takes a turn, so its host is only a clock.
+static int back_up_directory(recovery *job, const char *path)
+{
+    static const sk_node_host_ops ops = {.wall_us = wall_us};
+    const sk_settings *settings = &job->options->settings;
+    sk_disk *disk = &job->disk.disk;
+    sk_identity identity;
+    sk_identity_copy_repair(disk, job->log);
+    int error = sk_identity_load(disk, &identity);
+    if (error) return FAIL(SK_EXIT_CONFIG, "the identity file in %s cannot be used: %s", settings->dir, sk_error_text(error));
+    sk_identity_load_stop(disk, &identity);
+    sk_node_config config;
+    sk_settings_node_config(settings, &config);
+    config.seed = sk_random_u64();
+    sk_node_host host = {&ops};
+    sk_node *node;
+    char problem[SK_PROBLEM_MAX];
+    if (sk_node_open(&node, &config, &identity, &host, disk, job->log, sk_clock_boot(), problem, sizeof problem))
+        return FAIL(SK_EXIT_DISK, "%s", problem);
+    bool witness = node->members.self->role == SK_MEMBER_WITNESS;
+    if (!witness) sk_salvage(&node->engines, &job->disk, &job->text);
+    int status = witness ? FAIL(SK_EXIT_FAILED, "%s is a witness, and has no data", settings->dir) : write_backup(node, path);
+    sk_node_close(node);
+    return status;
+}
+
+int sk_run_recover(const sk_options *options, sk_log_sink *log)
+{
+    const char *dir = options->settings.dir;
+    if (access(dir, F_OK)) return FAIL(SK_EXIT_CONFIG, "there is no directory %s", dir);
+    recovery job;
+    begin(&job, options, log);
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s.backup", dir, job.old_files);
+    int status = open_directory(&job);
+    if (!status && sk_restore_is_unfinished(&job.disk.disk))
+        status = FAIL(SK_EXIT_CONFIG, "this was interrupted before: run skein restore with the backup in %s/lost", dir);
+    if (!status) status = back_up_directory(&job, path);
+    if (!status) status = check_backup(&job, path);
+    if (!status && options->force) return end(&job, found_cluster(&job, path, "recover"));
+    (void)unlink(path);
+    if (!status)
+        sk_buffer_append_text(&job.text,
+                              "Nothing was recovered yet. Run this on every surviving node, and choose the one with the highest\n"
+                              "terms, then positions. With --force, that ONE node becomes a new cluster.\n"
+                              "WRITES THAT ONLY OTHER NODES HAD ARE THEN LOST, even acknowledged ones.\n");
+    return end(&job, status);
+}

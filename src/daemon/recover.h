@@ -1,0 +1,16 @@
+// skeind restore and skeind recover (docs/recovery.md). Recovering makes a backup of the directory, and restores that.
+//
+// The file `restoring` exists while the directory is between two clusters. A node does not start then, and a restore
+// may be repeated. The old cluster's files are moved to lost/, never deleted.
+#ifndef SK_DAEMON_RECOVER_H
+#define SK_DAEMON_RECOVER_H
+
+#include "base/log.h"
+#include "daemon/options.h"
+
+// They print what they did, or what went wrong, and return the exit status.
+int sk_run_restore_backup(const sk_options *options, sk_log_sink *log);
+int sk_run_recover(const sk_options *options, sk_log_sink *log);
+bool sk_restore_is_unfinished(sk_disk *disk);
+
+#endif

@@ -1,0 +1,93 @@
+#include "node/backup/export.h"
+
+#include "base/assert.h"
+#include "node/catalogue/catalogue_machine.h"
+#include "node/engine/snapshot_job.h"
+#include "node/members/wall.h"
+#include "wire/backup.h"
+
+enum { PIECE_BYTES = 128 * 1024 };
+
+// After damage the file `spaces` may know more than what is left of the system space.
+static void write_cluster(const sk_spaces *spaces, sk_buffer *out)
+{
+    const sk_space *system = spaces->list[SK_SPACE_SYSTEM];
+    const sk_catalogue *applied = sk_catalogue_machine_get(system->machine, NULL), *cached = &spaces->cache.known;
+    sk_buffer catalogue = {0};
+    sk_catalogue_encode(cached->version > applied->version ? cached : applied, &catalogue);
+    sk_buffer_append(out, system->env->identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
+    sk_write_u32(out, system->env->identity.node);
+    sk_write_u64(out, sk_wall_look(system->members).now_ms);
+    sk_write_sized(out, sk_buffer_slice(&catalogue));
+    sk_member_table_write(&system->members->table, out);
+    sk_buffer_deinit(&catalogue);
+}
+
+void sk_export_begin(sk_export *backup, sk_spaces *spaces, const sk_space *only, sk_buffer *out)
+{
+    sk_export_end(backup);
+    backup->spaces = spaces;
+    sk_buffer record = {0};
+    write_cluster(spaces, &record);
+    sk_backup_append(out, &backup->chain, SK_BACKUP_CLUSTER, sk_buffer_slice(&record));
+    for (size_t i = 0; i < spaces->count; i++) {
+        sk_space *space = spaces->list[i];
+        if (space->closing || (only && space != only && space->id != SK_SPACE_SYSTEM)) continue;
+        sk_engine_of(space)->exported = space->machine->ops->image_open(space->machine);
+        sk_buffer_clear(&record);
+        sk_write_varint(&record, space->id);
+        sk_write_varint(&record, space->applied);
+        sk_write_varint(&record, space->applied_epoch);
+        sk_snapshot_head_write_portable(space, &record);
+        sk_write_sized(&backup->heads, sk_buffer_slice(&record));
+    }
+    sk_buffer_deinit(&record);
+}
+
+static void close_image(sk_space *space)
+{
+    sk_engine *engine = sk_engine_of(space);
+    if (!engine->exported) return;
+    space->machine->ops->image_close(engine->exported);
+    engine->exported = NULL;
+    sk_space_touch(space); // it has memory to give back
+}
+
+static void next_space(sk_export *backup, sk_buffer *out)
+{
+    sk_reader heads = sk_reader_make(sk_buffer_slice(&backup->heads));
+    sk_slice record = sk_read_sized(&heads);
+    sk_reader fields = sk_reader_make(record);
+    backup->space = (uint32_t)sk_read_varint(&fields);
+    backup->in_space = true;
+    sk_backup_append(out, &backup->chain, SK_BACKUP_SPACE, record);
+    sk_buffer_consume(&backup->heads, backup->heads.size - sk_reader_left(&heads));
+}
+
+static int next_piece(sk_export *backup, sk_buffer *out)
+{
+    sk_space *space = sk_spaces_find(backup->spaces, backup->space);
+    if (!space || !sk_engine_of(space)->exported) return SK_ENOENT;
+    sk_buffer piece = {0};
+    backup->in_space = space->machine->ops->image_next(sk_engine_of(space)->exported, &piece, PIECE_BYTES);
+    sk_backup_append(out, &backup->chain, SK_BACKUP_IMAGE, sk_buffer_slice(&piece));
+    sk_buffer_deinit(&piece);
+    if (!backup->in_space) close_image(space);
+    return 1;
+}
+
+int sk_export_next(sk_export *backup, sk_buffer *out)
+{
+    SK_ASSERT(backup->spaces);
+    if (backup->in_space) return next_piece(backup, out);
+    if (backup->heads.size) next_space(backup, out);
+    else sk_backup_append(out, &backup->chain, SK_BACKUP_END, (sk_slice){0});
+    return backup->in_space;
+}
+
+void sk_export_end(sk_export *backup)
+{
+    for (size_t i = 0; backup->spaces && i < backup->spaces->count; i++) close_image(backup->spaces->list[i]);
+    sk_buffer_deinit(&backup->heads);
+    *backup = (sk_export){0};
+}

@@ -1,0 +1,30 @@
+// Makes a backup (wire/backup.h) from this node's memory. All spaces are frozen in one instant, in O(1) each, and then
+// serialized as the reader asks for more. Nothing is written to the node's disk.
+//
+//   CLUSTER   cluster id, node u32, wall time in ms u64, the catalogue (sized), the member table
+//   SPACE     id, position and epoch as varints, then a snapshot's head without sessions and seats. By ascending id
+//   IMAGE*    pieces of that space's machine image
+#ifndef SK_NODE_BACKUP_EXPORT_H
+#define SK_NODE_BACKUP_EXPORT_H
+
+#include "node/engine/engine.h"
+
+typedef struct sk_export {
+    sk_spaces *spaces; // NULL: none is under way. Zeroed is valid
+    sk_buffer heads;   // the SPACE records still to come, each sized
+    uint32_t chain;
+    uint32_t space; // whose image is being read,
+    bool in_space;  // if any
+
+    // For BACKUP. The frozen state takes memory as the live one changes, so a silent reader loses it.
+    uint64_t client;
+    sk_ns expires;
+} sk_export;
+
+// Appends the beginning of a backup of all spaces, or of `only` and the system space. Ends an earlier one.
+void sk_export_begin(sk_export *backup, sk_spaces *spaces, const sk_space *only, sk_buffer *out);
+// Appends the next record. 1: more follow; 0: that was the last; SK_ENOENT: a space has been dropped meanwhile.
+int sk_export_next(sk_export *backup, sk_buffer *out);
+void sk_export_end(sk_export *backup); // at any time
+
+#endif

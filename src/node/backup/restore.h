@@ -1,0 +1,28 @@
+// Turns a backup into the directory of a new cluster of one, which other nodes then join.
+//
+// The cluster has a new id, so nodes of the old one never link to it. The node keeps its number. All other old numbers
+// count as removed, and its own seat as passed on, so no write to a mergeable space gets a dot that an old node used.
+#ifndef SK_NODE_BACKUP_RESTORE_H
+#define SK_NODE_BACKUP_RESTORE_H
+
+#include "store/identity.h"
+#include "store/serial_disk.h"
+
+typedef struct sk_restore {
+    sk_slice file;
+    const char *only;      // the one space that gets its keys back; NULL: all
+    sk_serial_disk *disk;  // holds no node. NULL: load every space as a check, and write nothing
+    sk_cluster_id cluster; // random
+    uint64_t mark;         // random, not 0
+    sk_buffer *report;     // gets a table of the spaces; may be NULL
+
+    // What the backup says of itself.
+    sk_cluster_id old_cluster;
+    uint32_t node;
+    uint64_t taken_ms;
+} sk_restore;
+
+// 0, SK_ECORRUPT, SK_EVERSION (an unknown protocol), SK_ENOENT (`only` is not in it), or the disk's error.
+int sk_restore_run(sk_restore *restore);
+
+#endif

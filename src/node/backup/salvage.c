@@ -1,0 +1,38 @@
+#include "node/backup/salvage.h"
+
+enum { READ_BYTES = 1 << 20 };
+
+static void apply(sk_space *space, const sk_record *record)
+{
+    sk_effect effect = {.kind = SK_EFFECT_APPLY, .apply = {.position = record->position, .epoch = record->epoch}};
+    if (record->kind == SK_RECORD_ENTRY) effect.apply.payload = record->payload;
+    sk_envelope envelope;
+    bool readable = effect.apply.payload.size && !sk_envelope_read(effect.apply.payload, &envelope);
+    sk_space_apply(space, &effect, readable ? &envelope : NULL, &(sk_applied){0});
+}
+
+static void on_read(sk_wal_read *read)
+{
+    sk_space *space = read->owner;
+    for (size_t i = 0; i < read->count; i++) apply(space, &read->list[i]);
+    while (space->machine->ops->collect(space->machine, READ_BYTES)) continue;
+}
+
+void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
+{
+    sk_serial_disk_drain(disk);
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        sk_space *space = engines->spaces->list[i];
+        sk_wal_read read = {.space = space->id, .to = space->recovered, .bytes_max = READ_BYTES, .done = on_read, .owner = space};
+        while (!space->protocol->mergeable && space->applied < read.to && !read.error) {
+            read.from = space->applied + 1;
+            sk_wal_read_start(engines->wal, &read);
+            sk_serial_disk_drain(disk);
+        }
+        if (read.error || engines->found.damaged || space->status.recovering)
+            sk_buffer_printf(warnings, "WARNING: this directory is damaged, and may have lost data of %s\n", space->name);
+    }
+    // Even if nothing is left of it, the catalogue needs a snapshot to live in.
+    sk_space *system = engines->spaces->list[SK_SPACE_SYSTEM];
+    if (!system->applied) apply(system, &(sk_record){.position = 1, .epoch = 1});
+}

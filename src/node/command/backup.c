@@ -1,0 +1,81 @@
+// BACKUP: hands a backup to a client, piece by piece (backup/export.h).
+#include "node/command/family.h"
+
+static const sk_ns reader_patience = 60 * SK_S;
+
+static sk_space *named_space(sk_node_call *call)
+{
+    const sk_spaces *spaces = &call->node->spaces;
+    for (size_t i = 0; i < spaces->count; i++) {
+        if (!spaces->list[i]->closing && sk_slice_equal(call->argv[2], sk_slice_text(spaces->list[i]->name)))
+            return spaces->list[i];
+    }
+    sk_reply_error(&call->reply, "ERR no such space");
+    return NULL;
+}
+
+void sk_node_run_backup_sync(sk_node_call *call)
+{
+    sk_space *space = named_space(call);
+    const sk_slice read = sk_slice_text("DBSIZE");
+    if (!space) return;
+    if (space->protocol->mergeable) sk_reply_integer(&call->reply, (int64_t)space->kind->facts(space->machine).keys);
+    else sk_call_read(call, space, 1, &read);
+}
+
+// A backup must not leave out a space, or a part of one, without saying so.
+static bool holds_everything(const sk_spaces *spaces)
+{
+    const sk_catalogue *known = &spaces->cache.known;
+    for (size_t i = 0; i < known->count; i++) {
+        if (sk_space_record_is_open(&known->records[i]) && !sk_spaces_find(spaces, known->records[i].id)) return false;
+    }
+    for (size_t i = 0; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        if (sk_space_is_loading(space) || space->status.recovering) return false;
+        if (!space->status.leader && space->applied < space->recovered) return false; // its log is not replayed yet
+    }
+    return !sk_catalogue_cache_lost(&spaces->cache);
+}
+
+static void reply_piece(sk_node_call *call, const sk_buffer *piece, bool more)
+{
+    call->node->backup.client = call->client->id;
+    call->node->backup.expires = call->node->env.now + reader_patience;
+    sk_reply_array(&call->reply, 2);
+    sk_reply_bulk(&call->reply, sk_buffer_slice(piece));
+    sk_reply_integer(&call->reply, more);
+}
+
+void sk_node_run_backup_begin(sk_node_call *call)
+{
+    sk_node *node = call->node;
+    const sk_space *only = NULL;
+    if (call->argc > 3) {
+        sk_call_wrong_arity(call);
+    } else if (node->members.self->role == SK_MEMBER_WITNESS) {
+        sk_reply_error(&call->reply, "ERR a witness has no data: ask another node");
+    } else if (!holds_everything(&node->spaces)) {
+        sk_reply_error(&call->reply, "LOADING this node has not loaded all data yet: ask another, or try again");
+    } else if (call->argc == 2 || (only = named_space(call))) {
+        sk_buffer piece = {0};
+        sk_export_begin(&node->backup, &node->spaces, only, &piece);
+        reply_piece(call, &piece, true);
+        sk_buffer_deinit(&piece);
+    }
+}
+
+void sk_node_run_backup_next(sk_node_call *call)
+{
+    sk_export *backup = &call->node->backup;
+    if (!backup->spaces || backup->client != call->client->id) {
+        sk_reply_error(&call->reply, "ERR this connection has no backup: another has begun, or it was idle for a minute");
+        return;
+    }
+    sk_buffer piece = {0};
+    int result = sk_export_next(backup, &piece);
+    if (result < 0) sk_reply_error(&call->reply, "TRYAGAIN a space was dropped during the backup");
+    else reply_piece(call, &piece, result);
+    if (result <= 0) sk_export_end(backup);
+    sk_buffer_deinit(&piece);
+}

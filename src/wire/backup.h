@@ -1,0 +1,28 @@
+// The framing of a backup file. node/backup/export.h says what the records hold.
+//
+//   magic "SKEINBK1", then records: size u32, kind u8, that many bytes, CRC-32C u32
+//
+// Each CRC covers size, kind and bytes, and is seeded by the one before, so no record can be missing, repeated or
+// moved. The last record is END.
+#ifndef SK_WIRE_BACKUP_H
+#define SK_WIRE_BACKUP_H
+
+#include "base/bytes.h"
+
+enum sk_backup_kind { SK_BACKUP_CLUSTER = 1, SK_BACKUP_SPACE, SK_BACKUP_IMAGE, SK_BACKUP_END };
+
+// Appends a record, with the magic in front of CLUSTER. `chain` is 0 at first.
+void sk_backup_append(sk_buffer *out, uint32_t *chain, enum sk_backup_kind kind, sk_slice bytes);
+
+typedef struct sk_backup_reader {
+    sk_slice rest; // at first the whole file, and all else zero
+    uint32_t chain;
+    enum sk_backup_kind kind; // of the current record
+    sk_slice bytes;
+} sk_backup_reader;
+
+// Moves to the next record. False: the file is damaged, cut short, or goes on after its END.
+bool sk_backup_next(sk_backup_reader *reader);
+bool sk_backup_is_whole(sk_slice file);
+
+#endif
