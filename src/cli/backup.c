@@ -109,7 +109,8 @@ static int run_in_skeind(const sk_arguments *arguments)
 {
     const sk_verb *verb = arguments->verb;
     bool restore = verb == &sk_verb_restore;
-    if (arguments->count != restore || !(sk_cli_value(arguments, "--dir") || (restore && sk_cli_value(arguments, "--check"))))
+    if (arguments->count != restore ||
+        !(sk_cli_value(arguments, "--dir") || (restore && sk_cli_value(arguments, "--check"))))
         return sk_cli_usage(verb, "this is wanted: %s", verb->usage);
     char skeind[PATH_MAX];
     const char *argv[4 + 2 * SK_FLAGS_MAX] = {skeind, verb->name}, **at = argv + 2;
@@ -166,8 +167,9 @@ const sk_verb sk_verb_recover = {
     .name = "recover",
     .usage = "--dir DIR [--force]",
     .summary = "makes a new cluster from one survivor, when the majority is lost for good",
-    .help = "Makes DIR a cluster of one with a new id, with everything that is in its log. Writes that only other nodes\n"
-            "had are lost. Start it, then add the other machines, with empty directories, by skein member add.\n",
+    .help =
+        "Makes DIR a cluster of one with a new id, with everything that is in its log. Writes that only other nodes\n"
+        "had are lost. Start it, then add the other machines, with empty directories, by skein member add.\n",
     .flags = recover_flags,
     .flag_count = sizeof recover_flags / sizeof recover_flags[0],
     .run = run_in_skeind,

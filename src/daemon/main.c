@@ -18,6 +18,7 @@
 #include "daemon/options.h"
 #include "daemon/sandbox.h"
 #include "daemon/security_config.h"
+#include "daemon/recover.h"
 #include "net/address.h"
 #include "host/clock.h"
 #include "host/disk.h"
@@ -105,6 +106,9 @@ static int open_directory(daemon_state *daemon, bool threaded)
     int error = sk_host_disk_open(&daemon->disk, loop, dir, daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
     daemon->interface = sk_host_disk_interface(daemon->disk);
+    if (sk_restore_is_unfinished(daemon->interface))
+        return complain(SK_EXIT_CONFIG,
+                        "dir: a restore was interrupted: repeat it (skein recover leaves its backup in lost/)");
     if (threaded) sk_host_disk_before(daemon->disk, before_completions, daemon->host);
     return 0;
 }
@@ -214,34 +218,6 @@ static int run_init(daemon_state *daemon)
         settings->dir, identity.node, identity.founder_count, id);
     sk_found_command(settings, &identity, &text);
     sk_buffer_append_byte(&text, '\n');
-    return print_buffer(&text);
-}
-
-// Gives up the directory's seat. When every node has done so they found the cluster again, from the best of their logs.
-static int run_refound(daemon_state *daemon)
-{
-    const char *dir = daemon->options.settings.dir;
-    if (access(dir, F_OK)) {
-        snprintf(daemon->problem, sizeof daemon->problem, "refound: there is no directory %s", dir);
-        return complain(SK_EXIT_CONFIG, daemon->problem);
-    }
-    int status = open_directory(daemon, false);
-    if (status) return status;
-    int error = sk_identity_load(daemon->interface, &daemon->identity);
-    daemon->identity.mark = 0;
-    if (!error) error = sk_identity_mark(daemon->interface, &daemon->identity, sk_random_u64());
-    sk_host_disk_close(daemon->disk);
-    if (error) {
-        snprintf(daemon->problem, sizeof daemon->problem, "refound: the identity file in %s cannot be used: %s%s", dir,
-                 sk_error_text(error), error == SK_ENOENT ? " (an empty directory needs no refound)" : "");
-        return complain(status_of(error), daemon->problem);
-    }
-    sk_buffer text = {0};
-    sk_buffer_printf(&text,
-                     "node %u has given up its vote and keeps its data\n"
-                     "next: the same on the other nodes, then start all of them; they go on from the newest log\n"
-                     "after that, never start a directory that was left out: it would continue the old history\n",
-                     daemon->identity.node);
     return print_buffer(&text);
 }
 
@@ -415,6 +391,7 @@ static int serve(daemon_state *daemon)
     sk_host_set_watch(daemon->host, watch_readiness, daemon);
     sk_directory_write_pid(daemon->options.settings.dir);
     sk_notify("READY=1\nSTATUS=running\n");
+    sk_host_set_watchdog(daemon->host, sk_notify_watchdog_interval(), sk_notify_alive);
     sk_host_run(daemon->host);
     sk_notify("STOPPING=1\n");
     bool clean = sk_host_stopped_clean(daemon->host);
@@ -466,7 +443,8 @@ static int run_logged(daemon_state *daemon)
     int status;
     switch (daemon->options.verb) {
     case SK_VERB_INIT: status = run_init(daemon); break;
-    case SK_VERB_REFOUND: status = run_refound(daemon); break;
+    case SK_VERB_RESTORE: status = sk_run_restore_backup(&daemon->options, daemon->log); break;
+    case SK_VERB_RECOVER: status = sk_run_recover(&daemon->options, daemon->log); break;
     default: status = run_daemon(daemon);
     }
     (void)sk_stderr_sink_close(&daemon->sink, LOG_WAIT);

@@ -20,3 +20,15 @@ void sk_notify(const char *text)
     (void)sendto(fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT, (struct sockaddr *)&address, size);
     close(fd);
 }
+
+sk_ns sk_notify_watchdog_interval(void)
+{
+    const char *time = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
+    if (!time || (pid && strtol(pid, NULL, 10) != getpid())) return 0;
+    return strtoull(time, NULL, 10) / 3 * SK_US;
+}
+
+void sk_notify_alive(void)
+{
+    sk_notify("WATCHDOG=1\n");
+}

@@ -205,6 +205,21 @@ static int take_flag(sk_options *options, int argc, char *const *argv, int *at, 
     return 0;
 }
 
+// The words of restore and recover. False: argv[*at] is not one.
+static bool take_recovery_word(sk_options *options, int argc, char *const *argv, int *at)
+{
+    const char *word = argv[*at];
+    bool restore = options->verb == SK_VERB_RESTORE, more = *at + 1 < argc;
+    if (*at == 1 && more && is(word, "restore", NULL)) options->verb = SK_VERB_RESTORE;
+    else if (*at == 1 && is(word, "recover", NULL)) options->verb = SK_VERB_RECOVER;
+    else if (restore && *at == 2 && !is(word, "--help", "-h")) options->backup = word;
+    else if (restore && more && is(word, "--space", NULL)) options->space = argv[++*at];
+    else if (restore && is(word, "--check", NULL)) options->check = true;
+    else if ((restore || options->verb == SK_VERB_RECOVER) && is(word, "--force", NULL)) options->force = true;
+    else return false;
+    return true;
+}
+
 // Called twice: before the file is read, for the verb and --config, and afterwards to apply the settings.
 static int load_flags(sk_options *options, int argc, char *const *argv, bool apply, char *problem, size_t problem_size)
 {
@@ -212,7 +227,9 @@ static int load_flags(sk_options *options, int argc, char *const *argv, bool app
         if (i == 1 && is(argv[i], "init", NULL)) {
             options->verb = SK_VERB_INIT;
         } else if (i == 1 && is(argv[i], "refound", NULL)) {
-            options->verb = SK_VERB_REFOUND;
+            return usage(problem, problem_size, argv[i], "has been replaced: see 'skein help recover'");
+        } else if (take_recovery_word(options, argc, argv, &i)) {
+            continue;
         } else if (is(argv[i], "--check-config", NULL)) {
             options->verb = SK_VERB_CHECK_CONFIG;
         } else if (is(argv[i], "--help", "-h")) {

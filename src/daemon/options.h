@@ -19,11 +19,21 @@ enum sk_daemon_exit {
     SK_EXIT_CONFIG = 78,
 };
 
-enum sk_daemon_verb { SK_VERB_RUN, SK_VERB_INIT, SK_VERB_REFOUND, SK_VERB_CHECK_CONFIG, SK_VERB_HELP, SK_VERB_VERSION };
+enum sk_daemon_verb {
+    SK_VERB_RUN,
+    SK_VERB_INIT,
+    SK_VERB_RESTORE,
+    SK_VERB_RECOVER,
+    SK_VERB_CHECK_CONFIG,
+    SK_VERB_HELP,
+    SK_VERB_VERSION
+};
 
 typedef struct sk_options {
     enum sk_daemon_verb verb;
-    const char *config; // the file's name, from argv; NULL: none
+    const char *config;         // the file's name, from argv; NULL: none
+    const char *backup, *space; // for restore, from argv
+    bool check, force;          // for restore and recover
     sk_settings settings;
 } sk_options;
 

@@ -24,7 +24,8 @@
 #define MARKER "restoring"
 
 // What belongs to one cluster. Certificates and the audit log stay.
-static const char *const cluster_files[] = {"identity", "identity.copy", "boot", "stopped", "began", "spaces", "wal", "snap"};
+static const char *const cluster_files[] = {"identity", "identity.copy", "boot", "stopped",
+                                            "began",    "spaces",        "wal",  "snap"};
 enum { CLUSTER_FILE_COUNT = sizeof cluster_files / sizeof *cluster_files };
 
 typedef struct recovery {
@@ -77,7 +78,8 @@ static int open_directory(recovery *job)
     int status = sk_directory_prepare(dir, problem, sizeof problem);
     if (status) return FAIL(status, "%s", problem);
     if (stat(dir, &facts) || facts.st_uid != geteuid())
-        return FAIL(SK_EXIT_PERMISSION, "run this as the owner of %s (sudo -u skein ...), who must read the new files", dir);
+        return FAIL(SK_EXIT_PERMISSION, "run this as the owner of %s (sudo -u skein ...), who must read the new files",
+                    dir);
     int error = sk_host_disk_open(&job->locked, NULL, dir, problem, sizeof problem);
     if (error) return FAIL(error == SK_ELOCKED ? SK_EXIT_BUSY : SK_EXIT_DISK, "%s", problem);
     sk_serial_disk_init(&job->disk, sk_host_disk_interface(job->locked));
@@ -136,7 +138,8 @@ static int check_backup(recovery *job, const char *path)
     char cluster[SK_CLUSTER_TEXT_MAX], when[32] = "?";
     sk_found_format(&restore->old_cluster, cluster);
     struct tm parts;
-    if (gmtime_r(&(time_t){(time_t)(restore->taken_ms / 1000)}, &parts)) strftime(when, sizeof when, "%F %T UTC", &parts);
+    if (gmtime_r(&(time_t){(time_t)(restore->taken_ms / 1000)}, &parts))
+        strftime(when, sizeof when, "%F %T UTC", &parts);
     if (!error) {
         sk_buffer_printf(&job->text, "Node %u of cluster %s, at %s:\n", restore->node, cluster, when);
         sk_buffer_append_slice(&job->text, sk_buffer_slice(&table));
@@ -165,11 +168,12 @@ static int found_cluster(recovery *job, const char *path, const char *event)
         return FAIL(SK_EXIT_DISK, "cannot write to %s: %s. When that is mended: skein restore %s --dir %s", dir,
                     error ? sk_error_text(error) : strerror(errno), path, dir);
     record_event(job, event);
-    sk_buffer_printf(&job->text,
-                     "%s is now node %u of a NEW cluster of one. Nodes of the old cluster cannot link to it.\n"
-                     "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
-                     "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
-                     dir, job->restore.node);
+    sk_buffer_printf(
+        &job->text,
+        "%s is now node %u of a NEW cluster of one. Nodes of the old cluster cannot link to it.\n"
+        "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
+        "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
+        dir, job->restore.node);
     return 0;
 }
 
@@ -181,7 +185,8 @@ int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
     if (status || options->check) return end(&job, status);
     status = open_directory(&job);
     if (!status && holds_cluster(&job) && !options->force && !sk_restore_is_unfinished(&job.disk.disk))
-        status = FAIL(SK_EXIT_FAILED, "%s holds a node already; --force moves its files to lost/", options->settings.dir);
+        status =
+            FAIL(SK_EXIT_FAILED, "%s holds a node already; --force moves its files to lost/", options->settings.dir);
     return end(&job, status ? status : found_cluster(&job, options->backup, "restore"));
 }
 
@@ -216,7 +221,8 @@ static int back_up_directory(recovery *job, const char *path)
     sk_identity identity;
     sk_identity_copy_repair(disk, job->log);
     int error = sk_identity_load(disk, &identity);
-    if (error) return FAIL(SK_EXIT_CONFIG, "the identity file in %s cannot be used: %s", settings->dir, sk_error_text(error));
+    if (error)
+        return FAIL(SK_EXIT_CONFIG, "the identity file in %s cannot be used: %s", settings->dir, sk_error_text(error));
     sk_identity_load_stop(disk, &identity);
     sk_node_config config;
     sk_settings_node_config(settings, &config);
@@ -228,7 +234,8 @@ static int back_up_directory(recovery *job, const char *path)
         return FAIL(SK_EXIT_DISK, "%s", problem);
     bool witness = node->members.self->role == SK_MEMBER_WITNESS;
     if (!witness) sk_salvage(&node->engines, &job->disk, &job->text);
-    int status = witness ? FAIL(SK_EXIT_FAILED, "%s is a witness, and has no data", settings->dir) : write_backup(node, path);
+    int status =
+        witness ? FAIL(SK_EXIT_FAILED, "%s is a witness, and has no data", settings->dir) : write_backup(node, path);
     sk_node_close(node);
     return status;
 }
@@ -249,9 +256,10 @@ int sk_run_recover(const sk_options *options, sk_log_sink *log)
     if (!status && options->force) return end(&job, found_cluster(&job, path, "recover"));
     (void)unlink(path);
     if (!status)
-        sk_buffer_append_text(&job.text,
-                              "Nothing was recovered yet. Run this on every surviving node, and choose the one with the highest\n"
-                              "terms, then positions. With --force, that ONE node becomes a new cluster.\n"
-                              "WRITES THAT ONLY OTHER NODES HAD ARE THEN LOST, even acknowledged ones.\n");
+        sk_buffer_append_text(
+            &job.text,
+            "Nothing was recovered yet. Run this on every surviving node, and choose the one with the highest\n"
+            "terms, then positions. With --force, that ONE node becomes a new cluster.\n"
+            "WRITES THAT ONLY OTHER NODES HAD ARE THEN LOST, even acknowledged ones.\n");
     return end(&job, status);
 }

@@ -271,6 +271,7 @@ int sk_host_open(sk_host **out, sk_log_sink *sink)
     if (uv_poll_init(&host->loop, &host->deadline_poll, host->deadline_fd)) goto err_after_deadline;
     uv_check_init(&host->loop, &host->check);
     uv_idle_init(&host->loop, &host->again);
+    uv_timer_init(&host->loop, &host->watchdog);
     uv_timer_init(&host->loop, &host->stop_timer);
     host->deadline_poll.data = host->check.data = host->again.data = host->stop_timer.data = host;
     sk_heap_init(&host->heap);
@@ -335,6 +336,7 @@ void sk_host_close(sk_host *host)
     uv_close((uv_handle_t *)&host->deadline_poll, NULL);
     uv_close((uv_handle_t *)&host->check, NULL);
     uv_close((uv_handle_t *)&host->again, NULL);
+    uv_close((uv_handle_t *)&host->watchdog, NULL);
     uv_close((uv_handle_t *)&host->stop_timer, NULL);
     for (int i = 0; host->signals_watched && i < 3; i++) uv_close((uv_handle_t *)&host->signals[i], NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
@@ -383,6 +385,17 @@ void sk_host_set_watch(sk_host *host, sk_host_watch *watch, void *context)
 {
     host->watch = watch;
     host->watch_context = context;
+}
+
+static void on_watchdog(uv_timer_t *timer)
+{
+    SK_CONTAINER(timer, sk_host, watchdog)->alive();
+}
+
+void sk_host_set_watchdog(sk_host *host, sk_ns interval, void (*alive)(void))
+{
+    host->alive = alive;
+    if (interval) uv_timer_start(&host->watchdog, on_watchdog, 0, interval / SK_MS + 1);
 }
 
 void sk_host_run(sk_host *host)

@@ -61,6 +61,8 @@ void sk_host_trace(sk_host *host, const char *url, uint64_t one_in);
 // Called after every turn, until it returns false.
 typedef bool sk_host_watch(void *context);
 void sk_host_set_watch(sk_host *host, sk_host_watch *watch, void *context);
+// Calls `alive` so often for as long as the loop turns. Interval 0: never.
+void sk_host_set_watchdog(sk_host *host, sk_ns interval, void (*alive)(void));
 
 // SIGTERM and SIGINT stop the host from now on, the second at once. SIGHUP reloads the certificates.
 int sk_host_watch_signals(sk_host *host);

@@ -30,6 +30,8 @@ struct sk_host {
 
     uv_signal_t signals[3];
     bool signals_watched;
+    uv_timer_t watchdog;
+    void (*alive)(void);
     uv_timer_t stop_timer;
     bool listening, running, stopping, stopped_clean;
 

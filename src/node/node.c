@@ -46,6 +46,7 @@ void sk_node_close(sk_node *node)
     sk_cluster_deinit(&node->cluster);
     sk_notifier_deinit(&node->notifier);
     sk_router_deinit(&node->router);
+    sk_export_end(&node->backup);
     sk_scrub_deinit(&node->scrub);
     sk_engines_deinit(&node->engines);
     sk_parking_deinit(&node->parking);
@@ -153,6 +154,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_router_retry(&node->router);
     sk_cluster_answer_waiters(&node->cluster);
     sk_scrub_turn(&node->scrub);
+    if (node->backup.spaces && node->env.now >= node->backup.expires) sk_export_end(&node->backup);
 
     // Replication comes first, so that the disk and the peers work while we do the rest.
     sk_engines_turn(&node->engines);

@@ -189,17 +189,15 @@ def two_disks_lost(folder):
         for number in (2, 3):
             shutil.rmtree(cluster.directory(number))
             cluster.start(number, cluster.words(number))
-        verb = wait_for("status names the way out", lambda: re.search(r"skeind\s+(refound)", status(cluster, 1)), 30, 0.3).group(1)
-        wait_for("status says what that costs", lambda: "the originals had are lost)" in status(cluster, 1), 10, 0.3)
+        verb = wait_for("status names the way out", lambda: re.search(r"skein\s+(recover)", status(cluster, 1)), 30, 0.3).group(1)
+        wait_for("status says what that costs", lambda: "the originals had are lost)" in " ".join(status(cluster, 1).split()), 10, 0.3)
         for number in (1, 2, 3):
             cluster.end(number)
-        for number in (1, 2, 3):
-            subprocess.run([SKEIND, verb, "--dir", cluster.directory(number)], check=True, capture_output=True, timeout=10)
-            cluster.start(number, cluster.words(number))
-        for number in (1, 2, 3):
-            for key in ("new", "r/new", "s/new"):
-                wait_for(f"{key} through node {number}", lambda: cluster.writes(cluster.base + 10 * number + 1, key), 60)
-            wait_for(f"node {number} has the survivor's data", lambda: missing(cluster, number, keys) == 0, 30)
+        subprocess.run([SKEIN, verb, "--dir", cluster.directory(1), "--force"], check=True, capture_output=True, timeout=60)
+        cluster.start(1, cluster.words(1))
+        for key in ("new", "r/new", "s/new"):
+            wait_for(f"{key} is written", lambda: cluster.writes(cluster.base + 11, key), 60)
+        check(missing(cluster, 1, keys) == 0, "the survivor's data is gone")
 
 
 def copy_is_not_readable(folder):

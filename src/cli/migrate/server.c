@@ -32,8 +32,7 @@ void sk_server_fail(sk_server *server, int code, sk_slice why)
     server->problem[size] = 0;
 }
 
-// The next reply, of a request without which nothing can go on.
-static const sk_resp_value *needed_reply(sk_server *server)
+const sk_resp_value *sk_server_needed_reply(sk_server *server)
 {
     const sk_resp_value *reply = sk_server_reply(server);
     if (reply->type == SK_RESP_FAILURE) sk_server_fail(server, SK_EXIT_FAILED, reply->text);
@@ -50,11 +49,11 @@ int sk_server_open(sk_server *server)
         if (server->user)
             sk_server_send(server, "AUTH %s %s", sk_slice_text(server->user), sk_slice_text(server->password));
         else sk_server_send(server, "AUTH %s", sk_slice_text(server->password));
-        needed_reply(server);
+        sk_server_needed_reply(server);
     }
     if (server->database) {
         sk_server_send(server, "SELECT %u", (uint64_t)server->database);
-        needed_reply(server);
+        sk_server_needed_reply(server);
     }
     return server->code;
 }
@@ -145,7 +144,7 @@ sk_resp_value sk_server_scan(sk_server *server, const char *pattern, uint64_t *c
 {
     sk_server_send(server, "SCAN %u COUNT %u MATCH %s", *cursor, (uint64_t)SCAN_COUNT,
                    sk_slice_text(pattern ? pattern : "*"));
-    const sk_resp_value *reply = needed_reply(server);
+    const sk_resp_value *reply = sk_server_needed_reply(server);
     if (reply->count != 2) sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text("the reply to SCAN is malformed"));
     sk_slice next = sk_resp_item(reply, 0)->text;
     *cursor = sk_migrate_take_number(&next);
@@ -155,7 +154,7 @@ sk_resp_value sk_server_scan(sk_server *server, const char *pattern, uint64_t *c
 int sk_server_select_space(sk_server *server, const char *name)
 {
     sk_server_send(server, "SPACE INFO %s", sk_slice_text(name));
-    server->database = (unsigned long)sk_resp_field(needed_reply(server), "number")->integer;
+    server->database = (unsigned long)sk_resp_field(sk_server_needed_reply(server), "number")->integer;
     if (!server->database) sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text("this space cannot be selected"));
     return server->code ? server->code : sk_server_open(server);
 }

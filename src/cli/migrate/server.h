@@ -32,6 +32,8 @@ void sk_server_fail(sk_server *server, int code, sk_slice why);
 void sk_server_send(sk_server *server, const char *format, ...);
 // The next reply, borrowed until the one after it. Never NULL.
 const sk_resp_value *sk_server_reply(sk_server *server);
+// The same for a request without which nothing can go on: any error is sticky.
+const sk_resp_value *sk_server_needed_reply(sk_server *server);
 
 // Parts of a reply: by index, and by name in a flat list of pairs. What is missing is a null reply.
 const sk_resp_value *sk_resp_item(const sk_resp_value *reply, size_t index);

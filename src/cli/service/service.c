@@ -18,13 +18,6 @@ static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
 };
 
-static const sk_resp_value *needed_reply(sk_server *server)
-{
-    const sk_resp_value *reply = sk_server_reply(server);
-    if (reply->type == SK_RESP_FAILURE) sk_server_fail(server, SK_EXIT_FAILED, reply->text);
-    return reply;
-}
-
 static void append_word(sk_buffer *line, const char *word)
 {
     const char *quote = !*word || strpbrk(word, " \"'\\") ? "\"" : "";
@@ -47,14 +40,14 @@ static void run_register(sk_server *server, const sk_arguments *arguments)
         argv[argc++] = sk_slice_text(arguments->values[i]);
     }
     sk_remote_request(&server->remote, argc, argv);
-    needed_reply(server);
+    sk_server_needed_reply(server);
     sk_buffer_deinit(&line);
 }
 
 static void run_remove(sk_server *server, const sk_arguments *arguments)
 {
     sk_server_send(server, "SERVICE REMOVE %s", sk_slice_text(arguments->list[1]));
-    needed_reply(server);
+    sk_server_needed_reply(server);
 }
 
 static void print_service(sk_server *server, const sk_service *service)
@@ -75,7 +68,7 @@ static void run_list(sk_server *server, const sk_arguments *arguments)
 {
     sk_arena arena = {0};
     sk_server_send(server, "SERVICE LIST");
-    sk_resp_value services = sk_resp_copy(&arena, needed_reply(server));
+    sk_resp_value services = sk_resp_copy(&arena, sk_server_needed_reply(server));
     if (!server->code) printf("%-16s %-9s %-30s %s\n", "NAME", "STRATEGY", "COMMAND", "STATE");
     for (size_t i = 0; i < services.count; i++) {
         sk_service service;

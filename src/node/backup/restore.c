@@ -52,9 +52,11 @@ static int read_cluster(restore_job *job)
     sk_slice catalogue = sk_read_sized(&fields);
     sk_member_table members;
     if (!sk_member_table_read(&members, &fields) || !sk_reader_done(&fields)) return SK_ECORRUPT;
-    if (!sk_member_table_find(&members, order->node) || sk_catalogue_decode(&job->catalogue, catalogue)) return SK_ECORRUPT;
+    if (!sk_member_table_find(&members, order->node) || sk_catalogue_decode(&job->catalogue, catalogue))
+        return SK_ECORRUPT;
     memcpy(order->old_cluster.bytes, cluster.data, cluster.size);
-    job->identity = (sk_identity){.cluster = order->cluster, .node = order->node, .mark = order->mark, .founder_count = 1};
+    job->identity =
+        (sk_identity){.cluster = order->cluster, .node = order->node, .mark = order->mark, .founder_count = 1};
     job->identity.founders[0].id = order->node;
     renew_members(&job->catalogue, &members, &job->identity);
     return sk_backup_next(&job->reader) ? 0 : SK_ECORRUPT;
@@ -157,8 +159,10 @@ static int restore_space(restore_job *job)
     if (!error && system) sk_catalogue_machine_set(machine, &job->catalogue);
     if (!error && order->disk && info.position) error = write_snapshot(job, &info, head, machine);
     if (!error && order->report) {
-        sk_buffer_printf(order->report, "  %-16s %-7s %9" PRIu64 " keys", name, protocol->name, (uint64_t)kind->facts(machine).keys);
-        if (!protocol->mergeable) sk_buffer_printf(order->report, ", term %" PRIu64 ", position %" PRIu64, info.epoch, info.position);
+        sk_buffer_printf(order->report, "  %-16s %-7s %9" PRIu64 " keys", name, protocol->name,
+                         (uint64_t)kind->facts(machine).keys);
+        if (!protocol->mergeable)
+            sk_buffer_printf(order->report, ", term %" PRIu64 ", position %" PRIu64, info.epoch, info.position);
         sk_buffer_append_byte(order->report, '\n');
     }
     machine->ops->close(machine);

@@ -23,14 +23,16 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
     sk_serial_disk_drain(disk);
     for (size_t i = 0; i < engines->spaces->count; i++) {
         sk_space *space = engines->spaces->list[i];
-        sk_wal_read read = {.space = space->id, .to = space->recovered, .bytes_max = READ_BYTES, .done = on_read, .owner = space};
+        sk_wal_read read = {
+            .space = space->id, .to = space->recovered, .bytes_max = READ_BYTES, .done = on_read, .owner = space};
         while (!space->protocol->mergeable && space->applied < read.to && !read.error) {
             read.from = space->applied + 1;
             sk_wal_read_start(engines->wal, &read);
             sk_serial_disk_drain(disk);
         }
         if (read.error || engines->found.damaged || space->status.recovering)
-            sk_buffer_printf(warnings, "WARNING: this directory is damaged, and may have lost data of %s\n", space->name);
+            sk_buffer_printf(warnings, "WARNING: this directory is damaged, and may have lost data of %s\n",
+                             space->name);
     }
     // Even if nothing is left of it, the catalogue needs a snapshot to live in.
     sk_space *system = engines->spaces->list[SK_SPACE_SYSTEM];

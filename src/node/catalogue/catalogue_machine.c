@@ -207,6 +207,16 @@ const sk_catalogue *sk_catalogue_machine_get(const sk_machine *base, uint64_t *c
     return &machine->catalogue;
 }
 
+void sk_catalogue_machine_set(sk_machine *base, const sk_catalogue *catalogue)
+{
+    catalogue_machine *machine = own(base);
+    sk_buffer_clear(&machine->bytes);
+    sk_catalogue_encode(catalogue, &machine->bytes);
+    int error = sk_catalogue_decode(&machine->catalogue, sk_buffer_slice(&machine->bytes));
+    SK_ASSERT(!error);
+    keep(machine);
+}
+
 bool sk_catalogue_machine_find(const sk_machine *base, sk_slice key, sk_slice *out)
 {
     sk_value value;

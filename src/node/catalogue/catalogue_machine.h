@@ -15,5 +15,7 @@ const sk_catalogue *sk_catalogue_machine_get(const sk_machine *machine, uint64_t
 
 // A value of the key space; borrowed until the next change. False: there is none.
 bool sk_catalogue_machine_find(const sk_machine *machine, sk_slice key, sk_slice *value);
+// Replaces the catalogue, in a machine that is no replica yet.
+void sk_catalogue_machine_set(sk_machine *machine, const sk_catalogue *catalogue);
 
 #endif

@@ -69,7 +69,8 @@ void sk_node_run_backup_next(sk_node_call *call)
 {
     sk_export *backup = &call->node->backup;
     if (!backup->spaces || backup->client != call->client->id) {
-        sk_reply_error(&call->reply, "ERR this connection has no backup: another has begun, or it was idle for a minute");
+        sk_reply_error(&call->reply,
+                       "ERR this connection has no backup: another has begun, or it was idle for a minute");
         return;
     }
     sk_buffer piece = {0};

@@ -10,6 +10,7 @@
 #ifndef SK_NODE_COMMAND_COMMAND_H
 #define SK_NODE_COMMAND_COMMAND_H
 
+#include "node/backup/export.h"
 #include "node/cluster/cluster.h"
 #include "node/lead/lead.h"
 #include "node/notify/notify.h"
@@ -64,6 +65,7 @@ struct sk_node {
     sk_parking parking;
     sk_engines engines;
     sk_scrub scrub;
+    sk_export backup;
     sk_router router;
     sk_notifier notifier;
     sk_cluster cluster;

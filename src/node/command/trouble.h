@@ -15,11 +15,11 @@
     X(replicas_differ,                                                                                                 \
       "a peer holds other data than it does: its log says where; see 'The scrub' in docs/recovery.md")                 \
     X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \
-                 "and still elect no leader, see 'Damage on half of the nodes' in docs/guarantees.md")                 \
+                 "and still elect no leader, see 'A lost majority' in docs/recovery.md")                               \
     X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network")          \
     X(majority_replaced,                                                                                               \
       "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \
-      "all nodes, run 'skeind refound --dir DIR' on each and start them (writes that only the originals had are "      \
+      "this node and run 'skein recover --dir DIR' on it (writes that only the originals had are "                     \
       "lost)")                                                                                                         \
     X(voter_absent, "writes are acknowledged without an absent node, so there may be only one copy: bring it back "    \
                     "before stopping another")                                                                         \

@@ -12,16 +12,26 @@ enum { WASTE_A_SECOND = 32 * 1024 };
 
 // ---- Head ----
 
-static void write_head(const sk_engine *engine, sk_buffer *out)
+static void write_state(const sk_space *space, const sk_dedup *dedup, sk_buffer *out)
 {
-    const sk_space *space = &engine->space;
     sk_write_varint(out, space->applied);
     sk_write_varint(out, space->applied_epoch);
     sk_write_varint(out, space->clock.applied_ms);
     sk_write_u8(out, (uint8_t)space->clock.offset.source);
     sk_write_u64(out, (uint64_t)space->clock.offset.ms);
-    sk_dedup_write(&space->dedup, out);
+    sk_dedup_write(dedup, out);
     sk_controls_write(&space->controls, out);
+}
+
+void sk_snapshot_head_write_portable(const sk_space *space, sk_buffer *out)
+{
+    write_state(space, &(sk_dedup){0}, out);
+}
+
+static void write_head(const sk_engine *engine, sk_buffer *out)
+{
+    const sk_space *space = &engine->space;
+    write_state(space, &space->dedup, out);
     if (!space->protocol->seats) return;
     sk_buffer seats = {0};
     space->protocol->seats(space->replica, &seats);

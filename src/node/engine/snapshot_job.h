@@ -18,6 +18,8 @@ typedef struct sk_snapshot_head {
     sk_buffer seats; // of the protocol, if it has them (protocol.h)
 } sk_snapshot_head;
 
+// A head for another cluster: without this one's seats and dedup table.
+void sk_snapshot_head_write_portable(const sk_space *space, sk_buffer *out);
 void sk_snapshot_head_init(sk_snapshot_head *head);
 void sk_snapshot_head_deinit(sk_snapshot_head *head);
 int sk_snapshot_head_read(sk_snapshot_head *head, sk_slice chunk, const sk_snapshot_info *info); // 0 or SK_ECORRUPT
