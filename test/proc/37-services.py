@@ -126,6 +126,15 @@ def moving(site):
     check(not os.path.exists(site.path("twice")), "two copies ran at once")
 
 
+def batteries(site):
+    for number in (1, 3):
+        site.call(number, "NODE", "PROFILE", "BATTERY", 0.01)
+        wait_for("it is critical", lambda: fields(site.call(number, "NODE", "PROFILE"))["level"] == b"critical", 60)
+    for name in "abc":
+        site.register(name, "job")
+    expect([site.starts(name, 1)[0][0] for name in "abc"], [2, 2, 2])
+
+
 def alone(site):
     site.register("light", "job", "ON", "m1", "ALONE", "yes")
     site.register("valve", "job", "ON", "m1")
@@ -139,6 +148,7 @@ def alone(site):
     expect((token, site.starts("valve")), (0, valves))
     site.power_on(2)
     check(site.starts("light", len(lights) + 2)[-1][1] > lights[-1][1] and is_gone(pid), "it did not go back under a lease")
+    site.power_on(3)
 
 
 def main():
@@ -147,7 +157,7 @@ def main():
             for number in (1, 2, 3):
                 site.start_agent(number)
                 site.call(number, "SERVICE", "LIST")
-            for part in (refusals, strategies, moving, alone):
+            for part in (refusals, strategies, moving, alone, batteries):
                 part(site)
         finally:
             for agent in site.agents.values():

@@ -116,9 +116,15 @@ static enum tenure_end run_tenure(supervisor *self)
 
 // ---- The lock ----
 
-// The least loaded machine asks first.
+// The least loaded machine asks first, and one whose node is low on energy only when all others have had their chance.
 static sk_ns handicap(supervisor *self)
 {
+    const char *words[] = {"NODE", "PROFILE", NULL};
+    if (sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout) == SK_ANSWER_NO) {
+        sk_slice level = sk_resp_field(self->lease.reply, "level")->text;
+        if (sk_slice_equal_nocase(level, "low")) return 3 * look_pause;
+        if (sk_slice_equal_nocase(level, "critical")) return 6 * look_pause;
+    }
     double load = 0;
     (void)getloadavg(&load, 1);
     return (sk_ns)((double)handicap_step * load / (load + (double)sysconf(_SC_NPROCESSORS_ONLN)));
