@@ -1,5 +1,6 @@
 // Prints the index over the names in src/redis/commands.def: an open-addressed table, at most a quarter full. The build
-// runs it.
+// runs it. It fails if the rights of a command have not been decided (src/acl/rights.def).
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,8 +13,35 @@ static const char *const names[] = {
 
 enum { COUNT = sizeof names / sizeof names[0], SIZE_MAX_ = 1 << 14, NONE = 0xffff };
 
+#undef COMMAND
+#define COMMAND(name, arity, flags, keys, family, run, ...) {name, #flags, #keys, family, #run},
+static const struct row_text {
+    const char *name, *flags, *keys, *family, *run;
+} rows[] = {
+#include "redis/commands.def"
+// Data commands come first.
+#include "node/command/commands.def"
+};
+
+static bool has_rights(const struct row_text *row)
+{
+    if (strstr(row->flags, "ADMIN") || strstr(row->flags, "PARENT")) return true;
+    if (strstr(row->name, "|help") || !strcmp(row->run, "sk_node_run_container")) return true;
+    bool needs_line = row - rows < COUNT && !strcmp(row->keys, "NO_KEYS"), found = false;
+#define FAMILY(name_, categories) found |= !needs_line && !strcmp(row->family, name_);
+#define RIGHTS(name_, categories) found |= !strcmp(row->name, name_);
+#include "acl/rights.def"
+    return found;
+}
+
 int main(void)
 {
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        if (has_rights(&rows[i])) continue;
+        fprintf(stderr, "command '%s' has no rights: flag it ADMIN, or add a line to src/acl/rights.def\n",
+                rows[i].name);
+        return 1;
+    }
     static unsigned slots[SIZE_MAX_];
     unsigned size = 4;
     while (size < 4 * COUNT) size *= 2;

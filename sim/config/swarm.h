@@ -13,7 +13,7 @@
 #include "sim/config/preset.h"
 
 enum { SIM_SWARM_IDLE_LEADERS = 3 }; // leaders killed during the idle stage
-enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX = 24 };
+enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX = 32 };
 
 // Rows of the table of workloads (sim/workload/workload.h) that a seed's draw refers to.
 enum {

@@ -300,6 +300,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     sk_node_config_default(config);
     config->protocol = swarm->ordered;
     config->timing = swarm->timing;
+    config->password_rounds = 2;
     config->lease = swarm->lease;
     config->tie_break = swarm->preset.failure == SIM_FAILURE_TIE_BREAK;
     config->limits = swarm->limits;

@@ -25,6 +25,7 @@ static const sim_workload table[] = {
     {"pubsub", "the order in which subscribers hear messages", sim_workload_register},
     {"merge-pubsub", "the same in a mergeable space", sim_workload_merge_register},
     {"feed", "readers of the change feed that move between nodes", sim_workload_register},
+    {"users", "rights that are taken away while their users are at work", sim_workload_register},
     {"script", "EVAL of scripts that increment and append, INCR, APPEND and GET", sim_workload_script},
     {"collections", "random commands on hashes, lists, sets, sorted sets, streams and more", sim_workload_collections},
     {"transaction", "list-append transactions by MULTI and by scripts", sim_workload_transaction},

@@ -89,6 +89,7 @@ void sk_options_print(const sk_options *options, sk_buffer *out)
         case SK_ORIGIN_DEFAULT: sk_buffer_append_text(out, " # default\n"); break;
         case SK_ORIGIN_FILE: sk_buffer_printf(out, " # %s:%d\n", options->config, options->settings.lines[i]); break;
         case SK_ORIGIN_ENVIRONMENT: sk_buffer_append_text(out, " # environment\n"); break;
+        case SK_ORIGIN_COMMAND: sk_buffer_append_text(out, " # CONFIG SET\n"); break;
         case SK_ORIGIN_FLAG: sk_buffer_append_text(out, " # command line\n"); break;
         }
     }

@@ -15,10 +15,12 @@
 #include "daemon/identity_copy.h"
 #include "daemon/node_config.h"
 #include "daemon/notify.h"
+#include "daemon/operator.h"
 #include "daemon/options.h"
 #include "daemon/sandbox.h"
 #include "daemon/security_config.h"
 #include "daemon/recover.h"
+#include "host/audit_log.h"
 #include "net/address.h"
 #include "host/clock.h"
 #include "host/disk.h"
@@ -37,6 +39,8 @@ typedef struct daemon_state {
     sk_host_disk *disk;
     sk_disk *interface; // the interface of `disk`
     sk_node *node;
+    sk_daemon_operator outside;
+    sk_audit_log *audit;
     sk_identity identity;
     sk_ns started;
     uint16_t http_port; // 0: none
@@ -229,6 +233,7 @@ static void node_config(const daemon_state *daemon, sk_node_config *out)
     sk_settings_node_config(settings, out);
     if (daemon->identity.witness) sk_node_config_witness(out);
     out->seed = sk_random_u64();
+    sk_random_bytes(out->secret, sizeof out->secret);
     out->resp_port = sk_host_client_port(daemon->host);
     out->process_id = (uint32_t)getpid();
     out->http_port = daemon->http_port;
@@ -245,12 +250,15 @@ static int open_node(daemon_state *daemon)
 {
     sk_node_config config;
     node_config(daemon, &config);
+    config.outside = sk_daemon_operator_init(&daemon->outside, &daemon->options, daemon->host, daemon->log);
+    const sk_settings *settings = &daemon->options.settings;
+    daemon->audit = sk_audit_log_open(settings->dir, daemon->identity.node, settings->audit_size_max, daemon->log);
+    if (settings->audit_size_max) config.audit = sk_audit_log_sink(daemon->audit);
     sk_identity_load_stop(daemon->interface, &daemon->identity);
     int error = sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_interface(daemon->host),
                              daemon->interface, daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
     sk_host_serve(daemon->host, daemon->node);
-    const sk_settings *settings = &daemon->options.settings;
     if (*settings->trace_endpoint) sk_host_trace(daemon->host, settings->trace_endpoint, settings->trace_one_in);
     return 0;
 }
@@ -395,6 +403,7 @@ static int serve(daemon_state *daemon)
     sk_host_run(daemon->host);
     sk_notify("STOPPING=1\n");
     bool clean = sk_host_stopped_clean(daemon->host);
+    sk_audit_log_close(daemon->audit, LOG_WAIT);
     sk_directory_remove_pid(daemon->options.settings.dir);
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"stopped\" clean=%s", clean ? "yes" : "no");
     (void)sk_stderr_sink_drain(&daemon->sink, LOG_WAIT);
@@ -406,7 +415,7 @@ static int serve(daemon_state *daemon)
     uint64_t last_batch = sk_node_last_batch(daemon->node);
     sk_node_close(daemon->node);
     end_run(daemon, last_batch, &wrong);
-    if (sk_host_looking_up(daemon->host)) _exit(status);
+    if (sk_host_looking_up(daemon->host) || daemon->outside.base.saving) _exit(status);
     sk_host_close(daemon->host);
     return status;
 }
@@ -458,7 +467,7 @@ int main(int argc, char **argv, char **environment)
     signal(SIGPIPE, SIG_IGN);
     hear_signals(SIG_BLOCK); // until the handlers are installed
     sk_host_own_memory();
-    // The loop's thread pool only looks up peers' names: one thread is enough, started on first use.
+    // The loop's thread pool only looks up names and saves settings: one thread is enough, started on first use.
     setenv("UV_THREADPOOL_SIZE", "1", 0);
     daemon->started = sk_clock_boot();
     sk_buffer text = {0};

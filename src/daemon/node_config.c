@@ -33,6 +33,7 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
     out->detector = sk_detect_method_named(settings->detector);
     out->one_master = settings->one_master;
     out->tie_break = settings->two_node_tie_break;
+    out->password_rounds = (uint32_t)settings->password_rounds;
     out->commit_delay = settings->commit_delay;
     out->flash_endurance = settings->flash_endurance;
     out->wal.segment_size = settings->log_segment_size;

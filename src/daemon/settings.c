@@ -132,6 +132,25 @@ static const sk_setting rows[] = {
      "the follower with the weakest battery, or a very slow disk, gets its entries in batches this often while the "
      "majority does not need it; 0: always at once"},
 
+    {"requirepass", SK_SETTING_TEXT, FIELD(requirepass), "", 0, 0, "Users",
+     "becomes the default user's password on all nodes, if none is needed yet when this node starts"},
+    {"aclfile", SK_SETTING_TEXT, FIELD(aclfile), "", 0, 0, NULL,
+     "the file of ACL LOAD and ACL SAVE; loaded at start if the cluster has no users yet"},
+    {"password-rounds", SK_SETTING_NUMBER, FIELD(password_rounds), "100000", 1000, 10000000, NULL,
+     "rounds of PBKDF2 for passwords that are set through this node"},
+    {"acllog-max-len", SK_SETTING_NUMBER, FIELD(acllog_max_len), "128", 0, INT64_MAX, NULL,
+     "entries that ACL LOG keeps"},
+    {"audit-size-max", SK_SETTING_SIZE, FIELD(audit_size_max), "16mb", 0, 1024 * GB, NULL,
+     "the size of the audit log, above which its oldest quarter is deleted; 0: no audit log"},
+    {"slowlog-log-slower-than", SK_SETTING_TEXT, FIELD(slowlog_slower_than), "10000", 0, 0, "Events",
+     "microseconds from which a request is kept for SLOWLOG; -1: none is"},
+    {"slowlog-max-len", SK_SETTING_NUMBER, FIELD(slowlog_max_len), "128", 0, INT64_MAX, NULL,
+     "requests that SLOWLOG keeps"},
+    {"latency-monitor-threshold", SK_SETTING_NUMBER, FIELD(latency_threshold), "0", 0, INT64_MAX, NULL,
+     "milliseconds from which a request or a disk sync is kept for LATENCY; 0: none is"},
+    {"notify-keyspace-events", SK_SETTING_TEXT, FIELD(keyspace_events), "", 0, 0, NULL,
+     "the keyspace events that this node sends to its subscribers, in Redis's letters"},
+
     {"commit-delay", SK_SETTING_TIME, FIELD(commit_delay), "0", 0, 100 * SK_MS, "Disk",
      "how long a write may wait to be synced together with others: less flash wear, slower replies; 0: group "
      "only the writes that arrive while the disk is busy"},
@@ -326,6 +345,7 @@ int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *te
 void sk_settings_get(const sk_settings *settings, const sk_setting *row, char *out)
 {
     const char *field = (const char *)settings + row->offset;
+    if ((field == settings->requirepass || field == settings->token) && *field) field = "(hidden)";
     switch (row->kind) {
     case SK_SETTING_TEXT: snprintf(out, SK_SETTING_VALUE_MAX, "%s", field); return;
     case SK_SETTING_LEVEL:

@@ -23,7 +23,7 @@ enum sk_setting_kind {
     SK_SETTING_FLAG,
     SK_SETTING_LEVEL
 };
-enum sk_setting_origin { SK_ORIGIN_DEFAULT, SK_ORIGIN_FILE, SK_ORIGIN_ENVIRONMENT, SK_ORIGIN_FLAG };
+enum sk_setting_origin { SK_ORIGIN_DEFAULT, SK_ORIGIN_FILE, SK_ORIGIN_ENVIRONMENT, SK_ORIGIN_FLAG, SK_ORIGIN_COMMAND };
 
 typedef struct sk_settings {
     char dir[240];
@@ -72,6 +72,11 @@ typedef struct sk_settings {
     char detector[16];
     char power_supply[240];
 
+    char requirepass[260], aclfile[240];
+    uint64_t password_rounds, acllog_max_len, audit_size_max;
+    char slowlog_slower_than[24], keyspace_events[32];
+    uint64_t slowlog_max_len, latency_threshold;
+
     sk_ns commit_delay;
     uint64_t log_segment_size, log_size_max, log_memory_max;
     uint64_t snapshot_entries, snapshot_bytes, snapshot_inflight_max;
@@ -106,7 +111,7 @@ void sk_settings_default(sk_settings *settings);
 // Sets one value from text. 0, or SK_EINVAL: `problem` says what is wrong with it, without the key; nothing
 // changed.
 int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size);
-// The value as text that set() takes (SK_SETTING_VALUE_MAX bytes of room).
+// The value as text that set() takes (SK_SETTING_VALUE_MAX bytes of room). Secrets are not shown.
 void sk_settings_get(const sk_settings *settings, const sk_setting *row, char *out);
 
 // Do the values fit each other? 0, or SK_EINVAL with `problem` in plain words, key and hint included.

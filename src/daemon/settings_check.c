@@ -220,6 +220,11 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (!error) error = check_cluster(settings, problem, size);
     if (!error) error = check_monitoring(settings, problem, size);
     if (error) return error;
+    if (*settings->requirepass && *settings->aclfile)
+        return refuse(problem, size,
+                      "requirepass: cannot be used with aclfile (set the default user's password there)");
+    if (settings->audit_size_max && settings->audit_size_max < 64 * 1024)
+        return refuse(problem, size, "audit-size-max: is less than 64kb (0 switches the audit log off)");
     if (settings->election_min > settings->election_max) {
         return refuse(problem, size, "election-min: is greater than election-max");
     }

@@ -9,7 +9,7 @@
 #define SK_EVAL_EVAL_H
 
 #include "base/log.h"
-#include "redis/command.h"
+#include "redis/request.h"
 #include "script/script.h"
 
 // A request that goes beyond one of these is stopped and changes nothing.
@@ -30,6 +30,8 @@ typedef struct sk_eval_setup {
     void *owner;
     uint64_t (*cpu_ms)(void *owner);                   // used by the process so far
     bool (*is_foreign)(void *owner, sk_slice command); // has it a key of another space?
+    // May the script's user run this? If not, the error is replied unless `refusal` is NULL. NULL: everything.
+    bool (*allows)(void *owner, const sk_request *call, sk_reply *refusal);
 } sk_eval_setup;
 
 // Must this request (as it travels) go through sk_eval? Any other may; an empty one only moves the clock.

@@ -84,34 +84,63 @@ void sk_eval_edit(sk_eval_run *run, sk_metadata_edit edit)
 
 // ---- What a script calls ----
 
-// The commands that need no key space. False: it is none of them.
-static bool call_keyless(const sk_eval_run *run, size_t argc, const sk_slice *argv, sk_reply *reply)
+// The node commands that a script may call.
+static const sk_command keyless[] = {
+    {.name = "time", .arity = 1, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "server"},
+    {.name = "ping", .arity = -1, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "connection"},
+    {.name = "echo", .arity = 2, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "connection"},
+};
+
+static const sk_command *find_keyless(size_t argc, const sk_slice *argv)
+{
+    for (size_t i = 0; argc <= 2 && i < sizeof keyless / sizeof *keyless; i++) {
+        if (sk_slice_equal_nocase(argv[0], keyless[i].name) && sk_command_arity_ok(&keyless[i], argc))
+            return &keyless[i];
+    }
+    return NULL;
+}
+
+static void call_keyless(const sk_eval_run *run, size_t argc, const sk_slice *argv, sk_reply *reply)
 {
     const sk_command_context *context = &run->setup->context;
     uint64_t wall_ms = context->clock_ms + (uint64_t)context->wall_offset_ms;
     uint8_t text[24];
-    if (sk_slice_equal_nocase(argv[0], "time") && argc == 1) {
+    if (sk_slice_equal_nocase(argv[0], "time")) {
         sk_reply_array(reply, 2);
         sk_reply_bulk(reply, sk_slice_make(text, sk_number_format(text, (int64_t)(wall_ms / 1000))));
         sk_reply_bulk(reply, sk_slice_make(text, sk_number_format(text, (int64_t)(wall_ms % 1000 * 1000))));
-    } else if (sk_slice_equal_nocase(argv[0], "ping") && argc <= 2) {
-        if (argc == 2) sk_reply_bulk(reply, argv[1]);
-        else sk_reply_simple(reply, "PONG");
-    } else if (sk_slice_equal_nocase(argv[0], "echo") && argc == 2) {
+    } else if (argc == 2) {
         sk_reply_bulk(reply, argv[1]);
     } else {
-        return false;
+        sk_reply_simple(reply, "PONG");
     }
-    return true;
+}
+
+static bool allows(const sk_eval_run *run, const sk_request *call, sk_reply *refusal)
+{
+    return !run->setup->allows || run->setup->allows(run->setup->owner, call, refusal);
+}
+
+static int on_check(void *context, size_t argc, const sk_slice *argv)
+{
+    sk_eval_run *run = context;
+    const sk_command *row = find_keyless(argc, argv);
+    sk_buffer_clear(&run->scratch);
+    if (!row) row = sk_command_select(argc, argv, &(sk_reply){.out = &run->scratch, .resp = 2});
+    return row ? allows(run, &(sk_request){row, argc, argv}, NULL) : -1;
 }
 
 static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *out)
 {
     sk_eval_run *run = context;
     sk_reply reply = {.out = out, .resp = resp};
-    if (call_keyless(run, argc, argv, &reply)) return;
-    const sk_command *row = sk_command_select_scripted(argc, argv, &reply);
-    if (!row) return;
+    const sk_command *row = find_keyless(argc, argv);
+    if (!row) row = sk_command_select_scripted(argc, argv, &reply);
+    if (!row || !allows(run, &(sk_request){row, argc, argv}, &reply)) return;
+    if (row->flags & SK_COMMAND_NODE) {
+        call_keyless(run, argc, argv, &reply);
+        return;
+    }
     // Counted before they are copied: a script can pass one long string thousands of times.
     uint64_t size = 0;
     for (size_t i = 0; i < argc; i++) size += argv[i].size;
@@ -149,8 +178,12 @@ static bool is_late(void *context)
 
 sk_script_world sk_eval_world(sk_eval_run *run)
 {
-    return (sk_script_world){
-        .context = run, .call = on_call, .log = on_log, .is_late = is_late, .cancelled = &run->cancelled};
+    return (sk_script_world){.context = run,
+                             .call = on_call,
+                             .check = on_check,
+                             .log = on_log,
+                             .is_late = is_late,
+                             .cancelled = &run->cancelled};
 }
 
 // ---- Scripts and functions ----

@@ -4,10 +4,18 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/access/spread.h"
+#include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/command/report.h"
+#include "node/command/config.h"
 #include "node/command/trouble.h"
 #include "node/members/handshake.h"
+
+static bool is_command(const sk_access *access, sk_slice name)
+{
+    return sk_row_find(SK_CONTAINER(access, sk_node, access)->commands, name) != NULL;
+}
 
 int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity *identity, sk_node_host *host,
                  sk_disk *disk, sk_log_sink *sink, sk_ns now, char *problem, size_t problem_size)
@@ -22,18 +30,24 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
         return SK_ECORRUPT;
     }
     sk_health_init(&node->health, &node->members);
-    sk_clients_init(&node->clients, &node->env);
+    sk_users_init(&node->users, &node->env, &node->spaces.cache.known);
+    node->spaces.users = &node->users;
+    sk_clients_init(&node->clients, &node->env, &node->users);
     sk_parking_init(&node->parking);
     sk_engines_init(&node->engines, &node->members, &node->spaces, &node->parking);
     sk_scrub_init(&node->scrub, &node->engines);
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);
     sk_notifier_init(&node->notifier, &node->router, &node->engines);
+    sk_access_init(&node->access, &node->engines, &node->clients);
+    node->access.is_command = is_command;
     sk_cluster_init(&node->cluster, &node->engines, &node->clients);
     sk_lead_init(&node->lead, &node->health, &node->cluster);
     node->commands = &sk_node_commands;
     sk_reports_init(&node->reports, &node->members);
 
     int error = sk_cluster_recover(&node->cluster, problem, problem_size);
+    if (!error) error = sk_config_start(node, problem, problem_size);
+    if (!error) error = sk_access_start(&node->access, problem, problem_size);
     if (error) sk_node_close(node);
     else *out = node;
     return error;
@@ -44,6 +58,7 @@ void sk_node_close(sk_node *node)
     sk_clients_deinit(&node->clients); // first, because their waits may use the spaces
     sk_lead_deinit(&node->lead);
     sk_cluster_deinit(&node->cluster);
+    sk_access_deinit(&node->access);
     sk_notifier_deinit(&node->notifier);
     sk_router_deinit(&node->router);
     sk_export_end(&node->backup);
@@ -54,6 +69,7 @@ void sk_node_close(sk_node *node)
     sk_reports_deinit(&node->reports);
     if (node->clients.tracer) sk_tracer_close(node->clients.tracer);
     sk_health_deinit(&node->health);
+    sk_users_deinit(&node->users);
     sk_members_deinit(&node->members);
     sk_buffer_deinit(&node->env.scratch);
     sk_free(node);
@@ -136,6 +152,14 @@ void sk_node_time(sk_node *node, sk_ns now)
     if (now > node->env.now) node->env.now = now;
 }
 
+static void note_sync(sk_node *node)
+{
+    sk_latency_events *latency = &node->clients.latency;
+    sk_ns took = sk_wal_stats_of(node->engines.wal).sync_last;
+    if (took != latency->last_sync) sk_latency_event(latency, SK_LATENCY_FSYNC, node->env.now, took);
+    latency->last_sync = took;
+}
+
 sk_ns sk_node_turn(sk_node *node)
 {
     node->turns++;
@@ -148,6 +172,8 @@ sk_ns sk_node_turn(sk_node *node)
     sk_wear_turn(&node->wear, &node->env);
     sk_health_turn(&node->health);
     sk_lead_turn(&node->lead);
+    sk_access_turn(&node->access);
+    if (node->clients.latency.threshold) note_sync(node);
 
     // Spaces open and close, and the requests that waited for that go on.
     sk_cluster_turn(&node->cluster);
@@ -175,6 +201,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_health_deadline(&node->health));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
+    at = sk_earlier(at, sk_access_deadline(&node->access));
     at = sk_earlier(at, sk_peers_deadline(&node->members));
     at = sk_earlier(at, sk_scrub_deadline(&node->scrub));
     at = sk_earlier(at, sk_parking_deadline(&node->parking));
@@ -208,6 +235,7 @@ void sk_node_peer_up(sk_node *node, const sk_hello *hello)
     sk_node_peer_down(node, peer->id);
     sk_peer_up(&node->members, peer, hello);
     sk_health_link_changed(&node->health, peer);
+    peer->users = (sk_peer_users){0};
     sk_adverts_link(&node->notifier.adverts, peer);
     node->spaces.status_changed = true;
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_link_up(sk_engine_of(node->spaces.list[i]), peer);
@@ -242,6 +270,7 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
     else if (frame->kind == SK_FRAME_REPORT) sk_report_receive(node, peer->id, frame->payload);
     else if (space && frame->kind == SK_FRAME_DIGEST) sk_scrub_receive(&node->scrub, space, peer->id, frame->payload);
     else if (frame->kind == SK_FRAME_HEALTH) sk_health_receive(&node->health, peer, frame->payload);
+    else if (frame->kind == SK_FRAME_USERS) sk_spread_receive(&node->access, peer, frame->payload);
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
 }
 
@@ -265,6 +294,22 @@ void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address)
 {
     return sk_client_open(&node->clients, handle, address);
+}
+
+void sk_node_client_certified(sk_node *node, sk_client *client, const char *name)
+{
+    const sk_user *user = sk_user_by_name(&node->users.table, sk_slice_text(name));
+    if (node->users.known && user && user->on) sk_client_log_in(client, user->id, "certificate");
+}
+
+bool sk_node_client_logged_in(const sk_client *client)
+{
+    return sk_client_user(client) != NULL;
+}
+
+bool sk_node_has_users(const sk_node *node)
+{
+    return node->users.known && !sk_user_by_id(&node->users.table, SK_USER_ANONYMOUS);
 }
 
 size_t sk_node_client_receive(sk_node *node, sk_client *client, sk_slice input)

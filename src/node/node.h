@@ -73,6 +73,10 @@ void sk_node_peer_receive(sk_node *node, sk_node_id peer, const sk_frame *frame)
 
 // NULL: too many; the host writes "-ERR max number of clients reached\r\n" and closes.
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address);
+// Before its first request: its verified certificate has this name. Logs it in if there is such a user, and it is on.
+void sk_node_client_certified(sk_node *node, sk_client *client, const char *name);
+bool sk_node_client_logged_in(const sk_client *client); // also true if no login is needed
+bool sk_node_has_users(const sk_node *node);            // it knows the users, and they give no access without a login
 // Pass all unconsumed input; returns how much it consumed. The rest is an unfinished request, or waits for
 // client_resume.
 size_t sk_node_client_receive(sk_node *node, sk_client *client, sk_slice input);

@@ -160,13 +160,21 @@ sk_key_range sk_command_old_range(const sk_command *command)
     return range;
 }
 
+static bool has_word(size_t argc, const sk_slice *argv, size_t first, const char *word)
+{
+    while (first < argc && !sk_slice_equal_nocase(argv[first], word)) first++;
+    return first < argc;
+}
+
+// A comparison with the value counts as access: repeating it would reveal the value.
 uint8_t sk_command_key_use(const sk_command *command, size_t argc, const sk_slice *argv, const sk_key *key)
 {
-    if (strcmp(command->name, "set") != 0) return key->use;
-    for (size_t i = 3; i < argc; i++) {
-        if (sk_slice_equal_nocase(argv[i], "get")) return key->use;
-    }
-    return SK_KEY_REPLACE | SK_KEY_UPDATE;
+    if (command->run == sk_run_set && !has_word(argc, argv, 3, "get") && !has_word(argc, argv, 3, "ifeq") &&
+        !has_word(argc, argv, 3, "ifne"))
+        return SK_KEY_REPLACE | SK_KEY_UPDATE;
+    if (command->run == sk_run_bitfield && !has_word(argc, argv, 2, "set") && !has_word(argc, argv, 2, "incrby"))
+        return SK_KEY_LOOK | SK_KEY_ACCESS;
+    return command->run == sk_run_delex && argc > 2 ? key->use | SK_KEY_ACCESS : key->use;
 }
 
 static bool set_reads(size_t argc, const sk_slice *argv)

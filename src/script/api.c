@@ -75,6 +75,19 @@ static int run_pcall(lua_State *lua)
     return run_command(lua, false);
 }
 
+static int run_acl_check(lua_State *lua)
+{
+    sk_script_engine *engine = sk_script_engine_of(lua);
+    const sk_script_world *world = &engine->run->world;
+    int count = sk_lua.gettop(lua), verdict = -1;
+    const sk_slice *argv = count ? take_arguments(lua, engine, count) : NULL;
+    for (int i = 0; argv && i < count; i++) sk_script_charge(lua, engine, argv[i].size);
+    if (argv) verdict = world->check ? world->check(world->context, (size_t)count, argv) : 1;
+    if (verdict < 0) return sk_script_raise(lua, "Invalid command passed to redis.acl_check_cmd()");
+    sk_lua.pushboolean(lua, verdict);
+    return 1;
+}
+
 static int run_setresp(lua_State *lua)
 {
     if (sk_lua.gettop(lua) != 1) return sk_script_raise(lua, "redis.setresp() requires one argument.");
@@ -181,6 +194,7 @@ void sk_script_open_redis(lua_State *lua)
     static const sk_lua_entry entries[] = {
         {"call", run_call},
         {"pcall", run_pcall},
+        {"acl_check_cmd", run_acl_check},
         {"error_reply", run_error_reply},
         {"status_reply", run_status_reply},
         {"sha1hex", run_sha1hex},

@@ -43,6 +43,8 @@ typedef struct sk_script_world {
     // Runs one command and appends its reply, in RESP 2 or 3. An error that redis.call raises begins with '-' as any
     // other.
     void (*call)(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *reply);
+    // redis.acl_check_cmd: 1 if the command is allowed, 0 if not, -1 if it is invalid. May be NULL: all are allowed.
+    int (*check)(void *context, size_t argc, const sk_slice *argv);
     void (*log)(void *context, int level, sk_slice text); // redis.log: 0 (debug) to 3 (warning)
     // Polled during a run; true stops the script for taking too long. May be NULL.
     bool (*is_late)(void *context);

@@ -39,6 +39,7 @@ enum sk_frame_kind {
     SK_FRAME_HEALTH = 24,
     SK_FRAME_REPORT = 26,
     SK_FRAME_TRACE = 27,
+    SK_FRAME_USERS = 31, // node/access/spread.h
     SK_FRAME_KIND_END = 64,
 };
 

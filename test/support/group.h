@@ -290,7 +290,10 @@ static inline const char *group_ask(group *g, sk_node_id id, connection *from, c
 {
     sk_buffer_clear(&from->output);
     group_send(g, id, from, line);
-    for (int turns = 0; turns < 10000 && !sk_client_idle(from->client); turns++) group_turn(g);
+    for (int turns = 0; turns < 10000 && (from->input.size || !sk_client_idle(from->client)); turns++) {
+        group_turn(g);
+        if (from->resumed) feed(&g->nodes[id].w, from);
+    }
     group_turn(g); // hands over the reply
     sk_buffer_append_byte(&from->output, 0);
     return (const char *)from->output.data;

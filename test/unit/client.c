@@ -275,6 +275,7 @@ static void what_a_gone_client_asked_takes_effect(void **state)
     SETUP;
     connection other;
     connect_client(&w, &other, "10.0.0.8:40000");
+    ask(&w, &c, "GET a"); // the new node has to learn that there are no users
     append(&other.input, "SET a 1\r\nINCR a\r\nGET a\r\n");
     feed(&w, &other);
     sk_node_client_gone(w.node, other.client);

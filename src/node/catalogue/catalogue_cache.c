@@ -45,6 +45,7 @@ static int decode(sk_catalogue_cache *cache, sk_slice file)
     uint32_t node = sk_read_u32(&reader);
     sk_slice cluster = sk_read_bytes(&reader, SK_CLUSTER_ID_SIZE);
     sk_slice catalogue = sk_read_sized(&reader);
+    sk_buffer_append_slice(&cache->users, sk_read_bytes(&reader, sk_reader_left(&reader)));
     if (!sk_reader_done(&reader)) return SK_ECORRUPT;
     const sk_identity *identity = cache->identity;
     if (node != identity->node || memcmp(cluster.data, identity->cluster.bytes, cluster.size) != 0) return SK_EFOREIGN;
@@ -63,6 +64,7 @@ int sk_catalogue_cache_load(sk_catalogue_cache *cache, sk_disk *disk, const sk_i
     cache->absent = error == SK_ENOENT;
     cache->damaged = error == SK_ECORRUPT || error == SK_EFOREIGN; // another node's file is useless
     if (!error) cache->durable = cache->known.version;
+    else sk_catalogue_cache_set_users(cache, sk_slice_make("", 1));
     return cache->absent || cache->damaged ? 0 : error;
 }
 
@@ -71,6 +73,7 @@ void sk_catalogue_cache_deinit(sk_catalogue_cache *cache)
     sk_catalogue_deinit(&cache->known);
     sk_catalogue_deinit(&cache->ordered);
     sk_buffer_deinit(&cache->bytes);
+    sk_buffer_deinit(&cache->users);
 }
 
 bool sk_catalogue_cache_learn(sk_catalogue_cache *cache, const sk_catalogue *catalogue)
@@ -83,6 +86,13 @@ bool sk_catalogue_cache_learn(sk_catalogue_cache *cache, const sk_catalogue *cat
     sk_buffer_deinit(&bytes);
     cache->heard = true;
     return true;
+}
+
+void sk_catalogue_cache_set_users(sk_catalogue_cache *cache, sk_slice users)
+{
+    sk_buffer_clear(&cache->users);
+    sk_buffer_append_slice(&cache->users, users);
+    cache->users_changes++;
 }
 
 bool sk_catalogue_cache_passes_over(const sk_catalogue_cache *cache, uint32_t space)
@@ -123,6 +133,7 @@ static void on_step(sk_disk_request *request)
     cache->step++;
     if (cache->step == STEP_DONE) {
         cache->durable = cache->writing;
+        cache->users_durable = cache->users_writing;
         cache->writing = 0;
         cache->error = 0;
         return;
@@ -159,9 +170,16 @@ static void advance(sk_catalogue_cache *cache)
     sk_disk_submit(cache->disk, request);
 }
 
+// Users alone are not written before there is a catalogue: the next start would trust the file.
+static bool is_behind(const sk_catalogue_cache *cache)
+{
+    return !sk_catalogue_cache_current(cache) ||
+           (!sk_catalogue_cache_has_users(cache) && cache->known.version && !sk_catalogue_cache_lost(cache));
+}
+
 void sk_catalogue_cache_write(sk_catalogue_cache *cache, sk_ns now)
 {
-    if (cache->writing || sk_catalogue_cache_current(cache) || (cache->error && now < cache->retry_at)) return;
+    if (cache->writing || !is_behind(cache) || (cache->error && now < cache->retry_at)) return;
     cache->retry_at = now + retry_pause; // counts when this try fails
     sk_buffer *out = &cache->bytes;
     sk_buffer catalogue = {0};
@@ -172,14 +190,16 @@ void sk_catalogue_cache_write(sk_catalogue_cache *cache, sk_ns now)
     sk_write_u32(out, cache->identity->node);
     sk_buffer_append(out, cache->identity->cluster.bytes, SK_CLUSTER_ID_SIZE);
     sk_write_sized(out, sk_buffer_slice(&catalogue));
+    sk_buffer_append_slice(out, sk_buffer_slice(&cache->users));
     sk_write_u32(out, sk_crc32c(0, out->data, out->size));
     sk_buffer_deinit(&catalogue);
     cache->writing = cache->known.version;
+    cache->users_writing = cache->users_changes;
     cache->step = STEP_CREATE;
     advance(cache);
 }
 
 sk_ns sk_catalogue_cache_deadline(const sk_catalogue_cache *cache)
 {
-    return cache->error && !cache->writing && !sk_catalogue_cache_current(cache) ? cache->retry_at : SK_NEVER;
+    return cache->error && !cache->writing && is_behind(cache) ? cache->retry_at : SK_NEVER;
 }

@@ -1,6 +1,7 @@
 // The newest catalogue that this node has seen, kept in a file.
 //
-//   spaces   magic, format version, node, cluster, the catalogue (catalogue.h), CRC-32C; replaced as .part, sync, rename, sync of folder
+//   spaces   magic, format version, node, cluster, the catalogue (catalogue.h), the users, CRC-32C;
+//            replaced as .part, sync, rename, sync of folder
 //
 // The system space's state only comes back once a quorum has been heard. Before that, the node must already replay
 // every space's records and serve the spaces that need no quorum.
@@ -39,6 +40,9 @@ typedef struct sk_catalogue_cache {
     sk_catalogue ordered;
     uint64_t ordered_to;
     bool ordered_doubtful;
+    // The encoded table of users (access/spread.h). Empty: there are none. One zero byte: not known yet.
+    sk_buffer users;
+    uint64_t users_changes, users_writing, users_durable; // counts of sk_catalogue_cache_set_users
     // Writing
     sk_disk *disk;
     const sk_identity *identity;
@@ -55,6 +59,11 @@ int sk_catalogue_cache_load(sk_catalogue_cache *cache, sk_disk *disk, const sk_i
 void sk_catalogue_cache_deinit(sk_catalogue_cache *cache);
 // Copies the catalogue if it is newer. False: it is not.
 bool sk_catalogue_cache_learn(sk_catalogue_cache *cache, const sk_catalogue *catalogue);
+void sk_catalogue_cache_set_users(sk_catalogue_cache *cache, sk_slice users);
+static inline bool sk_catalogue_cache_has_users(const sk_catalogue_cache *cache) // in the file
+{
+    return cache->users_durable == cache->users_changes;
+}
 // Writes the file when it is behind and nothing is under way.
 void sk_catalogue_cache_write(sk_catalogue_cache *cache, sk_ns now);
 sk_ns sk_catalogue_cache_deadline(const sk_catalogue_cache *cache);

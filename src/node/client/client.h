@@ -7,7 +7,8 @@
 //   quota.c        how processor time is divided among clients
 //   wait.h         commands that reply later, and pushed messages
 //   interest.h     who wants to hear about which key or channel
-//   statistics.h, slow_log.h   for INFO, LATENCY and SLOWLOG
+//   rights.h       a connection's user; MONITOR
+//   statistics.h, slow_log.h, latency_events.h   for INFO, LATENCY and SLOWLOG
 //
 // A client whose connection has gone lives on, without a handle, until its last slot is completed. So whoever holds an
 // open slot holds a valid client, and must not use the client after completing the slot.
@@ -19,11 +20,13 @@
 #include "base/ring.h"
 #include "node/catalogue/kind.h"
 #include "node/client/future.h"
+#include "node/client/latency_events.h"
 #include "node/client/slow_log.h"
 #include "node/client/statistics.h"
 #include "node/client/used_spaces.h"
 #include "node/env/env.h"
 #include "node/observe/tracer.h"
+#include "node/users/users.h"
 #include "redis/request.h"
 
 typedef struct sk_client sk_client;
@@ -39,7 +42,7 @@ typedef struct sk_wait sk_wait;
 // A gate is a state of the connection that intercepts requests. Embed sk_gate in a struct that holds that state. It
 // lasts until it is replaced, the connection ends, or RESET.
 
-enum sk_gate_kind { SK_GATE_RIGHTS, SK_GATE_SUBSCRIBER, SK_GATE_TRANSACTION, SK_GATES };
+enum sk_gate_kind { SK_GATE_SUBSCRIBER, SK_GATE_TRANSACTION, SK_GATES };
 
 typedef struct sk_gate_ops {
     // True: the gate has answered the request in `reply`. A request that it lets pass may be shown to it again, if it
@@ -115,6 +118,7 @@ typedef struct sk_task {
     sk_ns deadline;
     uint64_t routing; // the catalogue version that it was routed by; 0: irrelevant
     sk_slice command; // as sk_command_encode writes it. A queue that keeps a task owns a copy
+    sk_caller caller;
     uint8_t resp;
     sk_future *future; // gets the reply in place of a client (client/future.h), or NULL
     uint32_t space;    // only set while it is in its client's queue
@@ -128,6 +132,7 @@ typedef struct sk_quota {
 // All clients of a node.
 typedef struct sk_clients {
     sk_env *env;
+    sk_users *users;
     sk_list list;
     uint32_t count;
     uint64_t next_id;
@@ -145,6 +150,9 @@ typedef struct sk_clients {
     sk_statistics statistics;
     sk_tracer *tracer; // NULL: tracing is off
     sk_slow_log slow_log;
+    sk_latency_events latency;
+    sk_list monitors;
+    const sk_command *monitor_row; // the command that they need the right for
 } sk_clients;
 
 enum {
@@ -163,6 +171,7 @@ struct sk_client {
     void *handle; // the host's; NULL: gone
     uint64_t id;
     sk_ns opened, active;
+    sk_caller caller;
     uint8_t resp;
     uint32_t selected; // space number bound by SELECT; 0: the routed view
     uint32_t bound;    // that space's id; 0: none
@@ -210,13 +219,15 @@ struct sk_client {
     sk_quota quota;
 
     // Last, so that the fields that every request uses share few cache lines.
+    sk_list monitor;   // all->monitors
+    sk_buffer audited; // for the audit record of the admin command that runs: user and command, each with a NUL
     char address[SK_ADDRESS_SIZE_MAX];
     char name[SK_CLIENT_NAME_MAX];
     char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
     enum sk_maintenance maintenance;
 };
 
-void sk_clients_init(sk_clients *clients, sk_env *env);
+void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users);
 void sk_clients_deinit(sk_clients *clients); // frees every client
 
 sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address); // NULL: too many, or stopping
@@ -239,6 +250,9 @@ void sk_client_answer(sk_client *client, uint64_t slot, sk_slice reply); // both
 // Answers a request without running it; `command` (or NULL) counts as rejected. False: the request must come again
 // later.
 bool sk_client_refuse(sk_client *client, const sk_command *command, const sk_buffer *refusal);
+// For a request that cannot start yet. True: it must come again, after sk_clients_unblock. False: it has waited for
+// request-timeout.
+bool sk_client_block(sk_client *client);
 void sk_client_waited(sk_client *client, uint64_t slot);      // the time so far does not count as latency
 bool sk_client_hears(const sk_client *client, uint64_t slot); // will anybody read this reply?
 bool sk_client_idle(const sk_client *client);                 // no slot is open

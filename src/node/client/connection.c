@@ -8,14 +8,15 @@
 
 enum { PLACED_AT_FIRST = 16 }; // see sk_client.placed_max
 
-void sk_clients_init(sk_clients *clients, sk_env *env)
+void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users)
 {
-    *clients = (sk_clients){.env = env, .next_id = 1, .idle_until = SK_NEVER};
+    *clients = (sk_clients){.env = env, .users = users, .next_id = 1, .idle_until = SK_NEVER};
     sk_list_init(&clients->list);
     sk_list_init(&clients->dirty);
     sk_list_init(&clients->working);
     sk_list_init(&clients->idle);
     sk_list_init(&clients->blocked);
+    sk_list_init(&clients->monitors);
     sk_interests_init(&clients->interests, env->config.seed);
     sk_statistics_init(&clients->statistics, env->now);
     sk_slow_log_init(&clients->slow_log);
@@ -26,6 +27,7 @@ void sk_clients_deinit(sk_clients *clients)
     while (!sk_list_empty(&clients->list)) sk_client_free(SK_CONTAINER(clients->list.next, sk_client, link));
     sk_interests_deinit(&clients->interests);
     sk_statistics_deinit(&clients->statistics);
+    sk_latency_events_deinit(&clients->latency);
     sk_slow_log_deinit(&clients->slow_log);
     sk_buffer_deinit(&clients->silent);
 }
@@ -44,6 +46,7 @@ sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address
     snprintf(client->address, sizeof client->address, "%s", address);
     client->opened = client->active = clients->env->now;
     client->resp = 2;
+    client->caller.user = SK_USER_ANONYMOUS;
     client->slot_first = 1;
     client->placed_max = PLACED_AT_FIRST;
     sk_resp_limits limits = {.inline_size_max = 64 * 1024,
@@ -55,6 +58,7 @@ sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address
     sk_list_init(&client->dirty);
     sk_list_init(&client->working);
     sk_list_init(&client->blocked);
+    sk_list_init(&client->monitor);
     sk_ring_init(&client->quota.queue, sizeof(sk_task));
     sk_list_push_back(&clients->list, &client->link);
     clients->count++;
@@ -80,6 +84,8 @@ void sk_client_free(sk_client *client)
     sk_resp_parser_deinit(&client->parser);
     sk_buffer_deinit(&client->out);
     sk_buffer_deinit(&client->pushes);
+    sk_buffer_deinit(&client->audited);
+    sk_list_remove(&client->monitor);
     sk_list_remove(&client->link);
     sk_list_remove(&client->dirty);
     sk_list_remove(&client->working);

@@ -7,6 +7,7 @@
 #ifndef SK_NODE_CLIENT_FUTURE_H
 #define SK_NODE_CLIENT_FUTURE_H
 
+#include "acl/user.h"
 #include "base/bytes.h"
 #include "base/list.h"
 
@@ -14,6 +15,7 @@ typedef struct sk_future {
     sk_list link;
     sk_list *resolved;
     sk_buffer reply;
+    sk_caller caller; // whose rights a proposal needs; zero: none
 } sk_future;
 
 #define SK_REPLY_SPACE_MOVED \

@@ -34,6 +34,14 @@ void sk_client_gone(sk_client *client)
     if (queued) drop_queued_reads(client);
 }
 
+bool sk_client_block(sk_client *client)
+{
+    if (!client->blocked_since) client->blocked_since = client->env->now;
+    if (client->env->now - client->blocked_since >= client->env->config.request_timeout) return false;
+    if (sk_list_empty(&client->blocked)) sk_list_push_back(&client->all->blocked, &client->blocked);
+    return true;
+}
+
 void sk_clients_unblock(sk_clients *clients, bool all)
 {
     sk_list *at = clients->blocked.next;

@@ -2,6 +2,7 @@
 #include "node/client/client.h"
 
 #include "base/assert.h"
+#include "node/env/audit.h"
 #include "redis/reply_prefix.h"
 #include "data/mergeable.h"
 
@@ -63,8 +64,26 @@ sk_buffer *sk_client_reply_at(sk_client *client, uint64_t number)
     return reply;
 }
 
+// Of an error only the code is kept, since its text may repeat arguments.
+static void audit(sk_client *client, sk_slice reply)
+{
+    char code[SK_ERROR_CODE_SIZE] = "";
+    for (size_t i = 1; i < reply.size && i < sizeof code && reply.data[i] > ' '; i++) code[i - 1] = (char)reply.data[i];
+    const char *user = (const char *)client->audited.data;
+    sk_audit(client->env, &(sk_audit_event){.event = "command",
+                                            .user = user,
+                                            .from = client->address,
+                                            .what = user + strlen(user) + 1,
+                                            .outcome = !reply.size            ? "UNKNOWN"
+                                                       : reply.data[0] == '-' ? code
+                                                                              : "ok",
+                                            .position = *client->all->users->position,
+                                            .routine = !*user});
+    sk_buffer_deinit(&client->audited);
+}
+
 // Counts the reply that has just been made.
-static void count(const sk_client *client, const sk_reply_slot *at)
+static void count(sk_client *client, const sk_reply_slot *at)
 {
     const sk_buffer *in = client->reply_in;
     size_t from = client->reply_from;
@@ -72,9 +91,13 @@ static void count(const sk_client *client, const sk_reply_slot *at)
     bool failed = size && in->data[from] == '-';
     if (failed) sk_statistics_error(&client->all->statistics, sk_buffer_part(in, from, size));
     if (in != &client->all->silent) client->all->statistics.total.output_bytes += size;
+    if (client->audited.size) audit(client, sk_buffer_part(in, from, size));
     if (!at->command) return;
     sk_ns took = client->env->now - at->since;
     sk_statistics_called(&client->all->statistics, at->command, took, failed);
+    sk_latency_event(&client->all->latency,
+                     at->command->flags & SK_COMMAND_FAST ? SK_LATENCY_FAST_COMMAND : SK_LATENCY_COMMAND,
+                     client->env->now, took);
     if (took >= client->all->slow_log.slower_than)
         sk_slow_log_add(&client->all->slow_log, at->command, client->env->now, took, client->address, client->name);
 }

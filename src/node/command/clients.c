@@ -156,6 +156,7 @@ static int type_of(const sk_client *client)
 static const char *flags_of(const sk_client *client)
 {
     if (client->wait) return "b";
+    if (!sk_list_empty(&client->monitor)) return "O";
     if (sk_client_queued(client) >= 0) return "x";
     return type_of(client) == TYPE_PUBSUB ? "P" : "N";
 }
@@ -184,7 +185,8 @@ static void append_client(const sk_client *client, sk_buffer *out)
     append_number(out, " obl=0 oll=0 omem=", client->out.size);
     append_number(out, " tot-mem=", client->memory);
     append_text(out, " events=r cmd=", client->last_command ? client->last_command->name : "NULL");
-    append_number(out, " user=default redir=-1 resp=", client->resp);
+    append_text(out, " user=", sk_users_name(client->all->users, client->caller.user));
+    append_number(out, " redir=-1 resp=", client->resp);
     append_text(out, " lib-name=", client->library);
     append_text(out, " lib-ver=", client->library_version);
     sk_buffer_append_byte(out, '\n');
@@ -270,7 +272,8 @@ void sk_node_run_client_list(sk_node_call *call)
 
 typedef struct kill_filter {
     const sk_slice *address, *own_address;
-    uint64_t id; // 0: any
+    uint64_t id;         // 0: any
+    const sk_user *user; // NULL: any
     int types;
     bool skip_me;
 } kill_filter;
@@ -301,7 +304,8 @@ static bool kill_filter_read(sk_node_call *call, kill_filter *filter)
         } else if (sk_slice_equal_nocase(name, "laddr")) {
             filter->own_address = &call->argv[i + 1];
         } else if (sk_slice_equal_nocase(name, "user")) {
-            if (!sk_slice_equal(value, sk_slice_text("default"))) {
+            filter->user = sk_user_by_name(&call->node->users.table, value);
+            if (!filter->user) {
                 sk_reply_errorf(&call->reply, "ERR No such user '%.*s'", SK_CALL_TEXT(value));
                 return false;
             }
@@ -316,6 +320,8 @@ static bool kill_filter_read(sk_node_call *call, kill_filter *filter)
 static bool kill_wanted(const kill_filter *filter, const sk_client *client)
 {
     if (!(filter->types & type_of(client)) || !present(client)) return false;
+    if (filter->user && strcmp(filter->user->name, sk_users_name(client->all->users, client->caller.user)))
+        return false;
     if (filter->id && client->id != filter->id) return false;
     if (filter->address && !sk_slice_equal(*filter->address, sk_slice_text(client->address))) return false;
     return !filter->own_address ||

@@ -4,12 +4,14 @@
 //
 //   dispatch.c     bytes --> request --> gates --> router, or the command's function
 //   commands.def   one row per command. To add one: a row there, and its function in the family's file (family.h)
+//   guard.h        rights, and what is audited
 //   rows.c         looks rows up
 //   facts.c, trouble.h   how the spaces and the node are doing
 //   metrics.c, report.h  the same for Prometheus and for the dashboard
 #ifndef SK_NODE_COMMAND_COMMAND_H
 #define SK_NODE_COMMAND_COMMAND_H
 
+#include "node/access/access.h"
 #include "node/backup/export.h"
 #include "node/cluster/cluster.h"
 #include "node/lead/lead.h"
@@ -60,6 +62,7 @@ struct sk_node {
     sk_env env;
     sk_members members;
     sk_health health;
+    sk_users users;
     sk_clients clients;
     sk_spaces spaces;
     sk_parking parking;
@@ -68,6 +71,7 @@ struct sk_node {
     sk_export backup;
     sk_router router;
     sk_notifier notifier;
+    sk_access access;
     sk_cluster cluster;
     sk_lead lead;
 

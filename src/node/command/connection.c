@@ -1,7 +1,11 @@
 // Connection commands: PING, HELLO, AUTH, SELECT, RESET and the like.
 #include "node/command/family.h"
 
+#include "base/alloc.h"
 #include "base/version.h"
+#include "node/access/login.h"
+#include "node/client/rights.h"
+#include "node/client/wait.h"
 #include "redis/number.h"
 
 #define WRONGPASS "WRONGPASS invalid username-password pair or user is disabled."
@@ -22,35 +26,27 @@ void sk_node_run_echo(sk_node_call *call)
     sk_reply_bulk(&call->reply, call->argv[1]);
 }
 
-// The default user needs no password and takes any, as a Redis without one configured; there is no other.
-static bool user_ok(sk_slice user)
-{
-    return sk_slice_equal(user, sk_slice_text("default"));
-}
+// ---- AUTH and HELLO ----
 
-void sk_node_run_auth(sk_node_call *call)
-{
-    if (call->argc > 3) {
-        sk_reply_error(&call->reply, SK_ERR_SYNTAX);
-    } else if (call->argc == 2) {
-        sk_reply_error(&call->reply, "ERR AUTH <password> called without any password configured for the default user. "
-                                     "Are you sure your configuration is correct?");
-    } else if (user_ok(call->argv[1])) {
-        sk_reply_simple(&call->reply, "OK");
-    } else {
-        sk_reply_error(&call->reply, WRONGPASS);
-    }
-}
+// What a HELLO asks for.
+typedef struct greeting {
+    sk_node *node;
+    uint8_t resp; // 0: it is an AUTH
+    char name[SK_CLIENT_NAME_MAX];
+} greeting;
 
-void sk_node_run_acl_whoami(sk_node_call *call)
-{
-    sk_reply_text(&call->reply, "default");
-}
+typedef struct pending_login {
+    sk_login login;
+    greeting hello;
+    char user[SK_USER_NAME_MAX + 1];
+} pending_login;
 
-static void hello_reply(sk_node_call *call)
+static const sk_ns login_timeout = 10 * SK_S;
+
+static void greet(sk_client *client, const greeting *hello, sk_reply *reply)
 {
-    sk_reply *reply = &call->reply;
-    reply->resp = call->client->resp;
+    memcpy(client->name, hello->name, sizeof client->name);
+    reply->resp = client->resp = hello->resp;
     sk_reply_map(reply, 9);
     sk_reply_text(reply, "server");
     sk_reply_text(reply, "redis");
@@ -59,17 +55,82 @@ static void hello_reply(sk_node_call *call)
     sk_reply_text(reply, "proto");
     sk_reply_integer(reply, reply->resp);
     sk_reply_text(reply, "id");
-    sk_reply_integer(reply, (int64_t)call->client->id);
+    sk_reply_integer(reply, (int64_t)client->id);
     sk_reply_text(reply, "mode");
     sk_reply_text(reply, "standalone");
     sk_reply_text(reply, "role");
-    sk_reply_text(reply, sk_role_is_master(call->node) ? "master" : "replica");
+    sk_reply_text(reply, sk_role_is_master(hello->node) ? "master" : "replica");
     sk_reply_text(reply, "modules");
     sk_reply_array(reply, 0);
     sk_reply_text(reply, "skein");
     sk_reply_text(reply, SK_VERSION);
     sk_reply_text(reply, "node");
-    sk_reply_integer(reply, call->node->env.identity.node);
+    sk_reply_integer(reply, client->env->identity.node);
+}
+
+static void end_login(const pending_login *pending, sk_client *client, sk_reply *reply)
+{
+    const char *command = client->last_command->name;
+    if (!pending->login.user) {
+        sk_refusal_source source = {
+            .context = "toplevel", .address = client->address, .command = command, .client = client->id};
+        sk_denial denial = {.what = SK_DENIED_LOGIN, .object = sk_slice_text("AUTH")};
+        sk_users_log_refusal(client->all->users, pending->user, &denial, &source);
+        sk_reply_error(reply, WRONGPASS);
+        return;
+    }
+    sk_client_log_in(client, pending->login.user, command);
+    const sk_user *user = sk_client_user(client);
+    if (!sk_subscriptions_are_allowed(client, user) || !sk_client_may_go_on_monitoring(client, user))
+        sk_client_close(client);
+    if (pending->hello.resp) greet(client, &pending->hello, reply);
+    else sk_reply_simple(reply, "OK");
+}
+
+static enum sk_wait_result poll_login(sk_wait *wait, sk_reply *reply, bool late)
+{
+    const pending_login *pending = SK_CONTAINER(wait, pending_login, login.wait);
+    if (pending->login.done) end_login(pending, wait->client, reply);
+    else if (late) sk_reply_error(reply, "TRYAGAIN too many logins are waiting: the password was not checked");
+    return pending->login.done || late ? SK_WAIT_DONE : SK_WAIT_ON;
+}
+
+static void close_login(sk_wait *wait)
+{
+    pending_login *pending = SK_CONTAINER(wait, pending_login, login.wait);
+    sk_login_end(&pending->login);
+    sk_free(pending);
+}
+
+static void log_in(sk_node_call *call, sk_slice user, sk_slice password, const greeting *hello)
+{
+    static const sk_wait_ops ops = {.poll = poll_login, .close = close_login};
+    pending_login *pending = sk_alloc_zeroed(sizeof *pending);
+    pending->hello = *hello;
+    // A name that is no user's may be a password in the wrong place, so it is not logged.
+    bool exists = sk_user_by_name(&call->node->users.table, user) != NULL;
+    sk_call_set_text(pending->user, sizeof pending->user, exists ? user : sk_slice_text("(unknown)"));
+    sk_login_begin(&pending->login, &call->node->access, call->client, user, password);
+    if (pending->login.done) {
+        end_login(pending, call->client, &call->reply);
+        close_login(&pending->login.wait);
+    } else {
+        sk_wait_init(&pending->login.wait, &ops, SK_WAIT_TOLD, call->node->env.now + login_timeout);
+        sk_wait_begin(&pending->login.wait, call->client, call->slot);
+    }
+}
+
+void sk_node_run_auth(sk_node_call *call)
+{
+    if (call->argc > 3) {
+        sk_reply_error(&call->reply, SK_ERR_SYNTAX);
+    } else if (call->argc == 2 && sk_user_by_id(&call->node->users.table, SK_USER_DEFAULT)->nopass) {
+        sk_reply_error(&call->reply, "ERR AUTH <password> called without any password configured for the default user. "
+                                     "Are you sure your configuration is correct?");
+    } else {
+        log_in(call, call->argc == 3 ? call->argv[1] : sk_slice_text("default"), call->argv[call->argc - 1],
+               &(greeting){0});
+    }
 }
 
 // HELLO [protocol [AUTH user password] [SETNAME name]]: nothing changes unless all of it is right.
@@ -101,13 +162,24 @@ void sk_node_run_hello(sk_node_call *call)
             return;
         }
     }
-    if (user && !user_ok(*user)) {
-        sk_reply_error(&call->reply, WRONGPASS);
-        return;
-    }
-    if (name) sk_call_set_text(call->client->name, sizeof call->client->name, *name);
-    call->client->resp = (uint8_t)protocol;
-    hello_reply(call);
+    greeting hello = {.node = call->node, .resp = (uint8_t)protocol};
+    sk_call_set_text(hello.name, sizeof hello.name, name ? *name : sk_slice_text(call->client->name));
+    if (user) log_in(call, user[0], user[1], &hello);
+    else if (sk_client_user(call->client)) greet(call->client, &hello, &call->reply);
+    else
+        sk_reply_error(&call->reply, "NOAUTH HELLO must be called with the client already authenticated, otherwise the "
+                                     "HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client "
+                                     "and select the RESP protocol version at the same time");
+}
+
+// ---- The connection's state ----
+
+void sk_node_run_monitor(sk_node_call *call)
+{
+    call->node->clients.monitor_row = call->client->last_command;
+    sk_list_remove(&call->client->monitor);
+    sk_list_push_back(&call->node->clients.monitors, &call->client->monitor);
+    sk_reply_simple(&call->reply, "OK");
 }
 
 void sk_node_run_select(sk_node_call *call)
@@ -152,6 +224,8 @@ void sk_node_run_reset(sk_node_call *call)
     client->maintenance = SK_MAINTENANCE_OFF;
     client->used = (sk_used_spaces){0};
     client->reply_mode = SK_REPLY_ON;
+    client->caller.user = SK_USER_ANONYMOUS;
+    sk_list_remove(&client->monitor);
     sk_client_set_gate(client, SK_GATE_SUBSCRIBER, NULL);
     sk_client_set_gate(client, SK_GATE_TRANSACTION, NULL);
     client->resp = call->reply.resp = 2;

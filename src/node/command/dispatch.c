@@ -2,6 +2,7 @@
 #include "node/command/command.h"
 
 #include "base/assert.h"
+#include "node/command/guard.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
 
@@ -68,24 +69,28 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     if (!own) asked.command = sk_command_select_in(row, argc, argv, &reply);
     else if (sk_command_arity_ok(&own->row, argc)) asked.command = &own->row;
     else sk_command_reply_arity(&reply, &own->row);
+    enum sk_guard_verdict verdict = sk_guard_is_needed(client) ? sk_guard(node, client, &asked, &reply) : SK_GUARD_PASS;
+    if (verdict != SK_GUARD_PASS) return verdict == SK_GUARD_REFUSED;
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
         sk_buffer_consume(refusal, wrong);
-        return sk_client_refuse(client, NULL, refusal);
-    }
-    if (!asked.command)
+        sk_client_refuse(client, NULL, refusal);
+    } else if (!asked.command) {
         return sk_client_refuse(client, own ? &own->row : sk_row_of_request(node->commands, argc, argv), refusal);
-    if (node->env.identity.witness && (!own || needs_data(&own->row))) {
+    } else if (node->env.identity.witness && (!own || needs_data(&own->row))) {
         sk_reply_error(&reply,
                        "CLUSTERDOWN this node is a witness and has no data: certainly not applied, use another node");
         return sk_client_refuse(client, asked.command, refusal);
-    }
-    if (sk_members_is_leaving(&node->members) && !own) {
+    } else if (own) {
+        sk_guard_audit(node, client, &asked);
+        node_request(node, client, own, argc, argv);
+    } else if (sk_members_is_leaving(&node->members)) {
         sk_reply_error(&reply, SK_ERR_NODE_LEAVING);
         return sk_client_refuse(client, asked.command, refusal);
+    } else if (!sk_notifier_admit(&node->notifier, client, &asked)) {
+        return false;
     }
-    if (!own) return sk_notifier_admit(&node->notifier, client, &asked);
-    node_request(node, client, own, argc, argv);
+    if (asked.command && !sk_list_empty(&node->clients.monitors)) sk_guard_monitor(node, client, &asked);
     return true;
 }
 

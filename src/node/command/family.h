@@ -46,6 +46,9 @@ void sk_role_append_info(sk_node *node, sk_buffer *out);
 
 int64_t sk_client_queued(const sk_client *client); // commands since MULTI; -1 outside of one
 
+// A request was refused before the gates saw it. That fails a transaction that it belongs to.
+void sk_client_fail_transaction(sk_node *node, sk_client *client, const sk_command *row);
+
 // ---- All that commands.def names ----
 
 #define COMMAND(name, arity, flags, keys, family, run, since, summary) void run(sk_node_call *call);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include "base/version.h"
 #include "node/command/trouble.h"
+#include "node/env/audit.h"
 #include "node/members/wall.h"
 #include "redis/number.h"
 #include "redis/table.h"
@@ -166,6 +167,17 @@ static void section_stats(sk_node *node, sk_buffer *out)
                      "total_error_replies:%" PRIu64 "\r\neventloop_cycles:%" PRIu64 "\r\n",
                      node->clients.rejected, expired, node->clients.shed, hits, misses,
                      node->clients.statistics.error_replies, node->turns);
+    const uint64_t *refused = node->users.refused;
+    sk_buffer_printf(
+        out,
+        "acl_access_denied_auth:%" PRIu64 "\r\nacl_access_denied_cmd:%" PRIu64 "\r\nacl_access_denied_key:%" PRIu64
+        "\r\nacl_access_denied_channel:%" PRIu64 "\r\nacl_access_denied_db:%" PRIu64 "\r\nacl_version:%u\r\n",
+        refused[SK_DENIED_LOGIN], refused[SK_DENIED_COMMAND], refused[SK_DENIED_KEY] + refused[SK_DENIED_SORT],
+        refused[SK_DENIED_CHANNEL], refused[SK_DENIED_SPACE], node->users.table.version);
+    const sk_audit_sink *audit = node->env.config.audit;
+    if (audit)
+        sk_buffer_printf(out, "audit_records:%" PRIu64 "\r\naudit_records_lost:%" PRIu64 "\r\n",
+                         (uint64_t)audit->written, (uint64_t)audit->lost);
     append_notifier(node, out);
 }
 
@@ -342,133 +354,4 @@ void sk_node_run_info(sk_node_call *call)
     }
     sk_reply_verbatim(&call->reply, "txt", sk_buffer_slice(&text));
     sk_buffer_deinit(&text);
-}
-
-// ---- SLOWLOG ----
-
-// Only the command's name, without arguments: "config|get" as two words.
-static void reply_command(sk_reply *reply, const char *name)
-{
-    const char *bar = strchr(name, '|');
-    sk_reply_array(reply, bar ? 2 : 1);
-    sk_reply_bulk(reply, sk_slice_make(name, bar ? (size_t)(bar - name) : strlen(name)));
-    if (bar) sk_reply_text(reply, bar + 1);
-}
-
-void sk_node_run_slowlog_get(sk_node_call *call)
-{
-    int64_t count = 10;
-    if (call->argc > 3) {
-        sk_reply_errorf(&call->reply,
-                        "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try SLOWLOG HELP.",
-                        SK_CALL_TEXT(call->argv[1]));
-        return;
-    }
-    if (call->argc == 3 && (!sk_number_parse(call->argv[2], &count) || count < -1)) {
-        sk_reply_error(&call->reply, "ERR count should be greater than or equal to -1");
-        return;
-    }
-    const sk_ring *entries = &call->node->clients.slow_log.entries;
-    size_t shown = count < 0 || (uint64_t)count > entries->count ? entries->count : (size_t)count;
-    uint64_t wall_ms = sk_wall_own_ms(&call->node->members);
-    sk_reply_array(&call->reply, shown);
-    for (size_t i = 0; i < shown; i++) {
-        const sk_slow_entry *at = sk_ring_at(entries, entries->count - 1 - i);
-        uint64_t ago_ms = (call->node->env.now - at->ended) / SK_MS;
-        sk_reply_array(&call->reply, 6);
-        sk_reply_integer(&call->reply, (int64_t)at->id);
-        sk_reply_integer(&call->reply, wall_ms > ago_ms ? (int64_t)((wall_ms - ago_ms) / 1000) : 0);
-        sk_reply_integer(&call->reply, (int64_t)(at->took / SK_US));
-        reply_command(&call->reply, at->command->name);
-        sk_reply_text(&call->reply, at->address);
-        sk_reply_text(&call->reply, at->name);
-    }
-}
-
-void sk_node_run_slowlog_len(sk_node_call *call)
-{
-    sk_reply_integer(&call->reply, (int64_t)call->node->clients.slow_log.entries.count);
-}
-
-void sk_node_run_slowlog_reset(sk_node_call *call)
-{
-    sk_slow_log_shorten(&call->node->clients.slow_log, 0);
-    sk_reply_simple(&call->reply, "OK");
-}
-
-// ---- LATENCY ----
-
-// Cumulative call counts at powers of two of microseconds. Buckets that add nothing are left out.
-static void reply_histogram(sk_reply *reply, const sk_command *row, const sk_command_counts *counts)
-{
-    uint64_t ends[SK_LATENCY_BUCKETS], totals[SK_LATENCY_BUCKETS], seen = 0;
-    size_t count = 0;
-    for (size_t i = 0; i < SK_LATENCY_BUCKETS; i++) {
-        seen += counts->latency[i];
-        bool last = i < 4 || i % 4 == 3; // of its power of two
-        if (!last || seen == (count ? totals[count - 1] : 0)) continue;
-        ends[count] = sk_latency_bucket_end(i) / SK_US;
-        totals[count++] = seen;
-    }
-    sk_reply_text(reply, row->name);
-    sk_reply_map(reply, 2);
-    sk_reply_text(reply, "calls");
-    sk_reply_integer(reply, (int64_t)counts->calls);
-    sk_reply_text(reply, "histogram_usec");
-    sk_reply_map(reply, count);
-    for (size_t i = 0; i < count; i++) {
-        sk_reply_integer(reply, (int64_t)ends[i]);
-        sk_reply_integer(reply, (int64_t)totals[i]);
-    }
-}
-
-// True if the request names the row or its container, or names nothing.
-static bool is_asked_for(const sk_node_call *call, const sk_command *row)
-{
-    const char *bar = strchr(row->name, '|');
-    char container[SK_COMMAND_NAME_MAX + 1];
-    snprintf(container, sizeof container, "%.*s", bar ? (int)(bar - row->name) : 0, row->name);
-    for (size_t i = 2; i < call->argc; i++) {
-        if (sk_slice_equal_nocase(call->argv[i], row->name) || (bar && sk_slice_equal_nocase(call->argv[i], container)))
-            return true;
-    }
-    return call->argc == 2;
-}
-
-static const sk_command_counts *shown_counts(const sk_node_call *call, const sk_command *row)
-{
-    const sk_command_counts *counts = sk_statistics_of(&call->node->clients.statistics, row);
-    return counts && counts->calls && is_asked_for(call, row) ? counts : NULL;
-}
-
-void sk_node_run_latency_histogram(sk_node_call *call)
-{
-    if (sk_call_too_many(call, 2)) return;
-    size_t shown = 0;
-    const sk_command_table *table = call->node->commands;
-    for (size_t i = 0; i < sk_row_count(table); i++) shown += shown_counts(call, sk_row_at(table, i)) != NULL;
-    sk_reply_map(&call->reply, shown);
-    for (size_t i = 0; i < sk_row_count(table); i++) {
-        const sk_command_counts *counts = shown_counts(call, sk_row_at(table, i));
-        if (counts) reply_histogram(&call->reply, counts->command, counts);
-    }
-}
-
-// No events are watched for.
-void sk_node_run_latency_events(sk_node_call *call)
-{
-    sk_reply_array(&call->reply, 0);
-}
-
-void sk_node_run_latency_reset(sk_node_call *call)
-{
-    sk_reply_integer(&call->reply, 0);
-}
-
-void sk_node_run_latency_doctor(sk_node_call *call)
-{
-    static const char text[] = "LATENCY HISTOGRAM and INFO latencystats have how long each command took, SLOWLOG GET "
-                               "the slowest requests, INFO skein the "
-                               "duration of the last disk sync, NODE STATUS the round trips to the peers.\n";
-    sk_reply_verbatim(&call->reply, "txt", sk_slice_text(text));
 }

@@ -1,6 +1,8 @@
 // COMMAND: both tables of commands, in the shapes of Redis 7.
 #include "node/command/family.h"
 
+#include "acl/category.h"
+
 static bool is_sub(const sk_command *row)
 {
     return strchr(row->name, '|') != NULL;
@@ -65,39 +67,12 @@ static words flags_of(const sk_command_table *table, const sk_command *row)
     return found;
 }
 
-static const struct family_category {
-    const char *family, *category;
-} family_categories[] = {
-    {"generic", "@keyspace"},
-    {"string", "@string"},
-    {"bitmap", "@bitmap"},
-    {"hash", "@hash"},
-    {"list", "@list"},
-    {"set", "@set"},
-    {"sorted_set", "@sortedset"},
-    {"sorted-set", "@sortedset"},
-    {"stream", "@stream"},
-    {"pubsub", "@pubsub"},
-    {"scripting", "@scripting"},
-    {"transactions", "@transaction"},
-    {"geo", "@geo"},
-    {"hyperloglog", "@hyperloglog"},
-    {"connection", "@connection"},
-};
-
 static words categories_of(const sk_command *row)
 {
     words found = {0};
-    for (size_t i = 0; i < sizeof family_categories / sizeof family_categories[0]; i++) {
-        add_if(&found, !strcmp(row->family, family_categories[i].family), family_categories[i].category);
-    }
-    add_if(&found, (row->flags & SK_COMMAND_WRITE) && !(row->flags & SK_COMMAND_PUBLISH), "@write");
-    add_if(&found, row->flags & SK_COMMAND_READ, "@read");
-    add_if(&found, row->flags & SK_COMMAND_ADMIN, "@admin");
-    add_if(&found, row->flags & SK_COMMAND_FAST, "@fast");
-    add_if(&found, !(row->flags & SK_COMMAND_FAST), "@slow");
-    add_if(&found, row->flags & SK_COMMAND_BLOCKING, "@blocking");
-    add_if(&found, row->flags & SK_COMMAND_ADMIN, "@dangerous");
+    uint32_t categories = sk_categories_of(row);
+    for (unsigned i = 0; i < SK_CATEGORIES; i++)
+        add_if(&found, categories >> i & 1, sk_category_name((enum sk_category)i));
     return found;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/client/rights.h"
 #include "redis/number.h"
 #include "redis/reply_prefix.h"
 #include "redis/transaction.h"
@@ -311,13 +312,28 @@ static bool add_watches(entry *made, transaction *multi, sk_node_call *call)
     return true;
 }
 
+// The rights may have changed since it was queued, and a queued SELECT may have led to another space.
+static bool is_still_allowed(const transaction *multi, const multi_item *one, sk_node_call *call)
+{
+    static const char head[] = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the "
+                               "EXEC call. This command is no longer allowed for the following reason:";
+    if (!call->node->users.table.version) return true;
+    sk_request_read read;
+    read_item(multi, one, &read);
+    read.request.command = one->row;
+    bool good = sk_client_allows(call->client, &read.request, "multi", head, &call->reply);
+    sk_request_read_end(&read);
+    return good;
+}
+
 static bool add_commands(entry *made, transaction *multi, sk_node_call *call)
 {
     bool good = true;
     sk_buffer ignored = {0};
     for (size_t i = multi->watch_count; good && i < multi->items.count; i++) {
         multi_item *one = sk_ring_at(&multi->items, i);
-        if (!(one->row->flags & SK_COMMAND_NODE)) good = add_routed(made, multi, one, call);
+        if (!is_still_allowed(multi, one, call)) good = false;
+        else if (!(one->row->flags & SK_COMMAND_NODE)) good = add_routed(made, multi, one, call);
         else if (!strcmp(one->row->name, "select")) run_local(multi, one, call->client, &ignored);
     }
     sk_buffer_deinit(&ignored);
@@ -358,6 +374,13 @@ int64_t sk_client_queued(const sk_client *client)
 {
     const transaction *multi = transaction_of(client);
     return multi && multi->state == QUEUEING ? (int64_t)(multi->items.count - multi->watch_count) : -1;
+}
+
+void sk_client_fail_transaction(sk_node *node, sk_client *client, const sk_command *row)
+{
+    const char *name = row ? row->name : "";
+    if (!strcmp(name, "exec")) end(client);
+    else if (sk_client_queued(client) >= 0 || !strcmp(name, "watch")) begin(node, client)->failed = true;
 }
 
 void sk_node_run_multi(sk_node_call *call)

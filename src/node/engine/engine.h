@@ -80,6 +80,10 @@ typedef struct sk_engine {
     sk_buffer envelope; // scratch
     uint64_t refused;   // the last submit that the replica refused
 
+    // The version of the users that this node, as leader, has last put into the log (space/rights.h).
+    uint32_t users_version;
+    uint64_t users_epoch;
+
     // durability.h
     enum sk_durability durability;
     uint32_t durability_ms;

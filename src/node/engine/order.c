@@ -8,12 +8,45 @@
 #include "node/catalogue/internal_reply.h"
 #include "node/engine/answers.h"
 #include "node/engine/step.h"
+#include "node/space/rights.h"
+#include "redis/transaction.h"
+
+static bool is_script(const sk_space *space, const sk_envelope *envelope)
+{
+    return !(envelope->flags & SK_ENVELOPE_CONTROL) && space->machine->ops->fork &&
+           (envelope->row ? sk_eval_is_scripting(envelope->row) : sk_eval_is_needed(envelope->command));
+}
+
+// A new leader of the system space may have changes of users in its log that it has not applied. And the calls of a
+// script must not be checked by older users than the script was.
+static bool lacks_users(const sk_space *space, const sk_envelope *envelope)
+{
+    uint32_t version = space->all->users->table.version;
+    if (space->id == SK_SPACE_SYSTEM) return version && space->applied_epoch != space->status.epoch;
+    return envelope->caller.version > version && is_script(space, envelope);
+}
+
+// The second check of space/rights.h. True: space->reply has the error.
+static bool is_denied(sk_space *space, const sk_envelope *envelope)
+{
+    if (envelope->caller.user == SK_USER_NODE || !envelope->command.size || (envelope->flags & SK_ENVELOPE_CONTROL))
+        return false;
+    bool lacks = lacks_users(space, envelope);
+    if (!lacks && !sk_space_doubts(space, envelope->caller)) return false;
+    sk_buffer_clear(&space->reply);
+    if (lacks) sk_buffer_append_text(&space->reply, "-" SK_ERR_USERS_UNKNOWN "\r\n");
+    return lacks || !sk_space_allows(space, envelope->caller, envelope->origin, envelope->command, &space->reply);
+}
 
 // A mergeable space runs requests on this node's replica. It has no forwarding and no control entries.
 static void run_here(sk_engine *engine, const sk_envelope *envelope)
 {
     sk_space *space = &engine->space;
     SK_ASSERT(envelope->origin == engine->env->identity.node && !(envelope->flags & SK_ENVELOPE_CONTROL));
+    if (is_denied(space, envelope)) {
+        sk_answers_hold(engine, 0, envelope->number, sk_buffer_slice(&space->reply));
+        return;
+    }
     uint64_t elsewhere = sk_space_turns_away(space, envelope->routing, envelope->command);
     if (elsewhere) {
         space->turned_away++;
@@ -46,16 +79,27 @@ enum { BATCHED_SIZE_MAX = 64 * 1024 };
 
 _Static_assert(SK_EVAL_ENTRY_MAX + 1024 * 1024 <= SK_FRAME_SIZE_MAX, "an entry and its headers travel in one frame");
 
+typedef struct script_owner {
+    const sk_space *space;
+    const sk_envelope *envelope;
+} script_owner;
+
+static bool allows_call(void *owner, const sk_request *call, sk_reply *refusal)
+{
+    const script_owner *script = owner;
+    return sk_space_allows_call(script->space, script->envelope, call, refusal);
+}
+
 static uint64_t cpu_ms(void *owner)
 {
-    const sk_space *space = owner;
+    const sk_space *space = ((script_owner *)owner)->space;
     sk_cpu_time used = space->env->host->ops->cpu_time(space->env->host);
     return (used.user + used.system) / SK_MS;
 }
 
 static bool is_foreign(void *owner, sk_slice command)
 {
-    return sk_space_turns_away(owner, 0, command) != 0;
+    return sk_space_turns_away(((script_owner *)owner)->space, 0, command) != 0;
 }
 
 // Replaces the command by what it wrote and replies. One that the dedup table or a fence will keep from being executed
@@ -68,7 +112,8 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     sk_eval_setup setup = {.engine = &space->scripts.engine,
                            .fork = batch->machine,
                            .sink = engine->env->sink,
-                           .owner = space,
+                           .owner = &(script_owner){space, envelope},
+                           .allows = space->all->users->table.version ? allows_call : NULL,
                            .cpu_ms = cpu_ms,
                            .is_foreign = is_foreign};
     sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &setup.context);
@@ -119,10 +164,43 @@ bool sk_engine_is_settled(const sk_engine *engine)
     return status.role == SK_ROLE_LEADER && status.last == engine->space.applied && !engine->backlog.waiting.count;
 }
 
-static bool is_script(const sk_space *space, const sk_envelope *envelope)
+// Orders the error in space->reply in place of the request. If an earlier leader has ordered the request, that counts.
+static bool submit_denial(sk_engine *engine, sk_envelope envelope)
 {
-    return !(envelope->flags & SK_ENVELOPE_CONTROL) && space->machine->ops->fork &&
-           (envelope->row ? sk_eval_is_scripting(envelope->row) : sk_eval_is_needed(envelope->command));
+    sk_buffer entry = {0};
+    sk_transaction_begin(&entry);
+    sk_transaction_end_given(&entry, 0, sk_buffer_slice(&engine->space.reply));
+    envelope.command = sk_buffer_slice(&entry);
+    envelope.has_room = false;
+    bool good = submit(engine, &envelope, NULL);
+    sk_buffer_deinit(&entry);
+    return good;
+}
+
+static bool must_announce_users(sk_engine *engine)
+{
+    const sk_space *space = &engine->space;
+    uint32_t version = space->all->users->table.version;
+    if (!version || (version == engine->users_version && space->status.epoch == engine->users_epoch)) return false;
+    return space->id != SK_SPACE_SYSTEM && !space->protocol->mergeable && sk_space_leads(space);
+}
+
+// False: the replica refused it.
+static bool announce_users(sk_engine *engine)
+{
+    const sk_space *space = &engine->space;
+    uint32_t version = space->all->users->table.version;
+    sk_buffer order = {0};
+    uint64_t epoch = space->status.epoch;
+    sk_controls_write_users(&order, version, epoch);
+    sk_envelope envelope = {.flags = SK_ENVELOPE_CONTROL, .number = 1, .command = sk_buffer_slice(&order)};
+    bool good = submit(engine, &envelope, NULL);
+    if (good) {
+        engine->users_version = version;
+        engine->users_epoch = epoch;
+    }
+    sk_buffer_deinit(&order);
+    return good;
 }
 
 // Scripts, and what came behind them. Ordinary writes run on the same fork, so that a script behind one of them need
@@ -133,17 +211,22 @@ void sk_engine_order_waiting(sk_engine *engine)
     sk_script_batch batch = {0};
     sk_envelope next;
     bool good = true;
+    if (must_announce_users(engine) && !announce_users(engine)) {
+        sk_engine_refuse_waiting(engine, SK_EBUSY);
+        return;
+    }
     while (good && space->scripts.waiting.count) {
         const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
-        bool runs = joins || is_script(space, first);
+        bool denied = is_denied(space, first);
+        bool runs = !denied && (joins || is_script(space, first));
         if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;
         if (runs && !sk_engines_have_time(engine->all)) break;
         if (runs && !batch.machine) batch.machine = space->machine->ops->fork(space->machine);
         if (!runs) sk_script_batch_end(&batch);
         sk_scripts_take(&space->scripts, &next);
         sk_slice command = next.command;
-        good = submit(engine, &next, runs ? &batch : NULL);
+        good = denied ? submit_denial(engine, next) : submit(engine, &next, runs ? &batch : NULL);
         sk_free((void *)(uintptr_t)command.data);
     }
     sk_script_batch_end(&batch);
@@ -158,10 +241,12 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
     if (space->protocol->mergeable) {
         if (engine->all->tracer) run_here_traced(engine, envelope);
         else run_here(engine, envelope);
-    } else if (space->scripts.waiting.count || is_script(space, envelope)) {
+    } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine)) {
         envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);
         sk_space_touch(space);
+    } else if (is_denied(space, envelope)) {
+        submit_denial(engine, *envelope);
     } else {
         submit(engine, envelope, NULL);
     }

@@ -1,4 +1,4 @@
-// A node's settings. They do not change while it runs.
+// A node's settings. CONFIG SET changes a few of them while it runs (src/daemon/operator.c).
 #ifndef SK_NODE_ENV_CONFIG_H
 #define SK_NODE_ENV_CONFIG_H
 
@@ -55,6 +55,12 @@ typedef struct sk_node_config {
     uint64_t flash_endurance;                  // bytes that the disk is rated for; 0: unknown
     const sk_log_history *history;             // for the time line; NULL: none
     uint64_t memory_total;                     // available to the process, for INFO; 0: unknown
+
+    uint32_t password_rounds; // of the hashes that this node makes
+    size_t acl_log_max;
+    uint8_t secret[32];          // from the host's entropy; see secret.h
+    struct sk_audit_sink *audit; // audit.h; may be NULL
+    struct sk_operator *outside; // operator.h; may be NULL
 } sk_node_config;
 
 // Fills in the defaults. Seed, address, port and process id stay zero.

@@ -27,6 +27,12 @@ typedef struct sk_peer_wall {
     uint64_t sets;    // its sk_own_wall.sets plus 1; 0: no reading on this link yet
 } sk_peer_wall;
 
+// Versions of the table of users, as exchanged on the current link (access/spread.h).
+typedef struct sk_peer_users {
+    uint32_t has, durable; // the peer's
+    uint32_t told_durable; // ours
+} sk_peer_users;
+
 typedef struct sk_peer {
     sk_node_id id;
     uint32_t slot; // 1 to SK_NODES_MAX - 1; it does not change, and is used again after the peer's removal
@@ -43,6 +49,7 @@ typedef struct sk_peer {
     sk_send_queue queue;
     sk_unfinished parts;
     sk_peer_wall wall;
+    sk_peer_users users;
     uint32_t told_sets; // sk_own_wall.sets when we last sent it our wall time
 } sk_peer;
 

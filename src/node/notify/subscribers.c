@@ -118,6 +118,19 @@ sk_slice sk_subscription_first(const sk_client *client, enum sk_advert_kind kind
     return without_kind(sk_slice_make(first->name, first->size));
 }
 
+bool sk_subscriptions_are_allowed(const sk_client *client, const sk_user *user)
+{
+    const subscriber *one = subscriber_of(client);
+    for (size_t kind = 0; one && kind < KINDS; kind++) {
+        for (const sk_list *at = one->interests[kind].next; at != &one->interests[kind]; at = at->next) {
+            const sk_interest *interest = SK_CONTAINER(at, sk_interest, own);
+            sk_slice name = without_kind(sk_slice_make(interest->name, interest->size));
+            if (!sk_acl_allows_channel(user, name, kind == SK_ADVERT_PATTERN)) return false;
+        }
+    }
+    return true;
+}
+
 // ---- Counts ----
 
 static const uint8_t pattern_kind = SK_ADVERT_PATTERN;

@@ -25,6 +25,7 @@ void sk_subscribe(sk_subscribers *subscribers, sk_client *client, enum sk_advert
 void sk_unsubscribe(sk_subscribers *subscribers, sk_client *client, enum sk_advert_kind kind, sk_slice name);
 size_t sk_subscription_count(const sk_client *client, enum sk_advert_kind kind);
 sk_slice sk_subscription_first(const sk_client *client, enum sk_advert_kind kind); // there is one
+bool sk_subscriptions_are_allowed(const sk_client *client, const sk_user *user);
 
 // On all nodes together: subscribers of one name, and receivers of a message.
 uint64_t sk_subscribers_of(sk_subscribers *subscribers, enum sk_advert_kind kind, sk_slice name);

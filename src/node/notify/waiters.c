@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/client/wait.h"
+#include "node/space/rights.h"
 #include "redis/reply_prefix.h"
 
 enum { KEYS_MAX = 1024, NAMES_SIZE_MAX = 128 * 1024, SCRATCH_KEPT = 16 * 1024 };
@@ -56,6 +57,7 @@ static bool is_error(sk_slice reply, const char *code)
 static void submit(waiter *one, sk_space *space, enum waiter_state state)
 {
     one->state = state;
+    if (state == RETURNING) one->future.caller.user = SK_USER_NODE;
     const sk_buffer *command = state == RETURNING ? &one->derived : &one->request;
     sk_engine_submit_future(sk_engine_of(space), &one->future, one->resp, sk_buffer_slice(command));
 }
@@ -205,6 +207,15 @@ static void finish(waiter *one, sk_slice reply)
     sk_client_complete(client, slot);
 }
 
+// True: its user has lost the right meanwhile, and all->reply has the error.
+static bool is_revoked(const waiter *one, const sk_space *space)
+{
+    sk_buffer_clear(&one->all->reply);
+    return sk_space_doubts(space, one->future.caller) &&
+           !sk_space_allows(space, one->future.caller, space->env->identity.node, sk_buffer_slice(&one->request),
+                            &one->all->reply);
+}
+
 // What the command would reply now, without changing anything. Valid until the next call.
 static sk_slice try_out(waiter *one, const sk_space *space)
 {
@@ -214,6 +225,7 @@ static sk_slice try_out(waiter *one, const sk_space *space)
     sk_space_context(space, one->resp, &context);
     context.reply_max = space->env->config.reply_size_max;
     sk_buffer_reset(reply, SCRATCH_KEPT);
+    if (is_revoked(one, space)) return sk_buffer_slice(reply);
     if (is_reader(one)) {
         uint64_t work = machine->work;
         sk_machine_job *job = machine->ops->query(machine, &context, sk_buffer_slice(&one->derived), reply);
@@ -406,7 +418,7 @@ void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, con
         return;
     }
     waiter *one = sk_alloc(sizeof *one + request->argc * sizeof *one->argv);
-    *one = (waiter){.future.resolved = &waiters->resolved,
+    *one = (waiter){.future = {.resolved = &waiters->resolved, .caller = client->caller},
                     .all = waiters,
                     .resp = client->resp,
                     .space = space->id,
@@ -462,6 +474,17 @@ static void end_moved(sk_waiters *waiters)
     }
 }
 
+static void end_revoked(sk_waiters *waiters)
+{
+    waiters->users_version = waiters->spaces->users->table.version;
+    for (sk_list *at = waiters->list.next; at != &waiters->list;) {
+        waiter *one = SK_CONTAINER(at, waiter, link);
+        at = at->next;
+        if (one->state == ASLEEP && space_of(one) && is_revoked(one, space_of(one)))
+            finish(one, sk_buffer_slice(&waiters->reply));
+    }
+}
+
 static waiter *first_yielding(const sk_waiters *waiters)
 {
     return sk_list_empty(&waiters->yielding) ? NULL : SK_CONTAINER(waiters->yielding.next, waiter, yielding);
@@ -470,6 +493,7 @@ static waiter *first_yielding(const sk_waiters *waiters)
 void sk_waiters_turn(sk_waiters *waiters)
 {
     if (waiters->catalogue_version != waiters->spaces->cache.known.version) end_moved(waiters);
+    if (waiters->users_version != waiters->spaces->users->table.version) end_revoked(waiters);
     while (!sk_list_empty(&waiters->resolved)) {
         waiter *one = SK_CONTAINER(waiters->resolved.next, waiter, future.link);
         sk_list_remove(&one->future.link);

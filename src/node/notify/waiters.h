@@ -29,6 +29,7 @@ typedef struct sk_waiters {
     sk_tree due;      // names of the queues to look at in this turn
     uint64_t ticket;  // the greatest seen
     uint64_t catalogue_version;
+    uint32_t users_version;
     sk_buffer name, reply;   // scratch
     uint64_t returned, lost; // pops for clients that had gone: put back, or refused by the space
 } sk_waiters;

@@ -105,6 +105,16 @@ sk_forward_frame sk_forward_begin(sk_forwards *forwards, const sk_peer *peer, sk
     return (sk_forward_frame){.from = forward, .reader = reader, .answered = answered, .seated = seated};
 }
 
+static sk_caller read_caller(const sk_space *space, uint8_t flags, sk_reader *reader)
+{
+    // A node that knows no users sends its clients' requests to the other spaces, and mostly its own to the system
+    // space.
+    if (!(flags & SK_FORWARD_CALLER))
+        return (sk_caller){.user = space->id == SK_SPACE_SYSTEM ? SK_USER_NODE : SK_USER_ANONYMOUS};
+    uint32_t user = (uint32_t)sk_read_varint(reader);
+    return (sk_caller){.user = user, .version = (uint32_t)sk_read_varint(reader)};
+}
+
 bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope *out)
 {
     sk_forwarding *forward = frame->from;
@@ -112,6 +122,7 @@ bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope
         uint64_t number = sk_read_varint(&frame->reader);
         uint8_t flags = sk_read_u8(&frame->reader);
         uint64_t routing = flags & SK_FORWARD_ROUTED ? sk_read_varint(&frame->reader) : 0;
+        sk_caller caller = read_caller(forwards->space, flags, &frame->reader);
         sk_slice command = sk_read_sized(&frame->reader);
         // malformed
         if (frame->reader.bad || number <= frame->answered || number >> 40 || (flags & 3) < 2 ||
@@ -134,6 +145,7 @@ bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope
                              .number = number,
                              .answered = frame->answered,
                              .routing = routing,
+                             .caller = caller,
                              .command = command};
         if ((flags & 3) == 3) out->flags |= SK_ENVELOPE_RESP3;
         if (flags & SK_FORWARD_CONTROL) out->flags |= SK_ENVELOPE_CONTROL;

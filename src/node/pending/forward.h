@@ -2,7 +2,8 @@
 // side.
 //
 //   FORWARD   varint life (space.h); varint: all numbers up to here are answered; then for each request: varint number,
-//             u8 RESP version and flags, varint routing version (if SK_FORWARD_ROUTED), sized command
+//             u8 RESP version and flags, varint routing version (if SK_FORWARD_ROUTED), varints user and
+//             version (if SK_FORWARD_CALLER, which is set once there are users), sized command
 //   ANSWER    varint life; then for each request: varint number, varint error (0, or the negated SK_E* code),
 //             sized reply (if the error is 0)
 //
@@ -17,7 +18,7 @@
 #include "node/space/space.h"
 
 // The two lowest bits hold the RESP version.
-enum { SK_FORWARD_ROUTED = 4, SK_FORWARD_CONTROL = 8, SK_FORWARD_FLAGS = 15 };
+enum { SK_FORWARD_ROUTED = 4, SK_FORWARD_CONTROL = 8, SK_FORWARD_CALLER = 16, SK_FORWARD_FLAGS = 31 };
 
 typedef struct sk_forwarding {
     sk_node_id origin;

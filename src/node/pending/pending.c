@@ -52,6 +52,7 @@ void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *cl
                     .deadline = env->now + env->config.request_timeout,
                     .routing = sk_space_routing(space),
                     .command = sk_buffer_slice(&bytes),
+                    .caller = client->caller,
                     .resp = client->resp};
     if (mode == SK_READS_DEFAULT) mode = space->read_mode;
     // A watch only sees later changes, so what is read under it must be at least as new as its entry.

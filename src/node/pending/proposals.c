@@ -131,6 +131,8 @@ size_t sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal, co
     item->task.command = sk_slice_make(bytes, size);
     item->task.deadline = proposals->env->now + proposals->env->config.request_timeout;
     item->task.routing = sk_space_routing(space);
+    if (item->task.client) item->task.caller = item->task.client->caller;
+    if (item->task.future) item->task.caller = item->task.future->caller;
     proposals->bytes += item->task.command.size;
     proposals->turn_due |= item->task.future != NULL;
     sk_space_touch(space);
@@ -215,6 +217,7 @@ bool sk_proposals_next(sk_proposals *proposals, sk_envelope *out)
                          .number = number_at(proposals, index),
                          .answered = proposals->answered_to,
                          .routing = item->task.routing,
+                         .caller = item->task.caller,
                          .command = item_ordered(item)};
     out->has_room = out->command.size > 0;
     out->row = item->read ? NULL : item->row;
@@ -237,8 +240,13 @@ void sk_proposals_forward(sk_proposals *proposals)
             sk_write_varint(frame, number_at(proposals, index));
             uint8_t flags =
                 (uint8_t)((item->task.routing ? SK_FORWARD_ROUTED : 0) | (item->control ? SK_FORWARD_CONTROL : 0));
+            if (proposals->space->all->users->table.version) flags |= SK_FORWARD_CALLER;
             sk_write_u8(frame, item->task.resp | flags);
             if (item->task.routing) sk_write_varint(frame, item->task.routing);
+            if (flags & SK_FORWARD_CALLER) {
+                sk_write_varint(frame, item->task.caller.user);
+                sk_write_varint(frame, item->task.caller.version);
+            }
             sk_write_sized(frame, item_ordered(item));
         }
         sk_peer_queue(proposals->space->members, proposals->leader, SK_FRAME_FORWARD, proposals->space->id,

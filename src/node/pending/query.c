@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/client/wait.h"
+#include "node/space/rights.h"
 
 enum { BUDGET = 1000 };
 
@@ -55,7 +56,9 @@ void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
         return;
     }
     sk_buffer *reply = sk_client_reply_at(client, slot);
-    if (sk_client_hears(client, slot)) {
+    bool allowed = !sk_space_doubts(space, read->caller) ||
+                   sk_space_allows(space, read->caller, space->env->identity.node, read->command, reply);
+    if (allowed && sk_client_hears(client, slot)) {
         sk_command_context context;
         sk_space_context(space, read->resp, &context);
         context.reply_max = space->env->config.reply_size_max;

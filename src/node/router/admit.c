@@ -8,6 +8,7 @@
 #include "node/router/router.h"
 
 #include "base/assert.h"
+#include "node/client/rights.h"
 
 enum {
     QUICK_ARGUMENTS_MAX = 16,
@@ -18,10 +19,6 @@ enum {
 static const char no_room_reply[] =
     "-CLUSTERDOWN too many requests wait for this space's leader: certainly not applied, try again\r\n";
 
-static const char lost_list[] = "-TRYAGAIN this node lost its list of spaces and has not heard it from the others yet, "
-                                "so it cannot tell where a key belongs: certainly not "
-                                "applied, try again\r\n";
-
 static bool is_full(const sk_space *space, bool ordered)
 {
     return ordered ? sk_proposals_full(&sk_engine_of(space)->pending.proposals)
@@ -31,11 +28,7 @@ static bool is_full(const sk_space *space, bool ordered)
 // The space is full. The request waits for up to request-timeout, then fails.
 static bool no_room(sk_client *client, const sk_command *command)
 {
-    if (!client->blocked_since) client->blocked_since = client->env->now;
-    if (client->env->now - client->blocked_since < client->env->config.request_timeout) {
-        if (sk_list_empty(&client->blocked)) sk_list_push_back(&client->all->blocked, &client->blocked);
-        return false;
-    }
+    if (sk_client_block(client)) return false;
     client->blocked_since = 0;
     sk_statistics_rejected(&client->all->statistics, command);
     sk_client_answer(client, sk_client_open_slot(client, NULL), sk_slice_text(no_room_reply));
@@ -121,7 +114,7 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
 void sk_router_unblock(sk_router *router)
 {
     if (sk_list_empty(&router->clients->blocked)) return;
-    bool room = true;
+    bool room = router->clients->users->known;
     for (size_t i = 0; room && i < router->spaces->count; i++)
         room = !is_full(router->spaces->list[i], true) && !is_full(router->spaces->list[i], false);
     sk_clients_unblock(router->clients, room);
@@ -141,6 +134,8 @@ static void retry(sk_router *router, sk_parked *one)
     sk_route route;
     enum sk_route_result result =
         sk_route_find(router, one->task.client, request->command, request->argc, request->argv, &route, &reply);
+    if (result == SK_ROUTE_GO && !sk_client_allows(one->task.client, request, "toplevel", NULL, &reply))
+        result = SK_ROUTE_REFUSED; // its space or its user may be another now
     bool full = result == SK_ROUTE_GO && is_full(route.space, one->ordered);
     bool stays = full || result == SK_ROUTE_WAIT;
     router->parking->look |= full;
@@ -161,7 +156,8 @@ void sk_router_retry(sk_router *router)
         sk_parked *one = SK_CONTAINER(at, sk_parked, link);
         at = at->next;
         if (one->task.deadline <= router->env->now) {
-            const char *reply = sk_catalogue_cache_lost(&router->spaces->cache) ? lost_list : SK_REPLY_SPACES_CHANGING;
+            const char *reply =
+                sk_catalogue_cache_lost(&router->spaces->cache) ? SK_REPLY_LIST_LOST : SK_REPLY_SPACES_CHANGING;
             sk_client_answer(one->task.client, one->task.slot, sk_slice_text(reply));
             sk_parked_free(one);
         } else if (look) {

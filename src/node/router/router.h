@@ -9,6 +9,10 @@
 
 #include "node/engine/engine.h"
 
+#define SK_REPLY_LIST_LOST                                                                                             \
+    "-TRYAGAIN this node lost its list of spaces and has not heard it from the others yet, so it cannot tell where a " \
+    "key belongs: certainly not applied, try again\r\n"
+
 typedef struct sk_router {
     sk_env *env;
     sk_clients *clients;

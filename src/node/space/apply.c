@@ -32,6 +32,10 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
         sk_internal_reply_write(&space->reply, &(sk_internal_reply){.kind = SK_INTERNAL_AGAIN, .version = elsewhere});
         return;
     }
+    if (space->controls.users_version && space->controls.users_epoch != effect->apply.epoch) { // rights.h
+        sk_buffer_append_text(&space->reply, "-" SK_ERR_USERS_UNKNOWN "\r\n");
+        return;
+    }
     sk_command_context context;
     sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &context);
     context.clock_ms = space->clock.applied_ms;

@@ -8,8 +8,15 @@
 #include "redis/request.h"
 #include "redis/transaction.h"
 
-enum control_order { ORDER_FENCE = 1, ORDER_UNFENCE = 2, ORDER_CLOSE = 3, ORDER_LIMIT = 4, ORDER_CHECKPOINT = 16 };
-enum { RULES_VERSION = 1, FENCES_MAX = SK_SPACES_CREATED_MAX };
+enum control_order {
+    ORDER_FENCE = 1,
+    ORDER_UNFENCE = 2,
+    ORDER_CLOSE = 3,
+    ORDER_LIMIT = 4,
+    ORDER_USERS = 8,
+    ORDER_CHECKPOINT = 16
+};
+enum { RULES_VERSION = 1, RULES_VERSION_USERS = 2, FENCES_MAX = SK_SPACES_CREATED_MAX };
 
 static void fences_free(sk_controls *controls)
 {
@@ -109,7 +116,11 @@ uint64_t sk_controls_turn_away(const sk_controls *controls, uint64_t routing, sk
 
 void sk_controls_write(const sk_controls *controls, sk_buffer *out)
 {
-    sk_write_varint(out, RULES_VERSION);
+    sk_write_varint(out, controls->users_version ? RULES_VERSION_USERS : RULES_VERSION);
+    if (controls->users_version) {
+        sk_write_u32(out, controls->users_version);
+        sk_write_varint(out, controls->users_epoch);
+    }
     sk_write_varint(out, controls->fence_judged);
     sk_write_u8(out, (uint8_t)(controls->fence_refused | controls->closed << 1 | controls->close_refused << 2));
     sk_write_varint(out, controls->close_judged);
@@ -125,7 +136,12 @@ void sk_controls_write(const sk_controls *controls, sk_buffer *out)
 
 static int read_into(sk_controls *fresh, sk_reader *reader)
 {
-    if (sk_read_varint(reader) != RULES_VERSION) return SK_ECORRUPT;
+    uint64_t format = sk_read_varint(reader);
+    if (format != RULES_VERSION && format != RULES_VERSION_USERS) return SK_ECORRUPT;
+    if (format == RULES_VERSION_USERS) {
+        fresh->users_version = sk_read_u32(reader);
+        fresh->users_epoch = sk_read_varint(reader);
+    }
     fresh->fence_judged = (uint32_t)sk_read_varint(reader);
     uint8_t flags = sk_read_u8(reader);
     fresh->fence_refused = flags & 1;
@@ -204,6 +220,22 @@ sk_slice sk_controls_checkpoint(void)
     return sk_slice_make(&order, 1);
 }
 
+void sk_controls_write_users(sk_buffer *out, uint32_t version, uint64_t epoch)
+{
+    sk_write_u8(out, ORDER_USERS);
+    sk_write_u32(out, version);
+    sk_write_varint(out, epoch);
+}
+
+static void on_users(sk_controls *controls, sk_reader *order)
+{
+    uint32_t version = sk_read_u32(order);
+    uint64_t epoch = sk_read_varint(order);
+    if (!sk_reader_done(order) || version < controls->users_version) return;
+    controls->users_version = version;
+    controls->users_epoch = epoch;
+}
+
 static void on_fence(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_reader *order)
 {
     uint64_t id = sk_read_varint(order);
@@ -254,6 +286,7 @@ void sk_controls_apply(sk_controls *controls, const sk_space_kind *kind, sk_mach
         break;
     }
     case ORDER_CLOSE: on_close(controls, kind, machine, &reader); break;
+    case ORDER_USERS: on_users(controls, &reader); break;
     case ORDER_LIMIT: on_limit(controls, kind, machine, &reader); break;
     default: break;
     }

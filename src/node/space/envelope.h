@@ -16,6 +16,7 @@
 #ifndef SK_NODE_ENVELOPE_H
 #define SK_NODE_ENVELOPE_H
 
+#include "acl/user.h"
 #include "protocol/protocol.h"
 #include "redis/command.h"
 #include "wire/codec.h"
@@ -44,6 +45,7 @@ typedef struct sk_envelope {
     uint64_t answered; // every number up to here has been answered
     uint64_t routing;
     sk_slice command;
+    sk_caller caller; // not in the entry: see rights.h
     // Not in the entry, and only set for this node's own proposals:
     const sk_command *row; // of the command; NULL: not known
     bool has_room;         // SK_ENVELOPE_SIZE_MAX bytes in front of the command may be written

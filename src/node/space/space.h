@@ -15,6 +15,7 @@
 #include "node/space/scripts.h"
 #include "node/space/dedup.h"
 #include "node/space/space_clock.h"
+#include "node/users/users.h"
 
 enum { SK_SPACES_MAX = 256, SK_SPACE_SCRATCH_KEPT = 64 * 1024 };
 
@@ -67,6 +68,8 @@ struct sk_spaces {
     sk_catalogue_cache cache;     // the catalogue that this node routes by
     const size_t *listeners;      // entries leave no notices while this is 0
     struct sk_audience *audience; // for PUBLISH in scripts
+
+    sk_users *users;
 
     // What has happened, for the rooms above. They reset it.
     bool layout_changed; // the catalogue, the list, or a space's controls

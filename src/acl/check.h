@@ -1,0 +1,47 @@
+// Whether a user may run a request. One selector must allow all of it: the command, its spaces, keys and channels.
+//
+// Key patterns are matched against a key's whole name, with the prefix of its space. So SELECT changes nobody's rights.
+#ifndef SK_ACL_CHECK_H
+#define SK_ACL_CHECK_H
+
+#include "acl/user.h"
+#include "redis/request.h"
+
+// Where the keys of a request are.
+typedef struct sk_key_scope sk_key_scope;
+struct sk_key_scope {
+    uint32_t number; // of their space
+    sk_slice prefix; // that space's, which the request leaves out
+    // Or, if not NULL: keys have their whole names, and this tells number and prefix for each.
+    sk_key_scope (*route)(const void *context, sk_slice key);
+    const void *context;
+};
+
+// A later one is more specific.
+enum sk_denied {
+    SK_DENIED_NOTHING,
+    SK_DENIED_LOGIN,
+    SK_DENIED_COMMAND,
+    SK_DENIED_SPACE,
+    SK_DENIED_KEY,
+    SK_DENIED_SORT, // a pattern of BY or GET
+    SK_DENIED_CHANNEL,
+    SK_DENIED_KINDS,
+};
+
+typedef struct sk_denial {
+    enum sk_denied what;
+    sk_slice object; // a command's name, or an argument
+    size_t at;       // that argument's index
+} sk_denial;
+
+// `user` may be NULL: nobody has logged in. The request has its row, that of the subcommand if there is one.
+sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_request *request);
+bool sk_acl_allows_channel(const sk_user *user, sk_slice name, bool is_pattern);
+
+// Redis's text, without an error code. `verbose`: it names the key or channel.
+void sk_denial_describe(const sk_denial *denial, const sk_user *user, bool verbose, sk_buffer *out);
+// The whole error. `head` replaces its usual code, unless it is NULL.
+void sk_denial_reply(const sk_denial *denial, const sk_user *user, const char *head, sk_reply *reply);
+
+#endif

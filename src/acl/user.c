@@ -1,0 +1,213 @@
+#include "acl/user.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "base/error.h"
+#include "wire/codec.h"
+
+enum { FORMAT = 1, FLAG_ON = 1, FLAG_NOPASS = 2 };
+
+// ---- One user ----
+
+sk_selector *sk_user_add_selector(sk_user *user)
+{
+    user->selectors = sk_realloc(user->selectors, (user->selector_count + 1) * sizeof *user->selectors);
+    sk_selector *added = &user->selectors[user->selector_count++];
+    *added = (sk_selector){0};
+    sk_buffer_append_text(&added->commands, "-@all");
+    return added;
+}
+
+void sk_user_keep_selectors(sk_user *user, size_t count)
+{
+    while (user->selector_count > count) {
+        sk_selector *last = &user->selectors[--user->selector_count];
+        sk_buffer_deinit(&last->commands);
+        sk_buffer_deinit(&last->keys);
+        sk_buffer_deinit(&last->channels);
+        sk_buffer_deinit(&last->spaces);
+    }
+}
+
+void sk_user_reset(sk_user *user)
+{
+    user->on = user->nopass = user->unrestricted = false;
+    user->password_count = 0;
+    sk_user_keep_selectors(user, 0);
+    sk_user_add_selector(user);
+}
+
+static void set_list(sk_buffer *list, sk_slice text)
+{
+    sk_buffer_clear(list);
+    sk_buffer_append_slice(list, text);
+}
+
+static bool is_list(const sk_buffer *list, const char *text)
+{
+    return sk_slice_equal(sk_buffer_slice(list), sk_slice_text(text));
+}
+
+// ---- The table ----
+
+void sk_user_table_init(sk_user_table *table)
+{
+    *table = (sk_user_table){.next_id = SK_USER_DEFAULT};
+    sk_user *user = sk_user_add(table, sk_slice_text("default"));
+    user->on = user->nopass = user->unrestricted = true;
+    set_list(&user->selectors->commands, sk_slice_text("+@all"));
+    set_list(&user->selectors->keys, sk_slice_text("~*"));
+    set_list(&user->selectors->channels, sk_slice_text("&*"));
+}
+
+void sk_user_table_deinit(sk_user_table *table)
+{
+    while (table->count) sk_user_remove(table, &table->users[table->count - 1]);
+    sk_free(table->users);
+    *table = (sk_user_table){0};
+}
+
+sk_user *sk_user_by_id(const sk_user_table *table, uint32_t id)
+{
+    if (id == SK_USER_ANONYMOUS) return table->users->on && table->users->nopass ? table->users : NULL;
+    size_t low = 0, high = table->count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (table->users[middle].id < id) low = middle + 1;
+        else high = middle;
+    }
+    return low < table->count && table->users[low].id == id ? &table->users[low] : NULL;
+}
+
+sk_user *sk_user_by_name(const sk_user_table *table, sk_slice name)
+{
+    for (size_t i = 0; i < table->count; i++) {
+        if (sk_slice_equal(name, sk_slice_text(table->users[i].name))) return &table->users[i];
+    }
+    return NULL;
+}
+
+const char *sk_user_name_refused(sk_slice name)
+{
+    if (!name.size || name.size > SK_USER_NAME_MAX) return "Usernames have from 1 to 128 bytes";
+    for (size_t i = 0; i < name.size; i++) {
+        if (name.data[i] <= ' ') return "Usernames can't contain spaces or null characters";
+    }
+    return NULL;
+}
+
+sk_user *sk_user_add(sk_user_table *table, sk_slice name)
+{
+    SK_ASSERT(!sk_user_name_refused(name));
+    if (table->count == SK_USERS_MAX || table->next_id == UINT32_MAX) return NULL;
+    if (!(table->count & (table->count + 1)))
+        table->users = sk_realloc(table->users, (2 * table->count + 1) * sizeof *table->users);
+    sk_user *user = &table->users[table->count++];
+    *user = (sk_user){.id = table->next_id++};
+    memcpy(user->name, name.data, name.size);
+    sk_user_add_selector(user);
+    return user;
+}
+
+void sk_user_remove(sk_user_table *table, sk_user *user)
+{
+    sk_user_keep_selectors(user, 0);
+    sk_free(user->selectors);
+    table->count--;
+    memmove(user, user + 1, (table->count - (size_t)(user - table->users)) * sizeof *user);
+}
+
+// ---- Bytes (docs/formats.md) ----
+
+static void write_user(const sk_user *user, sk_buffer *out)
+{
+    sk_write_u32(out, user->id);
+    sk_write_sized(out, sk_slice_text(user->name));
+    sk_write_u32(out, user->changed);
+    sk_write_u8(out, (uint8_t)((user->on ? FLAG_ON : 0) | (user->nopass ? FLAG_NOPASS : 0)));
+    sk_write_u8(out, (uint8_t)user->password_count);
+    if (user->password_count) {
+        sk_write_u32(out, user->salt.rounds);
+        sk_buffer_append(out, user->salt.bytes, SK_SALT_SIZE);
+        sk_buffer_append(out, user->passwords, user->password_count * SK_SHA256_SIZE);
+    }
+    sk_write_u8(out, (uint8_t)user->selector_count);
+    for (size_t i = 0; i < user->selector_count; i++) {
+        const sk_selector *selector = &user->selectors[i];
+        sk_write_sized(out, sk_buffer_slice(&selector->commands));
+        sk_write_sized(out, sk_buffer_slice(&selector->keys));
+        sk_write_sized(out, sk_buffer_slice(&selector->channels));
+        sk_write_sized(out, sk_buffer_slice(&selector->spaces));
+    }
+}
+
+void sk_user_table_write(const sk_user_table *table, sk_buffer *out)
+{
+    sk_write_u32(out, table->version);
+    sk_write_u8(out, FORMAT);
+    sk_write_u32(out, table->next_id);
+    for (size_t i = 0; i < table->count; i++) write_user(&table->users[i], out);
+}
+
+static bool read_passwords(sk_user *user, sk_reader *reader)
+{
+    size_t count = sk_read_u8(reader);
+    if (!count) return true;
+    user->salt.rounds = sk_read_u32(reader);
+    sk_slice salt = sk_read_bytes(reader, SK_SALT_SIZE);
+    sk_slice hashes = sk_read_bytes(reader, count * SK_SHA256_SIZE);
+    if (reader->bad || count > SK_USER_PASSWORDS_MAX) return false;
+    memcpy(user->salt.bytes, salt.data, salt.size);
+    memcpy(user->passwords, hashes.data, hashes.size);
+    user->password_count = count;
+    return user->salt.rounds >= 1 && user->salt.rounds <= SK_ROUNDS_MAX;
+}
+
+static bool read_user(sk_user_table *table, sk_reader *reader)
+{
+    uint32_t id = sk_read_u32(reader);
+    sk_slice name = sk_read_sized(reader);
+    if (id < table->next_id || sk_user_name_refused(name)) return false;
+    table->next_id = id;
+    sk_user *user = sk_user_add(table, name);
+    if (!user) return false;
+    user->changed = sk_read_u32(reader);
+    uint8_t flags = sk_read_u8(reader);
+    user->on = flags & FLAG_ON;
+    user->nopass = flags & FLAG_NOPASS;
+    size_t count = read_passwords(user, reader) ? sk_read_u8(reader) : 0;
+    if (!count || count > SK_USER_SELECTORS_MAX) return false;
+    for (size_t i = 0; i < count; i++) {
+        sk_selector *selector = i ? sk_user_add_selector(user) : user->selectors;
+        set_list(&selector->commands, sk_read_sized(reader));
+        set_list(&selector->keys, sk_read_sized(reader));
+        set_list(&selector->channels, sk_read_sized(reader));
+        set_list(&selector->spaces, sk_read_sized(reader));
+        user->unrestricted |= is_list(&selector->commands, "+@all") && is_list(&selector->keys, "~*") &&
+                              is_list(&selector->channels, "&*") && !selector->spaces.size;
+    }
+    return !reader->bad;
+}
+
+int sk_user_table_read(sk_user_table *table, sk_slice bytes)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    sk_user_table fresh = {.version = sk_read_u32(&reader)};
+    bool good = sk_read_u8(&reader) == FORMAT && bytes.size <= SK_USER_TABLE_SIZE_MAX;
+    uint32_t next_id = sk_read_u32(&reader);
+    while (good && sk_reader_left(&reader)) good = read_user(&fresh, &reader);
+    if (!good || !fresh.count || fresh.users->id != SK_USER_DEFAULT || next_id < fresh.next_id) {
+        sk_user_table_deinit(&fresh);
+        return SK_ECORRUPT;
+    }
+    fresh.next_id = next_id;
+    sk_user_table_deinit(table);
+    *table = fresh;
+    return 0;
+}
+
+uint32_t sk_user_table_version(sk_slice bytes)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    return sk_read_u32(&reader);
+}

@@ -1,0 +1,28 @@
+// Small helpers for text in slices.
+#ifndef SK_BASE_WORDS_H
+#define SK_BASE_WORDS_H
+
+#include "base/bytes.h"
+
+// Without its first `count` bytes, which it must have.
+static inline sk_slice sk_text_after(sk_slice text, size_t count)
+{
+    return count ? sk_slice_make(text.data + count, text.size - count) : text;
+}
+
+static inline bool sk_text_begins(sk_slice text, sk_slice prefix)
+{
+    return text.size >= prefix.size && (!prefix.size || !memcmp(text.data, prefix.data, prefix.size));
+}
+
+// Takes the part up to the next separator off `text`; it may be empty. False: the text is used up.
+bool sk_text_next(sk_slice *text, char separator, sk_slice *part);
+// The same for words between blanks, which are never empty.
+bool sk_text_next_word(sk_slice *text, sk_slice *word);
+
+void sk_text_append_hex(sk_buffer *out, const uint8_t *bytes, size_t size);
+bool sk_text_read_hex(sk_slice text, uint8_t *out, size_t size); // exactly 2 * size digits in lower case
+// In double quotes, with backslash escapes for all but printable ASCII.
+void sk_text_append_quoted(sk_buffer *out, sk_slice text);
+
+#endif

@@ -1,0 +1,187 @@
+#include "node/access/login.h"
+
+#include "base/alloc.h"
+#include "node/client/wait.h"
+#include "node/env/secret.h"
+
+enum { BACKOFFS = 1024, REMEMBERED = 256, FREE_FAILURES = 3 };
+
+static const sk_ns pause_min = 50 * SK_MS, pause_max = SK_S, forgiven_after = 60 * SK_S;
+
+typedef struct sk_backoff {
+    sk_ns not_before; // SK_NEVER: an attempt is being hashed
+    uint32_t failures;
+} sk_backoff;
+
+// A right password, so that the next login with it needs no slow hash.
+typedef struct remembered {
+    sk_password_hash tag; // a fast hash of `secret`, the salt and the password
+    sk_password_hash result;
+} remembered;
+
+typedef struct sk_login_tables {
+    sk_hash_key key;
+    uint8_t secret[SK_SHA256_SIZE];
+    sk_backoff backoffs[BACKOFFS]; // by a hash of host and user
+    remembered right[REMEMBERED];
+    size_t right_count; // ever added; the oldest is replaced
+} sk_login_tables;
+
+static sk_login_tables *tables_of(sk_access *access)
+{
+    if (!access->logins.tables) {
+        access->logins.tables = sk_alloc_zeroed(sizeof(sk_login_tables));
+        sk_secret_bytes(access->env, &access->logins.tables->key, sizeof(sk_hash_key));
+        sk_secret_bytes(access->env, access->logins.tables->secret, SK_SHA256_SIZE);
+    }
+    return access->logins.tables;
+}
+
+void sk_logins_deinit(sk_logins *logins)
+{
+    sk_free(logins->tables);
+}
+
+// ---- Back-off ----
+
+// Unknown names share user 0, so inventing names gains nothing.
+static sk_backoff *backoff_of(sk_access *access, const char *address, uint32_t user)
+{
+    sk_login_tables *tables = tables_of(access);
+    const char *port = strrchr(address, ':');
+    uint64_t hash = sk_siphash(tables->key, address, port ? (size_t)(port - address) : strlen(address));
+    return &tables->backoffs[(hash + user) % BACKOFFS];
+}
+
+static void end_hashing(sk_login *login, bool right)
+{
+    sk_backoff *backoff = login->backoff;
+    sk_ns pause = 0;
+    if (!right && ++backoff->failures > FREE_FAILURES) {
+        uint32_t doublings = backoff->failures - FREE_FAILURES - 1;
+        pause = doublings < 16 ? sk_earlier(pause_min << doublings, pause_max) : pause_max;
+    }
+    backoff->not_before = login->access->env->now + pause;
+    login->hashing = false;
+    if (!sk_list_empty(&login->access->logins.waiting)) login->access->logins.look_at = 0;
+}
+
+// ---- One login ----
+
+static sk_password_hash tag_of(const sk_login *login)
+{
+    uint8_t input[2 * SK_SHA256_SIZE + sizeof(sk_salt)];
+    memcpy(input, login->access->logins.tables->secret, SK_SHA256_SIZE);
+    memcpy(input + SK_SHA256_SIZE, login->derivation.digest.bytes, SK_SHA256_SIZE);
+    memcpy(input + 2 * SK_SHA256_SIZE, &login->derivation.salt, sizeof(sk_salt));
+    sk_password_hash tag;
+    sk_sha256(sk_slice_make(input, sizeof input), tag.bytes);
+    return tag;
+}
+
+// By the table as it is now.
+static bool is_right(const sk_login *login, const sk_password_hash *result)
+{
+    const sk_user *user = sk_user_by_id(&login->access->users->table, login->user);
+    bool found = false;
+    for (size_t i = 0; user && i < user->password_count; i++)
+        found |= sk_password_hash_equal(result, &user->passwords[i]);
+    return found && user->on;
+}
+
+static bool is_remembered(const sk_login *login)
+{
+    const sk_login_tables *tables = login->access->logins.tables;
+    sk_password_hash tag = tag_of(login);
+    for (size_t i = 0; i < tables->right_count && i < REMEMBERED; i++) {
+        if (sk_password_hash_equal(&tag, &tables->right[i].tag)) return is_right(login, &tables->right[i].result);
+    }
+    return false;
+}
+
+static void finish(sk_login *login, uint32_t user)
+{
+    sk_list_remove(&login->link);
+    login->done = true;
+    login->user = user;
+    if (login->wait.client) sk_wait_look(&login->wait);
+}
+
+static void try_waiting(sk_login *login)
+{
+    sk_access *access = login->access;
+    sk_backoff *backoff = login->backoff;
+    if (access->env->now < backoff->not_before) {
+        access->logins.look_at = sk_earlier(access->logins.look_at, backoff->not_before);
+        return;
+    }
+    if (access->env->now - backoff->not_before > forgiven_after) backoff->failures = 0;
+    // A wrong name takes as long as a wrong password.
+    const sk_user *user = sk_user_by_id(&access->users->table, login->user);
+    login->derivation.salt =
+        user && user->password_count ? user->salt : (sk_salt){.rounds = access->env->config.password_rounds};
+    if (is_remembered(login)) {
+        finish(login, login->user);
+        return;
+    }
+    backoff->not_before = SK_NEVER;
+    login->hashing = true;
+    sk_list_remove(&login->link);
+    sk_list_push_back(&access->logins.hashing, &login->link);
+}
+
+void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client, sk_slice name, sk_slice password)
+{
+    const sk_user *user = sk_user_by_name(&access->users->table, name);
+    login->access = access;
+    sk_list_push_back(&access->logins.waiting, &login->link);
+    if (user && user->on && user->nopass) {
+        finish(login, user->id == SK_USER_DEFAULT ? SK_USER_ANONYMOUS : user->id);
+    } else if (!access->users->table.version) { // there is nothing to guess
+        finish(login, 0);
+    } else {
+        login->user = user ? user->id : 0;
+        login->backoff = backoff_of(access, client->address, login->user);
+        sk_sha256(password, login->derivation.digest.bytes);
+        try_waiting(login);
+    }
+}
+
+void sk_login_end(sk_login *login)
+{
+    sk_list_remove(&login->link);
+    if (login->hashing) end_hashing(login, false); // hanging up does not save a guesser the pause
+    explicit_bzero(&login->derivation, sizeof login->derivation);
+}
+
+// ---- A turn ----
+
+static void hash_first(sk_logins *logins)
+{
+    sk_login *login = SK_CONTAINER(logins->hashing.next, sk_login, link);
+    if (!sk_derivation_run(&login->derivation, SK_ROUNDS_PER_TURN)) return;
+    bool right = is_right(login, &login->derivation.result);
+    if (right)
+        logins->tables->right[logins->tables->right_count++ % REMEMBERED] =
+            (remembered){.tag = tag_of(login), .result = login->derivation.result};
+    end_hashing(login, right);
+    finish(login, right ? login->user : 0);
+}
+
+void sk_logins_turn(sk_access *access)
+{
+    sk_logins *logins = &access->logins;
+    if (!sk_list_empty(&logins->hashing)) hash_first(logins);
+    if (access->env->now < logins->look_at) return;
+    logins->look_at = SK_NEVER;
+    for (sk_list *at = logins->waiting.next; at != &logins->waiting;) {
+        sk_login *login = SK_CONTAINER(at, sk_login, link);
+        at = at->next;
+        try_waiting(login);
+    }
+}
+
+sk_ns sk_logins_deadline(const sk_logins *logins)
+{
+    return sk_list_empty(&logins->hashing) ? logins->look_at : 0;
+}

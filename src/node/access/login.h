@@ -1,0 +1,33 @@
+// Checks passwords without holding up the loop.
+//
+//     begin --> waiting --(its back-off is over)--> remembered as right ---------------> done
+//                                               \-> hashing, a slice in each turn -----> done
+//
+// Attempts for one user from one host take turns, and after a few wrong ones each must wait longer. That also holds
+// for right passwords: else a guesser would only have to see whether the answer comes at once.
+#ifndef SK_NODE_ACCESS_LOGIN_H
+#define SK_NODE_ACCESS_LOGIN_H
+
+#include "node/access/state.h"
+
+typedef struct sk_login {
+    sk_wait wait; // the caller's; polled when the login is done
+    bool done;
+    uint32_t user; // when done: the id to give the connection; 0: refused
+    // Private.
+    sk_access *access;
+    sk_list link;
+    struct sk_backoff *backoff;
+    bool hashing;
+    sk_derivation derivation;
+} sk_login;
+
+// The login must be zeroed. It may be done at once.
+void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client, sk_slice name, sk_slice password);
+void sk_login_end(sk_login *login); // done or not
+
+void sk_logins_turn(sk_access *access);
+sk_ns sk_logins_deadline(const sk_logins *logins);
+void sk_logins_deinit(sk_logins *logins);
+
+#endif

@@ -1,0 +1,43 @@
+// The state of this room. access.h describes its parts.
+#ifndef SK_NODE_ACCESS_STATE_H
+#define SK_NODE_ACCESS_STATE_H
+
+#include "node/engine/engine.h"
+
+#define SK_USERS_KEY "users"
+
+// Rounds of a password hash that logins, and changes, may each use in one turn.
+enum { SK_ROUNDS_PER_TURN = 1024 };
+
+typedef struct sk_logins {
+    struct sk_login_tables *tables; // from the first password on
+    sk_list waiting;                // for their back-off
+    sk_list hashing;                // the first is under way
+    sk_ns look_at;                  // when one that waits may go on
+} sk_logins;
+
+typedef struct sk_access sk_access;
+struct sk_access {
+    sk_env *env;
+    sk_members *members;
+    sk_users *users;
+    sk_clients *clients;
+    sk_spaces *spaces;
+    bool (*is_command)(const sk_access *access, sk_slice name);
+
+    bool heard;        // the table was current at some time, in this run or an earlier one
+    bool asking;       // `barrier` is under way
+    sk_future barrier; // a read of the system space
+    sk_list passed;    // holds it when it is resolved
+    uint64_t applied;  // the system space's position when we last looked
+    uint32_t enforced; // the version that connections were last held against
+    uint32_t durable;  // the version on disk
+    sk_ns repair_at;
+
+    sk_list changes;   // the first is under way
+    sk_list resolved;  // its future
+    bool awaits_first; // the settings name users or a password, which the table does not have yet
+    sk_logins logins;
+};
+
+#endif

@@ -1,0 +1,68 @@
+#include "node/client/rights.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include "base/words.h"
+#include "node/client/wait.h"
+#include "node/env/audit.h"
+
+enum { SHOWN_SIZE_MAX = 64 * 1024 }; // of one request's arguments, for MONITOR
+
+bool sk_client_allows(sk_client *client, const sk_request *request, const char *context, const char *head,
+                      sk_reply *refusal)
+{
+    sk_users *users = client->all->users;
+    sk_key_scope scope = sk_users_scope(users, client->bound);
+    sk_refusal_source source = {.context = context,
+                                .address = client->address,
+                                .command = head ? "exec" : request->command->name,
+                                .client = client->id};
+    client->caller.version = users->table.version;
+    return sk_users_allow(users, client->caller.user, &scope, request, &source, head, refusal);
+}
+
+void sk_client_log_in(sk_client *client, uint32_t user, const char *how)
+{
+    const sk_users *users = client->all->users;
+    client->caller.user = user;
+    if (user == SK_USER_ANONYMOUS) return;
+    sk_audit(client->env, &(sk_audit_event){.event = "login",
+                                            .user = sk_users_name(users, user),
+                                            .from = client->address,
+                                            .what = how,
+                                            .outcome = "ok",
+                                            .position = *users->position,
+                                            .routine = true});
+}
+
+// ---- MONITOR ----
+
+bool sk_client_may_go_on_monitoring(const sk_client *client, const sk_user *user)
+{
+    if (sk_list_empty(&client->monitor)) return true;
+    return !sk_acl_check(user, &(sk_key_scope){0}, &(sk_request){.command = client->all->monitor_row}).what;
+}
+
+void sk_monitors_show(const sk_client *client, const sk_request *request)
+{
+    uint32_t flags = request->command->flags;
+    if (flags & SK_COMMAND_ADMIN) return;
+    uint64_t us = client->env->host->ops->wall_us(client->env->host);
+    sk_buffer line = {0};
+    sk_buffer_printf(&line, "+%" PRIu64 ".%06" PRIu64 " [%u %s]", us / 1000000, us % 1000000, client->selected,
+                     client->address);
+    for (size_t i = 0; i < request->argc; i++) {
+        // What is allowed before a login carries the credentials.
+        sk_slice argument = i && (flags & SK_COMMAND_NO_AUTH) ? sk_slice_text("(redacted)") : request->argv[i];
+        bool fits = line.size + argument.size <= SHOWN_SIZE_MAX;
+        sk_buffer_append_byte(&line, ' ');
+        sk_text_append_quoted(&line, fits ? argument : sk_slice_text("..."));
+        if (!fits) break;
+    }
+    sk_buffer_append_text(&line, "\r\n");
+    for (sk_list *at = client->all->monitors.next; at != &client->all->monitors; at = at->next) {
+        sk_client *monitor = SK_CONTAINER(at, sk_client, monitor);
+        if (!monitor->closing) sk_client_push(monitor, sk_buffer_slice(&line));
+    }
+    sk_buffer_deinit(&line);
+}

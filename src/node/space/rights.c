@@ -1,0 +1,68 @@
+#include "node/space/rights.h"
+
+#include <stdio.h>
+#include "redis/transaction.h"
+
+static bool allows(const sk_space *space, uint32_t user, sk_node_id origin, const sk_request *request,
+                   sk_refusal_source source, const char *head, sk_reply *refusal)
+{
+    sk_users *users = space->all->users;
+    sk_key_scope scope = sk_users_scope(users, space->id);
+    if (!sk_acl_check(sk_user_by_id(&users->table, user), &scope, request).what) return true;
+    char address[16];
+    snprintf(address, sizeof address, "node:%u", origin);
+    source.address = address;
+    return refusal && sk_users_allow(users, user, &scope, request, &source, head, refusal);
+}
+
+static bool allows_encoded(const sk_space *space, uint32_t user, sk_node_id origin, sk_slice command,
+                           const char *context, sk_reply *refusal)
+{
+    sk_request_read read;
+    sk_request_read_begin(&read, command);
+    const sk_command *row = read.request.command; // without one it fails anyway
+    bool good = !row || allows(space, user, origin, &read.request,
+                               (sk_refusal_source){.context = context, .command = row->name}, NULL, refusal);
+    sk_request_read_end(&read);
+    return good;
+}
+
+// Watches neither change nor return data.
+static bool allows_each(const sk_space *space, uint32_t user, sk_node_id origin, sk_transaction *transaction,
+                        sk_reply *refusal)
+{
+    sk_slice command;
+    if (transaction->answer == SK_ANSWER_TICKET) return true;
+    for (uint64_t ticket; sk_transaction_next_watch(transaction, &command, &ticket);) continue;
+    while (sk_transaction_next(transaction, &command)) {
+        if (!allows_encoded(space, user, origin, command, "multi", refusal)) return false;
+    }
+    return true;
+}
+
+bool sk_space_allows(const sk_space *space, sk_caller caller, sk_node_id origin, sk_slice command, sk_buffer *refusal)
+{
+    const sk_user_table *table = &space->all->users->table;
+    const sk_user *user = sk_user_by_id(table, caller.user);
+    sk_reply reply = {.out = refusal, .resp = 2};
+    sk_transaction transaction;
+    if (table->version < space->controls.users_version) {
+        sk_reply_error(&reply, SK_ERR_USERS_UNKNOWN);
+        return false;
+    }
+    if (user && (user->unrestricted || user->changed <= caller.version)) return true;
+    if (space->id == SK_SPACE_SYSTEM) { // its entries are not the commands that clients sent
+        sk_reply_error(&reply, "TRYAGAIN the user was changed meanwhile: certainly not applied, try again");
+        return false;
+    }
+    if (sk_transaction_read(command, &transaction) == 0)
+        return allows_each(space, caller.user, origin, &transaction, &reply);
+    return allows_encoded(space, caller.user, origin, command, "toplevel", &reply);
+}
+
+bool sk_space_allows_call(const sk_space *space, const sk_envelope *script, const sk_request *call, sk_reply *refusal)
+{
+    return script->caller.user == SK_USER_NODE ||
+           allows(space, script->caller.user, script->origin, call,
+                  (sk_refusal_source){.context = "lua", .command = "eval"}, "ERR ACL failure in script:", refusal);
+}

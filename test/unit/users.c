@@ -1,0 +1,279 @@
+// Users on three nodes: what holds while frames are late, nodes are cut off, and disks are lost.
+#include "test/support/talk.h"
+
+#define NO_KEY                    "-NOPERM No permissions to access a key"
+#define NO_AUTH                   "-NOAUTH Authentication required."
+#define WRONG                     "-WRONGPASS invalid username-password pair or user is disabled."
+#define BEGINS(who, lines, words) talk_begins(talk_ask(t, who, lines), words)
+
+static sk_node *node_of(talk *t, sk_node_id id)
+{
+    return t->g.nodes[id].w.node;
+}
+
+// AT3 and ALSO3 are the user "app".
+static talk *with_app(void **state)
+{
+    talk *t = *state;
+    for (sk_node_id id = 1; id <= 3; id++) node_of(t, id)->env.config.password_rounds = 3 * SK_ROUNDS_PER_TURN;
+    ASK(AT2, "ACL SETUSER app on >secret ~a:* &news +@all", "OK");
+    ASK(AT3, "AUTH app secret", "OK");
+    ASK(ALSO3, "AUTH app secret", "OK");
+    return t;
+}
+
+static enum post keep_forwards(group *g, const letter *l)
+{
+    return l->frame.kind == SK_FRAME_FORWARD && l->from == 3 ? POST_KEEP : POST_DELIVER;
+}
+
+// The node in seen[0] hears nothing of the system space or the users.
+static enum post hide_users(group *g, const letter *l)
+{
+    return (l->to == g->seen[0] || l->from == g->seen[0]) && l->frame.space == SK_SPACE_SYSTEM &&
+                   (l->frame.kind == SK_FRAME_USERS || l->frame.kind == SK_FRAME_PROTOCOL)
+               ? POST_LOSE
+               : POST_DELIVER;
+}
+
+static void cut_off(talk *t, sk_node_id id)
+{
+    for (sk_node_id other = 1; other <= 3; other++) group_unlink(&t->g, id, other);
+}
+
+static void A05_a_request_under_way_is_checked_again(void **state)
+{
+    static const char *const requests[] = {"SET a:1 x", "MULTI\r\nSET a:1 x\r\nEXEC", "MULTI\r\nGET a:1\r\nEXEC",
+                                           "LOCK a:1 9000 WAIT 900",
+                                           "EVAL \"return redis.pcall('SET', 'a:1', 'x')\" 0"};
+    talk *t = with_app(state);
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
+        ASK(AT1, "ACL SETUSER app ~a:*", "OK");
+        t->g.post = keep_forwards;
+        talk_send(t, AT3, requests[i]);
+        talk_run(t, 5);
+        ASK(AT1, "ACL SETUSER app resetkeys", "OK");
+        t->g.post = NULL;
+        group_release(&t->g);
+        assert_non_null(strstr(talk_answer(t, AT3), "No permissions to access a key"));
+        ASK(AT1, "EXISTS a:1", "0");
+    }
+    talk_run(t, 300);
+    assert_int_equal(group_facts(&t->g, 1).digest, group_facts(&t->g, 3).digest);
+}
+
+static void a_change_does_not_disturb_what_is_still_allowed(void **state)
+{
+    talk *t = with_app(state);
+    t->g.post = keep_forwards;
+    talk_send(t, AT3, "INCR a:1\r\nGET a:1\r\nINCR a:1");
+    ASK(AT1, "ACL SETUSER app ~b:*", "OK");
+    t->g.post = NULL;
+    group_release(&t->g);
+    assert_string_equal(talk_answer(t, AT3), "1 1 2");
+}
+
+static void A05_a_node_with_old_users_neither_reads_nor_writes(void **state)
+{
+    talk *t = with_app(state);
+    t->g.post = hide_users;
+    t->g.seen[0] = 3;
+    BEGINS(AT1, "ACL SETUSER app resetkeys", "OK, but node 3");
+    ASK(AT3, "SET a:1 x", NO_KEY);
+    ASK(AT3, "GET a:1", "-" SK_ERR_USERS_UNKNOWN);
+    t->g.post = NULL;
+    talk_run(t, 3000);
+    ASK(AT3, "GET a:1", NO_KEY);
+}
+
+// It is elected before it has applied the entry that names the new version, so only the replicas can stop it.
+static void A05_replicas_refuse_a_leader_with_old_users(void **state)
+{
+    talk *t = with_app(state);
+    ASK(AT2, "AUTH app secret", "OK");
+    talk_run(t, 300);
+    t->g.post = hide_users;
+    t->g.seen[0] = 2;
+    talk_send(t, AT1, "ACL SETUSER app resetkeys");
+    GROUP_UNTIL(&t->g, group_space(&t->g, 1)->controls.users_version == 2);
+    talk_stop(t, 1);
+    assert_int_equal(group_space(&t->g, 2)->controls.users_version, 1);
+    ASK(AT2, "SET a:1 x", "-" SK_ERR_USERS_UNKNOWN);
+    assert_int_equal(group_leader(&t->g), 2);
+    t->g.post = NULL;
+    talk_run(t, 5000);
+    ASK(ALSO2, "INCR a:1", "1");
+}
+
+static void changes_through_different_nodes_are_all_kept(void **state)
+{
+    talk *t = with_app(state);
+    talk_send(t, AT1, "ACL SETUSER one");
+    talk_send(t, AT2, "ACL SETUSER two");
+    talk_send(t, ALSO2, "ACL SETUSER three");
+    ASK(AT3, "ACL SETUSER four", "OK");
+    talk_run(t, 1000);
+    ASK(ALSO1, "ACL USERS", "app default four one three two");
+}
+
+static void A05_a_demoted_admin_cannot_finish_a_change(void **state)
+{
+    talk *t = with_app(state);
+    t->g.post = keep_forwards;
+    talk_send(t, AT3, "ACL SETUSER backdoor on nopass +@all");
+    talk_send(t, ALSO3, "SPACE CREATE s PREFIX s: PROTOCOL raft");
+    talk_run(t, 5);
+    ASK(AT1, "ACL SETUSER app -@admin", "OK");
+    t->g.post = NULL;
+    group_release(&t->g);
+    talk_begins(talk_answer(t, AT3), "-NOPERM");
+    talk_begins(talk_answer(t, ALSO3), "-TRYAGAIN the user was changed");
+    ASK(AT1, "ACL USERS", "app default");
+}
+
+static void the_first_password_closes_every_node(void **state)
+{
+    talk *t = *state;
+    cut_off(t, 3);
+    BEGINS(AT1, "CONFIG SET requirepass secret", "-TRYAGAIN node 3 is away");
+    group_link(&t->g, 1, 3);
+    ASK(ALSO2, "AUTH default anything", "OK");
+    ASK(AT1, "CONFIG SET requirepass secret", "OK");
+    talk_stop(t, 3); // a power cut, right after the reply
+    ASK(AT1, "PING", "PONG");
+    ASK(ALSO2, "PING\r\nNOSUCH", NO_AUTH " " NO_AUTH);
+    group_start(&t->g, 3);
+    cut_off(t, 3);
+    talk_connect(t, 3);
+    assert_true(sk_node_has_users(node_of(t, 3)));
+    ASK(AT3, "READMODE local", NO_AUTH);
+    ASK(AT3, "AUTH secret\r\nREADMODE local\r\nGET k\r\nRESET\r\nGET k", "OK OK nil RESET " NO_AUTH);
+}
+
+static void a_node_that_lost_its_users_is_not_open(void **state)
+{
+    talk *t = with_app(state);
+    ASK(AT1, "ACL SETUSER default off", "OK");
+    talk_stop(t, 3);
+    sk_disk_request request = {.op = SK_DISK_UNLINK, .name = "spaces"};
+    assert_int_equal(sk_disk_run(sim_disk_face(t->g.nodes[3].w.disk), &request), 0);
+    group_start(&t->g, 3);
+    cut_off(t, 3);
+    talk_connect(t, 3);
+    ASK(AT3, "READMODE local\r\nGET k", "OK -" SK_ERR_USERS_UNKNOWN);
+    ASK(AT3, "MONITOR", "-" SK_ERR_USERS_UNKNOWN);
+    BLOCKS(ALSO3, "SUBSCRIBE news");
+    group_link(&t->g, 2, 3);
+    assert_string_equal(talk_answer(t, ALSO3), NO_AUTH);
+}
+
+// As after a recovery from one node.
+static void a_system_space_with_older_users_is_repaired(void **state)
+{
+    talk *t = with_app(state);
+    sk_buffer order = {0};
+    sk_controls_write_users(&order, 9, 0);
+    sk_engine_submit_control(sk_engine_of(group_space(&t->g, 1)), sk_buffer_slice(&order));
+    sk_buffer_deinit(&order);
+    talk_run(t, 1500);
+    ASK(AT3, "SET a:1 x\r\nSET b:1 x", "OK " NO_KEY);
+    assert_int_equal(node_of(t, 3)->users.table.version, 9);
+}
+
+static void W07_a_revocation_ends_waits_and_subscriptions(void **state)
+{
+    static const char *const waits[] = {"BLPOP a:list 0", "XREAD BLOCK 0 STREAMS a:stream $",
+                                        "XREAD BLOCK 0 STREAMS __feed__:a: $", "LOCK a:lock 1000 WAIT 60000"};
+    talk *t = with_app(state);
+    talk_ask(t, AT1, "FEED START\r\nLOCK a:lock 60000");
+    ASK(ALSO3, "SUBSCRIBE news", "subscribe news 1");
+    ASK(ALSO2, "AUTH app secret\r\nMONITOR", "OK OK");
+    for (size_t i = 0; i < sizeof waits / sizeof *waits; i++) {
+        BLOCKS(AT3, waits[i]);
+        talk_run(t, 200);
+        ASK(AT1, "ACL SETUSER app resetkeys", "OK");
+        HEARS(AT3, NO_KEY);
+        ASK(AT1, "ACL SETUSER app ~a:*", "OK");
+    }
+    assert_true(t->list[ALSO3].client && t->list[ALSO2].client);
+    ASK(AT1, "ACL SETUSER app resetchannels -monitor", "OK");
+    assert_true(!t->list[ALSO3].client && !t->list[ALSO2].client && t->list[AT3].client);
+    ASK(AT1, "ACL DELUSER app", "1");
+    assert_null(t->list[AT3].client);
+}
+
+static void A01_no_command_reaches_beyond_the_patterns(void **state)
+{
+    talk *t = with_app(state);
+    ASK(AT1, "FEED START\r\nSPACE CREATE s PREFIX s: PROTOCOL raft NUMBER 2", "0-0 OK");
+    ASK(AT1, "ACL SETUSER app ~__feed__* ~s:in* ~s:__feed__ %W~w:* -del", "OK");
+    talk_run(t, 500);
+    ASK(AT3, "XREAD STREAMS __feed__ 0\r\nXREAD STREAMS __feed__:a 0\r\nXREAD STREAMS s:__feed__ 0",
+        NO_KEY " " NO_KEY " " NO_KEY);
+    ASK(AT3, "XREAD STREAMS __feed__:a:x 0", "nil");
+    BEGINS(AT3, "SORT a:1 BY b:*", "-ERR BY option of SORT denied");
+    BEGINS(AT3, "IFTOKEN a:lock 1 SORT a:1 GET b:* STORE a:2", "-ERR GET option of SORT denied");
+    BEGINS(AT3, "IFTOKEN a:lock 1 DEL a:1", "-NOPERM User app has no permissions to run the 'del'");
+    ASK(AT3, "SORT a:1 STORE a:2 STORE b:1\r\nIFTOKEN a:lock 1 SET b:1 x", NO_KEY " " NO_KEY);
+    ASK(AT3, "SET w:1 x\r\nSET w:1 y IFEQ x\r\nDELEX w:1 IFEQ x", "OK " NO_KEY " " NO_KEY);
+    ASK(AT3, "SELECT 2\r\nSET in x\r\nSET a:1 x\r\nSELECT 0\r\nGET s:in", "OK OK " NO_KEY " OK x");
+    BEGINS(AT3, "MULTI\r\nSELECT 2\r\nSET a:1 x\r\nEXEC", "OK QUEUED QUEUED -NOPERM");
+    BEGINS(AT3, "MULTI\r\nSET a:1 x\r\nSET b:1 x\r\nEXEC", "OK QUEUED " NO_KEY " -EXECABORT");
+    ASK(AT3, "SELECT 2\r\nEVAL \"return {redis.acl_check_cmd('GET', 'in'), redis.acl_check_cmd('GET', 'a:1')}\" 0",
+        "OK 1 nil");
+    ASK(AT1, "ACL SETUSER app db=0", "OK");
+    BEGINS(AT3, "DBSIZE", "-NOPERM No permissions to access database");
+    BEGINS(AT3, "SELECT 0\r\nGET a:1\r\nGET s:in", "OK nil -NOPERM No permissions to access database");
+}
+
+static sk_ns time_of(talk *t, int who, const char *line, const char *reply)
+{
+    sk_ns before = t->g.now;
+    ASK(who, line, reply);
+    return t->g.now - before;
+}
+
+// By the simulated clock: a turn is a millisecond.
+static void A10_guessing_is_slow_and_holds_nobody_up(void **state)
+{
+    talk *t = with_app(state);
+    sk_ns wrong = time_of(t, AT3, "AUTH app guess", WRONG);
+    assert_int_equal(time_of(t, AT3, "AUTH nobody guess", WRONG), wrong);
+    assert_true(time_of(t, AT3, "AUTH app secret", "OK") < wrong);
+    talk_send(t, AT3, "AUTH app guess");
+    ASK(ALSO3, "PING", "PONG");
+    assert_string_equal(talk_heard(t, AT3), "");
+    assert_string_equal(talk_answer(t, AT3), WRONG);
+    for (int i = 0; i < 8; i++) { // hanging up at once saves nothing
+        talk_run(t, 1001);
+        talk_send(t, AT3, "AUTH app guess");
+        talk_hang_up(t, AT3);
+        group_connect(&t->g, 3, &t->list[AT3]);
+    }
+    assert_true(time_of(t, AT3, "AUTH app guess", WRONG) >= SK_S);
+    talk_hang_up(t, ALSO3);
+    connect_client(&t->g.nodes[3].w, &t->list[ALSO3], "10.0.0.77:1000");
+    assert_true(time_of(t, ALSO3, "AUTH app secret", "OK") < wrong);
+    assert_true(time_of(t, AT3, "AUTH app secret", "OK") > 900 * SK_MS);
+    ASK(AT1, "ACL SETUSER app >other <secret", "OK");
+    ASK(ALSO3, "AUTH app secret\r\nAUTH app other", WRONG " OK");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TALK_TEST(A05_a_request_under_way_is_checked_again),
+        TALK_TEST(a_change_does_not_disturb_what_is_still_allowed),
+        TALK_TEST(A05_a_node_with_old_users_neither_reads_nor_writes),
+        TALK_TEST(A05_replicas_refuse_a_leader_with_old_users),
+        TALK_TEST(changes_through_different_nodes_are_all_kept),
+        TALK_TEST(A05_a_demoted_admin_cannot_finish_a_change),
+        TALK_TEST(the_first_password_closes_every_node),
+        TALK_TEST(a_node_that_lost_its_users_is_not_open),
+        TALK_TEST(a_system_space_with_older_users_is_repaired),
+        TALK_TEST(W07_a_revocation_ends_waits_and_subscriptions),
+        TALK_TEST(A01_no_command_reaches_beyond_the_patterns),
+        TALK_TEST(A10_guessing_is_slow_and_holds_nobody_up),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
