@@ -23,6 +23,9 @@ groups:
       - alert: SkeinScrubFinding
         expr: increase(skein_scrub_findings_total[1d]) > 0
         annotations: {summary: "The scrub on {{ $labels.instance }} found a {{ $labels.finding }}."}
+      - alert: SkeinCertificateExpires
+        expr: skein_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        annotations: {summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 30 days."}
       - alert: SkeinFlashWear
         expr: skein_flash_life_seconds < 2 * 365 * 86400
         for: 6h

@@ -1,4 +1,5 @@
 """The HTTP port: routes, hostile requests, readiness, metrics and reports while nodes die, and `skein top`."""
+import itertools
 import json
 import socket
 import subprocess
@@ -114,6 +115,24 @@ def nodes_die(ground, ports, leader):
     wait_for("all report again", lambda: all(reports(port).values()))
 
 
+def logins(ground, port):
+    with ground.client(1, 30) as client:
+        client.call("ACL", "SETUSER", "monitor", "on", ">p:ä", "+node|metrics", "+node|report")
+        client.call("ACL", "SETUSER", "program", "on", ">p", "+@read")
+        client.call("ACL", "SETUSER", "default", ">admin")
+    wait_for("a login is needed", lambda: status(port, "/metrics") == 401)
+    for path in ("/metrics", "/report", "/events"):
+        expect([status(port, path, login=login) for login in (None, "program:p", "monitor:p:ä")], [401, 403, 200])
+    expect([status(port, path) for path in ("/", "/live", "/ready/meters")], [200] * 3)
+    expect(status(port, "/leader/default/2", "POST", "monitor:p:ä", {"X-Requested-With": "test"}), 403)
+    expect(status(port, "/metrics", headers={"Authorization": "Bearer x"}), 401)
+    with request(port, "/events", login="monitor:p:ä") as events, ground.client(1, 30) as client:
+        client.call("AUTH", "admin")
+        client.call("ACL", "DELUSER", "monitor")
+        check(len(list(itertools.islice(events, 10))) < 10, "events go on after their user is deleted")
+    expect(status(port, "/metrics", login="default:wrong"), 401)
+
+
 def is_loaded(pid):
     with open(f"/proc/{pid}/maps") as file:
         return "libmicrohttpd" in file.read()
@@ -131,6 +150,7 @@ def main():
         counts(ground, ports[leader], leader)
         handover(ground, ports, ground.leader())
         nodes_die(ground, ports, ground.leader())
+        logins(ground, ports[1])
 
 
 run(main)

@@ -19,7 +19,7 @@ EXPORTED = """uptime_in_seconds connected_clients blocked_clients memory_used_by
     net_input_bytes_total net_output_bytes_total db_keys db_keys_expiring expired_keys_total evicted_keys_total errors_total
     latency_percentiles_usec slowlog_length instance_info config_maxclients""".split()
 # These need TLS, or more uptime than this test has.
-OPTIONAL = re.compile("tls|flash_life")
+OPTIONAL = re.compile("certificate|flash_life")
 
 
 @contextlib.contextmanager

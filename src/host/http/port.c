@@ -149,7 +149,8 @@ static void route(http_connection *one)
     sk_host *host = one->port->host;
     one->port->requests++;
     sk_stream_expire(&one->stream, response_time_max, "its response took too long");
-    sk_http_route_find(&one->route, &one->exchange.request, host->node, one->port->hosts);
+    // With TLS, the browser has checked the name against our certificate.
+    sk_http_route_find(&one->route, &one->exchange.request, host->node, one->stream.tls ? NULL : one->port->hosts);
     if (host->stopping) fail(one, 503, sk_slice_text("this node is stopping\n"));
     else if (!one->route.command.size) respond(one, &one->route.response);
     else if ((one->client = sk_node_client_open(host->node, one, one->address))) ask(one, one->route.login.size);
@@ -183,7 +184,7 @@ static void work(http_connection *one)
 {
     sk_host *host = one->port->host;
     if (one->stage == READING) take_head(one);
-    else if (one->stage == LOGGING_IN || one->stage == ASKING) take_reply(one);
+    else if (one->stage == LOGGING_IN || one->stage == ASKING || one->stage == PAUSED) take_reply(one);
     else if (one->stage == SENDING && !one->out.size) conclude(one);
     if (one->stream.ended && (one->stage == READING || one->streaming)) sk_stream_cut(&one->stream, "it has gone");
     if (!one->client || !one->unsent.size) return;

@@ -63,14 +63,15 @@ static void set_command(sk_http_route *route, const sk_http_request *request, si
     sk_buffer_deinit(&text);
 }
 
-// Of one space or, if `name` is NULL, of all. The answer needs no login, so it names no spaces.
+// Of one space or, if `name` is NULL, of all whose data this node holds. The answer needs no login, so it names no
+// spaces.
 static void route_ready(sk_http_route *route, sk_node *node, const char *name)
 {
     bool found = false;
     const char *why = NULL;
     for (size_t i = 0; !why && i < sk_node_space_count(node); i++) {
         sk_space_facts facts = sk_node_space_facts(node, i, false);
-        if (name && strcmp(name, facts.name) != 0) continue;
+        if (name ? strcmp(name, facts.name) != 0 : facts.status.role == SK_ROLE_WITNESS) continue;
         found = true;
         why = facts.why_not;
     }

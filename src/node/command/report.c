@@ -47,7 +47,7 @@ static void write_space(sk_node *node, size_t index, sk_buffer *out)
     sk_json_text(out, "protocol", facts.protocol);
     sk_json_flag(out, "writable", facts.serving);
     sk_json_flag(out, "readable", facts.readable);
-    if (facts.why_not) sk_json_text(out, "why_not", facts.why_not);
+    if (facts.why_not && facts.status.role != SK_ROLE_WITNESS) sk_json_text(out, "why_not", facts.why_not);
     sk_json_number(out, "keys", facts.keys);
     sk_json_number(out, "bytes", facts.bytes);
     sk_json_number(out, "bytes_max", sk_memory_limit_of(space));

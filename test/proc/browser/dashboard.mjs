@@ -70,8 +70,31 @@ async function ownNodeRestarts() {
   await shows("h1", "All is well");
 }
 
+async function logIn(password) {
+  await page.getByLabel("Password").fill(password);
+  await page.keyboard.press("Enter");
+}
+
+async function handover() {
+  assert.equal(await page.locator("select").count(), 0);
+  const leads = Number(await page.locator("#links .leads").textContent()), next = (leads % 3) + 1;
+  call(leads, "ACL", "SETUSER", "default", ">sésame");
+  await open(leads);
+  await shows("h1", "Log in");
+  await logIn("wrong");
+  await shows("#verdict", "Invalid username-password");
+  await page.screenshot({ path: `${screenshots}/login.png` });
+  await logIn("sésame");
+  await shows("h1", "All is well");
+  await page.getByLabel("Hand over default").selectOption(String(next));
+  await shows("#spaces", new RegExp(`Node ${next} has led[^.]*\\. Handed over by node ${leads}`));
+  await page.screenshot({ path: `${screenshots}/handover.png`, fullPage: true });
+  await page.getByText("Log out").click();
+  await shows("h1", "Log in");
+}
+
 try {
-  for (const scene of [healthy, deadLeader, minority, ownNodeRestarts]) await scene();
+  for (const scene of [healthy, deadLeader, minority, ownNodeRestarts, handover]) await scene();
   assert.deepEqual(problems, []);
 } catch (error) {
   console.log(await page.innerText("body"), problems);
