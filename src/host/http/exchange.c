@@ -2,6 +2,7 @@
 
 #include <dlfcn.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <unistd.h>
 #include "base/alloc.h"
 #include "net/socket.h"
@@ -16,13 +17,14 @@ typedef int mhd_handler(void *, mhd_connection *, const char *, const char *, co
 typedef ssize_t mhd_reader(void *, uint64_t, char *, size_t);
 
 enum { NO_LISTEN_SOCKET = 256, USE_EPOLL = 512, ALLOW_SUSPEND = 8192 | 1024, NO_DATE = 128 };
-enum { OPTION_END = 0, OPTION_STRICT = 29, KIND_HEADER = 1, MUST_COPY = 2, READER_FAILED = -2 };
+enum { OPTION_END = 0, OPTION_STRICT = 29, KIND_HEADER = 1, MUST_COPY = 2, INFO_EPOLL_FD = 3, READER_FAILED = -2 };
 
 #define SYMBOLS(X)                                                                                     \
     X(start_daemon, mhd_daemon *, (unsigned, uint16_t, void *, void *, mhd_handler *, void *, ...))    \
     X(stop_daemon, void, (mhd_daemon *))                                                               \
     X(run, int, (mhd_daemon *))                                                                        \
     X(get_timeout, int, (mhd_daemon *, unsigned long long *))                                          \
+    X(get_daemon_info, const int *, (mhd_daemon *, int, ...))                                          \
     X(add_connection, int, (mhd_daemon *, int, const struct sockaddr *, socklen_t))                    \
     X(suspend_connection, void, (mhd_connection *))                                                    \
     X(resume_connection, void, (mhd_connection *))                                                     \
@@ -147,6 +149,14 @@ static bool take_output(sk_http_exchange *exchange)
     return exchange->out->size > before;
 }
 
+static bool has_work(sk_http_library *library)
+{
+    unsigned long long timeout_ms;
+    if (library->get_timeout(library->daemon, &timeout_ms) && timeout_ms == 0) return true;
+    struct pollfd events = {.fd = *library->get_daemon_info(library->daemon, INFO_EPOLL_FD), .events = POLLIN};
+    return poll(&events, 1, 0) != 0;
+}
+
 static void run(sk_http_exchange *exchange)
 {
     sk_http_library *library = exchange->library;
@@ -155,9 +165,8 @@ static void run(sk_http_exchange *exchange)
     exchange->suspended = false;
     for (int idle = 0; idle < IDLE_RUNS_MAX; idle++) {
         library->run(library->daemon);
-        unsigned long long timeout_ms;
         if (take_output(exchange)) idle = 0;
-        else if (!library->get_timeout(library->daemon, &timeout_ms) || timeout_ms) break;
+        else if (!has_work(library)) break;
     }
     library->current = NULL;
 }
