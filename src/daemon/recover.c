@@ -14,6 +14,7 @@
 #include "daemon/found.h"
 #include "daemon/identity_copy.h"
 #include "daemon/node_config.h"
+#include "host/audit_log.h"
 #include "host/clock.h"
 #include "host/disk.h"
 #include "node/backup/restore.h"
@@ -156,6 +157,13 @@ static void record_event(recovery *job, const char *event)
     sk_found_format(&job->restore.cluster, now);
     snprintf(what, sizeof what, "old_cluster=%s cluster=%s node=%u", old, now, job->restore.node);
     sk_log(job->log, SK_LOG_WARN, "msg=\"%s: this directory is now a new cluster\" %s", event, what);
+    const sk_settings *settings = &job->options->settings;
+    if (!settings->audit_size_max) return;
+    // The node's own limit is not known here, and a smaller one would rotate its records away.
+    sk_audit_log *audit = sk_audit_log_open(settings->dir, job->restore.node, UINT64_MAX, job->log);
+    sk_audit_sink *sink = sk_audit_log_sink(audit);
+    sink->write(sink, &(sk_audit_event){.event = event, .what = what, .outcome = "ok"});
+    sk_audit_log_close(audit, 60 * SK_S);
 }
 
 static int found_cluster(recovery *job, const char *path, const char *event)
@@ -223,6 +231,7 @@ static int back_up_directory(recovery *job, const char *path)
     int error = sk_identity_load(disk, &identity);
     if (error)
         return FAIL(SK_EXIT_CONFIG, "the identity file in %s cannot be used: %s", settings->dir, sk_error_text(error));
+    if (identity.witness) return FAIL(SK_EXIT_FAILED, "%s is a witness, and has no data", settings->dir);
     sk_identity_load_stop(disk, &identity);
     sk_node_config config;
     sk_settings_node_config(settings, &config);
@@ -232,10 +241,8 @@ static int back_up_directory(recovery *job, const char *path)
     char problem[SK_PROBLEM_MAX];
     if (sk_node_open(&node, &config, &identity, &host, disk, job->log, sk_clock_boot(), problem, sizeof problem))
         return FAIL(SK_EXIT_DISK, "%s", problem);
-    bool witness = node->members.self->role == SK_MEMBER_WITNESS;
-    if (!witness) sk_salvage(&node->engines, &job->disk, &job->text);
-    int status =
-        witness ? FAIL(SK_EXIT_FAILED, "%s is a witness, and has no data", settings->dir) : write_backup(node, path);
+    sk_salvage(&node->engines, &job->disk, &job->text);
+    int status = write_backup(node, path);
     sk_node_close(node);
     return status;
 }

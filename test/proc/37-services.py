@@ -13,7 +13,7 @@ PROGRAM = """#!/bin/sh
 cd {folder}
 exec 9> $SKEIN_SERVICE.running
 flock -n 9 || touch twice
-echo {number} $SKEIN_LOCK_TOKEN $$ "$1$SECRET" >> $SKEIN_SERVICE.starts
+echo {number} $SKEIN_LOCK_TOKEN $$ "$1$SKEIN_PASS" >> $SKEIN_SERVICE.starts
 case $1 in
 fail) exit 3 ;;
 mend) touch mended; exit 0 ;;
@@ -35,7 +35,8 @@ class Site(Nodes):
         os.chmod(file.name, 0o755)
         self.agents[number] = subprocess.Popen(
             [SKEIN, "agent", "--addr", self.address(number), "--programs", programs, "--state", state, "--name", f"m{number}",
-             "--labels", f"any,m{number}", "--alone-after", "0"], env={**os.environ, "SECRET": "leaked"}, start_new_session=True)
+             "--labels", f"any,m{number}", "--alone-after", "0", "--user", "agent"],
+            env={**os.environ, "SKEIN_PASS": "secret"}, start_new_session=True)
 
     def power_off(self, number):
         agent = self.agents.pop(number)
@@ -74,6 +75,8 @@ def refusals(site):
                       ["x", "COMMAND", "job", "STRATEGY", "restore"]):
             reply, = client.pipeline([("SERVICE", "REGISTER", *words)])
             check(isinstance(reply, RespError) and str(reply).startswith("ERR "), f"{words}: {reply}")
+        wait_for("a login", lambda: client.pipeline([("AUTH", "agent", "secret")]) == ["OK"], 60, 0.2)
+        check("NOPERM" in str(client.pipeline([("SERVICE", "REGISTER", "x", "COMMAND", "job")])), "an agent may register")
     check("no such service" in skein("service", "remove", "x", "--addr", site.address(1), code=1), "no reason")
 
 
@@ -154,6 +157,8 @@ def alone(site):
 def main():
     with Site() as site:
         try:
+            site.call(1, "ACL", "SETUSER", "agent", "on", ">secret", "~service:*",
+                      *"+service|list +service|fail +lock +renew +unlock +holders +node|profile".split())
             for number in (1, 2, 3):
                 site.start_agent(number)
                 site.call(number, "SERVICE", "LIST")

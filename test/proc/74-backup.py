@@ -12,9 +12,10 @@ from harness import Resp, check, expect, run, wait_for
 from nodes import Nodes, fields, skein
 
 WRITES = [("SET", "k", "v"), ("SET", "expiring", 1, "EX", 5000), ("ZADD", "z", 1, "a"), ("HSET", "r:h", "f", "v"),
-          ("SET", "big", os.urandom(300000)), ("SADD", "c:s", "a"), ("SET", "o:k", "v"), ("SERVICE", "REGISTER", "s", "COMMAND", "job")]
+          ("SET", "big", os.urandom(300000)), ("SADD", "c:s", "a"), ("SET", "o:k", "v"), ("SERVICE", "REGISTER", "s", "COMMAND", "job"),
+          ("ACL", "SETUSER", "reader", "on", ">secret", "+get", "~k")]
 READS = [("GET", "k"), ("EXISTS", "expiring"), ("ZRANGE", "z", 0, -1), ("HGETALL", "r:h"), ("GET", "big"), ("SMEMBERS", "c:s"),
-         ("GET", "o:k"), ("GET", "c:n"), ("GET", "o:n"), ("SERVICE", "LIST")]
+         ("GET", "o:k"), ("GET", "c:n"), ("GET", "o:n"), ("SERVICE", "LIST"), ("ACL", "LIST")]
 
 
 def states(site, number):
@@ -118,6 +119,7 @@ def recover(site, wanted):
     site.end(4)
     check("Nothing was recovered" in skein("recover", "--dir", site.path(4)), "no warning")
     check("NEW cluster" in skein("recover", "--dir", site.path(4), "--force"), "no warning")
+    check(any("recover" in open(path).read() for path in glob.glob(site.path(4, "audit/*"))), "it was not audited")
     for number in (2, 3, 4):  # the lost disks turn up again
         site.start(number)
     expect(site.call(4, "GET", "last"), b"acknowledged")
@@ -134,6 +136,12 @@ def recover_damaged(site):
     check("WARNING" in skein("recover", "--dir", site.path(2), "--force"), "damage was not reported")
     site.start(2)
     expect(site.pipeline(2, [("GET", "k"), ("GET", "last")]), [b"v", b"acknowledged"])
+    site.end(2)
+    shutil.rmtree(site.path(2, "snap"))
+    shutil.rmtree(site.path(2, "wal"))
+    check("WARNING" in skein("recover", "--dir", site.path(2), "--force"), "the loss was not reported")
+    site.start(2)
+    expect(site.pipeline(2, [("SET", "r:k", 1), ("ACL", "USERS")]), ["OK", [b"default", b"reader"]])
 
 
 def main():

@@ -20,6 +20,7 @@ static void write_cluster(const sk_spaces *spaces, sk_buffer *out)
     sk_write_u64(out, sk_wall_look(system->members).now_ms);
     sk_write_sized(out, sk_buffer_slice(&catalogue));
     sk_member_table_write(&system->members->table, out);
+    sk_buffer_append_slice(out, sk_buffer_slice(&spaces->cache.users));
     sk_buffer_deinit(&catalogue);
 }
 

@@ -1,7 +1,7 @@
 // Makes a backup (wire/backup.h) from this node's memory. All spaces are frozen in one instant, in O(1) each, and then
 // serialized as the reader asks for more. Nothing is written to the node's disk.
 //
-//   CLUSTER   cluster id, node u32, wall time in ms u64, the catalogue (sized), the member table
+//   CLUSTER   cluster id, node u32, wall time in ms u64, the catalogue (sized), the member table, the users
 //   SPACE     id, position and epoch as varints, then a snapshot's head without sessions and seats. By ascending id
 //   IMAGE*    pieces of that space's machine image
 #ifndef SK_NODE_BACKUP_EXPORT_H

@@ -12,6 +12,7 @@ typedef struct restore_job {
     sk_backup_reader reader;
     sk_identity identity;
     sk_catalogue catalogue;
+    sk_slice users;  // as the file `spaces` has them
     uint64_t id_min; // of the next space
     bool found_only;
 } restore_job;
@@ -51,7 +52,8 @@ static int read_cluster(restore_job *job)
     order->taken_ms = sk_read_u64(&fields);
     sk_slice catalogue = sk_read_sized(&fields);
     sk_member_table members;
-    if (!sk_member_table_read(&members, &fields) || !sk_reader_done(&fields)) return SK_ECORRUPT;
+    if (!sk_member_table_read(&members, &fields) || fields.bad) return SK_ECORRUPT;
+    job->users = sk_read_bytes(&fields, sk_reader_left(&fields));
     if (!sk_member_table_find(&members, order->node) || sk_catalogue_decode(&job->catalogue, catalogue))
         return SK_ECORRUPT;
     memcpy(order->old_cluster.bytes, cluster.data, cluster.size);
@@ -69,6 +71,7 @@ static int write_cluster(restore_job *job)
     int error = sk_catalogue_cache_load(&cache, disk, &job->identity);
     if (!error) {
         sk_catalogue_cache_learn(&cache, &job->catalogue);
+        if (job->users.size) sk_catalogue_cache_set_users(&cache, job->users);
         sk_catalogue_cache_write(&cache, 0);
         sk_serial_disk_drain(job->order->disk);
         error = cache.error;

@@ -53,7 +53,7 @@ void sk_node_run_backup_begin(sk_node_call *call)
     const sk_space *only = NULL;
     if (call->argc > 3) {
         sk_call_wrong_arity(call);
-    } else if (node->members.self->role == SK_MEMBER_WITNESS) {
+    } else if (node->env.identity.witness) {
         sk_reply_error(&call->reply, "ERR a witness has no data: ask another node");
     } else if (!holds_everything(&node->spaces)) {
         sk_reply_error(&call->reply, "LOADING this node has not loaded all data yet: ask another, or try again");

@@ -78,15 +78,30 @@ void sk_guard_monitor(const sk_node *node, const sk_client *client, const sk_req
 // ---- Audit ----
 
 // All admin commands are audited, except these: they change nothing, and tools repeat them.
-static const char *const unaudited[] = {"acl|dryrun",      "acl|users",      "client|list",    "client|no-evict",
-                                        "config|get",      "debug",          "latency|doctor", "latency|histogram",
-                                        "latency|history", "latency|latest", "module|list",    "scrub|status",
-                                        "service|list",    "slowlog|get",    "slowlog|len",    NULL};
+static const char *const unaudited[] = {
+    "acl|dryrun",  "acl|users",    "backup|next",    "backup|sync",       "client|list",     "client|no-evict",
+    "config|get",  "debug",        "latency|doctor", "latency|histogram", "latency|history", "latency|latest",
+    "module|list", "scrub|status", "service|list",   "slowlog|get",       "slowlog|len",     NULL};
 // Only these are recorded with their arguments.
-static const char *const with_arguments[] = {
-    "acl|deluser",    "acl|getuser", "acl|log",      "acl|setuser",  "client|kill", "client|unblock",
-    "config|set",     "node|demote", "node|profile", "node|promote", "node|remove", "node|transfer",
-    "service|remove", "space|alter", "space|create", "space|drop",   NULL};
+static const char *const with_arguments[] = {"acl|deluser",
+                                             "acl|getuser",
+                                             "acl|log",
+                                             "acl|setuser",
+                                             "client|kill",
+                                             "client|unblock",
+                                             "config|set",
+                                             "node|demote",
+                                             "node|profile",
+                                             "node|promote",
+                                             "node|remove",
+                                             "node|transfer",
+                                             "service|fail",
+                                             "service|register",
+                                             "service|remove",
+                                             "space|alter",
+                                             "space|create",
+                                             "space|drop",
+                                             NULL};
 
 // The part of an argument that cannot be a password. A word that is no rule may be one that lacks its ">".
 static size_t public_size(const sk_request *request, size_t at)
