@@ -31,6 +31,7 @@ static const preset_row rows[] = {
     {"receive-omission", false, SIM_FAILURE_RECEIVE_OMISSION, CLASS(RECEIVE_OMISSION)},
     {"byzantine", false, SIM_FAILURE_BYZANTINE, CLASS(CRASH)},
     {"unrecoverable", false, SIM_FAILURE_UNRECOVERABLE, CLASS(CRASH) | CLASS(STORAGE)},
+    {"brief", false, SIM_FAILURE_BRIEF, CLASS(CRASH)},
 };
 
 static const preset_row *find(const char *name, size_t size)

@@ -15,6 +15,7 @@
 //             churn                   the same, while members are added, removed, replaced, moved, promoted and demoted
 //             byzantine               a process may do anything; no protocol tolerates that yet
 //             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
+//             brief                   crash-recovery with one short, dense storm: many schedules of one workload
 //
 // A timing model alone means that no process fails; a failure model alone goes with partial synchrony.
 #ifndef SIM_CONFIG_PRESET_H
@@ -48,6 +49,7 @@ enum sim_preset_failure {
     SIM_FAILURE_UNRECOVERABLE,
     SIM_FAILURE_WITNESS,   // crash-recovery, and the last node is a witness
     SIM_FAILURE_TIE_BREAK, // crash-recovery of two nodes with the tie-break
+    SIM_FAILURE_BRIEF,
 };
 
 typedef struct sim_preset {

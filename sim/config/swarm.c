@@ -292,6 +292,34 @@ static void shape_churn(sim_swarm *swarm, sk_prng prng, const sim_swarm_options 
     swarm->idle = 0;
 }
 
+// The preset `brief`: one storm whose faults are short, so that clients get work done between them.
+static void shape_brief(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    if (!given->nodes) swarm->node_count = 3;
+    for (int i = 0; i < SIM_FAULT_END; i++) swarm->fault[i] &= sk_prng_chance(&prng, 1, 2);
+    for (int i = SIM_FAULT_CLIENT_COSTLY; i <= SIM_FAULT_CLIENT_UNFINISHED; i++) swarm->fault[i] = false;
+    swarm->fault[SIM_FAULT_KILL_LEADER] = true;
+    draw_network(swarm, sk_prng_split(&prng));
+    swarm->notice_max = swarm->redial_max = PICK_US(10000, 100000);
+    swarm->phase_count = 2;
+    swarm->phases[0] = (sim_swarm_phase){.length = SK_S};
+    swarm->phases[1] = (sim_swarm_phase){.length = 3 * SK_S, .storm = true};
+    swarm->fault_mean = PICK_US(200000, 400000);
+    swarm->fault_hold = PICK_US(50000, 300000, 500000);
+    swarm->timing.heartbeat_active = swarm->timing.heartbeat_idle = 100 * SK_MS;
+    swarm->segment_size = PICK(8192, 16384);
+    swarm->wal_size_max = 8 * swarm->segment_size;
+    if (swarm->limits.log_entries_max < 40) swarm->limits.log_entries_max = 40;
+    if (swarm->limits.log_bytes_max < 4000) swarm->limits.log_bytes_max = 4000;
+    swarm->client_count = 3;
+    swarm->pipeline_max = swarm->fault[SIM_FAULT_CLIENT_PIPELINE] ? 3 : 1;
+    swarm->think_mean = (swarm->pipeline_max + 1) * 20 * SK_MS;
+    swarm->operations_max = 200;
+    swarm->value_size_max = 100;
+    swarm->idle = 0;
+    swarm->outage = 10 * SK_MS;
+}
+
 // The preset `slow-catch-up`: steady small writes, frequent snapshots, and a log that may grow for a slow follower.
 static void shape_slow_catch_up(sim_swarm *swarm)
 {
@@ -336,6 +364,7 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     bool two = swarm->preset.failure == SIM_FAILURE_TIE_BREAK;
     if (two || swarm->preset.failure == SIM_FAILURE_WITNESS) shape_operator(swarm, sk_prng_split(&prng), given);
     if (two && !given->nodes) swarm->node_count = 2;
+    if (swarm->preset.failure == SIM_FAILURE_BRIEF) shape_brief(swarm, sk_prng_split(&prng), given);
     keep_promises(swarm);
     set_bounds(swarm);
 }

@@ -216,6 +216,7 @@ static void on_phase(sim_world *world, course *at)
 static bool may_hang(const sim_world *world)
 {
     if (world->swarm.voters_min) return false; // too few voters may be left
+    if (world->swarm.preset.failure == SIM_FAILURE_BRIEF) return false;
     bool ordered = !world->merging && !world->swarm.weights[SIM_WORKLOADS_OPERATOR];
     return world->computer_count > 2 && ordered && sim_checks_leader(world->checks) && world->swarm.seed % 4 == 0;
 }

@@ -60,8 +60,13 @@ class Replies:
             self.need(at + int(line) + 2)
             return at + int(line) + 2
         if kind in b"*~>%":
-            for _ in range(max(int(line), 0) * (2 if kind == b"%" else 1)):
-                at = self.end_of(at)
+            left = int(line) * (2 if kind == b"%" else 1)
+            while left > 0:
+                run = left >= families.RUN_LENGTH and families.NUMBER_RUN.match(self.buffer, at)
+                if run and (count := run[0].count(b"$")) <= left:
+                    at, left = run.end(), left - count
+                else:
+                    at, left = self.end_of(at), left - 1
         return at
 
     def next(self, likely=None):

@@ -2,18 +2,27 @@
 
 A family is a function that gives (weight, maker of a request) pairs. Replies of commands in UNORDERED are compared without order, those in RANDOM by their form.
 """
+import re
+
 MEMBERS = [b"a", b"b", b"c", b"", b"1", b"2", b"-7", b"01", b"10.5", b"x" * 65, b"\0\r\n", b"member:1", b"member:2", b"member:30"]
 UNORDERED = {b"smembers", b"hkeys", b"hvals", b"sscan", b"sinter", b"sunion", b"sdiff"}
 PAIRS = {b"hgetall", b"hscan", b"zscan"}
 RANDOM = {b"srandmember", b"zrandmember", b"hrandfield"}
 RANDOM_WRITES = {b"spop"}   # the state differs afterwards: it is set again
 NOISY = {b"hincrbyfloat"}   # Redis's long double: as incrbyfloat
+# Large collections hold small numbers, and parsing those one by one took half of the test's time.
+RUN_LENGTH = 8
+NUMBER_RUN = re.compile(rb"(?:\$(?:3\r\n\d\d\d|2\r\n\d\d|1\r\n\d)\r\n){%d,}" % RUN_LENGTH)
 
 
 def bulks(reply):
     """The bulk strings of an array (of arrays), in order."""
     out, at = [], 0
     while at < len(reply):
+        if run := NUMBER_RUN.match(reply, at):
+            out += run[0].split()[1::2]
+            at = run.end()
+            continue
         end = reply.index(b"\r\n", at)
         size = int(reply[at + 1:end]) if reply[at:at + 1] == b"$" else None
         at = end + 2
