@@ -30,6 +30,7 @@ import harness
 
 SERVE = os.path.join(harness.ROOT, os.environ.get("SKEIN_BUILD", "build-debug"), "test-unit-commands")
 BATCH = 40
+PROGRAM = 50000  # requests for one seed
 
 
 class Replies:
@@ -428,6 +429,19 @@ def run_random(connect, seed, count, resp, names, report):
     return bad
 
 
+def run_programs(connect, options, count, report):
+    """A long run takes consecutive seeds, so that a difference can be seen again in seconds."""
+    bad = 0
+    for seed, done in enumerate(range(0, count, PROGRAM), options.seed):
+        size = min(PROGRAM, count - done)
+        found = run_random(connect, seed, size * 2 // 3, 2, options.family, report)
+        found += run_random(connect, seed + 1000000, size // 3, 3, options.family, report)
+        if found or seed % 20 == 0:
+            print(f"--seed {seed} --count {size}: {found} differ", flush=True)
+        bad += found
+    return bad
+
+
 # ---- Framing: raw bytes to a new connection, everything that comes back ----
 
 FRAMES = [
@@ -564,8 +578,7 @@ def start_redis(folder):
 def run_parts(connect, options, count, report):
     parts = {"rows": lambda: run_rows(connect, report), "frames": lambda: run_frames(connect, report),
              "scan": lambda: run_scan(connect, options.seed, report),
-             "random": lambda: run_random(connect, options.seed, count * 2 // 3, 2, options.family, report) +
-             run_random(connect, options.seed + 1000000, count // 3, 3, options.family, report),
+             "random": lambda: run_programs(connect, options, count, report),
              "corners": lambda: corners.run_with_space(connect, encode, report)}
     bad = 0
     for name, part in parts.items():

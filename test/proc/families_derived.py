@@ -23,6 +23,8 @@ def bitmaps(m):
         width = r.choice([1, 8, 63, 64, r.randrange(66), r.randrange(66)])
         field = [r.choice([b"i%d", b"u%d"]) % width, offset()]
         value = b"%d" % (r.choice([1, -1]) * r.choice([0, 5, 2 ** width // 2, 2 ** width // 4, 2 ** 61]) - r.randrange(2))
+        if field[0] == b"i63":  # below this Redis's own check overflows, and SET saturates to the maximum
+            value = b"%d" % max(int(value), -2 ** 62)
         return r.choice([[b"get"] + field, [b"SET"] + field + [value], [b"incrby"] + field + [value],
                          [b"overflow", r.choice([b"wrap", b"SAT", b"fail"] * 5 + [b"x"])]])
 
