@@ -4,9 +4,16 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "host/clock.h"
+
 // The heap grows by this much at a time once it is large, so that most huge pages lie within it as a whole when they
 // are first touched. It is address space; memory is taken page by page.
 enum { GROWTH = 16 * 1024 * 1024, MAPPED_FROM = 4 * 1024 * 1024 };
+
+// A trim cannot be done in slices. Beyond this size it could take long enough to cause an election.
+enum { TRIMMED_SIZE_MIN = 32 * 1024 * 1024, TRIMMED_SIZE_MAX = 1024 * 1024 * 1024 };
+enum { BUSY_PERCENT = 10, IDLE_PERCENT = 2 }; // of one processor
+static const sk_ns sample_period = SK_S;
 
 void sk_heap_init(sk_heap *heap)
 {
@@ -24,10 +31,9 @@ static void grow_in_steps(void)
 #endif
 }
 
-void sk_heap_watch(sk_heap *heap)
+static void advise(sk_heap *heap, uintptr_t end)
 {
-    uintptr_t end = (uintptr_t)sbrk(0);
-    if (end == heap->advised || end - heap->start < SK_HEAP_PLAIN || end < heap->start) return;
+    if (end == heap->advised) return;
     if (!heap->advised) grow_in_steps();
     uintptr_t from = heap->start + SK_HEAP_PLAIN;
     if (heap->advised > from && heap->advised < end) from = heap->advised; // if it shrank in between, all anew
@@ -35,4 +41,40 @@ void sk_heap_watch(sk_heap *heap)
     // Advice: a kernel without huge pages goes on as it is.
     (void)madvise((void *)from, end - from, MADV_HUGEPAGE);
     heap->advised = end;
+}
+
+static void trim(sk_heap *heap, uintptr_t end)
+{
+    // Otherwise the kernel would fill the holes again, to make huge pages. Those that exist stay.
+    uintptr_t from = (heap->start + SK_HEAP_PLAIN) & ~(heap->page - 1);
+    (void)madvise((void *)from, end - from, MADV_NOHUGEPAGE);
+    heap->advised = 0;
+    heap->trimmed = true;
+#ifdef __GLIBC__
+    (void)malloc_trim(0);
+#endif
+}
+
+static void sample(sk_heap *heap, uintptr_t end, sk_ns now)
+{
+    sk_cpu_time time = sk_clock_cpu();
+    uint64_t percent = (time.user + time.system - heap->cpu) / ((now - heap->sampled_at) / 100);
+    heap->sampled_at = now;
+    heap->cpu = time.user + time.system;
+    if (percent >= BUSY_PERCENT) {
+        heap->was_busy = true;
+        heap->trimmed = false;
+    } else if (percent < IDLE_PERCENT && heap->was_busy) {
+        heap->was_busy = false;
+        if (end - heap->start >= TRIMMED_SIZE_MIN && end - heap->start <= TRIMMED_SIZE_MAX) trim(heap, end);
+    }
+}
+
+sk_ns sk_heap_watch(sk_heap *heap, sk_ns now)
+{
+    uintptr_t end = (uintptr_t)sbrk(0);
+    if (end < heap->start + SK_HEAP_PLAIN) return SK_NEVER;
+    if (now >= heap->sampled_at + sample_period) sample(heap, end, now);
+    if (!heap->trimmed) advise(heap, end);
+    return heap->was_busy ? heap->sampled_at + sample_period : SK_NEVER;
 }

@@ -2,10 +2,14 @@
 // We never fork, so huge pages cost no extra copying.
 //
 // A small node must not pay for it: the first SK_HEAP_PLAIN bytes of the heap stay on small pages.
+//
+// Writes during a snapshot copy the leaves they touch, so a burst can double the heap. malloc keeps those pages for the
+// next burst. They go back to the system once the node is idle.
 #ifndef SK_HOST_HEAP_H
 #define SK_HOST_HEAP_H
 
-#include <stdint.h>
+#include <stdbool.h>
+#include "base/time.h"
 
 #define SK_HEAP_PLAIN ((uintptr_t)4 * 1024 * 1024)
 
@@ -13,10 +17,14 @@ typedef struct sk_heap {
     uintptr_t start;
     uintptr_t advised; // the end of the range passed to madvise
     uintptr_t page;
+    sk_ns sampled_at, cpu; // when the processor time was last read, and what it was
+    bool was_busy;         // since the last trim
+    bool trimmed;          // and not busy since
 } sk_heap;
 
 void sk_heap_init(sk_heap *heap);
-// Advises huge pages for whatever the heap has grown by. Cheap enough to call every turn.
-void sk_heap_watch(sk_heap *heap);
+// Advises huge pages for whatever the heap has grown by, or trims it. Cheap enough to call every turn. Returns when it
+// must be called again, or SK_NEVER.
+sk_ns sk_heap_watch(sk_heap *heap, sk_ns now);
 
 #endif

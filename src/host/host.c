@@ -189,13 +189,15 @@ static void on_check(uv_check_t *handle)
     sk_streams_receive(&host->streams);
     sk_host_input(host);
     // Read the clock again: a lease must be checked with a time later than the requests it serves (R08).
-    sk_node_time(host->node, sk_clock_boot());
+    sk_ns now = sk_clock_boot();
+    sk_node_time(host->node, now);
     sk_ns next = sk_node_turn(host->node);
     host->timed = false;
     if (host->http.due) sk_http_port_turn(&host->http);
     if (host->exporter.tracer) sk_exporter_turn(&host->exporter);
     sk_streams_send(&host->streams);
-    sk_heap_watch(&host->heap);
+    sk_ns heap_next = sk_heap_watch(&host->heap, now);
+    if (heap_next < next) next = heap_next;
     if (host->watch && !host->watch(host->watch_context)) host->watch = NULL;
     if (!host->stopping && sk_node_is_removed(host->node)) sk_host_stop(host);
     if (host->stopping && !sk_node_is_draining(host->node)) sk_client_port_stop(&host->clients);
