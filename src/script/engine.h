@@ -23,12 +23,13 @@ struct sk_script_engine {
     sk_lua_allocate *allocate; // Lua's allocator, which ours wraps
     void *allocate_context;
     size_t held;
+    size_t largest;           // no string of this state is longer
     enum sk_script_over over; // once a limit is exceeded, every step raises an error
     // Of the run under way
     const sk_script_run *run;
     uint64_t steps;
-    int stride; // steps between checks of the limits
-    uint64_t looks;
+    int stride;                // steps between checks of the limits
+    uint64_t timed_at, period; // in steps: when the clock was last read, and how often it is
     int depth;
     bool compiled;
     bool loading; // a library
@@ -51,6 +52,8 @@ typedef struct sk_lua_entry {
 sk_script_engine *sk_script_engine_of(lua_State *lua);
 // Raises an error that cannot be caught when there are too many.
 void sk_script_charge(lua_State *lua, sk_script_engine *engine, uint64_t steps);
+// Charges for parsing all string arguments of the running function as numbers.
+void sk_script_charge_arguments(lua_State *lua);
 // Call before anything that may re-enter Lua. Returns the previous depth, which the caller or an error handler
 // restores.
 int sk_script_enter(lua_State *lua, sk_script_engine *engine);

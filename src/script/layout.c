@@ -138,6 +138,7 @@ static int run_pack(lua_State *lua)
     struct_layout in = {.lua = lua, .at = sk_lua.L_checklstring(lua, 1, NULL), .alignment = 1};
     sk_buffer *out = &engine->scratch;
     int argument = 2;
+    sk_script_charge_arguments(lua);
     sk_buffer_clear(out);
     sk_lua.pushnil(lua); // what is not there is nil
     while (*in.at) {

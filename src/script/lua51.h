@@ -71,6 +71,7 @@ typedef void sk_lua_hook(lua_State *lua, sk_lua_debug *where);
     X(toboolean, lua_toboolean, int, (lua_State *, int))                                                     \
     X(tolstring, lua_tolstring, const char *, (lua_State *, int, size_t *))                                  \
     X(objlen, lua_objlen, size_t, (lua_State *, int))                                                        \
+    X(iscfunction, lua_iscfunction, int, (lua_State *, int))                                                 \
     X(tocfunction, lua_tocfunction, sk_lua_function *, (lua_State *, int))                                   \
     X(touserdata, lua_touserdata, void *, (lua_State *, int))                                                \
     X(topointer, lua_topointer, const void *, (lua_State *, int))                                            \

@@ -262,6 +262,31 @@ static int run_randomseed(lua_State *lua)
     return 0;
 }
 
+// ---- Functions of any number of numbers ----
+
+// Upvalue: the original. The arguments are checked here, where an error still has the function's name.
+static int run_counted(lua_State *lua)
+{
+    int given = sk_lua.gettop(lua);
+    sk_script_charge_arguments(lua);
+    for (int at = 1; at == 1 || at <= given; at++) {
+        sk_lua.pushnumber(lua, sk_lua.L_checknumber(lua, at));
+        sk_lua.replace(lua, at);
+    }
+    sk_lua.pushvalue(lua, SK_LUA_UPVALUES - 1);
+    sk_lua.insert(lua, 1);
+    sk_lua.call(lua, given, 1);
+    return 1;
+}
+
+// Wraps a function of the table at the top, so that long strings among its arguments count.
+static void count_numbers(lua_State *lua, const char *name)
+{
+    sk_lua.getfield(lua, -1, name);
+    sk_lua.pushcclosure(lua, run_counted, 1);
+    sk_lua.setfield(lua, -2, name);
+}
+
 // ---- All of it ----
 
 void sk_script_register(lua_State *lua, const sk_lua_entry *entries, size_t count)
@@ -319,6 +344,16 @@ static void open_math(lua_State *lua)
     sk_script_register(lua, entries, 2);
     sk_lua.getfield(lua, -1, "fmod");
     sk_lua.setfield(lua, -2, "mod");
+    count_numbers(lua, "min");
+    count_numbers(lua, "max");
+}
+
+static void open_bit(lua_State *lua)
+{
+    sk_lua.getfield(lua, SK_LUA_GLOBALS, "bit");
+    count_numbers(lua, "band");
+    count_numbers(lua, "bor");
+    count_numbers(lua, "bxor");
 }
 
 // The table at the top becomes a global of the table below it.
@@ -382,7 +417,7 @@ void sk_script_open_globals(lua_State *lua, sk_script_engine *engine)
     add_library(lua, "table");
     open_math(lua);
     add_library(lua, "math");
-    sk_lua.getfield(lua, SK_LUA_GLOBALS, "bit");
+    open_bit(lua);
     add_library(lua, "bit");
     sk_script_open_json(lua);
     add_library(lua, "cjson");

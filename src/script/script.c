@@ -12,12 +12,12 @@ static const char functions[] = "functions";
 static const char source[] = "@user_script";
 
 enum {
-    STRIDE = 1000,
-    STRIDE_LONG = 100, // once there may be long strings
-    LONG_SIZE = 256 * 1024,
-    LOOKS_A_TIME = 32,          // between two questions for the time, as long as there are none
+    STRIDE = 1000,              // instructions between two calls of the hook, at most
+    PERIOD = 32 * 1000,         // steps between two readings of the clock, at most
+    PERIOD_BYTES = 128 << 20,   // an instruction may read a whole string: so many bytes between two readings
     STOPPING_SIZE = 256 * 1024, // memory for what still runs when it has ended
     KEPT_PARTS = 4,             // a state that holds more than 1/4 of what it may is not used again
+    LARGEST_KEPT = 512 * 1024,  // nor one in which later scripts would have to read the clock very often
     SCRATCH_KEPT = 64 * 1024,
     RUN_STEPS = 100, // a run that does nothing
 };
@@ -51,22 +51,36 @@ static void check_over(lua_State *lua, sk_script_engine *engine)
 void sk_script_charge(lua_State *lua, sk_script_engine *engine, uint64_t steps)
 {
     engine->steps += steps;
+    if (engine->steps - engine->timed_at >= engine->period) {
+        const sk_script_world *world = engine->run ? &engine->run->world : NULL;
+        engine->timed_at = engine->steps;
+        if (world && world->is_late && world->is_late(world->context)) set_over(engine, SK_SCRIPT_LATE);
+    }
     check_over(lua, engine);
+}
+
+void sk_script_charge_arguments(lua_State *lua)
+{
+    uint64_t size = 0;
+    for (int at = sk_lua.gettop(lua); at > 0; at--) {
+        if (sk_lua.type(lua, at) == SK_LUA_STRING) size += sk_lua.objlen(lua, at);
+    }
+    sk_script_charge(lua, sk_script_engine_of(lua), 1 + size / 4);
 }
 
 static void on_count(lua_State *lua, sk_lua_debug *where)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
-    const sk_script_world *world = engine->run ? &engine->run->world : NULL;
-    bool asks = engine->stride == STRIDE_LONG || ++engine->looks % LOOKS_A_TIME == 0;
-    if (asks && world && world->is_late && world->is_late(world->context)) set_over(engine, SK_SCRIPT_LATE);
     sk_script_charge(lua, engine, (uint64_t)engine->stride);
 }
 
-static void set_stride(sk_script_engine *engine, int stride)
+// The longer a string may be, the more often the clock is read.
+static void set_stride(sk_script_engine *engine)
 {
+    engine->period = engine->largest > PERIOD_BYTES / PERIOD ? 1 + PERIOD_BYTES / engine->largest : PERIOD;
+    int stride = engine->period < STRIDE ? (int)engine->period : STRIDE;
+    if (stride != engine->stride) sk_lua.sethook(engine->lua, on_count, SK_LUA_HOOK_COUNT, stride);
     engine->stride = stride;
-    sk_lua.sethook(engine->lua, on_count, SK_LUA_HOOK_COUNT, stride);
 }
 
 int sk_script_enter(lua_State *lua, sk_script_engine *engine)
@@ -99,7 +113,10 @@ static void *allocate(void *context, void *old, size_t old_size, size_t size)
 {
     sk_script_engine *engine = context;
     if (size > old_size) {
-        if (size > LONG_SIZE && engine->stride == STRIDE && !engine->over) set_stride(engine, STRIDE_LONG);
+        if (!old && size > engine->largest) { // strings are never resized
+            engine->largest = size;
+            if (engine->stride && !engine->over) set_stride(engine);
+        }
         size_t limit = engine->limits.memory_max + (engine->over ? STOPPING_SIZE : 0);
         engine->steps += (size - old_size) / SK_SCRIPT_BYTES_PER_STEP;
         if (engine->held > limit || size - old_size > limit - engine->held) {
@@ -121,6 +138,7 @@ static void close_state(sk_script_engine *engine)
     sk_lua.setallocf(engine->lua, engine->allocate, engine->allocate_context); // it gives back all at once
     sk_lua.close(engine->lua);
     engine->lua = NULL;
+    engine->largest = 0;
 }
 
 static int prepare(lua_State *lua)
@@ -331,7 +349,7 @@ static void run_within(sk_script_engine *engine, sk_lua_function *function, void
                        sk_buffer *out)
 {
     sk_reply reply = {.out = out, .resp = resp};
-    engine->steps = RUN_STEPS;
+    engine->steps = engine->timed_at = RUN_STEPS;
     engine->over = SK_SCRIPT_WITHIN;
     engine->depth = 0;
     engine->loading = false;
@@ -341,7 +359,7 @@ static void run_within(sk_script_engine *engine, sk_lua_function *function, void
         sk_reply_error(&reply, "ERR no memory for a script");
         return;
     }
-    set_stride(engine, STRIDE);
+    set_stride(engine);
     int status = sk_lua.cpcall(engine->lua, function, argument);
     engine->stride = 0;
     sk_lua.sethook(engine->lua, NULL, 0, 0);
@@ -357,7 +375,7 @@ static void run_within(sk_script_engine *engine, sk_lua_function *function, void
     sk_buffer_reset(&engine->scratch, SCRATCH_KEPT);
     sk_buffer_reset(&engine->joined, SCRATCH_KEPT);
     bool reusable = status == SK_LUA_OK && !engine->over && engine->held <= engine->limits.memory_max / KEPT_PARTS;
-    if (reusable) sk_lua.settop(engine->lua, 0);
+    if (reusable && engine->largest <= LARGEST_KEPT) sk_lua.settop(engine->lua, 0);
     else close_state(engine);
 }
 

@@ -58,6 +58,16 @@ static int is_less(lua_State *lua)
     return 1;
 }
 
+// An order that is a library function (the upvalue) runs no instruction that could be counted.
+static int is_less_by_library(lua_State *lua)
+{
+    sk_script_charge_arguments(lua);
+    sk_lua.pushvalue(lua, SK_LUA_UPVALUES - 1);
+    sk_lua.insert(lua, 1);
+    sk_lua.call(lua, 2, 1);
+    return 1;
+}
+
 static int run_sort(lua_State *lua)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
@@ -70,6 +80,8 @@ static int run_sort(lua_State *lua)
     if (sk_lua.type(lua, 2) == SK_LUA_NIL) {
         sk_lua.pushcclosure(lua, is_less, 0);
         sk_lua.replace(lua, 2);
+    } else if (sk_lua.iscfunction(lua, 2)) {
+        sk_lua.pushcclosure(lua, is_less_by_library, 1);
     }
     int depth = sk_script_enter(lua, engine);
     int given = engine->sort(lua);

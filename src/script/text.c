@@ -232,11 +232,26 @@ static int run_gsub(lua_State *lua)
     return 2;
 }
 
+static int run_char(lua_State *lua)
+{
+    sk_buffer *out = &sk_script_engine_of(lua)->scratch;
+    sk_script_charge_arguments(lua);
+    sk_buffer_clear(out);
+    for (int at = 1; at <= sk_lua.gettop(lua); at++) {
+        ptrdiff_t code = sk_lua.L_checkinteger(lua, at);
+        if (code < 0 || code > UINT8_MAX) return sk_lua.L_argerror(lua, at, "invalid value");
+        sk_buffer_append_byte(out, (uint8_t)code);
+    }
+    sk_lua.pushlstring(lua, out->size ? (const char *)out->data : "", out->size);
+    return 1;
+}
+
 // ---- LuaJIT's own, counted ----
 
 static int run_format(lua_State *lua)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
+    sk_script_charge_arguments(lua);
     int depth = sk_script_enter(lua, engine); // it may ask a __tostring
     int given = engine->format(lua);
     engine->depth = depth;
@@ -271,9 +286,9 @@ void sk_script_open_text(lua_State *lua, sk_script_engine *engine)
 {
     static const sk_lua_entry entries[] = {
         {"find", run_find}, {"match", run_match},   {"gmatch", run_gmatch}, {"gfind", run_gmatch},
-        {"gsub", run_gsub}, {"format", run_format}, {"rep", run_rep},
+        {"gsub", run_gsub}, {"format", run_format}, {"rep", run_rep},       {"char", run_char},
     };
-    static const char *const names[] = {"byte", "char", "len", "lower", "reverse", "sub", "upper"};
+    static const char *const names[] = {"byte", "len", "lower", "reverse", "sub", "upper"};
     sk_lua.getfield(lua, SK_LUA_GLOBALS, "string");
     engine->format = sk_script_behind(lua, "format");
     engine->repeat = sk_script_behind(lua, "rep");

@@ -94,11 +94,19 @@ static void endless_scripts_are_stopped(void **state)
     close_bench(&b);
 }
 
+#define DIGITS "local s, t = ('0'):rep(1e5), {} for i = 1, 1000 do t[i] = s end "
+
 // Each is one call of a C function, during which no hook runs.
 static void long_library_calls_are_counted(void **state)
 {
     static const char *const texts[] = {
         "local s, t = ('a'):rep(1e5), {} for i = 1, 1000 do t[i] = s end table.sort(t)",
+        DIGITS "table.sort(t, math.abs)",
+        DIGITS "return math.max(unpack(t))",
+        DIGITS "return bit.bxor(unpack(t))",
+        DIGITS "return string.char(unpack(t))",
+        DIGITS "return ('%d'):rep(1000):format(unpack(t))",
+        DIGITS "return struct.pack(('b'):rep(1000), unpack(t))",
         "return ('a'):rep(500):find('[' .. ('b'):rep(1e5) .. 'a]*')",
         "return ('a'):rep(500):find('%f[' .. ('b'):rep(1e5) .. ']')",
         "return ('a'):rep(500):find('(b*)' .. ('%1'):rep(1e4) .. 'c')",
@@ -131,6 +139,14 @@ static void late_scripts_are_stopped(void **state)
     sk_buffer_append_byte(&b.reply, 0);
     assert_string_equal((const char *)b.reply.data, "-ERR the script was stopped: it takes too long\r\n");
     assert_true(b.steps < 200000);
+    // The clock is also read within one call of a library.
+    asked = 0;
+    script =
+        script_world_run(&b.d, sk_slice_text("local t = 1 for i = 1, 30 do t = {t, t} end return cjson.encode(t)"));
+    script.world.is_late = is_late;
+    sk_buffer_clear(&b.reply);
+    sk_script_run_it(b.engine, &script, &b.steps, &b.reply);
+    assert_true(asked > 20 && b.steps < limits.steps_max / 2);
     gives(&b, "return 1", ":1\r\n");
     close_bench(&b);
 }
