@@ -43,8 +43,9 @@ static bool item_matches(sk_slice pattern, size_t at, uint8_t raw, bool fold, si
     return any || folded(pattern.data[at], fold) == byte;
 }
 
-bool sk_glob_match(sk_slice pattern, sk_slice text, bool fold)
+static enum sk_glob_result match(sk_slice pattern, sk_slice text, bool fold, size_t steps_max)
 {
+    if (pattern.size > steps_max) pattern.size = steps_max + 1; // the steps run out before this end matters
     size_t p = 0, t = 0;
     size_t star = SIZE_MAX,
            star_text = 0; // where pattern and text resume after the last star
@@ -54,18 +55,30 @@ bool sk_glob_match(sk_slice pattern, sk_slice text, bool fold)
         if (p < pattern.size && pattern.data[p] == '*') {
             star = next = ++p;
             star_text = t;
+            if (p == pattern.size) t = text.size;
         } else if (p < pattern.size && item_matches(pattern, p, text.data[t], fold, &next)) {
             steps += next - p; // a class is as many steps as it is long
             p = next;
             t++;
         } else {
-            if (star == SIZE_MAX) return false;
+            if (star == SIZE_MAX) return next > steps_max ? SK_GLOB_GAVE_UP : SK_GLOB_DIFFERS;
             steps += next - p;
             p = star;
             t = ++star_text;
         }
-        if (++steps > SK_GLOB_STEPS_MAX) return false;
+        if (++steps > steps_max) return SK_GLOB_GAVE_UP;
     }
     while (p < pattern.size && pattern.data[p] == '*') p++;
-    return p == pattern.size;
+    if (p > steps_max) return SK_GLOB_GAVE_UP;
+    return p == pattern.size ? SK_GLOB_MATCHES : SK_GLOB_DIFFERS;
+}
+
+bool sk_glob_match(sk_slice pattern, sk_slice text, bool fold)
+{
+    return match(pattern, text, fold, SK_GLOB_STEPS_MAX) == SK_GLOB_MATCHES;
+}
+
+enum sk_glob_result sk_glob_match_within(sk_slice pattern, sk_slice text, size_t steps_max)
+{
+    return match(pattern, text, false, steps_max);
 }

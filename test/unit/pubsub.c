@@ -100,6 +100,23 @@ static void a_slow_subscriber_is_cut_off_with_the_reason(void **state)
     COUNTS(AT2, "pubsub_slow_subscribers:1\r\npubsub_dropped_messages:1");
 }
 
+static void a_costly_pattern_is_cut_off_and_plain_ones_are_not(void **state)
+{
+    talk *t = *state;
+    talk_ask(t, ALSO2, "PSUBSCRIBE *aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa1");
+    talk_ask(t, AT2, "PSUBSCRIBE a* *z *aa1");
+    talk_run(t, 50);
+    char line[5000] = "PUBLISH ";
+    memset(line + 8, 'a', sizeof line - 8);
+    strcpy(line + sizeof line - 4, "z m");
+    ASK(AT1, line, "2");
+    talk_run(t, 5);
+    talk_begins(talk_heard(t, ALSO2), "-ERR this subscriber has a pattern that takes too long");
+    assert_null(t->list[ALSO2].client);
+    assert_non_null(strstr(talk_heard(t, AT2), "az m pmessage a* aa"));
+    assert_non_null(t->list[AT2].client);
+}
+
 static enum post keep_from_1_to_3(group *g, const letter *l)
 {
     return l->from == 1 && l->to == 3 ? POST_KEEP : POST_DELIVER;
@@ -187,6 +204,7 @@ int main(void)
         TALK_TEST(a_restart_does_not_repeat_messages),
         TALK_TEST(a_key_expires_once_for_each_subscriber),
         TALK_TEST(a_slow_subscriber_is_cut_off_with_the_reason),
+        TALK_TEST(a_costly_pattern_is_cut_off_and_plain_ones_are_not),
         TALK_TEST(crdt_messages_come_as_they_arrive),
         TALK_TEST(causal_messages_wait_for_earlier_ones_but_not_for_ever),
         TALK_TEST(causal_messages_wait_for_writes),

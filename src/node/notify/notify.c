@@ -52,6 +52,7 @@ static bool publish(sk_notifier *notifier, sk_client *client, sk_space *space, c
     } else if (space->protocol->mergeable || !sk_router_admit(notifier->router, client, request)) {
         return false;
     }
+    sk_quota_take(client, sk_subscribers_name_count(&notifier->subscribers, SK_ADVERT_PATTERN));
     if (slot >= client->slot_first)
         sk_client_slot(client, slot)->receivers = (uint32_t)sk_notifier_receivers(notifier, request);
     if (direct) sk_broadcast_publish(broadcast, client, slot, &message);

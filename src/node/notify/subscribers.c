@@ -1,5 +1,7 @@
 #include "node/notify/subscribers.h"
 
+#include <stdio.h>
+
 #include "base/alloc.h"
 #include "base/glob.h"
 #include "node/client/wait.h"
@@ -136,6 +138,22 @@ bool sk_subscriptions_are_allowed(const sk_client *client, const sk_user *user)
 static const uint8_t pattern_kind = SK_ADVERT_PATTERN;
 #define PATTERNS sk_slice_make(&pattern_kind, 1)
 
+static uint64_t name_count(const sk_tree *table, enum sk_advert_kind kind)
+{
+    uint8_t from = (uint8_t)kind, to = (uint8_t)(kind + 1);
+    return sk_tree_rank(table, sk_slice_make(&to, 1)) - sk_tree_rank(table, sk_slice_make(&from, 1));
+}
+
+// The steps that each of a node's patterns may take on this channel; 0 if it has none. Their sum grows with the number
+// of patterns plus the channel's size, not with the product.
+static size_t pattern_steps_max(const sk_tree *table, sk_slice channel)
+{
+    enum { EACH = 1024, SHARED = 64 * 1024, SHARED_PER_BYTE = 32 };
+    uint64_t count = name_count(table, SK_ADVERT_PATTERN), shared = SHARED + (uint64_t)channel.size * SHARED_PER_BYTE;
+    if (shared > SK_GLOB_STEPS_MAX) shared = SK_GLOB_STEPS_MAX;
+    return count ? EACH + (size_t)(shared / count) : 0;
+}
+
 uint64_t sk_subscribers_of(sk_subscribers *subscribers, enum sk_advert_kind kind, sk_slice name)
 {
     sk_topic topic = topic_of(subscribers, kind, name);
@@ -150,10 +168,12 @@ uint64_t sk_subscribers_reached(sk_subscribers *subscribers, const sk_notice *me
     if (message->kind == SK_NOTICE_SHARD_MESSAGE) return sk_subscribers_of(subscribers, SK_ADVERT_SHARD, message->name);
     uint64_t count = sk_subscribers_of(subscribers, SK_ADVERT_CHANNEL, message->name), number;
     for (size_t i = 0; i < subscribers->adverts->members->slot_end; i++) {
+        size_t steps = pattern_steps_max(&subscribers->adverts->tables[i], message->name);
+        if (!steps) continue;
         sk_tree_cursor cursor;
         sk_tree_seek(&cursor, &subscribers->adverts->tables[i], PATTERNS);
         for (sk_slice name; sk_adverts_next(&cursor, PATTERNS, &name, &number);) {
-            if (sk_glob_match(without_kind(name), message->name, false)) count += number;
+            if (sk_glob_match_within(without_kind(name), message->name, steps) == SK_GLOB_MATCHES) count += number;
         }
     }
     return count;
@@ -166,9 +186,7 @@ static uint64_t count_audience(sk_audience *audience, const sk_notice *message)
 
 uint64_t sk_subscribers_name_count(const sk_subscribers *subscribers, enum sk_advert_kind kind)
 {
-    const sk_tree *own = &subscribers->adverts->tables[0];
-    uint8_t from = (uint8_t)kind, to = (uint8_t)(kind + 1);
-    return sk_tree_rank(own, sk_slice_make(&to, 1)) - sk_tree_rank(own, sk_slice_make(&from, 1));
+    return name_count(&subscribers->adverts->tables[0], kind);
 }
 
 void sk_subscribers_init(sk_subscribers *subscribers, sk_clients *clients, sk_adverts *adverts)
@@ -186,18 +204,30 @@ void sk_subscribers_deinit(sk_subscribers *subscribers)
 
 // ---- Delivery ----
 
-// A slow subscriber never sees a gap: its messages end with an error, and so does its connection.
+// A subscriber never sees a gap: its messages end with an error, and so does its connection.
+static void cut_off(sk_subscribers *subscribers, sk_client *client, const char *why)
+{
+    if (client->closing) return;
+    char error[128];
+    snprintf(error, sizeof error, "-ERR this subscriber %s: later messages are lost\r\n", why);
+    sk_log(client->env->sink, SK_LOG_WARN, "msg=\"subscriber closed: it %s\" client=%s", why, client->address);
+    sk_client_push(client, sk_slice_text(error));
+    sk_client_close(client);
+    subscribers->cut_off++;
+}
+
+static void cut_off_all(sk_subscribers *subscribers, const sk_topic *pattern)
+{
+    for (sk_interest *at = NULL; (at = sk_interests_next(&subscribers->clients->interests, pattern, at));)
+        cut_off(subscribers, at->client, "has a pattern that takes too long to match");
+}
+
 static void push(sk_subscribers *subscribers, sk_client *client, sk_slice message)
 {
     size_t unread = client->out.size + client->held + client->pushes.size;
     bool crowded = unread && sk_clients_crowd(subscribers->clients);
-    if (!client->closing && (unread > UNREAD_MAX || unread > client->env->config.client_output_max / 2 || crowded)) {
-        sk_log(client->env->sink, SK_LOG_WARN, "msg=\"subscriber closed: it reads too slowly\" client=%s bytes=%zu",
-               client->address, unread);
-        sk_client_push(client, sk_slice_text("-ERR this subscriber reads too slowly: later messages are lost\r\n"));
-        sk_client_close(client);
-        subscribers->cut_off++;
-    }
+    if (unread > UNREAD_MAX || unread > client->env->config.client_output_max / 2 || crowded)
+        cut_off(subscribers, client, "reads too slowly");
     if (client->closing) subscribers->dropped++;
     else sk_client_push(client, message);
 }
@@ -227,10 +257,13 @@ void sk_subscribers_deliver(sk_subscribers *subscribers, const sk_notice *messag
     bool shard = message->kind == SK_NOTICE_SHARD_MESSAGE;
     sk_topic topic = topic_of(subscribers, shard ? SK_ADVERT_SHARD : SK_ADVERT_CHANNEL, message->name);
     push_to_all(subscribers, &topic, message);
-    if (shard) return;
+    size_t steps = shard ? 0 : pattern_steps_max(&subscribers->adverts->tables[0], message->name);
+    if (!steps) return;
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &subscribers->adverts->tables[0], PATTERNS);
     while (sk_adverts_next(&cursor, PATTERNS, &topic.name, NULL)) {
-        if (sk_glob_match(without_kind(topic.name), message->name, false)) push_to_all(subscribers, &topic, message);
+        enum sk_glob_result result = sk_glob_match_within(without_kind(topic.name), message->name, steps);
+        if (result == SK_GLOB_MATCHES) push_to_all(subscribers, &topic, message);
+        if (result == SK_GLOB_GAVE_UP) cut_off_all(subscribers, &topic);
     }
 }

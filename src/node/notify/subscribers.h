@@ -13,7 +13,7 @@ typedef struct sk_subscribers {
     sk_adverts *adverts;
     uint32_t events;                    // notify-keyspace-events
     sk_buffer name, push, key, channel; // scratch
-    uint64_t cut_off;                   // subscribers that were closed for not reading
+    uint64_t cut_off;                   // subscribers that were closed for not reading, or for a costly pattern
     uint64_t dropped;                   // messages that they did not get before their connection ended
 } sk_subscribers;
 
