@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/list.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/feed.h"
@@ -161,6 +162,12 @@ uint64_t sk_blocking_supply(sk_machine *machine, const sk_blocking *blocking, co
     return 0;
 }
 
+uint64_t sk_blocking_deadline(sk_machine *machine, sk_slice key)
+{
+    sk_value value;
+    return sk_keyspace_look(SK_CONTAINER(machine, sk_keyspace, machine), key, &value) ? value.meta : 0;
+}
+
 void sk_blocking_pin(sk_machine *machine, const sk_blocking *blocking, const sk_request *request, sk_buffer *out)
 {
     const sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
@@ -220,4 +227,37 @@ bool sk_blocking_undo(const sk_blocking *blocking, sk_slice reply, sk_buffer *ou
     if (popped) encode_undo(blocking, &value, out);
     sk_resp_value_deinit(&value);
     return popped;
+}
+
+// Replies the DUMP of what `undo` makes of an absent key.
+static void dump_undone(sk_machine *machine, sk_slice key, sk_slice undo, sk_buffer *reply)
+{
+    sk_command_context context = {.clock_ms = SK_CONTAINER(machine, sk_keyspace, machine)->clock_ms, .resp = 2};
+    sk_machine *fork = machine->ops->fork(machine);
+    sk_buffer command = {0};
+    sk_command_encode(&command, 2, (sk_slice[]){sk_slice_text("del"), key});
+    fork->ops->apply(fork, &context, sk_buffer_slice(&command), reply);
+    fork->ops->apply(fork, &context, undo, reply);
+    sk_buffer_clear(&command);
+    sk_buffer_clear(reply);
+    sk_command_encode(&command, 2, (sk_slice[]){sk_slice_text("dump"), key});
+    sk_machine_job *job = fork->ops->query(fork, &context, sk_buffer_slice(&command), reply);
+    SK_ASSERT(!job);
+    fork->ops->close(fork);
+    sk_buffer_deinit(&command);
+}
+
+bool sk_blocking_undo_with_ttl(sk_machine *machine, sk_slice key, sk_slice undo, uint64_t ttl_ms, sk_buffer *out)
+{
+    sk_buffer reply = {0};
+    sk_resp_value dump;
+    size_t used;
+    dump_undone(machine, key, undo, &reply);
+    bool dumped = sk_resp_value_parse(sk_buffer_slice(&reply), &dump, &used) == 1 && dump.type == SK_RESP_BULK;
+    char ttl[SK_NUMBER_SIZE_MAX + 1];
+    snprintf(ttl, sizeof ttl, "%" PRIu64, ttl_ms);
+    if (dumped) sk_command_encode(out, 4, (sk_slice[]){sk_slice_text("restore"), key, sk_slice_text(ttl), dump.text});
+    sk_resp_value_deinit(&dump);
+    sk_buffer_deinit(&reply);
+    return dumped;
 }

@@ -39,7 +39,11 @@ void sk_blocking_pin(sk_machine *machine, const sk_blocking *blocking, const sk_
 sk_slice sk_blocking_notice_name(sk_slice key);
 
 bool sk_blocking_is_nil(sk_slice reply);
+uint64_t sk_blocking_deadline(sk_machine *machine, sk_slice key); // on the space's clock; 0: none
 // Encodes the command that puts back what this reply took. False if nothing has left the key space.
 bool sk_blocking_undo(const sk_blocking *blocking, sk_slice reply, sk_buffer *out);
+// Encodes a RESTORE that creates the key as `undo` would, but with this time to live. Unlike a push and an EXPIRE, it
+// fails with BUSYKEY if somebody else has created the key meanwhile. False: the value is too large for that.
+bool sk_blocking_undo_with_ttl(sk_machine *machine, sk_slice key, sk_slice undo, uint64_t ttl_ms, sk_buffer *out);
 
 #endif

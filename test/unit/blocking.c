@@ -1,4 +1,6 @@
 // Blocking commands on three nodes.
+#include <stdlib.h>
+
 #include "test/support/talk.h"
 
 static void a_follower_is_woken_before_the_next_heartbeat(void **state)
@@ -83,6 +85,24 @@ static void what_was_popped_for_a_client_that_left_is_put_back(void **state)
     COUNTS(ALSO3, "blocking_pops_returned:1");
 }
 
+static void a_pop_that_is_put_back_keeps_the_time_to_live(void **state)
+{
+    talk *t = *state;
+    ASK(AT3, "RPUSH q a\r\nEXPIRE q 30\r\nRPUSH r b\r\nEXPIRE r 30\r\nLLEN r", "1 1 1 1 1");
+    t->g.post = lose_to_3;
+    talk_begins(talk_ask(t, AT3, "BLPOP none q 0.1"), "-UNKNOWN");
+    t->g.post = NULL;
+    talk_run(t, 3000);
+    t->g.post = lose_to_3;
+    talk_begins(talk_ask(t, AT3, "BLPOP r 0.1"), "-UNKNOWN");
+    ASK(AT1, "RPUSH r c", "1"); // a new key, which must not get the old one's deadline
+    t->g.post = NULL;
+    talk_run(t, 3000);
+    ASK(AT1, "LRANGE q 0 -1\r\nLRANGE r 0 -1\r\nTTL r", "a b c -1");
+    assert_in_range(atoi(talk_ask(t, AT1, "TTL q")), 1, 25);
+    COUNTS(ALSO3, "blocking_pops_returned:2");
+}
+
 static void a_pop_that_was_answered_unknown_is_put_back(void **state)
 {
     talk *t = *state;
@@ -133,6 +153,7 @@ int main(void)
         TALK_TEST(waits_outlive_the_leader),
         TALK_TEST(what_was_popped_for_a_client_that_left_is_put_back),
         TALK_TEST(a_pop_that_was_answered_unknown_is_put_back),
+        TALK_TEST(a_pop_that_is_put_back_keeps_the_time_to_live),
         TALK_TEST(a_snapshot_wakes_waiters),
         TALK_TEST(spaces_come_and_go),
     };

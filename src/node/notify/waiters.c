@@ -11,7 +11,8 @@ enum { KEYS_MAX = 1024, NAMES_SIZE_MAX = 128 * 1024, SCRATCH_KEPT = 16 * 1024 };
 static const sk_ns yield_max = 50 * SK_MS;
 static const uint64_t timeout_ms_max = (uint64_t)1 << 40; // 35 years; longer is for ever
 
-enum waiter_state { ASLEEP, CONFIRMING, TAKING, RETURNING }; // all but the first have their future under way
+// All but the first have their future under way. The last two put back a pop, with and without a time to live.
+enum waiter_state { ASLEEP, CONFIRMING, TAKING, RESTORING, RETURNING };
 
 typedef struct waiter {
     sk_wait wait; // wait.client is NULL once the client has gone, or has been answered
@@ -26,8 +27,10 @@ typedef struct waiter {
     uint64_t ticket;
     sk_ns yield_until; // 0: it does not yield
     sk_blocking blocking;
-    sk_buffer request; // as it came
-    sk_buffer derived; // XREAD: with its IDs pinned. RETURNING: the command that puts back
+    sk_buffer request;   // as it came
+    sk_buffer derived;   // XREAD: with its IDs pinned. RETURNING: the command that puts back
+    sk_buffer restore;   // RESTORING: the command
+    uint64_t *deadlines; // of its keys, as last seen before the pop; NULL: none had one
     size_t argc;
     sk_slice argv[]; // into `request`
 } waiter;
@@ -54,11 +57,21 @@ static bool is_error(sk_slice reply, const char *code)
     return sk_prefix_begins(sk_slice_text(code), reply);
 }
 
+static void note_deadlines(waiter *one, const sk_space *space)
+{
+    for (size_t i = 0; i < one->blocking.key_count; i++) {
+        uint64_t deadline = sk_blocking_deadline(space->machine, key_at(one, i));
+        if (deadline && !one->deadlines) one->deadlines = sk_alloc_zeroed(one->blocking.key_count * sizeof deadline);
+        if (one->deadlines) one->deadlines[i] = deadline;
+    }
+}
+
 static void submit(waiter *one, sk_space *space, enum waiter_state state)
 {
     one->state = state;
-    if (state == RETURNING) one->future.caller.user = SK_USER_NODE;
-    const sk_buffer *command = state == RETURNING ? &one->derived : &one->request;
+    if (state >= RESTORING) one->future.caller.user = SK_USER_NODE;
+    if (state == TAKING) note_deadlines(one, space);
+    const sk_buffer *command = state == TAKING ? &one->request : state == RESTORING ? &one->restore : &one->derived;
     sk_engine_submit_future(sk_engine_of(space), &one->future, one->resp, sk_buffer_slice(command));
 }
 
@@ -177,6 +190,8 @@ static void free_waiter(waiter *one)
     sk_buffer_deinit(&one->future.reply);
     sk_buffer_deinit(&one->request);
     sk_buffer_deinit(&one->derived);
+    sk_buffer_deinit(&one->restore);
+    sk_free(one->deadlines);
     sk_free(one);
 }
 
@@ -321,18 +336,42 @@ static void on_taken(waiter *one, sk_slice reply)
     else finish(one, reply);
 }
 
+// A pop that empties a key deletes its deadline too. False: there is none to bring back.
+static bool prepare_restore(waiter *one, const sk_space *space)
+{
+    sk_slice undo = sk_buffer_slice(&one->derived), argv[2];
+    sk_command_peek(undo, argv, 2);
+    sk_command_context now;
+    sk_space_context(space, one->resp, &now);
+    sk_buffer_clear(&one->restore);
+    for (size_t i = 0; one->deadlines && i < one->blocking.key_count; i++) {
+        if (!one->deadlines[i] || !sk_slice_equal(key_at(one, i), argv[1])) continue;
+        uint64_t ttl_ms = one->deadlines[i] > now.clock_ms ? one->deadlines[i] - now.clock_ms : 1;
+        return sk_blocking_undo_with_ttl(space->machine, argv[1], undo, ttl_ms, &one->restore);
+    }
+    return false;
+}
+
+// The next step in putting a pop back, after one that ended with this reply. ASLEEP: there is none.
+static enum waiter_state next_undo(waiter *one, const sk_space *space, enum waiter_state state, sk_slice reply)
+{
+    bool begins = state == TAKING ? sk_blocking_undo(&one->blocking, reply, &one->derived)
+                                  : state >= RESTORING && is_error(reply, "-CLUSTERDOWN");
+    if (begins) return prepare_restore(one, space) ? RESTORING : RETURNING;
+    return state == RESTORING && is_error(reply, "-") && !is_error(reply, "-UNKNOWN") ? RETURNING : ASLEEP;
+}
+
 // Its client has gone, or has been told UNKNOWN.
 static void on_abandoned(waiter *one, sk_space *space, enum waiter_state state, sk_slice reply)
 {
-    bool returns = state == TAKING ? sk_blocking_undo(&one->blocking, reply, &one->derived)
-                                   : state == RETURNING && is_error(reply, "-CLUSTERDOWN");
-    if (returns && space) {
-        submit(one, space, RETURNING);
+    enum waiter_state next = space ? next_undo(one, space, state, reply) : ASLEEP;
+    if (next != ASLEEP) {
+        submit(one, space, next);
         return;
     }
-    if (state == RETURNING && !is_error(reply, "-")) {
+    if (state >= RESTORING && !is_error(reply, "-")) {
         one->all->returned++;
-    } else if (state == RETURNING || is_error(reply, "-UNKNOWN")) {
+    } else if (state >= RESTORING || is_error(reply, "-UNKNOWN")) {
         char shown[128];
         one->all->lost++;
         sk_log(one->all->env->sink, SK_LOG_WARN,
