@@ -206,7 +206,7 @@ static bool collect(sk_machine *machine, size_t budget)
 static uint64_t weight_of_sources(const sk_keyspace *keyspace, const sk_command *command, size_t argc,
                                   const sk_slice *argv)
 {
-    bool searches = command->run == sk_run_lrem || command->run == sk_run_linsert;
+    bool searches = command->flags & SK_COMMAND_SEARCHES;
     uint64_t weight = 0;
     for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key);) {
         sk_value value;
