@@ -323,6 +323,8 @@ def same(request, ours, theirs):
         return ours == b":0\r\n" and number_of(theirs) is not None  # Redis's shared integers grow old in a long run
     if name.endswith(b"scan") and b"count" not in [word.lower() for word in request]:
         return ours[:4] == theirs[:4] == b"*2\r\n"  # whatever comes first
+    if name.endswith(b"scan") and request[-2].lower() == b"count" and re.fullmatch(rb"[1-9]\d?", request[-1]):
+        return ours[:4] == theirs[:4] == b"*2\r\n"  # likewise: a stray argument has become a small COUNT
     if name in (b"keys", b"scan"):
         return ours[:1] == theirs[:1] == b"*" and bulks(ours) == bulks(theirs)
     if name == b"randomkey":

@@ -1,5 +1,6 @@
 """Random requests for 10-differential.py of the commands that build on other types: bitmaps, HyperLogLog, geo and SORT."""
 import math
+import re
 
 from families import own, parse, some
 
@@ -138,11 +139,19 @@ def same_distances(a, b, stored):
     return a[-5:-4] == b[-5:-4] == b"." and abs(float(a) - float(b)) < 0.00011
 
 
+def registers(counter):
+    """A sparse HyperLogLog with each run of a value written out: five equal registers may be stored as 4 + 1 or as 1 + 4."""
+    if counter[4:5] != b"\1":
+        return counter[16:]
+    codes = re.findall(rb"[\x40-\x7f].|.", counter[16:], re.S)
+    return b"".join(bytes([code[0] & ~3]) * (code[0] % 4 + 1) if code[0] & 0x80 else code for code in codes)
+
+
 def same(request, ours, theirs):
     words = [word.lower() for word in request]
     a, b = parse(ours), parse(theirs)
     if words[0] == b"get" and all(isinstance(one, bytes) and one.startswith(b"HYLL") for one in (a, b)):
-        return a[:8] + a[16:] == b[:8] + b[16:]  # without the cached count
+        return a[:8] + registers(a) == b[:8] + registers(b)  # without the cached count
     if words[:2] == [b"zrange", b"distances"]:
         return same_distances(a, b, stored=True)
     if not words[0].startswith((b"georadius", b"geosearch", b"geodist")):

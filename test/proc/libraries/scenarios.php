@@ -51,8 +51,9 @@ case 'symfony-lock':
     need('Symfony/Component/Lock/autoload.php');
     $one = fn($node, $space = 0) => new Lock\Store\RedisStore(client($node, $space));
     $three = fn() => new Lock\Store\CombinedStore([$one(0, 2), $one(1, 3), $one(2, 4)], new Lock\Strategy\ConsensusStrategy());
-    foreach ([$one, $three] as $store) {
-        [$first, $second] = array_map(fn($node) => (new Lock\LockFactory($store($node)))->createLock('symfony-lock'), [0, 1]);
+    $same = fn() => new Lock\Store\CombinedStore([$one(0), $one(1), $one(2)], new Lock\Strategy\ConsensusStrategy());
+    foreach ([$one, $three, $same] as $i => $store) {
+        [$first, $second] = array_map(fn($node) => (new Lock\LockFactory($store($node)))->createLock("symfony-lock-$i"), [0, 1]);
         expect([$first->acquire(), $second->acquire()], [true, false]);
         $first->refresh();
         $first->release();
