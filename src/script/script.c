@@ -48,15 +48,21 @@ static void check_over(lua_State *lua, sk_script_engine *engine)
     sk_lua.error(lua);
 }
 
-void sk_script_charge(lua_State *lua, sk_script_engine *engine, uint64_t steps)
+// Reads the clock if that was last done `period` steps ago.
+static void charge(lua_State *lua, sk_script_engine *engine, uint64_t steps, uint64_t period)
 {
     engine->steps += steps;
-    if (engine->steps - engine->timed_at >= engine->period) {
+    if (engine->steps - engine->timed_at >= period) {
         const sk_script_world *world = engine->run ? &engine->run->world : NULL;
         engine->timed_at = engine->steps;
         if (world && world->is_late && world->is_late(world->context)) set_over(engine, SK_SCRIPT_LATE);
     }
     check_over(lua, engine);
+}
+
+void sk_script_charge(lua_State *lua, sk_script_engine *engine, uint64_t steps)
+{
+    charge(lua, engine, steps, PERIOD);
 }
 
 void sk_script_charge_arguments(lua_State *lua)
@@ -71,7 +77,7 @@ void sk_script_charge_arguments(lua_State *lua)
 static void on_count(lua_State *lua, sk_lua_debug *where)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
-    sk_script_charge(lua, engine, (uint64_t)engine->stride);
+    charge(lua, engine, (uint64_t)engine->stride, engine->period);
 }
 
 // The longer a string may be, the more often the clock is read.
