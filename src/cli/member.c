@@ -155,9 +155,16 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     }
     if (sk_cli_value(arguments, "--learner")) *next = "LEARNER";
     int code = call(session, words, false);
-    if (!code && bare) puts(secret);
-    else if (!code) print_join(session, secret);
-    return code;
+    if (!code) code = call(session, (const char *[]){"AUTHORITY", NULL}, false);
+    if (code) return code;
+    char token[sizeof secret + SK_TLS_FINGERPRINT_MAX];
+    const sk_resp_value *tls = session->reply->count == 2 ? session->reply->items : NULL;
+    if (tls) snprintf(token, sizeof token, "%s.%.*s", secret, (int)tls[0].text.size, (const char *)tls[0].text.data);
+    if (tls && !tls[1].integer)
+        fputs("skein member: this node cannot issue certificates: give --join the one that has tls/ca.key\n", stderr);
+    if (bare) puts(tls ? token : secret);
+    else print_join(session, tls ? token : secret);
+    return SK_EXIT_OK;
 }
 
 // ---- Changes ----

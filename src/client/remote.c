@@ -131,6 +131,11 @@ void sk_remote_deinit(sk_remote *remote)
     sk_buffer_deinit(&remote->out);
 }
 
+bool sk_remote_tls_failed(const sk_remote *remote)
+{
+    return remote->stream.tls_failed;
+}
+
 // Closes, remembers why, and hands the error through.
 static int fail(sk_remote *remote, int error, const char *format, ...) __attribute__((format(printf, 3, 4)));
 

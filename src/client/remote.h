@@ -79,6 +79,9 @@ void sk_remote_deinit(sk_remote *remote);
 // Forgets what was queued and not answered; `problem` stays. Fine when closed.
 void sk_remote_close(sk_remote *remote);
 
+// Whether the last error was one of TLS, which trying again is unlikely to mend.
+bool sk_remote_tls_failed(const sk_remote *remote);
+
 // ---- Non-blocking ----
 
 // Begins to connect without waiting (a host name is looked up synchronously; an address is not). Tries each address in

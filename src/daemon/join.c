@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "client/remote.h"
+#include "daemon/enrol.h"
 #include "host/clock.h"
 #include "net/address.h"
 #include "node/members/table.h"
@@ -69,36 +70,45 @@ static int error_of(const char *text)
                : SK_EINVAL;
 }
 
-// One attempt. Returns what sk_join does, or SK_ENOENT for a token that the member does not accept.
+// Returns what sk_join does, or SK_ENOENT for a token that the member does not accept.
+static int redeem(sk_enrolment *enrolment, sk_remote *remote, const sk_endpoint *member, const char *nonce,
+                  sk_ns deadline, sk_identity *out)
+{
+    const sk_settings *settings = enrolment->settings;
+    sk_tls_problem *why = &enrolment->problem;
+    const sk_resp_value *reply = NULL;
+    char address[SK_ADDRESS_SIZE_MAX];
+    first_address(settings, remote, address);
+    sk_slice argv[] = {
+        sk_slice_text("NODE"), sk_slice_text("JOIN"),  sk_slice_make(settings->token, strcspn(settings->token, ".")),
+        sk_slice_text(nonce),  sk_slice_text(address), sk_slice_text("WITNESS")};
+    if (sk_remote_call(remote, sizeof argv / sizeof *argv - !settings->witness, argv, deadline, &reply))
+        return SK_EBUSY;
+    if (reply->type == SK_RESP_FAILURE) return error_of(sk_log_escape(why->text, sizeof why->text, reply->text));
+    if (read_identity(reply, member, out))
+        return sk_enrolment_finish(enrolment, remote, deadline, nonce, out->node, address);
+    snprintf(why->text, sizeof why->text, "its answer is not that of a Skein node");
+    return SK_EINVAL;
+}
+
+// One attempt, with the same results.
 static int ask(const sk_settings *settings, const char *nonce, sk_ns deadline, sk_identity *out, char *why, size_t size)
 {
     sk_endpoint member;
     sk_remote remote;
-    const sk_resp_value *reply = NULL;
+    sk_enrolment enrolment;
     sk_remote_init(&remote);
-    int error = sk_endpoint_parse(settings->join, 0, &member);
-    if (!error) error = sk_remote_open(&remote, &member, deadline);
-    if (!error) {
-        char address[SK_ADDRESS_SIZE_MAX];
-        first_address(settings, &remote, address);
-        sk_slice argv[] = {sk_slice_text("NODE"),
-                           sk_slice_text("JOIN"),
-                           sk_slice_make(settings->token, strcspn(settings->token, ".")),
-                           sk_slice_text(nonce),
-                           sk_slice_text(address),
-                           sk_slice_text("WITNESS")};
-        error = sk_remote_call(&remote, sizeof argv / sizeof *argv - !settings->witness, argv, deadline, &reply);
-    }
-    if (error) {
-        snprintf(why, size, "%s (join needs a member's client port)", remote.problem);
-        error = SK_EBUSY;
-    } else if (reply->type == SK_RESP_FAILURE) {
-        error = error_of(sk_log_escape(why, size, reply->text));
-    } else if (!read_identity(reply, &member, out)) {
-        snprintf(why, size, "its answer is not that of a Skein node");
-        error = SK_EINVAL;
-    }
+    int error = sk_enrolment_init(&enrolment, settings);
+    if (!error) error = sk_endpoint_parse(settings->join, 0, &member);
+    member.credentials.tls = enrolment.tls;
+    if (!error && sk_remote_open(&remote, &member, deadline)) error = SK_EBUSY;
+    if (!error) error = sk_enrolment_check(&enrolment, &remote, deadline);
+    if (!error) error = redeem(&enrolment, &remote, &member, nonce, deadline, out);
+    if (*remote.problem) snprintf(why, size, "%s (join needs a member's client port)", remote.problem);
+    else snprintf(why, size, "%.299s", enrolment.problem.text);
+    if (error && sk_remote_tls_failed(&remote)) error = SK_EINVAL;
     sk_remote_deinit(&remote);
+    sk_enrolment_deinit(&enrolment);
     return error;
 }
 

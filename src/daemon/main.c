@@ -181,9 +181,22 @@ static int establish_identity(daemon_state *daemon)
     return complain(status_of(error), daemon->problem);
 }
 
+// Joins without starting, so that the token need not stay in the settings.
+static int run_init_by_joining(daemon_state *daemon)
+{
+    int status = open_directory(daemon, false);
+    if (!status) status = establish_identity(daemon);
+    if (status) return status;
+    sk_host_disk_close(daemon->disk);
+    sk_buffer text = {0};
+    sk_buffer_printf(&text, "%s belongs to node %u\n", daemon->options.settings.dir, daemon->identity.node);
+    return print_buffer(&text);
+}
+
 static int run_init(daemon_state *daemon)
 {
     const sk_settings *settings = &daemon->options.settings;
+    if (*settings->join) return run_init_by_joining(daemon);
     sk_identity identity;
     if (!*settings->peers) {
         return complain(

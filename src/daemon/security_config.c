@@ -8,7 +8,7 @@ bool sk_settings_tls_dir(const sk_settings *settings, char out[SK_TLS_PATH_MAX])
 {
     if (*settings->tls_dir) snprintf(out, SK_TLS_PATH_MAX, "%s", settings->tls_dir);
     else snprintf(out, SK_TLS_PATH_MAX, "%s/tls", settings->dir);
-    return *settings->tls_dir || sk_pki_has(settings->dir, "tls");
+    return *settings->tls_dir || strchr(settings->token, '.') || sk_pki_has(settings->dir, "tls");
 }
 
 sk_security_config sk_settings_security_config(const sk_settings *settings)

@@ -5,7 +5,8 @@
 #include "daemon/settings.h"
 #include "host/security.h"
 
-// Where the certificates are, or would go. Returns whether TLS is on: tls-dir is set, or dir holds a directory tls.
+// Where the certificates are, or would go. Returns whether TLS is on: tls-dir is set, dir holds a directory tls, or the
+// token names an authority.
 bool sk_settings_tls_dir(const sk_settings *settings, char out[SK_TLS_PATH_MAX]);
 sk_security_config sk_settings_security_config(const sk_settings *settings);
 

@@ -32,7 +32,9 @@ static void deny(sk_stream *stream, const char *code, const char *why)
 
 static void notice_login(sk_stream *stream)
 {
-    if (stream->limits) sk_stream_trust(stream);
+    const client_connection *one = connection_of(stream);
+    if (!stream->limits || !one->client) return;
+    if (sk_node_client_logged_in(one->client) || !sk_node_has_users(one->port->host->node)) sk_stream_trust(stream);
 }
 
 // ---- Stream callbacks ----
@@ -42,7 +44,7 @@ static void on_opened(sk_stream *stream)
     client_connection *one = connection_of(stream);
     sk_host *host = one->port->host;
     sk_host_input(host);
-    const char *why = sk_security_denies(&host->security, stream, SK_PORT_CLIENT, false);
+    const char *why = sk_security_denies(&host->security, stream, SK_PORT_CLIENT, sk_node_has_users(host->node));
     if (why) {
         deny(stream, "DENIED", why);
         return;
@@ -52,6 +54,8 @@ static void on_opened(sk_stream *stream)
         deny(stream, "ERR", TOO_MANY);
         return;
     }
+    sk_certificate shown = stream->tls ? sk_tls_other(stream->tls) : (sk_certificate){0};
+    if (*shown.name && !shown.node) sk_node_client_certified(host->node, one->client, shown.name);
     notice_login(stream);
 }
 

@@ -52,6 +52,12 @@ static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
     sk_security_describe(&host_of(interface)->security, out);
 }
 
+static bool face_certify(sk_node_host *interface, sk_node_id node, sk_slice public_key, sk_slice hosts,
+                         sk_buffer *certificate, sk_buffer *authorities)
+{
+    return sk_security_certify(&host_of(interface)->security, node, public_key, hosts, certificate, authorities);
+}
+
 static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
 {
     if (sk_http_port_owns(handle)) sk_http_port_output(handle, out);
@@ -114,6 +120,7 @@ static const sk_node_host_ops host_ops = {
     .peer_cut = face_peer_cut,
     .peer_measured = face_peer_measured,
     .tls_facts = face_tls_facts,
+    .certify = face_certify,
     .client_output = face_client_output,
     .client_close = face_client_close,
     .client_resume = face_client_resume,

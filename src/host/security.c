@@ -5,6 +5,7 @@
 #include "host/clock.h"
 #include "net/socket.h"
 #include "node/observe/metric.h"
+#include "tls/pki.h"
 
 enum { REVIEW_MS = 3600 * 1000, OTHER_HANDSHAKE_PERCENT = 10 };
 
@@ -26,6 +27,7 @@ static bool load(sk_security *security, sk_tls_problem *problem)
                       : !(security->tls = sk_tls_open(&config, problem)))
         return false;
     const sk_tls *tls = security->tls;
+    security->issues = sk_pki_has(dir, SK_TLS_AUTHORITY_KEY);
     int64_t now = (int64_t)(sk_clock_wall_us() / 1000000);
     sk_log(security->sink, SK_LOG_INFO, "msg=\"certificates loaded\" certificate=%s authority=%s days_left=%" PRId64,
            tls->own.fingerprint, tls->authority.fingerprint, (tls->own.not_after - now) / SK_TLS_DAY_S);
@@ -66,12 +68,33 @@ void sk_security_reload(sk_security *security)
     on_review(&security->review);
 }
 
+bool sk_security_certify(sk_security *security, sk_node_id node, sk_slice public_key, sk_slice hosts,
+                         sk_buffer *certificate, sk_buffer *authorities)
+{
+    sk_tls_problem problem;
+    sk_pki_bundle bundle = {0};
+    sk_buffer names = {0};
+    sk_buffer_append_slice(&bundle.public_key, public_key);
+    sk_buffer_append_slice(&names, hosts);
+    sk_buffer_append_byte(&names, 0);
+    sk_pki_subject subject = {.node = node, .hosts = (const char *)names.data, .days = SK_PKI_DAYS};
+    bool ok = sk_pki_sign(security->config.tls_dir, &subject, &bundle, &problem);
+    if (ok) sk_log(security->sink, SK_LOG_INFO, "msg=\"certificate issued\" node=%u hosts=%s", node, subject.hosts);
+    else sk_log(security->sink, SK_LOG_ERROR, "msg=\"no certificate issued\" node=%u why=\"%s\"", node, problem.text);
+    sk_buffer_append_slice(certificate, sk_buffer_slice(&bundle.certificate));
+    sk_buffer_append_slice(authorities, sk_buffer_slice(&bundle.authorities));
+    sk_buffer_deinit(&names);
+    sk_pki_bundle_deinit(&bundle);
+    return ok;
+}
+
 void sk_security_describe(const sk_security *security, sk_tls_facts *out)
 {
     const sk_tls *tls = security->tls;
     *out = (sk_tls_facts){0};
     if (!tls) return;
     *out = (sk_tls_facts){.on = true,
+                          .issues = security->issues,
                           .reload_failed = security->reload_failed,
                           .certificate_expires = tls->own.not_after,
                           .authority_expires = tls->authority.not_after,

@@ -26,7 +26,7 @@ typedef struct sk_security {
     sk_streams *streams;
     sk_log_sink *sink;
     sk_tls *tls; // NULL: off
-    bool reload_failed;
+    bool reload_failed, issues;
     uv_timer_t review;
     sk_budget budgets[SK_PORT_COUNT];
 } sk_security;
@@ -46,6 +46,9 @@ void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port po
 // For an opened stream of the client or HTTP port: NULL, or why it is not served and what to do about that.
 const char *sk_security_denies(sk_security *security, const sk_stream *stream, enum sk_port port, bool has_users);
 
+// The node's calls (node/env/host.h).
+bool sk_security_certify(sk_security *security, sk_node_id node, sk_slice public_key, sk_slice hosts,
+                         sk_buffer *certificate, sk_buffer *authorities);
 void sk_security_describe(const sk_security *security, sk_tls_facts *out);
 void sk_security_metrics(const sk_security *security, sk_buffer *out);
 

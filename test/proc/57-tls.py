@@ -10,7 +10,7 @@ import subprocess
 import warnings
 
 from harness import BUILD, cannot_run, check, expect, figure, run, wait_for
-from secure import Site, TlsResp, client_hello, connect, context, skein, until_closed, works
+from secure import Site, TlsResp, client_hello, connect, context, metric, skein, until_closed, works
 
 try:
     from cryptography import x509
@@ -152,7 +152,7 @@ def A02_only_nodes_are_peers(site, hello):
 
 def A07_old_versions_and_weak_suites(site, hello):
     pair, versions = site.path("2/tls/node"), ssl.TLSVersion
-    ports = {"client": (site.port(1), b"QUIT\r\n"), "peer": (site.peer_port(1), hello)}
+    ports = {"client": (site.port(1), b"QUIT\r\n"), "peer": (site.peer_port(1), hello), "HTTP": (site.http_port(1), b"GET /live HTTP/1.0\r\n\r\n")}
     good = client_hello(context(site.authorities))
     site.start(1)
     for name, (port, request) in ports.items():
@@ -238,6 +238,8 @@ def A03_a_bad_pair_keeps_the_old(site):
             load(good, b"certificate_refused", False)
         site.wait_log(1, "node.key does not belong to the certificate")
         load(pair(days=(-1, 29)), b"certificate_expiring", True)
+        expires = metric(watcher, 'skein_certificate_expiry_timestamp_seconds{certificate="node"}')
+        expect(round((expires - datetime.datetime.now().timestamp()) / 86400), 29)
         load(pair(days=(-1, 31)), b"certificate_expiring", False)
         load(good, b"certificate_refused", False)
     expect(site.stop(1), 0)

@@ -5,11 +5,11 @@ import shutil
 import ssl
 
 from harness import RespError, check, expect, figure, run, wait_for
-from secure import Site, TlsResp, connect, context, until_closed, works
+from secure import Site, TlsResp, connect, context, http_get, until_closed, works
 
 
 class Load:
-    """For each node, one connection that keeps writing, and new connections to every port. Any refusal is an exception."""
+    """For each node, one connection that keeps writing, and new connections to the client and HTTP ports. Any refusal is an exception."""
 
     def __init__(self, site):
         self.site, self.running = site, True
@@ -27,12 +27,13 @@ class Load:
                         keys = [f"{name}:{number}:{self.rounds[number]}:{i}" for i in range(20)]
                         for key, reply in zip(keys, client.pipeline([("SET", key, key) for key in keys])):
                             (self.errors if isinstance(reply, RespError) else self.acknowledged).append(key)
+                check("200 OK" in http_get(self.site.http_port(number), self.tls, "/live"), "HTTPS")
                 self.rounds[number] += 1
 
     def goes_on(self):
         before, count = dict(self.rounds), len(self.acknowledged)
         wait_for("the load goes on", lambda: any(thread.done() and thread.result() for thread in self.threads) or
-                 len(self.acknowledged) > count + 120 and all(self.rounds[n] > before[n] + 3 for n in before), 60)
+                 len(self.acknowledged) > count + 120 and all(self.rounds[n] > before[n] + 1 for n in before), 60)
 
     def __enter__(self):
         return self
@@ -63,7 +64,7 @@ def renew_nodes(site, load):
         reload(site, load, number)
         with open(site.path(f"{number}/tls/node.crt")) as file:
             wanted = ssl.PEM_cert_to_DER_cert(file.read())
-        for port in (site.port(number), site.peer_port(number)):
+        for port in (site.port(number), site.peer_port(number), site.http_port(number)):
             with connect(port, load.tls) as connection:
                 check(connection.getpeercert(True) == wanted, f"port {port} shows the old certificate")
 
@@ -94,7 +95,7 @@ def main():
             with site.client(number) as client:
                 wait_for("it serves", lambda: works(client, "GET", "x"))
                 check(client.call("MGET", "large", *load.acknowledged) == [large, *map(str.encode, load.acknowledged)], "writes were lost")
-        figure("rotation", f"{len(load.acknowledged)} writes acknowledged, none lost, {len(load.errors)} errors; {sum(load.rounds.values())} connections, none refused")
+        figure("rotation", f"{len(load.acknowledged)} writes acknowledged, none lost, {len(load.errors)} errors; {2 * sum(load.rounds.values())} connections, none refused")
 
 
 run(main)

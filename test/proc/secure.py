@@ -44,6 +44,16 @@ def until_closed(connection):
     return data
 
 
+def http_get(port, tls, path, source="127.0.0.1"):
+    connection = connect(port, tls, source)
+    connection.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+    return until_closed(connection).decode()
+
+
+def metric(client, name):
+    return next(float(line.split()[-1]) for line in client.call("NODE", "METRICS").decode().splitlines() if line.startswith(name))
+
+
 def client_hello(tls):
     out = ssl.MemoryBIO()
     try:
@@ -105,7 +115,8 @@ class Site:
         return self.path(f"{name}/client")
 
     def command(self, number, *settings):
-        words = [SKEIND, "--dir", self.path(number), "--port", self.port(number), "--peer-port", self.peer_port(number)]
+        words = [SKEIND, "--dir", self.path(number), "--port", self.port(number), "--peer-port", self.peer_port(number),
+                 "--http-port", self.http_port(number)]
         if len(self.numbers) > 1:
             words += ["--node", number, "--peers", ",".join(f"{n}@127.0.0.1:{self.peer_port(n)}" for n in self.numbers)]
         return [str(word) for word in (*words, *settings)]

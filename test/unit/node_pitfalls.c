@@ -144,6 +144,32 @@ static void D22_a_node_of_another_cluster_is_no_peer(void **state)
     group_close(&g);
 }
 
+// Its certificate is still valid, so it gets as far as the hello.
+static void A04_a_removed_node_cannot_list_itself_again(void **state)
+{
+    group g;
+    char why[200];
+    sk_hello hello;
+    group_prepare(&g, 3);
+    group_open(&g);
+    sk_node *judge = g.nodes[1].w.node;
+    sk_member_table forged = judge->members.table;
+    forged.version = 1000;
+    sk_buffer bytes = {0};
+    sk_member_table_write(&forged, &bytes);
+    sk_node_hello(g.nodes[3].w.node, &hello);
+    memcpy(hello.members, bytes.data, bytes.size);
+    hello.members_size = (uint16_t)bytes.size;
+    judge->members.table.removed[0] |= 1 << 3;
+    assert_int_equal(sk_node_peer_judge(judge, &hello, why, sizeof why), SK_EFOREIGN);
+    assert_int_not_equal(judge->members.table.version, 1000);
+    judge->members.table.removed[0] = 0; // a member is believed
+    assert_int_equal(sk_node_peer_judge(judge, &hello, why, sizeof why), 0);
+    assert_int_equal(judge->members.table.version, 1000);
+    sk_buffer_deinit(&bytes);
+    group_close(&g);
+}
+
 // A directory that was wiped and founded again, or put back from an old copy, says a boot that has been before.
 static void R18_an_older_life_is_no_peer(void **state)
 {
@@ -727,6 +753,7 @@ int main(void)
         cmocka_unit_test(D06_who_lost_a_part_of_its_log_has_no_vote),
         cmocka_unit_test(D06_a_mark_that_stays_is_taken_away_later),
         cmocka_unit_test(D22_a_node_of_another_cluster_is_no_peer),
+        cmocka_unit_test(A04_a_removed_node_cannot_list_itself_again),
         cmocka_unit_test(R18_an_older_life_is_no_peer),
         cmocka_unit_test(R18_a_copy_of_one_start_ago_is_another_life),
         cmocka_unit_test(R27_a_retry_after_a_failover_applies_once),

@@ -168,7 +168,8 @@ static void take_head(http_connection *one)
     case SK_HTTP_WHOLE: break;
     }
     sk_stream_trust(&one->stream); // from here on, this file's limits apply
-    const char *why = sk_security_denies(&port->host->security, &one->stream, SK_PORT_HTTP, false);
+    const char *why =
+        sk_security_denies(&port->host->security, &one->stream, SK_PORT_HTTP, sk_node_has_users(port->host->node));
     if (why) {
         refuse(one, "403 Forbidden", why);
         return;

@@ -206,7 +206,7 @@ static const sk_join_token *find_token(const sk_join_tokens *tokens, const sk_jo
     return NULL;
 }
 
-static sk_node_id joined_with(const sk_member_table *table, uint64_t nonce)
+sk_node_id sk_member_joined_with(const sk_member_table *table, uint64_t nonce)
 {
     for (uint32_t i = 0; nonce && i < table->count; i++) {
         if (table->list[i].nonce == nonce) return table->list[i].id;
@@ -219,7 +219,7 @@ const sk_join_token *sk_join_token_for(const sk_member_table *table, const sk_jo
 {
     const sk_join_token *token = find_token(tokens, &join->token);
     if (!token || !join->number || token->expires_ms <= join->now_ms) return NULL;
-    return token->uses || joined_with(table, join->number) ? token : NULL;
+    return token->uses || sk_member_joined_with(table, join->number) ? token : NULL;
 }
 
 static const char *on_token(member_draft *draft, const sk_member_change *change)
@@ -254,7 +254,7 @@ static const char *on_join(member_draft *draft, const sk_member_change *change)
 {
     const sk_join_token *token = sk_join_token_for(&draft->table, &draft->tokens, change);
     if (!token) return SK_ERR_JOIN_TOKEN;
-    if (joined_with(&draft->table, change->number)) return NULL;
+    if (sk_member_joined_with(&draft->table, change->number)) return NULL;
     enum sk_member_role role = token->learner ? SK_MEMBER_LEARNER : change->flag ? SK_MEMBER_WITNESS : SK_MEMBER_VOTER;
     sk_member_record *member = find(draft, token->replaces);
     if (member) role = member->role;
@@ -283,7 +283,7 @@ static void reply_joined(const sk_member_table *table, const sk_member_change *c
     sk_buffer bytes = {0};
     sk_member_table_write(table, &bytes);
     sk_reply_array(reply, 3);
-    sk_reply_integer(reply, joined_with(table, change->number));
+    sk_reply_integer(reply, sk_member_joined_with(table, change->number));
     sk_reply_bulk(reply, sk_slice_make(change->cluster.bytes, SK_CLUSTER_ID_SIZE));
     sk_reply_bulk(reply, sk_buffer_slice(&bytes));
     sk_buffer_deinit(&bytes);

@@ -64,6 +64,7 @@ void sk_member_change_write(const sk_member_change *change, const sk_member_tabl
 // of the tokens too, raises table->version.
 void sk_member_change_apply(sk_member_table *table, sk_join_tokens *tokens, sk_slice request, sk_buffer *reply);
 
+sk_node_id sk_member_joined_with(const sk_member_table *table, uint64_t nonce); // 0: none did
 // The token that admits this JOIN, or has admitted it before; NULL: none.
 const sk_join_token *sk_join_token_for(const sk_member_table *table, const sk_join_tokens *tokens,
                                        const sk_member_change *join);

@@ -119,6 +119,44 @@ void sk_node_run_node_join(sk_node_call *call)
         submit(call, &change);
 }
 
+// NODE AUTHORITY: nil without TLS, else the authority's fingerprint and whether this node issues certificates.
+void sk_node_run_node_authority(sk_node_call *call)
+{
+    sk_tls_facts tls = sk_node_host_tls(call->node->env.host);
+    if (!tls.on) {
+        sk_reply_null(&call->reply);
+        return;
+    }
+    sk_reply_array(&call->reply, 2);
+    sk_reply_text(&call->reply, tls.authority);
+    sk_reply_integer(&call->reply, tls.issues);
+}
+
+// NODE CERTIFY secret nonce public-key hosts. The certificate is for the member that joined with this secret and nonce.
+void sk_node_run_node_certify(sk_node_call *call)
+{
+    const sk_catalogue *known = &call->node->spaces.cache.known;
+    sk_node_host *host = call->node->env.host;
+    sk_member_change join = {.now_ms = sk_wall_look(&call->node->members).now_ms};
+    if (!read_secret(call, &join.token)) return;
+    if (!require(call, call->argv[3].size <= SECRET_SIZE_MAX, "ERR the nonce is too long")) return;
+    join.number = hash_nonce(&join.token, call->argv[3]);
+    sk_node_id id = sk_member_joined_with(&known->members, join.number);
+    if (!require(call, sk_join_token_for(&known->members, &known->tokens, &join) != NULL, SK_ERR_JOIN_TOKEN) ||
+        !require(call, id, "TRYAGAIN this node has not seen that join yet") ||
+        !require(call, sk_node_host_tls(host).issues, "ERR this node does not have the authority's key"))
+        return;
+    sk_buffer certificate = {0}, authorities = {0};
+    bool issued = host->ops->certify(host, id, call->argv[4], call->argv[5], &certificate, &authorities);
+    if (require(call, issued, "ERR no certificate was issued: this node's log says why")) {
+        sk_reply_array(&call->reply, 2);
+        sk_reply_bulk(&call->reply, sk_buffer_slice(&certificate));
+        sk_reply_bulk(&call->reply, sk_buffer_slice(&authorities));
+    }
+    sk_buffer_deinit(&certificate);
+    sk_buffer_deinit(&authorities);
+}
+
 // NODE REMOVE number [FORCE]
 void sk_node_run_node_remove(sk_node_call *call)
 {

@@ -11,6 +11,7 @@ typedef struct sk_node_host sk_node_host;
 typedef struct sk_tls_facts {
     bool on;
     bool reload_failed;                             // the last time; the certificates from before are in use
+    bool issues;                                    // it had the authority's key at the last reload
     int64_t certificate_expires, authority_expires; // seconds since 1970
     const char *authority;                          // its fingerprint
 } sk_tls_facts;
@@ -24,6 +25,10 @@ typedef struct sk_node_host_ops {
     void (*peer_send)(sk_node_host *host, sk_node_id peer, sk_slice frames);
     // NULL in a host without TLS: use sk_node_host_tls.
     void (*tls_facts)(sk_node_host *host, sk_tls_facts *out);
+    // Only if it `issues`. Appends a certificate for the node, and the trusted authorities. False: the log says why
+    // not.
+    bool (*certify)(sk_node_host *host, sk_node_id node, sk_slice public_key, sk_slice hosts, sk_buffer *certificate,
+                    sk_buffer *authorities);
     // Cuts the link. `why` is static text.
     void (*peer_cut)(sk_node_host *host, sk_node_id peer, const char *why);
     // The smoothed round trip to a linked peer, about once a second. May be NULL.

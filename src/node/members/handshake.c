@@ -24,6 +24,7 @@ bool sk_handshake_table(const sk_members *members, uint64_t founding, const sk_h
 {
     if (memcmp(hello->cluster, members->env->identity.cluster.bytes, sizeof hello->cluster) != 0) return false;
     if (founding && hello->founding != founding) return false;
+    if (sk_member_table_is_removed(&members->table, hello->node)) return false; // it could list itself again
     return sk_member_table_decode(out, sk_slice_make(hello->members, hello->members_size));
 }
 
