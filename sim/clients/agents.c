@@ -80,7 +80,7 @@ static void ask(sim_agents *agents, uint32_t index)
     sk_buffer bytes = {0};
     if (fresh) {
         sk_node_id to = (sk_node_id)sk_prng_between(&agents->prng, 1, agents->world->computer_count);
-        if (!sim_computer_up(&agents->world->computers[to]) || sim_swarm_is_witness(&agents->world->swarm, to)) return;
+        if (!sim_computer_up(&agents->world->computers[to]) || agents->world->computers[to].identity.witness) return;
         one->connection = sim_connection_open(agents->connections, agents->client, to);
         one->connection->agent = index + 1;
         sk_buffer_append_text(&bytes, "CLIENT REPLY SKIP\r\nHELLO 3\r\n");

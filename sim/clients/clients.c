@@ -162,7 +162,7 @@ static bool connect(sim_clients *clients, client *one)
 {
     sim_world *world = clients->world;
     sk_node_id to = one->preferred;
-    if (!sim_computer_up(&world->computers[to]) || sim_swarm_is_witness(&world->swarm, to)) {
+    if (!sim_computer_up(&world->computers[to]) || world->computers[to].identity.witness) {
         one->preferred = (sk_node_id)sk_prng_between(&clients->prng, 1, world->computer_count);
         return false;
     }
@@ -328,7 +328,7 @@ static void audit(sim_clients *clients, client *one)
     // Spread the reads over the nodes, since any of them may have lost keys with a dropped space.
     sk_node_id wanted = one->audited / 16 % clients->world->computer_count + 1;
     bool elsewhere = clients->keys.list[one->audited].kind == SIM_KEY_CHURN && one->connection->to != wanted;
-    if (elsewhere && !sim_swarm_is_witness(&clients->world->swarm, wanted) &&
+    if (elsewhere && !clients->world->computers[wanted].identity.witness &&
         sim_computer_running(&clients->world->computers[wanted])) {
         leave(clients, one, true);
         one->preferred = wanted;

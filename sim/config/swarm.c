@@ -214,7 +214,7 @@ static uint64_t churn_density(enum sim_fault fault)
     case SIM_CLASS_OPERATOR: return 50;
     case SIM_CLASS_WALL:
     case SIM_CLASS_LOSS: return 0;
-    case SIM_CLASS_STORAGE: return 4;
+    case SIM_CLASS_STORAGE: return fault == SIM_FAULT_DISK_ROT ? 1 : 4;
     default: return operator_density(fault) / 2;
     }
 }
@@ -287,8 +287,12 @@ static void shape_churn(sim_swarm *swarm, sk_prng prng, const sim_swarm_options 
     uint32_t nodes = (uint32_t)PICK(1, 2, 3, 3, 3, 3, 4, 4);
     if (!given->nodes) swarm->node_count = nodes;
     swarm->voters_min = sk_prng_chance(&prng, 2, 3) && swarm->node_count >= 3 ? 3 : 1;
-    swarm->fault_mean = PICK_US(150000, 300000, 500000);
+    swarm->phase_count = 2;
+    swarm->phases[0].length = swarm->mergeable ? 100 * SK_MS : 800 * SK_MS;
+    swarm->fault_mean = PICK_US(100000, 200000, 300000);
     swarm->think_mean *= 2;
+    if (swarm->seat_timeout > SK_S) swarm->seat_timeout = 200 * SK_MS;
+    swarm->outage = 10 * SK_MS;
     swarm->idle = 0;
 }
 

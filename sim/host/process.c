@@ -318,7 +318,9 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->turn_work_max = swarm->turn_work_max;
     config->clients_memory_max = SIM_GREEDY_MEMORY_MAX;
     config->reply_size_max = 2 << 20;
-    config->leadership.dwell = 0; // some stages demand that the leader stays
+    // Some stages of other presets demand that the leader stays.
+    config->leadership.dwell = swarm->voters_min ? SK_S : 0;
+    if (swarm->voters_min) config->leadership.voters_min = swarm->voters_min;
     config->seed = seed;
     snprintf(config->client_address, sizeof config->client_address, "10.0.0.%" PRIu32 ":6379", computer->id);
     memcpy(config->peer_address, computer->address, sizeof config->peer_address);

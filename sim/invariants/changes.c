@@ -7,11 +7,12 @@
 static bool follows_table(const sk_space *space, const sk_member_table *table)
 {
     if (space->protocol->mergeable || !space->protocol->configuration) return true;
+    if (space->status.role == SK_ROLE_WITNESS) return true; // it keeps no log
     sk_configuration now;
     space->protocol->configuration(space->replica, &now);
     for (size_t i = 0; i < now.count; i++) {
         const sk_member_record *member = sk_member_table_find(table, now.list[i].id);
-        if (!member || member->role != now.list[i].role) return false;
+        if (!member || sk_member_votes(member->role) != sk_member_votes(now.list[i].role)) return false;
     }
     return !now.joint && now.count == table->count;
 }

@@ -18,8 +18,8 @@ static void ask(sim_nemesis *nemesis)
     join->via = via->id;
     join->asked = nemesis->world->now;
     if (join->has_token)
-        sim_console_ask(via, console, "NODE JOIN %032u nonce %s", join->secret,
-                        nemesis->world->computers[join->id].address);
+        sim_console_ask(via, console, "NODE JOIN %032u nonce %s%s", join->secret,
+                        nemesis->world->computers[join->id].address, join->witness ? " WITNESS" : "");
     else
         sim_console_ask(via, console, "NODE TOKEN %032u ID %u%s%s", join->secret, join->id, replaces,
                         join->learner ? " LEARNER" : "");
@@ -38,6 +38,9 @@ void sim_join_begin(sim_nemesis *nemesis, sk_node_id id, sk_node_id replaces)
                                .replaces = replaces,
                                .secret = nemesis->join.secret + 1,
                                .learner = !replaces && sk_prng_chance(&nemesis->prng, 1, 5)};
+    bool may_witness = world->swarm.voters_min == 1 && !world->merging && !nemesis->join.learner;
+    nemesis->join.witness =
+        replaces ? world->computers[replaces].identity.witness : may_witness && sk_prng_chance(&nemesis->prng, 1, 4);
     ask(nemesis);
     sim_nemesis_mend_later(nemesis, SIM_FAULT_MEMBER_ADD, 0, 0, poll_pause);
 }
@@ -54,6 +57,7 @@ static void start(sim_nemesis *nemesis, const sk_resp_value *reply)
         return;
     }
     const sk_member_record *record = sk_member_table_find(&table, computer->id);
+    computer->identity.witness = nemesis->join.witness;
     if (record->released) world->computers[record->replaces].forced = true;
     if (sk_prng_chance(&nemesis->prng, 1, 16)) return; // the machine never comes
     sim_nemesis_wipe(nemesis, computer);

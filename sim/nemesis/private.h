@@ -24,7 +24,7 @@ typedef struct sim_nemesis_shelf {
 typedef struct sim_join {
     sk_node_id id; // 0: none
     sk_node_id replaces, via;
-    bool learner, has_token;
+    bool learner, witness, has_token;
     uint32_t secret, tries;
     sk_ns asked;
 } sim_join;

@@ -180,6 +180,15 @@ static void record_seen(sk_cluster *cluster)
     }
 }
 
+// The first change locks out older versions. Unless an operator asks for it, it waits until we have met every peer.
+static bool may_have_old_peers(const sk_members *members)
+{
+    for (size_t i = 0; !members->table.version && i < members->peer_count; i++) {
+        if (members->peers[i].feature_level < 2) return !members->env->identity.witness;
+    }
+    return false;
+}
+
 void sk_membership_turn(sk_cluster *cluster)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
@@ -187,6 +196,7 @@ void sk_membership_turn(sk_cluster *cluster)
     if (cluster->own_step_at <= cluster->env->now) cluster->own_step_at = SK_NEVER;
     if (!system->status.leader || !sk_space_is_seated(system) || cluster->members->removed || cluster->env->stopping)
         return;
+    if (may_have_old_peers(cluster->members)) return;
     record_seen(cluster);
     enum sk_member_verb verb = own_step(cluster, self);
     if (!verb || (verb == cluster->own_step && cluster->own_step_at != SK_NEVER)) return;
