@@ -287,6 +287,7 @@ static void shape_churn(sim_swarm *swarm, sk_prng prng, const sim_swarm_options 
     uint32_t nodes = (uint32_t)PICK(1, 2, 3, 3, 3, 3, 4, 4);
     if (!given->nodes) swarm->node_count = nodes;
     swarm->voters_min = sk_prng_chance(&prng, 2, 3) && swarm->node_count >= 3 ? 3 : 1;
+    swarm->fault[SIM_FAULT_MEMBER_AMBUSH] |= swarm->voters_min == 1 && swarm->node_count >= 3;
     swarm->phase_count = 2;
     swarm->phases[0].length = swarm->mergeable ? 100 * SK_MS : 800 * SK_MS;
     swarm->fault_mean = PICK_US(100000, 200000, 300000);

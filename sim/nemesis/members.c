@@ -12,9 +12,12 @@
 #include "sim/invariants/merging.h"
 #include "sim/nemesis/damage.h"
 
+// Orders of one moment go to the same node, so that they are likely to be committed together.
 static void order(sim_nemesis *nemesis, const char *verb, sk_node_id id, const char *more)
 {
-    sim_computer *via = &nemesis->world->computers[sim_nemesis_some(nemesis)];
+    if (nemesis->ordered_at != nemesis->world->now) nemesis->via = sim_nemesis_some(nemesis);
+    nemesis->ordered_at = nemesis->world->now;
+    sim_computer *via = &nemesis->world->computers[nemesis->via];
     size_t console = SIM_CONSOLE_JOIN + 1 + nemesis->orders++ % (SIM_CONSOLES - 1);
     sim_console_ask(via, &via->consoles[console], "NODE %s %u%s", verb, id, more);
 }
@@ -46,7 +49,8 @@ static void retire(sim_world *world, sim_computer *computer, bool lost)
 static bool replace(sim_nemesis *nemesis, sim_computer *old)
 {
     sim_world *world = nemesis->world;
-    bool dies = sim_nemesis_may_touch(world, old) && sk_prng_chance(&nemesis->prng, 1, 2);
+    bool dies =
+        sim_nemesis_is_founded(world) && sim_nemesis_may_touch(world, old) && sk_prng_chance(&nemesis->prng, 1, 2);
     bool same_number = dies && sk_prng_chance(&nemesis->prng, 1, 2);
     if (!same_number && (world->computer_count == world->computer_max || !give_up(world, old->id, 1))) return false;
     if (dies) {
@@ -111,7 +115,7 @@ bool sim_nemesis_strike_members(sim_nemesis *nemesis, enum sim_fault fault)
         return true;
     case SIM_FAULT_MEMBER_PROMOTE: return promote(nemesis);
     case SIM_FAULT_MEMBER_DEMOTE:
-        if (sk_prng_chance(prng, 1, 4)) (void)demote(nemesis, sim_nemesis_some(nemesis));
+        if (sk_prng_chance(prng, 1, 2)) (void)demote(nemesis, sim_nemesis_some(nemesis));
         return demote(nemesis, id);
     case SIM_FAULT_MEMBER_MOVE: return move(nemesis, id);
     case SIM_FAULT_MEMBER_TRANSFER:
@@ -160,7 +164,8 @@ static void watch_voters(sim_nemesis *nemesis, const sim_computer *computer)
     uint64_t now = (uint64_t)version << 32 | voters, before = nemesis->voters[computer->id];
     nemesis->voters[computer->id] = now;
     if (now == before || !nemesis->storm || space.protocol->status(space.replica).role != SK_ROLE_LEADER) return;
-    if (sk_prng_chance(&nemesis->prng, voters != (uint32_t)before ? 3 : 1, 4)) ambush(nemesis, computer->id, voters);
+    bool large = version > (before >> 32) + 1 || voters != (uint32_t)before;
+    if (sk_prng_chance(&nemesis->prng, large ? 3 : 1, 4)) ambush(nemesis, computer->id, voters);
 }
 
 static void note_table(sim_world *world, const sk_member_table *table)

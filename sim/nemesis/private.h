@@ -49,6 +49,8 @@ struct sim_nemesis {
     sim_join join;
     sk_node_id mover; // the computer whose address changes; 0: none yet
     uint32_t orders;
+    sk_node_id via;                     // the node that got the last order,
+    sk_ns ordered_at;                   // and when
     uint64_t voters[SK_VOTERS_MAX + 1]; // by id: its table's version and its default space's voters, as last seen
     uint32_t ambushed;                  // the bit of the leader that was last cut off alone
 };
@@ -70,6 +72,7 @@ void sim_nemesis_flap(sim_nemesis *nemesis); // the flapping one goes on
 // The process dies, by power or not, and starts again later (not in a crash-stop run, where at most a minority dies).
 // False: it does not run, or may not die.
 bool sim_nemesis_kill(sim_nemesis *nemesis, sim_computer *computer, bool power);
+bool sim_nemesis_is_founded(const sim_world *world);
 // its wall clock may become wrong
 bool sim_nemesis_may_mislead(const sim_nemesis *nemesis, const sim_computer *computer);
 void sim_nemesis_forget_disk(sim_nemesis *nemesis); // a planted bug

@@ -32,7 +32,7 @@ void sim_nemesis_forget_disk(sim_nemesis *nemesis)
 }
 
 // Founding needs every node once (docs/raft.md), so none may stop for good before that.
-static bool is_founded(const sim_world *world)
+bool sim_nemesis_is_founded(const sim_world *world)
 {
     static const uint32_t spaces[] = {SK_SPACE_SYSTEM, SK_SPACE_DEFAULT};
     for (size_t i = 0; i < 2; i++) {
@@ -51,7 +51,8 @@ bool sim_nemesis_kill(sim_nemesis *nemesis, sim_computer *computer, bool power)
     sim_world *world = nemesis->world;
     if (!computer->node) return false;
     if (world->swarm.preset.failure == SIM_FAILURE_CRASH_STOP) {
-        if (world->healed || nemesis->stopped >= (world->computer_count - 1) / 2 || !is_founded(world)) return false;
+        if (world->healed || nemesis->stopped >= (world->computer_count - 1) / 2 || !sim_nemesis_is_founded(world))
+            return false;
         nemesis->stopped++;
         computer->gone = true;
         if (world->merging) sim_clients_doubt(world->clients, computer->id, 0);
