@@ -24,15 +24,30 @@ void sk_cluster_change_members(sk_cluster *cluster, sk_client *client, uint64_t 
     sk_buffer_deinit(&request);
 }
 
+// A space without first seats needs the vote of every member to begin. A joiner that never came would block it, and
+// could not be removed either. So the first change waits until no such space is left, or can still be created.
+static bool is_founded(const sk_cluster *cluster)
+{
+    const sk_catalogue *known = &cluster->spaces->cache.known;
+    for (size_t i = 0; i < known->count; i++) {
+        const sk_space_record *record = &known->records[i];
+        if (record->first_count == cluster->members->count || record->phase == SK_PHASE_UNHEARD) continue;
+        const sk_space *space = sk_spaces_find(cluster->spaces, record->id);
+        if (!space) return false;
+        if (space->protocol->mergeable) continue;
+        if (cluster->env->identity.witness ? !space->status.leader : !space->applied) return false;
+    }
+    return sk_catalogue_by_id(known, SK_SPACE_DEFAULT) && known->seat_count == cluster->members->count;
+}
+
 const char *sk_cluster_members_frozen(const sk_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->members->peer_count; i++) {
         if (cluster->members->peers[i].feature_level == 1)
             return "ERR a member runs a version that cannot change members: update it first";
     }
-    const sk_space *space = cluster->spaces->list[SK_SPACE_DEFAULT];
-    if (!cluster->members->table.version && !(cluster->env->identity.witness ? space->status.leader : space->applied))
-        return "CLUSTERDOWN this node has not served yet: certainly not applied, try again";
+    if (!cluster->members->table.version && !is_founded(cluster))
+        return "CLUSTERDOWN the cluster is still starting: certainly not applied, try again";
     if (sk_proposals_full(&sk_engine_of(cluster->spaces->list[SK_SPACE_SYSTEM])->pending.proposals))
         return "CLUSTERDOWN too many requests wait for the system space: certainly not applied, try again";
     return NULL;
