@@ -247,9 +247,8 @@ static void print_partitions(const json_t *view)
             printf("the link from node %lld to node %lld keeps breaking\n", self, sk_ask_number(peer, "id"));
     }
     if (sk_ask_number(view, "ended"))
-        printf("earlier partitions or outages seen by node %lld: %lld; the last took %.1f s, the longest %.1f s\n",
-               self, sk_ask_number(view, "ended"), (double)sk_ask_number(view, "last_ms") / 1000,
-               (double)sk_ask_number(view, "longest_ms") / 1000);
+        printf("past partitions at node %lld: %lld (last %.1f s, longest %.1f s)\n", self, sk_ask_number(view, "ended"),
+               (double)sk_ask_number(view, "last_ms") / 1000, (double)sk_ask_number(view, "longest_ms") / 1000);
 }
 
 static void print_energy(const sk_cluster_view *cluster)

@@ -257,7 +257,7 @@ static void a_stopping_node_hands_over_and_sends_clients_away(void **state)
     ask(&site, 1, "DISCARD");
     sim_site_run(&site, 200 * SK_MS);
     assert_non_null(strstr(text_of_replies(gateway), "+OK\r\n>4\r\n$6\r\nMOVING\r\n:"));
-    assert_non_null(strstr(text_of_replies(gateway), "\r\n:60\r\n$13\r\n10.0.0.3:7379\r\n"));
+    assert_non_null(strstr(text_of_replies(gateway), "\r\n:30\r\n$13\r\n10.0.0.3:7379\r\n"));
     assert_false(sk_node_stopping(gateway->node));
     work(&site, 1, 2 * SK_S); // a client that stays delays the stop by drain-timeout at most
     assert_false(sk_node_is_draining(gateway->node));
@@ -381,6 +381,17 @@ static void S12_random_vitals_do_no_lasting_harm(void **state)
     sim_site_deinit(&site);
 }
 
+static void care_for_batteries_lengthens_a_solar_night(void **state)
+{
+    sim_solar_setup setup = {.seed = 1, .speed = 300, .battery_wh = 5, .idle_mw = 250, .heartbeat_ms = 100};
+    sim_solar_day unaware = sim_solar_run(&setup);
+    setup.voters_min = 3;
+    sim_solar_day aware = sim_solar_run(&setup);
+    assert_true(aware.night_hours > unaware.night_hours && aware.up_hours[2] > unaware.up_hours[2] + 1);
+    assert_true(aware.handovers > 0 && unaware.handovers == 0);
+    assert_int_equal(aware.handover_elections, aware.handovers);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -401,6 +412,7 @@ int main(void)
         cmocka_unit_test(R13_a_ring_keeps_its_leader),
         cmocka_unit_test(S05_a_second_node_of_one_number_is_refused),
         cmocka_unit_test(S12_random_vitals_do_no_lasting_harm),
+        cmocka_unit_test(care_for_batteries_lengthens_a_solar_night),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,17 +4,19 @@
 #include "node/lead/preference.h"
 
 // redis-py returns to its configured address after this time, so it must cover a restart.
-enum { MOVED_SECONDS = 60 };
+enum { MOVED_SECONDS = 30 };
 
 static bool starts_with(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-// Libraries split the address at its first colon, so IPv6 addresses are of no use to them.
+// Libraries split the address at its first colon, so IPv6 addresses are of no use to them. redis-py keeps its port.
 static bool can_dial(const sk_client *client, const char *address)
 {
-    if (!*address || *address == '[' || starts_with(address, "0.0.0.0:")) return false;
+    const char *port = strrchr(address, ':'), *own_port = strrchr(client->env->config.client_address, ':');
+    if (!port || !own_port || *address == '[' || starts_with(address, "0.0.0.0:")) return false;
+    if (starts_with(client->library, "redis-py") && strcmp(port, own_port) != 0) return false;
     return !starts_with(address, "127.") || starts_with(client->address, "127.");
 }
 
