@@ -61,9 +61,11 @@ void sk_partitions_update(sk_partitions *partitions, sk_member_health *members, 
     SK_ASSERT(count >= 1 && count <= SK_MEMBERS_MAX && members[0].known);
     find_side(members, count);
     partitions->quorum = false;
+    bool all_known = true;
     for (size_t i = 0; i < count; i++) {
         members[i].has_majority = has_majority(&members[i], members, count);
         partitions->quorum |= members[i].has_majority;
+        all_known &= members[i].known;
     }
     bool was_cut = partitions->cut_count;
     list_cuts(partitions, members, count, now);
@@ -75,7 +77,7 @@ void sk_partitions_update(sk_partitions *partitions, sk_member_health *members, 
         partitions->total += partitions->last;
         if (partitions->last > partitions->longest) partitions->longest = partitions->last;
     }
-    partitions->was_whole = true;
+    partitions->was_whole |= all_known;
 }
 
 void sk_partitions_deinit(sk_partitions *partitions)
