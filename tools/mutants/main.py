@@ -3,6 +3,7 @@
     script/mutants                  run every mutant; results go to test/mutants/record
     script/mutants NAME...          only those whose name contains NAME: R04, N06-clock
     script/mutants --quick          check that all patches apply and that a dozen are still killed
+    script/mutants --recheck        check that every mutant is still killed by what the record names
     script/mutants --refit          carry patches over to moved or renamed code; check that all compile
     script/mutants --table          print the record as a table
     --missing                       skip what the record already has; resumes an interrupted run
@@ -73,34 +74,35 @@ def run_full(chosen, options):
     return 1 if broken else 0
 
 
-def run_quick(all_mutants, options):
+def run_quick(chosen, options):
     broken = []
-    for mutant in all_mutants:
+    for mutant in chosen:
         try:
             apply_patch(mutant, ROOT, check=True)
         except Broken as problem:
             broken.append(f"{mutant.name}: {problem}")
     record = read_record()
-    sample = [mutant for mutant in all_mutants if tried(mutant, record) and
-              (record[mutant.name]["tests"] not in "-?" or (sim_median(record[mutant.name]["sim"]) or 999) < 30)]
+    sample = [mutant for mutant in chosen if tried(mutant, record) and
+              (options.recheck or record[mutant.name]["tests"] not in "-?" or (sim_median(record[mutant.name]["sim"]) or 999) < 30)]
     head = git("rev-parse", "HEAD").strip()
     # Another sample at every commit, the same one for the same commit.
     sample.sort(key=lambda mutant: hashlib.sha256((head + mutant.name).encode()).digest())
     base = open_base(options, copy=False)
-    for mutant in sample[:QUICK]:
+    sample, kills = sample if options.recheck else sample[:QUICK], 0
+    for mutant in sample:
         try:
             overlay = Overlay(base, mutant)
             dead = quick_kill(overlay, mutant, record[mutant.name])
             overlay.remove()
+            kills += dead
             print(f"{mutant.name}: {'killed' if dead else 'SURVIVED'}", flush=True)
             if not dead:
                 broken.append(f"{mutant.name}: what killed it does not any more; script/mutants {mutant.name}")
         except Broken as problem:
             broken.append(f"{mutant.name}: {problem}")
     print("\n".join(broken))
-    dead = [entry for name, entry in record.items() if killed(entry)]
-    print(f"figure: planted bugs: {len(all_mutants)} patches apply, {len(dead)} of {len(record)} tried are killed")
-    return 1 if broken or len(sample) < QUICK else 0
+    print(f"figure: planted bugs: {len(sample)} of {len(chosen)} run, {kills} killed")
+    return 1 if broken or not sample else 0
 
 
 def run_refit(chosen, options):
@@ -135,6 +137,7 @@ def main():
     parser.add_argument("--missing", action="store_true")
     parser.add_argument("--only", choices=("tests", "model", "sim"), default="")
     parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--recheck", action="store_true")
     parser.add_argument("--refit", action="store_true")
     parser.add_argument("--build", metavar="FOLDER")
     parser.add_argument("--table", action="store_true")
@@ -152,4 +155,4 @@ def main():
     os.makedirs(SCRATCH, exist_ok=True)
     if options.refit:
         return run_refit(chosen, options)
-    return run_quick(all_mutants, options) if options.quick else run_full(chosen, options)
+    return run_quick(chosen, options) if options.quick or options.recheck else run_full(chosen, options)
