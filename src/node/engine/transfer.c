@@ -203,13 +203,15 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     sk_incoming *in = context;
     sk_engine *engine = in->engine;
     in->receiver = NULL;
-    if (error) {
-        // An abort of ours has replaced or given up this transfer already.
-        if (incoming(engine) == in) fail_incoming(in, error);
-        else drop_incoming(in);
+    if (!error && info->position > engine->snapshot.position) engine->snapshot = *info;
+    if (incoming(engine) != in) { // abandoned, even if the abort came too late for the file
+        drop_incoming(in);
         return;
     }
-    if (info->position > engine->snapshot.position) engine->snapshot = *info;
+    if (error) {
+        fail_incoming(in, error);
+        return;
+    }
     in->info.size = info->size;
     in->state = RESTORING;
     in->next = 0;

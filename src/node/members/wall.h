@@ -19,7 +19,7 @@
 enum {
     // clocks this close count as equal, to allow for message delay
     SK_WALL_APART_MS = 5000,
-    SK_WALL_SET_MS = 1000, // a larger jump means that the clock was set
+    SK_WALL_SET_MS = 500, // a larger jump means that the clock was set
 };
 
 // A clock outside this range is certainly wrong.

@@ -115,14 +115,14 @@ void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epo
 
 // ---- Elections ----
 
-// Adds an outage of all nodes, as the wall clocks measure it, less the offset's tolerance. This can only be done at the
-// election: later it would age keys that were written since.
+// Adds an outage of all nodes, as the wall clocks measure it, less the offset's tolerance and a step of our own clock
+// too small to be noticed. This can only be done at the election: later it would age keys that were written since.
 static void count_outage(sk_space_clock *clock)
 {
     sk_wall wall = sk_wall_look(clock->members);
     sk_wall_offset last = last_offset(clock);
     if (last.source != SK_OFFSET_AGREED || !wall.agreed) return;
-    int64_t now_ms = (int64_t)wall.sure_ms - last.ms - 2 * SK_CLOCK_OFFSET_MS;
+    int64_t now_ms = (int64_t)wall.sure_ms - last.ms - SK_CLOCK_OFFSET_MS - SK_WALL_SET_MS;
     if (now_ms <= (int64_t)clock->heard_ms) return;
     clock->heard_ms = (uint64_t)now_ms;
     clock->entry_wanted = true; // keys may have expired meanwhile
