@@ -153,6 +153,26 @@ static void O07_an_outage_of_all_nodes_counts(void **state)
     group_close(&g);
 }
 
+static void O07_a_small_step_before_the_election_ends_nothing_early(void **state)
+{
+    for (int64_t step_ms = 100; step_ms < 1200; step_ms += 200) {
+        group g;
+        open_three(&g);
+        sk_ns since = g.now;
+        ask_node(&g, 1, "SET long v PX 600000");
+        stop_all(&g);
+        g.now += 60 * SK_S;
+        for (sk_node_id id = 1; id <= 3; id++) group_start(&g, id);
+        group_run(&g, 10 * SK_MS);
+        assert_int_equal(group_leader(&g), 0);
+        g.nodes[1].wall_error_ms = step_ms;
+        GROUP_UNTIL(&g, group_leader(&g) == 1);
+        int64_t found = ask_number(&g, 1, "PTTL long"), left = 600000 - (int64_t)((g.now - since) / SK_MS);
+        assert_in_range(found, left, left + 1000);
+        group_close(&g);
+    }
+}
+
 // Who leads has a clock that is ten years ahead, before the outage, after it, or both: the two others say what time it
 // is.
 static void O07_one_wrong_clock_ends_nothing(void **state)
@@ -345,6 +365,7 @@ int main(void)
         cmocka_unit_test(O06_a_node_that_has_just_started_learns_the_time),
         cmocka_unit_test(O06_a_later_leader_is_right),
         cmocka_unit_test(O07_an_outage_of_all_nodes_counts),
+        cmocka_unit_test(O07_a_small_step_before_the_election_ends_nothing_early),
         cmocka_unit_test(O07_one_wrong_clock_ends_nothing),
         cmocka_unit_test(O07_clocks_that_are_set_late_end_nothing_early),
         cmocka_unit_test(O07_an_outage_that_nobody_could_measure),
