@@ -117,7 +117,7 @@ def nodes_die(ground, ports, leader):
 
 def logins(ground, port):
     with ground.client(1, 30) as client:
-        client.call("ACL", "SETUSER", "monitor", "on", ">p:ä", "+node|metrics", "+node|report")
+        client.call("ACL", "SETUSER", "monitor", "on", ">p:ä", "+@status")
         client.call("ACL", "SETUSER", "program", "on", ">p", "+@read")
         client.call("ACL", "SETUSER", "default", ">admin")
     wait_for("a login is needed", lambda: status(port, "/metrics") == 401)
@@ -131,6 +131,8 @@ def logins(ground, port):
         client.call("ACL", "DELUSER", "monitor")
         check(len(list(itertools.islice(events, 10))) < 10, "events go on after their user is deleted")
     expect(status(port, "/metrics", login="default:wrong"), 401)
+    found = metrics(port, login="default:admin")
+    expect((found["skein_login_failures_total"], found["skein_access_denied_total"]), (1, 4))
 
 
 def is_loaded(pid):

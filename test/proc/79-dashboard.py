@@ -16,7 +16,7 @@ def main():
     with installing(folder):
         if not os.path.isdir(os.path.join(folder, "node_modules", "playwright-core")):
             subprocess.run(["npm", "install", "--no-package-lock", "--no-audit", "--no-fund", "--silent"], cwd=folder, check=True)
-    with Playground(cuts=True, interval=3600, settings=["--flash-endurance", "20tb", "--request-timeout", "20s"]) as ground:
+    with Playground(cuts=True, interval=3600, settings=["--leader-dwell", 0, "--flash-endurance", "20tb", "--request-timeout", "20s"]) as ground:
         ground.create_space("meters", "crdt", 2)
         for number in ground.numbers:
             with ground.client(number, 30) as client:

@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "node/command/memory_use.h"
 #include "node/command/trouble.h"
+#include "node/env/audit.h"
 #include "node/members/wall.h"
 
 enum { FAMILIES_MAX = 32, WATTS_PER_CORE = 5 };
@@ -97,6 +98,18 @@ static void write_clients(const sk_node *node, sk_buffer *out)
     sk_metric_single(out, "skein_client_received_bytes_total", clients->statistics.total.input_bytes,
                      "Bytes of requests.");
     sk_metric_single(out, "skein_client_sent_bytes_total", clients->statistics.total.output_bytes, "Bytes of replies.");
+}
+
+static void write_access(const sk_node *node, sk_buffer *out)
+{
+    uint64_t denied = 0;
+    for (size_t i = 0; i < SK_DENIED_KINDS; i++) denied += i == SK_DENIED_LOGIN ? 0 : node->users.refused[i];
+    sk_metric_single(out, "skein_login_failures_total", node->users.refused[SK_DENIED_LOGIN], "Failed logins.");
+    sk_metric_single(out, "skein_access_denied_total", denied, "Commands refused for lack of a right.");
+    const sk_audit_sink *audit = node->env.config.audit;
+    if (!audit) return;
+    sk_metric_single(out, "skein_audit_records_total", audit->written, "Records written to the audit log.");
+    sk_metric_single(out, "skein_audit_lost_records_total", audit->lost, "Records that could not be written to it.");
 }
 
 // ---- Disk ----
@@ -231,6 +244,7 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_process(node, &text);
     write_commands(node, &text);
     write_clients(node, &text);
+    write_access(node, &text);
     write_disk(node, &text);
     write_scrub(&node->scrub.counts, &text);
     write_spaces(node, &text);
