@@ -13,7 +13,7 @@ import sys
 import time
 
 from harness import LONG, check, expect, figure, memory_kib, quantile, run, wait_for
-from secure import Site, TlsResp, client_hello, context, http_get, metric, works
+from secure import Site, TlsResp, client_hello, connect, context, http_get, metric, works
 
 SECONDS = 60 if LONG else 3
 RATE, SLOW = 10000, 1000
@@ -30,8 +30,9 @@ def attack(port, hello):
         nonlocal made
         one = socket.SocketType(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
         one.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET)
-        one.setsockopt(socket.IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1)
-        one.bind((source, 0))
+        if source:
+            one.setsockopt(socket.IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1)
+            one.bind((source, 0))
         one.connect_ex(("127.0.0.1", port))
         try:
             one.send(data)
@@ -47,7 +48,7 @@ def attack(port, hello):
     began = time.monotonic()
     for step in range(SECONDS * SLOW):
         for _ in range(RATE // SLOW):
-            recent.append(dial("127.0.0.3", hello))
+            recent.append(dial(None, hello))
             if len(recent) > 600:
                 recent.popleft().close()
         try:
@@ -58,7 +59,8 @@ def attack(port, hello):
         elapsed = time.monotonic() - began
         if elapsed > SECONDS:
             break
-        time.sleep(max(0, step / SLOW - elapsed))
+        if elapsed < step / SLOW:
+            time.sleep(step / SLOW - elapsed)
     return made / elapsed
 
 
@@ -71,9 +73,9 @@ def watch(site, leader, client, tls, done):
             client.call("SET", "k", "v")
             times.append(time.monotonic() - began)
             time.sleep(0.003)
-        with TlsResp(site.port(leader), tls) as newcomer:
+        with TlsResp(site.port(leader), tls, "127.0.0.3") as newcomer:
             newcomer.call("PING")
-        check("200 OK" in http_get(site.http_port(leader), tls, "/live"), "a new HTTP request is served")
+        check("200 OK" in http_get(site.http_port(leader), tls, "/live", "127.0.0.3"), "a new HTTP request is served")
         memory = max(memory, memory_kib(site.processes[leader].pid))
     return quantile(times, 0.99) * 1000, memory
 
@@ -99,6 +101,16 @@ def main():
             expect(metric(client, 'skein_space_term{space="default"'), term)
             check(memory - idle < GROWTH_MAX_KIB, "too much memory")
             check(metric(client, f'skein_connections_refused_total{{port="{name}",reason="crowded"') > 0, "the flood reached its limit")
+        # The worst case for memory: every place is held by a handshake that has been answered and never ends.
+        stalled = []
+        for _ in range(600):
+            stalled.append(connect(site.port(leader)))
+            stalled[-1].sendall(client_hello(tls))
+            stalled[-1].recv(1)
+        memory = memory_kib(site.processes[leader].pid)
+        pending = metric(client, 'skein_connections_pending{port="client"}')
+        figure("stalled handshakes", f"{pending:.0f}: {memory / 1024:.1f} MiB")
+        check(memory - idle < GROWTH_MAX_KIB, "too much memory")
 
 
 run(main)
