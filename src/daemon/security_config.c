@@ -2,8 +2,6 @@
 
 #include "tls/pki.h"
 
-enum { CLIENT_HANDSHAKE_PERCENT = 25 };
-
 bool sk_settings_tls_dir(const sk_settings *settings, char out[SK_TLS_PATH_MAX])
 {
     if (*settings->tls_dir) snprintf(out, SK_TLS_PATH_MAX, "%s", settings->tls_dir);
@@ -20,7 +18,7 @@ sk_security_config sk_settings_security_config(const sk_settings *settings)
         .client_certificates = settings->tls_auth_clients,
         .allow_open = settings->allow_open,
         .clients = {.connections = (uint32_t)(settings->logins_max < half ? settings->logins_max : half),
-                    .handshake_percent = CLIENT_HANDSHAKE_PERCENT,
+                    .handshake_percent = (uint32_t)settings->handshake_percent,
                     .first_byte = settings->first_byte_timeout,
                     .handshake = settings->handshake_timeout,
                     .login = settings->login_timeout},

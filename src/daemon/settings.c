@@ -62,6 +62,8 @@ static const sk_setting rows[] = {
     {"logins-max", SK_SETTING_NUMBER, FIELD(logins_max), "512", 1, 1000000, NULL,
      "client connections that have not logged in yet, at most half of clients-max; the address with the most loses its "
      "oldest"},
+    {"handshake-percent", SK_SETTING_NUMBER, FIELD(handshake_percent), "25", 1, 100, NULL,
+     "the share of a core for TLS handshakes on the client port"},
     {"first-byte-timeout", SK_SETTING_TIME, FIELD(first_byte_timeout), "5s", 10 * SK_MS, 3600 * SK_S, NULL,
      "with TLS or users: how long a new connection may stay silent"},
     {"handshake-timeout", SK_SETTING_TIME, FIELD(handshake_timeout), "5s", 10 * SK_MS, 3600 * SK_S, NULL,

@@ -1,3 +1,4 @@
+# all: about twenty starts of a node
 """TLS on every port: what must work, and handshakes that must fail."""
 import datetime
 import ipaddress

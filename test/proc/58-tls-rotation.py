@@ -1,3 +1,4 @@
+# all: twelve reloads under load
 """A03, A04: every key, certificate and the authority are replaced under load, by the steps that `skein pki rotate` prints."""
 import concurrent.futures
 import os

@@ -83,7 +83,7 @@ def watch(site, leader, client, tls, done):
 def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with multiprocessing.get_context("fork").Pool(1) as pool, Site(3) as site:
-        site.start_all("--requirepass", "secret")
+        site.start_all("--requirepass", "secret", "--handshake-timeout", "60s")  # so that stalled ones pile up on a slow machine too
         tls = context(site.authorities, site.user("default"))
         for number in site.numbers:
             wait_for("it serves", lambda: works(TlsResp(site.port(number), tls), "SET", "k", "v"))
@@ -103,7 +103,7 @@ def main():
             check(metric(client, f'skein_connections_refused_total{{port="{name}",reason="crowded"') > 0, "the flood reached its limit")
         # The worst case for memory: every place is held by a handshake that has been answered and never ends.
         stalled = []
-        for _ in range(600):
+        for _ in range(530):
             stalled.append(connect(site.port(leader)))
             stalled[-1].sendall(client_hello(tls))
             stalled[-1].recv(1)

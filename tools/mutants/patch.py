@@ -22,6 +22,8 @@ AREAS = (
     ("src/data/", True, ("unit/tree", "unit/keyspace", "unit/mergeable", "unit/mergespace", "paper/crdt")),
     ("src/base/", False, ("unit/base", "unit/glob", "unit/keyspace")),
     ("src/host/", False, ("unit/disk", "unit/peer_link")),
+    ("src/net/", False, ("unit/budget", "unit/remote", "unit/peer_link")),
+    ("src/tls/", False, ("unit/tls",)),
     ("check/", False, ("unit/check_",)),
 )
 
