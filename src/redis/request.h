@@ -36,4 +36,7 @@ typedef struct sk_request_read {
 bool sk_request_read_begin(sk_request_read *read, sk_slice bytes);
 void sk_request_read_end(sk_request_read *read);
 
+// Gives a call its command and arguments. False: the request is invalid, and the error has been replied.
+bool sk_call_take_request(sk_command_call *call, const sk_request *request);
+
 #endif

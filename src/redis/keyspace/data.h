@@ -44,8 +44,6 @@ struct sk_keyspace {
     uint64_t content_before; // shows whether it did change
     enum sk_key_type changing_type;
     sk_key_changes touched;
-    sk_slice *argv; // of the command that runs
-    size_t argv_capacity;
     sk_buffer scratch;    // free for the command that runs
     sk_buffer name_key;   // of a member or field
     sk_buffer expiry_key; // for expiries, and for the order of sorted sets

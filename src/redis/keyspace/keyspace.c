@@ -12,12 +12,13 @@
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
 #include "redis/number.h"
+#include "redis/request.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 
 // Expired entries removed by one ordered command, and by one advance, which has nothing else to do.
 enum { EXPIRED_PER_APPLY = 32, EXPIRED_PER_ADVANCE = 1024 };
-enum { ARGUMENTS_MIN = 64, ARGUMENTS_KEPT_MAX = 4096, SCRATCH_KEPT_MAX = 64 * 1024 };
+enum { SCRATCH_KEPT_MAX = 64 * 1024 };
 enum { SLICE_BUDGET = 4096 };
 // Once a transaction has replied so much, only short replies of its writes are kept. Every replica builds them.
 enum { WRITE_REPLIES_MAX = 64 * 1024 * 1024, SHORT_REPLY_MAX = 1024 };
@@ -39,25 +40,8 @@ static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, size_t expired
     sk_keyspace_remove_expired(keyspace, expired_max);
 }
 
-// Into keyspace->argv. Grows only as far as the bytes can hold arguments. Negative: malformed.
-static int decode(sk_keyspace *keyspace, sk_slice bytes)
-{
-    int argc;
-    while ((argc = sk_command_decode(bytes, keyspace->argv, keyspace->argv_capacity)) == SK_ETOOBIG) {
-        size_t capacity = keyspace->argv_capacity ? keyspace->argv_capacity * 4 : ARGUMENTS_MIN;
-        keyspace->argv = sk_realloc(keyspace->argv, capacity * sizeof *keyspace->argv);
-        keyspace->argv_capacity = capacity;
-    }
-    return argc;
-}
-
 static void give_back_scratch(sk_keyspace *keyspace)
 {
-    if (keyspace->argv_capacity > ARGUMENTS_KEPT_MAX) {
-        sk_free(keyspace->argv);
-        keyspace->argv = NULL;
-        keyspace->argv_capacity = 0;
-    }
     sk_recent_pack(keyspace);
     sk_buffer_reset(&keyspace->scratch, SCRATCH_KEPT_MAX);
     sk_buffer_reset(&keyspace->name_key, SCRATCH_KEPT_MAX);
@@ -65,22 +49,14 @@ static void give_back_scratch(sk_keyspace *keyspace)
     sk_buffer_reset(&keyspace->expired_key, SCRATCH_KEPT_MAX);
 }
 
-static sk_machine_job *run(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, uint32_t forbidden,
-                           sk_buffer *out)
+static sk_machine_job *run_request(sk_keyspace *keyspace, const sk_command_context *context, const sk_request *request,
+                                   uint32_t forbidden, sk_buffer *out)
 {
     sk_command_call call = {.keyspace = keyspace,
                             .values = &sk_ordered_values,
                             .context = context,
                             .reply = {.out = out, .resp = context->resp}};
-    int argc = decode(keyspace, bytes);
-    if (argc <= 0) {
-        sk_reply_error(&call.reply, "ERR malformed command");
-        return NULL;
-    }
-    call.argc = (size_t)argc;
-    call.argv = keyspace->argv;
-    call.command = sk_command_select(call.argc, call.argv, &call.reply);
-    if (!call.command) return NULL;
+    if (!sk_call_take_request(&call, request)) return NULL;
     if (call.command->flags & forbidden) {
         sk_reply_errorf(&call.reply, "ERR command '%s' cannot run here", call.command->name);
         return NULL;
@@ -94,6 +70,16 @@ static sk_machine_job *run(sk_keyspace *keyspace, const sk_command_context *cont
     return call.job;
 }
 
+static sk_machine_job *run(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, uint32_t forbidden,
+                           sk_buffer *out)
+{
+    sk_request_read read;
+    sk_request_read_begin(&read, bytes);
+    sk_machine_job *job = run_request(keyspace, context, &read.request, forbidden, out);
+    sk_request_read_end(&read);
+    return job;
+}
+
 static void apply_one(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_machine_job *job = run(keyspace, context, command, 0, reply);
@@ -105,10 +91,12 @@ static void apply_one(sk_keyspace *keyspace, const sk_command_context *context, 
 
 static void apply_watch(sk_keyspace *keyspace, sk_transaction *transaction, sk_reply *reply)
 {
-    sk_slice command;
-    int argc = sk_transaction_next(transaction, &command) ? decode(keyspace, command) : 0;
-    if (argc <= 0) sk_reply_error(reply, "ERR malformed command");
-    else sk_reply_integer(reply, (int64_t)sk_watch_begin(keyspace, keyspace->argv + 1, (size_t)argc - 1));
+    sk_slice command = {0};
+    sk_request_read read;
+    sk_transaction_next(transaction, &command);
+    if (!sk_request_read_begin(&read, command)) sk_reply_error(reply, "ERR malformed command");
+    else sk_reply_integer(reply, (int64_t)sk_watch_begin(keyspace, read.argv + 1, read.request.argc - 1));
+    sk_request_read_end(&read);
 }
 
 static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, sk_buffer *out)
@@ -261,7 +249,6 @@ static void close_keyspace(sk_machine *machine)
     sk_tree_drop(&keyspace->expiries);
     sk_metadata_drop(&keyspace->metadata);
     sk_tree_garbage_deinit(&keyspace->garbage);
-    sk_free(keyspace->argv);
     sk_buffer_deinit(&keyspace->scratch);
     sk_buffer_deinit(&keyspace->name_key);
     sk_buffer_deinit(&keyspace->expiry_key);

@@ -21,9 +21,7 @@ struct sk_mergespace {
     sk_mergespace_options options;
     sk_mergeable state;
     sk_writer writer; // of the command that runs
-    sk_slice *argv;
-    size_t argv_capacity;
-    sk_head head; // scratch, all below
+    sk_head head;     // scratch, all below
     sk_scalar scalar;
     sk_buffer text, total, more;
     sk_buffer rule; // owns the text of options.rule

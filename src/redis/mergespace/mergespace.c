@@ -4,39 +4,17 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
+#include "redis/request.h"
 
-enum {
-    ARGUMENTS_MIN = 64,
-    ARGUMENTS_KEPT_MAX = 4096,
-    SCRATCH_KEPT_MAX = 64 * 1024,
-    CLEARED_PER_CALL = 256,
-    SLICE_BUDGET = 4096
-};
+enum { SCRATCH_KEPT_MAX = 64 * 1024, CLEARED_PER_CALL = 256, SLICE_BUDGET = 4096 };
 
 static const sk_mergespace *mergespace_of_const(const sk_machine *machine)
 {
     return SK_CONTAINER(machine, sk_mergespace, machine);
 }
 
-// Into space->argv. Negative: malformed.
-static int decode(sk_mergespace *space, sk_slice bytes)
-{
-    int argc;
-    while ((argc = sk_command_decode(bytes, space->argv, space->argv_capacity)) == SK_ETOOBIG) {
-        size_t capacity = space->argv_capacity ? space->argv_capacity * 4 : ARGUMENTS_MIN;
-        space->argv = sk_realloc(space->argv, capacity * sizeof *space->argv);
-        space->argv_capacity = capacity;
-    }
-    return argc;
-}
-
 static void give_back_scratch(sk_mergespace *space)
 {
-    if (space->argv_capacity > ARGUMENTS_KEPT_MAX) {
-        sk_free(space->argv);
-        space->argv = NULL;
-        space->argv_capacity = 0;
-    }
     sk_buffer_reset(&space->text, SCRATCH_KEPT_MAX);
     sk_buffer_reset(&space->resolved, SCRATCH_KEPT_MAX);
     sk_buffer_clear(&space->failure);
@@ -77,22 +55,14 @@ void sk_merge_none(sk_command_call *call)
     sk_merge_refuse(call, what);
 }
 
-static sk_machine_job *run(sk_mergespace *space, const sk_command_context *context, sk_slice bytes, bool may_write,
-                           sk_buffer *out)
+static sk_machine_job *run_request(sk_mergespace *space, const sk_command_context *context, const sk_request *request,
+                                   bool may_write, sk_buffer *out)
 {
     sk_command_call call = {.mergespace = space,
                             .values = &sk_merge_values,
                             .context = context,
                             .reply = {.out = out, .resp = context->resp}};
-    int argc = decode(space, bytes);
-    if (argc <= 0) {
-        sk_reply_error(&call.reply, "ERR malformed command");
-        return NULL;
-    }
-    call.argc = (size_t)argc;
-    call.argv = space->argv;
-    call.command = sk_command_select(call.argc, call.argv, &call.reply);
-    if (!call.command) return NULL;
+    if (!sk_call_take_request(&call, request)) return NULL;
     if ((call.command->flags & SK_COMMAND_WRITE) && !may_write) {
         sk_merge_none(&call);
         return NULL;
@@ -107,6 +77,16 @@ static sk_machine_job *run(sk_mergespace *space, const sk_command_context *conte
     if (space->failure.size) reply_failure(space, &call.reply, before);
     SK_ASSERT(call.job || out->size > before || call.reply.over);
     return call.job;
+}
+
+static sk_machine_job *run(sk_mergespace *space, const sk_command_context *context, sk_slice bytes, bool may_write,
+                           sk_buffer *out)
+{
+    sk_request_read read;
+    sk_request_read_begin(&read, bytes);
+    sk_machine_job *job = run_request(space, context, &read.request, may_write, out);
+    sk_request_read_end(&read);
+    return job;
 }
 
 static void tell_wall(sk_mergespace *space, const sk_command_context *context)
@@ -190,7 +170,6 @@ static void close_mergespace(sk_machine *machine)
     sk_buffer_deinit(&space->failure);
     sk_free(space->values.list);
     sk_free(space->lines.list);
-    sk_free(space->argv);
     sk_free(space);
 }
 
