@@ -370,7 +370,7 @@ static void command_shapes(void **state)
            "$7\r\nkeystep\r\n:1\r\n$5\r\nlimit\r\n:0\r\n*0\r\n$-1\r\n");
     EXPECT("COMMAND INFO client|setname", "*1\r\n*10\r\n$14\r\nclient|setname\r\n:3\r\n*3\r\n+noscript\r\n+"
                                           "loading\r\n+stale\r\n:0\r\n:0\r\n:0\r\n"
-                                          "*2\r\n+@connection\r\n+@slow\r\n*0\r\n*0\r\n*0\r\n");
+                                          "*2\r\n+@slow\r\n+@connection\r\n*0\r\n*0\r\n*0\r\n");
     sk_resp_value all = ask_value(&w, &c, "COMMAND");
     char count[32];
     snprintf(count, sizeof count, ":%zu\r\n", all.count);

@@ -4,8 +4,6 @@
 
 #include "node/engine/engine.h"
 
-#define SK_USERS_KEY "users"
-
 // Rounds of a password hash that logins, and changes, may each use in one turn.
 enum { SK_ROUNDS_PER_TURN = 1024 };
 

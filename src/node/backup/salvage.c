@@ -1,5 +1,7 @@
 #include "node/backup/salvage.h"
 
+#include "node/catalogue/catalogue_machine.h"
+
 enum { READ_BYTES = 1 << 20 };
 
 static void apply(sk_space *space, const sk_record *record)
@@ -16,6 +18,21 @@ static void on_read(sk_wal_read *read)
     sk_space *space = read->owner;
     for (size_t i = 0; i < read->count; i++) apply(space, &read->list[i]);
     while (space->machine->ops->collect(space->machine, READ_BYTES)) continue;
+}
+
+// The log may lack users that this node has learned from a peer, or has lost to damage.
+static void keep_users(sk_space *system)
+{
+    const sk_users *users = system->all->users;
+    sk_slice logged = {0};
+    sk_catalogue_machine_find(system->machine, sk_slice_text(SK_USERS_KEY), &logged);
+    if (!users->table.version || users->table.version < sk_user_table_version(logged)) return;
+    sk_slice argv[] = {sk_slice_text("SET"), sk_slice_text(SK_USERS_KEY), sk_buffer_slice(&users->bytes)};
+    sk_buffer command = {0};
+    sk_command_encode(&command, 3, argv);
+    sk_command_context context = {.clock_ms = system->clock.applied_ms, .resp = 2};
+    system->machine->ops->apply(system->machine, &context, sk_buffer_slice(&command), &system->reply);
+    sk_buffer_deinit(&command);
 }
 
 void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
@@ -37,4 +54,5 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
     // Even if nothing is left of it, the catalogue needs a snapshot to live in.
     sk_space *system = engines->spaces->list[SK_SPACE_SYSTEM];
     if (!system->applied) apply(system, &(sk_record){.position = 1, .epoch = 1});
+    keep_users(system);
 }

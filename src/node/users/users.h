@@ -8,6 +8,8 @@
 #include "node/catalogue/catalogue.h"
 #include "node/env/env.h"
 
+#define SK_USERS_KEY "users" // in the system space
+
 #define SK_ERR_USERS_UNKNOWN \
     "CLUSTERDOWN no leader has told this node the current users yet: certainly not applied, try again"
 
