@@ -263,7 +263,8 @@ static int open_node(daemon_state *daemon)
 {
     sk_node_config config;
     node_config(daemon, &config);
-    config.outside = sk_daemon_operator_init(&daemon->outside, &daemon->options, daemon->host, daemon->log);
+    config.outside =
+        sk_daemon_operator_init(&daemon->outside, &daemon->options, daemon->host, &daemon->node, daemon->log);
     const sk_settings *settings = &daemon->options.settings;
     daemon->audit = sk_audit_log_open(settings->dir, daemon->identity.node, settings->audit_size_max, daemon->log);
     if (settings->audit_size_max) config.audit = sk_audit_log_sink(daemon->audit);

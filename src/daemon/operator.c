@@ -11,6 +11,7 @@
 
 #include "base/words.h"
 #include "daemon/node_config.h"
+#include "host/memory.h"
 
 enum { FILE_SIZE_MAX = 1024 * 1024, READ_SIZE = 16 * 1024, CLIENTS_MEMORY_MIN = 1024 * 1024 };
 
@@ -62,28 +63,19 @@ static bool set(sk_operator *base, const char *name, const char *value)
     return fail(base, "this node reads it once, at start");
 }
 
-static bool commit(sk_operator *base, sk_node_config *config)
+static bool commit(sk_operator *base)
 {
     sk_daemon_operator *self = own(base);
-    sk_settings_fit_memory(&self->draft, config->memory_total);
+    sk_settings_fit_memory(&self->draft, sk_host_memory_total());
     if (self->draft.clients_memory_max < CLIENTS_MEMORY_MIN &&
-        self->draft.clients_memory_max < config->clients_memory_max)
+        self->draft.clients_memory_max < self->options->settings.clients_memory_max)
         return fail(base, "clients-memory-max: less than 1mb would shut out the client that could undo it");
     if (sk_settings_check(&self->draft, base->problem, sizeof base->problem)) return false;
     self->options->settings = self->draft;
     self->log->level = self->draft.log_level;
     sk_node_config fresh;
     sk_settings_node_config(&self->draft, &fresh);
-    config->commit_delay = fresh.commit_delay;
-    config->space_memory_max = fresh.space_memory_max;
-    config->clients_memory_max = fresh.clients_memory_max;
-    config->request_size_max = fresh.request_size_max;
-    config->reply_size_max = fresh.reply_size_max;
-    config->client_output_max = fresh.client_output_max;
-    config->client_pending_max = fresh.client_pending_max;
-    config->origin_pending_max = fresh.origin_pending_max;
-    config->origin_bytes_max = fresh.origin_bytes_max;
-    config->password_rounds = fresh.password_rounds;
+    sk_node_reconfigure(*self->node, &fresh);
     return true;
 }
 
@@ -202,7 +194,8 @@ static bool save_settings(sk_operator *base)
     return good;
 }
 
-sk_operator *sk_daemon_operator_init(sk_daemon_operator *self, sk_options *options, sk_host *host, sk_log_sink *log)
+sk_operator *sk_daemon_operator_init(sk_daemon_operator *self, sk_options *options, sk_host *host, sk_node **node,
+                                     sk_log_sink *log)
 {
     static const sk_operator_ops ops = {.get = get,
                                         .begin = begin,
@@ -215,6 +208,7 @@ sk_operator *sk_daemon_operator_init(sk_daemon_operator *self, sk_options *optio
         .ops = &ops, .has_acl_file = *options->settings.aclfile != '\0', .requirepass = options->settings.requirepass};
     self->options = options;
     self->host = host;
+    self->node = node;
     self->log = log;
     return &self->base;
 }

@@ -12,6 +12,7 @@ typedef struct sk_daemon_operator {
     sk_operator base;
     sk_options *options;
     sk_host *host;
+    sk_node **node; // set once it is open
     sk_log_sink *log;
     sk_settings draft; // between begin and commit
     // The thread pool's, while a file is being saved.
@@ -21,6 +22,7 @@ typedef struct sk_daemon_operator {
     int error;
 } sk_daemon_operator;
 
-sk_operator *sk_daemon_operator_init(sk_daemon_operator *self, sk_options *options, sk_host *host, sk_log_sink *log);
+sk_operator *sk_daemon_operator_init(sk_daemon_operator *self, sk_options *options, sk_host *host, sk_node **node,
+                                     sk_log_sink *log);
 
 #endif

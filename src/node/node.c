@@ -96,6 +96,21 @@ bool sk_node_stopping(sk_node *node)
     return !sk_wal_busy(node->engines.wal);
 }
 
+void sk_node_reconfigure(sk_node *node, const sk_node_config *fresh)
+{
+    sk_node_config *config = &node->env.config;
+    config->commit_delay = fresh->commit_delay;
+    config->space_memory_max = fresh->space_memory_max;
+    config->clients_memory_max = fresh->clients_memory_max;
+    config->request_size_max = fresh->request_size_max;
+    config->reply_size_max = fresh->reply_size_max;
+    config->client_output_max = fresh->client_output_max;
+    config->client_pending_max = fresh->client_pending_max;
+    config->origin_pending_max = fresh->origin_pending_max;
+    config->origin_bytes_max = fresh->origin_bytes_max;
+    config->password_rounds = fresh->password_rounds;
+}
+
 uint64_t sk_node_last_batch(const sk_node *node)
 {
     return sk_wal_last_batch(node->engines.wal);

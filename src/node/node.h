@@ -34,6 +34,8 @@ void sk_node_close(sk_node *node);
 // An input that prepares a clean stop: the node goes on serving while it hands over leadership and sends clients away.
 void sk_node_drain(sk_node *node);
 bool sk_node_is_draining(const sk_node *node); // sk_node_stopping does nothing meanwhile
+// Takes those settings that may change while it runs.
+void sk_node_reconfigure(sk_node *node, const sk_node_config *fresh);
 // Begins or continues a clean stop. True once all requests have ended and the log is idle.
 bool sk_node_stopping(sk_node *node);
 uint64_t sk_node_last_batch(const sk_node *node); // of its log, for sk_identity_end_run

@@ -4,28 +4,9 @@
 #include "node/client/wait.h"
 #include "node/env/secret.h"
 
-enum { BACKOFFS = 1024, REMEMBERED = 256, FREE_FAILURES = 3 };
+enum { FREE_FAILURES = 3 };
 
 static const sk_ns pause_min = 50 * SK_MS, pause_max = SK_S, forgiven_after = 60 * SK_S;
-
-typedef struct sk_backoff {
-    sk_ns not_before; // SK_NEVER: an attempt is being hashed
-    uint32_t failures;
-} sk_backoff;
-
-// A right password, so that the next login with it needs no slow hash.
-typedef struct remembered {
-    sk_password_hash tag; // a fast hash of `secret`, the salt and the password
-    sk_password_hash result;
-} remembered;
-
-typedef struct sk_login_tables {
-    sk_hash_key key;
-    uint8_t secret[SK_SHA256_SIZE];
-    sk_backoff backoffs[BACKOFFS]; // by a hash of host and user
-    remembered right[REMEMBERED];
-    size_t right_count; // ever added; the oldest is replaced
-} sk_login_tables;
 
 static sk_login_tables *tables_of(sk_access *access)
 {
@@ -50,7 +31,7 @@ static sk_backoff *backoff_of(sk_access *access, const char *address, uint32_t u
     sk_login_tables *tables = tables_of(access);
     const char *port = strrchr(address, ':');
     uint64_t hash = sk_siphash(tables->key, address, port ? (size_t)(port - address) : strlen(address));
-    return &tables->backoffs[(hash + user) % BACKOFFS];
+    return &tables->backoffs[(hash + user) % SK_BACKOFFS];
 }
 
 static void end_hashing(sk_login *login, bool right)
@@ -93,7 +74,7 @@ static bool is_remembered(const sk_login *login)
 {
     const sk_login_tables *tables = login->access->logins.tables;
     sk_password_hash tag = tag_of(login);
-    for (size_t i = 0; i < tables->right_count && i < REMEMBERED; i++) {
+    for (size_t i = 0; i < tables->right_count && i < SK_REMEMBERED; i++) {
         if (sk_password_hash_equal(&tag, &tables->right[i].tag)) return is_right(login, &tables->right[i].result);
     }
     return false;
@@ -162,8 +143,8 @@ static void hash_first(sk_logins *logins)
     if (!sk_derivation_run(&login->derivation, SK_ROUNDS_PER_TURN)) return;
     bool right = is_right(login, &login->derivation.result);
     if (right)
-        logins->tables->right[logins->tables->right_count++ % REMEMBERED] =
-            (remembered){.tag = tag_of(login), .result = login->derivation.result};
+        logins->tables->right[logins->tables->right_count++ % SK_REMEMBERED] =
+            (sk_remembered){.tag = tag_of(login), .result = login->derivation.result};
     end_hashing(login, right);
     finish(login, right ? login->user : 0);
 }

@@ -17,7 +17,7 @@ typedef struct sk_login {
     // Private.
     sk_access *access;
     sk_list link;
-    struct sk_backoff *backoff;
+    sk_backoff *backoff;
     bool hashing;
     sk_derivation derivation;
 } sk_login;

@@ -7,11 +7,32 @@
 // Rounds of a password hash that logins, and changes, may each use in one turn.
 enum { SK_ROUNDS_PER_TURN = 1024 };
 
+enum { SK_BACKOFFS = 1024, SK_REMEMBERED = 256 };
+
+typedef struct sk_backoff {
+    sk_ns not_before; // SK_NEVER: an attempt is being hashed
+    uint32_t failures;
+} sk_backoff;
+
+// A right password, so that the next login with it needs no slow hash.
+typedef struct sk_remembered {
+    sk_password_hash tag; // a fast hash of `secret`, the salt and the password
+    sk_password_hash result;
+} sk_remembered;
+
+typedef struct sk_login_tables {
+    sk_hash_key key;
+    uint8_t secret[SK_SHA256_SIZE];
+    sk_backoff backoffs[SK_BACKOFFS]; // by a hash of host and user
+    sk_remembered right[SK_REMEMBERED];
+    size_t right_count; // ever added; the oldest is replaced
+} sk_login_tables;
+
 typedef struct sk_logins {
-    struct sk_login_tables *tables; // from the first password on
-    sk_list waiting;                // for their back-off
-    sk_list hashing;                // the first is under way
-    sk_ns look_at;                  // when one that waits may go on
+    sk_login_tables *tables; // from the first password on
+    sk_list waiting;         // for their back-off
+    sk_list hashing;         // the first is under way
+    sk_ns look_at;           // when one that waits may go on
 } sk_logins;
 
 typedef struct sk_access sk_access;

@@ -355,7 +355,7 @@ void sk_node_run_config_set(sk_node_call *call)
     for (size_t i = 2; i < call->argc; i += 2) {
         if (!prepare(call, i)) return;
     }
-    if (outside && !outside->ops->commit(outside, &call->node->env.config)) {
+    if (outside && !outside->ops->commit(outside)) {
         sk_reply_errorf(&call->reply, "ERR CONFIG SET failed - %s", outside->problem);
         return;
     }

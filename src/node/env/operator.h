@@ -2,7 +2,7 @@
 #ifndef SK_NODE_ENV_OPERATOR_H
 #define SK_NODE_ENV_OPERATOR_H
 
-#include "node/env/config.h"
+#include "base/bytes.h"
 
 enum { SK_OPERATOR_TEXT_MAX = 800 };
 
@@ -13,10 +13,10 @@ typedef struct sk_operator_ops {
     // The name of setting number `index`, or NULL past the last. `value` has SK_OPERATOR_TEXT_MAX bytes. Secrets are
     // hidden.
     const char *(*get)(sk_operator *self, size_t index, char *value);
-    // A change of settings: begin, any number of sets, and commit, which also updates `config`.
+    // A change of settings: begin, any number of sets, and commit, which calls sk_node_reconfigure.
     void (*begin)(sk_operator *self);
     bool (*set)(sk_operator *self, const char *name, const char *value);
-    bool (*commit)(sk_operator *self, sk_node_config *config);
+    bool (*commit)(sk_operator *self);
 
     bool (*read_users)(sk_operator *self, sk_buffer *out);
     // These begin to replace a file. When `saving` is false again, `save_error` has the result and a turn follows.
