@@ -15,7 +15,8 @@ from secure import Site, TlsResp, context
 
 Command = collections.namedtuple("Command", "name words flags categories uses")
 CHANNELS = {"publish", "spublish", "subscribe", "psubscribe", "ssubscribe"}
-CHANGE_CONNECTION = {"subscribe", "psubscribe", "ssubscribe", "monitor", "multi", "watch", "quit", "reset", "backup|begin"}
+# These change the connection. In this order each still gets one reply.
+LAST = ["watch", "subscribe", "psubscribe", "ssubscribe", "multi", "monitor", "reset", "quit"]
 NOT_QUEUED = {"multi", "exec", "discard", "quit", "reset"}
 # Where the arguments decide, or where we ask for more than the flags say.
 USES = {"set": [{"W"}], "bitfield": [{"R"}], "xclaim": [{"R", "W"}], "xautoclaim": [{"R", "W"}]}
@@ -80,10 +81,9 @@ def is_denied(reply):
 
 
 def directly(connect, commands):
-    plain = [c for c in commands if c.name not in CHANGE_CONNECTION]
-    for batch in [plain] + [[c] for c in commands if c.name in CHANGE_CONNECTION]:
-        with connect() as client:
-            yield from zip(batch, client.pipeline([c.words for c in batch]))
+    batch = sorted(commands, key=lambda c: LAST.index(c.name) if c.name in LAST else -1)
+    with connect() as client:
+        return list(zip(batch, client.pipeline([c.words for c in batch])))
 
 
 def in_multi(connect, commands):
