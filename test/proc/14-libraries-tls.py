@@ -18,7 +18,7 @@ CLIENTS = {
     "phpredis": (PHP, "$c = new Redis();", "$c->connect('tls://127.0.0.1', PORT); $c->auth('secret'); $c->set('KEY', 1);"),
     "predis": (PHP, "require 'Predis/Autoloader.php'; Predis\\Autoloader::register();", "(new Predis\\Client('LOCATION'))->set('KEY', 1);"),
     "perl-redis": (PERL, "use Redis; use IO::Socket::SSL;", "Redis->new(server => '127.0.0.1:PORT', ssl => 1, SSL_verify_mode => 1, password => 'secret')->set('KEY', 1)"),
-    "redigo": (["sh", "-c"], f"command -v go && test -d {GOPATH}/src/github.com/gomodule/redigo || exit 1;",
+    "redigo": (["sh", "-c"], f"hash go && test -d {GOPATH}/src/github.com/gomodule/redigo || exit 1;",
                """echo 'package main; import "github.com/gomodule/redigo/redis"; func main() { c, e := redis.DialURL("LOCATION"); """
                """if e != nil { panic(e) }; c.Do("SET", "KEY", 1) }' >main.go && go run main.go"""),
 }

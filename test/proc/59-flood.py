@@ -1,6 +1,6 @@
 # all: floods each port for three seconds, or for a minute with SKEIN_LONG=1
 # alone: a starved node would start an election
-"""A08: 1,000 slow connections and 10,000 new ones a second at the leader. Arguments: only these ports (client, peer, http).
+"""A08: 1,000 slow connections and 10,000 new ones a second at the leader. Arguments: only these parts (client, peer, http, stalled).
 
 Every new connection sends a ClientHello. An election, too much memory or a refused honest client fails; latency is a figure.
 """
@@ -80,6 +80,19 @@ def watch(site, leader, client, tls, done):
     return quantile(times, 0.99) * 1000, memory
 
 
+def stall(site, leader, client, tls, idle):
+    # The worst case for memory: every place is held by a handshake that has been answered and never ends.
+    stalled = []
+    for _ in range(530):
+        stalled.append(connect(site.port(leader)))
+        stalled[-1].sendall(client_hello(tls))
+        stalled[-1].recv(1)
+    memory = memory_kib(site.processes[leader].pid)
+    pending = metric(client, 'skein_connections_pending{port="client"}')
+    figure("stalled handshakes", f"{pending:.0f}: {memory / 1024:.1f} MiB")
+    check(memory - idle < GROWTH_MAX_KIB, "too much memory")
+
+
 def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with multiprocessing.get_context("fork").Pool(1) as pool, Site(3) as site:
@@ -94,23 +107,16 @@ def main():
         calm, idle = watch(site, leader, client, tls, lambda: time.monotonic() > end)
         figure("calm", f"p99 {calm:.2f} ms, {idle / 1024:.1f} MiB")
         ports = {"client": site.port(leader), "peer": site.peer_port(leader), "http": site.http_port(leader)}
-        for name in sys.argv[1:] or ports:
+        parts = sys.argv[1:] or [*ports, "stalled"]
+        for name in filter(ports.get, parts):
             rate = pool.apply_async(attack, (ports[name], client_hello(tls)))
             p99, memory = watch(site, leader, client, tls, rate.ready)
             figure(f"{name} port", f"{rate.get():.0f} connections/s for {SECONDS} s: p99 {p99:.2f} ms ({p99 / calm:.1f} x calm), {memory / 1024:.1f} MiB")
             expect(metric(client, 'skein_space_term{space="default"'), term)
             check(memory - idle < GROWTH_MAX_KIB, "too much memory")
             check(metric(client, f'skein_connections_refused_total{{port="{name}",reason="crowded"') > 0, "the flood reached its limit")
-        # The worst case for memory: every place is held by a handshake that has been answered and never ends.
-        stalled = []
-        for _ in range(530):
-            stalled.append(connect(site.port(leader)))
-            stalled[-1].sendall(client_hello(tls))
-            stalled[-1].recv(1)
-        memory = memory_kib(site.processes[leader].pid)
-        pending = metric(client, 'skein_connections_pending{port="client"}')
-        figure("stalled handshakes", f"{pending:.0f}: {memory / 1024:.1f} MiB")
-        check(memory - idle < GROWTH_MAX_KIB, "too much memory")
+        if "stalled" in parts:
+            stall(site, leader, client, tls, idle)
 
 
 run(main)

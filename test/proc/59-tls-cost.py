@@ -19,7 +19,7 @@ def measure(tls):
 
 
 def main():
-    rounds = [(*measure(False), *measure(True)) for _ in range(5 if LONG else 1)]
+    rounds = [(*measure(False), *measure(True)) for _ in range(3 if LONG else 1)]
     print(rounds)
     plain_idle, plain_rate, tls_idle, tls_rate = map(statistics.median, zip(*rounds))
     figure("idle", f"{plain_idle:.1f} MiB without TLS, {tls_idle:.1f} MiB with")
