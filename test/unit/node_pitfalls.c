@@ -674,7 +674,7 @@ static void away_for_long(group *g, connection *c, enum post (*post)(group *g, c
     }
     g->nodes[1].config.snapshot_inflight_max = SK_TRANSFER_PIECE_SIZE;
     group_open(g);
-    GROUP_UNTIL(g, group_leader(g) == 1);
+    GROUP_UNTIL(g, group_leader(g) == 1 && g->nodes[1].w.node->users.known); // founding needs all three
     group_stop(g, 3);
     group_connect(g, 1, c);
     for (int i = 0; i < 60; i++) {
