@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "base/alloc.h"
+#include "node/command/command.h"
 #include "sim/invariants/changes.h"
 #include "sim/invariants/loss.h"
 #include "sim/invariants/synced.h"
@@ -250,6 +251,7 @@ bool sim_merging_alone(const sim_merging *merging, const sim_computer *computer)
 
 bool sim_merging_is_seated(const sim_computer *computer)
 {
+    if (!computer->node->users.known) return false; // a new directory serves nothing before that
     for (size_t i = 0; i < sk_node_space_count(computer->node); i++) {
         sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
         if (sk_slice_equal(facts.prefix, sk_slice_text(SIM_MERGING_PREFIX))) return facts.status.seated;
