@@ -179,9 +179,11 @@ static void push_array(msgpack_reader *in, uint64_t count)
     }
 }
 
+// A large table is allocated at once, which saves rehashing, if the input is long enough to fill it.
 static void push_map(msgpack_reader *in, uint64_t count)
 {
-    sk_lua.createtable(in->lua, 0, 0);
+    bool large = count > 1024 && count <= (uint64_t)(in->end - in->at) / 2;
+    sk_lua.createtable(in->lua, 0, large ? (int)count : 0);
     for (uint64_t i = 0; i < count; i++) {
         push_next(in);
         push_next(in);

@@ -79,8 +79,10 @@ static void reply_head(sk_reply *reply, const sk_branch *stream, size_t more)
     sk_stream_head head = sk_stream_get_head(stream);
     sk_reply_map(reply, 7 + more);
     sk_reply_integer(field(reply, "length"), (int64_t)sk_collection_count(stream));
-    sk_reply_integer(field(reply, "radix-tree-keys"), 0); // we have no radix tree, but clients expect the fields
-    sk_reply_integer(field(reply, "radix-tree-nodes"), 0);
+    // We have no radix tree. This is about the size that Redis's would have.
+    int64_t blocks = (int64_t)((sk_collection_count(stream) + 99) / 100);
+    sk_reply_integer(field(reply, "radix-tree-keys"), blocks);
+    sk_reply_integer(field(reply, "radix-tree-nodes"), blocks + 1);
     sk_reply_stream_id(field(reply, "last-generated-id"), head.last);
     sk_reply_stream_id(field(reply, "max-deleted-entry-id"), head.deleted_max);
     sk_reply_integer(field(reply, "entries-added"), (int64_t)head.added);
