@@ -334,8 +334,8 @@ def same(request, ours, theirs):
     return families.same(request, ours, theirs) or families_stream.same(request, ours, theirs) or families_derived.same(request, ours, theirs)
 
 
-# What differs on purpose. (request, ours, theirs) -> reason or None.
-def deviation(request, ours, theirs):
+# What differs on purpose. Returns the reason, or None.
+def deviation(request, ours, theirs, subtracted):
     name = request[0].lower()
     if name in (b"incrbyfloat", b"hincrbyfloat") and request[2:3] and b"x" in request[-1].lower():
         return "hexadecimal floats are not numbers"
@@ -345,6 +345,8 @@ def deviation(request, ours, theirs):
         return "ZRANK takes WITHSCORE, as in Redis 7.2"
     if name == b"object" and request[1:] == [b"encoding", b"sort:zset"] and b"listpack" in ours and b"skiplist" in theirs:
         return "Redis's SORT converts the sorted set that it reads"
+    if name == b"object" and request[-1] == subtracted and b"intset" in ours and b"hashtable" in theirs:
+        return "Redis's SDIFFSTORE may keep the encoding that a removed member needed"
     if name == b"xadd" and b"equal or smaller" in ours and b"Elements are too large" in theirs:
         return "Redis 7.0 gives the wrong error when a millisecond has no sequence number left"
     if name == b"dbsize" and number_of(ours) is not None and number_of(ours) < (number_of(theirs) or 0):
@@ -363,12 +365,14 @@ def compare(ours, theirs, requests, report):
     for request in requests:
         b = theirs.replies.next()
         a = ours.replies.next(b)
+        if request[0].lower() == b"sdiffstore" and b[:1] == b":":
+            report.subtracted = request[1]
         verdict = same(request, a, b)
         if verdict == "again":
             for side in (ours, theirs):
                 side.again = True
         if not verdict:
-            reason = deviation(request, a, b)
+            reason = deviation(request, a, b, report.subtracted)
             if reason:
                 report.deviations[reason] = report.deviations.get(reason, 0) + 1
                 continue
@@ -384,6 +388,7 @@ class Report:
         self.deviations = {}
         self.again = []
         self.requests = 0
+        self.subtracted = None  # the key that SDIFFSTORE wrote last
 
 
 def settle(ours, theirs, keys):
