@@ -172,6 +172,81 @@ static void the_tie_break_lets_only_the_lower_of_exactly_two_go_on(void **state)
     }
 }
 
+static void a_leader_without_a_quorum_does_not_turn_the_witness_against_the_others(void **state)
+{
+    cluster *c = members_new(4, 4, 1);
+    c->nodes[3].witness = true;
+    members_stop(members_found(c), 2);
+    members_stop(c, 4);
+    assert_false(commits(c, 1, SK_S));
+    members_stop(c, 1);
+    cluster_start(c, 2, false);
+    cluster_start(c, 4, false);
+    assert_true(commits(c, cluster_elect(c), SK_S));
+    cluster_close(c);
+}
+
+// Commits a write and stops both nodes. Node 1's disk goes back to before the write.
+static void lose_a_write_on_one_disk(cluster *c)
+{
+    member *one = &c->nodes[1];
+    size_t records = one->disk_count;
+    assert_true(commits(c, 1, SK_S));
+    members_stop(c, 1);
+    members_stop(c, 2);
+    while (one->disk_count > records) slice_drop(one->disk[--one->disk_count].record.payload);
+}
+
+static void a_witness_that_keeps_its_seat_does_not_help_an_old_copy_to_found_again(void **state)
+{
+    cluster *c = site();
+    lose_a_write_on_one_disk(c);
+    cluster_wipe(c, 2);
+    for (sk_node_id id = 1; id <= 2; id++) {
+        c->nodes[id].mark = ++c->mark_last;
+        cluster_start(c, id, false);
+    }
+    nobody_leads(c);
+    cluster_close(c);
+}
+
+static void a_site_resumes_when_all_three_were_moved(void **state)
+{
+    cluster *c = site();
+    for (sk_node_id id = 1; id <= 3; id++) members_stop(c, id);
+    for (sk_node_id id = 1; id <= 3; id++) c->nodes[id].mark = ++c->mark_last;
+    cluster_start_all(c);
+    assert_true(commits(c, cluster_elect(c), SK_S));
+    cluster_close(c);
+}
+
+static void after_a_restart_the_longer_of_two_logs_wins(void **state)
+{
+    for (uint64_t seed = 1; seed <= 16; seed++) {
+        size_t count = 2 + seed % 2;
+        cluster *c = members_new(count, count, seed);
+        c->nodes[1].tie_break = count == 2;
+        c->nodes[3].witness = count == 3;
+        lose_a_write_on_one_disk(members_found(c));
+        cluster_start(c, 1, false); // it has not noticed
+        cluster_start(c, 2, false);
+        assert_int_equal(cluster_elect(c), 2);
+        cluster_close(c);
+    }
+}
+
+static void a_restarted_node_does_not_wait_for_ever_for_a_damaged_one(void **state)
+{
+    cluster *c = site();
+    lose_a_write_on_one_disk(c);
+    cluster_start(c, 1, true);
+    cluster_start(c, 2, false);
+    assert_int_equal(cluster_elect(c), 2);
+    cluster_run(c, 10 * SK_S);
+    each_may_fail(c, 1);
+    cluster_close(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +260,11 @@ int main(void)
         cmocka_unit_test(a_leader_whose_disk_hangs_gives_way),
         cmocka_unit_test(a_witness_joins_and_a_dead_node_is_replaced_beside_it),
         cmocka_unit_test(the_tie_break_lets_only_the_lower_of_exactly_two_go_on),
+        cmocka_unit_test(a_leader_without_a_quorum_does_not_turn_the_witness_against_the_others),
+        cmocka_unit_test(a_witness_that_keeps_its_seat_does_not_help_an_old_copy_to_found_again),
+        cmocka_unit_test(a_site_resumes_when_all_three_were_moved),
+        cmocka_unit_test(after_a_restart_the_longer_of_two_logs_wins),
+        cmocka_unit_test(a_restarted_node_does_not_wait_for_ever_for_a_damaged_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -162,6 +162,7 @@ uint64_t sk_raft_fingerprint(const sk_raft_replica *raft)
                               raft->stored.index,
                               raft->stored.term,
                               raft->passes,
+                              raft->wary_attempts,
                               raft->transfer.draining,
                               ahead(raft, raft->transfer.until),
                               ahead(raft, raft->election_at),

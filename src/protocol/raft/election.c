@@ -70,7 +70,7 @@ void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t pro
     if (raft->role != SK_RAFT_FOLLOWER || raft->leader != leader) {
         sk_raft_become_follower(raft, raft->term, leader);
     }
-    raft->passes = 0;
+    raft->passes = raft->wary_attempts = 0;
     // Cap the promise by our own idle interval.
     uint64_t bound_ms = 2 * raft->timing.heartbeat_idle / SK_MS + 1;
     sk_ns promise = (promise_ms < bound_ms ? promise_ms : bound_ms) * SK_MS;
@@ -116,7 +116,7 @@ static void become_leader(sk_raft_replica *raft)
         sk_raft_peer_restart(raft, peer, raft->log.last + 1);
     }
     raft->round = 0;
-    raft->passes = 0;
+    raft->passes = raft->wary_attempts = 0;
     sk_raft_term_begin(raft);
     sk_raft_heartbeat_begin(raft);
 }
@@ -207,20 +207,38 @@ static uint64_t has_granted(const sk_raft_replica *raft, const sk_raft_peer *pee
     return peer->granted && (!peer->witness || sk_raft_seats_now(&raft->seats)->known);
 }
 
+// Founding needs voters that are founding too. A witness cannot tell whether it is, but our log can.
+static bool is_established_witness(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    return peer->seat.witness && peer->seated && peer->whole && !sk_raft_chartering(raft);
+}
+
 static bool enough(const sk_raft_replica *raft)
 {
     if (!sk_raft_founding(raft)) return sk_raft_majority(raft, has_granted) != 0;
     for (size_t i = 0; i < raft->peer_count; i++) {
-        if (is_asked(raft, &raft->peers[i]) && !raft->peers[i].granted) return false;
+        const sk_raft_peer *peer = &raft->peers[i];
+        if (is_asked(raft, peer) && (!peer->granted || is_established_witness(raft, peer))) return false;
     }
     return enough_are_whole(raft, SK_RAFT_NEW) && enough_are_whole(raft, SK_RAFT_OLD);
+}
+
+// With a witness or the tie-break we can win without comparing our log with any other. But a disk may have lost its
+// last records unnoticed, so after a start we first give the linked voters some attempts to show a longer log.
+static bool awaits_comparison(const sk_raft_replica *raft)
+{
+    if (!raft->wary_attempts || !(raft->witnessed || sk_raft_tie_partner(raft, SK_RAFT_NEW))) return false;
+    for (const sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
+        if (peer->seat.votes && !peer->seat.witness && peer->seated && peer->linked && !peer->granted) return true;
+    }
+    return false;
 }
 
 static void count_grants(sk_raft_replica *raft)
 {
     if (!enough(raft)) return;
     if (raft->role == SK_RAFT_PRECANDIDATE) {
-        campaign(raft, 0);
+        if (!awaits_comparison(raft)) campaign(raft, 0);
     } else {
         become_leader(raft);
     }
@@ -255,6 +273,7 @@ void sk_raft_election_tick(sk_raft_replica *raft)
 {
     if (raft->now < raft->election_at) return;
     SK_ASSERT(raft->role != SK_RAFT_LEADER);
+    if (raft->role == SK_RAFT_PRECANDIDATE && awaits_comparison(raft)) raft->wary_attempts--;
     if (leaves_it_to_others(raft)) {
         sk_raft_become_follower(raft, raft->term, 0);
         raft->election_at = raft->now + sk_raft_election_timeout_random(raft);

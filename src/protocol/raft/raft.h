@@ -250,6 +250,8 @@ typedef struct sk_raft_replica {
     bool suspected;    // SUSPECT was sent, and the leader has been silent since
     uint64_t attempt;
     uint32_t passes; // election timeouts that we left to others since a leader was last heard
+    // Pre-votes that may still fail for a linked voter's refusal; 0 once this life has had a leader.
+    uint32_t wary_attempts;
     sk_ns ask_retry_at;
     uint64_t ask; // the last READ request number of this life
 

@@ -7,6 +7,7 @@
 #include "wire/codec.h"
 
 enum { STATE_RECOVERING = 1, STATE_BY_NUMBER = 2, STATE_SIZE = 12, STATE_SIZE_WITNESS = 28 };
+enum { WARY_ATTEMPTS = 8 }; // enough for a reluctant peer with longer timeouts to stand (election.c)
 
 // State record: vote u8, flags u8, then optionally the longest lease granted in ms (u16) and the mark voted for (u64).
 // A witness adds the index and term of the stored configuration (u64 each).
@@ -107,6 +108,7 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
     sk_raft_seating_changed(raft);
     sk_raft_lease_grant_start(raft);
     raft->attempt = (raft->boot & UINT32_MAX) << 24; // no answer to an earlier life's pre-vote counts
+    raft->wary_attempts = WARY_ATTEMPTS;
     uint64_t last_term = sk_raft_log_last_term(&raft->log);
     bool behind = last_term > raft->term; // an entry outlived its term's state record
     if (behind) {

@@ -3,7 +3,8 @@
 // A configuration says which voters with data are *absent*; the others are *present*. A witness stores the position of
 // one configuration entry.
 //
-//   tell     the leader's heartbeats name its latest configuration, once all present voters have it on disk
+//   tell     the leader's heartbeats name its latest configuration, once all present voters have it on disk and
+//            the witness would complete a quorum for it
 //   commit   a witness that has stored it counts for every entry that all present voters have on disk
 //   vote     a witness grants if the candidate's latest configuration is later than the stored one, or is the same and
 //            has the candidate present
@@ -79,10 +80,17 @@ static uint64_t held_by_present(const sk_raft_replica *raft)
     return held == UINT64_MAX ? 0 : held;
 }
 
+static uint64_t held_if_told(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    return peer->seat.witness ? UINT64_MAX : sk_raft_durable_at(raft, peer);
+}
+
+// An entry that cannot commit even with the witness would only stop the absent voters from electing one of themselves.
 static bool may_tell(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
     const sk_raft_configuration *now = sk_raft_seats_now(&raft->seats);
-    return peer->seat.witness && now->entry.term == raft->term && held_by_present(raft) >= now->index;
+    if (!peer->seat.witness || now->entry.term != raft->term) return false;
+    return held_by_present(raft) >= now->index && sk_raft_majority(raft, held_if_told) >= now->index;
 }
 
 void sk_raft_witness_tell(const sk_raft_replica *raft, sk_raft_peer *peer, sk_raft_message *heartbeat)
