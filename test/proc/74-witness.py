@@ -1,12 +1,15 @@
-# all: kills every node of three clusters in turn
+# all: kills every node of its clusters in turn
 """Two nodes and a witness, founded together or joined; and two nodes with the tie-break."""
 import contextlib
 import glob
 import os
+import signal
 import subprocess
 import tempfile
 
 from harness import check, ConnectionLost, expect, figure, free_base, Resp, RespError, run, SKEIN, SKEIND, wait_for
+
+SEGMENT_HEADER, BATCH_HEADER = 64, 56  # src/store/wal_format.h
 
 
 class Site:
@@ -130,6 +133,45 @@ def as_joiner(site):
     site.write(2)
 
 
+def damaged_after_a_crash(site):
+    """The witness's last record is all that keeps an absent node from being elected."""
+    def last_segment():
+        for path in sorted(glob.glob(f"{site.folder}/3/wal/*.log"), reverse=True):
+            with open(path, "rb") as file:
+                data, at, batches = file.read(), SEGMENT_HEADER, []
+            while size := int.from_bytes(data[at + 4:at + 8], "little"):
+                batches.append((at, size))
+                at += (size + 7) // 8 * 8
+            if batches:
+                return path, batches
+
+    def stopped_after_an_empty_batch():
+        site.running[3].send_signal(signal.SIGSTOP)
+        os.waitpid(site.running[3].pid, os.WUNTRACED)
+        return last_segment()[1][-1][1] == BATCH_HEADER or site.running[3].send_signal(signal.SIGCONT)
+
+    for node in 1, 2, 3:
+        site.found(node, 3, *["--witness"] * (node == 3))
+    site.wait_roles("voter", "voter", "witness")
+    site.write(1)
+    site.wait_one_copy(1, False)
+    site.kill(2)
+    site.write(1)
+    wait_for("a batch vouches for the witness's last record", stopped_after_an_empty_batch, 60, 0.1)
+    site.kill(3)
+    site.kill(1)
+    path, batches = last_segment()
+    with open(path, "r+b") as file:
+        file.seek(max(at for at, size in batches if size > BATCH_HEADER) + BATCH_HEADER)
+        file.write(b"\xff")
+    site.start(2)
+    site.start(3)
+    reply = wait_for("an answer", lambda: site.ask(2, "MGET", "k2"), 60)
+    check(isinstance(reply, RespError), f"the absent node serves: {reply}")
+    site.start(1)
+    site.write(2)
+
+
 def tie_break(site):
     for node in 1, 2:
         site.found(node, 2, "--two-node-tie-break", "yes")
@@ -148,7 +190,7 @@ def tie_break(site):
 
 
 def main():
-    for case in as_founder, as_joiner, tie_break:
+    for case in as_founder, as_joiner, damaged_after_a_crash, tie_break:
         with new_site() as site:
             case(site)
 

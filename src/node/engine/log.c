@@ -55,6 +55,9 @@ void sk_engines_log_flush(sk_engines *engines)
         wait = !sk_engine_wants_sync(sk_engine_of(engines->active[i]));
     if (wait) return;
     sk_wal_flush(engines->wal);
+    // A witness's last record may stand for days of writes, so damage to it must not pass for a torn tail. It writes
+    // rarely, and can afford a second sync.
+    if (engines->env->identity.witness && !sk_wal_busy(engines->wal)) sk_wal_conclude(engines->wal);
     engines->sync_at = SK_NEVER;
     engines->unsynced = 0;
 }
