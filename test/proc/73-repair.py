@@ -120,22 +120,38 @@ def comparing():
     return 0
 
 
-def diverging():
+def forge(site):
     """A logged value is changed by the CRC's polynomial, so its batch stays valid. Only the digests can show that."""
+    value = b"the value that all nodes were given"
+    forged = bytes(a ^ b for a, b in zip(value, struct.pack("<Q", 0x105ec76f1).ljust(len(value), b"\0")))
+    site.call(1, "SET", "victim", value)
+    expect(site.call(1, "GET", "victim"), value)
+    site.end(1, signal.SIGTERM)
+    for path in glob.glob(site.path(1, "wal/*.log")):
+        with open(path, "r+b") as file:
+            data = file.read().replace(value, forged)
+            file.seek(0)
+            file.write(data)
+    site.start(1)
+    expect(site.call(1, "GET", "victim"), forged)
+    return value
+
+
+def diverging_while_needed():
+    """Of two voters neither can be refilled, whatever a learner says."""
     with Site(3, SETTINGS) as site:
         site.fill()
-        value = b"the value that all nodes were given"
-        forged = bytes(a ^ b for a, b in zip(value, struct.pack("<Q", 0x105ec76f1).ljust(len(value), b"\0")))
-        site.call(1, "SET", "victim", value)
-        expect(site.call(1, "GET", "victim"), value)
-        site.end(1, signal.SIGTERM)
-        for path in glob.glob(site.path(1, "wal/*.log")):
-            with open(path, "r+b") as file:
-                data = file.read().replace(value, forged)
-                file.seek(0)
-                file.write(data)
-        site.start(1)
-        expect(site.call(1, "GET", "victim"), forged)
+        site.call(1, "NODE", "DEMOTE", 3)
+        wait_for("node 3 is a learner", lambda: {b"learner", b"active"} <= set(site.call(1, "NODE", "LIST")[2]), 60)
+        forge(site)
+        wait_for("node 1 differs from both", lambda: site.scrub(1)["different"] == 2, 60)
+        site.call(2, "SET", "victim", "written again")
+
+
+def diverging():
+    with Site(3, SETTINGS) as site:
+        site.fill()
+        value = forge(site)
         wait_for("node 2 sees a difference", lambda: site.scrub(2)["different"], 60)
         check(b"replicas_differ" in site.call(2, "INFO"), "no trouble is shown")
         site.call(1, "SCRUB", "START")
@@ -156,7 +172,7 @@ def main():
     with ThreadPoolExecutor(16) as pool:
         stopped = [pool.submit(while_stopped, damage, group) for damage in ways for group in groups]
         running = [pool.submit(while_running, damage) for damage in ways]
-        for job in [pool.submit(comparing), pool.submit(diverging)]:
+        for job in [pool.submit(comparing), pool.submit(diverging), pool.submit(diverging_while_needed)]:
             job.result()
     figure("repaired_at_start", sum(job.result() for job in stopped))
     figure("repaired_while_running", sum(job.result() for job in running))

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/version.h"
+#include "protocol/quorum.h"
 
 enum { ROUNDS_MAX = 25 };
 
@@ -108,4 +109,21 @@ bool sk_comparison_outvoted(const sk_comparison *comparison)
         if (2 * alike > comparison->count + 1) return true;
     }
     return false;
+}
+
+bool sk_comparison_others_suffice(const sk_comparison *comparison, const sk_space *space)
+{
+    sk_configuration configuration;
+    if (!space->protocol->configuration) return true;
+    space->protocol->configuration(space->replica, &configuration);
+    size_t voters = 0, witnesses = 0, copies = 0;
+    for (const sk_member *member = configuration.list; member < configuration.list + configuration.count; member++) {
+        voters += sk_member_votes(member->role);
+        witnesses += member->role == SK_MEMBER_WITNESS && sk_peer_linked(space->members, member->id);
+    }
+    for (const sk_compared_peer *peer = comparison->peers; peer < comparison->peers + comparison->count; peer++) {
+        sk_peer_status status = space->protocol->peer_status(space->replica, peer->id);
+        copies += peer->compared && status.votes && !status.absent;
+    }
+    return configuration.settled && copies && sk_quorum_granted(copies + witnesses, voters);
 }

@@ -137,6 +137,7 @@ static void judge_digests(sk_scrub *scrub, const sk_space *space)
     }
     // A mergeable replica may have taken writes since, which only it has.
     if (space->protocol->mergeable || !sk_comparison_outvoted(&scrub->comparison)) return;
+    if (!sk_comparison_others_suffice(&scrub->comparison, space)) return;
     sk_log(scrub->env->sink, SK_LOG_ERROR,
            "msg=\"a majority agrees on other data: this node stops, and is refilled at its next start\" space=%s",
            space->name);
