@@ -85,8 +85,11 @@ foreach file : sim_sources
         sim_parts += file
     endif
 endforeach
-world = static_library('world', sim_parts, include_directories: include)
-world_dep = declare_dependency(link_with: world, include_directories: include, dependencies: [core_dep, check_dep])
+# The simulator and the tests draw small sizes from 64-bit random numbers.
+test_args = cc.sizeof('size_t') < 8 ? ['-Wno-conversion'] : []
+world = static_library('world', sim_parts, c_args: test_args, include_directories: include)
+world_dep = declare_dependency(link_with: world, compile_args: test_args,
+                               include_directories: include, dependencies: [core_dep, check_dep])
 
 daemon_main = []
 daemon_parts = []

@@ -46,7 +46,7 @@ static bool no_more_used(const sk_configurations *seen, const sk_search_state *o
 static size_t find_slot(const sk_configurations *seen, uint64_t hash)
 {
     size_t mask = seen->slot_count - 1;
-    size_t at = (hash ^ hash >> 32) & mask;
+    size_t at = (size_t)(hash ^ hash >> 32) & mask;
     while (seen->slots[at] && seen->list[seen->slots[at] - 1].hash != hash) at = (at + 1) & mask;
     return at;
 }

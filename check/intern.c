@@ -7,7 +7,7 @@
 static size_t find_slot(const sk_intern *intern, sk_slice text)
 {
     size_t mask = intern->slot_count - 1;
-    size_t at = sk_hash64(0, text.data, text.size) & mask;
+    size_t at = (size_t)sk_hash64(0, text.data, text.size) & mask;
     while (intern->slots[at] && !sk_slice_equal(intern->texts[intern->slots[at] - 1], text)) at = (at + 1) & mask;
     return at;
 }

@@ -48,7 +48,7 @@ uint32_t sk_stepper_class(sk_stepper *stepper, const sk_check_operation *operati
 static size_t find_memo(const sk_stepper *stepper, uint64_t key)
 {
     size_t mask = stepper->memo_size - 1;
-    size_t at = sk_hash_mix(0, key) & mask;
+    size_t at = (size_t)sk_hash_mix(0, key) & mask;
     while (stepper->memo_keys[at] && stepper->memo_keys[at] != key) at = (at + 1) & mask;
     return at;
 }

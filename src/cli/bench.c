@@ -118,7 +118,7 @@ static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, be
     if (!code) code = number(arguments, "--connections", 1, 100000, &connections);
     if (!code) code = number(arguments, "--pipeline", 1, 100000, &pipeline);
     if (!code) code = number(arguments, "--value", 1, 64 * 1024 * 1024, &value);
-    if (!code) code = number(arguments, "--keys", 1, 1000000000000, &keys);
+    if (!code) code = number(arguments, "--keys", 1, UINT32_MAX, &keys);
     if (!code) code = number(arguments, "--seconds", 1, 86400, &seconds);
     if (!code) code = number(arguments, "--warm-up", 0, 86400, &warm_up);
     if (!code) code = number(arguments, "--rate", 1, 100000000, &rate);

@@ -63,8 +63,10 @@ static int complain(int status, const char *problem)
 // What was logged before an assertion failed helps to understand it.
 static void on_abort(int signal_number)
 {
-    (void)signal_number;
     (void)sk_stderr_sink_drain(&state.sink, LOG_WAIT);
+    // When a watchdog has sent it, no abort() follows that would end the process.
+    signal(signal_number, SIG_DFL);
+    raise(signal_number);
 }
 
 static int print_buffer(sk_buffer *text)
@@ -369,7 +371,7 @@ static int listen_ports(daemon_state *daemon)
                              .power_supply = settings->power_supply,
                              .security = sk_settings_security_config(settings),
                              .clients_max = (uint32_t)settings->clients_max,
-                             .peer_output_max = settings->peer_output_max,
+                             .peer_output_max = sk_setting_size(settings->peer_output_max),
                              .stop_timeout = settings->stop_timeout};
     int error = sk_settings_founders(settings->peers, config.addresses, &config.address_count, daemon->problem,
                                      sizeof daemon->problem);

@@ -13,13 +13,13 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
     bool leases = strcmp(settings->reads, "lease") == 0;
     out->lease =
         (sk_lease){.length = leases ? settings->election_min : 0, .drift_ppm = (uint32_t)settings->clock_drift_max};
-    out->limits = (sk_limits){.window_bytes_max = settings->log_memory_max,
-                              .message_bytes_max = settings->peer_message_max,
-                              .inflight_bytes_max = settings->peer_inflight_max,
+    out->limits = (sk_limits){.window_bytes_max = sk_setting_size(settings->log_memory_max),
+                              .message_bytes_max = sk_setting_size(settings->peer_message_max),
+                              .inflight_bytes_max = sk_setting_size(settings->peer_inflight_max),
                               .inflight_count_max = (uint32_t)settings->peer_inflight_messages,
                               .pending_max = (uint32_t)settings->space_pending_max,
                               .log_entries_max = settings->snapshot_entries,
-                              .log_bytes_max = settings->snapshot_bytes};
+                              .log_bytes_max = sk_setting_size(settings->snapshot_bytes)};
     out->scrub_interval = settings->scrub_interval;
     sk_ns drain_max = settings->stop_timeout / 2;
     out->leadership = (sk_leadership_config){
@@ -40,14 +40,14 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
     out->wal.size_max = settings->log_size_max;
     out->request_timeout = settings->request_timeout;
     out->space_memory_max = settings->space_memory_max;
-    out->request_size_max = settings->request_size_max;
-    out->client_output_max = settings->client_output_max;
-    if (settings->clients_memory_max) out->clients_memory_max = settings->clients_memory_max;
+    out->request_size_max = sk_setting_size(settings->request_size_max);
+    out->client_output_max = sk_setting_size(settings->client_output_max);
+    if (settings->clients_memory_max) out->clients_memory_max = sk_setting_size(settings->clients_memory_max);
     if (out->reply_size_max > out->clients_memory_max / 4) out->reply_size_max = out->clients_memory_max / 4;
-    out->client_pending_max = settings->client_pending_max;
+    out->client_pending_max = sk_setting_size(settings->client_pending_max);
     out->clients_max = (uint32_t)settings->clients_max;
-    out->origin_pending_max = settings->forward_pending_max;
-    out->origin_bytes_max = settings->forward_bytes_max;
-    out->snapshot_inflight_max = settings->snapshot_inflight_max;
-    out->peer_output_max = settings->peer_output_max;
+    out->origin_pending_max = sk_setting_size(settings->forward_pending_max);
+    out->origin_bytes_max = sk_setting_size(settings->forward_bytes_max);
+    out->snapshot_inflight_max = sk_setting_size(settings->snapshot_inflight_max);
+    out->peer_output_max = sk_setting_size(settings->peer_output_max);
 }

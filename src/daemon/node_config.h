@@ -7,4 +7,10 @@
 
 void sk_settings_node_config(const sk_settings *settings, sk_node_config *out);
 
+// On a 32-bit machine, a limit of 4gb must not become 0.
+static inline size_t sk_setting_size(uint64_t value)
+{
+    return value < SIZE_MAX / 2 ? (size_t)value : SIZE_MAX / 2;
+}
+
 #endif

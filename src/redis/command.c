@@ -139,7 +139,8 @@ bool sk_command_next_key(const sk_command *command, size_t argc, const sk_slice 
         const sk_key_range *range = &command->keys[key->range];
         if (!range->first) return false;
         bool movable = sk_key_range_is_movable(range);
-        size_t next = key->at ? key->at + (size_t)range->step : first_key(range, argc, argv, &key->left);
+        size_t step = (size_t)range->step;
+        size_t next = key->at ? key->at + step : first_key(range, argc, argv, &key->left);
         size_t end = range->last < 0 ? argc + 1 - (size_t)-range->last : (size_t)range->last + 1;
         if (movable) end = key->left ? argc : 0;
         if (next >= end || next >= argc) continue;

@@ -420,7 +420,7 @@ static bool read_used(sk_catalogue *fresh, sk_reader *reader)
     uint64_t count = sk_read_varint(reader);
     uint64_t last = 0;
     if (reader->bad || count > sk_reader_left(reader)) return false;
-    fresh->used = sk_alloc((count + 1) * sizeof *fresh->used);
+    fresh->used = sk_alloc(((size_t)count + 1) * sizeof *fresh->used);
     for (uint64_t i = 0; i < count; i++) {
         uint64_t first = sk_read_varint(reader);
         uint64_t end = sk_read_varint(reader);

@@ -91,7 +91,7 @@ static uint64_t parts_bytes(sk_command_call *call, enum sk_slot slot, uint64_t c
     for (; looked < samples && sk_part_next(&cursor, &name, &part); looked++)
         bytes += call->argv[2].size + name.size + part.bytes.size + PART_OVERHEAD;
     sk_part_deinit(&cursor);
-    call->steps += looked * SK_WORK_STEPS / 4;
+    call->steps += (size_t)looked * SK_WORK_STEPS / 4;
     return looked ? bytes * count / looked : 0;
 }
 

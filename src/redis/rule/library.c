@@ -102,7 +102,7 @@ typedef struct rule_sorting {
 
 static size_t text_size(lua_State *lua, int at)
 {
-    return lua_type(lua, at) == LUA_TSTRING ? lua_rawlen(lua, at) : 0;
+    return lua_type(lua, at) == LUA_TSTRING ? (size_t)lua_rawlen(lua, at) : 0;
 }
 
 // Is from[a] < from[b]?
