@@ -201,7 +201,7 @@ static void replace(sk_tree *tree, sk_path *path, sk_entry *entry)
     sk_cell_read(sk_leaf_cell(leaf, index), &old);
     entry->key_blob = old.key_blob;
     sk_entry_prepare(entry);
-    tree->bytes += entry->value.bytes.size - old.value.bytes.size;
+    tree->bytes += (uint64_t)entry->value.bytes.size - old.value.bytes.size;
     if (sk_leaf_overwrite(leaf, index, entry)) {
         leaf = sk_leaf_shrink(leaf);
         set_node(tree, path, level, &leaf->node);

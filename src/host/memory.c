@@ -71,7 +71,7 @@ static uint64_t cgroup_memory(void)
 uint64_t sk_host_memory_total(void)
 {
     static const __rlimit_resource_t limits[] = {RLIMIT_AS, RLIMIT_DATA};
-    uint64_t least = cgroup_memory();
+    uint64_t least = lesser(cgroup_memory(), SIZE_MAX / 2); // a 32-bit process cannot use all of a large machine
     long pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
     if (pages > 0 && page > 0) least = lesser(least, (uint64_t)pages * (uint64_t)page);
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {

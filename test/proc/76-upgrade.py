@@ -28,7 +28,7 @@ def previous_release():
 def write(site, wanted):
     """Enough for snapshots, so that a node that was away installs one from the other build."""
     for number in site.processes:
-        for _ in range(8):
+        for _ in range(16):
             i = b"%d" % len(wanted)
             site.pipeline(number, [("SET", i, i, "EX", 5000), ("HSET", "h", i, i), ("ZADD", "z", i + b".5", i),
                                    ("PFADD", b"p" + i, "a", "b"), ("SADD", "c:s", i), ("SET", b"o:" + i, i)])
@@ -38,7 +38,7 @@ def write(site, wanted):
 
 def main():
     other, wanted = os.environ.get("SKEIN_OTHER") or previous_release(), {}
-    with Nodes(3, ["--snapshot-entries", 50, "--request-timeout", "20s"], program=other) as site:
+    with Nodes(3, ["--snapshot-entries", 100, "--request-timeout", "20s"], program=other) as site:
         site.create_space("c", "crdt")
         site.create_space("o", "causal")
         for program in (SKEIND, other):
