@@ -98,7 +98,12 @@ class Nodes:
         return self.pipeline(number, [words])[0]
 
     def create_space(self, name, protocol):
-        self.call(1, "SPACE", "CREATE", name, "PREFIX", f"{name}:", "PROTOCOL", protocol)
+        def created():  # a request that timed out may have taken effect
+            with Resp(self.port(1), 60) as client:
+                reply, = client.pipeline([("SPACE", "CREATE", name, "PREFIX", f"{name}:", "PROTOCOL", protocol)])
+            return reply == "OK" or "already" in str(reply)
+        self.call(1, "DBSIZE")
+        wait_for(f"{name} is created", created, 60, 0.1)
         for number in self.processes:
             wait_for(f"node {number} has {name}", lambda: self.spaces(number).get(name, {}).get("serving"), 60)
 
