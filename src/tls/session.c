@@ -59,12 +59,12 @@ static bool between_nodes(const sk_tls_session *session)
 static int verify(const sk_tls_session *session, X509 *leaf, sk_x509_list *others)
 {
     const sk_tls *tls = session->tls;
-    sk_verify rules = {.authorities = tls->authorities,
-                       .pin = tls->pin,
-                       .server = dials(session),
-                       .node = between_nodes(session) || tls->pin,
-                       .host = tls->pin ? NULL : session->host,
-                       .time_min = tls->time_min};
+    sk_trust_rules rules = {.authorities = tls->authorities,
+                            .pin = tls->pin,
+                            .server = dials(session),
+                            .node = between_nodes(session) || tls->pin,
+                            .host = tls->pin ? NULL : session->host,
+                            .time_min = tls->time_min};
     return sk_verify_chain(&rules, leaf, others, NULL);
 }
 

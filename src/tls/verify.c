@@ -20,7 +20,7 @@ static X509_STORE *pinned_store(const char *pin, const sk_x509_list *others)
     return store;
 }
 
-static bool set_rules(X509_STORE_CTX *context, const sk_verify *rules)
+static bool set_rules(X509_STORE_CTX *context, const sk_trust_rules *rules)
 {
     X509_VERIFY_PARAM *parameters = sk_ssl.X509_STORE_CTX_get0_param(context);
     sk_ssl.X509_VERIFY_PARAM_set_depth(parameters, DEPTH_MAX);
@@ -45,7 +45,7 @@ static bool is_node(X509 *leaf)
            (sk_ssl.X509_get_extended_key_usage(leaf) & both) == both && sk_x509_describe(leaf).node;
 }
 
-int sk_verify_chain(const sk_verify *rules, X509 *leaf, sk_x509_list *others, sk_x509_list **path)
+int sk_verify_chain(const sk_trust_rules *rules, X509 *leaf, sk_x509_list *others, sk_x509_list **path)
 {
     X509_STORE *store = rules->pin ? pinned_store(rules->pin, others) : rules->authorities;
     X509_STORE_CTX *context = sk_ssl.X509_STORE_CTX_new();

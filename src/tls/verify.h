@@ -5,7 +5,7 @@
 
 #include "tls/x509.h"
 
-typedef struct sk_verify {
+typedef struct sk_trust_rules {
     X509_STORE *authorities;
     const char *pin;  // if set, only the chain's certificate with this fingerprint is trusted
     bool server;      // what it is used as; else a client
@@ -14,11 +14,11 @@ typedef struct sk_verify {
     // A time that is known to have passed. While the clock is earlier, expiry is judged by this time instead, and no
     // certificate is too new.
     int64_t time_min;
-} sk_verify;
+} sk_trust_rules;
 
 // X509_V_OK or the error. If `path` is given, success stores there the chain from `leaf` to its root, for the caller to
 // free.
-int sk_verify_chain(const sk_verify *rules, X509 *leaf, sk_x509_list *others, sk_x509_list **path);
+int sk_verify_chain(const sk_trust_rules *rules, X509 *leaf, sk_x509_list *others, sk_x509_list **path);
 const char *sk_verify_text(int error); // static
 
 #endif
