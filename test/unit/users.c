@@ -105,6 +105,25 @@ static void A05_replicas_refuse_a_leader_with_old_users(void **state)
     ASK(ALSO2, "INCR a:1", "1");
 }
 
+static enum post keep_default_space(group *g, const letter *l)
+{
+    return l->frame.kind == SK_FRAME_PROTOCOL && l->frame.space == SK_SPACE_DEFAULT ? POST_KEEP : POST_DELIVER;
+}
+
+static void A05_a_revocation_waits_for_what_is_already_ordered(void **state)
+{
+    talk *t = with_app(state);
+    t->g.post = keep_default_space;
+    BLOCKS(AT3, "SET a:1 x");
+    talk_send(t, AT1, "ACL SETUSER app resetkeys");
+    talk_run(t, 100);
+    HEARS(AT1, "");
+    t->g.post = NULL;
+    group_release(&t->g);
+    assert_string_equal(talk_answer(t, AT1), "OK");
+    ASK(AT1, "READMODE local\r\nGET a:1", "OK x");
+}
+
 static void changes_through_different_nodes_are_all_kept(void **state)
 {
     talk *t = with_app(state);
@@ -266,6 +285,7 @@ int main(void)
         TALK_TEST(a_change_does_not_disturb_what_is_still_allowed),
         TALK_TEST(A05_a_node_with_old_users_neither_reads_nor_writes),
         TALK_TEST(A05_replicas_refuse_a_leader_with_old_users),
+        TALK_TEST(A05_a_revocation_waits_for_what_is_already_ordered),
         TALK_TEST(changes_through_different_nodes_are_all_kept),
         TALK_TEST(A05_a_demoted_admin_cannot_finish_a_change),
         TALK_TEST(the_first_password_closes_every_node),

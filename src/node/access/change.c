@@ -280,7 +280,8 @@ static bool reply_spread(user_change *change, sk_reply *reply, bool late)
     bool reachable, hurried = late || change->wait.deadline == change->patient_until;
     sk_node_id behind = node_behind(change, &reachable);
     if (reachable && !hurried) return false;
-    const sk_space *space = behind ? space_behind(change) : NULL;
+    // Writes that were ordered under the old rights must not take effect after the reply. A witness cannot see that.
+    const sk_space *space = behind || !change->access->env->identity.witness ? space_behind(change) : NULL;
     if (!space) {
         reply_done(change, behind, reply);
     } else if (change->access->env->now >= change->patient_until) {

@@ -5,8 +5,8 @@
 //
 // Each try checks the client's rights by the table that it replaces, so changes are authorised in log order.
 //
-// The reply is OK once every node has the table on its disk. If one does not answer, it is enough that all ordered
-// spaces have the version in their logs (space/rights.h), and the reply names the node.
+// The reply is OK once all ordered spaces have applied the version (space/rights.h) and every node has the table on
+// its disk. If a node does not answer, the reply names it.
 #ifndef SK_NODE_ACCESS_CHANGE_H
 #define SK_NODE_ACCESS_CHANGE_H
 
