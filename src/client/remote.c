@@ -11,6 +11,8 @@
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/words.h"
+#include "net/socket.h"
 
 enum { KEPT_SIZE = 256 * 1024 };
 
@@ -155,6 +157,14 @@ static void send_queued(sk_remote *remote)
         sk_stream_send(&remote->stream, &remote->out);
 }
 
+static void send_login(sk_remote *remote)
+{
+    sk_buffer login = {0};
+    sk_credentials_put(&remote->endpoint.credentials, &login);
+    sk_stream_write(&remote->stream, sk_buffer_slice(&login));
+    sk_buffer_deinit(&login);
+}
+
 static void on_opened(sk_stream *stream)
 {
     sk_remote *remote = SK_CONTAINER(stream, sk_remote, stream);
@@ -164,18 +174,23 @@ static void on_opened(sk_stream *stream)
         send_queued(remote);
         return;
     }
-    sk_buffer login = {0};
-    sk_credentials_put(&remote->endpoint.credentials, &login);
-    sk_stream_write(stream, sk_buffer_slice(&login));
-    sk_buffer_deinit(&login);
+    remote->probing = !stream->tls && !sk_socket_is_local(stream->fd);
+    if (remote->probing) sk_stream_write(stream, sk_slice_text("*1\r\n$4\r\nPING\r\n"));
+    else send_login(remote);
 }
 
-// Takes only the reply to AUTH. The others stay in the stream for sk_remote_next.
+// Takes only the replies to the probe and to AUTH. The others stay in the stream for sk_remote_next.
 static size_t on_receive(sk_stream *stream, sk_slice input)
 {
     sk_remote *remote = SK_CONTAINER(stream, sk_remote, stream);
     const uint8_t *end = remote->state == SK_REMOTE_CONNECTING ? memchr(input.data, '\n', input.size) : NULL;
     if (!end) return 0;
+    if (remote->probing && !sk_text_begins(input, sk_slice_text("-DENIED")) &&
+        !sk_text_begins(input, sk_slice_text("-ERR max number"))) {
+        remote->probing = false;
+        send_login(remote);
+        return (size_t)(end - input.data) + 1;
+    }
     remote->state = SK_REMOTE_OPEN;
     remote->refused = input.data[0] != '+' || stream->out;
     send_queued(remote);

@@ -29,7 +29,7 @@ enum {
 };
 
 // How to log in. No request is sent before the server has accepted the password. If it refuses, every request gets that
-// refusal as its reply.
+// refusal as its reply. Without TLS, another machine gets the password only after it has shown that it serves us so.
 typedef struct sk_credentials {
     sk_tls *tls;          // NULL: plain TCP
     const char *user;     // NULL: the default user
@@ -54,6 +54,7 @@ typedef struct sk_remote {
     struct addrinfo *address;   // the one being tried
     sk_streams streams;
     sk_stream stream;
+    bool probing; // a PING was sent ahead of the password
     bool refused; // the login failed; its reply stays at the start of the input
     sk_buffer out;
     size_t in_taken; // bytes of input that belong to replies handed out

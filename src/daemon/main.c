@@ -476,6 +476,17 @@ static int run_logged(daemon_state *daemon)
     return status;
 }
 
+// Every user of the machine can read the command line, and a token with uses left makes its reader a member.
+static void hide_argument(char **argv, const char *flag)
+{
+    size_t size = strlen(flag);
+    for (; *argv; argv++) {
+        if (strncmp(*argv, flag, size) != 0) continue;
+        char *end = *argv + size, *value = *end == '=' ? end + 1 : *end ? NULL : argv[1];
+        if (value) memset(value, '*', strlen(value));
+    }
+}
+
 int main(int argc, char **argv, char **environment)
 {
     daemon_state *daemon = &state;
@@ -488,6 +499,8 @@ int main(int argc, char **argv, char **environment)
     daemon->started = sk_clock_boot();
     sk_buffer text = {0};
     int status = sk_options_load(&daemon->options, argc, argv, environment, daemon->problem, sizeof daemon->problem);
+    hide_argument(argv, "--token");
+    hide_argument(argv, "--requirepass");
     if (status) {
         status = complain(status, daemon->problem);
     } else if (daemon->options.verb == SK_VERB_HELP) {

@@ -136,17 +136,20 @@ static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *ar
     sk_reply reply = {.out = out, .resp = resp};
     const sk_command *row = find_keyless(argc, argv);
     if (!row) row = sk_command_select_scripted(argc, argv, &reply);
-    if (!row || !allows(run, &(sk_request){row, argc, argv}, &reply)) return;
-    if (row->flags & SK_COMMAND_NODE) {
-        call_keyless(run, argc, argv, &reply);
-        return;
-    }
-    // Counted before they are copied: a script can pass one long string thousands of times.
+    if (!row) return;
+    // Counted before they are matched with key patterns or copied: a script can pass one long string thousands of
+    // times.
     uint64_t size = 0;
     for (size_t i = 0; i < argc; i++) size += argv[i].size;
     run->keyspace->machine.work += size / SK_WORK_BYTES;
     if (size > SK_SCRIPT_MEMORY_MAX) {
         sk_reply_error(&reply, "ERR the command is too large for a script");
+        return;
+    }
+    bool allowed = allows(run, &(sk_request){row, argc, argv}, &reply);
+    if (!allowed || (row->flags & SK_COMMAND_NODE)) {
+        if (allowed) call_keyless(run, argc, argv, &reply);
+        sk_eval_check_limits(run, 0);
         return;
     }
     sk_buffer_clear(&run->scratch);

@@ -39,6 +39,9 @@ static void write_field(sk_buffer *out, const char *name, const char *value)
 {
     sk_buffer_printf(out, " %s=", name);
     sk_text_append_quoted(out, sk_slice_make(value, value ? strnlen(value, TEXT_MAX) : 0));
+    if (!value || strnlen(value, TEXT_MAX + 1) <= TEXT_MAX) return;
+    out->size--; // the closing quote
+    sk_buffer_append_text(out, "(cut)\"");
 }
 
 static void write_fields(const sk_audit_log *log, const sk_audit_event *event, sk_buffer *out)

@@ -30,10 +30,18 @@ static void deny(sk_stream *stream, const char *code, const char *why)
     sk_stream_finish(stream, &reply);
 }
 
+// It was let in because it had to log in, has not done so, and now the default user needs no password any more.
+static bool is_unwelcome(const sk_stream *stream)
+{
+    const sk_host *host = connection_of(stream)->port->host;
+    return stream->limits && !sk_node_has_users(host->node) && !host->security.config.allow_open &&
+           !sk_socket_is_local(stream->fd);
+}
+
 static void notice_login(sk_stream *stream)
 {
     const client_connection *one = connection_of(stream);
-    if (!stream->limits || !one->client) return;
+    if (!stream->limits || !one->client || is_unwelcome(stream)) return;
     if (sk_node_client_logged_in(one->client) || !sk_node_has_users(one->port->host->node)) sk_stream_trust(stream);
 }
 
@@ -63,6 +71,10 @@ static size_t on_receive(sk_stream *stream, sk_slice input)
 {
     const client_connection *one = connection_of(stream);
     sk_host_input(one->port->host);
+    if (is_unwelcome(stream)) {
+        sk_stream_cut(stream, "other machines are not served without users");
+        return input.size;
+    }
     size_t used = sk_node_client_receive(one->port->host->node, one->client, input);
     notice_login(stream);
     return used;

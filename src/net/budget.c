@@ -29,7 +29,7 @@ const char *sk_budget_count(sk_budget *budget, enum sk_close_reason reason)
 // ---- Connections ----
 
 // Addresses that differ only in their last six bits never share a group.
-static sk_budget_source *source_of(sk_budget *budget, const sk_socket_address *from)
+sk_budget_source *sk_budget_source_of(sk_budget *budget, const sk_socket_address *from)
 {
     uint8_t host[16];
     sk_address_host(from, host);
@@ -53,7 +53,7 @@ void sk_budget_add(sk_budget *budget, sk_budget_entry *entry, const sk_socket_ad
 {
     SK_ASSERT(budget->count < budget->limits.connections);
     *entry = (sk_budget_entry){.budget = budget,
-                               .source = source_of(budget, from),
+                               .source = sk_budget_source_of(budget, from),
                                .until = now + budget->limits.first_byte,
                                .timeout = SK_CLOSE_first_byte_timeout};
     sk_list_init(&entry->waiting);

@@ -80,4 +80,7 @@ void sk_budget_wait(sk_budget_entry *entry);                     // it has input
 sk_budget_entry *sk_budget_next(sk_budget *budget, sk_ns now);   // whose turn it is; NULL: nobody's yet
 void sk_budget_charge(sk_budget *budget, sk_ns cost, sk_ns now); // processor time of a step that began at `now`
 
+// The group that an address is in.
+sk_budget_source *sk_budget_source_of(sk_budget *budget, const sk_socket_address *from);
+
 #endif

@@ -55,6 +55,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
 
 void sk_node_close(sk_node *node)
 {
+    node->env.config.audit = NULL;     // it may be closed already, and ending a login would write to it
     sk_clients_deinit(&node->clients); // first, because their waits may use the spaces
     sk_lead_deinit(&node->lead);
     sk_cluster_deinit(&node->cluster);

@@ -22,6 +22,8 @@ def joining(site, login):
         check(str(wrong).startswith("BADTOKEN") and "has not seen that join" in str(early), (wrong, early))
     site.start(2, *join(1, token), "--advertise", f"localhost:{site.port(2)}", "--bind", "0.0.0.0")
     site.wait_log(2, 'msg="ready"')
+    with open(f"/proc/{site.processes[2].pid}/cmdline") as file:
+        check(secret not in file.read(), "the process list shows a token that has a use left")
     site.refuses_to_start(3, "cannot issue certificates", *join(2, token))
     site.start(3, *join(1, token))  # none of the refusals has used the token up
     site.wait_log(3, 'msg="peer linked" peer=2')

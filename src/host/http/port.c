@@ -16,6 +16,7 @@ typedef struct http_connection {
     sk_http_port *port;
     sk_list link;
     char address[SK_ADDRESS_TEXT_MAX];
+    const sk_budget_source *source;
     enum { READING, LOGGING_IN, ASKING, PAUSED, SENDING, FINISHED } stage; // PAUSED: until the next event
     bool due, streaming;
     sk_buffer head, out;
@@ -276,16 +277,23 @@ void sk_http_port_resume_client(void *handle)
 
 // ---- Accepting ----
 
-// Closes the oldest connection that is not being served, so that slow clients cannot keep others out.
+// Of the connections that are not being served, closes the oldest of the source that has the most. So neither slow
+// clients nor wrong logins keep other hosts out.
 static bool make_room(sk_http_port *port)
 {
-    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
+    const sk_budget_source *sources = port->host->security.budgets[SK_PORT_HTTP].sources;
+    uint32_t counts[SK_BUDGET_SOURCES] = {0}, most = 0;
+    http_connection *victim = NULL;
+    for (sk_list *at = port->connections.previous; at != &port->connections; at = at->previous) {
         http_connection *one = SK_CONTAINER(at, http_connection, link);
         if (one->stream.state == SK_STREAM_BROKEN || one->stage == ASKING || one->stage == PAUSED) continue;
-        sk_stream_cut(&one->stream, "its place is needed");
-        return true;
+        uint32_t count = ++counts[one->source - sources];
+        if (count < most) continue;
+        most = count;
+        victim = one;
     }
-    return false;
+    if (victim) sk_stream_cut(&victim->stream, "its place is needed");
+    return victim != NULL;
 }
 
 static void on_accepted(void *owner, int fd, const sk_socket_address *from)
@@ -298,6 +306,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     }
     http_connection *one = sk_alloc_zeroed(sizeof *one);
     one->port = port;
+    one->source = sk_budget_source_of(&port->host->security.budgets[SK_PORT_HTTP], from);
     sk_address_format(from, one->address);
     if (!sk_stream_accept(&one->stream, &port->host->streams, &stream_ops, fd)) {
         sk_free(one);

@@ -128,6 +128,11 @@ void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client,
     }
 }
 
+bool sk_login_has_failed(const sk_login *login)
+{
+    return login->done ? !login->user : login->hashing;
+}
+
 void sk_login_end(sk_login *login)
 {
     sk_list_remove(&login->link);

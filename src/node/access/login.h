@@ -24,6 +24,8 @@ typedef struct sk_login {
 
 // The login must be zeroed. It may be done at once.
 void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client, sk_slice name, sk_slice password);
+// Whether it was refused, or would count as a wrong guess if it ended now.
+bool sk_login_has_failed(const sk_login *login);
 void sk_login_end(sk_login *login); // done or not
 
 void sk_logins_turn(sk_access *access);

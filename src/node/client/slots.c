@@ -69,6 +69,8 @@ static void audit(sk_client *client, sk_slice reply)
 {
     char code[SK_ERROR_CODE_SIZE] = "";
     for (size_t i = 1; i < reply.size && i < sizeof code && reply.data[i] > ' '; i++) code[i - 1] = (char)reply.data[i];
+    // Anybody can cause refusals of NODE JOIN, so they are rate-limited. One that may have succeeded is not.
+    bool is_refusal = reply.size && reply.data[0] == '-' && strcmp(code, "UNKNOWN") != 0;
     const char *user = (const char *)client->audited.data;
     sk_audit(client->env, &(sk_audit_event){.event = "command",
                                             .user = user,
@@ -78,7 +80,7 @@ static void audit(sk_client *client, sk_slice reply)
                                                        : reply.data[0] == '-' ? code
                                                                               : "ok",
                                             .position = *client->all->users->position,
-                                            .routine = !*user});
+                                            .routine = !*user && is_refusal});
     sk_buffer_deinit(&client->audited);
 }
 

@@ -38,6 +38,8 @@ typedef struct greeting {
 typedef struct pending_login {
     sk_login login;
     greeting hello;
+    const sk_client *client;
+    const char *command;
     char user[SK_USER_NAME_MAX + 1];
 } pending_login;
 
@@ -70,16 +72,11 @@ static void greet(sk_client *client, const greeting *hello, sk_reply *reply)
 
 static void end_login(const pending_login *pending, sk_client *client, sk_reply *reply)
 {
-    const char *command = client->last_command->name;
     if (!pending->login.user) {
-        sk_refusal_source source = {
-            .context = "toplevel", .address = client->address, .command = command, .client = client->id};
-        sk_denial denial = {.what = SK_DENIED_LOGIN, .object = sk_slice_text("AUTH")};
-        sk_users_log_refusal(client->all->users, pending->user, &denial, &source);
         sk_reply_error(reply, WRONGPASS);
         return;
     }
-    sk_client_log_in(client, pending->login.user, command);
+    sk_client_log_in(client, pending->login.user, pending->command);
     const sk_user *user = sk_client_user(client);
     if (!sk_subscriptions_are_allowed(client, user) || !sk_client_may_go_on_monitoring(client, user))
         sk_client_close(client);
@@ -95,9 +92,20 @@ static enum sk_wait_result poll_login(sk_wait *wait, sk_reply *reply, bool late)
     return pending->login.done || late ? SK_WAIT_DONE : SK_WAIT_ON;
 }
 
+static void log_refusal(const pending_login *pending)
+{
+    const sk_client *client = pending->client;
+    sk_refusal_source source = {
+        .context = "toplevel", .address = client->address, .command = pending->command, .client = client->id};
+    sk_denial denial = {.what = SK_DENIED_LOGIN, .object = sk_slice_text("AUTH")};
+    sk_users_log_refusal(client->all->users, pending->user, &denial, &source);
+}
+
+// A guess also counts if its client leaves during the hashing: a remembered password would have been answered at once.
 static void close_login(sk_wait *wait)
 {
     pending_login *pending = SK_CONTAINER(wait, pending_login, login.wait);
+    if (sk_login_has_failed(&pending->login)) log_refusal(pending);
     sk_login_end(&pending->login);
     sk_free(pending);
 }
@@ -107,6 +115,8 @@ static void log_in(sk_node_call *call, sk_slice user, sk_slice password, const g
     static const sk_wait_ops ops = {.poll = poll_login, .close = close_login};
     pending_login *pending = sk_alloc_zeroed(sizeof *pending);
     pending->hello = *hello;
+    pending->client = call->client;
+    pending->command = call->client->last_command->name;
     // A name that is no user's may be a password in the wrong place, so it is not logged.
     bool exists = sk_user_by_name(&call->node->users.table, user) != NULL;
     sk_call_set_text(pending->user, sizeof pending->user, exists ? user : sk_slice_text("(unknown)"));
