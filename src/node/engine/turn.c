@@ -117,7 +117,9 @@ bool sk_engines_are_idle(const sk_engines *engines)
 {
     for (size_t i = 0; i < engines->spaces->count; i++) {
         const sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
-        if (!sk_pending_is_empty(&engine->pending) || engine->job.writer) return false;
+        if (engine->job.writer) return false;
+        // Nobody answers a removed node, and its clients would wait with it until the requests time out.
+        if (!engines->members->removed && !sk_pending_is_empty(&engine->pending)) return false;
     }
     return engines->sync_at == SK_NEVER && !sk_wal_busy(engines->wal);
 }
