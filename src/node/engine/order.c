@@ -17,13 +17,17 @@ static bool is_script(const sk_space *space, const sk_envelope *envelope)
            (envelope->row ? sk_eval_is_scripting(envelope->row) : sk_eval_is_needed(envelope->command));
 }
 
-// A new leader of the system space may have changes of users in its log that it has not applied. And the calls of a
-// script must not be checked by older users than the script was.
+// A new leader of the system space may have changes of users in its log that it has not applied yet.
+static bool must_catch_up(const sk_space *space, const sk_envelope *envelope)
+{
+    return space->id == SK_SPACE_SYSTEM && envelope->caller.user != SK_USER_NODE && space->all->users->table.version &&
+           space->applied_epoch != space->status.epoch;
+}
+
+// The calls of a script must not be checked by older users than the script was.
 static bool lacks_users(const sk_space *space, const sk_envelope *envelope)
 {
-    uint32_t version = space->all->users->table.version;
-    if (space->id == SK_SPACE_SYSTEM) return version && space->applied_epoch != space->status.epoch;
-    return envelope->caller.version > version && is_script(space, envelope);
+    return envelope->caller.version > space->all->users->table.version && is_script(space, envelope);
 }
 
 // The second check of space/rights.h. True: space->reply has the error.
@@ -218,6 +222,7 @@ void sk_engine_order_waiting(sk_engine *engine)
     while (good && space->scripts.waiting.count) {
         const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
+        if (must_catch_up(space, first) && !sk_engine_is_settled(engine)) break;
         bool denied = is_denied(space, first);
         bool runs = !denied && (joins || is_script(space, first));
         if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;
@@ -241,7 +246,8 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
     if (space->protocol->mergeable) {
         if (engine->all->tracer) run_here_traced(engine, envelope);
         else run_here(engine, envelope);
-    } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine)) {
+    } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine) ||
+               must_catch_up(space, envelope)) {
         envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);
         sk_space_touch(space);
