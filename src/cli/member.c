@@ -114,20 +114,25 @@ static int run_list(member_session *session)
 // ---- Tokens ----
 
 // The address that we used is of no help to another machine if it is loopback. The node may know a better one.
-static void print_join(member_session *session, const char *token)
+static void print_join(member_session *session, const char *token, const char *replaces)
 {
     member_rows rows;
     sk_address own;
-    unsigned long port = 0;
+    unsigned long port = 0, replaced;
     char address[SK_ADDRESS_TEXT_MAX];
     (void)sk_cli_number(session->endpoint.port, 1, 65535, &port);
     sk_address_join(session->endpoint.host, (uint16_t)port, address);
     const member_row *self = fetch_rows(session, &rows, true) ? NULL : find_row(&rows, 0);
     if (self && sk_address_is_loopback(session->endpoint.host) && sk_address_parse(self->clients, &own))
         sk_address_join(sk_address_is_any(own.host) ? "THIS-HOST" : own.host, own.port, address);
+    const member_row *old = replaces && !sk_cli_number(replaces, 1, 255, &replaced) ? find_row(&rows, replaced) : NULL;
+    const char *witness = old && !strcmp(old->role, "witness") ? "--witness " : "";
     printf("On the new machine, with an empty directory and its own network settings:\n\n"
-           "    skeind --join %s --token %s\n",
-           address, token);
+           "    skeind %s--join %s --token %s\n",
+           witness, address, token);
+    if (strchr(token, '.'))
+        printf("\nOr, with the Debian package:\n\n    sudo skein-setup ITS-ADDRESS %s--join %s --token %s\n", witness,
+               address, token);
 }
 
 // `replaces` may be NULL.
@@ -161,9 +166,12 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     const sk_resp_value *tls = session->reply->count == 2 ? session->reply->items : NULL;
     if (tls) snprintf(token, sizeof token, "%s.%.*s", secret, (int)tls[0].text.size, (const char *)tls[0].text.data);
     if (tls && !tls[1].integer)
-        fputs("skein member: this node cannot issue certificates: give --join the one that has tls/ca.key\n", stderr);
+        fputs("skein member: this node cannot issue certificates: give --join the one that has tls/ca.key.\n"
+              "If that one is lost, put your copy of ca.key into this node's tls directory and send it SIGHUP.\n"
+              "Without a copy, see \"A lost ca.key\" in docs/security.md.\n",
+              stderr);
     if (bare) puts(tls ? token : secret);
-    else print_join(session, tls ? token : secret);
+    else print_join(session, tls ? token : secret, replaces);
     return SK_EXIT_OK;
 }
 
@@ -188,6 +196,17 @@ static int await(member_session *session, unsigned long id, const char *role, bo
     return SK_EXIT_TRY_LATER;
 }
 
+// Only the node that is asked can tell whether it has the key.
+static void warn_of_authority(member_session *session, const member_row *leaver)
+{
+    if (call(session, (const char *[]){"AUTHORITY", NULL}, true) || session->reply->count != 2) return;
+    bool has_key = session->reply->items[1].integer != 0;
+    if (has_key == leaver->self)
+        fprintf(stderr,
+                "skein member: node %lu %s tls/ca.key, which admits new nodes: copy it before you erase that disk\n",
+                leaver->id, has_key ? "has" : "may have");
+}
+
 // `id` 0: the node that is asked.
 static int run_change(member_session *session, const char *verb, unsigned long id, const char *role)
 {
@@ -196,6 +215,7 @@ static int run_change(member_session *session, const char *verb, unsigned long i
     if (code) return code;
     const member_row *row = find_row(&rows, id);
     if (row) id = row->id;
+    if (row && !role) warn_of_authority(session, row);
     char number[24];
     snprintf(number, sizeof number, "%lu", id);
     bool force = !role && sk_cli_value(session->arguments, "--force");

@@ -11,6 +11,7 @@ static const sk_flag flags[] = {
     {"--dir", NULL, "DIR",
      "the authority's directory: tls in the first node's data directory (default skein-data/tls)"},
     {"--out", NULL, "DIR", "where the new certificate, its key and ca.crt go (default node-N or the user's name)"},
+    {"--node", NULL, "N", "init: the first node's number, which a restore may have chosen (default 1)"},
     {"--days", NULL, "N", "how long the certificate is valid (default 1825)"},
 };
 
@@ -28,8 +29,10 @@ static bool run_init(pki_job *job)
         return false;
     }
     if (!sk_pki_init(job->dir, &job->subject, &job->problem)) return false;
-    printf("%s has a new authority and the certificate of node 1\nclients need a copy of %s/" SK_TLS_AUTHORITIES "\n",
-           job->dir, job->dir);
+    printf("%s has a new authority and the certificate of node %u\nclients need a copy of %s/" SK_TLS_AUTHORITIES "\n",
+           job->dir, job->subject.node, job->dir);
+    printf("keep a copy of %s/" SK_TLS_AUTHORITY_KEY " elsewhere: new nodes need it, and backups do not have it\n",
+           job->dir);
     return true;
 }
 
@@ -114,7 +117,10 @@ static int run(const sk_arguments *arguments)
     unsigned long days = SK_PKI_DAYS, node = action->run == run_init;
     if (days_text && sk_cli_number(days_text, 1, SK_PKI_AUTHORITY_DAYS, &days))
         return sk_cli_usage(arguments->verb, "--days takes 1 to %d", SK_PKI_AUTHORITY_DAYS);
-    if (action->run == run_node && sk_cli_number(arguments->list[1], 1, NODE_MAX, &node))
+    const char *number = sk_cli_value(arguments, "--node");
+    if (number && action->run != run_init) return sk_cli_usage(arguments->verb, "--node is for init");
+    if (action->run == run_node) number = arguments->list[1];
+    if (number && sk_cli_number(number, 1, NODE_MAX, &node))
         return sk_cli_usage(arguments->verb, "a node is named by its number, 1 to %d", NODE_MAX);
     const char *last = arguments->list[words];
     pki_job job = {
@@ -131,7 +137,7 @@ const sk_verb sk_verb_pki = {
     .name = "pki",
     .usage = "init [HOSTS] | node N [HOSTS] | client USER | rotate | retire | show",
     .summary = "makes and renews the certificates for TLS",
-    .help = "  init    makes the cluster's authority and a certificate for node 1\n"
+    .help = "  init    makes the cluster's authority and a certificate for the first node\n"
             "  node    issues a certificate for node N; a node that joins with a token gets one by itself\n"
             "  client  issues a certificate that logs in as USER\n"
             "  rotate  makes a new authority; the old one stays trusted\n"

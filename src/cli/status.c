@@ -33,6 +33,10 @@ static int ask_list(const sk_endpoint *entry, sk_cluster_view *cluster)
     if (error) {
         fprintf(stderr, "skein status: %s\n", remote.problem);
         code = SK_EXIT_UNAVAILABLE;
+    } else if (reply->type == SK_RESP_FAILURE && sk_cli_exit_code(reply->text) == SK_EXIT_NO_PERMISSION) {
+        fprintf(stderr, "skein status: %.*s (see --user and --pass)\n", (int)reply->text.size,
+                (const char *)reply->text.data);
+        code = SK_EXIT_NO_PERMISSION;
     } else if (reply->type == SK_RESP_FAILURE) {
         fprintf(stderr, "skein status: %s port %s is not a Skein node, or refuses: %.*s\n", entry->host, entry->port,
                 (int)reply->text.size, (const char *)reply->text.data);

@@ -30,6 +30,7 @@
 #include "host/stderr_sink.h"
 #include "node/node.h"
 #include "store/snapshot.h"
+#include "tls/pki.h"
 
 typedef struct daemon_state {
     sk_options options;
@@ -164,6 +165,9 @@ static int establish_identity(daemon_state *daemon)
     const sk_settings *settings = &daemon->options.settings;
     int error = sk_identity_load(daemon->interface, &daemon->identity);
     if (error == 0) {
+        if (*settings->join)
+            sk_log(daemon->log, SK_LOG_INFO,
+                   "msg=\"join is ignored: this directory is a member already, and only an empty one can join\"");
         if (!sk_found_check(settings, &daemon->identity, daemon->problem, sizeof daemon->problem)) return 0;
         return complain(SK_EXIT_CONFIG, daemon->problem);
     }
@@ -187,6 +191,9 @@ static int establish_identity(daemon_state *daemon)
 static int run_init_by_joining(daemon_state *daemon)
 {
     int status = open_directory(daemon, false);
+    if (!status && !sk_identity_load(daemon->interface, &daemon->identity))
+        return complain(SK_EXIT_FAILED,
+                        "init: the directory already belongs to a cluster; nothing was changed (choose an empty one)");
     if (!status) status = establish_identity(daemon);
     if (status) return status;
     sk_host_disk_close(daemon->disk);
@@ -290,6 +297,7 @@ static bool watch_readiness(void *context)
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"ready\" spaces=%zu after_ms=%" PRIu64, count,
            (sk_clock_boot() - daemon->started) / SK_MS);
     sk_notify("STATUS=ready: all spaces serve\n");
+    if (daemon->identity.witness) sk_host_release_code();
     return false;
 }
 
@@ -356,6 +364,21 @@ static void say_start(const daemon_state *daemon)
         sk_log(daemon->log, SK_LOG_WARN,
                "msg=\"allow-open is set: other machines are served even without TLS or users\"");
     }
+}
+
+// Peers check a node's number and clients its address, so a node that has moved links well and still serves nobody.
+static void check_certificate_host(const daemon_state *daemon)
+{
+    const sk_settings *settings = &daemon->options.settings;
+    char dir[SK_TLS_PATH_MAX];
+    sk_address advertised;
+    const char *host = sk_address_parse(settings->advertise, &advertised) ? advertised.host : settings->bind;
+    if (!sk_settings_tls_dir(settings, dir) || sk_address_is_any(host) || sk_pki_names_host(dir, host)) return;
+    sk_log(
+        daemon->log, SK_LOG_WARN,
+        "msg=\"the certificate lacks this node's address, so clients will refuse it: issue another where ca.key is\" "
+        "command=\"skein pki node %u %s\"",
+        daemon->identity.node, host);
 }
 
 static int listen_ports(daemon_state *daemon)
@@ -453,6 +476,7 @@ static int run_daemon(daemon_state *daemon)
     if (!status) status = listen_http(daemon);
     if (status) return status;
     say_start(daemon);
+    check_certificate_host(daemon);
     const char *why = sk_sandbox_enter(daemon->options.settings.seccomp);
     if (why) sk_log(daemon->log, SK_LOG_WARN, "msg=\"running without a seccomp filter\" why=\"%s\"", why);
     return serve(daemon);

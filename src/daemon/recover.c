@@ -14,6 +14,7 @@
 #include "daemon/found.h"
 #include "daemon/identity_copy.h"
 #include "daemon/node_config.h"
+#include "daemon/security_config.h"
 #include "host/audit_log.h"
 #include "host/clock.h"
 #include "host/disk.h"
@@ -21,6 +22,7 @@
 #include "node/backup/salvage.h"
 #include "node/command/command.h"
 #include "node/node.h"
+#include "tls/pki.h"
 
 #define MARKER "restoring"
 
@@ -166,6 +168,34 @@ static void record_event(recovery *job, const char *event)
     sk_audit_log_close(audit, 60 * SK_S);
 }
 
+// The node needs a certificate for its number, and the authority's key to admit the others. A backup has neither.
+static void advise_on_certificates(recovery *job)
+{
+    char dir[SK_TLS_PATH_MAX];
+    uint32_t node = job->restore.node;
+    (void)sk_settings_tls_dir(&job->options->settings, dir);
+    if (!sk_pki_has(dir, SK_TLS_AUTHORITIES)) {
+        sk_buffer_printf(&job->text,
+                         "For TLS, unless tls-dir has its certificate, first run:\n"
+                         "    skein pki init ADDRESS --node %u --dir %s\n",
+                         node, dir);
+        return;
+    }
+    if (!sk_pki_has(dir, SK_TLS_AUTHORITY_KEY))
+        sk_buffer_printf(
+            &job->text,
+            "To admit other machines it needs your copy of ca.key in %s. If that is lost, first run this,\n"
+            "and give clients the new ca.crt:\n    skein pki rotate --dir %s\n",
+            dir, dir);
+    sk_certificate own;
+    sk_tls_problem problem;
+    if (!sk_pki_describe(dir, SK_TLS_NODE_CERT, &own, &(size_t){1}, &problem) || own.node != node)
+        sk_buffer_printf(&job->text,
+                         "Before it starts, it needs a certificate for its number:\n"
+                         "    skein pki node %u ADDRESS --dir %s --out %s\n",
+                         node, dir, dir);
+}
+
 static int found_cluster(recovery *job, const char *path, const char *event)
 {
     const char *dir = job->options->settings.dir;
@@ -182,6 +212,7 @@ static int found_cluster(recovery *job, const char *path, const char *event)
         "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
         "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
         dir, job->restore.node);
+    advise_on_certificates(job);
     return 0;
 }
 

@@ -1,8 +1,10 @@
 #include "host/memory.h"
 
+#include <link.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 #include <uv.h>
@@ -79,4 +81,36 @@ uint64_t sk_host_memory_total(void)
         if (!getrlimit(limits[i], &limit) && limit.rlim_cur != RLIM_INFINITY) least = lesser(least, limit.rlim_cur);
     }
     return least;
+}
+
+// Code that the loader has patched differs from its file.
+static bool has_text_relocations(const struct dl_phdr_info *object)
+{
+    for (size_t i = 0; i < object->dlpi_phnum; i++) {
+        if (object->dlpi_phdr[i].p_type != PT_DYNAMIC) continue;
+        const ElfW(Dyn) *entry = (const void *)(object->dlpi_addr + object->dlpi_phdr[i].p_vaddr);
+        for (; entry->d_tag != DT_NULL; entry++) {
+            if (entry->d_tag == DT_TEXTREL || (entry->d_tag == DT_FLAGS && entry->d_un.d_val & DF_TEXTREL)) return true;
+        }
+    }
+    return false;
+}
+
+static int release_object(struct dl_phdr_info *object, size_t size, void *context)
+{
+    if (has_text_relocations(object)) return 0;
+    uintptr_t mask = (uintptr_t)sysconf(_SC_PAGESIZE) - 1;
+    for (size_t i = 0; i < object->dlpi_phnum; i++) {
+        const ElfW(Phdr) *segment = &object->dlpi_phdr[i];
+        if (segment->p_type != PT_LOAD || segment->p_flags & PF_W) continue;
+        uintptr_t start = object->dlpi_addr + segment->p_vaddr;
+        uintptr_t from = (start + mask) & ~mask, to = (start + segment->p_filesz) & ~mask; // whole pages only
+        if (from < to) (void)madvise((void *)from, to - from, MADV_DONTNEED);
+    }
+    return 0;
+}
+
+void sk_host_release_code(void)
+{
+    (void)dl_iterate_phdr(release_object, NULL);
 }

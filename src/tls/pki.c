@@ -339,3 +339,16 @@ bool sk_pki_describe(const char *dir, const char *name, sk_certificate *out, siz
     sk_x509_list_free(list);
     return true;
 }
+
+bool sk_pki_names_host(const char *dir, const char *host)
+{
+    char path[PATH_MAX];
+    sk_tls_problem problem;
+    sk_x509_list *list = sk_x509_read(path_of(dir, SK_TLS_NODE_CERT, path), &problem);
+    if (!list) return false;
+    X509 *own = sk_x509_at(list, 0);
+    bool named = sk_ssl.X509_check_ip_asc(own, host, 0) == 1 ||
+                 sk_ssl.X509_check_host(own, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1;
+    sk_x509_list_free(list);
+    return named;
+}

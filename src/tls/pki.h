@@ -29,6 +29,8 @@ bool sk_pki_retire(const char *dir, sk_tls_problem *problem);
 bool sk_pki_issue(const char *dir, const sk_pki_subject *subject, const char *out, sk_tls_problem *problem);
 // Describes the first *count certificates of a file, and sets *count.
 bool sk_pki_describe(const char *dir, const char *name, sk_certificate *out, size_t *count, sk_tls_problem *problem);
+// Whether the node's certificate has this name or address.
+bool sk_pki_names_host(const char *dir, const char *host);
 
 // ---- sk_pki_issue in three steps, so that a joining node's private key never leaves it ----
 

@@ -14,8 +14,16 @@ static sk_space *named_space(sk_node_call *call)
     return NULL;
 }
 
+static bool refuses_as_witness(sk_node_call *call)
+{
+    if (!call->node->env.identity.witness) return false;
+    sk_reply_error(&call->reply, "ERR a witness has no data: ask another node");
+    return true;
+}
+
 void sk_node_run_backup_sync(sk_node_call *call)
 {
+    if (refuses_as_witness(call)) return;
     sk_space *space = named_space(call);
     const sk_slice read = sk_slice_text("DBSIZE");
     if (!space) return;
@@ -51,10 +59,9 @@ void sk_node_run_backup_begin(sk_node_call *call)
 {
     sk_node *node = call->node;
     const sk_space *only = NULL;
+    if (refuses_as_witness(call)) return;
     if (call->argc > 3) {
         sk_call_wrong_arity(call);
-    } else if (node->env.identity.witness) {
-        sk_reply_error(&call->reply, "ERR a witness has no data: ask another node");
     } else if (!holds_everything(&node->spaces)) {
         sk_reply_error(&call->reply, "LOADING this node has not loaded all data yet: ask another, or try again");
     } else if (call->argc == 2 || (only = named_space(call))) {
