@@ -204,8 +204,10 @@ sk_operator *sk_daemon_operator_init(sk_daemon_operator *self, sk_options *optio
                                         .read_users = read_users,
                                         .save_users = save_users,
                                         .save_settings = save_settings};
-    self->base = (sk_operator){
-        .ops = &ops, .has_acl_file = *options->settings.aclfile != '\0', .requirepass = options->settings.requirepass};
+    self->base = (sk_operator){.ops = &ops,
+                               .has_acl_file = *options->settings.aclfile != '\0',
+                               .reset_default_user = options->settings.reset_default_user,
+                               .requirepass = options->settings.requirepass};
     self->options = options;
     self->host = host;
     self->node = node;

@@ -136,6 +136,8 @@ static const sk_setting rows[] = {
 
     {"requirepass", SK_SETTING_TEXT, FIELD(requirepass), "", 0, 0, "Users",
      "becomes the default user's password on all nodes, if none is needed yet when this node starts"},
+    {"reset-default-user", SK_SETTING_FLAG, FIELD(reset_default_user), "no", 0, 0, NULL,
+     "yes, for one start after a lockout: the default user is on again, with requirepass and all rights"},
     {"aclfile", SK_SETTING_TEXT, FIELD(aclfile), "", 0, 0, NULL,
      "the file of ACL LOAD and ACL SAVE; loaded at start if the cluster has no users yet"},
     {"password-rounds", SK_SETTING_NUMBER, FIELD(password_rounds), "100000", 1000, 10000000, NULL,

@@ -73,6 +73,7 @@ typedef struct sk_settings {
     char power_supply[240];
 
     char requirepass[260], aclfile[240];
+    bool reset_default_user;
     uint64_t password_rounds, acllog_max_len, audit_size_max;
     char slowlog_slower_than[24], keyspace_events[32];
     uint64_t slowlog_max_len, latency_threshold;

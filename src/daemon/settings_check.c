@@ -220,6 +220,8 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (!error) error = check_cluster(settings, problem, size);
     if (!error) error = check_monitoring(settings, problem, size);
     if (error) return error;
+    if (settings->reset_default_user && !*settings->requirepass)
+        return refuse(problem, size, "reset-default-user: needs requirepass");
     if (*settings->requirepass && *settings->aclfile)
         return refuse(problem, size,
                       "requirepass: cannot be used with aclfile (set the default user's password there)");

@@ -38,18 +38,36 @@ def follow(site, place, advice):
     shutil.rmtree(site.path(9))
 
 
+def wait_login(site, place, *login):
+    wait_for(f"{login} logs in", lambda: works(site.client(place), "AUTH", *login), 60, 0.2)
+
+
+def locked_out(site):
+    with site.client(2) as admin:
+        admin.call("AUTH", "secret")
+        admin.call("ACL", "SETUSER", "sensor", "on", ">kept")
+        admin.call("ACL", "SETUSER", "default", "reset")
+    expect(site.stop(2), 0)
+    start(site, 2, "--requirepass", "secret")
+    ask(site, 2, "get", "k", code=77)
+    expect(site.stop(2), 0)
+    site.refuses_to_start(2, "needs requirepass", "--reset-default-user", "yes")
+    start(site, 2, "--requirepass", "secret", "--reset-default-user", "yes")
+    for place in 1, 2:
+        wait_login(site, place, "secret")
+        wait_login(site, place, "sensor", "kept")
+
+
 def main():
     with Site() as site:
         backup = site.path("backup")
-        start(site, 1, "--requirepass", "first")
-        with site.client(1) as admin:
-            wait_for("the password holds", lambda: works(admin, "AUTH", "first"), 60)
-        with site.client(1, site.user("default")) as admin:  # a certificate stands in for a forgotten password
-            admin.call("ACL", "SETUSER", "default", "resetpass", ">secret")
+        start(site, 1, "--requirepass", "secret")
+        wait_login(site, 1, "secret")
         skein("status", "-p", site.port(1), code=77)
         ask(site, 1, "put", "k", "v")
         words = join(site, 2, 1)
         join(site, 3, 1, "--witness")
+        locked_out(site)
         ask(site, 2, "backup", backup)
         check("witness" in ask(site, 3, "backup", backup, code=1), "a witness does not say why it has no backup")
         expect(ask(site, 1, "member", "replace", 3, "--new-number").count("--witness"), 2)

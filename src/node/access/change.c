@@ -360,13 +360,33 @@ bool sk_change_closes_later(sk_access *access, const sk_client *client)
 
 static bool is_needed(const sk_access *access, enum sk_user_change_kind kind)
 {
+    if (kind == SK_USERS_SET) return true; // reset-default-user
     return kind == SK_USERS_LOAD ? !access->users->table.version : is_open(&access->users->table);
+}
+
+// The way back in when nobody can administer the users any more. The other users stay.
+static void reset_default_user(sk_access *access, const char *password)
+{
+    sk_buffer rule = {0};
+    sk_buffer_printf(&rule, ">%s", password);
+    sk_slice words[] = {sk_slice_text("default"), sk_slice_text("reset"), sk_slice_text("on"),
+                        sk_buffer_slice(&rule),   sk_slice_text("~*"),    sk_slice_text("&*"),
+                        sk_slice_text("alldbs"),  sk_slice_text("+@all")};
+    add_change(access, SK_USERS_SET, sizeof words / sizeof *words, words)->first = access->awaits_first = true;
+    explicit_bzero(rule.data, rule.size);
+    sk_buffer_deinit(&rule);
+    sk_log(access->env->sink, SK_LOG_WARN,
+           "msg=\"resetting the default user: remove reset-default-user before the next start\"");
 }
 
 int sk_changes_start(sk_access *access, char *problem, size_t problem_size)
 {
     sk_operator *given = access->env->config.outside;
     if (!given || (!given->has_acl_file && !*given->requirepass)) return 0;
+    if (given->reset_default_user) {
+        reset_default_user(access, given->requirepass);
+        return 0;
+    }
     enum sk_user_change_kind kind = given->has_acl_file ? SK_USERS_LOAD : SK_USERS_PASSWORD;
     if (!is_needed(access, kind)) return 0;
     sk_buffer text = {0}, table = {0};

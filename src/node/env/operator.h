@@ -26,7 +26,7 @@ typedef struct sk_operator_ops {
 
 struct sk_operator {
     const sk_operator_ops *ops;
-    bool has_acl_file;
+    bool has_acl_file, reset_default_user;
     const char *requirepass; // empty: none
     char problem[SK_OPERATOR_TEXT_MAX];
     bool saving;
