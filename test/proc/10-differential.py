@@ -291,6 +291,10 @@ def bulks(reply):
     return sorted(families.bulks(reply))
 
 
+def up_to_nul(reply):
+    return [text.split(b"\0")[0] for text in families.bulks(reply)]
+
+
 def number_of(reply):
     match = re.fullmatch(rb":(-?\d+)\r\n", reply)
     return int(match.group(1)) if match else None
@@ -347,6 +351,10 @@ def deviation(request, ours, theirs, subtracted):
         return "Redis's SORT converts the sorted set that it reads"
     if name == b"object" and request[-1] == subtracted and b"intset" in ours and b"hashtable" in theirs:
         return "Redis's SDIFFSTORE may keep the encoding that a removed member needed"
+    if name == b"lpos" and b"-9223372036854775808" in request[3:] and b"value is out of range" in ours:
+        return "LPOS refuses the lowest RANK, as in Redis 7.2"
+    if name.startswith(b"sort") and b"\0" in ours and up_to_nul(ours) == up_to_nul(theirs) and bulks(ours) == bulks(theirs):
+        return "Redis's SORT ALPHA compares only up to a NUL byte"
     if name == b"xadd" and b"equal or smaller" in ours and b"Elements are too large" in theirs:
         return "Redis 7.0 gives the wrong error when a millisecond has no sequence number left"
     if name == b"dbsize" and number_of(ours) is not None and number_of(ours) < (number_of(theirs) or 0):

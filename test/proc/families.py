@@ -151,7 +151,9 @@ def zsets(m):
         return own(m, [b"z1", b"z2", b"z3", b"z4"])
 
     def same_scores():
-        return own(m, [b"zl1", b"zl2"])
+        """A range by name is unspecified if scores differ, as they may in a shared key. A bitmap serves as the wrong type."""
+        key = own(m, [b"zl1", b"zl2"])
+        return key if key.startswith(b"zl") else b"b1"
 
     def e():
         return r.choice(MEMBERS) if r.random() < 0.8 else b"%d" % r.randrange(200)
