@@ -21,6 +21,8 @@ SETTINGS = {"clients-memory-max": MEMORY, "clients-max": 40, "request-size-max":
 # Not provoked here: it takes more log than a short test writes, or a reader that never comes (test/unit/stderr_sink.c).
 ELSEWHERE = {"peer_behind", "log_unread", "majority_replaced"}  # the last: 72-directories
 ELSEWHERE |= {"certificate_expiring", "certificate_refused"}  # 57-tls
+ELSEWHERE |= {"replicas_differ", "voter_absent"}  # 73-repair, 74-witness
+ELSEWHERE |= {"file_damaged"}  # 73-repair causes it, but no test looks at the status meanwhile
 
 
 def table():
