@@ -194,7 +194,9 @@ def two_disks_lost(folder):
         for number in (1, 2, 3):
             cluster.end(number)
         subprocess.run([SKEIN, verb, "--dir", cluster.directory(1), "--force"], check=True, capture_output=True, timeout=60)
-        cluster.start(1, cluster.words(1))
+        words = cluster.words(1)
+        at = words.index("--peers")
+        cluster.start(1, words[:at] + words[at + 2:])  # it is a cluster of one now
         for key in ("new", "r/new", "s/new"):
             wait_for(f"{key} is written", lambda: cluster.writes(cluster.base + 11, key), 60)
         check(missing(cluster, 1, keys) == 0, "the survivor's data is gone")
