@@ -62,7 +62,8 @@ class Memory:
         return struct.unpack_from("<q", self.map, 24)[0]
 
     def environment(self):
-        return {"LD_PRELOAD": MEMORY_SHIM, "MEMORY_CONTROL": self.path, "NEMESIS_PARENT": str(os.getpid())}
+        # libseccomp crashes when its own allocations fail (docs/known-issues.md).
+        return {"SKEIN_SECCOMP": "off", "LD_PRELOAD": MEMORY_SHIM, "MEMORY_CONTROL": self.path, "NEMESIS_PARENT": str(os.getpid())}
 
 
 class Disk:
