@@ -195,6 +195,12 @@ void sk_raft_peer_records(sk_raft_replica *raft, const sk_event *event)
         sk_raft_peer *peer = &raft->peers[i];
         if (peer->fetching != event->records.from || !peer->fetching) continue;
         peer->fetching = 0;
+        if (event->records.error && event->records.from > raft->commit) {
+            // No snapshot can replace an uncommitted entry. Give the others time to elect one of them.
+            sk_raft_become_follower(raft, raft->term, 0);
+            raft->election_at = raft->now + 3 * raft->timing.election_max;
+            return;
+        }
         if (event->records.error) {
             uint64_t at_least = sk_raft_later(event->records.from, raft->log.base.index);
             sk_raft_snapshot_offer(raft, peer, at_least);
