@@ -37,6 +37,7 @@ static const char usage[] =
     "                    witness, tie-break     crash-recovery with a witness, or of two nodes with the tie-break\n"
     "                    unrecoverable          the disks of a majority are destroyed: the cluster must halt safely\n"
     "                    brief                  crash-recovery with one short, dense storm\n"
+    "                    short                  a still shorter storm, with disk damage too\n"
     "  --workload W      one workload instead of a drawn mixture; help lists them\n"
     "  --durability D    always, group or volatile for a mergeable protocol, instead of a drawn one\n"
     "  --nodes N         so many nodes instead of a drawn number (1 to 9)\n"

@@ -40,7 +40,8 @@ sim_clients *sim_clients_open(sim_world *world, sk_prng prng)
     sim_connections_init(&clients->connections, world);
     clients->agents = sim_agents_open(&clients->connections, clients->count);
     sim_keys_init(&clients->keys, world->swarm.keys, world->swarm.mergeable);
-    if (world->swarm.mergeable) clients->stage = SIM_CLIENTS_FOUND;
+    clients->keys.prefixed = world->swarm.protocol->created_only;
+    if (world->swarm.own_space) clients->stage = SIM_CLIENTS_FOUND;
     for (uint32_t i = 0; i <= clients->count; i++) {
         client *one = &clients->list[i];
         one->id = i;
@@ -143,7 +144,10 @@ static void ask(sim_clients *clients, client *one, sim_operation op)
         one->session.token.size--;
         argument = (const char *)one->session.token.data;
     }
-    sim_request_write(&op, argument, &padding, &bytes);
+    if (op.kind == SIM_OPERATION_FOUND && clients->keys.prefixed)
+        sk_buffer_printf(&bytes, "SPACE CREATE data PREFIX " SIM_DATA_PREFIX " PROTOCOL %s %s\r\n", name,
+                         clients->world->swarm.create);
+    else sim_request_write(&op, argument, &padding, &bytes);
     sim_trace_mix(&clients->world->trace, SIM_WORLD_CLIENT, one->id, sk_hash64(op.connection, bytes.data, bytes.size));
     SIM_TRACE(&clients->world->trace,
               "client %" PRIu32 " asks %" PRIu32 ": #%zu %s %s (value %" PRIu64 ", expects %" PRIu64 ")", one->id,
@@ -616,7 +620,7 @@ void sim_clients_stage_set(sim_clients *clients, enum sim_clients_stage stage)
         one->audited = 0;
         one->retry = one->again = 0;
         if (stage == SIM_CLIENTS_AUDIT && i < clients->count) continue;
-        if (stage == SIM_CLIENTS_WORK && clients->world->swarm.mergeable && i == clients->count) continue;
+        if (stage == SIM_CLIENTS_WORK && clients->world->swarm.own_space && i == clients->count) continue;
         wake_at(clients, one, clients->world->now + 1 + i);
     }
 }

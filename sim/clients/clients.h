@@ -13,7 +13,7 @@ enum sim_clients_stage {
     SIM_CLIENTS_WORK,  // until told otherwise
     SIM_CLIENTS_PROVE, // finish what is under way; one write each must succeed
     SIM_CLIENTS_AUDIT, // the auditor reads all keys
-    SIM_CLIENTS_FOUND, // first, for a mergeable protocol: the auditor creates the space
+    SIM_CLIENTS_FOUND, // first, if the data has its own space: the auditor creates the space
 };
 
 sim_clients *sim_clients_open(sim_world *world, sk_prng prng);

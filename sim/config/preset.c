@@ -32,6 +32,7 @@ static const preset_row rows[] = {
     {"byzantine", false, SIM_FAILURE_BYZANTINE, CLASS(CRASH)},
     {"unrecoverable", false, SIM_FAILURE_UNRECOVERABLE, CLASS(CRASH) | CLASS(STORAGE)},
     {"brief", false, SIM_FAILURE_BRIEF, CLASS(CRASH)},
+    {"short", false, SIM_FAILURE_SHORT, CLASS(CRASH) | CLASS(STORAGE) | CLASS(OPERATOR)},
 };
 
 static const preset_row *find(const char *name, size_t size)
@@ -91,13 +92,17 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
                  protocol);
         return false;
     }
+    if (out->failure == SIM_FAILURE_UNRECOVERABLE && sk_protocol_find(protocol)->created_only) {
+        snprintf(problem, size, "preset unrecoverable: it tests the default space, which %s cannot carry", protocol);
+        return false;
+    }
     if (out->failure == SIM_FAILURE_WITNESS && sk_protocol_find(protocol)->mergeable) {
         snprintf(problem, size, "preset witness: a %s space has no votes, so a witness takes no part in it", protocol);
         return false;
     }
     // With these the seed draws whatever else happens.
     if (out->failure == SIM_FAILURE_UNRECOVERABLE || out->failure == SIM_FAILURE_OPERATOR ||
-        out->failure == SIM_FAILURE_CHURN)
+        out->failure == SIM_FAILURE_CHURN || out->failure == SIM_FAILURE_SHORT)
         return true;
     if (out->timing == SIM_TIMING_DRAWN) out->timing = SIM_TIMING_PARTIAL;
     if (out->failure == SIM_FAILURE_DRAWN) out->failure = SIM_FAILURE_NONE;

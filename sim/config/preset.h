@@ -16,6 +16,7 @@
 //             byzantine               a process may do anything; no protocol tolerates that yet
 //             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
 //             brief                   crash-recovery with one short, dense storm: many schedules of one workload
+//             short                   a still shorter storm, with every class of fault but changes of members
 //
 // A timing model alone means that no process fails; a failure model alone goes with partial synchrony.
 #ifndef SIM_CONFIG_PRESET_H
@@ -50,6 +51,7 @@ enum sim_preset_failure {
     SIM_FAILURE_WITNESS,   // crash-recovery, and the last node is a witness
     SIM_FAILURE_TIE_BREAK, // crash-recovery of two nodes with the tie-break
     SIM_FAILURE_BRIEF,
+    SIM_FAILURE_SHORT,
 };
 
 typedef struct sim_preset {

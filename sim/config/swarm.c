@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include "node/catalogue/catalogue.h"
+#include "sim/config/shapes.h"
 
 sk_ns sim_swarm_around(sk_prng *prng, sk_ns mean)
 {
@@ -138,6 +140,7 @@ static void draw_disaster(sim_swarm *swarm, sk_prng prng)
     uint32_t destroyed = (uint32_t)sk_prng_between(&prng, majority, swarm->node_count);
     if (!drawn && swarm->preset.failure != SIM_FAILURE_UNRECOVERABLE) return;
     if (swarm->mergeable) return;      // each serves what it has: there is no majority to lose
+    if (swarm->own_space) return;      // its quorums need not be those of the cluster
     if (swarm->node_count < 2) return; // a node without peers serves what is left of its log, and says so
     swarm->disaster = disaster;
     swarm->destroyed = disaster == SIM_DISASTER_HELIX ? swarm->node_count : destroyed;
@@ -325,6 +328,25 @@ static void shape_brief(sim_swarm *swarm, sk_prng prng, const sim_swarm_options 
     swarm->outage = 10 * SK_MS;
 }
 
+// The preset `short`: like `brief`, but with every class of fault, and as cheap as a run can usefully be.
+static void shape_short(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    shape_brief(swarm, sk_prng_split(&prng), given);
+    swarm->fault[SIM_FAULT_OPERATOR_REFOUND] = swarm->fault[SIM_FAULT_DISK_ROT] = false; // both make a run long
+    if (swarm->own_space) swarm->phases[0].length = 100 * SK_MS;                         // the cluster is already up
+    swarm->phases[1].length = 2 * SK_S;
+    swarm->fault_mean = PICK_US(150000, 300000);
+    swarm->timing.heartbeat_idle = 500 * SK_MS;
+    swarm->limits.log_entries_max = PICK(16, 40, 1000);
+    swarm->seat_timeout = 200 * SK_MS;
+    swarm->operations_max = 120;
+    if (swarm->keys > 2) swarm->keys = 1;
+    if (!given->workload && swarm->weights[SIM_WORKLOADS_SPACE]) {
+        swarm->weights[SIM_WORKLOADS_SPACE] = 0;
+        swarm->weights[SIM_WORKLOADS_REGISTER] = 8;
+    }
+}
+
 // The preset `slow-catch-up`: steady small writes, frequent snapshots, and a log that may grow for a slow follower.
 static void shape_slow_catch_up(sim_swarm *swarm)
 {
@@ -348,7 +370,9 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     swarm->preset = given->preset;
     swarm->protocol = sk_protocol_find(given->protocol ? given->protocol : SK_PROTOCOL_DEFAULT);
     swarm->mergeable = swarm->protocol->mergeable;
-    swarm->ordered = swarm->mergeable ? sk_protocol_find(SK_PROTOCOL_DEFAULT) : swarm->protocol;
+    swarm->own_space = swarm->mergeable || swarm->protocol->created_only;
+    swarm->data_space = swarm->protocol->created_only ? SK_SPACE_FIRST_ID : SK_SPACE_DEFAULT;
+    swarm->ordered = swarm->own_space ? sk_protocol_find(SK_PROTOCOL_DEFAULT) : swarm->protocol;
     sk_prng prng;
     sk_prng_init(&prng, seed);
     uint32_t drawn = (uint32_t)PICK(3, 3, 3, 3, 3, 3, 5, 5, 4, 2, 1);
@@ -370,6 +394,8 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     if (two || swarm->preset.failure == SIM_FAILURE_WITNESS) shape_operator(swarm, sk_prng_split(&prng), given);
     if (two && !given->nodes) swarm->node_count = 2;
     if (swarm->preset.failure == SIM_FAILURE_BRIEF) shape_brief(swarm, sk_prng_split(&prng), given);
+    if (swarm->preset.failure == SIM_FAILURE_SHORT) shape_short(swarm, sk_prng_split(&prng), given);
+    sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);
     keep_promises(swarm);
     set_bounds(swarm);
 }

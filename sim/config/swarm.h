@@ -13,11 +13,13 @@
 #include "sim/config/preset.h"
 
 enum { SIM_SWARM_IDLE_LEADERS = 3 }; // leaders killed during the idle stage
-enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX = 32 };
+enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX = 32, SIM_SWARM_CREATE_MAX = 2048 };
 
 // Rows of the table of workloads (sim/workload/workload.h) that a seed's draw refers to.
 enum {
     SIM_WORKLOADS_REGISTER = 0,
+    SIM_WORKLOADS_EXPIRY = 5,
+    SIM_WORKLOADS_SPACE = 6,
     SIM_WORKLOADS_MERGE_FIRST = 7, // from here to the operator's they need a mergeable space
     SIM_WORKLOADS_SESSION = 12,
     SIM_WORKLOADS_RULE = 13,
@@ -51,8 +53,11 @@ typedef struct sim_swarm_options {
 typedef struct sim_swarm {
     uint64_t seed;
     const sk_protocol *protocol; // of the data
-    const sk_protocol *ordered;  // of the system and the default space: the same, unless that is mergeable
-    bool mergeable;              // if so, the data is in a space of its own
+    const sk_protocol *ordered;  // of the system and the default space: the same, unless `own_space`
+    bool mergeable;
+    bool own_space;      // the data is in a space that is created first: mergeable and created_only protocols
+    uint32_t data_space; // the id of the space whose leader the nemesis aims at
+    char create[SIM_SWARM_CREATE_MAX]; // created_only: the end of its SPACE CREATE, as an inline command
     sim_preset preset;
     enum sim_disaster disaster;
     uint32_t destroyed; // nodes 1 to this one; at least a majority

@@ -52,7 +52,9 @@ void sim_keys_name(const sim_keys *keys, uint32_t index, char out[SIM_KEY_NAME_M
     SK_ASSERT(index < keys->count);
     if (keys->list[index].kind == SIM_KEY_CHURN)
         snprintf(out, SIM_KEY_NAME_MAX, "o%c%" PRIu32, sim_churn_letter(sim_churn_prefix(index)), index);
-    else snprintf(out, SIM_KEY_NAME_MAX, "%s%" PRIu32, letters[keys->list[index].kind], index);
+    else
+        snprintf(out, SIM_KEY_NAME_MAX, "%s%s%" PRIu32, keys->prefixed ? SIM_DATA_PREFIX : "",
+                 letters[keys->list[index].kind], index);
 }
 
 enum sim_operation_kind sim_keys_read(const sim_keys *keys, uint32_t index)

@@ -6,6 +6,8 @@
 #include "base/bytes.h"
 #include "sim/history/history.h"
 
+#define SIM_DATA_PREFIX "d" // of the space of a created_only protocol
+
 enum sim_key_kind {
     SIM_KEY_REGISTER,
     SIM_KEY_COUNTER,
@@ -50,6 +52,7 @@ typedef struct sim_keys {
     uint32_t current[SIM_KEY_KIND_END][SIM_KEYS_MAX]; // by slot; leases: not used
     uint32_t leases[SIM_KEYS_LEASES_MAX], lease_count;
     uint32_t spaces; // a key that never exists, used for operations on spaces
+    bool prefixed;   // the ordered workloads' keys begin with SIM_DATA_PREFIX
 } sim_keys;
 
 // Makes `slots` keys of each basic kind, for a mergeable or an ordered space.

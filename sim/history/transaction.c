@@ -101,7 +101,7 @@ static void write_steps(const sim_operation *op, const char *key, const char *be
 {
     for (uint32_t i = first_sent(op); step_at(op, i); i++) {
         uint32_t list = step_at(op, i) & STEP_LIST;
-        bool stream = list == STREAM && key[0] != 'b'; // a bank's keys begin with b
+        bool stream = list == STREAM && !strchr(key, 'b'); // b is the letter of a bank's keys
         sk_buffer_append_text(out, before);
         if (step_at(op, i) & STEP_APPEND)
             sk_buffer_printf(out, stream ? "XADD %s.%u * v %" PRIu64 : "RPUSH %s.%u %" PRIu64, key, list,

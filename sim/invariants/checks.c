@@ -220,7 +220,7 @@ static void look_at(sim_checks *checks, const sim_computer *computer, size_t ind
     }
     if (status.role == SK_ROLE_LEADER) {
         check_office(checks, computer, facts.id, &status);
-        if (facts.id == SK_SPACE_DEFAULT && status.epoch >= checks->leader_epoch) {
+        if (facts.id == checks->world->swarm.data_space && status.epoch >= checks->leader_epoch) {
             checks->leader = computer->id;
             checks->leader_epoch = status.epoch;
         }
@@ -282,6 +282,7 @@ void sim_checks_expect_detection(sim_checks *checks, sk_node_id id)
     const sk_node *leader = checks->world->computers[checks->leader].node;
     if (!leader) return;
     sk_space_progress space = sk_node_space_progress(leader, SK_SPACE_DEFAULT);
+    if (checks->world->swarm.own_space && space.protocol->status(space.replica).role != SK_ROLE_LEADER) return;
     uint64_t matched = space.protocol->peer_status(space.replica, id).matched;
     uint64_t committed = space.protocol->status(space.replica).committed;
     checks->must_hold[id] = matched < committed ? matched : committed;
@@ -339,6 +340,21 @@ static bool same(const sk_space_facts *facts, const sk_space_facts *first, sk_no
                  id, facts->id, wrong, (int)facts->status.role, facts->status.epoch, facts->status.last,
                  facts->status.committed, facts->applied, first->applied);
     return !wrong;
+}
+
+bool sim_checks_founded(const sim_checks *checks, char *why, size_t size)
+{
+    const sim_world *world = checks->world;
+    if (world->merging) return sim_merging_founded(world->merging, why, size);
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        const sim_computer *computer = &world->computers[id];
+        sk_space_facts facts;
+        bool open = computer->node && facts_of(computer, world->swarm.data_space, &facts);
+        if (open && (facts.serving || computer->identity.witness)) continue;
+        snprintf(why, size, "node %" PRIu32 " serves no space of protocol %s yet", id, world->swarm.protocol->name);
+        return false;
+    }
+    return true;
 }
 
 bool sim_checks_converged(sim_checks *checks, char *why, size_t size)

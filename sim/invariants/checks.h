@@ -37,5 +37,7 @@ bool sim_checks_led(const sim_checks *checks, char *why, size_t size);
 // Where every node stands, as trace lines.
 void sim_checks_describe(const sim_checks *checks);
 sk_node_id sim_checks_leader(const sim_checks *checks); // of the default space, as last seen; 0: none
+// Does every node serve the space that was created for the data?
+bool sim_checks_founded(const sim_checks *checks, char *why, size_t size);
 
 #endif

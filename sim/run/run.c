@@ -24,7 +24,7 @@ enum run_stage {
     STAGE_AFTER,      // all power fails once more; every client gets a write through again
     STAGE_LAST_AUDIT, // and every key is still there
     STAGE_DISASTER,   // unrecoverable runs, instead of the last two: nothing may work any more
-    STAGE_FOUND,      // before all others, where the data is in a mergeable space: it is created
+    STAGE_FOUND,      // before all others, where the data has its own space: it is created
     STAGE_HANG,       // some runs, before the power fails: the disk of whoever leads hangs, and clients go on
     STAGE_DESPITE,    // every client gets a write through all the same
     STAGE_NARROW,     // some other runs: the links are slow, and a long value is written; whoever leads stays
@@ -122,7 +122,7 @@ void sim_world_close(sim_world *world)
 static uint64_t epoch_of_leader(const sim_world *world)
 {
     const sim_computer *leader = &world->computers[sim_checks_leader(world->checks)];
-    return leader->node ? sk_node_space_facts(leader->node, SK_SPACE_DEFAULT, false).status.epoch : 0;
+    return leader->node ? sk_node_space_facts(leader->node, world->swarm.data_space, false).status.epoch : 0;
 }
 
 // The long value takes half of this time, which is enough for two elections.
@@ -216,7 +216,8 @@ static void on_phase(sim_world *world, course *at)
 static bool may_hang(const sim_world *world)
 {
     if (world->swarm.voters_min) return false; // too few voters may be left
-    if (world->swarm.preset.failure == SIM_FAILURE_BRIEF) return false;
+    if (world->swarm.preset.failure == SIM_FAILURE_BRIEF || world->swarm.preset.failure == SIM_FAILURE_SHORT)
+        return false;
     bool ordered = !world->merging && !world->swarm.weights[SIM_WORKLOADS_OPERATOR];
     return world->computer_count > 2 && ordered && sim_checks_leader(world->checks) && world->swarm.seed % 4 == 0;
 }
@@ -327,7 +328,7 @@ static bool stage_done(sim_world *world, const course *at, char *why, size_t siz
     case STAGE_PROVE:
     case STAGE_AFTER: return clients_done(world, 0, why, size) && sim_checks_converged(world->checks, why, size);
     case STAGE_IDLE: return idle(world, at) && sim_checks_converged(world->checks, why, size);
-    case STAGE_FOUND: return sim_merging_founded(world->merging, why, size);
+    case STAGE_FOUND: return sim_checks_founded(world->checks, why, size);
     case STAGE_DISASTER: return probe_disaster(world, at);
     case STAGE_HANG: return world->now - at->since >= HANG_BEFORE; // its memory fills meanwhile
     case STAGE_DESPITE: return clients_done(world, at->hung, why, size);
@@ -402,7 +403,7 @@ static void dispatch(sim_world *world, course *at, const sim_event *event)
 enum sim_verdict sim_world_run(sim_world *world)
 {
     course at = {0};
-    if (world->merging) enter(world, &at, STAGE_FOUND);
+    if (world->swarm.own_space) enter(world, &at, STAGE_FOUND);
     else sim_world_push(world, world->now, SIM_WORLD_PHASE, 0, 0, 0, NULL);
     sim_event event;
     while (!world->over && sim_queue_pop(&world->queue, &event)) {

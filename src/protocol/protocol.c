@@ -28,6 +28,14 @@ void sk_effects_deinit(sk_effects *out)
     *out = (sk_effects){0};
 }
 
+sk_slice sk_space_option(sk_space_options options, const char *name)
+{
+    for (size_t i = 0; i + 1 < options.count; i += 2) {
+        if (sk_slice_equal_nocase(options.words[i], name)) return options.words[i + 1];
+    }
+    return (sk_slice){0};
+}
+
 #define PROTOCOL(name) extern const sk_protocol sk_##name;
 #include "protocol/protocols.def"
 #undef PROTOCOL

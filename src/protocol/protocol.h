@@ -100,6 +100,14 @@ typedef struct sk_policy {
     sk_ns lazy_interval;
 } sk_policy;
 
+// What SPACE CREATE and SPACE ALTER gave as OPTION: names (in lower case) and values in turn. Borrowed.
+typedef struct sk_space_options {
+    const sk_slice *words;
+    size_t count;
+} sk_space_options;
+
+sk_slice sk_space_option(sk_space_options options, const char *name); // its value; data is NULL if it is absent
+
 // ---- Events ----
 
 enum sk_event_kind {
@@ -119,6 +127,7 @@ enum sk_event_kind {
     SK_EVENT_MEMBERS,  // the wanted members; a version older than one already told is ignored
     SK_EVENT_TRANSFER, // hand leadership over; ignored unless this replica leads an ordered space
     SK_EVENT_POLICY,
+    SK_EVENT_OPTIONS, // the catalogue has changed; only for a protocol whose row has options
 };
 
 typedef struct sk_event {
@@ -185,6 +194,7 @@ typedef struct sk_event {
             sk_ns within;  // 0: timing.election_max
         } transfer;
         sk_policy policy;
+        sk_space_options options;
     };
 } sk_event;
 
@@ -360,6 +370,7 @@ typedef struct sk_setup {
     sk_timing timing;
     sk_lease lease;
     sk_recovery recovery;
+    sk_space_options options; // empty if this node has lost its catalogue: then SK_EVENT_OPTIONS brings them
     // the preferred first leader of a new space: it campaigns early
     bool first_choice;
     sk_ns now;
@@ -403,6 +414,15 @@ typedef struct sk_protocol {
     // Runs commands on its machine inside step, on every node, and merges what others ran (machine.h): submits end in
     // answers.
     bool mergeable;
+    // Not mergeable, and yet unable to carry the system and default spaces: its spaces come from SPACE CREATE.
+    bool created_only;
+    const char *writable; // what a write needs, for SPACE INFO; NULL: a majority, or for a mergeable one this node
+
+    // Its own options for SPACE CREATE and SPACE ALTER. All three are NULL if it has none.
+    const char *const *options; // names in lower case, then NULL
+    const char *options_help;   // continues "a NAME space " in an error reply
+    // NULL if a space may have `all` these options, of which `given` are new. Else static text for an error reply.
+    const char *(*options_refused)(sk_space_options all, sk_space_options given, bool created, sk_membership members);
 
     // A replica from the founding configuration and what recovery found. Never NULL.
     sk_replica *(*open)(const sk_setup *setup);

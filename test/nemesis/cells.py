@@ -71,11 +71,12 @@ def accidents(cluster, nemesis, rng, seconds, clients):
 
 def run(result, workload, nemesis, rng, seconds):
     """Fills in the result; raises Failure for what must not happen."""
-    cluster = Cluster(result.directory, nemesis.nodes, rng, settings_of(rng), nemesis.undo)
+    cluster = Cluster(result.directory, max(nemesis.nodes, workload.nodes), rng, settings_of(rng), nemesis.undo)
     cluster.disk_may_fail = nemesis.disk
     clients = []
     try:
         cluster.heal(SERVE_LIMIT_S)  # from the start
+        workload.create(cluster)
         cluster.counters.clear()
         ports = [node.port for node in cluster.nodes.values()]
         for number in range(workloads.CLIENTS):

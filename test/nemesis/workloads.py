@@ -58,6 +58,8 @@ class Workload:
     model = None
     per_key = 200
     width = 2
+    space = None  # the keys get a space of their own: what follows the prefix in SPACE CREATE, as a tuple
+    nodes = 0  # at least so many
 
     def __init__(self):
         self.lock = threading.Lock()
@@ -68,6 +70,19 @@ class Workload:
         self.latencies = []
         self.errors = {}
         self.keys = Keys(f"{type(self).__name__.lower()}:", self.width, self.per_key)
+
+    def create(self, cluster):
+        """Before the clients start."""
+        if not self.space:
+            return
+        client = Client(0, [node.port for node in cluster.nodes.values()], self, 0)
+        end = time.monotonic() + FINAL_LIMIT_S
+        while True:
+            _, (info, _) = client.pipeline(("SPACE", "CREATE", "data", "PREFIX", self.keys.prefix, *self.space), ("SPACE", "INFO", "data"))
+            if info and ("active" in info or b"active" in info):
+                return client.drop()
+            check(time.monotonic() < end, f"the space was not created: {self.errors}")
+            time.sleep(0.05)
 
     def unique(self):
         with self.lock:

@@ -165,6 +165,12 @@ const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol)
     return protocol->mergeable ? &mergeable_kind : &ordered_kind;
 }
 
+sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPACE_OPTION_WORDS_MAX])
+{
+    int count = encoded.size ? sk_command_decode(encoded, words, SK_SPACE_OPTION_WORDS_MAX) : 0;
+    return (sk_space_options){.words = words, .count = count > 0 ? (size_t)count : 0};
+}
+
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol)
 {
     if (!protocol->mergeable) return SK_READS_LINEARIZABLE;

@@ -34,6 +34,8 @@ typedef struct sk_space_kind {
 } sk_space_kind;
 
 const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol);
+// Decodes options as the catalogue keeps them. The result points into `words` and `encoded`.
+sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPACE_OPTION_WORDS_MAX]);
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol); // for a space created without READS
 
 const char *sk_durability_name(enum sk_durability durability);

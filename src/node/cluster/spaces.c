@@ -161,6 +161,7 @@ static void learn(sk_cluster *cluster)
         take_limit(space, record);
         take_phase(space, record);
         if (space->kind->set_options) space->kind->set_options(space->machine, record->options);
+        sk_engine_tell_options(sk_engine_of(space));
         sk_space_rename(space, record->name);
         sk_buffer_clear(&space->prefix);
         sk_buffer_append_slice(&space->prefix, record->prefix);

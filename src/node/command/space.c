@@ -159,11 +159,12 @@ static bool read_arguments(sk_node_call *call, arguments *out)
 // The kind's own word for an option's name; NULL (and answered): it has none of that name.
 static const char *option_name(sk_node_call *call, const sk_protocol *protocol, sk_slice name)
 {
-    for (const char *const *known = sk_space_kind_of(protocol)->options; *known; known++) {
+    const sk_space_kind *kind = sk_space_kind_of(protocol);
+    for (const char *const *known = protocol->options ? protocol->options : kind->options; *known; known++) {
         if (sk_slice_equal_nocase(name, *known)) return *known;
     }
     sk_reply_errorf(&call->reply, "ERR OPTION '%.*s': a %s space %s", SK_CALL_TEXT(name), protocol->name,
-                    sk_space_kind_of(protocol)->options_help);
+                    protocol->options ? protocol->options_help : kind->options_help);
     return NULL;
 }
 
@@ -190,17 +191,33 @@ static bool read_options(sk_node_call *call, const sk_protocol *protocol, argume
     return true;
 }
 
+static bool protocol_accepts(sk_node_call *call, const sk_protocol *protocol, sk_slice all, sk_slice given,
+                             bool created)
+{
+    sk_slice all_words[SK_SPACE_OPTION_WORDS_MAX], given_words[SK_SPACE_OPTION_WORDS_MAX];
+    sk_member members[SK_NODES_MAX];
+    const char *why =
+        protocol->options_refused(sk_space_options_decode(all, all_words), sk_space_options_decode(given, given_words),
+                                  created, sk_wanted_members(&call->node->members, members));
+    if (why) sk_reply_errorf(&call->reply, "ERR %s", why);
+    return !why;
+}
+
 // Those of `space`, NULL: one to be created. What is given is in `given`, what the space then has in `all`.
 static bool options_ok(sk_node_call *call, const sk_protocol *protocol, arguments *args, const sk_space_record *space,
                        sk_buffer *given, sk_buffer *all)
 {
     if (!read_options(call, protocol, args, given)) return false;
-    if (!given->size) return true;
+    if (!given->size)
+        return space || !protocol->options_refused ||
+               protocol_accepts(call, protocol, (sk_slice){0}, (sk_slice){0}, true);
     if (!sk_catalogue_merge_options(space ? space->options : (sk_slice){0}, sk_buffer_slice(given), all)) {
         sk_reply_errorf(&call->reply, "ERR the options are too long: %d bytes at most, together",
                         (int)SK_SPACE_OPTIONS_MAX);
         return false;
     }
+    if (protocol->options)
+        return protocol_accepts(call, protocol, sk_buffer_slice(all), sk_buffer_slice(given), !space);
     sk_buffer why = {0};
     bool good = sk_space_kind_of(protocol)->options_ok(sk_buffer_slice(all), sk_buffer_slice(given), !space, &why);
     if (!good) sk_reply_errorf(&call->reply, "ERR %.*s", (int)why.size, (const char *)why.data);
@@ -455,7 +472,10 @@ void sk_node_run_space_info(sk_node_call *call)
     sk_reply_map(reply, RECORD_PAIRS + 13 + 10);
     reply_record(reply, record);
     sk_pair_text(reply, "promise", protocol ? protocol->promise : "unknown to this version");
-    sk_pair_text(reply, "write_needs", protocol ? sk_space_kind_of(protocol)->writable : "");
+    sk_pair_text(reply, "write_needs",
+                 !protocol            ? ""
+                 : protocol->writable ? protocol->writable
+                                      : sk_space_kind_of(protocol)->writable);
     char durability_why[256] = "";
     if (volatile_refused)
         snprintf(durability_why, sizeof durability_why, "a %s space %s", protocol->name, volatile_refused);

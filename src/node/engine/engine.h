@@ -136,6 +136,8 @@ sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, con
 void sk_engine_open_replica(sk_engine *engine, bool first_choice); // see sk_setup
 void sk_engine_recover(sk_engine *engine, const sk_record *record);
 void sk_engine_tell_members(sk_engine *engine); // after the wanted roles have changed
+void sk_engine_tell_options(sk_engine *engine); // after the catalogue has changed
+sk_membership sk_wanted_members(const sk_members *members, sk_member list[SK_NODES_MAX]);
 // The space has been dropped: ends its requests, snapshots and transfers. Close it once it is quiet.
 void sk_engine_abort(sk_engine *engine);
 bool sk_engine_is_quiet(const sk_engine *engine); // it has no request at the disk

@@ -63,9 +63,9 @@ static size_t first_members(const sk_engine *engine, sk_member out[SK_VOTERS_MAX
     return identity->founder_count;
 }
 
-static sk_membership wanted_members(const sk_engine *engine, sk_member list[SK_NODES_MAX])
+sk_membership sk_wanted_members(const sk_members *members, sk_member list[SK_NODES_MAX])
 {
-    const sk_member_table *table = &engine->members->table;
+    const sk_member_table *table = &members->table;
     for (uint32_t i = 0; i < table->count; i++)
         list[i] = (sk_member){.id = table->list[i].id, .role = sk_member_wanted_role(&table->list[i])};
     return (sk_membership){.version = table->roles_version, .list = list, .count = table->count};
@@ -75,21 +75,35 @@ void sk_engine_tell_members(sk_engine *engine)
 {
     sk_member list[SK_NODES_MAX];
     if (engine->space.closing) return;
-    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_MEMBERS, .members = wanted_members(engine, list)});
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_MEMBERS, .members = sk_wanted_members(engine->members, list)});
     sk_engine_tell_seats(engine);
+}
+
+static sk_space_options known_options(const sk_engine *engine, sk_slice words[SK_SPACE_OPTION_WORDS_MAX])
+{
+    const sk_space_record *record = sk_catalogue_by_id(&engine->all->spaces->cache.known, engine->space.id);
+    return sk_space_options_decode(record ? record->options : (sk_slice){0}, words);
+}
+
+void sk_engine_tell_options(sk_engine *engine)
+{
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    if (engine->space.closing || !engine->space.protocol->options) return;
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_OPTIONS, .options = known_options(engine, words)});
 }
 
 void sk_engine_open_replica(sk_engine *engine, bool first_choice)
 {
     sk_space *space = &engine->space;
     sk_member members[SK_VOTERS_MAX], wanted[SK_NODES_MAX];
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
     const sk_seat *seat = sk_catalogue_seat(&engine->all->spaces->cache.known, engine->env->identity.node);
     sk_setup setup = {.self = engine->env->identity.node,
                       .mark = engine->env->identity.mark,
                       .times = seat && seat->mark == engine->env->identity.mark ? seat->times : 0,
                       .members = members,
                       .member_count = first_members(engine, members),
-                      .wanted = wanted_members(engine, wanted),
+                      .wanted = sk_wanted_members(engine->members, wanted),
                       .witness = engine->env->identity.witness && space->id != SK_SPACE_SYSTEM,
                       .standby = engine->env->identity.witness,
                       .tie_break = engine->env->config.tie_break,
@@ -98,6 +112,7 @@ void sk_engine_open_replica(sk_engine *engine, bool first_choice)
                       .limits = engine->env->config.limits,
                       .timing = engine->env->config.timing,
                       .lease = space->id == SK_SPACE_DEFAULT ? engine->env->config.lease : (sk_lease){0},
+                      .options = known_options(engine, words),
                       .first_choice = first_choice,
                       .recovery = {.snapshot_position = engine->snapshot.position,
                                    .snapshot_epoch = engine->snapshot.epoch,

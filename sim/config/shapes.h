@@ -1,0 +1,12 @@
+// What a protocol changes in a drawn swarm: its space's options, the number of nodes, and the workloads and faults that
+// it makes no promise for. Each has a file shape_NAME.c and a row in shapes.c.
+#ifndef SIM_CONFIG_SHAPES_H
+#define SIM_CONFIG_SHAPES_H
+
+#include "sim/config/swarm.h"
+
+typedef void sim_shape(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
+
+sim_shape sim_shape_for_protocol; // runs the row of swarm->protocol, if it has one
+
+#endif
