@@ -38,6 +38,7 @@
     X(MEMBER_REMOVED, "member-gone")                                \
     X(MEMBER_RESTED, "member-rested")                               \
     X(SESSION_MOVED, "session-moved-with-its-token")                \
+    X(FAILOVER_LOST, "failover-lost-acknowledged-writes")           \
     X(WINDOW_CUT, "ended-within-its-window")
 
 enum sim_sometimes {

@@ -14,6 +14,7 @@
 #include "sim/history/request.h"
 #include "sim/history/transaction.h"
 #include "sim/invariants/checks.h"
+#include "sim/invariants/copies.h"
 #include "sim/invariants/merge_check.h"
 #include "sim/invariants/merging.h"
 #include "sim/invariants/tokens.h"
@@ -147,6 +148,9 @@ static void ask(sim_clients *clients, client *one, sim_operation op)
     if (op.kind == SIM_OPERATION_FOUND && clients->keys.prefixed)
         sk_buffer_printf(&bytes, "SPACE CREATE data PREFIX " SIM_DATA_PREFIX " PROTOCOL %s %s\r\n", name,
                          clients->world->swarm.create);
+    else if (op.kind == SIM_OPERATION_SPACE && *clients->world->swarm.copies.alters[0])
+        sk_buffer_printf(&bytes, "SPACE ALTER data OPTION %s\r\n",
+                         clients->world->swarm.copies.alters[op.expect % SIM_SWARM_ALTERS]);
     else sim_request_write(&op, argument, &padding, &bytes);
     sim_trace_mix(&clients->world->trace, SIM_WORLD_CLIENT, one->id, sk_hash64(op.connection, bytes.data, bytes.size));
     SIM_TRACE(&clients->world->trace,
@@ -403,7 +407,9 @@ static void count_answer(sim_clients *clients, const sim_operation *op, const si
     if (op->kind == SIM_OPERATION_SET || (op->kind == SIM_OPERATION_CAS && op->result)) about->seen = op->value;
     if (op->kind == SIM_OPERATION_GET && op->result) about->seen = op->result;
     bool sequence = op->kind == SIM_OPERATION_LIST || op->kind == SIM_OPERATION_MEMBERS;
-    if (sequence && answer->text.size > about->longest.size) {
+    // After a loss the longest read may be of a history that is gone, so the audit's counts.
+    if (sequence &&
+        (answer->text.size > about->longest.size || (op->quiet && sim_copies_forked(clients->world->copies)))) {
         sk_buffer_clear(&about->longest);
         sk_buffer_append_slice(&about->longest, answer->text);
     }
@@ -714,6 +720,10 @@ void sim_clients_doubt(sim_clients *clients, sk_node_id id, sk_ns since)
 void sim_clients_check(sim_clients *clients)
 {
     char problem[240] = "";
+    if (sim_copies_forked(clients->world->copies)) {
+        sim_copies_judge(clients->world->copies, &clients->keys);
+        return;
+    }
     for (uint32_t i = 0; i < clients->keys.count; i++) {
         enum sim_key_kind kind = clients->keys.list[i].kind;
         bool fine = kind == SIM_KEY_CHURN ? sim_churn_check(&clients->history, i, problem, sizeof problem)

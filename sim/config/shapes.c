@@ -6,6 +6,7 @@ static const struct {
     const char *protocol;
     sim_shape *shape;
 } rows[] = {
+    {"primary", sim_shape_primary},
     {NULL, NULL},
 };
 

@@ -18,6 +18,7 @@ enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX =
 // Rows of the table of workloads (sim/workload/workload.h) that a seed's draw refers to.
 enum {
     SIM_WORKLOADS_REGISTER = 0,
+    SIM_WORKLOADS_APPEND = 3,
     SIM_WORKLOADS_EXPIRY = 5,
     SIM_WORKLOADS_SPACE = 6,
     SIM_WORKLOADS_MERGE_FIRST = 7, // from here to the operator's they need a mergeable space
@@ -50,6 +51,16 @@ typedef struct sim_swarm_options {
     sim_preset preset;
 } sim_swarm_options;
 
+// What was asked of a primary_backup space.
+enum { SIM_SWARM_ALTERS = 4 };
+typedef struct sim_swarm_copies {
+    uint32_t holders;    // a bit for each node that ever holds a copy
+    uint32_t min_copies; // on so many disks is every acknowledged write
+    uint64_t max_lag;    // entries that a failover may lose
+    bool manual, forces;
+    char alters[SIM_SWARM_ALTERS][64]; // options that the workload `space` sets, in place of creating spaces
+} sim_swarm_copies;
+
 typedef struct sim_swarm {
     uint64_t seed;
     const sk_protocol *protocol; // of the data
@@ -58,6 +69,7 @@ typedef struct sim_swarm {
     bool own_space;      // the data is in a space that is created first: mergeable and created_only protocols
     uint32_t data_space; // the id of the space whose leader the nemesis aims at
     char create[SIM_SWARM_CREATE_MAX]; // created_only: the end of its SPACE CREATE, as an inline command
+    sim_swarm_copies copies;
     sim_preset preset;
     enum sim_disaster disaster;
     uint32_t destroyed; // nodes 1 to this one; at least a majority

@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "sim/invariants/copies.h"
 #include "sim/invariants/merging.h"
 #include "sim/invariants/scrub.h"
 #include "sim/world/computer.h"
@@ -163,8 +164,9 @@ static void check_order(sim_checks *checks, const sim_computer *computer, const 
     else if (status->epoch < look->epoch) wrong = "its epoch went back";
     else if (status->committed < look->committed) wrong = "what is committed went back";
     else if (status->applied < look->applied) wrong = "what is applied went back";
-    else if (facts->clock_ms < look->clock_ms) wrong = "its clock went back";
-    else if (look->recovering && !status->recovering &&
+    else if (facts->clock_ms < look->clock_ms && !sim_copies_forked(checks->world->copies))
+        wrong = "its clock went back";
+    else if (look->recovering && !status->recovering && !facts->protocol->primary_backup &&
              status->last <= checks->spaces[facts->id].committed_at_loss[computer->id])
         wrong = "votes again without an entry from after its loss";
     if (wrong)
@@ -224,6 +226,10 @@ static void look_at(sim_checks *checks, const sim_computer *computer, size_t ind
             checks->leader = computer->id;
             checks->leader_epoch = status.epoch;
         }
+    }
+    if (facts.protocol->primary_backup) { // its log may lose a committed tail
+        sim_copies_look(checks->world->copies, computer, index);
+        return;
     }
     if (status.committed > memory->committed) {
         memory->committed = status.committed;
@@ -297,6 +303,7 @@ void sim_checks_damaged(sim_checks *checks, sk_node_id id)
 // A log that lost its end looks like one that never had it. Only the leader knows better, so the leader is asked.
 static bool counted_in(const sim_checks *checks, const sim_computer *computer, const sk_space_facts *facts)
 {
+    if (sk_protocol_find(facts->protocol)->primary_backup) return sim_copies_counted(checks->world, computer);
     const sk_status *status = &facts->status;
     const space_memory *memory = &checks->spaces[facts->id];
     const sim_computer *leader = &checks->world->computers[status->leader];
@@ -379,7 +386,7 @@ bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
         for (size_t i = 0; i < count; i++) {
             if (sk_node_space_progress(computer->node, i).protocol->mergeable) continue;
             sk_space_facts facts = sk_node_space_facts(computer->node, i, true);
-            if (facts.id >= SPACES_MAX || facts.status.role == SK_ROLE_WITNESS) continue;
+            if (facts.id >= SPACES_MAX || facts.status.role == SK_ROLE_WITNESS || facts.status.remote) continue;
             if (!seen[facts.id]) first[facts.id] = facts;
             seen[facts.id] = true;
             if (!same(&facts, &first[facts.id], id, why, size)) return false;

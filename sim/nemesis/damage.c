@@ -3,6 +3,7 @@
 #include "sim/clients/clients.h"
 #include "sim/host/process.h"
 #include "sim/invariants/checks.h"
+#include "sim/invariants/copies.h"
 #include "sim/invariants/merging.h"
 
 // Is everything that `computer` held also held here, and on disk?
@@ -46,6 +47,7 @@ bool sim_damage_is_alone(const sim_world *world, const sim_computer *computer)
 bool sim_damage_allowed(const sim_world *world, const sim_computer *computer, bool known)
 {
     if (world->computer_count < 3 || (computer->damaged_boot && !known)) return false;
+    if (!sim_copies_can_spare(world, computer, false)) return false;
     if (world->swarm.voters_min && !sim_damage_is_alone(world, computer)) return false;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *other = &world->computers[id];

@@ -9,6 +9,7 @@
 #include "sim/host/network.h"
 #include "sim/host/process.h"
 #include "sim/invariants/checks.h"
+#include "sim/invariants/copies.h"
 #include "sim/invariants/halt.h"
 #include "sim/invariants/merging.h"
 #include "sim/nemesis/damage.h"
@@ -92,6 +93,7 @@ sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t
     sk_member_table_of_founders(&world->members, &world->founding);
     world->network = sim_network_open(world, sk_prng_split(&prng));
     world->checks = sim_checks_open(world);
+    if (swarm->protocol->primary_backup) world->copies = sim_copies_open(world);
     if (swarm->mergeable) world->merging = sim_merging_open(world);
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         world->computers[id].prng = sk_prng_split(&prng);
@@ -112,6 +114,7 @@ void sim_world_close(sim_world *world)
     sim_nemesis_close(world->nemesis);
     sim_clients_close(world->clients);
     sim_checks_close(world->checks);
+    sim_copies_close(world->copies);
     sim_merging_close(world->merging);
     sim_network_close(world->network);
     sk_free(world);
@@ -217,6 +220,11 @@ static bool may_hang(const sim_world *world)
 {
     if (world->swarm.voters_min) return false; // too few voters may be left
     if (world->swarm.preset.failure == SIM_FAILURE_BRIEF || world->swarm.preset.failure == SIM_FAILURE_SHORT)
+        return false;
+    const sim_swarm_copies *copies = &world->swarm.copies;
+    // no backup can take over
+    if (world->copies &&
+        (copies->manual || *copies->alters[0] || (uint32_t)__builtin_popcount(copies->holders) <= copies->min_copies))
         return false;
     bool ordered = !world->merging && !world->swarm.weights[SIM_WORKLOADS_OPERATOR];
     return world->computer_count > 2 && ordered && sim_checks_leader(world->checks) && world->swarm.seed % 4 == 0;

@@ -104,6 +104,7 @@ typedef struct sk_policy {
 typedef struct sk_space_options {
     const sk_slice *words;
     size_t count;
+    uint64_t version; // of the space's record in the catalogue
 } sk_space_options;
 
 sk_slice sk_space_option(sk_space_options options, const char *name); // its value; data is NULL if it is absent
@@ -134,6 +135,8 @@ typedef struct sk_event {
     enum sk_event_kind kind;
     sk_ns now;  // never less than in the event before
     bool eager; // clients of this node wait for what others write: a follower wants to hear of each commit at once
+    // primary_backup only: the position of a peer's snapshot that is arriving, or on disk and not installed; 0: none.
+    uint64_t snapshot_ahead;
     // Only mergeable replicas look at these.
     uint64_t wall_ms; // the time of day, since 1970, as this node takes it to be
     uint64_t sure_ms; // a lower bound on the time, by a majority of the members' clocks; 0: unknown
@@ -209,6 +212,7 @@ enum sk_effect_kind {
     SK_EFFECT_REFUSE,
     SK_EFFECT_SNAPSHOT_WANTED,
     SK_EFFECT_SNAPSHOT_OFFERED,
+    SK_EFFECT_ALTER,
     SK_EFFECT_STATUS,
     SK_EFFECT_ANSWER,
 };
@@ -261,6 +265,9 @@ typedef struct sk_effect {
             sk_node_id to;
             uint64_t at_least;
         } snapshot_offered;
+        // Sets these options of the space, if its record still has their version. The request may be lost; success
+        // shows in SK_EVENT_OPTIONS.
+        sk_space_options alter;
         // snapshot_wanted has no fields: the log is long, take a snapshot when convenient.
         // status has none either: the leader, role, epoch, configuration or `transferring` has changed.
     };
@@ -299,6 +306,10 @@ typedef struct sk_status {
     uint64_t founding;
     // Mergeable only: a peer's state is partly merged, so the machine must not be read or snapshotted.
     bool loading;
+    // primary_backup only:
+    bool remote;     // this node has no usable copy, so the leader runs its reads and sends all replies
+    bool may_lose;   // a failover can lose acknowledged writes
+    uint32_t copies; // that are in sync
     const char *why; // a reason for HALTED or recovering, static text; NULL otherwise
 } sk_status;
 
@@ -315,6 +326,7 @@ typedef struct sk_peer_status {
     uint32_t times;  // how many directories held the seat before
     bool votes;      // by our log; also set for ourselves
     bool witness;    // likewise
+    bool remote;     // it holds no copy of the space; also set for ourselves
     bool absent;     // writes commit without it, on the word of a witness or by the tie-break
     bool has_ours;   // mergeable: nothing that we hold would be lost to it if we left
 } sk_peer_status;
@@ -391,8 +403,9 @@ typedef struct sk_message_facts {
 
 // What traces and invariant checks need to know of a replica beyond its status.
 typedef struct sk_replica_detail {
-    uint64_t durable;  // the last position on its own disk
-    bool precandidate; // a candidate that has not raised its epoch yet
+    uint64_t durable;     // the last position on its own disk
+    bool precandidate;    // a candidate that has not raised its epoch yet
+    uint64_t epoch_start; // a primary_backup leader's first entry
     // Mergeable protocols only:
     const sk_machine *machine;
     bool recorded;           // everything it has seen is in its records, up to status.last
@@ -411,6 +424,8 @@ typedef struct sk_protocol {
     bool causal_order; // of a mergeable protocol: nothing is shown before what it depends on
     bool read_modify_write;
     bool multi_key;
+    // Only some nodes hold a copy, and a new leader may lack entries that others have applied.
+    bool primary_backup;
     // Runs commands on its machine inside step, on every node, and merges what others ran (machine.h): submits end in
     // answers.
     bool mergeable;

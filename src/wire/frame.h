@@ -40,6 +40,8 @@ enum sk_frame_kind {
     SK_FRAME_REPORT = 26,
     SK_FRAME_TRACE = 27,
     SK_FRAME_USERS = 31, // node/access/spread.h
+    SK_FRAME_QUERY = 34, // node/pending/remote_reads.h
+    SK_FRAME_RESULT = 35,
     SK_FRAME_KIND_END = 64,
 };
 

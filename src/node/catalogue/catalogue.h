@@ -173,6 +173,8 @@ void sk_catalogue_write_member(sk_buffer *out, const sk_member_change *change, c
 void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record); // id 0; number 0: the lowest free
 // `record` has the name and the new values; `what` is a mask of sk_alter.
 void sk_catalogue_write_alter(sk_buffer *out, const sk_space_record *record, uint32_t what);
+// A replica's change to its own space's options (SK_EFFECT_ALTER).
+void sk_catalogue_write_swap(sk_buffer *out, uint32_t id, sk_space_options options);
 void sk_catalogue_write_drop(sk_buffer *out, sk_slice name, bool force);
 // `step` is "FENCED", "REFUSED", "ACTIVE", "KEPT", "DROPPED", "LEFT" or "HEARD".
 void sk_catalogue_write_step(sk_buffer *out, const char *step, uint32_t id, uint64_t fence_version);

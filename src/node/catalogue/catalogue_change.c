@@ -56,6 +56,16 @@ void sk_catalogue_write_alter(sk_buffer *out, const sk_space_record *record, uin
     sk_buffer_deinit(&body);
 }
 
+void sk_catalogue_write_swap(sk_buffer *out, uint32_t id, sk_space_options options)
+{
+    sk_buffer body = {0};
+    sk_write_varint(&body, id);
+    sk_write_varint(&body, options.version);
+    sk_command_encode(&body, options.count, options.words);
+    write_request(out, "SWAP", sk_buffer_slice(&body));
+    sk_buffer_deinit(&body);
+}
+
 void sk_catalogue_write_drop(sk_buffer *out, sk_slice name, bool force)
 {
     sk_buffer body = {0};
@@ -346,6 +356,19 @@ static void on_alter(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
     ok(reply);
 }
 
+// Compare-and-set: of two replicas that start from the same version, one wins (K07).
+static void on_swap(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
+{
+    sk_reader reader = sk_reader_make(body);
+    uint32_t id = (uint32_t)sk_read_varint(&reader);
+    uint64_t version = sk_read_varint(&reader);
+    sk_slice options = sk_read_bytes(&reader, sk_reader_left(&reader));
+    const sk_space_record *record = options.size ? sk_catalogue_by_id(catalogue, id) : NULL;
+    ok(reply);
+    if (record && record->version == version && alter_options(catalogue, record, options))
+        (void)change(catalogue, sk_catalogue_by_id(catalogue, id));
+}
+
 static void on_drop(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
 {
     sk_reader reader = sk_reader_make(body);
@@ -429,8 +452,8 @@ void sk_catalogue_apply(sk_catalogue *catalogue, size_t argc, const sk_slice *ar
     static const struct {
         const char *verb;
         void (*run)(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply);
-    } changes[] = {{"INIT", on_init},     {"SEAT", on_seat},   {"MEMBER", on_member},
-                   {"CREATE", on_create}, {"ALTER", on_alter}, {"DROP", on_drop}};
+    } changes[] = {{"INIT", on_init},   {"SEAT", on_seat}, {"MEMBER", on_member}, {"CREATE", on_create},
+                   {"ALTER", on_alter}, {"DROP", on_drop}, {"SWAP", on_swap}};
     size_t before = reply->size;
     for (size_t i = 0; argc == 3 && i < sizeof changes / sizeof *changes; i++) {
         if (sk_slice_equal(argv[1], sk_slice_text(changes[i].verb))) changes[i].run(catalogue, argv[2], reply);

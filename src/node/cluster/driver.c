@@ -10,6 +10,8 @@
 //                mergeable with FORCE: DROPPED if all nodes report, else LEFT
 //     unheard    HEARD once all nodes have reported
 //
+// The leader may have no copy of a primary space, so that space's own primary takes the steps that look into it.
+//
 // A fence whose space has left the catalogue is removed by UNFENCE.
 #include "node/cluster/cluster.h"
 
@@ -141,6 +143,24 @@ static bool drive_unheard(sk_cluster *cluster, const sk_space_record *record)
     return true;
 }
 
+static bool drives_itself(const sk_cluster *cluster, const sk_space_record *record)
+{
+    const sk_space *space = sk_spaces_find(cluster->spaces, record->id);
+    return space && space->protocol->primary_backup;
+}
+
+static void drive_as_primary(sk_cluster *cluster, sk_space *space)
+{
+    const sk_space_record *record = sk_catalogue_by_id(&cluster->spaces->cache.known, space->id);
+    if (!record || space->closing || cluster->env->stopping) return;
+    const sk_proposals *system = &sk_engine_of(cluster->spaces->list[SK_SPACE_SYSTEM])->pending.proposals;
+    bool asked = sk_proposals_full(system) || sk_proposals_full(&sk_engine_of(space)->pending.proposals);
+    if (!asked && record->phase == SK_PHASE_FENCED) asked = drive_fenced(cluster, record);
+    if (!asked && record->phase == SK_PHASE_DROPPING) asked = drive_dropping(cluster, record);
+    if (!asked && record->phase == SK_PHASE_ACTIVE) asked = !limit_told(cluster, space, record);
+    if (asked) look_by(cluster, cluster->env->now + step_pause);
+}
+
 static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
 {
     if (!sk_catalogue_by_id(catalogue, SK_SPACE_DEFAULT)) {
@@ -156,10 +176,11 @@ static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
         const sk_space_record *record = &catalogue->records[i];
         if (record->phase == SK_PHASE_UNHEARD) asked |= drive_unheard(cluster, record);
         sk_space *space = record->phase == SK_PHASE_ACTIVE ? sk_spaces_find(cluster->spaces, record->id) : NULL;
-        if (space && space->status.leader) asked |= !limit_told(cluster, space, record);
+        if (space && space->status.leader && !space->protocol->primary_backup)
+            asked |= !limit_told(cluster, space, record);
     }
     const sk_space_record *record = sk_catalogue_under_way(catalogue);
-    if (!record) return asked;
+    if (!record || drives_itself(cluster, record)) return asked;
     switch (record->phase) {
     case SK_PHASE_CREATING: drive_creating(cluster, record); return true;
     case SK_PHASE_FENCED: return drive_fenced(cluster, record) || asked;
@@ -176,9 +197,13 @@ void sk_driver_turn(sk_cluster *cluster)
     if (!cluster->driver_look && cluster->env->now < cluster->driver_at) return;
     cluster->driver_look = false;
     cluster->driver_at = SK_NEVER;
+    for (size_t i = SK_SPACE_FIRST_ID; i < cluster->spaces->count; i++) {
+        sk_space *space = cluster->spaces->list[i];
+        if (space->protocol->primary_backup && sk_space_leads(space)) drive_as_primary(cluster, space);
+    }
     // Once it has applied an entry of its own term, it knows all earlier decisions.
     if (!sk_space_leads(system) || system->applied_epoch != system->status.epoch || cluster->env->stopping) return;
-    cluster->driver_at = sk_seats_drive(cluster);
+    look_by(cluster, sk_seats_drive(cluster));
     if (cluster->env->identity.witness) return; // it cannot see the other spaces, and is about to hand over
     bool asked = drive(cluster, sk_catalogue_machine_get(system->machine, NULL));
     if (asked) look_by(cluster, cluster->env->now + step_pause);

@@ -34,7 +34,7 @@ static bool is_founded(const sk_cluster *cluster)
         if (record->first_count == cluster->members->count || record->phase == SK_PHASE_UNHEARD) continue;
         const sk_space *space = sk_spaces_find(cluster->spaces, record->id);
         if (!space) return false;
-        if (space->protocol->mergeable) continue;
+        if (space->protocol->mergeable || space->protocol->primary_backup) continue;
         if (cluster->env->identity.witness ? !space->status.leader : !space->applied) return false;
     }
     return sk_catalogue_by_id(known, SK_SPACE_DEFAULT) && known->seat_count == cluster->members->count;

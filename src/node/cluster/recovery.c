@@ -81,6 +81,7 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
         bool gone = misses_snapshot(cluster, cluster->spaces->list[i]);
         sk_engine_start(sk_engine_of(cluster->spaces->list[i]),
                         cluster->engines->found.damaged || lost || found || gone);
+        sk_engine_tell_options(sk_engine_of(cluster->spaces->list[i]));
         sk_engine_tell_seats(sk_engine_of(cluster->spaces->list[i]));
     }
     return 0;

@@ -79,6 +79,7 @@ static void open_recorded(sk_cluster *cluster, const sk_space_record *record)
     for (size_t i = 0; i < cluster->members->peer_count; i++) {
         if (cluster->members->peers[i].linked) sk_engine_link_up(sk_engine_of(space), &cluster->members->peers[i]);
     }
+    sk_engine_tell_options(sk_engine_of(space));
     sk_engine_tell_seats(sk_engine_of(space));
     sk_log(cluster->env->sink, SK_LOG_INFO, "msg=\"space opened\" space=%s protocol=%s number=%u", record->name,
            record->protocol, record->number);

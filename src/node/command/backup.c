@@ -21,12 +21,27 @@ static bool refuses_as_witness(sk_node_call *call)
     return true;
 }
 
+// `only` NULL: of any space.
+static bool lacks_copy(sk_node_call *call, const sk_space *only)
+{
+    for (size_t i = 0; i < call->node->spaces.count; i++) {
+        const sk_space *space = call->node->spaces.list[i];
+        if (!space->status.remote || space->closing || (only && only != space)) continue;
+        sk_reply_errorf(
+            &call->reply,
+            "ERR this node has no copy of space '%s': ask a node that has one, or back up one space at a time",
+            space->name);
+        return true;
+    }
+    return false;
+}
+
 void sk_node_run_backup_sync(sk_node_call *call)
 {
     if (refuses_as_witness(call)) return;
     sk_space *space = named_space(call);
     const sk_slice read = sk_slice_text("DBSIZE");
-    if (!space) return;
+    if (!space || lacks_copy(call, space)) return;
     if (space->protocol->mergeable) sk_reply_integer(&call->reply, (int64_t)space->kind->facts(space->machine).keys);
     else sk_call_read(call, space, 1, &read);
 }
@@ -64,7 +79,7 @@ void sk_node_run_backup_begin(sk_node_call *call)
         sk_call_wrong_arity(call);
     } else if (!holds_everything(&node->spaces)) {
         sk_reply_error(&call->reply, "LOADING this node has not loaded all data yet: ask another, or try again");
-    } else if (call->argc == 2 || (only = named_space(call))) {
+    } else if ((call->argc == 2 || (only = named_space(call))) && !lacks_copy(call, only)) {
         sk_buffer piece = {0};
         sk_export_begin(&node->backup, &node->spaces, only, &piece);
         reply_piece(call, &piece, true);

@@ -61,7 +61,8 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
     facts.why_not = why_not_serving(node, space, &facts.status);
     facts.serving = !facts.why_not;
     bool local = space->read_mode == SK_READS_SESSION || space->read_mode == SK_READS_LOCAL;
-    facts.readable = facts.serving || (local && facts.status.role != SK_ROLE_WITNESS && !sk_space_is_loading(space));
+    facts.readable = facts.serving || (local && !facts.status.remote && facts.status.role != SK_ROLE_WITNESS &&
+                                       !sk_space_is_loading(space));
     if (with_digest) {
         facts.digest_position = space->applied;
         facts.digest = sk_space_digest(space);

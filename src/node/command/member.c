@@ -157,12 +157,26 @@ void sk_node_run_node_certify(sk_node_call *call)
     sk_buffer_deinit(&authorities);
 }
 
+static bool holds_no_copy(sk_node_call *call, sk_node_id id)
+{
+    for (size_t i = 0; i < call->node->spaces.count; i++) {
+        const sk_space *space = call->node->spaces.list[i];
+        if (!space->protocol->primary_backup || space->protocol->peer_status(space->replica, id).remote) continue;
+        sk_reply_errorf(&call->reply,
+                        "ERR that node holds a copy of space '%s': move it first, with SPACE ALTER %s OPTION nodes",
+                        space->name, space->name);
+        return false;
+    }
+    return true;
+}
+
 // NODE REMOVE number [FORCE]
 void sk_node_run_node_remove(sk_node_call *call)
 {
     const sk_node *node = call->node;
     sk_member_change change = {.verb = SK_CHANGE_REMOVE};
     if (!read_number(call, 2, SK_NODE_ID_MAX, &change.node) || !read_flag(call, 3, "force", &change.flag)) return;
+    if (!holds_no_copy(call, change.node)) return;
     bool away = sk_member_table_find(&node->members.table, change.node) && !is_reachable(node, change.node);
     if (require(call, change.flag || !away || !sk_cluster_has_mergeable(&node->cluster),
                 "ERR that node is away, and may hold writes to crdt or causal spaces that no other node has: bring it "

@@ -159,6 +159,7 @@ typedef struct space_figures {
     X("writable", one->facts.serving, "1 if the space takes writes through this node.")                           \
     X("readable", one->facts.readable, "1 if the space can be read here in its default read mode.")               \
     X("leader", one->engine->space.protocol->mergeable ? 0 : one->facts.status.leader, "The leading node, or 0.") \
+    X("copies_in_sync", one->facts.status.copies, "In a primary space, the copies that are in sync; else 0.")     \
     X("term", one->facts.status.epoch, "The current term.")                                                       \
     X("committed_position", one->facts.status.committed, "The last committed position.")                          \
     X("applied_position", one->facts.applied, "The last applied position.")                                       \

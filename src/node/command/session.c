@@ -33,12 +33,21 @@ static session_wait *begin(sk_node_call *call, const sk_wait_ops *ops, sk_ns tim
 
 // ---- TOKEN ----
 
+// Has this node applied all the writes that it has answered?
+static bool has_own_writes(const sk_space *space)
+{
+    uint64_t applied = sk_dedup_last(&space->dedup, space->env->identity.node, sk_space_own_life(space));
+    return !space->status.remote && applied >= sk_pending_session_needs(&sk_engine_of(space)->pending);
+}
+
 // Captures what the spaces show now. False: some of that is only logged at the end of the turn.
 static bool capture(sk_node *node, sk_token *token)
 {
     for (size_t i = 0; i < token->count; i++) {
         const sk_space *space = sk_spaces_find(&node->spaces, token->parts[i].space);
-        if (space && !space->closing && space->protocol->deadline(space->replica) == 0) return false;
+        if (!space || space->closing) continue;
+        if (space->protocol->primary_backup ? !has_own_writes(space) : space->protocol->deadline(space->replica) == 0)
+            return false;
     }
     size_t kept = 0;
     for (size_t i = 0; i < token->count; i++) {
@@ -46,6 +55,10 @@ static bool capture(sk_node *node, sk_token *token)
         if (!space || space->closing) continue; // dropped
         sk_token_part *part = &token->parts[kept++];
         part->space = space->id;
+        if (space->protocol->primary_backup) {
+            if (space->applied) sk_vector_raise(&part->seen, sk_actor_make(1, space->applied_epoch), space->applied);
+            continue;
+        }
         part->number = space->protocol->status(space->replica).last;
         // While a peer's state is partly merged, reads may show more than the version vector covers, unless the space
         // is loading.
@@ -92,6 +105,13 @@ void sk_node_run_session_token(sk_node_call *call)
             SK_USED_SPACES_MAX);
         return;
     }
+    for (uint32_t i = 0; i < seen->count; i++) {
+        const sk_space *space = sk_spaces_find(&call->node->spaces, seen->list[i]);
+        if (!space || !space->status.remote) continue;
+        sk_reply_errorf(&call->reply, "ERR this node has no copy of space '%s', and cannot make a token for it",
+                        space->name);
+        return;
+    }
     sk_token *token = &begin(call, &token_ops, call->node->env.config.request_timeout)->token;
     token->count = seen->count;
     for (uint32_t i = 0; i < seen->count; i++) token->parts[i].space = seen->list[i];
@@ -99,9 +119,19 @@ void sk_node_run_session_token(sk_node_call *call)
 
 // ---- USE ----
 
+// K09. A later epoch has whatever has survived of the token's. Without a copy, reads go to the primary.
+static bool has_reached(const sk_space *space, const sk_vector *seen)
+{
+    if (!seen->count) return true;
+    uint64_t epoch = sk_actor_life(seen->list[0].actor);
+    if (space->status.remote) return space->status.epoch >= epoch;
+    return space->applied_epoch > epoch || (space->applied_epoch == epoch && space->applied >= seen->list[0].counter);
+}
+
 static bool is_here(sk_node *node, const sk_token_part *part)
 {
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
+    if (space && space->protocol->primary_backup) return has_reached(space, &part->seen);
     if (!space || space->closing || !space->machine->mergeable || space->status.loading) return false;
     return sk_vector_covers(space->machine->mergeable->seen(space->machine), &part->seen);
 }

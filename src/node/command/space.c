@@ -332,6 +332,17 @@ static bool drop_refused(sk_node_call *call)
     return false;
 }
 
+// Only its primary can close a primary space, and an unfinished DROP would hold up every other CREATE and DROP.
+static bool lacks_primary(sk_node_call *call)
+{
+    const sk_space_record *record = sk_catalogue_by_name(&call->node->spaces.cache.known, call->argv[2]);
+    const sk_space *space = record ? sk_spaces_find(&call->node->spaces, record->id) : NULL;
+    if (!space || !space->protocol->primary_backup) return false;
+    const char *why = sk_facts_of_space(call->node, space->index, false).why_not;
+    if (why) sk_reply_errorf(&call->reply, "ERR the space must be writable to be dropped: %s", why);
+    return why != NULL;
+}
+
 void sk_node_run_space_drop(sk_node_call *call)
 {
     bool force = call->argc == 4 && sk_slice_equal_nocase(call->argv[3], "force");
@@ -339,7 +350,7 @@ void sk_node_run_space_drop(sk_node_call *call)
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
         return;
     }
-    if (!force && drop_refused(call)) return;
+    if (lacks_primary(call) || (!force && drop_refused(call))) return;
     sk_buffer request = {0};
     sk_catalogue_write_drop(&request, call->argv[2], force);
     submit(call, &request);
@@ -481,11 +492,14 @@ void sk_node_run_space_info(sk_node_call *call)
         snprintf(durability_why, sizeof durability_why, "a %s space %s", protocol->name, volatile_refused);
     sk_pair_text(reply, "durability_why", durability_why);
     sk_pair_text(reply, "loss_window",
-                 sk_durability_loss(record->durability, record->durability_ms, loss, sizeof loss));
+                 facts.status.may_lose
+                     ? "up to max-lag writes in a failover"
+                     : sk_durability_loss(record->durability, record->durability_ms, loss, sizeof loss));
     sk_pair_integer(reply, "not_synced", facts.not_synced);
     reply_options(reply, record);
     sk_pair_integer(reply, "memory_max",
-                    space && !space->protocol->mergeable ? space->controls.memory_max : record->memory_max);
+                    space && !space->protocol->mergeable && !space->status.remote ? space->controls.memory_max
+                                                                                  : record->memory_max);
     sk_pair_integer(reply, "keys", facts.keys);
     sk_pair_integer(reply, "bytes", facts.bytes);
     sk_pair_integer(reply, "version", record->version);

@@ -1,7 +1,8 @@
 // A token is a text that says what a session has seen. A client carries it to another node (docs/causal.md).
 //
 // For each mergeable space that the connection has used, it holds the version vector of everything the node showed. It
-// is only handed out once all of that is on this node's disk.
+// is only handed out once all of that is on this node's disk. For a primary space the vector has one entry: the
+// epoch, as a life of node 1, and the position.
 //
 //   text    hexadecimal: bytes, then their CRC-32C, least significant byte first
 //   bytes   version u8 (1), cluster id (16), count varint, then for each space: id varint, vector

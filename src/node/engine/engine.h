@@ -61,6 +61,7 @@ typedef struct sk_transfers {
     sk_list outgoing;   // one for each peer that is being sent a snapshot
     sk_list incoming;   // the one that we are receiving, if any
     sk_list abandoned;  // incoming ones whose files are still open
+    uint64_t arriving;  // the position of the last one that we began to receive
     uint32_t failures;  // received snapshots in a row that could not be written or restored
     sk_ns refuse_until; // backoff after those
 } sk_transfers;

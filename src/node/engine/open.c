@@ -82,7 +82,9 @@ void sk_engine_tell_members(sk_engine *engine)
 static sk_space_options known_options(const sk_engine *engine, sk_slice words[SK_SPACE_OPTION_WORDS_MAX])
 {
     const sk_space_record *record = sk_catalogue_by_id(&engine->all->spaces->cache.known, engine->space.id);
-    return sk_space_options_decode(record ? record->options : (sk_slice){0}, words);
+    sk_space_options options = sk_space_options_decode(record ? record->options : (sk_slice){0}, words);
+    options.version = record ? record->version : 0;
+    return options;
 }
 
 void sk_engine_tell_options(sk_engine *engine)

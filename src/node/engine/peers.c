@@ -46,6 +46,8 @@ void sk_engine_receive(sk_engine *engine, sk_peer *peer, const sk_frame *frame)
         break;
     case SK_FRAME_FORWARD: on_forward(engine, peer, frame->payload); break;
     case SK_FRAME_ANSWER: sk_proposals_answer_frame(&engine->pending.proposals, frame->payload); break;
+    case SK_FRAME_QUERY: sk_remote_reads_on_query(&engine->pending.remote_reads, peer->id, frame->payload); break;
+    case SK_FRAME_RESULT: sk_remote_reads_on_result(&engine->pending.remote_reads, frame->payload); break;
     case SK_FRAME_PUBLISH:
     case SK_FRAME_MESSAGE: sk_broadcast_receive(&engine->pending.broadcast, peer, frame); break;
     case SK_FRAME_CLOCK: sk_space_clock_told(&engine->space.clock, peer, frame->payload); break;

@@ -185,6 +185,18 @@ static void on_answer(sk_engine *engine, const sk_effect *effect)
     sk_answers_hold(engine, effect->answer.after, number, effect->answer.reply);
 }
 
+// Only queued, because no step may begin inside this one.
+static void on_alter(sk_engine *engine, const sk_effect *effect)
+{
+    sk_proposals *system = &sk_engine_of(engine->all->spaces->list[SK_SPACE_SYSTEM])->pending.proposals;
+    if (sk_proposals_full(system) || engine->env->stopping) return;
+    sk_buffer request = {0};
+    sk_catalogue_write_swap(&request, engine->space.id, effect->alter);
+    (void)sk_proposals_add(system, &(sk_proposal){.task = {.command = sk_buffer_slice(&request), .resp = 2}}, NULL);
+    system->turn_due = true;
+    sk_buffer_deinit(&request);
+}
+
 // Returns `out`, or NULL if the effect has no readable entry.
 static const sk_envelope *envelope_of(const sk_effect *effect, sk_envelope *out)
 {
@@ -237,6 +249,7 @@ static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envel
     case SK_EFFECT_SNAPSHOT_OFFERED:
         sk_transfer_offer(engine, effect->snapshot_offered.to, effect->snapshot_offered.at_least);
         break;
+    case SK_EFFECT_ALTER: on_alter(engine, effect); break;
     case SK_EFFECT_STATUS: on_status(engine); break;
     case SK_EFFECT_ANSWER: on_answer(engine, effect); break;
     }
@@ -261,12 +274,21 @@ static void carry_out_all(sk_engine *engine)
     }
 }
 
+static uint64_t snapshot_ahead(const sk_engine *engine)
+{
+    const sk_transfers *transfers = &engine->transfers;
+    uint64_t position = engine->snapshot.position;
+    if (!sk_list_empty(&transfers->incoming) && transfers->arriving > position) position = transfers->arriving;
+    return position > sk_backlog_handed(&engine->backlog, engine->space.applied) ? position : 0;
+}
+
 static void step_once(sk_engine *engine, sk_event *event)
 {
     sk_space *space = &engine->space;
     SK_ASSERT(!engine->all->stepping); // all engines share one list of effects
     engine->all->stepping = true;
     event->now = engine->env->now;
+    if (space->protocol->primary_backup) event->snapshot_ahead = snapshot_ahead(engine);
     event->eager = event->now < engine->all->eager_until;
     if (space->protocol->mergeable) {
         sk_wall wall = sk_wall_look(engine->members);

@@ -203,7 +203,8 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     sk_incoming *in = context;
     sk_engine *engine = in->engine;
     in->receiver = NULL;
-    if (!error && info->position > engine->snapshot.position) engine->snapshot = *info;
+    bool other_history = info->position == engine->snapshot.position && info->epoch != engine->snapshot.epoch;
+    if (!error && (info->position > engine->snapshot.position || other_history)) engine->snapshot = *info;
     if (incoming(engine) != in) { // abandoned, even if the abort came too late for the file
         drop_incoming(in);
         return;
@@ -225,6 +226,13 @@ static bool would_follow(const sk_engine *engine)
 {
     if (engine->space.status.role == SK_ROLE_WITNESS) return false;
     return engine->space.status.role != SK_ROLE_HALTED && !sk_space_leads(&engine->space);
+}
+
+// The snapshot of a former primary may hold entries that were lost.
+static bool is_deposed(const sk_engine *engine, sk_node_id from)
+{
+    const sk_status *status = &engine->space.status;
+    return engine->space.protocol->primary_backup && status->leader != from;
 }
 
 // Swaps in the restored state, unless the log has overtaken it meanwhile.
@@ -305,7 +313,7 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
         send_accept(engine, from, info.position, boot, ACCEPT_DONE, 0);
         return;
     }
-    if (!would_follow(engine) || engine->env->now < engine->transfers.refuse_until) {
+    if (!would_follow(engine) || is_deposed(engine, from) || engine->env->now < engine->transfers.refuse_until) {
         send_accept(engine, from, info.position, boot, ACCEPT_FAILED, 0);
         return;
     }
@@ -329,6 +337,7 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
                         .info = info,
                         .began = engine->env->now,
                         .progress_at = engine->env->now};
+    engine->transfers.arriving = info.position;
     sk_snapshot_head_init(&in->head);
     sk_list_push_back(&engine->transfers.incoming, &in->link);
     in->receiver = sk_snapshot_receive(engine->env->disk, &engine->env->identity, &info, on_received, in);
@@ -391,8 +400,8 @@ static bool work_incoming(sk_engine *engine)
         if (in->accept_due && (!in->receiver || sk_snapshot_receiver_pending(in->receiver) < RECEIVED_PENDING_MAX)) {
             accept(in, ACCEPT_GO);
         }
-        if (engine->env->now - in->progress_at > SK_TRANSFER_SILENCE && in->receiver &&
-            sk_snapshot_receiver_offset(in->receiver) < in->info.size) {
+        bool given_up = engine->env->now - in->progress_at > SK_TRANSFER_SILENCE || is_deposed(engine, in->from);
+        if (given_up && in->receiver && sk_snapshot_receiver_offset(in->receiver) < in->info.size) {
             abandon_incoming(engine);
         }
         return false;

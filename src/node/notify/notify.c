@@ -74,6 +74,12 @@ bool sk_notifier_admit(sk_notifier *notifier, sk_client *client, const sk_reques
     if (result != SK_ROUTE_GO) return sk_client_refuse(client, command, refusal);
     if (!blocks) return publish(notifier, client, route.space, request);
     if (route.space->protocol->mergeable) return sk_router_admit(notifier->router, client, request); // is refused there
+    if (route.space->status.remote) {
+        sk_buffer_printf(refusal,
+                         "-ERR this node has no copy of space '%s': send blocking commands to a node that has one\r\n",
+                         route.space->name);
+        return sk_client_refuse(client, command, refusal);
+    }
     if (!sk_client_idle(client)) return false;
     client->last_command = command;
     sk_waiters_add(&notifier->waiters, client, route.space,

@@ -110,6 +110,10 @@ static void deliver_ordered(sk_broadcast *broadcast)
 {
     const sk_space *space = broadcast->space;
     for (const held *first; (first = first_of(broadcast->sources));) {
+        if (space->status.remote) { // there are no entries to keep in step with
+            release_first(broadcast, broadcast->sources, true);
+            continue;
+        }
         if (first->position > space->applied && first->epoch >= space->applied_epoch) return;
         release_first(broadcast, broadcast->sources,
                       first->position == space->applied && first->epoch == space->applied_epoch);

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/pending/remote_reads.h"
 
 enum { ANSWER_BYTES_MAX = 1024 * 1024, ANSWER_BYTES_KEPT = 64 * 1024 };
 
@@ -41,8 +42,12 @@ void sk_forward_answer(sk_forwards *forwards, sk_node_id origin, uint64_t life, 
                        sk_slice reply)
 {
     SK_ASSERT(error <= 0);
-    // The origin gets a large reply by applying the entry itself, which spares the link.
-    if (reply.size > ANSWER_BYTES_MAX) return;
+    if (reply.size > ANSWER_BYTES_MAX || !sk_dedup_reply_kept(reply)) {
+        // An origin that has a copy gets a large reply by applying the entry itself, which spares the link.
+        const sk_space *space = forwards->space;
+        if (!space->protocol->peer_status(space->replica, origin).remote) return;
+        if (reply.size > sk_remote_reply_max(&space->env->config)) reply = sk_dedup_not_kept();
+    }
     sk_forwarding *peer = forwarding(forwards, origin);
     if (!peer || peer->life != life) return; // the number means another request by now
     if (!peer->answers.size) sk_write_varint(&peer->answers, life);
@@ -115,6 +120,16 @@ static sk_caller read_caller(const sk_space *space, uint8_t flags, sk_reader *re
     return (sk_caller){.user = user, .version = (uint32_t)sk_read_varint(reader)};
 }
 
+// An origin without a copy has no other way to get an answer that was lost.
+static void answer_again(sk_forwards *forwards, const sk_forwarding *from, uint64_t number)
+{
+    const sk_space *space = forwards->space;
+    sk_slice reply;
+    if (space->protocol->primary_backup &&
+        sk_dedup_look(&space->dedup, from->origin, from->life, number, &reply) == SK_DEDUP_REPEAT)
+        sk_forward_answer(forwards, from->origin, from->life, number, 0, reply);
+}
+
 bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope *out)
 {
     sk_forwarding *forward = frame->from;
@@ -138,7 +153,10 @@ bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope
             return false;
         }
         // Already submitted in this term. The origin gets its answer when that entry is applied.
-        if (forward->accept && number < forward->accept) continue;
+        if (forward->accept && number < forward->accept) {
+            answer_again(forwards, forward, number);
+            continue;
+        }
         forward->accept = number + 1;
         *out = (sk_envelope){.origin = forward->origin,
                              .boot = forward->life,

@@ -7,6 +7,7 @@ void sk_pending_init(sk_pending *pending, sk_space *space, sk_parking *parking, 
     sk_broadcast_init(&pending->broadcast, space);
     sk_forward_init(&pending->forwards, space);
     sk_reads_init(&pending->reads, space, parking, spare_groups);
+    sk_remote_reads_init(&pending->remote_reads, &pending->reads);
     sk_local_reads_init(&pending->local_reads, space, parking);
 }
 
@@ -16,6 +17,7 @@ void sk_pending_deinit(sk_pending *pending)
     sk_broadcast_deinit(&pending->broadcast);
     sk_forward_deinit(&pending->forwards);
     sk_reads_deinit(&pending->reads);
+    sk_remote_reads_deinit(&pending->remote_reads);
     sk_local_reads_deinit(&pending->local_reads);
 }
 
@@ -23,12 +25,14 @@ bool sk_pending_is_empty(const sk_pending *pending)
 {
     // A proposal that has timed out keeps its number until a leader resolves it, but nobody waits for it.
     return !pending->proposals.waiting.count && pending->proposals.sent.count == pending->proposals.expired_count &&
-           !pending->reads.count && !pending->local_reads.waiting.count && !pending->broadcast.forwarded.count;
+           !pending->reads.count && !pending->local_reads.waiting.count && !pending->broadcast.forwarded.count &&
+           sk_list_empty(&pending->remote_reads.asked);
 }
 
 sk_ns sk_pending_deadline(const sk_pending *pending)
 {
     sk_ns at = sk_earlier(sk_proposals_deadline(&pending->proposals), sk_reads_deadline(&pending->reads));
+    if (pending->space->protocol->primary_backup) at = sk_earlier(at, sk_remote_reads_deadline(&pending->remote_reads));
     at = sk_earlier(at, sk_broadcast_deadline(&pending->broadcast));
     return sk_earlier(at, sk_local_reads_deadline(&pending->local_reads));
 }
@@ -36,6 +40,19 @@ sk_ns sk_pending_deadline(const sk_pending *pending)
 bool sk_pending_reads_full(const sk_pending *pending)
 {
     return pending->reads.bytes + pending->local_reads.bytes >= pending->space->env->config.origin_bytes_max;
+}
+
+// A failover may have lost that request. An empty one then takes the dedup table past it.
+uint64_t sk_pending_session_needs(sk_pending *pending)
+{
+    sk_proposals *proposals = &pending->proposals;
+    const sk_space *space = pending->space;
+    if (space->protocol->primary_backup && proposals->answered_max && proposals->epoch != space->status.epoch &&
+        !proposals->waiting.count && !proposals->sent.count) {
+        (void)sk_proposals_add(proposals, &(sk_proposal){.task.resp = 2, .read = true}, NULL);
+        proposals->turn_due = true;
+    }
+    return proposals->answered_max;
 }
 
 void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *client, uint64_t slot, size_t argc,
@@ -59,8 +76,9 @@ void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *cl
     if (mode == SK_READS_LOCAL && client->gates[SK_GATE_TRANSACTION]) mode = SK_READS_SESSION;
     // A mergeable space has applied whatever it has answered.
     bool session = mode == SK_READS_SESSION && !space->protocol->mergeable;
-    if (mode == SK_READS_LINEARIZABLE) sk_reads_add(&pending->reads, &read);
-    else sk_local_reads_add(&pending->local_reads, &read, session ? pending->proposals.answered_max : 0);
+    if (space->status.remote) sk_remote_reads_add(&pending->remote_reads, &read);
+    else if (mode == SK_READS_LINEARIZABLE) sk_reads_add(&pending->reads, &read);
+    else sk_local_reads_add(&pending->local_reads, &read, session ? sk_pending_session_needs(pending) : 0);
     sk_buffer_deinit(&env->scratch);
     env->scratch = bytes;
 }
@@ -75,8 +93,7 @@ void sk_pending_applied(sk_pending *pending, const sk_applied *applied, bool ord
         return;
     }
     if (applied->gap) sk_forward_gap(&pending->forwards, envelope->origin, envelope->boot);
-    // If the reply was too large to keep, say nothing: the origin gets the real one when it applies the entry itself.
-    if (ordered_here && (applied->gap || sk_dedup_reply_kept(applied->reply)))
+    if (ordered_here)
         sk_forward_answer(&pending->forwards, envelope->origin, envelope->boot, envelope->number,
                           applied->gap ? SK_EPROTOCOL : 0, applied->reply);
 }
@@ -86,5 +103,6 @@ void sk_pending_leave(sk_pending *pending)
     sk_proposals_leave(&pending->proposals);
     sk_broadcast_leave(&pending->broadcast);
     sk_reads_leave(&pending->reads);
+    sk_remote_reads_leave(&pending->remote_reads);
     sk_local_reads_leave(&pending->local_reads);
 }

@@ -5,6 +5,7 @@
 //   forward.h       on a leader: writes that other nodes have sent
 //   reads.h         linearizable reads, until the leader is confirmed
 //   local_reads.h   session and local reads
+//   remote_reads.h  reads at a node without a copy
 //   broadcast.h     published messages, until it is their turn
 //   query.h         runs a read on the machine, whichever queue it came from
 //   parking.h       requests that must be routed again; shared by all spaces
@@ -16,6 +17,7 @@
 #include "node/pending/local_reads.h"
 #include "node/pending/proposals.h"
 #include "node/pending/reads.h"
+#include "node/pending/remote_reads.h"
 
 typedef struct sk_pending {
     sk_space *space;
@@ -23,6 +25,7 @@ typedef struct sk_pending {
     sk_forwards forwards;
     sk_reads reads;
     sk_local_reads local_reads;
+    sk_remote_reads remote_reads;
     sk_broadcast broadcast;
 } sk_pending;
 
@@ -36,6 +39,8 @@ bool sk_pending_reads_full(const sk_pending *pending);
 // Takes a read (argv is borrowed). The reply arrives in the client's slot, perhaps at once.
 void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *client, uint64_t slot, size_t argc,
                      const sk_slice *argv);
+// The greatest number of this node's requests that a session read must see.
+uint64_t sk_pending_session_needs(sk_pending *pending);
 // Passes the result of an entry to whoever waits for it. `ordered_here`: this node put the entry in the log.
 void sk_pending_applied(sk_pending *pending, const sk_applied *applied, bool ordered_here);
 // The space has been dropped. Requests that certainly did not run are parked, the others get UNKNOWN.

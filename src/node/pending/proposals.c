@@ -282,6 +282,9 @@ void sk_proposals_applied(sk_proposals *proposals, uint64_t number, sk_slice rep
 void sk_proposals_answer(sk_proposals *proposals, uint64_t number, sk_slice reply)
 {
     sk_proposal *item = find(proposals, number);
+    // This node has given up its copy since, and will not apply the entry.
+    if (item && proposals->space->status.remote && (item->read || item->task.future))
+        settle(proposals, item, item->read ? sk_slice_text(passed_by) : reply);
     // A read ignores the leader's answer: it runs when this node applies its entry.
     if (!item || item->task.future || (item->read && item->task.command.data)) return;
     if (number > proposals->answered_max) proposals->answered_max = number;

@@ -67,7 +67,7 @@ static void start(sk_client *client, uint64_t slot, const sk_request *request, c
     sk_buffer_clear(prefix);
     sk_buffer_append_slice(prefix, route->reply_prefix);
     client->space = space->id;
-    if (space->protocol->mergeable) sk_used_spaces_add(&client->used, space->id);
+    if (space->protocol->mergeable || space->protocol->primary_backup) sk_used_spaces_add(&client->used, space->id);
     else if (request->command->flags & SK_COMMAND_WRITE) client->written = space->id;
     if (ordered) sk_engine_submit_request(engine, client, slot, &routed);
     else sk_pending_read(&engine->pending, client->read_mode, client, slot, routed.argc, routed.argv);
@@ -89,7 +89,7 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     }
     sk_space *space = route.space;
     bool write = command->flags & SK_COMMAND_WRITE;
-    bool sliced = command->flags & SK_COMMAND_SLICED;
+    bool sliced = (command->flags & SK_COMMAND_SLICED) || (!write && space->status.remote); // both run alone
     bool quick = (command->flags & SK_COMMAND_FAST) && argc <= QUICK_ARGUMENTS_MAX;
     bool busy = client->slots.count > 0;
     if (busy && (client->exclusive || space->id != client->space || sliced)) return false;

@@ -26,10 +26,17 @@ static sk_stamped_digest mergeable_now(const sk_machine *machine)
     return (sk_stamped_digest){whole ? stamp_of(hash) : 0, machine->ops->digest(machine)};
 }
 
+// After an asynchronous failover, two copies can be at the same position of different histories.
+static uint64_t stamp_at(const sk_space *space, uint64_t position, uint64_t epoch)
+{
+    return stamp_of(space->protocol->primary_backup ? sk_hash_mix(position, epoch) : position);
+}
+
 static sk_stamped_digest digest_now(const sk_space *space)
 {
     if (sk_space_is_loading(space) || space->status.recovering) return (sk_stamped_digest){0};
-    if (!space->protocol->mergeable) return (sk_stamped_digest){stamp_of(space->applied), sk_space_digest(space)};
+    if (!space->protocol->mergeable)
+        return (sk_stamped_digest){stamp_at(space, space->applied, space->applied_epoch), sk_space_digest(space)};
     if (space->protocol->detail(space->replica).catching_up) return (sk_stamped_digest){0};
     return mergeable_now(space->machine);
 }
@@ -37,7 +44,7 @@ static sk_stamped_digest digest_now(const sk_space *space)
 static sk_stamped_digest digest_at_checkpoint(const sk_space *space, uint64_t from)
 {
     if (space->checkpoint <= from || space->status.recovering) return (sk_stamped_digest){0};
-    return (sk_stamped_digest){stamp_of(space->checkpoint), space->checkpoint_digest};
+    return (sk_stamped_digest){stamp_at(space, space->checkpoint, space->checkpoint_epoch), space->checkpoint_digest};
 }
 
 void sk_comparison_begin(sk_comparison *comparison, const sk_space *space)
@@ -46,6 +53,7 @@ void sk_comparison_begin(sk_comparison *comparison, const sk_space *space)
     SK_ASSERT(space->members->peer_count <= SK_MEMBERS_MAX);
     for (size_t i = 0; i < space->members->peer_count && space->status.role != SK_ROLE_WITNESS; i++) {
         sk_node_id id = space->members->peers[i].id;
+        if (space->status.remote || space->protocol->peer_status(space->replica, id).remote) continue;
         if (space->id == SK_SPACE_SYSTEM || !sk_members_is_witness(space->members, id))
             comparison->peers[comparison->count++].id = id;
     }

@@ -58,6 +58,7 @@ static void obey(sk_space *space, const sk_envelope *envelope)
     sk_buffer_append_text(&space->reply, "+OK\r\n");
     if (sk_slice_equal(envelope->command, sk_controls_checkpoint())) {
         space->checkpoint = space->applied;
+        space->checkpoint_epoch = space->applied_epoch;
         space->checkpoint_digest = sk_space_digest(space);
     } else {
         space->all->layout_changed = true;
@@ -71,6 +72,7 @@ static bool execute(sk_space *space, const sk_effect *effect, sk_applied *out)
     out->gap = false;
     out->reply = (sk_slice){0};
     if (has_origin) {
+        if (space->protocol->primary_backup) sk_dedup_skip_lost(&space->dedup, envelope);
         switch (sk_dedup_judge(&space->dedup, envelope, &out->reply)) {
         case SK_DEDUP_EXECUTE: break;
         case SK_DEDUP_REPEAT: space->repeats++; return true;

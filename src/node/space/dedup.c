@@ -109,6 +109,15 @@ enum sk_dedup_verdict sk_dedup_judge(sk_dedup *dedup, const sk_envelope *envelop
     return look(record, envelope->boot, envelope->number, reply);
 }
 
+void sk_dedup_skip_lost(sk_dedup *dedup, const sk_envelope *envelope)
+{
+    sk_dedup_origin *record = find_or_add(dedup, envelope->origin);
+    if (envelope->boot < record->boot || (envelope->boot == record->boot && envelope->answered <= record->last)) return;
+    forget_all(record);
+    record->boot = envelope->boot;
+    record->last = record->answered = envelope->answered;
+}
+
 static const char not_kept[] =
     "-UNKNOWN it was applied, but its reply was too large to be kept for a second answer\r\n";
 

@@ -48,6 +48,9 @@ void sk_dedup_deinit(sk_dedup *dedup);
 enum sk_dedup_verdict sk_dedup_judge(sk_dedup *dedup, const sk_envelope *envelope, sk_slice *reply);
 void sk_dedup_executed(sk_dedup *dedup, const sk_envelope *envelope, sk_slice reply);
 
+// For a log that can lose answered requests: counts those as executed, so that they leave no gap. Call before judging.
+void sk_dedup_skip_lost(sk_dedup *dedup, const sk_envelope *envelope);
+
 // The placeholder for a reply that was too large to keep.
 sk_slice sk_dedup_not_kept(void);
 // False for that placeholder.

@@ -50,8 +50,12 @@ bool sk_scripts_take_last(sk_scripts *scripts, sk_envelope *out)
 static bool is_next(const sk_script_batch *batch, size_t at, const sk_dedup *dedup, const sk_envelope *envelope)
 {
     sk_slice reply;
-    if (at == batch->count)
-        return sk_dedup_look(dedup, envelope->origin, envelope->boot, envelope->number, &reply) == SK_DEDUP_EXECUTE;
+    if (at == batch->count) {
+        enum sk_dedup_verdict verdict =
+            sk_dedup_look(dedup, envelope->origin, envelope->boot, envelope->number, &reply);
+        // Requests that were answered and are missing were lost in a failover: see sk_dedup_skip_lost.
+        return verdict == SK_DEDUP_EXECUTE || (verdict == SK_DEDUP_GAP && envelope->number == envelope->answered + 1);
+    }
     uint64_t boot = batch->last[at].boot;
     return envelope->number == (envelope->boot > boot ? 1 : batch->last[at].number + 1) && envelope->boot >= boot;
 }

@@ -50,7 +50,7 @@ typedef struct sk_space {
     sk_controls controls;
     sk_scripts scripts;
 
-    uint64_t checkpoint, checkpoint_digest; // the position of the last checkpoint entry, and the digest there
+    uint64_t checkpoint, checkpoint_epoch, checkpoint_digest; // the last checkpoint entry, and the digest there
 
     sk_buffer notices;                   // redis/notice.h; taken by a room above in each turn
     uint64_t recovered, recovered_epoch; // the end of the log, and the epoch, when this node started
