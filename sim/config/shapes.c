@@ -6,6 +6,7 @@ static const struct {
     const char *protocol;
     sim_shape *shape;
 } rows[] = {
+    {"paxos", sim_shape_paxos},
     {"primary", sim_shape_primary},
     {NULL, NULL},
 };

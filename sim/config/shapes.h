@@ -8,6 +8,7 @@
 typedef void sim_shape(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 
 sim_shape sim_shape_for_protocol; // runs the row of swarm->protocol, if it has one
+sim_shape sim_shape_paxos;
 sim_shape sim_shape_primary;
 
 #endif

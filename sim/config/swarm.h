@@ -25,6 +25,7 @@ enum {
     SIM_WORKLOADS_SESSION = 12,
     SIM_WORKLOADS_RULE = 13,
     SIM_WORKLOADS_OPERATOR = 14,
+    SIM_WORKLOADS_MAILBOX = 15,
 };
 
 typedef struct sim_swarm_phase {

@@ -96,6 +96,7 @@ static bool settle_read(const sim_answer *answer, sim_operation *operation)
     switch (operation->kind) {
     case SIM_OPERATION_GET:
     case SIM_OPERATION_LOOK:
+    case SIM_OPERATION_TAKE:
         if (text.size && digits[0] != 'v') return false;
         operation->result = text.size ? strtoull(digits + 1, NULL, 10) : 0;
         return true;
@@ -110,6 +111,10 @@ static bool settle_read(const sim_answer *answer, sim_operation *operation)
 
 static bool settle_write(const sim_answer *answer, sim_operation *operation)
 {
+    if (operation->kind == SIM_OPERATION_PUT) {
+        operation->result = answer->number == 1;
+        return answer->kind == SIM_ANSWER_NUMBER;
+    }
     switch (operation->kind) {
     case SIM_OPERATION_SET:
     case SIM_OPERATION_LEND:
@@ -205,7 +210,7 @@ bool sim_answer_settle(const sim_answer *answer, sim_operation *operation, char 
         return answer->kind == SIM_ANSWER_OK || answer->kind == SIM_ANSWER_REFUSED ||
                answer->kind == SIM_ANSWER_UNKNOWN || answer->kind == SIM_ANSWER_DOWN || answer->kind == SIM_ANSWER_ODD;
     }
-    bool read = sim_request_reads(operation->kind);
+    bool read = sim_request_reads(operation->kind) || operation->kind == SIM_OPERATION_TAKE;
     if (sim_answer_settle_error(answer, operation)) return true;
     operation->outcome = SIM_OUTCOME_OK;
     bool fine = sim_request_merges(operation->kind) ? settle_merging(answer, operation)

@@ -28,6 +28,8 @@ enum sim_operation_kind {
     SIM_OPERATION_MEMBERS,    // GET of them
     SIM_OPERATION_LEND,       // SET with PX: once a key; amount 1: with PXAT
     SIM_OPERATION_LEFT,       // PTTL of it
+    SIM_OPERATION_PUT,        // SET NX; result: 1 if it took place
+    SIM_OPERATION_TAKE,       // GETDEL; result: as for GET
     SIM_OPERATION_COLLECTION, // sim/history/collections.h
     SIM_OPERATION_TRANSACT,   // this and the next three: sim/history/transaction.h
     SIM_OPERATION_READ_ALL,

@@ -31,6 +31,8 @@ static const char *verb_of(enum sim_key_kind kind, const sim_operation *op)
 {
     switch (op->kind) {
     case SIM_OPERATION_SET: return "write";
+    case SIM_OPERATION_TAKE: return op->outcome == SIM_OUTCOME_OK ? "cas" : "write";
+    case SIM_OPERATION_PUT:
     case SIM_OPERATION_CAS: return "cas";
     case SIM_OPERATION_INCREMENT: return "increment";
     case SIM_OPERATION_APPEND: return "append";
@@ -58,6 +60,11 @@ static void write_value(const sim_key *key, const sim_operation *op, bool seen, 
     char token[SIM_TOKEN_SIZE + 1];
     switch (op->kind) {
     case SIM_OPERATION_CAS: sk_buffer_printf(out, "[%" PRIu64 " %" PRIu64 "]", op->expect, op->value); break;
+    case SIM_OPERATION_PUT: sk_buffer_printf(out, "[nil %" PRIu64 "]", op->value); break;
+    case SIM_OPERATION_TAKE:
+        if (op->result) sk_buffer_printf(out, "[%" PRIu64 " nil]", op->result);
+        else if (op->outcome == SIM_OUTCOME_OK) sk_buffer_append_text(out, "[nil nil]");
+        break;
     case SIM_OPERATION_APPEND:
         sim_history_token(token, op->value);
         sk_buffer_printf(out, "\"%s\"", token);
@@ -85,7 +92,8 @@ static bool counts(const sim_operation *op, uint32_t key)
 {
     if (op->key != key || op->outcome == SIM_OUTCOME_FAILED) return false;
     if (sim_request_reads(op->kind) && op->outcome != SIM_OUTCOME_OK) return false;
-    return op->kind != SIM_OPERATION_CAS || op->outcome != SIM_OUTCOME_OK || op->result;
+    bool conditional = op->kind == SIM_OPERATION_CAS || op->kind == SIM_OPERATION_PUT;
+    return !conditional || op->outcome != SIM_OUTCOME_OK || op->result;
 }
 
 static void write_history(const sim_history *history, const sim_keys *keys, uint32_t index, moment *list, size_t count,
@@ -130,6 +138,7 @@ bool sim_judge_search(const sim_history *history, const sim_keys *keys, uint32_t
                       char *problem, size_t size)
 {
     static const char *const models[SIM_KEY_KIND_END] = {[SIM_KEY_REGISTER] = "cas-register",
+                                                         [SIM_KEY_MAILBOX] = "cas-register",
                                                          [SIM_KEY_COUNTER] = "counter",
                                                          [SIM_KEY_LIST] = "kv",
                                                          [SIM_KEY_SET] = "set"};
@@ -172,6 +181,7 @@ static bool check_kind(const sim_history *history, const sim_keys *keys, uint32_
     case SIM_KEY_REGISTER:
     case SIM_KEY_SPACES: // read, never written
         return sim_history_check_register(history, index, problem, size);
+    case SIM_KEY_MAILBOX: return true;     // only searched
     case SIM_KEY_COLLECTIONS: return true; // digests are compared during the run
     case SIM_KEY_LISTS:
     case SIM_KEY_BANK: return sim_transaction_check(history, index, key->kind == SIM_KEY_BANK, problem, size);

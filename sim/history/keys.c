@@ -47,8 +47,8 @@ uint32_t sim_keys_room(sim_keys *keys, enum sim_key_kind kind, uint32_t slot)
 
 void sim_keys_name(const sim_keys *keys, uint32_t index, char out[SIM_KEY_NAME_MAX])
 {
-    static const char *const letters[SIM_KEY_KIND_END] = {"r", "c",  "a",  "s",  "e",  "y",  "t",  "b", "k",
-                                                          "o", "mr", "mc", "ms", "mh", "me", "mx", "mv"};
+    static const char *const letters[SIM_KEY_KIND_END] = {"r", "c", "a",  "s",  "e",  "y",  "t",  "b",  "k",
+                                                          "o", "x", "mr", "mc", "ms", "mh", "me", "mx", "mv"};
     SK_ASSERT(index < keys->count);
     if (keys->list[index].kind == SIM_KEY_CHURN)
         snprintf(out, SIM_KEY_NAME_MAX, "o%c%" PRIu32, sim_churn_letter(sim_churn_prefix(index)), index);
@@ -70,6 +70,7 @@ enum sim_operation_kind sim_keys_read(const sim_keys *keys, uint32_t index)
         [SIM_KEY_BANK] = SIM_OPERATION_READ_ALL,
         [SIM_KEY_SPACES] = SIM_OPERATION_GET,
         [SIM_KEY_CHURN] = SIM_OPERATION_LOOK,
+        [SIM_KEY_MAILBOX] = SIM_OPERATION_GET,
         [SIM_KEY_MERGE_REGISTER] = SIM_OPERATION_MERGE_GET,
         [SIM_KEY_MERGE_COUNTER] = SIM_OPERATION_MERGE_TOTAL,
         [SIM_KEY_MERGE_SET] = SIM_OPERATION_MERGE_MEMBERS,

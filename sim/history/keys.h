@@ -18,7 +18,8 @@ enum sim_key_kind {
     SIM_KEY_LISTS,       // sim/history/transaction.h
     SIM_KEY_BANK,
     SIM_KEY_SPACES,
-    SIM_KEY_CHURN, // under a prefix whose spaces come and go (sim/history/churn.h)
+    SIM_KEY_CHURN,   // under a prefix whose spaces come and go (sim/history/churn.h)
+    SIM_KEY_MAILBOX, // a register that is deleted, too
     // Of a mergeable space, in the order of their workloads
     SIM_KEY_MERGE_REGISTER,
     SIM_KEY_MERGE_COUNTER,

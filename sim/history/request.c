@@ -28,6 +28,8 @@ static const verb verbs[SIM_OPERATION_END] = {
     [SIM_OPERATION_MEMBERS] = {"GET", "GET", true, false},
     [SIM_OPERATION_LEND] = {"SET", "LEND", false, false},
     [SIM_OPERATION_LEFT] = {"PTTL", "LEFT", true, false},
+    [SIM_OPERATION_PUT] = {"SETNX", "PUT", false, false},
+    [SIM_OPERATION_TAKE] = {"GETDEL", "TAKE", false, false},
     [SIM_OPERATION_COLLECTION] = {NULL, "COLLECTION", false, false},
     [SIM_OPERATION_TRANSACT] = {NULL, "TRANSACT", false, false},
     [SIM_OPERATION_READ_ALL] = {NULL, "READ_ALL", true, false},
@@ -235,7 +237,8 @@ static void write_script(const sim_operation *op, const char *key, sk_buffer *ou
 void sim_request_write(const sim_operation *op, const char *key, const sim_request_padding *padding, sk_buffer *out)
 {
     bool lend = op->kind == SIM_OPERATION_LEND, swap = op->kind == SIM_OPERATION_CAS;
-    bool value = op->kind == SIM_OPERATION_SET || op->kind == SIM_OPERATION_KEEP || swap || lend,
+    bool value = op->kind == SIM_OPERATION_SET || op->kind == SIM_OPERATION_KEEP || op->kind == SIM_OPERATION_PUT ||
+                 swap || lend,
          token = sim_request_appends(op->kind);
     char text[32];
     if (op->kind == SIM_OPERATION_SPACE) {

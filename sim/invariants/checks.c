@@ -216,7 +216,9 @@ static void look_at(sim_checks *checks, const sim_computer *computer, size_t ind
     space_memory *memory = &checks->spaces[facts.id];
     check_order(checks, computer, &facts, &status, look);
     note_reached(checks, &facts, &status, look, sk_node_is_log_failing(computer->node));
-    if (facts.protocol->mergeable) { // it has no common log and no leader
+    if (facts.protocol->leaderless) {
+        if (facts.protocol->per_key && facts.applied != look->looked) checks->leader = computer->id; // the last to vote
+        look->looked = facts.applied;
         sim_trace_mix(&checks->world->trace, status.epoch, status.last, facts.applied);
         return;
     }
@@ -325,6 +327,7 @@ bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer)
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
         if (facts.id >= SPACES_MAX || sk_protocol_find(facts.protocol)->mergeable) continue;
+        if (computer->identity.witness && sk_protocol_find(facts.protocol)->per_key) continue;
         if (!counted_in(checks, computer, &facts)) return false;
     }
     sk_node_id leader = sk_node_space_facts(computer->node, SK_SPACE_SYSTEM, false).status.leader;
@@ -387,7 +390,7 @@ bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
             if (sk_node_space_progress(computer->node, i).protocol->mergeable) continue;
             sk_space_facts facts = sk_node_space_facts(computer->node, i, true);
             if (facts.id >= SPACES_MAX || facts.status.role == SK_ROLE_WITNESS || facts.status.remote) continue;
-            if (!seen[facts.id]) first[facts.id] = facts;
+            if (!seen[facts.id] || sk_protocol_find(facts.protocol)->per_key) first[facts.id] = facts;
             seen[facts.id] = true;
             if (!same(&facts, &first[facts.id], id, why, size)) return false;
         }

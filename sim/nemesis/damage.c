@@ -6,6 +6,17 @@
 #include "sim/invariants/copies.h"
 #include "sim/invariants/merging.h"
 
+// Does it hold the same registers, and wait for no answer? Then a vote that is lost unnoticed does no harm.
+static bool has_same_registers(const sim_computer *other, const sim_computer *computer)
+{
+    const sk_protocol *protocol;
+    uint32_t space = other->world->swarm.data_space;
+    const sk_replica *theirs = sk_node_replica(other->node, space, &protocol);
+    const sk_replica *ours = computer->node ? sk_node_replica(computer->node, space, &protocol) : NULL;
+    return theirs && ours && protocol->detail(theirs).recorded && protocol->detail(ours).recorded &&
+           protocol->fingerprint(theirs) == protocol->fingerprint(ours);
+}
+
 // Is everything that `computer` held also held here, and on disk?
 static bool covers(const sim_computer *other, const sim_computer *computer)
 {
@@ -19,6 +30,7 @@ static bool covers(const sim_computer *other, const sim_computer *computer)
         // With a known leader there is no election in which a forgotten vote could matter.
         if (!facts.status.leader || facts.status.epoch < computer->held_epoch[facts.id]) return false;
     }
+    if (other->world->swarm.protocol->per_key) return has_same_registers(other, computer);
     const sim_merging *merging = other->world->merging;
     return !merging || sim_merging_covers(merging, other, computer->id);
 }

@@ -15,3 +15,15 @@ sim_operation sim_workload_cas(const sim_workload_draw *draw)
     if (!seen || sk_prng_chance(draw->prng, 1, 4)) return (sim_operation){.kind = SIM_OPERATION_SET, .key = key};
     return (sim_operation){.kind = SIM_OPERATION_CAS, .key = key, .expect = seen};
 }
+
+// A key is replaced before its history is too long to be searched. It is left alone most of the time, so that its
+// tombstone can be removed.
+sim_operation sim_workload_mailbox(const sim_workload_draw *draw)
+{
+    enum { MAILBOXES = 3, WRITES_MAX = 30 };
+    uint32_t *key = &draw->keys->current[SIM_KEY_MAILBOX][sk_prng_below(draw->prng, MAILBOXES)];
+    if (!*key || draw->keys->list[*key].writes >= WRITES_MAX) *key = sim_keys_add(draw->keys, SIM_KEY_MAILBOX);
+    if (draw->read) return (sim_operation){.kind = SIM_OPERATION_GET, .key = *key};
+    return (sim_operation){.kind = sk_prng_chance(draw->prng, 1, 2) ? SIM_OPERATION_PUT : SIM_OPERATION_TAKE,
+                           .key = *key};
+}

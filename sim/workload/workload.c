@@ -21,6 +21,7 @@ static const sim_workload table[] = {
      sim_workload_merge_register},
     {"operator", "SPACE CREATE and DROP of every protocol, and SET, DEL and GET of keys with their prefixes",
      sim_workload_operator},
+    {"mailbox", "SETNX, GETDEL and GET", sim_workload_mailbox},
     {"queue", "blocking pops by clients that come and go", sim_workload_register},
     {"pubsub", "the order in which subscribers hear messages", sim_workload_register},
     {"merge-pubsub", "the same in a mergeable space", sim_workload_merge_register},

@@ -42,6 +42,7 @@ typedef struct sim_workload {
 
 sim_operation sim_workload_register(const sim_workload_draw *draw);
 sim_operation sim_workload_cas(const sim_workload_draw *draw);
+sim_operation sim_workload_mailbox(const sim_workload_draw *draw);
 sim_operation sim_workload_counter(const sim_workload_draw *draw);
 sim_operation sim_workload_append(const sim_workload_draw *draw);
 sim_operation sim_workload_set(const sim_workload_draw *draw);

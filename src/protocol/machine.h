@@ -121,9 +121,34 @@ typedef struct sk_mergeable_ops {
     void (*walk_close)(sk_machine_walk *walk);                               // before closing the machine
 } sk_mergeable_ops;
 
+// One key's value while commands run on it.
+typedef struct sk_register_value {
+    sk_buffer bytes;      // empty: nothing is left of the key
+    uint64_t deadline_ms; // the first in it, by the context's clock; 0: none
+    bool deadline_set;    // a command has set a deadline, perhaps the same again
+} sk_register_value;
+
+// The calls of a replica that orders each key by itself. Such a machine has no apply and no advance, and its queries
+// only list keys.
+typedef struct sk_register_ops {
+    // Finds a command's one key, borrowed from it. Returns NULL, or an error reply.
+    const char *(*key_of)(sk_slice command, sk_slice *key, bool *writes);
+    // Removes what has expired from `value`. Then, unless `reply` is NULL, runs the command and appends its reply.
+    void (*run)(sk_machine *machine, const sk_command_context *context, sk_slice key, sk_slice command,
+                sk_register_value *value, sk_buffer *reply);
+
+    // An ordered map from keys to the replica's own bytes. Results are borrowed until the next change.
+    bool (*get)(const sk_machine *machine, sk_slice key, sk_slice *bytes);
+    bool (*next)(const sk_machine *machine, sk_slice from, sk_slice *key, sk_slice *bytes); // the first key >= from
+    void (*put)(sk_machine *machine, sk_slice key, sk_slice bytes, sk_slice value); // `value` decides if it is listed
+    void (*remove)(sk_machine *machine, sk_slice key);
+    void (*clear)(sk_machine *machine);
+} sk_register_ops;
+
 struct sk_machine {
     const sk_machine_ops *ops;
     const sk_mergeable_ops *mergeable;
+    const sk_register_ops *registers;
     sk_buffer *notices; // set by the owner: where apply and advance report changes and messages; NULL: nowhere
     // Statistics; not replicated.
     uint64_t work;         // units used by all commands and jobs

@@ -21,7 +21,7 @@
 //    refuse(SK_ENOTLEADER)        not ordered, and never will be
 //    refuse(SK_EBUSY)             not ordered: a bounded queue is full
 //    refuse(SK_EUNKNOWN)          the replica lost leadership meanwhile: it may still be ordered
-//    answer                       a mergeable replica ran it inside step: the reply, and the record to wait for
+//    answer                       a leaderless replica ran it inside step: the reply, and the record to wait for
 // A read ends in query(request, position), emitted once `position` is applied, or in refuse(SK_ENOTLEADER or SK_EBUSY),
 // after which it may be retried.
 //
@@ -137,10 +137,11 @@ typedef struct sk_event {
     bool eager; // clients of this node wait for what others write: a follower wants to hear of each commit at once
     // primary_backup only: the position of a peer's snapshot that is arriving, or on disk and not installed; 0: none.
     uint64_t snapshot_ahead;
-    // Only mergeable replicas look at these.
-    uint64_t wall_ms; // the time of day, since 1970, as this node takes it to be
-    uint64_t sure_ms; // a lower bound on the time, by a majority of the members' clocks; 0: unknown
-    bool disk_behind; // the disk has a backlog: avoid optional records
+    // Only leaderless replicas look at these.
+    uint64_t wall_ms;   // the time of day, since 1970, as this node takes it to be
+    uint64_t sure_ms;   // a lower bound on the time, by a majority of the members' clocks; 0: unknown
+    uint64_t agreed_ms; // an upper bound, if a majority's clocks agree; else 0
+    bool disk_behind;   // the disk has a backlog: avoid optional records
     union {
         struct { // the link to a peer came up or went down; a fresh round trip may come with `up` repeated
             sk_node_id peer;
@@ -157,8 +158,9 @@ typedef struct sk_event {
         struct { // request: the node's own number for it, not 0, not reused while in flight
             uint64_t request;
             sk_slice command;
-            uint64_t seed; // random seed and RESP version, for a mergeable replica's machine
+            uint64_t seed; // random seed and RESP version, for a leaderless replica's machine
             uint8_t resp;
+            sk_ns deadline; // leaderless: nobody waits for the answer after this
         } submit;
         struct {
             uint64_t request;
@@ -387,7 +389,7 @@ typedef struct sk_setup {
     bool first_choice;
     sk_ns now;
     uint64_t wall_ms;    // as in events
-    sk_machine *machine; // a mergeable replica's, as restored from the snapshot; others have none
+    sk_machine *machine; // a leaderless replica's, as restored from the snapshot; others have none
 } sk_setup;
 
 // ---- The protocol ----
@@ -406,7 +408,7 @@ typedef struct sk_replica_detail {
     uint64_t durable;     // the last position on its own disk
     bool precandidate;    // a candidate that has not raised its epoch yet
     uint64_t epoch_start; // a primary_backup leader's first entry
-    // Mergeable protocols only:
+    // Leaderless protocols only:
     const sk_machine *machine;
     bool recorded;           // everything it has seen is in its records, up to status.last
     bool catching_up;        // it is part of the way through a peer's state
@@ -429,6 +431,11 @@ typedef struct sk_protocol {
     // Runs commands on its machine inside step, on every node, and merges what others ran (machine.h): submits end in
     // answers.
     bool mergeable;
+    // It has no common log. Each node gives its requests to its own replica, once, and that one owns the machine.
+    bool leaderless;
+    // Leaderless, and each key has an order of its own. Reads of a key are submitted like writes; a read event
+    // precedes a listing of keys. refuse(SK_EUNKNOWN) means that the submit's deadline has passed.
+    bool per_key;
     // Not mergeable, and yet unable to carry the system and default spaces: its spaces come from SPACE CREATE.
     bool created_only;
     const char *writable; // what a write needs, for SPACE INFO; NULL: a majority, or for a mergeable one this node

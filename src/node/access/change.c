@@ -255,7 +255,7 @@ static const sk_space *space_behind(const user_change *change)
         const sk_space *space = spaces->list[i];
         // Without a copy we cannot see its log. Its primary follows the new rights once that node has confirmed them.
         if (space->status.remote) continue;
-        if (!space->protocol->mergeable && !space->closing && space->controls.users_version < change->version)
+        if (!space->protocol->leaderless && !space->closing && space->controls.users_version < change->version)
             return space;
     }
     return NULL;
@@ -265,10 +265,11 @@ static void reply_done(const user_change *change, sk_node_id behind, sk_reply *r
 {
     char text[160] = "OK";
     if (behind) {
-        snprintf(text, sizeof text,
-                 "OK, but node %u has not confirmed it: until it does, its mergeable spaces and local reads follow the "
-                 "old rights",
-                 behind);
+        snprintf(
+            text, sizeof text,
+            "OK, but node %u has not confirmed it: until it does, its leaderless spaces and local reads follow the "
+            "old rights",
+            behind);
         sk_log(change->access->env->sink, SK_LOG_WARN, "msg=\"a node has not confirmed a change of users\" node=%u",
                behind);
     }

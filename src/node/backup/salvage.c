@@ -42,7 +42,7 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
         sk_space *space = engines->spaces->list[i];
         sk_wal_read read = {
             .space = space->id, .to = space->recovered, .bytes_max = READ_BYTES, .done = on_read, .owner = space};
-        while (!space->protocol->mergeable && space->applied < read.to && !read.error) {
+        while (!space->protocol->leaderless && space->applied < read.to && !read.error) {
             read.from = space->applied + 1;
             sk_wal_read_start(engines->wal, &read);
             sk_serial_disk_drain(disk);

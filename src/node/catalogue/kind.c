@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include "redis/command.h"
 #include "redis/mergespace/mergespace.h"
+#include "redis/registers/registers.h"
 #include "redis/rule/rule.h"
 
 static sk_machine *open_keyspace(sk_node_id node, sk_slice options)
@@ -34,6 +35,28 @@ static const sk_space_kind ordered_kind = {
     .weight = sk_keyspace_weight,
     .set_memory_max = sk_keyspace_set_memory_max,
     .durability_refused = quorum_durability_refused,
+    .options = no_options,
+    .options_help = "has one option, memory-max",
+};
+
+// ---- Spaces that order each key by itself ----
+
+static sk_machine *open_registers(sk_node_id node, sk_slice options)
+{
+    return sk_registers_open();
+}
+
+static const char *register_durability_refused(enum sk_durability durability)
+{
+    return durability == SK_DURABILITY_ALWAYS ? NULL : quorum_durability_refused(SK_DURABILITY_GROUP);
+}
+
+static const sk_space_kind register_kind = {
+    .writable = "a majority of the nodes",
+    .open = open_registers,
+    .facts = sk_registers_facts,
+    .set_memory_max = sk_registers_set_memory_max,
+    .durability_refused = register_durability_refused,
     .options = no_options,
     .options_help = "has one option, memory-max",
 };
@@ -162,6 +185,7 @@ static const sk_space_kind mergeable_kind = {
 
 const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol)
 {
+    if (protocol->per_key) return &register_kind;
     return protocol->mergeable ? &mergeable_kind : &ordered_kind;
 }
 

@@ -6,8 +6,8 @@
 //     creating   order FENCE in the default space; then FENCED, or REFUSED
 //     fenced     once the space has a leader, order LIMIT in it; then ACTIVE
 //     dropping   ordered space: order CLOSE in it; then DROPPED, or KEPT
-//                mergeable: DROPPED if all nodes report no keys, else KEPT
-//                mergeable with FORCE: DROPPED if all nodes report, else LEFT
+//                leaderless: DROPPED if all nodes report no keys, else KEPT
+//                leaderless with FORCE: DROPPED if all nodes report, else LEFT
 //     unheard    HEARD once all nodes have reported
 //
 // The leader may have no copy of a primary space, so that space's own primary takes the steps that look into it.
@@ -53,7 +53,7 @@ static void step(sk_cluster *cluster, const char *name, const sk_space_record *r
 static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_record *record)
 {
     const sk_controls *controls = &space->controls;
-    if (space->protocol->mergeable) return true; // every node goes by the catalogue
+    if (space->protocol->leaderless) return true; // every node goes by the catalogue
     if (controls->limit_version >= record->limit_version) return true;
     if (!record->memory_max && !controls->limit_version) return true; // a space starts without a limit
     sk_buffer what = {0};
@@ -84,7 +84,7 @@ static bool drive_fenced(sk_cluster *cluster, const sk_space_record *record)
     return true;
 }
 
-// The step that ends the DROP of a mergeable space; NULL: not yet.
+// The step that ends the DROP of a leaderless space; NULL: not yet.
 static const char *end_of_drop(sk_cluster *cluster, const sk_space_record *record)
 {
     if (cluster->dropping != record->fence_version) {
@@ -102,7 +102,7 @@ static bool drive_dropping(sk_cluster *cluster, const sk_space_record *record)
 {
     sk_space *space = sk_spaces_find(cluster->spaces, record->id);
     if (!space) return false;
-    if (space->protocol->mergeable) {
+    if (space->protocol->leaderless) {
         const char *end = end_of_drop(cluster, record);
         if (end) step(cluster, end, record);
         else look_by(cluster, cluster->dropping_since + patience(cluster));

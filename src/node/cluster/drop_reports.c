@@ -1,4 +1,4 @@
-// A mergeable space has no single log in which a DROP could take a place. So each node that learns of the DROP closes
+// A leaderless space has no single log in which a DROP could take a place. So each node that learns of the DROP closes
 // the space, waits until its cached catalogue says so on disk, and then reports in the system space what it holds. The
 // report comes after every write that the node answered. If all nodes report no keys, dropping the space loses nothing.
 // If the catalogue says that the space is kept, it opens again.
@@ -59,6 +59,8 @@ static bool report_to_give(const sk_cluster *cluster, sk_drop_report *out)
         wanted |= record->phase == SK_PHASE_UNHEARD;
         const sk_space *space = record->phase == SK_PHASE_DROPPING ? sk_spaces_find(cluster->spaces, record->id) : NULL;
         if (!space || !space->closed_for || space->status.loading) continue;
+        // A write that is still under way may yet be answered.
+        if (space->protocol->per_key && !sk_pending_is_empty(&sk_engine_of(space)->pending)) continue;
         out->drop = space->closed_for;
         out->keys = space->kind->facts(space->machine).keys;
         out->digest = space->machine->ops->digest(space->machine);

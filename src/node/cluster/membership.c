@@ -75,7 +75,7 @@ const sk_member_table *sk_cluster_member_table(const sk_cluster *cluster)
 static bool has_followed(const sk_space *space, const sk_member_record *member)
 {
     if (!space) return false; // not open yet
-    if (space->protocol->mergeable || !space->protocol->configuration) return true;
+    if (!space->protocol->configuration) return true;
     sk_configuration configuration;
     space->protocol->configuration(space->replica, &configuration);
     if (configuration.version < member->since || configuration.joint) return false;

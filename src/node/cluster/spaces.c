@@ -10,16 +10,16 @@
 #include "node/pending/query.h"
 #include "store/snapshot_format.h"
 
-// An ordered space gets its memory limit through its log. A mergeable one takes it straight from the catalogue.
+// An ordered space gets its memory limit through its log. A leaderless one takes it straight from the catalogue.
 static void take_limit(sk_space *space, const sk_space_record *record)
 {
-    if (space->protocol->mergeable) space->kind->set_memory_max(space->machine, record->memory_max);
+    if (space->protocol->leaderless) space->kind->set_memory_max(space->machine, record->memory_max);
 }
 
-// A mergeable space is closed while the catalogue says that it is being dropped, and no longer.
+// A leaderless space is closed while the catalogue says that it is being dropped, and no longer.
 static void take_phase(sk_space *space, const sk_space_record *record)
 {
-    bool closed = space->protocol->mergeable && record->phase == SK_PHASE_DROPPING;
+    bool closed = space->protocol->leaderless && record->phase == SK_PHASE_DROPPING;
     space->closed_for = closed ? record->fence_version : 0;
 }
 

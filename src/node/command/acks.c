@@ -27,20 +27,25 @@ sk_acks *sk_acks_begin(const sk_node *node, const sk_client *client, int64_t wan
     return acks;
 }
 
+static bool knows_peers(const sk_space *space)
+{
+    return space->protocol->mergeable || (sk_space_leads(space) && !space->protocol->per_key);
+}
+
 static bool has(const sk_node *node, const sk_peer *peer, const sk_acks_part *part)
 {
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
-    if (!space || space->closing) return true;                              // dropped
-    if (!space->protocol->mergeable && !sk_space_leads(space)) return true; // certain() says how many
+    if (!space || space->closing) return true; // dropped
+    if (!knows_peers(space)) return true;      // certain() says how many
     return space->protocol->peer_status(space->replica, peer->id).matched >= part->position;
 }
 
-// For an ordered space that another node leads: how many peers certainly have our writes.
+// If we do not know how far each peer is: how many peers certainly have our writes.
 static int64_t certain(const sk_node *node, const sk_acks_part *part)
 {
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
-    if (!space || space->closing || space->protocol->mergeable || sk_space_leads(space)) return INT64_MAX;
-    if (!sk_peer_linked(&node->members, space->status.leader)) return 0;
+    if (!space || space->closing || knows_peers(space)) return INT64_MAX;
+    if (!space->protocol->per_key && !sk_peer_linked(&node->members, space->status.leader)) return 0;
     if (space->protocol->primary_backup) return 1;            // the primary
     int64_t others = sk_members_majority(&node->members) - 1; // the leader is one of them
     for (size_t i = 0; i < node->members.peer_count && others > 1; i++)

@@ -4,10 +4,10 @@
 #include "base/assert.h"
 #include "node/command/trouble.h"
 
-// Our disk only matters in a space that is mergeable or that we lead.
+// Our disk only matters in a space that is leaderless or that we lead.
 static const char *why_disk(const sk_node *node, const sk_space *space)
 {
-    if (!space->protocol->mergeable && !sk_space_leads(space)) return NULL;
+    if (!space->protocol->leaderless && !sk_space_leads(space)) return NULL;
     if (node->troubles.now & 1u << SK_TROUBLE_disk_full && sk_wal_is_resting(node->engines.wal))
         return "cannot be written: this node's disk is full";
     if (sk_wal_is_failing(node->engines.wal)) return "cannot be written: this node's disk refuses it";
@@ -25,7 +25,7 @@ static const char *why_not_serving(const sk_node *node, const sk_space *space, c
     if (status->why) return status->why;
     if (node->members.self->state == SK_STATE_JOINING && !sk_space_is_seated(space))
         return "this node is joining the cluster";
-    if (!status->leader && !status->last && !space->protocol->mergeable)
+    if (!status->leader && !status->last && !space->protocol->leaderless)
         return "it begins once all nodes of the cluster have been up together";
     if (!status->leader) return "no leader is known";
     if (!sk_space_is_seated(space))

@@ -49,8 +49,8 @@ static void reply_leader(sk_reply *reply, const sk_node *node, const sk_space *s
     sk_lead_why(&node->lead, space, why, sizeof why);
     sk_reply_map(reply, 6);
     sk_pair_text(reply, "name", space->name);
-    sk_pair_integer(reply, "ordered", !space->protocol->mergeable);
-    sk_pair_integer(reply, "leader", space->protocol->mergeable ? 0 : space->status.leader);
+    sk_pair_integer(reply, "ordered", !space->protocol->leaderless);
+    sk_pair_integer(reply, "leader", space->protocol->leaderless ? 0 : space->status.leader);
     sk_pair_integer(reply, "for_ms", tenure ? (node->env.now - tenure->since) / SK_MS : 0);
     sk_pair_integer(reply, "lazy", tenure && sk_space_leads(space) ? tenure->policy.lazy : 0);
     sk_pair_text(reply, "why", why);
@@ -76,7 +76,7 @@ void sk_node_run_node_leaders(sk_node_call *call)
 
 static bool is_named(const sk_node_call *call, const sk_space *space)
 {
-    if (space->closing || space->protocol->mergeable) return false;
+    if (space->closing || space->protocol->leaderless) return false;
     return call->argc == 3 || sk_slice_equal(call->argv[3], sk_slice_text(space->name));
 }
 

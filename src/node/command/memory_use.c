@@ -15,7 +15,7 @@ sk_memory_use sk_memory_use_of(const sk_node *node)
 
 uint64_t sk_memory_limit_of(const sk_space *space)
 {
-    if (!space->protocol->mergeable) return space->controls.memory_max;
+    if (!space->protocol->leaderless) return space->controls.memory_max;
     const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
     return record ? record->memory_max : 0;
 }

@@ -51,7 +51,7 @@ static void write_space(sk_node *node, size_t index, sk_buffer *out)
     sk_json_number(out, "keys", facts.keys);
     sk_json_number(out, "bytes", facts.bytes);
     sk_json_number(out, "bytes_max", sk_memory_limit_of(space));
-    if (!space->protocol->mergeable) write_leader(node, space, out);
+    if (!space->protocol->leaderless) write_leader(node, space, out);
     sk_json_number(out, "unsent_ms", sk_meter_unsent(meter, space).age / SK_MS);
     sk_json_open(out, "lags", '['); // in the order of "links"
     for (size_t i = 0; i < node->members.peer_count; i++)

@@ -231,6 +231,11 @@ static bool durability_and_reads_ok(sk_node_call *call, const sk_protocol *proto
     if (why)
         sk_reply_errorf(&call->reply, "ERR DURABILITY %s: a %s space %s", sk_durability_name(args->record.durability),
                         protocol->name, why);
+    if (!why && protocol->per_key && args->record.reads > SK_READS_LINEARIZABLE) {
+        sk_reply_errorf(&call->reply, "ERR READS %s: a node of a %s space may hold a value that was never chosen",
+                        sk_reads_mode_name(args->record.reads), protocol->name);
+        return false;
+    }
     if (why || !protocol->mergeable || args->record.reads != SK_READS_LINEARIZABLE) return !why;
     sk_reply_errorf(&call->reply, "ERR READS linearizable: a %s space has no total order of writes. Use READS local",
                     protocol->name);
@@ -313,13 +318,13 @@ void sk_node_run_space_alter(sk_node_call *call)
     sk_buffer_deinit(&request);
 }
 
-// Refuses a DROP that is bound to fail, before a mergeable space is closed on every node for it.
+// Refuses a DROP that is bound to fail, before a leaderless space is closed on every node for it.
 static bool drop_refused(sk_node_call *call)
 {
     const sk_node *node = call->node;
     const sk_space_record *record = sk_catalogue_by_name(&node->spaces.cache.known, call->argv[2]);
     const sk_space *space = record ? sk_spaces_find(&call->node->spaces, record->id) : NULL;
-    if (!space || !space->protocol->mergeable) return false;
+    if (!space || !space->protocol->leaderless) return false;
     if (space->kind->facts(space->machine).keys) {
         sk_reply_error(&call->reply, SK_ERR_SPACE_HOLDS_KEYS);
         return true;
@@ -498,8 +503,8 @@ void sk_node_run_space_info(sk_node_call *call)
     sk_pair_integer(reply, "not_synced", facts.not_synced);
     reply_options(reply, record);
     sk_pair_integer(reply, "memory_max",
-                    space && !space->protocol->mergeable && !space->status.remote ? space->controls.memory_max
-                                                                                  : record->memory_max);
+                    space && !space->protocol->leaderless && !space->status.remote ? space->controls.memory_max
+                                                                                   : record->memory_max);
     sk_pair_integer(reply, "keys", facts.keys);
     sk_pair_integer(reply, "bytes", facts.bytes);
     sk_pair_integer(reply, "version", record->version);

@@ -41,7 +41,7 @@ void sk_answers_release(sk_engine *engine)
         held_answer held = *(held_answer *)sk_ring_at(&engine->answers, 0);
         sk_ring_pop_front(&engine->answers, 1);
         const uint8_t *reply = held.size > SHORT_MAX ? held.reply.bytes : held.reply.here;
-        sk_proposals_answer(&engine->pending.proposals, held.number, sk_slice_make(reply, held.size));
+        sk_proposals_applied(&engine->pending.proposals, held.number, sk_slice_make(reply, held.size));
         free_reply(&held);
     }
 }

@@ -3,7 +3,7 @@
 // How far the peers should get by what this node sends. 0: it sends nothing.
 static uint64_t own_position(const sk_space *space)
 {
-    if (space->protocol->mergeable)
+    if (space->protocol->leaderless)
         return space->protocol->peer_status(space->replica, space->env->identity.node).matched;
     return sk_space_leads(space) ? space->status.last : 0;
 }
@@ -14,7 +14,7 @@ uint64_t sk_meter_lag(const sk_meter *meter, const sk_space *space, sk_node_id p
     if (!member || member->role == SK_MEMBER_WITNESS) return 0; // it is sent no data
     uint64_t own = own_position(space), matched = space->protocol->peer_status(space->replica, peer).matched;
     // A new leader does not know what an absent peer has. Count only what it certainly lacks.
-    if (!matched && !space->protocol->mergeable) matched = meter->inherited;
+    if (!matched && !space->protocol->leaderless) matched = meter->inherited;
     return own > matched ? own - matched : 0;
 }
 
@@ -59,7 +59,7 @@ void sk_meter_turn(sk_meter *meter, const sk_space *space, sk_durations *commits
     if (meter->epoch != space->status.epoch)
         *meter = (sk_meter){.epoch = space->status.epoch, .inherited = position - 1};
     mark(meter, space, position);
-    if (space->protocol->mergeable) return;
+    if (space->protocol->leaderless) return;
     if (meter->timed && meter->timed <= space->status.committed) {
         sk_durations_add(commits, space->env->now - meter->timed_at);
         meter->timed = 0;

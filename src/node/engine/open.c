@@ -121,7 +121,7 @@ void sk_engine_open_replica(sk_engine *engine, bool first_choice)
                                    .snapshot_seats = sk_buffer_slice(&engine->seats)},
                       .now = engine->env->now,
                       .wall_ms = sk_wall_look(engine->members).now_ms,
-                      .machine = space->machine->mergeable ? space->machine : NULL};
+                      .machine = space->protocol->leaderless ? space->machine : NULL};
     space->replica = space->protocol->open(&setup);
 }
 
@@ -129,7 +129,7 @@ void sk_engine_recover(sk_engine *engine, const sk_record *record)
 {
     sk_space *space = &engine->space;
     space->protocol->recover(space->replica, record);
-    if (!space->protocol->mergeable) sk_space_clock_logged(&space->clock, space->applied, record);
+    if (!space->protocol->leaderless) sk_space_clock_logged(&space->clock, space->applied, record);
     if (record->number > engine->durable_number) engine->durable_number = record->number;
 }
 

@@ -42,7 +42,7 @@ static bool is_denied(sk_space *space, const sk_envelope *envelope)
     return lacks || !sk_space_allows(space, envelope->caller, envelope->origin, envelope->command, &space->reply);
 }
 
-// A mergeable space runs requests on this node's replica. It has no forwarding and no control entries.
+// A leaderless space runs requests on this node's replica. It has no forwarding and no control entries.
 static void run_here(sk_engine *engine, const sk_envelope *envelope)
 {
     sk_space *space = &engine->space;
@@ -63,6 +63,7 @@ static void run_here(sk_engine *engine, const sk_envelope *envelope)
                                       .submit = {.request = sk_submit_id(envelope),
                                                  .command = envelope->command,
                                                  .seed = sk_prng_next(&engine->env->prng),
+                                                 .deadline = engine->env->now + engine->env->config.request_timeout,
                                                  .resp = envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2}});
 }
 
@@ -186,7 +187,7 @@ static bool must_announce_users(sk_engine *engine)
     const sk_space *space = &engine->space;
     uint32_t version = space->all->users->table.version;
     if (!version || (version == engine->users_version && space->status.epoch == engine->users_epoch)) return false;
-    return space->id != SK_SPACE_SYSTEM && !space->protocol->mergeable && sk_space_leads(space);
+    return space->id != SK_SPACE_SYSTEM && !space->protocol->leaderless && sk_space_leads(space);
 }
 
 // False: the replica refused it.
@@ -243,7 +244,7 @@ void sk_engine_order_waiting(sk_engine *engine)
 void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
 {
     sk_space *space = &engine->space;
-    if (space->protocol->mergeable) {
+    if (space->protocol->leaderless) {
         if (engine->all->tracer) run_here_traced(engine, envelope);
         else run_here(engine, envelope);
     } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine) ||

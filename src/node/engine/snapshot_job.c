@@ -75,7 +75,7 @@ void sk_snapshot_head_take(sk_snapshot_head *head, sk_engine *engine)
     engine->space.applied_epoch = head->epoch;
     engine->space.clock.applied_ms = head->clock_ms;
     engine->space.clock.offset = head->offset;
-    if (!engine->space.protocol->mergeable) sk_space_clock_restored(&engine->space.clock, head->position, head->epoch);
+    if (!engine->space.protocol->leaderless) sk_space_clock_restored(&engine->space.clock, head->position, head->epoch);
     sk_dedup_deinit(&engine->space.dedup);
     engine->space.dedup = head->dedup;
     sk_dedup_init(&head->dedup);
@@ -85,7 +85,7 @@ void sk_snapshot_head_take(sk_snapshot_head *head, sk_engine *engine)
     sk_buffer_deinit(&engine->seats);
     engine->seats = head->seats;
     head->seats = (sk_buffer){0};
-    if (engine->space.kind->set_memory_max && !engine->space.protocol->mergeable)
+    if (engine->space.kind->set_memory_max && !engine->space.protocol->leaderless)
         engine->space.kind->set_memory_max(engine->space.machine, engine->space.controls.memory_max);
     engine->all->spaces->layout_changed = true;
 }
@@ -229,8 +229,8 @@ int sk_snapshot_job_restore(sk_engine *engine)
     int error = sk_snapshot_find(engine->env->disk, &engine->env->identity, space->id, engine->env->sink, &info);
     if (error == SK_ENOENT) return 0;
     if (error) return error;
-    // Mergeable snapshots are never transferred. Another node's would lack writes that this one acknowledged.
-    if (space->protocol->mergeable && info.node != engine->env->identity.node) {
+    // Leaderless snapshots are never transferred. Another node's would lack writes that this one acknowledged.
+    if (space->protocol->leaderless && info.node != engine->env->identity.node) {
         error = sk_snapshot_set_aside(engine->env->disk, &info, engine->env->sink);
         return error ? error : SK_ECORRUPT;
     }

@@ -172,7 +172,7 @@ static void on_status(sk_engine *engine)
     space->status = status;
     engine->all->spaces->status_changed = true;
     bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;
-    if ((elected || resigned) && !space->protocol->mergeable)
+    if ((elected || resigned) && !space->protocol->leaderless)
         sk_space_clock_office(&space->clock, elected, status.epoch);
     if (elected || status.role != SK_ROLE_LEADER) sk_engine_refuse_waiting(engine, SK_ENOTLEADER);
     if (elected) sk_forward_elected(&engine->pending.forwards);
@@ -239,8 +239,8 @@ static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envel
     case SK_EFFECT_FETCH: on_fetch(engine, effect); break;
     case SK_EFFECT_APPLY:
     case SK_EFFECT_QUERY:
-        // A mergeable replica has already run what it applies.
-        if (engine->space.protocol->mergeable ||
+        // A leaderless replica has already run what it applies.
+        if (engine->space.protocol->leaderless ||
             !sk_backlog_takes(&engine->backlog, effect, sk_engines_have_time(engine->all)))
             apply_or_query(engine, effect, envelope);
         break;
@@ -290,10 +290,11 @@ static void step_once(sk_engine *engine, sk_event *event)
     event->now = engine->env->now;
     if (space->protocol->primary_backup) event->snapshot_ahead = snapshot_ahead(engine);
     event->eager = event->now < engine->all->eager_until;
-    if (space->protocol->mergeable) {
+    if (space->protocol->leaderless) {
         sk_wall wall = sk_wall_look(engine->members);
         event->wall_ms = wall.now_ms;
         event->sure_ms = wall.sure_ms;
+        event->agreed_ms = wall.agreed ? wall.most_ms : 0;
         event->disk_behind = sk_wal_is_behind(engine->all->wal);
     }
     sk_effects_reset(&engine->all->effects);

@@ -3,7 +3,7 @@
 
 #include "node/engine/step.h"
 
-// A mergeable replica runs each command as it is submitted, so fetch the next few keys into the cache together.
+// A leaderless replica runs each command as it is submitted, so fetch the next few keys into the cache together.
 static void prefetch(sk_engine *engine)
 {
     sk_slice commands[SK_MACHINE_TOGETHER];
@@ -16,7 +16,7 @@ static void prefetch(sk_engine *engine)
 }
 
 // False: the replica refused one.
-static bool deliver_mergeable(sk_engine *engine)
+static bool deliver_leaderless(sk_engine *engine)
 {
     sk_proposals *proposals = &engine->pending.proposals;
     const sk_machine *machine = engine->space.machine;
@@ -66,7 +66,7 @@ void sk_engine_deliver(sk_engine *engine)
     if (!sk_proposals_undelivered(proposals, 0)) return;
     bool taken = true;
     if (proposals->leader == engine->env->identity.node) {
-        taken = engine->space.protocol->mergeable ? deliver_mergeable(engine) : deliver_ordered(engine);
+        taken = engine->space.protocol->leaderless ? deliver_leaderless(engine) : deliver_ordered(engine);
     } else {
         sk_proposals_forward(proposals);
         sk_engine_step(engine, (sk_event){.kind = SK_EVENT_WAITING});
@@ -74,19 +74,19 @@ void sk_engine_deliver(sk_engine *engine)
     if (taken) sk_proposals_delivered(proposals);
 }
 
-// A leader orders it at once. Mergeable spaces wait for the turn, so that they can prefetch.
+// A leader orders it at once. Leaderless spaces wait for the turn, so that they can prefetch.
 static void submit(sk_engine *engine, const sk_proposal *proposal, const sk_request *request)
 {
     sk_proposals *proposals = &engine->pending.proposals;
     size_t size = sk_proposals_add(proposals, proposal, request);
-    if (!engine->space.protocol->mergeable && size < SK_ENGINE_LARGE_MIN && sk_proposals_can_hurry(proposals))
+    if (!engine->space.protocol->leaderless && size < SK_ENGINE_LARGE_MIN && sk_proposals_can_hurry(proposals))
         sk_engine_deliver(engine);
 }
 
 void sk_engine_submit_request(sk_engine *engine, sk_client *client, uint64_t slot, const sk_request *request)
 {
     sk_task task = {.client = client, .slot = slot, .resp = client->resp};
-    bool read = !(request->command->flags & SK_COMMAND_WRITE);
+    bool read = !(request->command->flags & SK_COMMAND_WRITE) && !engine->space.protocol->per_key;
     submit(engine, &(sk_proposal){.task = task, .row = request->command, .read = read}, request);
 }
 

@@ -118,7 +118,7 @@ static const sk_vitals *find_successor(const sk_lead *lead, const sk_space *spac
 
 void sk_lead_transfer(sk_lead *lead, sk_space *space, sk_node_id to, enum sk_handover reason)
 {
-    SK_ASSERT(reason != SK_HANDOVER_NONE && !space->protocol->mergeable);
+    SK_ASSERT(reason != SK_HANDOVER_NONE && !space->protocol->leaderless);
     const sk_node_config *config = &lead->env->config;
     sk_vitals *own = sk_health_own(lead->health);
     if (own->successor != to || own->reason != reason) {
@@ -160,9 +160,9 @@ static bool consider_handover(sk_lead *lead, sk_space *space, sk_tenure *tenure)
 void sk_lead_why(const sk_lead *lead, const sk_space *space, char *out, size_t size)
 {
     const sk_health *health = lead->health;
-    if (space->protocol->mergeable || !space->status.leader) {
+    if (space->protocol->leaderless || !space->status.leader) {
         snprintf(out, size, "%s",
-                 space->protocol->mergeable  ? "its protocol needs no leader"
+                 space->protocol->leaderless ? "its protocol needs no leader"
                  : health->partitions.quorum ? "no leader is known here"
                                              : "this side has no quorum");
         return;
@@ -207,7 +207,7 @@ static sk_policy choose_policy(sk_lead *lead)
 // Returns whether a hand-over by this node is wanted or under way.
 static bool steer(sk_lead *lead, sk_space *space, sk_tenure *tenure, sk_policy policy)
 {
-    if (space->closing || space->protocol->mergeable) return false;
+    if (space->closing || space->protocol->leaderless) return false;
     follow_leader(lead, space, tenure);
     if (policy.campaign != tenure->policy.campaign || policy.lazy != tenure->policy.lazy) {
         tenure->policy = policy;

@@ -143,8 +143,8 @@ bool sk_forward_next(sk_forwards *forwards, sk_forward_frame *frame, sk_envelope
         if (frame->reader.bad || number <= frame->answered || number >> 40 || (flags & 3) < 2 ||
             flags > SK_FORWARD_FLAGS)
             return false;
-        // Mergeable spaces take no forwarded requests, and a node without its seat must wait.
-        if (!sk_space_leads(forwards->space) || forwards->space->protocol->mergeable || !frame->seated) {
+        // Leaderless spaces take no forwarded requests, and a node without its seat must wait.
+        if (!sk_space_leads(forwards->space) || forwards->space->protocol->leaderless || !frame->seated) {
             sk_forward_answer(forwards, forward->origin, forward->life, number, SK_ENOTLEADER, sk_slice_make(NULL, 0));
             return false;
         }

@@ -12,6 +12,8 @@ static const sk_ns refused_pause = 5 * SK_MS, loading_pause = 50 * SK_MS;
 static const char not_ordered[] = "-CLUSTERDOWN no leader within request-timeout: certainly not applied, try again\r\n";
 static const char maybe_ordered[] = "-UNKNOWN may or may not have been applied: no answer within request-timeout\r\n";
 
+static const char no_majority[] =
+    "-CLUSTERDOWN no majority within request-timeout: certainly not applied, try again\r\n";
 static const char not_taken[] =
     "-TRYAGAIN this node did not come to it within request-timeout: certainly not applied, try again\r\n";
 static const char halted[] =
@@ -60,6 +62,11 @@ static void empty_item(sk_proposals *proposals, sk_proposal *item)
 static sk_slice item_ordered(const sk_proposal *item)
 {
     return item->read ? (sk_slice){0} : item->task.command;
+}
+
+static bool is_read(const sk_proposal *item)
+{
+    return item->read || (item->row && !(item->row->flags & SK_COMMAND_WRITE));
 }
 
 // Answers the client and frees the command.
@@ -157,7 +164,7 @@ void sk_proposals_leave(sk_proposals *proposals)
 {
     for (size_t i = 0; i < proposals->sent.count; i++) {
         sk_proposal *item = item_at(&proposals->sent, i);
-        if (item->read) leave(proposals, item);
+        if (is_read(item)) leave(proposals, item);
         else if (item->task.command.data) settle(proposals, item, sk_slice_text(maybe_before_drop));
     }
     for (size_t i = 0; i < proposals->waiting.count; i++) leave(proposals, item_at(&proposals->waiting, i));
@@ -299,6 +306,11 @@ void sk_proposals_refused(sk_proposals *proposals, uint64_t number, int why)
 {
     if (number <= proposals->answered_to || number - proposals->answered_to > proposals->sent.count) return;
     size_t index = (size_t)(number - proposals->answered_to - 1);
+    if (why == SK_EUNKNOWN && proposals->space->protocol->per_key) { // the replica has given it up
+        bool harmless = is_read(item_at(&proposals->sent, index));
+        sk_proposals_applied(proposals, number, sk_slice_text(harmless ? no_majority : maybe_ordered));
+        return;
+    }
     // it has run, and must not run twice
     if (why == SK_EUNKNOWN && proposals->space->protocol->mergeable) return;
     // We are not told which number is missing, so resend from the first unanswered one.
@@ -346,6 +358,7 @@ void sk_proposals_answer_frame(sk_proposals *proposals, sk_slice payload)
 // The error for a proposal that has certainly not been applied.
 static sk_slice undelivered(const sk_proposals *proposals)
 {
+    if (proposals->space->protocol->per_key) return sk_slice_text(no_majority);
     if (!proposals->space->protocol->mergeable) return sk_slice_text(not_ordered);
     if (proposals->space->status.role == SK_ROLE_HALTED) return sk_slice_text(halted);
     return sk_space_is_loading(proposals->space) ? sk_slice_text(loading) : sk_slice_text(not_taken);
@@ -354,7 +367,7 @@ static sk_slice undelivered(const sk_proposals *proposals)
 static void expire(sk_proposals *proposals)
 {
     sk_ns now = proposals->env->now;
-    bool mergeable = proposals->space->protocol->mergeable; // then only delivered proposals can have run
+    bool leaderless = proposals->space->protocol->leaderless; // then only delivered proposals can have run
     while (proposals->waiting.count && item_at(&proposals->waiting, 0)->task.deadline <= now) {
         settle(proposals, item_at(&proposals->waiting, 0), undelivered(proposals));
         sk_ring_pop_front(&proposals->waiting, 1);
@@ -365,7 +378,7 @@ static void expire(sk_proposals *proposals)
         if (item->task.deadline > now) break;
         proposals->expired_count = i + 1;
         if (item->answered || !item->task.command.data || item->task.future) continue;
-        bool harmless = item->read || (mergeable && i >= proposals->sent_count);
+        bool harmless = is_read(item) || (leaderless && i >= proposals->sent_count);
         settle(proposals, item, harmless ? undelivered(proposals) : sk_slice_text(maybe_ordered));
     }
 }
@@ -419,7 +432,7 @@ bool sk_proposals_turn(sk_proposals *proposals)
         proposals->epoch = space->status.epoch;
         proposals->paused = false;
         if (space->protocol->mergeable) doubt_sent(proposals);
-        else send_again(proposals);
+        else if (!space->protocol->leaderless) send_again(proposals);
     } else if (proposals->resend_at <= now) {
         // Forwarded frames may be lost. Our own log keeps what we submitted for as long as we lead.
         bool elsewhere = leader != proposals->env->identity.node;

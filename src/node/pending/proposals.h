@@ -12,7 +12,7 @@
 // A read behind unanswered writes of its connection takes a number too, but its entry is empty. The read runs on this
 // node when that entry is applied, so it costs the other nodes nothing.
 //
-// In a mergeable space the "leader" is this node's own replica, which runs a proposal at once and never gets one twice.
+// In a leaderless space the "leader" is this node's own replica, which never gets a proposal twice.
 // What it could not take in time is answered TRYAGAIN or LOADING. What is waiting for the disk when the replica begins
 // a new life is answered UNKNOWN.
 //

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "node/client/rights.h"
+#include "redis/registers/registers.h"
 
 enum {
     QUICK_ARGUMENTS_MAX = 16,
@@ -57,6 +58,20 @@ static bool is_heavy(const sk_space *space, const sk_command *command, size_t ar
     return space->kind->weight && space->kind->weight(space->machine, command, argc, argv) >= HEAVY_MIN;
 }
 
+// Does it take the path of a write? Where each key is ordered by itself, reads of a key do too.
+static bool is_submitted(const sk_space *space, const sk_command *command)
+{
+    return space->protocol->per_key ? sk_registers_is_keyed(command) : command->flags & SK_COMMAND_WRITE;
+}
+
+// There, a listing first fetches what a majority holds. Once is enough for a whole SCAN.
+static enum sk_reads_mode read_mode(const sk_client *client, const sk_space *space, const sk_request *request)
+{
+    if (!space->protocol->per_key) return client->read_mode;
+    bool continues = !strcmp(request->command->name, "scan") && !sk_slice_equal(request->argv[1], sk_slice_text("0"));
+    return continues ? SK_READS_LOCAL : client->read_mode;
+}
+
 // Hands a routed request to its space.
 static void start(sk_client *client, uint64_t slot, const sk_request *request, const sk_route *route, bool ordered)
 {
@@ -69,8 +84,9 @@ static void start(sk_client *client, uint64_t slot, const sk_request *request, c
     client->space = space->id;
     if (space->protocol->mergeable || space->protocol->primary_backup) sk_used_spaces_add(&client->used, space->id);
     else if (request->command->flags & SK_COMMAND_WRITE) client->written = space->id;
+    if (space->protocol->per_key) ordered = is_submitted(space, request->command); // it may have been parked
     if (ordered) sk_engine_submit_request(engine, client, slot, &routed);
-    else sk_pending_read(&engine->pending, client->read_mode, client, slot, routed.argc, routed.argv);
+    else sk_pending_read(&engine->pending, read_mode(client, space, request), client, slot, routed.argc, routed.argv);
 }
 
 bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *request)
@@ -88,14 +104,14 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     case SK_ROUTE_REFUSED: return sk_client_refuse(client, command, refusal);
     }
     sk_space *space = route.space;
-    bool write = command->flags & SK_COMMAND_WRITE;
+    bool write = is_submitted(space, command);
     bool sliced = (command->flags & SK_COMMAND_SLICED) || (!write && space->status.remote); // both run alone
     bool quick = (command->flags & SK_COMMAND_FAST) && argc <= QUICK_ARGUMENTS_MAX;
     bool busy = client->slots.count > 0;
     if (busy && (client->exclusive || space->id != client->space || sliced)) return false;
     if (busy && write && !client->ordered) return false;
     bool placed = busy && !write && client->ordered;
-    if (placed && (!quick || client->placed >= client->placed_max)) return false;
+    if (placed && (!quick || space->protocol->per_key || client->placed >= client->placed_max)) return false;
     if (!write && !quick && client->slots.count >= SLOW_TOGETHER_MAX) return false;
     if (busy && write && is_heavy(space, command, argc, route.argv)) return false;
     bool ordered = write || placed;

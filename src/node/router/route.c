@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "redis/registers/registers.h"
 
 void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking)
 {
@@ -24,12 +25,29 @@ static void refuse_need(const sk_command *command, const char *need, const sk_sp
                     command->name, need, space->name, space->protocol->name);
 }
 
+static bool has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    if (strcmp(command->name, "sort") != 0 && strcmp(command->name, "sort_ro") != 0) return false;
+    for (size_t i = 3; i < argc; i++) {
+        bool is_pattern = sk_slice_equal_nocase(argv[i - 1], "by") || sk_slice_equal_nocase(argv[i - 1], "get");
+        if (is_pattern && argv[i].size && memchr(argv[i].data, '*', argv[i].size)) return true;
+    }
+    return false;
+}
+
 static bool honoured(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {
     const sk_protocol *protocol = space->protocol;
     if (protocol->read_modify_write && protocol->multi_key) return true;
     if (protocol->mergeable) return true; // its machine decides: INCR, for one, does merge
+    if (protocol->per_key) {
+        const char *need = has_key_patterns(command, argc, argv)
+                               ? "several keys in one step"
+                               : sk_registers_unsupported(&(sk_request){command, argc, argv});
+        if (need) refuse_need(command, need, space, refusal);
+        return !need;
+    }
     uint32_t needs = sk_command_needs(command, argc, argv);
     if ((needs & SK_COMMAND_RMW) && !protocol->read_modify_write) {
         refuse_need(command, "to read and write in one step", space, refusal);
@@ -115,16 +133,6 @@ static void cross_space(const sk_space_record *one, const sk_space_record *other
                     one ? one->name : "default", other ? other->name : "default");
 }
 
-static bool has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv)
-{
-    if (strcmp(command->name, "sort") != 0 && strcmp(command->name, "sort_ro") != 0) return false;
-    for (size_t i = 3; i < argc; i++) {
-        bool is_pattern = sk_slice_equal_nocase(argv[i - 1], "by") || sk_slice_equal_nocase(argv[i - 1], "get");
-        if (is_pattern && argv[i].size && memchr(argv[i].data, '*', argv[i].size)) return true;
-    }
-    return false;
-}
-
 static enum sk_route_result routed_space(sk_router *router, const sk_command *command, size_t argc,
                                          const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
@@ -174,6 +182,9 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     enum sk_route_result result = client->bound ? bound_space(router, client, out, refusal)
                                                 : routed_space(router, command, argc, argv, out, refusal);
     if (result != SK_ROUTE_GO) return result;
+    // Such a space has no order that a message could follow.
+    if (out->space->protocol->per_key && (command->flags & SK_COMMAND_PUBLISH))
+        out->space = router->spaces->list[SK_SPACE_DEFAULT];
     if (client->bound == SK_SPACE_DEFAULT && !own_keys(router, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;
     if (out->space->protocol->mergeable && client->read_mode == SK_READS_LINEARIZABLE &&
         (command->flags & SK_COMMAND_READ)) {

@@ -51,6 +51,7 @@ void sk_comparison_begin(sk_comparison *comparison, const sk_space *space)
 {
     *comparison = (sk_comparison){.from = space->applied};
     SK_ASSERT(space->members->peer_count <= SK_MEMBERS_MAX);
+    if (space->protocol->per_key) return; // its replicas need not be equal
     for (size_t i = 0; i < space->members->peer_count && space->status.role != SK_ROLE_WITNESS; i++) {
         sk_node_id id = space->members->peers[i].id;
         if (space->status.remote || space->protocol->peer_status(space->replica, id).remote) continue;

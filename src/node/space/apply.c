@@ -109,9 +109,9 @@ static void choose_notices(sk_space *space)
 
 bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope *envelope, sk_applied *out)
 {
-    // A mergeable replica may skip positions: after recovery one effect stands for its whole log.
+    // A leaderless replica may skip positions: after recovery one effect stands for its whole log.
     SK_ASSERT(effect->apply.position == space->applied + 1 ||
-              (space->protocol->mergeable && effect->apply.position > space->applied));
+              (space->protocol->leaderless && effect->apply.position > space->applied));
     space->applied = effect->apply.position;
     space->applied_epoch = effect->apply.epoch;
     space->applies++;

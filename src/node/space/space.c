@@ -97,8 +97,8 @@ bool sk_space_leads(const sk_space *space)
 
 void sk_space_context(const sk_space *space, uint8_t resp, sk_command_context *out)
 {
-    *out = (sk_command_context){.clock_ms = space->protocol->mergeable ? sk_wall_look(space->members).now_ms
-                                                                       : sk_space_clock_now(&space->clock),
+    *out = (sk_command_context){.clock_ms = space->protocol->leaderless ? sk_wall_look(space->members).now_ms
+                                                                        : sk_space_clock_now(&space->clock),
                                 .wall_offset_ms = space->clock.offset.ms,
                                 .seed = sk_prng_next(&space->env->prng),
                                 .resp = resp};
@@ -119,7 +119,7 @@ uint64_t sk_space_routing(const sk_space *space)
 
 uint64_t sk_space_turns_away(const sk_space *space, uint64_t routing, sk_slice command)
 {
-    if (space->protocol->mergeable) return space->closed_for;
+    if (space->protocol->leaderless) return space->closed_for;
     return sk_controls_guard(&space->controls, routing) ? sk_controls_turn_away(&space->controls, routing, command) : 0;
 }
 
@@ -136,6 +136,6 @@ uint64_t sk_space_own_life(const sk_space *space)
 
 bool sk_space_is_seated(const sk_space *space)
 {
-    return space->protocol->mergeable || !space->protocol->seats ||
+    return space->protocol->leaderless || !space->protocol->seats ||
            (space->members->count == 1 && !space->members->table.roles_version) || space->status.seated;
 }

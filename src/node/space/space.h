@@ -36,7 +36,7 @@ typedef struct sk_space {
     const sk_protocol *protocol;
     enum sk_reads_mode read_mode; // for connections that have not chosen one
     bool closing;                 // dropped; only waits for its disk requests to finish
-    uint64_t closed_for;          // mergeable: the version of a DROP in progress, during which nothing runs; 0: none
+    uint64_t closed_for;          // leaderless: the version of a DROP in progress, during which nothing runs; 0: none
 
     // Anybody may ask the replica for its status. Only the engine opens, steps and closes it.
     sk_replica *replica;

@@ -275,6 +275,7 @@ const sk_protocol sk_causal = {
     .promise = "causal: every node takes writes at once; no node shows a write without all that its writer had seen",
     .causal_order = true,
     .mergeable = true,
+    .leaderless = true,
     .open = open_replica,
     .close = close_replica,
     .recover = recover,

@@ -294,6 +294,7 @@ const sk_protocol sk_crdt = {
     .number = 2,
     .promise = "strong eventual: every node takes writes at once; nodes that have seen the same writes show the same",
     .mergeable = true,
+    .leaderless = true,
     .open = open_replica,
     .close = close_replica,
     .recover = recover,

@@ -35,6 +35,7 @@ struct sk_keyspace {
     sk_tree recent;         // no part of the state: see recent.h
     uint32_t recent_commands;
     sk_metadata metadata;
+    bool deadline_set; // no part of the state: see sk_register_value
     uint64_t clock_ms;
     uint64_t changes;    // keys ever added or removed; used by SCAN cursors
     uint64_t content;    // sum of a hash of each entry, modulo 2^64

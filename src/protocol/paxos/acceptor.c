@@ -1,0 +1,74 @@
+// The acceptor. A repeated request gets the same answer and changes nothing.
+#include "protocol/paxos/replica.h"
+
+#include "base/assert.h"
+
+static void tell_value(const sk_paxos_replica *paxos, const sk_paxos_item *request, const sk_paxos_register *reg,
+                       sk_paxos_item *reply)
+{
+    reply->verb = SK_PAXOS_HOLDS;
+    reply->ballot = reg->accepted;
+    reply->voted = reg->voted || !reg->accepted.epoch;
+    reply->timer = reg->value.timer.id;
+    reply->age_ms = sk_paxos_age_ms(paxos, reg);
+    reply->has_value = sk_ballot_less(&request->known, &reg->accepted);
+    reply->value = reg->value;
+}
+
+static void on_prepare(sk_paxos_replica *paxos, const sk_paxos_item *request, sk_paxos_register *reg,
+                       sk_paxos_item *reply)
+{
+    int order = sk_ballot_compare(&request->ballot, &reg->promised);
+    if (order < 0) return;
+    if (order > 0) sk_paxos_save_promise(paxos, request->key, reg, &request->ballot);
+    tell_value(paxos, request, reg, reply);
+}
+
+static void on_accept(sk_paxos_replica *paxos, const sk_paxos_item *request, sk_paxos_register *reg,
+                      sk_paxos_item *reply)
+{
+    bool repeated = reg->voted && sk_ballot_equal(&request->ballot, &reg->accepted);
+    if (!repeated && sk_ballot_less(&request->ballot, &reg->promised)) return; // P03
+    if (!repeated) sk_paxos_save_value(paxos, reg, request);
+    sk_paxos_job *job = sk_paxos_job_find(&paxos->jobs, request->key);
+    if (job && job->phase == SK_PAXOS_WAITING) sk_paxos_job_make_ready(&paxos->jobs, job); // it is our turn
+    reply->verb = SK_PAXOS_ACCEPTED;
+    reply->ballot = (sk_ballot){0};
+    // An open batch still needs the tombstone's authors, to learn whether it took effect.
+    reply->signs = !request->value.bytes.size && !(job && job->batch);
+}
+
+static bool is_copying(const sk_paxos_replica *paxos)
+{
+    for (size_t i = 1; i < paxos->peer_count; i++) {
+        if (paxos->peers[i]->pull.running) return true;
+    }
+    return false;
+}
+
+// The floor takes over the register's promise, which may be newer than the tombstone (P01).
+static void on_forget(sk_paxos_replica *paxos, const sk_paxos_item *request, const sk_paxos_register *reg)
+{
+    if (!sk_ballot_equal(&request->ballot, &reg->accepted) || reg->value.bytes.size) return;
+    if (is_copying(paxos)) return; // a page on its way may still hold the deleted value
+    sk_ballot floor = {.epoch = reg->promised.epoch, .round = reg->promised.round + 1};
+    if (sk_ballot_less(&paxos->floor, &floor)) paxos->floor = floor;
+    sk_paxos_save_forget(paxos, request->key, reg);
+}
+
+void sk_paxos_serve(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos_item *request)
+{
+    SK_ASSERT(paxos->own);
+    if (request->verb != SK_PAXOS_READ && request->ballot.epoch != paxos->state.config.epoch) return;
+    sk_paxos_register reg = sk_paxos_load(paxos, request->key);
+    sk_paxos_item reply = {
+        .verb = SK_PAXOS_REFUSED, .key = request->key, .nonce = request->nonce, .ballot = reg.promised};
+    switch (request->verb) {
+    case SK_PAXOS_READ: tell_value(paxos, request, &reg, &reply); break;
+    case SK_PAXOS_PREPARE: on_prepare(paxos, request, &reg, &reply); break;
+    case SK_PAXOS_ACCEPT: on_accept(paxos, request, &reg, &reply); break;
+    case SK_PAXOS_FORGET: on_forget(paxos, request, &reg); return;
+    default: return;
+    }
+    sk_paxos_queue_reply(paxos, peer, &reply, reply.verb == SK_PAXOS_REFUSED ? 0 : reg.number);
+}

@@ -1,0 +1,309 @@
+// The proposer.
+//
+//               +--> READING ----> REPAIRING --+
+//               |       +----------------------+
+//     WAITING --+--> PREPARING --> ACCEPTING --+--> answered
+//               +-- we wrote last -----^
+//
+// A job that is refused goes back to WAITING. Silence only makes it repeat its request.
+#include "protocol/paxos/replica.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+
+enum { READ_TRIES = 3, YIELDS_MAX = 3, CHORE_RESENDS_MAX = 3, DOUBLINGS_MAX = 3, LOSSES_COUNTED = 8 };
+enum { TICK_WORK_MAX = 8192 }; // units (machine.h)
+
+// Time enough for another proposer to get from its prepare to its accept.
+static sk_ns patience(const sk_paxos_replica *paxos)
+{
+    return sk_paxos_earlier(2 * SK_MS + 2 * sk_paxos_round_trip(paxos), paxos->timing.election_min);
+}
+
+// ---- Sending ----
+
+static void broadcast(sk_paxos_replica *paxos, const sk_paxos_item *request)
+{
+    paxos->peers[0]->stamp = paxos->now / SK_US;
+    sk_paxos_serve(paxos, paxos->peers[0], request);
+    sk_paxos_queue_request(paxos, request);
+}
+
+static void send_request(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    SK_ASSERT(job->phase != SK_PAXOS_WAITING);
+    sk_paxos_item request = {.verb = SK_PAXOS_READ, .key = job->key, .nonce = job->nonce, .known = job->newest};
+    if (job->phase == SK_PAXOS_PREPARING) {
+        request.verb = SK_PAXOS_PREPARE;
+        request.ballot = job->ballot;
+    } else if (job->phase != SK_PAXOS_READING) {
+        request.verb = SK_PAXOS_ACCEPT;
+        request.ballot = job->newest;
+        request.has_value = true;
+        request.value = sk_paxos_job_value(job);
+    }
+    broadcast(paxos, &request);
+    sk_ns pause = paxos->timing.heartbeat_active + patience(paxos);
+    sk_paxos_job_wake_at(&paxos->jobs, job, paxos->now + (pause << sk_paxos_earlier(job->resends, DOUBLINGS_MAX)));
+}
+
+static void enter(sk_paxos_replica *paxos, sk_paxos_job *job, enum sk_paxos_phase phase)
+{
+    job->phase = phase;
+    job->nonce = ++paxos->nonce;
+    job->resends = 0;
+    job->refusals = job->signatures = 0;
+}
+
+// ---- Ends of a phase ----
+
+static void go_on(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    if (job->first) sk_paxos_job_make_ready(&paxos->jobs, job);
+    else sk_paxos_job_close(&paxos->jobs, job);
+}
+
+// The random pause separates proposers that cannot hear each other. The winner's accept ends it early.
+static void lose(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    bool read = job->phase == SK_PAXOS_REPAIRING, pauses = job->first && job->losses && !read;
+    if (job->losses < LOSSES_COUNTED) job->losses++;
+    job->must_prepare = !read || job->losses >= READ_TRIES;
+    go_on(paxos, job);
+    if (!pauses) return;
+    sk_list_remove(&job->ready);
+    sk_paxos_job_wake_at(&paxos->jobs, job, paxos->now + 1 + sk_prng_below(&paxos->prng, 2 * patience(paxos)));
+}
+
+// Sends the accept that follows `after`. If the value already contains an attempt of this batch, that one stands (P10).
+static void propose(sk_paxos_replica *paxos, sk_paxos_job *job, sk_ballot after, uint64_t age_ms)
+{
+    SK_ASSERT(sk_paxos_is_ours(paxos, &after));
+    enter(paxos, job, SK_PAXOS_ACCEPTING);
+    if (job->attempts) {
+        sk_paxos_value value = sk_paxos_job_value(job);
+        uint64_t contained = sk_paxos_value_attempt(&value, paxos->self);
+        job->proposed = job->attempts;
+        while (job->proposed && job->proposed->id != contained) job->proposed = job->proposed->next;
+    } else {
+        sk_paxos_batch_take(job);
+    }
+    if (!job->proposed) sk_paxos_batch_run(paxos, job, age_ms);
+    job->newest = after;
+    job->newest.step++;
+    job->votes = 0;
+    send_request(paxos, job);
+}
+
+static void after_promise(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    if (!sk_paxos_is_quorum(&paxos->state.config, job->heard)) return;
+    sk_paxos_register own = sk_paxos_load(paxos, job->key);
+    if (sk_ballot_equal(&own.promised, &job->ballot))
+        propose(paxos, job, job->ballot, sk_paxos_batch_age_ms(paxos, job));
+    else lose(paxos, job);
+}
+
+// Our own vote is needed too, so that a node's disk has every write that it answered. SPACE DROP relies on that.
+static void after_accepted(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    const sk_paxos_config *config = &paxos->state.config;
+    if (!sk_paxos_is_quorum(config, job->votes) || !(job->votes & paxos->own)) return;
+    sk_paxos_set everybody = sk_paxos_everybody(config);
+    if (!job->first && !config->joint && job->signatures == job->votes && sk_paxos_reachable(paxos) == everybody) {
+        if (job->signatures != everybody) return;
+        broadcast(paxos, &(sk_paxos_item){.verb = SK_PAXOS_FORGET, .key = job->key, .ballot = job->newest});
+    }
+    sk_paxos_batch_answer(paxos, job);
+    go_on(paxos, job);
+}
+
+// A read may return a value only when a quorum has voted for exactly its ballot (P05). Votes of an earlier epoch prove
+// nothing, since its quorums were different. And a key is absent only when its expiry has been written.
+static void after_read(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    const sk_paxos_config *config = &paxos->state.config;
+    if (!sk_paxos_is_quorum(config, job->heard)) return;
+    sk_paxos_timer timer = sk_paxos_job_value(job).timer;
+    uint64_t age_ms = sk_paxos_batch_age_ms(paxos, job);
+    bool outdated = job->newest.epoch && job->newest.epoch != config->epoch;
+    if (outdated || (timer.id && age_ms >= timer.due_ms)) {
+        job->must_prepare = true;
+        go_on(paxos, job);
+    } else if (sk_paxos_is_quorum(config, job->votes)) {
+        sk_paxos_batch_run(paxos, job, age_ms);
+        sk_paxos_batch_answer(paxos, job);
+        go_on(paxos, job);
+    } else if (job->phase == SK_PAXOS_READING) {
+        enter(paxos, job, SK_PAXOS_REPAIRING);
+        send_request(paxos, job);
+    }
+}
+
+// ---- Replies ----
+
+static void on_holds(sk_paxos_replica *paxos, sk_paxos_job *job, sk_paxos_set from, const sk_paxos_item *reply)
+{
+    if (job->heard & from) return;
+    if (sk_ballot_less(&job->newest, &reply->ballot)) { // P04
+        if (!reply->has_value) return;
+        sk_paxos_job_set_value(job, &reply->ballot, &reply->value);
+    }
+    job->heard |= from;
+    if (reply->voted && sk_ballot_equal(&job->newest, &reply->ballot)) job->votes |= from;
+    if (reply->timer) {
+        sk_paxos_age *age = sk_alloc(sizeof *age);
+        *age = (sk_paxos_age){.next = job->ages, .acceptor = from, .timer = reply->timer, .age_ms = reply->age_ms};
+        job->ages = age;
+    }
+    if (job->phase == SK_PAXOS_READING) after_read(paxos, job);
+    else after_promise(paxos, job);
+}
+
+static void on_accepted(sk_paxos_replica *paxos, sk_paxos_job *job, sk_paxos_set from, const sk_paxos_item *reply)
+{
+    job->votes |= from;
+    if (reply->signs) job->signatures |= from;
+    if (job->phase == SK_PAXOS_REPAIRING) after_read(paxos, job);
+    else after_accepted(paxos, job);
+}
+
+// The others may still make a quorum, but one of them may be dead: do not wait long.
+static void on_refused(sk_paxos_replica *paxos, sk_paxos_job *job, sk_paxos_set from)
+{
+    job->refusals |= from;
+    if (!sk_paxos_is_quorum(&paxos->state.config, sk_paxos_reachable(paxos) & ~job->refusals)) lose(paxos, job);
+    else sk_paxos_job_wake_at(&paxos->jobs, job, sk_paxos_earlier(job->wake, paxos->now + patience(paxos)));
+}
+
+void sk_paxos_on_reply(sk_paxos_replica *paxos, sk_paxos_set from, const sk_paxos_item *reply)
+{
+    sk_paxos_job *job = sk_paxos_job_find(&paxos->jobs, reply->key);
+    if (!job || job->phase == SK_PAXOS_WAITING || job->nonce != reply->nonce) return;
+    bool asking = job->phase == SK_PAXOS_READING || job->phase == SK_PAXOS_PREPARING;
+    if (reply->verb == SK_PAXOS_HOLDS && asking) on_holds(paxos, job, from, reply);
+    else if (reply->verb == SK_PAXOS_ACCEPTED && !asking) on_accepted(paxos, job, from, reply);
+    else if (reply->verb == SK_PAXOS_REFUSED) on_refused(paxos, job, from);
+}
+
+// ---- Beginning ----
+
+// Lets a proposer that has prepared finish, instead of outbidding it at once (P10). True: the job waits.
+static bool yields(sk_paxos_replica *paxos, sk_paxos_job *job, const sk_paxos_register *own)
+{
+    if (own->promised.step || own->promised.node == paxos->self || job->yields == YIELDS_MAX) return false;
+    const sk_paxos_peer *rival = sk_paxos_peer_find(paxos, own->promised.node);
+    if (!rival || !rival->linked || paxos->now >= own->changed + patience(paxos)) return false;
+    job->yields++;
+    sk_paxos_job_wake_at(&paxos->jobs, job, own->changed + patience(paxos));
+    return true;
+}
+
+// Of proposers that begin together, the one that has waited longest bids highest.
+static void prepare(sk_paxos_replica *paxos, sk_paxos_job *job, const sk_paxos_register *own)
+{
+    if (own->promised.round > paxos->round) paxos->round = own->promised.round;
+    paxos->round += (uint64_t)1 << (2 * job->losses + job->yields);
+    job->yields = 0;
+    job->ballot = (sk_ballot){
+        .epoch = paxos->state.config.epoch, .round = paxos->round, .node = paxos->self, .boot = paxos->boot};
+    enter(paxos, job, SK_PAXOS_PREPARING);
+    send_request(paxos, job);
+}
+
+// Our last accept is the newest thing that our acceptor knows, so the promises behind it probably still stand. Expiry
+// needs the others' clocks, though.
+static bool may_skip_prepare(const sk_paxos_replica *paxos, const sk_paxos_register *own)
+{
+    if (own->value.timer.id && sk_paxos_age_ms(paxos, own) >= own->value.timer.due_ms) return false;
+    return sk_paxos_is_ours(paxos, &own->accepted) && sk_ballot_equal(&own->accepted, &own->promised);
+}
+
+static void begin(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    SK_ASSERT(job->phase == SK_PAXOS_WAITING && paxos->own);
+    sk_paxos_register own = sk_paxos_load(paxos, job->key);
+    sk_paxos_job_set_value(job, &own.accepted, &own.value);
+    job->heard = 0;
+    // A chore always prepares: it needs everybody, and an acceptor may have refused our accepts unnoticed.
+    bool fresh = job->first && !job->must_prepare && !job->attempts;
+    if (fresh && !sk_paxos_batch_writes(job)) {
+        sk_paxos_batch_take(job);
+        enter(paxos, job, SK_PAXOS_READING);
+        send_request(paxos, job);
+    } else if (fresh && may_skip_prepare(paxos, &own)) {
+        propose(paxos, job, own.accepted, sk_paxos_age_ms(paxos, &own));
+    } else if (!yields(paxos, job, &own)) {
+        prepare(paxos, job, &own);
+    }
+}
+
+void sk_paxos_submit(sk_paxos_replica *paxos, const sk_event *event)
+{
+    sk_slice key;
+    bool writes;
+    const char *error = paxos->ops->key_of(event->submit.command, &key, &writes);
+    if (error) {
+        sk_effect *effect = sk_effects_add(paxos->out, SK_EFFECT_ANSWER);
+        effect->answer.request = event->submit.request;
+        effect->answer.reply = sk_slice_text(error);
+    } else if (!paxos->own || paxos->disk_behind || paxos->jobs.requests >= paxos->limits.pending_max) {
+        sk_paxos_refuse(paxos, event->submit.request, SK_EBUSY);
+    } else {
+        sk_paxos_job *job = sk_paxos_job_find(&paxos->jobs, key);
+        if (!job) job = sk_paxos_job_open(&paxos->jobs, key, false);
+        else if (!job->first) sk_paxos_job_make_ready(&paxos->jobs, job); // a chore waits for the slowest node
+        sk_paxos_job_push(&paxos->jobs, job, event, writes);
+    }
+}
+
+// ---- Time ----
+
+static void on_wake(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    if (sk_paxos_batch_expire(paxos, job, paxos->now) || job->phase == SK_PAXOS_WAITING) go_on(paxos, job);
+    else if (job->refusals || (++job->resends > CHORE_RESENDS_MAX && !job->first)) lose(paxos, job);
+    else send_request(paxos, job);
+}
+
+void sk_paxos_proposer_tick(sk_paxos_replica *paxos)
+{
+    sk_paxos_jobs *jobs = &paxos->jobs;
+    if (jobs->wake <= paxos->now) {
+        jobs->wake = SK_NEVER;
+        for (sk_list *at = jobs->all.next; at != &jobs->all;) {
+            sk_paxos_job *job = SK_CONTAINER(at, sk_paxos_job, link);
+            at = at->next;
+            if (job->wake <= paxos->now) on_wake(paxos, job);
+            else sk_paxos_job_wake_at(jobs, job, job->wake);
+        }
+    }
+    for (uint64_t work = paxos->machine->work;
+         !sk_list_empty(&jobs->ready) && paxos->machine->work - work < TICK_WORK_MAX;) {
+        sk_paxos_job *job = SK_CONTAINER(jobs->ready.next, sk_paxos_job, ready);
+        sk_list_remove(&job->ready);
+        if (sk_paxos_batch_expire(paxos, job, paxos->now)) go_on(paxos, job);
+        else begin(paxos, job);
+    }
+}
+
+// A new peer gets the open requests at once, and no job waits for a peer that is gone.
+void sk_paxos_proposer_peers_changed(sk_paxos_replica *paxos, bool gained)
+{
+    for (sk_list *at = paxos->jobs.all.next; at != &paxos->jobs.all; at = at->next) {
+        sk_paxos_job *job = SK_CONTAINER(at, sk_paxos_job, link);
+        if (gained || job->refusals || job->phase == SK_PAXOS_WAITING)
+            sk_paxos_job_wake_at(&paxos->jobs, job, paxos->now);
+    }
+}
+
+// No answer and no promise carries over (P09).
+void sk_paxos_proposer_new_epoch(sk_paxos_replica *paxos)
+{
+    for (sk_list *at = paxos->jobs.all.next; at != &paxos->jobs.all;) {
+        sk_paxos_job *job = SK_CONTAINER(at, sk_paxos_job, link);
+        at = at->next;
+        if (!paxos->own) sk_paxos_batch_expire(paxos, job, SK_NEVER);
+        go_on(paxos, job);
+    }
+}
