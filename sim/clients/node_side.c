@@ -26,7 +26,8 @@ static void note_views(sim_clients *clients, const sim_connection *connection, b
             op->disk_busy |= sim_disk_under_way(computer->drive) > 0;
             if (alone && !sim_request_reads(op->kind)) sim_world_reach(clients->world, SIM_SOMETIMES_ANSWERED_ALONE);
         } else if (!op->before) {
-            op->before = view;
+            // If it arrived before the space was open, it may have run by now.
+            op->before = op->arrived && sim_merging_is_seated(computer) ? 0 : view;
             op->arrived = clients->world->now;
             op->unseated |=
                 (computer->damaged_boot || computer->identity.joined_size) && !sim_merging_is_seated(computer);

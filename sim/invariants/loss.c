@@ -81,7 +81,7 @@ void sim_loss_disk(sim_world *world, sk_node_id id)
         sk_dot last = {after->self, sk_vector_get(&after->seen, after->self)};
         bool elsewhere = false;
         for (sk_node_id other = 1; other <= world->computer_count; other++)
-            elsewhere |= other != id && sim_merging_is_synced(world->merging, other, last);
+            elsewhere |= other != id && sim_merging_keeps(world->merging, other, last);
         op->doubtful |= !last.counter || !elsewhere;
     }
 }

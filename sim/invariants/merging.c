@@ -292,14 +292,21 @@ bool sim_merging_covers(const sim_merging *merging, const sim_computer *other, s
            sk_vector_covers(&merging->synced[other->id].vector, &merging->held[id]);
 }
 
+bool sim_merging_keeps(const sim_merging *merging, sk_node_id id, sk_dot dot)
+{
+    const sk_member_table *table = &merging->world->members;
+    const sk_member_record *member = sk_member_table_find(table, id);
+    if (sk_member_table_is_removed(table, id) || (member && member->state == SK_STATE_LEAVING)) return false;
+    return sim_merging_is_synced(merging, id, dot);
+}
+
 bool sim_merging_is_elsewhere(const sim_merging *merging, sk_node_id id, sk_dot dot)
 {
     for (sk_node_id other = 1; other <= merging->world->computer_count; other++) {
         const sim_computer *computer = &merging->world->computers[other];
         look now;
         if (other == id || !sim_computer_running(computer) || sim_disk_under_way(computer->drive)) continue;
-        if (look_at(computer, &now) && sk_vector_has(seen_of(&now), dot) &&
-            sk_vector_has(&merging->synced[other].vector, dot))
+        if (look_at(computer, &now) && sk_vector_has(seen_of(&now), dot) && sim_merging_keeps(merging, other, dot))
             return true;
     }
     return false;

@@ -52,6 +52,8 @@ void sim_merging_note_held(sim_merging *merging, sk_node_id id);
 bool sim_merging_covers(const sim_merging *merging, const sim_computer *other, sk_node_id id);
 // Is this change on the node's own disk?
 bool sim_merging_is_synced(const sim_merging *merging, sk_node_id id, sk_dot dot);
+// The same, and the node is staying. One that is leaving may have finished its hand-over already.
+bool sim_merging_keeps(const sim_merging *merging, sk_node_id id, sk_dot dot);
 // The node's disk has lost something.
 void sim_merging_lost(sim_merging *merging, sk_node_id id);
 // Does a running node other than `id` have this change on disk?

@@ -7,6 +7,7 @@
 #include "sim/invariants/checks.h"
 #include "sim/invariants/scrub.h"
 #include "sim/nemesis/damage.h"
+#include "store/wal_format.h"
 
 // Schedules the end of the fault, which may also restart the node.
 static void mend_requests_later(sim_nemesis *nemesis, enum sim_fault fault, const sim_computer *computer)
@@ -37,6 +38,27 @@ static bool take_from_another(sim_nemesis *nemesis, sim_computer *computer, cons
     if (!bytes.data) return false;
     sim_disk_put(computer->drive, name, bytes);
     return true;
+}
+
+// Do the bytes of `file` begin as those of this node's segment `name`?
+static bool holds_segment(const sim_computer *computer, const char *file, const char *name)
+{
+    sk_slice bytes = sim_disk_file(computer->drive, file);
+    sk_wal_segment_header header;
+    if (bytes.size < SK_WAL_HEADER_SIZE || sk_wal_segment_header_get(bytes.data, &computer->identity, &header))
+        return false;
+    char own[SK_DISK_NAME_MAX];
+    sk_wal_segment_name(own, "wal", header.segment);
+    return header.node == computer->id && !strcmp(own, name);
+}
+
+// Undoing an earlier swap would put back an older version of a segment. That leaves a log as it once was, which no node
+// can notice (docs/known-issues.md).
+static bool swap_files(sim_computer *computer, const char *one, const char *other)
+{
+    if (strcmp(one, other) != 0 && (holds_segment(computer, one, other) || holds_segment(computer, other, one)))
+        return false;
+    return sim_disk_swap(computer->drive, one, other);
 }
 
 static bool zero_file(sim_computer *computer, const char *name)
@@ -81,8 +103,7 @@ static bool damage_file(sim_nemesis *nemesis, enum sim_fault fault, sim_computer
         return sim_disk_move_sector(computer->drive, name, at, sk_prng_below(&nemesis->prng, used), true);
     case SIM_FAULT_DISK_COPY_SECTOR:
         return sim_disk_move_sector(computer->drive, name, at, sk_prng_below(&nemesis->prng, used), false);
-    case SIM_FAULT_DISK_SWAP_FILES:
-        return sim_disk_swap(computer->drive, name, other_of(nemesis, computer->drive, name));
+    case SIM_FAULT_DISK_SWAP_FILES: return swap_files(computer, name, other_of(nemesis, computer->drive, name));
     default: return sim_disk_cut(computer->drive, name, at);
     }
 }
