@@ -470,6 +470,17 @@ typedef struct carried { // a snapshot of node 2, offered to node 3 and handed o
     uint64_t boot;
 } carried;
 
+static void pick_up(group *g, carried *snapshot)
+{
+    *snapshot = (carried){.info = sk_engine_of(group_space(g, 2))->snapshot,
+                          .boot = sk_node_identity(g->nodes[2].w.node)->boot};
+    assert_true(snapshot->info.position > group_facts(g, 3).applied);
+    char name[SK_DISK_NAME_MAX];
+    sk_snapshot_name(name, "snap", SK_SPACE_DEFAULT, snapshot->info.position, "snap");
+    sk_buffer_append_slice(&snapshot->file, sim_disk_file(g->nodes[2].w.disk, name));
+    assert_int_equal(snapshot->file.size, snapshot->info.size);
+}
+
 // Node 2 has a snapshot beyond all that node 3 knows; the leader's log still has everything.
 static void left_behind(group *g, connection *c, carried *snapshot)
 {
@@ -483,13 +494,7 @@ static void left_behind(group *g, connection *c, carried *snapshot)
     g->post = node_3_is_left_behind;
     for (int i = 0; i < 40; i++) group_ask(g, 1, c, "INCR n");
     group_run(g, 100 * SK_MS);
-    *snapshot = (carried){.info = sk_engine_of(group_space(g, 2))->snapshot,
-                          .boot = sk_node_identity(g->nodes[2].w.node)->boot};
-    assert_true(snapshot->info.position > group_facts(g, 3).applied);
-    char name[SK_DISK_NAME_MAX];
-    sk_snapshot_name(name, "snap", SK_SPACE_DEFAULT, snapshot->info.position, "snap");
-    sk_buffer_append_slice(&snapshot->file, sim_disk_file(g->nodes[2].w.disk, name));
-    assert_int_equal(snapshot->file.size, snapshot->info.size);
+    pick_up(g, snapshot);
     for (int i = 0; i < 5; i++) group_ask(g, 1, c, "INCR n"); // and more behind it
 }
 
@@ -554,6 +559,30 @@ static void N02_a_snapshot_that_the_log_overtook_changes_nothing(void **state)
     assert_true(sk_list_empty(&sk_engine_of(group_space(&g, 3))->transfers.incoming));
     assert_int_equal(sk_engine_of(group_space(&g, 3))->snapshots_installed, 0);
     assert_true(group_facts(&g, 3).applied > snapshot.info.position);
+    in_step_again(&g, &c);
+    sk_buffer_deinit(&snapshot.file);
+}
+
+// The log brings exactly as much as the snapshot has, and the space stays idle.
+static void N02_an_unused_snapshot_does_not_pin_the_log(void **state)
+{
+    group g;
+    connection c;
+    carried snapshot;
+    left_behind(&g, &c, &snapshot);
+    GROUP_UNTIL(&g, group_facts(&g, 2).applied == group_facts(&g, 1).applied);
+    sk_engine_of(group_space(&g, 2))->snapshot_wanted = true;
+    group_run(&g, SK_S);
+    sk_buffer_deinit(&snapshot.file);
+    pick_up(&g, &snapshot);
+    hand_offer(&g, &snapshot);
+    let_node_3_hear(&g);
+    GROUP_UNTIL(&g, group_facts(&g, 3).applied == snapshot.info.position);
+    hand_piece(&g, &snapshot, 0, snapshot.file.size);
+    GROUP_UNTIL(&g, sk_engine_of(group_space(&g, 3))->snapshot.position == snapshot.info.position);
+    sk_wal *wal = g.nodes[3].w.node->engines.wal;
+    assert_true(sk_wal_condemn(wal, sk_wal_current_segment(wal)));
+    GROUP_UNTIL(&g, !sk_wal_has_condemned(wal));
     in_step_again(&g, &c);
     sk_buffer_deinit(&snapshot.file);
 }
@@ -763,6 +792,7 @@ int main(void)
         cmocka_unit_test(R29_nothing_is_forwarded_twice),
         cmocka_unit_test(R29_a_request_of_an_earlier_life_is_not_ordered),
         cmocka_unit_test(N02_a_snapshot_that_the_log_overtook_changes_nothing),
+        cmocka_unit_test(N02_an_unused_snapshot_does_not_pin_the_log),
         cmocka_unit_test(N02_a_halted_replica_takes_no_snapshot),
         cmocka_unit_test(N02_pieces_repeated_and_in_the_wrong_order),
         cmocka_unit_test(N02_pieces_that_nobody_asked_for_are_not_held),

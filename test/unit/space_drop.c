@@ -197,6 +197,20 @@ static void O21_the_same_prefix_again_and_again(void **state)
     drop_close(&d);
 }
 
+// The system space's log is never idle at the start, since every node announces itself there.
+static void an_early_space_does_not_need_every_founder(void **state)
+{
+    drop_group d;
+    group_prepare(&d.g, 3);
+    group_open(&d.g);
+    for (sk_node_id id = 1; id <= 3; id++) group_connect(&d.g, id, &d.c[id]);
+    GROUP_UNTIL(&d.g, group_facts(&d.g, 1).applied && d.g.nodes[1].w.node->spaces.list[SK_SPACE_SYSTEM]->applied);
+    d.g.post = without_3;
+    begins(&d, 1, "SPACE CREATE m PREFIX m/ PROTOCOL raft", "+OK");
+    begins(&d, 2, "SET m/k v", "+OK");
+    drop_close(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +221,7 @@ int main(void)
         cmocka_unit_test(O21_a_prefix_used_again),
         cmocka_unit_test(O21_given_up_for_good),
         cmocka_unit_test(O21_the_same_prefix_again_and_again),
+        cmocka_unit_test(an_early_space_does_not_need_every_founder),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

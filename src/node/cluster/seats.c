@@ -54,7 +54,10 @@ sk_ns sk_seats_drive(sk_cluster *cluster)
         }
         if (when < at) at = when;
     }
-    if (system->status.committed != system->status.last) return again < at ? again : at; // a seat may still change back
+    // An uncommitted seat may still change back. The founders' seats do not wait for an idle log, though: a space that
+    // is created without them needs every founder to begin.
+    bool first = !sk_catalogue_machine_get(system->machine, NULL)->seat_count;
+    if (!first && system->status.committed != system->status.last) return again < at ? again : at;
     for (uint32_t i = 0; i < cluster->members->count; i++) {
         if (write_down(cluster, cluster->members->list[i].id) && again < at) at = again;
     }

@@ -137,7 +137,10 @@ static void on_written(void *context, int error, const sk_snapshot_info *info)
     engine->job.failures = 0;
     sk_log(engine->env->sink, SK_LOG_DEBUG, "msg=\"snapshot taken\" space=%s position=%llu bytes=%llu",
            engine->space.name, (unsigned long long)info->position, (unsigned long long)info->size);
-    if (info->position >= engine->snapshot.position) engine->snapshot = *info;
+    if (info->position >= engine->snapshot.position) {
+        engine->snapshot = *info;
+        engine->snapshot_unused = false;
+    }
     engine->snapshot_damaged = false;
     engine->snapshots_taken++;
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SNAPSHOT_TAKEN,
@@ -157,7 +160,8 @@ static bool wanted(const sk_engine *engine)
 {
     if (engine->job.writer || engine->job.retry_at > engine->env->now) return false;
     if (engine->space.applied < engine->snapshot.position || engine->space.status.loading) return false;
-    if (engine->space.applied == engine->snapshot.position && !engine->snapshot_damaged) return false;
+    bool again = engine->snapshot_damaged || (engine->snapshot_unused && sk_list_empty(&engine->transfers.incoming));
+    if (engine->space.applied == engine->snapshot.position && !again) return false;
     bool pressed = sk_wal_pressed(engine->all->wal, engine->space.id) && !sk_engine_keeps_log(engine);
     return (engine->snapshot_wanted || pressed) && is_room(engine->all);
 }

@@ -203,7 +203,10 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     sk_incoming *in = context;
     sk_engine *engine = in->engine;
     in->receiver = NULL;
-    if (!error && info->position > engine->snapshot.position) engine->snapshot = *info;
+    if (!error && info->position > engine->snapshot.position) {
+        engine->snapshot = *info;
+        engine->snapshot_unused = true;
+    }
     if (incoming(engine) != in) { // abandoned, even if the abort came too late for the file
         drop_incoming(in);
         return;
@@ -252,6 +255,7 @@ static void install(sk_incoming *in)
     }
     sk_snapshot_head_take(&in->head, engine);
     engine->snapshots_installed++;
+    engine->snapshot_unused = engine->snapshot.position != in->info.position;
     engine->transfers.failures = 0;
     sk_log(engine->env->sink, SK_LOG_INFO, "msg=\"snapshot installed\" space=%s position=%llu from=%u",
            engine->space.name, (unsigned long long)in->info.position, in->from);

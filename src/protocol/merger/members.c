@@ -26,6 +26,7 @@ void *sk_merger_regroup(sk_merger *merger, const sk_membership *members, void *o
     SK_ASSERT(members->count > 0 && members->count <= SK_MEMBERS_MAX);
     uint8_t *array = sk_alloc_zeroed(members->count * peer_size);
     size_t count = 0;
+    bool was_leaving = merger->role == SK_MEMBER_LEAVING;
     merger->role = SK_MEMBER_LEAVING;
     for (const sk_member *member = members->list; member < members->list + members->count; member++) {
         if (member->id == merger->self) merger->role = member->role;
@@ -41,6 +42,7 @@ void *sk_merger_regroup(sk_merger *merger, const sk_membership *members, void *o
     }
     for (size_t i = 0; i < merger->peer_count; i++) sk_vector_deinit(&merger->peers[i]->told);
     for (size_t i = 0; i < count; i++) merger->peers[i] = (void *)(array + i * peer_size);
+    if (merger->role == SK_MEMBER_LEAVING && !was_leaving) sk_vector_copy(&merger->parting, sk_merger_seen(merger));
     merger->peer_count = count;
     merger->version = members->version;
     sk_free(old);

@@ -35,6 +35,7 @@ void sk_merger_deinit(sk_merger *merger)
     }
     sk_free(merger->answers);
     sk_vector_deinit(&merger->reported);
+    sk_vector_deinit(&merger->parting);
     sk_buffer_deinit(&merger->operations);
     sk_buffer_deinit(&merger->replies);
     sk_buffer_deinit(&merger->scratch);
@@ -68,6 +69,7 @@ void sk_merger_start(sk_merger *merger, sk_ns now, uint64_t beyond, sk_effects *
     merger->started = true;
     merger->started_at = now;
     if (sk_merger_seen(merger)->count) merger->filling_until = 0;
+    if (merger->role == SK_MEMBER_LEAVING) sk_vector_copy(&merger->parting, sk_merger_seen(merger));
     merger->out = out;
     uint64_t times = sk_life_times(merger->lived) > merger->times ? sk_life_times(merger->lived) : merger->times;
     sk_merger_begin_life(merger, times << SK_LIFE_TIME_BITS | beyond);
@@ -280,7 +282,8 @@ sk_replica_detail sk_merger_detail(const sk_merger *merger)
                                .catching_up = merger->loading};
 }
 
-// Linked peers' current lives are left out: they grow all the time, and their own nodes have them.
+// What linked peers have written since we began to leave is left out: it grows all the time, and they have it. Their
+// earlier writes count, because a link may seem up for a while after its peer has died.
 static bool has_ours(const sk_merger *merger, const sk_merger_peer *peer)
 {
     const sk_vector *seen = sk_merger_seen(merger);
@@ -289,7 +292,7 @@ static bool has_ours(const sk_merger *merger, const sk_merger_peer *peer)
         const sk_merger_peer *source = sk_merger_find_peer(merger, sk_actor_node(seen->list[i].actor));
         if (!source || !source->linked || source->life != sk_actor_life(seen->list[i].actor)) return false;
     }
-    return peer->reported && peer->version == merger->version;
+    return peer->reported && peer->version == merger->version && sk_vector_covers(&peer->told, &merger->parting);
 }
 
 sk_peer_status sk_merger_peer_status(const sk_merger *merger, sk_node_id id)

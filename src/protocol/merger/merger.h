@@ -95,6 +95,7 @@ typedef struct sk_merger {
     bool linked[SK_NODE_ID_MAX + 1]; // by number: a node may link before it is listed
     uint64_t version;                // of the membership
     enum sk_member_role role;        // ours; leaving if we are not listed
+    sk_vector parting;               // V when we began to leave
     bool witness;                    // has no peers and serves nothing
     sk_ns filling_until;             // a joiner waits for its first data until then; 0: it serves
     bool started;
