@@ -6,7 +6,8 @@
 void sim_console_ask(sim_computer *computer, sim_console *console, const char *format, ...)
 {
     sk_buffer_clear(&console->reply);
-    if (!sim_computer_running(computer)) return;
+    console->unsent = !sim_computer_running(computer);
+    if (console->unsent) return;
     char line[200];
     va_list arguments;
     va_start(arguments, format);
@@ -31,7 +32,7 @@ void sim_console_output(sim_computer *computer, sim_console *console, sk_buffer 
 {
     if (out->size > 2 && out->data[0] == '-')
         SIM_TRACE(&computer->world->trace, "operator hears %u: %.*s", computer->id, (int)out->size - 2, out->data);
-    sk_buffer_append_slice(&console->reply, sk_buffer_slice(out));
+    if (!console->unsent) sk_buffer_append_slice(&console->reply, sk_buffer_slice(out));
     sk_buffer_consume(out, out->size);
 }
 

@@ -25,8 +25,9 @@ static cut cut_begin(sim_nemesis *nemesis)
     sim_nemesis_unblock(nemesis);
     nemesis->partition++;
     nemesis->flaps = 0;
+    bool silent = sk_prng_chance(&nemesis->prng, 1, 2);
     return (cut){.nemesis = nemesis,
-                 .silent = sk_prng_chance(&nemesis->prng, 1, 2),
+                 .silent = silent,
                  .notice = sk_prng_below(&nemesis->prng, nemesis->world->swarm.notice_max + 1)};
 }
 

@@ -15,10 +15,9 @@ static uint32_t some_key(const sim_workload_draw *draw)
 sim_operation sim_workload_operator(const sim_workload_draw *draw)
 {
     uint64_t lot = sk_prng_below(draw->prng, 100);
-    sim_operation change = {.kind = SIM_OPERATION_OPERATE,
-                            .key = draw->keys->spaces,
-                            .cell = (uint32_t)sk_prng_below(draw->prng, SIM_CHURN_PREFIXES),
-                            .expect = sk_prng_below(draw->prng, sk_protocol_count())};
+    sim_operation change = {.kind = SIM_OPERATION_OPERATE, .key = draw->keys->spaces};
+    change.expect = sk_prng_below(draw->prng, sk_protocol_count());
+    change.cell = (uint32_t)sk_prng_below(draw->prng, SIM_CHURN_PREFIXES);
     if (lot < 20) return change;
     if (lot < 40) {
         bool force = draw->swarm->operator_forces && sk_prng_chance(draw->prng, 1, 3);

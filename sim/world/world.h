@@ -50,6 +50,7 @@ enum sim_world_event {
 typedef struct sim_console {
     sk_client *client; // NULL: closed
     sk_buffer reply;
+    bool unsent; // the latest command was not sent, so any output answers an earlier one
 } sim_console;
 enum { SIM_CONSOLE_JOIN, SIM_CONSOLES = 4 };
 
