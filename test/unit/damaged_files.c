@@ -312,6 +312,30 @@ static void O19_the_snapshot_of_a_resting_space_is_lost(void **state)
     group_close(&g);
 }
 
+// The segment holds an entry that cannot commit, so no snapshot replaces it until the other nodes are back.
+static void a_damaged_file_is_a_trouble_until_it_is_replaced(void **state)
+{
+    group g;
+    connection c;
+    configure(&g);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g) == 1);
+    group_connect(&g, 1, &c);
+    sure(&g, 1, &c, "SET a 1");
+    for (sk_node_id id = 2; id <= 3; id++) group_stop(&g, id);
+    assert_int_equal(group_ask(&g, 1, &c, "SET a 2")[0], '-');
+    assert_null(strstr(group_ask(&g, 1, &c, "INFO"), "file_damaged"));
+    assert_true(sim_disk_flip(g.nodes[1].w.disk, "wal/0000000000000001.log", 1000, 1));
+    sure(&g, 1, &c, "SCRUB START");
+    group_run(&g, 3 * SK_S);
+    assert_non_null(strstr(group_ask(&g, 1, &c, "INFO"), "file_damaged"));
+    assert_non_null(strstr(group_ask(&g, 1, &c, "NODE STATUS"), "the scrub found a damaged file"));
+    for (sk_node_id id = 2; id <= 3; id++) group_start(&g, id);
+    GROUP_UNTIL(&g, !strstr(group_ask(&g, 1, &c, "INFO"), "file_damaged"));
+    group_disconnect(&g, 1, &c);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -319,6 +343,7 @@ int main(void)
         cmocka_unit_test(O19_the_snapshot_of_a_resting_space_is_lost),
         cmocka_unit_test(O20_nobody_knows_where_keys_belong),
         cmocka_unit_test(O20_a_catalogue_that_is_older_than_the_data),
+        cmocka_unit_test(a_damaged_file_is_a_trouble_until_it_is_replaced),
     };
     return cmocka_run_group_tests_name("damaged_files", tests, NULL, NULL);
 }

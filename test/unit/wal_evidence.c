@@ -91,8 +91,15 @@ static void D13_another_segment_in_the_newest_ones_place(void **state)
     }
 }
 
-// Only the segment prepared behind it tells that the newest one was lost, and that is moved aside too: a crash anywhere
-// in between must leave the damage, or the mark of it.
+static bool exists(const sim_disk *disk, const char *name)
+{
+    for (size_t i = 0; i < sim_disk_file_count(disk); i++) {
+        if (!strcmp(sim_disk_file_name(disk, i), name)) return true;
+    }
+    return false;
+}
+
+// Recovery moves the evidence of damage to lost/. Wherever it crashes, the marker must be durable before that.
 static void D14_damage_is_not_forgotten_by_a_crash(void **state)
 {
     for (uint64_t halt = 1; halt < 40; halt++) {
@@ -109,6 +116,8 @@ static void D14_damage_is_not_forgotten_by_a_crash(void **state)
             if (again.wal) sk_wal_close(again.wal);
             sk_free(judge);
             sim_disk_crash(image);
+            bool moved = !exists(image, segment(last)) || !exists(image, segment(last + 1));
+            assert_true(!moved || exists(image, "wal/damaged"));
             judge = reopen(image, &model, &again, 4096);
             assert_non_null(again.wal);
             assert_true(again.found.damaged);
@@ -117,6 +126,25 @@ static void D14_damage_is_not_forgotten_by_a_crash(void **state)
             sim_disk_close(image);
             end(&rig, &model);
         }
+    }
+}
+
+// The file `began` must survive the first power cut, or a lost log would pass for a new node's.
+static void D14_a_log_lost_after_its_first_life_is_damage(void **state)
+{
+    for (uint64_t seed = 0; seed < 16; seed++) {
+        rig rig, again;
+        model model;
+        open_new(&rig, &model, seed, 4096);
+        put(&model, &rig, 1, 100);
+        sim_disk *image = image_of(rig.disk, seed);
+        assert_true(sim_disk_lose(image, segment(1)));
+        sim_disk_lose(image, segment(2));
+        sk_free(reopen(image, &model, &again, 4096));
+        assert_true(again.found.damaged);
+        sk_wal_close(again.wal);
+        sim_disk_close(image);
+        end(&rig, &model);
     }
 }
 
@@ -153,6 +181,7 @@ int main(void)
         cmocka_unit_test(D13_another_segment_in_the_newest_ones_place),
         cmocka_unit_test(D14_damage_is_not_forgotten_by_a_crash),
         cmocka_unit_test(D21_a_segment_goes_after_the_word_of_it),
+        cmocka_unit_test(D14_a_log_lost_after_its_first_life_is_damage),
     };
     return cmocka_run_group_tests_name("wal_evidence", tests, NULL, NULL);
 }
