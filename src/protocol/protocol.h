@@ -289,7 +289,7 @@ typedef struct sk_status {
     uint64_t founding;
     // Mergeable only: a peer's state is partly merged, so the machine must not be read or snapshotted.
     bool loading;
-    const char *why; // a reason for HALTED or recovering, static text; NULL otherwise
+    const char *why; // why it is HALTED, recovering or unable to lead, static text; NULL otherwise
 } sk_status;
 
 typedef struct sk_peer_status {
@@ -299,14 +299,16 @@ typedef struct sk_peer_status {
     sk_ns round_trip; // 0: not measured
     sk_ns heard;      // when it was last heard of; 0: never
     bool linked;
-    uint64_t boot;   // its life, as last heard of (leader only); 0: not known
-    bool recovering; // it has lost records and is not counted (leader only)
-    sk_mark seat;    // the holder of its seat, by our log; 0: none, or the protocol has no seats
-    uint32_t times;  // how many directories held the seat before
-    bool votes;      // by our log; also set for ourselves
-    bool witness;    // likewise
-    bool absent;     // writes commit without it, on the word of a witness or by the tie-break
-    bool has_ours;   // mergeable: nothing that we hold would be lost to it if we left
+    uint64_t boot;      // its life, as last heard of (leader only); 0: not known
+    bool recovering;    // it has lost records and is not counted (leader only)
+    sk_mark seat;       // the holder of its seat, by our log; 0: none, or the protocol has no seats
+    uint32_t times;     // how many directories held the seat before
+    bool vacant;        // our log has seats, and gives its seat to no directory
+    uint8_t voter_sets; // a bit for each set of voters that it is in; a quorum is a majority of every set
+    bool votes;         // by our log; also set for ourselves
+    bool witness;       // likewise
+    bool absent;        // writes commit without it, on the word of a witness or by the tie-break
+    bool has_ours;      // mergeable: nothing that we hold would be lost to it if we left
 } sk_peer_status;
 
 typedef struct sk_limits {

@@ -305,6 +305,60 @@ static void what_cannot_be_read_back_is_replaced_by_a_snapshot(void **state)
     }
 }
 
+// Node 3 is cut off, and lacks entries that the leader, node 1, has only on disk.
+static cluster *with_a_follower_far_behind(uint64_t seed)
+{
+    cluster *c = cluster_new_idle(3, seed);
+    c->latency = 0;
+    c->limits.window_bytes_max = 400;
+    cluster_start_all(c);
+    cluster_make_leader(c, 1);
+    cluster_isolate(c, 3, true);
+    for (int i = 0; i < 60; i++) {
+        cluster_submit(c, 1, "0123456789");
+        cluster_settle(c);
+    }
+    c->nodes[1].fetch_auto = false;
+    return c;
+}
+
+// It has the longest log and would win again, so it must wait even for reluctant nodes.
+static void a_leader_that_cannot_read_an_uncommitted_entry_gives_way(void **state)
+{
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        cluster *c = with_a_follower_far_behind(seed);
+        cluster_kill(c, 1);
+        cluster_start(c, 1, false); // it no longer knows what is committed
+        cluster_heal(c);
+        cluster_isolate(c, 2, true);
+        cluster_make_leader(c, 1);
+        for (sk_node_id id = 2; id <= 3; id++)
+            cluster_step(c, id, (sk_event){.kind = SK_EVENT_POLICY, .policy.campaign = SK_CAMPAIGN_LAST});
+        raft_inside(c, 2)->election_at = c->now + c->timing.election_max;
+        cluster_answer_fetch(c, 1, SK_ECORRUPT);
+        assert_int_equal(status_of(c, 1).role, SK_ROLE_FOLLOWER);
+        const char *why = status_of(c, 1).why;
+        cluster_heal(c);
+        assert_int_equal(cluster_elect(c), 2);
+        assert_non_null(why);
+        assert_null(status_of(c, 1).why);
+        cluster_close(c);
+    }
+}
+
+// Nothing commits: the second copy would be the leader's, or that of a follower which waits for the leader's disk.
+static void O15_a_leader_gives_way_if_a_voter_waits_for_its_hung_disk(void **state)
+{
+    cluster *c = with_a_follower_far_behind(1);
+    c->nodes[1].disk_auto = false;
+    cluster_submit(c, 1, "a");
+    cluster_heal(c);
+    cluster_run(c, 10 * c->timing.election_max);
+    assert_int_equal(cluster_leader(c), 2);
+    assert_int_equal(status_of(c, 3).applied, status_of(c, 2).last);
+    cluster_close(c);
+}
+
 static void a_restart_applies_what_is_no_longer_in_memory(void **state)
 {
     (void)state;
@@ -671,6 +725,8 @@ int main(void)
         cmocka_unit_test(an_honest_restart_is_not_called_a_loss),
         cmocka_unit_test(a_damaged_replica_that_is_alone_serves_what_is_left),
         cmocka_unit_test(O17_the_log_behind_a_snapshot_on_its_way_is_kept),
+        cmocka_unit_test(a_leader_that_cannot_read_an_uncommitted_entry_gives_way),
+        cmocka_unit_test(O15_a_leader_gives_way_if_a_voter_waits_for_its_hung_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

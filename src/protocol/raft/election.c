@@ -64,6 +64,16 @@ void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id le
     if (led || raft->election_at == SK_NEVER) raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
 }
 
+// Our log may be the longest, so we wait until even reluctant nodes have stood. Then we try again, in case the error
+// was temporary. We keep the entry and our vote: an earlier leader may have committed it.
+void sk_raft_give_way(sk_raft_replica *raft)
+{
+    SK_ASSERT(raft->role == SK_RAFT_LEADER);
+    sk_raft_become_follower(raft, raft->term, 0);
+    raft->unreadable = true;
+    raft->election_at = raft->now + raft->timing.heartbeat_idle + (PASSES_MAX + 2) * raft->timing.election_max;
+}
+
 void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms)
 {
     SK_ASSERT(raft->role != SK_RAFT_LEADER && (!raft->leader || raft->leader == leader));
@@ -71,6 +81,7 @@ void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t pro
         sk_raft_become_follower(raft, raft->term, leader);
     }
     raft->passes = raft->wary_attempts = 0;
+    raft->unreadable = false;
     // Cap the promise by our own idle interval.
     uint64_t bound_ms = 2 * raft->timing.heartbeat_idle / SK_MS + 1;
     sk_ns promise = (promise_ms < bound_ms ? promise_ms : bound_ms) * SK_MS;
@@ -117,6 +128,7 @@ static void become_leader(sk_raft_replica *raft)
     }
     raft->round = 0;
     raft->passes = raft->wary_attempts = 0;
+    raft->unreadable = false;
     sk_raft_term_begin(raft);
     sk_raft_heartbeat_begin(raft);
 }

@@ -407,7 +407,8 @@ static sk_status status(const sk_replica *replica)
                        .transferring = raft->transfer.until != 0,
                        .disk_latency = raft->disk,
                        .founding = sk_raft_cluster_number(raft),
-                       .why = raft->why};
+                       .why =
+                           raft->why || !raft->unreadable ? raft->why : "it cannot read entries that its peers need"};
 }
 
 static void step_end(sk_raft_replica *raft)
@@ -500,6 +501,8 @@ static sk_peer_status peer_status(const sk_replica *replica, sk_node_id id)
                                 .recovering = leads && peer->recovering,
                                 .seat = peer->seat.mark,
                                 .times = sk_raft_seats_now(&raft->seats)->times[peer->seat.id],
+                                .vacant = sk_raft_seats_now(&raft->seats)->known && !peer->seat.mark,
+                                .voter_sets = peer->seat.votes,
                                 .votes = peer->seat.votes != 0,
                                 .witness = peer->seat.witness || (self && raft->witness),
                                 .absent = peer->seat.absent || (applied && applied->absent) || outvoted};

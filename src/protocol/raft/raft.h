@@ -205,6 +205,7 @@ typedef struct sk_raft_replica {
     enum sk_raft_role role;
     sk_node_id leader;
     const char *why;
+    bool unreadable; // we stepped down because we could not read our log, and nobody has led since
     bool started;
     bool eager;                   // as in the last event
     bool first_choice;            // campaigns early, once
@@ -335,6 +336,8 @@ void sk_raft_set_role(sk_raft_replica *raft, enum sk_raft_role role);
 void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id leader);
 // Handles any message from the current leader: restarts the election timeout from its promise.
 void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms);
+// Leader: a peer needs an entry that we cannot read, and no snapshot can replace it because it is not committed.
+void sk_raft_give_way(sk_raft_replica *raft);
 void sk_raft_election_tick(sk_raft_replica *raft);
 // Our own vote has become durable.
 void sk_raft_election_durable(sk_raft_replica *raft);

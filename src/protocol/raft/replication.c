@@ -196,9 +196,7 @@ void sk_raft_peer_records(sk_raft_replica *raft, const sk_event *event)
         if (peer->fetching != event->records.from || !peer->fetching) continue;
         peer->fetching = 0;
         if (event->records.error && event->records.from > raft->commit) {
-            // No snapshot can replace an uncommitted entry. Give the others time to elect one of them.
-            sk_raft_become_follower(raft, raft->term, 0);
-            raft->election_at = raft->now + 3 * raft->timing.election_max;
+            sk_raft_give_way(raft);
             return;
         }
         if (event->records.error) {

@@ -66,10 +66,14 @@ bool sk_raft_disk_hangs(const sk_raft_replica *raft)
 
 sk_ns sk_raft_disk_given_up_at(const sk_raft_replica *raft)
 {
-    bool others_have_more = raft->commit > raft->log.durable;
-    for (size_t i = 0; raft->witnessed && i < raft->peer_count; i++) // then nothing commits without our disk
-        others_have_more |= raft->peers[i].seat.votes && raft->peers[i].matched > raft->log.durable;
-    return raft->disk_record && others_have_more ? raft->disk_since + disk_timeout(raft) : SK_NEVER;
+    if (!raft->disk_record) return SK_NEVER;
+    bool in_the_way = raft->commit > raft->log.durable;
+    for (const sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
+        if (!peer->seat.votes) continue;
+        in_the_way |= raft->witnessed && peer->matched > raft->log.durable; // nothing commits without our disk
+        in_the_way |= peer->fetching || peer->progress == SK_RAFT_SNAPSHOT; // it is fed from our disk
+    }
+    return in_the_way ? raft->disk_since + disk_timeout(raft) : SK_NEVER;
 }
 
 // ---- Election timeout ----
