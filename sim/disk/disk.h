@@ -127,6 +127,7 @@ bool sim_disk_flip(sim_disk *disk, const char *name, uint64_t offset,
                    uint8_t mask); // mask: the bits to change
 // One bit of the disk reads wrong until the file is reused or the process ends. It replaces an earlier such bit.
 bool sim_disk_rot(sim_disk *disk, const char *name, uint64_t offset);
+void sim_disk_undo_rot(sim_disk *disk);
 bool sim_disk_is_rotten(const sim_disk *disk, const char *name);
 bool sim_disk_zero_sector(sim_disk *disk, const char *name, uint64_t offset); // the 512 bytes around it
 bool sim_disk_garble_sector(sim_disk *disk, const char *name, uint64_t offset);

@@ -88,6 +88,11 @@ bool sim_disk_rot(sim_disk *disk, const char *name, uint64_t offset)
     return true;
 }
 
+void sim_disk_undo_rot(sim_disk *disk)
+{
+    disk->rot_file = 0;
+}
+
 bool sim_disk_is_rotten(const sim_disk *disk, const char *name)
 {
     const sim_file *file = sim_names_find(&disk->names, name);

@@ -4,6 +4,7 @@
 #include "sim/host/process.h"
 #include "sim/invariants/checks.h"
 #include "sim/invariants/merging.h"
+#include "sim/invariants/scrub.h"
 
 // Is everything that `computer` held also held here, and on disk?
 static bool covers(const sim_computer *other, const sim_computer *computer)
@@ -89,4 +90,44 @@ void sim_damage_poll(sim_world *world)
         computer->damaged_boot = 0;
         computer->replaced = false;
     }
+}
+
+// ---- Bits that go bad ----
+
+static bool cannot_read_log(const sim_computer *computer, sk_status status)
+{
+    return status.why && !status.recovering && sim_scrub_has_bad_file(computer);
+}
+
+static bool is_intact_voter(const sim_computer *computer, uint32_t space, sk_peer_status seat)
+{
+    if (!computer->node) return !computer->gone;
+    const sk_protocol *protocol;
+    const sk_replica *replica = sk_node_replica(computer->node, space, &protocol);
+    if (!replica) return true; // it has yet to open the space
+    sk_status status = protocol->status(replica);
+    return seat.seat == sk_node_identity(computer->node)->mark && !seat.absent && status.seated && !status.recovering &&
+           !cannot_read_log(computer, status);
+}
+
+static bool lacks_majority(const sim_world *world, const sk_space_progress *space, uint8_t set)
+{
+    uint32_t voters = 0, intact = 0;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        sk_peer_status seat = space->protocol->peer_status(space->replica, id);
+        if (!(seat.voter_sets & set)) continue;
+        voters++;
+        intact += is_intact_voter(&world->computers[id], space->id, seat);
+    }
+    return voters && intact <= voters / 2;
+}
+
+bool sim_damage_rot_is_fatal(const sim_computer *computer)
+{
+    for (size_t i = 0; i < sk_node_space_count(computer->node); i++) {
+        sk_space_progress space = sk_node_space_progress(computer->node, i);
+        if (!cannot_read_log(computer, space.protocol->status(space.replica))) continue;
+        if (lacks_majority(computer->world, &space, 1) || lacks_majority(computer->world, &space, 2)) return true;
+    }
+    return false;
 }

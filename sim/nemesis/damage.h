@@ -12,5 +12,8 @@ void sim_damage_note(sim_computer *computer);
 void sim_damage_poll(sim_world *world);
 // While members change: would it be the only damaged one, among at least three voters?
 bool sim_damage_is_alone(const sim_world *world, const sim_computer *computer);
+// Has it given up leading because of a bad bit, in a space whose intact voters are no quorum? Bits go bad whatever the
+// state of the other disks, so the entry's only copy may be lost. No cluster recovers from that by itself.
+bool sim_damage_rot_is_fatal(const sim_computer *computer);
 
 #endif

@@ -250,9 +250,15 @@ void sim_nemesis_tend(sim_nemesis *nemesis)
     sim_world *world = nemesis->world;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         sim_computer *computer = &world->computers[id];
-        if (!computer->node || !is_halted(computer)) continue;
-        sim_nemesis_kill(nemesis, computer, false);
-        world->up_at = 0;
+        if (!computer->node) continue;
+        if (is_halted(computer)) {
+            sim_nemesis_kill(nemesis, computer, false);
+            world->up_at = 0;
+        } else if (sim_damage_rot_is_fatal(computer)) {
+            SIM_TRACE(&world->trace, "disk %" PRIu32 ": the bad bit is undone, since no quorum is intact", id);
+            sim_disk_undo_rot(computer->drive);
+            world->up_at = 0;
+        }
     }
 }
 
