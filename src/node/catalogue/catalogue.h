@@ -15,7 +15,7 @@
 //                   +--REFUSED--> gone  | routed from here +-----KEPT------+   +--LEFT--> unheard --HEARD
 //
 //   creating   the prefix still belongs to the default space, where a fence is being ordered. The fence is
-//              refused if keys with that prefix exist
+//              refused if keys with that prefix exist. SEATED chooses its first voters again
 //   fenced     the prefix belongs to the new space, and every node opens a replica
 //   active     it has had a leader; CREATE is answered
 //   dropping   it is being closed, in its log or (mergeable) on each node. Without FORCE it is kept if it
@@ -174,7 +174,7 @@ void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record); /
 // `record` has the name and the new values; `what` is a mask of sk_alter.
 void sk_catalogue_write_alter(sk_buffer *out, const sk_space_record *record, uint32_t what);
 void sk_catalogue_write_drop(sk_buffer *out, sk_slice name, bool force);
-// `step` is "FENCED", "REFUSED", "ACTIVE", "KEPT", "DROPPED", "LEFT" or "HEARD".
+// `step` is "SEATED", "FENCED", "REFUSED", "ACTIVE", "KEPT", "DROPPED", "LEFT" or "HEARD".
 void sk_catalogue_write_step(sk_buffer *out, const char *step, uint32_t id, uint64_t fence_version);
 
 // ---- For catalogue_change.c ----

@@ -161,6 +161,7 @@ static void on_member(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
 static void choose_first_voters(const sk_catalogue *catalogue, sk_space_record *record)
 {
     const sk_member_table *table = &catalogue->members;
+    record->first_count = 0;
     record->first_complete = table->version != 0;
     for (size_t i = 0; !table->version && i < catalogue->seat_count && i < SK_VOTERS_MAX; i++)
         record->first[record->first_count++] =
@@ -397,6 +398,7 @@ static const struct change_step {
     enum sk_outcome_kind outcome; // 0: it goes on
     bool removes, routes;
 } steps[] = {
+    {"SEATED", SK_PHASE_CREATING, SK_PHASE_CREATING, 0, false, false},
     {"FENCED", SK_PHASE_CREATING, SK_PHASE_FENCED, 0, false, true},
     {"REFUSED", SK_PHASE_CREATING, SK_PHASE_CREATING, SK_OUTCOME_REFUSED, true, false},
     {"ACTIVE", SK_PHASE_FENCED, SK_PHASE_ACTIVE, SK_OUTCOME_ACTIVE, false, false},
@@ -418,6 +420,7 @@ static void on_step(sk_catalogue *catalogue, const struct change_step *step, sk_
     sk_space_record *changed = change(catalogue, record);
     changed->phase = step->to;
     changed->forced = false;
+    if (!strcmp(step->verb, "SEATED")) choose_first_voters(catalogue, changed); // no replica is open yet
     if (step->routes) catalogue->routing = catalogue->version;
     if (step->outcome) note_outcome(catalogue, changed, step->outcome);
     if (step->removes) sk_catalogue_remove(catalogue, changed->id);

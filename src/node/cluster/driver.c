@@ -3,7 +3,7 @@
 // The next step follows from the applied state alone. So a new leader continues where the old one stopped, and two
 // leaders do no harm: a step is checked where it is applied, and only counts once.
 //
-//     creating   order FENCE in the default space; then FENCED, or REFUSED
+//     creating   SEATED, if it lacks first seats; order FENCE in the default space; then FENCED, or REFUSED
 //     fenced     once the space has a leader, order LIMIT in it; then ACTIVE
 //     dropping   ordered space: order CLOSE in it; then DROPPED, or KEPT
 //                mergeable: DROPPED if all nodes report no keys, else KEPT
@@ -61,10 +61,24 @@ static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_reco
     return false;
 }
 
-static void drive_creating(sk_cluster *cluster, const sk_space_record *record)
+// A CREATE in a cluster's first moments can be ordered before the seats are recorded. Without them the space would need
+// every founder's vote to begin.
+static bool lacks_seats(const sk_cluster *cluster, const sk_space_record *record)
+{
+    for (size_t i = 0; i < cluster->members->peer_count; i++) {
+        if (cluster->members->peers[i].feature_level == 1) return false; // it does not know the step
+    }
+    return !record->first_complete && record->first_count < cluster->members->count &&
+           cluster->spaces->list[SK_SPACE_SYSTEM]->status.founding;
+}
+
+static void drive_creating(sk_cluster *cluster, const sk_catalogue *catalogue, const sk_space_record *record)
 {
     sk_space *space = cluster->spaces->list[SK_SPACE_DEFAULT];
-    if (space->controls.fence_judged < record->id) {
+    if (lacks_seats(cluster, record)) {
+        if (catalogue->members.version || catalogue->seat_count >= cluster->members->count)
+            step(cluster, "SEATED", record);
+    } else if (space->controls.fence_judged < record->id) {
         sk_buffer what = {0};
         sk_controls_write_fence(&what, record->id, record->fence_version, record->prefix);
         order(cluster, space, &what);
@@ -161,7 +175,7 @@ static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
     const sk_space_record *record = sk_catalogue_under_way(catalogue);
     if (!record) return asked;
     switch (record->phase) {
-    case SK_PHASE_CREATING: drive_creating(cluster, record); return true;
+    case SK_PHASE_CREATING: drive_creating(cluster, catalogue, record); return true;
     case SK_PHASE_FENCED: return drive_fenced(cluster, record) || asked;
     case SK_PHASE_DROPPING: return drive_dropping(cluster, record) || asked;
     case SK_PHASE_ACTIVE:

@@ -94,11 +94,12 @@ sk_forward_frame sk_forward_begin(sk_forwards *forwards, const sk_peer *peer, sk
     sk_node_id from = peer->id;
     sk_forwarding *forward = forwarding(forwards, from);
     SK_ASSERT(forward); // its link is up
-    sk_mark seat = forwards->space->protocol->peer_status(forwards->space->replica, from).seat;
+    sk_peer_status status = forwards->space->protocol->peer_status(forwards->space->replica, from);
+    bool holder = status.seat ? status.seat == peer->mark : !status.vacant;
     sk_reader reader = sk_reader_make(payload);
     uint64_t life = sk_read_varint(&reader);
     if (life != forward->life) begin_life(forward, life);
-    bool seated = (!seat || seat == peer->mark) && life == sk_space_life(forwards->space, from, peer->boot);
+    bool seated = holder && life == sk_space_life(forwards->space, from, peer->boot);
     uint64_t answered = sk_read_varint(&reader);
     // A request that we refused may have been answered through an earlier copy, and will not come again.
     if (!reader.bad && forward->accept && forward->accept <= answered) forward->accept = answered + 1;

@@ -1,0 +1,84 @@
+// Whole nodes while seats are first recorded, or change hands.
+#include "test/support/group.h"
+
+static const sk_catalogue *catalogue_of(group *g, sk_node_id id)
+{
+    return &g->nodes[id].w.node->spaces.cache.known;
+}
+
+// The CREATE is ordered before the catalogue has any seats. Without them the space would need every founder's vote.
+static void a_space_created_at_the_founding_needs_only_a_majority(void **state)
+{
+    group g;
+    connection c;
+    group_prepare(&g, 3);
+    group_open(&g);
+    sk_space_record record = {.name = "r", .protocol = "raft", .phase = SK_PHASE_ACTIVE, .prefix = sk_slice_text("r/")};
+    sk_buffer create = {0};
+    sk_catalogue_write_create(&create, &record);
+    sk_engine *system = sk_engine_of(g.nodes[1].w.node->spaces.list[SK_SPACE_SYSTEM]);
+    sk_engine_submit_encoded(system, NULL, 0, 2, sk_buffer_slice(&create));
+    sk_buffer_deinit(&create);
+    GROUP_UNTIL(&g, group_facts(&g, 1).applied && sk_catalogue_by_name(catalogue_of(&g, 1), sk_slice_text("r")));
+    group_stop(&g, 3);
+    GROUP_UNTIL(&g, !sk_catalogue_under_way(catalogue_of(&g, 1)));
+    group_connect(&g, 1, &c);
+    assert_string_equal(group_ask(&g, 1, &c, "SET r/a 1"), "+OK\r\n");
+    group_disconnect(&g, 1, &c);
+    group_close(&g);
+}
+
+static sk_mark seat_of_3(group *g)
+{
+    const sk_space *space = group_space(g, 1);
+    return space->protocol->peer_status(space->replica, 3).seat;
+}
+
+static enum post lose_appends_to_3(group *g, const letter *l)
+{
+    if (l->to != 3 || l->frame.kind != SK_FRAME_PROTOCOL || l->frame.space != SK_SPACE_DEFAULT) return POST_DELIVER;
+    sk_buffer text = {0};
+    bool append = group_space(g, 1)->protocol->describe(l->frame.payload, &text).topic == SK_MESSAGE_DATA;
+    sk_buffer_deinit(&text);
+    return append ? POST_LOSE : POST_DELIVER;
+}
+
+// A directory with an empty log does not know that it has no seat. If its request were ordered, it would be numbered as
+// one of the previous holder, whose own requests could then be taken for stale or repeated ones.
+static void no_request_is_ordered_for_a_vacant_seat(void **state)
+{
+    group g;
+    connection c;
+    group_prepare(&g, 3);
+    for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].config.seat_timeout = SK_S;
+    sk_identity fresh = g.nodes[3].identity;
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g) == 1);
+    group_run(&g, SK_S);
+    group_stop(&g, 3);
+    sim_disk_close(g.nodes[3].w.disk);
+    sk_prng prng;
+    sk_prng_init(&prng, 33);
+    g.nodes[3].w.disk = sim_disk_open(prng, NULL);
+    assert_int_equal(sk_identity_found(sim_disk_face(g.nodes[3].w.disk), &fresh), 0);
+    g.nodes[3].config.seed++; // for another mark
+    g.post = lose_appends_to_3;
+    group_start(&g, 3);
+    GROUP_UNTIL(&g, !seat_of_3(&g));
+    group_connect(&g, 3, &c);
+    assert_int_equal(group_ask(&g, 3, &c, "INCR n")[0], '-');
+    g.post = NULL;
+    GROUP_UNTIL(&g, seat_of_3(&g));
+    assert_string_equal(group_ask(&g, 3, &c, "INCR n"), ":1\r\n");
+    group_disconnect(&g, 3, &c);
+    group_close(&g);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_space_created_at_the_founding_needs_only_a_majority),
+        cmocka_unit_test(no_request_is_ordered_for_a_vacant_seat),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
