@@ -16,6 +16,7 @@ typedef struct listener {
     message_set passed; // what it must not hear any more
     uint32_t heard_last, publishing;
     uint32_t replies; // still to come
+    bool subscribed;  // a node refuses to subscribe until it knows the users
 } listener;
 
 typedef struct pubsub_state {
@@ -38,7 +39,7 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     pubsub_state *state = call->state;
     listener *own = &state->listeners[call->agent];
     bool healed = call->world->healed;
-    if (call->fresh) {
+    if (call->fresh || !own->subscribed) {
         *own = (listener){.replies = 1};
         sk_buffer_append_text(out, call->agent % 2 ? "SUBSCRIBE m:news\r\n" : "PSUBSCRIBE m:n*\r\n");
         return;
@@ -83,6 +84,7 @@ static bool hear(const sim_role_call *call, const sk_resp_value *value)
         on_message(call, sim_number_of(value->items[value->count - 1].text, state->count));
         return false;
     }
+    own->subscribed |= value->type == SK_RESP_PUSH;
     if (--own->replies) return false;
     if (value->type == SK_RESP_INTEGER) join(&own->past, &state->past[own->publishing]);
     return true;

@@ -215,7 +215,7 @@ static void a_site_resumes_when_all_three_were_moved(void **state)
     cluster *c = site();
     for (sk_node_id id = 1; id <= 3; id++) members_stop(c, id);
     for (sk_node_id id = 1; id <= 3; id++) c->nodes[id].mark = ++c->mark_last;
-    cluster_start_all(c);
+    for (sk_node_id id = 1; id <= 3; id++) cluster_start(c, id, false);
     assert_true(commits(c, cluster_elect(c), SK_S));
     cluster_close(c);
 }

@@ -202,6 +202,7 @@ static sk_node_id cluster_linked(const cluster *c, sk_node_id id, sk_node_id num
 static void cluster_start(cluster *c, sk_node_id id, bool damaged)
 {
     member *m = cluster_node(c, id);
+    assert_false(m->up);
     sk_member members[NODES_MAX];
     for (size_t i = 0; i < c->members; i++) members[i] = (sk_member){.id = (sk_node_id)i + 1};
     sk_setup setup = {.self = m->number,
