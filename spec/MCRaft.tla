@@ -18,8 +18,8 @@ InitFigure8 ==
     /\ held = [s \in Server |-> {}]
     /\ messages = {}
     /\ submits = 0 /\ crashes = 0
-    /\ offices = {[term |-> 1, leader |-> 1, start |-> 0, log |-> <<1>>, commit |-> 0],
-                  [term |-> 2, leader |-> 3, start |-> 0, log |-> <<2>>, commit |-> 0]}
+    /\ offices = {[term |-> 1, leader |-> 1, start |-> 0, log |-> <<1>>, commit |-> 0, announced |-> 0],
+                  [term |-> 2, leader |-> 3, start |-> 0, log |-> <<2>>, commit |-> 0, announced |-> 0]}
     /\ chosen = <<>>
 Course == role[2] = "follower" /\ (role[1] /= "follower" => term[1] = 3) /\ (role[3] /= "follower" => term[3] = 4)
 SpecFigure8 == InitFigure8 /\ [][NextSynced]_vars

@@ -21,14 +21,15 @@ CONSTANTS Server, Nil,
           MaxTerm,    \* elections
           MaxSubmit,  \* client entries
           MaxCrash,   \* crashes
-          Snapshots   \* are there any
+          Snapshots,  \* are there any
+          Announces   \* may a follower commit by itself
 
 VARIABLES term, vote, log, base, commit, role,  \* memory: log is the whole sequence, of which 1..base is the snapshot's
           disk,      \* [term, vote, log, base] that survive
           held,      \* messages that wait for the next Sync
           messages,
           submits, crashes,
-          offices,   \* [term, leader, start, log, commit] of every leader ever: log and commit grow while it leads
+          offices,   \* [term, leader, start, log, commit, announced] of every leader ever: the last three grow while it leads
           chosen     \* history: index -> [term, by] of every entry ever committed, and in which term that was
 
 server == <<term, vote, log, base, commit, role, disk>>
@@ -43,6 +44,8 @@ UpToDate(lastTerm, lastIndex, l) ==
     \/ lastTerm = LastTerm(l) /\ lastIndex >= Len(l)
 Min(a, b) == IF a < b THEN a ELSE b
 Max(a, b) == IF a > b THEN a ELSE b
+
+Office(s) == CHOOSE e \in offices : e.leader = s /\ e.term = term[s] /\ Len(e.log) = Len(log[s])
 
 Init ==
     /\ term = [s \in Server |-> 0]
@@ -75,13 +78,15 @@ AddAll(set, more) == IF more = {} THEN set ELSE LET m == CHOOSE m \in more : TRU
 Hold(s, m) == /\ held' = IF m \in messages THEN held ELSE [held EXCEPT ![s] = Add(@, m)]
               /\ UNCHANGED messages
 
-\* All that is pending becomes durable; what waited for it leaves.
+\* All that is pending becomes durable; what waited for it leaves. A leader announces how far its disk is.
 Sync(s) ==
     /\ ~OnDisk(s) \/ held[s] /= {}
     /\ disk' = [disk EXCEPT ![s] = [term |-> term[s], vote |-> vote[s], log |-> log[s], base |-> base[s]]]
     /\ messages' = AddAll(messages, held[s])
     /\ held' = [held EXCEPT ![s] = {}]
-    /\ UNCHANGED <<term, vote, log, base, commit, role, submits, crashes, offices, chosen>>
+    /\ offices' = IF Announces /\ role[s] = "leader"
+                  THEN (offices \ {Office(s)}) \cup {[Office(s) EXCEPT !.announced = Len(log[s])]} ELSE offices
+    /\ UNCHANGED <<term, vote, log, base, commit, role, submits, crashes, chosen>>
 
 Crash(s) ==
     /\ crashes < MaxCrash
@@ -131,7 +136,7 @@ BecomeLeader(s) ==
     /\ role' = [role EXCEPT ![s] = "leader"]
     /\ log' = [log EXCEPT ![s] = Append(@, term[s])]
     /\ offices' = offices \cup {[term |-> term[s], leader |-> s, start |-> Len(log[s]), log |-> Append(log[s], term[s]),
-                                 commit |-> commit[s]]}
+                                 commit |-> commit[s], announced |-> 0]}
     /\ UNCHANGED <<term, vote, base, commit, disk, held, messages, submits, crashes, chosen>>
 
 \* Any message of a newer term.
@@ -149,8 +154,6 @@ StepDown(s) ==
 
 ---------------------------------------------------------------------------
 (* Replication *)
-
-Office(s) == CHOOSE e \in offices : e.leader = s /\ e.term = term[s] /\ Len(e.log) = Len(log[s])
 
 Submit(s) ==
     /\ role[s] = "leader"
@@ -197,6 +200,16 @@ Advance(s, i) ==
                     IF j <= Len(chosen) THEN chosen[j] ELSE [term |-> log[s][j], by |-> term[s]]]
     /\ UNCHANGED <<term, vote, log, base, role, disk, held, messages, submits, crashes>>
 
+\* An entry of this term on the disks of the leader and a follower is committed if they are a quorum, whether the leader knows or not.
+FollowerCommit(s, e, i) ==
+    /\ role[s] = "follower" /\ e.term = term[s] /\ {s, e.leader} \in Quorum
+    /\ i \in (commit[s] + 1)..e.announced
+    /\ LET own == disk[s].log IN i <= Len(own) /\ own[i] = term[s]
+    /\ commit' = [commit EXCEPT ![s] = i]
+    /\ chosen' = [j \in 1..Max(i, Len(chosen)) |->
+                    IF j <= Len(chosen) THEN chosen[j] ELSE [term |-> log[s][j], by |-> term[s]]]
+    /\ UNCHANGED <<term, vote, log, base, role, disk, held, messages, submits, crashes, offices>>
+
 ---------------------------------------------------------------------------
 (* Snapshots *)
 
@@ -241,6 +254,7 @@ Act(s) ==
     \/ \E m \in messages : Grant(s, m)
     \/ \E e \in offices : \/ \E p \in 0..Len(log[s]), n \in 0..1, c \in 0..e.commit : HandleAppend(s, e, p, n, c)
                           \/ \E i \in 1..e.commit : HandleSnapshot(s, e, i)
+                          \/ \E i \in 1..Len(log[s]) : FollowerCommit(s, e, i)
 
 \* StepDown only takes away what a leader may do, and everything else is possible to a leader as it is to a follower: left out here.
 Next == \E s \in Server : Act(s)
@@ -272,6 +286,11 @@ StateMachineSafety ==
 DurableBeforeAck ==
     \A i \in 1..Len(chosen) :
         {s \in Server : Len(disk[s].log) >= i /\ disk[s].log[i] = chosen[i].term} \in Quorum
+
+\* While a quorum is still in its term, a leader's read index covers all that any server has committed.
+ReadIndex(e) == Max(Max(e.commit, e.start + 1), e.announced)
+ReadsSeeAnswers ==
+    \A s \in Server : role[s] = "leader" /\ {f \in Server : term[f] = term[s]} \in Quorum => ReadIndex(Office(s)) >= Len(chosen)
 
 TypeOK ==
     /\ \A s \in Server : disk[s].term <= term[s] /\ base[s] <= commit[s] /\ disk[s].base = base[s]

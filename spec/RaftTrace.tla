@@ -47,7 +47,7 @@ Act1(s) ==
     \/ Compact(s, Target.base)
     \/ \E t \in {m.term : m \in messages} : Learn(s, t)
     \/ \E m \in messages : Grant(s, m)
-    \/ \E e \in offices : Append1(s, e) \/ HandleSnapshot(s, e, Target.base)
+    \/ \E e \in offices : Append1(s, e) \/ HandleSnapshot(s, e, Target.base) \/ FollowerCommit(s, e, Target.commit)
 
 \* No detours: terms, commits and entries beyond the line's are not undone within a turn.
 Onward(s) ==

@@ -147,6 +147,7 @@ typedef struct sk_event {
             sk_slice command;
             uint64_t seed; // random seed and RESP version, for a mergeable replica's machine
             uint8_t resp;
+            sk_node_id origin; // the node that answers the client once it has applied this; 0: none. Only a hint
         } submit;
         struct {
             uint64_t request;

@@ -49,8 +49,9 @@ typedef struct search {
     bool damaged[NODES_MAX + 1];   // lost records and has not been refilled
     bool paused[NODES_MAX + 1];    // its process does nothing at all
     uint64_t answered;             // the greatest position of a write that was
-    uint64_t read_floor[ENDS_MAX]; // by request: `answered` as the read was asked
+    uint64_t read_floor[ENDS_MAX]; // by request: what any node had applied when the read was asked
     uint64_t losses, refills;
+    bool ahead;    // a follower has committed before its leader
     bool changing; // the members change
     bool fixed;    // or could, but this schedule keeps the founders and damages disks instead
 } search;
@@ -70,6 +71,8 @@ static void judge(search *s)
         s->damaged[id] = false;
         s->refills++;
     }
+    sk_node_id leader = cluster_leader(c);
+    s->ahead |= leader && raft_of(c, leader)->announced && c->chosen_max > raft_of(c, leader)->commit;
     for (uint64_t r = 1; r <= c->next_request; r++) {
         const request_end *end = &c->ends[r];
         if (end->kind == END_APPLIED && end->position > s->answered) s->answered = end->position;
@@ -171,13 +174,14 @@ static void start_process(search *s, sk_node_id id)
 static void ask(search *s, sk_node_id id)
 {
     if (s->c->next_request + 1 >= ENDS_MAX) return;
-    s->read_floor[s->c->next_request + 1] = s->answered;
+    s->read_floor[s->c->next_request + 1] = s->c->chosen_max;
     cluster_read(s->c, id);
 }
 
 static void submit(search *s, sk_node_id id)
 {
-    if (runs(s, id) && s->c->next_request + 1 < ENDS_MAX) cluster_submit(s->c, id, "w");
+    sk_node_id origin = (sk_node_id)(1 + s->c->steps % s->c->count);
+    if (runs(s, id) && s->c->next_request + 1 < ENDS_MAX) cluster_submit_for(s->c, id, origin, "w");
 }
 
 static void stand(search *s, sk_node_id id)
@@ -518,12 +522,13 @@ static void come_back(search *s)
 // What the schedules have come to: a search that never gets there shows nothing.
 typedef struct tally {
     uint64_t seed; // of the schedule under way
-    uint64_t schedules, writes, reads, terms, damaged, refilled, installed;
+    uint64_t schedules, writes, reads, terms, damaged, refilled, installed, ahead;
 } tally;
 
 static void count(const search *s, tally *all)
 {
     all->schedules++;
+    all->ahead += s->ahead;
     all->damaged += s->losses;
     all->refilled += s->refills;
     for (uint64_t r = 1; r <= s->c->next_request; r++) {
@@ -655,6 +660,7 @@ static void search_from(uint64_t start, uint64_t schedules)
            (unsigned long long)all->terms, (unsigned long long)all->damaged, (unsigned long long)all->refilled,
            (unsigned long long)all->installed);
     assert_true(all->writes && all->reads && all->terms > all->schedules && all->refilled && all->installed);
+    assert_true(all->ahead);
 }
 
 static void no_schedule_breaks_raft(void **state)

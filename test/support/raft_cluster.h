@@ -665,12 +665,18 @@ static void cluster_transfer(cluster *c, sk_node_id id, sk_node_id number)
     cluster_snapshot_sent(c, id, number, sent, ok);
 }
 
-static uint64_t cluster_submit(cluster *c, sk_node_id id, const char *text)
+static uint64_t cluster_submit_for(cluster *c, sk_node_id id, sk_node_id origin, const char *text)
 {
     uint64_t request = ++c->next_request;
     cluster_step(c, id,
-                 (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = request, .command = sk_slice_text(text)}});
+                 (sk_event){.kind = SK_EVENT_SUBMIT,
+                            .submit = {.request = request, .command = sk_slice_text(text), .origin = origin}});
     return request;
+}
+
+static uint64_t cluster_submit(cluster *c, sk_node_id id, const char *text)
+{
+    return cluster_submit_for(c, id, 0, text);
 }
 
 static uint64_t cluster_read(cluster *c, sk_node_id id)

@@ -32,7 +32,8 @@ static void trace_message(FILE *out, sk_slice bytes)
         fprintf(out, "malformed");
         return;
     }
-    static const char *const flags[] = {"granted", "rejected", "recovering", "refill", "everybody"};
+    bool read = m.kind == SK_RAFT_READ || m.kind == SK_RAFT_READ_ANSWER;
+    const char *const flags[] = {"granted", "rejected", "recovering", "refill", read ? "announced" : "everybody"};
     fprintf(out, "%s", sk_raft_kind_name(m.kind));
     for (int i = 0; i < 5; i++) {
         if (m.flags >> i & 1) fprintf(out, " %s", flags[i]);

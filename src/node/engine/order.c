@@ -155,7 +155,10 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
     sk_slice entry = make_entry(engine, envelope);
     uint64_t request = sk_submit_id(envelope);
     engine->refused = 0;
-    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = request, .command = entry}});
+    // Changes to the cluster gain nothing from being applied at their origin before the leader.
+    sk_node_id origin = engine->space.id == SK_SPACE_SYSTEM ? 0 : envelope->origin;
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT,
+                                      .submit = {.request = request, .command = entry, .origin = origin}});
     if (engine->refused != request) return true;
     engine->space.clock.proposed_ms = proposed_ms; // that time never reached the log
     return false;

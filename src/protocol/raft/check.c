@@ -63,6 +63,7 @@ void sk_raft_check(const sk_raft_replica *raft, bool whole)
     const sk_raft_log *log = &raft->log;
     SK_ASSERT(log->base.index <= raft->applied && raft->applied <= raft->commit && raft->commit <= log->last); // I2
     SK_ASSERT(raft->verified <= log->last);
+    SK_ASSERT(raft->leader || !raft->announced);
     SK_ASSERT(sk_raft_log_last_term(log) <= raft->term); // I3, with L2
     SK_ASSERT(raft->record_durable <= raft->record_last && raft->state_record <= raft->record_last);
     SK_ASSERT(raft->base_shown <= log->base.index);
@@ -70,6 +71,7 @@ void sk_raft_check(const sk_raft_replica *raft, bool whole)
         SK_ASSERT(raft->leader == raft->self && raft->vote == raft->self);
         SK_ASSERT(raft->record_durable >= raft->state_record || sk_raft_chartering(raft)); // I1
         SK_ASSERT(raft->term_start > log->floor.index ? sk_raft_log_term(log, raft->term_start) == raft->term : true);
+        SK_ASSERT(raft->announced <= log->durable);
         check_peers(raft);
     } else {
         SK_ASSERT(raft->leader != raft->self);
@@ -123,6 +125,7 @@ static uint64_t mix_peer(uint64_t hash, const sk_raft_replica *raft, const sk_ra
                               peer->matched,
                               peer->next,
                               peer->received,
+                              peer->awaited,
                               peer->inflight.count,
                               peer->inflight_bytes,
                               peer->probing,
@@ -154,6 +157,7 @@ uint64_t sk_raft_fingerprint(const sk_raft_replica *raft)
                               raft->commit,
                               raft->applied,
                               raft->verified,
+                              raft->announced,
                               raft->apply_fetching,
                               raft->ask,
                               raft->round,

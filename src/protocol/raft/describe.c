@@ -24,6 +24,7 @@ static void write_fields(const sk_raft_message *message, sk_buffer *out)
     case SK_RAFT_HEARTBEAT_ANSWER: sk_buffer_printf(out, " round %" PRIu64, message->round); break;
     case SK_RAFT_READ:
     case SK_RAFT_READ_ANSWER: sk_buffer_printf(out, " ask %" PRIu64, message->request); break;
+    case SK_RAFT_DURABLE: sk_buffer_printf(out, " up to %" PRIu64, message->match); break;
     default: break;
     }
     if (message->kind == SK_RAFT_READ_ANSWER) sk_buffer_printf(out, " at %" PRIu64, message->read_index);
@@ -42,6 +43,7 @@ static enum sk_message_topic topic_of(enum sk_raft_kind kind)
 {
     switch (kind) {
     case SK_RAFT_APPEND:
+    case SK_RAFT_DURABLE:
     case SK_RAFT_APPEND_ANSWER: return SK_MESSAGE_DATA;
     case SK_RAFT_HEARTBEAT:
     case SK_RAFT_HEARTBEAT_ANSWER: return SK_MESSAGE_HEARTBEAT;

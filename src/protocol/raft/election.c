@@ -52,6 +52,7 @@ void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id le
         raft->sticky_until = raft->message_due = 0;
         raft->suspect_at = SK_NEVER;
         raft->suspected = false;
+        raft->announced = 0;
         sk_raft_reads_abandon(raft);
     }
     if (led) {
@@ -121,7 +122,7 @@ static void become_leader(sk_raft_replica *raft)
         peer->retries = 0;
         peer->answered = raft->now;
         peer->lease_from = 0;
-        peer->goal = peer->told = peer->asked = peer->heartbeat_due = 0;
+        peer->goal = peer->awaited = peer->told = peer->asked = peer->heartbeat_due = 0;
         peer->took = SK_NEVER;
         peer->outvoted = false;
         sk_raft_peer_restart(raft, peer, raft->log.last + 1);
@@ -186,6 +187,7 @@ static void precampaign(sk_raft_replica *raft)
     raft->sticky_until = raft->message_due = 0;
     raft->suspect_at = SK_NEVER;
     raft->suspected = false;
+    raft->announced = 0;
     sk_raft_reads_abandon(raft);
     raft->attempt++;
     forget_grants(raft);

@@ -21,6 +21,7 @@ static const uint32_t fields_of[SK_RAFT_KIND_END] = {
     [SK_RAFT_READ_ANSWER] = BIT(term) | BIT(boot) | BIT(request) | BIT(read_index),
     [SK_RAFT_SUSPECT] = BIT(term),
     [SK_RAFT_TIMEOUT_NOW] = BIT(term) | BIT(commit),
+    [SK_RAFT_DURABLE] = BIT(term) | BIT(boot) | BIT(match),
 };
 
 _Static_assert(SK_RAFT_FIELD_COUNT <= 32, "fields_of holds a bit a field");

@@ -27,7 +27,7 @@
     X(boot)                /* the follower's life: its own in answers, whom the leader means in heartbeats */ \
     X(recovered)           /* last index that the follower's life began with */                               \
     X(received)            /* the follower's log equals the leader's up to here, in memory */                 \
-    X(match)               /* ... and on disk (the answer waited for it) */                                   \
+    X(match)               /* ... and on disk (the answer waited for it); DURABLE: the leader's */            \
     X(conflict_index)      /* first index of the conflicting term, or one past the follower's last */         \
     X(conflict_term)       /* 0: the follower has no entry there */                                           \
     X(request)             /* numbers the read requests of one life */                                        \
@@ -48,7 +48,8 @@ enum sk_raft_field {
     X(PREVOTE_ANSWER)    \
     X(VOTE)              \
     X(VOTE_ANSWER)       \
-    X(APPEND) X(APPEND_ANSWER) X(HEARTBEAT) X(HEARTBEAT_ANSWER) X(READ) X(READ_ANSWER) X(SUSPECT) X(TIMEOUT_NOW)
+    X(APPEND)            \
+    X(APPEND_ANSWER) X(HEARTBEAT) X(HEARTBEAT_ANSWER) X(READ) X(READ_ANSWER) X(SUSPECT) X(TIMEOUT_NOW) X(DURABLE)
 
 enum sk_raft_kind {
     SK_RAFT_KIND_NONE,
@@ -69,6 +70,8 @@ enum sk_raft_flag {
     SK_RAFT_EAGER = 64,    // an answer: tell me of each commit at once, not with the next append or heartbeat
     SK_RAFT_WITNESS = 128, // the fields for a witness follow; in an answer: the sender is one
     SK_RAFT_HANDED_OVER = SK_RAFT_REFILL, // in a VOTE: the previous term's leader has stepped down for the candidate
+    // In a READ_ANSWER: the index is announced, and may not be committed. In a READ: the sender understands that.
+    SK_RAFT_ANNOUNCED = SK_RAFT_EVERYBODY,
 };
 
 // Greater numbers are invalid, and could overflow sums.

@@ -124,7 +124,7 @@ static void close_replica(sk_replica *replica)
 
 // ---- Events ----
 
-static void on_submit(sk_raft_replica *raft, uint64_t request, sk_slice command)
+static void on_submit(sk_raft_replica *raft, uint64_t request, sk_slice command, sk_node_id origin)
 {
     SK_ASSERT(request != 0);
     if (raft->role != SK_RAFT_LEADER || sk_raft_chartering(raft) || raft->transfer.draining) {
@@ -138,6 +138,8 @@ static void on_submit(sk_raft_replica *raft, uint64_t request, sk_slice command)
     }
     raft->submits_pending++;
     sk_raft_append(raft, request, command);
+    sk_raft_peer *waiting = origin == raft->self ? NULL : sk_raft_peer_find(raft, origin);
+    if (waiting) waiting->awaited = raft->log.last;
 }
 
 static void on_read(sk_raft_replica *raft, uint64_t request)
@@ -187,6 +189,8 @@ static void on_durable(sk_raft_replica *raft, uint64_t number)
     sk_raft_recovery_durable(raft);
     sk_raft_election_durable(raft);
     if (raft->role == SK_RAFT_LEADER) sk_raft_commit_advance(raft);
+    if (raft->role == SK_RAFT_LEADER) sk_raft_announce(raft);
+    if (raft->role == SK_RAFT_FOLLOWER) sk_raft_commit_announced(raft);
 }
 
 // Stops voting, acknowledging and leading for good. Called when the log cannot be read back.
@@ -274,6 +278,7 @@ static void dispatch(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
     case SK_RAFT_READ_ANSWER: sk_raft_on_read_answer(raft, from, message); break;
     case SK_RAFT_SUSPECT: sk_raft_on_suspect(raft, from, message); break;
     case SK_RAFT_TIMEOUT_NOW: sk_raft_on_timeout_now(raft, message); break;
+    case SK_RAFT_DURABLE: sk_raft_on_durable(raft, from, message); break;
     case SK_RAFT_KIND_NONE:
     case SK_RAFT_KIND_END: SK_UNREACHABLE();
     }
@@ -331,7 +336,7 @@ static void on_event(sk_raft_replica *raft, const sk_event *event)
     case SK_EVENT_TICK: on_tick(raft); break;
     case SK_EVENT_LINK: on_link(raft, event); break;
     case SK_EVENT_RECEIVE: on_receive(raft, event->receive.from, event->receive.message, event->receive.arrived); break;
-    case SK_EVENT_SUBMIT: on_submit(raft, event->submit.request, event->submit.command); break;
+    case SK_EVENT_SUBMIT: on_submit(raft, event->submit.request, event->submit.command, event->submit.origin); break;
     case SK_EVENT_READ: on_read(raft, event->read.request); break;
     case SK_EVENT_MEMBERS:
         sk_raft_members_wanted(raft, &event->members);

@@ -4,6 +4,7 @@
 //   term        what protocol.h calls the epoch
 //   state       the persisted term, vote and recovering flag
 //   verified    the index up to which our log, in memory, is known to match the current leader's
+//   announced   the index up to which this term's leader has told a follower that its disk has the log (announce.c)
 //   round       one heartbeat to all followers; round numbers rise within a term
 //   promise     each message of a leader says when the next is due; the election timeout runs from then
 //   timeout     the election timeout adapts to measurements, within [election_min, election_max] (timeouts.c)
@@ -27,7 +28,8 @@
 //   I2   base <= applied <= commit <= last; verified <= last
 //   I3   terms never decrease along the log, and none is above the current term
 //   I4   a leader commits only an entry of its own term that is durable on a majority, not counting recovering replicas
-//        (paper 5.4.2); a follower commits only what it has verified and its leader has committed
+//        (paper 5.4.2); a follower commits only what it has verified, and its leader has committed or
+//        announced. An announced entry must be on its own disk too
 //   I5   committed entries are never truncated
 //   I6   matched < next <= last + 1 for every peer of a leader; matched never falls within a term and life
 //   I7   entries that are not durable, or that a request waits for, are in memory
@@ -142,6 +144,7 @@ typedef struct sk_raft_peer {
     uint64_t heal_index;   // an entry appended after it said that it is recovering; 0: none yet
     bool eager;            // its last answer had SK_RAFT_EAGER
     uint64_t commit_told;  // as of the last heartbeat sent for that reason
+    uint64_t awaited;      // the last entry that its clients wait for, until our disk has it; 0: none
     uint64_t goal;         // our last index at `goal_at`, which it has yet to reach; 0: none
     sk_ns goal_at;
     sk_ns took;          // to reach the previous goal; SK_NEVER: it has reached none
@@ -217,6 +220,7 @@ typedef struct sk_raft_replica {
     uint64_t commit;
     uint64_t applied;
     uint64_t verified;
+    uint64_t announced;   // leader: to any follower; follower: to us
     uint64_t recovered;   // last index this life began with
     uint64_t base_shown;  // status.first - 1: entries up to here may leave the disk
     uint64_t base_record; // log.base may be shown once this record is durable
@@ -498,6 +502,15 @@ void sk_raft_apply(sk_raft_replica *raft);
 void sk_raft_apply_records(sk_raft_replica *raft, const sk_event *event);
 // Refuses all uncommitted submits: their outcome is unknown.
 void sk_raft_submits_abandon(sk_raft_replica *raft);
+
+// ---- announce.c ----
+
+// Leader: whether our disk and this follower's are enough to commit, so that it may do so by itself.
+bool sk_raft_may_announce(sk_raft_replica *raft, const sk_raft_peer *to);
+void sk_raft_announce(sk_raft_replica *raft);         // leader: our disk has more entries
+void sk_raft_commit_announced(sk_raft_replica *raft); // follower: likewise
+void sk_raft_announcement_learn(sk_raft_replica *raft, uint64_t index);
+void sk_raft_on_durable(sk_raft_replica *raft, const sk_raft_peer *from, const sk_raft_message *message);
 
 // ---- read.c ----
 

@@ -5,6 +5,8 @@
 //             lease (lease.c) no round is needed
 //   follower  asks the leader for that index, once per turn, under a fresh request number. An answer serves the
 //             reads of that request and of earlier ones
+//
+// A follower may have answered writes that the leader has only announced (announce.c), so the index covers those (R35).
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 
@@ -46,7 +48,7 @@ void sk_raft_reads_begin_round(sk_raft_replica *raft)
         sk_raft_read *read = read_at(raft, i - 1);
         if (read->round) break;
         read->round = raft->round;
-        read->index = index;
+        read->index = sk_raft_later(index, raft->announced);
     }
 }
 
@@ -112,9 +114,12 @@ void sk_raft_on_read(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
     // The request shows that the follower was still in this term after the read arrived, so it counts as an answer to a
     // round. That holds only if we know this life of it and it is not recovering.
     bool counts = message->boot == from->boot && !from->recovering && !(message->flags & SK_RAFT_UNSAVED);
+    // An index that is not committed yet can only go out as an announcement.
+    bool ahead = raft->announced > raft->commit;
+    if (ahead) counts = counts && (message->flags & SK_RAFT_ANNOUNCED) && sk_raft_may_announce(raft, from);
     if (counts && raft->commit >= raft->term_start && sk_raft_suffices_with(raft, from)) {
-        read.index = raft->commit;
-        answer_read(raft, &read, 0);
+        read.index = ahead ? raft->announced : raft->commit;
+        answer_read(raft, &read, ahead ? SK_RAFT_ANNOUNCED : 0);
         sk_raft_active(raft); // it may be waiting for entries: speed up heartbeats
         return;
     }
@@ -142,6 +147,10 @@ static void drop_last(sk_raft_replica *raft)
 
 void sk_raft_reads_abandon(sk_raft_replica *raft)
 {
+    // The next leader's log may never reach an index that was only announced.
+    for (size_t i = 0; i < raft->reads_answered; i++) {
+        if (read_at(raft, i)->index > raft->commit) raft->reads_answered = i;
+    }
     while (raft->reads.count > raft->reads_answered) drop_last(raft);
 }
 
@@ -188,7 +197,8 @@ void sk_raft_reads_tick(sk_raft_replica *raft)
         if (!read->round || retry) read->round = raft->ask;
     }
     raft->ask_retry_at = raft->now + 2 * raft->timing.heartbeat_active;
-    sk_raft_message ask = {.kind = SK_RAFT_READ, .term = raft->term, .boot = raft->boot, .request = raft->ask};
+    sk_raft_message ask = {
+        .kind = SK_RAFT_READ, .flags = SK_RAFT_ANNOUNCED, .term = raft->term, .boot = raft->boot, .request = raft->ask};
     sk_raft_send_unsaved(raft, raft->leader, &ask);
     sk_raft_await_leader(raft);
 }
@@ -223,7 +233,7 @@ void sk_raft_on_read_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
         read->answered = true;
         raft->reads_answered++;
     }
-    sk_raft_commit_learn(raft,
-                         message->read_index); // the leader has committed it: no need to wait for its next message
+    if (message->flags & SK_RAFT_ANNOUNCED) sk_raft_announcement_learn(raft, message->read_index);
+    else sk_raft_commit_learn(raft, message->read_index); // no need to wait for the leader's next message
     sk_raft_reads_settle(raft);
 }
