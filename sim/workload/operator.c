@@ -25,10 +25,9 @@ static uint64_t some_protocol(sk_prng *prng)
 sim_operation sim_workload_operator(const sim_workload_draw *draw)
 {
     uint64_t lot = sk_prng_below(draw->prng, 100);
-    sim_operation change = {.kind = SIM_OPERATION_OPERATE,
-                            .key = draw->keys->spaces,
-                            .cell = (uint32_t)sk_prng_below(draw->prng, SIM_CHURN_PREFIXES),
-                            .expect = some_protocol(draw->prng)};
+    sim_operation change = {.kind = SIM_OPERATION_OPERATE, .key = draw->keys->spaces};
+    change.expect = some_protocol(draw->prng);
+    change.cell = (uint32_t)sk_prng_below(draw->prng, SIM_CHURN_PREFIXES);
     if (lot < 20) return change;
     if (lot < 40) {
         bool force = draw->swarm->operator_forces && sk_prng_chance(draw->prng, 1, 3);

@@ -160,7 +160,8 @@ typedef struct sk_event {
             sk_slice command;
             uint64_t seed; // random seed and RESP version, for a leaderless replica's machine
             uint8_t resp;
-            sk_ns deadline; // leaderless: nobody waits for the answer after this
+            sk_ns deadline;    // leaderless: nobody waits for the answer after this
+            sk_node_id origin; // the node that answers the client once it has applied this; 0: none. Only a hint
         } submit;
         struct {
             uint64_t request;
@@ -312,7 +313,7 @@ typedef struct sk_status {
     bool remote;     // this node has no usable copy, so the leader runs its reads and sends all replies
     bool may_lose;   // a failover can lose acknowledged writes
     uint32_t copies; // that are in sync
-    const char *why; // a reason for HALTED or recovering, static text; NULL otherwise
+    const char *why; // why it is HALTED, recovering or unable to lead, static text; NULL otherwise
 } sk_status;
 
 typedef struct sk_peer_status {
@@ -322,15 +323,17 @@ typedef struct sk_peer_status {
     sk_ns round_trip; // 0: not measured
     sk_ns heard;      // when it was last heard of; 0: never
     bool linked;
-    uint64_t boot;   // its life, as last heard of (leader only); 0: not known
-    bool recovering; // it has lost records and is not counted (leader only)
-    sk_mark seat;    // the holder of its seat, by our log; 0: none, or the protocol has no seats
-    uint32_t times;  // how many directories held the seat before
-    bool votes;      // by our log; also set for ourselves
-    bool witness;    // likewise
-    bool remote;     // it holds no copy of the space; also set for ourselves
-    bool absent;     // writes commit without it, on the word of a witness or by the tie-break
-    bool has_ours;   // mergeable: nothing that we hold would be lost to it if we left
+    uint64_t boot;      // its life, as last heard of (leader only); 0: not known
+    bool recovering;    // it has lost records and is not counted (leader only)
+    sk_mark seat;       // the holder of its seat, by our log; 0: none, or the protocol has no seats
+    uint32_t times;     // how many directories held the seat before
+    bool vacant;        // our log has seats, and gives its seat to no directory
+    uint8_t voter_sets; // a bit for each set of voters that it is in; a quorum is a majority of every set
+    bool votes;         // by our log; also set for ourselves
+    bool witness;       // likewise
+    bool absent;        // writes commit without it, on the word of a witness or by the tie-break
+    bool has_ours;      // mergeable: nothing that we hold would be lost to it if we left
+    bool remote;        // it holds no copy of the space; also set for ourselves
 } sk_peer_status;
 
 typedef struct sk_limits {
