@@ -63,6 +63,16 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
         memset(swarm->weights, 0, sizeof swarm->weights);
         swarm->weights[SIM_WORKLOADS_APPEND] = 24;
     }
+    // what this protocol must get right: a replaced primary that lives on
+    if (swarm->preset.failure == SIM_FAILURE_SHORT) {
+        swarm->fault[SIM_FAULT_NET_LEADER] |= sk_prng_chance(&prng, 1, 2);
+        swarm->fault[SIM_FAULT_NET_BRIDGE] |= sk_prng_chance(&prng, 1, 3);
+        swarm->fault[SIM_FAULT_OPERATOR_REPLACE] |= sk_prng_chance(&prng, 1, 4);
+        swarm->timing.election_max = 2 * swarm->timing.election_min;
+        swarm->timing.heartbeat_idle = 200 * SK_MS;
+        swarm->fault_hold *= 2;
+        swarm->think_mean *= 2;
+    }
     if (alters) draw_alters(swarm, &prng, usable, most);
     if (alters && !given->workload) swarm->weights[SIM_WORKLOADS_SPACE] = 1;
 }

@@ -229,7 +229,7 @@ static void look_at(sim_checks *checks, const sim_computer *computer, size_t ind
             checks->leader_epoch = status.epoch;
         }
     }
-    if (facts.protocol->primary_backup) { // its log may lose a committed tail
+    if (checks->world->copies && facts.id == checks->world->swarm.data_space) { // its log may lose a committed tail
         sim_copies_look(checks->world->copies, computer, index);
         return;
     }
@@ -305,7 +305,8 @@ void sim_checks_damaged(sim_checks *checks, sk_node_id id)
 // A log that lost its end looks like one that never had it. Only the leader knows better, so the leader is asked.
 static bool counted_in(const sim_checks *checks, const sim_computer *computer, const sk_space_facts *facts)
 {
-    if (sk_protocol_find(facts->protocol)->primary_backup) return sim_copies_counted(checks->world, computer);
+    if (sk_protocol_find(facts->protocol)->primary_backup)
+        return sim_copies_counted(checks->world, computer, facts->id);
     const sk_status *status = &facts->status;
     const space_memory *memory = &checks->spaces[facts->id];
     const sim_computer *leader = &checks->world->computers[status->leader];

@@ -42,9 +42,9 @@ void sim_copies_close(sim_copies *copies)
     sk_free(copies);
 }
 
-static const sk_space *space_of(const sim_computer *computer)
+static const sk_space *space_of(const sim_computer *computer, uint32_t id)
 {
-    return computer->node ? sk_spaces_find(&computer->node->spaces, computer->world->swarm.data_space) : NULL;
+    return computer->node ? sk_spaces_find(&computer->node->spaces, id) : NULL;
 }
 
 // ---- During the run ----
@@ -99,7 +99,7 @@ static void look_at_primary(sim_copies *copies, const sim_computer *computer, co
     check_disks(copies, computer, status);
     if (status->epoch > copies->newest) copies->newest = status->epoch;
     for (sk_node_id id = 1; id <= copies->world->computer_count; id++) {
-        const sk_space *other = space_of(&copies->world->computers[id]);
+        const sk_space *other = space_of(&copies->world->computers[id], copies->world->swarm.data_space);
         copies->overlapped |= other && sk_space_leads(other) && other->status.epoch < copies->newest;
     }
 }
@@ -140,11 +140,13 @@ void sim_copies_look(sim_copies *copies, const sim_computer *computer, size_t in
     copies->nodes[id].applied = space->applied;
 }
 
-bool sim_copies_counted(const sim_world *world, const sim_computer *computer)
+bool sim_copies_counted(const sim_world *world, const sim_computer *computer, uint32_t id)
 {
-    const sk_space *space = space_of(computer),
-                   *primary = space ? space_of(&world->computers[space->status.leader]) : NULL;
-    if (!primary || !sk_space_leads(primary) || primary->applied_epoch + 1 != world->copies->reigns.count) return false;
+    const sk_space *space = space_of(computer, id);
+    const sk_space *primary = space ? space_of(&world->computers[space->status.leader], id) : NULL;
+    if (!primary || !sk_space_leads(primary) || primary->applied_epoch != primary->status.epoch) return false;
+    if (world->copies && id == world->swarm.data_space && primary->applied_epoch + 1 != world->copies->reigns.count)
+        return false;
     if (!space->status.seated || space->status.recovering || primary->status.why) return false;
     sk_peer_status peer = primary->protocol->peer_status(primary->replica, computer->id);
     if (space == primary || peer.remote) return space->status.remote == peer.remote;
@@ -160,7 +162,8 @@ bool sim_copies_can_spare(const sim_world *world, const sim_computer *computer, 
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *other = &world->computers[id];
         if (other == computer || !(asked->holders >> id & 1)) continue;
-        if (other->damaged_boot || (!noticed && !sim_copies_counted(world, other))) return false;
+        if (other->damaged_boot || (!noticed && !sim_copies_counted(world, other, world->swarm.data_space)))
+            return false;
     }
     return true;
 }

@@ -15,7 +15,7 @@ sim_copies *sim_copies_open(sim_world *world);
 void sim_copies_close(sim_copies *copies);                                            // NULL is allowed
 void sim_copies_look(sim_copies *copies, const sim_computer *computer, size_t index); // after each turn
 // It holds no copy, or one that its primary counts and that has everything.
-bool sim_copies_counted(const sim_world *world, const sim_computer *computer);
+bool sim_copies_counted(const sim_world *world, const sim_computer *computer, uint32_t space);
 // Would the space survive the loss of this disk without an operator? `noticed`: the node will know of it.
 bool sim_copies_can_spare(const sim_world *world, const sim_computer *computer, bool noticed);
 // The options allowed a departure from linearizability, and the run had one. Then sim_copies_judge applies.

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "sim/host/process.h"
 #include "sim/invariants/checks.h"
+#include "sim/invariants/copies.h"
 #include "sim/invariants/scrub.h"
 #include "sim/nemesis/damage.h"
 #include "store/wal_format.h"
@@ -151,6 +152,10 @@ static bool damage_files(sim_nemesis *nemesis, enum sim_fault fault, sim_compute
 static bool rot(sim_nemesis *nemesis, sim_computer *computer)
 {
     if (!computer->node || sim_scrub_has_bad_file(computer)) return false;
+    // Entries that are not applied yet cannot be rewritten from memory.
+    const sim_world *world = nemesis->world;
+    if (!sim_copies_can_spare(world, computer, false) && !sim_copies_counted(world, computer, world->swarm.data_space))
+        return false;
     char name[SK_DISK_NAME_MAX];
     size_t count = 0;
     while (sim_scrub_needed_file(computer, count, name)) count++;

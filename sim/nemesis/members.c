@@ -102,6 +102,10 @@ bool sim_nemesis_strike_members(sim_nemesis *nemesis, enum sim_fault fault)
     sk_prng *prng = &nemesis->prng;
     sk_node_id id = sk_prng_chance(prng, 1, 4) ? sim_nemesis_leader_or_some(nemesis) : sim_nemesis_some(nemesis);
     sim_computer *computer = &world->computers[id], *leader = &world->computers[sim_nemesis_leader_or_some(nemesis)];
+    // This operator does not move the copies of a primary space away first.
+    if ((fault == SIM_FAULT_MEMBER_REPLACE || fault == SIM_FAULT_MEMBER_REMOVE) &&
+        world->swarm.copies.holders >> id & 1)
+        return false;
     switch (fault) {
     case SIM_FAULT_MEMBER_ADD:
         if (nemesis->join.id || world->computer_count == world->computer_max || world->members.count >= 5) return false;

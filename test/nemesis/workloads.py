@@ -579,7 +579,18 @@ class Big(Register):
         client.operate("write", key, value, ("SET", key, self.encode(value)))
 
 
+class PrimarySync(Cas):
+    """As cas, in a synchronous primary space with copies on two of the nodes."""
+    space = ("PROTOCOL", "primary", "OPTION", "nodes", "1,2", "timeout-ms", "400")
+
+
+class PrimarySemi(Append):
+    """As append, in a semi-synchronous primary space with three copies."""
+    space = ("PROTOCOL", "primary", "OPTION", "nodes", "1,2,3", "replication", "semi-sync", "timeout-ms", "400")
+
+
 ALL = {workload.__name__.lower(): workload for workload in (Register, Cas, Counter, Set, Append, Expiry, Multi, Lock, Order, Big)}
+ALL |= {"primary-sync": PrimarySync, "primary-semi": PrimarySemi}
 
 
 def read_all(workload, ports, seed):

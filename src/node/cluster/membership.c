@@ -75,6 +75,8 @@ const sk_member_table *sk_cluster_member_table(const sk_cluster *cluster)
 static bool has_followed(const sk_space *space, const sk_member_record *member)
 {
     if (!space) return false; // not open yet
+    if (space->protocol->primary_backup)
+        return member->state != SK_STATE_LEAVING || space->protocol->peer_status(space->replica, member->id).remote;
     if (!space->protocol->configuration) return true;
     sk_configuration configuration;
     space->protocol->configuration(space->replica, &configuration);

@@ -71,6 +71,19 @@ static bool majority_remains(sk_node_call *call, sk_node_id without)
     return false;
 }
 
+static bool holds_no_copy(sk_node_call *call, sk_node_id id)
+{
+    for (size_t i = 0; i < call->node->spaces.count; i++) {
+        const sk_space *space = call->node->spaces.list[i];
+        if (!space->protocol->primary_backup || space->protocol->peer_status(space->replica, id).remote) continue;
+        sk_reply_errorf(&call->reply,
+                        "ERR that node holds a copy of space '%s': move it first, with SPACE ALTER %s OPTION nodes",
+                        space->name, space->name);
+        return false;
+    }
+    return true;
+}
+
 // NODE TOKEN secret [TTL seconds] [USES count] [ID number] [REPLACES number] [LEARNER]
 void sk_node_run_node_token(sk_node_call *call)
 {
@@ -90,6 +103,7 @@ void sk_node_run_node_token(sk_node_call *call)
     ok = ok && require(call, uses == 1 || !(token->node || token->replaces), "ERR a token for one node has one use");
     ok = ok && require(call, !token->replaces || token->node != token->replaces || token->release,
                        "ERR that node is running: stop it first, or give its replacement a new number");
+    ok = ok && (!token->replaces || token->node == token->replaces || holds_no_copy(call, token->replaces));
     token->uses = (uint8_t)uses;
     token->expires_ms = sk_wall_look(&call->node->members).now_ms + (uint64_t)ttl_s * 1000;
     if (ok) submit(call, &change);
@@ -155,19 +169,6 @@ void sk_node_run_node_certify(sk_node_call *call)
     }
     sk_buffer_deinit(&certificate);
     sk_buffer_deinit(&authorities);
-}
-
-static bool holds_no_copy(sk_node_call *call, sk_node_id id)
-{
-    for (size_t i = 0; i < call->node->spaces.count; i++) {
-        const sk_space *space = call->node->spaces.list[i];
-        if (!space->protocol->primary_backup || space->protocol->peer_status(space->replica, id).remote) continue;
-        sk_reply_errorf(&call->reply,
-                        "ERR that node holds a copy of space '%s': move it first, with SPACE ALTER %s OPTION nodes",
-                        space->name, space->name);
-        return false;
-    }
-    return true;
 }
 
 // NODE REMOVE number [FORCE]

@@ -167,6 +167,9 @@ static void on_status(sk_engine *engine)
                status.leader, (unsigned long long)status.epoch, status.why ? " why=" : "",
                status.why ? status.why : "");
     }
+    if (status.copies != space->status.copies && status.role == SK_ROLE_LEADER)
+        sk_log(engine->env->sink, status.copies < space->status.copies ? SK_LOG_WARN : SK_LOG_INFO,
+               "msg=\"copies in sync\" space=%s count=%u", space->name, status.copies);
     if (sk_space_leads(space) && status.role != SK_ROLE_LEADER)
         sk_peers_forget(engine->members, SK_FRAME_PROTOCOL, space->id);
     space->status = status;

@@ -50,6 +50,7 @@ void sk_primary_take_options(sk_primary_replica *replica, sk_space_options optio
     bool first = !replica->settings.node_count, newer = options.version > replica->version;
     if (!newer && !(first && options.version == replica->version)) return;
     if (sk_primary_settings_read(options, &settings) || !sk_primary_view_read(options, &view)) return;
+    bool other_timeout = settings.timeout != replica->settings.timeout;
     replica->settings = settings;
     replica->view = view;
     replica->version = options.version;
@@ -57,7 +58,7 @@ void sk_primary_take_options(sk_primary_replica *replica, sk_space_options optio
     replica->wanted.count = 0;
     replica->proposed = false;
     replica->propose_at = 0;
-    if (first) sk_primary_wait_for_primary(replica);
+    if (first || other_timeout) sk_primary_wait_for_primary(replica);
     if (view.epoch > replica->epoch) {
         sk_primary_follow(replica, view.epoch);
         if (view.primary == replica->self && view.life == replica->life && is_eligible(replica)) stand(replica);

@@ -122,7 +122,7 @@ static void show_status(sk_primary_replica *replica)
 {
     sk_status now = status_of((sk_replica *)replica), *was = &replica->shown;
     if (now.role != was->role || now.leader != was->leader || now.epoch != was->epoch || now.remote != was->remote ||
-        now.seated != was->seated || now.transferring != was->transferring)
+        now.seated != was->seated || now.transferring != was->transferring || now.copies != was->copies)
         sk_effects_add(replica->out, SK_EFFECT_STATUS);
     *was = now;
 }
@@ -152,7 +152,8 @@ static sk_peer_status peer_status(const sk_replica *base, sk_node_id id)
 static void on_submit(sk_primary_replica *replica, uint64_t request, sk_slice command)
 {
     if (replica->role != SK_ROLE_LEADER) sk_primary_refuse(replica, request, SK_ENOTLEADER);
-    else if (lacks_copies(replica) || replica->successor || replica->submits >= replica->limits.pending_max ||
+    else if (lacks_copies(replica)) sk_primary_refuse(replica, request, SK_EAGAIN);
+    else if (replica->successor || replica->submits >= replica->limits.pending_max ||
              !sk_raft_log_make_room(&replica->log, replica->applied, command.size))
         sk_primary_refuse(replica, request, SK_EBUSY);
     else sk_primary_append(replica, replica->epoch, request, command);

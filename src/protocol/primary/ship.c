@@ -64,6 +64,7 @@ void sk_primary_on_report(sk_primary_replica *replica, sk_primary_peer *peer, co
     if (replica->role != SK_ROLE_LEADER || replica->resyncing == peer->id || report->round < progress->rewound) return;
     // K05. Only a snapshot beyond the backup's state can replace that.
     bool diverged = report->applied.index >= log->floor.index && !sk_primary_has(replica, report->applied);
+    if (progress->needs > replica->applied) progress->needs = 0; // only an earlier report can have asked for that
     if (diverged || report->needs) {
         progress->needs = sk_primary_max(report->needs, report->applied.index + 1);
     } else if (report->rejected >= progress->rewound) {
