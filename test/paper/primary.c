@@ -1,0 +1,412 @@
+// The rules of primary spaces (docs/primary.md), one test for each way to break them.
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include "test/support/primary_cluster.h"
+
+static void K01_sync_waits_for_every_disk(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3");
+    for (sk_node_id id = 1; id <= NODES; id++) {
+        c->nodes[id].disk_hangs = true;
+        assert_int_equal(submit(c, 1, 1), 0);
+        c->nodes[id].disk_hangs = false;
+        assert_int_equal(submit(c, 1, 0), 1);
+    }
+    close_cluster(c);
+}
+
+static void K01_semi_sync_waits_for_min_copies(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3 replication semi-sync");
+    c->nodes[2].disk_hangs = true;
+    assert_int_equal(submit(c, 1, 1), 1);
+    c->nodes[3].disk_hangs = true;
+    assert_int_equal(submit(c, 1, 1), 0);
+    close_cluster(c);
+}
+
+static void K01_async_runs_ahead_by_max_lag(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 replication async max-lag 5");
+    isolate(c, 1, true);
+    assert_int_equal(submit(c, 1, 9), 5);
+    close_cluster(c);
+}
+
+static void K01_a_hand_over_loses_nothing(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 replication async");
+    alter(c, "primary 2");
+    c->nodes[2].mute = true;
+    pass(c, TIMEOUT / 10);
+    assert_int_equal(submit(c, 1, 3), 0);
+    c->nodes[2].mute = false;
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 2, 3), 3);
+    close_cluster(c);
+}
+
+static void K02_a_replaced_primary_neither_commits_nor_reads(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    assert_true(can_read(c, 1));
+    isolate(c, 1, true);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 2, 1), 1);
+    assert_int_equal(submit(c, 1, 1), 0);
+    assert_false(can_read(c, 1));
+    c->cut[1][2] = c->cut[2][1] = false;
+    pass(c, 4 * TIMEOUT);
+    assert_false(leads(c, 1));
+    assert_int_equal(c->nodes[1].answered, 0);
+    close_cluster(c);
+}
+
+static void K02_a_backup_ignores_an_earlier_epoch(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3");
+    isolate(c, 1, true);
+    c->nodes[3].mute = true;
+    pass(c, 4 * TIMEOUT);
+    assert_true(leads(c, 2));
+    cut(c, 2, 3, true);
+    c->cut[1][3] = false;
+    pass(c, TIMEOUT / 2);
+    assert_int_equal(status(c, 3).leader, 2);
+    close_cluster(c);
+}
+
+static void K02_an_isolated_async_primary_stops(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 replication async");
+    isolate(c, 1, true);
+    assert_int_equal(submit(c, 1, 1), 1);
+    pass(c, TIMEOUT);
+    assert_int_equal(submit(c, 1, 1), 0);
+    assert_false(can_read(c, 1));
+    close_cluster(c);
+}
+
+static void K02_an_epoch_is_on_disk_before_it_is_promised(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3 replication semi-sync");
+    isolate(c, 1, true);
+    c->nodes[3].disk_hangs = c->nodes[3].mute = true;
+    pass(c, 4 * TIMEOUT);
+    assert_false(leads(c, 2));
+    c->nodes[3].disk_hangs = false;
+    pass(c, 4 * TIMEOUT);
+    assert_true(leads(c, 2));
+    close_cluster(c);
+}
+
+static void K03_a_stale_backup_is_not_promoted(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    isolate(c, 2, true);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 1, 1), 1);
+    crash(c, 1, 0);
+    isolate(c, 2, false);
+    pass(c, 4 * TIMEOUT);
+    assert_false(leads(c, 2));
+    assert_int_equal(status(c, 2).epoch, 1);
+    boot(c, 1, false);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 1, 1), 1);
+    close_cluster(c);
+}
+
+static void K03_the_set_shrinks_only_in_the_system_space(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    c->nodes[1].mute = true;
+    crash(c, 2, 0);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 1, 1), 0);
+    c->nodes[1].mute = false;
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(c->nodes[1].answered, 1);
+    close_cluster(c);
+}
+
+static void K03_a_proposed_member_is_waited_for(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    crash(c, 2, 0);
+    pass(c, 4 * TIMEOUT);
+    c->nodes[1].deaf = true; // it does not learn that its proposal was stored
+    boot(c, 2, false);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(status(c, 2).copies, 2);
+    crash(c, 2, 0);
+    assert_int_equal(submit(c, 1, 1), 0);
+    close_cluster(c);
+}
+
+static void K03_semi_sync_finds_the_longest_log(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3 replication semi-sync");
+    isolate(c, 2, true);
+    assert_int_equal(submit(c, 1, 5), 5);
+    crash(c, 1, 0);
+    isolate(c, 2, false);
+    isolate(c, 3, true);
+    pass(c, 4 * TIMEOUT);
+    assert_false(leads(c, 2));
+    isolate(c, 3, false);
+    pass(c, 4 * TIMEOUT);
+    assert_true(leads(c, 3));
+    assert_int_equal(status(c, 2).applied, 7);
+    close_cluster(c);
+}
+
+static void K04_a_damaged_or_copied_primary_is_refilled(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1 primary 1");
+    for (int damaged = 0; damaged < 2; damaged++) {
+        assert_int_equal(submit(c, 1, 5), 5);
+        uint64_t applied = status(c, 1).applied;
+        isolate(c, 2, true);
+        crash(c, 1, 3);
+        if (!damaged) c->nodes[1].mark = 100;
+        boot(c, 1, damaged);
+        pass(c, 4 * TIMEOUT);
+        assert_false(leads(c, 1));
+        isolate(c, 2, false);
+        pass(c, 4 * TIMEOUT);
+        assert_true(leads(c, 1) && status(c, 1).applied > applied);
+    }
+    close_cluster(c);
+}
+
+static void K05_an_unacknowledged_tail_is_cut(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    isolate(c, 1, true);
+    assert_int_equal(submit(c, 1, 5), 0);
+    pass(c, 4 * TIMEOUT);
+    isolate(c, 1, false);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(status(c, 1).last, 2);
+    crash(c, 1, 0);
+    boot(c, 1, false);
+    assert_int_equal(status(c, 1).last, 2);
+    close_cluster(c);
+}
+
+static void K05_an_applied_tail_is_replaced_by_a_snapshot(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 replication async");
+    isolate(c, 1, true);
+    assert_int_equal(submit(c, 1, 5), 5);
+    pass(c, 4 * TIMEOUT);
+    isolate(c, 1, false);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(c->nodes[2].offered_at_least, 7);
+    assert_int_equal(status(c, 2).copies, 1);
+    step(c, 1, (sk_event){.kind = SK_EVENT_SNAPSHOT_RECEIVED, .snapshot = {.position = 7, .epoch = 2}});
+    step(c, 2, (sk_event){.kind = SK_EVENT_SNAPSHOT_SENT, .snapshot = {.peer = 1, .ok = true}});
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(status(c, 2).copies, 2);
+    close_cluster(c);
+}
+
+static void K05_nothing_is_acknowledged_while_a_snapshot_arrives(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2");
+    // the transfer was given up
+    c->nodes[2].snapshot_ahead = 50;
+    assert_int_equal(submit(c, 1, 1), 0);
+    pass(c, 4 * TIMEOUT);
+    c->nodes[2].snapshot_ahead = 0;
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(c->nodes[1].answered, 1);
+    close_cluster(c);
+}
+
+static void K06_writes_wait_for_min_copies(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2");
+    c->nodes[2].disk_hangs = true;
+    assert_int_equal(submit(c, 1, 1), 0);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(c->nodes[1].answered, 0);
+    assert_int_equal(status(c, 1).copies, 1);
+    assert_non_null(status(c, 1).why);
+    alter(c, "min-copies 1");
+    assert_int_equal(submit(c, 1, 0), 1);
+    alter(c, "min-copies 2");
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 1, 1), 0);
+    close_cluster(c);
+}
+
+static void K07_of_two_claims_one_wins(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3 min-copies 1");
+    cut(c, 2, 3, true);
+    c->nodes[3].deaf = c->nodes[3].mute = true;
+    crash(c, 1, 0);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 2, 1), 1);
+    c->nodes[3].mute = false;
+    pass(c, 4 * TIMEOUT);
+    c->nodes[3].deaf = false;
+    pass(c, 4 * TIMEOUT);
+    assert_false(leads(c, 3));
+    close_cluster(c);
+}
+
+static void K07_manual_failover_waits_for_the_operator(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1 failover manual");
+    crash(c, 1, 0);
+    pass(c, 4 * TIMEOUT);
+    assert_false(leads(c, 2));
+    alter(c, "primary 2");
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 2, 1), 1);
+    close_cluster(c);
+}
+
+static void K08_one_snapshot_at_a_time(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1");
+    assert_int_equal(submit(c, 1, 5), 5);
+    c->nodes[2].snapshot_ahead = c->nodes[3].snapshot_ahead = 3;
+    alter(c, "nodes 1,2,3");
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(c->nodes[1].offers, 1);
+    step(c, 1, (sk_event){.kind = SK_EVENT_SNAPSHOT_SENT, .snapshot.peer = 2});
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(c->nodes[1].offers, 2);
+    close_cluster(c);
+}
+
+static void K08_a_slow_backup_is_sent_a_bounded_amount(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 replication async");
+    c->nodes[2].disk_hangs = true;
+    for (int i = 0; i < 50; i++) (void)submit(c, 1, 1);
+    assert_int_equal(c->nodes[1].answered, 50);
+    assert_int_equal(status(c, 2).last, 1 + 4);
+    close_cluster(c);
+}
+
+static void K09_a_backup_reads_only_when_it_has_caught_up(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3 replication semi-sync");
+    assert_true(can_read(c, 2));
+    c->nodes[2].disk_hangs = true;
+    assert_int_equal(submit(c, 1, 1), 1);
+    assert_false(can_read(c, 2));
+    close_cluster(c);
+}
+
+static void K10_a_restarted_copy_asks_another_before_it_leads(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2");
+    // nothing shows that they are gone
+    assert_int_equal(submit(c, 1, 5), 5);
+    crash(c, 2, 0);
+    pass(c, 4 * TIMEOUT);
+    crash(c, 1, 2);
+    boot(c, 1, false);
+    pass(c, 4 * TIMEOUT);
+    assert_false(leads(c, 1));
+    boot(c, 2, false);
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(status(c, 1).applied, 7);
+    close_cluster(c);
+}
+
+static void a_forced_primary_takes_over_once(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    crash(c, 2, 0);
+    pass(c, 4 * TIMEOUT);
+    crash(c, 1, 0);
+    boot(c, 2, false);
+    alter(c, "force-primary 2");
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 2, 1), 1);
+    assert_int_equal(status(c, 2).epoch, 2);
+    close_cluster(c);
+}
+
+static void a_primary_whose_disk_hangs_gives_way(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3");
+    c->nodes[1].disk_hangs = true;
+    assert_int_equal(submit(c, 1, 1), 0);
+    pass(c, 8 * TIMEOUT);
+    assert_int_equal(submit(c, 2, 1), 1);
+    close_cluster(c);
+}
+
+static void random_messages_abort_nothing(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3");
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    for (int i = 0; i < 5000; i++) {
+        sk_node_id to = (sk_node_id)sk_prng_between(&prng, 1, NODES);
+        sk_status now = status(c, to);
+        const uint64_t likely[] = {0,
+                                   0,
+                                   1,
+                                   now.epoch,
+                                   now.last,
+                                   now.applied,
+                                   now.last + 1,
+                                   ((sk_primary_replica *)c->nodes[to].replica)->round};
+        sk_buffer bytes = {0};
+        sk_write_u8(&bytes, (uint8_t)sk_prng_below(&prng, SK_PRIMARY_KIND_END));
+        sk_write_varint(&bytes, now.epoch);
+        for (uint64_t left = sk_prng_between(&prng, 11, 14); left; left--)
+            sk_write_varint(&bytes, likely[sk_prng_below(&prng, 8)]);
+        step(c, to,
+             (sk_event){.kind = SK_EVENT_RECEIVE,
+                        .receive = {.from = to % NODES + 1, .message = sk_buffer_slice(&bytes)}});
+        sk_buffer_deinit(&bytes);
+        if (i % 4 == 0) pass(c, 1);
+    }
+    close_cluster(c);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(K01_sync_waits_for_every_disk),
+        cmocka_unit_test(K01_semi_sync_waits_for_min_copies),
+        cmocka_unit_test(K01_async_runs_ahead_by_max_lag),
+        cmocka_unit_test(K01_a_hand_over_loses_nothing),
+        cmocka_unit_test(K02_a_replaced_primary_neither_commits_nor_reads),
+        cmocka_unit_test(K02_a_backup_ignores_an_earlier_epoch),
+        cmocka_unit_test(K02_an_isolated_async_primary_stops),
+        cmocka_unit_test(K02_an_epoch_is_on_disk_before_it_is_promised),
+        cmocka_unit_test(K03_a_stale_backup_is_not_promoted),
+        cmocka_unit_test(K03_the_set_shrinks_only_in_the_system_space),
+        cmocka_unit_test(K03_a_proposed_member_is_waited_for),
+        cmocka_unit_test(K03_semi_sync_finds_the_longest_log),
+        cmocka_unit_test(K04_a_damaged_or_copied_primary_is_refilled),
+        cmocka_unit_test(K05_an_unacknowledged_tail_is_cut),
+        cmocka_unit_test(K05_an_applied_tail_is_replaced_by_a_snapshot),
+        cmocka_unit_test(K05_nothing_is_acknowledged_while_a_snapshot_arrives),
+        cmocka_unit_test(K06_writes_wait_for_min_copies),
+        cmocka_unit_test(K07_of_two_claims_one_wins),
+        cmocka_unit_test(K07_manual_failover_waits_for_the_operator),
+        cmocka_unit_test(K08_one_snapshot_at_a_time),
+        cmocka_unit_test(K08_a_slow_backup_is_sent_a_bounded_amount),
+        cmocka_unit_test(K09_a_backup_reads_only_when_it_has_caught_up),
+        cmocka_unit_test(K10_a_restarted_copy_asks_another_before_it_leads),
+        cmocka_unit_test(a_forced_primary_takes_over_once),
+        cmocka_unit_test(a_primary_whose_disk_hangs_gives_way),
+        cmocka_unit_test(random_messages_abort_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
