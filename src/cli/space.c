@@ -164,6 +164,8 @@ const sk_verb sk_verb_space = {
             "  route KEY            which space a key belongs to, and why\n"
             "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
             "                       [option memory-max 64mb]\n"
+            "  create NAME prefix P protocol primary option nodes 1,2 [replication sync|semi-sync|async]\n"
+            "                       [min-copies N] [max-lag N] [failover automatic|manual] [primary NODE]\n"
             "  create NAME prefix P protocol crdt|causal [durability always|volatile|group ms N] [reads "
             "session|local]\n"
             "                       [option register lww|mv] [option counter pn|g] [option memory-max 64mb]\n"

@@ -4,7 +4,7 @@ import shutil
 import signal
 
 from harness import Resp, RespError, check, expect, figure, run, wait_for
-from nodes import Nodes, fields
+from nodes import Nodes, fields, skein
 
 SETTINGS = ("--heartbeat-idle", "200ms", "--election-min", "200ms", "--election-max", "600ms", "--request-timeout", "1s")
 NEVER = "timeout-ms 3600000"  # no backup leaves the in-sync set for being slow
@@ -146,11 +146,22 @@ def k03_k04_last_copy_lost(nodes):
     expect([size(nodes, 3, name) for name in ("sync", "strict")], [300, 300])
 
 
+def restored(nodes):
+    skein("backup", nodes.path("all.backup"), "--connect", nodes.address(2))
+    for number in list(nodes.processes):
+        nodes.end(number)
+    shutil.rmtree(nodes.path(1))
+    skein("restore", nodes.path("all.backup"), "--dir", nodes.path(1))
+    nodes.start(1)
+    alter(nodes, 1, "strict", "nodes 1 min-copies 1 primary 0 force-primary 1")
+    expect(size(nodes, 1, "strict"), 300)
+
+
 def main():
     with Nodes(settings=SETTINGS) as nodes:
         nodes.call(1, "DBSIZE")
         for part in (bad_options, without_a_copy, k09_sessions, k01_k06_dead_primary, k02_k05_asynchronous_loss, moving_and_dropping,
-                     k03_k04_last_copy_lost):
+                     k03_k04_last_copy_lost, restored):
             print(part.__name__, flush=True)
             part(nodes)
 
