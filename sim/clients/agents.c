@@ -38,6 +38,7 @@ static const sim_role *role_of(const sim_swarm *swarm)
 {
     if (swarm->weights[sim_workload_find("queue")]) return &sim_role_queue;
     if (swarm->weights[sim_workload_find("users")]) return &sim_role_users;
+    if (swarm->weights[sim_workload_find("transfers")]) return &sim_role_transfers;
     if (swarm->weights[sim_workload_find("feed")]) return &sim_role_feed;
     return swarm->weights[sim_workload_find(swarm->mergeable ? "merge-pubsub" : "pubsub")] ? &sim_role_pubsub : NULL;
 }

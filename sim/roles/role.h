@@ -26,7 +26,7 @@ typedef struct sim_role {
     const char *(*missing)(const sim_role_call *call);                   // once all is healed; NULL: nothing
 } sim_role;
 
-extern const sim_role sim_role_queue, sim_role_pubsub, sim_role_feed, sim_role_users;
+extern const sim_role sim_role_queue, sim_role_pubsub, sim_role_feed, sim_role_users, sim_role_transfers;
 
 static inline bool sim_is_error(const sk_resp_value *value, const char *code)
 {

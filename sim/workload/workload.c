@@ -32,6 +32,7 @@ static const sim_workload table[] = {
     {"transaction", "list-append transactions by MULTI and by scripts", sim_workload_transaction},
     {"bank", "transfers by WATCH and by scripts", sim_workload_bank},
     {"types", "collections, transaction, bank, script and space together", sim_workload_types},
+    {"transfers", "a bank with transactions across three spaces", sim_workload_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

@@ -41,17 +41,38 @@ static void catch_up(sk_server *node, const char *only)
     sk_arena_deinit(&arena);
 }
 
-static size_t fetch(sk_server *node, const char *only, FILE *file)
+// Returns a number that changes with every commit across spaces.
+static int64_t hold_commits(sk_server *node, const char *milliseconds)
 {
+    sync_space(node, sk_slice_text("system"));
+    sk_server_send(node, "BACKUP HOLD %s", sk_slice_text(milliseconds));
+    return sk_server_needed_reply(node)->integer;
+}
+
+// Appends the next piece. True: more follow.
+static bool take_piece(sk_server *node, FILE *file, size_t *size)
+{
+    const sk_resp_value *reply = sk_server_needed_reply(node);
+    sk_slice piece = sk_resp_item(reply, 0)->text;
+    check_io(node, !piece.size || fwrite(piece.data, 1, piece.size, file) == piece.size);
+    *size += piece.size;
+    return !node->code && sk_resp_item(reply, 1)->integer;
+}
+
+// A node's spaces lag by different amounts. They agree on every transaction if none is decided from before the node
+// catches up until it has frozen them (docs/commit.md).
+static size_t fetch(sk_server *node, const char *only, bool stale, FILE *file)
+{
+    size_t size = 0;
+    int64_t decisions = stale ? 0 : hold_commits(node, "3000");
+    if (!stale) catch_up(node, only);
     if (only) sk_server_send(node, "BACKUP BEGIN %s", sk_slice_text(only));
     else sk_server_send(node, "BACKUP BEGIN");
-    for (size_t size = 0;; sk_server_send(node, "BACKUP NEXT")) {
-        const sk_resp_value *reply = sk_server_needed_reply(node);
-        sk_slice piece = sk_resp_item(reply, 0)->text;
-        check_io(node, !piece.size || fwrite(piece.data, 1, piece.size, file) == piece.size);
-        size += piece.size;
-        if (node->code || !sk_resp_item(reply, 1)->integer) return size;
-    }
+    bool more = take_piece(node, file, &size);
+    if (more && !stale && hold_commits(node, "0") != decisions)
+        sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text("a transaction across spaces came between: try again"));
+    for (; more; more = take_piece(node, file, &size)) sk_server_send(node, "BACKUP NEXT");
+    return size;
 }
 
 // From the device, not from the page cache.
@@ -67,7 +88,7 @@ static void read_back(sk_server *node, int file, size_t size)
 }
 
 // An earlier backup of that name is replaced only by a whole one.
-static void write_file(sk_server *node, const char *only, const char *path)
+static void write_file(sk_server *node, const char *only, bool stale, const char *path)
 {
     char temporary[PATH_MAX];
     snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
@@ -75,7 +96,7 @@ static void write_file(sk_server *node, const char *only, const char *path)
     FILE *file = descriptor < 0 ? NULL : fdopen(descriptor, "w");
     check_io(node, file != NULL);
     if (!file) return;
-    size_t size = fetch(node, only, file);
+    size_t size = fetch(node, only, stale, file);
     check_io(node, !fflush(file) && !fsync(descriptor));
     if (!node->code) read_back(node, descriptor, size);
     check_io(node, !fclose(file));
@@ -98,8 +119,7 @@ static int run_backup(const sk_arguments *arguments)
     sk_server_init(&node);
     int code = sk_cli_endpoint(arguments, &node.endpoint);
     if (code) return code;
-    if (!sk_server_open(&node) && !sk_cli_value(arguments, "--stale")) catch_up(&node, only);
-    if (!node.code) write_file(&node, only, arguments->list[0]);
+    if (!sk_server_open(&node)) write_file(&node, only, sk_cli_value(arguments, "--stale") != NULL, arguments->list[0]);
     if (node.code) fprintf(stderr, "skein backup: %s\n", node.problem);
     sk_server_deinit(&node);
     return node.code;

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/list.h"
 #include "eval/run.h"
+#include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"
 #include "redis/table.h"
 
@@ -92,7 +93,8 @@ static void run_each(sk_eval_run *run, sk_transaction *transaction, sk_reply *re
 static void write_cancelled(const sk_eval_run *run, bool in_transaction, sk_buffer *answer)
 {
     sk_buffer_clear(answer);
-    sk_buffer_append_text(answer, in_transaction ? "-EXECABORT Transaction discarded because of: " : "-");
+    bool is_final = !sk_is_locked_reply(sk_buffer_slice(&run->error)); // else its node retries it
+    sk_buffer_append_text(answer, in_transaction && is_final ? "-EXECABORT Transaction discarded because of: " : "-");
     sk_buffer_append(answer, run->error.data + 1, run->error.size - 1);
     sk_buffer_clear(run->entry);
     sk_transaction_begin(run->entry);
@@ -128,15 +130,16 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
     sk_reply reply = {.out = &answer, .resp = setup->context.resp};
     sk_transaction transaction;
     bool several = sk_transaction_read(request, &transaction) == 0;
-    bool is_watch = several && transaction.answer == SK_ANSWER_TICKET;
-    if (is_watch) {
+    bool verbatim = several && (transaction.answer == SK_ANSWER_TICKET || transaction.answer == SK_ANSWER_STEP);
+    if (verbatim) {
         fork->ops->apply(fork, &setup->context, request, &answer);
     } else {
         begin_entry(setup, entry, &answer);
-        if (several) run_each(&run, &transaction, &reply);
+        if (sk_prepared_blocks(run.keyspace, request)) sk_buffer_append_text(&answer, SK_REPLY_LOCKED);
+        else if (several) run_each(&run, &transaction, &reply);
         else run_one(&run, request, &reply);
     }
-    if (is_watch || (run.cancelled && !sk_eval_is_needed(request))) { // ordered as it came
+    if (verbatim || (run.cancelled && !sk_eval_is_needed(request))) { // ordered as it came
         sk_buffer_clear(entry);
         sk_buffer_append_slice(entry, request);
     } else {

@@ -1,5 +1,6 @@
 #include "eval/run.h"
 
+#include "redis/commit/prepared.h"
 #include "redis/number.h"
 #include "redis/transaction.h"
 
@@ -59,7 +60,10 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
     context.admitted = run->admitted;
     sk_buffer *out = reply->out;
     size_t before = out->size;
-    if (row->flags & SK_COMMAND_READ) {
+    if (sk_prepared_blocks(run->keyspace, command)) { // a key that a script has not declared
+        sk_buffer_append_text(out, SK_REPLY_LOCKED);
+        sk_eval_cancel(run, sk_slice_text(SK_REPLY_LOCKED));
+    } else if (row->flags & SK_COMMAND_READ) {
         query(run, &context, command, out);
     } else {
         setup->fork->ops->apply(setup->fork, &context, command, out);

@@ -10,6 +10,7 @@
 #include "node/command/report.h"
 #include "node/command/config.h"
 #include "node/command/trouble.h"
+#include "node/commit/locked.h"
 #include "node/members/handshake.h"
 
 static bool is_command(const sk_access *access, sk_slice name)
@@ -36,6 +37,8 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_parking_init(&node->parking);
     sk_engines_init(&node->engines, &node->members, &node->spaces, &node->parking);
     sk_scrub_init(&node->scrub, &node->engines);
+    sk_coordinator_init(&node->coordinator, &node->env, &node->spaces);
+    node->commit_recovery = (sk_commit_recovery){.coordinator = &node->coordinator, .sweep_at = SK_NEVER};
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);
     sk_notifier_init(&node->notifier, &node->router, &node->engines);
     sk_access_init(&node->access, &node->engines, &node->clients);
@@ -62,6 +65,7 @@ void sk_node_close(sk_node *node)
     sk_access_deinit(&node->access);
     sk_notifier_deinit(&node->notifier);
     sk_router_deinit(&node->router);
+    sk_coordinator_deinit(&node->coordinator);
     sk_export_end(&node->backup);
     sk_scrub_deinit(&node->scrub);
     sk_engines_deinit(&node->engines);
@@ -92,6 +96,7 @@ bool sk_node_stopping(sk_node *node)
     node->env.stopping = true;
     if (!sk_engines_are_idle(&node->engines) || !sk_cluster_is_idle(&node->cluster)) return false;
     if (!sk_list_empty(&node->clients.dirty)) return false;
+    if (!sk_coordinator_is_idle(&node->coordinator) || !sk_list_empty(&node->parking.locked)) return false;
     if (!sk_scrub_is_idle(&node->scrub)) return false;
     sk_wal_conclude(node->engines.wal);
     return !sk_wal_busy(node->engines.wal);
@@ -195,6 +200,8 @@ sk_ns sk_node_turn(sk_node *node)
     sk_cluster_turn(&node->cluster);
     sk_router_retry(&node->router);
     sk_cluster_answer_waiters(&node->cluster);
+    sk_coordinator_turn(&node->coordinator);
+    sk_locked_turn(&node->parking, &node->spaces);
     sk_scrub_turn(&node->scrub);
     if (node->backup.spaces && node->env.now >= node->backup.expires) sk_export_end(&node->backup);
 
@@ -205,6 +212,7 @@ sk_ns sk_node_turn(sk_node *node)
     // Long work, a slice of each.
     bool more = sk_router_work(&node->router);
     more |= sk_engines_work(&node->engines);
+    sk_commit_recovery_turn(&node->commit_recovery, &node->engines);
 
     sk_router_unblock(&node->router);
     sk_clients_flush(&node->clients);
@@ -221,6 +229,8 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_peers_deadline(&node->members));
     at = sk_earlier(at, sk_scrub_deadline(&node->scrub));
     at = sk_earlier(at, sk_parking_deadline(&node->parking));
+    at = sk_earlier(at, sk_locked_deadline(&node->parking));
+    at = sk_earlier(at, sk_earlier(sk_coordinator_deadline(&node->coordinator), node->commit_recovery.sweep_at));
     return sk_earlier(at, sk_cluster_deadline(&node->cluster));
 }
 

@@ -234,6 +234,7 @@ static void dump_undone(sk_machine *machine, sk_slice key, sk_slice undo, sk_buf
 {
     sk_command_context context = {.clock_ms = SK_CONTAINER(machine, sk_keyspace, machine)->clock_ms, .resp = 2};
     sk_machine *fork = machine->ops->fork(machine);
+    sk_metadata_drop(&SK_CONTAINER(fork, sk_keyspace, machine)->metadata); // the key may be locked
     sk_buffer command = {0};
     sk_command_encode(&command, 2, (sk_slice[]){sk_slice_text("del"), key});
     fork->ops->apply(fork, &context, sk_buffer_slice(&command), reply);

@@ -178,6 +178,17 @@ uint8_t sk_command_key_use(const sk_command *command, size_t argc, const sk_slic
     return command->run == sk_run_delex && argc > 2 ? key->use | SK_KEY_ACCESS : key->use;
 }
 
+bool sk_command_has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    if (command->run == sk_run_iftoken) command = find_fenced(argc, argv);
+    if (!command || (strcmp(command->name, "sort") != 0 && strcmp(command->name, "sort_ro") != 0)) return false;
+    for (size_t i = 3; i < argc; i++) {
+        bool is_pattern = sk_slice_equal_nocase(argv[i - 1], "by") || sk_slice_equal_nocase(argv[i - 1], "get");
+        if (is_pattern && argv[i].size && memchr(argv[i].data, '*', argv[i].size)) return true;
+    }
+    return false;
+}
+
 static bool set_reads(size_t argc, const sk_slice *argv)
 {
     for (size_t i = 3; i < argc; i++) {

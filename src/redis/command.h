@@ -142,6 +142,8 @@ typedef struct sk_key {
     uint32_t left; // in a counted range
 } sk_key;
 bool sk_command_next_key(const sk_command *command, size_t argc, const sk_slice *argv, sk_key *key);
+// Is it a SORT that reads further keys by the patterns of BY or GET?
+bool sk_command_has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv);
 // The one range of keys that the older form of COMMAND INFO knows; zeros if the keys are counted.
 sk_key_range sk_command_old_range(const sk_command *command);
 // How this request uses the key. For example, SET reads the old value only with GET.

@@ -41,6 +41,13 @@ void sk_transaction_end_watch(sk_buffer *out)
     sk_buffer_append_byte(out, SK_ANSWER_TICKET);
 }
 
+void sk_transaction_end_step(sk_buffer *out, sk_slice header)
+{
+    sk_buffer_append_byte(out, 0);
+    sk_buffer_append_byte(out, SK_ANSWER_STEP);
+    sk_transaction_add_encoded(out, header);
+}
+
 void sk_transaction_end_given(sk_buffer *out, uint64_t seed, sk_slice reply)
 {
     sk_buffer_append_byte(out, 0);
@@ -90,10 +97,12 @@ int sk_transaction_read(sk_slice bytes, sk_transaction *out)
         found.count += command.size > 0;
     } while (command.size);
     found.commands = sk_slice_make(begin, (size_t)(rest.data - begin));
-    if (!rest.size || rest.data[0] > SK_ANSWER_TICKET) return SK_EPROTOCOL;
+    if (!rest.size || rest.data[0] > SK_ANSWER_STEP) return SK_EPROTOCOL;
     found.answer = (enum sk_transaction_answer)rest.data[0];
     rest = sk_slice_make(rest.data + 1, rest.size - 1);
     if (found.answer == SK_ANSWER_EACH && !are_tickets(rest, found.count)) return SK_EPROTOCOL;
+    if (found.answer == SK_ANSWER_STEP && !(take_sized(&rest, &found.step) && are_tickets(rest, found.count)))
+        return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_TICKET && (rest.size || found.count != 1)) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN && (sk_unpack(&rest, &found.seed) != 1 || !rest.size)) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN) found.reply = rest;

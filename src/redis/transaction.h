@@ -7,6 +7,7 @@
 //                   SK_ANSWER_TICKET: the one command is a watch that begins; the reply is its ticket (WATCH)
 //                   SK_ANSWER_GIVEN: varint seed, and the reply is the rest (the leader has run it: eval/eval.h).
 //                                    Edits of keyspace/metadata.h may stand among the commands
+//                   SK_ANSWER_STEP: a sized header of commit/step.h, then tickets as for EACH
 //
 // A watch (keyspace/watch.h) is written as EXISTS of its keys, so whatever looks at an entry's keys finds them.
 //
@@ -16,7 +17,7 @@
 
 #include "protocol/machine.h"
 
-enum sk_transaction_answer { SK_ANSWER_EACH, SK_ANSWER_GIVEN, SK_ANSWER_TICKET };
+enum sk_transaction_answer { SK_ANSWER_EACH, SK_ANSWER_GIVEN, SK_ANSWER_TICKET, SK_ANSWER_STEP };
 
 // The bound on an EACH reply. A command that would exceed it gets an error instead. Every replica builds the reply, so
 // this must never change.
@@ -29,7 +30,8 @@ typedef struct sk_transaction {
     size_t count;      // of commands
     sk_slice commands; // sk_transaction_next takes them off
     sk_slice reply;    // GIVEN
-    sk_slice tickets;  // EACH
+    sk_slice tickets;  // EACH, STEP
+    sk_slice step;     // STEP: its header
 } sk_transaction;
 
 static inline bool sk_is_transaction(sk_slice command)
@@ -44,6 +46,7 @@ void sk_transaction_add_encoded(sk_buffer *out, sk_slice command);
 void sk_transaction_end(sk_buffer *out);
 void sk_transaction_add_ticket(sk_buffer *out, uint64_t ticket); // after sk_transaction_end
 void sk_transaction_end_watch(sk_buffer *out);
+void sk_transaction_end_step(sk_buffer *out, sk_slice header);
 void sk_transaction_end_given(sk_buffer *out, uint64_t seed, sk_slice reply);
 
 // Borrowed. 0 or SK_EPROTOCOL.

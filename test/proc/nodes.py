@@ -97,10 +97,10 @@ class Nodes:
     def call(self, number, *words):
         return self.pipeline(number, [words])[0]
 
-    def create_space(self, name, protocol):
+    def create_space(self, name, protocol, *more):
         def created():  # a request that timed out may have taken effect
             with Resp(self.port(1), 60) as client:
-                reply, = client.pipeline([("SPACE", "CREATE", name, "PREFIX", f"{name}:", "PROTOCOL", protocol)])
+                reply, = client.pipeline([("SPACE", "CREATE", name, "PREFIX", f"{name}:", "PROTOCOL", protocol, *more)])
             return reply == "OK" or "already" in str(reply)
         self.call(1, "DBSIZE")
         wait_for(f"{name} is created", created, 60, 0.1)

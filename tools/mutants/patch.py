@@ -17,6 +17,8 @@ AREAS = (
     ("src/node/notify/", True, ("unit/blocking", "unit/pubsub")),
     ("src/node/pending/broadcast", True, ("unit/pubsub",)),
     ("src/redis/family/feed", True, ("unit/feed",)),
+    ("src/node/commit/", True, ("unit/commit",)),
+    ("src/redis/commit/", True, ("unit/commit",)),
     ("src/wire/", True, ("unit/codec", "unit/peer_link")),
     ("src/clock/", False, ("unit/clock", "unit/mergeable", "unit/mergespace", "paper/crdt")),
     ("src/data/", True, ("unit/tree", "unit/keyspace", "unit/mergeable", "unit/mergespace", "paper/crdt")),

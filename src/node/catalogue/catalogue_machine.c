@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/list.h"
 #include "node/catalogue/services.h"
+#include "redis/commit/decisions.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/image.h"
 
@@ -61,6 +62,7 @@ static void apply(sk_machine *base, const sk_command_context *context, sk_slice 
 {
     catalogue_machine *machine = own(base);
     if (sk_services_apply(keyspace_of(machine), context, command, reply)) return;
+    if (sk_decisions_apply(keyspace_of(machine), context, command, reply)) return;
     sk_slice argv[3];
     int argc = sk_command_decode(command, argv, 3);
     if (argc != 3 || !sk_slice_equal(argv[0], sk_slice_text(SK_CATALOGUE_COMMAND))) {
@@ -198,6 +200,11 @@ sk_machine *sk_catalogue_machine_open(void)
 sk_keyspace_facts sk_catalogue_machine_facts(const sk_machine *base)
 {
     return sk_keyspace_facts_of(own_const(base)->keyspace);
+}
+
+const sk_keyspace *sk_catalogue_machine_keyspace(const sk_machine *base)
+{
+    return sk_keyspace_of(own_const(base)->keyspace);
 }
 
 const sk_catalogue *sk_catalogue_machine_get(const sk_machine *base, uint64_t *changes)

@@ -105,6 +105,7 @@ typedef struct sk_reply_slot {
     sk_buffer key_prefix; // to put before the keys that the reply names; nearly always empty
     bool done, silent;
     bool placed;        // a read that is ordered behind writes
+    bool locked;        // it waits for a lock (commit/locked.h)
     uint32_t receivers; // of a PUBLISH: its reply, in place of SK_REPLY_PUBLISHED
 } sk_reply_slot;
 
@@ -121,7 +122,7 @@ typedef struct sk_task {
     sk_caller caller;
     uint8_t resp;
     sk_future *future; // gets the reply in place of a client (client/future.h), or NULL
-    uint32_t space;    // only set while it is in its client's queue
+    uint32_t space;    // only set while it is in its client's queue, or waits for a lock
 } sk_task;
 
 typedef struct sk_quota {
@@ -179,6 +180,7 @@ struct sk_client {
     sk_used_spaces used; // the spaces that its session tokens cover
     uint32_t written;    // the ordered space that it has last written to; 0: none
     uint32_t tries;      // how often its open requests have been routed again
+    sk_ns retried_at;    // when a request that had found a key locked was last sent again
     enum sk_client_reply_mode reply_mode;
     sk_gate *gates[SK_GATES]; // NULL: open
     const sk_command *last_command;

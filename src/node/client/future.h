@@ -16,6 +16,7 @@ typedef struct sk_future {
     sk_list *resolved;
     sk_buffer reply;
     sk_caller caller; // whose rights a proposal needs; zero: none
+    bool remote;      // the leader's answer resolves it, even if this node has not applied the entry
 } sk_future;
 
 #define SK_REPLY_SPACE_MOVED \

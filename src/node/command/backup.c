@@ -1,6 +1,10 @@
 // BACKUP: hands a backup to a client, piece by piece (backup/export.h).
 #include "node/command/family.h"
 
+#include "node/catalogue/catalogue_machine.h"
+#include "redis/commit/decisions.h"
+#include "redis/number.h"
+
 static const sk_ns reader_patience = 60 * SK_S;
 
 static sk_space *named_space(sk_node_call *call)
@@ -44,6 +48,24 @@ void sk_node_run_backup_sync(sk_node_call *call)
     if (!space || lacks_copy(call, space)) return;
     if (space->protocol->mergeable) sk_reply_integer(&call->reply, (int64_t)space->kind->facts(space->machine).keys);
     else sk_call_read(call, space, 1, &read);
+}
+
+// In a cluster that has never committed across spaces, a backup writes nothing.
+void sk_node_run_backup_hold(sk_node_call *call)
+{
+    sk_space *system = call->node->spaces.list[SK_SPACE_SYSTEM];
+    int64_t lease_ms;
+    if (!sk_number_parse(call->argv[2], &lease_ms) || lease_ms < 0 || lease_ms > SK_STEP_LEASE_MS_MAX) {
+        sk_reply_error(&call->reply, SK_ERR_NOT_INTEGER);
+    } else if (!sk_decisions_changes(sk_catalogue_machine_keyspace(system->machine))) {
+        sk_reply_integer(&call->reply, 0);
+    } else {
+        sk_buffer step = {0};
+        sk_commit_step_write(&step, &(sk_commit_step){.kind = SK_STEP_HOLD, .lease_ms = (uint64_t)lease_ms});
+        call->deferred = true;
+        sk_engine_submit_encoded(sk_engine_of(system), call->client, call->slot, 2, sk_buffer_slice(&step));
+        sk_buffer_deinit(&step);
+    }
 }
 
 // A backup must not leave out a space, or a part of one, without saying so.

@@ -14,6 +14,7 @@
 #include "node/access/access.h"
 #include "node/backup/export.h"
 #include "node/cluster/cluster.h"
+#include "node/commit/recovery.h"
 #include "node/lead/lead.h"
 #include "node/notify/notify.h"
 #include "node/observe/reports.h"
@@ -69,6 +70,8 @@ struct sk_node {
     sk_engines engines;
     sk_scrub scrub;
     sk_export backup;
+    sk_coordinator coordinator;
+    sk_commit_recovery commit_recovery;
     sk_router router;
     sk_notifier notifier;
     sk_access access;

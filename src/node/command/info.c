@@ -141,6 +141,16 @@ static void append_notifier(const sk_node *node, sk_buffer *out)
                      node->notifier.waiters.returned, node->notifier.waiters.lost);
 }
 
+static void append_commits(const sk_node *node, sk_buffer *out)
+{
+    const sk_coordinator *coordinator = &node->coordinator;
+    sk_buffer_printf(out, "cross_space_commits:%" PRIu64 "\r\ncross_space_aborts:%" PRIu64 "\r\n",
+                     coordinator->committed, coordinator->aborted);
+    sk_buffer_printf(out, "cross_space_recoveries:%" PRIu64 "\r\ncross_space_lost_parts:%" PRIu64 "\r\n",
+                     coordinator->recovered, coordinator->lost_parts);
+    sk_buffer_printf(out, "cross_space_unfinished:%" PRIu64 "\r\n", sk_commit_unfinished_total(&node->spaces));
+}
+
 static void section_stats(sk_node *node, sk_buffer *out)
 {
     const sk_traffic *total = &node->clients.statistics.total;
@@ -179,6 +189,7 @@ static void section_stats(sk_node *node, sk_buffer *out)
         sk_buffer_printf(out, "audit_records:%" PRIu64 "\r\naudit_records_lost:%" PRIu64 "\r\n",
                          (uint64_t)audit->written, (uint64_t)audit->lost);
     append_notifier(node, out);
+    append_commits(node, out);
 }
 
 static void section_commandstats(sk_node *node, sk_buffer *out)

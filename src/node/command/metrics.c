@@ -100,6 +100,21 @@ static void write_clients(const sk_node *node, sk_buffer *out)
     sk_metric_single(out, "skein_client_sent_bytes_total", clients->statistics.total.output_bytes, "Bytes of replies.");
 }
 
+static void write_commits(const sk_node *node, sk_buffer *out)
+{
+    const sk_coordinator *coordinator = &node->coordinator;
+    sk_metric_single(out, "skein_cross_space_commits_total", coordinator->committed,
+                     "Writing transactions across spaces that this node has committed.");
+    sk_metric_single(out, "skein_cross_space_aborts_total", coordinator->aborted,
+                     "Transactions across spaces that this node has aborted.");
+    sk_metric_single(out, "skein_cross_space_recoveries_total", coordinator->recovered,
+                     "Attempts to finish what a coordinator has left.");
+    sk_metric_single(out, "skein_cross_space_lost_parts_total", coordinator->lost_parts,
+                     "Committed parts whose space was dropped before it confirmed them.");
+    sk_metric_single(out, "skein_cross_space_unfinished", sk_commit_unfinished_total(&node->spaces),
+                     "Prepared parts and decisions in this node's replicas.");
+}
+
 static void write_access(const sk_node *node, sk_buffer *out)
 {
     uint64_t denied = 0;
@@ -245,6 +260,7 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_process(node, &text);
     write_commands(node, &text);
     write_clients(node, &text);
+    write_commits(node, &text);
     write_access(node, &text);
     write_disk(node, &text);
     write_scrub(&node->scrub.counts, &text);

@@ -1,7 +1,8 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH. docs/transactions.md says what they promise.
 //
 // From its first WATCH or MULTI on a connection has a gate (client/client.h), which keeps what it watches and queues.
-// EXEC routes the data commands, which must all go to one space, and submits them as one entry (redis/transaction.h).
+// EXEC routes the data commands and submits them as one entry (redis/transaction.h). If it meets a second space, it
+// starts over and makes a plan for two-phase commit (commit/coordinator.h).
 // Queued node commands (PING, SELECT, INFO) run here when that entry has been answered, unless it was aborted, and
 // their replies are put in their places.
 #include "node/command/family.h"
@@ -23,11 +24,11 @@ typedef struct view {
 // A watch or a queued command.
 typedef struct multi_item {
     const sk_command *row;
-    size_t from, size; // in `bytes`, encoded
-    view view;         // a watch: as the connection was then,
-    uint32_t space;    // where it went,
-    uint64_t ticket;   // and what it was answered
-    bool prefixed;     // a command: its reply names keys, from which routing has cut the prefix
+    size_t from, size;               // in `bytes`, encoded
+    view view;                       // a watch: as the connection was then,
+    uint32_t space;                  // where it went,
+    uint64_t ticket;                 // and what it was answered
+    size_t prefix_from, prefix_size; // in `prefixes`: what routing has cut from the keys that its reply names
 } multi_item;
 
 enum multi_state { WATCHING, WATCH_SENT, QUEUEING, EXEC_SENT };
@@ -39,7 +40,7 @@ typedef struct transaction {
     bool failed;   // a WATCH or a command was refused: EXEC does nothing
     sk_ring items; // the watches, then the commands
     sk_buffer bytes;
-    sk_buffer prefix; // of its space, if an item needs it
+    sk_buffer prefixes;
     size_t watch_count, watched_keys, local_count;
 } transaction;
 
@@ -183,7 +184,8 @@ static void reply_each(const transaction *multi, sk_client *client, sk_slice rep
         if (!(one->row->flags & SK_COMMAND_NODE)) pass_reply(&replies, reply);
         else if (before > size_max) sk_reply_error(reply, SK_ERR_TRANSACTION_REPLY);
         else run_local(multi, one, client, out);
-        if (one->prefixed) sk_reply_add_prefix(out, before, sk_buffer_slice(&multi->prefix));
+        if (one->prefix_size)
+            sk_reply_add_prefix(out, before, sk_buffer_part(&multi->prefixes, one->prefix_from, one->prefix_size));
         bool failed = out->data[before] == '-';
         if (failed) sk_statistics_error(statistics, sk_buffer_part(out, before, out->size - before));
         sk_statistics_called(statistics, one->row, 0, failed);
@@ -223,7 +225,7 @@ static void close_transaction(sk_gate *gate)
     transaction *multi = SK_CONTAINER(gate, transaction, gate);
     sk_ring_deinit(&multi->items);
     sk_buffer_deinit(&multi->bytes);
-    sk_buffer_deinit(&multi->prefix);
+    sk_buffer_deinit(&multi->prefixes);
     sk_free(multi);
 }
 
@@ -243,8 +245,10 @@ static transaction *begin(sk_node *node, sk_client *client)
 // ---- The entry ----
 
 typedef struct entry {
-    sk_space *space; // NULL: no command yet
+    sk_space *space; // of the last command; NULL: none yet
     sk_buffer bytes;
+    bool needs_plan; // routing has stopped, without an error
+    sk_plan *plan;   // if set, it takes the commands in place of `bytes`
 } entry;
 
 static view view_of(const sk_client *client)
@@ -258,12 +262,9 @@ static void set_view(sk_client *client, view to)
     client->bound = to.bound;
 }
 
-static bool accepts(const entry *made, const sk_space *space, sk_reply *reply)
+static bool accepts(const sk_space *space, sk_reply *reply)
 {
-    if (made->space && space != made->space)
-        sk_reply_errorf(reply, "CROSSSPACE keys of spaces '%s' and '%s' in one transaction: nothing of it was done",
-                        made->space->name, space->name);
-    else if (space->protocol->mergeable)
+    if (space->protocol->mergeable)
         sk_reply_errorf(reply,
                         "ERR transactions need one order of all changes, which space '%s' does not have: nothing was "
                         "done. Send the commands without MULTI and WATCH, or use a " SK_PROTOCOL_DEFAULT " space",
@@ -274,7 +275,17 @@ static bool accepts(const entry *made, const sk_space *space, sk_reply *reply)
     return false;
 }
 
-// Routes a command and adds it. False: the error has been replied.
+static bool add_request(entry *made, sk_space *space, const sk_request *request, const multi_item *one, sk_reply *reply)
+{
+    if (made->plan) return sk_plan_add(made->plan, space, request, one->space ? &one->ticket : NULL, reply);
+    made->needs_plan = made->space && space != made->space;
+    if (made->needs_plan) return false;
+    if (!made->space) sk_transaction_begin(&made->bytes);
+    sk_transaction_add(&made->bytes, request->argc, request->argv);
+    return true;
+}
+
+// Routes a command and adds it. False: it needs a plan, or the error has been replied.
 static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node_call *call)
 {
     sk_request_read read;
@@ -285,13 +296,13 @@ static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node
     if (result == SK_ROUTE_WAIT)
         sk_reply_error(&call->reply,
                        "TRYAGAIN the space is not open on this node yet: certainly not applied, try again");
-    bool good = result == SK_ROUTE_GO && accepts(made, route.space, &call->reply);
+    sk_request routed = {.command = one->row, .argc = read.request.argc, .argv = route.argv};
+    bool good = result == SK_ROUTE_GO && add_request(made, route.space, &routed, one, &call->reply);
     if (good) {
-        if (!made->space) sk_transaction_begin(&made->bytes);
         made->space = route.space;
-        one->prefixed = route.reply_prefix.size > 0;
-        if (!multi->prefix.size) sk_buffer_append_slice(&multi->prefix, route.reply_prefix);
-        sk_transaction_add(&made->bytes, read.request.argc, route.argv);
+        one->prefix_from = multi->prefixes.size;
+        one->prefix_size = route.reply_prefix.size;
+        sk_buffer_append_slice(&multi->prefixes, route.reply_prefix);
     }
     sk_request_read_end(&read);
     return good;
@@ -348,16 +359,36 @@ static void submit(sk_node_call *call, const entry *made)
                              sk_buffer_slice(&made->bytes));
 }
 
+static bool add_all(entry *made, transaction *multi, sk_node_call *call)
+{
+    view present = view_of(call->client);
+    bool good = add_watches(made, multi, call);
+    set_view(call->client, present);
+    good = good && add_commands(made, multi, call);
+    set_view(call->client, present);
+    return good;
+}
+
+static void execute_across(transaction *multi, sk_node_call *call)
+{
+    sk_plan plan = {0};
+    entry made = {.plan = &plan};
+    if (add_all(&made, multi, call)) {
+        call->deferred = sk_coordinator_begin(&call->node->coordinator, &plan, call->client, call->slot);
+        if (call->deferred) call->client->written = made.space->id;
+        else sk_reply_error(&call->reply, "TRYAGAIN too many transactions wait here: certainly not applied, try again");
+    }
+    sk_plan_deinit(&plan);
+}
+
 static void execute(transaction *multi, sk_node_call *call)
 {
     entry made = {0};
-    view present = view_of(call->client);
     multi->state = EXEC_SENT;
-    bool good = add_watches(&made, multi, call);
-    set_view(call->client, present);
-    good = good && add_commands(&made, multi, call);
-    set_view(call->client, present);
-    if (good && made.space) {
+    bool good = add_all(&made, multi, call) && (!made.space || accepts(made.space, &call->reply));
+    if (made.needs_plan) {
+        execute_across(multi, call);
+    } else if (good && made.space) {
         sk_transaction_end(&made.bytes);
         for (size_t i = 0; i < multi->watch_count; i++)
             sk_transaction_add_ticket(&made.bytes, ((const multi_item *)sk_ring_at(&multi->items, i))->ticket);
@@ -444,7 +475,7 @@ void sk_node_run_watch(sk_node_call *call)
     }
     entry made = {0};
     multi_item *watch = add_watch(multi, call);
-    if (add_routed(&made, multi, watch, call)) {
+    if (add_routed(&made, multi, watch, call) && accepts(made.space, &call->reply)) {
         watch->space = made.space->id;
         multi->state = WATCH_SENT;
         sk_transaction_end_watch(&made.bytes);

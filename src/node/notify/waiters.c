@@ -4,6 +4,7 @@
 #include "node/catalogue/internal_reply.h"
 #include "node/client/wait.h"
 #include "node/space/rights.h"
+#include "redis/commit/step.h"
 #include "redis/reply_prefix.h"
 
 enum { KEYS_MAX = 1024, NAMES_SIZE_MAX = 128 * 1024, SCRATCH_KEPT = 16 * 1024 };
@@ -285,6 +286,7 @@ static enum sk_wait_result on_poll(sk_wait *wait, sk_reply *reply, bool late)
             return SK_WAIT_ON;
         }
         sk_slice found = try_out(one, space);
+        if (sk_is_locked_reply(found) && !late) return SK_WAIT_ON;
         if (!sk_blocking_is_nil(found) && !is_error(found, "-WRONGTYPE")) { // as Redis, wait for a stream again
             write_reply(one, found, reply->out);
             return SK_WAIT_DONE;
@@ -325,7 +327,9 @@ static void on_confirmed(waiter *one, sk_space *space)
         return;
     }
     sk_slice reply = try_out(one, space); // also finds wrong arguments and types
-    if (one->late || !sk_blocking_is_nil(reply)) finish(one, reply);
+    bool locked = sk_is_locked_reply(reply);
+    if (one->late || !(locked || sk_blocking_is_nil(reply))) finish(one, reply);
+    else if (locked && !is_reader(one)) submit(one, space, TAKING);
     else fall_asleep(one);
 }
 
@@ -333,6 +337,7 @@ static void on_taken(waiter *one, sk_slice reply)
 {
     bool nothing = sk_blocking_is_nil(reply) || (one->confirmed && is_error(reply, "-CLUSTERDOWN"));
     if (nothing && !one->late) fall_asleep(one);
+    else if (sk_is_locked_reply(reply) && !one->late && space_of(one)) submit(one, space_of(one), TAKING);
     else finish(one, reply);
 }
 
@@ -355,8 +360,9 @@ static bool prepare_restore(waiter *one, const sk_space *space)
 // The next step in putting a pop back, after one that ended with this reply. ASLEEP: there is none.
 static enum waiter_state next_undo(waiter *one, const sk_space *space, enum waiter_state state, sk_slice reply)
 {
-    bool begins = state == TAKING ? sk_blocking_undo(&one->blocking, reply, &one->derived)
-                                  : state >= RESTORING && is_error(reply, "-CLUSTERDOWN");
+    bool begins = state == TAKING
+                      ? sk_blocking_undo(&one->blocking, reply, &one->derived)
+                      : state >= RESTORING && (is_error(reply, "-CLUSTERDOWN") || sk_is_locked_reply(reply));
     if (begins) return prepare_restore(one, space) ? RESTORING : RETURNING;
     return state == RESTORING && is_error(reply, "-") && !is_error(reply, "-UNKNOWN") ? RETURNING : ASLEEP;
 }

@@ -15,6 +15,7 @@ void sk_parking_init(sk_parking *parking)
     *parking = (sk_parking){0};
     sk_list_init(&parking->parked);
     sk_list_init(&parking->waiting);
+    sk_list_init(&parking->locked);
 }
 
 void sk_parked_free(sk_parked *parked)
@@ -27,6 +28,7 @@ void sk_parked_free(sk_parked *parked)
 void sk_parking_deinit(sk_parking *parking)
 {
     while (!sk_list_empty(&parking->parked)) sk_parked_free(SK_CONTAINER(parking->parked.next, sk_parked, link));
+    while (!sk_list_empty(&parking->locked)) sk_parked_free(SK_CONTAINER(parking->locked.next, sk_parked, link));
     while (!sk_list_empty(&parking->waiting)) {
         sk_outcome_waiter *one = SK_CONTAINER(parking->waiting.next, sk_outcome_waiter, link);
         sk_list_remove(&one->link);
@@ -54,6 +56,26 @@ void sk_park(sk_parking *parking, const sk_task *task, bool ordered, uint64_t ve
     sk_list_push_back(&parking->parked, &one->link);
     task->client->exclusive = true;
     parking->look = true;
+}
+
+// Each try of a write is logged, so large ones are tried less often.
+sk_ns sk_locked_retry_at(sk_ns now, sk_ns since, size_t size)
+{
+    enum { NS_PER_BYTE = 50 };
+    return now + sk_earlier(500 * SK_US + (now - since) / 8, 100 * SK_MS) + (sk_ns)size * NS_PER_BYTE;
+}
+
+void sk_park_locked(sk_parking *parking, const sk_space *from, const sk_task *task, bool write)
+{
+    sk_reply_slot *slot = sk_client_slot(task->client, task->slot);
+    sk_parked *one = sk_alloc(sizeof *one);
+    *one = (sk_parked){.task = sk_task_copy(task),
+                       .ordered = write,
+                       .retry_at = sk_locked_retry_at(from->env->now, slot->since, task->command.size)};
+    one->task.space = from->id;
+    one->task.deadline = slot->since + from->env->config.request_timeout;
+    sk_list_push_back(&parking->locked, &one->link);
+    slot->locked = task->client->exclusive = true;
 }
 
 // Puts the space's prefix back in front of each key.

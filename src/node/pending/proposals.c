@@ -4,6 +4,7 @@
 #include "node/catalogue/internal_reply.h"
 #include "node/pending/forward.h"
 #include "node/pending/query.h"
+#include "redis/commit/step.h"
 
 enum { FORWARD_BYTES_MAX = 1024 * 1024 };
 
@@ -76,6 +77,8 @@ static void settle(sk_proposals *proposals, sk_proposal *item, sk_slice reply)
         sk_future_resolve(item->task.future, reply);
     } else if (item->task.client && sk_is_internal_reply(reply)) {
         sk_park_by_reply(proposals->parking, proposals->space, &item->task, reply);
+    } else if (item->task.client && sk_is_locked_reply(reply)) {
+        sk_park_locked(proposals->parking, proposals->space, &item->task, !item->read);
     } else if (item->task.client) {
         sk_client_answer(item->task.client, item->task.slot, reply);
     }
@@ -293,7 +296,7 @@ void sk_proposals_answer(sk_proposals *proposals, uint64_t number, sk_slice repl
     if (item && proposals->space->status.remote && (item->read || item->task.future))
         settle(proposals, item, item->read ? sk_slice_text(passed_by) : reply);
     // A read ignores the leader's answer: it runs when this node applies its entry.
-    if (!item || item->task.future || (item->read && item->task.command.data)) return;
+    if (!item || (item->task.future && !item->task.future->remote) || (item->read && item->task.command.data)) return;
     if (number > proposals->answered_max) proposals->answered_max = number;
     settle(proposals, item, reply);
     item->answered = true;

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "node/client/wait.h"
 #include "node/space/rights.h"
+#include "redis/commit/prepared.h"
 
 enum { BUDGET = 1000 };
 
@@ -45,6 +46,12 @@ static void begin_slices(sk_space *space, sk_client *client, uint64_t slot, sk_m
     sk_wait_begin(&read->wait, client, slot);
 }
 
+static bool must_wait(const sk_space *space, const sk_task *read)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    return sk_is_behind_locked(read) || (keyspace && sk_prepared_blocks(keyspace, read->command));
+}
+
 void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
 {
     sk_client *client = read->client;
@@ -53,6 +60,10 @@ void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
     if (elsewhere) {
         space->turned_away++;
         sk_park_again(parking, space, read, false, elsewhere);
+        return;
+    }
+    if (must_wait(space, read)) {
+        sk_park_locked(parking, space, read, false);
         return;
     }
     sk_buffer *reply = sk_client_reply_at(client, slot);

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/space/rights.h"
+#include "redis/commit/step.h"
 
 enum { SLICE_BUDGET = 1000 };
 
@@ -112,6 +113,8 @@ void sk_remote_reads_on_result(sk_remote_reads *remote, sk_slice payload)
         if (read->number != number) continue;
         if (sk_is_internal_reply(reply) && sk_internal_reply_read(reply, &again))
             sk_park_again(remote->reads->parking, remote->reads->space, &read->task, false, again.version);
+        else if (sk_is_locked_reply(reply) || sk_is_behind_locked(&read->task))
+            sk_park_locked(remote->reads->parking, remote->reads->space, &read->task, false);
         else sk_client_answer(read->task.client, read->task.slot, reply);
         free_asked(read);
         return;

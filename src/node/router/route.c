@@ -129,7 +129,7 @@ static void cross_space(const sk_space_record *one, const sk_space_record *other
 {
     sk_reply_errorf(refusal,
                     "CROSSSPACE keys of spaces '%s' and '%s' in one command: spaces are replicated separately, so send "
-                    "one command per space",
+                    "one command per space, between MULTI and EXEC if they belong together",
                     one ? one->name : "default", other ? other->name : "default");
 }
 
@@ -157,7 +157,7 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
                         owner->name, command->name);
         return SK_ROUTE_REFUSED;
     }
-    if (has_key_patterns(command, argc, argv)) {
+    if (sk_command_has_key_patterns(command, argc, argv)) {
         sk_reply_errorf(refusal,
                         "ERR the patterns of BY and GET are not routed: SELECT space '%s' and leave out its prefix",
                         owner->name);

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "node/catalogue/catalogue.h"
+#include "redis/commit/prepared.h"
 #include "redis/request.h"
 #include "redis/transaction.h"
 
@@ -261,7 +262,9 @@ static void on_close(sk_controls *controls, const sk_space_kind *kind, sk_machin
     bool force = sk_read_u8(order) != 0;
     if (!sk_reader_done(order) || version <= controls->close_judged || controls->closed) return;
     controls->close_judged = version;
-    controls->closed = force || kind->facts(machine).keys == 0;
+    const sk_keyspace *keyspace = sk_keyspace_of(machine);
+    bool has_voted = keyspace && sk_prepared_count(keyspace); // keys may be about to appear
+    controls->closed = force || (kind->facts(machine).keys == 0 && !has_voted);
     controls->close_refused = !controls->closed;
 }
 

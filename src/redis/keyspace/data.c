@@ -182,10 +182,19 @@ void sk_keyspace_remove_all(sk_keyspace *keyspace)
     sk_tree_drop(&keyspace->recent);
 }
 
+// While a locked key holds up the removals, the clock must still reach the deadlines of other keys.
+static uint64_t next_deadline_in(const sk_keyspace *keyspace, const sk_tree *index)
+{
+    sk_slice key = {0};
+    uint64_t first = sk_expiry_at(index, 0, &key);
+    if (first > keyspace->clock_ms || !sk_keyspace_is_locked(keyspace, key)) return first;
+    return sk_expiry_at(index, sk_expiry_due_count(index, keyspace->clock_ms), &key);
+}
+
 uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace)
 {
-    uint64_t deadline = sk_expiry_first(&keyspace->expiries);
-    uint64_t of_field = sk_expiry_first(&keyspace->field_expiries);
+    uint64_t deadline = next_deadline_in(keyspace, &keyspace->expiries);
+    uint64_t of_field = next_deadline_in(keyspace, &keyspace->field_expiries);
     if (of_field < deadline) deadline = of_field;
     return deadline > keyspace->clock_ms ? deadline : keyspace->clock_ms;
 }
@@ -193,6 +202,7 @@ uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace)
 void sk_keyspace_remove_expired(sk_keyspace *keyspace, size_t budget)
 {
     for (; budget && sk_expiry_due(&keyspace->expiries, keyspace->clock_ms, &keyspace->expired_key); budget--) {
+        if (sk_keyspace_is_locked(keyspace, sk_buffer_slice(&keyspace->expired_key))) break;
         bool live = sk_keyspace_remove(keyspace, sk_buffer_slice(&keyspace->expired_key));
         SK_ASSERT(!live);
         keyspace->machine.expired++;

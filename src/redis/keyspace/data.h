@@ -68,7 +68,14 @@ sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key);
 void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
 uint64_t sk_value_weight(const sk_value *value); // logical bytes, of a collection all that is in it
 
-// Removes at most `budget` keys and hash fields whose deadline is not after the clock.
+// By a transaction across spaces (commit/prepared.h).
+static inline bool sk_keyspace_is_locked(const sk_keyspace *keyspace, sk_slice key)
+{
+    const sk_tree *locked = &keyspace->metadata.tables[SK_TABLE_LOCKED];
+    return locked->count && sk_tree_get(locked, key, &(sk_value){0});
+}
+
+// Removes at most `budget` keys and hash fields whose deadline is not after the clock. Stops at a locked key.
 void sk_keyspace_remove_expired(sk_keyspace *keyspace, size_t budget);
 // The clock itself when entries wait to be removed; UINT64_MAX: no key or field has a deadline.
 uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace);

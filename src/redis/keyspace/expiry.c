@@ -43,6 +43,14 @@ uint64_t sk_expiry_first(const sk_tree *index)
     return sk_tree_at(index, 0, &first, NULL) ? deadline_of(first) : UINT64_MAX;
 }
 
+uint64_t sk_expiry_at(const sk_tree *index, uint64_t rank, sk_slice *name)
+{
+    sk_slice key;
+    if (!sk_tree_at(index, rank, &key, NULL)) return UINT64_MAX;
+    *name = sk_slice_make(key.data + SK_DEADLINE_SIZE, key.size - SK_DEADLINE_SIZE);
+    return deadline_of(key);
+}
+
 bool sk_expiry_due(const sk_tree *index, uint64_t clock_ms, sk_buffer *name)
 {
     sk_slice first;

@@ -67,6 +67,7 @@ uint64_t sk_hash_first_deadline(const sk_value *value)
 void sk_hash_remove_expired(sk_keyspace *keyspace, size_t budget)
 {
     while (budget && sk_expiry_due(&keyspace->field_expiries, keyspace->clock_ms, &keyspace->expired_key)) {
+        if (sk_keyspace_is_locked(keyspace, sk_buffer_slice(&keyspace->expired_key))) break;
         sk_branch *hash = sk_collection_begin(keyspace, sk_buffer_slice(&keyspace->expired_key), SK_TYPE_HASH);
         SK_ASSERT(sk_hash_expired_count(keyspace, hash) > 0);
         for (; budget && sk_expiry_due(&hash->tree[1], keyspace->clock_ms, &keyspace->scratch); budget--)

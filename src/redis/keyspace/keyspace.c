@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/list.h"
+#include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"
 #include "redis/keyspace/collection.h"
 #include "redis/keyspace/data.h"
@@ -111,8 +112,12 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         apply_watch(keyspace, &transaction, &reply);
         return;
     }
+    if (transaction.answer == SK_ANSWER_STEP) {
+        sk_prepared_apply(keyspace, context, bytes, out);
+        return;
+    }
     bool each = transaction.answer == SK_ANSWER_EACH;
-    if (each && !sk_keyspace_admit(keyspace, &transaction, &reply)) return;
+    if (each && !context->admitted && !sk_keyspace_admit(keyspace, &transaction, &reply)) return;
     uint64_t seed = each ? context->seed : transaction.seed;
     size_t begin = out->size;
     if (each) sk_reply_array(&reply, transaction.count);
@@ -137,7 +142,8 @@ static void apply(sk_machine *machine, const sk_command_context *context, sk_sli
 {
     sk_keyspace *keyspace = keyspace_of(machine);
     if (!context->is_part) begin_entry(keyspace, context->clock_ms, EXPIRED_PER_APPLY);
-    if (sk_is_transaction(command)) apply_all(keyspace, context, command, reply);
+    if (!context->is_part && sk_prepared_blocks(keyspace, command)) sk_buffer_append_text(reply, SK_REPLY_LOCKED);
+    else if (sk_is_transaction(command)) apply_all(keyspace, context, command, reply);
     else apply_one(keyspace, context, command, reply);
     sk_keyspace_report(keyspace, NULL);
     give_back_scratch(keyspace);
@@ -160,6 +166,10 @@ static void advance(sk_machine *machine, uint64_t clock_ms)
 static sk_machine_job *query(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
+    if (sk_prepared_blocks(keyspace, command)) {
+        sk_buffer_append_text(reply, SK_REPLY_LOCKED);
+        return NULL;
+    }
     sk_machine_job *job = run(keyspace, context, command, SK_COMMAND_WRITE, reply);
     give_back_scratch(keyspace);
     return job;
@@ -291,6 +301,11 @@ sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits)
     return &keyspace->machine;
 }
 
+const sk_keyspace *sk_keyspace_of(const sk_machine *machine)
+{
+    return machine->ops == &keyspace_ops ? keyspace_of_const(machine) : NULL;
+}
+
 sk_keyspace_facts sk_keyspace_facts_of(const sk_machine *machine)
 {
     const sk_keyspace *keyspace = keyspace_of_const(machine);
@@ -309,6 +324,7 @@ bool sk_keyspace_has_prefix(const sk_machine *machine, sk_slice prefix)
 {
     enum { EXPIRED_MAX = 1000 };
     const sk_keyspace *keyspace = keyspace_of_const(machine);
+    if (sk_prepared_has_prefix(keyspace, prefix)) return true;
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, prefix);
     sk_slice key;

@@ -11,6 +11,7 @@
 #include "protocol/machine.h"
 
 typedef struct sk_command sk_command;
+typedef struct sk_keyspace sk_keyspace;
 
 // Both decide outcomes, so they must be the same on every replica: the space's properties, not the node's.
 typedef struct sk_keyspace_limits {
@@ -24,6 +25,7 @@ typedef struct sk_keyspace_limits {
 
 // A machine with an empty key space. Closed through its ops.
 sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits);
+const sk_keyspace *sk_keyspace_of(const sk_machine *machine); // NULL: it is another kind of machine
 
 // Facts for INFO, without what has expired; O(log n).
 typedef struct sk_keyspace_facts {
@@ -37,7 +39,7 @@ sk_keyspace_facts sk_keyspace_facts_of(const sk_machine *machine);
 uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv);
 // A new bound on the logical size, as all replicas are told at the same entry.
 void sk_keyspace_set_memory_max(sk_machine *machine, uint64_t bytes);
-// Whether any key has this prefix. To bound the work, says yes after passing a thousand expired keys.
+// Whether any key or lock has this prefix. To bound the work, says yes after passing a thousand expired keys.
 bool sk_keyspace_has_prefix(const sk_machine *machine, sk_slice prefix);
 
 #endif

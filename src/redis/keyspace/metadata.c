@@ -86,6 +86,12 @@ bool sk_metadata_at(const sk_metadata *metadata, uint64_t index, enum sk_table *
     return false;
 }
 
+sk_value sk_metadata_counter(const sk_metadata *metadata, const char *counter)
+{
+    sk_value value;
+    return sk_tree_get(&metadata->tables[SK_TABLE_COUNTERS], sk_slice_text(counter), &value) ? value : (sk_value){0};
+}
+
 uint64_t sk_metadata_next(sk_metadata *metadata, const char *counter, uint64_t least)
 {
     sk_value last;

@@ -16,6 +16,11 @@ enum sk_table {
     SK_TABLE_LIBRARIES = 5,      // see eval/functions.c
     SK_TABLE_FUNCTIONS = 6,      //
     SK_TABLE_FEED = 7,           // see feed.h
+    SK_TABLE_PREPARED = 8,       // see commit/prepared.h
+    SK_TABLE_LOCKED = 9,         //
+    SK_TABLE_CLAIMED = 10,       //
+    SK_TABLE_DECIDED = 11,       // see commit/decisions.h
+    SK_TABLE_ABORTED = 12,       //
     SK_TABLES
 };
 
@@ -38,6 +43,7 @@ void sk_metadata_move(sk_metadata *metadata, enum sk_table from, enum sk_table t
 // The entry with this index, counting through all tables. False: there are not so many.
 bool sk_metadata_at(const sk_metadata *metadata, uint64_t index, enum sk_table *table, sk_slice *key, sk_value *value);
 
+sk_value sk_metadata_counter(const sk_metadata *metadata, const char *counter); // zeroed if there is none
 // Raises a counter by one, or to `least` if that is more, and returns it.
 uint64_t sk_metadata_next(sk_metadata *metadata, const char *counter, uint64_t least);
 

@@ -1,0 +1,42 @@
+// A participant of two-phase commit. Its state is in the key space's metadata, and so in its snapshots and its digest:
+//
+//     PREPARED   id, part -> the PREPARE step, and the clock when it was applied
+//     LOCKED     key -> id, part
+//     CLAIMED    the keys that the oldest waiting request needs
+//
+// Invariants:
+//   1. A key is locked exactly if a prepared part names it. PREPARE takes all its locks or none.
+//   2. Nothing but COMMIT reads or changes a locked key, and expiry does not remove it.
+//   3. COMMIT runs at the clock of its PREPARE and ignores the memory bound. So all that PREPARE has checked (watches,
+//      fencing tokens, room) still holds, and a vote cannot be taken back.
+//
+// The claim only provides fairness: while it lasts, younger PREPAREs do not take its keys.
+#ifndef SK_REDIS_COMMIT_PREPARED_H
+#define SK_REDIS_COMMIT_PREPARED_H
+
+#include "redis/commit/step.h"
+#include "redis/keyspace/data.h"
+
+enum { SK_PREPARED_BYTES_MAX = 16 * 1024 * 1024 }; // of a space; further PREPAREs wait. Decides outcomes: never changes
+
+// Applies PREPARE, COMMIT, ABORT or CLAIM, and appends one reply.
+void sk_prepared_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, sk_buffer *out);
+
+static inline uint64_t sk_prepared_count(const sk_keyspace *keyspace)
+{
+    return keyspace->metadata.tables[SK_TABLE_PREPARED].count;
+}
+
+bool sk_prepared_conflicts(const sk_keyspace *keyspace, sk_slice request); // the slow path of the next
+// Must this command or transaction wait for a lock?
+static inline bool sk_prepared_blocks(const sk_keyspace *keyspace, sk_slice request)
+{
+    return sk_prepared_count(keyspace) && sk_prepared_conflicts(keyspace, request);
+}
+
+bool sk_prepared_has(const sk_keyspace *keyspace, const sk_commit_id *id, uint8_t part);
+// The PREPARE step with this index; borrowed until the next change. False: there are not so many.
+bool sk_prepared_at(const sk_keyspace *keyspace, uint64_t index, sk_commit_step *out);
+bool sk_prepared_has_prefix(const sk_keyspace *keyspace, sk_slice prefix); // does a locked key begin so?
+
+#endif
