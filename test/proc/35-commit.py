@@ -14,7 +14,7 @@ import time
 from harness import ConnectionLost, Resp, RespError, check, expect, figure, run, wait_for
 from nodes import Nodes, skein
 
-SPACES = {"r": ("raft",), "x": ("raft",), "p": ("primary", "OPTION", "nodes", "1,2", "min-copies", 1)}
+SPACES = {"r": ("raft",), "x": ("paxos",), "p": ("primary", "OPTION", "nodes", "1,2", "min-copies", 1)}
 
 
 def transaction(*commands):
@@ -89,7 +89,7 @@ def faults(site, count):
         began = time.monotonic()
         bank.open.clear()
         for account in bank.accounts:
-            site.call(others[0], "GET", account)
+            site.call(others[0], "GET", account); print(fault, account, round(time.monotonic()-began,2))
         bank.open.set()
         longest[fault] = max(longest[fault], round(time.monotonic() - began, 2))
         bank.wait_for_audits(others)
@@ -121,7 +121,7 @@ def opposite_orders(site):
 
 
 def backups(site):
-    bank = Bank(site, ["saved", "r:saved"])
+    bank = Bank(site, ["saved", "r:saved", "x:saved"])
     for number in (1, 2, 3):
         bank.wait_for_audits((1, 2, 3))
         skein("backup", site.path(f"backup{number}"), "--addr", site.address(number))
@@ -136,9 +136,9 @@ def backups(site):
 def main():
     with Nodes() as site:
         site.create_space("r", *SPACES["r"])
-        backups(site)
-        for name in ("x", "p"):
-            site.create_space(name, *SPACES[name])
+        site.create_space("x", *SPACES["x"])
+        backups(site)  # through every node, so each needs a copy of all spaces
+        site.create_space("p", *SPACES["p"])
         opposite_orders(site)
         faults(site, int(sys.argv[1]) if sys.argv[1:] else 4)
 

@@ -428,6 +428,39 @@ static void T12_a_forced_drop_of_a_participant_is_reported(void **state)
     COUNTS(AT3, "cross_space_lost_parts:1");
 }
 
+// ---- Spaces whose keys are ordered one by one ----
+
+static void T04_registers_are_recovered(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SPACE CREATE x PREFIX x: PROTOCOL paxos\r\nGET x:m", "OK nil");
+    talk_run(t, 50);
+    stall_undecided(t, "MULTI\r\nDECR x:n\r\nINCR x:m\r\nEXEC");
+    talk_begins(talk_ask(t, AT1, "SPACE DROP x"), "-ERR");
+    talk_run(t, 50);
+    BLOCKS(AT1, "GET x:n");
+    assert_int_equal(unfinished(t, 2, SPACE_B + 1), 2);
+    talk_stop(t, 3);
+    assert_string_equal(talk_answer(t, AT1), "nil");
+    ASK(AT2, "MULTI\r\nDECR x:n\r\nINCR x:m\r\nEXEC", QUEUED("-1 1"));
+    talk_run(t, 50);
+    assert_finished(t, 1);
+}
+
+static void T13_a_register_votes_only_for_what_it_can_keep(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SPACE CREATE x PREFIX x: PROTOCOL paxos\r\nSETRANGE x:big 65534 x", "OK 65535");
+    talk_begins(talk_ask(t, AT1, "MULTI\r\nDECR n\r\nAPPEND x:big xx\r\nEXEC"), QUEUED("-ERR a value"));
+    ASK(AT1, "MULTI\r\nDECR n\r\nAPPEND x:big x\r\nEXEC\r\nSET x:n 5 PX 200", QUEUED("9 65536 OK"));
+    stall_undecided(t, "MULTI\r\nINCR x:n\r\nSET x:new 1\r\nEXEC");
+    ASK(AT1, "SPACE ALTER x OPTION memory-max 65536", "OK");
+    BLOCKS(AT1, "GET x:n");
+    talk_run(t, 400);
+    assert_string_equal(resume(t), "6 OK");
+    assert_string_equal(talk_answer(t, AT1), "nil");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -456,6 +489,8 @@ int main(void)
         cmocka_unit_test(T07_repeated_and_stray_steps_change_nothing),
         cmocka_unit_test_setup_teardown(T10_a_vote_survives_snapshots_and_its_leader, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T12_a_forced_drop_of_a_participant_is_reported, open_bank, talk_close),
+        cmocka_unit_test_setup_teardown(T04_registers_are_recovered, open_bank, talk_close),
+        cmocka_unit_test_setup_teardown(T13_a_register_votes_only_for_what_it_can_keep, open_bank, talk_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include "node/catalogue/catalogue_machine.h"
+#include "node/commit/recovery.h"
 
 static const sk_ns change_pause = 50 * SK_MS; // while replicas are still converging
 static const sk_ns repeat_pause = 1 * SK_S;   // a report may get lost
@@ -62,7 +63,7 @@ static bool report_to_give(const sk_cluster *cluster, sk_drop_report *out)
         // A write that is still under way may yet be answered.
         if (space->protocol->per_key && !sk_pending_is_empty(&sk_engine_of(space)->pending)) continue;
         out->drop = space->closed_for;
-        out->keys = space->kind->facts(space->machine).keys;
+        out->keys = space->kind->facts(space->machine).keys + sk_commit_unfinished(space);
         out->digest = space->machine->ops->digest(space->machine);
         wanted = true;
     }

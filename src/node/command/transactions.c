@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/hash.h"
 #include "node/client/rights.h"
 #include "redis/number.h"
 #include "redis/reply_prefix.h"
@@ -247,8 +248,9 @@ static transaction *begin(sk_node *node, sk_client *client)
 typedef struct entry {
     sk_space *space; // of the last command; NULL: none yet
     sk_buffer bytes;
-    bool needs_plan; // routing has stopped, without an error
-    sk_plan *plan;   // if set, it takes the commands in place of `bytes`
+    uint64_t key_hash; // of the last command, where each key is ordered by itself
+    bool needs_plan;   // routing has stopped, without an error
+    sk_plan *plan;     // if set, it takes the commands in place of `bytes`
 } entry;
 
 static view view_of(const sk_client *client)
@@ -278,7 +280,12 @@ static bool accepts(const sk_space *space, sk_reply *reply)
 static bool add_request(entry *made, sk_space *space, const sk_request *request, const multi_item *one, sk_reply *reply)
 {
     if (made->plan) return sk_plan_add(made->plan, space, request, one->space ? &one->ticket : NULL, reply);
-    made->needs_plan = made->space && space != made->space;
+    sk_key key = {0};
+    uint64_t key_hash = 0;
+    if (space->protocol->per_key && sk_request_next_key(request, &key))
+        key_hash = sk_hash64(0, request->argv[key.at].data, request->argv[key.at].size);
+    made->needs_plan = made->space && (space != made->space || key_hash != made->key_hash);
+    made->key_hash = key_hash;
     if (made->needs_plan) return false;
     if (!made->space) sk_transaction_begin(&made->bytes);
     sk_transaction_add(&made->bytes, request->argc, request->argv);

@@ -285,7 +285,8 @@ static bool is_unfinished(const commit *one)
     if (one->decided)
         return sk_decisions_has(sk_catalogue_machine_keyspace(spaces->list[SK_SPACE_SYSTEM]->machine), &one->id);
     const sk_space *space = sk_spaces_find(spaces, one->plan.parts[0].space);
-    return space && sk_prepared_has(sk_keyspace_of(space->machine), &one->id, one->plan.parts[0].number);
+    const sk_keyspace *votes = space ? sk_votes_of(space) : NULL;
+    return votes && sk_prepared_has(votes, &one->id, one->plan.parts[0].number);
 }
 
 static void recover(commit *one)

@@ -24,7 +24,7 @@ static void claim(sk_space *space, const sk_task *task)
     sk_ns now = space->env->now, since = sk_client_slot(client, task->slot)->since;
     uint64_t lease_ms = 2 + 2 * (now - (client->retried_at > since ? client->retried_at : since)) / SK_MS;
     client->retried_at = now;
-    if (now - since < CLAIM_AFTER_MS * SK_MS || !space->protocol->multi_key) return;
+    if (now - since < CLAIM_AFTER_MS * SK_MS || space->protocol->per_key) return;
     sk_buffer keys = {0}, bytes = {0};
     write_keys(task->command, &keys);
     sk_commit_step_write(&bytes, &(sk_commit_step){.kind = SK_STEP_CLAIM,
@@ -37,11 +37,11 @@ static void claim(sk_space *space, const sk_task *task)
     sk_buffer_deinit(&bytes);
 }
 
-static void resend(sk_space *space, const sk_task *task, bool write)
+static void resend(sk_space *space, const sk_task *task, bool submitted)
 {
     sk_client *client = task->client;
     if (task->slot == client->slot_first) claim(space, task);
-    if (write) {
+    if (sk_is_transaction(task->command)) {
         sk_engine_submit_encoded(sk_engine_of(space), client, task->slot, task->resp, task->command);
         return;
     }
@@ -49,7 +49,8 @@ static void resend(sk_space *space, const sk_task *task, bool write)
     enum sk_reads_mode mode = client->ordered ? SK_READS_LINEARIZABLE : client->read_mode;
     sk_request_read read;
     sk_request_read_begin(&read, task->command);
-    sk_pending_read(&sk_engine_of(space)->pending, mode, client, task->slot, read.request.argc, read.argv);
+    if (submitted) sk_engine_submit_request(sk_engine_of(space), client, task->slot, &read.request);
+    else sk_pending_read(&sk_engine_of(space)->pending, mode, client, task->slot, read.request.argc, read.argv);
     sk_request_read_end(&read);
 }
 

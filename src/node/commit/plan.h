@@ -50,4 +50,7 @@ bool sk_plan_read(sk_plan *plan, sk_slice bytes);
 // Makes EXEC's reply from the parts' replies to COMMIT. False: one of them is missing.
 bool sk_plan_merge_replies(const sk_plan *plan, sk_buffer *out);
 
+// Where this node sees the prepared parts of a space. NULL: nowhere.
+const sk_keyspace *sk_votes_of(const sk_space *space);
+
 #endif

@@ -14,8 +14,8 @@ static sk_ns period(const sk_env *env)
 uint64_t sk_commit_unfinished(const sk_space *space)
 {
     if (space->id == SK_SPACE_SYSTEM) return sk_decisions_count(sk_catalogue_machine_keyspace(space->machine));
-    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
-    return keyspace && !space->closing && !space->status.remote ? sk_prepared_count(keyspace) : 0;
+    const sk_keyspace *keyspace = sk_votes_of(space);
+    return keyspace ? sk_prepared_count(keyspace) : 0;
 }
 
 uint64_t sk_commit_unfinished_total(const sk_spaces *spaces)
@@ -48,7 +48,7 @@ static void sweep_decisions(sk_coordinator *coordinator, const sk_space *system)
 static void sweep_prepared(sk_coordinator *coordinator, const sk_space *space)
 {
     sk_commit_step step;
-    for (uint64_t i = 0; i < SWEPT_MAX && sk_prepared_at(sk_keyspace_of(space->machine), i, &step); i++) {
+    for (uint64_t i = 0; i < SWEPT_MAX && sk_prepared_at(sk_votes_of(space), i, &step); i++) {
         sk_plan plan = {0};
         sk_plan_part(&plan, space->id, step.one_key ? &step.data : NULL)->number = step.part;
         sk_coordinator_suspect(coordinator, &step.id, &plan, false, recover_at(space, &step.id));

@@ -25,16 +25,6 @@ static void refuse_need(const sk_command *command, const char *need, const sk_sp
                     command->name, need, space->name, space->protocol->name);
 }
 
-static bool has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv)
-{
-    if (strcmp(command->name, "sort") != 0 && strcmp(command->name, "sort_ro") != 0) return false;
-    for (size_t i = 3; i < argc; i++) {
-        bool is_pattern = sk_slice_equal_nocase(argv[i - 1], "by") || sk_slice_equal_nocase(argv[i - 1], "get");
-        if (is_pattern && argv[i].size && memchr(argv[i].data, '*', argv[i].size)) return true;
-    }
-    return false;
-}
-
 static bool honoured(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {
@@ -42,7 +32,7 @@ static bool honoured(const sk_space *space, const sk_command *command, size_t ar
     if (protocol->read_modify_write && protocol->multi_key) return true;
     if (protocol->mergeable) return true; // its machine decides: INCR, for one, does merge
     if (protocol->per_key) {
-        const char *need = has_key_patterns(command, argc, argv)
+        const char *need = sk_command_has_key_patterns(command, argc, argv)
                                ? "several keys in one step"
                                : sk_registers_unsupported(&(sk_request){command, argc, argv});
         if (need) refuse_need(command, need, space, refusal);

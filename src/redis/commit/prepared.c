@@ -183,6 +183,20 @@ void sk_prepared_apply(sk_keyspace *keyspace, const sk_command_context *context,
     }
 }
 
+void sk_prepared_mirror(sk_keyspace *to, sk_slice key, const sk_keyspace *from)
+{
+    sk_value name, part;
+    if (sk_tree_get(table_of(to, SK_TABLE_LOCKED), key, &name)) {
+        sk_metadata_remove(&to->metadata, SK_TABLE_PREPARED, name.bytes);
+        sk_metadata_remove(&to->metadata, SK_TABLE_LOCKED, key);
+    }
+    if (from && sk_tree_get(table_of(from, SK_TABLE_LOCKED), key, &name) &&
+        sk_tree_get(table_of(from, SK_TABLE_PREPARED), name.bytes, &part)) {
+        sk_metadata_put(&to->metadata, SK_TABLE_PREPARED, name.bytes, part.bytes, part.meta);
+        sk_metadata_put(&to->metadata, SK_TABLE_LOCKED, key, name.bytes, 0);
+    }
+}
+
 // ---- Questions ----
 
 // WATCH reads no value, steps check for themselves, and the leader has checked what it has run.

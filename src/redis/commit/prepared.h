@@ -21,6 +21,8 @@ enum { SK_PREPARED_BYTES_MAX = 16 * 1024 * 1024 }; // of a space; further PREPAR
 
 // Applies PREPARE, COMMIT, ABORT or CLAIM, and appends one reply.
 void sk_prepared_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, sk_buffer *out);
+// For participants of one key: gives `to` the lock and the part that `from` has for it, or none if `from` is NULL.
+void sk_prepared_mirror(sk_keyspace *to, sk_slice key, const sk_keyspace *from);
 
 static inline uint64_t sk_prepared_count(const sk_keyspace *keyspace)
 {

@@ -166,7 +166,7 @@ static void advance(sk_machine *machine, uint64_t clock_ms)
 static sk_machine_job *query(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
-    if (sk_prepared_blocks(keyspace, command)) {
+    if (!context->is_part && sk_prepared_blocks(keyspace, command)) {
         sk_buffer_append_text(reply, SK_REPLY_LOCKED);
         return NULL;
     }

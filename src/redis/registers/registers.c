@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/list.h"
 #include "redis/blocking.h"
+#include "redis/commit/prepared.h"
 #include "redis/keyspace/image.h"
 #include "redis/registers/value.h"
 #include "redis/table.h"
@@ -12,6 +13,7 @@
 static const enum sk_table hidden = SK_TABLE_COUNTERS;
 
 enum { REPLY_MAX = 1024 * 1024 };
+enum { LOCKED_TIMER_MS = 3600 * 1000 };
 enum { COLLECTION_BYTES_A_UNIT = 64 }; // of work: every command rebuilds the collection
 
 typedef struct register_machine {
@@ -78,8 +80,11 @@ static const char *key_of(sk_slice command, sk_slice *key, bool *writes)
     *key = (sk_slice){0};
     *writes = sk_is_transaction(command);
     sk_transaction transaction;
+    sk_commit_step step;
     if (!*writes) {
         if (!add_key(command, key, writes)) key->data = NULL;
+    } else if (sk_commit_step_read(command, &step) && step.one_key) {
+        *key = step.data;
     } else if (sk_transaction_read(command, &transaction) == 0) {
         if (transaction.answer != SK_ANSWER_EACH || transaction.tickets.size)
             return "-ERR this space orders each key by itself and has no WATCH: use SET with IFEQ\r\n";
@@ -100,17 +105,53 @@ static size_t memory(const sk_machine *machine)
     return (size_t)(sk_keyspace_bytes(stored) + stored->metadata.tables[hidden].bytes);
 }
 
-// Takes the scratch key space's contents as the new value, or returns an error and leaves the old one.
-static const char *keep(register_machine *registers, sk_slice key, sk_register_value *value)
+// Packs a key space into registers->packed. Returns an error if that cannot replace `value`.
+static const char *pack(register_machine *registers, sk_keyspace *from, sk_slice key, const sk_register_value *value)
 {
-    uint64_t deadline = sk_keyspace_next_deadline(registers->scratch);
     sk_buffer *packed = &registers->packed;
     sk_buffer_clear(packed);
-    if (!sk_register_pack(registers->scratch, key, SK_REGISTER_SIZE_MAX, packed))
+    if (!sk_register_pack(from, key, SK_REGISTER_SIZE_MAX, packed))
         return "ERR a value of this space has at most 65536 bytes, since each write copies it: nothing was changed";
-    if (packed->size > value->bytes.size && registers->memory_max &&
-        memory(&registers->machine) > registers->memory_max)
-        return SK_ERR_OOM;
+    bool grows = packed->size > value->bytes.size;
+    return grows && registers->memory_max && memory(&registers->machine) > registers->memory_max ? SK_ERR_OOM : NULL;
+}
+
+// A COMMIT must not fail, so the limits are checked before the vote, by committing on a fork.
+static const char *try_commit(register_machine *registers, const sk_command_context *context, sk_slice key,
+                              const sk_register_value *value)
+{
+    sk_commit_step vote;
+    if (!sk_prepared_at(registers->scratch, 0, &vote)) return NULL;
+    sk_buffer step = {0}, reply = {0};
+    sk_commit_step_write(&step, &(sk_commit_step){.kind = SK_STEP_COMMIT, .id = vote.id, .part = vote.part});
+    sk_machine *fork = registers->scratch->machine.ops->fork(&registers->scratch->machine);
+    fork->ops->apply(fork, context, sk_buffer_slice(&step), &reply);
+    const char *error = pack(registers, SK_CONTAINER(fork, sk_keyspace, machine), key, value);
+    fork->ops->close(fork);
+    sk_buffer_deinit(&step);
+    sk_buffer_deinit(&reply);
+    return error;
+}
+
+// Takes the scratch key space's contents as the new value, or returns an error and leaves the old one.
+static const char *keep(register_machine *registers, const sk_command_context *context, sk_slice key,
+                        sk_register_value *value)
+{
+    sk_keyspace *scratch = registers->scratch;
+    sk_buffer *packed = &registers->packed;
+    bool was_locked = sk_register_is_locked(sk_buffer_slice(&value->bytes)), locked = sk_prepared_count(scratch) > 0;
+    uint64_t deadline = sk_keyspace_next_deadline(scratch);
+    // Only a value with a deadline has a clock of its own, and PREPARE and COMMIT must share one.
+    if (locked && deadline == UINT64_MAX) deadline = context->clock_ms + LOCKED_TIMER_MS;
+    if (!was_locked) {
+        const char *error = locked ? try_commit(registers, context, key, value) : pack(registers, scratch, key, value);
+        if (error) return error;
+    }
+    if (was_locked || locked) {
+        sk_buffer_clear(packed);
+        if (!sk_register_pack(scratch, key, (was_locked ? 4 : 3) * SK_REGISTER_SIZE_MAX, packed))
+            return "ERR the commands for one key of this space are too large: nothing was changed";
+    }
     sk_buffer old = value->bytes;
     value->bytes = *packed;
     *packed = old;
@@ -132,7 +173,7 @@ static void run(sk_machine *machine, const sk_command_context *context, sk_slice
     sk_command_context bounded = *context;
     bounded.reply_max = REPLY_MAX;
     if (good && reply) scratch->machine.ops->apply(&scratch->machine, &bounded, command, reply);
-    const char *error = good ? keep(registers, key, value) : "ERR the value of this key is damaged";
+    const char *error = good ? keep(registers, context, key, value) : "ERR the value of this key is damaged";
     if (reply && (error || reply->size == before)) {
         reply->size = before;
         sk_reply_error(&(sk_reply){.out = reply, .resp = context->resp},
@@ -175,8 +216,17 @@ static bool next(const sk_machine *machine, sk_slice from, sk_slice *key, sk_sli
     return found;
 }
 
+// Recovery must find locks without reading all registers, so `stored` has a copy of each.
+static void index_lock(register_machine *registers, sk_slice key, sk_slice value)
+{
+    bool locked = sk_register_is_locked(value) && sk_register_unpack(registers->scratch, key, value);
+    if (locked || sk_prepared_count(registers->stored))
+        sk_prepared_mirror(registers->stored, key, locked ? registers->scratch : NULL);
+}
+
 static void put(sk_machine *machine, sk_slice key, sk_slice bytes, sk_slice value)
 {
+    index_lock(registers_of(machine), key, value);
     sk_keyspace *stored = registers_of(machine)->stored;
     if (sk_register_has_key(value)) {
         uint64_t count = stored->keys.count;
@@ -190,13 +240,14 @@ static void put(sk_machine *machine, sk_slice key, sk_slice bytes, sk_slice valu
 
 static void remove_register(sk_machine *machine, sk_slice key)
 {
+    index_lock(registers_of(machine), key, (sk_slice){0});
     sk_metadata_remove(&registers_of(machine)->stored->metadata, hidden, key);
     sk_keyspace_remove(registers_of(machine)->stored, key);
 }
 
 static void clear(sk_machine *machine)
 {
-    sk_metadata_clear(&registers_of(machine)->stored->metadata, hidden);
+    sk_metadata_drop(&registers_of(machine)->stored->metadata);
     sk_keyspace_remove_all(registers_of(machine)->stored);
 }
 
@@ -237,7 +288,9 @@ static sk_machine_job *query(sk_machine *machine, const sk_command_context *cont
     }
     sk_machine *stored = stored_of(machine);
     uint64_t work = stored->work;
-    sk_machine_job *job = stored->ops->query(stored, context, command, reply);
+    sk_command_context unlocked = *context;
+    unlocked.is_part = true; // a listing is of no single moment, so it need not wait for locks
+    sk_machine_job *job = stored->ops->query(stored, &unlocked, command, reply);
     machine->work += stored->work - work;
     if (!job) return NULL;
     register_listing *listing = sk_alloc(sizeof *listing);
@@ -308,6 +361,11 @@ sk_machine *sk_registers_open(void)
 sk_keyspace_facts sk_registers_facts(const sk_machine *machine)
 {
     return (sk_keyspace_facts){.keys = registers_of(machine)->stored->keys.count, .bytes = memory(machine)};
+}
+
+const sk_keyspace *sk_registers_votes(const sk_machine *machine)
+{
+    return registers_of(machine)->stored;
 }
 
 void sk_registers_set_memory_max(sk_machine *machine, uint64_t bytes)

@@ -14,6 +14,8 @@ enum { SK_REGISTER_SIZE_MAX = 64 * 1024, SK_REGISTER_KEY_MAX = 4096 };
 sk_machine *sk_registers_open(void); // closed through its ops
 sk_keyspace_facts sk_registers_facts(const sk_machine *machine);
 void sk_registers_set_memory_max(sk_machine *machine, uint64_t bytes);
+// Lists the prepared parts (commit/prepared.h) in this node's registers, which may be outdated.
+const sk_keyspace *sk_registers_votes(const sk_machine *machine);
 
 // NULL if the request is supported; else what it needs, to follow the word "needs".
 const char *sk_registers_unsupported(const sk_request *request);

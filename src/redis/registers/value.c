@@ -3,11 +3,16 @@
 #include "redis/keyspace/image.h"
 #include "redis/pack.h"
 
-enum { FORM_STRING = 1, FORM_IMAGE, FORM_METADATA };
+enum { FORM_STRING = 1, FORM_IMAGE, FORM_METADATA, FORM_LOCKED = 16 };
 
 bool sk_register_has_key(sk_slice bytes)
 {
-    return bytes.size && bytes.data[0] != FORM_METADATA;
+    return bytes.size && (bytes.data[0] & ~FORM_LOCKED) != FORM_METADATA;
+}
+
+bool sk_register_is_locked(sk_slice bytes)
+{
+    return bytes.size && (bytes.data[0] & FORM_LOCKED);
 }
 
 static bool unpack_string(sk_keyspace *keyspace, sk_slice key, sk_slice bytes)
@@ -47,7 +52,8 @@ bool sk_register_pack(sk_keyspace *keyspace, sk_slice key, size_t size_max, sk_b
         sk_buffer_append_slice(out, value.bytes);
         return true;
     }
-    sk_buffer_append_byte(out, exists ? FORM_IMAGE : FORM_METADATA);
+    int locked = sk_keyspace_is_locked(keyspace, key) ? FORM_LOCKED : 0;
+    sk_buffer_append_byte(out, (uint8_t)((exists ? FORM_IMAGE : FORM_METADATA) | locked));
     keyspace->clock_ms = keyspace->changes = 0;
     sk_machine_image *image = sk_keyspace_image_open(&keyspace->machine);
     bool more = sk_keyspace_image_next(image, out, size_max);
