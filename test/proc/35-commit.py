@@ -89,7 +89,7 @@ def faults(site, count):
         began = time.monotonic()
         bank.open.clear()
         for account in bank.accounts:
-            site.call(others[0], "GET", account); print(fault, account, round(time.monotonic()-began,2))
+            site.call(others[0], "GET", account)
         bank.open.set()
         longest[fault] = max(longest[fault], round(time.monotonic() - began, 2))
         bank.wait_for_audits(others)

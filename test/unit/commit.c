@@ -42,7 +42,8 @@ static enum post stop_step(group *g, const letter *l)
     sk_slice bytes = l->frame.payload;
     sk_commit_step step;
     for (; bytes.size; bytes = sk_slice_make(bytes.data + 1, bytes.size - 1)) {
-        if (sk_commit_step_read(bytes, &step) && step.kind == g->seen[STOPPED_KIND]) return POST_KEEP;
+        sk_reader reader = sk_reader_make(bytes);
+        if (sk_commit_step_read(sk_read_sized(&reader), &step) && step.kind == g->seen[STOPPED_KIND]) return POST_KEEP;
     }
     return POST_DELIVER;
 }
