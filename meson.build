@@ -52,7 +52,7 @@ tests = get_option('tests')
 cmocka = dependency('cmocka', required: tests.length() > 0)
 
 # The core: everything that has no I/O. The simulator and the daemon link the very same objects.
-core_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/clock', 'src/detect', 'src/protocol', 'src/data',
+core_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/trust', 'src/clock', 'src/detect', 'src/protocol', 'src/data',
                            'src/store', 'src/rdb', 'src/redis', 'src/acl', 'src/audit', 'src/script', 'src/eval', 'src/node', check: true).stdout().split()
 subdir('src/redis') # command_index
 core = static_library('core', core_sources, command_index, include_directories: include, dependencies: [xxhash, math, crypto, lua, lzf])

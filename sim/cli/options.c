@@ -33,7 +33,7 @@ static const char usage[] =
     "                    crash-recovery         any process ends, and starts on what its disk has synced\n"
     "                    send-omission, receive-omission   a minority loses what it sends, or what it gets\n"
     "                    churn                  members are added, removed, replaced and moved; short runs\n"
-    "                    byzantine              members that lie: only for protocols that can bear it\n"
+    "                    byzantine              short runs in which f members lie (pbft)\n"
     "                    witness, tie-break     crash-recovery with a witness, or of two nodes with the tie-break\n"
     "                    unrecoverable          the disks of a majority are destroyed: the cluster must halt safely\n"
     "                    brief                  crash-recovery with one short, dense storm\n"
@@ -308,6 +308,9 @@ sim_options sim_options_parse(int argc, char **argv)
     if (all.file && (all.batch.seconds || all.json))
         sim_options_fail("--seed-file goes with neither --hours nor --json", "");
     if (all.json && all.one) sim_options_fail("--json needs many runs: --seeds or --hours", "");
+    uint32_t nodes = all.batch.given.nodes;
+    if (sk_protocol_find(all.protocol)->byzantine && nodes && (nodes < 4 || nodes > 7))
+        sim_options_fail("--nodes is 4 to 7 for ", all.protocol);
     check_together(&all);
     return all;
 }

@@ -214,7 +214,8 @@ void sim_overrides_apply(const sim_overrides *overrides, sim_swarm *swarm, sim_p
     uint32_t phase_count = swarm->phase_count;
     leave_out_rates(overrides, swarm);
     leave_out_phases(overrides, swarm, places);
-    if (overrides->nodes && overrides->nodes < swarm->node_count) swarm->node_count = overrides->nodes;
+    if (overrides->nodes && overrides->nodes < swarm->node_count && !swarm->protocol->byzantine)
+        swarm->node_count = overrides->nodes;
     if (overrides->clients && overrides->clients < swarm->client_count) swarm->client_count = overrides->clients;
     if (overrides->keys && overrides->keys < swarm->keys) swarm->keys = overrides->keys;
     if (overrides->operations) {

@@ -78,11 +78,11 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
         if (!text[length]) break;
         text += length + 1;
     }
-    if (out->failure == SIM_FAILURE_BYZANTINE) {
+    if (out->failure == SIM_FAILURE_BYZANTINE && !sk_protocol_find(protocol)->byzantine) {
         snprintf(
             problem, size,
             "preset byzantine: %s believes what its members say; it tolerates members that stop, not ones that lie. "
-            "That takes signed votes by 2f + 1 of 3f + 1. Try crash-recovery or send-omission",
+            "That takes signed votes by 2f + 1 of 3f + 1. Try --protocol pbft, crash-recovery or send-omission",
             protocol);
         return false;
     }
@@ -98,6 +98,12 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
     }
     if (out->failure == SIM_FAILURE_WITNESS && sk_protocol_find(protocol)->mergeable) {
         snprintf(problem, size, "preset witness: a %s space has no votes, so a witness takes no part in it", protocol);
+        return false;
+    }
+    bool changes = out->failure == SIM_FAILURE_CHURN || out->failure == SIM_FAILURE_WITNESS ||
+                   out->failure == SIM_FAILURE_TIE_BREAK;
+    if (changes && sk_protocol_find(protocol)->byzantine) {
+        snprintf(problem, size, "a %s space has 4 to 7 fixed members, and no witness", protocol);
         return false;
     }
     // With these the seed draws whatever else happens.

@@ -13,7 +13,7 @@
 //             slow-catch-up           nothing fails; at the end a follower must catch up over a slow link while clients write
 //             operator                short runs in which directories, files, clocks and spaces are handled all the time
 //             churn                   the same, while members are added, removed, replaced, moved, promoted and demoted
-//             byzantine               a process may do anything; no protocol tolerates that yet
+//             byzantine               short runs of crash-recovery in which f nodes lie (sim/nemesis/lies.h)
 //             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
 //             brief                   crash-recovery with one short, dense storm: many schedules of one workload
 //             short                   a still shorter storm, with every class of fault but changes of members
@@ -61,8 +61,7 @@ typedef struct sim_preset {
 
 struct sim_world;
 
-// A Byzantine node's filter on its outgoing frames: it may alter one, or drop it (false). No protocol tolerates that
-// yet, so only tests set one.
+// A Byzantine node's filter on its outgoing frames: it may alter one, or drop it (false).
 typedef bool (*sim_lie)(struct sim_world *world, sk_prng *prng, uint32_t from, uint32_t to, sk_buffer *frame);
 
 // Parses a text such as "synchronous,crash-stop". False: `problem` says what is wrong.

@@ -8,6 +8,7 @@ static const struct {
 } rows[] = {
     {"paxos", sim_shape_paxos},
     {"primary", sim_shape_primary},
+    {"pbft", sim_shape_pbft},
     {NULL, NULL},
 };
 

@@ -10,5 +10,6 @@ typedef void sim_shape(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
 sim_shape sim_shape_for_protocol; // runs the row of swarm->protocol, if it has one
 sim_shape sim_shape_paxos;
 sim_shape sim_shape_primary;
+sim_shape sim_shape_pbft;
 
 #endif

@@ -394,7 +394,8 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     if (two || swarm->preset.failure == SIM_FAILURE_WITNESS) shape_operator(swarm, sk_prng_split(&prng), given);
     if (two && !given->nodes) swarm->node_count = 2;
     if (swarm->preset.failure == SIM_FAILURE_BRIEF) shape_brief(swarm, sk_prng_split(&prng), given);
-    if (swarm->preset.failure == SIM_FAILURE_SHORT) shape_short(swarm, sk_prng_split(&prng), given);
+    if (swarm->preset.failure == SIM_FAILURE_SHORT || swarm->preset.failure == SIM_FAILURE_BYZANTINE)
+        shape_short(swarm, sk_prng_split(&prng), given);
     sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);
     keep_promises(swarm);
     set_bounds(swarm);

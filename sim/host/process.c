@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "base/assert.h"
 #include "base/hash.h"
+#include "sim/base/stub_signer.h"
 #include "sim/clients/clients.h"
 #include "sim/clients/greedy.h"
 #include "sim/host/console.h"
@@ -323,6 +324,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->leadership.dwell = swarm->voters_min ? SK_S : 0;
     if (swarm->voters_min) config->leadership.voters_min = swarm->voters_min;
     config->seed = seed;
+    config->signer = sim_stub_signer(computer->id);
     snprintf(config->client_address, sizeof config->client_address, "10.0.0.%" PRIu32 ":6379", computer->id);
     memcpy(config->peer_address, computer->address, sizeof config->peer_address);
     config->resp_port = 6379;

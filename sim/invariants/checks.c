@@ -312,6 +312,7 @@ static bool counted_in(const sim_checks *checks, const sim_computer *computer, c
     const sim_computer *leader = &checks->world->computers[status->leader];
     if (status->recovering || !status->seated || status->epoch < memory->committed_epoch) return false;
     if (status->committed < status->last || !sim_computer_running(leader)) return false;
+    if (sk_protocol_find(facts->protocol)->byzantine) return status->committed >= memory->committed; // no seats
     if (leader == computer) return true;
     const sk_protocol *protocol = NULL;
     const sk_replica *replica = sk_node_replica(leader->node, facts->id, &protocol);

@@ -51,8 +51,8 @@ bool sim_nemesis_kill(sim_nemesis *nemesis, sim_computer *computer, bool power)
     sim_world *world = nemesis->world;
     if (!computer->node) return false;
     if (world->swarm.preset.failure == SIM_FAILURE_CRASH_STOP) {
-        if (world->healed || nemesis->stopped >= (world->computer_count - 1) / 2 || !sim_nemesis_is_founded(world))
-            return false;
+        uint32_t tolerated = (world->computer_count - 1) / (world->swarm.protocol->byzantine ? 3 : 2);
+        if (world->healed || nemesis->stopped >= tolerated || !sim_nemesis_is_founded(world)) return false;
         nemesis->stopped++;
         computer->gone = true;
         if (world->merging) sim_clients_doubt(world->clients, computer->id, 0);

@@ -14,6 +14,7 @@
 #include "sim/invariants/merging.h"
 #include "sim/nemesis/damage.h"
 #include "sim/nemesis/disaster.h"
+#include "sim/nemesis/lies.h"
 #include "sim/nemesis/nemesis.h"
 #include "sim/world/recorder.h"
 
@@ -102,6 +103,7 @@ sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t
     }
     world->clients = sim_clients_open(world, sk_prng_split(&prng));
     world->nemesis = sim_nemesis_open(world, sk_prng_split(&prng));
+    if (swarm->preset.failure == SIM_FAILURE_BYZANTINE) sim_lies_begin(world);
     return world;
 }
 
@@ -117,6 +119,7 @@ void sim_world_close(sim_world *world)
     sim_copies_close(world->copies);
     sim_merging_close(world->merging);
     sim_network_close(world->network);
+    sk_buffer_deinit(&world->overheard);
     sk_free(world);
 }
 

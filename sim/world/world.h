@@ -159,7 +159,8 @@ struct sim_world {
     enum sim_plant plant;
     sim_lie lie; // byzantine runs: what the first `liars` computers do to what they send; NULL: nobody lies
     uint32_t liars;
-    bool healed; // the last phase: no more faults
+    sk_buffer overheard; // a message that a liar keeps for later
+    bool healed;         // the last phase: no more faults
     bool over;
 
     enum sim_verdict verdict;

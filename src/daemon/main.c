@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/version.h"
+#include "client/key_file.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/join.h"
@@ -275,6 +276,11 @@ static int open_node(daemon_state *daemon)
     config.outside =
         sk_daemon_operator_init(&daemon->outside, &daemon->options, daemon->host, &daemon->node, daemon->log);
     const sk_settings *settings = &daemon->options.settings;
+    const char *why = *settings->signing_key ? sk_key_file_load(settings->signing_key, &config.signer) : NULL;
+    if (why) {
+        snprintf(daemon->problem, sizeof daemon->problem, "signing-key %.120s: %s", settings->signing_key, why);
+        return complain(SK_EXIT_USAGE, daemon->problem);
+    }
     daemon->audit = sk_audit_log_open(settings->dir, daemon->identity.node, settings->audit_size_max, daemon->log);
     if (settings->audit_size_max) config.audit = sk_audit_log_sink(daemon->audit);
     sk_identity_load_stop(daemon->interface, &daemon->identity);
@@ -292,7 +298,9 @@ static bool watch_readiness(void *context)
     daemon_state *daemon = context;
     size_t count = daemon->identity.witness ? 1 : sk_node_space_count(daemon->node); // the system space is first
     for (size_t i = 0; i < count; i++) {
-        if (!sk_node_space_facts(daemon->node, i, false).serving) return true;
+        sk_space_facts facts = sk_node_space_facts(daemon->node, i, false);
+        bool outsider = facts.status.role == SK_ROLE_HALTED && sk_protocol_find(facts.protocol)->byzantine;
+        if (!facts.serving && !outsider) return true;
     }
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"ready\" spaces=%zu after_ms=%" PRIu64, count,
            (sk_clock_boot() - daemon->started) / SK_MS);

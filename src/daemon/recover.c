@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/key_file.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/identity_copy.h"
@@ -267,6 +268,8 @@ static int back_up_directory(recovery *job, const char *path)
     sk_node_config config;
     sk_settings_node_config(settings, &config);
     config.seed = sk_random_u64();
+    const char *why = *settings->signing_key ? sk_key_file_load(settings->signing_key, &config.signer) : NULL;
+    if (why) return FAIL(SK_EXIT_FAILED, "signing-key %s: %s", settings->signing_key, why);
     sk_node_host host = {&ops};
     sk_node *node;
     char problem[SK_PROBLEM_MAX];

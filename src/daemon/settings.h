@@ -46,6 +46,7 @@ typedef struct sk_settings {
     bool peers_fixed;
 
     char tls_dir[240];
+    char signing_key[240];
     char tls_version_min[8];
     bool tls_on_loopback, tls_auth_clients;
     uint64_t logins_max, handshake_percent;

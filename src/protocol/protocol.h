@@ -185,7 +185,9 @@ typedef struct sk_event {
             uint64_t epoch;
             sk_node_id peer;
             bool ok;
-            sk_slice seats; // received: the seats stored in the snapshot
+            sk_slice seats;                 // received: the seats stored in the snapshot
+            const struct sk_digest *digest; // taken, byzantine only: of the file, which has `size` bytes
+            uint64_t size;
         } snapshot;
         struct {
             sk_node_id peer; // or ourselves
@@ -391,8 +393,9 @@ typedef struct sk_setup {
     // the preferred first leader of a new space: it campaigns early
     bool first_choice;
     sk_ns now;
-    uint64_t wall_ms;    // as in events
-    sk_machine *machine; // a leaderless replica's, as restored from the snapshot; others have none
+    uint64_t wall_ms;             // as in events
+    sk_machine *machine;          // a leaderless replica's, as restored from the snapshot; others have none
+    const struct sk_trust *trust; // byzantine only. It outlives the replica, and its `problem` may end later
 } sk_setup;
 
 // ---- The protocol ----
@@ -441,6 +444,7 @@ typedef struct sk_protocol {
     bool per_key;
     // Not mergeable, and yet unable to carry the system and default spaces: its spaces come from SPACE CREATE.
     bool created_only;
+    bool byzantine;       // its members may lie, and the node believes none of them: see byzantine.h
     const char *writable; // what a write needs, for SPACE INFO; NULL: a majority, or for a mergeable one this node
 
     // Its own options for SPACE CREATE and SPACE ALTER. All three are NULL if it has none.
@@ -469,6 +473,8 @@ typedef struct sk_protocol {
     // Encodes the seats as of the applied position, for a snapshot. NULL if the protocol has no seats.
     void (*seats)(const sk_replica *replica, sk_buffer *out);
     void (*configuration)(const sk_replica *replica, sk_configuration *out); // NULL for a mergeable protocol
+    // Byzantine only: the digest that this offered snapshot must have. NULL: refuse it.
+    const struct sk_digest *(*vouched)(const sk_replica *replica, sk_node_id from, uint64_t position, uint64_t size);
     // Aborts if an invariant does not hold (verify builds run it after every step).
     void (*check)(const sk_replica *replica);
     sk_replica_detail (*detail)(const sk_replica *replica);

@@ -65,6 +65,9 @@ typedef struct sk_snapshot_receiver sk_snapshot_receiver;
 sk_snapshot_receiver *sk_snapshot_receive(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
                                           void (*done)(void *context, int error, const sk_snapshot_info *info),
                                           void *context);
+// Adds to that verification: `chunk` sees every chunk, and then `accept` decides. Both get the context of `done`.
+void sk_snapshot_receiver_check(sk_snapshot_receiver *receiver, int (*chunk)(void *context, sk_slice bytes),
+                                bool (*accept)(void *context, const sk_snapshot_info *header));
 uint64_t sk_snapshot_receiver_offset(const sk_snapshot_receiver *receiver); // bytes accepted so far: where to resume
 size_t sk_snapshot_receiver_pending(const sk_snapshot_receiver *receiver);
 int sk_snapshot_receiver_add(sk_snapshot_receiver *receiver,

@@ -55,6 +55,8 @@ typedef struct snapshot_file {
     sk_buffer listing;
     size_t listed;
     void (*done)(void *context, int error, const sk_snapshot_info *info);
+    int (*chunk)(void *context, sk_slice bytes); // these two may be NULL
+    bool (*accept)(void *context, const sk_snapshot_info *header);
     void *context;
 } snapshot_file;
 
@@ -109,9 +111,11 @@ static void on_verified_piece(snapshot_file *file, int64_t got)
     file->verified += (uint64_t)got;
     if (!error && file->verified < file->info.size) return;
     if (!error) {
-        file->info.epoch = sk_snapshot_parser_info(file->parser).epoch;
+        sk_snapshot_info header = sk_snapshot_parser_info(file->parser);
+        file->info.epoch = header.epoch;
         error = sk_snapshot_parser_finish(file->parser);
         file->parser = NULL;
+        if (!error && file->accept && !file->accept(file->context, &header)) error = SK_ECORRUPT;
     }
     if (error) fail(file, error);
     else file->step = CLOSE;
@@ -213,7 +217,7 @@ static bool write_more(snapshot_file *file)
 static void verify_more(snapshot_file *file)
 {
     if (!file->parser) {
-        file->parser = sk_snapshot_parser_open(&file->identity, &file->info, NULL, NULL);
+        file->parser = sk_snapshot_parser_open(&file->identity, &file->info, file->chunk, file->context);
         file->piece = sk_alloc(READ_PIECE);
     }
     submit(file, (sk_disk_request){.op = SK_DISK_READ,
@@ -349,6 +353,13 @@ sk_snapshot_receiver *sk_snapshot_receive(sk_disk *disk, const sk_identity *iden
     receiver->file.complete = info->size == 0; // then there is nothing to verify, and it fails
     advance(&receiver->file);
     return receiver;
+}
+
+void sk_snapshot_receiver_check(sk_snapshot_receiver *receiver, int (*chunk)(void *context, sk_slice bytes),
+                                bool (*accept)(void *context, const sk_snapshot_info *header))
+{
+    receiver->file.chunk = chunk;
+    receiver->file.accept = accept;
 }
 
 uint64_t sk_snapshot_receiver_offset(const sk_snapshot_receiver *receiver)

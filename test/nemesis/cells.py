@@ -71,7 +71,7 @@ def accidents(cluster, nemesis, rng, seconds, clients):
 
 def run(result, workload, nemesis, rng, seconds):
     """Fills in the result; raises Failure for what must not happen."""
-    cluster = Cluster(result.directory, max(nemesis.nodes, workload.nodes), rng, settings_of(rng), nemesis.undo)
+    cluster = Cluster(result.directory, max(nemesis.nodes, workload.nodes), rng, settings_of(rng), nemesis.undo, workload.signed)
     cluster.disk_may_fail = nemesis.disk
     clients = []
     try:

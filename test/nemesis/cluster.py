@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 
+from genesis import Keys
 from harness import BUILD, SKEIND, ConnectionLost, Failure, Resp, RespError, check, free_base
 
 import control
@@ -49,6 +50,8 @@ class Node:
                    "--peers-fixed", "yes"]
         for name, value in self.cluster.settings.items():
             command += [f"--{name}", str(value)]
+        if self.cluster.keys:
+            command += self.cluster.keys.setting(self.number)
         environment = dict(os.environ, LD_PRELOAD=SHIM, **control.environment(self.control, self.journal))
         with open(os.path.join(self.cluster.directory, f"node-{self.number}.log"), "ab") as log:
             self.process = subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -148,7 +151,9 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, directory, count, rng, settings, undo=False):
+    def __init__(self, directory, count, rng, settings, undo=False, signed=False):
+        self.keys = Keys(directory, count) if signed else None
+        self.led = "space2" if signed else "space1"  # the space whose leader is aimed at
         self.directory = directory
         self.rng = rng
         self.settings = settings
@@ -217,14 +222,14 @@ class Cluster:
     # ---- Who, and how are they ----
 
     def leader(self):
-        """The number of the default space's leader as a majority's newest term has it; None if nobody knows."""
+        """The number of that space's leader as a majority's newest term has it; None if nobody knows."""
         best = (-1, None)
         for node in self.nodes.values():
             if not node.up or node.paused:
                 continue
             info = node.info(0.2)
-            if info and "space1" in info:
-                facts = dict(word.split("=", 1) for word in info["space1"].split(","))
+            if info and self.led in info:
+                facts = dict(word.split("=", 1) for word in info[self.led].split(","))
                 if facts["role"] == "leader":
                     best = max(best, (int(facts["epoch"]), node.number))
         return best[1]

@@ -60,6 +60,7 @@ class Workload:
     width = 2
     space = None  # the keys get a space of their own: what follows the prefix in SPACE CREATE, as a tuple
     nodes = 0  # at least so many
+    signed = False  # the nodes need signing keys
 
     def __init__(self):
         self.lock = threading.Lock()
@@ -579,6 +580,16 @@ class Big(Register):
         client.operate("write", key, value, ("SET", key, self.encode(value)))
 
 
+class Pbft(Cas):
+    """As cas, in a pbft space of all nodes, with real signatures."""
+    nodes = 4
+    signed = True
+
+    def create(self, cluster):
+        self.space = cluster.keys.space("data", self.keys.prefix)
+        super().create(cluster)
+
+
 class PrimarySync(Cas):
     """As cas, in a synchronous primary space with copies on two of the nodes."""
     space = ("PROTOCOL", "primary", "OPTION", "nodes", "1,2", "timeout-ms", "400")
@@ -591,6 +602,7 @@ class PrimarySemi(Append):
 
 ALL = {workload.__name__.lower(): workload for workload in (Register, Cas, Counter, Set, Append, Expiry, Multi, Lock, Order, Big)}
 ALL |= {"primary-sync": PrimarySync, "primary-semi": PrimarySemi}
+ALL |= {"pbft": Pbft}
 
 
 def read_all(workload, ports, seed):

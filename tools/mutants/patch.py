@@ -19,6 +19,7 @@ AREAS = (
     ("src/redis/family/feed", True, ("unit/feed",)),
     ("src/node/commit/", True, ("unit/commit",)),
     ("src/redis/commit/", True, ("unit/commit",)),
+    ("src/trust/", True, ("paper/pbft",)),
     ("src/wire/", True, ("unit/codec", "unit/peer_link")),
     ("src/clock/", False, ("unit/clock", "unit/mergeable", "unit/mergespace", "paper/crdt")),
     ("src/data/", True, ("unit/tree", "unit/keyspace", "unit/mergeable", "unit/mergespace", "paper/crdt")),

@@ -1,6 +1,7 @@
 #include "node/backup/salvage.h"
 
 #include "node/catalogue/catalogue_machine.h"
+#include "node/engine/step.h"
 
 enum { READ_BYTES = 1 << 20 };
 
@@ -35,6 +36,23 @@ static void keep_users(sk_space *system)
     sk_buffer_deinit(&command);
 }
 
+// Only the replica can read this log, and it hands out what has a commit certificate.
+static void apply_certified(sk_engine *engine, sk_buffer *warnings)
+{
+    while (engine->backlog.waiting.count) {
+        engine->at_checkpoint = false;
+        engine->all->ordered_work = 0;
+        sk_engine_catch_up(engine);
+    }
+    const sk_space *space = &engine->space;
+    sk_buffer_printf(warnings, "WARNING: %s cannot run without its other members, and will only be readable\n",
+                     space->name);
+    if (space->applied < space->recovered)
+        sk_buffer_printf(warnings, "WARNING: its last %llu batches are left out: %s\n",
+                         (unsigned long long)(space->recovered - space->applied),
+                         space->status.leader ? "this node has no proof of their commit" : space->status.why);
+}
+
 void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
 {
     sk_serial_disk_drain(disk);
@@ -42,7 +60,8 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
         sk_space *space = engines->spaces->list[i];
         sk_wal_read read = {
             .space = space->id, .to = space->recovered, .bytes_max = READ_BYTES, .done = on_read, .owner = space};
-        while (!space->protocol->leaderless && space->applied < read.to && !read.error) {
+        if (space->protocol->byzantine) apply_certified(sk_engine_of(space), warnings);
+        while (!space->protocol->byzantine && !space->protocol->leaderless && space->applied < read.to && !read.error) {
             read.from = space->applied + 1;
             sk_wal_read_start(engines->wal, &read);
             sk_serial_disk_drain(disk);

@@ -54,6 +54,7 @@ static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_reco
 {
     const sk_controls *controls = &space->controls;
     if (space->protocol->leaderless) return true; // every node goes by the catalogue
+    if (space->protocol->byzantine) return true;  // or by the genesis
     if (controls->limit_version >= record->limit_version) return true;
     if (!record->memory_max && !controls->limit_version) return true; // a space starts without a limit
     sk_buffer what = {0};
@@ -93,7 +94,7 @@ static void drive_creating(sk_cluster *cluster, const sk_catalogue *catalogue, c
 static bool drive_fenced(sk_cluster *cluster, const sk_space_record *record)
 {
     sk_space *space = sk_spaces_find(cluster->spaces, record->id);
-    if (!space || !space->status.leader) return false; // status_changed brings us back
+    if (!space || (!space->status.leader && !space->protocol->byzantine)) return false; // status_changed brings us back
     if (limit_told(cluster, space, record)) step(cluster, "ACTIVE", record);
     return true;
 }
@@ -122,7 +123,9 @@ static bool drive_dropping(sk_cluster *cluster, const sk_space_record *record)
         else look_by(cluster, cluster->dropping_since + patience(cluster));
         return end != NULL;
     }
-    if (space->controls.close_judged < record->fence_version) {
+    if (space->protocol->byzantine) { // its log takes no orders, and this node may be no member
+        step(cluster, record->forced ? "DROPPED" : "KEPT", record);
+    } else if (space->controls.close_judged < record->fence_version) {
         sk_buffer what = {0};
         sk_controls_write_close(&what, record->fence_version, record->forced);
         order(cluster, space, &what);

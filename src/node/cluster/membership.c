@@ -35,6 +35,7 @@ static bool is_founded(const sk_cluster *cluster)
         const sk_space *space = sk_spaces_find(cluster->spaces, record->id);
         if (!space) return false;
         if (space->protocol->mergeable || space->protocol->primary_backup) continue;
+        if (space->protocol->byzantine) continue; // it has no seats
         if (cluster->env->identity.witness ? !space->status.leader : !space->applied) return false;
     }
     return sk_catalogue_by_id(known, SK_SPACE_DEFAULT) && known->seat_count == cluster->members->count;

@@ -78,6 +78,7 @@ static bool holds_everything(const sk_spaces *spaces)
     for (size_t i = 0; i < spaces->count; i++) {
         const sk_space *space = spaces->list[i];
         if (sk_space_is_loading(space) || space->status.recovering) return false;
+        if (space->protocol->byzantine && !space->status.leader && !space->applied) return false; // no member
         if (!space->status.leader && space->applied < space->recovered) return false; // its log is not replayed yet
     }
     return !sk_catalogue_cache_lost(&spaces->cache);

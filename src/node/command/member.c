@@ -2,6 +2,7 @@
 // the change. The spaces follow by themselves, and NODE LIST shows how far they are.
 #include "node/command/family.h"
 
+#include "node/engine/byzantine.h"
 #include "node/members/wall.h"
 #include "protocol/quorum.h"
 #include "redis/number.h"
@@ -84,6 +85,15 @@ static bool holds_no_copy(sk_node_call *call, sk_node_id id)
     return true;
 }
 
+static bool is_in_genesis(const sk_node *node, sk_node_id id)
+{
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        const sk_byzantine *byzantine = sk_engine_of(node->spaces.list[i])->byzantine;
+        if (byzantine && sk_trust_index(&byzantine->trust, id) < byzantine->trust.count) return true;
+    }
+    return false;
+}
+
 // NODE TOKEN secret [TTL seconds] [USES count] [ID number] [REPLACES number] [LEARNER]
 void sk_node_run_node_token(sk_node_call *call)
 {
@@ -104,6 +114,8 @@ void sk_node_run_node_token(sk_node_call *call)
     ok = ok && require(call, !token->replaces || token->node != token->replaces || token->release,
                        "ERR that node is running: stop it first, or give its replacement a new number");
     ok = ok && (!token->replaces || token->node == token->replaces || holds_no_copy(call, token->replaces));
+    ok = ok && require(call, token->node == token->replaces || !is_in_genesis(call->node, token->replaces),
+                       "ERR that node is in the genesis of a space: its replacement needs its number and signing key");
     token->uses = (uint8_t)uses;
     token->expires_ms = sk_wall_look(&call->node->members).now_ms + (uint64_t)ttl_s * 1000;
     if (ok) submit(call, &change);
@@ -182,6 +194,9 @@ void sk_node_run_node_remove(sk_node_call *call)
     if (require(call, change.flag || !away || !sk_cluster_has_mergeable(&node->cluster),
                 "ERR that node is away, and may hold writes to crdt or causal spaces that no other node has: bring it "
                 "back, or remove it by force") &&
+        require(call, change.flag || !is_in_genesis(node, change.node),
+                "ERR that node is in the genesis of a space, where it would count as faulty for ever: drop the "
+                "space first, or remove the node by force") &&
         majority_remains(call, change.node))
         submit(call, &change);
 }

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include "node/engine/byzantine.h"
 #include "redis/number.h"
 
 // ---- Arguments ----
@@ -208,6 +209,10 @@ static bool options_ok(sk_node_call *call, const sk_protocol *protocol, argument
                        sk_buffer *given, sk_buffer *all)
 {
     if (!read_options(call, protocol, args, given)) return false;
+    if (space && protocol->byzantine && (args->what & SK_ALTER_MEMORY)) {
+        sk_reply_error(&call->reply, "ERR memory-max is part of this space's genesis, which never changes");
+        return false;
+    }
     if (!given->size)
         return space || !protocol->options_refused ||
                protocol_accepts(call, protocol, (sk_slice){0}, (sk_slice){0}, true);
@@ -257,6 +262,14 @@ static void submit(sk_node_call *call, const sk_buffer *request)
                              sk_buffer_slice(request));
 }
 
+static bool genesis_ok(sk_node_call *call, const sk_space_record *record)
+{
+    sk_trust trust;
+    const char *why = sk_byzantine_read_genesis(&call->node->env, record, &trust);
+    if (why) sk_reply_errorf(&call->reply, "ERR %s", why);
+    return !why;
+}
+
 void sk_node_run_space_create(sk_node_call *call)
 {
     arguments args;
@@ -268,13 +281,13 @@ void sk_node_run_space_create(sk_node_call *call)
         return;
     }
     const sk_protocol *protocol = sk_protocol_find(args.record.protocol);
-    args.record.memory_max = call->node->env.config.space_memory_max;
+    args.record.memory_max = protocol->byzantine ? SK_GENESIS_MEMORY_DEFAULT : call->node->env.config.space_memory_max;
     if (!(args.what & SK_ALTER_READS)) args.record.reads = sk_reads_mode_default(protocol);
     sk_buffer given = {0}, options = {0}, request = {0};
     if (durability_and_reads_ok(call, protocol, &args) && options_ok(call, protocol, &args, NULL, &given, &options)) {
         args.record.options = sk_buffer_slice(&options);
         sk_catalogue_write_create(&request, &args.record);
-        submit(call, &request);
+        if (!protocol->byzantine || genesis_ok(call, &args.record)) submit(call, &request);
     }
     sk_buffer_deinit(&given);
     sk_buffer_deinit(&options);
@@ -324,6 +337,10 @@ static bool drop_refused(sk_node_call *call)
     const sk_node *node = call->node;
     const sk_space_record *record = sk_catalogue_by_name(&node->spaces.cache.known, call->argv[2]);
     const sk_space *space = record ? sk_spaces_find(&call->node->spaces, record->id) : NULL;
+    if (space && space->protocol->byzantine) {
+        sk_reply_error(&call->reply, "ERR a space with a signed genesis can only be dropped with FORCE");
+        return true;
+    }
     if (!space || !space->protocol->leaderless) return false;
     if (space->kind->facts(space->machine).keys) {
         sk_reply_error(&call->reply, SK_ERR_SPACE_HOLDS_KEYS);

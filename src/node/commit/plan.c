@@ -50,6 +50,7 @@ const sk_keyspace *sk_votes_of(const sk_space *space)
 static const char *why_no_vote(const sk_space *space)
 {
     if (space->protocol->mergeable) return "its nodes accept writes without asking each other, so it cannot lock a key";
+    if (space->protocol->byzantine) return "its members trust no coordinator";
     if (space->status.may_lose) return "it replicates asynchronously, so a failover could lose its vote";
     return NULL;
 }

@@ -16,6 +16,7 @@
 #include "node/engine/backlog.h"
 #include "node/engine/meter.h"
 #include "node/pending/pending.h"
+#include "node/space/calls.h"
 #include "store/snapshot.h"
 
 // What all engines of a node share.
@@ -52,6 +53,7 @@ typedef struct sk_snapshot_job {
     sk_snapshot_writer *writer; // NULL: none under way
     sk_machine_image *image;    // NULL: all handed over
     sk_ns began;
+    uint64_t after;    // the record that must be durable first
     uint64_t wasted;   // bytes written for snapshots that failed
     uint32_t failures; // in a row
     sk_ns retry_at;    // after a failure
@@ -65,6 +67,17 @@ typedef struct sk_transfers {
     uint32_t failures;  // received snapshots in a row that could not be written or restored
     sk_ns refuse_until; // backoff after those
 } sk_transfers;
+
+typedef struct sk_byzantine {
+    sk_trust trust;
+    sk_calls calls;
+    sk_buffer state;   // the protocol's, as of the applied position
+    uint64_t proof;    // the record that proves that position
+    sk_digest written; // of the snapshot that is being written
+    sk_digest digest;  // of engine->snapshot
+    uint64_t told;     // the snapshot's position, once the replica has its digest
+    sk_ns advance_again;
+} sk_byzantine;
 
 typedef struct sk_engine {
     sk_env *env;
@@ -103,6 +116,8 @@ typedef struct sk_engine {
     sk_machine_image *exported; // being read by a backup; NULL: none
     sk_snapshot_job job;
     sk_transfers transfers;
+    sk_byzantine *byzantine; // byzantine.h; NULL for other protocols
+    bool at_checkpoint;      // apply nothing until a snapshot has had its chance to start
 
     uint64_t snapshots_taken, snapshots_installed, fetched; // for INFO
     sk_meter meter;

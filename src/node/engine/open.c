@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
 #include "node/engine/log.h"
 #include "node/engine/step.h"
@@ -41,6 +42,7 @@ sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, con
     sk_engine_durability_init(engine);
     sk_engine_step_init(engine);
     sk_transfers_init(&engine->transfers);
+    if (protocol->byzantine) sk_byzantine_open(engine);
     sk_spaces_add(engines->spaces, &engine->space);
     return &engine->space;
 }
@@ -91,7 +93,11 @@ void sk_engine_tell_options(sk_engine *engine)
 {
     sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
     if (engine->space.closing || !engine->space.protocol->options) return;
+    bool begins = engine->byzantine && sk_byzantine_learn_genesis(engine);
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_OPTIONS, .options = known_options(engine, words)});
+    for (size_t i = 0; begins && i < engine->members->peer_count; i++) {
+        if (engine->members->peers[i].linked) sk_engine_link_up(engine, &engine->members->peers[i]);
+    }
 }
 
 void sk_engine_open_replica(sk_engine *engine, bool first_choice)
@@ -122,6 +128,10 @@ void sk_engine_open_replica(sk_engine *engine, bool first_choice)
                       .now = engine->env->now,
                       .wall_ms = sk_wall_look(engine->members).now_ms,
                       .machine = space->protocol->leaderless ? space->machine : NULL};
+    if (engine->byzantine) {
+        sk_byzantine_learn_genesis(engine);
+        setup.trust = &engine->byzantine->trust;
+    }
     space->replica = space->protocol->open(&setup);
 }
 
@@ -129,7 +139,8 @@ void sk_engine_recover(sk_engine *engine, const sk_record *record)
 {
     sk_space *space = &engine->space;
     space->protocol->recover(space->replica, record);
-    if (!space->protocol->leaderless) sk_space_clock_logged(&space->clock, space->applied, record);
+    if (!space->protocol->leaderless && !engine->byzantine)
+        sk_space_clock_logged(&space->clock, space->applied, record);
     if (record->number > engine->durable_number) engine->durable_number = record->number;
 }
 
@@ -155,6 +166,7 @@ void sk_engine_close(sk_engine *engine)
     if (engine->job.image) space->machine->ops->image_close(engine->job.image);
     if (engine->exported) space->machine->ops->image_close(engine->exported);
     if (space->replica) space->protocol->close(space->replica);
+    if (engine->byzantine) sk_byzantine_close(engine);
     sk_engine_step_deinit(engine);
     sk_ring_deinit(&engine->marks);
     sk_list_remove(&engine->marked);

@@ -9,6 +9,7 @@
 #include "node/engine/answers.h"
 #include "node/engine/step.h"
 #include "node/space/rights.h"
+#include "protocol/byzantine.h"
 #include "redis/transaction.h"
 
 static bool is_script(const sk_space *space, const sk_envelope *envelope)
@@ -150,7 +151,7 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
         envelope->flags |= SK_ENVELOPE_GROWN | SK_ENVELOPE_TYPES;
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
     uint64_t proposed_ms = engine->space.clock.proposed_ms;
-    sk_space_clock_stamp(&engine->space.clock, envelope);
+    if (!engine->byzantine) sk_space_clock_stamp(&engine->space.clock, envelope);
     if (engine->all->tracer) sk_tracer_order(engine->all->tracer, sk_write_id_of(engine, envelope), engine->space.name);
     if (batch) evaluate(engine, batch, envelope);
     sk_slice entry = make_entry(engine, envelope);
@@ -180,6 +181,7 @@ static bool submit_denial(sk_engine *engine, sk_envelope envelope)
     sk_transaction_end_given(&entry, 0, sk_buffer_slice(&engine->space.reply));
     envelope.command = sk_buffer_slice(&entry);
     envelope.has_room = false;
+    envelope.flags &= (uint8_t)~SK_ENVELOPE_CONTROL;
     bool good = submit(engine, &envelope, NULL);
     sk_buffer_deinit(&entry);
     return good;
@@ -190,7 +192,7 @@ static bool must_announce_users(sk_engine *engine)
     const sk_space *space = &engine->space;
     uint32_t version = space->all->users->table.version;
     if (!version || (version == engine->users_version && space->status.epoch == engine->users_epoch)) return false;
-    return space->id != SK_SPACE_SYSTEM && !space->protocol->leaderless && sk_space_leads(space);
+    return space->id != SK_SPACE_SYSTEM && !engine->byzantine && !space->protocol->leaderless && sk_space_leads(space);
 }
 
 // False: the replica refused it.
@@ -244,12 +246,25 @@ void sk_engine_order_waiting(sk_engine *engine)
     sk_engine_refuse(engine, &next, SK_EBUSY);
 }
 
+// Nothing runs before it is ordered (byzantine.h).
+static void order_untried(sk_engine *engine, sk_envelope *envelope)
+{
+    sk_space *space = &engine->space;
+    bool too_large = envelope->command.size > SK_BUNDLE_COMMAND_MAX;
+    sk_buffer_clear(&space->reply);
+    if (too_large) sk_buffer_append_text(&space->reply, "-ERR a request to this space has about 1 MiB at most\r\n");
+    if (too_large || is_denied(space, envelope)) submit_denial(engine, *envelope);
+    else submit(engine, envelope, NULL);
+}
+
 void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
 {
     sk_space *space = &engine->space;
     if (space->protocol->leaderless) {
         if (engine->all->tracer) run_here_traced(engine, envelope);
         else run_here(engine, envelope);
+    } else if (engine->byzantine) {
+        order_untried(engine, envelope);
     } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine) ||
                must_catch_up(space, envelope)) {
         envelope->has_room = false; // what waits is a copy

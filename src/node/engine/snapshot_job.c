@@ -1,6 +1,7 @@
 #include "node/engine/snapshot_job.h"
 
 #include "base/assert.h"
+#include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
 
 enum { SLICE_BYTES = 64 * 1024, SLICES_A_TURN = 4, PENDING_BYTES_MAX = 512 * 1024 };
@@ -32,9 +33,10 @@ static void write_head(const sk_engine *engine, sk_buffer *out)
 {
     const sk_space *space = &engine->space;
     write_state(space, &space->dedup, out);
-    if (!space->protocol->seats) return;
+    if (!space->protocol->seats && !engine->byzantine) return;
     sk_buffer seats = {0};
-    space->protocol->seats(space->replica, &seats);
+    if (engine->byzantine) sk_byzantine_write_seats(engine, &seats);
+    else space->protocol->seats(space->replica, &seats);
     sk_write_sized(out, sk_buffer_slice(&seats));
     sk_buffer_deinit(&seats);
 }
@@ -85,6 +87,7 @@ void sk_snapshot_head_take(sk_snapshot_head *head, sk_engine *engine)
     sk_buffer_deinit(&engine->seats);
     engine->seats = head->seats;
     head->seats = (sk_buffer){0};
+    if (engine->byzantine) sk_byzantine_restored(engine);
     if (engine->space.kind->set_memory_max && !engine->space.protocol->leaderless)
         engine->space.kind->set_memory_max(engine->space.machine, engine->space.controls.memory_max);
     engine->all->spaces->layout_changed = true;
@@ -140,6 +143,7 @@ static void on_written(void *context, int error, const sk_snapshot_info *info)
     if (info->position >= engine->snapshot.position) {
         engine->snapshot = *info;
         engine->snapshot_unused = false;
+        if (engine->byzantine) engine->byzantine->digest = sk_byzantine_end_digest(engine->byzantine->written, info);
     }
     engine->snapshot_damaged = false;
     engine->snapshots_taken++;
@@ -166,6 +170,12 @@ static bool wanted(const sk_engine *engine)
     return (engine->snapshot_wanted || pressed) && is_room(engine->all);
 }
 
+static void add_chunk(sk_engine *engine, sk_slice chunk)
+{
+    if (engine->byzantine) sk_digest_extend(&engine->byzantine->written, chunk);
+    sk_snapshot_writer_add(engine->job.writer, chunk);
+}
+
 static void start(sk_engine *engine)
 {
     sk_space *space = &engine->space;
@@ -179,19 +189,25 @@ static void start(sk_engine *engine)
     engine->job.writer = sk_snapshot_write(engine->env->disk, &engine->env->identity, &info, on_written, engine);
     sk_buffer_clear(&engine->env->scratch);
     write_head(engine, &engine->env->scratch);
-    sk_snapshot_writer_add(engine->job.writer, sk_buffer_slice(&engine->env->scratch));
+    if (engine->byzantine) {
+        engine->byzantine->written = (sk_digest){0};
+        engine->job.after = engine->byzantine->proof;
+    }
+    add_chunk(engine, sk_buffer_slice(&engine->env->scratch));
 }
 
 bool sk_snapshot_job_work(sk_engine *engine, bool may_start)
 {
     if (may_start && wanted(engine)) start(engine);
     if (!engine->job.image) return false;
+    // A log that is stuck may need this snapshot to make room.
+    if (engine->job.after > engine->durable_number && !sk_wal_is_behind(engine->all->wal)) return false;
     sk_buffer *chunk = &engine->env->scratch;
     for (int i = 0; i < SLICES_A_TURN; i++) {
         if (sk_snapshot_writer_pending(engine->job.writer) >= PENDING_BYTES_MAX) return false; // the disk's turn
         sk_buffer_clear(chunk);
         bool more = engine->space.machine->ops->image_next(engine->job.image, chunk, SLICE_BYTES);
-        if (chunk->size) sk_snapshot_writer_add(engine->job.writer, sk_buffer_slice(chunk));
+        if (chunk->size) add_chunk(engine, sk_buffer_slice(chunk));
         if (more) continue;
         engine->space.machine->ops->image_close(engine->job.image);
         engine->job.image = NULL;
@@ -216,11 +232,13 @@ typedef struct snapshot_restoring {
     sk_machine_restore *restore;
     sk_snapshot_head head;
     bool head_seen;
+    sk_digest digest;
 } snapshot_restoring;
 
 static int on_chunk(void *context, sk_slice bytes)
 {
     snapshot_restoring *state = context;
+    if (state->engine->byzantine) sk_digest_extend(&state->digest, bytes);
     if (state->head_seen) return state->engine->space.machine->ops->restore_add(state->restore, bytes);
     state->head_seen = true;
     return sk_snapshot_head_read(&state->head, bytes, state->info);
@@ -248,6 +266,7 @@ int sk_snapshot_job_restore(sk_engine *engine)
     if (!error) {
         sk_snapshot_head_take(&state.head, engine);
         engine->snapshot = info;
+        if (engine->byzantine) engine->byzantine->digest = sk_byzantine_end_digest(state.digest, &info);
     }
     sk_snapshot_head_deinit(&state.head);
     return error;

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/engine/answers.h"
+#include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
 #include "node/engine/offer.h"
 #include "node/members/wall.h"
@@ -69,7 +70,7 @@ static void send_now(sk_engine *engine, sk_node_id to, sk_slice message, bool ur
         return;
     }
     sk_peer *peer = sk_members_peer(engine->members, to);
-    if (urgent && peer && peer->linked) sk_space_clock_tell(&engine->space.clock, peer, false);
+    if (urgent && peer && peer->linked && !engine->byzantine) sk_space_clock_tell(&engine->space.clock, peer, false);
     if (!urgent && message.size >= SK_ENGINE_LARGE_MIN) sk_peers_hurry(engine->members);
     sk_peer_queue(engine->members, to, SK_FRAME_PROTOCOL, engine->space.id, message, urgent);
 }
@@ -170,12 +171,12 @@ static void on_status(sk_engine *engine)
     if (status.copies != space->status.copies && status.role == SK_ROLE_LEADER)
         sk_log(engine->env->sink, status.copies < space->status.copies ? SK_LOG_WARN : SK_LOG_INFO,
                "msg=\"copies in sync\" space=%s count=%u", space->name, status.copies);
-    if (sk_space_leads(space) && status.role != SK_ROLE_LEADER)
+    if (sk_space_leads(space) && status.role != SK_ROLE_LEADER && !engine->byzantine)
         sk_peers_forget(engine->members, SK_FRAME_PROTOCOL, space->id);
     space->status = status;
     engine->all->spaces->status_changed = true;
     bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;
-    if ((elected || resigned) && !space->protocol->leaderless)
+    if ((elected || resigned) && !space->protocol->leaderless && !engine->byzantine)
         sk_space_clock_office(&space->clock, elected, status.epoch);
     if (elected || status.role != SK_ROLE_LEADER) sk_engine_refuse_waiting(engine, SK_ENOTLEADER);
     if (elected) sk_forward_elected(&engine->pending.forwards);
@@ -212,6 +213,10 @@ static void apply_or_query(sk_engine *engine, const sk_effect *effect, const sk_
         sk_reads_query(&engine->pending.reads, effect->query.request);
         return;
     }
+    if (engine->byzantine) {
+        sk_byzantine_apply(engine, effect);
+        return;
+    }
     uint64_t work = engine->space.machine->work;
     sk_applied applied;
     sk_tracer *tracer = envelope ? engine->all->tracer : NULL;
@@ -223,11 +228,16 @@ static void apply_or_query(sk_engine *engine, const sk_effect *effect, const sk_
     engine->all->ordered_work += engine->space.machine->work - work;
 }
 
+static bool may_apply(const sk_engine *engine)
+{
+    return sk_engines_have_time(engine->all) && !engine->at_checkpoint;
+}
+
 // What earlier turns had no time for.
 void sk_engine_catch_up(sk_engine *engine)
 {
     sk_effect effect;
-    while (sk_backlog_next(&engine->backlog, engine->space.applied, sk_engines_have_time(engine->all), &effect)) {
+    while (sk_backlog_next(&engine->backlog, engine->space.applied, may_apply(engine), &effect)) {
         sk_envelope envelope;
         apply_or_query(engine, &effect, envelope_of(&effect, &envelope));
         if (effect.kind == SK_EFFECT_APPLY) sk_free((void *)(uintptr_t)effect.apply.payload.data);
@@ -243,8 +253,7 @@ static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envel
     case SK_EFFECT_APPLY:
     case SK_EFFECT_QUERY:
         // A leaderless replica has already run what it applies.
-        if (engine->space.protocol->leaderless ||
-            !sk_backlog_takes(&engine->backlog, effect, sk_engines_have_time(engine->all)))
+        if (engine->space.protocol->leaderless || !sk_backlog_takes(&engine->backlog, effect, may_apply(engine)))
             apply_or_query(engine, effect, envelope);
         break;
     case SK_EFFECT_REFUSE: on_refuse(engine, effect); break;
@@ -272,7 +281,8 @@ static void carry_out_all(sk_engine *engine)
             envelopes[count] = envelope_of(&effects->list[from + count], &room[count]);
             if (envelopes[count]) commands[entries++] = room[count].command;
         }
-        if (entries > 1 && machine->ops->prefetch) machine->ops->prefetch(machine, commands, entries);
+        if (entries > 1 && !engine->byzantine && machine->ops->prefetch)
+            machine->ops->prefetch(machine, commands, entries);
         for (size_t i = 0; i < count; i++) carry_out(engine, &effects->list[from + i], envelopes[i]);
     }
 }
@@ -299,6 +309,8 @@ static void step_once(sk_engine *engine, sk_event *event)
         event->sure_ms = wall.sure_ms;
         event->agreed_ms = wall.agreed ? wall.most_ms : 0;
         event->disk_behind = sk_wal_is_behind(engine->all->wal);
+    } else if (engine->byzantine && event->kind != SK_EVENT_SUBMIT) {
+        event->wall_ms = sk_wall_own_ms(engine->members);
     }
     sk_effects_reset(&engine->all->effects);
     space->protocol->step(space->replica, event, &engine->all->effects);

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/engine/byzantine.h"
 #include "node/engine/offer.h"
 #include "node/engine/snapshot_job.h"
 
@@ -22,6 +23,7 @@ typedef struct sk_incoming {
     enum incoming_state state;
     sk_snapshot_receiver *receiver; // RECEIVING
     bool accept_due;
+    sk_digest vouched, digest; // byzantine: what it must be, and that of the chunks so far
     sk_ns began, progress_at;
     // RESTORING
     sk_snapshot_source *source;
@@ -207,6 +209,7 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     if (!error && (info->position > engine->snapshot.position || other_history)) {
         engine->snapshot = *info;
         engine->snapshot_unused = true;
+        if (engine->byzantine) engine->byzantine->digest = in->vouched;
     }
     if (incoming(engine) != in) { // abandoned, even if the abort came too late for the file
         drop_incoming(in);
@@ -228,7 +231,7 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
 static bool would_follow(const sk_engine *engine)
 {
     if (engine->space.status.role == SK_ROLE_WITNESS) return false;
-    return engine->space.status.role != SK_ROLE_HALTED && !sk_space_leads(&engine->space);
+    return engine->space.status.role != SK_ROLE_HALTED && (engine->byzantine || !sk_space_leads(&engine->space));
 }
 
 // The snapshot of a former primary may hold entries that were lost.
@@ -302,6 +305,19 @@ static void abandon_incoming(sk_engine *engine)
     else drop_incoming(in);
 }
 
+static int hash_chunk(void *context, sk_slice bytes)
+{
+    sk_digest_extend(&((sk_incoming *)context)->digest, bytes);
+    return 0;
+}
+
+static bool has_vouched_digest(void *context, const sk_snapshot_info *header)
+{
+    const sk_incoming *in = context;
+    sk_digest digest = sk_byzantine_end_digest(in->digest, header);
+    return header->epoch == in->info.epoch && sk_digest_equal(&digest, &in->vouched);
+}
+
 static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
 {
     sk_reader reader = sk_reader_make(payload);
@@ -317,7 +333,11 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
         send_accept(engine, from, info.position, boot, ACCEPT_DONE, 0);
         return;
     }
-    if (!would_follow(engine) || is_deposed(engine, from) || engine->env->now < engine->transfers.refuse_until) {
+    const sk_digest *vouched =
+        engine->byzantine ? engine->space.protocol->vouched(engine->space.replica, from, info.position, info.size)
+                          : NULL;
+    if ((engine->byzantine && !vouched) || !would_follow(engine) || is_deposed(engine, from) ||
+        engine->env->now < engine->transfers.refuse_until) {
         send_accept(engine, from, info.position, boot, ACCEPT_FAILED, 0);
         return;
     }
@@ -345,6 +365,10 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
     sk_snapshot_head_init(&in->head);
     sk_list_push_back(&engine->transfers.incoming, &in->link);
     in->receiver = sk_snapshot_receive(engine->env->disk, &engine->env->identity, &info, on_received, in);
+    if (vouched) {
+        in->vouched = *vouched;
+        sk_snapshot_receiver_check(in->receiver, hash_chunk, has_vouched_digest);
+    }
     accept(in, ACCEPT_GO);
 }
 

@@ -2,6 +2,7 @@
 #include "node/engine/engine.h"
 
 #include "node/engine/answers.h"
+#include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
 #include "node/engine/log.h"
 #include "node/engine/snapshot_job.h"
@@ -12,11 +13,30 @@ enum { TICKS_A_TURN_MAX = 4 };
 
 // ---- One space ----
 
+// The newest snapshot may have been written, received, or found at the start.
+static void turn_byzantine(sk_engine *engine)
+{
+    sk_byzantine *byzantine = engine->byzantine;
+    const sk_snapshot_info *info = &engine->snapshot;
+    if (engine->space.status.role == SK_ROLE_HALTED) return;
+    if (byzantine->told != info->position && info->position <= engine->space.applied) {
+        byzantine->told = info->position;
+        sk_engine_step(
+            engine,
+            (sk_event){.kind = SK_EVENT_SNAPSHOT_TAKEN,
+                       .snapshot = {.position = info->position, .digest = &byzantine->digest, .size = info->size}});
+    }
+    if (sk_byzantine_expiry(engine) > engine->env->now) return;
+    byzantine->advance_again = SK_NEVER; // until the next batch
+    sk_engine_order(engine, &(sk_envelope){.number = 1});
+}
+
 static void turn(sk_engine *engine)
 {
     sk_space *space = &engine->space;
     if (space->closing) return;
     sk_engine_catch_up(engine);
+    if (engine->byzantine) turn_byzantine(engine);
     // Expiry comes before this turn's reads. The entry has no origin, so its number cannot clash with a client's.
     if (sk_space_clock_turn(&space->clock)) sk_engine_order(engine, &(sk_envelope){.number = 1});
     if (sk_proposals_turn(&engine->pending.proposals)) sk_engine_deliver(engine);
@@ -45,6 +65,7 @@ static sk_ns deadline(sk_engine *engine)
     sk_ns at = space->protocol->deadline(space->replica);
     at = sk_earlier(at, sk_pending_deadline(&engine->pending));
     at = sk_earlier(at, sk_space_clock_deadline(&space->clock));
+    if (engine->byzantine) at = sk_earlier(at, sk_byzantine_expiry(engine));
     at = sk_earlier(at, sk_snapshot_job_deadline(engine));
     return sk_earlier(at, sk_transfer_deadline(engine));
 }
@@ -53,6 +74,7 @@ static bool work(sk_engine *engine)
 {
     if (engine->space.closing) return false;
     bool more = sk_snapshot_job_work(engine, !sk_transfer_installing(engine));
+    engine->at_checkpoint = false;
     more |= sk_transfer_work(engine);
     more |= engine->space.machine->ops->collect(engine->space.machine, 2000);
     return more;

@@ -3,6 +3,7 @@
 #define SK_NODE_ENV_CONFIG_H
 
 #include "base/log_history.h"
+#include "crypto/sign.h"
 #include "detect/methods.h"
 #include "protocol/protocol.h"
 #include "store/identity.h"
@@ -58,6 +59,7 @@ typedef struct sk_node_config {
 
     uint32_t password_rounds; // of the hashes that this node makes
     size_t acl_log_max;
+    sk_signer signer;            // for spaces with a signed genesis
     uint8_t secret[32];          // from the host's entropy; see secret.h
     struct sk_audit_sink *audit; // audit.h; may be NULL
     struct sk_operator *outside; // operator.h; may be NULL

@@ -85,6 +85,7 @@ const char *sk_lead_obstacle(const sk_lead *lead, const sk_space *space, sk_node
     const sk_member_health *member = sk_health_member(lead->health, to);
     if (!member) return "is not a member";
     sk_peer_status status = space->protocol->peer_status(space->replica, to);
+    if (space->protocol->byzantine) return "cannot be chosen: the members of this space take turns";
     if (member->witness) return "is a witness";
     if (!status.votes || !member->votes) return "does not vote";
     if (to != lead->env->identity.node && !sk_health_is_available(lead->health, to))

@@ -272,6 +272,7 @@ bool sk_broadcast_is_ready(const sk_broadcast *broadcast, const sk_notice *messa
     const sk_space *space = broadcast->space;
     const sk_members *members = space->members;
     if (space->protocol->mergeable) return true;
+    if (space->protocol->byzantine) return false;
     if (message->name.size + message->text.size > DIRECT_SIZE_MAX || broadcast->held_bytes > HELD_BYTES_MAX / 4)
         return false;
     for (size_t i = 0; i < members->peer_count; i++) {

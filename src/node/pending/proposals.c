@@ -96,6 +96,7 @@ bool sk_proposals_full(const sk_proposals *proposals)
 static sk_node_id reachable_leader(const sk_proposals *proposals)
 {
     const sk_space *space = proposals->space;
+    if (space->protocol->byzantine) return space->status.why ? 0 : proposals->env->identity.node;
     sk_node_id leader = sk_space_is_seated(space) ? space->status.leader : 0;
     if (leader == proposals->env->identity.node) return sk_space_leads(space) ? leader : 0;
     return leader && sk_peer_linked(space->members, leader) ? leader : 0;
@@ -435,7 +436,7 @@ bool sk_proposals_turn(sk_proposals *proposals)
         proposals->epoch = space->status.epoch;
         proposals->paused = false;
         if (space->protocol->mergeable) doubt_sent(proposals);
-        else if (!space->protocol->leaderless) send_again(proposals);
+        else if (!space->protocol->leaderless && !space->protocol->byzantine) send_again(proposals);
     } else if (proposals->resend_at <= now) {
         // Forwarded frames may be lost. Our own log keeps what we submitted for as long as we lead.
         bool elsewhere = leader != proposals->env->identity.node;

@@ -184,5 +184,12 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
                         out->space->name);
         return SK_ROUTE_REFUSED;
     }
+    const sk_space *space = out->space;
+    if (space->protocol->byzantine && space->status.role == SK_ROLE_HALTED &&
+        (client->read_mode != SK_READS_LOCAL || !space->applied || (command->flags & SK_COMMAND_WRITE))) {
+        sk_reply_errorf(refusal, "CLUSTERDOWN space '%s' does not run here, certainly not applied: %s", space->name,
+                        space->status.why);
+        return SK_ROUTE_REFUSED;
+    }
     return honoured(out->space, command, argc, argv, refusal) ? SK_ROUTE_GO : SK_ROUTE_REFUSED;
 }

@@ -65,7 +65,7 @@ static void obey(sk_space *space, const sk_envelope *envelope)
     }
 }
 
-static bool execute(sk_space *space, const sk_effect *effect, sk_applied *out)
+bool sk_space_execute(sk_space *space, const sk_effect *effect, sk_applied *out)
 {
     const sk_envelope *envelope = out->envelope;
     bool has_origin = envelope->flags & SK_ENVELOPE_ORIGIN;
@@ -125,5 +125,5 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope 
     }
     choose_notices(space);
     sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, out->envelope);
-    return execute(space, effect, out);
+    return sk_space_execute(space, effect, out);
 }

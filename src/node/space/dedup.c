@@ -96,15 +96,24 @@ static enum sk_dedup_verdict look(const sk_dedup_origin *record, uint64_t boot, 
     return SK_DEDUP_REPEAT;
 }
 
+static void begin_boot(sk_dedup_origin *record, uint64_t boot)
+{
+    forget_all(record);
+    record->boot = boot;
+    record->last = record->answered = 0;
+}
+
+void sk_dedup_allow_boot(sk_dedup *dedup, sk_node_id origin, uint64_t boot)
+{
+    sk_dedup_origin *record = find(dedup, origin);
+    if (record && boot < record->boot) begin_boot(record, boot);
+}
+
 enum sk_dedup_verdict sk_dedup_judge(sk_dedup *dedup, const sk_envelope *envelope, sk_slice *reply)
 {
     SK_ASSERT(envelope->flags & SK_ENVELOPE_ORIGIN);
     sk_dedup_origin *record = find_or_add(dedup, envelope->origin);
-    if (envelope->boot > record->boot) {
-        forget_all(record);
-        record->boot = envelope->boot;
-        record->last = record->answered = 0;
-    }
+    if (envelope->boot > record->boot) begin_boot(record, envelope->boot);
     if (envelope->boot == record->boot) forget_answered(record, envelope->answered);
     return look(record, envelope->boot, envelope->number, reply);
 }

@@ -50,6 +50,8 @@ void sk_dedup_executed(sk_dedup *dedup, const sk_envelope *envelope, sk_slice re
 
 // For a log that can lose answered requests: counts those as executed, so that they leave no gap. Call before judging.
 void sk_dedup_skip_lost(sk_dedup *dedup, const sk_envelope *envelope);
+// Forgets a higher boot of this origin, so that `boot` is not stale.
+void sk_dedup_allow_boot(sk_dedup *dedup, sk_node_id origin, uint64_t boot);
 
 // The placeholder for a reply that was too large to keep.
 sk_slice sk_dedup_not_kept(void);

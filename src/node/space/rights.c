@@ -66,3 +66,10 @@ bool sk_space_allows_call(const sk_space *space, const sk_envelope *script, cons
            allows(space, script->caller.user, script->origin, call,
                   (sk_refusal_source){.context = "lua", .command = "eval"}, "ERR ACL failure in script:", refusal);
 }
+
+bool sk_space_allows_request(const sk_space *space, sk_caller caller, const sk_request *request, sk_reply *refusal)
+{
+    sk_refusal_source source = {.context = "toplevel", .command = request->command->name};
+    return !space->all->users->table.version ||
+           allows(space, caller.user, space->env->identity.node, request, source, NULL, refusal);
+}

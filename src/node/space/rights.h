@@ -26,5 +26,7 @@ static inline bool sk_space_doubts(const sk_space *space, sk_caller caller)
 bool sk_space_allows(const sk_space *space, sk_caller caller, sk_node_id origin, sk_slice command, sk_buffer *refusal);
 // The same for a call from a script. `refusal` may be NULL: then it is only a question, and nothing is logged.
 bool sk_space_allows_call(const sk_space *space, const sk_envelope *script, const sk_request *call, sk_reply *refusal);
+// The only check of the command inside a SPACE CALL.
+bool sk_space_allows_request(const sk_space *space, sk_caller caller, const sk_request *request, sk_reply *refusal);
 
 #endif

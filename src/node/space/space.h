@@ -121,6 +121,8 @@ typedef struct sk_applied {
 // Applies the entry of an SK_EFFECT_APPLY; `envelope` is NULL if that is empty or unreadable. True: `out` has a result
 // for the node that sent the request.
 bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope *envelope, sk_applied *out);
+// Its last part, for one of several requests at a position: deduplicates and runs out->envelope.
+bool sk_space_execute(sk_space *space, const sk_effect *effect, sk_applied *out);
 
 // A half-merged state is not shown, nor that of a mergeable space in a directory that still waits for its seat.
 static inline bool sk_space_is_loading(const sk_space *space)

@@ -1,0 +1,135 @@
+// skein trust: keys and the genesis of a pbft space, and commands whose replies are signed.
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "base/words.h"
+#include "cli/cli.h"
+#include "client/key_file.h"
+#include "client/signed.h"
+
+static const sk_flag flags[] = {
+    {"--memory-mb", NULL, "N", "sign: the space's OPTION memory-max in megabytes (default 256)"},
+    SK_FLAGS_SERVER,
+};
+
+static const sk_ns call_timeout = 5 * SK_S;
+
+static int fail(const char *subject, const char *problem)
+{
+    fprintf(stderr, "skein trust: %s: %s\n", subject, problem);
+    return SK_EXIT_FAILED;
+}
+
+static int print_hex(const uint8_t *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++) printf("%02x", bytes[i]);
+    putchar('\n');
+    return SK_EXIT_OK;
+}
+
+static int run_key(const char *path, bool create)
+{
+    sk_signer signer;
+    const char *problem = create ? sk_key_file_create(path, &signer) : sk_key_file_load(path, &signer);
+    return problem ? fail(path, problem) : print_hex(signer.pair.public_key.bytes, SK_PUBLIC_KEY_SIZE);
+}
+
+static int run_sign(const sk_arguments *arguments)
+{
+    char **words = arguments->list;
+    const char *given = sk_cli_value(arguments, "--memory-mb");
+    unsigned long megabytes = SK_GENESIS_MEMORY_DEFAULT >> 20;
+    if (given && sk_cli_number(given, 0, 1ul << 30, &megabytes))
+        return sk_cli_usage(arguments->verb, "--memory-mb takes a whole number");
+    sk_genesis genesis = {.name = sk_slice_text(words[2]),
+                          .prefix = sk_slice_text(words[3]),
+                          .members = sk_slice_text(words[4]),
+                          .memory_max = (uint64_t)megabytes << 20};
+    sk_signer signer;
+    sk_signature signature;
+    const char *problem = sk_key_file_load(words[1], &signer);
+    if (!problem) problem = sk_genesis_sign(&genesis, &signer, &signature);
+    return problem ? fail(words[1], problem) : print_hex(signature.bytes, sizeof signature);
+}
+
+// ---- call ----
+
+static void print_value(const sk_resp_value *value, FILE *out)
+{
+    for (size_t i = 0; i < value->count; i++) print_value(&value->items[i], out);
+    if (value->type == SK_RESP_ARRAY) return;
+    if (value->type == SK_RESP_INTEGER) fprintf(out, "%" PRId64, value->integer);
+    else if (value->text.size) fwrite(value->text.data, 1, value->text.size, out);
+    fputc('\n', out);
+}
+
+static int call(sk_signed_client *client, size_t argc, char **words)
+{
+    sk_slice *argv = sk_alloc(argc * sizeof *argv);
+    for (size_t i = 0; i < argc; i++) argv[i] = sk_slice_text(words[i]);
+    sk_buffer reply = {0};
+    sk_resp_value value = {0};
+    size_t used;
+    int code = SK_EXIT_UNAVAILABLE;
+    if (!sk_signed_call(client, argc, argv, call_timeout, &reply) &&
+        sk_resp_value_parse(sk_buffer_slice(&reply), &value, &used) == 1) {
+        code = value.type == SK_RESP_FAILURE ? SK_EXIT_FAILED : SK_EXIT_OK;
+        print_value(&value, code ? stderr : stdout);
+    } else {
+        fprintf(stderr, "skein trust: no reply has %u signatures; the command may or may not have run\n%.*s",
+                sk_trust_faults(&client->trust) + 1, (int)client->problems.size, (const char *)client->problems.data);
+    }
+    sk_resp_value_deinit(&value);
+    sk_buffer_deinit(&reply);
+    sk_free(argv);
+    return code;
+}
+
+static int run_call(const sk_arguments *arguments)
+{
+    sk_endpoint endpoints[SK_TRUST_MEMBERS_MAX];
+    size_t count = 0;
+    for (char *rest = arguments->list[2], *address; (address = strsep(&rest, ","));) {
+        if (count == SK_TRUST_MEMBERS_MAX || sk_endpoint_parse(address, SK_DEFAULT_PORT, &endpoints[count]))
+            return sk_cli_usage(arguments->verb, "ADDRESSES are up to 7 of HOST:PORT, separated by commas");
+        endpoints[count++].credentials = arguments->credentials;
+    }
+    const char *path = arguments->list[1];
+    FILE *file = fopen(path, "r");
+    if (!file) return fail(path, strerror(errno));
+    char anchor[1024];
+    size_t size = fread(anchor, 1, sizeof anchor, file);
+    fclose(file);
+    sk_signed_client client;
+    const char *problem = sk_signed_init(&client, sk_slice_make(anchor, size), endpoints, count);
+    int code = problem ? fail(path, problem) : call(&client, (size_t)arguments->count - 3, arguments->list + 3);
+    sk_signed_deinit(&client);
+    return code;
+}
+
+static int run(const sk_arguments *arguments)
+{
+    const char *action = arguments->count ? arguments->list[0] : "";
+    if (!strcmp(action, "key") && arguments->count == 2) return run_key(arguments->list[1], true);
+    if (!strcmp(action, "public") && arguments->count == 2) return run_key(arguments->list[1], false);
+    if (!strcmp(action, "sign") && arguments->count == 5) return run_sign(arguments);
+    if (!strcmp(action, "call") && arguments->count >= 4) return run_call(arguments);
+    return sk_cli_usage(arguments->verb, "no such action, or wrong number of arguments");
+}
+
+const sk_verb sk_verb_trust = {
+    .name = "trust",
+    .usage = "key FILE | public FILE | sign FILE NAME PREFIX MEMBERS | call ANCHOR ADDRESSES COMMAND...",
+    .summary = "keys, genesis and signed replies of pbft spaces",
+    .help = "  key     makes a node's signing key (skeind --signing-key FILE), and prints the public key\n"
+            "  public  prints the public key again\n"
+            "  sign    prints this owner's signature of a new space. MEMBERS is 1:PUBLIC-KEY,2:PUBLIC-KEY,... Then:\n"
+            "          SPACE CREATE NAME PREFIX PREFIX PROTOCOL pbft OPTION members MEMBERS signatures S1,S2,...\n"
+            "  call    sends a command to all members (HOST:PORT,...), and prints the reply that f + 1 have signed.\n"
+            "          ANCHOR is a file with the reply to SPACE TRUST NAME. Keys are given without the prefix\n",
+    .flags = flags,
+    .flag_count = sizeof flags / sizeof flags[0],
+    .run = run,
+};

@@ -1,0 +1,131 @@
+#include "node/engine/byzantine.h"
+
+#include "base/alloc.h"
+#include "node/members/wall.h"
+#include "node/space/untrusted.h"
+
+void sk_byzantine_open(sk_engine *engine)
+{
+    engine->byzantine = sk_alloc_zeroed(sizeof *engine->byzantine);
+    engine->byzantine->trust.problem = "this node has not learned the space's genesis yet";
+    sk_calls_init(&engine->byzantine->calls);
+}
+
+void sk_byzantine_close(sk_engine *engine)
+{
+    sk_calls_deinit(&engine->byzantine->calls);
+    sk_buffer_deinit(&engine->byzantine->state);
+    sk_free(engine->byzantine);
+}
+
+const char *sk_byzantine_read_genesis(const sk_env *env, const sk_space_record *record, sk_trust *out)
+{
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    sk_space_options options = sk_space_options_decode(record->options, words);
+    sk_genesis genesis = {.name = sk_slice_text(record->name),
+                          .prefix = record->prefix,
+                          .memory_max = record->memory_max,
+                          .members = sk_space_option(options, "members"),
+                          .signatures = sk_space_option(options, "signatures")};
+    return sk_genesis_open(&genesis, &env->config.signer, env->identity.node, out);
+}
+
+bool sk_byzantine_learn_genesis(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    sk_trust *trust = &engine->byzantine->trust;
+    const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
+    if (!trust->problem || !record || sk_byzantine_read_genesis(engine->env, record, trust)) return false;
+    sk_trust_bind(trust, sk_slice_make(engine->env->identity.cluster.bytes, SK_CLUSTER_ID_SIZE), space->id);
+    space->controls.memory_max = record->memory_max;
+    space->kind->set_memory_max(space->machine, record->memory_max);
+    return true;
+}
+
+bool sk_byzantine_accepts(enum sk_frame_kind kind)
+{
+    return kind == SK_FRAME_PROTOCOL || kind == SK_FRAME_SNAPSHOT_OFFER || kind == SK_FRAME_SNAPSHOT_ACCEPT ||
+           kind == SK_FRAME_SNAPSHOT_PIECE;
+}
+
+// ---- Applying ----
+
+static void apply_bundle(sk_engine *engine, uint64_t origin, sk_slice requests)
+{
+    sk_space *space = &engine->space;
+    sk_reader reader = sk_reader_make(requests);
+    for (uint64_t i = 0; i < SK_BUNDLE_COUNT_MAX && sk_reader_left(&reader); i++) {
+        sk_effect seed = {.apply = {.position = space->applied, .epoch = origin * SK_BUNDLE_COUNT_MAX + i}};
+        sk_envelope envelope;
+        sk_applied applied;
+        if (sk_envelope_read(sk_read_sized(&reader), &envelope) < 0 || !origin || envelope.origin != origin) continue;
+        bool own = origin == engine->env->identity.node;
+        sk_tracer *tracer = own ? engine->all->tracer : NULL;
+        if (tracer) sk_tracer_commit(tracer, sk_write_id_of(engine, &envelope));
+        bool has_result = sk_untrusted_execute(space, &engine->byzantine->calls, &engine->byzantine->trust, &seed,
+                                               &envelope, &applied);
+        if (tracer) sk_tracer_applied(tracer, sk_write_id_of(engine, &envelope));
+        if (has_result && own) sk_pending_applied(&engine->pending, &applied, false);
+    }
+}
+
+void sk_byzantine_apply(sk_engine *engine, const sk_effect *effect)
+{
+    sk_byzantine *byzantine = engine->byzantine;
+    sk_space *space = &engine->space;
+    uint64_t work = space->machine->work;
+    sk_reader reader = sk_reader_make(effect->apply.payload);
+    sk_buffer_clear(&byzantine->state);
+    sk_buffer_append_slice(&byzantine->state, sk_read_sized(&reader));
+    byzantine->proof = effect->apply.after;
+    byzantine->advance_again = sk_earlier(byzantine->advance_again, engine->env->now + 5 * SK_MS);
+    // The batch itself is an entry that only moves the clock.
+    sk_space_apply(space, effect, &(sk_envelope){.clock_ms = sk_read_varint(&reader)}, &(sk_applied){0});
+    sk_space_clock_restored(&space->clock, space->applied, space->applied); // counts on from here
+    sk_calls_expire(&byzantine->calls, space->clock.applied_ms);
+    if (sk_read_u8(&reader)) engine->snapshot_wanted = engine->at_checkpoint = true;
+    while (sk_reader_left(&reader)) {
+        uint64_t origin = sk_read_varint(&reader);
+        apply_bundle(engine, origin, sk_read_sized(&reader));
+    }
+    engine->all->ordered_work += space->machine->work - work;
+}
+
+// If the primary neglects this, keys still expire before the next request, reads included.
+sk_ns sk_byzantine_expiry(const sk_engine *engine)
+{
+    const uint64_t day_ms = 24 * 3600 * 1000;
+    const sk_space *space = &engine->space;
+    uint64_t due_ms = space->machine->ops->next_deadline(space->machine);
+    if (due_ms == UINT64_MAX || !sk_space_leads(space) || space->status.why) return SK_NEVER;
+    uint64_t now_ms = sk_wall_own_ms(engine->members);
+    sk_ns at = engine->env->now + (due_ms <= now_ms ? 0 : sk_earlier(due_ms - now_ms, day_ms) * SK_MS);
+    return at > engine->byzantine->advance_again ? at : engine->byzantine->advance_again;
+}
+
+// ---- Snapshots ----
+
+void sk_byzantine_write_seats(const sk_engine *engine, sk_buffer *out)
+{
+    sk_write_sized(out, sk_buffer_slice(&engine->byzantine->state));
+    sk_calls_write(&engine->byzantine->calls, out);
+}
+
+void sk_byzantine_restored(sk_engine *engine)
+{
+    sk_byzantine *byzantine = engine->byzantine;
+    sk_reader reader = sk_reader_make(sk_buffer_slice(&engine->seats));
+    sk_buffer_clear(&byzantine->state);
+    sk_buffer_append_slice(&byzantine->state, sk_read_sized(&reader));
+    sk_calls_read(&byzantine->calls, &reader);
+    sk_buffer_reset(&engine->seats, 0);
+    sk_buffer_append_slice(&engine->seats, sk_buffer_slice(&byzantine->state));
+}
+
+sk_digest sk_byzantine_end_digest(sk_digest chunks, const sk_snapshot_info *info)
+{
+    uint8_t header[8 + 2];
+    sk_put_u16(sk_put_u64(header, info->epoch), info->protocol);
+    sk_digest_extend(&chunks, sk_slice_make(header, sizeof header));
+    return chunks;
+}

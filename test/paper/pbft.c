@@ -1,0 +1,530 @@
+// One test for each rule of pbft. Member 0 is the primary of view 1, member 1 of view 2, and so on.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include "test/support/pbft_cluster.h"
+#include "trust/reply.h"
+
+enum { NO_SNAPSHOTS = 100000 };
+
+// `liars` only send what the test makes up.
+static cluster *four(unsigned liars)
+{
+    cluster *c = cluster_open(4, 0, NO_SNAPSHOTS, 1);
+    for (unsigned i = 0; i < 4; i++) c->processes[i].liar = c->processes[i].off = liars >> i & 1;
+    settle(c);
+    return c;
+}
+
+static void finish(cluster *c)
+{
+    heal(c);
+    if (c->wrong) fail_msg("%s", c->wrong);
+    cluster_close(c);
+}
+
+static void only_to(cluster *c, enum sk_pbft_kind kind, unsigned receivers)
+{
+    for (unsigned i = 0; i < c->count; i++) c->reach[kind][i] = receivers;
+}
+
+static void write_at(cluster *c, unsigned i)
+{
+    submit(c, i);
+    settle(c);
+}
+
+static void inject(cluster *c, unsigned from, unsigned to, sk_pbft_message message)
+{
+    sk_buffer bytes = {0};
+    sk_pbft_message_write(&bytes, &message);
+    step(c, to,
+         (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {.from = from + 1, .message = sk_buffer_slice(&bytes)}});
+    sk_buffer_deinit(&bytes);
+}
+
+static sk_pbft_message vote(cluster *c, unsigned signer, enum sk_pbft_kind kind, sk_pbft_point point, uint64_t number)
+{
+    static const enum sk_purpose purposes[] = {[SK_PBFT_PREPARE] = SK_PURPOSE_PREPARE,
+                                               [SK_PBFT_COMMIT] = SK_PURPOSE_COMMIT,
+                                               [SK_PBFT_TIMEOUT] = SK_PURPOSE_TIMEOUT,
+                                               [SK_PBFT_CHECKPOINT] = SK_PURPOSE_CHECKPOINT};
+    sk_pbft_message message = {.kind = kind, .number = number};
+    message.point = point;
+    sk_pbft_sign(&c->processes[signer].trust, purposes[kind], &point, number, &message.signature);
+    return message;
+}
+
+// By the primary of that view. Its time is off by `skew_ms`.
+static sk_pbft_message proposal(cluster *c, uint64_t view, sk_pbft_point parent, int skew_ms, sk_slice bundles)
+{
+    sk_pbft_batch batch = {.view = view,
+                           .position = parent.position + 1,
+                           .clock_ms = (uint64_t)(WALL_START_MS + skew_ms) + c->now / SK_MS,
+                           .bundles = bundles};
+    batch.parent = parent.history;
+    sk_buffer bytes = {0};
+    sk_pbft_batch_write(&bytes, &batch);
+    sk_pbft_message message =
+        vote(c, (unsigned)(view - 1) % 4, SK_PBFT_PREPARE, sk_pbft_batch_point(&batch, sk_buffer_slice(&bytes)), 0);
+    sk_pbft_proofs *empty = memset(sk_arena_take(&c->arena, sizeof *empty), 0, sizeof *empty);
+    message.kind = parent.view == view ? SK_PBFT_PRE_PREPARE : SK_PBFT_NEW_VIEW;
+    message.bytes = sk_arena_copy(&c->arena, sk_buffer_slice(&bytes));
+    message.lock = &empty->lock;
+    message.timeouts = &empty->timeouts;
+    sk_buffer_deinit(&bytes);
+    return message;
+}
+
+static const sk_pbft_point empty_log;
+static const sk_slice no_bundles;
+
+static bool prepares(cluster *c, unsigned i, sk_pbft_message message)
+{
+    inject(c, (unsigned)(message.point.view - 1) % 4, i, message);
+    sync_disk(c, i);
+    while (c->network.count) deliver(c, take_packet(c, 0));
+    return sk_pbft_same(&replica_at(c, i)->members[i].votes[0][message.point.position % SK_PBFT_WINDOW].point,
+                        &message.point);
+}
+
+static void inject_timeout(cluster *c, unsigned from, unsigned to, uint64_t view, uint64_t claimed_position)
+{
+    sk_pbft_certificate lock = {.point = {.view = claimed_position ? view : 0, .position = claimed_position}};
+    sk_pbft_timeouts none = {0};
+    sk_pbft_message message = vote(c, from, SK_PBFT_TIMEOUT, lock.point, view);
+    message.lock = &lock;
+    message.timeouts = &none;
+    inject(c, from, to, message);
+}
+
+static sk_slice first_bundle(cluster *c, unsigned origin, unsigned signer)
+{
+    sk_buffer bytes = {0};
+    sk_pbft_bundle_write(&bytes, &(sk_pbft_bundle){.origin = origin, .number = 1});
+    sk_pbft_bundle_sign(&c->processes[signer].trust, &bytes);
+    sk_slice kept = sk_arena_copy(&c->arena, sk_buffer_slice(&bytes));
+    sk_buffer_deinit(&bytes);
+    return kept;
+}
+
+// ---- Votes ----
+
+static void B01_two_quorums_share_an_honest_member(void **state)
+{
+    static const unsigned quorums[] = {3, 4, 4, 5, 6, 6, 7, 8, 8, 9};
+    for (unsigned n = 4; n <= 13; n++) assert_int_equal(sk_trust_quorum(&(sk_trust){.count = n}), quorums[n - 4]);
+}
+
+static void B02_one_chain_is_prepared_in_a_view(void **state)
+{
+    cluster *c = four(1);
+    assert_true(prepares(c, 1, proposal(c, 1, empty_log, 0, no_bundles)));
+    sk_pbft_message twin = proposal(c, 1, empty_log, 1, no_bundles);
+    assert_false(prepares(c, 1, twin));
+    assert_false(prepares(c, 1, proposal(c, 1, twin.point, 0, no_bundles)));
+    assert_false(sk_pbft_log_holds(&replica_at(c, 1)->log, &twin.point));
+    finish(c);
+}
+
+static void B02_no_commit_follows_a_timeout(void **state)
+{
+    cluster *c = four(1);
+    sk_pbft_message first = proposal(c, 1, empty_log, 0, no_bundles);
+    assert_true(prepares(c, 1, first));
+    inject_timeout(c, 0, 1, 1, 0);
+    assert_true(prepares(c, 2, first));
+    assert_int_equal(replica_at(c, 1)->lock.point.position, 1);
+    finish(c);
+}
+
+static void B03_false_votes_do_not_count(void **state)
+{
+    cluster *c = four(1);
+    sk_pbft_message first = proposal(c, 1, empty_log, 0, no_bundles);
+    assert_true(prepares(c, 1, first));
+    for (unsigned from = 0; from < 4; from += 2) inject(c, from, 1, vote(c, 0, SK_PBFT_PREPARE, first.point, 0));
+    assert_true(prepares(c, 3, proposal(c, 1, empty_log, 1, no_bundles)));
+    assert_int_equal(replica_at(c, 1)->lock.point.position, 0);
+    finish(c);
+}
+
+static void B03_B16_B20_a_certificate_proves_one_thing(void **state)
+{
+    cluster *c = four(0);
+    write_at(c, 0);
+    sk_trust trust = c->processes[1].trust;
+    for (int change = 0; change < 7; change++) {
+        sk_pbft_certificate altered = replica_at(c, 1)->commit;
+        if (change == 1) altered.signers &= (uint8_t)(altered.signers - 1);
+        if (change == 2) altered.commits = false;
+        if (change == 3) altered.point.view++;
+        if (change == 4) altered.point.position++;
+        if (change == 5) altered.point.history.bytes[31]++;
+        if (change == 6) sk_trust_bind(&trust, sk_slice_text("cluster"), 3);
+        assert_int_equal(sk_pbft_certificate_valid(&trust, &altered), change == 0);
+    }
+    finish(c);
+}
+
+// ---- The view change ----
+
+static void B04_B17_what_one_replica_committed_survives(void **state)
+{
+    cluster *c = four(0);
+    only_to(c, SK_PBFT_NEW_VIEW, ~2u); // the next primary knows nothing of it
+    only_to(c, SK_PBFT_PREPARE, ~2u);
+    only_to(c, SK_PBFT_COMMIT, 1);
+    write_at(c, 0);
+    assert_int_equal(c->processes[0].machine.position, 1);
+    c->processes[0].off = true;
+    only_to(c, SK_PBFT_NEW_VIEW, ~0u);
+    only_to(c, SK_PBFT_PREPARE, ~0u);
+    only_to(c, SK_PBFT_COMMIT, ~0u);
+    only_to(c, SK_PBFT_STATUS, 0);
+    run_for(c, SK_S); // without a further request
+    assert_int_equal(c->processes[1].machine.position, 2);
+    assert_int_equal(replica_at(c, 1)->view, 2);
+    finish(c);
+}
+
+static void B04_the_view_counts_before_the_position(void **state)
+{
+    assert_true(sk_pbft_above(&(sk_pbft_point){.view = 2, .position = 1}, &(sk_pbft_point){.view = 1, .position = 2}));
+}
+
+static void B05_backups_check_what_a_view_builds_on(void **state)
+{
+    cluster *c = four(2);
+    only_to(c, SK_PBFT_COMMIT, 0);
+    write_at(c, 0);
+    run_for(c, 350 * SK_MS);
+    sk_pbft_replica *r = replica_at(c, 2);
+    assert_int_equal(r->view, 2);
+    sk_pbft_message omits = proposal(c, 2, empty_log, 0, no_bundles),
+                    keeps = proposal(c, 2, r->lock.point, 0, no_bundles);
+    assert_false(prepares(c, 2, omits)); // with the timeouts of another view
+    *omits.timeouts = *keeps.timeouts = r->timeouts;
+    assert_false(prepares(c, 2, omits));
+    for (unsigned i = 0; i < 4; i++) omits.timeouts->claims[i].view = omits.timeouts->claims[i].position = 0;
+    assert_false(prepares(c, 2, omits));
+    keeps.lock->point = r->lock.point;
+    assert_false(prepares(c, 2, keeps));
+    *keeps.lock = r->lock;
+    assert_true(prepares(c, 2, keeps));
+    finish(c);
+}
+
+static void B05_a_false_claim_does_not_hold_up_the_primary(void **state)
+{
+    cluster *c = four(1);
+    for (unsigned i = 1; i < 4; i++) inject_timeout(c, 0, i, 1, 99);
+    settle(c);
+    assert_int_equal(c->hashes.count, 1);
+    finish(c);
+}
+
+static void B10_a_liar_cannot_depose_the_primary(void **state)
+{
+    cluster *c = four(8);
+    only_to(c, SK_PBFT_STATUS, 0);
+    for (unsigned i = 0; i < 3; i++) inject_timeout(c, 3, i, 1, 0);
+    for (unsigned i = 1; i < 3; i++)
+        inject(c, 3, i, (sk_pbft_message){.kind = SK_PBFT_BUNDLE, .bytes = first_bundle(c, 3, 3)});
+    run_for(c, 5 * SK_S);
+    assert_int_equal(replica_at(c, 1)->view, 1);
+    assert_int_equal(c->hashes.count, 1);
+    finish(c);
+}
+
+static void B10_the_timer_grows_until_a_slow_network_suffices(void **state)
+{
+    cluster *c = four(0);
+    submit(c, 2);
+    for (int hop = 0; hop < 100 && !c->processes[2].executed; hop++, c->now += SK_S) {
+        for (size_t left = c->network.count; left; left--) deliver(c, take_packet(c, 0));
+        for (unsigned i = 0; i < 4; i++) tick(c, i);
+        for (unsigned i = 0; i < 4; i++) sync_disk(c, i);
+    }
+    assert_int_equal(c->processes[2].executed, 1);
+    heal(c);
+    for (int i = 0; i < SK_PBFT_DOUBLINGS_MAX; i++) write_at(c, 2);
+    assert_int_equal(replica_at(c, 2)->doublings, 0);
+    finish(c);
+}
+
+static void B13_a_primary_that_ignores_one_member_is_replaced(void **state)
+{
+    cluster *c = four(0);
+    only_to(c, SK_PBFT_BUNDLE, ~1u);
+    submit(c, 3);
+    for (int i = 0; i < 12; i++) {
+        submit(c, 0);
+        run_for(c, 50 * SK_MS);
+    }
+    assert_int_equal(c->processes[3].executed, 1);
+    finish(c);
+}
+
+static void B18_a_timeout_certificate_moves_everybody(void **state)
+{
+    cluster *c = four(1);
+    only_to(c, SK_PBFT_TIMEOUT, 4);
+    for (unsigned i = 1; i < 3; i++) inject_timeout(c, 0, i, 1, 0);
+    settle(c);
+    sync_disk(c, 2);
+    restart(c, 2);
+    assert_int_equal(replica_at(c, 3)->view, 1);
+    run_for(c, 200 * SK_MS);
+    assert_int_equal(replica_at(c, 3)->view, 2);
+    finish(c);
+}
+
+static void B19_a_timeout_certificate_overrules_the_lock(void **state)
+{
+    cluster *c = four(1);
+    only_to(c, SK_PBFT_PREPARE, 8);
+    for (unsigned i = 2; i < 4; i++) assert_true(prepares(c, i, proposal(c, 1, empty_log, 0, no_bundles)));
+    settle(c);
+    assert_int_equal(replica_at(c, 3)->lock.point.position, 1);
+    connect_all(c);
+    c->reach[SK_PBFT_TIMEOUT][3] = 0;
+    for (unsigned i = 1; i < 3; i++) inject_timeout(c, 0, i, 1, 0);
+    settle(c);
+    assert_int_equal(replica_at(c, 3)->ordered.point.view, 2);
+    assert_int_equal(c->processes[3].machine.position, 1);
+    finish(c);
+}
+
+// ---- Restarts ----
+
+static void B15_a_restarted_replica_prepares_nothing_in_its_view(void **state)
+{
+    cluster *c = four(1);
+    inject(c, 0, 1, proposal(c, 1, empty_log, 0, no_bundles));
+    settle(c);
+    restart_with(c, 1, 1); // a PREPARE waits only for the view's record
+    assert_false(prepares(c, 1, proposal(c, 1, empty_log, 1, no_bundles)));
+    finish(c);
+}
+
+static void B15_all_restart_after_a_commit(void **state)
+{
+    cluster *c = four(0);
+    for (int i = 0; i < 2; i++) write_at(c, 2);
+    for (unsigned i = 0; i < 4; i++) restart(c, i);
+    finish(c);
+}
+
+static void B15_a_timeout_is_remembered(void **state)
+{
+    cluster *c = four(1);
+    sync_disk(c, 2);
+    inject_timeout(c, 0, 2, 1, 0);
+    settle(c);
+    assert_int_equal(replica_at(c, 3)->members[2].timed_out, 1);
+    restart(c, 2);
+    assert_true(replica_at(c, 2)->left);
+    finish(c);
+}
+
+static void B15_a_new_disk_votes_only_after_a_new_commit(void **state)
+{
+    cluster *c = four(0);
+    write_at(c, 2);
+    c->processes[3].off = true;
+    replace_disk(c, 2);
+    run_for(c, 10 * SK_S);
+    assert_int_equal(c->processes[2].machine.position, 1);
+    assert_true(replica_at(c, 2)->recovering);
+    assert_int_equal(replica_at(c, 0)->view, 1);
+    c->processes[3].off = false;
+    heal(c);
+    c->processes[3].off = true;
+    finish(c);
+}
+
+// ---- Requests ----
+
+static void B11_a_replayed_bundle_is_skipped(void **state)
+{
+    cluster *c = four(0);
+    write_at(c, 2);
+    c->processes[0].liar = c->processes[0].off = true;
+    const sk_pbft_entry *first = sk_pbft_log_at(&replica_at(c, 0)->log, 1);
+    for (unsigned i = 1; i < 4; i++) assert_true(prepares(c, i, proposal(c, 1, first->point, 0, first->batch.bundles)));
+    finish(c);
+}
+
+static void B11_a_client_counts_members_and_not_replies(void **state)
+{
+    cluster *c = four(0);
+    sk_slice yes = sk_slice_text(":1\r\n"), no = sk_slice_text(":0\r\n");
+    sk_reply_tally tally = {.trust = &c->processes[0].trust};
+    sk_digest other_call = sk_call_digest(1, &no);
+    sk_signature signature;
+    sk_reply_sign(&c->processes[0].trust, &tally.call, no, &signature);
+    for (uint32_t i = 0; i < 12; i++) assert_false(sk_reply_tally_add(&tally, i / 2, no, &signature));
+    sk_reply_sign(&c->processes[1].trust, &other_call, no, &signature);
+    assert_false(sk_reply_tally_add(&tally, 2, no, &signature));
+    for (unsigned i = 1; i < 3; i++) {
+        sk_reply_sign(&c->processes[i].trust, &tally.call, yes, &signature);
+        assert_int_equal(sk_reply_tally_add(&tally, i + 1, yes, &signature), i == 2);
+    }
+    finish(c);
+}
+
+static void B12_a_bundle_needs_its_origins_signature(void **state)
+{
+    cluster *c = four(1);
+    assert_false(prepares(c, 1, proposal(c, 1, empty_log, 0, first_bundle(c, 2, 0))));
+    assert_true(prepares(c, 1, proposal(c, 1, empty_log, 0, first_bundle(c, 2, 2))));
+    finish(c);
+}
+
+static void B14_a_read_does_not_ride_on_an_earlier_bundle(void **state)
+{
+    cluster *c = four(0);
+    only_to(c, SK_PBFT_COMMIT, ~8u);
+    write_at(c, 3);
+    write_at(c, 0);
+    begin_read(c, 3);
+    finish(c);
+}
+
+static void B21_a_batch_with_a_wrong_time_gets_no_vote(void **state)
+{
+    cluster *c = four(1);
+    sk_pbft_message early = proposal(c, 1, empty_log, SK_PBFT_SKEW_MS + 1, no_bundles);
+    assert_false(prepares(c, 1, early));
+    assert_false(prepares(c, 1, proposal(c, 1, early.point, 0, no_bundles)));
+    assert_false(prepares(c, 2, proposal(c, 1, empty_log, -2 * SK_PBFT_SKEW_MS, no_bundles)));
+    assert_true(prepares(c, 3, proposal(c, 1, empty_log, SK_PBFT_SKEW_MS, no_bundles)));
+    finish(c);
+}
+
+// ---- Windows and snapshots ----
+
+static void B07_an_early_proposal_is_kept(void **state)
+{
+    cluster *c = four(1);
+    sk_pbft_message first = proposal(c, 1, empty_log, 0, no_bundles);
+    assert_false(prepares(c, 1, proposal(c, 1, first.point, 0, no_bundles)));
+    assert_true(prepares(c, 1, first));
+    assert_int_equal(replica_at(c, 1)->log.entries.count, 2);
+    finish(c);
+}
+
+static void B09_a_flood_of_proposals_fills_only_the_window(void **state)
+{
+    cluster *c = four(1);
+    sk_pbft_point tip = empty_log;
+    for (int i = 0; i < 100; i++) {
+        sk_pbft_message next = proposal(c, 1, tip, 0, no_bundles);
+        inject(c, 0, 1, next);
+        tip = next.point;
+    }
+    tip.position = (uint64_t)1 << 55;
+    assert_false(prepares(c, 1, proposal(c, 1, tip, 0, no_bundles)));
+    assert_int_equal(replica_at(c, 1)->log.entries.count, SK_PBFT_WINDOW);
+    finish(c);
+}
+
+// Member 3 has missed everything. The others have snapshots at different positions.
+static cluster *with_laggard(void)
+{
+    cluster *c = four(0);
+    c->processes[3].off = true;
+    for (unsigned i = 0; i < 4; i++) {
+        write_at(c, 0);
+        c->processes[i].snapshot_wanted = i < 3;
+    }
+    c->processes[3].off = false;
+    return c;
+}
+
+static void B06_a_laggard_catches_up_while_nothing_can_commit(void **state)
+{
+    cluster *c = with_laggard();
+    c->processes[0].off = true;
+    heal(c);
+    assert_int_equal(c->installed, 1);
+    finish(c);
+}
+
+static void B08_a_snapshot_needs_two_signatures(void **state)
+{
+    cluster *c = with_laggard();
+    only_to(c, SK_PBFT_CHECKPOINT, 0);
+    run_for(c, SK_S);
+    assert_true(replica_at(c, 3)->transfer.needed);
+    for (unsigned from = 0; from < 2; from++)
+        inject(c, from, 3, vote(c, 0, SK_PBFT_CHECKPOINT, (sk_pbft_point){.position = 4}, 1));
+    for (sk_node_id node = 1; node <= 4; node++) assert_null(c->protocol->vouched(c->processes[3].replica, node, 4, 1));
+    finish(c);
+}
+
+static void B08_fetched_batches_are_checked(void **state)
+{
+    cluster *c = four(0);
+    only_to(c, SK_PBFT_NEW_VIEW, ~8u);
+    only_to(c, SK_PBFT_BATCHES, 0);
+    write_at(c, 0);
+    sk_pbft_replica *r = replica_at(c, 3);
+    assert_true(r->fetch.active);
+    sk_buffer bytes = {0};
+    sk_write_sized(&bytes, proposal(c, 1, empty_log, 1, no_bundles).bytes);
+    sk_pbft_message answer = {.kind = SK_PBFT_BATCHES, .bytes = sk_buffer_slice(&bytes)};
+    answer.point = r->fetch.next;
+    inject(c, r->fetch.source, 3, answer);
+    sk_buffer_deinit(&bytes);
+    assert_int_equal(r->log.entries.count, 0);
+    finish(c);
+}
+
+static void an_idle_space_is_silent(void **state)
+{
+    cluster *c = four(0);
+    write_at(c, 1);
+    run_for(c, SK_S);
+    assert_true(next_deadline(c) == SK_NEVER);
+    finish(c);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(B01_two_quorums_share_an_honest_member),
+        cmocka_unit_test(B02_one_chain_is_prepared_in_a_view),
+        cmocka_unit_test(B02_no_commit_follows_a_timeout),
+        cmocka_unit_test(B03_false_votes_do_not_count),
+        cmocka_unit_test(B03_B16_B20_a_certificate_proves_one_thing),
+        cmocka_unit_test(B04_B17_what_one_replica_committed_survives),
+        cmocka_unit_test(B04_the_view_counts_before_the_position),
+        cmocka_unit_test(B05_backups_check_what_a_view_builds_on),
+        cmocka_unit_test(B05_a_false_claim_does_not_hold_up_the_primary),
+        cmocka_unit_test(B10_a_liar_cannot_depose_the_primary),
+        cmocka_unit_test(B10_the_timer_grows_until_a_slow_network_suffices),
+        cmocka_unit_test(B13_a_primary_that_ignores_one_member_is_replaced),
+        cmocka_unit_test(B18_a_timeout_certificate_moves_everybody),
+        cmocka_unit_test(B19_a_timeout_certificate_overrules_the_lock),
+        cmocka_unit_test(B15_a_restarted_replica_prepares_nothing_in_its_view),
+        cmocka_unit_test(B15_all_restart_after_a_commit),
+        cmocka_unit_test(B15_a_timeout_is_remembered),
+        cmocka_unit_test(B15_a_new_disk_votes_only_after_a_new_commit),
+        cmocka_unit_test(B11_a_replayed_bundle_is_skipped),
+        cmocka_unit_test(B11_a_client_counts_members_and_not_replies),
+        cmocka_unit_test(B12_a_bundle_needs_its_origins_signature),
+        cmocka_unit_test(B14_a_read_does_not_ride_on_an_earlier_bundle),
+        cmocka_unit_test(B21_a_batch_with_a_wrong_time_gets_no_vote),
+        cmocka_unit_test(B07_an_early_proposal_is_kept),
+        cmocka_unit_test(B09_a_flood_of_proposals_fills_only_the_window),
+        cmocka_unit_test(B06_a_laggard_catches_up_while_nothing_can_commit),
+        cmocka_unit_test(B08_a_snapshot_needs_two_signatures),
+        cmocka_unit_test(B08_fetched_batches_are_checked),
+        cmocka_unit_test(an_idle_space_is_silent),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

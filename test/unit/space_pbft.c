@@ -1,0 +1,198 @@
+// Whole nodes with a pbft space: what the node layer must not take a peer's word for. Node 4 is the liar.
+#include "test/support/group.h"
+
+#include "node/engine/byzantine.h"
+#include "node/space/untrusted.h"
+#include "redis/transaction.h"
+#include "sim/base/stub_signer.h"
+#include "sim/config/shapes.h"
+
+static sk_engine *engine_at(group *g, sk_node_id id)
+{
+    sk_space *space = sk_spaces_find(&g->nodes[id].w.node->spaces, SK_SPACE_FIRST_ID);
+    return space ? sk_engine_of(space) : NULL;
+}
+
+// The replies to these lines must contain `wanted`.
+static void answers(group *g, sk_node_id id, const char *lines, const char *wanted)
+{
+    connection c;
+    group_connect(g, id, &c);
+    const char *reply = group_ask(g, id, &c, lines);
+    if (!strstr(reply, wanted)) fail_msg("%.60s: %s", lines, reply);
+    group_disconnect(g, id, &c);
+}
+
+static void open_owners(group *g)
+{
+    group_prepare(g, 4);
+    for (sk_node_id id = 1; id <= 4; id++) {
+        g->nodes[id].config.signer = sim_stub_signer(id);
+        g->nodes[id].config.limits.window_bytes_max = 600;
+    }
+    group_open(g);
+    answers(g, 1, "SET x 1", "+OK");
+    sim_swarm swarm;
+    sim_swarm_draw(&swarm, 1, &(sim_swarm_options){.protocol = "pbft", .nodes = 4});
+    char line[SIM_SWARM_CREATE_MAX + 64];
+    snprintf(line, sizeof line, "SPACE CREATE data PREFIX d PROTOCOL pbft %s", swarm.create);
+    answers(g, 1, line, "+OK");
+    answers(g, 4, "SET da 1", "+OK");
+}
+
+static void order_as_liar(group *g, sk_envelope envelope)
+{
+    sk_buffer bytes = {0};
+    envelope.flags |= SK_ENVELOPE_ORIGIN;
+    envelope.number = 1;
+    envelope.boot = g->now;
+    envelope.clock_ms = (uint64_t)1 << 50;
+    sk_envelope_write(&bytes, &envelope);
+    uint64_t before = engine_at(g, 1)->space.applied;
+    sk_engine_step(engine_at(g, 4), (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {1, sk_buffer_slice(&bytes)}});
+    sk_buffer_deinit(&bytes);
+    GROUP_UNTIL(g, engine_at(g, 1)->space.applied > before);
+}
+
+static void B22_a_liar_can_do_no_more_than_a_client(void **state)
+{
+    group g;
+    open_owners(&g);
+    answers(&g, 1, "EXPIRE da 100", ":1");
+    sk_buffer bytes = {0};
+    sk_slice words[] = {sk_slice_text("DEL"), sk_slice_text("a")};
+    sk_command_encode(&bytes, 2, words);
+    order_as_liar(&g, (sk_envelope){.origin = 2, .command = sk_buffer_slice(&bytes)}); // in another's name
+    sk_buffer_clear(&bytes);
+    sk_transaction_begin(&bytes);
+    sk_transaction_add(&bytes, 2, words);
+    sk_transaction_end_given(&bytes, 0, sk_slice_text("+OK\r\n"));
+    order_as_liar(&g, (sk_envelope){.origin = 4, .command = sk_buffer_slice(&bytes)}); // as a script's result
+    sk_buffer_clear(&bytes);
+    sk_controls_write_close(&bytes, 99, true);
+    order_as_liar(&g, (sk_envelope){.origin = 4, .flags = SK_ENVELOPE_CONTROL, .command = sk_buffer_slice(&bytes)});
+    order_as_liar(&g, (sk_envelope){.origin = 4, .flags = SK_ENVELOPE_CONTROL});
+    bytes.data[0] = SK_ORDER_CALL;
+    order_as_liar(&g, (sk_envelope){.origin = 4, .flags = SK_ENVELOPE_CONTROL, .command = sk_buffer_slice(&bytes)});
+    sk_buffer_deinit(&bytes);
+    answers(&g, 2, "INCR da", ":2");
+    group_close(&g);
+}
+
+static void B22_a_peers_answer_is_ignored(void **state)
+{
+    group g;
+    connection c;
+    open_owners(&g);
+    group_connect(&g, 2, &c);
+    group_send(&g, 2, &c, "INCR da");
+    sk_engine *victim = engine_at(&g, 2);
+    GROUP_UNTIL(&g, victim->pending.proposals.sent.count);
+    sk_buffer answer = {0};
+    sk_write_varint(&answer, victim->pending.proposals.life);
+    sk_buffer_append(&answer, "\1\0\4:7\r\n", 7); // number, no error, reply
+    sk_engine_receive(victim, sk_members_peer(victim->members, 4),
+                      &(sk_frame){.kind = SK_FRAME_ANSWER, .payload = sk_buffer_slice(&answer)});
+    sk_buffer_deinit(&answer);
+    GROUP_UNTIL(&g, c.output.size);
+    assert_true(group_heard(&c, ":2\r\n"));
+    group_disconnect(&g, 2, &c);
+    group_close(&g);
+}
+
+static enum post only_the_liars_snapshot(group *g, const letter *l)
+{
+    if (l->from == 2 && l->to == 3) return POST_LOSE;
+    return l->frame.kind == SK_FRAME_SNAPSHOT_OFFER && l->from != 4 ? POST_LOSE : POST_DELIVER;
+}
+
+static void take_snapshot(group *g, sk_node_id id)
+{
+    sk_engine *engine = engine_at(g, id);
+    engine->snapshot_wanted = engine->snapshot_damaged = true;
+    sk_space_touch(&engine->space);
+    GROUP_UNTIL(g, !engine->snapshot_damaged);
+    group_turn(g);
+}
+
+// The liar signs the true digest, and sends a well-formed file of the same size with another state.
+static void B08_a_false_snapshot_replaces_nothing(void **state)
+{
+    group g;
+    open_owners(&g);
+    group_stop(&g, 3);
+    for (int i = 0; i < 8; i++) answers(&g, 1, "INCR da", ":");
+    group_run(&g, 200 * SK_MS);
+    for (sk_node_id id = 1; id <= 4; id *= 2) take_snapshot(&g, id);
+    engine_at(&g, 4)->space.clock.applied_ms += 1000 * 1000;
+    take_snapshot(&g, 4);
+    g.post = only_the_liars_snapshot;
+    group_start(&g, 3);
+    sk_engine *victim = engine_at(&g, 3);
+    for (int i = 0; i < 300 && !victim->transfers.failures && !victim->snapshot.position; i++) group_run(&g, SK_S / 10);
+    assert_int_equal(victim->transfers.failures, 1);
+    assert_int_equal(victim->snapshot.position, 0);
+    g.post = NULL;
+    GROUP_UNTIL(&g, victim->snapshots_installed);
+    answers(&g, 3, "GET da", "$1\r\n9");
+    group_close(&g);
+}
+
+static void B11_a_call_runs_once_whoever_orders_it(void **state)
+{
+    group g;
+    char line[100];
+    open_owners(&g);
+    snprintf(line, sizeof line, "SPACE CALL data nonce %lld INCR a", (long long)group_wall_ms(&g) + 2000);
+    answers(&g, 1, line, "*3\r\n:1\r\n$4\r\n:2\r\n");
+    group_run(&g, 200 * SK_MS);
+    take_snapshot(&g, 3);
+    group_stop(&g, 3);
+    group_start(&g, 3);
+    answers(&g, 3, line, "*3\r\n:3\r\n$4\r\n:2\r\n");
+    group_run(&g, 2 * SK_S);
+    answers(&g, 2, line, "deadline has passed");
+    assert_int_equal(engine_at(&g, 2)->byzantine->calls.kept.count, 0);
+    answers(&g, 2, "GET da", "$1\r\n2");
+    group_close(&g);
+}
+
+static void B21_one_wrong_clock_expires_nothing(void **state)
+{
+    group g;
+    open_owners(&g);
+    answers(&g, 2, "EXPIRE da 5", ":1");
+    g.nodes[1].wall_error_ms = 3600 * 1000;
+    answers(&g, 2, "EXISTS da", ":1");
+    answers(&g, 1, "EXISTS da", ":1");
+    const sk_space *space = &engine_at(&g, 3)->space;
+    GROUP_UNTIL(&g, space->kind->facts(space->machine).keys == 0); // without a request
+    group_close(&g);
+}
+
+static void transactions_run_and_scripts_are_refused(void **state)
+{
+    group g;
+    open_owners(&g);
+    answers(&g, 2, "WATCH da\r\nMULTI\r\nINCR da\r\nGET da\r\nEXEC", "*2\r\n:2\r\n$1\r\n2");
+    answers(&g, 2, "MULTI\r\nINCR da\r\nSMEMBERS ds\r\nEXEC", "only writes and @fast reads");
+    answers(&g, 2, "MULTI\r\nINCR da\r\nINCR x\r\nEXEC", "CROSSSPACE");
+    answers(&g, 1, "SELECT 2\r\nEVAL \"return 1\" 0", "trusts no single node");
+    answers(&g, 2, "MULTI\r\nSPACE CALL data nonce 1 INCR a\r\nEXEC", "EXECABORT");
+    answers(&g, 3, "PUBLISH dnews hello", ":0");
+    answers(&g, 3, "GET da", "$1\r\n2");
+    group_close(&g);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(B22_a_liar_can_do_no_more_than_a_client),
+        cmocka_unit_test(B22_a_peers_answer_is_ignored),
+        cmocka_unit_test(B08_a_false_snapshot_replaces_nothing),
+        cmocka_unit_test(B11_a_call_runs_once_whoever_orders_it),
+        cmocka_unit_test(B21_one_wrong_clock_expires_nothing),
+        cmocka_unit_test(transactions_run_and_scripts_are_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
