@@ -107,6 +107,7 @@ static void on_abort(int signal)
 
 int main(int argc, char **argv)
 {
+    if (argc > 1 && strcmp(argv[1], "advise") == 0) return sim_command_advise(argc, argv);
     if (argc > 1 && strcmp(argv[1], "detectors") == 0) return sim_command_detectors(argc, argv);
     if (argc > 1 && strcmp(argv[1], "energy") == 0) return sim_command_energy(argc, argv);
     sim_options all = sim_options_parse(argc, argv);

@@ -8,6 +8,7 @@
 int sim_command_trace(const sim_options *options);
 int sim_command_shrink(const sim_options *options, uint64_t seed);
 // These have options of their own.
+int sim_command_advise(int argc, char **argv);
 int sim_command_detectors(int argc, char **argv);
 int sim_command_energy(int argc, char **argv);
 

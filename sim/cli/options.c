@@ -12,6 +12,7 @@ static const char usage[] =
     "usage: skein-sim [--protocol P] [--seed N | --seeds A..B | --seed-file FILE] [--hours H] [options]\n"
     "       skein-sim trace --seed N [--svg FILE] [--before E1 E2] [--from T] [--to T] [--last N] [options]\n"
     "       skein-sim shrink --seed N [--seconds S] [--svg FILE] [options]\n"
+    "       skein-sim advise [--help]      compares the protocols on given links and disks\n"
     "       skein-sim detectors [--help]   compares the failure detectors\n"
     "       skein-sim energy [--help]      a day of three solar gateways, with and without care for their batteries\n"
     "\n"

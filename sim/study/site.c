@@ -4,9 +4,10 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/list.h"
+#include "base/words.h"
 
-// a: the gateway; for a packet, b: its sender, c: their connection
-enum site_event { SITE_WAKE, SITE_PACKET, SITE_STOP };
+// a: the gateway; for a packet, b: its sender, c: their connection; for a stop, c: the number of its run
+enum site_event { SITE_WAKE, SITE_PACKET, SITE_REQUEST, SITE_STOP };
 
 typedef struct packet {
     size_t size;
@@ -37,12 +38,17 @@ static void peer_send(sk_node_host *host, sk_node_id peer, sk_slice frames)
     sent->size = frames.size;
     memcpy(sent->bytes, frames.data, frames.size);
     use_radio(from);
-    sim_queue_push(&from->site->queue, (sim_event){.time = from->site->now + network_delay,
-                                                   .kind = SITE_PACKET,
-                                                   .a = peer,
-                                                   .b = from->id,
-                                                   .c = from->link[peer],
-                                                   .pointer = sent});
+    sim_site *site = from->site;
+    site->bytes_sent += frames.size;
+    sk_ns sending = site->bytes_per_s ? frames.size * SK_S / site->bytes_per_s : 0;
+    if (from->sending_until[peer] < site->now) from->sending_until[peer] = site->now;
+    from->sending_until[peer] += sending;
+    sim_queue_push(&site->queue, (sim_event){.time = from->sending_until[peer] + from->delay[peer],
+                                             .kind = SITE_PACKET,
+                                             .a = peer,
+                                             .b = from->id,
+                                             .c = from->link[peer],
+                                             .pointer = sent});
 }
 
 static void peer_cut(sk_node_host *host, sk_node_id peer, const char *why)
@@ -53,12 +59,14 @@ static void peer_cut(sk_node_host *host, sk_node_id peer, const char *why)
 static void client_output(sk_node_host *host, void *handle, sk_buffer *out)
 {
     use_radio(gateway_of(host));
-    sk_buffer_append_slice(&gateway_of(host)->replies, sk_buffer_slice(out));
+    if (handle == gateway_of(host)) sk_buffer_append_slice(&gateway_of(host)->replies, sk_buffer_slice(out));
+    else if (out->size) ((sim_site_client *)handle)->on_reply(handle, sk_buffer_slice(out));
     sk_buffer_clear(out);
 }
 
 static void client_close(sk_node_host *host, void *handle, sk_buffer *out)
 {
+    SK_ASSERT(handle == gateway_of(host));
     sk_buffer_deinit(out);
     gateway_of(host)->client = NULL;
 }
@@ -195,6 +203,23 @@ bool sim_gateway_request(sim_gateway *gateway, const char *command)
     return sk_node_client_receive(gateway->node, gateway->client, sk_slice_text(line)) == strlen(line);
 }
 
+void sim_site_send(sim_site_client *client, sk_slice request, sk_ns delay)
+{
+    sim_site *site = client->gateway->site;
+    client->request = request;
+    sim_queue_push(&site->queue, (sim_event){.time = site->now + delay, .kind = SITE_REQUEST, .pointer = client});
+}
+
+static void deliver_request(sim_site_client *client)
+{
+    sk_node *node = client->gateway->node;
+    sim_gateway_wake(client->gateway);
+    if (!client->client) client->client = sk_node_client_open(node, client, "10.0.0.9:50001");
+    size_t used = sk_node_client_receive(node, client->client, client->request);
+    if (used < client->request.size)
+        sim_site_send(client, sk_text_after(client->request, used), SK_MS); // it is stalled
+}
+
 // ---- The site ----
 
 void sim_site_init(sim_site *site, uint32_t count, uint64_t seed)
@@ -214,6 +239,7 @@ void sim_site_init(sim_site *site, uint32_t count, uint64_t seed)
     for (sk_node_id id = 1; id <= count; id++) {
         sim_gateway *gateway = &site->gateways[id];
         *gateway = (sim_gateway){.host = {&host_ops}, .site = site, .id = id};
+        for (sk_node_id to = 1; to <= count; to++) gateway->delay[to] = network_delay;
         gateway->disk = sim_disk_open(sk_prng_split(&site->prng), &card);
         sk_node_config_default(&gateway->config);
         gateway->config.wal.segment_size = 256 * 1024; // the disks are in memory
@@ -234,7 +260,9 @@ void sim_site_deinit(sim_site *site)
         sim_disk_close(gateway->disk);
         sk_buffer_deinit(&gateway->replies);
     }
-    for (sim_event event; sim_queue_pop(&site->queue, &event);) sk_free(event.pointer);
+    for (sim_event event; sim_queue_pop(&site->queue, &event);) {
+        if (event.kind == SITE_PACKET) sk_free(event.pointer);
+    }
     sim_queue_deinit(&site->queue);
 }
 
@@ -262,14 +290,16 @@ sim_gateway *sim_site_leader(sim_site *site)
 
 void sim_site_run(sim_site *site, sk_ns length)
 {
-    sim_queue_push(&site->queue, (sim_event){.time = site->now + length, .kind = SITE_STOP});
-    for (sim_event event; sim_queue_pop(&site->queue, &event);) {
+    sim_queue_push(&site->queue, (sim_event){.time = site->now + length, .kind = SITE_STOP, .c = ++site->runs});
+    site->interrupted = false;
+    for (sim_event event; !site->interrupted && sim_queue_pop(&site->queue, &event);) {
         sim_gateway *gateway = &site->gateways[event.a];
         site->now = event.time;
-        if (event.kind == SITE_STOP) return;
+        if (event.kind == SITE_STOP && event.c == site->runs) return;
+        if (event.kind == SITE_REQUEST) deliver_request(event.pointer);
         if (event.kind == SITE_WAKE && event.time == gateway->wake_at) turn(gateway);
         if (event.kind == SITE_PACKET && event.c == gateway->link[event.b] && !gateway->deaf_to[event.b])
             deliver(gateway, event.b, event.pointer);
-        sk_free(event.pointer);
+        if (event.kind == SITE_PACKET) sk_free(event.pointer);
     }
 }

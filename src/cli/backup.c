@@ -139,7 +139,7 @@ static int run_in_skeind(const sk_arguments *arguments)
         if (arguments->values[i]) *at++ = verb->flags[i].name;
         if (arguments->values[i] && verb->flags[i].value) *at++ = arguments->values[i];
     }
-    if (!sk_playground_find_skeind(skeind, sizeof skeind)) execv(skeind, (char **)(uintptr_t)argv);
+    if (!sk_find_program("skeind", skeind, sizeof skeind)) execv(skeind, (char **)(uintptr_t)argv);
     fprintf(stderr, "skein %s: needs skeind, beside this program or in PATH\n", verb->name);
     return SK_EXIT_UNAVAILABLE;
 }

@@ -273,7 +273,7 @@ static int read_flags(const sk_arguments *arguments, playground *ground)
         snprintf(ground->directory, sizeof ground->directory, "%s", directory);
     }
     if (skeind) snprintf(ground->skeind, sizeof ground->skeind, "%s", skeind);
-    else if (sk_playground_find_skeind(ground->skeind, sizeof ground->skeind)) {
+    else if (sk_find_program("skeind", ground->skeind, sizeof ground->skeind)) {
         fprintf(stderr, "skein playground: skeind is neither beside this program nor in PATH\n");
         return SK_EXIT_UNAVAILABLE;
     }

@@ -96,8 +96,8 @@ void sk_playground_say(playground *ground, const char *format, ...) __attribute_
 
 // ---- Nodes ----
 
-// Where skeind is: beside this program, else in PATH. 0 or SK_ENOENT.
-int sk_playground_find_skeind(char *out, size_t size);
+// Finds another of our programs: beside this one, else in PATH. 0 or SK_ENOENT.
+int sk_find_program(const char *name, char *out, size_t size);
 // Creates and locks the directory, and reads or writes its founding parameters. 0, or prints an error and returns an
 // exit code.
 int sk_playground_take_directory(playground *ground);

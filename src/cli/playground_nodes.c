@@ -30,21 +30,21 @@ static int can_run(const char *path)
     return access(path, X_OK) == 0 && stat(path, &facts) == 0 && S_ISREG(facts.st_mode);
 }
 
-int sk_playground_find_skeind(char *out, size_t size)
+int sk_find_program(const char *name, char *out, size_t size)
 {
     ssize_t length = readlink("/proc/self/exe", out, size - 1);
     if (length > 0) {
         out[length] = 0;
         char *slash = strrchr(out, '/');
-        if (slash && (size_t)(slash - out) + sizeof "/skeind" <= size) {
-            memcpy(slash, "/skeind", sizeof "/skeind");
+        if (slash && (size_t)(slash - out) + strlen(name) + 2 <= size) {
+            memcpy(slash + 1, name, strlen(name) + 1);
             if (can_run(out)) return 0;
         }
     }
     const char *path = getenv("PATH");
     while (path && *path) {
         size_t part = strcspn(path, ":");
-        snprintf(out, size, "%.*s/skeind", (int)part, path);
+        snprintf(out, size, "%.*s/%s", (int)part, path, name);
         if (can_run(out)) return 0;
         path += part + (path[part] == ':');
     }

@@ -4,11 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/advise.h"
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--json", NULL, NULL, "what the node said, as JSON"},
+    SK_FLAGS_ADVISE,
 };
 
 enum { CALL_TIMEOUT_S = 10, WORDS_MAX = 256 };
@@ -103,6 +104,15 @@ static void print_list(const sk_resp_value *reply)
     }
 }
 
+static void print_protocols(const sk_resp_value *reply)
+{
+    for (size_t i = 0; i < reply->count; i++) {
+        print_text(field(&reply->items[i], "name"), 10);
+        print_text(field(&reply->items[i], "promise"), 1);
+        putchar('\n');
+    }
+}
+
 static void print_pairs(const sk_resp_value *reply)
 {
     for (size_t i = 0; i + 1 < reply->count; i += 2) {
@@ -126,17 +136,22 @@ static int show(const sk_arguments *arguments, const sk_resp_value *reply)
     if (sk_cli_value(arguments, "--json")) return print_json(reply);
     if (reply->type != SK_RESP_ARRAY) printf("%.*s\n", (int)reply->text.size, (const char *)reply->text.data);
     else if (strcmp(arguments->list[0], "list") == 0) print_list(reply);
+    else if (strcmp(arguments->list[0], "protocols") == 0) print_protocols(reply);
     else print_pairs(reply);
     return SK_EXIT_OK;
 }
 
 static int run(const sk_arguments *arguments)
 {
-    if (!arguments->count) return sk_cli_usage(arguments->verb, "expected list, info, route, create, alter or drop");
+    if (!arguments->count)
+        return sk_cli_usage(arguments->verb, "expected list, info, route, protocols, advise, create, alter or drop");
     if (arguments->count >= WORDS_MAX) return sk_cli_usage(arguments->verb, "too many words");
     sk_endpoint endpoint;
     int code = sk_cli_endpoint(arguments, &endpoint);
     if (code) return code;
+    if (!strcmp(arguments->list[0], "advise")) return sk_advise(arguments, &endpoint);
+    const char *stray = sk_advise_flag_given(arguments);
+    if (stray) return sk_cli_usage(arguments->verb, "%s is only for advise", stray);
     sk_slice argv[WORDS_MAX] = {sk_slice_text("SPACE")};
     for (int i = 0; i < arguments->count; i++) argv[i + 1] = sk_slice_text(arguments->list[i]);
     sk_remote remote;
@@ -157,11 +172,14 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_space = {
     .name = "space",
-    .usage = "list | info NAME | route KEY | create NAME prefix P protocol X ... | alter NAME ... | drop NAME [force]",
+    .usage = "list | info NAME | route KEY | protocols | advise | create NAME prefix P protocol X ... | alter NAME ... "
+             "| drop NAME [force]",
     .summary = "lists, creates, alters and drops key spaces",
     .help = "  list                 all spaces, and whether each can be written and read at this node, now\n"
             "  info NAME            its guarantees, size and progress, and why it is unavailable if it is\n"
             "  route KEY            which space a key belongs to, and why\n"
+            "  protocols            what each protocol promises\n"
+            "  advise               compares the protocols for your load, on this cluster's links and disks\n"
             "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
             "                       [option memory-max 64mb]\n"
             "  create NAME prefix P protocol primary option nodes 1,2 [replication sync|semi-sync|async]\n"

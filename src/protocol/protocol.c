@@ -77,3 +77,10 @@ const sk_protocol *sk_protocol_numbered(unsigned number)
     }
     return NULL;
 }
+
+bool sk_protocol_variant_at(const sk_protocol *protocol, size_t index, sk_protocol_variant *out)
+{
+    *out = protocol->variants ? protocol->variants[index]
+                              : (sk_protocol_variant){.words = "", .may_lose = protocol->mergeable};
+    return protocol->variants ? out->words != NULL : index == 0;
+}

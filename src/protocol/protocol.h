@@ -421,11 +421,20 @@ typedef struct sk_replica_detail {
     uint64_t partial_merges; // pieces of peers' states that became readable before its version vector covered them
 } sk_replica_detail;
 
+// One way to set up a space, for `skein space advise` and `script/bench spaces` to compare.
+typedef struct sk_protocol_variant {
+    const char *words; // for SPACE CREATE, after the protocol's name
+    bool may_lose;     // answered writes can be lost with one node
+    uint32_t nodes;    // if not 0, the words are followed by a list of so many nodes, such as 2,1
+} sk_protocol_variant;
+
 // A protocol's row: everything that code outside its folder knows about it.
 typedef struct sk_protocol {
     const char *name;    // as in SPACE CREATE ... PROTOCOL name
     uint8_t number;      // in its records and snapshots on disk: 1 to 15, never reused
     const char *promise; // one line for SPACE INFO
+    // Ends with NULL words. NULL: only the default options are compared.
+    const sk_protocol_variant *variants;
 
     // The command requirements that it supports.
     bool total_order;
@@ -493,5 +502,7 @@ const sk_protocol *sk_protocol_at(size_t index);
 const sk_protocol *sk_protocol_named(sk_slice name);
 const sk_protocol *sk_protocol_find(const char *name);
 const sk_protocol *sk_protocol_numbered(unsigned number);
+// False: it has no more. Every protocol has at least one.
+bool sk_protocol_variant_at(const sk_protocol *protocol, size_t index, sk_protocol_variant *out);
 
 #endif

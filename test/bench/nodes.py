@@ -8,10 +8,11 @@ import subprocess
 import sys
 
 from harness import BUILD, Failure, free_base, Playground, Resp, ROOT, SKEIN, SKEIND, wait_for
-from measure import dies_with_us, load
+from measure import dies_with_us, end, load, start
 
 sys.path.insert(0, os.path.join(ROOT, "test", "nemesis"))
 import control
+import proxy
 
 SHIM = os.path.join(BUILD, "nemesis-shim.so")
 
@@ -33,6 +34,42 @@ class Ground(Playground):
         with self.client(number, 10.0) as client:
             text = client.call("INFO", "all").decode()
         return dict(line.split(":", 1) for line in text.split("\r\n") if ":" in line and not line.startswith("#"))
+
+
+class Distant:
+    """Nodes whose links have a given round trip, through the nemesis's proxy; without one they are direct. `keys`: for signing."""
+
+    def __init__(self, directory, round_trip_ms, nodes=3, settings="", keys=None):
+        self.keys = keys
+        self.numbers = list(range(1, nodes + 1))
+        self.base = free_base(nodes)
+        own = {number: self.base + 100 + number for number in self.numbers}
+        self.proxy = proxy.Proxy(own, 1)
+        self.proxy.set(self.proxy.ways(), delay=round_trip_ms / 2000)
+        self.processes = []
+        relays = self.proxy.ports if round_trip_ms else {}
+        for number in self.numbers:
+            home = os.path.join(directory, f"node-{number}")
+            founders = ",".join(f"{other}@127.0.0.1:{port}" for other, port in own.items())
+            peers = ",".join(f"{other}@127.0.0.1:{relays.get((number, other), port)}" for other, port in own.items())
+            subprocess.run([SKEIND, "init", "--dir", home, "--node", str(number), "--peers", founders, "--cluster-name", "bench"],
+                           check=True, capture_output=True)
+            self.processes.append(start([SKEIND, "--dir", home, "--port", str(self.port(number)), "--peer-port", str(own[number]),
+                                         "--peers", peers, "--peers-fixed", "yes", *shlex.split(settings),
+                                         *(keys.setting(number) if keys else ())], home + ".log"))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        end(self.processes)
+        self.proxy.close()
+
+    def pid(self, number):
+        return self.processes[number - 1].pid
+
+    def port(self, number):
+        return self.base + number
 
 
 class Shimmed:

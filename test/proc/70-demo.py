@@ -12,7 +12,7 @@ def main():
     check(done.returncode == 0, f"script/demo --once: exit {done.returncode}")
     check("Every step held." in done.stdout, "the tour did not reach its end")
     for line in done.stdout.split("\n"):
-        if "the next acknowledged write" in line:
+        if "the next acknowledged write" in line or " ms   " in line:
             figure("the demo:", line.strip(" ✓"))
 
 

@@ -88,7 +88,7 @@ void sk_node_run_node_status(sk_node_call *call)
     sk_reply *reply = &call->reply;
     sk_cpu_time cpu = node->env.host->ops->cpu_time(node->env.host);
     sk_troubles_look(node);
-    sk_reply_map(reply, 17);
+    sk_reply_map(reply, 18);
     sk_pair_integer(reply, "node", node->env.identity.node);
     sk_pair_integer(reply, "boot", node->env.identity.boot);
     sk_pair_integer(reply, "uptime_ms", (node->env.now - node->env.started) / SK_MS);
@@ -98,6 +98,7 @@ void sk_node_run_node_status(sk_node_call *call)
     sk_pair_integer(reply, "commands", node->clients.statistics.total.commands);
     sk_pair_integer(reply, "disk_bytes_written", node->env.disk->bytes_written);
     sk_pair_integer(reply, "disk_syncs", node->env.disk->syncs);
+    sk_pair_integer(reply, "disk_sync_us", sk_durations_mean(&node->engines.syncs) / SK_US);
     sk_pair_integer(reply, "wakeups", node->turns);
     sk_pair_integer(reply, "clients", node->clients.count);
     sk_pair_integer(reply, "clients_memory", node->clients.memory);

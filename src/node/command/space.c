@@ -531,6 +531,30 @@ void sk_node_run_space_info(sk_node_call *call)
     reply_positions(reply, &facts);
 }
 
+void sk_node_run_space_protocols(sk_node_call *call)
+{
+    sk_reply *reply = &call->reply;
+    sk_reply_array(reply, sk_protocol_count());
+    for (size_t i = 0; i < sk_protocol_count(); i++) {
+        const sk_protocol *protocol = sk_protocol_at(i);
+        sk_reply_map(reply, 5);
+        sk_pair_text(reply, "name", protocol->name);
+        sk_pair_text(reply, "promise", protocol->promise);
+        sk_pair_integer(reply, "mergeable", protocol->mergeable);
+        sk_pair_integer(reply, "byzantine", protocol->byzantine);
+        sk_protocol_variant variant;
+        size_t count = 0;
+        while (sk_protocol_variant_at(protocol, count, &variant)) count++;
+        sk_reply_text(reply, "variants");
+        sk_reply_array(reply, count);
+        for (size_t k = 0; sk_protocol_variant_at(protocol, k, &variant); k++) {
+            sk_reply_map(reply, 2);
+            sk_pair_text(reply, "words", variant.words);
+            sk_pair_integer(reply, "nodes", variant.nodes);
+        }
+    }
+}
+
 void sk_node_run_space_route(sk_node_call *call)
 {
     const sk_catalogue *known = &call->node->spaces.cache.known;

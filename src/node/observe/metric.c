@@ -20,6 +20,13 @@ void sk_durations_add(sk_durations *durations, sk_ns took)
     durations->sum += took;
 }
 
+sk_ns sk_durations_mean(const sk_durations *durations)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < SK_DURATION_BUCKETS; i++) count += durations->counts[i];
+    return count ? durations->sum / count : 0;
+}
+
 static void append_billionths(sk_buffer *out, uint64_t value)
 {
     sk_buffer_printf(out, "%" PRIu64 ".%09" PRIu64, value / SK_S, value % SK_S);

@@ -18,6 +18,7 @@ typedef struct sk_durations {
 
 size_t sk_durations_bucket(sk_ns took);
 void sk_durations_add(sk_durations *durations, sk_ns took);
+sk_ns sk_durations_mean(const sk_durations *durations); // 0: there are none
 
 typedef struct sk_metric {
     sk_buffer *out;

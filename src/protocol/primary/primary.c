@@ -341,11 +341,19 @@ static sk_replica_detail detail(const sk_replica *base)
 static const char *const options[] = {"nodes",   "replication",   "min-copies", "max-lag", "failover",
                                       "primary", "force-primary", "timeout-ms", NULL};
 
+static const sk_protocol_variant variants[] = {
+    {.words = "option replication sync option nodes", .nodes = 2},
+    {.words = "option replication semi-sync option nodes", .nodes = 3},
+    {.words = "option replication async option nodes", .nodes = 2, .may_lose = true},
+    {0},
+};
+
 const sk_protocol sk_primary = {
     .name = "primary",
     .number = 6,
     .promise =
         "linearizable, with copies on chosen nodes; with replication async a failover loses up to max-lag writes",
+    .variants = variants,
     .total_order = true,
     .read_modify_write = true,
     .multi_key = true,
