@@ -7,7 +7,7 @@ import time
 
 from harness import Failure, bytes_written, wakeups
 from measure import common_flags, device_bytes, Directory, finish, machine, machine_text, number, say, short, table
-from nodes import Ground
+from clusters import Ground
 
 # So large that no snapshot falls due.
 LOG_ONLY = "--snapshot-entries 4000000000 --snapshot-bytes 100gb --log-size-max 200gb"

@@ -11,7 +11,7 @@ import time
 
 from harness import check, Failure, memory_kib, Resp
 from measure import common_flags, Directory, finish, machine, machine_text, median, number, say, short, table
-from nodes import Ground
+from clusters import Ground
 from redis_server import RedisServer
 
 KEY_SIZE, VALUE_SIZE = 16, 16

@@ -7,7 +7,7 @@ import os
 
 from harness import wait_for
 from measure import common_flags, Directory, finish, load, machine, machine_text, median, short, table
-from nodes import Ground
+from clusters import Ground
 
 SINGLE = "a single node (raft)"
 SHAPES = {SINGLE: (1, "raft"),

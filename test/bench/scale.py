@@ -5,7 +5,7 @@ import time
 
 from harness import memory_kib, wait_for
 from measure import common_flags, Directory, finish, machine, machine_text, number, say, short, table
-from nodes import Ground
+from clusters import Ground
 
 SIZES = (16, 64, 256, 1024, 4096, 16384, 65536, 262144, 1048576)
 UNDER_WAY = 4 << 20  # bytes of values at once: large ones are written over fewer connections

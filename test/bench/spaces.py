@@ -8,19 +8,16 @@ import re
 import tempfile
 import time
 
+from clusters import Distant, Ground
 from genesis import Keys
 from harness import ConnectionLost, memory_kib, Resp, RespError, wait_for, wakeups
 from measure import common_flags, Directory, finish, load, machine, machine_text, median, number, say, short, table
-from nodes import Distant, Ground
+from nodes import fields
 
 KEYS = "key:"  # what the generator's keys begin with: the space has all of them
 WRITER = 1
 
 Variant = collections.namedtuple("Variant", "name protocol words nodes mergeable byzantine")
-
-
-def fields(flat):
-    return {name.decode(): value for name, value in zip(flat[::2], flat[1::2])}
 
 
 def call(ground, node, *words):
