@@ -6,7 +6,7 @@
 
 // Each request may load and save the whole value, so a batch on a large value is short.
 enum { BATCH_MAX = 256, BATCH_VALUE_BYTES = 1024 * 1024 };
-enum { REPLIES_KEPT = 64 * 1024 };
+enum { BATCH_REPLY_BYTES = 1024 * 1024, REPLIES_KEPT = 64 * 1024 };
 enum { OFFSET_IGNORED_MS = 250 }; // so that EXPIRETIME returns what EXPIREAT was given
 
 bool sk_paxos_batch_writes(const sk_paxos_job *job)
@@ -74,6 +74,7 @@ static void add_attempt(sk_paxos_replica *paxos, sk_paxos_job *job, sk_command_c
         paxos->ops->run(paxos->machine, &context, job->key, sk_slice_make(request->command, request->size),
                         &paxos->working, replies);
         sk_put_u32(replies->data + at, (uint32_t)(replies->size - at - sizeof(uint32_t)));
+        if (!job->attempts && replies->size >= BATCH_REPLY_BYTES) job->batch = i + 1; // the first attempt fixes it
     }
     sk_paxos_attempt *attempt = sk_alloc(sizeof *attempt + replies->size);
     *attempt = (sk_paxos_attempt){.next = job->attempts, .id = job->nonce, .size = replies->size};
