@@ -182,6 +182,7 @@ const sk_verb sk_verb_space = {
             "  advise               compares the protocols for your load, on this cluster's links and disks\n"
             "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
             "                       [option memory-max 64mb]\n"
+            "  create NAME prefix P protocol paxos [option memory-max 64mb]\n"
             "  create NAME prefix P protocol primary option nodes 1,2 [replication sync|semi-sync|async]\n"
             "                       [min-copies N] [max-lag N] [failover automatic|manual] [primary NODE]\n"
             "  create NAME prefix P protocol crdt|causal [durability always|volatile|group ms N] [reads "

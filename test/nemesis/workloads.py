@@ -468,7 +468,7 @@ class Expiry(Workload):
 
     def step(self, client):
         if client.rng.random() < 0.35:
-            key = f"expiry:{client.number}:{self.unique()}"
+            key = f"{self.keys.prefix}{client.number}:{self.unique()}"
             ttl_s = client.rng.choice([0.05, 0.2, 0.6, 1.5, 3.0])
             entry = [key, time.monotonic(), ttl_s, None, None]
             self.event(client.process, "invoke", "write", key, ttl_s)
@@ -580,6 +580,21 @@ class Big(Register):
         client.operate("write", key, value, ("SET", key, self.encode(value)))
 
 
+class PaxosCas(Cas):
+    """As cas, in a paxos space."""
+    space = ("PROTOCOL", "paxos")
+
+
+class PaxosCounter(Counter):
+    """As counter, in a paxos space."""
+    space = PaxosCas.space
+
+
+class PaxosExpiry(Expiry):
+    """As expiry, in a paxos space."""
+    space = PaxosCas.space
+
+
 class Pbft(Cas):
     """As cas, in a pbft space of all nodes, with real signatures."""
     nodes = 4
@@ -601,6 +616,7 @@ class PrimarySemi(Append):
 
 
 ALL = {workload.__name__.lower(): workload for workload in (Register, Cas, Counter, Set, Append, Expiry, Multi, Lock, Order, Big)}
+ALL |= {"paxos-cas": PaxosCas, "paxos-counter": PaxosCounter, "paxos-expiry": PaxosExpiry}
 ALL |= {"primary-sync": PrimarySync, "primary-semi": PrimarySemi}
 ALL |= {"pbft": Pbft}
 

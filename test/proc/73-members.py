@@ -6,7 +6,7 @@ from machines import Site, wait_members
 def main():
     with Site() as site:
         one, = site.found(1)
-        for protocol in ("raft", "crdt", "causal"):
+        for protocol in ("raft", "paxos", "crdt", "causal"):
             one.until("SPACE", "CREATE", protocol, "PREFIX", protocol, "PROTOCOL", protocol)
             one.until("SET", protocol + ":before", "kept")
         check("last active voter" in one.member("leave", code=1), "the only node stays")
@@ -36,7 +36,7 @@ def main():
         one.member("leave")
         one.wait_removed()
         wait_members([two, three])
-        for key in ("raft:before", "crdt:before", "causal:before", "crdt:last"):
+        for key in ("raft:before", "paxos:before", "crdt:before", "causal:before", "crdt:last"):
             expect(three.until("GET", key), b"kept")
         check("not used again" in two.member("add", "--node", 1, code=1), "a removed number is refused")
         one.start().wait_removed()
