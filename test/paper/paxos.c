@@ -296,6 +296,19 @@ static void P11_one_of_two_is_replaced(void **state)
     paxos_close(c);
 }
 
+static void P11_all_directories_are_moved(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 1);
+    EXPECT("12", "SET k a", "+OK");
+    paxos_lose_mail(c);
+    for (sk_node_id id = 1; id <= 2; id++) paxos_replace_disk(c, id, c->nodes[id].durable);
+    EXPECT("3124", "GET k", ""); // both might be old backups
+    for (sk_node_id id = 3; id <= 4; id++) paxos_replace_disk(c, id, c->nodes[id].durable);
+    paxos_run(c, "1234", 2 * SK_S);
+    EXPECT("432", "GET k", "a");
+    paxos_close(c);
+}
+
 static void P12_a_deleted_key_stays_deleted(void **state)
 {
     paxos_cluster *c = paxos_open(3, 0);
@@ -394,6 +407,7 @@ int main(void)
         cmocka_unit_test(P10_rivals_take_turns),
         cmocka_unit_test(P11_a_node_that_forgot_does_not_vote),
         cmocka_unit_test(P11_one_of_two_is_replaced),
+        cmocka_unit_test(P11_all_directories_are_moved),
         cmocka_unit_test(P12_a_deleted_key_stays_deleted),
         cmocka_unit_test(P12_an_open_attempt_keeps_the_tombstone),
         cmocka_unit_test(P12_a_late_page_brings_nothing_back),

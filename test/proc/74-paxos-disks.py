@@ -45,6 +45,17 @@ def main():
         wait_for("both vote", lambda: [fields(one)["state"] for one in site.call(5, "NODE", "LIST")] == [b"active"] * 2, 60, 0.1)
         check_data(site, 6, 1)
 
+        for number in (5, 6):  # new cards for both
+            site.end(number)
+        for number in (5, 6):
+            os.rename(site.path(number), site.path(f"old{number}"))
+            shutil.copytree(site.path(f"old{number}"), site.path(number))
+            site.start(number)
+        check_data(site, 5, 1)
+        site.end(6)
+        with Resp(site.port(5), 60) as client:
+            wait_for("a refusal", lambda: "space 'p' needs most" in str(client.pipeline([("NODE", "REMOVE", 6)])), 60)
+
 
 if __name__ == "__main__":
     run(main)

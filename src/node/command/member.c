@@ -72,10 +72,29 @@ static bool majority_remains(sk_node_call *call, sk_node_id without)
     return false;
 }
 
+static bool most_data_nodes_are_reachable(const sk_node *node)
+{
+    size_t voters = 0, reachable = 0;
+    for (const sk_member_record *member = node->members.list; member < node->members.list + node->members.count;
+         member++) {
+        if (!sk_member_is_voting(member) || member->role == SK_MEMBER_WITNESS) continue;
+        voters++;
+        reachable += is_reachable(node, member->id);
+    }
+    return sk_quorum_granted(reachable, voters);
+}
+
 static bool holds_no_copy(sk_node_call *call, sk_node_id id)
 {
     for (size_t i = 0; i < call->node->spaces.count; i++) {
         const sk_space *space = call->node->spaces.list[i];
+        if (space->protocol->per_key && !most_data_nodes_are_reachable(call->node)) {
+            sk_reply_errorf(&call->reply,
+                            "ERR space '%s' needs most nodes with data to change its members: bring the node back, "
+                            "start an empty directory under its number, or drop the space",
+                            space->name);
+            return false;
+        }
         if (!space->protocol->primary_backup || space->protocol->peer_status(space->replica, id).remote) continue;
         sk_reply_errorf(&call->reply,
                         "ERR that node holds a copy of space '%s': move it first, with SPACE ALTER %s OPTION nodes",

@@ -112,7 +112,7 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     if (busy && write && !client->ordered) return false;
     bool placed = busy && !write && client->ordered;
     if (placed && (!quick || space->protocol->per_key || client->placed >= client->placed_max)) return false;
-    if (!write && !quick && client->slots.count >= SLOW_TOGETHER_MAX) return false;
+    if (!(command->flags & SK_COMMAND_WRITE) && !quick && client->slots.count >= SLOW_TOGETHER_MAX) return false;
     if (busy && write && is_heavy(space, command, argc, route.argv)) return false;
     bool ordered = write || placed;
     if (is_full(space, ordered)) return no_room(client, command);

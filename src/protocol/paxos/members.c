@@ -88,6 +88,8 @@ void sk_paxos_members_start(sk_paxos_replica *paxos, bool damaged, uint64_t epoc
     } else if (may_be_founder && paxos->founder_mark == paxos->mark) {
         found(paxos, &paxos->founders);
     } else if (!may_be_founder || paxos->founder_mark) {
+        bool listed = sk_paxos_config_find(&state->config, paxos->self, state->incarnation);
+        paxos->state.original = whole && listed ? state->incarnation : 0;
         renew(paxos); // P11
     } // else our seat had no holder when the space was created, and its first holder is the founder
 }
@@ -132,15 +134,24 @@ void sk_paxos_on_link(sk_paxos_replica *paxos, const sk_event *event)
     paxos->members_at = 0;
 }
 
+// The incarnation under which a copied directory is listed if it keeps its registers.
+static uint64_t as_heir(uint64_t incarnation)
+{
+    return incarnation ^ 1;
+}
+
 // An acceptor that is not listed misses deletions. So it comes back only as a new incarnation, and empty.
 static void install(sk_paxos_replica *paxos, sk_paxos_config config)
 {
     SK_ASSERT(config.epoch > paxos->state.config.epoch);
     sk_paxos_flush(paxos); // what is queued belongs to the old epoch
-    paxos->state = (sk_paxos_state){.incarnation = paxos->state.incarnation, .config = config};
-    bool listed = sk_paxos_config_find(&config, paxos->self, paxos->state.incarnation);
+    uint64_t incarnation = paxos->state.incarnation, original = paxos->state.original;
+    bool inherits = original && sk_paxos_config_find(&config, paxos->self, as_heir(incarnation));
+    if (inherits) incarnation = as_heir(incarnation);
+    bool listed = sk_paxos_config_find(&config, paxos->self, incarnation);
+    paxos->state = (sk_paxos_state){.incarnation = incarnation, .original = listed ? 0 : original, .config = config};
     if (paxos->own && !listed) renew(paxos);
-    else save(paxos, listed && !paxos->own ? SK_PAXOS_ADMITTED : SK_PAXOS_CHANGED);
+    else save(paxos, listed && !paxos->own && !inherits ? SK_PAXOS_ADMITTED : SK_PAXOS_CHANGED);
     paxos->filled = false;
     paxos->propose_at = 0;
     for (size_t i = 1; i < paxos->peer_count; i++) sk_paxos_copy_restart(paxos, paxos->peers[i]);
@@ -274,11 +285,27 @@ static void propose_config(sk_paxos_replica *paxos, const sk_paxos_config *wish)
     save(paxos, SK_PAXOS_CHANGED);
 }
 
+// If the directories of all voters were copied, nobody is left to admit them. Once the system space has seated every
+// copy, they go on with what they have. They skip an epoch, which the originals may have chosen.
+static void inherit(sk_paxos_replica *paxos)
+{
+    sk_paxos_config next = paxos->state.config;
+    for (size_t i = 0; i < next.count; i++) {
+        if (!((next.voters | next.old_voters) & sk_paxos_bit(i))) continue;
+        const sk_paxos_peer *peer = sk_paxos_peer_find(paxos, next.ids[i]);
+        if (!peer || !is_seated(paxos, peer) || peer->state.original != next.incarnations[i]) return;
+        next.incarnations[i] = as_heir(peer->state.incarnation);
+    }
+    next.epoch += 2;
+    install(paxos, next);
+}
+
 // True: a change is wanted or under way.
 static bool drive(sk_paxos_replica *paxos)
 {
     sk_paxos_state *ours = &paxos->state;
     if (ours->accepted.epoch && is_agreed(paxos, &ours->accepted, true)) install(paxos, ours->proposal);
+    if (ours->original) inherit(paxos);
     if (!(paxos->own & ours->config.old_voters)) return !paxos->own;
     sk_paxos_config wish;
     bool wishes = wants_change(paxos, &wish);

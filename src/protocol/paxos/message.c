@@ -66,6 +66,7 @@ void sk_paxos_state_write(sk_buffer *out, const sk_paxos_state *state)
 {
     sk_write_u64(out, state->mark);
     sk_write_varint(out, state->incarnation);
+    sk_write_varint(out, state->original);
     sk_paxos_config_write(out, &state->config);
     sk_ballot_write(out, &state->promised);
     sk_ballot_write(out, &state->accepted);
@@ -76,6 +77,7 @@ void sk_paxos_state_read(sk_reader *reader, sk_paxos_state *out)
 {
     out->mark = sk_read_u64(reader);
     out->incarnation = sk_read_varint(reader);
+    out->original = sk_read_varint(reader);
     sk_paxos_config_read(reader, &out->config);
     out->promised = sk_ballot_read(reader);
     out->accepted = sk_ballot_read(reader);

@@ -56,6 +56,7 @@ bool sk_paxos_item_read(sk_reader *reader, sk_paxos_item *out); // false: the en
 typedef struct sk_paxos_state {
     sk_mark mark;
     uint64_t incarnation; // 0: not decided yet
+    uint64_t original;    // not admitted yet, and an undamaged copy of this incarnation; else 0
     sk_paxos_config config;
     sk_ballot promised, accepted;
     sk_paxos_config proposal;

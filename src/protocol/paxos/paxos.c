@@ -17,7 +17,7 @@ static sk_paxos_replica *paxos_of(const sk_replica *replica)
 static const char *why_unavailable(const sk_paxos_replica *paxos)
 {
     if (paxos->witness) return "a witness takes no part in this space";
-    if (!paxos->own) return "it waits for a majority to admit it as a new acceptor";
+    if (!paxos->own) return "it waits for a majority to admit it; if most disks were lost, see skein recover";
     return sk_paxos_is_quorum(&paxos->state.config, sk_paxos_reachable(paxos)) ? NULL : "it reaches no majority";
 }
 
@@ -202,6 +202,7 @@ static void on_receive(sk_paxos_replica *paxos, const sk_event *event)
     peer->heard = paxos->now;
     if (message.kind == SK_PAXOS_STATE) {
         sk_paxos_on_state(paxos, peer, &message);
+        report(paxos);
         return;
     }
     sk_paxos_set from = sk_paxos_config_find(&paxos->state.config, peer->id, message.incarnation);

@@ -46,8 +46,8 @@ sk_paxos_set sk_paxos_peer_bit(const sk_paxos_replica *paxos, const sk_paxos_pee
 
 sk_paxos_set sk_paxos_reachable(const sk_paxos_replica *paxos)
 {
-    sk_paxos_set set = 0;
-    for (size_t i = 0; i < paxos->peer_count; i++) set |= sk_paxos_peer_bit(paxos, paxos->peers[i]);
+    sk_paxos_set set = paxos->own;
+    for (size_t i = 1; i < paxos->peer_count; i++) set |= sk_paxos_peer_bit(paxos, paxos->peers[i]);
     return set;
 }
 
