@@ -222,6 +222,7 @@ static void on_phase(sim_world *world, course *at)
 static bool may_hang(const sim_world *world)
 {
     if (world->swarm.voters_min) return false; // too few voters may be left
+    if (world->swarm.protocol->per_key && world->swarm.preset.failure == SIM_FAILURE_WITNESS) return false; // likewise
     if (world->swarm.preset.failure == SIM_FAILURE_BRIEF || world->swarm.preset.failure == SIM_FAILURE_SHORT)
         return false;
     const sim_swarm_copies *copies = &world->swarm.copies;
