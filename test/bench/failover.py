@@ -7,7 +7,7 @@ import time
 
 from harness import Failure
 from measure import common_flags, Directory, finish, machine, machine_text, median, number, Running, say, table
-import nodes
+import clusters
 import systems
 
 STALL_US = 200000
@@ -44,7 +44,7 @@ def frozen(system, count):
 
 def stalling(directory, seconds, settings):
     """Full load on the leader; one follower's next fdatasync after each full second takes 200 ms more."""
-    with nodes.Shimmed(directory, settings) as cluster:
+    with clusters.Shimmed(directory, settings) as cluster:
         leader, term = first = cluster.leads()
         victim = next(number for number in cluster.numbers if number != leader)
         rule = cluster.controls[victim]
