@@ -116,6 +116,12 @@ static void B01_two_quorums_share_an_honest_member(void **state)
 {
     static const unsigned quorums[] = {3, 4, 4, 5, 6, 6, 7, 8, 8, 9};
     for (unsigned n = 4; n <= 13; n++) assert_int_equal(sk_trust_quorum(&(sk_trust){.count = n}), quorums[n - 4]);
+    cluster *c = cluster_open(5, 0, NO_SNAPSHOTS, 1);
+    c->processes[3].off = c->processes[4].off = true;
+    write_at(c, 0);
+    assert_int_equal(c->hashes.count, 0);
+    c->processes[3].off = false;
+    finish(c);
 }
 
 static void B02_one_chain_is_prepared_in_a_view(void **state)

@@ -79,6 +79,24 @@ static void B22_a_liar_can_do_no_more_than_a_client(void **state)
     group_close(&g);
 }
 
+static void B09_a_liar_cannot_pile_up_replies(void **state)
+{
+    group g;
+    open_owners(&g);
+    sk_buffer bytes = {0};
+    sk_envelope envelope = {.flags = SK_ENVELOPE_ORIGIN, .origin = 4, .boot = 1};
+    while (envelope.number++ < 2 * SK_BUNDLE_COUNT_MAX) {
+        sk_buffer_clear(&bytes);
+        sk_envelope_write(&bytes, &envelope);
+        sk_engine_step(engine_at(&g, 4), (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {1, sk_buffer_slice(&bytes)}});
+    }
+    sk_buffer_deinit(&bytes);
+    const sk_dedup *dedup = &engine_at(&g, 1)->space.dedup;
+    GROUP_UNTIL(&g, sk_dedup_last(dedup, 4, 1) == 2 * SK_BUNDLE_COUNT_MAX);
+    assert_int_equal(dedup->list[dedup->count - 1].replies.count, SK_BUNDLE_COUNT_MAX);
+    group_close(&g);
+}
+
 static void B22_a_peers_answer_is_ignored(void **state)
 {
     group g;
@@ -188,6 +206,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(B22_a_liar_can_do_no_more_than_a_client),
+        cmocka_unit_test(B09_a_liar_cannot_pile_up_replies),
         cmocka_unit_test(B22_a_peers_answer_is_ignored),
         cmocka_unit_test(B08_a_false_snapshot_replaces_nothing),
         cmocka_unit_test(B11_a_call_runs_once_whoever_orders_it),

@@ -336,6 +336,10 @@ void sk_proposals_installed(sk_proposals *proposals)
         sk_slice reply = {0};
         enum sk_dedup_verdict verdict = sk_dedup_look(&proposals->space->dedup, proposals->env->identity.node,
                                                       proposals->life, number_at(proposals, i), &reply);
+        if (verdict == SK_DEDUP_FORGOTTEN && proposals->space->protocol->byzantine) { // space/untrusted.c
+            verdict = SK_DEDUP_REPEAT;
+            reply = sk_dedup_not_kept();
+        }
         if (verdict != SK_DEDUP_REPEAT || item->answered) continue;
         settle(proposals, item, item->read ? sk_slice_text(passed_by) : reply);
         item->answered = true;

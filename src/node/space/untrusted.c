@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/words.h"
 #include "eval/eval.h"
+#include "protocol/byzantine.h"
 #include "redis/number.h"
 #include "redis/transaction.h"
 #include "trust/reply.h"
@@ -105,6 +106,10 @@ bool sk_untrusted_execute(sk_space *space, sk_calls *calls, const sk_trust *trus
     const char *why = NULL;
     if (!control) why = request_refused(envelope->command);
     else if (!sk_slice_equal(envelope->command, sk_controls_checkpoint())) why = "-ERR the genesis decides that\r\n";
+    else if (space->checkpoint == space->applied) why = "-ERR this batch has had its checkpoint\r\n";
+    // A liar reports nothing as answered. Nothing is sent twice here, so one bundle's replies are enough to keep.
+    if (envelope->number - envelope->answered > SK_BUNDLE_COUNT_MAX)
+        envelope->answered = envelope->number - SK_BUNDLE_COUNT_MAX;
     envelope->flags |= SK_ENVELOPE_GROWN | SK_ENVELOPE_TYPES;
     *out = (sk_applied){.envelope = envelope};
     // The protocol rules out replays. A lower boot number is therefore a new disk, and no old request.
