@@ -67,6 +67,14 @@ def simulations(protocol):
         return program_test(f"sim/{protocol}{suffix}", kind, "skein-sim", "--protocol", protocol, *arguments, quick=quick, limit_s=1800)
 
     times = 30 if LONG else 1
+    if protocol == "pbft":  # its members never change, and a drawn run takes a second
+        yield run("", "release", "--preset", "byzantine", "--seeds", "1..25")
+        yield run("-regressions", "verify", "--seed-file", "test/sim/seeds/pbft")
+        yield run("-verify", "verify", "--seeds", f"1..{10 * times}")
+        for preset in "short", "byzantine":
+            yield run(f"-{preset}-verify", "verify", "--preset", preset, "--seeds", f"1..{100 * times}")
+        yield run("-debug", "debug", "--preset", "byzantine", "--seeds", f"1..{10 * times}", quick=False)
+        return
     yield run("", "release", "--seeds", "1..25")
     yield run("-regressions", "verify", "--seed-file", f"test/sim/seeds/{protocol}")
     yield run("-verify", "verify", "--seeds", f"1..{400 * times}")

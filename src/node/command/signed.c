@@ -16,7 +16,7 @@ static sk_engine *named_engine(sk_node_call *call)
                         SK_CALL_TEXT(call->argv[2]));
         return NULL;
     }
-    if (space->status.role != SK_ROLE_HALTED) return sk_engine_of(space);
+    if (space->status.leader) return sk_engine_of(space);
     sk_reply_errorf(&call->reply, "ERR %s", space->status.why);
     return NULL;
 }

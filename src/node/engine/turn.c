@@ -18,7 +18,7 @@ static void turn_byzantine(sk_engine *engine)
 {
     sk_byzantine *byzantine = engine->byzantine;
     const sk_snapshot_info *info = &engine->snapshot;
-    if (engine->space.status.role == SK_ROLE_HALTED) return;
+    if (!engine->space.status.leader) return; // the replica does not run
     if (byzantine->told != info->position && info->position <= engine->space.applied) {
         byzantine->told = info->position;
         sk_engine_step(

@@ -66,7 +66,7 @@ static void recover(sk_replica *replica, const sk_record *record)
 
 static enum sk_role role_of(const sk_pbft_replica *r)
 {
-    if (!r->running) return SK_ROLE_HALTED;
+    if (!r->running) return r->halted || r->trust->count ? SK_ROLE_HALTED : SK_ROLE_FOLLOWER; // it awaits the genesis
     if (!sk_pbft_is_primary(r) || !sk_pbft_may_prepare(r)) return SK_ROLE_FOLLOWER;
     return r->has_base && r->durable >= r->view_record ? SK_ROLE_LEADER : SK_ROLE_CANDIDATE;
 }
@@ -80,7 +80,7 @@ static sk_status status(const sk_replica *replica)
                      .last = sk_pbft_log_tip(&r->log)->position,
                      .committed = sk_pbft_committed(r),
                      .applied = sk_pbft_committed(r),
-                     .recovering = r->recovering && r->running,
+                     .recovering = r->recovering && role_of(r) != SK_ROLE_HALTED,
                      .seated = true};
     if (r->running) out.leader = r->trust->nodes[sk_pbft_primary_of(r, r->view)];
     if (!r->running) out.why = r->halted ? r->halted : r->trust->problem;
@@ -143,8 +143,9 @@ static void advance(sk_pbft_replica *r)
     }
     if (r->running) sk_pbft_status_advance(r);
     enum sk_role role = role_of(r);
-    if (role == r->told.role && r->view == r->told.epoch) return;
-    r->told = (sk_status){.role = role, .epoch = r->view};
+    uint64_t view = r->running ? r->view : 0;
+    if (role == r->told.role && view == r->told.epoch) return;
+    r->told = (sk_status){.role = role, .epoch = view};
     sk_effects_add(r->out, SK_EFFECT_STATUS);
 }
 
