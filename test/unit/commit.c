@@ -1,5 +1,6 @@
 // Transactions across spaces, on three nodes. Node 1 leads all spaces; node 3 is the coordinator that gets into
 // trouble.
+#include "node/catalogue/catalogue_machine.h"
 #include "redis/commit/prepared.h"
 #include "test/support/talk.h"
 
@@ -271,6 +272,9 @@ static void T15_waiting_requests_do_not_pass_a_new_fence(void **state)
     talk *t = *state;
     stall_undecided(t, TRANSFER);
     BLOCKS(AT2, "MSET n 1 new:n 1");
+    sk_list *locked = &node_of(t, 2)->parking.locked;
+    GROUP_UNTIL(&t->g, !sk_list_empty(locked));
+    SK_CONTAINER(locked->next, sk_parked, link)->retry_at += 200 * SK_MS; // the whole CREATE falls into this pause
     talk_send(t, ALSO3, "MULTI\r\nINCR new:n\r\nINCR a:n\r\nEXEC");
     ASK(AT1, "SPACE CREATE new PREFIX new: PROTOCOL raft", "OK");
     talk_run(t, 50);
@@ -397,6 +401,19 @@ static void T07_repeated_and_stray_steps_change_nothing(void **state)
     machine->ops->close(machine);
 }
 
+static void T02_the_first_outcome_stands(void **state)
+{
+    sk_machine *machine = sk_catalogue_machine_open();
+    apply_step(machine, SK_STEP_DECIDE, 2, SK_REPLY_COMMITTED);
+    apply_step(machine, SK_STEP_RESOLVE, 256, SK_REPLY_ABORTED);
+    apply_step(machine, SK_STEP_RESOLVE, 2, SK_REPLY_COMMITTED);
+    apply_step(machine, SK_STEP_RESOLVE, 1, SK_REPLY_ABORTED);
+    apply_step(machine, SK_STEP_DECIDE, 256, SK_REPLY_ABORTED);
+    apply_step(machine, SK_STEP_DECIDE, 2, SK_REPLY_COMMITTED);
+    apply_step(machine, SK_STEP_DECIDE, 257, SK_REPLY_COMMITTED);
+    machine->ops->close(machine);
+}
+
 // Node 2 learns of the vote from a snapshot, and of the outcome from another leader.
 static void T10_a_vote_survives_snapshots_and_its_leader(void **state)
 {
@@ -427,6 +444,24 @@ static void T12_a_forced_drop_of_a_participant_is_reported(void **state)
     talk_run(t, 50);
     assert_finished(t, 1);
     COUNTS(AT3, "cross_space_lost_parts:1");
+}
+
+static void T16_a_new_directory_gets_its_seat_under_load(void **state)
+{
+    talk *t = *state;
+    group_node *third = &t->g.nodes[3];
+    node_of(t, 1)->env.config.seat_timeout = 100 * SK_MS;
+    talk_stop(t, 3);
+    sim_disk_close(third->w.disk);
+    third->w.disk = sim_disk_open(node_of(t, 1)->env.prng, NULL);
+    third->config.seed += 77; // so that it draws another mark
+    assert_int_equal(sk_identity_found(sim_disk_face(third->w.disk), &third->identity), 0);
+    group_start(&t->g, 3);
+    for (int i = 0; i < 15; i++) {
+        talk_ask(t, AT2, TRANSFER);
+        talk_run(t, 200);
+    }
+    assert_int_equal(sk_catalogue_seat(&node_of(t, 1)->spaces.cache.known, 3)->times, 1);
 }
 
 // ---- Spaces whose keys are ordered one by one ----
@@ -487,11 +522,13 @@ int main(void)
         cmocka_unit_test_setup_teardown(T05_a_late_decision_is_refused, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T05_a_coordinator_that_times_out_follows_the_decision, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T06_a_late_prepare_is_undone, open_bank, talk_close),
+        cmocka_unit_test(T02_the_first_outcome_stands),
         cmocka_unit_test(T07_repeated_and_stray_steps_change_nothing),
         cmocka_unit_test_setup_teardown(T10_a_vote_survives_snapshots_and_its_leader, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T12_a_forced_drop_of_a_participant_is_reported, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T04_registers_are_recovered, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T13_a_register_votes_only_for_what_it_can_keep, open_bank, talk_close),
+        cmocka_unit_test_setup_teardown(T16_a_new_directory_gets_its_seat_under_load, open_bank, talk_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

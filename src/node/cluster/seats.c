@@ -3,11 +3,13 @@
 //     a new directory links, and the    the system space's log     the catalogue     other spaces' logs follow;
 //     old one has been silent 10 s   -> gives it the seat       -> records it     -> mergeable replicas begin a new life
 //
-// Only the system space's leader does this. It keeps no state: the next step follows from the links, the log and the
+// Only the system space's leader does this. It stores nothing: the next step follows from the links, the log and the
 // catalogue.
 #include "node/cluster/cluster.h"
 
+#include "base/hash.h"
 #include "node/catalogue/catalogue_machine.h"
+#include "redis/commit/decisions.h"
 
 // The seat's holder according to the system space's log; 0: none yet.
 static sk_mark seat_of(const sk_cluster *cluster, sk_node_id id)
@@ -37,6 +39,21 @@ static bool write_down(sk_cluster *cluster, sk_node_id id)
     return true;
 }
 
+// They are if the log is idle. Transactions across spaces may keep it busy for ever, so then the position decides.
+static bool seats_are_committed(sk_cluster *cluster)
+{
+    const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
+    if (!sk_decisions_are_used(sk_catalogue_machine_keyspace(system->machine)))
+        return system->status.committed == system->status.last;
+    sk_status status = system->protocol->status(system->replica);
+    uint64_t hash = status.epoch;
+    for (uint32_t i = 0; i < cluster->members->count; i++)
+        hash = sk_hash_mix(hash, seat_of(cluster, cluster->members->list[i].id));
+    if (hash != cluster->seats_hash) cluster->seats_position = status.last;
+    cluster->seats_hash = hash;
+    return status.committed >= cluster->seats_position;
+}
+
 sk_ns sk_seats_drive(sk_cluster *cluster)
 {
     const sk_ns again = cluster->env->now + SK_S;
@@ -57,7 +74,7 @@ sk_ns sk_seats_drive(sk_cluster *cluster)
     // An uncommitted seat may still change back. The founders' seats do not wait for an idle log, though: a space that
     // is created without them needs every founder to begin.
     bool first = !sk_catalogue_machine_get(system->machine, NULL)->seat_count;
-    if (!first && system->status.committed != system->status.last) return again < at ? again : at;
+    if (!first && !seats_are_committed(cluster)) return again < at ? again : at;
     for (uint32_t i = 0; i < cluster->members->count; i++) {
         if (write_down(cluster, cluster->members->list[i].id) && again < at) at = again;
     }

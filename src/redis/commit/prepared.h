@@ -7,7 +7,7 @@
 // Invariants:
 //   1. A key is locked exactly if a prepared part names it. PREPARE takes all its locks or none.
 //   2. Nothing but COMMIT reads or changes a locked key, and expiry does not remove it.
-//   3. COMMIT runs at the clock of its PREPARE and ignores the memory bound. So all that PREPARE has checked (watches,
+//   3. COMMIT runs at the clock of its PREPARE and is not admitted again. So all that PREPARE has checked (watches,
 //      fencing tokens, room) still holds, and a vote cannot be taken back.
 //
 // The claim only provides fairness: while it lasts, younger PREPAREs do not take its keys.
