@@ -116,7 +116,7 @@ static void T11_what_cannot_be_locked_is_refused(void **state)
         talk_begins(talk_ask(t, AT1, "EXEC"), "-CROSSSPACE");
     }
     ASK(AT1, "MULTI\r\nINCR a:n", "OK QUEUED");
-    for (int i = 0; i <= SK_PART_SLOW_MAX; i++) ASK(AT1, "SMEMBERS s", "QUEUED");
+    for (int i = 0; i <= SK_PART_COMMANDS_MAX; i++) ASK(AT1, "APPEND s x", "QUEUED");
     talk_begins(talk_ask(t, AT1, "EXEC"), "-EXECABORT");
     ASK(AT1, BALANCES, "10 nil");
 }

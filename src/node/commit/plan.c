@@ -61,11 +61,6 @@ static bool names_its_keys(const sk_request *request)
            !sk_command_has_key_patterns(request->command, request->argc, request->argv);
 }
 
-static bool is_slow(const sk_command *row)
-{
-    return !(row->flags & SK_COMMAND_FAST) && strcmp(row->name, "set") != 0 && strcmp(row->name, "del") != 0;
-}
-
 // False: beyond a limit.
 static bool add(sk_plan *plan, const sk_space *space, const sk_request *request, const uint64_t *ticket)
 {
@@ -79,12 +74,12 @@ static bool add(sk_plan *plan, const sk_space *space, const sk_request *request,
     plan->bytes += sk_request_size(request);
     if (!part || plan->bytes > SK_PLAN_BYTES_MAX) return false;
     part->routing = sk_space_routing(space);
-    part->slow_count += is_slow(request->command);
+    part->command_count += !ticket;
     plan->writes |= (request->command->flags & SK_COMMAND_WRITE) != 0;
     sk_transaction_add(&part->commands, request->argc, request->argv);
     if (ticket) sk_transaction_add_ticket(&part->tickets, *ticket);
     else sk_buffer_append_byte(&plan->order, part->number);
-    return part->slow_count <= SK_PART_SLOW_MAX;
+    return part->command_count <= SK_PART_COMMANDS_MAX;
 }
 
 bool sk_plan_add(sk_plan *plan, const sk_space *space, const sk_request *request, const uint64_t *ticket,
@@ -103,8 +98,8 @@ bool sk_plan_add(sk_plan *plan, const sk_space *space, const sk_request *request
     else if (!add(plan, space, request, ticket))
         sk_reply_errorf(refusal,
                         "EXECABORT a transaction across spaces has at most %d keys, %d bytes, and %d participants with "
-                        "%d slow commands each",
-                        SK_PLAN_KEYS_MAX, SK_PLAN_BYTES_MAX, SK_PLAN_PARTS_MAX, SK_PART_SLOW_MAX);
+                        "%d commands each",
+                        SK_PLAN_KEYS_MAX, SK_PLAN_BYTES_MAX, SK_PLAN_PARTS_MAX, SK_PART_COMMANDS_MAX);
     else return true;
     return false;
 }

@@ -12,7 +12,7 @@ enum {
     SK_PLAN_PARTS_MAX = 64,
     SK_PLAN_KEYS_MAX = 1024,
     SK_PLAN_BYTES_MAX = 1024 * 1024,
-    SK_PART_SLOW_MAX = 32, // commands that may cost more than their own size
+    SK_PART_COMMANDS_MAX = 32, // as for an ordinary transaction that is not tried first
 };
 
 typedef struct sk_part {
@@ -22,7 +22,7 @@ typedef struct sk_part {
     sk_buffer key;
     uint64_t routing; // the catalogue version that it was routed by
     sk_buffer commands, tickets;
-    size_t slow_count;
+    size_t command_count;
     sk_future future; // of the step that was sent last
 } sk_part;
 
