@@ -147,7 +147,7 @@ def k03_k04_last_copy_lost(nodes):
 
 
 def restored(nodes):
-    skein("backup", nodes.path("all.backup"), "--connect", nodes.address(2))
+    skein("backup", nodes.path("all.backup"), "--addr", nodes.address(2))
     for number in list(nodes.processes):
         nodes.end(number)
     shutil.rmtree(nodes.path(1))
