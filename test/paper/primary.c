@@ -348,6 +348,40 @@ static void a_primary_whose_disk_hangs_gives_way(void **state)
     close_cluster(c);
 }
 
+static void a_working_primary_withdraws_the_force_of_an_absent_node(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    crash(c, 2, 0);
+    alter(c, "force-primary 2");
+    pass(c, TIMEOUT);
+    boot(c, 2, false);
+    pass(c, 4 * TIMEOUT);
+    assert_true(leads(c, 1));
+    close_cluster(c);
+}
+
+static void a_former_primary_with_an_old_catalogue_follows(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    crash(c, 1, 0);
+    c->nodes[1].mute = true;
+    boot(c, 1, false);
+    pass(c, 1);
+    c->nodes[1].deaf = true;
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(status(c, 1).leader, 2);
+    close_cluster(c);
+}
+
+static void a_silent_primary_costs_one_timeout(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
+    isolate(c, 1, true);
+    while (!leads(c, 2) && c->now < 10 * SK_S) pass(c, 1);
+    assert_int_equal(submit(c, 2, 1), 1);
+    close_cluster(c);
+}
+
 static void random_messages_abort_nothing(void **state)
 {
     test_cluster *c = open_cluster("nodes 1,2,3");
@@ -406,6 +440,9 @@ int main(void)
         cmocka_unit_test(K10_a_restarted_copy_asks_another_before_it_leads),
         cmocka_unit_test(a_forced_primary_takes_over_once),
         cmocka_unit_test(a_primary_whose_disk_hangs_gives_way),
+        cmocka_unit_test(a_working_primary_withdraws_the_force_of_an_absent_node),
+        cmocka_unit_test(a_former_primary_with_an_old_catalogue_follows),
+        cmocka_unit_test(a_silent_primary_costs_one_timeout),
         cmocka_unit_test(random_messages_abort_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

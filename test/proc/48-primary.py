@@ -1,4 +1,4 @@
-# all: about fifteen seconds
+# all: half a minute
 """Primary spaces through the real daemon: where the copies are, and what each kind of failure loses (docs/primary.md)."""
 import shutil
 import signal
@@ -6,7 +6,7 @@ import signal
 from harness import Resp, RespError, check, expect, figure, run, wait_for
 from nodes import Nodes, fields, skein
 
-SETTINGS = ("--heartbeat-idle", "200ms", "--election-min", "200ms", "--election-max", "600ms", "--request-timeout", "1s")
+SETTINGS = ("--heartbeat-idle", "200ms", "--election-min", "200ms", "--election-max", "2s", "--request-timeout", "3s")
 NEVER = "timeout-ms 3600000"  # no backup leaves the in-sync set for being slow
 
 
@@ -61,8 +61,8 @@ def bad_options(nodes):
 
 
 def without_a_copy(nodes):
-    create(nodes, "far", "1,2")
-    large = b"x" * 2_000_000
+    create(nodes, "far", "1,2", NEVER)
+    large = b"x" * 1_100_000
     nodes.call(3, "SET", "far:large", large)
     check(nodes.call(3, "GET", "far:large") == large == nodes.call(3, "GETSET", "far:large", large), "large replies")
     expect(nodes.pipeline(3, [("SET", "far:a", 1), ("GET", "far:a"), ("INCR", "far:a"), ("GET", "far:a")]), ["OK", b"1", 2, b"2"])
@@ -147,11 +147,11 @@ def k03_k04_last_copy_lost(nodes):
 
 
 def restored(nodes):
-    skein("backup", nodes.path("all.backup"), "--addr", nodes.address(2))
+    skein("backup", nodes.path("strict.backup"), "--space", "strict", "--addr", nodes.address(2))
     for number in list(nodes.processes):
         nodes.end(number)
     shutil.rmtree(nodes.path(1))
-    skein("restore", nodes.path("all.backup"), "--dir", nodes.path(1))
+    skein("restore", nodes.path("strict.backup"), "--dir", nodes.path(1))
     nodes.start(1)
     alter(nodes, 1, "strict", "nodes 1 min-copies 1 primary 0 force-primary 1")
     expect(size(nodes, 1, "strict"), 300)

@@ -90,7 +90,8 @@ void sk_primary_propose(sk_primary_replica *replica, const sk_primary_view *view
 static bool wants_to_lead(sk_primary_replica *replica)
 {
     if (replica->invited) return true;
-    bool restarted = replica->view.primary == replica->self && replica->view.life != replica->life;
+    bool restarted = replica->view.epoch == replica->epoch && replica->view.primary == replica->self &&
+                     replica->view.life != replica->life;
     bool may =
         !replica->settings.manual || replica->settings.named == replica->self || replica->view.primary == replica->self;
     if (!restarted && !sk_primary_due(replica, replica->suspect_at)) return false;
@@ -137,6 +138,10 @@ static void lead(sk_primary_replica *replica)
     replica->proven = true;
     replica->filling = false;
     replica->handover_until = 0;
+    // The former primary has been silent since before our claim, and is not given a second timeout.
+    for (sk_primary_peer *peer = replica->peers; peer < replica->peers + replica->peer_count; peer++) {
+        if (!peer->progress.report.id && peer->heard) peer->progress.owed_since = peer->heard;
+    }
     sk_primary_append(replica, replica->epoch, 0, (sk_slice){0});
     replica->start = replica->log.last;
 }
