@@ -234,6 +234,9 @@ static void K06_writes_wait_for_min_copies(void **state)
     c->nodes[2].disk_hangs = true;
     assert_int_equal(submit(c, 1, 1), 0);
     pass(c, 4 * TIMEOUT);
+    crash(c, 2, 0);
+    boot(c, 2, true);
+    pass(c, 4 * TIMEOUT);
     assert_int_equal(c->nodes[1].answered, 0);
     assert_int_equal(status(c, 1).copies, 1);
     assert_non_null(status(c, 1).why);
