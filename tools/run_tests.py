@@ -84,7 +84,7 @@ def simulations(protocol):
     if protocol == "raft":
         yield run("-types", "release", "--workload", "types", "--seeds", "1..10")
         yield run("-types-verify", "verify", "--workload", "types", "--seeds", f"1..{100 * times}")
-    for workload in ("queue", "pubsub", "feed") if protocol == "raft" else ("merge-pubsub",):
+    for workload in {"raft": ("queue", "pubsub", "feed"), "crdt": ("merge-pubsub",), "causal": ("merge-pubsub",)}.get(protocol, ()):
         yield run(f"-{workload}", "debug", "--workload", workload, "--seeds", f"1..{10 * times}", quick=False)
     if protocol in ("crdt", "causal"):  # the default workloads have no conflict rules
         yield run("-rule", "verify", "--workload", "merge-rule", "--seeds", f"1..{50 * times}")

@@ -7,9 +7,10 @@
 
 typedef void sim_shape(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 
-sim_shape sim_shape_for_protocol; // runs the row of swarm->protocol, if it has one
-sim_shape sim_shape_paxos;
-sim_shape sim_shape_primary;
-sim_shape sim_shape_pbft;
+// Runs the row of swarm->protocol, if it has one.
+void sim_shape_for_protocol(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
+void sim_shape_paxos(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
+void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
+void sim_shape_pbft(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 
 #endif

@@ -2,8 +2,9 @@
 """Primary spaces through the real daemon: where the copies are, and what each kind of failure loses (docs/primary.md)."""
 import shutil
 import signal
+import subprocess
 
-from harness import Resp, RespError, check, expect, figure, run, wait_for
+from harness import SKEIN, Resp, RespError, check, expect, figure, run, wait_for
 from nodes import Nodes, fields, skein
 
 SETTINGS = ("--heartbeat-idle", "200ms", "--election-min", "200ms", "--election-max", "2s", "--request-timeout", "3s")
@@ -81,6 +82,9 @@ def k09_sessions(nodes):
         _, own, token = nodes.pipeline(turn % 3 + 1, [("SET", "moving:k", turn), ("GET", "moving:k"), ("SESSION", "TOKEN")])
         _, elsewhere = nodes.pipeline((turn + 1) % 3 + 1, [("SESSION", "USE", token), ("GET", "moving:k")])
         expect([int(own), int(elsewhere)], [turn, turn])
+    empty = nodes.call(1, "SESSION", "TOKEN")
+    for commands in ([("MULTI",), ("RPUSH", "moving:list", "a"), ("EXEC",)], [("BLPOP", "moving:list", 1)]):
+        check(nodes.pipeline(1, commands + [("SESSION", "TOKEN")])[-1] != empty, f"the token leaves out {commands}")
 
 
 def k01_k06_dead_primary(nodes):
@@ -150,6 +154,8 @@ def restored(nodes):
     skein("backup", nodes.path("strict.backup"), "--space", "strict", "--addr", nodes.address(2))
     for number in list(nodes.processes):
         nodes.end(number)
+    trial = subprocess.run([SKEIN, "recover", "--dir", nodes.path(3)], capture_output=True, text=True, timeout=120)
+    check("NO copy" in trial.stdout, f"recover does not warn: {trial.stdout}{trial.stderr}")
     shutil.rmtree(nodes.path(1))
     skein("restore", nodes.path("strict.backup"), "--dir", nodes.path(1))
     nodes.start(1)

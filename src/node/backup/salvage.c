@@ -53,6 +53,15 @@ static void apply_certified(sk_engine *engine, sk_buffer *warnings)
                          space->status.leader ? "this node has no proof of their commit" : space->status.why);
 }
 
+static void warn_of_copy(const sk_space *space, sk_buffer *warnings)
+{
+    sk_peer_status own = space->protocol->peer_status(space->replica, space->env->identity.node);
+    sk_buffer_printf(warnings, "WARNING: %s will need OPTION force-primary, and %s\n", space->name,
+                     own.remote   ? "this node holds NO copy of it"
+                     : own.absent ? "this copy was NOT in sync"
+                                  : "may lack writes made while this node was away");
+}
+
 void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
 {
     sk_serial_disk_drain(disk);
@@ -66,6 +75,7 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
             sk_wal_read_start(engines->wal, &read);
             sk_serial_disk_drain(disk);
         }
+        if (space->protocol->primary_backup) warn_of_copy(space, warnings);
         if (read.error || engines->found.damaged || space->status.recovering)
             sk_buffer_printf(warnings, "WARNING: this directory is damaged, and may have lost data of %s\n",
                              space->name);

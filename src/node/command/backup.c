@@ -69,7 +69,7 @@ void sk_node_run_backup_hold(sk_node_call *call)
 }
 
 // A backup must not leave out a space, or a part of one, without saying so.
-static bool holds_everything(const sk_spaces *spaces)
+static bool holds_everything(const sk_spaces *spaces, const sk_slice *only)
 {
     const sk_catalogue *known = &spaces->cache.known;
     for (size_t i = 0; i < known->count; i++) {
@@ -77,6 +77,8 @@ static bool holds_everything(const sk_spaces *spaces)
     }
     for (size_t i = 0; i < spaces->count; i++) {
         const sk_space *space = spaces->list[i];
+        // A primary space can be without a primary for long, which must not prevent backups of the others.
+        if (only && space->protocol->primary_backup && !sk_slice_equal(*only, sk_slice_text(space->name))) continue;
         if (sk_space_is_loading(space) || space->status.recovering) return false;
         if (space->protocol->byzantine && !space->status.leader && !space->applied) return false; // no member
         if (!space->status.leader && space->applied < space->recovered) return false; // its log is not replayed yet
@@ -100,7 +102,7 @@ void sk_node_run_backup_begin(sk_node_call *call)
     if (refuses_as_witness(call)) return;
     if (call->argc > 3) {
         sk_call_wrong_arity(call);
-    } else if (!holds_everything(&node->spaces)) {
+    } else if (!holds_everything(&node->spaces, call->argc == 3 ? &call->argv[2] : NULL)) {
         sk_reply_error(&call->reply, "LOADING this node has not loaded all data yet: ask another, or try again");
     } else if ((call->argc == 2 || (only = named_space(call))) && !lacks_copy(call, only)) {
         sk_buffer piece = {0};

@@ -300,6 +300,8 @@ static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node
     read_item(multi, one, &read);
     enum sk_route_result result =
         sk_route_find(&call->node->router, call->client, one->row, read.request.argc, read.argv, &route, &call->reply);
+    if (result == SK_ROUTE_GO && route.space->protocol->primary_backup)
+        sk_used_spaces_add(&call->client->used, route.space->id);
     if (result == SK_ROUTE_WAIT)
         sk_reply_error(&call->reply,
                        "TRYAGAIN the space is not open on this node yet: certainly not applied, try again");
