@@ -157,7 +157,7 @@ def restored(nodes):
     trial = subprocess.run([SKEIN, "recover", "--dir", nodes.path(3)], capture_output=True, text=True, timeout=120)
     check("NO copy" in trial.stdout, f"recover does not warn: {trial.stdout}{trial.stderr}")
     shutil.rmtree(nodes.path(1))
-    skein("restore", nodes.path("strict.backup"), "--dir", nodes.path(1))
+    skein("restore", nodes.path("strict.backup"), "--dir", nodes.path(1), "--node", 1)
     nodes.start(1)
     alter(nodes, 1, "strict", "nodes 1 min-copies 1 primary 0 force-primary 1")
     expect(size(nodes, 1, "strict"), 300)

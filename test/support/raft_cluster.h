@@ -446,9 +446,8 @@ static void cluster_process(cluster *c, member *m)
             assert_true(e->snapshot_offered.at_least > 0);
             m->offers[e->snapshot_offered.to] = e->snapshot_offered.at_least;
             break;
-        case SK_EFFECT_ALTER:
-        case SK_EFFECT_ANSWER: // a mergeable replica's
         case SK_EFFECT_STATUS: m->statuses++; break;
+        default: break; // effects of other protocols
         }
     }
     cluster_check(c, m);
