@@ -156,11 +156,11 @@ def restored(nodes):
         nodes.end(number)
     trial = subprocess.run([SKEIN, "recover", "--dir", nodes.path(3)], capture_output=True, text=True, timeout=120)
     check("NO copy" in trial.stdout, f"recover does not warn: {trial.stdout}{trial.stderr}")
-    shutil.rmtree(nodes.path(1))
-    skein("restore", nodes.path("strict.backup"), "--dir", nodes.path(1), "--node", 1)
-    nodes.start(1)
-    alter(nodes, 1, "strict", "nodes 1 min-copies 1 primary 0 force-primary 1")
-    expect(size(nodes, 1, "strict"), 300)
+    shutil.rmtree(nodes.path(2))
+    skein("restore", nodes.path("strict.backup"), "--dir", nodes.path(2))
+    nodes.start(2)
+    alter(nodes, 2, "strict", "nodes 2 min-copies 1 primary 0 force-primary 2")
+    expect(size(nodes, 2, "strict"), 300)
 
 
 def main():
