@@ -306,6 +306,22 @@ static void B19_a_timeout_certificate_overrules_the_lock(void **state)
 
 // ---- Restarts ----
 
+static void B15_no_timeout_shows_a_lowered_lock(void **state)
+{
+    cluster *c = four(1);
+    only_to(c, SK_PBFT_PREPARE, 8);
+    for (unsigned i = 2; i < 4; i++) assert_true(prepares(c, i, proposal(c, 1, empty_log, 0, no_bundles)));
+    settle(c);
+    only_to(c, SK_PBFT_PREPARE, 0);
+    c->reach[SK_PBFT_TIMEOUT][3] = 0;
+    for (unsigned i = 1; i < 3; i++) inject_timeout(c, 0, i, 1, 0);
+    settle(c);
+    size_t kept = 0;
+    while (((sk_record *)sk_ring_at(&c->processes[3].records, kept))->kind != SK_RECORD_TRUNCATE) kept++;
+    restart_with(c, 3, kept); // the lower lock is on disk, and the view's first batch is not
+    finish(c);
+}
+
 static void B15_a_restarted_replica_prepares_nothing_in_its_view(void **state)
 {
     cluster *c = four(1);
@@ -517,6 +533,7 @@ int main(void)
         cmocka_unit_test(B18_a_timeout_certificate_moves_everybody),
         cmocka_unit_test(B19_a_timeout_certificate_overrules_the_lock),
         cmocka_unit_test(B15_a_restarted_replica_prepares_nothing_in_its_view),
+        cmocka_unit_test(B15_no_timeout_shows_a_lowered_lock),
         cmocka_unit_test(B15_all_restart_after_a_commit),
         cmocka_unit_test(B15_a_timeout_is_remembered),
         cmocka_unit_test(B15_a_new_disk_votes_only_after_a_new_commit),

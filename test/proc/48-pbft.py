@@ -1,6 +1,6 @@
+# all: five daemons, a refill and a restore
 """A pbft space through real daemons with real signatures: the genesis, signed replies beside a lying server, rights, a killed
 primary, a replaced disk, a node that is no member, and a restored backup."""
-# all: five daemons, a refill and a restore
 import shutil
 import socket
 import threading

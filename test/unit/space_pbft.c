@@ -49,7 +49,8 @@ static void order_as_liar(group *g, sk_envelope envelope)
     envelope.clock_ms = (uint64_t)1 << 50;
     sk_envelope_write(&bytes, &envelope);
     uint64_t before = engine_at(g, 1)->space.applied;
-    sk_engine_step(engine_at(g, 4), (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {1, sk_buffer_slice(&bytes)}});
+    sk_engine_step(engine_at(g, 4),
+                   (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {.request = 1, .command = sk_buffer_slice(&bytes)}});
     sk_buffer_deinit(&bytes);
     GROUP_UNTIL(g, engine_at(g, 1)->space.applied > before);
 }
@@ -88,7 +89,8 @@ static void B09_a_liar_cannot_pile_up_replies(void **state)
     while (envelope.number++ < 2 * SK_BUNDLE_COUNT_MAX) {
         sk_buffer_clear(&bytes);
         sk_envelope_write(&bytes, &envelope);
-        sk_engine_step(engine_at(&g, 4), (sk_event){.kind = SK_EVENT_SUBMIT, .submit = {1, sk_buffer_slice(&bytes)}});
+        sk_engine_step(engine_at(&g, 4), (sk_event){.kind = SK_EVENT_SUBMIT,
+                                                    .submit = {.request = 1, .command = sk_buffer_slice(&bytes)}});
     }
     sk_buffer_deinit(&bytes);
     const sk_dedup *dedup = &engine_at(&g, 1)->space.dedup;

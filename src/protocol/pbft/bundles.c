@@ -10,6 +10,10 @@
 
 enum { BYTES_KEPT = 64 * 1024, WAITING_SIZE_MAX = 8 * SK_BUNDLE_SIZE_MAX };
 
+// Signatures cost the same for any size of bundle. So after a large one, the next waits briefly for its clients.
+enum { LINGER_COUNT_MIN = 8 };
+static const sk_ns linger_max = SK_MS;
+
 static bool refuses(sk_pbft_replica *r, uint64_t request, bool full)
 {
     if (r->running && !full) return false;
@@ -85,11 +89,12 @@ static void make_own(sk_pbft_replica *r, sk_slice requests)
     r->outbox.reads_sealed = r->outbox.reads.count;
 }
 
-static bool can_seal(const sk_pbft_replica *r)
+static sk_ns seal_at(const sk_pbft_replica *r)
 {
     const sk_pbft_outbox *outbox = &r->outbox;
     bool wanted = outbox->count || outbox->reads.count || outbox->checkpoint || r->recovering;
-    return wanted && !r->members[r->self].slot.bytes.size;
+    if (!wanted || r->members[r->self].slot.bytes.size) return SK_NEVER;
+    return outbox->count < outbox->expected && outbox->count < SK_BUNDLE_COUNT_MAX ? outbox->linger_until : 0;
 }
 
 static void seal(sk_pbft_replica *r)
@@ -97,10 +102,10 @@ static void seal(sk_pbft_replica *r)
     sk_pbft_outbox *outbox = &r->outbox;
     sk_reader reader = sk_reader_make(sk_buffer_slice(&outbox->requests));
     size_t size = 0;
-    for (unsigned count = 0; outbox->count && count < SK_BUNDLE_COUNT_MAX; count++, outbox->count--) {
+    for (outbox->sealed = 0; outbox->count && outbox->sealed < SK_BUNDLE_COUNT_MAX; outbox->sealed++, outbox->count--) {
         sk_read_sized(&reader);
         size_t end = outbox->requests.size - sk_reader_left(&reader);
-        if (count && (end > SK_BUNDLE_SIZE_MAX || end > r->limits.message_bytes_max)) break;
+        if (outbox->sealed && (end > SK_BUNDLE_SIZE_MAX || end > r->limits.message_bytes_max)) break;
         size = end;
     }
     make_own(r, sk_buffer_part(&outbox->requests, 0, size));
@@ -140,7 +145,10 @@ void sk_pbft_bundles_settle(sk_pbft_replica *r, unsigned origin)
         return;
     }
     sk_buffer_reset(&slot->bytes, BYTES_KEPT);
-    if (origin == r->self) answer_reads(r);
+    if (origin != r->self) return;
+    answer_reads(r);
+    r->outbox.expected = r->outbox.sealed < LINGER_COUNT_MIN ? 0 : r->outbox.count + r->outbox.sealed;
+    r->outbox.linger_until = r->now + linger_max;
 }
 
 // ---- Timers ----
@@ -155,7 +163,7 @@ static sk_ns late_at(const sk_pbft_replica *r, unsigned origin)
 void sk_pbft_bundles_tick(sk_pbft_replica *r)
 {
     unsigned primary = 1u << sk_pbft_primary_of(r, r->view);
-    if (can_seal(r)) seal(r);
+    if (seal_at(r) <= r->now) seal(r);
     if (sk_pbft_is_due(r, r->self) && !r->outbox.sent) sk_pbft_send_bundle(r, r->self, primary);
     r->outbox.sent = true;
     for (unsigned i = 0; i < r->trust->count; i++) {
@@ -167,8 +175,8 @@ void sk_pbft_bundles_tick(sk_pbft_replica *r)
 
 sk_ns sk_pbft_bundles_deadline(const sk_pbft_replica *r)
 {
-    if (can_seal(r) || (sk_pbft_is_due(r, r->self) && !r->outbox.sent)) return 0;
-    sk_ns at = SK_NEVER;
+    if (sk_pbft_is_due(r, r->self) && !r->outbox.sent) return 0;
+    sk_ns at = seal_at(r);
     for (unsigned i = 0; i < r->trust->count; i++) {
         sk_ns late = late_at(r, i);
         if (late < at) at = late;

@@ -72,10 +72,12 @@ typedef struct sk_pbft_ordered {
 typedef struct sk_pbft_outbox {
     sk_buffer requests; // sized; not in a bundle yet
     size_t count;
-    sk_ring reads;        // request numbers
-    size_t reads_sealed;  // the first so many came before the current bundle
-    uint64_t checkpoint;  // to ask for
-    bool is_signed, sent; // the current bundle
+    sk_ring reads;           // request numbers
+    size_t reads_sealed;     // the first so many came before the current bundle
+    uint64_t checkpoint;     // to ask for
+    bool is_signed, sent;    // the current bundle
+    size_t sealed, expected; // requests in it, and in the next if its clients write again
+    sk_ns linger_until;
 } sk_pbft_outbox;
 
 typedef struct sk_pbft_fetch {

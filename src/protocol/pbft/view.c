@@ -63,12 +63,12 @@ void sk_pbft_on_timeout(sk_pbft_replica *r, unsigned from, const sk_pbft_message
 }
 
 // A replica that others have carried into a view still owes its TIMEOUT of the one before: the primary may need it to
-// replace a liar's.
+// replace a liar's. That ends once the view's base may have lowered the lock, which after a restart is not known.
 static uint64_t owed_timeout(const sk_pbft_replica *r)
 {
     if (r->recovering) return 0;
     if (r->left) return r->view;
-    return sk_pbft_has_begun(r) ? 0 : r->view - 1;
+    return sk_pbft_has_begun(r) || r->has_base || r->mute ? 0 : r->view - 1;
 }
 
 void sk_pbft_send_timeout(sk_pbft_replica *r, unsigned to)
