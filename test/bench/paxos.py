@@ -10,7 +10,7 @@ import time
 
 from harness import quantile, RespError, wait_for
 from measure import common_flags, Directory, finish, load, machine, machine_text, median, number, say, short, table
-from nodes import Ground
+from clusters import Ground
 
 WINDOW = 200  # writes
 
