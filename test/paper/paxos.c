@@ -196,7 +196,8 @@ static void P09_an_old_epoch_decides_nothing(void **state)
     paxos_want_voters(c, "345");
     paxos_run(c, "2345", 2 * SK_S);
     EXPECT("45", "INCR k", ":2");
-    paxos_lose_mail(c);
+    paxos_run(c, "1", 0);
+    paxos_lose_mail(c); // node 1 reads before it hears of the new epoch
     EXPECT("12", "GET k", "");
     EXPECT("134", "INCR k", ":3");
     paxos_close(c);

@@ -55,7 +55,7 @@ class Base:
         self.users = {}    # header: sources
         for command in shell(["ninja", "-t", "commands", "all", "skein-sim"], self.build).split("\n"):
             source = re.search(r" -c \.\./(\S+\.c)$", command)
-            program = re.match(r"(?:ccache +)?cc +-o ([\w-]+) ", command)
+            program = re.match(r"(?:ccache +)?\S+ +-o ([\w-]+) ", command)
             if source:
                 self.compile[source.group(1)] = command
             elif program:
