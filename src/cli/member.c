@@ -58,29 +58,20 @@ static int call(member_session *session, const char *const *words, bool quiet)
 
 // ---- The list ----
 
-static const sk_resp_value *field(const sk_resp_value *row, const char *name)
-{
-    static const sk_resp_value nothing = {.type = SK_RESP_BULK};
-    for (size_t i = 0; i + 1 < row->count; i += 2) {
-        if (sk_slice_equal(row->items[i].text, sk_slice_text(name))) return &row->items[i + 1];
-    }
-    return &nothing;
-}
-
 static int fetch_rows(member_session *session, member_rows *out, bool quiet)
 {
     int code = call(session, (const char *[]){"LIST", NULL}, quiet);
     for (out->count = 0; !code && out->count < session->reply->count && out->count < MEMBERS_MAX; out->count++) {
         const sk_resp_value *item = &session->reply->items[out->count];
         member_row *row = &out->list[out->count];
-        row->id = (unsigned long)field(item, "id")->integer;
-        row->linked = field(item, "linked")->integer != 0;
-        row->self = field(item, "self")->integer != 0;
-        sk_log_escape(row->role, sizeof row->role, field(item, "role")->text);
-        sk_log_escape(row->state, sizeof row->state, field(item, "state")->text);
-        sk_log_escape(row->peers, sizeof row->peers, field(item, "peer_address")->text);
-        sk_log_escape(row->seen, sizeof row->seen, field(item, "seen_at")->text);
-        sk_log_escape(row->clients, sizeof row->clients, field(item, "client_address")->text);
+        row->id = (unsigned long)sk_resp_field(item, "id")->integer;
+        row->linked = sk_resp_field(item, "linked")->integer != 0;
+        row->self = sk_resp_field(item, "self")->integer != 0;
+        sk_log_escape(row->role, sizeof row->role, sk_resp_field(item, "role")->text);
+        sk_log_escape(row->state, sizeof row->state, sk_resp_field(item, "state")->text);
+        sk_log_escape(row->peers, sizeof row->peers, sk_resp_field(item, "peer_address")->text);
+        sk_log_escape(row->seen, sizeof row->seen, sk_resp_field(item, "seen_at")->text);
+        sk_log_escape(row->clients, sizeof row->clients, sk_resp_field(item, "client_address")->text);
     }
     return code;
 }

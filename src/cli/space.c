@@ -61,15 +61,6 @@ static int print_json(const sk_resp_value *reply)
 
 // ---- Text output ----
 
-static const sk_resp_value *field(const sk_resp_value *row, const char *name)
-{
-    for (size_t i = 0; i + 1 < row->count; i += 2) {
-        if (sk_slice_equal(row->items[i].text, sk_slice_text(name))) return &row->items[i + 1];
-    }
-    static const sk_resp_value nothing = {.type = SK_RESP_BULK};
-    return &nothing;
-}
-
 static void print_text(const sk_resp_value *value, int width)
 {
     int shown = 0;
@@ -89,16 +80,16 @@ static void print_list(const sk_resp_value *reply)
     puts("number  space            prefix           protocol  reads         keys      on this node");
     for (size_t i = 0; i < reply->count; i++) {
         const sk_resp_value *row = &reply->items[i];
-        print_text(field(row, "number"), 8);
-        print_text(field(row, "name"), 17);
-        print_text(field(row, "prefix"), 17);
-        print_text(field(row, "protocol"), 10);
-        print_text(field(row, "reads"), 14);
-        print_text(field(row, "keys"), 10);
-        bool writable = field(row, "writable")->integer != 0;
-        bool readable = field(row, "readable")->integer != 0;
+        print_text(sk_resp_field(row, "number"), 8);
+        print_text(sk_resp_field(row, "name"), 17);
+        print_text(sk_resp_field(row, "prefix"), 17);
+        print_text(sk_resp_field(row, "protocol"), 10);
+        print_text(sk_resp_field(row, "reads"), 14);
+        print_text(sk_resp_field(row, "keys"), 10);
+        bool writable = sk_resp_field(row, "writable")->integer != 0;
+        bool readable = sk_resp_field(row, "readable")->integer != 0;
         fputs(writable ? "read-write" : readable ? "read-only: " : "unavailable: ", stdout);
-        if (!writable) print_text(field(row, "why"), 1);
+        if (!writable) print_text(sk_resp_field(row, "why"), 1);
         putchar('\n');
     }
 }

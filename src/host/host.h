@@ -27,7 +27,7 @@ typedef struct sk_host_config {
     bool peers_fixed; // do not advertise the peer port, so that peers keep using a proxy
     bool alone;       // no peers: their port is opened when the first is added
     sk_node_id self;
-    // The node says who its peers are. These addresses are tried first; with peers_fixed, only these.
+    // The node says who its peers are. These addresses are tried first; with peers_fixed, instead of a peer's own.
     sk_founder addresses[SK_FOUNDERS_MAX];
     uint32_t address_count;
     const char *power_supply; // the folder with the batteries; NULL: none

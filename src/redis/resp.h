@@ -78,6 +78,7 @@ void sk_reply_array(sk_reply *reply, size_t count);
 void sk_reply_map(sk_reply *reply, size_t pairs); // RESP2: array of 2 * pairs
 void sk_reply_set(sk_reply *reply, size_t count);
 void sk_reply_push(sk_reply *reply, size_t count);
+void sk_reply_lines(sk_reply *reply, const char *const *lines, size_t count); // an array of simple strings, for HELP
 
 // ---- Parsing replies, for our own clients ----
 
@@ -113,5 +114,9 @@ enum { SK_RESP_DEPTH_MAX = 1024 };
 // deeper than SK_RESP_DEPTH_MAX. Iterative. Free the value with sk_resp_value_deinit, whatever was returned.
 int sk_resp_value_parse(sk_slice input, sk_resp_value *out, size_t *used);
 void sk_resp_value_deinit(sk_resp_value *value);
+
+// Parts of a reply: by index, and by name in a flat list of pairs. What is missing is a null reply.
+const sk_resp_value *sk_resp_item(const sk_resp_value *reply, size_t index);
+const sk_resp_value *sk_resp_field(const sk_resp_value *reply, const char *name);
 
 #endif

@@ -132,6 +132,12 @@ void sk_reply_array(sk_reply *reply, size_t count)
     append_header(reply, '*', (int64_t)count);
 }
 
+void sk_reply_lines(sk_reply *reply, const char *const *lines, size_t count)
+{
+    sk_reply_array(reply, count);
+    for (size_t i = 0; i < count; i++) sk_reply_simple(reply, lines[i]);
+}
+
 void sk_reply_map(sk_reply *reply, size_t pairs)
 {
     if (reply->resp < 3) append_header(reply, '*', (int64_t)pairs * 2);

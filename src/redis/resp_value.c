@@ -227,3 +227,18 @@ void sk_resp_value_deinit(sk_resp_value *value)
         depth--;
     }
 }
+
+static const sk_resp_value missing = {.type = SK_RESP_NULL};
+
+const sk_resp_value *sk_resp_item(const sk_resp_value *reply, size_t index)
+{
+    return index < reply->count ? &reply->items[index] : &missing;
+}
+
+const sk_resp_value *sk_resp_field(const sk_resp_value *reply, const char *name)
+{
+    for (size_t i = 0; i + 1 < reply->count; i += 2) {
+        if (sk_slice_equal(reply->items[i].text, sk_slice_text(name))) return &reply->items[i + 1];
+    }
+    return &missing;
+}

@@ -10,8 +10,6 @@
 
 enum { CONNECT_TIMEOUT_S = 10, REPLY_TIMEOUT_S = 120, ATTEMPTS_MAX = 10, WORDS_MAX = 16, SCAN_COUNT = 500 };
 
-static const sk_resp_value missing = {.type = SK_RESP_NULL};
-
 void sk_server_init(sk_server *server)
 {
     *server = (sk_server){0};
@@ -116,19 +114,6 @@ const sk_resp_value *sk_server_reply(sk_server *server)
     }
     if (reply->type == SK_RESP_FAILURE) sk_server_fail(server, code_of(reply->text), reply->text);
     return reply;
-}
-
-const sk_resp_value *sk_resp_item(const sk_resp_value *reply, size_t index)
-{
-    return index < reply->count ? &reply->items[index] : &missing;
-}
-
-const sk_resp_value *sk_resp_field(const sk_resp_value *reply, const char *name)
-{
-    for (size_t i = 0; i + 1 < reply->count; i += 2) {
-        if (sk_slice_equal(reply->items[i].text, sk_slice_text(name))) return &reply->items[i + 1];
-    }
-    return &missing;
 }
 
 sk_resp_value sk_resp_copy(sk_arena *arena, const sk_resp_value *reply)

@@ -1,4 +1,4 @@
-// A connection of `skein import` or `skein export`, to Skein or to Redis.
+// A connection to Skein or to Redis, for `skein import`, `export`, `backup` and `service`.
 //
 // A failure that is not one key's (a lost connection, no leader, no memory, no permission) is sticky: `code` is set,
 // requests are dropped, and every reply is an error until the connection is opened again. So callers check once.
@@ -35,9 +35,6 @@ const sk_resp_value *sk_server_reply(sk_server *server);
 // The same for a request without which nothing can go on: any error is sticky.
 const sk_resp_value *sk_server_needed_reply(sk_server *server);
 
-// Parts of a reply: by index, and by name in a flat list of pairs. What is missing is a null reply.
-const sk_resp_value *sk_resp_item(const sk_resp_value *reply, size_t index);
-const sk_resp_value *sk_resp_field(const sk_resp_value *reply, const char *name);
 // A copy that lives in the arena.
 sk_resp_value sk_resp_copy(sk_arena *arena, const sk_resp_value *reply);
 

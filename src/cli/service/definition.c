@@ -5,8 +5,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/migrate/server.h"
-
 enum { FILE_SIZE_MAX = 16 * 1024 };
 
 static const char *field(const sk_resp_value *item, const char *name, sk_arena *arena)

@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/migrate/server.h"
-
 // A program that has run for `healthy_after` begins again with its first attempt.
 static const sk_ns healthy_after = 60 * SK_S, backoff_max = 60 * SK_S, stop_grace = 10 * SK_S;
 static const sk_ns look_pause = 1 * SK_S, call_timeout = 3 * SK_S, handicap_step = 100 * SK_MS;

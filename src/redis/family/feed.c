@@ -68,8 +68,7 @@ void sk_run_feed_help(sk_command_call *call)
         "INFO",
         "    Returns its oldest and newest position and its size.",
     };
-    sk_reply_array(&call->reply, sizeof lines / sizeof lines[0]);
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) sk_reply_simple(&call->reply, lines[i]);
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }
 
 // ---- XREAD ----

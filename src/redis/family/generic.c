@@ -231,7 +231,5 @@ void sk_run_object_help(sk_command_call *call)
         "HELP",
         "    Prints this help.",
     };
-    size_t count = sizeof lines / sizeof lines[0];
-    sk_reply_array(&call->reply, count);
-    for (size_t i = 0; i < count; i++) sk_reply_simple(&call->reply, lines[i]);
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }

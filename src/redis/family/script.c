@@ -68,17 +68,11 @@ void sk_run_function_stats(sk_command_call *call)
     sk_reply_integer(reply, (int64_t)tables[SK_TABLE_FUNCTIONS].count);
 }
 
-static void reply_lines(sk_reply *reply, const char *const *lines, size_t count)
-{
-    sk_reply_array(reply, count);
-    for (size_t i = 0; i < count; i++) sk_reply_simple(reply, lines[i]);
-}
-
 void sk_run_script_help(sk_command_call *call)
 {
     static const char *const lines[] = {"SCRIPT <subcommand> with one of:", "EXISTS <sha1> [<sha1> ...]",
                                         "FLUSH [ASYNC|SYNC]", "KILL", "LOAD <script>"};
-    reply_lines(&call->reply, lines, sizeof lines / sizeof *lines);
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof *lines);
 }
 
 void sk_run_function_help(sk_command_call *call)
@@ -92,5 +86,5 @@ void sk_run_function_help(sk_command_call *call)
                                         "LOAD [REPLACE] <code>",
                                         "RESTORE <payload> [FLUSH|APPEND|REPLACE]",
                                         "STATS"};
-    reply_lines(&call->reply, lines, sizeof lines / sizeof *lines);
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof *lines);
 }

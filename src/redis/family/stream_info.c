@@ -167,12 +167,6 @@ void sk_run_xinfo_stream(sk_command_call *call)
 
 // ---- Help ----
 
-static void reply_lines(sk_reply *reply, const char *const *lines, size_t count)
-{
-    sk_reply_array(reply, count);
-    for (size_t i = 0; i < count; i++) sk_reply_simple(reply, lines[i]);
-}
-
 void sk_run_xinfo_help(sk_command_call *call)
 {
     static const char *const lines[] = {
@@ -181,7 +175,7 @@ void sk_run_xinfo_help(sk_command_call *call)
         "GROUPS <key>",
         "STREAM <key> [FULL [COUNT <count>]]",
     };
-    reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }
 
 void sk_run_xgroup_help(sk_command_call *call)
@@ -194,5 +188,5 @@ void sk_run_xgroup_help(sk_command_call *call)
         "DESTROY <key> <group>",
         "SETID <key> <group> <id|$> [ENTRIESREAD <count>]",
     };
-    reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }
