@@ -25,6 +25,7 @@ typedef struct sk_host_config {
     const char *peer_bind;
     uint16_t peer_port;
     bool peers_fixed; // do not advertise the peer port, so that peers keep using a proxy
+    bool dials_only;  // do not advertise it either: it cannot be reached
     bool alone;       // no peers: their port is opened when the first is added
     sk_node_id self;
     // The node says who its peers are. These addresses are tried first; with peers_fixed, instead of a peer's own.

@@ -198,7 +198,8 @@ static void on_closed(sk_link *link, const char *why)
 static void own_hello(const sk_peers *peers, sk_hello *out)
 {
     sk_node_hello(peers->host->node, out);
-    out->peer_port = peers->host->config.peers_fixed ? 0 : sk_host_peer_port(peers->host);
+    out->peer_port =
+        peers->host->config.peers_fixed || peers->host->config.dials_only ? 0 : sk_host_peer_port(peers->host);
 }
 
 static void dial(sk_host_peer *peer, const sk_socket_address *to)

@@ -18,7 +18,9 @@ def main():
         expect((two.id, three.id), (2, 7))
         wait_members([one, two, three])
 
-        # Node 7 cannot be dialled, so it must hear of the new address from node 1.
+        # Node 7 cannot be dialled, so it must hear of the new address from node 1, and try it despite its outdated hint.
+        three.kill()
+        three.start("--peer-advertise", "none", "--peers", f"2@{two.address},7@{three.address}")
         two.kill()
         elsewhere = site.machine()
         two.host, two.peer_port = elsewhere.host, elsewhere.peer_port

@@ -98,6 +98,18 @@ static void the_old_member_leaves_when_its_replacement_votes(void **state)
     assert_true(MEMBER(2)->state == SK_STATE_LEAVING && !MEMBER(2)->released);
 }
 
+static void a_replaced_member_that_came_back_hands_over(void **state)
+{
+    for (int back = 0; back < 2; back++) {
+        table_state s = {0};
+        CHANGE("+OK", TOKEN, .token = {.expires_ms = 1, .uses = 1, .replaces = 2, .release = true});
+        CHANGE(":4", JOIN, .number = 7);
+        CHANGE("+OK", READY, .node = 4, .since = MEMBER(4)->since, .flag = back);
+        assert_int_equal(MEMBER(2)->state, SK_STATE_LEAVING);
+        assert_int_equal(MEMBER(2)->released, !back);
+    }
+}
+
 static void voters_and_members_are_bounded(void **state)
 {
     table_state s = {0};
@@ -146,6 +158,7 @@ int main(void)
         cmocka_unit_test(the_old_member_leaves_when_its_replacement_votes),
         cmocka_unit_test(voters_and_members_are_bounded),
         cmocka_unit_test(no_request_makes_an_unreadable_table),
+        cmocka_unit_test(a_replaced_member_that_came_back_hands_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

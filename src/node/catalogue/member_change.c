@@ -137,14 +137,14 @@ static const char *on_role(member_draft *draft, sk_member_record *member, enum s
     return NULL;
 }
 
-static void on_ready(member_draft *draft, sk_member_record *member)
+static void on_ready(member_draft *draft, sk_member_record *member, bool old_is_reachable)
 {
     sk_member_record *old = find(draft, member->replaces);
     member->state = SK_STATE_ACTIVE;
     member->replaces = 0;
     draft->changed = true;
     if (old && (!sk_member_is_voting(old) || old->role != SK_MEMBER_VOTER || voters_with_data(&draft->table) > 1))
-        begin_leaving(draft, old, member->released);
+        begin_leaving(draft, old, member->released && !old_is_reachable);
     member->released = false;
 }
 
@@ -171,7 +171,7 @@ static void on_step(member_draft *draft, sk_member_record *member, const sk_memb
         if (change->verb == SK_CHANGE_WAKE) set_role(draft, member, member->role, SK_STATE_JOINING);
         break;
     case SK_STATE_JOINING:
-        if (change->verb == SK_CHANGE_READY) on_ready(draft, member);
+        if (change->verb == SK_CHANGE_READY) on_ready(draft, member, change->flag);
         break;
     case SK_STATE_LEAVING:
         if (change->verb == SK_CHANGE_DRAINED) begin_leaving(draft, member, true);

@@ -40,7 +40,7 @@ enum sk_member_verb {
     SK_CHANGE_REST, // number: how many voters must remain
     SK_CHANGE_WAKE,
     SK_CHANGE_DRAINED,
-    SK_CHANGE_READY,
+    SK_CHANGE_READY, // flag: the member that it replaces is reachable
     SK_CHANGE_GONE,
     SK_CHANGE_WITNESS, // from a founder: the list of founders does not say that it is one
 };

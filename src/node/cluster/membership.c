@@ -120,10 +120,12 @@ bool sk_membership_drive(sk_cluster *cluster, const sk_catalogue *catalogue)
         waiting = true;
         if (joining ? !sk_catalogue_seat(catalogue, member->id) : !may_go(cluster, member)) continue;
         if (!all_have_followed(cluster, catalogue, member) || sk_cluster_members_frozen(cluster)) continue;
-        sk_cluster_change_members(cluster, NULL, 0,
-                                  (sk_member_change){.verb = joining ? SK_CHANGE_READY : SK_CHANGE_GONE,
-                                                     .node = member->id,
-                                                     .since = member->since});
+        sk_cluster_change_members(
+            cluster, NULL, 0,
+            (sk_member_change){.verb = joining ? SK_CHANGE_READY : SK_CHANGE_GONE,
+                               .node = member->id,
+                               .flag = member->replaces && is_reachable(cluster, member->replaces),
+                               .since = member->since});
         break;
     }
     return waiting;
