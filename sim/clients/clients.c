@@ -105,6 +105,14 @@ static bool is_a_clock_behind(const sim_world *world)
     return false;
 }
 
+// An old directory may take writes for a space that was dropped in its absence (docs/crdt.md, Known limits).
+static bool may_have_missed_a_drop(const sim_computer *computer)
+{
+    if (computer->restored) return true;
+    uint64_t applied = computer->node ? sk_node_space_progress(computer->node, SK_SPACE_SYSTEM).applied : 0;
+    return computer->replaced && computer->returned && applied < computer->held_last[SK_SPACE_SYSTEM];
+}
+
 // Records and sends an operation. The caller has set its kind, key and arguments.
 static void ask(sim_clients *clients, client *one, sim_operation op)
 {
@@ -121,7 +129,7 @@ static void ask(sim_clients *clients, client *one, sim_operation op)
     op.amnesia = clients->world->computers[op.node].amnesia;
     op.quiet = clients->stage == SIM_CLIENTS_AUDIT;
     // A restored node also has an old catalogue.
-    op.doubtful = op.kind == SIM_OPERATION_KEEP && clients->world->computers[op.node].restored;
+    op.doubtful = op.kind == SIM_OPERATION_KEEP && may_have_missed_a_drop(&clients->world->computers[op.node]);
     op.session = one->session.number;
     if (one->retry && op.kind == SIM_OPERATION_APPEND) op = clients->history.list[one->retry - 1];
     size_t index =

@@ -109,6 +109,7 @@ void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id 
     change_directory(nemesis, fault, computer, &prng);
     sim_damage_note(computer);
     computer->replaced = true;
+    computer->returned = fault == SIM_FAULT_OPERATOR_SWAP;
     if (world->merging && fault != SIM_FAULT_OPERATOR_COPY) {
         sim_loss_disk(world, id);
         sim_clients_tokens_lost(world->clients);

@@ -101,6 +101,7 @@ typedef struct sim_computer {
     uint64_t damaged_boot; // number of the process during or before which the disk was damaged; 0: it is whole
 
     bool replaced; // the damage was a change of directory
+    bool returned; // its directory had been replaced, and was started again
     bool foreign;  // it runs on a directory of an earlier cluster
 
     // For the availability check of mergeable spaces: when it last started or resumed, and when its faults end.

@@ -118,6 +118,21 @@ static void O01_a_disk_lost_and_founded_again_loses_nothing(void **state)
     }
 }
 
+// Node 2 has not noticed that its link to an earlier directory of node 3 is dead.
+static void O01_no_seat_is_vacated_for_a_directory_that_does_not_answer(void **state)
+{
+    cluster *c = founded(3, 1);
+    lead(c, 1);
+    write_all(c, 1, "a");
+    c->cut[2][3] = c->cut[3][2] = true;
+    cluster_step(c, 2, (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = 3, .up = true, .mark = 99}});
+    lead(c, 2);
+    cluster_step(c, 2, (sk_event){.kind = SK_EVENT_SEAT, .seat = {.peer = 3, .mark = 99}});
+    write_all(c, 2, "b");
+    assert_int_equal(sk_raft.peer_status(c->nodes[2].replica, 3).seat, c->nodes[3].mark);
+    cluster_close(c);
+}
+
 // A backup of node 2 is put back: it lacks what 1 and 2 acknowledged, and remembers that the seat was its own.
 static void O01_an_old_backup_put_back_loses_nothing(void **state)
 {
@@ -440,6 +455,7 @@ int main(void)
         cmocka_unit_test(O01_snapshots_carry_the_seats),
         cmocka_unit_test(O01_directories_are_counted_along_the_log),
         cmocka_unit_test(O01_no_seat_is_taken_that_a_majority_needs),
+        cmocka_unit_test(O01_no_seat_is_vacated_for_a_directory_that_does_not_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

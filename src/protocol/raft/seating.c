@@ -115,9 +115,10 @@ static bool all_are_there(const sk_raft_replica *raft)
     return true;
 }
 
+// A new leader assumes for a while that all peers answer. That is not enough here: a link may lead to a dead directory.
 static uint64_t answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
-    return sk_raft_answers(raft, peer);
+    return (peer->boot || sk_raft_is_self(raft, peer)) && sk_raft_answers(raft, peer);
 }
 
 void sk_raft_seating_tick(sk_raft_replica *raft)
