@@ -26,6 +26,7 @@ struct sim_merging {
     uint32_t last[SK_VOTERS_MAX + 1];                                                       // view
     sk_vector held[SK_VOTERS_MAX + 1];
     sim_synced synced[SK_VOTERS_MAX + 1];
+    sk_vector passed; // changes that reached another member, and lives that their own node closed as a member
     sim_view *views;
     uint32_t count, capacity;
 };
@@ -50,6 +51,7 @@ void sim_merging_close(sim_merging *merging)
         sk_vector_deinit(&merging->views[i].seen);
         sk_vector_deinit(&merging->views[i].wide);
     }
+    sk_vector_deinit(&merging->passed);
     sk_free(merging->views);
     sk_free(merging);
 }
@@ -113,12 +115,23 @@ static void begin_life(sim_merging *merging, const sim_computer *computer, const
                        "node %" PRIu32 " begins life %" PRIu64 " for the second time", computer->id, now->life);
 }
 
+static void note_passed(sim_merging *merging, sk_node_id id, const sk_vector *seen)
+{
+    if (!merging->world->swarm.voters_min || sk_member_table_is_removed(&merging->world->members, id)) return;
+    for (size_t i = 0; i < seen->count; i++) {
+        sk_dot dot = seen->list[i];
+        if ((sk_actor_node(dot.actor) == id) == (dot.counter == SK_RETIRED))
+            sk_vector_raise(&merging->passed, dot.actor, dot.counter);
+    }
+}
+
 void sim_merging_look(sim_merging *merging, const sim_computer *computer)
 {
     look now;
     sk_node_id id = computer->id;
     if (!look_at(computer, &now)) return;
     sk_vector_join(&merging->wide[id], seen_of(&now));
+    note_passed(merging, id, seen_of(&now));
     bool fresh = merging->boots[id] != computer->boots;
     bool merged = now.chunks != (fresh ? 0 : merging->chunks[id]);
     if (!fresh && computer->restored && merging->lives[id] != now.life)
@@ -200,6 +213,21 @@ static bool same(const look *one, const look *first, sk_node_id id, sk_node_id f
     return !wrong;
 }
 
+// The lives of removed nodes must end up retired, and all metadata that waited for them collectable.
+static bool has_retired_removed(const sim_world *world, const look *one, sk_node_id id, char *why, size_t size)
+{
+    const sk_vector *seen = seen_of(one), *base = one->machine->mergeable->base(one->machine);
+    for (size_t i = 0; i < seen->count; i++) {
+        sk_node_id node = sk_actor_node(seen->list[i].actor);
+        if (!sk_member_table_is_removed(&world->members, node) ||
+            sk_vector_get(base, seen->list[i].actor) == SK_RETIRED)
+            continue;
+        snprintf(why, size, "node %" PRIu32 " has not retired removed node %" PRIu32, id, node);
+        return false;
+    }
+    return true;
+}
+
 static bool space_converged(const sim_world *world, uint32_t space, char *why, size_t size)
 {
     look first = {0};
@@ -216,7 +244,8 @@ static bool space_converged(const sim_world *world, uint32_t space, char *why, s
             first = now;
             first_id = id;
         }
-        if (!same(&now, &first, id, first_id, why, size)) return false;
+        if (!same(&now, &first, id, first_id, why, size) || !has_retired_removed(world, &now, id, why, size))
+            return false;
     }
     return true;
 }
@@ -297,6 +326,9 @@ bool sim_merging_keeps(const sim_merging *merging, sk_node_id id, sk_dot dot)
     const sk_member_table *table = &merging->world->members;
     const sk_member_record *member = sk_member_table_find(table, id);
     if (sk_member_table_is_removed(table, id) || (member && member->state == SK_STATE_LEAVING)) return false;
+    // The mark that retires a removed node's life also covers writes that never left that node.
+    if (sk_member_table_is_removed(table, sk_actor_node(dot.actor)) && !sk_vector_has(&merging->passed, dot))
+        return false;
     return sim_merging_is_synced(merging, id, dot);
 }
 

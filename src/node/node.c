@@ -145,6 +145,16 @@ static void take_members(sk_node *node, const sk_member_table *table)
     node->spaces.status_changed = true;
 }
 
+static void note_saved_members(sk_node *node)
+{
+    const sk_catalogue_cache *cache = &node->spaces.cache;
+    if (cache->known.members.roles_version <= node->engines.roles_saved || !sk_catalogue_cache_current(cache)) return;
+    node->engines.roles_saved = cache->known.members.roles_version;
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        if (node->spaces.list[i]->protocol->mergeable) sk_engine_tell_members(sk_engine_of(node->spaces.list[i]));
+    }
+}
+
 static void receive_members(sk_node *node, sk_slice bytes)
 {
     sk_member_table table;
@@ -182,6 +192,7 @@ sk_ns sk_node_turn(sk_node *node)
     node->env.turning = true;
     sk_statistics_turn(&node->clients.statistics, node->env.now);
     take_members(node, sk_cluster_member_table(&node->cluster));
+    note_saved_members(node);
     sk_members_announce(&node->members);
     sk_clients_shed(&node->clients);
     sk_troubles_turn(node);

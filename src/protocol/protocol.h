@@ -73,6 +73,8 @@ typedef struct sk_membership {
     uint64_t version; // rises with every change and means the same list on every node; 0: the founders
     const sk_member *list;
     size_t count;
+    const uint8_t *removed; // a bit for each number up to SK_NODE_ID_MAX that is gone for good; NULL: none
+    bool unsaved;           // a restart could forget this version. Mergeable replicas are told again once it cannot
 } sk_membership;
 
 // The members of one space, as committed and applied here. Empty on a witness, and on a joiner that has no log yet.

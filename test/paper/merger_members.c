@@ -96,12 +96,119 @@ static void a_leaving_node_hands_over_the_writes_of_others(void **state)
     }
 }
 
+// ---- Retiring the lives of removed nodes ----
+
+static const uint8_t node_3[(SK_NODE_ID_MAX + 1) / 8] = {1 << 3};
+
+static void remove_3(crdt_cluster *c, size_t node, bool unsaved)
+{
+    tell(c, node, (sk_membership){.version = 1, .list = all, .count = 2, .removed = node_3, .unsaved = unsaved});
+}
+
+static size_t open_lives_of_3(crdt_cluster *c, size_t node)
+{
+    const sk_vector *seen = sk_merger_seen(merger_of(c, node));
+    size_t count = 0;
+    for (size_t i = 0; i < seen->count; i++)
+        count += sk_actor_node(seen->list[i].actor) == 3 && seen->list[i].counter != SK_RETIRED;
+    return count;
+}
+
+// Node 3 counts in three lives, which it cannot close because it never reaches node 1. Then it dies.
+static void three_lives(crdt_cluster *c, const sk_protocol *protocol)
+{
+    crdt_open_with(c, protocol, 3, 1);
+    crdt_cut(c, 0, 2, true);
+    for (int life = 0; life < 3; life++) {
+        if (life) crdt_start(c, &c->nodes[2]);
+        crdt_submit(c, &c->nodes[2], "INCR n");
+        run_seconds(c, 2);
+        crdt_crash(c, &c->nodes[2]);
+    }
+}
+
+static void lives_are_retired_once_every_member_has_saved_the_removal(void **state)
+{
+    for (size_t p = 0; p < 2; p++) {
+        crdt_cluster cluster, *c = &cluster;
+        three_lives(c, protocols[p]);
+        remove_3(c, 0, false);
+        run_seconds(c, 5);
+        remove_3(c, 1, true);
+        run_seconds(c, 5);
+        assert_int_equal(open_lives_of_3(c, 0) + open_lives_of_3(c, 1), 6);
+        remove_3(c, 1, false);
+        run_seconds(c, 5);
+        for (size_t i = 0; i < 2; i++) {
+            assert_true(has_settled_all(c, i));
+            crdt_crash(c, &c->nodes[i]);
+            crdt_start(c, &c->nodes[i]);
+            assert_int_equal(open_lives_of_3(c, i), 0);
+            assert_int_equal(sk_merger_seen(merger_of(c, i))->count, 1);
+            assert_string_equal(crdt_read(c, &c->nodes[i], "GET n"), "$1\r\n3\r\n");
+        }
+        crdt_close(c);
+    }
+}
+
+static void a_batch_depends_on_the_writes_of_a_removed_node(void **state)
+{
+    crdt_cluster cluster, *c = &cluster;
+    three_lives(c, &sk_causal);
+    for (size_t i = 0; i < 2; i++) remove_3(c, i, false);
+    run_seconds(c, 5);
+    assert_int_equal(open_lives_of_3(c, 0), 0);
+    crdt_crash(c, &c->nodes[1]);
+    crdt_wipe(&c->nodes[1]);
+    crdt_start(c, &c->nodes[1]);
+    crdt_submit(c, &c->nodes[0], "INCR n");
+    crdt_sync_disk(c, &c->nodes[0]);
+    arrive(c, 0, 1);
+    assert_string_equal(crdt_read(c, &c->nodes[1], "GET n"), "$-1\r\n");
+    run_seconds(c, 5);
+    assert_string_equal(crdt_read(c, &c->nodes[1], "GET n"), "$1\r\n4\r\n");
+    crdt_close(c);
+}
+
+// Node 2 gets the chunk of a walk, but never its end. So no vector will ever count these changes.
+static void a_broken_walk_of_a_removed_node_is_kept_and_leaves_no_tombstone(void **state)
+{
+    crdt_cluster cluster, *c = &cluster;
+    crdt_open(c, 3, 1);
+    crdt_submit(c, &c->nodes[0], "SET k v");
+    crdt_submit(c, &c->nodes[2], "SET gone v");
+    run_seconds(c, 3);
+    for (size_t i = 0; i < 2; i++) crdt_cut(c, i, 2, true);
+    crdt_submit(c, &c->nodes[2], "SET k w");
+    crdt_submit(c, &c->nodes[2], "DEL gone");
+    run_seconds(c, 1);
+    crdt_cut(c, 1, 2, false);
+    while (!sk_crdt_of(c->nodes[1].replica)->core.ask.parts) assert_true(crdt_next(c, c->now + SK_S));
+    crdt_crash(c, &c->nodes[2]);
+    for (size_t i = 0; i < 2; i++) remove_3(c, i, false);
+    for (size_t i = 0; i < 2; i++) merger_of(c, i)->peers[0]->repaired_at = c->now; // the repair must wait a minute
+    run_seconds(c, 61);
+    crdt_cut(c, 0, 1, true); // a new link brings new reports
+    crdt_cut(c, 0, 1, false);
+    run_seconds(c, 5);
+    for (size_t i = 0; i < 2; i++) {
+        sk_machine *machine = c->nodes[i].machine;
+        assert_string_equal(crdt_read(c, &c->nodes[i], "GET k"), "$1\r\nw\r\n");
+        assert_false(machine->ops->collect(machine, 1000));
+        assert_int_equal(SK_CONTAINER(machine, sk_mergespace, machine)->state.keys.count, 1);
+    }
+    crdt_close(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_removed_node_keeps_its_writes_and_is_waited_for_no_longer),
         cmocka_unit_test(a_joiner_serves_once_it_is_filled),
         cmocka_unit_test(a_leaving_node_hands_over_the_writes_of_others),
+        cmocka_unit_test(lives_are_retired_once_every_member_has_saved_the_removal),
+        cmocka_unit_test(a_batch_depends_on_the_writes_of_a_removed_node),
+        cmocka_unit_test(a_broken_walk_of_a_removed_node_is_kept_and_leaves_no_tombstone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,7 +60,7 @@ typedef struct wish {
 
 static sk_membership membership_of(const wish *wanted)
 {
-    return (sk_membership){wanted->version, wanted->list, wanted->count};
+    return (sk_membership){.version = wanted->version, .list = wanted->list, .count = wanted->count};
 }
 
 typedef struct member {

@@ -31,6 +31,7 @@ typedef struct sk_engines {
     sk_effects effects;    // of the current step
     sk_ns eager_until;     // see sk_event.eager
     bool stepping;
+    uint32_t roles_saved; // the roles_version of the member table on disk
     sk_list spare_read_groups;
     sk_tracer *tracer;           // NULL: tracing is off
     sk_durations commits, syncs; // for metrics

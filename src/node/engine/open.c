@@ -68,7 +68,11 @@ static sk_membership wanted_members(const sk_engine *engine, sk_member list[SK_N
     const sk_member_table *table = &engine->members->table;
     for (uint32_t i = 0; i < table->count; i++)
         list[i] = (sk_member){.id = table->list[i].id, .role = sk_member_wanted_role(&table->list[i])};
-    return (sk_membership){.version = table->roles_version, .list = list, .count = table->count};
+    return (sk_membership){.version = table->roles_version,
+                           .list = list,
+                           .count = table->count,
+                           .removed = table->removed,
+                           .unsaved = engine->all->roles_saved < table->roles_version};
 }
 
 void sk_engine_tell_members(sk_engine *engine)

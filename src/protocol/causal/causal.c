@@ -147,7 +147,7 @@ static void on_seat(sk_causal_replica *causal, const sk_event *event)
 
 static void on_members(sk_causal_replica *causal, const sk_membership *members)
 {
-    if (!members->count || members->version <= causal->core.version) return;
+    if (!sk_merger_on_members(&causal->core, members)) return;
     sk_causal_flush(causal);
     for (sk_causal_peer *peer = causal->peers; peer < causal->peers + causal->core.peer_count; peer++) {
         if (sk_merger_keeps(&causal->core, members, peer->core.id)) continue;

@@ -29,8 +29,10 @@
 //   9. Our batches are sent at once, except that a life's first batch must be durable. Otherwise a power cut could
 //      erase a life that peers know, and a later life with a lower number would be closed with it (C02). Other nodes'
 //      batches are relayed only once durable here, which rule 8 relies on. (sync.c: send_parts)
+//  10. Any member retires the lives of removed nodes once all members hold the same data. The others do likewise, or get
+//      the mark by a state transfer. Later batches depend on it. (sync.c: retire_removed)
 //
-// V, including retired lives, depends only on what was delivered, so equal vectors mean equal states, also after
+// V, including retired lives, depends only on what was logged, so equal vectors mean equal states, also after
 // recovery. Vectors have entries only for present and former members (V05). Members are trusted to relay
 // each other's changes. Code shared with crdt is in merger/merger.h.
 //
@@ -133,6 +135,7 @@ void sk_causal_catch_up(sk_causal_replica *causal); // asks a peer that is ahead
 void sk_causal_sync_tick(sk_causal_replica *causal);
 sk_ns sk_causal_sync_deadline(const sk_causal_replica *causal);
 void sk_causal_sync_drop(sk_causal_replica *causal, sk_causal_peer *peer); // its link is gone
+void sk_causal_retire_removed(sk_causal_replica *causal);                  // if their lives are over
 void sk_causal_load_tick(sk_causal_replica *causal);
 void sk_causal_recover_chunk(sk_causal_replica *causal, uint64_t number, sk_slice bytes); // number: of the record
 void sk_causal_recover_joined(sk_causal_replica *causal, uint64_t number, sk_slice bytes);

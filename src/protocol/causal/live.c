@@ -20,15 +20,23 @@ void sk_causal_on_submit(sk_causal_replica *causal, const sk_event *event)
     sk_merger_run(&causal->core, event);
 }
 
-// Collects what was delivered since our last batch. Retired lives are left out: the batch that closed them is covered
-// by the other entries, directly or through a later closing.
+// A node closes its lives by a batch of a later life, whose entry follows and implies the mark. A removed node's mark
+// has no such batch.
+static bool is_implied(const sk_causal_replica *causal, const sk_vector *seen, size_t at)
+{
+    sk_node_id node = sk_actor_node(seen->list[at].actor);
+    if (seen->list[at].counter != SK_RETIRED || sk_merger_is_removed(&causal->core, node)) return false;
+    return at + 1 < seen->count && sk_actor_node(seen->list[at + 1].actor) == node;
+}
+
+// Collects what was delivered since our last batch.
 static void gather_needs(sk_causal_replica *causal)
 {
     const sk_vector *seen = sk_causal_seen(causal);
     sk_vector_clear(&causal->needs);
     for (size_t i = 0; i < seen->count; i++) {
         sk_dot entry = seen->list[i];
-        if (entry.actor == sk_causal_self(causal) || entry.counter == SK_RETIRED) continue;
+        if (entry.actor == sk_causal_self(causal) || is_implied(causal, seen, i)) continue;
         if (sk_vector_has(&causal->announced, entry)) continue;
         sk_vector_raise(&causal->needs, entry.actor, entry.counter);
     }
@@ -258,12 +266,13 @@ void sk_causal_on_batches(sk_causal_replica *causal, sk_causal_peer *peer, sk_sl
 }
 
 // During replay, a life that was retired when the batch was made may be known only by its counter. It was fully durable
-// before it was retired, so earlier records hold all of it.
-static void forget_retired(sk_vector *needs)
+// before it was retired, so earlier records hold all of it. A removed node's mark has a record of its own.
+static void forget_retired(const sk_causal_replica *causal, sk_vector *needs)
 {
     size_t kept = 0;
     for (size_t i = 0; i < needs->count; i++) {
-        if (needs->list[i].counter != SK_RETIRED) needs->list[kept++] = needs->list[i];
+        bool removed = sk_merger_is_removed(&causal->core, sk_actor_node(needs->list[i].actor));
+        if (needs->list[i].counter != SK_RETIRED || removed) needs->list[kept++] = needs->list[i];
     }
     needs->count = kept;
 }
@@ -274,7 +283,7 @@ bool sk_causal_recover_batch(sk_causal_replica *causal, sk_slice bytes)
     sk_causal_batch batch;
     sk_causal_batch_read(&reader, &batch, &causal->needs);
     if (reader.bad) return false;
-    forget_retired(&causal->needs);
+    forget_retired(causal, &causal->needs);
     enum fate fate = deliver(causal, &batch, &causal->needs);
     if (fate == DELIVERED) sk_causal_log_add(causal, &batch);
     return fate == DELIVERED || fate == KNOWN;

@@ -2,7 +2,8 @@
 //
 // A batch is: actor, first, last, closes, needs, sized operations. It holds changes first ... last of one actor.
 // `needs` names their dependencies, leaving out the actor's own earlier changes, whatever its earlier batches named,
-// and retired lives. `closes` declares that life of the actor's node, and all earlier ones, complete (0: none).
+// and lives that a batch has closed.
+// `closes` declares that life of the actor's node, and all earlier ones, complete (0: none).
 //
 //   kind         fields                                           direction
 //   BATCHES      batches                                          writer to all
@@ -39,7 +40,8 @@ enum sk_causal_kind {
 
 enum sk_causal_record { SK_CAUSAL_RECORD_BATCH = 1, SK_CAUSAL_RECORD_CHUNK, SK_CAUSAL_RECORD_JOINED };
 
-// `flag` means: in REPORT, exact (no operation is under way); in ASK, everything; in DONE, full.
+// `flag` means: in REPORT, exact (no operation is under way, and the list of members is on disk);
+// in ASK, everything; in DONE, full.
 extern const sk_merger_form sk_causal_form;
 
 typedef struct sk_causal_batch {

@@ -17,12 +17,15 @@ void sk_causal_changed(sk_causal_replica *causal)
     sk_causal_watch(causal);
 }
 
+static bool is_exact(const sk_causal_replica *causal)
+{
+    return !causal->core.loading && causal->core.operations.size == 0 && !causal->core.unsaved;
+}
+
 void sk_causal_report_to(sk_causal_replica *causal, sk_causal_peer *peer, bool wanted)
 {
-    sk_merger_message message = {.kind = SK_CAUSAL_REPORT,
-                                 .heard_life = peer->core.life,
-                                 .wanted = wanted,
-                                 .flag = !causal->core.loading && causal->core.operations.size == 0};
+    sk_merger_message message = {
+        .kind = SK_CAUSAL_REPORT, .heard_life = peer->core.life, .wanted = wanted, .flag = is_exact(causal)};
     sk_merger_report(&causal->core, peer->core.id, &message);
 }
 
@@ -80,14 +83,14 @@ void sk_causal_on_report(sk_causal_replica *causal, sk_causal_peer *peer, const 
         return;
     }
     bool born = peer->core.life != message->life; // a new life needs a report that acknowledges it
-    sk_merger_on_report(&causal->core, &peer->core, message);
+    sk_merger_on_report(&causal->core, &peer->core, message, message->flag);
     peer->heard_life = message->heard_life;
     if (born) sk_causal_drop_held(causal);
     if (born || message->wanted) sk_causal_report_to(causal, peer, false);
     restart_life(causal, peer);
     if (!causal->core.loading) sk_causal_settle(causal);
-    bool exact = message->flag && !causal->core.loading && causal->core.operations.size == 0;
-    sk_merger_compare(&causal->core, &peer->core, message, exact);
+    sk_merger_compare(&causal->core, &peer->core, message, peer->core.exact && is_exact(causal));
+    if (is_exact(causal)) sk_causal_retire_removed(causal);
     sk_causal_catch_up(causal);
 }
 
@@ -113,5 +116,6 @@ void sk_causal_report_tick(sk_causal_replica *causal)
     for (size_t i = 0; i < causal->core.peer_count; i++) {
         if (causal->peers[i].core.linked) sk_causal_report_to(causal, &causal->peers[i], false);
     }
+    if (is_exact(causal)) sk_causal_retire_removed(causal);
     if (causal->core.peer_count == 0) sk_causal_settle(causal);
 }

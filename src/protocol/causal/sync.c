@@ -123,6 +123,23 @@ static void join(sk_causal_replica *causal)
     sk_causal_log_restart(causal);
 }
 
+// Rule 10. It is logged as a state transfer without chunks, which recovery repeats only on top of the same V.
+void sk_causal_retire_removed(sk_causal_replica *causal)
+{
+    sk_vector marks;
+    if (causal->core.ask.peer || !sk_merger_removed_lives(&causal->core, &marks)) return;
+    causal->join_chunks = 0;
+    causal->join_full = false;
+    sk_vector_copy(&causal->join_since, sk_causal_seen(causal));
+    sk_vector_copy(&causal->join_seen, &marks);
+    sk_vector_clear(&causal->join_base);
+    sk_vector_deinit(&marks);
+    write_joined(causal);
+    join(causal);
+    sk_causal_changed(causal);
+    sk_causal_deliver_held(causal);
+}
+
 // Logs and merges one slice. No other record is written and no snapshot is taken until all are merged.
 static bool merge_slice(sk_causal_replica *causal)
 {

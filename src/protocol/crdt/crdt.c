@@ -174,7 +174,7 @@ static void on_seat(sk_crdt_replica *crdt, const sk_event *event)
 
 static void on_members(sk_crdt_replica *crdt, const sk_membership *members)
 {
-    if (!members->count || members->version <= crdt->core.version) return;
+    if (!sk_merger_on_members(&crdt->core, members)) return;
     sk_crdt_flush(crdt);
     for (sk_crdt_peer *peer = crdt->peers; peer < crdt->peers + crdt->core.peer_count; peer++) {
         if (sk_merger_keeps(&crdt->core, members, peer->core.id)) continue;

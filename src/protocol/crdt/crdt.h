@@ -29,6 +29,8 @@
 //      this. (sync.c: send_chunks)
 //   9. A peer that reports less than before has a rolled-back disk. We may hold a partial walk from it that V does not
 //      show, so we tell it, and it catches up from us before closing any life. (report.c: notice_back)
+//  10. Any member retires the lives of removed nodes once all members hold the same data. The others do likewise, or get
+//      the mark by catching up. (report.c: retire_removed)
 //
 // Code shared with the causal protocol is in merger/merger.h.
 //

@@ -22,7 +22,8 @@ enum sk_crdt_kind {
     SK_CRDT_KIND_END,
 };
 
-// EXACT: no walk is partly merged. BACK: the sender believes that the receiver's disk was rolled back.
+// EXACT: no walk is partly merged, and the list of members is on disk.
+// BACK: the sender believes that the receiver's disk was rolled back.
 enum { SK_CRDT_EXACT = 1, SK_CRDT_BACK = 2 };
 
 enum sk_crdt_record { SK_CRDT_RECORD_OPERATIONS = 1, SK_CRDT_RECORD_CHUNK, SK_CRDT_RECORD_JOINED, SK_CRDT_RECORD_LIFE };

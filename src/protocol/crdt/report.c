@@ -4,10 +4,10 @@
 // Bounds of the pause between repeated reports.
 static const sk_ns repeat_min = SK_S, repeat_max = 8 * SK_S;
 
-// Whether the state holds nothing beyond V.
+// Whether the state holds nothing beyond V, and our list of members is on disk.
 static bool is_exact(const sk_crdt_replica *crdt)
 {
-    return crdt->core.ask.peer == NULL && crdt->core.operations.size == 0 &&
+    return crdt->core.ask.peer == NULL && crdt->core.operations.size == 0 && !crdt->core.unsaved &&
            sk_vector_covers(sk_crdt_seen(crdt), &crdt->torn);
 }
 
@@ -117,15 +117,28 @@ static bool has_nobody_more(const sk_crdt_replica *crdt, sk_actor self)
     return true;
 }
 
+static void join_marks(sk_crdt_replica *crdt, const sk_vector *marks)
+{
+    crdt->core.ops->join(crdt->core.machine, marks, NULL);
+    sk_crdt_persist_joined(crdt, marks, &(sk_vector){0}, false);
+    sk_merger_changed(&crdt->core);
+}
+
 static void take_mark(sk_crdt_replica *crdt, sk_actor last)
 {
     sk_vector mark = {0};
-    sk_vector none = {0};
     sk_vector_retire(&mark, last);
-    crdt->core.ops->join(crdt->core.machine, &mark, NULL);
-    sk_crdt_persist_joined(crdt, &mark, &none, false);
+    join_marks(crdt, &mark);
     sk_vector_deinit(&mark);
-    sk_merger_changed(&crdt->core);
+}
+
+// Rule 10.
+static void retire_removed(sk_crdt_replica *crdt)
+{
+    sk_vector marks;
+    if (!is_exact(crdt) || !sk_merger_removed_lives(&crdt->core, &marks)) return;
+    join_marks(crdt, &marks);
+    sk_vector_deinit(&marks);
 }
 
 void sk_crdt_close_lives(sk_crdt_replica *crdt)
@@ -174,7 +187,7 @@ void sk_crdt_on_report(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merge
 {
     bool born = peer->core.life != message->life; // a new life needs a report that acknowledges it
     notice_back(crdt, peer, &message->seen);
-    sk_merger_on_report(&crdt->core, &peer->core, message);
+    sk_merger_on_report(&crdt->core, &peer->core, message, message->flag & SK_CRDT_EXACT);
     peer->told_here = true;
     peer->heard_life = message->heard_life;
     peer->owed |= (message->flag & SK_CRDT_BACK) != 0;
@@ -182,7 +195,8 @@ void sk_crdt_on_report(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merge
     adopt(crdt, peer, &message->base);
     sk_crdt_settle(crdt);
     sk_crdt_close_lives(crdt);
-    sk_merger_compare(&crdt->core, &peer->core, message, (message->flag & SK_CRDT_EXACT) && is_exact(crdt));
+    sk_merger_compare(&crdt->core, &peer->core, message, peer->core.exact && is_exact(crdt));
+    retire_removed(crdt);
     if (born || message->wanted) sk_crdt_report_to(crdt, peer);
     if (all_satisfied(crdt)) crdt->repeat_at = SK_NEVER;
     sk_crdt_catch_up(crdt);
@@ -211,6 +225,7 @@ void sk_crdt_report_tick(sk_crdt_replica *crdt)
     repeat(crdt);
     if (!sk_merger_report_due(&crdt->core)) return;
     sk_crdt_report_to_all(crdt);
+    retire_removed(crdt);
     if (crdt->core.peer_count) return;
     sk_crdt_settle(crdt);
     sk_crdt_close_lives(crdt);

@@ -45,6 +45,8 @@ void *sk_merger_regroup(sk_merger *merger, const sk_membership *members, void *o
     if (merger->role == SK_MEMBER_LEAVING && !was_leaving) sk_vector_copy(&merger->parting, sk_merger_seen(merger));
     merger->peer_count = count;
     merger->version = members->version;
+    merger->unsaved = members->unsaved;
+    if (members->removed) memcpy(merger->removed, members->removed, sizeof merger->removed);
     sk_free(old);
     if (merger->out) sk_effects_add(merger->out, SK_EFFECT_STATUS);
     return array;
@@ -65,6 +67,54 @@ bool sk_merger_members_agree(const sk_merger *merger)
         if (merger->peers[i]->version != merger->version) return false;
     }
     return true;
+}
+
+bool sk_merger_on_members(sk_merger *merger, const sk_membership *members)
+{
+    if (!members->count || members->version < merger->version) return false;
+    bool newer = members->version > merger->version;
+    if (!members->unsaved && (newer || merger->unsaved)) {
+        merger->unsaved = false;
+        sk_vector_clear(&merger->reported);
+        sk_merger_changed(merger);
+    }
+    return newer;
+}
+
+bool sk_merger_is_removed(const sk_merger *merger, sk_node_id id)
+{
+    return id != merger->self && merger->removed[id / 8] >> id % 8 & 1;
+}
+
+static bool all_hold_the_same(const sk_merger *merger)
+{
+    uint64_t digest = merger->machine->ops->digest(merger->machine);
+    for (size_t i = 0; i < merger->peer_count; i++) {
+        const sk_merger_peer *peer = merger->peers[i];
+        if (!peer->exact || peer->digest != digest) return false;
+        if (sk_vector_compare(&peer->told, sk_merger_seen(merger)) != SK_ORDER_EQUAL) return false;
+    }
+    return true;
+}
+
+// No further change of a removed node can turn up once every member has the removal on disk and holds what we hold.
+//
+// Equal vectors are not enough. Suppose the removed node overwrote v with w, and sent w to A in a walk that broke off.
+// A's V does not show w. If B retired that life, each would take the other's value for overwritten, and both would go.
+bool sk_merger_removed_lives(const sk_merger *merger, sk_vector *marks)
+{
+    *marks = (sk_vector){0};
+    if (!merger->version || sk_merger_why_idle(merger)) return false;
+    if (!sk_merger_members_agree(merger) || !all_hold_the_same(merger)) return false;
+    sk_vector shown = {0};
+    merger->ops->shown(merger->machine, &shown);
+    for (size_t i = 0; i < shown.count; i++) {
+        sk_dot life = shown.list[i];
+        if (life.counter != SK_RETIRED && sk_merger_is_removed(merger, sk_actor_node(life.actor)))
+            sk_vector_retire(marks, life.actor);
+    }
+    sk_vector_deinit(&shown);
+    return marks->count > 0;
 }
 
 const char *sk_merger_why_idle(const sk_merger *merger)

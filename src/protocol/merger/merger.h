@@ -47,6 +47,8 @@ typedef struct sk_merger_peer {
     bool needs_repair; // its digest differs: ask it for everything
     sk_ns repaired_at; // when it was last asked for everything
     uint64_t version;  // of the membership, by its last report
+    uint64_t digest;   // of that report
+    bool exact;        // the digest belongs to `told`, and the version is on its disk
     // Its catch-up request to us.
     bool asking;
     sk_machine_walk *walk; // NULL unless we are sending it state
@@ -92,12 +94,14 @@ typedef struct sk_merger {
     sk_limits limits;
     sk_merger_peer *peers[SK_MEMBERS_MAX]; // owned by the protocol
     size_t peer_count;
-    bool linked[SK_NODE_ID_MAX + 1]; // by number: a node may link before it is listed
-    uint64_t version;                // of the membership
-    enum sk_member_role role;        // ours; leaving if we are not listed
-    sk_vector parting;               // V when we began to leave
-    bool witness;                    // has no peers and serves nothing
-    sk_ns filling_until;             // a joiner waits for its first data until then; 0: it serves
+    bool linked[SK_NODE_ID_MAX + 1];           // by number: a node may link before it is listed
+    uint64_t version;                          // of the membership
+    bool unsaved;                              // as in the membership. Our reports are not exact meanwhile
+    uint8_t removed[(SK_NODE_ID_MAX + 1) / 8]; // likewise
+    enum sk_member_role role;                  // ours; leaving if we are not listed
+    sk_vector parting;                         // V when we began to leave
+    bool witness;                              // has no peers and serves nothing
+    sk_ns filling_until;                       // a joiner waits for its first data until then; 0: it serves
     bool started;
     bool loading; // a peer's state is partly merged and must not be read (causal only)
     const char *why;
@@ -195,6 +199,13 @@ bool sk_merger_members_agree(const sk_merger *merger);   // every peer has repor
 void sk_merger_members_step(sk_merger *merger);          // at the end of every step
 const char *sk_merger_why_idle(const sk_merger *merger); // why it serves no clients; NULL: it does
 
+// Whether the event brings a newer list. If it says that ours is saved now, a report is scheduled.
+bool sk_merger_on_members(sk_merger *merger, const sk_membership *members);
+bool sk_merger_is_removed(const sk_merger *merger, sk_node_id id);
+// True if lives of removed nodes can be retired now; the protocol then logs and joins `marks`, and deinits it.
+// Call it only while our own report would be exact.
+bool sk_merger_removed_lives(const sk_merger *merger, sk_vector *marks);
+
 // ---- live.c: submits and answers ----
 
 bool sk_merger_admit(sk_merger *merger, const sk_event *event); // false: the submit is refused
@@ -247,7 +258,7 @@ bool sk_merger_report_due(sk_merger *merger); // if true, V counts as reported
 // Completes and sends a report; the protocol sets the kind and its own fields. It leaves once all of V is durable,
 // because peers discard what every member has reported.
 void sk_merger_report(sk_merger *merger, sk_node_id to, sk_merger_message *message);
-void sk_merger_on_report(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report);
+void sk_merger_on_report(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report, bool exact);
 // If the peer knows more of our current life than we do (we run from a backup), returns the life that our next one must
 // exceed; otherwise 0.
 uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer);

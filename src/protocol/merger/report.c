@@ -26,13 +26,15 @@ void sk_merger_report(sk_merger *merger, sk_node_id to, sk_merger_message *messa
     merger->counts.reports_sent++;
 }
 
-void sk_merger_on_report(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report)
+void sk_merger_on_report(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report, bool exact)
 {
     merger->counts.reports_received++;
     sk_vector_copy(&peer->told, &report->seen);
     peer->reported = true;
     peer->life = report->life;
     peer->version = report->version;
+    peer->digest = report->digest;
+    peer->exact = exact;
 }
 
 uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer)
