@@ -200,6 +200,23 @@ static void a_broken_walk_of_a_removed_node_is_kept_and_leaves_no_tombstone(void
     crdt_close(c);
 }
 
+// Node 1's last report arrives while node 2 is still behind.
+static void a_node_settles_after_it_has_caught_up(void **state)
+{
+    for (size_t p = 0; p < 2; p++) {
+        crdt_cluster cluster, *c = &cluster;
+        crdt_open_with(c, protocols[p], 2, 1);
+        run_seconds(c, 3);
+        crdt_cut(c, 0, 1, true);
+        crdt_submit(c, &c->nodes[0], "SET k v");
+        run_seconds(c, 3);
+        crdt_cut(c, 0, 1, false);
+        run_seconds(c, 30);
+        assert_true(has_settled_all(c, 0) && has_settled_all(c, 1));
+        crdt_close(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +226,7 @@ int main(void)
         cmocka_unit_test(lives_are_retired_once_every_member_has_saved_the_removal),
         cmocka_unit_test(a_batch_depends_on_the_writes_of_a_removed_node),
         cmocka_unit_test(a_broken_walk_of_a_removed_node_is_kept_and_leaves_no_tombstone),
+        cmocka_unit_test(a_node_settles_after_it_has_caught_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -99,7 +99,7 @@ static void report_again(sk_causal_replica *causal)
     bool any = false;
     for (size_t i = 0; i < causal->core.peer_count; i++) {
         sk_causal_peer *peer = &causal->peers[i];
-        if (!peer->core.linked || (peer->core.reported && peer->core.version == causal->core.version &&
+        if (!peer->core.linked || (peer->core.exact && peer->core.version == causal->core.version &&
                                    sk_vector_compare(&peer->core.told, sk_causal_seen(causal)) == SK_ORDER_EQUAL))
             continue;
         sk_causal_report_to(causal, peer, true);
@@ -117,5 +117,5 @@ void sk_causal_report_tick(sk_causal_replica *causal)
         if (causal->peers[i].core.linked) sk_causal_report_to(causal, &causal->peers[i], false);
     }
     if (is_exact(causal)) sk_causal_retire_removed(causal);
-    if (causal->core.peer_count == 0) sk_causal_settle(causal);
+    sk_causal_settle(causal); // we may have caught up since the last report came
 }

@@ -48,6 +48,7 @@ void sk_causal_sync_tick(sk_causal_replica *causal)
 {
     if (sk_merger_sync_tick(&causal->core)) {
         forget_ask(causal);
+        sk_merger_report_soon(&causal->core); // nothing was retired meanwhile
         sk_causal_catch_up(causal);
     }
     if (causal->core.now < causal->gap_at) return;

@@ -40,7 +40,7 @@ void sk_crdt_report_to_all(sk_crdt_replica *crdt)
 static bool is_satisfied(const sk_crdt_replica *crdt, const sk_crdt_peer *peer)
 {
     bool told = peer->told_here && peer->heard_life == crdt->core.life && !peer->went_back;
-    told &= peer->core.version == crdt->core.version;
+    told &= peer->core.version == crdt->core.version && peer->core.exact;
     return !peer->core.linked || (told && sk_vector_compare(&peer->core.told, sk_crdt_seen(crdt)) == SK_ORDER_EQUAL);
 }
 
@@ -226,7 +226,6 @@ void sk_crdt_report_tick(sk_crdt_replica *crdt)
     if (!sk_merger_report_due(&crdt->core)) return;
     sk_crdt_report_to_all(crdt);
     retire_removed(crdt);
-    if (crdt->core.peer_count) return;
     sk_crdt_settle(crdt);
-    sk_crdt_close_lives(crdt);
+    if (!crdt->core.peer_count) sk_crdt_close_lives(crdt);
 }

@@ -8,6 +8,7 @@ static void forget_ask(sk_crdt_replica *crdt)
 {
     if (crdt->core.ask.parts) sk_vector_join(&crdt->torn, &crdt->core.ask.peer->told);
     crdt->core.ask = (sk_merger_ask){0};
+    sk_merger_report_soon(&crdt->core); // meanwhile our reports were not exact, and we settled nothing
 }
 
 void sk_crdt_catch_up(sk_crdt_replica *crdt)
@@ -70,8 +71,7 @@ void sk_crdt_on_done(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_
     peer->owed = false;
     crdt->core.ops->join(crdt->core.machine, &message->seen, message->flag ? &message->base : NULL);
     sk_crdt_persist_joined(crdt, &message->seen, &message->base, message->flag);
-    sk_vector_clear(&crdt->core.reported); // the state may have changed although V has not: report again
-    sk_merger_changed(&crdt->core);
+    sk_merger_report_soon(&crdt->core); // the state may have changed although V has not
     sk_crdt_apply_held(crdt);
     sk_crdt_settle(crdt);
     sk_crdt_close_lives(crdt);

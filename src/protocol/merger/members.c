@@ -75,8 +75,7 @@ bool sk_merger_on_members(sk_merger *merger, const sk_membership *members)
     bool newer = members->version > merger->version;
     if (!members->unsaved && (newer || merger->unsaved)) {
         merger->unsaved = false;
-        sk_vector_clear(&merger->reported);
-        sk_merger_changed(merger);
+        sk_merger_report_soon(merger);
     }
     return newer;
 }

@@ -253,8 +253,9 @@ sk_ns sk_merger_sync_deadline(const sk_merger *merger);
 
 // ---- report.c: who has seen what ----
 
-void sk_merger_changed(sk_merger *merger);    // V has grown: schedules a report
-bool sk_merger_report_due(sk_merger *merger); // if true, V counts as reported
+void sk_merger_changed(sk_merger *merger);     // V has grown: schedules a report
+void sk_merger_report_soon(sk_merger *merger); // even if V is as reported
+bool sk_merger_report_due(sk_merger *merger);  // if true, V counts as reported
 // Completes and sends a report; the protocol sets the kind and its own fields. It leaves once all of V is durable,
 // because peers discard what every member has reported.
 void sk_merger_report(sk_merger *merger, sk_node_id to, sk_merger_message *message);

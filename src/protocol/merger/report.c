@@ -6,6 +6,12 @@ void sk_merger_changed(sk_merger *merger)
     if (merger->report_at == SK_NEVER) merger->report_at = merger->now + SK_MERGER_REPORT_PAUSE;
 }
 
+void sk_merger_report_soon(sk_merger *merger)
+{
+    sk_vector_clear(&merger->reported);
+    sk_merger_changed(merger);
+}
+
 bool sk_merger_report_due(sk_merger *merger)
 {
     if (merger->now < merger->report_at) return false;
