@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "node/command/command.h"
 #include "sim/clients/clients.h"
 #include "sim/clients/connection.h"
 #include "sim/host/network.h"
@@ -250,7 +251,9 @@ static bool all_up(const sim_world *world)
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *computer = &world->computers[id];
         if (!computer->gone && !sim_computer_running(computer)) return false;
-        if (computer->node && sk_node_is_log_failing(computer->node)) return false; // it retries after up to 5 s
+        if (!computer->node) continue;
+        // After an error or a full disk, the log is tried again within 5 s.
+        if (sk_node_is_log_failing(computer->node) || sk_wal_is_resting(computer->node->engines.wal)) return false;
     }
     return true;
 }
