@@ -320,7 +320,12 @@ bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer)
         if (!counted_in(checks, computer, &facts)) return false;
     }
     sk_node_id leader = sk_node_space_facts(computer->node, SK_SPACE_SYSTEM, false).status.leader;
-    return count == sk_node_space_count(checks->world->computers[leader].node);
+    const sk_node *leading = checks->world->computers[leader].node;
+    if (count != sk_node_space_count(leading)) return false;
+    for (size_t i = 0; i < count; i++) {
+        if (sk_node_space_progress(computer->node, i).id != sk_node_space_progress(leading, i).id) return false;
+    }
+    return true;
 }
 
 static bool same(const sk_space_facts *facts, const sk_space_facts *first, sk_node_id id, char *why, size_t size)

@@ -44,6 +44,24 @@ static void heal_unheard(cluster *c)
     assert_true(raft_of(c, 1)->peers[2].recovering);
 }
 
+// Node 3 acknowledged the write while it was not counted. No further append will come to count it.
+static void a_healed_peer_counts_for_what_it_already_has(void **state)
+{
+    cluster *c = lab_new(3);
+    cluster_make_leader(c, 1);
+    cluster_kill(c, 3);
+    cluster_start(c, 3, true);
+    for (int i = 0; i < 100 && !sk_raft_heal_of(raft_of(c, 1), &raft_of(c, 1)->peers[2]); i++) pass(c, 1);
+    cluster_kill(c, 2);
+    uint64_t write = cluster_submit(c, 1, "x");
+    cluster_settle(c);
+    assert_int_equal(c->ends[write].kind, END_NONE);
+    pass(c, 100);
+    assert_false(status_of(c, 3).recovering);
+    assert_int_equal(c->ends[write].kind, END_APPLIED);
+    cluster_close(c);
+}
+
 // Node 1, cut off, goes on leading its term; 2 and 3 elect 2, which answers a write.
 static uint64_t write_behind_its_back(cluster *c)
 {
@@ -154,6 +172,7 @@ int main(void)
         cmocka_unit_test(O22_a_second_loss_is_not_healed_by_the_first_ones_entry),
         cmocka_unit_test(O22_a_question_of_an_unknown_life_confirms_nothing),
         cmocka_unit_test(O22_healed_in_an_earlier_life_is_healed),
+        cmocka_unit_test(a_healed_peer_counts_for_what_it_already_has),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -246,6 +246,7 @@ void sk_raft_on_heartbeat_answer(sk_raft_replica *raft, sk_raft_peer *from, cons
         sk_raft_ignore(raft, SK_RAFT_IGNORE_stale);
         return;
     }
+    bool was_recovering = from->recovering;
     if (!sk_raft_heard(raft, from, message)) return;
     if (message->round > from->round) from->round = message->round;
     measure(raft, from, message->stamp);
@@ -264,6 +265,7 @@ void sk_raft_on_heartbeat_answer(sk_raft_replica *raft, sk_raft_peer *from, cons
         sk_raft_peer_restart(raft, from, from->received + 1); // it caught up some other way
         raft->flush = true;
     }
+    if (was_recovering && !from->recovering) sk_raft_commit_advance(raft); // what it has acknowledged counts now
     retry_lost(raft, from);
     if (from->progress != SK_RAFT_SNAPSHOT && from->matched < raft->log.last && from->id != raft->resting) {
         sk_raft_active(raft); // it lives and lags
