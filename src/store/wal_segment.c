@@ -213,6 +213,7 @@ static void prepare_start(sk_wal *wal, uint64_t size)
         wal->next->seed = sk_wal_seed(&wal->identity, number);
         wal->next->used = SK_WAL_HEADER_SIZE;
         wal->next->recycled = true;
+        wal->next->durable = 0;
         write_header(wal);
         return;
     }

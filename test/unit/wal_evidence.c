@@ -174,6 +174,24 @@ static void D21_a_segment_goes_after_the_word_of_it(void **state)
     end(&rig, &model);
 }
 
+// The scrub would take the old batches in a recycled file for damage.
+static void a_recycled_segment_has_no_extent_before_its_first_sync(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 35, 4096);
+    for (int i = 0; i < 60; i++) {
+        uint64_t before = sk_wal_current_segment(rig.wal);
+        sk_wal_release(rig.wal, 1, model.released[1] = model.positions[1]);
+        append_entry(&model, &rig, 1, 500);
+        sk_wal_flush(rig.wal);
+        assert_int_equal(sk_wal_extent_from(rig.wal, before + 1).segment, 0);
+        rig_drain(&rig);
+    }
+    assert_true(sk_wal_stats_of(rig.wal).recycled > 0);
+    end(&rig, &model);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +200,7 @@ int main(void)
         cmocka_unit_test(D14_damage_is_not_forgotten_by_a_crash),
         cmocka_unit_test(D21_a_segment_goes_after_the_word_of_it),
         cmocka_unit_test(D14_a_log_lost_after_its_first_life_is_damage),
+        cmocka_unit_test(a_recycled_segment_has_no_extent_before_its_first_sync),
     };
     return cmocka_run_group_tests_name("wal_evidence", tests, NULL, NULL);
 }
