@@ -1,7 +1,7 @@
 project('skein', 'c', version: run_command('script/version', check: true).stdout().strip(),
         license: 'Apache-2.0', meson_version: '>=1.0',
-        default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=release', 'b_ndebug=false',
-                          'b_pie=true', 'b_lundef=false'])
+        default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'optimization=2', 'debug=false',
+                          'b_ndebug=false', 'b_pie=true', 'b_lundef=false'])
 
 cc = meson.get_compiler('c')
 add_project_arguments('-D_GNU_SOURCE', '-Wconversion', '-Wno-unused-parameter',
@@ -10,6 +10,9 @@ add_project_arguments('-D_GNU_SOURCE', '-Wconversion', '-Wno-unused-parameter',
 add_project_arguments('-ffp-contract=off', language: 'c')
 if host_machine.cpu_family() == 'x86'
     add_project_arguments('-msse2', '-mfpmath=sse', language: 'c')
+endif
+if cc.get_id() == 'gcc' and host_machine.cpu_family() == 'x86_64'
+    add_project_arguments('-mstringop-strategy=libcall', language: 'c') # `rep movs` starts slowly, and our structs are small
 endif
 if cc.get_id() == 'clang'
     add_project_arguments('-Wshadow', language: 'c') # its own is as wide as gcc's =local
@@ -32,6 +35,11 @@ if get_option('b_sanitize') == 'none'
         add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
     endif
     add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', '-Wl,--as-needed', language: 'c')
+    add_project_arguments('-ffunction-sections', language: 'c')
+    add_project_link_arguments('-Wl,--gc-sections', language: 'c')
+    if cc.get_define('__GLIBC__', prefix: '#include <features.h>') != '' # an older musl would ignore them
+        add_project_link_arguments(cc.get_supported_link_arguments('-Wl,-z,pack-relative-relocs'), language: 'c')
+    endif
 endif
 
 include = include_directories('src', 'include', '.')

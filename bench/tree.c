@@ -1,6 +1,6 @@
 // How fast and how large is the tree? Prints nanoseconds an operation and bytes an entry above key and value.
 //
-//   script/build && cc -O3 -D_GNU_SOURCE -Isrc bench/tree.c build/libcore.a -lxxhash -o build/bench-tree
+//   script/build && cc -O2 -D_GNU_SOURCE -Isrc bench/tree.c build/libcore.a -lxxhash -o build/bench-tree
 //   build/bench-tree [entries] [value bytes]
 #include <malloc.h>
 #include <stdio.h>

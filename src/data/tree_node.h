@@ -111,7 +111,7 @@ static inline uint32_t sk_hints_below(const uint32_t *hint, uint32_t count, uint
     if (count == 0) return 0;
     while (count > 1) {
         uint32_t half = count / 2;
-        low += low[half - 1] < wanted ? half : 0;
+        low += half & -(uint32_t)(low[half - 1] < wanted); // gcc makes a branch of ?:
         count -= half;
     }
     return (uint32_t)(low - hint) + (*low < wanted);
