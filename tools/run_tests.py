@@ -86,7 +86,8 @@ def discover():
     """Tests are found by their sources, so a program that was not built counts as failed."""
     for folder, kind in (("paper", "debug"), ("unit", "debug"), ("script", "debug"), ("model", "verify")):
         for name in names(f"{folder}/*.c"):
-            yield program_test(name, kind, "test-" + name.replace("/", "-"), quick=name not in SLOW)
+            build = "verify" if name == "unit/sandbox" else kind  # there is no seccomp filter under sanitizers
+            yield program_test(name, build, "test-" + name.replace("/", "-"), quick=name not in SLOW)
     for name in names("fuzz/*.c"):
         target, corpus = "test-" + name.replace("/", "-"), "test/fuzz/corpus/" + os.path.basename(name)
         yield program_test(name, "debug", target, "-m", "300", corpus)
