@@ -386,7 +386,10 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
         sk_counter_drop_dead(&head->scalar.counter);
         drop_dead_parts(state, key, head);
         // All members have seen the removal, so no late write needs the deadline.
-        if (!tag_of(head) && !state->cut) sk_register_clear(&head->expiry);
+        if (!tag_of(head) && !state->cut) {
+            if (sk_head_deadline(head) > state->dropped_ms) state->dropped_ms = sk_head_deadline(head);
+            sk_register_clear(&head->expiry);
+        }
     }
     sk_buffer_clear(&state->encoded);
     head_write(head, &state->encoded, &content);

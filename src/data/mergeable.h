@@ -21,7 +21,9 @@
 // correctly, but one that has not seen all of a peer's base needs the full state.
 //
 // An expired key's tombstone keeps its deadline, so an older write that arrives late expires at once. A write to an
-// absent key records its time, so that earlier deadlines do not apply to it.
+// absent key records its time, so that earlier deadlines do not apply to it. That fails if the writer has
+// dropped the tombstone, a peer has not, and the writer's clock is before the deadline. Such a write names all of base
+// as seen, which removes the deadline there.
 //
 // Invariants (sk_mergeable_check): index and expiries as above; base is within seen; counts and content are the sums.
 #ifndef SK_DATA_MERGEABLE_H
@@ -64,10 +66,11 @@ typedef struct sk_mergeable {
     uint32_t node;
     sk_actor self; // 0: not identified yet
     sk_hlc clock;
-    uint64_t content;  // sum of the hashes of all live data; equal wherever `seen` is equal
-    uint64_t live;     // keys that hold something
-    uint64_t settling; // actor whose settled operations are being forgotten; 0: none left
-    struct {           // the stored form of the head loaded last
+    uint64_t dropped_ms; // no deadline that went with a tombstone is later, as far as we can tell
+    uint64_t content;    // sum of the hashes of all live data; equal wherever `seen` is equal
+    uint64_t live;       // keys that hold something
+    uint64_t settling;   // actor whose settled operations are being forgotten; 0: none left
+    struct {             // the stored form of the head loaded last
         sk_buffer entry;
         sk_tree_place place;
         sk_slice value;
@@ -88,6 +91,13 @@ void sk_mergeable_init(sk_mergeable *state, uint32_t node, uint64_t drift_max_ms
 void sk_mergeable_deinit(sk_mergeable *state);
 // Sets the life that makes changes here. It must never have made one before.
 void sk_mergeable_identify(sk_mergeable *state, uint64_t life);
+
+// Some clock has shown this time, so deadlines up to about then may have been dropped, also before a restart.
+static inline void sk_mergeable_note_stamp(sk_mergeable *state, uint64_t stamp)
+{
+    uint64_t drift_ms = state->clock.drift_max_ms;
+    if (sk_hlc_ms(stamp) > state->dropped_ms + drift_ms) state->dropped_ms = sk_hlc_ms(stamp) - drift_ms;
+}
 
 // ---- Reading ----
 

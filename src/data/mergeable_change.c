@@ -151,6 +151,12 @@ static uint64_t write_dead_fields(sk_mergeable *state, sk_slice key, sk_buffer *
     return count;
 }
 
+// May a peer still have a deadline that we have dropped, and that would apply to a write made now?
+static bool is_before_dropped(const sk_writer *writer)
+{
+    return writer->wall_ms < writer->state->dropped_ms && writer->state->base.count;
+}
+
 // The head as loaded, emptied; with `value` or without.
 static void replace(sk_writer *writer, sk_slice key, const sk_slice *value, expiry expiry)
 {
@@ -160,6 +166,7 @@ static void replace(sk_writer *writer, sk_slice key, const sk_slice *value, expi
     uint8_t bytes[8];
     uint64_t counters = 0;
     sk_buffer parts = {0};
+    if (!state->loaded.tag && is_before_dropped(writer)) sk_vector_join(&head->context.vector, &state->base);
     cover_removed(state, key, head);
     uint64_t count = head->fields || head->parts > head->members ? write_dead_fields(state, key, &parts) : 0;
     sk_register_clear(&head->scalar.reg);
@@ -199,8 +206,11 @@ void sk_change_begin(sk_writer *writer, sk_slice key)
 {
     sk_value value;
     sk_slice entry = sk_key_entry(&writer->state->entry, key);
-    writer->begins = !sk_tree_get(&writer->state->keys, entry, &value) || !value.tag;
-    if (writer->begins || value.meta == 0 || value.meta > writer->wall_ms) return;
+    bool found = sk_tree_get(&writer->state->keys, entry, &value);
+    writer->begins = !found || !value.tag;
+    bool expired = !writer->begins && value.meta && value.meta <= writer->wall_ms;
+    if (found ? !expired : !is_before_dropped(writer)) return;
+    writer->begins = false;
     load(writer, key);
     replace(writer, key, NULL, beginning(writer));
 }

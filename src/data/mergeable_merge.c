@@ -114,7 +114,10 @@ static void merge_parts(const merge *m)
 // Stamps are followed as far as the clock lets us; the merge does not depend on it.
 static void follow_stamps(sk_mergeable *state, const sk_register *reg, uint64_t wall_ms)
 {
-    for (size_t i = 0; i < reg->count; i++) sk_hlc_follow(&state->clock, wall_ms, reg->list[i].stamp);
+    for (size_t i = 0; i < reg->count; i++) {
+        sk_hlc_follow(&state->clock, wall_ms, reg->list[i].stamp);
+        sk_mergeable_note_stamp(state, reg->list[i].stamp);
+    }
 }
 
 void sk_piece_merge(sk_mergeable *state, const sk_vector *base, sk_dot dot, uint64_t wall_ms)

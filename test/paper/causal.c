@@ -396,6 +396,8 @@ static void O08_no_date_ends_the_node(void **state)
         last = life;
     }
     assert_true(sk_life_choose(1, 1, UINT64_MAX, &nothing, 0) > 0);
+    // Two starts from one backup in 1970: their boot numbers differ only in the upper bits.
+    assert_true(sk_life_choose(1, 0x105, 0, &nothing, 4) != sk_life_choose(1, 0x205, 0, &nothing, 4));
 }
 
 // A node that knows an earlier life of its own, or of others, to be over must know so again when it comes back: what it

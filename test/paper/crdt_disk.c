@@ -85,12 +85,39 @@ static void C05_what_was_dropped_is_not_settled(void **state)
     crdt_close(&c);
 }
 
+// Node 1 has dropped the tombstone of an expired key. Node 2 has it again, since settling is not logged.
+static void O09_a_dropped_deadline_does_not_end_a_later_write(void **state)
+{
+    static const char *const writes[] = {"SET k 1", "INCR k"};
+    for (size_t i = 0; i < 4; i++) {
+        crdt_cluster c;
+        crdt_open(&c, 3, 1);
+        crdt_submit(&c, &c.nodes[0], "SET k v PX 100");
+        crdt_heal(&c);
+        crdt_crash(&c, &c.nodes[2]);
+        crdt_crash(&c, &c.nodes[1]);
+        crdt_start(&c, &c.nodes[1]);
+        if (i / 2) {
+            crdt_snapshot(&c, &c.nodes[0]);
+            crdt_crash(&c, &c.nodes[0]);
+            crdt_start(&c, &c.nodes[0]);
+        }
+        c.nodes[0].wall_offset_ms = -3600000;
+        crdt_submit(&c, &c.nodes[0], writes[i % 2]);
+        crdt_sync_disk(&c, &c.nodes[0]);
+        arrive(&c, 0, 1);
+        assert_string_equal(crdt_read(&c, &c.nodes[1], "GET k"), "$1\r\n1\r\n");
+        crdt_close(&c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(D11_a_disk_that_is_behind),
         cmocka_unit_test(what_was_dropped_comes_with_its_reset),
         cmocka_unit_test(C05_what_was_dropped_is_not_settled),
+        cmocka_unit_test(O09_a_dropped_deadline_does_not_end_a_later_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

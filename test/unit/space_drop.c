@@ -211,6 +211,19 @@ static void an_early_space_does_not_need_every_founder(void **state)
     drop_close(&d);
 }
 
+// Node 3 cannot finish leaving, because its disk keeps it from saving the list of members.
+static void wait_does_not_count_a_leaving_node(void **state)
+{
+    drop_group d;
+    drop_open(&d, "crdt");
+    begins(&d, 1, "SET m/k v", "+OK");
+    begins(&d, 1, "WAIT 2 1000", ":2");
+    d.g.nodes[3].disk_stopped = true;
+    begins(&d, 2, "NODE REMOVE 3", "+OK");
+    begins(&d, 1, "WAIT 2 100", ":1");
+    drop_close(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +234,7 @@ int main(void)
         cmocka_unit_test(O21_a_prefix_used_again),
         cmocka_unit_test(O21_given_up_for_good),
         cmocka_unit_test(O21_the_same_prefix_again_and_again),
+        cmocka_unit_test(wait_does_not_count_a_leaving_node),
         cmocka_unit_test(an_early_space_does_not_need_every_founder),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

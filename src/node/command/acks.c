@@ -32,6 +32,9 @@ static bool has(const sk_node *node, const sk_peer *peer, const sk_acks_part *pa
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
     if (!space || space->closing) return true;                              // dropped
     if (!space->protocol->mergeable && !sk_space_leads(space)) return true; // certain() says how many
+    // A leaving node does not hand over what it gets from us now.
+    const sk_member_record *member = sk_member_table_find(&node->members.table, peer->id);
+    if (space->protocol->mergeable && member && member->state == SK_STATE_LEAVING) return false;
     return space->protocol->peer_status(space->replica, peer->id).matched >= part->position;
 }
 

@@ -19,7 +19,8 @@ uint64_t sk_life_choose(uint32_t node, uint64_t boot, uint64_t wall_ms, const sk
     const uint64_t times = beyond & ~(((uint64_t)1 << SK_LIFE_TIME_BITS) - 1);
     beyond = sk_life_time(beyond);
     // Do not simply take the next number: a lost life may have used it. The boot number spreads different starts apart.
-    if ((time_ms << BOOT_BITS | low) <= beyond) time_ms = (beyond >> BOOT_BITS) + 1 + (boot >> BOOT_BITS) % SPREAD;
+    if (!time_ms || (time_ms << BOOT_BITS | low) <= beyond)
+        time_ms = (beyond >> BOOT_BITS) + 1 + (boot >> BOOT_BITS) % SPREAD;
     uint64_t life = time_ms << BOOT_BITS | low;
     SK_ASSERT(sk_life_times(life) == 0); // any time-based number leaves room for 2^31 more starts
     return times | (life ? life : 1);

@@ -109,6 +109,7 @@ static bool take_head(sk_machine_restore *restore, sk_slice bytes)
     sk_vector_read(&restore->state.seen, &reader, bytes.size);
     sk_vector_read(&restore->base, &reader, bytes.size);
     restore->state.clock.last = sk_read_u64(&reader);
+    sk_mergeable_note_stamp(&restore->state, restore->state.clock.last);
     restore->has_head = true;
     return sk_reader_done(&reader) && sk_vector_covers(&restore->state.seen, &restore->base);
 }
