@@ -215,6 +215,19 @@ static void R28_uncommitted_values_are_never_shown(void **state)
     cluster_close(c);
 }
 
+static void R07_a_retry_does_not_overtake_the_answer_on_a_slow_link(void **state)
+{
+    for (size_t count = 3; count <= 5; count += 2) {
+        cluster *c = cluster_new(count, 1);
+        c->latency = c->timing.heartbeat_active + 10 * SK_MS;
+        cluster_run(c, 10 * SK_S);
+        uint64_t read = cluster_read(c, cluster_elect(c) % 3 + 1);
+        cluster_run(c, 5 * c->latency);
+        assert_int_equal(c->ends[read].kind, END_QUERIED);
+        cluster_close(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +238,7 @@ int main(void)
         cmocka_unit_test(R07_a_retried_read_index_has_a_fresh_number),
         cmocka_unit_test(R06_a_followers_question_confirms_the_leader_of_three),
         cmocka_unit_test(R07_reads_through_a_follower_never_hang),
+        cmocka_unit_test(R07_a_retry_does_not_overtake_the_answer_on_a_slow_link),
         cmocka_unit_test(R28_uncommitted_values_are_never_shown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -182,6 +182,13 @@ static void drop_timed_out(sk_raft_replica *raft)
     while (raft->reads.count && raft->now - read_at(raft, 0)->since >= timeout(raft)) drop_first(raft);
 }
 
+// A retry voids the answer that is under way, and that can take two round trips.
+static sk_ns retry_after(sk_raft_replica *raft)
+{
+    const sk_raft_peer *leader = sk_raft_peer_find(raft, raft->leader);
+    return sk_raft_later(2 * raft->timing.heartbeat_active, leader ? 4 * leader->round_trip : 0);
+}
+
 void sk_raft_reads_tick(sk_raft_replica *raft)
 {
     if (raft->role == SK_RAFT_LEADER || !raft->reads.count) return;
@@ -196,7 +203,7 @@ void sk_raft_reads_tick(sk_raft_replica *raft)
         sk_raft_read *read = read_at(raft, i);
         if (!read->round || retry) read->round = raft->ask;
     }
-    raft->ask_retry_at = raft->now + 2 * raft->timing.heartbeat_active;
+    raft->ask_retry_at = raft->now + retry_after(raft);
     sk_raft_message ask = {
         .kind = SK_RAFT_READ, .flags = SK_RAFT_ANNOUNCED, .term = raft->term, .boot = raft->boot, .request = raft->ask};
     sk_raft_send_unsaved(raft, raft->leader, &ask);
