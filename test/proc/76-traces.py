@@ -62,8 +62,10 @@ def through_a_follower(trace, follower, leader):
     spans = request, forward, order, fsync, apply = spans_of(trace, "request", "forward", "order", "fsync", "apply")
     expect([span["node"] for span in spans], [follower, follower, leader, leader, leader])
     expect([span["parentSpanId"] for span in spans], [PARENT] + [span["spanId"] for span in (request, forward, order, forward)])
-    times = [int(span["startTimeUnixNano"]) for span in spans] + [int(span["endTimeUnixNano"]) for span in (apply, forward, request)]
-    expect(times, sorted(times))
+    # The follower commits by itself, so it may answer before the leader applies.
+    for started, ended in (spans, [apply]), (spans[:4], [forward, request]):
+        times = [int(span["startTimeUnixNano"]) for span in started] + [int(span["endTimeUnixNano"]) for span in ended]
+        expect(times, sorted(times))
     for span in spans:
         expect((attributes(span)["baggage.site"], attributes(span)["baggage.who"], span["traceState"]), ("north", '"x\\', "a=1"))
     expect((attributes(request)["db.operation.name"], attributes(order)["db.namespace"]), ("set", "default"))
