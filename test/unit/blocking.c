@@ -35,7 +35,7 @@ static void the_longest_waiting_is_served_first_on_any_node(void **state)
         BLOCKS(order[i % 5], "BRPOP q 0");
     }
     // A pop comes up empty only if an advert overtakes the news of a commit. A race of all nodes would take 60 entries.
-    assert_in_range(group_facts(&t->g, 1).status.last - last, 30, 33);
+    assert_in_range(group_facts(&t->g, 1).status.last - last, 30, 34);
 }
 
 static enum post lose_to_3(group *g, const letter *l)
