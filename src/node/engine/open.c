@@ -70,14 +70,22 @@ sk_membership sk_wanted_members(const sk_members *members, sk_member list[SK_NOD
     const sk_member_table *table = &members->table;
     for (uint32_t i = 0; i < table->count; i++)
         list[i] = (sk_member){.id = table->list[i].id, .role = sk_member_wanted_role(&table->list[i])};
-    return (sk_membership){.version = table->roles_version, .list = list, .count = table->count};
+    return (sk_membership){
+        .version = table->roles_version, .list = list, .count = table->count, .removed = table->removed};
+}
+
+static sk_membership membership(const sk_engine *engine, sk_member list[SK_NODES_MAX])
+{
+    sk_membership wanted = sk_wanted_members(engine->members, list);
+    wanted.unsaved = engine->all->roles_saved < wanted.version;
+    return wanted;
 }
 
 void sk_engine_tell_members(sk_engine *engine)
 {
     sk_member list[SK_NODES_MAX];
     if (engine->space.closing) return;
-    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_MEMBERS, .members = sk_wanted_members(engine->members, list)});
+    sk_engine_step(engine, (sk_event){.kind = SK_EVENT_MEMBERS, .members = membership(engine, list)});
     sk_engine_tell_seats(engine);
 }
 
@@ -111,7 +119,7 @@ void sk_engine_open_replica(sk_engine *engine, bool first_choice)
                       .times = seat && seat->mark == engine->env->identity.mark ? seat->times : 0,
                       .members = members,
                       .member_count = first_members(engine, members),
-                      .wanted = sk_wanted_members(engine->members, wanted),
+                      .wanted = membership(engine, wanted),
                       .witness = engine->env->identity.witness && space->id != SK_SPACE_SYSTEM,
                       .standby = engine->env->identity.witness,
                       .tie_break = engine->env->config.tie_break,

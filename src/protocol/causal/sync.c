@@ -48,6 +48,7 @@ void sk_causal_sync_tick(sk_causal_replica *causal)
 {
     if (sk_merger_sync_tick(&causal->core)) {
         forget_ask(causal);
+        sk_merger_report_soon(&causal->core); // nothing was retired meanwhile
         sk_causal_catch_up(causal);
     }
     if (causal->core.now < causal->gap_at) return;
@@ -121,6 +122,23 @@ static void join(sk_causal_replica *causal)
 {
     causal->core.ops->join(causal->core.machine, &causal->join_seen, causal->join_full ? &causal->join_base : NULL);
     sk_causal_log_restart(causal);
+}
+
+// Rule 10. It is logged as a state transfer without chunks, which recovery repeats only on top of the same V.
+void sk_causal_retire_removed(sk_causal_replica *causal)
+{
+    sk_vector marks;
+    if (causal->core.ask.peer || !sk_merger_removed_lives(&causal->core, &marks)) return;
+    causal->join_chunks = 0;
+    causal->join_full = false;
+    sk_vector_copy(&causal->join_since, sk_causal_seen(causal));
+    sk_vector_copy(&causal->join_seen, &marks);
+    sk_vector_clear(&causal->join_base);
+    sk_vector_deinit(&marks);
+    write_joined(causal);
+    join(causal);
+    sk_causal_changed(causal);
+    sk_causal_deliver_held(causal);
 }
 
 // Logs and merges one slice. No other record is written and no snapshot is taken until all are merged.
