@@ -37,7 +37,8 @@ if get_option('b_sanitize') == 'none'
     add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', '-Wl,--as-needed', language: 'c')
     add_project_arguments('-ffunction-sections', language: 'c')
     add_project_link_arguments('-Wl,--gc-sections', language: 'c')
-    if cc.get_define('__GLIBC__', prefix: '#include <features.h>') != '' # an older musl would ignore them
+    # An older musl ignores packed relocations, and Debian 12's mold writes them so that glibc refuses the program.
+    if cc.get_define('__GLIBC__', prefix: '#include <features.h>') != '' and cc.get_linker_id() == 'ld.bfd'
         add_project_link_arguments(cc.get_supported_link_arguments('-Wl,-z,pack-relative-relocs'), language: 'c')
     endif
 endif
