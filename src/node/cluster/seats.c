@@ -9,7 +9,6 @@
 
 #include "base/hash.h"
 #include "node/catalogue/catalogue_machine.h"
-#include "redis/commit/decisions.h"
 
 // The seat's holder according to the system space's log; 0: none yet.
 static sk_mark seat_of(const sk_cluster *cluster, sk_node_id id)
@@ -39,12 +38,10 @@ static bool write_down(sk_cluster *cluster, sk_node_id id)
     return true;
 }
 
-// They are if the log is idle. Transactions across spaces may keep it busy for ever, so then the position decides.
+// Transactions across spaces may keep the log busy for ever, so wait for a position, not for an idle log.
 static bool seats_are_committed(sk_cluster *cluster)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
-    if (!sk_decisions_are_used(sk_catalogue_machine_keyspace(system->machine)))
-        return system->status.committed == system->status.last;
     sk_status status = system->protocol->status(system->replica);
     uint64_t hash = status.epoch;
     for (uint32_t i = 0; i < cluster->members->count; i++)

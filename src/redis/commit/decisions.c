@@ -69,11 +69,6 @@ uint64_t sk_decisions_changes(const sk_keyspace *keyspace)
     return sk_metadata_counter(&keyspace->metadata, changes).meta;
 }
 
-bool sk_decisions_are_used(const sk_keyspace *keyspace)
-{
-    return sk_decisions_changes(keyspace) || keyspace->metadata.tables[SK_TABLE_ABORTED].count;
-}
-
 bool sk_decisions_has(const sk_keyspace *keyspace, const sk_commit_id *id)
 {
     return sk_tree_get(&keyspace->metadata.tables[SK_TABLE_DECIDED], sk_commit_id_slice(id), &(sk_value){0});

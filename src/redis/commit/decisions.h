@@ -20,7 +20,6 @@ static inline uint64_t sk_decisions_count(const sk_keyspace *keyspace)
 }
 
 uint64_t sk_decisions_changes(const sk_keyspace *keyspace); // how often DECIDED has changed
-bool sk_decisions_are_used(const sk_keyspace *keyspace);    // has anything ever been committed or aborted?
 bool sk_decisions_has(const sk_keyspace *keyspace, const sk_commit_id *id);
 // The decision with this index; borrowed until the next change. False: there are not so many.
 bool sk_decisions_at(const sk_keyspace *keyspace, uint64_t index, sk_commit_id *id, sk_slice *participants);
