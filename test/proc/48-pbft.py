@@ -68,6 +68,16 @@ def signed_replies(nodes):
         check("NOPERM" in call(addresses, *login, *words, code=69), f"{words} without the right")
 
 
+def call_rights(nodes):
+    """The command inside SPACE CALL needs all the rights that it would need by itself."""
+    for rules, command in (("~* -space|call", "GET count"), ("~count", "GET count"), ("%R~l:*", "INCR count"), ("~* db=0", "GET count"),
+                           ("~* db=0", "FLUSHDB"), ("~* -@dangerous", "FLUSHALL"), ("~l:mine", "COPY count mine"), ("~* &a", "PUBLISH b x"),
+                           ("~l:mine", "IFTOKEN mine 1 DEL count"), ("~* -xgroup|create", "XGROUP CREATE s g $")):
+        nodes.call(1, "ACL", "SETUSER", "tried", "reset", "on", ">word", "+@all", *rules.split())
+        reply = nodes.pipeline(1, [("AUTH", "tried", "word"), ("SPACE", "CALL", "ledger", "nonce", 1, *command.split())])[1]
+        check(str(reply).startswith("NOPERM"), f"{rules}: {command} -> {reply!r}")
+
+
 def failures(nodes):
     primary = nodes.info(1)["leader"]
     second, third = primary % 4 + 1, (primary + 1) % 4 + 1
@@ -103,6 +113,7 @@ def main():
     with Owners(5, ("--snapshot-entries", 100, "--log-memory-max", "128kb", "--request-timeout", "20s", "--password-rounds", 1000)) as nodes:
         genesis(nodes)
         signed_replies(nodes)
+        call_rights(nodes)
         restore(nodes, failures(nodes))
 
 

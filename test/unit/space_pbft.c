@@ -2,6 +2,7 @@
 #include "test/support/group.h"
 
 #include "node/engine/byzantine.h"
+#include "node/space/rights.h"
 #include "node/space/untrusted.h"
 #include "redis/transaction.h"
 #include "sim/base/stub_signer.h"
@@ -177,6 +178,22 @@ static void B11_a_call_runs_once_whoever_orders_it(void **state)
     group_close(&g);
 }
 
+static void a_call_is_refused_while_the_users_are_unknown(void **state)
+{
+    group g;
+    open_owners(&g);
+    sk_space *space = &engine_at(&g, 2)->space;
+    sk_buffer refusal = {0};
+    sk_reply reply = {.out = &refusal, .resp = 2};
+    sk_slice words[] = {sk_slice_text("GET"), sk_slice_text("a")};
+    sk_request request = {sk_command_select(2, words, &reply), 2, words};
+    assert_true(sk_space_allows_request(space, (sk_caller){.user = SK_USER_ANONYMOUS}, &request, &reply));
+    space->all->users->known = false;
+    assert_false(sk_space_allows_request(space, (sk_caller){.user = SK_USER_ANONYMOUS}, &request, &reply));
+    sk_buffer_deinit(&refusal);
+    group_close(&g);
+}
+
 static void B21_one_wrong_clock_expires_nothing(void **state)
 {
     group g;
@@ -212,6 +229,7 @@ int main(void)
         cmocka_unit_test(B22_a_peers_answer_is_ignored),
         cmocka_unit_test(B08_a_false_snapshot_replaces_nothing),
         cmocka_unit_test(B11_a_call_runs_once_whoever_orders_it),
+        cmocka_unit_test(a_call_is_refused_while_the_users_are_unknown),
         cmocka_unit_test(B21_one_wrong_clock_expires_nothing),
         cmocka_unit_test(transactions_run_and_scripts_are_refused),
     };

@@ -69,6 +69,10 @@ bool sk_space_allows_call(const sk_space *space, const sk_envelope *script, cons
 
 bool sk_space_allows_request(const sk_space *space, sk_caller caller, const sk_request *request, sk_reply *refusal)
 {
+    if (!space->all->users->known) {
+        sk_reply_error(refusal, SK_ERR_USERS_UNKNOWN);
+        return false;
+    }
     sk_refusal_source source = {.context = "toplevel", .command = request->command->name};
     return !space->all->users->table.version ||
            allows(space, caller.user, space->env->identity.node, request, source, NULL, refusal);
