@@ -47,7 +47,8 @@ static bool is_full(const sk_space *space)
 static bool has_absent_voter(const sk_space *space)
 {
     for (size_t i = 0; sk_space_leads(space) && i < space->members->peer_count; i++) {
-        if (space->protocol->peer_status(space->replica, space->members->peers[i].id).absent) return true;
+        sk_peer_status peer = space->protocol->peer_status(space->replica, space->members->peers[i].id);
+        if (peer.absent && !peer.remote) return true;
     }
     return false;
 }
