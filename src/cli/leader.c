@@ -39,15 +39,25 @@ static void print_tables(const json_t *leaders)
     }
 }
 
-// Marks the leaders of the ordered spaces, or of the one named; 0 stands for a space without one.
-static int find_leaders(const sk_endpoint *entry, const char *name, bool leads[NODE_ID_MAX + 1])
+static bool excludes(const json_t *space, unsigned long node)
+{
+    const json_t *excluded = json_object_get(space, "excluded");
+    for (size_t i = 0; i < json_array_size(excluded); i++) {
+        if (json_integer_value(json_array_get(excluded, i)) == (json_int_t)node) return true;
+    }
+    return false;
+}
+
+// Marks the leader of the named space, or of all that `to` may lead; 0 stands for a space without one.
+static int find_leaders(const sk_endpoint *entry, const char *name, unsigned long to, bool leads[NODE_ID_MAX + 1])
 {
     json_t *leaders;
     int code = sk_ask(&sk_verb_leader, entry, ask_leaders, &leaders);
     const json_t *spaces = json_object_get(leaders, "spaces");
     for (size_t i = 0; i < json_array_size(spaces); i++) {
         const json_t *space = json_array_get(spaces, i);
-        if (sk_ask_number(space, "ordered") && (!name || strcmp(name, sk_ask_text(space, "name")) == 0))
+        if (sk_ask_number(space, "ordered") &&
+            (name ? !strcmp(name, sk_ask_text(space, "name")) : !excludes(space, to)))
             leads[sk_ask_number(space, "leader") & NODE_ID_MAX] = true;
     }
     json_decref(leaders);
@@ -93,7 +103,7 @@ static int move(const sk_arguments *arguments, const sk_endpoint *entry)
     for (sk_ns deadline = sk_client_now() + MOVE_S * SK_S; !code && sk_client_now() < deadline;
          poll(NULL, 0, LOOK_MS)) {
         bool leads[NODE_ID_MAX + 1] = {0};
-        code = find_leaders(entry, space, leads);
+        code = find_leaders(entry, space, to, leads);
         leads[to] = false;
         if (code || !memchr(leads, true, sizeof leads)) return code;
         code = tell_leaders(entry, leads, words);
@@ -120,10 +130,9 @@ const sk_verb sk_verb_leader = {
     .name = "leader",
     .usage = "[move NODE [SPACE]] [--addr HOST:PORT] [--json]",
     .summary = "shows who leads each space and why, or moves leadership",
-    .help =
-        "Prints each space's leader with the reason, and how fit each node is to lead.\n"
-        "move hands all spaces, or one, to a node and waits until it leads. A preferred node takes them back after\n"
-        "leader-dwell; for a lasting choice set leader-priority.\n",
+    .help = "Prints each space's leader with the reason, and how fit each node is to lead.\n"
+            "move hands a node one space, or all that it may lead, and waits until it does. A preferred node takes\n"
+            "them back after leader-dwell; for a lasting choice set leader-priority.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

@@ -42,18 +42,30 @@ static void reply_member(sk_reply *reply, const sk_node *node, const sk_member_h
     pair_thousandths(reply, "links_factor", fitness.links);
 }
 
+static void pair_excluded(sk_reply *reply, const sk_health *health, const sk_space *space)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < health->count; i++) count += sk_lead_exclusion(space, health->list[i].id) != NULL;
+    sk_reply_text(reply, "excluded");
+    sk_reply_array(reply, count);
+    for (size_t i = 0; i < health->count; i++) {
+        if (sk_lead_exclusion(space, health->list[i].id)) sk_reply_integer(reply, health->list[i].id);
+    }
+}
+
 static void reply_leader(sk_reply *reply, const sk_node *node, const sk_space *space)
 {
     const sk_tenure *tenure = sk_lead_tenure(&node->lead, space);
     char why[SK_LEAD_WHY_MAX];
     sk_lead_why(&node->lead, space, why, sizeof why);
-    sk_reply_map(reply, 6);
+    sk_reply_map(reply, 7);
     sk_pair_text(reply, "name", space->name);
     sk_pair_integer(reply, "ordered", !space->protocol->leaderless);
     sk_pair_integer(reply, "leader", space->protocol->leaderless ? 0 : space->status.leader);
     sk_pair_integer(reply, "for_ms", tenure ? (node->env.now - tenure->since) / SK_MS : 0);
     sk_pair_integer(reply, "lazy", tenure && sk_space_leads(space) ? tenure->policy.lazy : 0);
     sk_pair_text(reply, "why", why);
+    pair_excluded(reply, &node->health, space);
 }
 
 void sk_node_run_node_leaders(sk_node_call *call)
@@ -74,10 +86,11 @@ void sk_node_run_node_leaders(sk_node_call *call)
 
 // ---- NODE TRANSFER id [space] ----
 
-static bool is_named(const sk_node_call *call, const sk_space *space)
+// Without a name, all spaces whose protocol lets `to` lead are meant.
+static bool is_meant(const sk_node_call *call, const sk_space *space, sk_node_id to)
 {
     if (space->closing || space->protocol->leaderless) return false;
-    return call->argc == 3 || sk_slice_equal(call->argv[3], sk_slice_text(space->name));
+    return call->argc == 3 ? !sk_lead_exclusion(space, to) : sk_slice_equal(call->argv[3], sk_slice_text(space->name));
 }
 
 // False: the error has been replied.
@@ -87,7 +100,7 @@ static bool may_transfer(sk_node_call *call, sk_node_id to)
     bool found = false;
     for (size_t i = 0; i < node->spaces.count; i++) {
         const sk_space *space = node->spaces.list[i];
-        if (!is_named(call, space)) continue;
+        if (!is_meant(call, space, to)) continue;
         found = true;
         if (!sk_space_leads(space) || to == node->env.identity.node) continue;
         const char *obstacle = sk_lead_obstacle(&node->lead, space, to);
@@ -117,7 +130,7 @@ void sk_node_run_node_transfer(sk_node_call *call)
     if (!may_transfer(call, (sk_node_id)to)) return;
     for (size_t i = 0; to != node->env.identity.node && i < node->spaces.count; i++) {
         sk_space *space = node->spaces.list[i];
-        if (!is_named(call, space) || !sk_space_leads(space)) continue;
+        if (!is_meant(call, space, (sk_node_id)to) || !sk_space_leads(space)) continue;
         sk_lead_transfer(&node->lead, space, (sk_node_id)to, SK_HANDOVER_OPERATOR);
         begun++;
     }

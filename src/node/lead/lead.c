@@ -80,12 +80,23 @@ const sk_tenure *sk_lead_tenure(const sk_lead *lead, const sk_space *space)
 
 // ---- Hand-overs ----
 
+const char *sk_lead_exclusion(const sk_space *space, sk_node_id to)
+{
+    if (space->protocol->byzantine) return "cannot be chosen: the members of this space take turns";
+    if (!space->protocol->primary_backup) return NULL;
+    sk_peer_status status = space->protocol->peer_status(space->replica, to);
+    if (status.votes) return NULL;
+    if (status.absent) return status.remote ? "has no copy" : "is not in sync";
+    return "must be named by SPACE ALTER ... OPTION primary";
+}
+
 const char *sk_lead_obstacle(const sk_lead *lead, const sk_space *space, sk_node_id to)
 {
     const sk_member_health *member = sk_health_member(lead->health, to);
     if (!member) return "is not a member";
     sk_peer_status status = space->protocol->peer_status(space->replica, to);
-    if (space->protocol->byzantine) return "cannot be chosen: the members of this space take turns";
+    const char *exclusion = sk_lead_exclusion(space, to);
+    if (exclusion) return exclusion;
     if (member->witness) return "is a witness";
     if (!status.votes || !member->votes) return "does not vote";
     if (to != lead->env->identity.node && !sk_health_is_available(lead->health, to))
@@ -166,6 +177,10 @@ void sk_lead_why(const sk_lead *lead, const sk_space *space, char *out, size_t s
                  space->protocol->leaderless ? "its protocol needs no leader"
                  : health->partitions.quorum ? "no leader is known here"
                                              : "this side has no quorum");
+        return;
+    }
+    if (space->protocol->byzantine) {
+        snprintf(out, size, "its members take turns");
         return;
     }
     char origin[64] = "elected";

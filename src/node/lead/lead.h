@@ -50,6 +50,8 @@ sk_ns sk_lead_deadline(const sk_lead *lead);
 void sk_lead_drain(sk_lead *lead);
 // Why this node cannot hand a space to that one now, as the end of a sentence about it; NULL if it can.
 const char *sk_lead_obstacle(const sk_lead *lead, const sk_space *space, sk_node_id to);
+// Only those obstacles that come from a protocol in which not every voter may lead.
+const char *sk_lead_exclusion(const sk_space *space, sk_node_id to);
 // Begins to hand over a space that this node leads. The protocol gives up after election_max.
 void sk_lead_transfer(sk_lead *lead, sk_space *space, sk_node_id to, enum sk_handover reason);
 
