@@ -13,11 +13,18 @@ static const sk_flag flags[] = {
     {"--limit", NULL, "N", "how many may hold it at a time (default 1)"},
 };
 
+static const sk_ns poll_interval = 500 * SK_MS; // each attempt is a write
+
 static int acquire(sk_lock_lease *held)
 {
     for (size_t failures = 0;;) {
         enum sk_answer answer = sk_lease_try_lock(held);
         if (answer == SK_ANSWER_YES) return SK_EXIT_OK;
+        // A paxos space refuses to wait, and so does a node without a copy. Any other refusal comes again.
+        if (answer == SK_ANSWER_REFUSED && !held->polls) {
+            held->polls = true;
+            continue;
+        }
         failures = answer == SK_ANSWER_NONE ? failures + 1 : 0;
         bool over = sk_client_now() >= held->give_up_at && (answer == SK_ANSWER_NO || failures >= held->node_count);
         if (answer == SK_ANSWER_REFUSED || over) {
@@ -27,7 +34,7 @@ static int acquire(sk_lock_lease *held)
                                                : SK_EXIT_UNAVAILABLE;
         }
         if (failures == held->node_count) fprintf(stderr, "skein lock: %s; still trying\n", held->problem);
-        nanosleep(&(struct timespec){.tv_nsec = (long)SK_LEASE_RETRY}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = (long)(held->polls ? poll_interval : SK_LEASE_RETRY)}, NULL);
     }
 }
 

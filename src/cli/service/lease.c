@@ -63,7 +63,7 @@ void sk_lease_release(sk_lock_lease *held)
 enum sk_answer sk_lease_try_lock(sk_lock_lease *held)
 {
     sk_ns now = sk_client_now();
-    sk_ns wait = held->give_up_at > now ? held->give_up_at - now : 0;
+    sk_ns wait = !held->polls && held->give_up_at > now ? held->give_up_at - now : 0;
     if (wait > 60 * SK_S) wait = 60 * SK_S;
     char wait_ms[24];
     snprintf(wait_ms, sizeof wait_ms, "%llu", (unsigned long long)(wait / SK_MS + 1));

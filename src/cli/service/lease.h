@@ -18,6 +18,7 @@ typedef struct sk_lock_lease {
     char owner[128], ttl_ms[24], token[24];
     sk_ns ttl, renewed_at;
     sk_ns give_up_at;           // sk_lease_try_lock waits for the lock until then
+    bool polls;                 // LOCK ... WAIT was refused, so it does not wait
     const sk_resp_value *reply; // after YES or NO, until the next request
     char problem[256];          // of the last request that failed
 } sk_lock_lease;
