@@ -100,12 +100,18 @@ static int read_credentials(sk_arguments *arguments)
     return out->tls ? 0 : sk_cli_usage(arguments->verb, "%s", problem.text);
 }
 
+// "-" and negative numbers are ordinary words.
+static bool is_flag(const char *word)
+{
+    return word[0] == '-' && word[1] && (word[1] < '0' || word[1] > '9');
+}
+
 int sk_cli_parse(const sk_verb *verb, int argc, char **argv, sk_arguments *out, char **list)
 {
     *out = (sk_arguments){.verb = verb, .list = list};
     bool flags_over = false;
     for (int i = 0; i < argc; i++) {
-        if (flags_over || argv[i][0] != '-' || argv[i][1] == 0) {
+        if (flags_over || !is_flag(argv[i])) {
             list[out->count++] = argv[i];
             continue;
         }
