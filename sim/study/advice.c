@@ -153,7 +153,7 @@ static const candidate *score_all(advice *all)
 
 static void print_ms(FILE *out, sk_ns time)
 {
-    if (time == SK_NEVER || !time) fprintf(out, " %6s", time ? "never" : "-");
+    if (time == SK_NEVER || !time) fprintf(out, " %6s", time ? "stuck" : "-");
     else fprintf(out, " %6.*f", time < 10 * SK_MS ? 1 : 0, (double)time / 1e6);
 }
 
@@ -182,7 +182,7 @@ static void print_table(FILE *out, const advice *all)
     }
     fputs("\nstale: until all nodes show a write.  pause: the longest write after a node is killed.\n"
           "write alone: nodes that take writes while cut off.  link bytes: per request.\n"
-          "These are simulated figures, without processor time.\n",
+          "stuck: it did not end.  These are simulated figures, without processor time.\n",
           out);
     for (const candidate *one = all->list; one < all->list + all->count; one++) {
         if (one->trial.problem[0]) fprintf(out, "Not compared: %s: %s\n", one->name, one->trial.problem);

@@ -122,13 +122,14 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_trust = {
     .name = "trust",
     .usage = "key FILE | public FILE | sign FILE NAME PREFIX MEMBERS | call ANCHOR ADDRESSES COMMAND...",
-    .summary = "keys, genesis and signed replies of pbft spaces",
+    .summary = "makes keys and signatures for pbft spaces, and checks their signed replies",
     .help = "  key     makes a node's signing key (skeind --signing-key FILE), and prints the public key\n"
             "  public  prints the public key again\n"
             "  sign    prints this owner's signature of a new space. MEMBERS is 1:PUBLIC-KEY,2:PUBLIC-KEY,... Then:\n"
             "          SPACE CREATE NAME PREFIX PREFIX PROTOCOL pbft OPTION members MEMBERS signatures S1,S2,...\n"
-            "  call    sends a command to all members (HOST:PORT,...), and prints the reply that f + 1 have signed.\n"
-            "          ANCHOR is a file with the reply to SPACE TRUST NAME. Keys are given without the prefix\n",
+            "  call    sends a command to all members (HOST:PORT,...), and prints the reply once two have signed it\n"
+            "          (three of seven members). Keys are given without the prefix.\n"
+            "          ANCHOR is a file with the output of skein space trust NAME, from a node that you trust\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

@@ -18,7 +18,7 @@ def simulate(flags, code=0):
 
 def row(text, name):
     cells = re.search(rf"^{name}  +(.*)", text, re.M).group(1).split()
-    return {column: float({"-": 0, "never": "inf"}.get(cell, cell)) for column, cell in zip(COLUMNS, cells)}
+    return {column: float({"-": 0, "stuck": "inf"}.get(cell, cell)) for column, cell in zip(COLUMNS, cells)}
 
 
 def choice(text):

@@ -16,8 +16,7 @@ static const char *quorum_durability_refused(enum sk_durability durability)
     switch (durability) {
     case SK_DURABILITY_ALWAYS: return NULL;
     case SK_DURABILITY_GROUP:
-        return "needs each write on a majority's disks, or a power cut could lose committed writes. Use DURABILITY "
-               "always";
+        return "must sync before it answers, or a power cut could lose committed writes. Use DURABILITY always";
     case SK_DURABILITY_VOLATILE:
         return "without a disk would forget its votes in a power cut and could elect two leaders. Use "
                "DURABILITY always";

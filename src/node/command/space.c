@@ -115,7 +115,10 @@ static bool read_pair(sk_node_call *call, size_t *at, arguments *out)
 {
     sk_slice keyword = call->argv[(*at)++];
     if (*at == call->argc || !is_keyword(keyword)) {
-        sk_reply_error(&call->reply, SK_ERR_SYNTAX);
+        sk_reply_errorf(&call->reply,
+                        "ERR syntax error at '%.*s': expected PREFIX, PROTOCOL, NUMBER, DURABILITY or READS with a "
+                        "value, or OPTION with names and values",
+                        SK_CALL_TEXT(keyword));
         return false;
     }
     if (sk_slice_equal_nocase(keyword, "durability")) return read_durability(call, at, out);

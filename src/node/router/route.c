@@ -19,9 +19,8 @@ void sk_router_deinit(sk_router *router)
 static void refuse_need(const sk_command *command, const char *need, const sk_space *space, sk_reply *refusal)
 {
     sk_reply_errorf(refusal,
-                    "ERR '%s' with these arguments needs %s, which space '%s' cannot give, since %s spaces promise "
-                    "less order: keep this "
-                    "key in a " SK_PROTOCOL_DEFAULT " space",
+                    "ERR '%s' with these arguments needs %s, which space '%s' (%s) does not support: "
+                    "use a " SK_PROTOCOL_DEFAULT " space",
                     command->name, need, space->name, space->protocol->name);
 }
 
