@@ -25,7 +25,7 @@ def node(site, *settings):
 
 
 def deadlines(site, tls):
-    for setting, over, data in (("first-byte", None, b""), ("handshake", None, client_hello(tls)), ("login", tls, b"PING\r\n")):
+    for setting, over, data in (("first-byte", None, b""), ("handshake", None, client_hello(tls)), ("login", tls, b"GET /")):
         with node(site, f"--{setting}-timeout", "50ms") as admin:
             connections = [connect(site.port(1), over), connect(site.http_port(1), over)]
             for connection in connections:
