@@ -46,8 +46,14 @@ Init ==
 
 Configure(s, t, c) == log' = [log EXCEPT ![s] = Append(@, [c EXCEPT !.term = t, !.at = <<t, Len(log[s]) + 1>>])]
 
+\* A learner compares its log only up to the entry that took its vote away. The code goes on to its commit index.
+Defended(v) ==
+    LET VotedBefore(i) == v \in Voters(IF i = 1 THEN first ELSE log[v][i - 1])
+        entries == {i \in DOMAIN log[v] : VotedBefore(i) \/ v \in Voters(log[v][i])}
+    IN  {<<log[v][i].term, i>> : i \in entries}
+
 Grants(v, s) ==
-    IF v \in Data THEN ~After(End(v), End(s))
+    IF v \in Data THEN \A at \in Defended(v) : ~After(at, End(s))
     ELSE After(Latest(s).at, stored[v]) \/ (Latest(s).at = stored[v] /\ s \in Present(Latest(s)))
 
 \* A demoted server may stand, so the model lets any server stand that was ever a voter by its log.

@@ -161,6 +161,30 @@ static void R16_a_configuration_holds_from_its_append_until_it_is_truncated(void
     cluster_close(c);
 }
 
+static bool no_entries_between_voters(cluster *c, const packet *p)
+{
+    return p->to == 4 || packet_message(p).kind != SK_RAFT_APPEND;
+}
+
+// The other voter needs the vote of 1, whose log is longer; 1 needs that of the learner, whose log is newer.
+static void a_learner_ahead_of_the_voters_does_not_block_their_election(void **state)
+{
+    cluster *c = members_found(members_new(3, 4, 1));
+    change(c, "vvvl");
+    cluster_isolate(c, 1, true);
+    begin_joint(c, "vvvv");
+    c->filter = no_entries_between_voters;
+    while (cluster_leader(c) < 2) cluster_run(c, SK_MS);
+    sk_node_id second = cluster_leader(c);
+    cluster_run(c, 20 * SK_MS);
+    assert_int_equal(sk_raft_log_last_term(&raft_of(c, 4)->log), raft_of(c, second)->term);
+    members_stop(c, second);
+    c->filter = NULL;
+    cluster_heal(c);
+    assert_true(commits(c, cluster_elect(c), SK_S));
+    cluster_close(c);
+}
+
 static void R17_a_lagging_learner_is_not_promoted(void **state)
 {
     cluster *c = members_found(members_new(3, 4, 1));
@@ -284,6 +308,7 @@ int main(void)
         cmocka_unit_test(R15_while_joint_neither_set_of_voters_writes_or_reads_alone),
         cmocka_unit_test(R15_changes_of_two_leaders_never_commit_under_disjoint_quorums),
         cmocka_unit_test(R16_a_configuration_holds_from_its_append_until_it_is_truncated),
+        cmocka_unit_test(a_learner_ahead_of_the_voters_does_not_block_their_election),
         cmocka_unit_test(R17_a_lagging_learner_is_not_promoted),
         cmocka_unit_test(R17_no_change_begins_that_the_new_voters_could_not_finish),
         cmocka_unit_test(R17_quorums_of_all_old_and_new_sets_of_seven),

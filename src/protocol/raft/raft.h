@@ -475,7 +475,7 @@ uint64_t sk_raft_cluster_number(const sk_raft_replica *raft);
 // A different directory is now linked under the peer's id: forgets what was known about the old one.
 void sk_raft_peer_replaced(sk_raft_replica *raft, sk_raft_peer *peer, sk_mark mark);
 // The end of our log for comparing with `candidate`'s. Ignores a trailing charter that names the candidate but that it
-// lacks, since that charter cannot be final.
+// lacks, since that charter cannot be final, and a learner's uncommitted entries.
 sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer *candidate);
 void sk_raft_term_begin(sk_raft_replica *raft);   // leader: the entry that begins its term, or a charter
 void sk_raft_seating_tick(sk_raft_replica *raft); // leader: advances pending seat changes
