@@ -23,12 +23,16 @@ static void check_io(sk_server *node, bool good)
 
 static void sync_space(sk_server *node, sk_slice name)
 {
+    if (node->code) return;
     sk_server_send(node, "BACKUP SYNC %s", name);
     sk_server_needed_reply(node);
+    if (node->code != SK_EXIT_TRY_LATER) return;
+    fprintf(stderr, "skein backup: space '%.*s' is unavailable; see --stale and --without\n", (int)name.size,
+            (const char *)name.data);
 }
 
 // Afterwards the node has applied every write to a raft space that was acknowledged before.
-static void catch_up(sk_server *node, const char *only)
+static void catch_up(sk_server *node, sk_backup_choice choice)
 {
     sk_arena arena = {0};
     sync_space(node, sk_slice_text("system"));
@@ -36,7 +40,7 @@ static void catch_up(sk_server *node, const char *only)
     sk_resp_value spaces = sk_resp_copy(&arena, sk_server_needed_reply(node));
     for (size_t i = 0; i < spaces.count; i++) {
         sk_slice name = sk_resp_field(&spaces.items[i], "name")->text;
-        if (!only || sk_slice_equal(name, sk_slice_text(only))) sync_space(node, name);
+        if (sk_backup_includes(choice, name)) sync_space(node, name);
     }
     sk_arena_deinit(&arena);
 }
@@ -61,12 +65,13 @@ static bool take_piece(sk_server *node, FILE *file, size_t *size)
 
 // A node's spaces lag by different amounts. They agree on every transaction if none is decided from before the node
 // catches up until it has frozen them (docs/commit.md).
-static size_t fetch(sk_server *node, const char *only, bool stale, FILE *file)
+static size_t fetch(sk_server *node, sk_backup_choice choice, bool stale, FILE *file)
 {
     size_t size = 0;
     int64_t decisions = stale ? 0 : hold_commits(node, "3000");
-    if (!stale) catch_up(node, only);
-    if (only) sk_server_send(node, "BACKUP BEGIN %s", sk_slice_text(only));
+    if (!stale) catch_up(node, choice);
+    if (choice.only.data) sk_server_send(node, "BACKUP BEGIN %s", choice.only);
+    else if (choice.without.data) sk_server_send(node, "BACKUP BEGIN WITHOUT %s", choice.without);
     else sk_server_send(node, "BACKUP BEGIN");
     bool more = take_piece(node, file, &size);
     if (more && !stale && hold_commits(node, "0") != decisions)
@@ -88,7 +93,7 @@ static void read_back(sk_server *node, int file, size_t size)
 }
 
 // An earlier backup of that name is replaced only by a whole one.
-static void write_file(sk_server *node, const char *only, bool stale, const char *path)
+static void write_file(sk_server *node, sk_backup_choice choice, bool stale, const char *path)
 {
     char temporary[PATH_MAX];
     snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
@@ -96,7 +101,7 @@ static void write_file(sk_server *node, const char *only, bool stale, const char
     FILE *file = descriptor < 0 ? NULL : fdopen(descriptor, "w");
     check_io(node, file != NULL);
     if (!file) return;
-    size_t size = fetch(node, only, stale, file);
+    size_t size = fetch(node, choice, stale, file);
     check_io(node, !fflush(file) && !fsync(descriptor));
     if (!node->code) read_back(node, descriptor, size);
     check_io(node, !fclose(file));
@@ -110,7 +115,11 @@ static void write_file(sk_server *node, const char *only, bool stale, const char
 
 static int run_backup(const sk_arguments *arguments)
 {
-    const char *only = sk_cli_value(arguments, "--space");
+    const char *only = sk_cli_value(arguments, "--space"), *without = sk_cli_value(arguments, "--without");
+    if (only && without) return sk_cli_usage(arguments->verb, "give --space or --without, not both");
+    sk_backup_choice choice = {0};
+    if (only) choice.only = sk_slice_text(only);
+    if (without) choice.without = sk_slice_text(without);
     struct stat facts;
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file name is wanted");
     if (!lstat(arguments->list[0], &facts) && !S_ISREG(facts.st_mode))
@@ -119,7 +128,8 @@ static int run_backup(const sk_arguments *arguments)
     sk_server_init(&node);
     int code = sk_cli_endpoint(arguments, &node.endpoint);
     if (code) return code;
-    if (!sk_server_open(&node)) write_file(&node, only, sk_cli_value(arguments, "--stale") != NULL, arguments->list[0]);
+    if (!sk_server_open(&node))
+        write_file(&node, choice, sk_cli_value(arguments, "--stale") != NULL, arguments->list[0]);
     if (node.code) fprintf(stderr, "skein backup: %s\n", node.problem);
     sk_server_deinit(&node);
     return node.code;
@@ -147,6 +157,7 @@ static int run_in_skeind(const sk_arguments *arguments)
 static const sk_flag backup_flags[] = {
     SK_FLAGS_SERVER,
     {"--space", NULL, "NAME", "the keys of this space only"},
+    {"--without", NULL, "NAME,...", "leave out the keys of these spaces"},
     {"--stale", NULL, NULL, "take what this node has, even if it reaches no majority"},
 };
 

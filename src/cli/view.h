@@ -22,10 +22,10 @@ typedef struct sk_space_view {
     uint64_t epoch;  // raft's term
     uint64_t first, last, committed, applied, snapshot_position;
     uint64_t clock_ms, keys, bytes;
-    bool serving;               // takes writes, and reads
-    bool readable;              // serves reads in the default READMODE
-    char why[SK_VIEW_TEXT_MAX]; // when not serving
-    char loss_window[48];       // "none", or the acknowledged writes that a power cut may lose
+    bool serving;         // takes writes, and reads
+    bool readable;        // serves reads in the default READMODE
+    char why[160];        // when not serving
+    char loss_window[48]; // "none", or the acknowledged writes that a power cut may lose
 } sk_space_view;
 
 typedef struct sk_peer_view {

@@ -242,7 +242,7 @@ static int write_backup(sk_node *node, const char *path)
     FILE *file = fopen(path, "wxe");
     if (!file) return FAIL(SK_EXIT_DISK, "%s: %s", path, strerror(errno));
     sk_buffer piece = {0};
-    sk_export_begin(&node->backup, &node->spaces, NULL, &piece);
+    sk_export_begin(&node->backup, &node->spaces, (sk_backup_choice){0}, &piece);
     for (bool more = true; more; sk_buffer_clear(&piece)) {
         more = sk_export_next(&node->backup, &piece) > 0;
         more &= fwrite(piece.data, 1, piece.size, file) == piece.size;

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/crc.h"
+#include "base/words.h"
 #include "wire/codec.h"
 
 static const char magic[] = "SKEINBK1";
@@ -44,4 +45,13 @@ bool sk_backup_is_whole(sk_slice file)
         if (reader.kind == SK_BACKUP_END) return true;
     }
     return false;
+}
+
+bool sk_backup_includes(sk_backup_choice choice, sk_slice name)
+{
+    if (sk_slice_equal(name, sk_slice_text("system"))) return true;
+    for (sk_slice other; sk_text_next(&choice.without, ',', &other);) {
+        if (sk_slice_equal(other, name)) return false;
+    }
+    return !choice.only.size || sk_slice_equal(choice.only, name);
 }

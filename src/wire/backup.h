@@ -25,4 +25,12 @@ typedef struct sk_backup_reader {
 bool sk_backup_next(sk_backup_reader *reader);
 bool sk_backup_is_whole(sk_slice file);
 
+// Which spaces a backup has, by name. It always has the system space. Zeroed: all.
+typedef struct sk_backup_choice {
+    sk_slice only;
+    sk_slice without; // separated by commas
+} sk_backup_choice;
+
+bool sk_backup_includes(sk_backup_choice choice, sk_slice name);
+
 #endif

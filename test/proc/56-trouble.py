@@ -22,6 +22,7 @@ SETTINGS = {"clients-memory-max": MEMORY, "clients-max": 40, "request-size-max":
 ELSEWHERE = {"peer_behind", "log_unread", "majority_replaced"}  # the last: 72-directories
 ELSEWHERE |= {"certificate_expiring", "certificate_refused"}  # 57-tls
 ELSEWHERE |= {"replicas_differ", "voter_absent"}  # 73-repair, 74-witness
+ELSEWHERE |= {"log_pinned"}  # 74-missing-spaces
 ELSEWHERE |= {"file_damaged"}  # test/unit/damaged_files.c
 
 

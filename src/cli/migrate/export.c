@@ -169,6 +169,7 @@ static int run(const sk_arguments *arguments)
     if (lstat(arguments->list[0], &facts) == 0 && !S_ISREG(facts.st_mode))
         return sk_cli_usage(arguments->verb, "'%s' is not a regular file", arguments->list[0]);
     sk_server_init(&job.skein);
+    job.skein.local_reads = sk_cli_value(arguments, "--stale") != NULL;
     int code = sk_cli_endpoint(arguments, &job.skein.endpoint);
     if (code) return code;
     if (!sk_server_open(&job.skein)) write_file(&job, arguments->list[0], sk_cli_value(arguments, "--space"));
@@ -188,6 +189,7 @@ static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--match", NULL, "PATTERN", "only keys that match, as in SCAN"},
     {"--space", NULL, "NAME", "only this space, without its prefix (default: all spaces, with their prefixes)"},
+    {"--stale", NULL, NULL, "take what this node has applied, which may be little after a restart"},
 };
 
 const sk_verb sk_verb_export = {

@@ -49,6 +49,10 @@ int sk_server_open(sk_server *server)
         else sk_server_send(server, "AUTH %s", sk_slice_text(server->password));
         sk_server_needed_reply(server);
     }
+    if (server->local_reads) {
+        sk_server_send(server, "READMODE local");
+        sk_server_needed_reply(server);
+    }
     if (server->database) {
         sk_server_send(server, "SELECT %u", (uint64_t)server->database);
         sk_server_needed_reply(server);

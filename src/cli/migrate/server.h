@@ -14,6 +14,7 @@ typedef struct sk_server {
     sk_endpoint endpoint;
     const char *user, *password; // NULL: none
     unsigned long database;
+    bool local_reads; // READMODE local
     sk_remote remote;
     int code;                            // 0, or the exit code for what went wrong
     char problem[SK_SERVER_PROBLEM_MAX]; // what that was, or else the last error reply

@@ -71,7 +71,7 @@ static void route_ready(sk_http_route *route, sk_node *node, const char *name)
     const char *why = NULL;
     for (size_t i = 0; !why && i < sk_node_space_count(node); i++) {
         sk_space_facts facts = sk_node_space_facts(node, i, false);
-        if (name ? strcmp(name, facts.name) != 0 : facts.status.role == SK_ROLE_WITNESS) continue;
+        if (name ? strcmp(name, facts.name) != 0 : facts.status.role == SK_ROLE_WITNESS || facts.outsider) continue;
         found = true;
         why = facts.why_not;
     }

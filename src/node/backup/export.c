@@ -4,7 +4,6 @@
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/snapshot_job.h"
 #include "node/members/wall.h"
-#include "wire/backup.h"
 
 enum { PIECE_BYTES = 128 * 1024 };
 
@@ -24,7 +23,7 @@ static void write_cluster(const sk_spaces *spaces, sk_buffer *out)
     sk_buffer_deinit(&catalogue);
 }
 
-void sk_export_begin(sk_export *backup, sk_spaces *spaces, const sk_space *only, sk_buffer *out)
+void sk_export_begin(sk_export *backup, sk_spaces *spaces, sk_backup_choice choice, sk_buffer *out)
 {
     sk_export_end(backup);
     backup->spaces = spaces;
@@ -33,7 +32,7 @@ void sk_export_begin(sk_export *backup, sk_spaces *spaces, const sk_space *only,
     sk_backup_append(out, &backup->chain, SK_BACKUP_CLUSTER, sk_buffer_slice(&record));
     for (size_t i = 0; i < spaces->count; i++) {
         sk_space *space = spaces->list[i];
-        if (space->closing || (only && space != only && space->id != SK_SPACE_SYSTEM)) continue;
+        if (space->closing || !sk_backup_includes(choice, sk_slice_text(space->name))) continue;
         sk_engine_of(space)->exported = space->machine->ops->image_open(space->machine);
         sk_buffer_clear(&record);
         sk_write_varint(&record, space->id);

@@ -8,6 +8,7 @@
 #define SK_NODE_BACKUP_EXPORT_H
 
 #include "node/engine/engine.h"
+#include "wire/backup.h"
 
 typedef struct sk_export {
     sk_spaces *spaces; // NULL: none is under way. Zeroed is valid
@@ -21,8 +22,8 @@ typedef struct sk_export {
     sk_ns expires;
 } sk_export;
 
-// Appends the beginning of a backup of all spaces, or of `only` and the system space. Ends an earlier one.
-void sk_export_begin(sk_export *backup, sk_spaces *spaces, const sk_space *only, sk_buffer *out);
+// Appends the beginning of a backup. Ends an earlier one.
+void sk_export_begin(sk_export *backup, sk_spaces *spaces, sk_backup_choice choice, sk_buffer *out);
 // Appends the next record. 1: more follow; 0: that was the last; SK_ENOENT: a space has been dropped meanwhile.
 int sk_export_next(sk_export *backup, sk_buffer *out);
 void sk_export_end(sk_export *backup); // at any time

@@ -138,13 +138,25 @@ static int read_space(restore_job *job, sk_snapshot_info *info, sk_slice *head)
     return error;
 }
 
+// The spaces with ids from `from` to before `to` are not in the file.
+static void report_missing(const restore_job *job, uint64_t from, uint64_t to)
+{
+    for (size_t i = 0; job->order->report && i < job->catalogue.count; i++) {
+        const sk_space_record *record = &job->catalogue.records[i];
+        if (record->id >= from && record->id < to && sk_space_record_is_open(record))
+            sk_buffer_printf(job->order->report, "  %-16s is NOT in this backup, and comes back empty\n", record->name);
+    }
+}
+
 static int restore_space(restore_job *job)
 {
     sk_restore *order = job->order;
     sk_snapshot_info info;
     sk_slice head;
+    uint64_t expected = job->id_min;
     int error = read_space(job, &info, &head);
     if (error) return error;
+    report_missing(job, expected, info.space);
     bool system = info.space == SK_SPACE_SYSTEM, created = info.space >= SK_SPACE_FIRST_ID;
     const sk_space_record *record = sk_catalogue_by_id(&job->catalogue, info.space);
     if (created && !sk_space_record_is_open(record)) return load_image(&job->reader, NULL); // it has just been dropped
@@ -178,6 +190,7 @@ int sk_restore_run(sk_restore *restore)
     sk_catalogue_init(&job.catalogue);
     int error = read_cluster(&job);
     while (!error && job.reader.kind != SK_BACKUP_END) error = restore_space(&job);
+    if (!error) report_missing(&job, job.id_min, UINT64_MAX);
     if (!error && !job.found_only) error = job.id_min ? SK_ENOENT : SK_ECORRUPT;
     if (!error && restore->disk) error = write_cluster(&job);
     sk_catalogue_deinit(&job.catalogue);

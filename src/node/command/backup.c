@@ -25,19 +25,12 @@ static bool refuses_as_witness(sk_node_call *call)
     return true;
 }
 
-// `only` NULL: of any space.
-static bool lacks_copy(sk_node_call *call, const sk_space *only)
+static bool lacks_copy(sk_node_call *call, const sk_space *space)
 {
-    for (size_t i = 0; i < call->node->spaces.count; i++) {
-        const sk_space *space = call->node->spaces.list[i];
-        if (!space->status.remote || space->closing || (only && only != space)) continue;
-        sk_reply_errorf(
-            &call->reply,
-            "ERR this node has no copy of space '%s': ask a node that has one, or back up one space at a time",
-            space->name);
-        return true;
-    }
-    return false;
+    if (!space->status.remote && !sk_facts_of_space(call->node, space->index, false).outsider) return false;
+    sk_reply_errorf(&call->reply, "ERR this node has no copy of space '%s': ask a node that has one, or use --without",
+                    space->name);
+    return true;
 }
 
 void sk_node_run_backup_sync(sk_node_call *call)
@@ -68,22 +61,41 @@ void sk_node_run_backup_hold(sk_node_call *call)
     }
 }
 
-// A backup must not leave out a space, or a part of one, without saying so.
-static bool holds_everything(const sk_spaces *spaces, const sk_slice *only)
+static bool has_opened_all(const sk_spaces *spaces)
 {
     const sk_catalogue *known = &spaces->cache.known;
     for (size_t i = 0; i < known->count; i++) {
         if (sk_space_record_is_open(&known->records[i]) && !sk_spaces_find(spaces, known->records[i].id)) return false;
     }
+    return !sk_catalogue_cache_lost(&spaces->cache);
+}
+
+static bool is_loaded(const sk_space *space)
+{
+    if (sk_space_is_loading(space) || space->status.recovering) return false;
+    if (space->status.leader) return true;
+    if (space->protocol->byzantine && !space->applied) return false; // it has never run here
+    return space->applied >= space->recovered;
+}
+
+// A backup must not leave out a chosen space, or a part of one. The state of the others does not matter.
+static bool lacks_data(sk_node_call *call, sk_backup_choice choice)
+{
+    const sk_spaces *spaces = &call->node->spaces;
+    if (!has_opened_all(spaces)) {
+        sk_reply_error(&call->reply, "LOADING this node has not loaded all data yet: ask another, or try again");
+        return true;
+    }
     for (size_t i = 0; i < spaces->count; i++) {
         const sk_space *space = spaces->list[i];
-        // A primary space can be without a primary for long, which must not prevent backups of the others.
-        if (only && space->protocol->primary_backup && !sk_slice_equal(*only, sk_slice_text(space->name))) continue;
-        if (sk_space_is_loading(space) || space->status.recovering) return false;
-        if (space->protocol->byzantine && !space->status.leader && !space->applied) return false; // no member
-        if (!space->status.leader && space->applied < space->recovered) return false; // its log is not replayed yet
+        if (space->closing || !sk_backup_includes(choice, sk_slice_text(space->name))) continue;
+        if (lacks_copy(call, space)) return true;
+        if (is_loaded(space)) continue;
+        sk_reply_errorf(&call->reply, "LOADING this node has not loaded space '%s' yet: ask another, or try again",
+                        space->name);
+        return true;
     }
-    return !sk_catalogue_cache_lost(&spaces->cache);
+    return false;
 }
 
 static void reply_piece(sk_node_call *call, const sk_buffer *piece, bool more)
@@ -98,15 +110,15 @@ static void reply_piece(sk_node_call *call, const sk_buffer *piece, bool more)
 void sk_node_run_backup_begin(sk_node_call *call)
 {
     sk_node *node = call->node;
-    const sk_space *only = NULL;
+    sk_backup_choice choice = {0};
     if (refuses_as_witness(call)) return;
-    if (call->argc > 3) {
-        sk_call_wrong_arity(call);
-    } else if (!holds_everything(&node->spaces, call->argc == 3 ? &call->argv[2] : NULL)) {
-        sk_reply_error(&call->reply, "LOADING this node has not loaded all data yet: ask another, or try again");
-    } else if ((call->argc == 2 || (only = named_space(call))) && !lacks_copy(call, only)) {
+    if (call->argc == 3) choice.only = call->argv[2];
+    if (call->argc == 4) choice.without = call->argv[3];
+    if (call->argc > 4 || (call->argc == 4 && !sk_slice_equal_nocase(call->argv[2], "without"))) {
+        sk_reply_error(&call->reply, SK_ERR_SYNTAX);
+    } else if (!lacks_data(call, choice) && (call->argc != 3 || named_space(call))) {
         sk_buffer piece = {0};
-        sk_export_begin(&node->backup, &node->spaces, only, &piece);
+        sk_export_begin(&node->backup, &node->spaces, choice, &piece);
         reply_piece(call, &piece, true);
         sk_buffer_deinit(&piece);
     }

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "node/command/trouble.h"
+#include "node/engine/byzantine.h"
 
 // Our disk only matters in a space that is leaderless or that we lead.
 static const char *why_disk(const sk_node *node, const sk_space *space)
@@ -35,6 +36,12 @@ static const char *why_not_serving(const sk_node *node, const sk_space *space, c
     return NULL;
 }
 
+static bool is_outsider(const sk_engine *engine)
+{
+    const sk_trust *trust = engine->byzantine ? &engine->byzantine->trust : NULL;
+    return trust && trust->count && sk_trust_index(trust, engine->env->identity.node) == trust->count;
+}
+
 sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_digest)
 {
     SK_ASSERT(index < node->spaces.count);
@@ -59,6 +66,7 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
                             .durability_ms = engine->durability_ms,
                             .not_synced = engine->marks.count};
     facts.why_not = why_not_serving(node, space, &facts.status);
+    facts.outsider = is_outsider(engine);
     facts.serving = !facts.why_not;
     bool local = space->read_mode == SK_READS_SESSION || space->read_mode == SK_READS_LOCAL;
     facts.readable = facts.serving || (local && !facts.status.remote && facts.status.role != SK_ROLE_WITNESS &&

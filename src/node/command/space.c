@@ -357,6 +357,17 @@ static bool drop_refused(sk_node_call *call)
     return false;
 }
 
+// Only the primary knows whether enough copies work. Other nodes go by their own links.
+static bool misses_copy(const sk_space *space)
+{
+    for (size_t i = 0; !sk_space_leads(space) && i < space->members->peer_count; i++) {
+        const sk_peer *peer = &space->members->peers[i];
+        sk_peer_status copy = space->protocol->peer_status(space->replica, peer->id);
+        if (!peer->linked && !copy.remote && !copy.absent) return true;
+    }
+    return false;
+}
+
 // Only its primary can close a primary space, and an unfinished DROP would hold up every other CREATE and DROP.
 static bool lacks_primary(sk_node_call *call)
 {
@@ -364,6 +375,7 @@ static bool lacks_primary(sk_node_call *call)
     const sk_space *space = record ? sk_spaces_find(&call->node->spaces, record->id) : NULL;
     if (!space || !space->protocol->primary_backup) return false;
     const char *why = sk_facts_of_space(call->node, space->index, false).why_not;
+    if (!why && misses_copy(space)) why = "a copy that is in sync is out of reach";
     if (why) sk_reply_errorf(&call->reply, "ERR the space must be writable to be dropped: %s", why);
     return why != NULL;
 }

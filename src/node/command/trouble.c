@@ -38,6 +38,15 @@ static bool keeps_log(const sk_space *space)
     return sk_engine_keeps_log(sk_engine_of(space));
 }
 
+// No snapshot can cover entries that are not applied, and segments are only freed in order.
+static bool pins_log(const sk_space *space)
+{
+    const sk_engine *engine = sk_engine_of(space);
+    bool unavailable = !space->status.leader || space->status.why;
+    return unavailable && space->applied <= engine->snapshot.position && sk_wal_is_far_over(engine->all->wal) &&
+           sk_wal_pressed(engine->all->wal, space->id);
+}
+
 static bool is_full(const sk_space *space)
 {
     uint64_t most = sk_memory_limit_of(space);
@@ -111,6 +120,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
         return node->troubles.descriptors_at && node->env.now < node->troubles.descriptors_at + descriptors_shown;
     case SK_TROUBLE_log_unread: return node->env.sink->losing;
     case SK_TROUBLE_space_full: return any_space(node, is_full);
+    case SK_TROUBLE_log_pinned: return any_space(node, pins_log);
     case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);
     case SK_TROUBLE_COUNT: break;
     }

@@ -34,6 +34,8 @@
       "it had no file descriptor left for a client: close some, or raise the limit (LimitNOFILE, ulimit -n)")          \
     X(log_unread, "nobody reads its log (standard error): lines are lost; read it, or write it to a file")             \
     X(space_full, "a space has reached its memory limit: delete keys, or SPACE ALTER name OPTION memory-max size")     \
+    X(log_pinned, "its log cannot be shortened while a space is unavailable, and will fill the disk: repair that "     \
+                  "space (skein status)")                                                                              \
     X(peer_behind,                                                                                                     \
       "old log is being kept for a node that is far behind: check its link; it gets a snapshot if it lags further")
 

@@ -21,6 +21,7 @@ typedef struct sk_space_facts {
     uint64_t snapshots_installed; // from a peer
     bool serving;                 // it should be able to take writes, and reads in every mode
     bool readable;                // in its default read mode
+    bool outsider;                // its genesis does not list this node, so it will never run here
     const char *why_not;          // static text when not serving
     enum sk_durability durability;
     uint32_t durability_ms;
