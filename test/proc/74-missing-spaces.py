@@ -55,7 +55,7 @@ def restored(nodes):
     for number in list(nodes.processes):
         nodes.end(number)
     shutil.rmtree(nodes.path(1))
-    skein("restore", nodes.path("backup"), "--dir", nodes.path(1))
+    contains(skein("restore", nodes.path("backup"), "--dir", nodes.path(1)), r"ledger .*read-only.*\s+pair .*force-primary")
     nodes.start(1)
     expect(nodes.call(1, "GET", "k"), b"v")
     address = ("--addr", nodes.address(1))
