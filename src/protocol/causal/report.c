@@ -89,7 +89,7 @@ void sk_causal_on_report(sk_causal_replica *causal, sk_causal_peer *peer, const 
     if (born || message->wanted) sk_causal_report_to(causal, peer, false);
     restart_life(causal, peer);
     if (!causal->core.loading) sk_causal_settle(causal);
-    sk_merger_compare(&causal->core, &peer->core, message, peer->core.exact && is_exact(causal));
+    sk_merger_compare(&causal->core, &peer->core, peer->core.exact && is_exact(causal));
     if (is_exact(causal)) sk_causal_retire_removed(causal);
     sk_causal_catch_up(causal);
 }

@@ -17,8 +17,8 @@
 //      It walks a snapshot of its state and sends chunks under flow control, then the snapshot's V and B, which we
 //      join. A stalled request is abandoned for another peer. (sync.c)
 //   5. A report carries V, a digest and the wall time. It is sent when a link comes up and shortly after V changes, and
-//      repeated with back-off to peers not known to have the same V. An idle space sends nothing. Equal vectors with
-//      different digests are counted and repaired by a full walk. (report.c: on_report)
+//      repeated with back-off to peers not known to have the same V and digest. An idle space sends nothing. Equal
+//      vectors with different digests are counted and repaired by a full walk. (report.c: on_report)
 //   6. If a peer knows more of our current life than we do, we begin another, and writes made until then are lost.
 //      Lives are numbered by time, so this takes both a restored backup and a clock that went back. (report.c:
 //      restart_life)
@@ -27,8 +27,9 @@
 //      closing; others catch up first. (report.c: close_lives)
 //   8. A walk sends only what is durable here, so the sender keeps it unless its disk is rolled back. Rule 7 relies on
 //      this. (sync.c: send_chunks)
-//   9. A peer that reports less than before has a rolled-back disk. We may hold a partial walk from it that V does not
-//      show, so we tell it, and it catches up from us before closing any life. (report.c: notice_back)
+//   9. A walk that breaks off leaves *strays*: changes that V does not count. If their writer's disk is then rolled
+//      back, no vector ever will. So reports tell a node that we hold strays of its earlier lives. It fetches them
+//      before it closes those lives, and all peers must then catch up to get the mark. (report.c: holds_strays)
 //  10. Any member retires the lives of removed nodes once all members hold the same data. The others do likewise, or get
 //      the mark by catching up. (report.c: retire_removed)
 //
@@ -47,8 +48,9 @@ typedef struct sk_crdt_peer {
     sk_merger_peer core;  // its requests are always answered by a walk
     bool told_here;       // it has reported on the current link
     uint64_t heard_life;  // our life, according to that report
-    bool went_back;       // its disk was rolled back, and it has not asked us since
-    bool owed;            // it says that our disk was rolled back: we must ask it
+    bool owed;            // it reports strays of ours, and we have not fetched them
+    bool fetching;        // our last request to it was made for them
+    bool fetched;         // and was answered in full
     sk_buffer held;       // its operations after a gap
     uint64_t walk_number; // our last record when its walk began
 } sk_crdt_peer;
@@ -68,7 +70,7 @@ typedef struct sk_crdt_replica {
     uint64_t kept;       // first record to keep until our life is logged again after the snapshot
     uint64_t life_again; // the latest record of our life
 
-    sk_vector closed; // what we had of our earlier lives when we closed them
+    sk_vector closed; // what we had of our earlier lives when we closed them, strays included
     // The reported vectors of peers whose walk broke off. Until V covers this, the state holds more than V says.
     sk_vector torn;
     sk_ns repeat_at, repeat_pause; // when to repeat reports to peers with a different V

@@ -23,8 +23,8 @@ enum sk_crdt_kind {
 };
 
 // EXACT: no walk is partly merged, and the list of members is on disk.
-// BACK: the sender believes that the receiver's disk was rolled back.
-enum { SK_CRDT_EXACT = 1, SK_CRDT_BACK = 2 };
+// STRAYS: the sender holds changes of the receiver's earlier lives that its V does not count.
+enum { SK_CRDT_EXACT = 1, SK_CRDT_STRAYS = 2 };
 
 enum sk_crdt_record { SK_CRDT_RECORD_OPERATIONS = 1, SK_CRDT_RECORD_CHUNK, SK_CRDT_RECORD_JOINED, SK_CRDT_RECORD_LIFE };
 

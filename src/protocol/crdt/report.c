@@ -11,13 +11,47 @@ static bool is_exact(const sk_crdt_replica *crdt)
            sk_vector_covers(sk_crdt_seen(crdt), &crdt->torn);
 }
 
+// Copies the entries of the node's earlier lives to `out`. Returns the last unretired one, or 0.
+static sk_actor lives_before(const sk_vector *vector, sk_actor present, sk_vector *out)
+{
+    sk_actor last = 0;
+    for (size_t i = 0; i < vector->count; i++) {
+        sk_dot life = vector->list[i];
+        if (sk_actor_node(life.actor) != sk_actor_node(present) || life.actor >= present) continue;
+        if (life.counter != SK_RETIRED) last = life.actor;
+        if (life.counter == SK_RETIRED) sk_vector_retire(out, life.actor);
+        else sk_vector_raise(out, life.actor, life.counter);
+    }
+    return last;
+}
+
+// The same for all that the state holds, strays included.
+static sk_actor lives_held(const sk_crdt_replica *crdt, sk_actor present, sk_vector *out)
+{
+    sk_vector shown = {0};
+    crdt->core.ops->shown(crdt->core.machine, &shown);
+    sk_actor last = lives_before(&shown, present, out);
+    sk_vector_deinit(&shown);
+    return last;
+}
+
+// Rule 9. The state itself tells, so this also works after a restart, and for strays that a third node passed on.
+static bool holds_strays(const sk_crdt_replica *crdt, const sk_crdt_peer *peer)
+{
+    sk_vector held = {0};
+    lives_held(crdt, sk_actor_make(peer->core.id, peer->core.life), &held);
+    bool strays = !sk_vector_covers(sk_crdt_seen(crdt), &held);
+    sk_vector_deinit(&held);
+    return strays;
+}
+
 static void report_to(sk_crdt_replica *crdt, sk_crdt_peer *peer, bool wanted)
 {
     sk_merger_message message = {
         .kind = SK_CRDT_REPORT,
         .heard_life = peer->core.life,
         .wanted = wanted,
-        .flag = (uint8_t)((is_exact(crdt) ? SK_CRDT_EXACT : 0) | (peer->went_back ? SK_CRDT_BACK : 0)),
+        .flag = (uint8_t)((is_exact(crdt) ? SK_CRDT_EXACT : 0) | (holds_strays(crdt, peer) ? SK_CRDT_STRAYS : 0)),
         .base = crdt->closed};
     sk_merger_report(&crdt->core, peer->core.id, &message);
     if (wanted) return;
@@ -39,7 +73,7 @@ void sk_crdt_report_to_all(sk_crdt_replica *crdt)
 
 static bool is_satisfied(const sk_crdt_replica *crdt, const sk_crdt_peer *peer)
 {
-    bool told = peer->told_here && peer->heard_life == crdt->core.life && !peer->went_back;
+    bool told = peer->told_here && peer->heard_life == crdt->core.life && !sk_merger_differs(&crdt->core, &peer->core);
     told &= peer->core.version == crdt->core.version && peer->core.exact;
     return !peer->core.linked || (told && sk_vector_compare(&peer->core.told, sk_crdt_seen(crdt)) == SK_ORDER_EQUAL);
 }
@@ -81,27 +115,13 @@ void sk_crdt_settle(sk_crdt_replica *crdt)
         sk_vector_clear(&crdt->closed); // all peers have adopted the closing
 }
 
-// Copies the entries of the node's earlier lives to `out`. Returns the last unretired one, or 0.
-static sk_actor lives_before(const sk_vector *vector, sk_actor present, sk_vector *out)
-{
-    sk_actor last = 0;
-    for (size_t i = 0; i < vector->count; i++) {
-        sk_dot life = vector->list[i];
-        if (sk_actor_node(life.actor) != sk_actor_node(present) || life.actor >= present) continue;
-        if (life.counter != SK_RETIRED) last = life.actor;
-        if (life.counter == SK_RETIRED) sk_vector_retire(out, life.actor);
-        else sk_vector_raise(out, life.actor, life.counter);
-    }
-    return last;
-}
-
 // Our earlier lives can be closed when every peer, after hearing of our current life, reports no more of them than we
 // have.
 //
 // Only their own node can decide that. Suppose A sends c to B and crashes before c is durable. Neither A nor C knows c,
 // and B's last report to C predates it. If C closed the life, it would never accept c from B. B's report to A, however,
 // comes over a new link: operations held from the old link are gone, and anything B gets later is durable on another
-// node (rule 8), which reports it too. The report also says whether A's disk was rolled back (rule 9).
+// node (rule 8), which reports it too. The report also says whether B holds strays (rule 9).
 static bool has_nobody_more(const sk_crdt_replica *crdt, sk_actor self)
 {
     if (!sk_merger_members_agree(&crdt->core)) return false;
@@ -113,6 +133,8 @@ static bool has_nobody_more(const sk_crdt_replica *crdt, sk_actor self)
             if (sk_actor_node(told.actor) == sk_actor_node(self) && !sk_vector_has(sk_crdt_seen(crdt), told))
                 return false;
         }
+        // Strays in a large key that was only partly merged show in the digest alone. Let the repair spread them first.
+        if (sk_merger_differs(&crdt->core, &peer->core)) return false;
     }
     return true;
 }
@@ -145,7 +167,7 @@ void sk_crdt_close_lives(sk_crdt_replica *crdt)
 {
     sk_actor self = sk_merger_self(&crdt->core);
     sk_vector before = {0};
-    sk_actor last = lives_before(sk_crdt_seen(crdt), self, &before);
+    sk_actor last = lives_held(crdt, self, &before);
     if (last && !crdt->core.unseated && has_nobody_more(crdt, self)) {
         sk_vector_copy(&crdt->closed, &before);
         take_mark(crdt, last);
@@ -175,30 +197,37 @@ static void restart_life(sk_crdt_replica *crdt, const sk_crdt_peer *peer)
     sk_crdt_report_to_all(crdt);
 }
 
-// Rule 9. The changes we expected from this peer may never come.
-static void notice_back(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_vector *tells)
+// A peer that reports less than before has a rolled-back disk. The rest of its walk may never come.
+static void notice_back(sk_crdt_replica *crdt, const sk_crdt_peer *peer, const sk_vector *tells)
 {
-    if (!peer->core.reported || sk_vector_covers(tells, &peer->core.told)) return;
-    peer->went_back = true;
-    sk_vector_clear(&crdt->torn);
+    if (!sk_vector_covers(tells, &peer->core.told)) sk_vector_clear(&crdt->torn);
+}
+
+// Rule 9. A peer reports strays until their life is closed, but one walk from it is enough.
+static void notice_strays(sk_crdt_peer *peer, const sk_merger_message *report)
+{
+    bool strays = report->flag & SK_CRDT_STRAYS;
+    if (!strays || report->heard_life != peer->heard_life) peer->fetching = peer->fetched = false;
+    peer->owed = strays && !peer->fetched;
 }
 
 void sk_crdt_on_report(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_message *message)
 {
     bool born = peer->core.life != message->life; // a new life needs a report that acknowledges it
     notice_back(crdt, peer, &message->seen);
+    notice_strays(peer, message);
     sk_merger_on_report(&crdt->core, &peer->core, message, message->flag & SK_CRDT_EXACT);
     peer->told_here = true;
     peer->heard_life = message->heard_life;
-    peer->owed |= (message->flag & SK_CRDT_BACK) != 0;
     restart_life(crdt, peer);
     adopt(crdt, peer, &message->base);
     sk_crdt_settle(crdt);
     sk_crdt_close_lives(crdt);
-    sk_merger_compare(&crdt->core, &peer->core, message, peer->core.exact && is_exact(crdt));
+    sk_merger_compare(&crdt->core, &peer->core, peer->core.exact && is_exact(crdt));
     retire_removed(crdt);
     if (born || message->wanted) sk_crdt_report_to(crdt, peer);
     if (all_satisfied(crdt)) crdt->repeat_at = SK_NEVER;
+    else if (crdt->repeat_at == SK_NEVER) crdt->repeat_at = crdt->core.now + repeat_max;
     sk_crdt_catch_up(crdt);
 }
 
@@ -207,7 +236,7 @@ sk_ns sk_crdt_report_deadline(const sk_crdt_replica *crdt)
     return crdt->core.report_at < crdt->repeat_at ? crdt->core.report_at : crdt->repeat_at;
 }
 
-// The last report may have been lost, so repeat it to peers with a different V and ask for theirs.
+// The last report may have been lost, so repeat it to peers with a different V or digest, and ask for theirs.
 static void repeat(sk_crdt_replica *crdt)
 {
     if (crdt->core.now < crdt->repeat_at) return;

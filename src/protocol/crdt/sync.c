@@ -7,7 +7,7 @@
 static void forget_ask(sk_crdt_replica *crdt)
 {
     if (crdt->core.ask.parts) sk_vector_join(&crdt->torn, &crdt->core.ask.peer->told);
-    crdt->core.ask = (sk_merger_ask){0};
+    sk_merger_abandon_ask(&crdt->core);
     sk_merger_report_soon(&crdt->core); // meanwhile our reports were not exact, and we settled nothing
 }
 
@@ -22,6 +22,7 @@ void sk_crdt_catch_up(sk_crdt_replica *crdt)
         // A report from before this link may be of a disk that is gone: we would ask without end.
         bool ahead = peer->told_here && sk_merger_is_ahead(&crdt->core, &peer->core);
         if (needs_repair || peer->owed || peer->held.size || ahead) {
+            peer->fetching = peer->owed;
             sk_merger_ask_peer(&crdt->core, &peer->core, SK_CRDT_ASK, needs_repair);
             return;
         }
@@ -68,7 +69,8 @@ void sk_crdt_on_done(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_
         return;
     }
     crdt->core.ask = (sk_merger_ask){0};
-    peer->owed = false;
+    peer->fetched |= peer->fetching;
+    peer->owed &= !peer->fetched;
     crdt->core.ops->join(crdt->core.machine, &message->seen, message->flag ? &message->base : NULL);
     sk_crdt_persist_joined(crdt, &message->seen, &message->base, message->flag);
     sk_merger_report_soon(&crdt->core); // the state may have changed although V has not
@@ -87,9 +89,7 @@ static void send_chunks(sk_crdt_replica *crdt, sk_crdt_peer *peer)
         bool more = crdt->core.ops->walk_next(peer->core.walk, &crdt->core.scratch, sk_merger_part_size(&crdt->core));
         sk_merger_send_part(&crdt->core, &peer->core, SK_CRDT_CHUNK, peer->walk_number);
         crdt->counts.chunks_sent++;
-        if (more) continue;
-        sk_merger_send_end(&crdt->core, &peer->core, SK_CRDT_DONE, peer->walk_number);
-        peer->went_back = false;
+        if (!more) sk_merger_send_end(&crdt->core, &peer->core, SK_CRDT_DONE, peer->walk_number);
     }
 }
 

@@ -4,7 +4,8 @@
 
 uint64_t sk_life_choose(uint32_t node, uint64_t boot, uint64_t wall_ms, const sk_vector *seen, uint64_t beyond)
 {
-    enum { BOOT_BITS = 7, SPREAD = 512 };
+    // The moduli are primes, so that the random bits in the middle of a boot number count (store/identity.h).
+    enum { BOOT_BITS = 7, BOOT_MODULUS = 127, SPREAD = 65537 };
     const uint64_t begin_ms = 1577836800000; // 2020
     // 34 years later: see sk_life_beyond_time
     const uint64_t end_ms = (uint64_t)1 << (SK_LIFE_TIME_BITS - 1 - BOOT_BITS);
@@ -15,15 +16,13 @@ uint64_t sk_life_choose(uint32_t node, uint64_t boot, uint64_t wall_ms, const sk
     }
     uint64_t time_ms = wall_ms > begin_ms ? wall_ms - begin_ms : 0;
     if (time_ms >= end_ms) time_ms = 0; // the clock is unusable
-    uint64_t low = boot & (((uint64_t)1 << BOOT_BITS) - 1);
+    uint64_t life = time_ms << BOOT_BITS | boot % BOOT_MODULUS;
     const uint64_t times = beyond & ~(((uint64_t)1 << SK_LIFE_TIME_BITS) - 1);
     beyond = sk_life_time(beyond);
     // Do not simply take the next number: a lost life may have used it. The boot number spreads different starts apart.
-    if (!time_ms || (time_ms << BOOT_BITS | low) <= beyond)
-        time_ms = (beyond >> BOOT_BITS) + 1 + (boot >> BOOT_BITS) % SPREAD;
-    uint64_t life = time_ms << BOOT_BITS | low;
+    if (!time_ms || life <= beyond) life = beyond + 1 + boot % SPREAD;
     SK_ASSERT(sk_life_times(life) == 0); // any time-based number leaves room for 2^31 more starts
-    return times | (life ? life : 1);
+    return times | life;
 }
 
 uint64_t sk_life_beyond_time(uint64_t boot)

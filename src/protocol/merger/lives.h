@@ -19,8 +19,9 @@ static inline uint64_t sk_life_time(uint64_t life)
 }
 
 // sk_life_choose returns a number above `beyond` and above every known life of the node. It is the time in milliseconds
-// followed by some bits of the boot number, so two starts almost never collide even if the first one's records are
-// lost. If the clock went back or shows a year after 2054, a time within half a second after the last life is used.
+// followed by a hash of the boot number, so two starts almost never collide even if the first one's records are
+// lost. If the clock went back or shows a year after 2054, a time within half a second after the last life is used;
+// two starts from one backup then choose the same only if they draw the same boot number.
 // Boot numbers alone would not do: a restored backup repeats them, and large ones do not fit.
 //
 // No correct node has a life whose time part exceeds this (sk_merger_is_implausible).

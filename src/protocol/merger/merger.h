@@ -61,6 +61,7 @@ typedef struct sk_merger_peer {
 typedef struct sk_merger_ask {
     sk_merger_peer *peer; // NULL: none under way
     uint64_t session;
+    bool repair;    // it asks for everything
     uint64_t parts; // received
     uint64_t held;  // the record that our last grant waits for, which stalls the sender; 0: none
     sk_ns until;    // time out then
@@ -222,6 +223,7 @@ bool sk_merger_may_ask(sk_merger *merger);
 bool sk_merger_may_repair(const sk_merger *merger, const sk_merger_peer *peer); // ask it for everything now
 bool sk_merger_is_ahead(const sk_merger *merger, const sk_merger_peer *peer); // it has seen something that we have not
 void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, bool everything); // kind: of the message
+void sk_merger_abandon_ask(sk_merger *merger); // an unfinished repair may be tried again without the pause
 // Whether this is the next part of the answer that we wait for. Anything else is ignored.
 bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message);
 // Returns true if a postponed catch-up request should be sent now.
@@ -264,7 +266,9 @@ void sk_merger_on_report(sk_merger *merger, sk_merger_peer *peer, const sk_merge
 // exceed; otherwise 0.
 uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer);
 // Counts equal vectors with different digests and schedules a repair. exact: neither side has a change under way.
-void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report, bool exact);
+void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, bool exact);
+// Whether the peer's last report had our V, but other data.
+bool sk_merger_differs(const sk_merger *merger, const sk_merger_peer *peer);
 // Raises the base to what all members have seen. The protocol decides when that is safe.
 void sk_merger_settle(sk_merger *merger);
 

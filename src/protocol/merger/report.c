@@ -59,10 +59,15 @@ uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer)
     return beyond;
 }
 
-void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *report, bool exact)
+bool sk_merger_differs(const sk_merger *merger, const sk_merger_peer *peer)
 {
-    if (!exact || sk_vector_compare(&report->seen, sk_merger_seen(merger)) != SK_ORDER_EQUAL) return;
-    if (report->digest == merger->machine->ops->digest(merger->machine)) return;
+    return sk_vector_compare(&peer->told, sk_merger_seen(merger)) == SK_ORDER_EQUAL &&
+           peer->digest != merger->machine->ops->digest(merger->machine);
+}
+
+void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, bool exact)
+{
+    if (!exact || !sk_merger_differs(merger, peer)) return;
     merger->counts.mismatches++;
     peer->needs_repair = true;
 }

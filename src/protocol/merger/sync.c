@@ -31,10 +31,17 @@ void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, b
     if (everything) peer->repaired_at = merger->now;
     peer->needs_repair = false;
     merger->ask = (sk_merger_ask){.peer = peer, .session = ++merger->session, .until = merger->now + timeout};
+    merger->ask.repair = everything;
     merger->counts.asks++;
     sk_merger_message message = {
         .kind = kind, .session = merger->ask.session, .flag = everything, .seen = *sk_merger_seen(merger)};
     sk_merger_send(merger, peer->id, &message, 0);
+}
+
+void sk_merger_abandon_ask(sk_merger *merger)
+{
+    if (merger->ask.repair) merger->ask.peer->repaired_at = 0;
+    merger->ask = (sk_merger_ask){0};
 }
 
 bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message)
