@@ -26,7 +26,7 @@ struct sim_merging {
     uint32_t last[SK_VOTERS_MAX + 1];                                                       // view
     sk_vector held[SK_VOTERS_MAX + 1];
     sim_synced synced[SK_VOTERS_MAX + 1];
-    sk_vector passed; // changes that reached another member, and lives that their own node closed as a member
+    sk_vector passed[SK_VOTERS_MAX + 1]; // as a member: the changes it got from others, and its own closed lives
     sim_view *views;
     uint32_t count, capacity;
 };
@@ -51,7 +51,7 @@ void sim_merging_close(sim_merging *merging)
         sk_vector_deinit(&merging->views[i].seen);
         sk_vector_deinit(&merging->views[i].wide);
     }
-    sk_vector_deinit(&merging->passed);
+    for (size_t id = 0; id <= SK_VOTERS_MAX; id++) sk_vector_deinit(&merging->passed[id]);
     sk_free(merging->views);
     sk_free(merging);
 }
@@ -121,7 +121,7 @@ static void note_passed(sim_merging *merging, sk_node_id id, const sk_vector *se
     for (size_t i = 0; i < seen->count; i++) {
         sk_dot dot = seen->list[i];
         if ((sk_actor_node(dot.actor) == id) == (dot.counter == SK_RETIRED))
-            sk_vector_raise(&merging->passed, dot.actor, dot.counter);
+            sk_vector_raise(&merging->passed[id], dot.actor, dot.counter);
     }
 }
 
@@ -321,14 +321,24 @@ bool sim_merging_covers(const sim_merging *merging, const sim_computer *other, s
            sk_vector_covers(&merging->synced[other->id].vector, &merging->held[id]);
 }
 
+// A receiver that was itself removed by force does not count.
+static bool was_passed_on(const sim_merging *merging, sk_dot dot)
+{
+    const sim_world *world = merging->world;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        bool lost = world->computers[id].forced && sk_member_table_is_removed(&world->members, id);
+        if ((!lost || id == sk_actor_node(dot.actor)) && sk_vector_has(&merging->passed[id], dot)) return true;
+    }
+    return false;
+}
+
 bool sim_merging_keeps(const sim_merging *merging, sk_node_id id, sk_dot dot)
 {
     const sk_member_table *table = &merging->world->members;
     const sk_member_record *member = sk_member_table_find(table, id);
     if (sk_member_table_is_removed(table, id) || (member && member->state == SK_STATE_LEAVING)) return false;
     // The mark that retires a removed node's life also covers writes that never left that node.
-    if (sk_member_table_is_removed(table, sk_actor_node(dot.actor)) && !sk_vector_has(&merging->passed, dot))
-        return false;
+    if (sk_member_table_is_removed(table, sk_actor_node(dot.actor)) && !was_passed_on(merging, dot)) return false;
     return sim_merging_is_synced(merging, id, dot);
 }
 
