@@ -73,6 +73,7 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
         swarm->fault_hold *= 2;
         swarm->think_mean *= 2;
     }
+    swarm->second_protocol = "paxos"; // so that transfers span three protocols
     if (alters) draw_alters(swarm, &prng, usable, most);
     if (alters && !given->workload) swarm->weights[SIM_WORKLOADS_SPACE] = 1;
 }

@@ -70,6 +70,7 @@ typedef struct sim_swarm {
     bool own_space;      // the data is in a space that is created first: mergeable and created_only protocols
     uint32_t data_space; // the id of the space whose leader the nemesis aims at
     char create[SIM_SWARM_CREATE_MAX]; // created_only: the end of its SPACE CREATE, as an inline command
+    const char *second_protocol;       // of the space that the workload `transfers` adds; NULL: the default
     sim_swarm_copies copies;
     sim_preset preset;
     enum sim_disaster disaster;

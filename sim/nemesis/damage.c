@@ -8,10 +8,9 @@
 #include "sim/invariants/scrub.h"
 
 // Does it hold the same registers, and wait for no answer? Then a vote that is lost unnoticed does no harm.
-static bool has_same_registers(const sim_computer *other, const sim_computer *computer)
+static bool has_same_registers(const sim_computer *other, const sim_computer *computer, uint32_t space)
 {
     const sk_protocol *protocol;
-    uint32_t space = other->world->swarm.data_space;
     const sk_replica *theirs = sk_node_replica(other->node, space, &protocol);
     const sk_replica *ours = computer->node ? sk_node_replica(computer->node, space, &protocol) : NULL;
     return theirs && ours && protocol->detail(theirs).recorded && protocol->detail(ours).recorded &&
@@ -26,12 +25,14 @@ static bool covers(const sim_computer *other, const sim_computer *computer)
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(other->node, i, false);
         if (facts.status.recovering || facts.status.role == SK_ROLE_HALTED) return false;
+        if (sk_protocol_find(facts.protocol)->per_key && !has_same_registers(other, computer, facts.id)) return false;
         if (facts.id > SK_SPACE_DEFAULT) continue;
         if (facts.applied < computer->held_last[facts.id]) return false;
         // With a known leader there is no election in which a forgotten vote could matter.
         if (!facts.status.leader || facts.status.epoch < computer->held_epoch[facts.id]) return false;
     }
-    if (other->world->swarm.protocol->per_key) return has_same_registers(other, computer);
+    const sim_swarm *swarm = &other->world->swarm;
+    if (swarm->protocol->per_key) return has_same_registers(other, computer, swarm->data_space); // it must be open
     const sim_merging *merging = other->world->merging;
     return !merging || sim_merging_covers(merging, other, computer->id);
 }

@@ -102,8 +102,9 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     me->account = (uint32_t)sk_prng_below(call->prng, ACCOUNTS);
     if (me->task == CREATE) {
         uint32_t n = me->number = state->spaces;
+        const char *second = call->world->swarm.second_protocol;
         sk_buffer_printf(out, "SPACE CREATE x%u PREFIX x%u: PROTOCOL %s NUMBER 7%u\r\nSELECT 7%u\r\nSELECT 0\r\n", n, n,
-                         SK_PROTOCOL_DEFAULT, n, n);
+                         second ? second : SK_PROTOCOL_DEFAULT, n, n);
     } else if (me->task == READ) {
         write_request(call, "GET", me->account, 0, out);
     } else if (me->task == AUDIT) {
