@@ -33,11 +33,15 @@ def settled(nodes, name, in_sync, primary=None):
     wait_for(f"{name} has {in_sync} in sync", lambda: all(there(info(nodes, number, name)) for number in nodes.processes), 60)
 
 
-def create(nodes, name, holders, options=""):
+def begin(nodes, name, holders, options):
     def created():
         reply = once(nodes, 1, *f"SPACE CREATE {name} PREFIX {name}: PROTOCOL primary OPTION nodes {holders} {options}".split())
         return reply == "OK" or "already" in str(reply)
     wait_for(f"{name} is created", created, 60, 0.1)
+
+
+def create(nodes, name, holders, options=""):
+    begin(nodes, name, holders, options)
     settled(nodes, name, holders)
 
 
@@ -59,6 +63,19 @@ def bad_options(nodes):
                           ("OPTION nodes 1,2 max-lag 5", "async"), ("OPTION nodes 1 primary 2", "one of"),
                           ("OPTION nodes 1 in-sync 1", "has the options")):
         refused(nodes, 1, f"SPACE CREATE bad PREFIX bad: PROTOCOL primary {options}", text)
+
+
+def created_while_a_node_is_down(nodes):
+    """Neither a missing first primary nor a missing backup holds up the next CREATE."""
+    nodes.end(3)
+    for name, holders in (("late", "3,1"), ("short", "1,3")):
+        begin(nodes, name, holders, "memory-max 5000000")
+    create(nodes, "next", "1")
+    check(not any(info(nodes, 1, name)["writable"] for name in ("late", "short")), "writable with one copy")
+    nodes.start(3)
+    for name in ("late", "short"):
+        settled(nodes, name, "1,3")
+        wait_for("the limit is in force", lambda: info(nodes, 1, name)["memory_max"] == 5000000, 60)
 
 
 def without_a_copy(nodes):
@@ -166,8 +183,8 @@ def restored(nodes):
 def main():
     with Nodes(settings=SETTINGS) as nodes:
         nodes.call(1, "DBSIZE")
-        for part in (bad_options, without_a_copy, k09_sessions, k01_k06_dead_primary, k02_k05_asynchronous_loss, moving_and_dropping,
-                     k03_k04_last_copy_lost, restored):
+        for part in (bad_options, created_while_a_node_is_down, without_a_copy, k09_sessions, k01_k06_dead_primary,
+                     k02_k05_asynchronous_loss, moving_and_dropping, k03_k04_last_copy_lost, restored):
             print(part.__name__, flush=True)
             part(nodes)
 

@@ -17,7 +17,7 @@
 //   creating   the prefix still belongs to the default space, where a fence is being ordered. The fence is
 //              refused if keys with that prefix exist. SEATED chooses its first voters again
 //   fenced     the prefix belongs to the new space, and every node opens a replica
-//   active     it has had a leader; CREATE is answered
+//   active     it has had a leader, or is a primary space whose nodes are down; CREATE is answered
 //   dropping   it is being closed, in its log or (mergeable) on each node. Without FORCE it is kept if it
 //              holds keys or a node is away
 //   unheard    dropped with FORCE while a node was away. That node may still serve it, so the prefix stays

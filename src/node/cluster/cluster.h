@@ -44,8 +44,8 @@ typedef struct sk_cluster {
     sk_ns driver_at;         // when the driver tries again
     uint64_t seats_hash;     // of the term and the seats in the system space's log,
     uint64_t seats_position; // and where the log ended when they were first seen
-    uint64_t dropping;       // the version of the DROP whose reports the driver waits for,
-    sk_ns dropping_since;    // and since when
+    uint64_t waiting;        // the version of the CREATE or DROP for which the driver waits,
+    sk_ns waiting_since;     // and since when
     sk_drop_report report;   // the last one that this node proposed
     sk_ns reported_at, report_again_at;
 

@@ -10,7 +10,8 @@
 //                leaderless with FORCE: DROPPED if all nodes report, else LEFT
 //     unheard    HEARD once all nodes have reported
 //
-// The leader may have no copy of a primary space, so that space's own primary takes the steps that look into it.
+// The leader may have no copy of a primary space, so that space's own primary takes the steps that look into it. If
+// its nodes are down, the leader takes ACTIVE after a while, so that other changes can begin. LIMIT then follows later.
 //
 // A fence whose space has left the catalogue is removed by UNFENCE.
 #include "node/cluster/cluster.h"
@@ -20,10 +21,14 @@
 // How long to wait before proposing a step again.
 static const sk_ns step_pause = 1 * SK_S;
 
-// How long a DROP waits for all reports. The client must get its answer within request-timeout.
-static sk_ns patience(const sk_cluster *cluster)
+// Until when a CREATE or DROP waits for other nodes. The client must get its answer within request-timeout.
+static sk_ns wait_until(sk_cluster *cluster, const sk_space_record *record)
 {
-    return cluster->env->config.request_timeout / 2;
+    if (cluster->waiting != record->fence_version) {
+        cluster->waiting = record->fence_version;
+        cluster->waiting_since = cluster->env->now;
+    }
+    return cluster->waiting_since + cluster->env->config.request_timeout / 2;
 }
 
 static void look_by(sk_cluster *cluster, sk_ns at)
@@ -102,11 +107,7 @@ static bool drive_fenced(sk_cluster *cluster, const sk_space_record *record)
 // The step that ends the DROP of a leaderless space; NULL: not yet.
 static const char *end_of_drop(sk_cluster *cluster, const sk_space_record *record)
 {
-    if (cluster->dropping != record->fence_version) {
-        cluster->dropping = record->fence_version;
-        cluster->dropping_since = cluster->env->now;
-    }
-    bool late = cluster->env->now >= cluster->dropping_since + patience(cluster);
+    bool late = cluster->env->now >= wait_until(cluster, record);
     sk_drop_reports reports = sk_drop_reports_of(cluster, record->fence_version);
     if (!reports.missing && (record->forced || !reports.keys)) return "DROPPED";
     if (late) return record->forced ? "LEFT" : "KEPT";
@@ -120,7 +121,7 @@ static bool drive_dropping(sk_cluster *cluster, const sk_space_record *record)
     if (space->protocol->leaderless) {
         const char *end = end_of_drop(cluster, record);
         if (end) step(cluster, end, record);
-        else look_by(cluster, cluster->dropping_since + patience(cluster));
+        else look_by(cluster, wait_until(cluster, record));
         return end != NULL;
     }
     if (space->protocol->byzantine) { // its log takes no orders, and this node may be no member
@@ -166,6 +167,15 @@ static bool drives_itself(const sk_cluster *cluster, const sk_space_record *reco
     return space && space->protocol->primary_backup;
 }
 
+static bool drive_without_primary(sk_cluster *cluster, const sk_space_record *record)
+{
+    if (record->phase != SK_PHASE_FENCED) return false;
+    bool late = cluster->env->now >= wait_until(cluster, record);
+    if (late) step(cluster, "ACTIVE", record);
+    else look_by(cluster, wait_until(cluster, record));
+    return late;
+}
+
 static void drive_as_primary(sk_cluster *cluster, sk_space *space)
 {
     const sk_space_record *record = sk_catalogue_by_id(&cluster->spaces->cache.known, space->id);
@@ -197,7 +207,8 @@ static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
             asked |= !limit_told(cluster, space, record);
     }
     const sk_space_record *record = sk_catalogue_under_way(catalogue);
-    if (!record || drives_itself(cluster, record)) return asked;
+    if (!record) return asked;
+    if (drives_itself(cluster, record)) return drive_without_primary(cluster, record) || asked;
     switch (record->phase) {
     case SK_PHASE_CREATING: drive_creating(cluster, catalogue, record); return true;
     case SK_PHASE_FENCED: return drive_fenced(cluster, record) || asked;
