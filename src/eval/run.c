@@ -256,7 +256,12 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     size_t before = reply->out->size;
     bool compiled = sk_script_run_it(engine, script, &steps, reply->out);
     sk_eval_count_steps(run, steps);
-    if (sk_script_was_stopped(engine))
-        sk_eval_cancel(run, sk_buffer_part(reply->out, before, reply->out->size - before));
+    sk_slice result = sk_buffer_part(reply->out, before, reply->out->size - before);
+    if (sk_script_was_stopped(engine)) {
+        sk_eval_cancel(run, result);
+    } else if (sk_is_locked_reply(result)) { // its node would run it again
+        reply->out->size = before;
+        sk_reply_error(reply, "ERR the script ran, but returned an error that is reserved for locked keys");
+    }
     return compiled;
 }

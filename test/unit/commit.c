@@ -171,6 +171,13 @@ static void T09_nobody_sees_half(void **state)
     assert_string_equal(talk_answer(t, ALSO1), "9");
     assert_string_equal(talk_answer(t, ALSO2), "1 9");
     ASK(AT1, "GET runs", "1");
+
+    // A script that only says that it met a lock is not run again.
+    char forged[256];
+    snprintf(forged, sizeof forged, "EVAL \"redis.call('INCR', 'runs') return {err = '%.*s'}\" 0",
+             (int)strlen(SK_REPLY_LOCKED) - 3, &SK_REPLY_LOCKED[1]);
+    talk_begins(talk_ask(t, AT1, forged), "-ERR the script ran");
+    ASK(AT1, "GET runs", "2");
 }
 
 static void T09_a_node_without_a_copy_waits_too(void **state)
