@@ -4,8 +4,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <stdio.h>
 #include <cmocka.h>
 
+#include "redis/transaction.h"
 #include "test/support/paxos_cluster.h"
 
 #define NIL                        "$-1"
@@ -388,6 +390,85 @@ static void P13_writes_and_restarts_do_not_postpone_expiry(void **state)
     paxos_close(c);
 }
 
+// ---- Load ----
+
+enum { MANY = 64 };
+
+// Node 1 gets the command for MANY keys. Returns the first of the calls.
+static const paxos_call *submit_many(paxos_cluster *c, const char *command, const char *arguments)
+{
+    for (int i = 0; i < MANY; i++) {
+        char line[64];
+        snprintf(line, sizeof line, "%s %d %s", command, i, arguments);
+        paxos_submit(c, 1, line);
+    }
+    return &c->calls[c->call_count + 1 - MANY];
+}
+
+static size_t bytes_sent_to(const paxos_cluster *c, sk_node_id to)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < c->mail.count; i++) {
+        const paxos_letter *letter = sk_ring_at(&c->mail, i);
+        if (letter->to == to) bytes += letter->bytes.size;
+    }
+    return bytes;
+}
+
+static void large_values_are_not_all_sent_at_once(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    for (int round = 0; round < 2; round++) { // with a prepare, then without
+        const paxos_call *calls = submit_many(c, "SETRANGE", "65000 x");
+        do assert_in_range(bytes_sent_to(c, 2), 0, 40 * 65000);
+        while (paxos_hop(c, "123"));
+        for (int i = 0; i < MANY; i++) assert_string_equal(calls[i].reply, ":65001");
+    }
+    paxos_close(c);
+}
+
+static void replies_leave_costly_work_to_later_ticks(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    EXPECT("123", "SETRANGE a 1999 x", ":2000");
+    EXPECT("123", "SETRANGE b 1999 x", ":2000");
+    const paxos_call *first = paxos_submit(c, 1, "LCS a a LEN"), *second = paxos_submit(c, 1, "LCS b b LEN");
+    paxos_hop(c, "12");
+    for (size_t i = 0; i < c->mail.count; i++) { // all in one turn, without ticks
+        const paxos_letter *letter = sk_ring_at(&c->mail, i);
+        if (letter->to != 1) continue;
+        sk_event event = {
+            .kind = SK_EVENT_RECEIVE, .now = c->now, .receive = {.from = letter->from, .message = letter->bytes}};
+        c->protocol->step(c->nodes[1].replica, &event, &c->out);
+        paxos_carry_out(c, 1);
+    }
+    assert_string_equal(first->reply, ":2000");
+    assert_string_equal(second->reply, "");
+    paxos_step(c, 1, (sk_event){.kind = SK_EVENT_TICK});
+    assert_string_equal(second->reply, ":2000");
+    paxos_close(c);
+}
+
+static void a_transaction_has_few_costly_commands(void **state)
+{
+    static const struct {
+        const char *name;
+        int count_max;
+    } cases[] = {{"sort", 32}, {"incr", 1024}};
+    sk_machine *machine = sk_registers_open();
+    for (int i = 0; i < 4; i++) {
+        sk_buffer request = {0};
+        sk_slice key, argv[] = {sk_slice_text(cases[i / 2].name), sk_slice_text("k")};
+        sk_transaction_begin(&request);
+        for (int n = 0; n < cases[i / 2].count_max + i % 2; n++) sk_transaction_add(&request, 2, argv);
+        sk_transaction_end(&request);
+        bool writes, refused = machine->registers->key_of(sk_buffer_slice(&request), &key, &writes) != NULL;
+        assert_int_equal(refused, i % 2);
+        sk_buffer_deinit(&request);
+    }
+    machine->ops->close(machine);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -414,6 +495,9 @@ int main(void)
         cmocka_unit_test(P12_a_late_page_brings_nothing_back),
         cmocka_unit_test(P13_one_fast_clock_expires_nothing),
         cmocka_unit_test(P13_writes_and_restarts_do_not_postpone_expiry),
+        cmocka_unit_test(large_values_are_not_all_sent_at_once),
+        cmocka_unit_test(replies_leave_costly_work_to_later_ticks),
+        cmocka_unit_test(a_transaction_has_few_costly_commands),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

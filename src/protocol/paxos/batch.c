@@ -5,7 +5,7 @@
 #include "base/assert.h"
 
 // Each request may load and save the whole value, so a batch on a large value is short.
-enum { BATCH_MAX = 256, BATCH_VALUE_BYTES = 1024 * 1024 };
+enum { BATCH_MAX = 256, BATCH_VALUE_BYTES = 1024 * 1024, BATCH_WORK_MAX = 8 * 1024 };
 enum { BATCH_REPLY_BYTES = 1024 * 1024, REPLIES_KEPT = 64 * 1024 };
 enum { OFFSET_IGNORED_MS = 250 }; // so that EXPIRETIME returns what EXPIREAT was given
 
@@ -65,6 +65,7 @@ static sk_command_context context_of(const sk_paxos_replica *paxos, const sk_pax
 static void add_attempt(sk_paxos_replica *paxos, sk_paxos_job *job, sk_command_context context)
 {
     sk_buffer *replies = &paxos->replies;
+    uint64_t work_max = paxos->machine->work + BATCH_WORK_MAX;
     const sk_paxos_request *request = job->first;
     for (uint32_t i = 0; i < job->batch; i++, request = request->next) {
         size_t at = replies->size;
@@ -74,7 +75,8 @@ static void add_attempt(sk_paxos_replica *paxos, sk_paxos_job *job, sk_command_c
         paxos->ops->run(paxos->machine, &context, job->key, sk_slice_make(request->command, request->size),
                         &paxos->working, replies);
         sk_put_u32(replies->data + at, (uint32_t)(replies->size - at - sizeof(uint32_t)));
-        if (!job->attempts && replies->size >= BATCH_REPLY_BYTES) job->batch = i + 1; // the first attempt fixes it
+        bool full = replies->size >= BATCH_REPLY_BYTES || paxos->machine->work >= work_max;
+        if (!job->attempts && full) job->batch = i + 1; // the first attempt fixes it
     }
     sk_paxos_attempt *attempt = sk_alloc(sizeof *attempt + replies->size);
     *attempt = (sk_paxos_attempt){.next = job->attempts, .id = job->nonce, .size = replies->size};

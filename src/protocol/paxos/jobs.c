@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 
-enum { BUCKETS_MIN = 16 };
+enum { BUCKETS_MIN = 16, VALUE_KEPT = 4096 };
 
 static sk_paxos_job **bucket_of(const sk_paxos_jobs *jobs, uint64_t hash)
 {
@@ -30,13 +30,14 @@ void sk_paxos_jobs_init(sk_paxos_jobs *jobs, sk_hash_key secret)
     *jobs = (sk_paxos_jobs){.secret = secret, .wake = SK_NEVER};
     sk_list_init(&jobs->all);
     sk_list_init(&jobs->ready);
+    sk_list_init(&jobs->deferred);
     resize(jobs, BUCKETS_MIN);
 }
 
 void sk_paxos_jobs_deinit(sk_paxos_jobs *jobs)
 {
     while (jobs->count) sk_paxos_job_close(jobs, SK_CONTAINER(jobs->all.next, sk_paxos_job, link));
-    SK_ASSERT(!jobs->requests && !jobs->chores);
+    SK_ASSERT(!jobs->requests && !jobs->chores && !jobs->bytes && !jobs->accept_bytes);
     sk_free(jobs->buckets);
 }
 
@@ -59,6 +60,7 @@ sk_paxos_job *sk_paxos_job_open(sk_paxos_jobs *jobs, sk_slice key, bool chore)
                           .chore = chore,
                           .wake = SK_NEVER};
     insert(jobs, job);
+    sk_list_init(&job->deferred);
     sk_list_push_back(&jobs->all, &job->link);
     sk_list_push_back(&jobs->ready, &job->ready);
     jobs->count++;
@@ -66,8 +68,23 @@ sk_paxos_job *sk_paxos_job_open(sk_paxos_jobs *jobs, sk_slice key, bool chore)
     return job;
 }
 
-static void free_ages(sk_paxos_job *job)
+void sk_paxos_job_count_bytes(sk_paxos_jobs *jobs, sk_paxos_job *job)
 {
+    jobs->bytes -= job->bytes;
+    jobs->accept_bytes -= job->accept_bytes;
+    job->bytes = job->phase == SK_PAXOS_WAITING ? 0 : job->value.size + (job->proposed ? job->proposed->size : 0);
+    job->accept_bytes = job->phase == SK_PAXOS_ACCEPTING ? job->bytes : 0;
+    jobs->bytes += job->bytes;
+    jobs->accept_bytes += job->accept_bytes;
+}
+
+static void end_phase(sk_paxos_jobs *jobs, sk_paxos_job *job)
+{
+    job->phase = SK_PAXOS_WAITING;
+    job->wake = SK_NEVER;
+    sk_list_remove(&job->deferred);
+    sk_paxos_job_count_bytes(jobs, job);
+    sk_buffer_reset(&job->value, VALUE_KEPT);
     while (job->ages) {
         sk_paxos_age *age = job->ages;
         job->ages = age->next;
@@ -79,7 +96,7 @@ void sk_paxos_job_close(sk_paxos_jobs *jobs, sk_paxos_job *job)
 {
     while (job->first) sk_paxos_job_pop(jobs, job);
     sk_paxos_job_end_batch(job);
-    free_ages(job);
+    end_phase(jobs, job);
     sk_paxos_job **at = bucket_of(jobs, job->hash);
     while (*at != job) at = &(*at)->next;
     *at = job->next;
@@ -93,9 +110,7 @@ void sk_paxos_job_close(sk_paxos_jobs *jobs, sk_paxos_job *job)
 
 void sk_paxos_job_make_ready(sk_paxos_jobs *jobs, sk_paxos_job *job)
 {
-    job->phase = SK_PAXOS_WAITING;
-    job->wake = SK_NEVER;
-    free_ages(job);
+    end_phase(jobs, job);
     if (sk_list_empty(&job->ready)) sk_list_push_back(&jobs->ready, &job->ready);
 }
 

@@ -43,7 +43,7 @@ enum sk_paxos_phase {
 typedef struct sk_paxos_job {
     struct sk_paxos_job *next; // in its bucket
     uint64_t hash;
-    sk_list link, ready;
+    sk_list link, ready, deferred;
     sk_slice key;
 
     sk_paxos_request *first, *last; // none: the job is a chore of sweep.c
@@ -63,6 +63,7 @@ typedef struct sk_paxos_job {
     sk_buffer value;  // its sk_paxos_value
     sk_paxos_set heard, votes, refusals, signatures;
     sk_paxos_age *ages;
+    size_t bytes, accept_bytes; // its share of the totals below
 } sk_paxos_job;
 
 typedef struct sk_paxos_jobs {
@@ -71,8 +72,12 @@ typedef struct sk_paxos_jobs {
     size_t bucket_count; // a power of two
     size_t count, chores, requests;
     sk_list all;
-    sk_list ready; // these begin at the next tick
-    sk_ns wake;    // no job wakes earlier
+    sk_list ready;       // these begin at the next tick
+    sk_list deferred;    // these have their quorum, and wait for room to run their batch
+    sk_ns wake;          // no job wakes earlier
+    size_t bytes;        // of the values and replies of jobs that are under way,
+    size_t accept_bytes; // and of those that are ACCEPTING
+    uint64_t work_from;  // the machine's work when the present budget began
 } sk_paxos_jobs;
 
 void sk_paxos_jobs_init(sk_paxos_jobs *jobs, sk_hash_key secret);
@@ -80,7 +85,8 @@ void sk_paxos_jobs_deinit(sk_paxos_jobs *jobs);
 sk_paxos_job *sk_paxos_job_find(const sk_paxos_jobs *jobs, sk_slice key);       // NULL: none
 sk_paxos_job *sk_paxos_job_open(sk_paxos_jobs *jobs, sk_slice key, bool chore); // the key has none; it is ready
 void sk_paxos_job_close(sk_paxos_jobs *jobs, sk_paxos_job *job);
-void sk_paxos_job_make_ready(sk_paxos_jobs *jobs, sk_paxos_job *job); // ends its phase
+void sk_paxos_job_make_ready(sk_paxos_jobs *jobs, sk_paxos_job *job);  // ends its phase
+void sk_paxos_job_count_bytes(sk_paxos_jobs *jobs, sk_paxos_job *job); // after its phase has changed
 void sk_paxos_job_wake_at(sk_paxos_jobs *jobs, sk_paxos_job *job, sk_ns at);
 void sk_paxos_job_push(sk_paxos_jobs *jobs, sk_paxos_job *job, const sk_event *submit, bool writes);
 void sk_paxos_job_pop(sk_paxos_jobs *jobs, sk_paxos_job *job); // frees the first request

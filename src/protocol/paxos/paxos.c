@@ -268,7 +268,7 @@ static sk_ns deadline(const sk_replica *replica)
 {
     const sk_paxos_replica *paxos = paxos_of(replica);
     if (!paxos->state.incarnation) return SK_NEVER;
-    if (paxos->tick_wanted || !sk_list_empty(&paxos->jobs.ready)) return 0;
+    if (paxos->tick_wanted || sk_paxos_proposer_can_go_on(paxos)) return 0;
     sk_ns at = sk_paxos_earlier(sk_paxos_earlier(paxos->jobs.wake, paxos->members_at), sk_paxos_sweep_deadline(paxos));
     for (size_t i = 1; i < paxos->peer_count; i++) {
         if (paxos->peers[i]->pull.running) at = sk_paxos_earlier(at, paxos->peers[i]->pull.again_at);

@@ -6,6 +6,9 @@
 //               +-- we wrote last -----^
 //
 // A job that is refused goes back to WAITING. Silence only makes it repeat its request.
+//
+// A few bytes of request can mean a large value and much work. So jobs begin, and run their batches, only while there
+// is room. To the protocol a deferred job looks like one whose last reply is late.
 #include "protocol/paxos/replica.h"
 
 #include "base/alloc.h"
@@ -18,6 +21,32 @@ enum { TICK_WORK_MAX = 8192 }; // units (machine.h)
 static sk_ns patience(const sk_paxos_replica *paxos)
 {
     return sk_paxos_earlier(2 * SK_MS + 2 * sk_paxos_round_trip(paxos), paxos->timing.election_min);
+}
+
+// ---- Room ----
+
+enum { WINDOW_BYTES = 2 * 1024 * 1024 };
+
+// A tick has one budget, and the replies between two ticks have another.
+static bool has_time(const sk_paxos_replica *paxos)
+{
+    return paxos->machine->work - paxos->jobs.work_from < TICK_WORK_MAX;
+}
+
+// Only accepts count here, since they end without needing room again. True: a tick will resume the job.
+static bool defers(sk_paxos_replica *paxos, sk_paxos_job *job)
+{
+    sk_paxos_jobs *jobs = &paxos->jobs;
+    if (has_time(paxos) && jobs->accept_bytes < WINDOW_BYTES) return false;
+    if (sk_list_empty(&job->deferred)) sk_list_push_back(&jobs->deferred, &job->deferred);
+    return true;
+}
+
+bool sk_paxos_proposer_can_go_on(const sk_paxos_replica *paxos)
+{
+    const sk_paxos_jobs *jobs = &paxos->jobs;
+    if (!sk_list_empty(&jobs->deferred)) return jobs->accept_bytes < WINDOW_BYTES;
+    return !sk_list_empty(&jobs->ready) && jobs->bytes < WINDOW_BYTES;
 }
 
 // ---- Sending ----
@@ -42,6 +71,7 @@ static void send_request(sk_paxos_replica *paxos, sk_paxos_job *job)
         request.has_value = true;
         request.value = sk_paxos_job_value(job);
     }
+    sk_paxos_job_count_bytes(&paxos->jobs, job);
     broadcast(paxos, &request);
     sk_ns pause = paxos->timing.heartbeat_active + patience(paxos);
     sk_paxos_job_wake_at(&paxos->jobs, job, paxos->now + (pause << sk_paxos_earlier(job->resends, DOUBLINGS_MAX)));
@@ -49,6 +79,7 @@ static void send_request(sk_paxos_replica *paxos, sk_paxos_job *job)
 
 static void enter(sk_paxos_replica *paxos, sk_paxos_job *job, enum sk_paxos_phase phase)
 {
+    sk_list_remove(&job->deferred);
     job->phase = phase;
     job->nonce = ++paxos->nonce;
     job->resends = 0;
@@ -97,7 +128,7 @@ static void propose(sk_paxos_replica *paxos, sk_paxos_job *job, sk_ballot after,
 
 static void after_promise(sk_paxos_replica *paxos, sk_paxos_job *job)
 {
-    if (!sk_paxos_is_quorum(&paxos->state.config, job->heard)) return;
+    if (!sk_paxos_is_quorum(&paxos->state.config, job->heard) || defers(paxos, job)) return;
     sk_paxos_register own = sk_paxos_load(paxos, job->key);
     if (sk_ballot_equal(&own.promised, &job->ballot))
         propose(paxos, job, job->ballot, sk_paxos_batch_age_ms(paxos, job));
@@ -123,7 +154,7 @@ static void after_accepted(sk_paxos_replica *paxos, sk_paxos_job *job)
 static void after_read(sk_paxos_replica *paxos, sk_paxos_job *job)
 {
     const sk_paxos_config *config = &paxos->state.config;
-    if (!sk_paxos_is_quorum(config, job->heard)) return;
+    if (!sk_paxos_is_quorum(config, job->heard) || defers(paxos, job)) return;
     sk_paxos_timer timer = sk_paxos_job_value(job).timer;
     uint64_t age_ms = sk_paxos_batch_age_ms(paxos, job);
     bool outdated = job->newest.epoch && job->newest.epoch != config->epoch;
@@ -266,6 +297,20 @@ static void on_wake(sk_paxos_replica *paxos, sk_paxos_job *job)
     else send_request(paxos, job);
 }
 
+static void run_next(sk_paxos_replica *paxos)
+{
+    sk_paxos_jobs *jobs = &paxos->jobs;
+    sk_paxos_job *job = sk_list_empty(&jobs->deferred) ? SK_CONTAINER(jobs->ready.next, sk_paxos_job, ready)
+                                                       : SK_CONTAINER(jobs->deferred.next, sk_paxos_job, deferred);
+    SK_ASSERT(job->phase != SK_PAXOS_ACCEPTING);
+    sk_list_remove(&job->ready);
+    sk_list_remove(&job->deferred);
+    if (sk_paxos_batch_expire(paxos, job, paxos->now)) go_on(paxos, job);
+    else if (job->phase == SK_PAXOS_WAITING) begin(paxos, job);
+    else if (job->phase == SK_PAXOS_PREPARING) after_promise(paxos, job);
+    else after_read(paxos, job);
+}
+
 void sk_paxos_proposer_tick(sk_paxos_replica *paxos)
 {
     sk_paxos_jobs *jobs = &paxos->jobs;
@@ -278,13 +323,9 @@ void sk_paxos_proposer_tick(sk_paxos_replica *paxos)
             else sk_paxos_job_wake_at(jobs, job, job->wake);
         }
     }
-    for (uint64_t work = paxos->machine->work;
-         !sk_list_empty(&jobs->ready) && paxos->machine->work - work < TICK_WORK_MAX;) {
-        sk_paxos_job *job = SK_CONTAINER(jobs->ready.next, sk_paxos_job, ready);
-        sk_list_remove(&job->ready);
-        if (sk_paxos_batch_expire(paxos, job, paxos->now)) go_on(paxos, job);
-        else begin(paxos, job);
-    }
+    jobs->work_from = paxos->machine->work;
+    while (has_time(paxos) && sk_paxos_proposer_can_go_on(paxos)) run_next(paxos);
+    jobs->work_from = paxos->machine->work;
 }
 
 // A new peer gets the open requests at once, and no job waits for a peer that is gone.

@@ -191,6 +191,7 @@ void sk_paxos_refuse(sk_paxos_replica *paxos, uint64_t request, int why);
 
 void sk_paxos_submit(sk_paxos_replica *paxos, const sk_event *event);
 void sk_paxos_on_reply(sk_paxos_replica *paxos, sk_paxos_set from, const sk_paxos_item *reply);
+bool sk_paxos_proposer_can_go_on(const sk_paxos_replica *paxos); // a job waits only for the next tick
 void sk_paxos_proposer_tick(sk_paxos_replica *paxos);
 void sk_paxos_proposer_peers_changed(sk_paxos_replica *paxos, bool gained);
 void sk_paxos_proposer_new_epoch(sk_paxos_replica *paxos);

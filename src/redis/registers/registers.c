@@ -13,6 +13,7 @@
 static const enum sk_table hidden = SK_TABLE_COUNTERS;
 
 enum { REPLY_MAX = 1024 * 1024 };
+enum { COMMANDS_MAX = 1024, SLOW_COMMANDS_MAX = 32 }; // of a transaction, which runs in one step
 enum { LOCKED_TIMER_MS = 3600 * 1000 };
 enum { COLLECTION_BYTES_A_UNIT = 64 }; // of work: every command rebuilds the collection
 
@@ -75,6 +76,17 @@ static bool add_key(sk_slice command, sk_slice *key, bool *writes)
     return good;
 }
 
+static bool is_too_long(sk_transaction transaction)
+{
+    if (transaction.count > COMMANDS_MAX) return true;
+    size_t slow = 0;
+    for (sk_slice one, name; sk_transaction_next(&transaction, &one);) {
+        const sk_command *row = sk_command_peek(one, &name, 1) ? sk_command_find(name) : NULL;
+        slow += !row || !(row->flags & SK_COMMAND_FAST);
+    }
+    return slow > SLOW_COMMANDS_MAX;
+}
+
 static const char *key_of(sk_slice command, sk_slice *key, bool *writes)
 {
     *key = (sk_slice){0};
@@ -88,6 +100,8 @@ static const char *key_of(sk_slice command, sk_slice *key, bool *writes)
     } else if (sk_transaction_read(command, &transaction) == 0) {
         if (transaction.answer != SK_ANSWER_EACH || transaction.tickets.size)
             return "-ERR this space orders each key by itself and has no WATCH: use SET with IFEQ\r\n";
+        if (is_too_long(transaction))
+            return "-EXECABORT a transaction in this space has at most 1024 commands, and 32 that are not @fast\r\n";
         for (sk_slice one; sk_transaction_next(&transaction, &one);) {
             if (!add_key(one, key, writes))
                 return "-ERR this space orders each key by itself, so a transaction has one key: nothing was done\r\n";
@@ -127,6 +141,7 @@ static const char *try_commit(register_machine *registers, const sk_command_cont
     sk_machine *fork = registers->scratch->machine.ops->fork(&registers->scratch->machine);
     fork->ops->apply(fork, context, sk_buffer_slice(&step), &reply);
     const char *error = pack(registers, SK_CONTAINER(fork, sk_keyspace, machine), key, value);
+    registers->machine.work += fork->work;
     fork->ops->close(fork);
     sk_buffer_deinit(&step);
     sk_buffer_deinit(&reply);
@@ -168,6 +183,7 @@ static void run(sk_machine *machine, const sk_command_context *context, sk_slice
     bool good = sk_register_unpack(scratch, key, sk_buffer_slice(&value->bytes));
     scratch->clock_ms = context->clock_ms;
     scratch->deadline_set = false;
+    scratch->machine.work = 0;
     sk_keyspace_remove_expired(scratch, SIZE_MAX);
     size_t before = reply ? reply->size : 0;
     sk_command_context bounded = *context;
@@ -179,7 +195,8 @@ static void run(sk_machine *machine, const sk_command_context *context, sk_slice
         sk_reply_error(&(sk_reply){.out = reply, .resp = context->resp},
                        error ? error : "ERR a reply of this space has at most 1048576 bytes");
     }
-    machine->work += 1 + (value->bytes.size + (reply ? reply->size - before : 0)) / SK_WORK_BYTES +
+    machine->work += 1 + scratch->machine.work +
+                     (value->bytes.size + (reply ? reply->size - before : 0)) / SK_WORK_BYTES +
                      scratch->collected / COLLECTION_BYTES_A_UNIT;
     machine->hits = scratch->machine.hits;
     machine->misses = scratch->machine.misses;
