@@ -109,7 +109,7 @@ static void C01_strays_in_half_a_key(void **state)
 }
 
 // Node 1 never returns, and nobody writes. Node 3's request for a repair is lost.
-static void a_lost_repair_is_tried_again(void **state)
+static void C01_a_lost_repair_is_tried_again(void **state)
 {
     crdt_cluster c;
     crdt_open(&c, 3, 1);
@@ -149,7 +149,7 @@ int main(void)
         cmocka_unit_test(C01_strays_of_a_life_that_no_vector_names),
         cmocka_unit_test(C01_strays_are_fetched_once),
         cmocka_unit_test(C01_strays_in_half_a_key),
-        cmocka_unit_test(a_lost_repair_is_tried_again),
+        cmocka_unit_test(C01_a_lost_repair_is_tried_again),
         cmocka_unit_test(C01_starts_from_one_backup_choose_different_lives),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
