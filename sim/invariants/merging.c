@@ -137,6 +137,7 @@ void sim_merging_look(sim_merging *merging, const sim_computer *computer)
     if (!fresh && computer->restored && merging->lives[id] != now.life)
         sim_loss_doubt_life(merging->world, sk_actor_make(id, merging->lives[id]));
     if (fresh) begin_life(merging, computer, &now);
+    if (fresh) sk_vector_meet(&merging->passed[id], seen_of(&now)); // it may have lost what was not synced
     if (now.whole) sim_synced_look(&merging->synced[id], now.number, now.durable, seen_of(&now));
     merging->lives[id] = now.life;
     merging->boots[id] = computer->boots;
