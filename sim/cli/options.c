@@ -211,7 +211,8 @@ static void check_together(const sim_options *all)
 {
     uint32_t workload = all->batch.given.workload;
     bool merges = sk_protocol_find(all->protocol)->mergeable;
-    if (workload && sim_workload_merges(workload - 1) != merges)
+    bool drops = workload == SIM_WORKLOADS_OPERATOR + 1 && sk_protocol_find(all->protocol)->per_key;
+    if (workload && !drops && sim_workload_merges(workload - 1) != merges)
         sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
     if (all->batch.given.durability && !merges)
         sim_options_fail("there is no --durability but always for protocol ", all->protocol);

@@ -12,21 +12,22 @@ static uint32_t some_key(const sim_workload_draw *draw)
     return count ? found[sk_prng_below(draw->prng, count)] : sim_keys_add(draw->keys, SIM_KEY_CHURN);
 }
 
-// Not a created_only one: those need options, or a certain number of nodes.
-static uint64_t some_protocol(sk_prng *prng)
+// The created_only ones need options, or have their own limits on faults. Paxos takes part in its own runs.
+static uint64_t some_protocol(const sim_workload_draw *draw)
 {
+    bool own = draw->swarm->protocol->per_key && sk_prng_chance(draw->prng, 3, 4);
     size_t found[16], count = 0;
     for (size_t i = 0; i < sk_protocol_count(); i++) {
-        if (!sk_protocol_at(i)->created_only) found[count++] = i;
+        if (own ? sk_protocol_at(i)->per_key : !sk_protocol_at(i)->created_only) found[count++] = i;
     }
-    return found[sk_prng_below(prng, count)];
+    return found[sk_prng_below(draw->prng, count)];
 }
 
 sim_operation sim_workload_operator(const sim_workload_draw *draw)
 {
     uint64_t lot = sk_prng_below(draw->prng, 100);
     sim_operation change = {.kind = SIM_OPERATION_OPERATE, .key = draw->keys->spaces};
-    change.expect = some_protocol(draw->prng);
+    change.expect = some_protocol(draw);
     change.cell = (uint32_t)sk_prng_below(draw->prng, SIM_CHURN_PREFIXES);
     if (lot < 20) return change;
     if (lot < 40) {
