@@ -358,6 +358,25 @@ static void O08_a_node_alone_clears_its_own(void **state)
     group_close(&g);
 }
 
+// ---- Paxos spaces ----
+
+// Only two nodes are up, and they cannot tell whose clock is wrong.
+static void P13_a_fast_clock_does_not_shorten_an_absolute_deadline(void **state)
+{
+    group g;
+    open_three(&g);
+    assert_string_equal(ask_node(&g, 1, "SPACE CREATE p PREFIX p/ PROTOCOL paxos"), "+OK\r\n");
+    group_run(&g, SK_S);
+    stop_all(&g);
+    g.nodes[2].wall_error_ms = year_ms;
+    group_start(&g, 1);
+    group_start(&g, 2);
+    group_run(&g, 2 * SK_S);
+    assert_string_equal(ask_node(&g, 2, "SET p/k v PXAT %lld", (long long)group_wall_ms(&g) + 60000), "+OK\r\n");
+    near(ask_number(&g, 1, "PTTL p/k"), 60000, 500);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -373,6 +392,7 @@ int main(void)
         cmocka_unit_test(O08_one_wrong_clock_clears_nothing),
         cmocka_unit_test(O08_a_clock_that_is_behind_keeps_nothing),
         cmocka_unit_test(O08_a_node_alone_clears_its_own),
+        cmocka_unit_test(P13_a_fast_clock_does_not_shorten_an_absolute_deadline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
