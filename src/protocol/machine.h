@@ -131,8 +131,8 @@ typedef struct sk_register_value {
 // The calls of a replica that orders each key by itself. Such a machine has no apply and no advance, and its queries
 // only list keys.
 typedef struct sk_register_ops {
-    // Finds a command's one key, borrowed from it. Returns NULL, or an error reply.
-    const char *(*key_of)(sk_slice command, sk_slice *key, bool *writes);
+    // Finds a command's one key, borrowed from it. Returns NULL, or the error reply that refuses the command.
+    const char *(*admit)(const sk_machine *machine, sk_slice command, sk_slice *key, bool *writes);
     // Removes what has expired from `value`. Then, unless `reply` is NULL, runs the command and appends its reply.
     void (*run)(sk_machine *machine, const sk_command_context *context, sk_slice key, sk_slice command,
                 sk_register_value *value, sk_buffer *reply);

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <stdio.h>
 #include <cmocka.h>
@@ -54,6 +55,81 @@ static void nobody_waits_for_a_silent_node(void **state)
     assert_int_equal(round_trips(c, "21", "INCR k"), 2);
     assert_int_equal(round_trips(c, "21", "INCR k"), 1);
     EXPECT("12", "GET k", "5");
+    paxos_close(c);
+}
+
+static void a_new_key_takes_one_record_and_one_sync(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    EXPECT("123", "INCR first", ":1");
+    for (sk_node_id id = 1; id <= 3; id++) c->nodes[id].disk_stopped = true;
+    paxos_submit(c, 1, "INCR first");
+    const paxos_call *call = paxos_submit(c, 1, "INCR k");
+    paxos_run(c, "123", 0);
+    assert_false(call->ended);
+    for (sk_node_id id = 1; id <= 3; id++) {
+        assert_int_equal(c->nodes[id].log.count - c->nodes[id].durable, 2);
+        c->nodes[id].disk_stopped = false;
+    }
+    paxos_hop(c, "123");
+    assert_string_equal(call->reply, ":1");
+    paxos_close(c);
+}
+
+static void a_returned_node_gets_to_vote_on_keys_that_it_missed(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    EXPECT("123", "INCR first", ":1");
+    EXPECT("12", "INCR k", ":1");
+    paxos_lose_mail(c);
+    paxos_restart(c, 3, false);
+    paxos_run(c, "123", 0);
+    EXPECT("123", "INCR k", ":2"); // below node 3's floor
+    EXPECT("123", "INCR k", ":3");
+    assert_int_equal(round_trips(c, "13", "INCR k"), 1);
+    paxos_close(c);
+}
+
+static void tombstones_are_bounded_while_a_member_is_away(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    sk_registers_set_memory_max(c->nodes[1].machine, 10000);
+    EXPECT("123", "SET k a", "+OK");
+    char line[4096];
+    for (int i = 0; i < 100; i++) {
+        snprintf(line, sizeof line, "DEL %04000d", i);
+        paxos_ask(c, "12", line);
+        paxos_lose_mail(c);
+    }
+    assert_memory_equal(paxos_ask(c, "12", line), "-OOM", 4);
+    assert_in_range(sk_registers_facts(c->nodes[1].machine).bytes, 256 * 1024, 270 * 1024);
+    EXPECT("12", "GET other", NIL);
+    EXPECT("12", "DEL k", ":1");
+    paxos_run(c, "123", 10 * SK_S);
+    EXPECT("123", "SET other a", "+OK");
+    paxos_close(c);
+}
+
+static void P01_a_first_promise_outlives_a_restart(void **state)
+{
+    for (int forgets = 0; forgets < 2; forgets++) {
+        paxos_cluster *c = paxos_open(3, 0);
+        EXPECT("123", "DEL other", ":0");
+        if (forgets) paxos_run(c, "123", 10 * SK_S); // that writes the floor again
+        serve(c, SK_PAXOS_PREPARE, 900, "");
+        paxos_restart(c, 1, false);
+        serve(c, SK_PAXOS_ACCEPT, 800, "x");
+        assert_int_equal(register_at(c, 1).accepted.round, 0);
+        paxos_close(c);
+    }
+}
+
+static void P01_a_first_promise_waits_for_its_reservation(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    c->nodes[2].disk_stopped = true;
+    EXPECT("12", "INCR k", "");
+    assert_int_equal(register_at(c, 1).accepted.round, 0);
     paxos_close(c);
 }
 
@@ -462,7 +538,7 @@ static void a_transaction_has_few_costly_commands(void **state)
         sk_transaction_begin(&request);
         for (int n = 0; n < cases[i / 2].count_max + i % 2; n++) sk_transaction_add(&request, 2, argv);
         sk_transaction_end(&request);
-        bool writes, refused = machine->registers->key_of(sk_buffer_slice(&request), &key, &writes) != NULL;
+        bool writes, refused = machine->registers->admit(machine, sk_buffer_slice(&request), &key, &writes) != NULL;
         assert_int_equal(refused, i % 2);
         sk_buffer_deinit(&request);
     }
@@ -473,6 +549,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nobody_waits_for_a_silent_node),
+        cmocka_unit_test(a_new_key_takes_one_record_and_one_sync),
+        cmocka_unit_test(a_returned_node_gets_to_vote_on_keys_that_it_missed),
+        cmocka_unit_test(tombstones_are_bounded_while_a_member_is_away),
+        cmocka_unit_test(P01_a_first_promise_outlives_a_restart),
+        cmocka_unit_test(P01_a_first_promise_waits_for_its_reservation),
         cmocka_unit_test(P01_a_vote_leaves_when_it_is_durable),
         cmocka_unit_test(P01_a_promise_outlives_restarts_and_its_register),
         cmocka_unit_test(P02_an_accept_raises_the_promise),

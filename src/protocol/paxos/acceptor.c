@@ -20,7 +20,8 @@ static void on_prepare(sk_paxos_replica *paxos, const sk_paxos_item *request, sk
 {
     int order = sk_ballot_compare(&request->ballot, &reg->promised);
     if (order < 0) return;
-    if (order > 0) sk_paxos_save_promise(paxos, request->key, reg, &request->ballot);
+    if (order > 0 && !reg->number) sk_paxos_save_first_promise(paxos, request->key, reg, &request->ballot);
+    else if (order > 0) sk_paxos_save_promise(paxos, request->key, reg, &request->ballot);
     tell_value(paxos, request, reg, reply);
 }
 
@@ -63,6 +64,7 @@ void sk_paxos_serve(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos
     sk_paxos_register reg = sk_paxos_load(paxos, request->key);
     sk_paxos_item reply = {
         .verb = SK_PAXOS_REFUSED, .key = request->key, .nonce = request->nonce, .ballot = reg.promised};
+    bool first_promise = request->verb == SK_PAXOS_PREPARE && !reg.number;
     switch (request->verb) {
     case SK_PAXOS_READ: tell_value(paxos, request, &reg, &reply); break;
     case SK_PAXOS_PREPARE: on_prepare(paxos, request, &reg, &reply); break;
@@ -70,5 +72,15 @@ void sk_paxos_serve(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos
     case SK_PAXOS_FORGET: on_forget(paxos, request, &reg); return;
     default: return;
     }
-    sk_paxos_queue_reply(paxos, peer, &reply, reply.verb == SK_PAXOS_REFUSED ? 0 : reg.number);
+    sk_paxos_queue_reply(paxos, peer, &reply, reply.verb == SK_PAXOS_REFUSED || first_promise ? 0 : reg.number);
+}
+
+// A peer that missed our prepare, and whose floor is above it, would refuse all our accepts of this key while the
+// others take them. Promising that floor here makes our next write prepare again.
+void sk_paxos_adopt_floor(sk_paxos_replica *paxos, const sk_paxos_item *refusal)
+{
+    if (refusal->ballot.node || refusal->ballot.epoch != paxos->state.config.epoch) return;
+    sk_paxos_register reg = sk_paxos_load(paxos, refusal->key);
+    if (sk_paxos_is_ours(paxos, &reg.promised) && reg.promised.step && sk_ballot_less(&reg.promised, &refusal->ballot))
+        sk_paxos_save_promise(paxos, refusal->key, &reg, &refusal->ballot);
 }

@@ -209,6 +209,7 @@ static void on_refused(sk_paxos_replica *paxos, sk_paxos_job *job, sk_paxos_set 
 
 void sk_paxos_on_reply(sk_paxos_replica *paxos, sk_paxos_set from, const sk_paxos_item *reply)
 {
+    if (reply->verb == SK_PAXOS_REFUSED) sk_paxos_adopt_floor(paxos, reply);
     sk_paxos_job *job = sk_paxos_job_find(&paxos->jobs, reply->key);
     if (!job || job->phase == SK_PAXOS_WAITING || job->nonce != reply->nonce) return;
     bool asking = job->phase == SK_PAXOS_READING || job->phase == SK_PAXOS_PREPARING;
@@ -273,7 +274,7 @@ void sk_paxos_submit(sk_paxos_replica *paxos, const sk_event *event)
 {
     sk_slice key;
     bool writes;
-    const char *error = paxos->ops->key_of(event->submit.command, &key, &writes);
+    const char *error = paxos->ops->admit(paxos->machine, event->submit.command, &key, &writes);
     if (error) {
         sk_effect *effect = sk_effects_add(paxos->out, SK_EFFECT_ANSWER);
         effect->answer.request = event->submit.request;

@@ -18,6 +18,7 @@
 //   I3  a key without a register counts as having promised the floor
 //   I4  requests and replies count only between acceptors that the same epoch lists
 //   I5  of the attempts of a batch, at most one is in the history of any value
+//   I6  a promise is in the log, or it created its register and is below the floor that a restart would find
 #ifndef SK_PROTOCOL_PAXOS_REPLICA_H
 #define SK_PROTOCOL_PAXOS_REPLICA_H
 
@@ -71,10 +72,11 @@ typedef struct sk_paxos_replica {
     // On disk, beside the registers.
     sk_paxos_state state;
     sk_ballot floor;
+    sk_ballot reserved; // the floor is at least this after a restart
 
     // store.c
     uint64_t first, number, durable; // records
-    uint64_t shared_number;          // the last that changed `state` or `floor`
+    uint64_t shared_number;          // the last that changed `state`, `floor` or `reserved`
     uint64_t started_number;         // the last of an earlier process
     sk_ns started_at;
     size_t log_bytes;
@@ -137,6 +139,9 @@ bool sk_paxos_next(const sk_paxos_replica *paxos, sk_buffer *cursor, sk_slice *k
 void sk_paxos_save_promise(sk_paxos_replica *paxos, sk_slice key, sk_paxos_register *reg, const sk_ballot *ballot);
 void sk_paxos_save_value(sk_paxos_replica *paxos, sk_paxos_register *reg, const sk_paxos_item *accept);
 void sk_paxos_save_forget(sk_paxos_replica *paxos, sk_slice key, const sk_paxos_register *reg); // and the floor
+// For a key without a register. This promise needs no record of its own (I6).
+void sk_paxos_save_first_promise(sk_paxos_replica *paxos, sk_slice key, sk_paxos_register *reg,
+                                 const sk_ballot *ballot);
 
 enum sk_paxos_change {
     SK_PAXOS_CHANGED = 1,
@@ -173,6 +178,7 @@ void sk_paxos_flush(sk_paxos_replica *paxos);
 // ---- acceptor.c ----
 
 void sk_paxos_serve(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos_item *request);
+void sk_paxos_adopt_floor(sk_paxos_replica *paxos, const sk_paxos_item *refusal);
 
 // ---- batch.c ----
 

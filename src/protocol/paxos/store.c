@@ -9,6 +9,7 @@
 #include "base/assert.h"
 
 enum { RECORD_PROMISE = 4, RECORD_VALUE, RECORD_FORGET };
+enum { ROUNDS_RESERVED = 65536 };
 enum { WALL_MARGIN_MS = 1000 };           // readings of peers' wall clocks are late by a message's delay
 enum { SLEEP_MS_MAX = 24 * 3600 * 1000 }; // a far deadline would overflow in nanoseconds
 
@@ -139,6 +140,18 @@ void sk_paxos_save_promise(sk_paxos_replica *paxos, sk_slice key, sk_paxos_regis
     put(paxos, key, reg);
 }
 
+void sk_paxos_save_first_promise(sk_paxos_replica *paxos, sk_slice key, sk_paxos_register *reg, const sk_ballot *ballot)
+{
+    SK_ASSERT(!reg->number && paxos->number && sk_ballot_less(&reg->promised, ballot));
+    if (!sk_ballot_less(ballot, &paxos->reserved)) {
+        paxos->reserved = (sk_ballot){.epoch = ballot->epoch, .round = ballot->round + ROUNDS_RESERVED};
+        sk_paxos_save_state(paxos, SK_PAXOS_CHANGED);
+    }
+    reg->promised = *ballot;
+    sk_buffer_clear(&paxos->record);
+    put(paxos, key, reg);
+}
+
 void sk_paxos_save_value(sk_paxos_replica *paxos, sk_paxos_register *reg, const sk_paxos_item *accept)
 {
     if (accept->value.timer.id != reg->value.timer.id) {
@@ -155,12 +168,17 @@ void sk_paxos_save_value(sk_paxos_replica *paxos, sk_paxos_register *reg, const 
     end_record(paxos);
 }
 
+static const sk_ballot *floor_after_restart(const sk_paxos_replica *paxos)
+{
+    return sk_ballot_less(&paxos->floor, &paxos->reserved) ? &paxos->reserved : &paxos->floor;
+}
+
 void sk_paxos_save_forget(sk_paxos_replica *paxos, sk_slice key, const sk_paxos_register *reg)
 {
     SK_ASSERT(reg->number && !reg->value.bytes.size);
     paxos->digest -= hash_of(key, &reg->accepted);
     paxos->ops->remove(paxos->machine, key);
-    sk_ballot_write(begin_record(paxos, RECORD_FORGET, key), &paxos->floor);
+    sk_ballot_write(begin_record(paxos, RECORD_FORGET, key), floor_after_restart(paxos));
     end_record(paxos);
     paxos->shared_number = paxos->number;
 }
@@ -168,7 +186,7 @@ void sk_paxos_save_forget(sk_paxos_replica *paxos, sk_slice key, const sk_paxos_
 void sk_paxos_write_head(const sk_paxos_replica *paxos, sk_buffer *out)
 {
     sk_paxos_state_write(out, &paxos->state);
-    sk_ballot_write(out, &paxos->floor);
+    sk_ballot_write(out, floor_after_restart(paxos));
 }
 
 void sk_paxos_save_state(sk_paxos_replica *paxos, enum sk_paxos_change change)

@@ -16,6 +16,7 @@ enum { REPLY_MAX = 1024 * 1024 };
 enum { COMMANDS_MAX = 1024, SLOW_COMMANDS_MAX = 32 }; // of a transaction, which runs in one step
 enum { LOCKED_TIMER_MS = 3600 * 1000 };
 enum { COLLECTION_BYTES_A_UNIT = 64 }; // of work: every command rebuilds the collection
+enum { TOMBSTONE_BYTES_FREE = 256 * 1024 };
 
 typedef struct register_machine {
     sk_machine machine;
@@ -119,6 +120,11 @@ static size_t memory(const sk_machine *machine)
     return (size_t)(sk_keyspace_bytes(stored) + stored->metadata.tables[hidden].bytes);
 }
 
+static bool is_full(const register_machine *registers)
+{
+    return registers->memory_max && memory(&registers->machine) > registers->memory_max;
+}
+
 // Packs a key space into registers->packed. Returns an error if that cannot replace `value`.
 static const char *pack(register_machine *registers, sk_keyspace *from, sk_slice key, const sk_register_value *value)
 {
@@ -127,7 +133,7 @@ static const char *pack(register_machine *registers, sk_keyspace *from, sk_slice
     if (!sk_register_pack(from, key, SK_REGISTER_SIZE_MAX, packed))
         return "ERR a value of this space has at most 65536 bytes, since each write copies it: nothing was changed";
     bool grows = packed->size > value->bytes.size;
-    return grows && registers->memory_max && memory(&registers->machine) > registers->memory_max ? SK_ERR_OOM : NULL;
+    return grows && is_full(registers) ? SK_ERR_OOM : NULL;
 }
 
 // A COMMIT must not fail, so the limits are checked before the vote, by committing on a fork.
@@ -268,8 +274,19 @@ static void clear(sk_machine *machine)
     sk_keyspace_remove_all(registers_of(machine)->stored);
 }
 
+// Even a write that fails leaves a tombstone, and those stay while a member is away. So a full space with many of them
+// takes no write to a key without a register. A transaction across spaces must be able to finish, though.
+static const char *admit(const sk_machine *machine, sk_slice command, sk_slice *key, bool *writes)
+{
+    const register_machine *registers = registers_of(machine);
+    const char *error = key_of(command, key, writes);
+    if (error || !*writes || registers->stored->metadata.tables[hidden].bytes < TOMBSTONE_BYTES_FREE) return error;
+    if (!is_full(registers) || get(machine, *key, &(sk_slice){0})) return NULL;
+    return sk_commit_step_read(command, &(sk_commit_step){0}) ? NULL : "-" SK_ERR_OOM "\r\n";
+}
+
 static const sk_register_ops register_ops = {
-    .key_of = key_of, .run = run, .get = get, .next = next, .put = put, .remove = remove_register, .clear = clear};
+    .admit = admit, .run = run, .get = get, .next = next, .put = put, .remove = remove_register, .clear = clear};
 
 // ---- The machine ----
 
@@ -315,6 +332,11 @@ static sk_machine_job *query(sk_machine *machine, const sk_command_context *cont
     return &listing->job;
 }
 
+static void prefetch(sk_machine *machine, const sk_slice *commands, size_t count)
+{
+    stored_of(machine)->ops->prefetch(stored_of(machine), commands, count);
+}
+
 static uint64_t next_deadline(const sk_machine *machine)
 {
     return UINT64_MAX; // each value has a clock of its own
@@ -351,6 +373,7 @@ static void close_machine(sk_machine *machine)
 
 static const sk_machine_ops machine_ops = {
     .query = query,
+    .prefetch = prefetch,
     .next_deadline = next_deadline,
     .digest = digest,
     .memory = memory,
