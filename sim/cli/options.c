@@ -34,7 +34,7 @@ static const char usage[] =
     "                    crash-recovery         any process ends, and starts on what its disk has synced\n"
     "                    send-omission, receive-omission   a minority loses what it sends, or what it gets\n"
     "                    churn                  members are added, removed, replaced and moved; short runs\n"
-    "                    byzantine              short runs in which f members lie (pbft)\n"
+    "                    byzantine              like short, and f members lie (pbft)\n"
     "                    witness, tie-break     crash-recovery with a witness, or of two nodes with the tie-break\n"
     "                    unrecoverable          the disks of a majority are destroyed: the cluster must halt safely\n"
     "                    brief                  crash-recovery with one short, dense storm\n"

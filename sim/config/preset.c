@@ -29,7 +29,7 @@ static const preset_row rows[] = {
     {"tie-break", false, SIM_FAILURE_TIE_BREAK, CLASS(CRASH)},
     {"send-omission", false, SIM_FAILURE_SEND_OMISSION, CLASS(SEND_OMISSION)},
     {"receive-omission", false, SIM_FAILURE_RECEIVE_OMISSION, CLASS(RECEIVE_OMISSION)},
-    {"byzantine", false, SIM_FAILURE_BYZANTINE, CLASS(CRASH)},
+    {"byzantine", false, SIM_FAILURE_BYZANTINE, CLASS(CRASH) | CLASS(STORAGE) | CLASS(OPERATOR)},
     {"unrecoverable", false, SIM_FAILURE_UNRECOVERABLE, CLASS(CRASH) | CLASS(STORAGE)},
     {"brief", false, SIM_FAILURE_BRIEF, CLASS(CRASH)},
     {"short", false, SIM_FAILURE_SHORT, CLASS(CRASH) | CLASS(STORAGE) | CLASS(OPERATOR)},
@@ -108,7 +108,7 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
     }
     // With these the seed draws whatever else happens.
     if (out->failure == SIM_FAILURE_UNRECOVERABLE || out->failure == SIM_FAILURE_OPERATOR ||
-        out->failure == SIM_FAILURE_CHURN || out->failure == SIM_FAILURE_SHORT)
+        out->failure == SIM_FAILURE_CHURN || out->failure == SIM_FAILURE_SHORT || out->failure == SIM_FAILURE_BYZANTINE)
         return true;
     if (out->timing == SIM_TIMING_DRAWN) out->timing = SIM_TIMING_PARTIAL;
     if (out->failure == SIM_FAILURE_DRAWN) out->failure = SIM_FAILURE_NONE;

@@ -13,7 +13,7 @@
 //             slow-catch-up           nothing fails; at the end a follower must catch up over a slow link while clients write
 //             operator                short runs in which directories, files, clocks and spaces are handled all the time
 //             churn                   the same, while members are added, removed, replaced, moved, promoted and demoted
-//             byzantine               short runs of crash-recovery in which f nodes lie (sim/nemesis/lies.h)
+//             byzantine               like `short`, and f nodes lie (sim/nemesis/lies.h)
 //             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
 //             brief                   crash-recovery with one short, dense storm: many schedules of one workload
 //             short                   a still shorter storm, with every class of fault but changes of members

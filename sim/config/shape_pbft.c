@@ -34,11 +34,23 @@ static void write_genesis(sim_swarm *swarm)
     sk_buffer_deinit(&signatures);
 }
 
+// Each request costs about 30 messages, also in the audits. So most runs have fewer requests and keys.
+static void thin_out(sim_swarm *swarm, sk_prng prng)
+{
+    if (sk_prng_chance(&prng, 1, 3)) swarm->value_size_max = 1000; // large batches
+    if (sk_prng_chance(&prng, 1, 16)) return;
+    swarm->think_mean *= 3;
+    swarm->phases[1].length = 1500 * SK_MS;
+    swarm->keys = 1;
+    swarm->limits.log_entries_max /= 2;
+}
+
 void sim_shape_pbft(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
 {
     uint32_t drawn = sk_prng_chance(&prng, 1, 10) ? (uint32_t)sk_prng_between(&prng, 5, 7) : 4;
     swarm->node_count = given->nodes ? given->nodes : drawn;
     // A wrong wall clock makes a member faulty, and the nemesis would not keep such members to f.
     for (int i = 0; i < SIM_FAULT_END; i++) swarm->fault[i] &= sim_fault_class_of((enum sim_fault)i) != SIM_CLASS_WALL;
+    if (swarm->preset.failure == SIM_FAILURE_BYZANTINE) thin_out(swarm, sk_prng_split(&prng));
     write_genesis(swarm);
 }

@@ -316,7 +316,8 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->origin_bytes_max = swarm->origin_bytes_max;
     config->snapshot_inflight_max = swarm->snapshot_inflight_max;
     config->send_chunk = swarm->seed % 8 < 4 ? 600 : 4000;
-    if (swarm->voters_min && swarm->seed % 16) config->send_chunk = SK_SEND_CHUNK; // small chunks cost much time
+    bool costly = swarm->voters_min || swarm->preset.failure == SIM_FAILURE_BYZANTINE;
+    if (costly && swarm->seed % 16) config->send_chunk = SK_SEND_CHUNK; // small chunks cost much time
     config->turn_work_max = swarm->turn_work_max;
     config->clients_memory_max = SIM_GREEDY_MEMORY_MAX;
     config->reply_size_max = 2 << 20;

@@ -238,9 +238,9 @@ static void look_at(sim_checks *checks, const sim_computer *computer, size_t ind
         if (status.epoch > memory->committed_epoch) memory->committed_epoch = status.epoch;
     }
     if (facts.applied != look->looked) {
-        look->looked = facts.applied;
         sk_space_facts full = sk_node_space_facts(computer->node, index, true);
-        check_digest(checks, computer, facts.id, full.digest_position, full.digest);
+        look->looked = full.digest_position; // 0 in the middle of a batch
+        if (look->looked == facts.applied) check_digest(checks, computer, facts.id, full.digest_position, full.digest);
     }
     sim_trace_mix(&checks->world->trace, status.epoch, status.last, facts.applied);
 }

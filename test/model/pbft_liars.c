@@ -5,18 +5,22 @@
 //
 // twins    (Bano et al.) Four members, one of which runs twice. Each of five rounds has a partition of its own, may cut
 //          a phase short for some receivers, and ends when the timers run out. One scenario in 64 is healed.
+//          Scenarios form trees: each round has four continuations, and a shared beginning runs only once.
 // random   4 to 7 members. Messages are lost, repeated and reordered; processes crash and lose their disks; liars have
 //          twins, alter messages and get old disks back. Then the network heals, and the liars go on or fall silent.
 #include <inttypes.h>
 #include <stdlib.h>
-#include "test/support/pbft_cluster.h"
+#include "test/support/pbft_fork.h"
 
-enum { TWINS_ROUNDS = 5, RANDOM_ACTIONS = 1000 };
+enum { TWINS_ROUNDS = 5, BRANCH_BITS = 2, RANDOM_ACTIONS = 1000 };
 
 typedef struct campaign {
     unsigned extra_liars; // beyond f
     bool verbose;
     uint64_t failed, split, steps, batches, changed_view, healed, lies, installed;
+    cluster *after[TWINS_ROUNDS - 1];    // the last scenario after each round,
+    uint64_t branches[TWINS_ROUNDS - 1]; // and the branches that it took
+    unsigned depth;
 } campaign;
 
 static unsigned draw(cluster *c, uint64_t bound)
@@ -48,20 +52,36 @@ static void draw_partition(cluster *c)
     if (draw(c, 8)) restrict_kind(c, SK_PBFT_STATUS, 0);
 }
 
+static uint64_t branch_of(uint64_t seed, unsigned round)
+{
+    return seed >> BRANCH_BITS * (TWINS_ROUNDS - 1 - round);
+}
+
+static cluster *run_round(const campaign *all, unsigned round, uint64_t branch)
+{
+    cluster *c = round ? cluster_fork(all->after[round - 1])
+                       : cluster_open(4, (all->extra_liars ? 3u : 1u) << branch % 3, 1000, ~branch);
+    c->verbose = all->verbose;
+    sk_prng_init(&c->prng, branch * TWINS_ROUNDS + round);
+    draw_partition(c);
+    if (!draw(c, 8)) restart(c, draw(c, c->count));
+    for (unsigned i = 0; i < c->count; i++) {
+        if (!sk_pbft_is_due(replica_at(c, i), c->processes[i].member) && (round || c->processes[i].liar)) submit(c, i);
+    }
+    settle(c);
+    c->now += 20 * SK_S;
+    return c;
+}
+
 static cluster *run_twins(campaign *all, uint64_t seed)
 {
-    cluster *c = cluster_open(4, (all->extra_liars ? 3u : 1u) << seed % 3, 1000, seed);
-    c->verbose = all->verbose;
-    for (unsigned round = 0; round < TWINS_ROUNDS; round++) {
-        draw_partition(c);
-        if (!draw(c, 8)) restart(c, draw(c, c->count));
-        for (unsigned i = 0; i < c->count; i++) {
-            if (!sk_pbft_is_due(replica_at(c, i), c->processes[i].member) && (round || c->processes[i].liar))
-                submit(c, i);
-        }
-        settle(c);
-        c->now += 20 * SK_S;
+    while (all->depth && all->branches[all->depth - 1] != branch_of(seed, all->depth - 1))
+        cluster_close(all->after[--all->depth]);
+    for (; all->depth < TWINS_ROUNDS - 1; all->depth++) {
+        all->branches[all->depth] = branch_of(seed, all->depth);
+        all->after[all->depth] = run_round(all, all->depth, all->branches[all->depth]);
     }
+    cluster *c = run_round(all, all->depth, seed);
     if (seed % 64 || all->extra_liars) return c;
     for (unsigned i = 0; i < c->count; i++) c->processes[i].off = c->processes[i].liar;
     heal(c);
@@ -101,6 +121,12 @@ static void move_packet(cluster *c, unsigned disorder)
     if (c->processes[one.to].held.count && !draw(c, 3)) sync_disk(c, one.to);
 }
 
+// Enough for a large batch.
+static void submit_many(cluster *c, unsigned i)
+{
+    for (int k = 0; k < 30; k++) submit(c, i);
+}
+
 static void storm(cluster *c, unsigned unlucky)
 {
     unsigned disorder = draw(c, 4) * 5, crashes = draw(c, 3) * 3, scale = c->members * c->members / 16;
@@ -112,7 +138,8 @@ static void storm(cluster *c, unsigned unlucky)
         else if (what >= 300) settle(c);
         else if (what >= 160) sync_disk(c, i);
         else if (what >= 80) tick(c, i);
-        else if (what >= 30) submit(c, i);
+        else if (what >= 34) submit(c, i);
+        else if (what >= 30) submit_many(c, i);
         else if (what >= 22) begin_read(c, i);
         else if (what >= 18) c->now += draw(c, 1500) * SK_MS;
         else if (what >= 12) draw_partition(c);
@@ -160,6 +187,7 @@ static campaign run(const char *kind, uint64_t first, uint64_t count, unsigned e
         all.changed_view += changed;
         cluster_close(c);
     }
+    while (all.depth) cluster_close(all.after[--all.depth]);
     printf("%s, f%s liars: %" PRIu64 " runs, %" PRIu64 " failed (%" PRIu64 " with two histories); %" PRIu64
            " changed view, %" PRIu64 " healed; %" PRIu64 " steps, %" PRIu64 " batches, %" PRIu64 " lies, %" PRIu64
            " snapshots installed\n",
@@ -176,7 +204,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: %s [twins|random FIRST COUNT]\n", argv[0]);
         return 64;
     }
-    campaign twins = run("twins", 1, 1500, 0), random = run("random", 1, 300, 0);
+    campaign twins = run("twins", 1, 8000, 0), random = run("random", 1, 300, 0);
     bool safe = !twins.failed && !random.failed && twins.changed_view && random.lies && random.installed;
-    return !(safe && run("twins", 1, 200, 1).split && run("random", 1, 100, 1).split);
+    return !(safe && run("twins", 1, 2000, 1).split && run("random", 1, 100, 1).split);
 }

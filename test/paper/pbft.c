@@ -274,6 +274,34 @@ static void B13_a_primary_that_ignores_one_member_is_replaced(void **state)
     finish(c);
 }
 
+// Member 3 writes for so long, and each of its bundles is held up by `delay`.
+static void write_with_delay(cluster *c, sk_ns length, sk_ns delay)
+{
+    for (sk_ns end = c->now + length; c->now < end; settle(c)) {
+        submit(c, 3);
+        tick(c, 3);
+        c->now += delay;
+    }
+}
+
+static void B13_a_slow_primary_is_replaced_after_its_tenure(void **state)
+{
+    cluster *c = four(0);
+    write_with_delay(c, 9 * SK_S, 120 * SK_MS);
+    assert_int_equal(replica_at(c, 2)->view, 1);
+    write_with_delay(c, 2 * SK_S, 120 * SK_MS);
+    assert_int_equal(replica_at(c, 2)->view, 2);
+    write_with_delay(c, 12 * SK_S, 30 * SK_MS);
+    assert_int_equal(replica_at(c, 2)->view, 2);
+    replica_at(c, 3)->members[0].round_trip = replica_at(c, 3)->members[1].round_trip = 50 * SK_MS;
+    write_with_delay(c, 5 * SK_S, 120 * SK_MS); // slow links are an excuse,
+    assert_int_equal(replica_at(c, 2)->view, 2);
+    replica_at(c, 3)->members[0].round_trip = 0; // but not the primary's alone
+    write_with_delay(c, 5 * SK_S, 120 * SK_MS);
+    assert_int_equal(replica_at(c, 2)->view, 3);
+    finish(c);
+}
+
 static void B18_a_timeout_certificate_moves_everybody(void **state)
 {
     cluster *c = four(1);
@@ -506,6 +534,44 @@ static void B08_fetched_batches_are_checked(void **state)
     finish(c);
 }
 
+static void write_large_batch(cluster *c, unsigned i)
+{
+    c->now += SK_MS;
+    replica_at(c, i)->limits.message_bytes_max = 2000;
+    for (int k = 0; k < 100; k++) submit(c, i);
+    settle(c);
+}
+
+static void B09_requests_for_batches_are_throttled(void **state)
+{
+    cluster *c = four(8);
+    write_large_batch(c, 0);
+    run_for(c, 20 * SK_MS);
+    sk_pbft_message ask = {.kind = SK_PBFT_ASK};
+    ask.point = replica_at(c, 0)->ordered.point;
+    for (int i = 0; i < 1000; i++) inject(c, 3, 0, ask);
+    size_t answers = c->network.count;
+    assert_in_range(answers, 1, 250);
+    inject(c, 2, 0, ask); // others are not affected
+    c->now += SK_MS;
+    tick(c, 0); // and the newest request is only delayed
+    assert_int_equal(c->network.count, answers + 2);
+    finish(c);
+}
+
+static void a_backup_without_clients_commits_large_batches_together(void **state)
+{
+    cluster *c = four(0);
+    for (uint64_t position = 1; position <= 6; position++) {
+        write_large_batch(c, 1);
+        assert_int_equal(c->processes[1].machine.position, position);
+        assert_int_equal(c->processes[2].machine.position, position / 4 * 4);
+    }
+    run_for(c, 10 * SK_MS);
+    assert_int_equal(c->processes[2].machine.position, 6);
+    finish(c);
+}
+
 static void an_idle_space_is_silent(void **state)
 {
     cluster *c = four(0);
@@ -547,6 +613,9 @@ int main(void)
         cmocka_unit_test(B06_a_laggard_catches_up_while_nothing_can_commit),
         cmocka_unit_test(B08_a_snapshot_needs_two_signatures),
         cmocka_unit_test(B08_fetched_batches_are_checked),
+        cmocka_unit_test(B13_a_slow_primary_is_replaced_after_its_tenure),
+        cmocka_unit_test(B09_requests_for_batches_are_throttled),
+        cmocka_unit_test(a_backup_without_clients_commits_large_batches_together),
         cmocka_unit_test(an_idle_space_is_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -100,6 +100,38 @@ static void B09_a_liar_cannot_pile_up_replies(void **state)
     group_close(&g);
 }
 
+// Node 2 has time for two requests in each turn.
+static void B09_a_costly_batch_is_spread_over_turns(void **state)
+{
+    group g;
+    open_owners(&g);
+    sk_engine *slow = engine_at(&g, 2);
+    slow->env->config.turn_work_max = 1;
+    sk_buffer command = {0}, bytes = {0};
+    sk_command_encode(&command, 3, (sk_slice[]){sk_slice_text("INCRBY"), sk_slice_text("a"), sk_slice_text("1")});
+    sk_envelope envelope = {.flags = SK_ENVELOPE_ORIGIN, .origin = 4, .boot = 9, .command = sk_buffer_slice(&command)};
+    while (envelope.number++ < 1000) {
+        sk_buffer_clear(&bytes);
+        sk_envelope_write(&bytes, &envelope);
+        sk_engine_step(engine_at(&g, 4), (sk_event){.kind = SK_EVENT_SUBMIT,
+                                                    .submit = {.request = 1, .command = sk_buffer_slice(&bytes)}});
+    }
+    sk_buffer_deinit(&bytes);
+    sk_buffer_deinit(&command);
+    GROUP_UNTIL(&g, slow->backlog.partial);
+    slow->snapshot_wanted = true;
+    answers(&g, 2, "INCR x", ":2"); // another space
+    for (int i = 0; i < 20; i++) answers(&g, 1, "INCR db", ":");
+    assert_true(slow->backlog.partial && !slow->snapshot.position);
+    assert_true(slow->backlog.handed < engine_at(&g, 1)->space.applied);
+    answers(&g, 2, "GET da", "1001");
+    GROUP_UNTIL(&g, slow->snapshot.position);
+    group_stop(&g, 2);
+    group_start(&g, 2);
+    answers(&g, 2, "GET da", "1001");
+    group_close(&g);
+}
+
 static void B22_a_peers_answer_is_ignored(void **state)
 {
     group g;
@@ -226,6 +258,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(B22_a_liar_can_do_no_more_than_a_client),
         cmocka_unit_test(B09_a_liar_cannot_pile_up_replies),
+        cmocka_unit_test(B09_a_costly_batch_is_spread_over_turns),
         cmocka_unit_test(B22_a_peers_answer_is_ignored),
         cmocka_unit_test(B08_a_false_snapshot_replaces_nothing),
         cmocka_unit_test(B11_a_call_runs_once_whoever_orders_it),

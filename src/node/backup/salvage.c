@@ -1,6 +1,7 @@
 #include "node/backup/salvage.h"
 
 #include "node/catalogue/catalogue_machine.h"
+#include "node/engine/byzantine.h"
 #include "node/engine/step.h"
 
 enum { READ_BYTES = 1 << 20 };
@@ -39,9 +40,10 @@ static void keep_users(sk_space *system)
 // Only the replica can read this log, and it hands out what has a commit certificate.
 static void apply_certified(sk_engine *engine, sk_buffer *warnings)
 {
-    while (engine->backlog.waiting.count) {
+    while (engine->backlog.waiting.count || engine->backlog.partial) {
         engine->at_checkpoint = false;
         engine->all->ordered_work = 0;
+        if (engine->backlog.partial) sk_byzantine_resume(engine);
         sk_engine_catch_up(engine);
     }
     const sk_space *space = &engine->space;

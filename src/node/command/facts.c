@@ -71,7 +71,7 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
     bool local = space->read_mode == SK_READS_SESSION || space->read_mode == SK_READS_LOCAL;
     facts.readable = facts.serving || (local && !facts.status.remote && facts.status.role != SK_ROLE_WITNESS &&
                                        !sk_space_is_loading(space));
-    if (with_digest) {
+    if (with_digest && !sk_engine_of(space)->backlog.partial) {
         facts.digest_position = space->applied;
         facts.digest = sk_space_digest(space);
     }

@@ -4,6 +4,8 @@
 #include "node/members/wall.h"
 #include "node/space/untrusted.h"
 
+enum { BACKLOG_BATCHES_MAX = 16 };
+
 void sk_byzantine_open(sk_engine *engine)
 {
     engine->byzantine = sk_alloc_zeroed(sizeof *engine->byzantine);
@@ -15,6 +17,7 @@ void sk_byzantine_close(sk_engine *engine)
 {
     sk_calls_deinit(&engine->byzantine->calls);
     sk_buffer_deinit(&engine->byzantine->state);
+    sk_buffer_deinit(&engine->byzantine->batch.bytes);
     sk_free(engine->byzantine);
 }
 
@@ -42,31 +45,54 @@ bool sk_byzantine_learn_genesis(sk_engine *engine)
     return true;
 }
 
-bool sk_byzantine_accepts(enum sk_frame_kind kind)
+// A node that is far behind with applying takes no part in ordering more batches, or a liar could fill its memory.
+bool sk_byzantine_accepts(const sk_engine *engine, enum sk_frame_kind kind)
 {
-    return kind == SK_FRAME_PROTOCOL || kind == SK_FRAME_SNAPSHOT_OFFER || kind == SK_FRAME_SNAPSHOT_ACCEPT ||
-           kind == SK_FRAME_SNAPSHOT_PIECE;
+    if (kind == SK_FRAME_PROTOCOL) return engine->backlog.handed <= engine->space.applied + BACKLOG_BATCHES_MAX;
+    return kind == SK_FRAME_SNAPSHOT_OFFER || kind == SK_FRAME_SNAPSHOT_ACCEPT || kind == SK_FRAME_SNAPSHOT_PIECE;
 }
 
 // ---- Applying ----
 
-static void apply_bundle(sk_engine *engine, uint64_t origin, sk_slice requests)
+static void apply_request(sk_engine *engine, uint64_t origin, uint64_t index, sk_slice request)
 {
     sk_space *space = &engine->space;
-    sk_reader reader = sk_reader_make(requests);
-    for (uint64_t i = 0; i < SK_BUNDLE_COUNT_MAX && sk_reader_left(&reader); i++) {
-        sk_effect seed = {.apply = {.position = space->applied, .epoch = origin * SK_BUNDLE_COUNT_MAX + i}};
-        sk_envelope envelope;
-        sk_applied applied;
-        if (sk_envelope_read(sk_read_sized(&reader), &envelope) < 0 || !origin || envelope.origin != origin) continue;
-        bool own = origin == engine->env->identity.node;
-        sk_tracer *tracer = own ? engine->all->tracer : NULL;
-        if (tracer) sk_tracer_commit(tracer, sk_write_id_of(engine, &envelope));
-        bool has_result = sk_untrusted_execute(space, &engine->byzantine->calls, &engine->byzantine->trust, &seed,
-                                               &envelope, &applied);
-        if (tracer) sk_tracer_applied(tracer, sk_write_id_of(engine, &envelope));
-        if (has_result && own) sk_pending_applied(&engine->pending, &applied, false);
+    sk_effect seed = {.apply = {.position = space->applied, .epoch = origin * SK_BUNDLE_COUNT_MAX + index}};
+    sk_envelope envelope;
+    sk_applied applied;
+    if (sk_envelope_read(request, &envelope) < 0 || !origin || envelope.origin != origin) return;
+    bool own = origin == engine->env->identity.node;
+    uint64_t work = space->machine->work;
+    sk_tracer *tracer = own ? engine->all->tracer : NULL;
+    if (tracer) sk_tracer_commit(tracer, sk_write_id_of(engine, &envelope));
+    bool has_result =
+        sk_untrusted_execute(space, &engine->byzantine->calls, &engine->byzantine->trust, &seed, &envelope, &applied);
+    if (tracer) sk_tracer_applied(tracer, sk_write_id_of(engine, &envelope));
+    if (has_result && own) sk_pending_applied(&engine->pending, &applied, false);
+    engine->all->ordered_work += space->machine->work - work;
+}
+
+static bool find_request(sk_batch_cursor *batch)
+{
+    while (batch->index == SK_BUNDLE_COUNT_MAX || !sk_reader_left(&batch->requests)) {
+        if (!sk_reader_left(&batch->bundles)) return false;
+        batch->origin = sk_read_varint(&batch->bundles);
+        batch->requests = sk_reader_make(sk_read_sized(&batch->bundles));
+        batch->index = 0;
     }
+    return true;
+}
+
+void sk_byzantine_resume(sk_engine *engine)
+{
+    sk_batch_cursor *batch = &engine->byzantine->batch;
+    sk_space_choose_notices(&engine->space);
+    while ((engine->backlog.partial = find_request(batch))) {
+        if (!sk_engines_have_time(engine->all)) return;
+        apply_request(engine, batch->origin, batch->index++, sk_read_sized(&batch->requests));
+    }
+    if (batch->checkpoint) engine->snapshot_wanted = engine->at_checkpoint = true;
+    sk_buffer_reset(&batch->bytes, SK_SPACE_SCRATCH_KEPT);
 }
 
 void sk_byzantine_apply(sk_engine *engine, const sk_effect *effect)
@@ -74,7 +100,10 @@ void sk_byzantine_apply(sk_engine *engine, const sk_effect *effect)
     sk_byzantine *byzantine = engine->byzantine;
     sk_space *space = &engine->space;
     uint64_t work = space->machine->work;
-    sk_reader reader = sk_reader_make(effect->apply.payload);
+    sk_batch_cursor *batch = &byzantine->batch;
+    sk_buffer_clear(&batch->bytes);
+    sk_buffer_append_slice(&batch->bytes, effect->apply.payload);
+    sk_reader reader = sk_reader_make(sk_buffer_slice(&batch->bytes));
     sk_buffer_clear(&byzantine->state);
     sk_buffer_append_slice(&byzantine->state, sk_read_sized(&reader));
     byzantine->proof = effect->apply.after;
@@ -83,12 +112,11 @@ void sk_byzantine_apply(sk_engine *engine, const sk_effect *effect)
     sk_space_apply(space, effect, &(sk_envelope){.clock_ms = sk_read_varint(&reader)}, &(sk_applied){0});
     sk_space_clock_restored(&space->clock, space->applied, space->applied); // counts on from here
     sk_calls_expire(&byzantine->calls, space->clock.applied_ms);
-    if (sk_read_u8(&reader)) engine->snapshot_wanted = engine->at_checkpoint = true;
-    while (sk_reader_left(&reader)) {
-        uint64_t origin = sk_read_varint(&reader);
-        apply_bundle(engine, origin, sk_read_sized(&reader));
-    }
     engine->all->ordered_work += space->machine->work - work;
+    batch->checkpoint = sk_read_u8(&reader);
+    batch->bundles = reader;
+    batch->index = SK_BUNDLE_COUNT_MAX;
+    sk_byzantine_resume(engine);
 }
 
 // If the primary neglects this, keys still expire before the next request, reads included.
@@ -117,6 +145,7 @@ void sk_byzantine_restored(sk_engine *engine)
     sk_reader reader = sk_reader_make(sk_buffer_slice(&engine->seats));
     sk_buffer_clear(&byzantine->state);
     sk_buffer_append_slice(&byzantine->state, sk_read_sized(&reader));
+    engine->backlog.partial = false;
     sk_calls_read(&byzantine->calls, &reader);
     sk_buffer_reset(&engine->seats, 0);
     sk_buffer_append_slice(&engine->seats, sk_buffer_slice(&byzantine->state));

@@ -18,8 +18,11 @@ void sk_byzantine_close(sk_engine *engine);
 const char *sk_byzantine_read_genesis(const sk_env *env, const sk_space_record *record, sk_trust *out);
 // Takes the genesis from the catalogue, unless it has a valid one. True: it has just become valid.
 bool sk_byzantine_learn_genesis(sk_engine *engine);
-bool sk_byzantine_accepts(enum sk_frame_kind kind);
+bool sk_byzantine_accepts(const sk_engine *engine, enum sk_frame_kind kind);
+// Runs a batch's requests while the turn has time. If some are left, backlog.partial is set until resuming has run
+// them. Meanwhile the state belongs to no position, so it gets neither a snapshot nor a digest.
 void sk_byzantine_apply(sk_engine *engine, const sk_effect *effect);
+void sk_byzantine_resume(sk_engine *engine);
 sk_ns sk_byzantine_expiry(const sk_engine *engine); // when to order an empty request, so that keys expire
 
 // A snapshot's seats hold the protocol's state and the calls. Restoring leaves the former in engine->seats.

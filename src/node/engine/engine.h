@@ -69,15 +69,24 @@ typedef struct sk_transfers {
     sk_ns refuse_until; // backoff after those
 } sk_transfers;
 
+// How far a batch has been applied.
+typedef struct sk_batch_cursor {
+    sk_buffer bytes;
+    sk_reader bundles, requests; // what is left of the batch, and of the current bundle
+    uint64_t origin, index;      // of the next request
+    bool checkpoint;
+} sk_batch_cursor;
+
 typedef struct sk_byzantine {
     sk_trust trust;
     sk_calls calls;
+    sk_batch_cursor batch;
     sk_buffer state;   // the protocol's, as of the applied position
     uint64_t proof;    // the record that proves that position
     sk_digest written; // of the snapshot that is being written
     sk_digest digest;  // of engine->snapshot
     uint64_t told;     // the snapshot's position, once the replica has its digest
-    sk_ns advance_again;
+    sk_ns advance_again, round_trips_at;
 } sk_byzantine;
 
 typedef struct sk_engine {

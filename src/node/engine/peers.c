@@ -32,7 +32,7 @@ static void on_forward(sk_engine *engine, const sk_peer *peer, sk_slice payload)
 
 void sk_engine_receive(sk_engine *engine, sk_peer *peer, const sk_frame *frame)
 {
-    if (engine->space.closing || (engine->byzantine && !sk_byzantine_accepts(frame->kind))) return;
+    if (engine->space.closing || (engine->byzantine && !sk_byzantine_accepts(engine, frame->kind))) return;
     sk_space_touch(&engine->space);
     switch (frame->kind) {
     case SK_FRAME_PROTOCOL:

@@ -13,12 +13,26 @@ enum { TICKS_A_TURN_MAX = 4 };
 
 // ---- One space ----
 
+// The replica judges its primary by these.
+static void tell_round_trips(sk_engine *engine)
+{
+    if (engine->env->now < engine->byzantine->round_trips_at) return;
+    engine->byzantine->round_trips_at = engine->env->now + SK_S;
+    for (size_t i = 0; i < engine->members->peer_count; i++) {
+        const sk_peer *peer = &engine->members->peers[i];
+        if (!engine->space.protocol->peer_status(engine->space.replica, peer->id).linked) continue;
+        sk_engine_step(engine, (sk_event){.kind = SK_EVENT_LINK,
+                                          .link = {.peer = peer->id, .up = true, .round_trip = peer->round_trip}});
+    }
+}
+
 // The newest snapshot may have been written, received, or found at the start.
 static void turn_byzantine(sk_engine *engine)
 {
     sk_byzantine *byzantine = engine->byzantine;
     const sk_snapshot_info *info = &engine->snapshot;
     if (!engine->space.status.leader) return; // the replica does not run
+    tell_round_trips(engine);
     if (byzantine->told != info->position && info->position <= engine->space.applied) {
         byzantine->told = info->position;
         sk_engine_step(
@@ -60,7 +74,7 @@ static sk_ns deadline(sk_engine *engine)
 {
     sk_space *space = &engine->space;
     if (space->closing) return SK_NEVER;
-    if (sk_answers_ready(engine) || engine->backlog.waiting.count) return engine->env->now;
+    if (sk_answers_ready(engine) || engine->backlog.waiting.count || engine->backlog.partial) return engine->env->now;
     if (space->scripts.waiting.count && sk_engine_is_settled(engine)) return engine->env->now;
     sk_ns at = space->protocol->deadline(space->replica);
     at = sk_earlier(at, sk_pending_deadline(&engine->pending));
@@ -73,7 +87,9 @@ static sk_ns deadline(sk_engine *engine)
 static bool work(sk_engine *engine)
 {
     if (engine->space.closing) return false;
-    bool more = sk_snapshot_job_work(engine, !sk_transfer_installing(engine));
+    bool more = engine->backlog.partial;
+    if (more) sk_byzantine_resume(engine); // with the time that the other spaces have left
+    more |= sk_snapshot_job_work(engine, !sk_transfer_installing(engine) && !engine->backlog.partial);
     engine->at_checkpoint = false;
     more |= sk_transfer_work(engine);
     more |= engine->space.machine->ops->collect(engine->space.machine, 2000);

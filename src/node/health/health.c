@@ -216,6 +216,8 @@ static void tick(sk_health *health)
     for (size_t i = 0; i < health->detector.peer_count; i++) {
         const sk_monitored *peer = &health->detector.peers[i];
         log_verdict(health, peer);
+        sk_peer *member = sk_members_peer(health->members, peer->id);
+        if (member) member->round_trip = peer->link.round_trip;
         if (env->host->ops->peer_measured && peer->link.heard && peer->link.round_trip)
             env->host->ops->peer_measured(env->host, peer->id, peer->link.round_trip);
     }

@@ -34,7 +34,8 @@ static uint64_t stamp_at(const sk_space *space, uint64_t position, uint64_t epoc
 
 static sk_stamped_digest digest_now(const sk_space *space)
 {
-    if (sk_space_is_loading(space) || space->status.recovering) return (sk_stamped_digest){0};
+    if (sk_space_is_loading(space) || space->status.recovering || sk_engine_of(space)->backlog.partial)
+        return (sk_stamped_digest){0};
     if (!space->protocol->mergeable)
         return (sk_stamped_digest){stamp_at(space, space->applied, space->applied_epoch), sk_space_digest(space)};
     if (space->protocol->detail(space->replica).catching_up) return (sk_stamped_digest){0};

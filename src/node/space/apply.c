@@ -98,7 +98,7 @@ bool sk_space_execute(sk_space *space, const sk_effect *effect, sk_applied *out)
 }
 
 // An entry that is replayed after a restart wakes blocked clients, but is not news to subscribers.
-static void choose_notices(sk_space *space)
+void sk_space_choose_notices(sk_space *space)
 {
     bool wanted = *space->all->listeners > 0;
     bool replayed = space->applied <= space->recovered && space->applied_epoch <= space->recovered_epoch;
@@ -123,7 +123,7 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope 
                (unsigned long long)space->applied);
         return false;
     }
-    choose_notices(space);
+    sk_space_choose_notices(space);
     sk_space_clock_apply(&space->clock, space->applied, space->applied_epoch, out->envelope);
     return sk_space_execute(space, effect, out);
 }

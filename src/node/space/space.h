@@ -123,6 +123,7 @@ typedef struct sk_applied {
 bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope *envelope, sk_applied *out);
 // Its last part, for one of several requests at a position: deduplicates and runs out->envelope.
 bool sk_space_execute(sk_space *space, const sk_effect *effect, sk_applied *out);
+void sk_space_choose_notices(sk_space *space); // before that, if clients may have come since sk_space_apply
 
 // A half-merged state is not shown, nor that of a mergeable space in a directory that still waits for its seat.
 static inline bool sk_space_is_loading(const sk_space *space)

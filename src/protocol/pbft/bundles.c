@@ -2,6 +2,9 @@
 // half a timeout it goes to all, whose view timers then run for it (B13). They pass it on to the primary, so a member
 // that hides its bundle from the primary cannot depose it (B10).
 //
+// A primary that stays within the timeout can still be too slow. A member whose bundles keep taking long says so in
+// the next one, and all leave the view when they apply that (B13; commit.c limits how often).
+//
 // Only the bundle with a member's next number is executed (B11). A member that is behind may use a number that an
 // earlier life has used. It sees that when it catches up, and numbers the bundle again.
 //
@@ -76,12 +79,39 @@ void sk_pbft_send_bundle(sk_pbft_replica *r, unsigned origin, unsigned to)
 
 // ---- Our own ----
 
+static sk_ns delay_max(const sk_pbft_replica *r)
+{
+    return 8 * r->timing.election_min;
+}
+
+// The longest, apart from the f that liars may have inflated.
+static sk_ns round_trip(const sk_pbft_replica *r)
+{
+    sk_ns longest = 0;
+    for (unsigned i = 0; i < r->trust->count; i++) {
+        sk_ns one = r->members[i].round_trip;
+        unsigned as_long = 0;
+        for (unsigned k = 0; one > longest && k < r->trust->count; k++) as_long += r->members[k].round_trip >= one;
+        if (as_long > sk_trust_faults(r->trust)) longest = one;
+    }
+    return longest;
+}
+
+// Quick bundles make up for slow ones, and a single outage is not enough for a complaint.
+static void note_delay(sk_pbft_replica *r, sk_ns took)
+{
+    sk_ns allowed = r->timing.election_min / 8 + 4 * round_trip(r), most = allowed + delay_max(r) / 4;
+    sk_ns sum = r->outbox.delay + (took < most ? took : most);
+    r->outbox.delay = sum > allowed ? sum - allowed : 0;
+}
+
 static void make_own(sk_pbft_replica *r, sk_slice requests)
 {
     sk_pbft_bundle bundle = {.origin = r->self,
                              .number = r->ordered.numbers[r->self] + 1,
                              .life = r->life,
                              .checkpoint = r->outbox.checkpoint,
+                             .complains = r->outbox.delay >= delay_max(r),
                              .requests = requests};
     sk_pbft_bundle_write(open_slot(r, r->self, bundle.number), &bundle);
     r->outbox.checkpoint = 0;
@@ -138,6 +168,7 @@ static void answer_reads(sk_pbft_replica *r)
 void sk_pbft_bundles_settle(sk_pbft_replica *r, unsigned origin)
 {
     sk_pbft_slot *slot = &r->members[origin].slot;
+    sk_ns took = r->now - slot->since;
     slot->since = r->now;
     if (!slot->bytes.size || slot->number > r->ordered.numbers[origin]) return;
     if (origin == r->self && r->ordered.lives[origin] != r->life) {
@@ -147,6 +178,7 @@ void sk_pbft_bundles_settle(sk_pbft_replica *r, unsigned origin)
     sk_buffer_reset(&slot->bytes, BYTES_KEPT);
     if (origin != r->self) return;
     answer_reads(r);
+    note_delay(r, took);
     r->outbox.expected = r->outbox.sealed < LINGER_COUNT_MIN ? 0 : r->outbox.count + r->outbox.sealed;
     r->outbox.linger_until = r->now + linger_max;
 }

@@ -12,6 +12,17 @@ static void rejoin(sk_pbft_replica *r, uint64_t view)
     r->view_record = sk_pbft_save(r);
 }
 
+// A liar can complain too, so each view has a tenure. It runs by the ordered clock: all leave at the same batch.
+static void hear_complaints(sk_pbft_replica *r, const sk_pbft_bundle *bundles, unsigned count)
+{
+    if (r->tenure_view != r->ordered.point.view) {
+        r->tenure_view = r->ordered.point.view;
+        r->tenure_ms = r->ordered.clock_ms;
+    }
+    if (r->tenure_view != r->view || r->ordered.clock_ms < r->tenure_ms + SK_PBFT_TENURE_MS) return;
+    for (unsigned i = 0; i < count; i++) r->left |= bundles[i].complains;
+}
+
 static void emit_apply(sk_pbft_replica *r, const sk_pbft_bundle *bundles, unsigned count, bool checkpoint)
 {
     sk_pbft_ordered_write(&r->scratch, &r->ordered);
@@ -51,6 +62,7 @@ static void apply(sk_pbft_replica *r, const sk_pbft_entry *entry)
         sk_pbft_bundles_settle(r, bundles[i].origin);
         if (r->recovering && bundles[i].origin == r->self && bundles[i].life == r->life) rejoin(r, entry->point.view);
     }
+    hear_complaints(r, bundles, count);
     r->unsaved_count++;
     r->unsaved_size += entry->bytes.size + sizeof *entry;
 }
@@ -70,6 +82,7 @@ static void commit_up_to(sk_pbft_replica *r, uint64_t position)
     relax_timer(r, sk_pbft_log_at(&r->log, position));
     while (sk_pbft_committed(r) < position) apply(r, sk_pbft_log_at(&r->log, sk_pbft_committed(r) + 1));
     r->stalled_since = r->committed_at = r->now;
+    if (position >= r->postponed.position) r->postponed_until = SK_NEVER;
     r->status_pause = 0;
     r->transfer.needed = false;
     const sk_limits *limits = &r->limits;
@@ -145,13 +158,14 @@ void sk_pbft_on_certificate(sk_pbft_replica *r, unsigned from, const sk_pbft_cer
 
 // ---- Votes ----
 
-// Verifies the votes for a point, and drops false ones. True: a quorum remains.
+// Verifies votes for a point, beginning with ours, and drops false ones. True: it has found a quorum.
 static bool certify(sk_pbft_replica *r, sk_pbft_certificate *out)
 {
     enum sk_purpose purpose = out->commits ? SK_PURPOSE_COMMIT : SK_PURPOSE_PREPARE;
     unsigned count = 0;
     out->signers = 0;
-    for (unsigned i = 0; i < r->trust->count; i++) {
+    for (unsigned k = 0; k < r->trust->count && count < sk_trust_quorum(r->trust); k++) {
+        unsigned i = (r->self + k) % r->trust->count;
         sk_pbft_vote *vote = &r->members[i].votes[out->commits][out->point.position % SK_PBFT_WINDOW];
         if (!sk_pbft_same(&vote->point, &out->point)) continue;
         vote->verified = vote->verified || sk_pbft_verify(r->trust, i, purpose, &vote->point, 0, &vote->signature);
@@ -166,20 +180,50 @@ static bool certify(sk_pbft_replica *r, sk_pbft_certificate *out)
     return count >= sk_trust_quorum(r->trust);
 }
 
+static void tally(sk_pbft_replica *r, bool commits, const sk_pbft_point *point)
+{
+    sk_pbft_certificate certificate = {.commits = commits};
+    certificate.point = *point;
+    if (certify(r, &certificate)) learn(r, &certificate);
+}
+
+// COMMITs also commit the batches below (rule 7). So while the space is busy, a backup on which no client waits
+// verifies only those of every fourth batch.
+static bool postpone(sk_pbft_replica *r, const sk_pbft_point *point)
+{
+    uint64_t position = point->position, committed = sk_pbft_committed(r);
+    if (sk_pbft_is_due(r, r->self) || sk_pbft_is_primary(r) || !sk_pbft_log_holds(&r->log, point)) return false;
+    if (position <= committed || position >= committed + SK_PBFT_WINDOW - SK_PBFT_PIPELINE) return false;
+    if (sk_pbft_log_at(&r->log, position)->bytes.size < SK_PBFT_LARGE_SIZE) return false;
+    if (r->postponed_until == SK_NEVER || position > r->postponed.position) r->postponed = *point;
+    if (r->postponed_until == SK_NEVER) r->postponed_until = r->now + sk_pbft_slack(r);
+    return true;
+}
+
+void sk_pbft_commit_tick(sk_pbft_replica *r)
+{
+    if (r->now < r->postponed_until) return;
+    r->postponed_until = SK_NEVER;
+    tally(r, true, &r->postponed);
+}
+
+static bool keep_vote(sk_pbft_replica *r, unsigned from, bool commits, const sk_pbft_vote *vote)
+{
+    sk_pbft_vote *kept = &r->members[from].votes[commits][vote->point.position % SK_PBFT_WINDOW];
+    if (kept->verified && !sk_pbft_above(&vote->point, &kept->point)) return false;
+    *kept = *vote;
+    return true;
+}
+
 void sk_pbft_on_vote(sk_pbft_replica *r, unsigned from, bool commits, const sk_pbft_vote *vote)
 {
     size_t index = (size_t)(vote->point.position % SK_PBFT_WINDOW);
-    sk_pbft_vote *kept = &r->members[from].votes[commits][index];
-    if (kept->verified && !sk_pbft_above(&vote->point, &kept->point)) return;
-    *kept = *vote;
-    if (!is_news(r, commits, &vote->point)) return;
+    if (!keep_vote(r, from, commits, vote) || !is_news(r, commits, &vote->point)) return;
     unsigned count = 0;
     for (unsigned i = 0; i < r->trust->count; i++)
         count += sk_pbft_same(&r->members[i].votes[commits][index].point, &vote->point);
-    if (count < sk_trust_quorum(r->trust)) return;
-    sk_pbft_certificate certificate = {.commits = commits};
-    certificate.point = vote->point;
-    if (certify(r, &certificate)) learn(r, &certificate);
+    if (count < sk_trust_quorum(r->trust) || (commits && postpone(r, &vote->point))) return;
+    tally(r, commits, &vote->point);
 }
 
 void sk_pbft_send_vote(sk_pbft_replica *r, bool commits, const sk_pbft_point *point, uint64_t after)

@@ -2,17 +2,35 @@
 // anybody may supply them. The log changes only when the chain is complete.
 #include "protocol/pbft/replica.h"
 
-void sk_pbft_on_ask(sk_pbft_replica *r, unsigned from, const sk_pbft_message *message)
+// ---- Serving ----
+
+// A small ASK can cause a large answer, so each member gets about 30 MB/s (B09).
+static const sk_ns time_per_byte = 32, burst = 10 * SK_MS;
+
+static void answer_ask(sk_pbft_replica *r, unsigned to)
 {
+    sk_pbft_member *member = &r->members[to];
+    if (!(r->asking >> to & 1) || r->now < member->answer_at) return;
+    r->asking &= ~(1u << to);
     sk_pbft_message answer = {.kind = SK_PBFT_BATCHES};
-    answer.point = message->point;
-    if (message->committed >= r->log.base.position && sk_pbft_log_holds(&r->log, &message->point)) {
-        uint64_t position = message->point.position;
-        for (; position > message->committed && r->scratch.size < r->limits.message_bytes_max; position--)
+    answer.point = member->asked;
+    if (member->asked_above >= r->log.base.position && sk_pbft_log_holds(&r->log, &member->asked)) {
+        uint64_t position = member->asked.position;
+        for (; position > member->asked_above && r->scratch.size < r->limits.message_bytes_max; position--)
             sk_write_sized(&r->scratch, sk_pbft_log_at(&r->log, position)->bytes);
     }
     if (r->scratch.size) answer.bytes = sk_pbft_take_scratch(r);
-    sk_pbft_send(r, 1u << from, &answer, 0);
+    if (member->answer_at + burst < r->now) member->answer_at = r->now - burst;
+    member->answer_at += answer.bytes.size * time_per_byte;
+    sk_pbft_send(r, 1u << to, &answer, 0);
+}
+
+void sk_pbft_on_ask(sk_pbft_replica *r, unsigned from, const sk_pbft_message *message)
+{
+    r->members[from].asked = message->point;
+    r->members[from].asked_above = message->committed;
+    r->asking |= 1u << from;
+    answer_ask(r, from);
 }
 
 // ---- What to fetch ----
@@ -140,6 +158,7 @@ static bool is_outdated(const sk_pbft_replica *r)
 void sk_pbft_fetch_tick(sk_pbft_replica *r)
 {
     sk_pbft_fetch *fetch = &r->fetch;
+    for (unsigned i = 0; r->asking >> i; i++) answer_ask(r, i);
     if (fetch->active && is_outdated(r)) sk_pbft_fetch_end(r);
     if (r->now < fetch->at) return;
     if (fetch->active) {
@@ -158,6 +177,10 @@ void sk_pbft_fetch_tick(sk_pbft_replica *r)
 
 sk_ns sk_pbft_fetch_deadline(const sk_pbft_replica *r)
 {
-    if (r->fetch.active) return is_outdated(r) ? 0 : r->fetch.at;
-    return choose(r) ? r->fetch.at : SK_NEVER;
+    if (r->fetch.active && is_outdated(r)) return 0;
+    sk_ns at = r->fetch.active || choose(r) ? r->fetch.at : SK_NEVER;
+    for (unsigned i = 0; r->asking >> i; i++) {
+        if ((r->asking >> i & 1) && r->members[i].answer_at < at) at = r->members[i].answer_at;
+    }
+    return at;
 }

@@ -106,10 +106,12 @@ static void read_timeouts(sk_reader *reader, sk_pbft_timeouts *out)
 
 // ---- Bundles and batches ----
 
+enum { COMPLAINS = 0x80 }; // in the byte of the origin
+
 void sk_pbft_bundle_write(sk_buffer *out, const sk_pbft_bundle *bundle)
 {
     static const sk_signature zeros;
-    sk_write_u8(out, (uint8_t)bundle->origin);
+    sk_write_u8(out, (uint8_t)(bundle->origin | (bundle->complains ? COMPLAINS : 0)));
     sk_write_varint(out, bundle->number);
     sk_write_u64(out, bundle->life);
     sk_write_varint(out, bundle->checkpoint);
@@ -121,7 +123,9 @@ bool sk_pbft_bundle_read(sk_reader *reader, sk_pbft_bundle *out)
 {
     if (!sk_reader_left(reader)) return false;
     const uint8_t *start = reader->at;
-    out->origin = sk_read_u8(reader);
+    uint8_t first = sk_read_u8(reader);
+    out->origin = first % COMPLAINS;
+    out->complains = first >= COMPLAINS;
     out->number = read_number(reader);
     out->life = sk_read_u64(reader);
     out->checkpoint = read_number(reader);

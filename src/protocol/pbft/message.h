@@ -39,6 +39,7 @@ typedef struct sk_pbft_bundle {
     uint64_t number;
     uint64_t life;       // random for each start, so that the origin recognises its own
     uint64_t checkpoint; // asks for the checkpoint of this number; 0: for none
+    bool complains;      // of a slow primary
     sk_slice requests;
     sk_slice bytes; // set by reading: all of the above, then the signature
 } sk_pbft_bundle;

@@ -21,13 +21,23 @@ static void extend(sk_pbft_replica *r, sk_pbft_entry *entry)
 // ---- The primary ----
 
 // A new primary proposes at once, even an empty batch, so that older batches are committed under it (B17).
-bool sk_pbft_can_propose(const sk_pbft_replica *r)
+static bool can_propose(const sk_pbft_replica *r)
 {
     if (!sk_pbft_is_primary(r) || !sk_pbft_may_prepare(r) || !next_parent(r, SK_PBFT_PIPELINE)) return false;
     for (unsigned i = 0; i < r->trust->count; i++) {
         if (sk_pbft_is_due(r, i) && !r->members[i].slot.proposed) return true;
     }
     return r->view > 1 && !sk_pbft_has_begun(r);
+}
+
+// Behind a large batch that is still open, bundles wait briefly so that they share the next one's signatures.
+sk_ns sk_pbft_propose_at(const sk_pbft_replica *r)
+{
+    if (!can_propose(r)) return SK_NEVER;
+    const sk_pbft_point *tip = sk_pbft_log_tip(&r->log);
+    if (tip->view != r->view || tip->position <= sk_pbft_committed(r)) return 0;
+    const sk_pbft_entry *open = sk_pbft_log_at(&r->log, tip->position);
+    return open->bytes.size < SK_PBFT_LARGE_SIZE ? 0 : open->at + sk_pbft_slack(r);
 }
 
 void sk_pbft_send_proposal(sk_pbft_replica *r, uint64_t position, unsigned to)

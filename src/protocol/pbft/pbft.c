@@ -29,7 +29,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     r->timing = setup->timing;
     r->wall_ms = setup->wall_ms;
     r->view = 1;
-    r->status_at = SK_NEVER;
+    r->status_at = r->postponed_until = SK_NEVER;
     r->snapshot = setup->recovery.snapshot_position;
     r->recovering = r->snapshot || is_replacement(setup); // unless a STATE record says otherwise
     sk_ring_init(&r->log.entries, sizeof(sk_pbft_entry));
@@ -85,7 +85,8 @@ static sk_status status(const sk_replica *replica)
     if (r->running) out.leader = r->trust->nodes[sk_pbft_primary_of(r, r->view)];
     if (!r->running) out.why = r->halted ? r->halted : r->trust->problem;
     else if (!sk_pbft_reaches_quorum(r)) out.why = "too few members of the space are reachable";
-    else if (r->recovering) out.why = "this node has lost records, and votes again once it has caught up";
+    else if (r->recovering)
+        out.why = "this node's directory is new, damaged or a copy: it votes again once a quorum commits without it";
     return out;
 }
 
@@ -195,9 +196,10 @@ static void on_receive(sk_pbft_replica *r, const sk_event *event)
 
 static void on_tick(sk_pbft_replica *r)
 {
+    sk_pbft_commit_tick(r);
     sk_pbft_bundles_tick(r);
     if (sk_pbft_view_deadline(r) <= r->now) r->left = true;
-    if (sk_pbft_can_propose(r)) sk_pbft_propose(r);
+    if (sk_pbft_propose_at(r) <= r->now) sk_pbft_propose(r);
     sk_pbft_fetch_tick(r);
     sk_pbft_transfer_tick(r);
 }
@@ -241,9 +243,9 @@ static sk_ns deadline(const sk_replica *replica)
 {
     const sk_pbft_replica *r = pbft_of(replica);
     if (!r->running) return SK_NEVER;
-    if (sk_pbft_can_propose(r)) return 0;
-    const sk_ns times[] = {sk_pbft_bundles_deadline(r), sk_pbft_view_deadline(r), sk_pbft_fetch_deadline(r),
-                           r->transfer.needed ? r->transfer.at : SK_NEVER};
+    const sk_ns times[] = {sk_pbft_propose_at(r),       r->postponed_until,
+                           sk_pbft_bundles_deadline(r), sk_pbft_view_deadline(r),
+                           sk_pbft_fetch_deadline(r),   r->transfer.needed ? r->transfer.at : SK_NEVER};
     sk_ns at = r->status_at;
     for (size_t i = 0; i < sizeof times / sizeof *times; i++) at = times[i] < at ? times[i] : at;
     return at;

@@ -24,7 +24,9 @@ enum {
     SK_PBFT_PIPELINE = 4, // uncommitted batches of a primary
     SK_PBFT_WINDOW = 8,   // the same for a backup, and how many proposals and votes it keeps (B07, B09)
     SK_PBFT_DOUBLINGS_MAX = 6,
-    SK_PBFT_SKEW_MS = 2000, // between a batch's time and a voter's clock
+    SK_PBFT_SKEW_MS = 2000,    // between a batch's time and a voter's clock
+    SK_PBFT_TENURE_MS = 10000, // no complaint ends a view sooner
+    SK_PBFT_LARGE_SIZE = 512,  // a batch of this size shows that the space is busy
 };
 
 typedef struct sk_pbft_vote {
@@ -59,6 +61,9 @@ typedef struct sk_pbft_member {
     bool linked, reported; // reported: it has sent a STATUS over this link
     uint64_t view, committed;
     sk_ns heard, round_trip, bulk_at, help_at;
+    sk_pbft_point asked; // its newest ASK,
+    uint64_t asked_above;
+    sk_ns answer_at; // and when that may be answered
 } sk_pbft_member;
 
 // The protocol's replicated state as of the last committed batch.
@@ -78,6 +83,7 @@ typedef struct sk_pbft_outbox {
     bool is_signed, sent;    // the current bundle
     size_t sealed, expected; // requests in it, and in the next if its clients write again
     sk_ns linger_until;
+    sk_ns delay; // how much longer than they should our bundles have taken in this view
 } sk_pbft_outbox;
 
 typedef struct sk_pbft_fetch {
@@ -128,6 +134,11 @@ typedef struct sk_pbft_replica {
     sk_pbft_certificate prepared, decided; // the highest whose batches were missing
 
     sk_pbft_ordered ordered;
+    // the view of the last applied batch, and the clock at the first that we applied of it
+    uint64_t tenure_view, tenure_ms;
+    sk_pbft_point postponed; // it has a quorum of unverified COMMITs,
+    sk_ns postponed_until;   // unless this is SK_NEVER
+    unsigned asking;         // the members whose ASK waits
     sk_pbft_outbox outbox;
     sk_pbft_fetch fetch;
     sk_pbft_transfer transfer;
@@ -186,6 +197,12 @@ static inline sk_ns sk_pbft_timeout(const sk_pbft_replica *r)
     return r->timing.election_min << r->doublings;
 }
 
+// How long a busy space may put work off to save signatures.
+static inline sk_ns sk_pbft_slack(const sk_pbft_replica *r)
+{
+    return r->timing.election_min / 32;
+}
+
 // ---- output.c: messages and records. `to` is a set of members, one bit each ----
 
 #define SK_PBFT_ALL       (~0u)
@@ -229,13 +246,14 @@ bool sk_pbft_may_lock(const sk_pbft_replica *r, const sk_pbft_point *point);
 bool sk_pbft_may_build(const sk_pbft_replica *r); // on r->base
 void sk_pbft_lock_base(sk_pbft_replica *r);
 void sk_pbft_adopt(sk_pbft_replica *r, const sk_pbft_certificate *certificate); // valid; needs its batches in the log
+void sk_pbft_commit_tick(sk_pbft_replica *r);
 void sk_pbft_commit_advance(sk_pbft_replica *r);
 
 // ---- order.c: proposing and preparing ----
 
 void sk_pbft_on_proposal(sk_pbft_replica *r, const sk_pbft_message *message);
 void sk_pbft_order_advance(sk_pbft_replica *r);
-bool sk_pbft_can_propose(const sk_pbft_replica *r);
+sk_ns sk_pbft_propose_at(const sk_pbft_replica *r);
 void sk_pbft_propose(sk_pbft_replica *r);
 void sk_pbft_send_proposal(sk_pbft_replica *r, uint64_t position, unsigned to);
 

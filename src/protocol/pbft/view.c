@@ -18,7 +18,7 @@ void sk_pbft_enter(sk_pbft_replica *r, uint64_t view)
     if (was_slow && r->doublings < SK_PBFT_DOUBLINGS_MAX) r->doublings++;
     r->view = view;
     r->left = r->mute = r->has_base = r->outbox.sent = false;
-    r->doubted = r->commit_sent = 0;
+    r->doubted = r->commit_sent = r->outbox.delay = 0;
     r->status_at = SK_NEVER;
     for (unsigned i = 0; i < SK_PBFT_WINDOW; i++) sk_pbft_entry_deinit(&r->early[i]);
     for (unsigned i = 0; i < r->trust->count; i++) r->members[i].slot.proposed = false;
