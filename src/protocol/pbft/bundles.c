@@ -13,9 +13,10 @@
 
 enum { BYTES_KEPT = 64 * 1024, WAITING_SIZE_MAX = 8 * SK_BUNDLE_SIZE_MAX };
 
-// Signatures cost the same for any size of bundle. So after a large one, the next waits briefly for its clients.
+// Signatures cost the same for any size of bundle. So after a large one, the next waits for its clients: half as
+// long as that one took, so that a slow machine gets bundles as large as a fast one.
 enum { LINGER_COUNT_MIN = 8 };
-static const sk_ns linger_max = SK_MS;
+static const sk_ns linger_min = SK_MS;
 
 static bool refuses(sk_pbft_replica *r, uint64_t request, bool full)
 {
@@ -180,7 +181,8 @@ void sk_pbft_bundles_settle(sk_pbft_replica *r, unsigned origin)
     answer_reads(r);
     note_delay(r, took);
     r->outbox.expected = r->outbox.sealed < LINGER_COUNT_MIN ? 0 : r->outbox.count + r->outbox.sealed;
-    r->outbox.linger_until = r->now + linger_max;
+    sk_ns linger = took / 2 < sk_pbft_slack(r) ? took / 2 : sk_pbft_slack(r);
+    r->outbox.linger_until = r->now + (linger > linger_min ? linger : linger_min);
 }
 
 // ---- Timers ----
