@@ -184,6 +184,7 @@ static void on_receive(sk_primary_replica *replica, sk_primary_peer *peer, sk_sl
             sk_primary_send(replica, peer->id, (sk_primary_message){.kind = SK_PRIMARY_REPORT});
         return;
     }
+    if (message.kind == SK_PRIMARY_READ) peer->progress.ship_at = 0; // the read waits for the entries we have gathered
     if (message.kind == SK_PRIMARY_REPORT) sk_primary_on_report(replica, peer, &message);
     else if (message.kind == SK_PRIMARY_READ) sk_primary_read_begin(replica, peer->id, message.id, message.round);
     else if (replica->role == SK_ROLE_FOLLOWER) sk_primary_on_primary(replica, peer->id, &message);
