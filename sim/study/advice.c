@@ -119,6 +119,14 @@ static double availability(const sim_trial *trial, uint32_t nodes)
     return (after_kill + (double)trial->write_alone / nodes) / 2;
 }
 
+// No score makes up for stopping when a node dies, unless availability does not count at all.
+static bool is_better(const sim_needs *needs, const candidate *one, const candidate *other)
+{
+    bool resumes = one->trial.pause != SK_NEVER, other_resumes = other->trial.pause != SK_NEVER;
+    if (needs->weights[SIM_GOAL_AVAILABILITY] > 0 && resumes != other_resumes) return resumes;
+    return one->score > other->score;
+}
+
 // Returns the best candidate, or NULL.
 static const candidate *score_all(advice *all)
 {
@@ -144,7 +152,7 @@ static const candidate *score_all(advice *all)
             weights += all->needs->weights[goal];
         }
         one->score = sum / weights;
-        if (!best || one->score > best->score) best = one;
+        if (!best || is_better(all->needs, one, best)) best = one;
     }
     return best;
 }

@@ -129,8 +129,8 @@ int sk_advise(const sk_arguments *arguments, const sk_endpoint *entry)
     puts("\n");
     fflush(stdout);
     if (!sk_find_program(argv[0], path, sizeof path)) execv(path, (char **)(uintptr_t)argv);
-    fputs("skein space: cannot run skein-sim from beside skein or from $PATH. Build it on any machine with\n"
-          "`script/build release skein-sim`, and run the line above there.\n",
+    fputs("skein space: cannot run skein-sim from beside skein or from $PATH. It comes with the Debian package;\n"
+          "in the source tree, `script/build release skein-sim` builds it. The line above runs on any machine.\n",
           stderr);
     return SK_EXIT_FAILED;
 }

@@ -38,6 +38,10 @@ def simulated():
     check(choice(text).split()[0] in ("crdt", "causal") and "can be lost" in text, text)
     text = simulate("--numbers 2,5,7 --round-trip 50 --sync 9,5,1 --allow-loss --reads 0 --weights 0,0,0,1")
     expect(choice(text), "primary option replication async option nodes 7,5")
+    text = simulate("--round-trip 1 --sync 1,1,30 --reads 0 --weights 9,0,1,9")  # two synchronous copies have the best score
+    check(row(text, "primary sync 1,2")["pause"] == float("inf") and " sync" not in choice(text), f"it chose one that is stuck: {text}")
+    text = simulate("--round-trip 0.2 --sync 1")
+    check(row(text, "primary async 1,2")["read_p99"] < 5, f"reads at a backup wait for the next batch: {text}")
     for flags in ("--reads 101", "--reads nan", "--sync 1,2", "--weights 0", "--value", "--fast"):
         check(flags.split()[0] in simulate(flags, code=2), flags)
 
