@@ -72,12 +72,11 @@ def writer(ground):
     return fields(call(ground, WRITER, "SPACE", "INFO", "measured"))["leader"] or WRITER
 
 
-def one_load(ground, seconds):
+def one_load(ground, arguments):
     at = writer(ground)
     address, pid = [f"127.0.0.1:{ground.port(at)}"], [ground.pid(at)]
-    alone = load(address, pid, connections=1, seconds=seconds)["writes"]
-    many = load(address, pid, connections=64, seconds=seconds)["writes"]
-    most = load(address, pid, connections=256, seconds=seconds)["writes"]
+    alone, many, most = (load(address, pid, connections=count, seconds=arguments.seconds, warm_up=int(not arguments.cold))["writes"]
+                         for count in (1, 64, 256))
     return {"p50_us": alone["p50_ms"] * 1000, "many_p50_us": many["p50_ms"] * 1000, "per_second": many["per_second"],
             "most_per_second": most["per_second"]}
 
@@ -87,16 +86,17 @@ def measure(directory, variant, at, arguments):
     if not variant.byzantine:
         with Ground(tempfile.mkdtemp(dir=directory), nodes=1, settings=arguments.settings) as ground:
             create_measured(ground, variant)
-            one_load(ground, arguments.seconds)  # keys and a log as the last load finds them, which comes behind another, too
-            found["one"] = one_load(ground, arguments.seconds)
+            if variant.mergeable and not arguments.cold:
+                one_load(ground, arguments)  # it is compared with "down", which also follows another load
+            found["one"] = one_load(ground, arguments)
     with cluster(directory, variant, arguments) as ground:
         create_measured(ground, variant)
-        found["four" if variant.byzantine else "up"] = one_load(ground, arguments.seconds)
+        found["four" if variant.byzantine else "up"] = one_load(ground, arguments)
         if variant.mergeable:
             for number_ in ground.numbers:
                 if number_ != WRITER:
                     ground.act("kill", number_)
-            found["down"] = one_load(ground, arguments.seconds)
+            found["down"] = one_load(ground, arguments)
     say(f"{variant.name}, round {at + 1}: " + ", ".join(f"{name} {one['p50_us']:.0f} us {one['per_second']:.0f}/s" for name, one in found.items()))
     return found
 
@@ -156,11 +156,13 @@ def idle(arguments, directory, raw):
         if protocol in raw:  # its first variant stands for all
             continue
         with cluster(directory, variant, arguments) as ground:
-            time.sleep(5)
+            for node in ground.numbers:
+                call(ground, node, "DBSIZE")
+            time.sleep(0 if arguments.cold else 5)
             before = look(ground, arguments.seconds)
             for at in range(arguments.spaces):
                 create(ground, variant, f"s{at}", f"s{at}/")
-            time.sleep(8)
+            time.sleep(0 if arguments.cold else 8)
             after = look(ground, arguments.seconds)
         raw[protocol] = {"before": before, "after": after}
         grown = [(after[one][1] - before[one][1]) / 1024 for one in after]
@@ -178,6 +180,7 @@ def main(words):
     parser.add_argument("--round-trip", type=float, default=0, metavar="MS", help="measure latency from each node over links as slow as this")
     parser.add_argument("--only", metavar="A,B", help="only these protocols")
     parser.add_argument("--spaces", type=int, default=200, help="with --idle: how many")
+    parser.add_argument("--cold", action="store_true", help="skip warming up and settling: quicker, but the figures are worse")
     parser.add_argument("--rounds", type=int, default=2)
     parser.add_argument("--seconds", type=int, help="of each load (4), or look (16: a node wakes a few times a second, and not evenly)")
     common_flags(parser)

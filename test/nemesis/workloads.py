@@ -7,12 +7,14 @@ knows). A process whose operation ended as info is never used again. What has no
 import json
 import os
 import random
+import re
 import socket
 import subprocess
 import threading
 import time
 
-from harness import SKEIN, ConnectionLost, Failure, Resp, RespError, check
+from harness import ROOT, SKEIN, ConnectionLost, Failure, Resp, RespError, check, wait_for
+from nodes import fields
 
 CERTAINLY_NOT = ("CLUSTERDOWN", "TRYAGAIN", "LOADING", "READONLY", "OOM")
 CLIENTS = 8
@@ -56,6 +58,7 @@ class Keys:
 class Workload:
     """`step` does one operation; `read_all` looks at everything in the end; `judge` returns (verdict, text)."""
     model = None
+    consistency = "linearizable"
     per_key = 200
     width = 2
     space = None  # the keys get a space of their own: what follows the prefix in SPACE CREATE, as a tuple
@@ -104,6 +107,9 @@ class Workload:
         for key in self.keys.names:
             client.must(lambda: self.read(client, key))
 
+    def settle(self, ports):
+        """Before the final reads."""
+
     def observed(self):
         """(key, value) of all writes that somebody may have seen; None: not told, so nothing is left out."""
         return None
@@ -130,8 +136,8 @@ class Workload:
         return verdict, text
 
     def check_model(self, directory):
-        done = subprocess.run([SKEIN, "check", "--model", self.model, "--seconds", str(CHECK_LIMIT_S)] + self.write_history(directory),
-                              capture_output=True, text=True)
+        done = subprocess.run([SKEIN, "check", "--model", self.model, "--consistency", self.consistency, "--seconds", str(CHECK_LIMIT_S),
+                               *self.write_history(directory)], capture_output=True, text=True)
         if done.returncode == 0:
             return "holds", ""
         lines = [line.split(": ", 1)[1] for line in done.stdout.strip().split("\n") if ": holds" not in line]
@@ -205,6 +211,8 @@ class Client(threading.Thread):
     def operate(self, what, key, value, command, output=None, reads=False, refuses=None):
         """One recorded operation; returns (reply, kind). `output(reply)`: the value seen. `refuses(reply)`: it did not happen."""
         workload = self.workload
+        if not self.connection and workload.consistency != "linearizable":
+            self.process += 1000  # a session lasts as long as its connection
         workload.event(self.process, "invoke", what, key, value)
         (reply, why), = self.pipeline(command)
         kind = why or ("fail" if refuses and refuses(reply) else "ok")
@@ -615,14 +623,57 @@ class PrimarySemi(Append):
     space = ("PROTOCOL", "primary", "OPTION", "nodes", "1,2,3", "replication", "semi-sync", "timeout-ms", "400")
 
 
+class ByRow(Register):
+    """Creates its space and chooses its check by the protocol's row in SPACE PROTOCOLS."""
+    protocol = None
+    settled = None  # the length of the history when the nodes agreed
+
+    def create(self, cluster):
+        with Resp(cluster.nodes[1].port, FINAL_LIMIT_S) as client:
+            row, = (row for row in map(fields, client.call("SPACE", "PROTOCOLS")) if row["name"].decode() == self.protocol)
+        variant = fields(row["variants"][0])
+        holders = [",".join(map(str, list(cluster.nodes)[:variant["nodes"]]))] if variant["nodes"] else []
+        self.space = ("PROTOCOL", self.protocol, *variant["words"].split(), *holders)
+        self.consistency = row["consistency"].decode()
+        super().create(cluster)
+
+    def settle(self, ports):
+        clients = [Client(0, [port], self, 0) for port in ports]
+
+        def agree():
+            seen = {tuple(client.pipeline(*(("GET", key) for key in self.keys.names))) for client in clients}
+            return len(seen) == 1 and not any(why for _, why in seen.pop())
+        wait_for("all nodes show the same values", agree, FINAL_LIMIT_S, 0.1)
+        self.settled = len(self.history)
+        for client in clients:
+            client.drop()
+
+    def decided(self):
+        """Convergence promises nothing about reads before the nodes have settled."""
+        history = super().decided()
+        if self.consistency != "convergence":
+            return history
+        return [event for at, event in enumerate(history) if event["f"] != "read" or (self.settled and at >= self.settled)]
+
+
+def by_row():
+    """A workload for each protocol, under its name."""
+    with open(os.path.join(ROOT, "src", "protocol", "protocols.def")) as file:
+        names = re.findall(r"^PROTOCOL\((\w+)\)", file.read(), re.M)
+    return {name: type(name, (ByRow,), {"protocol": name, "__doc__": f"As register, in a {name} space, judged by what that promises."})
+            for name in names}
+
+
+PROTOCOLS = by_row() | {"pbft": Pbft}  # its nodes need keys before they start
 ALL = {workload.__name__.lower(): workload for workload in (Register, Cas, Counter, Set, Append, Expiry, Multi, Lock, Order, Big)}
 ALL |= {"paxos-cas": PaxosCas, "paxos-counter": PaxosCounter, "paxos-expiry": PaxosExpiry}
 ALL |= {"primary-sync": PrimarySync, "primary-semi": PrimarySemi}
-ALL |= {"pbft": Pbft}
+ALL |= PROTOCOLS
 
 
 def read_all(workload, ports, seed):
     """Everything once more, through every node, at the same time."""
+    workload.settle(ports)
     clients = [Client(CLIENTS + index, [port], workload, seed + index, home=port) for index, port in enumerate(ports)]
     failures = []
 

@@ -1,4 +1,4 @@
-# all: five minutes of measurements
+# all: three minutes of measurements
 # alone: runs benchmarks
 # needs: release bench-peers
 """script/bench: each part runs, in its shortest form, and says what it promises. The figures themselves are for a quiet machine."""
@@ -45,10 +45,10 @@ def main():
         text, raw = part(folder, "memory", "--keys", "20000", "--idle", "500", "--rounds", "1", "--seconds", "1")
         check(raw["full_mib"][0] > raw["rest_mib"][0] > 1 and raw["idle_alone_mib"][1] > raw["idle_alone_mib"][0], raw)
 
-        text, raw = part(folder, "spaces", "--only", "raft,crdt,causal", "--rounds", "1", "--seconds", "1")
-        check(all(raw["rounds"][protocol][0]["down"]["per_second"] > 0 for protocol in ("crdt", "causal")), raw)
-        text, raw = part(folder, "spaces", "--idle", "--only", "raft,crdt,causal", "--spaces", "3", "--seconds", "1")
-        check("idle spaces" in text and set(raw) >= {"raft", "crdt", "causal"}, raw)
+        text, raw = part(folder, "spaces", "--cold", "--only", "crdt,pbft", "--rounds", "1", "--seconds", "1")
+        check(raw["rounds"]["crdt"][0]["down"]["per_second"] > 0 and raw["rounds"]["pbft"][0]["four"]["per_second"] > 0, raw)
+        text, raw = part(folder, "spaces", "--idle", "--cold", "--spaces", "3", "--seconds", "1")
+        check("idle spaces" in text and set(raw) >= {"raft", "crdt", "causal", "paxos", "primary", "pbft"}, raw)
         text, raw = part(folder, "spaces", "--round-trip", "10", "--only", "raft,paxos", "--seconds", "1")
         check(min(raw["raft"]["write_ms"]) >= 10 and len(raw["paxos"]["read_ms"]) == 3, raw)
 

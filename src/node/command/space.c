@@ -546,15 +546,23 @@ void sk_node_run_space_info(sk_node_call *call)
     reply_positions(reply, &facts);
 }
 
+// With the default options, and as `skein check --consistency` names it.
+static const char *consistency_of(const sk_protocol *protocol)
+{
+    if (!protocol->mergeable) return "linearizable";
+    return protocol->causal_order ? "causal" : "convergence";
+}
+
 void sk_node_run_space_protocols(sk_node_call *call)
 {
     sk_reply *reply = &call->reply;
     sk_reply_array(reply, sk_protocol_count());
     for (size_t i = 0; i < sk_protocol_count(); i++) {
         const sk_protocol *protocol = sk_protocol_at(i);
-        sk_reply_map(reply, 5);
+        sk_reply_map(reply, 6);
         sk_pair_text(reply, "name", protocol->name);
         sk_pair_text(reply, "promise", protocol->promise);
+        sk_pair_text(reply, "consistency", consistency_of(protocol));
         sk_pair_integer(reply, "mergeable", protocol->mergeable);
         sk_pair_integer(reply, "byzantine", protocol->byzantine);
         sk_protocol_variant variant;
