@@ -10,6 +10,7 @@
     X(SNAPSHOT_INSTALLED, "snapshot-installed")                     \
     X(LOG_TRUNCATED, "log-truncated")                               \
     X(WINDOW_FETCHED, "window-overflowed-and-fetched")              \
+    X(ENTRIES_RELOGGED, "entries-copied-forward")                   \
     X(UNKNOWN_ANSWERED, "unknown-answered")                         \
     X(CLUSTERDOWN_ANSWERED, "clusterdown-answered")                 \
     X(RETRY_FROM_KEPT, "retry-answered-from-kept-replies")          \

@@ -34,7 +34,7 @@ typedef struct space_memory {
 
 typedef struct last_look { // one replica's state after its previous turn, since its process started
     uint64_t epoch, last, committed, applied, looked, clock_ms;
-    uint64_t repeats, fetches, snapshots_installed, snapshot_position;
+    uint64_t repeats, fetches, relogged, snapshots_installed, snapshot_position;
     bool known, recovering, failing;
 } last_look;
 
@@ -189,6 +189,7 @@ static void note_reached(sim_checks *checks, const sk_space_progress *facts, con
     if (look->known && status->last < look->last) sim_world_reach(world, SIM_SOMETIMES_LOG_TRUNCATED);
     if (facts->repeats > look->repeats) sim_world_reach(world, SIM_SOMETIMES_RETRY_FROM_KEPT);
     if (facts->fetches > look->fetches) sim_world_reach(world, SIM_SOMETIMES_WINDOW_FETCHED);
+    if (facts->relogged > look->relogged) sim_world_reach(world, SIM_SOMETIMES_ENTRIES_RELOGGED);
     if (facts->snapshots_installed > look->snapshots_installed)
         sim_world_reach(world, SIM_SOMETIMES_SNAPSHOT_INSTALLED);
     if (look->known && facts->snapshot_position > look->snapshot_position)
@@ -200,6 +201,7 @@ static void note_reached(sim_checks *checks, const sk_space_progress *facts, con
     look->last = status->last;
     look->repeats = facts->repeats;
     look->fetches = facts->fetches;
+    look->relogged = facts->relogged;
     look->snapshots_installed = facts->snapshots_installed;
     look->snapshot_position = facts->snapshot_position;
     look->recovering = status->recovering;

@@ -440,6 +440,7 @@ sk_space_progress sk_node_space_progress(const sk_node *node, size_t index)
                                .clock_ms = space->clock.applied_ms,
                                .repeats = space->repeats,
                                .fetches = sk_engine_of(space)->fetched,
+                               .relogged = sk_engine_of(space)->relogged,
                                .snapshots_installed = sk_engine_of(space)->snapshots_installed};
 }
 

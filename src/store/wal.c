@@ -171,11 +171,9 @@ static void note_state(sk_wal_batch *batch, size_t offset)
     batch->states[batch->state_count++] = offset;
 }
 
-uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record)
+static uint64_t append_to(sk_wal *wal, sk_wal_batch *batch, uint32_t space, const sk_record *record)
 {
     uint64_t sequence = ++wal->appended;
-    SK_ASSERT(record->payload.size < SK_WAL_BATCH_SIZE_MAX - 1024);
-    sk_wal_batch *batch = batch_open(wal, record->payload.size + 64);
     size_t offset = batch->bytes.size;
     sk_wal_record_put(&batch->bytes, space, record);
     wal->waiting += batch->bytes.size - offset;
@@ -195,6 +193,21 @@ uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record)
     }
     wal->stats.records++;
     return sequence;
+}
+
+uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record)
+{
+    SK_ASSERT(record->payload.size < SK_WAL_BATCH_SIZE_MAX - 1024);
+    return append_to(wal, batch_open(wal, record->payload.size + 64), space, record);
+}
+
+void sk_wal_append_together(sk_wal *wal, uint32_t space, const sk_record *list, size_t count)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < count; i++) size += list[i].payload.size + 64;
+    SK_ASSERT(count > 0 && size < SK_WAL_BATCH_SIZE_MAX - 1024);
+    sk_wal_batch *batch = batch_open(wal, size);
+    for (size_t i = 0; i < count; i++) (void)append_to(wal, batch, space, &list[i]);
 }
 
 // Forces no write. The note goes out with the next batch, before any segment is freed.

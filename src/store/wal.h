@@ -91,6 +91,8 @@ bool sk_wal_busy(const sk_wal *wal);
 
 // Adds one record to the pending batch (copied) and returns its sequence number (1, 2, 3, ... since open).
 uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record);
+// Adds records to a single batch, so that recovery finds all of them or none.
+void sk_wal_append_together(sk_wal *wal, uint32_t space, const sk_record *list, size_t count);
 // Starts writing what is pending, if anything is and no write is under way.
 void sk_wal_flush(sk_wal *wal);
 // For a clean shutdown: writes an empty batch that vouches for the last one, so later damage to it is not mistaken for
@@ -114,6 +116,8 @@ void sk_wal_release(sk_wal *wal, uint32_t space, uint64_t position);
 // then sets the position of the one that remains.
 uint64_t sk_wal_snapshot_noted(const sk_wal *wal, uint32_t space);
 void sk_wal_note_snapshot(sk_wal *wal, uint32_t space, uint64_t position);
+// The position of the space's last durable entry; 0 if all are released.
+uint64_t sk_wal_last_position(const sk_wal *wal, uint32_t space);
 // Whether the space should snapshot, because it pins the oldest segment while the log is over size_max.
 bool sk_wal_pressed(const sk_wal *wal, uint32_t space);
 // The log is over size_max, or the disk is full: some space is pressed.

@@ -84,6 +84,13 @@ static sk_wal_point *last_point(const sk_wal_space *space)
     return space->points.count ? sk_ring_at(&space->points, space->points.count - 1) : NULL;
 }
 
+uint64_t sk_wal_last_position(const sk_wal *wal, uint32_t id)
+{
+    const sk_wal_space *space = sk_wal_space_find(wal, id);
+    const sk_wal_point *last = space ? last_point(space) : NULL;
+    return last ? last->last : 0;
+}
+
 void sk_wal_index_run(sk_wal_space *space, const sk_wal_point *run)
 {
     sk_wal_point *last;

@@ -43,7 +43,7 @@ def stalled_space(nodes):
         nodes.call(1, "SET", "filler", "x" * 30000)
         return b"log_pinned" in nodes.call(1, "INFO", "skein")
     nodes.end(5)
-    contains(nodes.once(1, "SET", "pair:k", "lost or not"), "request-timeout")
+    contains(nodes.once(1, "SET", "pair:k", "x" * 140000), "request-timeout")  # too large to be copied forward
     wait_for("node 2 misses node 5", lambda: not fields(nodes.call(2, "NODE", "LIST")[4])["linked"], 60)
     contains(nodes.once(2, "SPACE", "DROP", "pair", "FORCE"), "must be writable")
     wait_for("the trouble is shown", is_pinned, 60)

@@ -38,7 +38,8 @@ static bool keeps_log(const sk_space *space)
     return sk_engine_keeps_log(sk_engine_of(space));
 }
 
-// No snapshot can cover entries that are not applied, and segments are only freed in order.
+// No snapshot can cover entries that are not applied, and segments are only freed in order. The log gets this far
+// only if the entries cannot be copied forward (engine/relog.h).
 static bool pins_log(const sk_space *space)
 {
     const sk_engine *engine = sk_engine_of(space);

@@ -11,6 +11,7 @@ typedef struct durability_mark {
 // sync.
 // At 10 MB/s this takes 26 ms.
 enum { UNHURRIED_MAX = 256 * 1024 };
+enum { RECORD_COST = 64 }; // roughly the headers of a record that has a batch to itself
 
 void sk_engine_durability_init(sk_engine *engine)
 {
@@ -38,6 +39,8 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     sk_space *space = &engine->space;
     sk_record record = effect->persist.record;
     record.protocol = space->protocol->number;
+    record.number += engine->relogged;
+    engine->all->logged += record.payload.size + RECORD_COST;
     uint64_t sequence = sk_wal_append(engine->all->wal, space->id, &record);
     if (engine->all->tracer) sk_tracer_append(engine->all->tracer, space->id, sequence);
     durability_mark *last = engine->marks.count ? sk_ring_at(&engine->marks, engine->marks.count - 1) : NULL;

@@ -43,6 +43,7 @@ typedef struct sk_engines {
     sk_wal_found found; // by recovery
     sk_ns sync_at;      // when the records appended since the last flush must go to the disk; SK_NEVER: there are none
     size_t unsynced;    // their bytes
+    uint64_t logged;    // about how many bytes the replicas have appended since the start
     sk_list marked;     // engines with records that are not durable yet
     sk_ns sync_latency; // smoothed
     sk_ns log_again_at, log_pause; // backoff after a failed write
@@ -117,6 +118,11 @@ typedef struct sk_engine {
     uint64_t durable_number;
     uint64_t persisted_epoch, durable_epoch; // of the last record appended, and synced, since the start
     uint64_t released;                       // the log may drop entries up to here
+
+    // relog.h
+    struct sk_relog *relog; // NULL: no copy is being read
+    uint64_t relogged;      // records copied since the start
+    uint64_t relog_after;   // no copy until all->logged reaches this
 
     sk_snapshot_info snapshot; // the newest on disk; position 0: none
     sk_buffer seats;           // the protocol's part of the last snapshot restored or installed

@@ -6,6 +6,7 @@
 #include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
 #include "node/engine/log.h"
+#include "node/engine/relog.h"
 #include "node/engine/step.h"
 #include "node/engine/transfer.h"
 #include "node/members/wall.h"
@@ -162,7 +163,7 @@ void sk_engine_abort(sk_engine *engine)
 
 bool sk_engine_is_quiet(const sk_engine *engine)
 {
-    return !engine->job.writer && sk_transfers_quiet(engine) && sk_list_empty(&engine->fetches);
+    return !engine->job.writer && !engine->relog && sk_transfers_quiet(engine) && sk_list_empty(&engine->fetches);
 }
 
 void sk_engine_close(sk_engine *engine)
@@ -176,6 +177,7 @@ void sk_engine_close(sk_engine *engine)
     if (space->replica) space->protocol->close(space->replica);
     if (engine->byzantine) sk_byzantine_close(engine);
     sk_engine_step_deinit(engine);
+    sk_relog_free(engine);
     sk_ring_deinit(&engine->marks);
     sk_list_remove(&engine->marked);
     sk_buffer_deinit(&engine->envelope);

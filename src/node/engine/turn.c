@@ -5,6 +5,7 @@
 #include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
 #include "node/engine/log.h"
+#include "node/engine/relog.h"
 #include "node/engine/snapshot_job.h"
 #include "node/engine/step.h"
 #include "node/engine/transfer.h"
@@ -67,6 +68,7 @@ static void turn(sk_engine *engine)
     space->status = space->protocol->status(space->replica);
     sk_meter_turn(&engine->meter, space, &engine->all->commits);
     sk_engine_release_log(engine);
+    sk_relog_turn(engine);
     sk_forward_flush(&engine->pending.forwards);
 }
 
