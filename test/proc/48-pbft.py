@@ -5,7 +5,7 @@ import shutil
 import socket
 import threading
 
-from harness import check, expect, run, wait_for
+from harness import Resp, check, expect, run, wait_for
 from nodes import skein
 from owners import MEMBERS, Owners
 
@@ -74,7 +74,8 @@ def call_rights(nodes):
                            ("~* db=0", "FLUSHDB"), ("~* -@dangerous", "FLUSHALL"), ("~l:mine", "COPY count mine"), ("~* &a", "PUBLISH b x"),
                            ("~l:mine", "IFTOKEN mine 1 DEL count"), ("~* -xgroup|create", "XGROUP CREATE s g $")):
         nodes.call(1, "ACL", "SETUSER", "tried", "reset", "on", ">word", "+@all", *rules.split())
-        reply = nodes.pipeline(1, [("AUTH", "tried", "word"), ("SPACE", "CALL", "ledger", "nonce", 1, *command.split())])[1]
+        with Resp(nodes.port(1), 60) as client:
+            reply = client.pipeline([("AUTH", "tried", "word"), ("SPACE", "CALL", "ledger", "nonce", 1, *command.split())])[1]
         check(str(reply).startswith("NOPERM"), f"{rules}: {command} -> {reply!r}")
 
 
