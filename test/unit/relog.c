@@ -43,11 +43,11 @@ static void write_values(scene *s, const char *command, int count)
     group_disconnect(&s->g, s->id, &c);
 }
 
-// One write, at a pace that the disk can keep up with. Returns early when a copy begins.
+// One write, at a pace that keeps the disk busy. Returns early when a copy begins.
 static void fill(scene *s)
 {
     write_values(s, "SET c", 1);
-    for (int i = 0; i < 7 && !engine_of(s)->relog; i++) group_turn(&s->g);
+    for (int i = 0; i < 3 && !engine_of(s)->relog; i++) group_turn(&s->g);
 }
 
 static void open_stalled(scene *s, const char *protocol, int writes)

@@ -167,6 +167,8 @@ static bool wanted(const sk_engine *engine)
     bool again = engine->snapshot_damaged || (engine->snapshot_unused && sk_list_empty(&engine->transfers.incoming));
     if (engine->space.applied == engine->snapshot.position && !again) return false;
     bool pressed = sk_wal_pressed(engine->all->wal, engine->space.id) && !sk_engine_keeps_log(engine);
+    // A crdt replica releases its log one sync after a snapshot. Another snapshot before then would postpone that.
+    if (engine->space.protocol->mergeable && engine->space.status.first <= engine->snapshot.position) pressed = false;
     return (engine->snapshot_wanted || pressed) && is_room(engine->all);
 }
 
