@@ -42,6 +42,13 @@ if get_option('b_sanitize') == 'none'
         add_project_link_arguments(cc.get_supported_link_arguments('-Wl,-z,pack-relative-relocs'), language: 'c')
     endif
 endif
+# Released programs have no unwind tables, which would be an eighth of their size. With -Ddebug=true they keep them.
+lean = get_option('b_lto') and not get_option('debug')
+if lean
+    lean_args = ['-fno-asynchronous-unwind-tables', '-fno-unwind-tables', '-fno-plt']
+    add_project_arguments(lean_args, language: 'c')
+    add_project_link_arguments(lean_args, language: 'c')
+endif
 
 include = include_directories('src', 'include', '.')
 sources = find_program('script/sources')
@@ -62,9 +69,18 @@ cmocka = dependency('cmocka', required: tests.length() > 0)
 
 # The core: everything that has no I/O. The simulator and the daemon link the very same objects.
 core_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/trust', 'src/clock', 'src/detect', 'src/protocol', 'src/data',
-                           'src/store', 'src/rdb', 'src/redis', 'src/acl', 'src/audit', 'src/script', 'src/eval', 'src/node', check: true).stdout().split()
+                           'src/store', 'src/rdb', 'src/redis', 'src/acl', 'src/audit', 'src/eval', 'src/node', check: true).stdout().split()
 subdir('src/redis') # command_index
-core = static_library('core', core_sources, command_index, include_directories: include, dependencies: [xxhash, math, crypto, lua, lzf])
+script_sources = run_command(sources, 'src/script', check: true).stdout().split()
+script_objects = []
+if lean # LuaJIT's errors unwind through these functions, so they keep their tables
+    script_objects = static_library('script', script_sources, c_args: '-fasynchronous-unwind-tables', override_options: ['b_lto=false'],
+                                    include_directories: include, dependencies: crypto).extract_all_objects(recursive: false)
+else
+    core_sources += script_sources
+endif
+core = static_library('core', core_sources, command_index, objects: script_objects,
+                      include_directories: include, dependencies: [xxhash, math, crypto, lua, lzf])
 core_dep = declare_dependency(link_with: core, include_directories: include, dependencies: [xxhash, math, crypto, lua, lzf])
 
 check_sources = run_command(sources, 'check', check: true).stdout().split()

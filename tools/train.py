@@ -14,6 +14,8 @@ from nodes import Nodes, fields
 from owners import Owners
 
 SETTINGS = ("--seccomp", "off", "--request-timeout", "20s")
+# Small bounds, so that a short run reaches the steady state: a full log in memory, snapshots, recycled segments.
+SMALL = ("--log-memory-max", "4mb", "--snapshot-bytes", "12mb", "--log-segment-size", "2mb")
 MIXES = ("-c 64 -P 16", "-c 256", "-c 1", "-c 16 -P 16 -d 16 --ratio 1:4")
 WORKLOADS = ("hset", "queue", "zadd", "xadd", "eval", "multi", "publish --subscribers 20")
 
@@ -65,12 +67,14 @@ def train_protocol(row):
 
 
 def main():
-    with Nodes(3, SETTINGS) as nodes:
+    with Nodes(3, SETTINGS + SMALL) as nodes:
         leader = leader_of(nodes, "default")
         default = fields(nodes.call(1, "SPACE", "INFO", "default"))["protocol"]
         rows = map(fields, nodes.call(1, "SPACE", "PROTOCOLS"))
         for workload in WORKLOADS:
             bench(nodes, leader, "-c 16 -P 4 --workload " + workload)
+        for mix in ("-c 64 -P 16 --fill", "-c 64 --ratio 1:100"):
+            bench(nodes, leader, mix)
         train(nodes, "default")
     for row in rows:
         if row["name"] != default:
