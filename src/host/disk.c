@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/file.h>
@@ -19,13 +20,13 @@ enum { LOG_LANE, SNAPSHOT_LANE, LANES, STACK_SIZE = 256 << 10 };
 typedef struct lane {
     sk_host_disk *disk;
     pthread_t thread;
-    pthread_cond_t wake;
+    sem_t wake; // posted once per request, and once to stop. A condition variable costs one more system call
     sk_list submitted;
     bool started;
 } lane;
 
 // Invariants: a request is on a lane's `submitted`, or in its thread's hands, or on `completed`, or not ours; these
-// lists and `stopping` are touched only under the lock; everything else belongs to the loop's thread.
+// lists are touched only under the lock; everything else belongs to the loop's thread.
 struct sk_host_disk {
     sk_disk interface;
     int directory;
@@ -35,7 +36,6 @@ struct sk_host_disk {
     pthread_mutex_t lock;
     lane lanes[LANES];
     sk_list completed;
-    bool stopping;
     size_t under_way;
     sk_buffer lane_of; // by handle, one byte each
     void (*before)(void *context);
@@ -98,7 +98,7 @@ static void submit(sk_disk *interface, sk_disk_request *request)
     pthread_mutex_lock(&disk->lock);
     sk_list_push_back(&lane->submitted, &request->link);
     pthread_mutex_unlock(&disk->lock);
-    pthread_cond_signal(&lane->wake); // after unlocking, or the thread wakes only to wait for the lock
+    sem_post(&lane->wake); // after unlocking, or the thread wakes only to wait for the lock
 }
 
 static int64_t run(sk_disk *interface, sk_disk_request *request)
@@ -150,9 +150,9 @@ static void *work(void *argument)
 {
     lane *lane = argument;
     sk_host_disk *disk = lane->disk;
-    pthread_mutex_lock(&disk->lock);
     for (;;) {
-        while (sk_list_empty(&lane->submitted) && !disk->stopping) pthread_cond_wait(&lane->wake, &disk->lock);
+        if (sem_wait(&lane->wake)) continue; // interrupted
+        pthread_mutex_lock(&disk->lock);
         if (sk_list_empty(&lane->submitted)) break;
         sk_disk_request *request = SK_CONTAINER(lane->submitted.next, sk_disk_request, link);
         sk_list_remove(&request->link);
@@ -162,10 +162,8 @@ static void *work(void *argument)
         pthread_mutex_lock(&disk->lock);
         bool first = sk_list_empty(&disk->completed);
         sk_list_push_back(&disk->completed, &request->link);
-        if (!first) continue;
         pthread_mutex_unlock(&disk->lock); // the loop needs the lock as soon as it wakes
-        uv_async_send(&disk->async);
-        pthread_mutex_lock(&disk->lock);
+        if (first) uv_async_send(&disk->async);
     }
     pthread_mutex_unlock(&disk->lock);
     return NULL;
@@ -173,13 +171,10 @@ static void *work(void *argument)
 
 static void stop_threads(sk_host_disk *disk)
 {
-    pthread_mutex_lock(&disk->lock);
-    disk->stopping = true;
-    for (int i = 0; i < LANES; i++) pthread_cond_signal(&disk->lanes[i].wake);
-    pthread_mutex_unlock(&disk->lock);
     for (int i = 0; i < LANES; i++) {
+        sem_post(&disk->lanes[i].wake);
         if (disk->lanes[i].started) pthread_join(disk->lanes[i].thread, NULL);
-        pthread_cond_destroy(&disk->lanes[i].wake);
+        sem_destroy(&disk->lanes[i].wake);
     }
     pthread_mutex_destroy(&disk->lock);
 }
@@ -199,7 +194,7 @@ static int start_threads(sk_host_disk *disk)
         lane *lane = &disk->lanes[i];
         lane->disk = disk;
         sk_list_init(&lane->submitted);
-        pthread_cond_init(&lane->wake, NULL);
+        sem_init(&lane->wake, 0, 0);
         if (!error) error = pthread_create(&lane->thread, &attributes, work, lane);
         lane->started = !error;
     }

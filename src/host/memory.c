@@ -11,6 +11,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "host/heap.h"
 
 static void *zeroed(size_t count, size_t size)
 {
@@ -20,6 +21,7 @@ static void *zeroed(size_t count, size_t size)
 
 void sk_host_own_memory(void)
 {
+    sk_heap_align();
     int error = uv_replace_allocator(sk_alloc, sk_realloc, zeroed, sk_free);
     SK_ASSERT(error == 0);
 }
