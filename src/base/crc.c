@@ -21,26 +21,42 @@ static uint32_t crc_portable(uint32_t crc, const uint8_t *data, size_t size)
 #include <nmmintrin.h>
 #include <wmmintrin.h>
 
-enum { LANE = 256, BLOCK = 3 * LANE };
+enum { ROUNDS = 16, FOLDED = 64 * ROUNDS, LANE = 16 * ROUNDS, BLOCK = FOLDED + 3 * LANE };
 
-// The CRC instruction takes three cycles, but one can start in every cycle. So a block is summed as three lanes side by
-// side. Multiplying a lane's sum by x^(8n - 33) mod P and reducing it moves it past the n bytes that follow the lane.
+// Multiplying by x^(8n - 33) mod P moves a sum past the n bytes that follow it. This moves two, and adds them.
+__attribute__((target("pclmul"))) static inline __m128i move_sums(__m128i sums, long long low_by, long long high_by)
+{
+    __m128i by = _mm_set_epi64x(high_by, low_by);
+    return _mm_xor_si128(_mm_clmulepi64_si128(sums, by, 0x00), _mm_clmulepi64_si128(sums, by, 0x11));
+}
+
+// Some processors are faster at carry-less multiplication and some at the CRC instruction, so a block uses both side by
+// side. Its front is folded into 64 bytes by multiplication. The rest is summed as three independent lanes.
 __attribute__((target("sse4.2,pclmul"))) static uint32_t crc_block(uint32_t crc, const uint8_t *data)
 {
-    const __m128i past = _mm_set_epi64x(0xB9E02B86, 0xDD7E3B0C); // one lane, two lanes
-    uint64_t sums[3] = {crc, 0, 0};
-#pragma GCC unroll 8
-    for (size_t at = 0; at < LANE; at += 8) {
-#pragma GCC unroll 3
-        for (size_t lane = 0; lane < 3; lane++) {
+    const long long past_64 = 0x9E4ADDF8, past_72 = 0x740EEF02, past_lanes[] = {0xB9E02B86, 0xDD7E3B0C, 0xD7A4825C};
+    __m128i folded[4] = {_mm_cvtsi64_si128(crc)};
+    uint64_t lanes[3] = {0};
+    for (size_t round = 0; round < ROUNDS; round++) {
+#pragma GCC unroll 4
+        for (size_t i = 0; i < 4; i++) {
+            if (round) folded[i] = move_sums(folded[i], past_72, past_64);
+            folded[i] = _mm_xor_si128(folded[i], _mm_loadu_si128((const void *)(data + 64 * round + 16 * i)));
+        }
+#pragma GCC unroll 6
+        for (size_t i = 0; i < 6; i++) {
             uint64_t word;
-            memcpy(&word, data + lane * LANE + at, 8);
-            sums[lane] = _mm_crc32_u64(sums[lane], word);
+            memcpy(&word, data + FOLDED + i % 3 * LANE + 16 * round + i / 3 * 8, 8);
+            lanes[i % 3] = _mm_crc32_u64(lanes[i % 3], word);
         }
     }
-    __m128i front = _mm_set_epi64x((long long)sums[1], (long long)sums[0]);
-    front = _mm_xor_si128(_mm_clmulepi64_si128(front, past, 0x00), _mm_clmulepi64_si128(front, past, 0x11));
-    return (uint32_t)(_mm_crc32_u64(0, (uint64_t)_mm_cvtsi128_si64(front)) ^ sums[2]);
+    uint64_t front = 0;
+#pragma GCC unroll 4
+    for (size_t i = 0; i < 4; i++)
+        front = _mm_crc32_u64(_mm_crc32_u64(front, (uint64_t)folded[i][0]), (uint64_t)folded[i][1]);
+    __m128i moved = move_sums(_mm_set_epi64x((long long)lanes[0], (long long)lanes[1]), past_lanes[0], past_lanes[1]);
+    moved = _mm_xor_si128(moved, move_sums(_mm_cvtsi64_si128((long long)front), past_lanes[2], 0));
+    return (uint32_t)(_mm_crc32_u64(0, (uint64_t)moved[0]) ^ lanes[2]);
 }
 
 __attribute__((target("sse4.2"))) static uint32_t crc_hardware(uint32_t crc, const uint8_t *data, size_t size)

@@ -258,11 +258,11 @@ static void crc_known_answers(void **state)
 static void crc_portable_equals_hardware(void **state)
 {
     (void)state;
-    static uint8_t bytes[2500];
+    static uint8_t bytes[5600];
     sk_prng prng;
     sk_prng_init(&prng, 4);
     for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t)sk_prng_next(&prng);
-    for (size_t size = 0; size < 2400; size += size < 300 ? 1 : 13) { // up to three blocks
+    for (size_t size = 0; size < 5500; size += size < 300 ? 1 : 61) { // up to three blocks
         for (size_t from = 0; from < 9; from++) {                     // every alignment
             uint32_t expected = crc_by_bits(bytes + from, size);
             assert_int_equal(~crc_portable(UINT32_MAX, bytes + from, size), expected);
