@@ -197,7 +197,7 @@ static size_t on_receive(sk_stream *stream, sk_slice input)
     return remote->refused ? 0 : (size_t)(end - input.data) + 1;
 }
 
-static const sk_stream_ops stream_ops = {.first_read = SK_STREAM_READ_MAX, .opened = on_opened, .receive = on_receive};
+static const sk_stream_ops stream_ops = {.first_read = 64 * 1024, .opened = on_opened, .receive = on_receive};
 
 // Dials remote->address or, failing that, the ones after it. `why`: how the last attempt failed.
 static int try_addresses(sk_remote *remote, const char *why)

@@ -11,9 +11,10 @@
 
 enum {
     SWEEP_MS = 500,
+    NEXT_READ = 64 * 1024, // at least, once input is buffered
     LONG_READ = 128 * 1024,
     PREFIX_MAX = 16 * 1024, // buffered input up to this size is copied in front of the next read
-    INPUTS_SIZE = 512 * 1024,
+    INPUTS_SIZE = 768 * 1024,
     SPARE_MAX = 64 * 1024, // unused capacity that an input buffer may keep
     OUT_KEEP = 4 * 1024,
     // Sent bytes are removed in steps of this size, so that a long remainder is rarely moved.
@@ -25,7 +26,8 @@ enum {
 #define ENDING_MAX    (5 * SK_S)
 #define LINGERING_MAX (1 * SK_S)
 
-_Static_assert(INPUTS_SIZE >= (int)SK_STREAM_READ_MAX && PREFIX_MAX < (int)SK_STREAM_READ_MAX, "any read finds room");
+_Static_assert(INPUTS_SIZE >= (int)SK_STREAM_READ_MAX && NEXT_READ <= (int)SK_STREAM_READ_MAX && PREFIX_MAX < NEXT_READ,
+               "any read finds room");
 
 static const char broke[] = "the connection broke";
 
@@ -404,7 +406,7 @@ typedef struct sk_read {
 
 static size_t read_size(const sk_stream *stream)
 {
-    return stream->in.size ? SK_STREAM_READ_MAX : stream->ops->first_read;
+    return stream->in.size && stream->ops->first_read < NEXT_READ ? NEXT_READ : stream->ops->first_read;
 }
 
 // Where the next bytes of this stream go. False: nowhere for now.

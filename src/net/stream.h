@@ -61,7 +61,7 @@ typedef struct sk_stream_ops {
     void (*closed)(sk_stream *stream, const char *why);
 } sk_stream_ops;
 
-enum { SK_STREAM_READ_MAX = 64 * 1024 }; // of first_read
+enum { SK_STREAM_READ_MAX = 192 * 1024 }; // of first_read
 enum sk_stream_state {
     SK_STREAM_CONNECTING,
     SK_STREAM_HANDSHAKE,

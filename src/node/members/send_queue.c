@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "wire/codec.h"
 
-enum { WINDOW_MAX_CHUNKS = 64, CHUNKS_A_WINDOW = 4, BYTES_KEPT = 256 * 1024 };
+enum { WINDOW_MAX_CHUNKS = 64, CHUNKS_A_WINDOW = 4, BYTES_KEPT = 256 * 1024, FAST_WINDOW = 512 * 1024 };
 static const sk_ns mark_patience = 1 * SK_S, measure_min = 100 * SK_MS, rest = 1 * SK_S;
 
 // A space's bulk.
@@ -187,6 +187,13 @@ static size_t send_chunk(stream *from, size_t chunk, sk_buffer *out)
     return size;
 }
 
+// A fast link gets longer chunks: splitting a frame costs each side more copies and a second CRC.
+static size_t chunk_size(const sk_send_queue *queue)
+{
+    size_t share = queue->window / CHUNKS_A_WINDOW;
+    return share < queue->chunk || queue->window >= FAST_WINDOW ? share : queue->chunk;
+}
+
 static bool is_due(const sk_send_queue *queue, sk_ns now)
 {
     if (queue->marked) return now >= queue->mark_again_at;
@@ -219,7 +226,7 @@ void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
         queue->since = now;
     }
     if (queue->waiting) queue->sent_at = now;
-    size_t chunk = queue->window / CHUNKS_A_WINDOW < queue->chunk ? queue->window / CHUNKS_A_WINDOW : queue->chunk;
+    size_t chunk = chunk_size(queue);
     while (queue->waiting && queue->sent - queue->arrived < queue->window) {
         stream *first = SK_CONTAINER(queue->streams.next, stream, link);
         size_t size = send_chunk(first, chunk, out);
