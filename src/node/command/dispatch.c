@@ -2,6 +2,7 @@
 #include "node/command/command.h"
 
 #include "base/assert.h"
+#include "node/client/prefetch.h"
 #include "node/command/guard.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
@@ -96,6 +97,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
 
 size_t sk_dispatch(sk_node *node, sk_client *client, sk_slice input)
 {
+    sk_client_prefetch(client);
+    sk_client_prefetch_request(client);
     SK_ASSERT(client->env == &node->env && client->handle);
     client->stalled = false;
     client->active = node->env.now;

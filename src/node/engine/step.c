@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/prefetch.h"
 #include "node/engine/answers.h"
 #include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
@@ -267,6 +268,15 @@ static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envel
     }
 }
 
+// An entry was logged a round trip ago, and has usually left the cache since.
+static void prefetch_entry(const sk_effect *effect)
+{
+    enum { BYTES_MAX = 6 * SK_CACHE_LINE };
+    if (effect->kind != SK_EFFECT_APPLY) return;
+    sk_slice entry = effect->apply.payload;
+    sk_prefetch(entry.data, entry.size < BYTES_MAX ? entry.size : BYTES_MAX);
+}
+
 // A few at a time: their entries are decoded and their keys prefetched first, so that the cache misses overlap.
 static void carry_out_all(sk_engine *engine)
 {
@@ -283,7 +293,10 @@ static void carry_out_all(sk_engine *engine)
         }
         if (entries > 1 && !engine->byzantine && machine->ops->prefetch)
             machine->ops->prefetch(machine, commands, entries);
-        for (size_t i = 0; i < count; i++) carry_out(engine, &effects->list[from + i], envelopes[i]);
+        for (size_t i = 0; i < count; i++) {
+            if (from + count + i < effects->count) prefetch_entry(&effects->list[from + count + i]);
+            carry_out(engine, &effects->list[from + i], envelopes[i]);
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "node/catalogue/internal_reply.h"
+#include "node/client/prefetch.h"
 #include "node/pending/forward.h"
 #include "node/pending/query.h"
 #include "redis/commit/step.h"
@@ -282,8 +283,20 @@ static sk_proposal *find(sk_proposals *proposals, uint64_t number)
     return item->answered ? NULL : item;
 }
 
+// Results come in order. Each stage fetches what the next one reads.
+static void prefetch_next(const sk_ring *sent)
+{
+    if (sent->count < 4) return;
+    sk_prefetch(item_at(sent, 3), sizeof(sk_proposal));
+    const sk_task *next = &item_at(sent, 1)->task, *later = &item_at(sent, 2)->task;
+    if (later->client && later->client != next->client) sk_client_prefetch(later->client);
+    if (next->client) sk_client_prefetch_reply(next->client);
+    sk_slab_prefetch(next->command.data);
+}
+
 void sk_proposals_applied(sk_proposals *proposals, uint64_t number, sk_slice reply)
 {
+    prefetch_next(&proposals->sent);
     sk_proposal *item = find(proposals, number);
     if (item && item->read) run_read(proposals, item);
     if (item && item->task.future) settle(proposals, item, reply);

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/client/prefetch.h"
 #include "node/pending/query.h"
 
 typedef struct read_item {
@@ -110,12 +111,27 @@ static sk_read_group *find(sk_reads *reads, uint64_t id)
     return NULL;
 }
 
+// Fetches the keys and clients of the next few reads together. Returns the first read after them.
+static const read_item *prefetch(sk_machine *machine, const read_item *item)
+{
+    sk_slice commands[SK_MACHINE_TOGETHER];
+    size_t count = 0;
+    for (; item && count < SK_MACHINE_TOGETHER; item = item->next) {
+        commands[count++] = item->task.command;
+        if (item->task.client) sk_client_prefetch(item->task.client);
+    }
+    if (count > 1 && machine->ops->prefetch) machine->ops->prefetch(machine, commands, count);
+    return item;
+}
+
 void sk_reads_query(sk_reads *reads, uint64_t id)
 {
     sk_read_group *group = find(reads, id);
     if (!group) return; // it ran out of time
     SK_ASSERT(group->asked);
+    const read_item *unfetched = group->first;
     for (read_item *item = group->first; item; item = item->next) {
+        if (item == unfetched) unfetched = prefetch(reads->space->machine, item);
         if (item->task.future) sk_future_resolve(item->task.future, (sk_slice){0});
         else sk_query_run(reads->parking, reads->space, &item->task);
     }

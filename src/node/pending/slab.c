@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/prefetch.h"
 #include "node/space/envelope.h"
 
 typedef struct sk_slab_block {
@@ -32,6 +33,11 @@ uint8_t *sk_slab_alloc(sk_slab *slab, size_t size)
     if (!slab->current || slab->used + size > BLOCK_SIZE) *slab = (sk_slab){.current = open_block(BLOCK_SIZE)};
     slab->used += size;
     return cut(slab->current, slab->used - size);
+}
+
+void sk_slab_prefetch(const uint8_t *bytes)
+{
+    if (bytes) sk_prefetch(bytes - FRONT, 1);
 }
 
 void sk_slab_free(sk_slab *slab, const uint8_t *bytes)

@@ -14,5 +14,6 @@ typedef struct sk_slab {
 // `size` bytes, with SK_ENVELOPE_SIZE_MAX more in front of them for the envelope.
 uint8_t *sk_slab_alloc(sk_slab *slab, size_t size);
 void sk_slab_free(sk_slab *slab, const uint8_t *bytes); // NULL is allowed
+void sk_slab_prefetch(const uint8_t *bytes);            // what sk_slab_free will read
 
 #endif

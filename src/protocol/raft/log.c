@@ -2,9 +2,11 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/prefetch.h"
 
 // Chunk sizes double up to a bound, so that a quiet log uses little memory.
 enum { CHUNK_SIZE_MIN = 1024, CHUNK_SIZE = 128 * 1024 };
+enum { AHEAD = 512 }; // bytes that are prefetched
 
 struct sk_raft_chunk {
     sk_raft_chunk *newer;
@@ -71,6 +73,8 @@ static sk_slice keep(sk_raft_log *log, uint64_t index, sk_slice payload)
     memcpy(at, payload.data, payload.size);
     chunk->used += payload.size;
     chunk->last = index;
+    // Chunks are reused only after megabytes, so the room for the next entries is not in the cache.
+    if (payload.size <= AHEAD && chunk->used + AHEAD <= chunk->size) sk_prefetch(at + AHEAD, payload.size);
     return sk_slice_make(at, payload.size);
 }
 
