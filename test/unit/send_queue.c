@@ -188,6 +188,19 @@ static void O16_spaces_take_turns(void **state)
     line_close(&l);
 }
 
+static void a_fast_line_takes_long_frames_whole(void **state)
+{
+    line l;
+    line_open(&l, 50000000, SK_MS);
+    give(&l, 1, 20000000);
+    run(&l, SK_S);
+    l.lose_next = true; // if it is split
+    give(&l, 2, 2 * SK_SEND_CHUNK);
+    run(&l, SK_S);
+    assert_int_equal(l.bulk[2], 2 * SK_SEND_CHUNK);
+    line_close(&l);
+}
+
 // Only simulated links lose a piece; what it belonged to is lost with it, and nothing else.
 static void a_lost_part_takes_its_frame_along(void **state)
 {
@@ -253,6 +266,7 @@ int main(void)
         cmocka_unit_test(O16_a_line_that_is_slower_after_a_rest),
         cmocka_unit_test(O16_spaces_take_turns),
         cmocka_unit_test(O16_what_nobody_needs_is_not_sent),
+        cmocka_unit_test(a_fast_line_takes_long_frames_whole),
         cmocka_unit_test(a_lost_part_takes_its_frame_along),
         cmocka_unit_test(O16_what_was_lost_is_not_on_its_way),
     };

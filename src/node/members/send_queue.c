@@ -2,9 +2,10 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/env/config.h"
 #include "wire/codec.h"
 
-enum { WINDOW_MAX_CHUNKS = 64, CHUNKS_A_WINDOW = 4, BYTES_KEPT = 256 * 1024, FAST_WINDOW = 512 * 1024 };
+enum { WINDOW_MAX_CHUNKS = 64, CHUNKS_A_WINDOW = 4, BYTES_KEPT = 256 * 1024, CHUNKS_A_SECOND = 100 };
 static const sk_ns mark_patience = 1 * SK_S, measure_min = 100 * SK_MS, rest = 1 * SK_S;
 
 // A space's bulk.
@@ -191,7 +192,9 @@ static size_t send_chunk(stream *from, size_t chunk, sk_buffer *out)
 static size_t chunk_size(const sk_send_queue *queue)
 {
     size_t share = queue->window / CHUNKS_A_WINDOW;
-    return share < queue->chunk || queue->window >= FAST_WINDOW ? share : queue->chunk;
+    uint64_t most = queue->rate / CHUNKS_A_SECOND;
+    if (most < queue->chunk || most < SK_SEND_CHUNK) most = queue->chunk;
+    return share < most ? share : (size_t)most;
 }
 
 static bool is_due(const sk_send_queue *queue, sk_ns now)

@@ -8,7 +8,7 @@
 // (MARKED). That acknowledges everything before it and measures the link's speed.
 //
 // The window is what the link carries in `delay` plus six round trips, between a quarter of a chunk and
-// WINDOW_MAX_CHUNKS. After an idle period it is measured afresh. On a fast link chunks grow with the window.
+// WINDOW_MAX_CHUNKS. After an idle period it is measured afresh. On a fast link a chunk grows to 10 ms of it.
 //
 // Invariants: arrived <= sent; one mark is in flight at most; the queue is empty while the link is down.
 #ifndef SK_NODE_SEND_QUEUE_H
