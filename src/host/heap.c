@@ -15,7 +15,7 @@ enum { TRIMMED_SIZE_MIN = 32 * 1024 * 1024, TRIMMED_SIZE_MAX = 1024 * 1024 * 102
 enum { BUSY_PERCENT = 10, IDLE_PERCENT = 2 }; // of one processor
 static const sk_ns sample_period = SK_S;
 // A trim breaks up the huge pages, and the next burst must fault everything in again. A short pause is not worth that.
-static const sk_ns trim_after = 30 * SK_S;
+static const sk_ns trim_after = 10 * SK_S;
 
 static const uintptr_t huge_page = 2 * 1024 * 1024;
 enum { ADVICE_COLLAPSE = 25 }; // MADV_COLLAPSE of Linux 6.1, which older headers lack

@@ -4,7 +4,7 @@
 // A small node must not pay for it: a heap of less than SK_HEAP_PLAIN bytes stays on small pages.
 //
 // Writes during a snapshot copy the leaves they touch, so a burst can double the heap. malloc keeps those pages for the
-// next burst. They go back to the system once the node has been idle for half a minute.
+// next burst. They go back to the system once the node has been idle for ten seconds.
 #ifndef SK_HOST_HEAP_H
 #define SK_HOST_HEAP_H
 

@@ -71,7 +71,7 @@ def collection_size(port, pid, words, keys):
         pipe.stdin.writelines(request % (i * 2654435761 % (1 << 32)) for i in range(keys))
     with Resp(port, 60) as client:
         check(client.call("DBSIZE") == keys, "not all keys were written")
-    time.sleep(5)
+    time.sleep(15)  # an idle node trims its heap after ten seconds
     return (memory_kib(pid) - before) * 1024 / keys
 
 
