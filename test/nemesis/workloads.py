@@ -648,6 +648,13 @@ class ByRow(Register):
         for client in clients:
             client.drop()
 
+    def check_model(self, directory):
+        verdict, text = super().check_model(directory)
+        if verdict != "holds" or self.consistency != "causal":
+            return verdict, text
+        self.consistency = "convergence"  # causal consistency alone would allow a new session to miss every write
+        return super().check_model(directory)
+
     def decided(self):
         """Convergence promises nothing about reads before the nodes have settled."""
         history = super().decided()
