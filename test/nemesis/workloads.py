@@ -634,7 +634,8 @@ class ByRow(Register):
         variant = fields(row["variants"][0])
         holders = [",".join(map(str, list(cluster.nodes)[:variant["nodes"]]))] if variant["nodes"] else []
         self.space = ("PROTOCOL", self.protocol, *variant["words"].split(), *holders)
-        self.consistency = row["consistency"].decode()
+        if row["mergeable"]:
+            self.consistency = "causal" if row["causal_order"] else "convergence"
         super().create(cluster)
 
     def settle(self, ports):

@@ -546,13 +546,6 @@ void sk_node_run_space_info(sk_node_call *call)
     reply_positions(reply, &facts);
 }
 
-// With the default options, and as `skein check --consistency` names it.
-static const char *consistency_of(const sk_protocol *protocol)
-{
-    if (!protocol->mergeable) return "linearizable";
-    return protocol->causal_order ? "causal" : "convergence";
-}
-
 void sk_node_run_space_protocols(sk_node_call *call)
 {
     sk_reply *reply = &call->reply;
@@ -562,7 +555,7 @@ void sk_node_run_space_protocols(sk_node_call *call)
         sk_reply_map(reply, 6);
         sk_pair_text(reply, "name", protocol->name);
         sk_pair_text(reply, "promise", protocol->promise);
-        sk_pair_text(reply, "consistency", consistency_of(protocol));
+        sk_pair_integer(reply, "causal_order", protocol->causal_order);
         sk_pair_integer(reply, "mergeable", protocol->mergeable);
         sk_pair_integer(reply, "byzantine", protocol->byzantine);
         sk_protocol_variant variant;
