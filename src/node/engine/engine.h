@@ -61,6 +61,14 @@ typedef struct sk_snapshot_job {
     sk_ns retry_at;    // after a failure
 } sk_snapshot_job;
 
+typedef struct sk_relog {
+    sk_wal_read read;
+    uint64_t base, number; // the snapshot's position and the replica's last record, when reading began
+    sk_record *list;       // the TRUNCATE record, then the entries read so far
+    size_t count, bytes;
+    sk_arena payloads;
+} sk_relog;
+
 typedef struct sk_transfers {
     sk_list outgoing;   // one for each peer that is being sent a snapshot
     sk_list incoming;   // the one that we are receiving, if any
@@ -120,9 +128,9 @@ typedef struct sk_engine {
     uint64_t released;                       // the log may drop entries up to here
 
     // relog.h
-    struct sk_relog *relog; // NULL: no copy is being read
-    uint64_t relogged;      // records copied since the start
-    uint64_t relog_after;   // no copy until all->logged reaches this
+    sk_relog *relog;      // NULL: no copy is being read
+    uint64_t relogged;    // records copied since the start
+    uint64_t relog_after; // no copy until all->logged reaches this
 
     sk_snapshot_info snapshot; // the newest on disk; position 0: none
     sk_buffer seats;           // the protocol's part of the last snapshot restored or installed

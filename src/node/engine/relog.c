@@ -4,14 +4,6 @@
 
 enum { COPY_BYTES_MAX = 256 << 20, RECORD_OVERHEAD = 16 };
 
-typedef struct sk_relog {
-    sk_wal_read read;
-    uint64_t base, number; // the snapshot's position and the replica's last record, when reading began
-    sk_record *list;       // the TRUNCATE record, then the entries read so far
-    size_t count, bytes;
-    sk_arena payloads;
-} sk_relog;
-
 // Copying more than half of the log would free too little.
 static size_t bytes_max(const sk_engine *engine)
 {
