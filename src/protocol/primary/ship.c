@@ -176,7 +176,8 @@ static void send_heartbeat(sk_primary_replica *replica, sk_primary_peer *peer)
 {
     sk_primary_progress *progress = &peer->progress;
     bool unanswered = progress->owed_since != SK_NEVER;
-    sk_ns at = progress->heartbeat_at + replica->timing.heartbeat_idle;
+    // On a multiple of the interval, so that all idle spaces wake the node together.
+    sk_ns at = (progress->heartbeat_at / replica->timing.heartbeat_idle + 1) * replica->timing.heartbeat_idle;
     if (unanswered)
         at = sk_primary_min(at, sk_primary_max(progress->heartbeat_at, progress->owed_since) +
                                     replica->timing.heartbeat_active);
