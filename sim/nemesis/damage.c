@@ -61,6 +61,7 @@ bool sim_damage_is_alone(const sim_world *world, const sim_computer *computer)
 bool sim_damage_allowed(const sim_world *world, const sim_computer *computer, bool known)
 {
     if (world->computer_count < 3 || (computer->damaged_boot && !known)) return false;
+    if (world->liars && computer->id > world->liars) return false; // it would be one fault more than f
     if (!sim_copies_can_spare(world, computer, false)) return false;
     if (world->swarm.voters_min && !sim_damage_is_alone(world, computer)) return false;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {

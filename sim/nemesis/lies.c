@@ -64,6 +64,7 @@ static bool lie(sim_world *world, sk_prng *prng, uint32_t from, uint32_t to, sk_
 
 void sim_lies_begin(sim_world *world)
 {
+    if (world->swarm.seed % 8 == 0) return; // without liars, any member may lose its disk
     world->lie = lie;
     world->liars = (world->computer_count - 1) / 3;
 }

@@ -21,6 +21,7 @@ bool sim_nemesis_may_touch(const sim_world *world, const sim_computer *computer)
     if (world->swarm.voters_min) return sim_damage_is_alone(world, computer);
     for (sk_node_id id = 1; id <= world->computer_count; id++)
         whole += id != computer->id && !world->computers[id].damaged_boot;
+    if (world->liars && computer->id > world->liars) return false; // it would be one fault more than f
     if (world->swarm.protocol->byzantine) return world->computer_count - whole <= (world->computer_count - 1) / 3;
     return whole > world->computer_count / 2;
 }

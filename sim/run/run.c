@@ -226,7 +226,7 @@ static bool may_hang(const sim_world *world)
     if (world->swarm.protocol->per_key && world->swarm.preset.failure == SIM_FAILURE_WITNESS) return false; // likewise
     if (world->swarm.preset.failure == SIM_FAILURE_BRIEF || world->swarm.preset.failure == SIM_FAILURE_SHORT)
         return false;
-    if (world->liars && world->swarm.seed % 32) return false; // it is costly
+    if (world->liars) return false; // it would be one fault more than f
     const sim_swarm_copies *copies = &world->swarm.copies;
     // no backup can take over
     if (world->copies &&
