@@ -58,21 +58,35 @@ static void take_records(sk_wal_read_state *state, const sk_wal_batch_header *he
     }
 }
 
-static int take_batches(sk_wal_read_state *state, size_t size)
+static bool parse_batch(const uint8_t *bytes, size_t size, uint32_t seed, sk_wal_batch_header *header,
+                        sk_slice *records)
 {
-    size_t at = 0;
-    while (at < size) {
+    if (size < SK_WAL_BATCH_HEADER_SIZE || !sk_wal_batch_header_get(bytes, seed, header)) return false;
+    if (header->size > size) return false;
+    *records = sk_slice_make(bytes + SK_WAL_BATCH_HEADER_SIZE, header->size - SK_WAL_BATCH_HEADER_SIZE);
+    return sk_wal_batch_body_valid(header, seed, *records);
+}
+
+// The bytes often begin long before the wanted entries, and damage there does not matter. But a damaged batch may have
+// replaced earlier entries, so only the unbroken chain of batches after the last damage counts.
+static void take_batches(sk_wal_read_state *state, size_t size)
+{
+    bool damaged = false;
+    uint32_t chain = 0;
+    for (size_t at = 0; at < size;) {
         sk_wal_batch_header header;
-        if (size - at < SK_WAL_BATCH_HEADER_SIZE) return SK_ECORRUPT;
-        if (!sk_wal_batch_header_get(state->bytes + at, state->seed, &header)) return SK_ECORRUPT;
-        if (header.size > size - at) return SK_ECORRUPT;
-        sk_slice records =
-            sk_slice_make(state->bytes + at + SK_WAL_BATCH_HEADER_SIZE, header.size - SK_WAL_BATCH_HEADER_SIZE);
-        if (!sk_wal_batch_body_valid(&header, state->seed, records)) return SK_ECORRUPT;
+        sk_slice records;
+        if (!parse_batch(state->bytes + at, size - at, state->seed, &header, &records)) {
+            damaged = true;
+            state->read->count = 0;
+            at = (size_t)sk_wal_aligned(at + 1);
+            continue;
+        }
+        if (damaged && header.chain != chain) state->read->count = 0;
+        chain = header.header;
         take_records(state, &header, records);
         at += (size_t)sk_wal_aligned(header.size);
     }
-    return 0;
 }
 
 // What is handed out begins at `from`, has no gap, and is about bytes_max long.
@@ -96,7 +110,7 @@ static void read_done(sk_disk_request *request)
     sk_wal_request_done(wal);
     int error = state->error;
     if (!error && request->result < 0) error = request->result == SK_ECORRUPT ? SK_ECORRUPT : SK_EIO;
-    if (!error) error = take_batches(state, (size_t)request->result);
+    if (!error) take_batches(state, (size_t)request->result);
     if (!error) error = settle(read);
     if (error) read->count = 0;
     read->error = error;

@@ -478,6 +478,31 @@ static void D21_what_is_read_is_not_written_over(void **state)
     end(&rig, &model);
 }
 
+// The three batches are one point of the index, so every read covers them all. The second is damaged.
+static void reads_skip_damage_before_their_entries(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 24, 8192);
+    put(&model, &rig, 1, 40);
+    uint64_t begin = sk_wal_extent_from(rig.wal, 1).durable;
+    put(&model, &rig, 1, 40);
+    uint64_t stop = sk_wal_extent_from(rig.wal, 1).durable;
+    put(&model, &rig, 1, 40);
+    assert_true(begin < stop);
+    for (uint64_t at = sk_wal_aligned(begin); at < stop; at += 8) {
+        sim_disk_flip(rig.disk, segment(1), at, 0x20);
+        for (uint64_t from = 1; from <= 3; from++) { // the damaged batch may have replaced entry 1
+            reading reading;
+            start_reading(&reading, &model, &rig, 1, from, 3, 1000);
+            rig_drain(&rig);
+            assert_int_equal(reading.read.error, from == 3 ? 0 : SK_ECORRUPT);
+        }
+        sim_disk_flip(rig.disk, segment(1), at, 0x20);
+    }
+    end(&rig, &model);
+}
+
 static void reads_verify(void **state)
 {
     rig rig;
@@ -521,6 +546,7 @@ int main(void)
         cmocka_unit_test(a_read_outlives_its_segment),
         cmocka_unit_test(D21_what_is_read_is_not_written_over),
         cmocka_unit_test(reads_verify),
+        cmocka_unit_test(reads_skip_damage_before_their_entries),
     };
     return cmocka_run_group_tests_name("wal", tests, NULL, NULL);
 }
