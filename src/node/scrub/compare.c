@@ -29,7 +29,7 @@ static sk_stamped_digest mergeable_now(const sk_machine *machine)
 // After an asynchronous failover, two copies can be at the same position of different histories.
 static uint64_t stamp_at(const sk_space *space, uint64_t position, uint64_t epoch)
 {
-    return stamp_of(space->protocol->primary_backup ? sk_hash_mix(position, epoch) : position);
+    return stamp_of(space->protocol->primary_backup ? sk_hash_mix(sk_hash_mix(0, epoch), position) : position);
 }
 
 static sk_stamped_digest digest_now(const sk_space *space)
