@@ -757,6 +757,25 @@ static void N04_an_offer_without_an_answer_is_repeated(void **state)
     in_step_again(&g, &c);
 }
 
+// seen[1]: pieces, of which the second is lost; seen[2]: accepts that say DONE, of which the first is lost.
+static enum post lose_piece_and_done(group *g, const letter *l)
+{
+    if (l->to == 3 && of_default(l, SK_FRAME_SNAPSHOT_PIECE) && ++g->seen[1] == 2) return POST_LOSE;
+    if (!of_default(l, SK_FRAME_SNAPSHOT_ACCEPT)) return POST_DELIVER;
+    return sk_engine_of(group_space(g, 3))->snapshots_installed && !g->seen[2]++ ? POST_LOSE : POST_DELIVER;
+}
+
+static void N04_a_lost_piece_or_last_answer_is_repeated(void **state)
+{
+    group g;
+    connection c;
+    away_for_long(&g, &c, lose_piece_and_done);
+    GROUP_UNTIL(&g, g.seen[1] == 2);
+    group_run(&g, 3 * SK_TRANSFER_REPEAT);
+    assert_true(g.seen[2] > 1 && sk_transfers_quiet(sk_engine_of(group_space(&g, 1))));
+    in_step_again(&g, &c);
+}
+
 // Node 3's disk has no room for what it is sent: each try costs the flash as much as there is room for.
 static void O25_a_snapshot_that_does_not_fit_is_taken_ever_more_seldom(void **state)
 {
@@ -798,6 +817,7 @@ int main(void)
         cmocka_unit_test(N02_pieces_that_nobody_asked_for_are_not_held),
         cmocka_unit_test(N04_a_receiver_that_lost_pieces_gets_them_again),
         cmocka_unit_test(N04_an_offer_without_an_answer_is_repeated),
+        cmocka_unit_test(N04_a_lost_piece_or_last_answer_is_repeated),
         cmocka_unit_test(O25_a_snapshot_that_does_not_fit_is_taken_ever_more_seldom),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,9 +14,9 @@ sk_outgoing *sk_outgoing_to(sk_engine *engine, sk_node_id peer)
 void sk_outgoing_offer(sk_outgoing *out)
 {
     sk_engine *engine = out->engine;
-    out->info = engine->snapshot;
-    out->next = out->accepted = 0;
-    out->offered_at = engine->env->now;
+    if (!out->source) out->info = engine->snapshot;
+    out->asked = true;
+    out->sent_at = out->checked_at = engine->env->now;
     sk_buffer frame = {0};
     sk_write_varint(&frame, out->info.position);
     sk_write_varint(&frame, engine->env->identity.boot);

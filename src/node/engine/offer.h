@@ -13,12 +13,15 @@ typedef struct sk_outgoing {
     sk_snapshot_source *source;
     uint64_t next, accepted;
     bool reading;
-    sk_ns progress_at, offered_at;
+    bool asked;       // the last frame that we sent is an OFFER, and it is not answered yet
+    sk_ns sent_at;    // of the last frame
+    sk_ns checked_at; // likewise, or when we last found it still under way
+    sk_ns progress_at;
 } sk_outgoing;
 
 // Offers the peer a snapshot of at least that position, after taking a new one if need be.
 void sk_transfer_offer(sk_engine *engine, sk_node_id to, uint64_t at_least);
 sk_outgoing *sk_outgoing_to(sk_engine *engine, sk_node_id peer); // NULL: none
-void sk_outgoing_offer(sk_outgoing *out);                        // sends an OFFER of the newest snapshot
+void sk_outgoing_offer(sk_outgoing *out); // sends an OFFER of the newest snapshot, or of the one under way
 
 #endif

@@ -76,10 +76,14 @@ static bool waits_for_snapshot(const sk_outgoing *out)
     return !out->info.position;
 }
 
-// The offer, or the first accept, may be lost: pieces are not sent before it.
-static bool unanswered(const sk_outgoing *out)
+// Any frame may be lost. The answer to a repeated offer says where the receiver is.
+static void repeat_offer(sk_outgoing *out)
 {
-    return !waits_for_snapshot(out) && !out->source;
+    const sk_engine *engine = out->engine;
+    if (waits_for_snapshot(out) || engine->env->now - out->checked_at < SK_TRANSFER_REPEAT) return;
+    out->checked_at = engine->env->now;
+    bool under_way = out->source && sk_peer_arrived(engine->members, out->peer) <= out->sent_at;
+    if (!under_way) sk_outgoing_offer(out);
 }
 
 static void pump(sk_outgoing *out);
@@ -109,6 +113,8 @@ static void on_piece(void *context, const sk_snapshot_piece *piece)
                   false);
     sk_buffer_deinit(&frame);
     out->next += piece->bytes.size;
+    out->asked = false;
+    out->sent_at = out->checked_at = engine->env->now;
     pump(out);
 }
 
@@ -143,7 +149,8 @@ static void on_accept(sk_engine *engine, sk_node_id from, sk_slice payload)
         out->next = offset;
     }
     if (offset > out->accepted || offset > out->next) out->progress_at = engine->env->now;
-    if (offset < out->accepted || offset > out->next) out->next = offset; // resume where the receiver is
+    if (out->asked || offset < out->accepted || offset > out->next) out->next = offset; // resume where the receiver is
+    out->asked = false;
     out->accepted = offset;
     pump(out);
 }
@@ -345,7 +352,8 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
     if (in && in->from == from && in->boot == boot && in->info.position == info.position &&
         in->info.size == info.size) {
         in->progress_at = engine->env->now;
-        accept(in, ACCEPT_GO);
+        if (sk_transfer_held(engine) < RECEIVED_PENDING_MAX) accept(in, ACCEPT_GO);
+        else in->accept_due = true;
         return;
     }
     // A transfer that has all its bytes cannot be abandoned.
@@ -456,7 +464,7 @@ bool sk_transfer_work(sk_engine *engine)
             out->progress_at = engine->env->now;
             sk_outgoing_offer(out);
         }
-        if (unanswered(out) && engine->env->now - out->offered_at >= SK_TRANSFER_REPEAT) sk_outgoing_offer(out);
+        repeat_offer(out);
         if (engine->env->now - out->progress_at > SK_TRANSFER_SILENCE) {
             end_outgoing(out, false);
             break; // the step may have changed the list
@@ -472,7 +480,8 @@ sk_ns sk_transfer_deadline(const sk_engine *engine)
     for (const sk_list *link = transfers->outgoing.next; link != &transfers->outgoing; link = link->next) {
         const sk_outgoing *out = SK_CONTAINER(link, sk_outgoing, link);
         if (out->progress_at + SK_TRANSFER_SILENCE + 1 < at) at = out->progress_at + SK_TRANSFER_SILENCE + 1;
-        if (unanswered(out) && out->offered_at + SK_TRANSFER_REPEAT < at) at = out->offered_at + SK_TRANSFER_REPEAT;
+        if (!waits_for_snapshot(out) && out->checked_at + SK_TRANSFER_REPEAT < at)
+            at = out->checked_at + SK_TRANSFER_REPEAT;
     }
     const sk_incoming *in = incoming(engine);
     if (in && in->state == RECEIVING && in->receiver && sk_snapshot_receiver_offset(in->receiver) < in->info.size &&

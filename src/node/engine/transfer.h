@@ -7,9 +7,9 @@
 //       (at most snapshot-inflight-max ahead)  <-------   ACCEPT offset
 //                                              <-------   DONE (verified, durable, restored) or FAILED
 //
-// All frames name position and the sender's boot, so that a late one of an older transfer is recognised. An offer that
-// nobody answers is repeated every SK_TRANSFER_REPEAT. A transfer that makes no progress for SK_TRANSFER_SILENCE is
-// given up; the protocol asks again when it still needs it.
+// All frames name position and the sender's boot, so that a late one of an older transfer is recognised. A sender that
+// has waited for SK_TRANSFER_REPEAT repeats its offer, and resumes at the offset in the answer. A transfer that makes
+// no progress for SK_TRANSFER_SILENCE is given up; the protocol asks again when it still needs it.
 #ifndef SK_NODE_TRANSFER_H
 #define SK_NODE_TRANSFER_H
 
