@@ -17,6 +17,24 @@ static bool has_same_registers(const sim_computer *other, const sim_computer *co
            protocol->fingerprint(theirs) == protocol->fingerprint(ours);
 }
 
+// Does it hold what any node has committed in the raft spaces that clients created? It may not even have opened them.
+static bool has_created_spaces(const sim_computer *other)
+{
+    const sim_world *world = other->world;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        const sk_node *node = world->computers[id].node;
+        for (size_t i = SK_SPACE_DEFAULT + 1; node && i < sk_node_space_count(node); i++) {
+            sk_space_progress space = sk_node_space_progress(node, i);
+            if (space.protocol->mergeable || space.protocol->created_only) continue;
+            const sk_protocol *protocol;
+            const sk_replica *theirs = sk_node_replica(other->node, space.id, &protocol);
+            if (!theirs || protocol->status(theirs).last < space.protocol->status(space.replica).committed)
+                return false;
+        }
+    }
+    return true;
+}
+
 // Is everything that `computer` held also held here, and on disk?
 static bool covers(const sim_computer *other, const sim_computer *computer)
 {
@@ -31,6 +49,7 @@ static bool covers(const sim_computer *other, const sim_computer *computer)
         // With a known leader there is no election in which a forgotten vote could matter.
         if (!facts.status.leader || facts.status.epoch < computer->held_epoch[facts.id]) return false;
     }
+    if (!has_created_spaces(other)) return false;
     const sim_swarm *swarm = &other->world->swarm;
     if (swarm->protocol->per_key) return has_same_registers(other, computer, swarm->data_space); // it must be open
     const sim_merging *merging = other->world->merging;
