@@ -27,7 +27,7 @@ static bool has_settled_all(crdt_cluster *c, size_t node)
     return sk_vector_covers(merger->ops->base(merger->machine), sk_merger_seen(merger));
 }
 
-static void a_removed_node_keeps_its_writes_and_is_waited_for_no_longer(void **state)
+static void C12_a_removed_node_keeps_its_writes_and_is_waited_for_no_longer(void **state)
 {
     for (size_t p = 0; p < 2; p++) {
         crdt_cluster cluster, *c = &cluster;
@@ -220,7 +220,7 @@ static void a_node_settles_after_it_has_caught_up(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_removed_node_keeps_its_writes_and_is_waited_for_no_longer),
+        cmocka_unit_test(C12_a_removed_node_keeps_its_writes_and_is_waited_for_no_longer),
         cmocka_unit_test(a_joiner_serves_once_it_is_filled),
         cmocka_unit_test(a_leaving_node_hands_over_the_writes_of_others),
         cmocka_unit_test(lives_are_retired_once_every_member_has_saved_the_removal),

@@ -96,6 +96,27 @@ static void R14_a_demoted_leader_does_not_count_itself_but_may_have_to_stand_aga
     cluster_close(c);
 }
 
+// After its restart, node 1 does not know that its demotion is committed. Node 3 still counts it as a voter.
+static void R14_a_demoted_node_does_not_vote_for_a_shorter_log(void **state)
+{
+    cluster *c = members_found(members_new(3, 3, 1));
+    members_stop(c, 3);
+    assert_true(commits(c, 1, SK_S));
+    begin_joint(c, "lvl");
+    while (raft_of(c, 1)->joint) cluster_run(c, SK_MS);
+    cluster_run(c, SK_MS);
+    members_stop(c, 1);
+    members_stop(c, 2);
+    cluster_start(c, 1, false);
+    cluster_start(c, 3, false);
+    cluster_run(c, 20 * SK_S);
+    assert_int_equal(cluster_leader(c), 0);
+    cluster_start(c, 2, false);
+    cluster_run(c, 10 * SK_S);
+    change(c, "lvl");
+    cluster_close(c);
+}
+
 static void R15_while_joint_neither_set_of_voters_writes_or_reads_alone(void **state)
 {
     for (int round = 0; round < 4; round++) {
@@ -305,6 +326,7 @@ int main(void)
         cmocka_unit_test(R14_a_removed_leader_hands_over_in_one_election),
         cmocka_unit_test(R14_a_node_removed_behind_a_partition_disturbs_nobody),
         cmocka_unit_test(R14_a_demoted_leader_does_not_count_itself_but_may_have_to_stand_again),
+        cmocka_unit_test(R14_a_demoted_node_does_not_vote_for_a_shorter_log),
         cmocka_unit_test(R15_while_joint_neither_set_of_voters_writes_or_reads_alone),
         cmocka_unit_test(R15_changes_of_two_leaders_never_commit_under_disjoint_quorums),
         cmocka_unit_test(R16_a_configuration_holds_from_its_append_until_it_is_truncated),

@@ -272,7 +272,7 @@ static bool no_appends_to_3(cluster *c, const packet *p)
 }
 
 // Everybody voted; but until everybody has the charter, the founders that do not could begin again without the others.
-static void R18_nothing_is_served_before_the_charter_is_on_all_disks(void **state)
+static void O01_R18_nothing_is_served_before_the_charter_is_on_all_disks(void **state)
 {
     (void)state;
     cluster *c = new_directories(3, 4);
@@ -339,6 +339,23 @@ static void O01_a_new_disk_in_a_log_without_seats(void **state)
     cluster_run(c, 5 * SK_S);
     for (sk_node_id id = 1; id <= 3; id++)
         assert_true(status_of(c, id).founding && status_of(c, id).seated && !status_of(c, id).recovering);
+    cluster_close(c);
+}
+
+// Node 5 stays away, so the log gets no seats. Node 2 may have voted before it lost its disk.
+static void O01_a_new_disk_recovers_while_votes_count_by_number(void **state)
+{
+    (void)state;
+    cluster *c = cluster_new(5, 1);
+    write_all(c, cluster_elect(c), "old");
+    for (sk_node_id id = 1; id <= 5; id++) stop(c, id);
+    for (sk_node_id id = 1; id <= 5; id++) c->nodes[id].mark = ++c->mark_last;
+    cluster_wipe(c, 2);
+    for (sk_node_id id = 1; id <= 4; id++) cluster_start(c, id, false);
+    for (int ms = 0; ms < 20000 && !status_of(c, 2).last; ms++) cluster_run(c, SK_MS);
+    assert_true(status_of(c, 2).last && status_of(c, 2).recovering);
+    cluster_run(c, 5 * SK_S);
+    assert_false(status_of(c, 2).recovering);
     cluster_close(c);
 }
 
@@ -443,7 +460,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(R18_clusters_of_all_sizes_are_founded_and_serve),
         cmocka_unit_test(R18_a_majority_of_founders_does_not_begin),
-        cmocka_unit_test(R18_nothing_is_served_before_the_charter_is_on_all_disks),
+        cmocka_unit_test(O01_R18_nothing_is_served_before_the_charter_is_on_all_disks),
         cmocka_unit_test(R18_a_majority_of_damaged_logs_founds_nothing),
         cmocka_unit_test(O01_a_disk_lost_and_founded_again_loses_nothing),
         cmocka_unit_test(O01_an_old_backup_put_back_loses_nothing),
@@ -452,6 +469,7 @@ int main(void)
         cmocka_unit_test(O01_another_directory_asks_for_the_same_vote),
         cmocka_unit_test(O01_a_log_without_seats_gets_them),
         cmocka_unit_test(O01_a_new_disk_in_a_log_without_seats),
+        cmocka_unit_test(O01_a_new_disk_recovers_while_votes_count_by_number),
         cmocka_unit_test(O01_snapshots_carry_the_seats),
         cmocka_unit_test(O01_directories_are_counted_along_the_log),
         cmocka_unit_test(O01_no_seat_is_taken_that_a_majority_needs),

@@ -51,7 +51,7 @@ static void writes_cost_the_witness_nothing_and_wait_for_both_disks(void **state
     cluster_close(c);
 }
 
-static void one_disk_is_not_enough_before_the_witness_has_stored_the_absence(void **state)
+static void R01_R15_one_disk_is_not_enough_before_the_witness_has_stored_the_absence(void **state)
 {
     cluster *c = site();
     c->nodes[3].disk_auto = false;
@@ -62,7 +62,7 @@ static void one_disk_is_not_enough_before_the_witness_has_stored_the_absence(voi
     cluster_close(c);
 }
 
-static void the_witness_is_not_told_before_the_leader_has_the_entry_on_disk(void **state)
+static void R20_the_witness_is_not_told_before_the_leader_has_the_entry_on_disk(void **state)
 {
     cluster *c = site();
     c->nodes[1].disk_auto = false;
@@ -74,7 +74,7 @@ static void the_witness_is_not_told_before_the_leader_has_the_entry_on_disk(void
     cluster_close(c);
 }
 
-static void an_absent_node_is_not_elected_even_with_the_entry_that_says_so(void **state)
+static void R15_an_absent_node_is_not_elected_even_with_the_entry_that_says_so(void **state)
 {
     for (int has_entry = 0; has_entry < 2; has_entry++) {
         cluster *c = site();
@@ -153,7 +153,7 @@ static void a_witness_joins_and_a_dead_node_is_replaced_beside_it(void **state)
     cluster_close(c);
 }
 
-static void the_tie_break_lets_only_the_lower_of_exactly_two_go_on(void **state)
+static void R15_the_tie_break_lets_only_the_lower_of_exactly_two_go_on(void **state)
 {
     for (int round = 0; round < 4; round++) {
         size_t count = round & 2 ? 3 : 2;
@@ -252,14 +252,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_one_of_the_three_may_fail),
         cmocka_unit_test(writes_cost_the_witness_nothing_and_wait_for_both_disks),
-        cmocka_unit_test(one_disk_is_not_enough_before_the_witness_has_stored_the_absence),
-        cmocka_unit_test(the_witness_is_not_told_before_the_leader_has_the_entry_on_disk),
-        cmocka_unit_test(an_absent_node_is_not_elected_even_with_the_entry_that_says_so),
+        cmocka_unit_test(R01_R15_one_disk_is_not_enough_before_the_witness_has_stored_the_absence),
+        cmocka_unit_test(R20_the_witness_is_not_told_before_the_leader_has_the_entry_on_disk),
+        cmocka_unit_test(R15_an_absent_node_is_not_elected_even_with_the_entry_that_says_so),
         cmocka_unit_test(a_snapshot_keeps_what_the_witness_asks_for),
         cmocka_unit_test(a_wiped_or_damaged_witness_has_no_vote_until_both_others_have_agreed),
         cmocka_unit_test(a_leader_whose_disk_hangs_gives_way),
         cmocka_unit_test(a_witness_joins_and_a_dead_node_is_replaced_beside_it),
-        cmocka_unit_test(the_tie_break_lets_only_the_lower_of_exactly_two_go_on),
+        cmocka_unit_test(R15_the_tie_break_lets_only_the_lower_of_exactly_two_go_on),
         cmocka_unit_test(a_leader_without_a_quorum_does_not_turn_the_witness_against_the_others),
         cmocka_unit_test(a_witness_that_keeps_its_seat_does_not_help_an_old_copy_to_found_again),
         cmocka_unit_test(a_site_resumes_when_all_three_were_moved),

@@ -400,10 +400,10 @@ static inline void run_restarts_do_not_pile_up(const sk_protocol *protocol, crdt
         crdt_start(c, &c->nodes[node]);
         crdt_run(c, SK_S);
         if (seen_of(c, node)->count > most) most = seen_of(c, node)->count;
+        assert_true(most <= 12);
     }
     crdt_heal(c);
     agree(c);
-    assert_true(most <= 12);
     for (size_t i = 0; i < 3; i++) {
         const sk_merger *merger = merger_of(c, i);
         assert_true(sk_merger_seen(merger)->count <= 6 && merger->ops->base(merger->machine)->count <= 6);

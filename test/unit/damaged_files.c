@@ -266,6 +266,50 @@ static void O20_a_catalogue_that_is_older_than_the_data(void **state)
     }
 }
 
+static void O20_an_older_list_of_spaces_is_put_back(void **state)
+{
+    group g;
+    connection c;
+    configure(&g);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g));
+    group_connect(&g, 2, &c);
+    sure(&g, 2, &c, "SPACE CREATE r PREFIX r/ PROTOCOL raft");
+    sim_disk *older = image(g.nodes[2].w.disk, 1);
+    sure(&g, 2, &c, "SPACE CREATE c PREFIX c/ PROTOCOL crdt");
+    group_run(&g, SK_S);
+    group_stop(&g, 1);
+    group_stop(&g, 3);
+    sure(&g, 2, &c, "SET c/alone 1");
+    group_disconnect(&g, 2, &c);
+    group_stop(&g, 2);
+    sim_disk_put(g.nodes[2].w.disk, "spaces", sim_disk_file(older, "spaces"));
+    sim_disk_close(older);
+    for (sk_node_id id = 1; id <= 3; id++) group_start(&g, id);
+    group_run(&g, 5 * SK_S);
+    group_connect(&g, 1, &c);
+    assert_string_equal(group_ask(&g, 1, &c, "GET c/alone"), "$1\r\n1\r\n");
+    group_disconnect(&g, 1, &c);
+    group_close(&g);
+}
+
+static void O13_a_node_writes_again_after_its_disk_has_failed(void **state)
+{
+    group g;
+    connection c;
+    group_prepare(&g, 1);
+    group_open(&g);
+    group_connect(&g, 1, &c);
+    sure(&g, 1, &c, "SET k before");
+    sim_disk_rule(g.nodes[1].w.disk, SIM_DISK_FAIL, 1u << SK_DISK_WRITE, 1, SIM_DISK_FOREVER, SK_EIO);
+    assert_int_equal(group_ask(&g, 1, &c, "SET k meanwhile")[0], '-');
+    sim_disk_rules_clear(g.nodes[1].w.disk);
+    group_run(&g, 10 * SK_S);
+    sure(&g, 1, &c, "SET k after");
+    group_disconnect(&g, 1, &c);
+    group_close(&g);
+}
+
 // A space that rests: all of it is in a snapshot that came from a peer, and the log has moved on. Without that file
 // nothing of it is left, but the log knows.
 static void O19_the_snapshot_of_a_resting_space_is_lost(void **state)
@@ -343,6 +387,8 @@ int main(void)
         cmocka_unit_test(O19_the_snapshot_of_a_resting_space_is_lost),
         cmocka_unit_test(O20_nobody_knows_where_keys_belong),
         cmocka_unit_test(O20_a_catalogue_that_is_older_than_the_data),
+        cmocka_unit_test(O20_an_older_list_of_spaces_is_put_back),
+        cmocka_unit_test(O13_a_node_writes_again_after_its_disk_has_failed),
         cmocka_unit_test(a_damaged_file_is_a_trouble_until_it_is_replaced),
     };
     return cmocka_run_group_tests_name("damaged_files", tests, NULL, NULL);

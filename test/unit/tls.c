@@ -121,7 +121,7 @@ static void a_changed_record_gives_no_text(void **state)
     }
 }
 
-static void a_client_checks_the_host_or_the_pin(void **state)
+static void A02_a_client_checks_the_host_or_the_pin(void **state)
 {
     assert_true(end(shake(node, "gw.local", 999)) && end(shake(node, "10.0.0.7", 999)) && end(shake(node, "::1", 999)));
     assert_false(end(shake(node, "a.gw.local", 999)) || end(shake(node, "10.0.0.8", 999)) ||
@@ -152,7 +152,7 @@ int main(void)
         cmocka_unit_test(A07_nothing_depends_on_how_bytes_are_split),
         cmocka_unit_test(A07_a_write_does_not_wait_for_a_read),
         cmocka_unit_test(a_changed_record_gives_no_text),
-        cmocka_unit_test(a_client_checks_the_host_or_the_pin),
+        cmocka_unit_test(A02_a_client_checks_the_host_or_the_pin),
         cmocka_unit_test(a_request_cannot_smuggle_names_in),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
