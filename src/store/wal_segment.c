@@ -228,7 +228,8 @@ static void prepare_start(sk_wal *wal, uint64_t size)
 
 void sk_wal_prepare_early(sk_wal *wal)
 {
-    if (wal->preparing != SK_WAL_UNPREPARED || wal->resting || wal->full || wal->writing) return;
+    if (wal->preparing != SK_WAL_UNPREPARED || wal->resting || wal->writing) return;
+    if (wal->full && !wal->failed) return; // a failing log gets no appends, so nothing else would end the failure
     if (wal->current->used >= wal->current->size / 2) prepare_start(wal, wal->config.segment_size);
 }
 

@@ -329,6 +329,27 @@ static void D25_a_start_on_a_full_disk(void **state)
     end(&rig, &model);
 }
 
+// Spaces append nothing to a failing log, so it must recover without an append.
+static void O13_an_idle_log_recovers_from_a_full_disk(void **state)
+{
+    for (uint32_t n = 1; n < 40; n++) {
+        rig rig;
+        model model;
+        open_new(&rig, &model, n, 8192);
+        unsigned ops = 1u << SK_DISK_CREATE | 1u << SK_DISK_WRITE | 1u << SK_DISK_SYNC_FOLDER;
+        sim_disk_rule(rig.disk, SIM_DISK_FAIL, ops, n, 1000, SK_ENOSPC);
+        while (!sk_wal_is_failing(rig.wal)) put(&model, &rig, 1, 300);
+        for (int attempt = 0; attempt < 6; attempt++) {
+            if (attempt == 3) sim_disk_rules_clear(rig.disk);
+            if (sk_wal_is_resting(rig.wal)) sk_wal_try_again(rig.wal);
+            rig_drain(&rig);
+        }
+        assert_false(sk_wal_is_failing(rig.wal));
+        assert_int_equal(rig.durable, model.count);
+        end(&rig, &model);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +357,7 @@ int main(void)
         cmocka_unit_test(D01_what_a_failed_sync_left_is_written_again),
         cmocka_unit_test(D10_D11_every_request_fails),
         cmocka_unit_test(O13_the_log_comes_back_by_itself),
+        cmocka_unit_test(O13_an_idle_log_recovers_from_a_full_disk),
         cmocka_unit_test(D10_D11_every_request_of_a_start_fails),
         cmocka_unit_test(D25_a_full_disk_can_be_freed),
         cmocka_unit_test(D25_waiting_for_room),
