@@ -102,6 +102,9 @@ static void note_office(sim_checks *checks, const sim_computer *computer, uint32
 static void check_office(sim_checks *checks, const sim_computer *computer, uint32_t space, const sk_status *status)
 {
     space_memory *memory = &checks->spaces[space];
+    // A pbft primary whose disk lost records unnoticed is one of the f faulty members.
+    const sim_swarm *swarm = &checks->world->swarm;
+    bool faulty = swarm->protocol->byzantine && space == swarm->data_space && computer->amnesia;
     for (size_t i = memory->office_count; i-- > 0;) {
         const office *held = &memory->offices[i];
         if (held->epoch != status->epoch) continue;
@@ -109,7 +112,7 @@ static void check_office(sim_checks *checks, const sim_computer *computer, uint3
             sim_world_fail(checks->world, SIM_VERDICT_WRONG,
                            "space %" PRIu32 ": nodes %" PRIu32 " and %" PRIu32 " both led epoch %" PRIu64, space,
                            held->leader, computer->id, status->epoch);
-        else if (held->boot != computer->boots)
+        else if (held->boot != computer->boots && !faulty)
             sim_world_fail(checks->world, SIM_VERDICT_WRONG,
                            "space %" PRIu32 ": node %" PRIu32 " led epoch %" PRIu64 " in two lives", space,
                            computer->id, status->epoch);

@@ -272,6 +272,17 @@ static bool all_up(const sim_world *world)
     return true;
 }
 
+// The best copy of a primary space may be in a new directory, which can claim the space only once it has its seat.
+static bool copy_awaits_seat(const sim_world *world)
+{
+    for (sk_node_id id = 1; world->copies && id <= world->computer_count; id++) {
+        const sk_node *node = world->computers[id].node;
+        if (node && world->computers[id].replaced && !sk_node_space_facts(node, SK_SPACE_SYSTEM, false).status.seated)
+            return true;
+    }
+    return false;
+}
+
 // Liveness: once all is healed and up, a leader within the swarm's lead_max.
 static void check_lead(sim_world *world)
 {
@@ -284,6 +295,7 @@ static void check_lead(sim_world *world)
     if (!world->up_at) world->up_at = world->now;
     sk_ns since = world->now - world->up_at;
     if (sim_checks_led(world->checks, why, sizeof why)) world->led_after = since + 1;
+    else if (copy_awaits_seat(world)) world->up_at = 0;
     else if (since > world->swarm.lead_max)
         sim_world_fail(world, SIM_VERDICT_STUCK, "%" PRIu64 " ms after all was healed and up: %s", since / SK_MS, why);
 }
