@@ -79,21 +79,23 @@ static int read_text(const char *resp, sk_node_view *node, sk_cluster_view *clus
     return error;
 }
 
-static sk_cluster_view three_nodes(void)
+// A view has megabytes, so copies of it would overflow the stack.
+static void read_three_nodes(sk_cluster_view *cluster)
 {
     static const node_facts facts[] = {
         {1, "leader", 6, 90, 90, 2}, // an old leader that does not know it yet
         {2, "leader", 7, 100, 100, 3},
         {3, "follower", 7, 100, 93, 2},
     };
-    sk_cluster_view cluster = {.count = 3};
-    for (size_t i = 0; i < 3; i++) assert_int_equal(read_status(&facts[i], &cluster.nodes[i]), 0);
-    return cluster;
+    memset(cluster, 0, sizeof *cluster);
+    cluster->count = 3;
+    for (size_t i = 0; i < 3; i++) assert_int_equal(read_status(&facts[i], &cluster->nodes[i]), 0);
 }
 
 static void a_status_is_read(void **state)
 {
-    sk_cluster_view cluster = three_nodes();
+    sk_cluster_view cluster;
+    read_three_nodes(&cluster);
     const sk_node_view *node = &cluster.nodes[2];
     assert_true(node->answered);
     assert_int_equal(node->id, 3);
@@ -106,7 +108,8 @@ static void a_status_is_read(void **state)
 
 static void commands_a_joule_are_of_all_that_answer(void **state)
 {
-    sk_cluster_view cluster = three_nodes();
+    sk_cluster_view cluster;
+    read_three_nodes(&cluster);
     assert_true(sk_view_per_joule(&cluster) == 1000.0); // 3,000 for 0.6 s of a core at 5 W
     cluster.nodes[0].answered = false;
     cluster.nodes[1].commands = 5000;
@@ -117,7 +120,8 @@ static void commands_a_joule_are_of_all_that_answer(void **state)
 
 static void the_newest_leader_counts(void **state)
 {
-    sk_cluster_view cluster = three_nodes();
+    sk_cluster_view cluster;
+    read_three_nodes(&cluster);
     assert_ptr_equal(sk_view_leader(&cluster), &cluster.nodes[1]);
     assert_int_equal(sk_view_lag(&cluster, &cluster.nodes[2]), 7);
     assert_int_equal(sk_view_lag(&cluster, &cluster.nodes[0]), 10);
@@ -132,7 +136,8 @@ static void the_newest_leader_counts(void **state)
 
 static void rows_fit_the_screen(void **state)
 {
-    sk_cluster_view cluster = three_nodes();
+    sk_cluster_view cluster;
+    read_three_nodes(&cluster);
     char row[256];
     for (size_t i = 0; i < 3; i++) {
         sk_view_row(&cluster, &cluster.nodes[i], row, sizeof row);
