@@ -345,7 +345,7 @@ typedef struct lease {
     sk_ns ends_min, ends_max; // by a fast clock, and by a slow one
 } lease;
 
-static lease lease_of(const sim_operation *lend, uint32_t drift_ppm, sk_ns storms)
+static lease lease_of(const sim_operation *lend, uint32_t drift_ppm, sk_ns delay)
 {
     bool acknowledged = lend->outcome == SIM_OUTCOME_OK;
     sk_ns apart = lend->amount ? apart_max : 0;
@@ -353,7 +353,7 @@ static lease lease_of(const sim_operation *lend, uint32_t drift_ppm, sk_ns storm
         .lend = lend, .ends_min = lend->start + lend->length / (1000000 + drift_ppm) * 1000000, .ends_max = SK_NEVER};
     made.ends_min = made.ends_min > apart ? made.ends_min - apart : 0;
     if (acknowledged && !(lend->amount && lend->clock_behind))
-        made.ends_max = lend->end + lend->length / (1000000 - drift_ppm) * 1000000 + late_max + storms + apart;
+        made.ends_max = lend->end + lend->length / (1000000 - drift_ppm) * 1000000 + late_max + delay + apart;
     return made;
 }
 
@@ -375,12 +375,12 @@ static const char *look_at_lease(const lease *one, const sim_operation *op)
     return op->start + left > one->ends_max ? "says that more is left than there is" : NULL;
 }
 
-bool sim_history_check_lease(const sim_history *history, uint32_t key, uint32_t drift_ppm, sk_ns storms, char *problem,
+bool sim_history_check_lease(const sim_history *history, uint32_t key, uint32_t drift_ppm, sk_ns delay, char *problem,
                              size_t size)
 {
     const sim_operation *lend = find_lend(history, key);
     if (!lend) return true;
-    lease one = lease_of(lend, drift_ppm, storms);
+    lease one = lease_of(lend, drift_ppm, delay);
     sk_ns gone = SK_NEVER; // earliest end of a read, begun after the write's reply, that found it gone
     sk_ns there = 0;       // latest start of a read that found it
     const char *wrong = NULL;

@@ -117,8 +117,8 @@ void sim_history_token(char out[SIM_TOKEN_SIZE + 1], uint64_t value);
 // longest read.
 bool sim_history_check_register(const sim_history *history, uint32_t key, char *problem, size_t size);
 bool sim_history_check_counter(const sim_history *history, uint32_t key, char *problem, size_t size);
-// drift_ppm: the bound on clock drift. storms: their total length, since a space's clock stops without a leader.
-bool sim_history_check_lease(const sim_history *history, uint32_t key, uint32_t drift_ppm, sk_ns storms, char *problem,
+// drift_ppm: the bound on clock drift. delay: how much later than usual the faults of the run may make it end.
+bool sim_history_check_lease(const sim_history *history, uint32_t key, uint32_t drift_ppm, sk_ns delay, char *problem,
                              size_t size);
 bool sim_history_check_list(const sim_history *history, uint32_t key, sk_slice longest, char *problem, size_t size);
 bool sim_history_check_set(const sim_history *history, uint32_t key, sk_slice longest, char *problem, size_t size);

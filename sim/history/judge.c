@@ -166,6 +166,7 @@ bool sim_judge_search(const sim_history *history, const sim_keys *keys, uint32_t
     return fine;
 }
 
+// Their total length: a space's clock stops while it has no leader.
 static sk_ns storms_of(const sim_swarm *swarm)
 {
     sk_ns sum = 0;
