@@ -264,7 +264,8 @@ def free_base(nodes):
 class Playground:
     """A running `skein playground`. Leaving the with block ends it; its directory stays if the test failed."""
 
-    def __init__(self, nodes=3, interval=1, restart=None, settings=(), directory=None, ready_limit_s=30, cuts=False):
+    def __init__(self, nodes=3, interval=1, restart=None, settings=(), directory=None, ready_limit_s=30, cuts=False, program=SKEIN):
+        self.program = program
         self.count = nodes
         self.numbers = list(range(1, nodes + 1))
         self.base = free_base(nodes)
@@ -272,7 +273,7 @@ class Playground:
         self.directory = directory or tempfile.mkdtemp(prefix="skein-test.")
         self.lines = []
         self.changed = threading.Condition()
-        command = [SKEIN, "playground", "--nodes", str(nodes), "--dir", self.directory, "--base-port", str(self.base),
+        command = [program, "playground", "--nodes", str(nodes), "--dir", self.directory, "--base-port", str(self.base),
                    "--interval", str(interval)]
         if not cuts:
             command.append("--direct")  # nothing in between that costs time
@@ -367,7 +368,7 @@ class Playground:
 
     def act(self, action, *numbers):
         """kill, stop, start, pause, resume; with cuts=True also cut and heal (without a number: all)."""
-        done = subprocess.run([SKEIN, "playground", action, *map(str, numbers), "--dir", self.directory], capture_output=True,
+        done = subprocess.run([self.program, "playground", action, *map(str, numbers), "--dir", self.directory], capture_output=True,
                               text=True, timeout=30)
         check(done.returncode == 0, f"playground {action} {numbers}: {done.stderr.strip()}")
 
@@ -385,7 +386,8 @@ class Playground:
     def status(self):
         """What `skein status --json` says, from the first node that answers; None if none does."""
         for port in self.ports:
-            done = subprocess.run([SKEIN, "status", "--addr", f"127.0.0.1:{port}", "--json"], capture_output=True, text=True, timeout=30)
+            done = subprocess.run([self.program, "status", "--addr", f"127.0.0.1:{port}", "--json"], capture_output=True, text=True,
+                                  timeout=30)
             if done.returncode == 0:
                 return json.loads(done.stdout)
         return None
