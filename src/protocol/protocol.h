@@ -493,6 +493,13 @@ typedef struct sk_protocol {
     sk_message_facts (*describe)(sk_slice message, sk_buffer *text);
 } sk_protocol;
 
+// One leader checks and orders each request and keeps the space's clock, and the other nodes take its word. So the log
+// holds one envelope an entry, and requests go to that leader, and again to its successor.
+static inline bool sk_protocol_trusts_leader(const sk_protocol *protocol)
+{
+    return !protocol->leaderless && !protocol->byzantine;
+}
+
 // ---- The table of protocols (protocols.def) ----
 
 // The protocol of the system space and the default space. Data directories depend on it.

@@ -253,11 +253,10 @@ static const sk_space *space_behind(const user_change *change)
     const sk_spaces *spaces = change->access->spaces;
     for (size_t i = SK_SPACE_DEFAULT; i < spaces->count; i++) {
         const sk_space *space = spaces->list[i];
-        if (space->protocol->byzantine) continue; // each node checks only its own clients
+        if (!sk_protocol_trusts_leader(space->protocol)) continue; // each node checks only its own clients
         // Without a copy we cannot see its log. Its primary follows the new rights once that node has confirmed them.
         if (space->status.remote) continue;
-        if (!space->protocol->leaderless && !space->closing && space->controls.users_version < change->version)
-            return space;
+        if (!space->closing && space->controls.users_version < change->version) return space;
     }
     return NULL;
 }

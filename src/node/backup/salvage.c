@@ -72,7 +72,7 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
         sk_wal_read read = {
             .space = space->id, .to = space->recovered, .bytes_max = READ_BYTES, .done = on_read, .owner = space};
         if (space->protocol->byzantine) apply_certified(sk_engine_of(space), warnings);
-        while (!space->protocol->byzantine && !space->protocol->leaderless && space->applied < read.to && !read.error) {
+        while (sk_protocol_trusts_leader(space->protocol) && space->applied < read.to && !read.error) {
             read.from = space->applied + 1;
             sk_wal_read_start(engines->wal, &read);
             sk_serial_disk_drain(disk);

@@ -58,8 +58,7 @@ static void step(sk_cluster *cluster, const char *name, const sk_space_record *r
 static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_record *record)
 {
     const sk_controls *controls = &space->controls;
-    if (space->protocol->leaderless) return true; // every node goes by the catalogue
-    if (space->protocol->byzantine) return true;  // or by the genesis
+    if (!sk_protocol_trusts_leader(space->protocol)) return true; // every node goes by the catalogue, or by the genesis
     if (controls->limit_version >= record->limit_version) return true;
     if (!record->memory_max && !controls->limit_version) return true; // a space starts without a limit
     sk_buffer what = {0};

@@ -49,7 +49,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     *(durability_mark *)sk_ring_push(&engine->marks) = (durability_mark){
         .number = effect->persist.record.number, .sequence = sequence, .epoch = epoch, .at = engine->env->now};
     engine->persisted_epoch = epoch;
-    if (!space->protocol->leaderless && !engine->byzantine)
+    if (sk_protocol_trusts_leader(space->protocol))
         sk_space_clock_logged(&space->clock, space->applied, &effect->persist.record);
     sk_ns within = may_wait(engine, effect->persist.record.kind);
     // With a durability window, that decides.

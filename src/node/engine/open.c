@@ -148,8 +148,7 @@ void sk_engine_recover(sk_engine *engine, const sk_record *record)
 {
     sk_space *space = &engine->space;
     space->protocol->recover(space->replica, record);
-    if (!space->protocol->leaderless && !engine->byzantine)
-        sk_space_clock_logged(&space->clock, space->applied, record);
+    if (sk_protocol_trusts_leader(space->protocol)) sk_space_clock_logged(&space->clock, space->applied, record);
     if (record->number > engine->durable_number) engine->durable_number = record->number;
 }
 

@@ -192,7 +192,7 @@ static bool must_announce_users(sk_engine *engine)
     const sk_space *space = &engine->space;
     uint32_t version = space->all->users->table.version;
     if (!version || (version == engine->users_version && space->status.epoch == engine->users_epoch)) return false;
-    return space->id != SK_SPACE_SYSTEM && !engine->byzantine && !space->protocol->leaderless && sk_space_leads(space);
+    return space->id != SK_SPACE_SYSTEM && sk_protocol_trusts_leader(space->protocol) && sk_space_leads(space);
 }
 
 // False: the replica refused it.

@@ -177,7 +177,7 @@ static void on_status(sk_engine *engine)
     space->status = status;
     engine->all->spaces->status_changed = true;
     bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;
-    if ((elected || resigned) && !space->protocol->leaderless && !engine->byzantine)
+    if ((elected || resigned) && sk_protocol_trusts_leader(space->protocol))
         sk_space_clock_office(&space->clock, elected, status.epoch);
     if (elected || status.role != SK_ROLE_LEADER) sk_engine_refuse_waiting(engine, SK_ENOTLEADER);
     if (elected) sk_forward_elected(&engine->pending.forwards);

@@ -453,7 +453,7 @@ bool sk_proposals_turn(sk_proposals *proposals)
         proposals->epoch = space->status.epoch;
         proposals->paused = false;
         if (space->protocol->mergeable) doubt_sent(proposals);
-        else if (!space->protocol->leaderless && !space->protocol->byzantine) send_again(proposals);
+        else if (sk_protocol_trusts_leader(space->protocol)) send_again(proposals);
     } else if (proposals->resend_at <= now) {
         // Forwarded frames may be lost. Our own log keeps what we submitted for as long as we lead.
         bool elsewhere = leader != proposals->env->identity.node;
