@@ -456,7 +456,7 @@ typedef struct sk_protocol {
     // Not mergeable, and yet unable to carry the system and default spaces: its spaces come from SPACE CREATE.
     bool created_only;
     bool byzantine;       // its members may lie, and the node believes none of them: see byzantine.h
-    const char *writable; // what a write needs, for SPACE INFO; NULL: a majority, or for a mergeable one this node
+    const char *writable; // what a write needs, for SPACE INFO; NULL: a majority of the nodes
 
     // Its own options for SPACE CREATE and SPACE ALTER. All three are NULL if it has none.
     const char *const *options; // names in lower case, then NULL

@@ -238,7 +238,6 @@ static sk_machine *open_catalogue(sk_node_id node, sk_slice options)
 }
 
 const sk_space_kind sk_space_kind_system = {
-    .writable = "a majority of the nodes",
     .open = open_catalogue,
     .facts = sk_catalogue_machine_facts,
 };

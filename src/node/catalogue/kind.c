@@ -27,7 +27,6 @@ static const char *quorum_durability_refused(enum sk_durability durability)
 static const char *const no_options[] = {NULL};
 
 static const sk_space_kind ordered_kind = {
-    .writable = "a majority of the nodes",
     .open = open_keyspace,
     .facts = sk_keyspace_facts_of,
     .has_prefix = sk_keyspace_has_prefix,
@@ -51,7 +50,6 @@ static const char *register_durability_refused(enum sk_durability durability)
 }
 
 static const sk_space_kind register_kind = {
-    .writable = "a majority of the nodes",
     .open = open_registers,
     .facts = sk_registers_facts,
     .set_memory_max = sk_registers_set_memory_max,
@@ -171,7 +169,6 @@ static const char *any_durability(enum sk_durability durability)
 }
 
 static const sk_space_kind mergeable_kind = {
-    .writable = "this node",
     .open = open_mergespace,
     .facts = mergespace_facts,
     .set_memory_max = sk_mergespace_set_memory_max,

@@ -13,7 +13,6 @@ enum { SK_VOLATILE_WRITTEN_MS = 1000 };
 enum sk_reads_mode { SK_READS_DEFAULT, SK_READS_LINEARIZABLE, SK_READS_SESSION, SK_READS_LOCAL };
 
 typedef struct sk_space_kind {
-    const char *writable; // what a write needs, for people
     // An empty machine. Closed through its ops. `options` as the catalogue keeps them (sk_command_encode of names and
     // values), accepted by options_ok.
     sk_machine *(*open)(sk_node_id node, sk_slice options);

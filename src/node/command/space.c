@@ -523,7 +523,7 @@ void sk_node_run_space_info(sk_node_call *call)
     sk_pair_text(reply, "write_needs",
                  !protocol            ? ""
                  : protocol->writable ? protocol->writable
-                                      : sk_space_kind_of(protocol)->writable);
+                                      : "a majority of the nodes");
     char durability_why[256] = "";
     if (volatile_refused)
         snprintf(durability_why, sizeof durability_why, "a %s space %s", protocol->name, volatile_refused);

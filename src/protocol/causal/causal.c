@@ -276,6 +276,7 @@ const sk_protocol sk_causal = {
     .causal_order = true,
     .mergeable = true,
     .leaderless = true,
+    .writable = "this node",
     .open = open_replica,
     .close = close_replica,
     .recover = recover,

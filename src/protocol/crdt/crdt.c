@@ -295,6 +295,7 @@ const sk_protocol sk_crdt = {
     .promise = "strong eventual: every node takes writes at once; nodes that have seen the same writes show the same",
     .mergeable = true,
     .leaderless = true,
+    .writable = "this node",
     .open = open_replica,
     .close = close_replica,
     .recover = recover,
