@@ -310,14 +310,13 @@ void sim_checks_damaged(sim_checks *checks, sk_node_id id)
 // A log that lost its end looks like one that never had it. Only the leader knows better, so the leader is asked.
 static bool counted_in(const sim_checks *checks, const sim_computer *computer, const sk_space_facts *facts)
 {
-    if (sk_protocol_find(facts->protocol)->primary_backup)
-        return sim_copies_counted(checks->world, computer, facts->id);
+    if (facts->protocol->primary_backup) return sim_copies_counted(checks->world, computer, facts->id);
     const sk_status *status = &facts->status;
     const space_memory *memory = &checks->spaces[facts->id];
     const sim_computer *leader = &checks->world->computers[status->leader];
     if (status->recovering || !status->seated || status->epoch < memory->committed_epoch) return false;
     if (status->committed < status->last || !sim_computer_running(leader)) return false;
-    if (sk_protocol_find(facts->protocol)->byzantine) return status->committed >= memory->committed; // no seats
+    if (facts->protocol->byzantine) return status->committed >= memory->committed; // no seats
     if (leader == computer) return true;
     const sk_protocol *protocol = NULL;
     const sk_replica *replica = sk_node_replica(leader->node, facts->id, &protocol);
@@ -333,8 +332,8 @@ bool sim_checks_counted(const sim_checks *checks, const sim_computer *computer)
     size_t count = sk_node_space_count(computer->node);
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
-        if (facts.id >= SPACES_MAX || sk_protocol_find(facts.protocol)->mergeable) continue;
-        if (computer->identity.witness && sk_protocol_find(facts.protocol)->per_key) continue;
+        if (facts.id >= SPACES_MAX || facts.protocol->mergeable) continue;
+        if (computer->identity.witness && facts.protocol->per_key) continue;
         if (!counted_in(checks, computer, &facts)) return false;
     }
     sk_node_id leader = sk_node_space_facts(computer->node, SK_SPACE_SYSTEM, false).status.leader;
@@ -402,7 +401,7 @@ bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
             if (sk_node_space_progress(computer->node, i).protocol->mergeable) continue;
             sk_space_facts facts = sk_node_space_facts(computer->node, i, true);
             if (facts.id >= SPACES_MAX || facts.status.role == SK_ROLE_WITNESS || facts.status.remote) continue;
-            if (!seen[facts.id] || sk_protocol_find(facts.protocol)->per_key) first[facts.id] = facts;
+            if (!seen[facts.id] || facts.protocol->per_key) first[facts.id] = facts;
             seen[facts.id] = true;
             if (!same(&facts, &first[facts.id], id, why, size)) return false;
         }
@@ -481,7 +480,7 @@ bool sim_checks_led(const sim_checks *checks, char *why, size_t size)
         size_t count = sim_computer_running(computer) ? sk_node_space_count(computer->node) : 0;
         for (size_t i = 0; i < count; i++) {
             sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
-            if (facts.id >= SPACES_MAX || sk_protocol_find(facts.protocol)->mergeable) continue;
+            if (facts.id >= SPACES_MAX || facts.protocol->mergeable) continue;
             any = true;
             if (!spaces[facts.id]) spaces[facts.id] = LEADERLESS;
             if (facts.status.role != SK_ROLE_LEADER) continue;

@@ -262,7 +262,7 @@ bool sim_merging_converged(const sim_world *world, char *why, size_t size)
     size_t count = some ? sk_node_space_count(some->node) : 0;
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(some->node, i, false);
-        if (sk_protocol_find(facts.protocol)->mergeable && !space_converged(world, facts.id, why, size)) return false;
+        if (facts.protocol->mergeable && !space_converged(world, facts.id, why, size)) return false;
     }
     return count > 0;
 }

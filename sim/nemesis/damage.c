@@ -43,7 +43,7 @@ static bool covers(const sim_computer *other, const sim_computer *computer)
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(other->node, i, false);
         if (facts.status.recovering || facts.status.role == SK_ROLE_HALTED) return false;
-        if (sk_protocol_find(facts.protocol)->per_key && !has_same_registers(other, computer, facts.id)) return false;
+        if (facts.protocol->per_key && !has_same_registers(other, computer, facts.id)) return false;
         if (facts.id > SK_SPACE_DEFAULT) continue;
         if (facts.applied < computer->held_last[facts.id]) return false;
         // With a known leader there is no election in which a forgotten vote could matter.

@@ -299,7 +299,7 @@ static bool watch_readiness(void *context)
     size_t count = daemon->identity.witness ? 1 : sk_node_space_count(daemon->node); // the system space is first
     for (size_t i = 0; i < count; i++) {
         sk_space_facts facts = sk_node_space_facts(daemon->node, i, false);
-        bool outsider = facts.status.role == SK_ROLE_HALTED && sk_protocol_find(facts.protocol)->byzantine;
+        bool outsider = facts.status.role == SK_ROLE_HALTED && facts.protocol->byzantine;
         if (!facts.serving && !outsider) return true;
     }
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"ready\" spaces=%zu after_ms=%" PRIu64, count,

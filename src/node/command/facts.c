@@ -50,7 +50,7 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
     sk_keyspace_facts keys = space->kind->facts(space->machine);
     sk_space_facts facts = {.id = space->id,
                             .name = space->name,
-                            .protocol = space->protocol->name,
+                            .protocol = space->protocol,
                             .number = space->number,
                             .prefix = sk_buffer_slice(&space->prefix),
                             .status = space->protocol->status(space->replica),

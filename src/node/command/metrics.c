@@ -198,7 +198,7 @@ static void write_spaces(const sk_node *node, sk_buffer *out)
     }
     sk_metric metric = sk_metric_begin(out, "skein_space_info", "The protocol of each space.");
     for (one = all; one < end; one++)
-        sk_metric_sample(&metric, 1, "space=\"%s\",protocol=\"%s\"", one->facts.name, one->facts.protocol);
+        sk_metric_sample(&metric, 1, "space=\"%s\",protocol=\"%s\"", one->facts.name, one->facts.protocol->name);
 #define X(suffix, value, help)                                  \
     metric = sk_metric_begin(out, "skein_space_" suffix, help); \
     for (one = all; one < end; one++) sk_metric_sample(&metric, (value), "space=\"%s\"", one->facts.name);

@@ -42,7 +42,7 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
     sk_pair_integer(reply, "number", facts->number);
     sk_reply_text(reply, "prefix");
     sk_reply_bulk(reply, facts->prefix);
-    sk_pair_text(reply, "protocol", facts->protocol);
+    sk_pair_text(reply, "protocol", facts->protocol->name);
     sk_pair_text(reply, "role", sk_role_name(facts->status.role));
     sk_pair_integer(reply, "leader", facts->status.leader);
     sk_pair_integer(reply, "epoch", facts->status.epoch);

@@ -44,7 +44,7 @@ static void write_space(sk_node *node, size_t index, sk_buffer *out)
     sk_json_open(out, NULL, '{');
     sk_json_text(out, "name", facts.name);
     sk_json_bytes(out, "prefix", facts.prefix);
-    sk_json_text(out, "protocol", facts.protocol);
+    sk_json_text(out, "protocol", facts.protocol->name);
     sk_json_flag(out, "writable", facts.serving);
     sk_json_flag(out, "readable", facts.readable);
     if (facts.why_not && facts.status.role != SK_ROLE_WITNESS) sk_json_text(out, "why_not", facts.why_not);

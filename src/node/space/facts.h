@@ -7,7 +7,7 @@
 typedef struct sk_space_facts {
     uint32_t id;
     const char *name;
-    const char *protocol;
+    const sk_protocol *protocol;
     uint32_t number; // for SELECT; 0: none (the system space)
     sk_slice prefix; // borrowed
     sk_status status;
