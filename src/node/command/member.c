@@ -4,7 +4,6 @@
 
 #include "node/engine/byzantine.h"
 #include "node/members/wall.h"
-#include "protocol/quorum.h"
 #include "redis/number.h"
 
 enum { SECRET_SIZE_MIN = 32, SECRET_SIZE_MAX = 128, TTL_DEFAULT_S = 3600, TTL_MAX_S = 30 * 24 * 3600 };
@@ -57,38 +56,20 @@ static bool is_reachable(const sk_node *node, sk_node_id id)
 
 static bool majority_remains(sk_node_call *call, sk_node_id without)
 {
-    const sk_members *members = &call->node->members;
-    size_t voters = 0, reachable = 0;
-    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
-        if (member->id == without || !sk_member_is_voting(member)) continue;
-        voters++;
-        reachable += is_reachable(call->node, member->id);
-    }
-    if (!voters || sk_quorum_granted(reachable, voters)) return true;
+    sk_voter_count voters = sk_members_count_voters(&call->node->members, without, true);
+    if (!voters.all || voters.majority) return true;
     sk_reply_errorf(&call->reply,
                     "ERR without node %u only %zu of %zu voters are reachable, which is no majority: bring back or "
                     "remove the unreachable ones first",
-                    without, reachable, voters);
+                    without, voters.reachable, voters.all);
     return false;
-}
-
-static bool most_data_nodes_are_reachable(const sk_node *node)
-{
-    size_t voters = 0, reachable = 0;
-    for (const sk_member_record *member = node->members.list; member < node->members.list + node->members.count;
-         member++) {
-        if (!sk_member_is_voting(member) || member->role == SK_MEMBER_WITNESS) continue;
-        voters++;
-        reachable += is_reachable(node, member->id);
-    }
-    return sk_quorum_granted(reachable, voters);
 }
 
 static bool holds_no_copy(sk_node_call *call, sk_node_id id)
 {
     for (size_t i = 0; i < call->node->spaces.count; i++) {
         const sk_space *space = call->node->spaces.list[i];
-        if (space->protocol->per_key && !most_data_nodes_are_reachable(call->node)) {
+        if (space->protocol->per_key && !sk_members_count_voters(&call->node->members, 0, false).majority) {
             sk_reply_errorf(&call->reply,
                             "ERR space '%s' needs most nodes with data to change its members: bring the node back, "
                             "start an empty directory under its number, or drop the space",

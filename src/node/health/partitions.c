@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "protocol/quorum.h"
 
 static bool are_linked(const sk_member_health *a, const sk_member_health *b)
 {
@@ -28,7 +29,7 @@ static bool has_majority(const sk_member_health *member, const sk_member_health 
         voters += members[i].votes;
         linked += members[i].votes && are_linked(member, &members[i]);
     }
-    return member->on_our_side && member->votes && !member->witness && 2 * linked > voters;
+    return member->on_our_side && member->votes && !member->witness && sk_quorum_granted(linked, voters);
 }
 
 static sk_ns cut_since(const sk_partitions *partitions, sk_node_id from, sk_node_id to, sk_ns now)

@@ -162,6 +162,19 @@ bool sk_members_reach_majority(const sk_members *members)
     return reached >= sk_members_majority(members) || wins_tie(members);
 }
 
+sk_voter_count sk_members_count_voters(const sk_members *members, sk_node_id without, bool with_witnesses)
+{
+    sk_voter_count voters = {0};
+    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
+        if (member->id == without || !sk_member_is_voting(member)) continue;
+        if (member->role == SK_MEMBER_WITNESS && !with_witnesses) continue;
+        voters.all++;
+        voters.reachable += member->id == members->env->identity.node || sk_peer_linked(members, member->id);
+    }
+    voters.majority = sk_quorum_granted(voters.reachable, voters.all);
+    return voters;
+}
+
 bool sk_members_is_voter(const sk_members *members, sk_node_id id)
 {
     const sk_member_record *member = sk_member_table_find(&members->table, id);

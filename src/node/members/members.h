@@ -68,6 +68,11 @@ typedef struct sk_members {
     sk_own_wall wall;
 } sk_members;
 
+typedef struct sk_voter_count {
+    size_t all, reachable;
+    bool majority; // is reachable
+} sk_voter_count;
+
 bool sk_members_init(sk_members *members, sk_env *env); // false: the identity does not list its own node
 void sk_members_deinit(sk_members *members);
 // Takes a newer table. Peers that it does not list must be unlinked first, and all of them if it does not list us.
@@ -76,6 +81,8 @@ void sk_members_announce(sk_members *members);                // tells the host 
 sk_peer *sk_members_peer(sk_members *members, sk_node_id id); // NULL: not a peer
 uint32_t sk_members_majority(const sk_members *members);      // of the voters
 bool sk_members_reach_majority(const sk_members *members);
+// The voters other than `without` (0: nobody), and how many of them are this node or linked to it.
+sk_voter_count sk_members_count_voters(const sk_members *members, sk_node_id without, bool with_witnesses);
 bool sk_members_is_voter(const sk_members *members, sk_node_id id);
 uint32_t sk_members_linked(const sk_members *members); // the number of peers with a link
 

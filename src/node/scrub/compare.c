@@ -116,7 +116,7 @@ bool sk_comparison_outvoted(const sk_comparison *comparison)
         size_t alike = 0;
         for (const sk_compared_peer *other = peer; other < end; other++)
             alike += other->compared && !other->equal && other->theirs.digest == peer->theirs.digest;
-        if (2 * alike > comparison->count + 1) return true;
+        if (sk_quorum_granted(alike, comparison->count + 1)) return true;
     }
     return false;
 }
