@@ -100,8 +100,8 @@ static bool take_options(sk_mergespace_options *out, sk_slice options, sk_slice 
 {
     sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
     bool good = true;
-    int count = options.size ? sk_command_decode(options, words, SK_SPACE_OPTION_WORDS_MAX) : 0;
-    for (int i = 0; i + 1 < count; i += 2) {
+    size_t count = sk_space_options_decode(options, words).count;
+    for (size_t i = 0; i + 1 < count; i += 2) {
         if (take_option(out, words[i], words[i + 1])) continue;
         *name = words[i];
         good = false;

@@ -474,11 +474,11 @@ void sk_node_run_space_list(sk_node_call *call)
 
 static void reply_options(sk_reply *reply, const sk_space_record *record)
 {
-    sk_slice argv[128];
-    int count = record->options.size ? sk_command_decode(record->options, argv, 128) : 0;
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    sk_space_options options = sk_space_options_decode(record->options, words);
     sk_reply_text(reply, "options");
-    sk_reply_array(reply, count > 0 ? (size_t)count : 0);
-    for (int i = 0; i < count; i++) sk_reply_bulk(reply, argv[i]);
+    sk_reply_array(reply, options.count);
+    for (size_t i = 0; i < options.count; i++) sk_reply_bulk(reply, words[i]);
 }
 
 static void reply_positions(sk_reply *reply, const sk_space_facts *facts)
