@@ -36,7 +36,7 @@ typedef struct sk_catalogue_cache {
     // Spaces with data here whose protocol is unknown. They stay closed until the next start.
     uint32_t passed_over[SK_CATALOGUE_CACHE_PASSED_OVER_MAX];
     size_t passed_over_count;
-    // For cluster/found.c: the catalogue according to the replayed log, up to ordered_to.
+    // For cluster/unlisted.c: the catalogue according to the replayed log, up to ordered_to.
     sk_catalogue ordered;
     uint64_t ordered_to;
     bool ordered_doubtful;

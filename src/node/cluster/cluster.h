@@ -1,7 +1,7 @@
 // Makes this node follow what the system space has decided, and on its leader takes those decisions step by step.
 //
 //   recovery.c       start: boot number, snapshots, log replay
-//   found.c          start: spaces that have data here but are missing from the cached catalogue
+//   unlisted.c       start: spaces that have data here but are missing from the cached catalogue
 //   spaces.c         opens, alters and closes spaces as the catalogue says
 //   driver.c         the leader's next step of a SPACE CREATE or SPACE DROP
 //   membership.c     the steps by which members join, rest, move and leave
@@ -86,13 +86,13 @@ void sk_cluster_open_and_close(sk_cluster *cluster);
 
 // A replayed record of a space that is not open. Opens the space, or returns NULL if it was dropped or cannot be
 // opened.
-sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *record);
-// call for every replayed record of the system space
-void sk_found_system_record(sk_cluster *cluster, const sk_record *record);
-void sk_found_forget_dropped(sk_cluster *cluster); // after the log is replayed
+sk_space *sk_unlisted_in_log(sk_cluster *cluster, uint32_t id, const sk_record *record);
+// Call for every replayed record of the system space.
+void sk_unlisted_system_record(sk_cluster *cluster, const sk_record *record);
+void sk_unlisted_forget_dropped(sk_cluster *cluster); // after the log is replayed
 // Removes the snapshots of dropped spaces and opens the spaces of the others. Call before and after the log is
 // replayed.
-void sk_found_in_snapshots(sk_cluster *cluster, bool replayed);
+void sk_unlisted_in_snapshots(sk_cluster *cluster, bool replayed);
 
 void sk_membership_turn(sk_cluster *cluster);
 bool sk_membership_drive(sk_cluster *cluster, const sk_catalogue *catalogue); // true: somebody is joining or leaving

@@ -8,8 +8,8 @@ static void on_replay(void *context, uint32_t id, const sk_record *record)
 {
     sk_cluster *cluster = context;
     sk_space *space = sk_spaces_find(cluster->spaces, id);
-    if (id == SK_SPACE_SYSTEM) sk_found_system_record(cluster, record);
-    if (!space) space = sk_found_in_log(cluster, id, record);
+    if (id == SK_SPACE_SYSTEM) sk_unlisted_system_record(cluster, record);
+    if (!space) space = sk_unlisted_in_log(cluster, id, record);
     if (space) sk_engine_recover(sk_engine_of(space), record); // else it has been dropped
 }
 
@@ -74,8 +74,8 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
     if (cluster->engines->found.what[0])
         sk_log(cluster->env->sink, SK_LOG_WARN, "msg=\"log recovered\" found=\"%s\"", cluster->engines->found.what);
     cluster->engines->healing = cluster->engines->found.damaged;
-    sk_found_forget_dropped(cluster);
-    sk_found_in_snapshots(cluster, true);
+    sk_unlisted_forget_dropped(cluster);
+    sk_unlisted_in_snapshots(cluster, true);
     for (size_t i = 0; i < cluster->spaces->count; i++) {
         bool found = cluster->spaces->cache.damaged && cluster->spaces->list[i]->id >= SK_SPACE_FIRST_ID;
         bool gone = misses_snapshot(cluster, cluster->spaces->list[i]);

@@ -56,7 +56,7 @@ void sk_cluster_open_cached(sk_cluster *cluster)
     if (cluster->spaces->cache.damaged)
         sk_log(cluster->env->sink, SK_LOG_ERROR,
                "msg=\"the list of spaces is damaged: spaces found here refill from peers\"");
-    sk_found_in_snapshots(cluster, false);
+    sk_unlisted_in_snapshots(cluster, false);
 }
 
 // ---- Opening ----

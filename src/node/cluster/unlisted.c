@@ -27,7 +27,7 @@ static void copy_catalogue(sk_catalogue *to, const sk_catalogue *from)
 }
 
 // Uses uncommitted entries too. If one was replaced, later ids are uncertain and the result is not used.
-void sk_found_system_record(sk_cluster *cluster, const sk_record *record)
+void sk_unlisted_system_record(sk_cluster *cluster, const sk_record *record)
 {
     sk_catalogue_cache *cache = &cluster->spaces->cache;
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
@@ -93,7 +93,7 @@ static sk_space *open_found(sk_cluster *cluster, uint32_t id, const sk_protocol 
     return space;
 }
 
-sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *record)
+sk_space *sk_unlisted_in_log(sk_cluster *cluster, uint32_t id, const sk_record *record)
 {
     if (id < SK_SPACE_FIRST_ID || may_be_dropped(cluster, id) ||
         sk_catalogue_cache_passes_over(&cluster->spaces->cache, id))
@@ -107,7 +107,7 @@ sk_space *sk_found_in_log(sk_cluster *cluster, uint32_t id, const sk_record *rec
 }
 
 // Replay has indexed the records of dropped spaces too. Nobody would release them, and the log would grow for ever.
-void sk_found_forget_dropped(sk_cluster *cluster)
+void sk_unlisted_forget_dropped(sk_cluster *cluster)
 {
     for (uint32_t id = SK_SPACE_FIRST_ID; may_be_dropped(cluster, id); id++) {
         if (!sk_space_record_is_open(sk_catalogue_by_id(&cluster->spaces->cache.known, id)))
@@ -132,7 +132,7 @@ static void remove_snapshot(sk_cluster *cluster, uint32_t id, uint64_t position,
     (void)sk_disk_run(cluster->env->disk, &request);
 }
 
-void sk_found_in_snapshots(sk_cluster *cluster, bool replayed)
+void sk_unlisted_in_snapshots(sk_cluster *cluster, bool replayed)
 {
     sk_buffer listing = {0};
     sk_disk_request list = {.op = SK_DISK_LIST, .name = "snap", .listing = &listing};
