@@ -4,6 +4,9 @@
 //   CLUSTER   cluster id, node u32, wall time in ms u64, the catalogue (sized), the member table, the users
 //   SPACE     id, position and epoch as varints, then a snapshot's head without sessions and seats. By ascending id
 //   IMAGE*    pieces of that space's machine image
+//
+// The rest of this room works on a node that does not run: restore.h makes a new cluster from a backup, and salvage.h
+// prepares a backup of a cluster that has lost its majority.
 #ifndef SK_NODE_BACKUP_EXPORT_H
 #define SK_NODE_BACKUP_EXPORT_H
 

@@ -14,6 +14,9 @@
 //   4. FORGET is sent only after every part has confirmed its COMMIT, or its space has been dropped.
 //
 // After any other answer the transaction is left to recovery. One that only reads skips the decision.
+//
+// The rest of this room: plan.h splits a transaction into parts, recovery.h finds unfinished ones, and locked.h retries
+// ordinary requests that meet their locks.
 #ifndef SK_NODE_COMMIT_COORDINATOR_H
 #define SK_NODE_COMMIT_COORDINATOR_H
 
