@@ -49,7 +49,7 @@ static int64_t certain(const sk_node *node, const sk_acks_part *part)
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
     if (!space || space->closing || knows_peers(space)) return INT64_MAX;
     if (!space->protocol->per_key && !sk_peer_linked(&node->members, space->status.leader)) return 0;
-    if (space->protocol->primary_backup) return 1;            // the primary
+    if (space->protocol->other_copies) return space->protocol->other_copies(space->replica);
     int64_t others = sk_members_majority(&node->members) - 1; // the leader is one of them
     for (size_t i = 0; i < node->members.peer_count && others > 1; i++)
         others -= space->protocol->peer_status(space->replica, node->members.peers[i].id).witness;

@@ -1,6 +1,6 @@
 // WAIT: how many other nodes have a connection's writes on disk.
 //
-//   ordered spaces     a leader knows this for each follower. Others only know that a majority has them
+//   ordered spaces     a leader knows this for each follower. Others go by the protocol's row
 //   mergeable spaces   each peer reports how many of this node's changes it has
 //
 // Only linked peers count.

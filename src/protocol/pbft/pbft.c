@@ -104,6 +104,12 @@ static sk_peer_status peer_status(const sk_replica *replica, sk_node_id peer)
                             .votes = true};
 }
 
+static uint32_t other_copies(const sk_replica *replica)
+{
+    const sk_pbft_replica *r = pbft_of(replica);
+    return r->running ? sk_trust_quorum(r->trust) - 1 : 0;
+}
+
 static const sk_digest *vouched(const sk_replica *replica, sk_node_id from, uint64_t position, uint64_t size)
 {
     const sk_pbft_replica *r = pbft_of(replica);
@@ -317,6 +323,7 @@ const sk_protocol sk_pbft = {
     .fingerprint = fingerprint,
     .status = status,
     .peer_status = peer_status,
+    .other_copies = other_copies,
     .vouched = vouched,
     .check = check,
     .detail = detail,

@@ -319,6 +319,11 @@ static uint64_t fingerprint(const sk_replica *base)
 }
 
 // Seats come from the catalogue, so a snapshot carries none.
+static uint32_t other_copies(const sk_replica *replica)
+{
+    return 1; // the primary
+}
+
 static void seats(const sk_replica *base, sk_buffer *out) {}
 
 static void check(const sk_replica *base)
@@ -374,6 +379,7 @@ const sk_protocol sk_primary = {
     .fingerprint = fingerprint,
     .status = status_of,
     .peer_status = peer_status,
+    .other_copies = other_copies,
     .seats = seats,
     .check = check,
     .detail = detail,
