@@ -177,10 +177,10 @@ struct sk_client {
     uint32_t selected; // space number bound by SELECT; 0: the routed view
     uint32_t bound;    // that space's id; 0: none
     enum sk_reads_mode read_mode;
-    sk_used_spaces used; // the spaces that its session tokens cover
-    uint32_t written;    // the ordered space that it has last written to; 0: none
-    uint32_t tries;      // how often its open requests have been routed again
-    sk_ns retried_at;    // when a request that had found a key locked was last sent again
+    sk_used_spaces used;    // the spaces that its session tokens cover
+    sk_used_spaces written; // other spaces that it has written to. WAIT covers both lists
+    uint32_t tries;         // how often its open requests have been routed again
+    sk_ns retried_at;       // when a request that had found a key locked was last sent again
     enum sk_client_reply_mode reply_mode;
     sk_gate *gates[SK_GATES]; // NULL: open
     const sk_command *last_command;

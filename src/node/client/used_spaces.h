@@ -1,4 +1,4 @@
-// The mergeable spaces that a connection has used, oldest first. Its session tokens cover them (command/token.h).
+// Spaces that a connection has used, oldest first, for its session tokens (command/token.h) and WAIT (command/acks.h).
 #ifndef SK_NODE_CLIENT_USED_SPACES_H
 #define SK_NODE_CLIENT_USED_SPACES_H
 
@@ -10,7 +10,7 @@ enum { SK_USED_SPACES_MAX = 8 };
 typedef struct sk_used_spaces {
     uint32_t list[SK_USED_SPACES_MAX];
     uint32_t count;
-    bool more; // the list has overflowed, so there can be no token
+    bool more; // the list has overflowed: there can be no token, and WAIT covers all spaces
 } sk_used_spaces;
 
 static inline void sk_used_spaces_add(sk_used_spaces *spaces, uint32_t id)

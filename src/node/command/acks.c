@@ -18,12 +18,19 @@ static void add(sk_acks *acks, uint32_t id)
 
 sk_acks *sk_acks_begin(const sk_node *node, const sk_client *client, int64_t wanted)
 {
-    const sk_used_spaces *merging = &client->used;
-    sk_acks *acks = sk_alloc_zeroed(sizeof *acks + (merging->count + 1) * sizeof *acks->parts);
+    const sk_used_spaces *used = &client->used, *written = &client->written;
+    bool all = used->more || written->more;
+    size_t count_max = all ? node->spaces.count : used->count + written->count + 1;
+    sk_acks *acks = sk_alloc_zeroed(sizeof *acks + count_max * sizeof *acks->parts);
     acks->node = node;
     acks->wanted = wanted;
-    for (uint32_t i = 0; i < merging->count; i++) add(acks, merging->list[i]);
-    if (client->written || !merging->count) add(acks, client->written ? client->written : SK_SPACE_DEFAULT);
+    if (all) {
+        for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) add(acks, node->spaces.list[i]->id);
+        return acks;
+    }
+    for (uint32_t i = 0; i < used->count; i++) add(acks, used->list[i]);
+    for (uint32_t i = 0; i < written->count; i++) add(acks, written->list[i]);
+    if (!used->count && !written->count) add(acks, SK_SPACE_DEFAULT);
     return acks;
 }
 

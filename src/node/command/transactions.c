@@ -308,6 +308,7 @@ static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node
     sk_request routed = {.command = one->row, .argc = read.request.argc, .argv = route.argv};
     bool good = result == SK_ROUTE_GO && add_request(made, route.space, &routed, one, &call->reply);
     if (good) {
+        if (one->row->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&call->client->written, route.space->id);
         made->space = route.space;
         one->prefix_from = multi->prefixes.size;
         one->prefix_size = route.reply_prefix.size;
@@ -363,7 +364,6 @@ static bool add_commands(entry *made, transaction *multi, sk_node_call *call)
 static void submit(sk_node_call *call, const entry *made)
 {
     call->deferred = true;
-    call->client->written = made->space->id;
     sk_engine_submit_encoded(sk_engine_of(made->space), call->client, call->slot, call->client->resp,
                              sk_buffer_slice(&made->bytes));
 }
@@ -384,8 +384,8 @@ static void execute_across(transaction *multi, sk_node_call *call)
     entry made = {.plan = &plan};
     if (add_all(&made, multi, call)) {
         call->deferred = sk_coordinator_begin(&call->node->coordinator, &plan, call->client, call->slot);
-        if (call->deferred) call->client->written = made.space->id;
-        else sk_reply_error(&call->reply, "TRYAGAIN too many transactions wait here: certainly not applied, try again");
+        if (!call->deferred)
+            sk_reply_error(&call->reply, "TRYAGAIN too many transactions wait here: certainly not applied, try again");
     }
     sk_plan_deinit(&plan);
 }

@@ -481,7 +481,7 @@ void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, con
     add_interests(one);
     client->exclusive = true;
     if (space->protocol->primary_backup) sk_used_spaces_add(&client->used, space->id);
-    if (!is_reader(one)) client->written = space->id;
+    if (!is_reader(one)) sk_used_spaces_add(&client->written, space->id);
     sk_wait_begin(&one->wait, client, slot);
     // XREADGROUP registers its consumer even if there is nothing to read; an owner gets the lock that it holds.
     if (blocking->kind == SK_BLOCKING_GROUP || blocking->kind == SK_BLOCKING_LOCK) submit(one, space, TAKING);
