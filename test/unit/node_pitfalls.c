@@ -776,6 +776,30 @@ static void N04_a_lost_piece_or_last_answer_is_repeated(void **state)
     in_step_again(&g, &c);
 }
 
+// seen[1], seen[2]: pieces from that node. They wait until the test releases them.
+static enum post keep_pieces(group *g, const letter *l)
+{
+    return l->to == 3 && of_default(l, SK_FRAME_SNAPSHOT_PIECE) && ++g->seen[l->from] ? POST_KEEP : POST_DELIVER;
+}
+
+// The lead moves during a transfer that takes seconds. The former leader's offers must not start it again and again.
+static void N04_two_senders_do_not_displace_each_other_for_ever(void **state)
+{
+    group g;
+    connection c;
+    away_for_long(&g, &c, keep_pieces);
+    g.nodes[2].w.node->env.config.snapshot_inflight_max = SK_TRANSFER_PIECE_SIZE;
+    GROUP_UNTIL(&g, g.seen[1]);
+    assert_string_equal(group_ask(&g, 1, &c, "NODE TRANSFER 2 default"), ":1\r\n");
+    for (int i = 0; i < 100 && !sk_engine_of(group_space(&g, 3))->snapshots_installed; i++) {
+        group_run(&g, SK_TRANSFER_REPEAT / 4);
+        group_release(&g);
+    }
+    assert_true(g.seen[2] > 0 && group_leader(&g) == 2);
+    assert_int_equal(sk_engine_of(group_space(&g, 3))->snapshots_installed, 1);
+    in_step_again(&g, &c);
+}
+
 // Node 3's disk has no room for what it is sent: each try costs the flash as much as there is room for.
 static void O25_a_snapshot_that_does_not_fit_is_taken_ever_more_seldom(void **state)
 {
@@ -818,6 +842,7 @@ int main(void)
         cmocka_unit_test(N04_a_receiver_that_lost_pieces_gets_them_again),
         cmocka_unit_test(N04_an_offer_without_an_answer_is_repeated),
         cmocka_unit_test(N04_a_lost_piece_or_last_answer_is_repeated),
+        cmocka_unit_test(N04_two_senders_do_not_displace_each_other_for_ever),
         cmocka_unit_test(O25_a_snapshot_that_does_not_fit_is_taken_ever_more_seldom),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -361,6 +361,8 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
         send_accept(engine, from, info.position, boot, ACCEPT_FAILED, 0);
         return;
     }
+    // A displaced sender must stop. Its repeated offer would displace this one in turn.
+    if (in && in->from != from) accept(in, ACCEPT_FAILED);
     if (in) abandon_incoming(engine);
     in = sk_alloc_zeroed(sizeof *in);
     *in = (sk_incoming){.engine = engine,
