@@ -360,6 +360,37 @@ static void O01_a_new_disk_recovers_while_votes_count_by_number(void **state)
 }
 
 // The newcomer gets the log's beginning as a snapshot, and everybody starts from one later.
+// Node 3 has joined in place of a lost directory. It is counted by number, but no entry tells it that it is a voter.
+static void O01_a_joiner_that_is_counted_by_number_compares_its_whole_log(void **state)
+{
+    cluster *c = cluster_new(3, 1);
+    write_all(c, cluster_elect(c), "old");
+    for (sk_node_id id = 1; id <= 3; id++) stop(c, id);
+    for (sk_node_id id = 1; id <= 3; id++) c->nodes[id].mark = ++c->mark_last;
+    cluster_wipe(c, 3);
+    c->nodes[3].joiner = true;
+    for (sk_node_id id = 1; id <= 3; id++) cluster_start(c, id, false);
+    sk_node_id leader = 0;
+    for (int i = 0; i < 20000 && !(leader && sk_raft_heal_of(raft_of(c, leader), &raft_of(c, leader)->peers[2])); i++) {
+        cluster_run(c, SK_MS);
+        leader = cluster_leader(c);
+    }
+    sk_node_id other = 3 - leader;
+    stop(c, other); // so the log gets no seats
+    cluster_run(c, SK_S);
+    write_all(c, leader, "acknowledged");
+    assert_int_equal(status_of(c, 3).founding, 0);
+    stop(c, leader);
+    stop(c, 3);
+    cluster_start(c, 3, false);
+    cluster_start(c, other, false);
+    cluster_run(c, 20 * SK_S);
+    assert_int_equal(cluster_leader(c), 0);
+    cluster_start(c, leader, false);
+    write_all(c, cluster_elect(c), "goes on");
+    cluster_close(c);
+}
+
 static void O01_snapshots_carry_the_seats(void **state)
 {
     (void)state;
@@ -470,6 +501,7 @@ int main(void)
         cmocka_unit_test(O01_a_log_without_seats_gets_them),
         cmocka_unit_test(O01_a_new_disk_in_a_log_without_seats),
         cmocka_unit_test(O01_a_new_disk_recovers_while_votes_count_by_number),
+        cmocka_unit_test(O01_a_joiner_that_is_counted_by_number_compares_its_whole_log),
         cmocka_unit_test(O01_snapshots_carry_the_seats),
         cmocka_unit_test(O01_directories_are_counted_along_the_log),
         cmocka_unit_test(O01_no_seat_is_taken_that_a_majority_needs),

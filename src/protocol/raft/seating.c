@@ -54,7 +54,9 @@ sk_raft_position sk_raft_end_for(const sk_raft_replica *raft, const sk_raft_peer
     const sk_raft_log *log = &raft->log;
     const sk_raft_seats *seats = &raft->seats;
     // A learner cannot stand, so its uncommitted entries must not block others. No quorum depends on its copy of them.
-    uint64_t end = sk_raft_may_stand(raft) || sk_raft_founding(raft) ? log->last : raft->commit;
+    // Without seats, a joiner cannot tell that it is counted by number.
+    bool learner = current_configuration(raft)->known && !sk_raft_may_stand(raft) && !sk_raft_founding(raft);
+    uint64_t end = learner ? raft->commit : log->last;
     bool named = sk_raft_chartering(raft) && candidate->seat.mark == candidate->mark;
     for (size_t i = seats->later.count; named && i > 0 && end > log->floor.index; i--) {
         const sk_raft_configuration *configuration = sk_ring_at(&seats->later, i - 1);
