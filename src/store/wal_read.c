@@ -110,7 +110,8 @@ static void read_done(sk_disk_request *request)
     sk_wal_request_done(wal);
     int error = state->error;
     if (!error && request->result < 0) error = request->result == SK_ECORRUPT ? SK_ECORRUPT : SK_EIO;
-    if (!error) take_batches(state, (size_t)request->result);
+    if (!error && (size_t)request->result < state->capacity) error = SK_ECORRUPT; // as if the last batch were damaged
+    if (!error) take_batches(state, state->capacity);
     if (!error) error = settle(read);
     if (error) read->count = 0;
     read->error = error;

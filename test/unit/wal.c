@@ -503,6 +503,25 @@ static void reads_skip_damage_before_their_entries(void **state)
     end(&rig, &model);
 }
 
+// The file ends right before the batch that replaced entry 2.
+static void reads_of_a_shortened_file_bring_no_replaced_entry(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 25, 8192);
+    put(&model, &rig, 1, 40);
+    put(&model, &rig, 1, 40);
+    uint64_t size = sk_wal_extent_from(rig.wal, 1).durable;
+    append_truncate(&model, &rig, 1, 2);
+    put(&model, &rig, 1, 50);
+    assert_true(sim_disk_cut(rig.disk, segment(1), size));
+    reading reading;
+    start_reading(&reading, &model, &rig, 1, 2, 2, 1000);
+    rig_drain(&rig);
+    assert_int_equal(reading.read.error, SK_ECORRUPT);
+    end(&rig, &model);
+}
+
 static void reads_verify(void **state)
 {
     rig rig;
@@ -547,6 +566,7 @@ int main(void)
         cmocka_unit_test(D21_what_is_read_is_not_written_over),
         cmocka_unit_test(reads_verify),
         cmocka_unit_test(reads_skip_damage_before_their_entries),
+        cmocka_unit_test(reads_of_a_shortened_file_bring_no_replaced_entry),
     };
     return cmocka_run_group_tests_name("wal", tests, NULL, NULL);
 }
