@@ -23,6 +23,15 @@ void sk_wal_request_done(sk_wal *wal)
 
 // ---- Batches ----
 
+static void batch_clear(sk_wal *wal, sk_wal_batch *batch)
+{
+    batch->bytes.size = SK_WAL_BATCH_HEADER_SIZE;
+    batch->records = 0;
+    batch->serial = ++wal->serial;
+    batch->run_count = batch->state_count = 0;
+    batch->optional = false;
+}
+
 static sk_wal_batch *batch_take(sk_wal *wal)
 {
     sk_wal_batch *batch;
@@ -34,10 +43,7 @@ static sk_wal_batch *batch_take(sk_wal *wal)
         wal->pool_count--;
     }
     sk_buffer_reserve(&batch->bytes, SK_WAL_BATCH_HEADER_SIZE);
-    batch->bytes.size = SK_WAL_BATCH_HEADER_SIZE;
-    batch->records = 0;
-    batch->serial = ++wal->serial;
-    batch->run_count = batch->state_count = 0;
+    batch_clear(wal, batch);
     return batch;
 }
 
@@ -71,9 +77,26 @@ static void batches_drop(sk_wal *wal, sk_list *list)
 
 // ---- Failure ----
 
+// The batch stays, so that its sequence numbers still become durable.
+bool sk_wal_give_up_copies(sk_wal *wal)
+{
+    bool any = false;
+    for (sk_list *node = wal->pending.next; node != &wal->pending; node = node->next) {
+        sk_wal_batch *batch = SK_CONTAINER(node, sk_wal_batch, link);
+        if (!batch->optional) continue;
+        size_t size = batch->bytes.size - SK_WAL_BATCH_HEADER_SIZE;
+        sk_log(wal->sink, SK_LOG_WARN, "msg=\"no room to copy unapplied entries forward\" bytes=%zu", size);
+        wal->waiting -= size;
+        batch_clear(wal, batch);
+        any = true;
+    }
+    return any;
+}
+
 void sk_wal_fail(sk_wal *wal, int error)
 {
     SK_ASSERT(error < 0);
+    if (error == SK_ENOSPC) (void)sk_wal_give_up_copies(wal);
     if (!wal->failed)
         sk_log(wal->sink, SK_LOG_WARN,
                "msg=\"the log cannot be written: what comes waits, and it is tried again\" error=\"%s\" durable=%llu "
@@ -201,13 +224,14 @@ uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record)
     return append_to(wal, batch_open(wal, record->payload.size + 64), space, record);
 }
 
-void sk_wal_append_together(sk_wal *wal, uint32_t space, const sk_record *list, size_t count)
+void sk_wal_append_copy(sk_wal *wal, uint32_t space, const sk_record *list, size_t count)
 {
     size_t size = 0;
     for (size_t i = 0; i < count; i++) size += list[i].payload.size + 64;
     SK_ASSERT(count > 0 && size < SK_WAL_BATCH_SIZE_MAX - 1024);
     sk_wal_batch *batch = batch_open(wal, size);
     for (size_t i = 0; i < count; i++) (void)append_to(wal, batch, space, &list[i]);
+    batch->optional = batch->bytes.size > batch_size_max(wal); // then no other record is in it, or will be
 }
 
 // Forces no write. The note goes out with the next batch, before any segment is freed.

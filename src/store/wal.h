@@ -91,8 +91,9 @@ bool sk_wal_busy(const sk_wal *wal);
 
 // Adds one record to the pending batch (copied) and returns its sequence number (1, 2, 3, ... since open).
 uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record);
-// Adds records to a single batch, so that recovery finds all of them or none.
-void sk_wal_append_together(sk_wal *wal, uint32_t space, const sk_record *list, size_t count);
+// Adds a copy of records that are on disk already. It is a single batch, so recovery finds all of it or none. A large
+// copy is given up if the disk has no room, since all later records would wait behind it.
+void sk_wal_append_copy(sk_wal *wal, uint32_t space, const sk_record *list, size_t count);
 // Starts writing what is pending, if anything is and no write is under way.
 void sk_wal_flush(sk_wal *wal);
 // For a clean shutdown: writes an empty batch that vouches for the last one, so later damage to it is not mistaken for

@@ -75,6 +75,7 @@ typedef struct sk_wal_batch {
     size_t run_count, run_capacity;
     size_t *states; // where STATE records begin in `bytes`
     size_t state_count, state_capacity;
+    bool optional; // it holds nothing but a large copy (sk_wal_append_copy)
 } sk_wal_batch;
 
 enum sk_wal_preparing {
@@ -169,6 +170,8 @@ void sk_wal_request_done(sk_wal *wal);
 // Notes a failed write or sync, or a segment preparation that failed for a reason other than a full disk (I5).
 void sk_wal_fail(sk_wal *wal, int error);
 void sk_wal_clear_failure(sk_wal *wal);
+// Empties the pending batches that are optional. False: there are none.
+bool sk_wal_give_up_copies(sk_wal *wal);
 // Writes the next batch if one is wanted and possible.
 void sk_wal_write_next(sk_wal *wal);
 

@@ -113,6 +113,11 @@ static void next_drop(sk_wal *wal)
 
 static void on_full_disk(sk_wal *wal)
 {
+    if (sk_wal_give_up_copies(wal) && wal->next->size > wal->config.segment_size) { // an ordinary one may still fit
+        next_drop(wal);
+        sk_wal_write_next(wal);
+        return;
+    }
     if (!wal->full)
         sk_log(wal->sink, SK_LOG_WARN, "msg=\"disk full: no room for the next log segment\" segment=%llu bytes=%llu",
                (unsigned long long)wal->next->number, (unsigned long long)wal->next->size);

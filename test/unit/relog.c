@@ -89,6 +89,16 @@ static void cut_power(scene *s)
     assert_false(engine_of(s)->space.status.recovering);
 }
 
+// With only three of four nodes, no election is won without the stalled entries.
+static void start_two_more(scene *s)
+{
+    for (sk_node_id id = 1, up = 1; up < 3; id++) {
+        if (id == s->id) continue;
+        group_start(&s->g, id);
+        up++;
+    }
+}
+
 static void fill_within_bounds(scene *s)
 {
     for (int i = 0; i < 4 * LOG_MAX / VALUE; i++) {
@@ -108,19 +118,15 @@ static void stall_and_resume(const char *protocol, const char *length)
         for (int i = 0; i < 1000 && !engine_of(&s)->relog; i++) fill(&s);
         uint64_t before = engine_of(&s)->relogged;
         GROUP_UNTIL(&s.g, engine_of(&s)->relogged > before || !engine_of(&s)->relog);
-        if (round % 2)
-            sim_disk_rule(s.g.nodes[s.id].w.disk, SIM_DISK_FAIL, 1u << SK_DISK_WRITE, 1 + round % 3, 1, SK_EIO);
+        int error = round % 2 ? SK_EIO : SK_ENOSPC;
+        if (round % 4)
+            sim_disk_rule(s.g.nodes[s.id].w.disk, SIM_DISK_FAIL, 1u << SK_DISK_WRITE, 1 + round % 3, 1, error);
         group_run(&s.g, round / 2 * SK_MS);
         cut_power(&s);
     }
     for (int i = 0; i < LOG_MAX / VALUE; i++) fill(&s);
     fill_within_bounds(&s);
-    // With only three of four nodes, no election is won without these entries.
-    for (sk_node_id id = 1, up = 1; up < 3; id++) {
-        if (id == s.id) continue;
-        group_start(&s.g, id);
-        up++;
-    }
+    start_two_more(&s);
     GROUP_UNTIL(&s.g, engine_of(&s)->space.status.leader && !engine_of(&s)->space.status.why);
     answers(&s, "INCR da", ":3");
     if (length) answers(&s, "STRLEN db", length);
@@ -165,6 +171,27 @@ static void more_than_half_the_log_is_not_copied(void **state)
     group_close(&s.g);
 }
 
+// The disk has room for a few segments, but not for the copy. Nothing may wait behind it, least of all a vote.
+static void a_copy_that_does_not_fit_is_given_up(void **state)
+{
+    scene s;
+    open_stalled(&s, "raft", LOG_MAX / 2 / VALUE - 2);
+    for (int i = 0; i < 1000 && !engine_of(&s)->relog; i++) fill(&s);
+    sim_disk *disk = s.g.nodes[s.id].w.disk;
+    sim_disk_knobs(disk)->capacity = sim_disk_used(disk) + SEGMENT;
+    group_run(&s.g, SK_S);
+    assert_true(engine_of(&s)->relogged > 0);
+    assert_false(sk_wal_stats_of(engine_of(&s)->all->wal).full);
+    answers(&s, "SET c 1", "+OK");
+    cut_power(&s);
+    start_two_more(&s);
+    GROUP_UNTIL(&s.g, engine_of(&s)->space.applied > s.last);
+    answers(&s, "INCR da", ":3");
+    s.last = engine_of(&s)->space.status.last;
+    cut_power(&s); // the copy has left a gap in the record numbers
+    group_close(&s.g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -172,6 +199,7 @@ int main(void)
         cmocka_unit_test(primary_without_its_backup),
         cmocka_unit_test(pbft_without_a_quorum),
         cmocka_unit_test(more_than_half_the_log_is_not_copied),
+        cmocka_unit_test(a_copy_that_does_not_fit_is_given_up),
     };
     return cmocka_run_group_tests_name("relog", tests, NULL, NULL);
 }

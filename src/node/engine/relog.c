@@ -54,7 +54,7 @@ static void append_copy(sk_engine *engine)
         relog->list[i].number = relog->number + ++engine->relogged;
         relog->list[i].protocol = engine->space.protocol->number;
     }
-    sk_wal_append_together(engine->all->wal, engine->space.id, relog->list, relog->count);
+    sk_wal_append_copy(engine->all->wal, engine->space.id, relog->list, relog->count);
     sk_wal_flush(engine->all->wal);
     sk_log(engine->env->sink, SK_LOG_INFO, "msg=\"unapplied entries copied forward\" space=%s entries=%zu bytes=%zu",
            engine->space.name, relog->count - 1, relog->bytes);
