@@ -321,6 +321,8 @@ static void settle_written(sk_wal *wal)
     if (wal->written) {
         sk_wal_index_batch(wal, wal->written, wal->written_at, wal->current->used);
         batch_give_back(wal, wal->written);
+        // Its entries may have replaced the last ones of an old segment, and no other batch may follow to free that.
+        if (sk_wal_is_far_over(wal) && sk_wal_oldest_needed(wal) > wal->oldest_sealed) wal->batch_wanted = true;
     }
     wal->written = NULL;
     SK_ASSERT(wal->waiting >= wal->written_bytes);

@@ -356,7 +356,6 @@ static void O19_the_snapshot_of_a_resting_space_is_lost(void **state)
     group_close(&g);
 }
 
-// The segment holds an entry that cannot commit, so no snapshot replaces it until the other nodes are back.
 static void a_damaged_file_is_a_trouble_until_it_is_replaced(void **state)
 {
     group g;
@@ -376,7 +375,6 @@ static void a_damaged_file_is_a_trouble_until_it_is_replaced(void **state)
     assert_non_null(strstr(group_ask(&g, 1, &c, "INFO"), "file_damaged"));
     assert_non_null(strstr(group_ask(&g, 1, &c, "NODE STATUS"), "the scrub found a damaged file"));
     sim_disk_rules_clear(g.nodes[1].w.disk);
-    for (sk_node_id id = 2; id <= 3; id++) group_start(&g, id);
     GROUP_UNTIL(&g, !strstr(group_ask(&g, 1, &c, "INFO"), "file_damaged"));
     group_disconnect(&g, 1, &c);
     group_close(&g);

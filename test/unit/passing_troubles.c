@@ -1,0 +1,79 @@
+// A trouble with the disk is reported while it lasts, and ends when its cause does. Three whole nodes on simulated disks.
+#include "test/support/group.h"
+
+enum { SEGMENT = 16 * 1024, VALUE = 1000 };
+
+typedef struct scene {
+    group g;
+    connection one; // to node 1, which leads
+} scene;
+
+// Ends when the snapshots that it has caused are written.
+static void fill(scene *s, int writes, int keys)
+{
+    char line[VALUE + 40];
+    for (int i = 0; i < writes; i++) {
+        snprintf(line, sizeof line, "SET k%d %0*d", i % keys, VALUE, i);
+        assert_string_equal(group_ask(&s->g, 1, &s->one, line), "+OK\r\n");
+    }
+    group_run(&s->g, 200 * SK_MS);
+}
+
+static void scene_open(scene *s)
+{
+    group_prepare(&s->g, 3);
+    for (sk_node_id id = 1; id <= 3; id++) {
+        sk_node_config *config = &s->g.nodes[id].config;
+        config->wal.segment_size = SEGMENT;
+        config->wal.size_max = 16 * SEGMENT;
+        config->limits.log_entries_max = 60;
+        config->limits.window_bytes_max = 4 * VALUE;
+    }
+    group_open(&s->g);
+    GROUP_UNTIL(&s->g, group_leader(&s->g) == 1);
+    group_connect(&s->g, 1, &s->one);
+    fill(s, 1, 1); // the founding needs all three
+}
+
+static void scene_close(scene *s)
+{
+    group_disconnect(&s->g, 1, &s->one);
+    group_close(&s->g);
+}
+
+static sim_disk *disk_of(scene *s, sk_node_id id)
+{
+    return s->g.nodes[id].w.disk;
+}
+
+static bool says(scene *s, sk_node_id id, const char *text)
+{
+    connection c;
+    group_connect(&s->g, id, &c);
+    bool found = strstr(group_ask(&s->g, id, &c, "INFO"), text);
+    group_disconnect(&s->g, id, &c);
+    return found;
+}
+
+// No snapshot can cover the last entry, and nothing is written after its copy.
+static void entries_copied_forward_free_a_damaged_segment(void **state)
+{
+    scene s;
+    scene_open(&s);
+    fill(&s, 3, 3);
+    for (sk_node_id id = 2; id <= 3; id++) group_stop(&s.g, id);
+    assert_int_equal(group_ask(&s.g, 1, &s.one, "SET a 2")[0], '-');
+    assert_true(sim_disk_flip(disk_of(&s, 1), "wal/0000000000000001.log", 1000, 1));
+    group_ask(&s.g, 1, &s.one, "SCRUB START");
+    GROUP_UNTIL(&s.g, sim_disk_file(disk_of(&s, 1), "lost/0000000000000001.log").size);
+    assert_false(says(&s, 1, "file_damaged"));
+    scene_close(&s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(entries_copied_forward_free_a_damaged_segment),
+    };
+    return cmocka_run_group_tests_name("passing_troubles", tests, NULL, NULL);
+}
