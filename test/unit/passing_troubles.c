@@ -70,10 +70,31 @@ static void entries_copied_forward_free_a_damaged_segment(void **state)
     scene_close(&s);
 }
 
+static bool has_caught_up(scene *s, sk_node_id id)
+{
+    return group_space(&s->g, id)->applied == group_space(&s->g, 1)->applied;
+}
+
+static void spares_give_way_to_a_snapshot_from_a_peer(void **state)
+{
+    scene s;
+    scene_open(&s);
+    fill(&s, 300, 1);
+    assert_true(sk_wal_stats_of(s.g.nodes[3].w.node->engines.wal).spares >= 1);
+    group_stop(&s.g, 3);
+    fill(&s, 600, 20);
+    group_start(&s.g, 3);
+    uint64_t needed = sk_engine_of(group_space(&s.g, 1))->snapshot.size;
+    sim_disk_knobs(disk_of(&s, 3))->capacity = sim_disk_used(disk_of(&s, 3)) + needed - SEGMENT / 4;
+    GROUP_UNTIL(&s.g, has_caught_up(&s, 3));
+    scene_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_copied_forward_free_a_damaged_segment),
+        cmocka_unit_test(spares_give_way_to_a_snapshot_from_a_peer),
     };
     return cmocka_run_group_tests_name("passing_troubles", tests, NULL, NULL);
 }

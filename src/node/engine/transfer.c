@@ -192,6 +192,7 @@ static void fail_incoming(sk_incoming *in, int error)
 {
     sk_log(in->engine->env->sink, SK_LOG_WARN, "msg=\"snapshot from a peer refused\" space=%s peer=%u error=\"%s\"",
            in->engine->space.name, in->from, sk_error_text(error));
+    if (error == SK_ENOSPC) sk_wal_room_wanted(in->engine->all->wal);
     sk_transfers *transfers = &in->engine->transfers;
     transfers->refuse_until = in->engine->env->now +
                               sk_snapshot_pause(transfers->failures++, in->engine->env->now - in->began, in->info.size);
