@@ -172,7 +172,7 @@ static const sk_setting rows[] = {
     {"snapshot-bytes", SK_SETTING_SIZE, FIELD(snapshot_bytes), "48mb", 64 * KB, 1024 * GB, NULL,
      "bytes of entries after which a space is snapshotted"},
     {"scrub-interval", SK_SETTING_TIME, FIELD(scrub_interval), "24h", 0, 365 * 24 * 3600 * SK_S, NULL,
-     "how often the files are read back and the replicas compared; 0s: only on SCRUB START"},
+     "how often the files are read back and the replicas compared; 0s: only on SCRUB START or signs of damage"},
     {"snapshot-inflight-max", SK_SETTING_SIZE, FIELD(snapshot_inflight_max), "512kb", 64 * KB, GB, NULL,
      "bytes of a snapshot sent to a peer and not yet accepted"},
 

@@ -90,11 +90,32 @@ static void spares_give_way_to_a_snapshot_from_a_peer(void **state)
     scene_close(&s);
 }
 
+static void a_bad_snapshot_that_a_peer_needs_is_replaced(void **state)
+{
+    for (int harm = 0; harm < 3; harm++) {
+        scene s;
+        scene_open(&s);
+        group_stop(&s.g, 3);
+        fill(&s, 600, 20);
+        char name[64];
+        snprintf(name, sizeof name, "snap/%08x-%016llx.snap", SK_SPACE_DEFAULT,
+                 (unsigned long long)group_facts(&s.g, 1).snapshot_position);
+        sim_disk *disk = disk_of(&s, 1);
+        assert_true(harm == 0   ? sim_disk_lose(disk, name)
+                    : harm == 1 ? sim_disk_cut(disk, name, 5000)
+                                : sim_disk_flip(disk, name, 5000, 1));
+        group_start(&s.g, 3);
+        GROUP_UNTIL(&s.g, has_caught_up(&s, 3));
+        scene_close(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_copied_forward_free_a_damaged_segment),
         cmocka_unit_test(spares_give_way_to_a_snapshot_from_a_peer),
+        cmocka_unit_test(a_bad_snapshot_that_a_peer_needs_is_replaced),
     };
     return cmocka_run_group_tests_name("passing_troubles", tests, NULL, NULL);
 }

@@ -49,6 +49,7 @@ typedef struct sk_engines {
     sk_ns log_again_at, log_pause; // backoff after a failed write
     bool healing;                  // the log was damaged and some space is still being refilled
     sk_ns unmark_at;               // when to remove the log's damage mark
+    bool damage_suspected;         // a file for a peer could not be read, or arrived damaged: the scrub shall look
 } sk_engines;
 
 typedef struct sk_snapshot_job {

@@ -10,7 +10,7 @@
 // ignoring that, and its pieces are dropped.
 enum { READ_BACK_BYTES = 256 * 1024, RECEIVED_PENDING_MAX = 512 * 1024, RECEIVED_HELD_MAX = 16 * 1024 * 1024 };
 #define NUMBER_MAX ((uint64_t)1 << 62)
-enum accept_verdict { ACCEPT_GO = 0, ACCEPT_DONE = 1, ACCEPT_FAILED = 2 };
+enum accept_verdict { ACCEPT_GO = 0, ACCEPT_DONE = 1, ACCEPT_FAILED = 2, ACCEPT_DAMAGED = 3 };
 
 enum incoming_state { RECEIVING, RESTORING };
 
@@ -86,6 +86,14 @@ static void repeat_offer(sk_outgoing *out)
     if (!under_way) sk_outgoing_offer(out);
 }
 
+// Otherwise the same file would be offered until the next snapshot, which an idle space never takes. A file that is
+// being replaced may be missing for that reason.
+static void suspect_file(const sk_outgoing *out)
+{
+    sk_engine *engine = out->engine;
+    if (out->info.position == engine->snapshot.position && !engine->job.writer) engine->all->damage_suspected = true;
+}
+
 static void pump(sk_outgoing *out);
 
 static void on_piece(void *context, const sk_snapshot_piece *piece)
@@ -96,7 +104,8 @@ static void on_piece(void *context, const sk_snapshot_piece *piece)
     if (piece->error || !piece->bytes.size) {
         sk_log(engine->env->sink, SK_LOG_WARN,
                "msg=\"snapshot cannot be read for a peer\" space=%s peer=%u error=\"%s\"", engine->space.name,
-               out->peer, sk_error_text(piece->error));
+               out->peer, sk_error_text(piece->error ? piece->error : SK_ECORRUPT));
+        if (piece->error != SK_EMFILE) suspect_file(out);
         end_outgoing(out, false);
         return;
     }
@@ -139,7 +148,8 @@ static void on_accept(sk_engine *engine, sk_node_id from, sk_slice payload)
     if (!sk_reader_done(&reader) || !out || boot != engine->env->identity.boot || position != out->info.position ||
         !position)
         return;
-    if (verdict == ACCEPT_DONE || verdict == ACCEPT_FAILED) {
+    if (verdict == ACCEPT_DAMAGED) suspect_file(out);
+    if (verdict == ACCEPT_DONE || verdict == ACCEPT_FAILED || verdict == ACCEPT_DAMAGED) {
         end_outgoing(out, verdict == ACCEPT_DONE);
         return;
     }
@@ -196,7 +206,7 @@ static void fail_incoming(sk_incoming *in, int error)
     sk_transfers *transfers = &in->engine->transfers;
     transfers->refuse_until = in->engine->env->now +
                               sk_snapshot_pause(transfers->failures++, in->engine->env->now - in->began, in->info.size);
-    accept(in, ACCEPT_FAILED);
+    accept(in, error == SK_ECORRUPT ? ACCEPT_DAMAGED : ACCEPT_FAILED);
     drop_incoming(in);
 }
 

@@ -5,11 +5,12 @@
 //                                              <-------   ACCEPT offset (what it kept of the same offer before)
 //     PIECE offset bytes ...                   ------->   to the disk
 //       (at most snapshot-inflight-max ahead)  <-------   ACCEPT offset
-//                                              <-------   DONE (verified, durable, restored) or FAILED
+//                                              <-------   DONE (verified, durable, restored), DAMAGED or FAILED
 //
 // All frames name position and the sender's boot, so that a late one of an older transfer is recognised. A sender that
 // has waited for SK_TRANSFER_REPEAT repeats its offer, and resumes at the offset in the answer. A transfer that makes
 // no progress for SK_TRANSFER_SILENCE is given up; the protocol asks again when it still needs it.
+// An older sender ignores DAMAGED, and gets FAILED when it repeats its offer.
 #ifndef SK_NODE_TRANSFER_H
 #define SK_NODE_TRANSFER_H
 

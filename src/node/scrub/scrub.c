@@ -5,6 +5,8 @@
 
 // One piece of 64 KiB in 16 ms is 4 MB/s, which leaves most of an SD card's bandwidth to the log.
 static const sk_ns piece_pause = 16 * SK_MS, round_pause = 100 * SK_MS, stop_patience = 60 * SK_S;
+// After a false alarm, so that a peer with a bad disk cannot keep this one's busy.
+static const sk_ns suspicion_pause = 300 * SK_S;
 
 // Nodes that start together do not scrub together.
 static void rest(sk_scrub *scrub)
@@ -36,6 +38,8 @@ void sk_scrub_start(sk_scrub *scrub)
 {
     if (scrub->phase != SK_SCRUB_IDLE) return;
     scrub->before = scrub->counts;
+    scrub->on_suspicion = scrub->engines->damage_suspected;
+    scrub->engines->damage_suspected = false;
     scrub->segment_last = sk_wal_current_segment(scrub->engines->wal);
     enter(scrub, SK_SCRUB_LOG);
 }
@@ -162,6 +166,8 @@ static void end_pass(sk_scrub *scrub)
     scrub->counts.passes++;
     sk_scrub_counts pass = sk_scrub_latest(scrub);
     if (!pass.different && !pass.not_compared) scrub->replicas_differ = false;
+    if (pass.damaged || pass.unreadable) scrub->engines->damage_suspected = false;
+    else if (scrub->on_suspicion) scrub->suspicion_after = scrub->env->now + suspicion_pause;
     sk_log(scrub->env->sink, SK_LOG_INFO,
            "msg=\"scrub finished\" bytes=%" PRIu64 " damaged=%" PRIu64 " unreadable=%" PRIu64 " equal=%" PRIu64
            " different=%" PRIu64 " not_compared=%" PRIu64,
@@ -218,7 +224,9 @@ bool sk_scrub_is_idle(const sk_scrub *scrub)
 
 sk_ns sk_scrub_deadline(const sk_scrub *scrub)
 {
-    return sk_scrub_is_idle(scrub) && !scrub->env->stopping ? scrub->at : SK_NEVER;
+    if (!sk_scrub_is_idle(scrub) || scrub->env->stopping) return SK_NEVER;
+    bool suspects = scrub->phase == SK_SCRUB_IDLE && scrub->engines->damage_suspected;
+    return suspects ? sk_earlier(scrub->at, scrub->suspicion_after) : scrub->at;
 }
 
 bool sk_scrub_is_repairing(const sk_scrub *scrub)

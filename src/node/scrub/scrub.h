@@ -4,6 +4,7 @@
 //
 // The state in memory does not depend on the files, so a damaged file is replaced from memory: a snapshot is written
 // again, and a segment is made unnecessary by snapshots. That needs no peer and costs no vote.
+// A pass also begins when the engines suspect damage.
 //
 // If a majority of the members agree on a digest that differs from ours, our memory is wrong. The node then asks its
 // host to stop it, and is refilled at its next start.
@@ -33,6 +34,9 @@ typedef struct sk_scrub {
     uint64_t position;     // of the snapshot being read
     bool comparing;
     sk_comparison comparison;
+
+    bool on_suspicion;     // the pass began because of engines->damage_suspected
+    sk_ns suspicion_after; // when the next such pass may begin
 
     sk_scrub_counts counts; // since the start
     sk_scrub_counts before; // `counts` when the latest pass began
