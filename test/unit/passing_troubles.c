@@ -110,12 +110,26 @@ static void a_bad_snapshot_that_a_peer_needs_is_replaced(void **state)
     }
 }
 
+// The peer gets a snapshot instead, but the file would cost this node its vote at the next start.
+static void a_bad_segment_that_a_peer_needs_is_replaced(void **state)
+{
+    scene s;
+    scene_open(&s);
+    group_stop(&s.g, 3);
+    fill(&s, 40, 20);
+    assert_true(sim_disk_flip(disk_of(&s, 1), "wal/0000000000000002.log", 5000, 1));
+    group_start(&s.g, 3);
+    GROUP_UNTIL(&s.g, has_caught_up(&s, 3) && sim_disk_file(disk_of(&s, 1), "lost/0000000000000002.log").size);
+    scene_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_copied_forward_free_a_damaged_segment),
         cmocka_unit_test(spares_give_way_to_a_snapshot_from_a_peer),
         cmocka_unit_test(a_bad_snapshot_that_a_peer_needs_is_replaced),
+        cmocka_unit_test(a_bad_segment_that_a_peer_needs_is_replaced),
     };
     return cmocka_run_group_tests_name("passing_troubles", tests, NULL, NULL);
 }

@@ -96,9 +96,11 @@ static void on_send(sk_engine *engine, const sk_effect *effect)
 static void on_fetched(sk_wal_read *read)
 {
     fetch *one = SK_CONTAINER(read, fetch, read);
+    sk_engine *engine = read->owner;
     sk_list_remove(&one->link);
+    if (read->error == SK_ECORRUPT || read->error == SK_EIO) engine->all->damage_suspected = true;
     sk_engine_step(
-        read->owner,
+        engine,
         (sk_event){.kind = SK_EVENT_RECORDS,
                    .records = {.from = read->from, .list = read->list, .count = read->count, .error = read->error}});
     sk_free(one);
