@@ -123,6 +123,27 @@ static void a_bad_segment_that_a_peer_needs_is_replaced(void **state)
     scene_close(&s);
 }
 
+static void snapshots_that_fail_are_a_trouble(void **state)
+{
+    for (int received = 0; received < 2; received++) {
+        scene s;
+        scene_open(&s);
+        if (received) {
+            group_stop(&s.g, 3);
+            fill(&s, 600, 20);
+            group_start(&s.g, 3);
+        }
+        sim_disk_rule(disk_of(&s, 3), SIM_DISK_FAIL, 1u << SK_DISK_MAKE_FOLDER, 1, 1000, SK_EIO); // spares the log
+        if (!received) fill(&s, 100, 20);
+        GROUP_UNTIL(&s.g, says(&s, 3, "troubles:snapshot_failing\r"));
+        assert_true(says(&s, 3, "rdb_last_bgsave_status:err"));
+        sim_disk_rules_clear(disk_of(&s, 3));
+        GROUP_UNTIL(&s.g, says(&s, 3, "troubles:\r"));
+        assert_true(says(&s, 3, "rdb_last_bgsave_status:ok"));
+        scene_close(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -130,6 +151,7 @@ int main(void)
         cmocka_unit_test(spares_give_way_to_a_snapshot_from_a_peer),
         cmocka_unit_test(a_bad_snapshot_that_a_peer_needs_is_replaced),
         cmocka_unit_test(a_bad_segment_that_a_peer_needs_is_replaced),
+        cmocka_unit_test(snapshots_that_fail_are_a_trouble),
     };
     return cmocka_run_group_tests_name("passing_troubles", tests, NULL, NULL);
 }

@@ -107,13 +107,14 @@ static void section_persistence(sk_node *node, sk_buffer *out)
     bool saving = false;
     for (size_t i = 0; i < node->spaces.count; i++) saving = saving || sk_engine_of(node->spaces.list[i])->job.writer;
     const char *write_status = sk_wal_is_failing(node->engines.wal) ? "err" : "ok";
+    const char *save_status = sk_troubles_snapshot_fails(node) ? "err" : "ok";
     sk_buffer_printf(out,
                      "loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:%d\r\n"
                      "rdb_last_save_time:%" PRIu64
-                     "\r\nrdb_last_bgsave_status:ok\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
+                     "\r\nrdb_last_bgsave_status:%s\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
                      // as LASTSAVE: what was acknowledged is saved
-                     "aof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:ok\r\naof_last_write_status:%s\r\n",
-                     saving, sk_wall_own_ms(&node->members) / 1000, write_status);
+                     "aof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:%s\r\naof_last_write_status:%s\r\n",
+                     saving, sk_wall_own_ms(&node->members) / 1000, save_status, save_status, write_status);
 }
 
 // "12.34" of bytes a second, as Redis counts a kilobyte.

@@ -2,6 +2,8 @@
 
 #include "node/command/memory_use.h"
 #include "node/engine/durability.h"
+#include "node/engine/snapshot_job.h"
+#include "node/engine/transfer.h"
 #include "node/members/wall.h"
 
 static const sk_ns look_pause = 1 * SK_S, disk_patience = 2 * SK_S, descriptors_shown = 60 * SK_S;
@@ -31,6 +33,16 @@ static bool any_space(const sk_node *node, bool (*is)(const sk_space *space))
 static bool is_recovering(const sk_space *space)
 {
     return space->status.recovering;
+}
+
+static bool lacks_snapshot(const sk_space *space)
+{
+    return sk_snapshot_job_is_failing(sk_engine_of(space)) || sk_transfer_is_failing(sk_engine_of(space));
+}
+
+bool sk_troubles_snapshot_fails(const sk_node *node)
+{
+    return any_space(node, lacks_snapshot);
 }
 
 static bool keeps_log(const sk_space *space)
@@ -103,6 +115,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_disk_failing:
         return sk_wal_is_failing(node->engines.wal) && !sk_wal_stats_of(node->engines.wal).full;
     case SK_TROUBLE_disk_hanging: return disk_hangs(node);
+    case SK_TROUBLE_snapshot_failing: return sk_troubles_snapshot_fails(node);
     case SK_TROUBLE_file_damaged: return sk_scrub_is_repairing(&node->scrub);
     case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ;
     case SK_TROUBLE_refilling:

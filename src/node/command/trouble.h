@@ -11,6 +11,8 @@
     X(disk_failing, "its disk refuses writes: see what the kernel says (dmesg); it keeps trying; replace the disk if " \
                     "that does not end")                                                                               \
     X(disk_hanging, "its disk does not answer: see what the kernel says (dmesg); replace it if that does not end")     \
+    X(snapshot_failing,                                                                                                \
+      "it cannot store a snapshot, so its log grows or it stays behind the others: its log says why; it keeps trying") \
     X(file_damaged, "the scrub found a damaged file and is replacing it: keep this node and a majority running")       \
     X(replicas_differ,                                                                                                 \
       "a peer holds other data than it does: its log says where; see 'The scrub' in docs/recovery.md")                 \
@@ -46,6 +48,7 @@ enum sk_trouble {
         SK_TROUBLE_COUNT
 };
 
+bool sk_troubles_snapshot_fails(const sk_node *node);
 void sk_troubles_turn(sk_node *node);
 void sk_troubles_look(sk_node *node);                         // checks now
 void sk_troubles_names(const sk_node *node, sk_buffer *out);  // with commas between them

@@ -226,6 +226,11 @@ sk_ns sk_snapshot_job_deadline(const sk_engine *engine)
                : SK_NEVER;
 }
 
+bool sk_snapshot_job_is_failing(const sk_engine *engine)
+{
+    return engine->job.failures && (engine->space.applied > engine->snapshot.position || engine->snapshot_damaged);
+}
+
 // ---- Restoring at start ----
 
 typedef struct snapshot_restoring {

@@ -31,6 +31,7 @@ sk_ns sk_snapshot_pause(uint32_t failures, sk_ns took, uint64_t wasted);
 // Starts or continues a snapshot if one is wanted. True: there is more to do at once.
 bool sk_snapshot_job_work(sk_engine *engine, bool may_start);
 sk_ns sk_snapshot_job_deadline(const sk_engine *engine);
+bool sk_snapshot_job_is_failing(const sk_engine *engine); // the last one failed, and one is still needed
 // Restores the newest intact snapshot, if any. 0 or the store's error.
 int sk_snapshot_job_restore(sk_engine *engine);
 

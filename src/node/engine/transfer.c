@@ -435,6 +435,13 @@ bool sk_transfer_installing(const sk_engine *engine)
     return incoming(engine) && incoming(engine)->state == RESTORING;
 }
 
+bool sk_transfer_is_failing(const sk_engine *engine)
+{
+    const sk_transfers *transfers = &engine->transfers;
+    bool offered = incoming(engine) || engine->env->now < transfers->refuse_until + 6 * SK_TRANSFER_SILENCE;
+    return transfers->failures && offered && engine->space.applied < transfers->arriving;
+}
+
 size_t sk_transfer_held(const sk_engine *engine)
 {
     const sk_incoming *in = incoming(engine);

@@ -32,6 +32,8 @@ sk_ns sk_transfer_deadline(const sk_engine *engine);
 void sk_transfers_abort(sk_engine *engine);
 bool sk_transfers_quiet(const sk_engine *engine);
 bool sk_transfer_installing(const sk_engine *engine);
+// The last snapshot from a peer could not be taken, and the space still lacks what it holds.
+bool sk_transfer_is_failing(const sk_engine *engine);
 // Received bytes that wait for the disk.
 size_t sk_transfer_held(const sk_engine *engine);
 
