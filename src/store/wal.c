@@ -550,6 +550,7 @@ sk_wal_stats sk_wal_stats_of(const sk_wal *wal)
 {
     sk_wal_stats stats = wal->stats;
     stats.full = wal->full || wal->failed == SK_ENOSPC;
+    stats.no_descriptors = wal->failed == SK_EMFILE;
     return stats;
 }
 

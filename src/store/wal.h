@@ -63,13 +63,14 @@ typedef struct sk_wal_stats {
     uint64_t syncs;
     uint64_t batches;
     uint64_t records;
-    uint64_t segments; // now
-    uint64_t size;     // bytes of all segments now
-    uint64_t spares;   // files kept for the next segments now
-    uint64_t recycled; // segments made from a spare
-    sk_ns sync_last;   // duration of the last write with sync, by the disk's clock (0: none yet)
-    bool full;         // no room for the next segment: spaces must snapshot, and batches may have to wait
-    uint64_t failures; // writes, syncs and segment preparations that failed for other reasons
+    uint64_t segments;   // now
+    uint64_t size;       // bytes of all segments now
+    uint64_t spares;     // files kept for the next segments now
+    uint64_t recycled;   // segments made from a spare
+    sk_ns sync_last;     // duration of the last write with sync, by the disk's clock (0: none yet)
+    bool full;           // no room for the next segment: spaces must snapshot, and batches may have to wait
+    bool no_descriptors; // that is why it is failing
+    uint64_t failures;   // writes, syncs and segment preparations that failed for other reasons
 } sk_wal_stats;
 
 // Called for every recovered record of every space in the order written, before open returns. The payload is

@@ -144,6 +144,18 @@ static void snapshots_that_fail_are_a_trouble(void **state)
     }
 }
 
+static void a_lack_of_descriptors_is_not_blamed_on_the_disk(void **state)
+{
+    scene s;
+    scene_open(&s);
+    sim_disk_rule(disk_of(&s, 3), SIM_DISK_FAIL, 1u << SK_DISK_CREATE, 1, 1000, SK_EMFILE);
+    fill(&s, 30, 20);
+    GROUP_UNTIL(&s.g, says(&s, 3, "troubles:no_descriptors\r"));
+    sim_disk_rules_clear(disk_of(&s, 3));
+    GROUP_UNTIL(&s.g, says(&s, 3, "troubles:\r"));
+    scene_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +164,7 @@ int main(void)
         cmocka_unit_test(a_bad_snapshot_that_a_peer_needs_is_replaced),
         cmocka_unit_test(a_bad_segment_that_a_peer_needs_is_replaced),
         cmocka_unit_test(snapshots_that_fail_are_a_trouble),
+        cmocka_unit_test(a_lack_of_descriptors_is_not_blamed_on_the_disk),
     };
     return cmocka_run_group_tests_name("passing_troubles", tests, NULL, NULL);
 }

@@ -110,10 +110,10 @@ static bool certificate_expiring(sk_node *node)
 
 static bool is_there(sk_node *node, enum sk_trouble trouble)
 {
+    sk_wal_stats log = sk_wal_stats_of(node->engines.wal);
     switch (trouble) {
-    case SK_TROUBLE_disk_full: return sk_wal_stats_of(node->engines.wal).full;
-    case SK_TROUBLE_disk_failing:
-        return sk_wal_is_failing(node->engines.wal) && !sk_wal_stats_of(node->engines.wal).full;
+    case SK_TROUBLE_disk_full: return log.full;
+    case SK_TROUBLE_disk_failing: return sk_wal_is_failing(node->engines.wal) && !log.full && !log.no_descriptors;
     case SK_TROUBLE_disk_hanging: return disk_hangs(node);
     case SK_TROUBLE_snapshot_failing: return sk_troubles_snapshot_fails(node);
     case SK_TROUBLE_file_damaged: return sk_scrub_is_repairing(&node->scrub);
@@ -131,7 +131,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
         return node->clients.memory >= node->env.config.clients_memory_max - node->env.config.clients_memory_max / 8;
     case SK_TROUBLE_clients_max: return node->clients.count >= node->env.config.clients_max;
     case SK_TROUBLE_no_descriptors:
-        return node->troubles.descriptors_at && node->env.now < node->troubles.descriptors_at + descriptors_shown;
+        return log.no_descriptors ||
+               (node->troubles.descriptors_at && node->env.now < node->troubles.descriptors_at + descriptors_shown);
     case SK_TROUBLE_log_unread: return node->env.sink->losing;
     case SK_TROUBLE_space_full: return any_space(node, is_full);
     case SK_TROUBLE_log_pinned: return any_space(node, pins_log);

@@ -33,7 +33,7 @@
       "its clients are close to their memory limit: find them with CLIENT LIST, or raise clients-memory-max")          \
     X(clients_max, "it has reached its connection limit: close some, or raise clients-max")                            \
     X(no_descriptors,                                                                                                  \
-      "it had no file descriptor left for a client: close some, or raise the limit (LimitNOFILE, ulimit -n)")          \
+      "it had no file descriptor left: close some connections, or raise the limit (LimitNOFILE, ulimit -n)")           \
     X(log_unread, "nobody reads its log (standard error): lines are lost; read it, or write it to a file")             \
     X(space_full, "a space has reached its memory limit: delete keys, or SPACE ALTER name OPTION memory-max size")     \
     X(log_pinned, "its log cannot be shortened while a space is unavailable, and will fill the disk: repair that "     \
