@@ -128,6 +128,8 @@ bool sk_wal_over(const sk_wal *wal);
 bool sk_wal_is_far_over(const sk_wal *wal);
 // Another writer found the disk full: deletes the spares until there is room again.
 void sk_wal_room_wanted(sk_wal *wal);
+// Before the log is opened: deletes its reserve. The log makes another when there is room. False: there was none.
+bool sk_wal_delete_reserve(sk_disk *disk);
 // Removes the damage marker once every space is refilled. Returns true, and must be called again, until the removal is
 // durable.
 bool sk_wal_healed(sk_wal *wal);

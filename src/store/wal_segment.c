@@ -607,6 +607,13 @@ err_after_segment:
     return error;
 }
 
+bool sk_wal_delete_reserve(sk_disk *disk)
+{
+    sk_disk_request request = {.op = SK_DISK_UNLINK};
+    memcpy(request.name, reserve_name, sizeof reserve_name);
+    return sk_disk_run(disk, &request) == 0;
+}
+
 void sk_wal_reserve_at_start(sk_wal *wal)
 {
     if (wal->reserve_there) return;

@@ -156,6 +156,19 @@ static void a_lack_of_descriptors_is_not_blamed_on_the_disk(void **state)
     scene_close(&s);
 }
 
+static void a_node_starts_on_a_full_disk(void **state)
+{
+    scene s;
+    scene_open(&s);
+    for (sk_node_id id = 2; id <= 3; id++) group_stop(&s.g, id);
+    static const uint8_t zeros[SEGMENT]; // the reserve is never synced, so the simulated power cut has taken it
+    sim_disk_put(disk_of(&s, 3), "wal/reserve", sk_slice_make(zeros, sizeof zeros));
+    sim_disk_knobs(disk_of(&s, 3))->capacity = sim_disk_used(disk_of(&s, 3));
+    group_start(&s.g, 3);
+    GROUP_UNTIL(&s.g, group_ask(&s.g, 1, &s.one, "SET a 2")[0] == '+');
+    scene_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +178,7 @@ int main(void)
         cmocka_unit_test(a_bad_segment_that_a_peer_needs_is_replaced),
         cmocka_unit_test(snapshots_that_fail_are_a_trouble),
         cmocka_unit_test(a_lack_of_descriptors_is_not_blamed_on_the_disk),
+        cmocka_unit_test(a_node_starts_on_a_full_disk),
     };
     return cmocka_run_group_tests_name("passing_troubles", tests, NULL, NULL);
 }

@@ -97,6 +97,8 @@ static int start(sk_cluster *cluster, uint64_t boot_seen, char *problem, size_t 
         return error;
     }
     error = sk_identity_boot(cluster->env->disk, &cluster->env->identity, boot_seen, cluster->env->config.seed);
+    if (error == SK_ENOSPC && sk_wal_delete_reserve(cluster->env->disk))
+        error = sk_identity_boot(cluster->env->disk, &cluster->env->identity, boot_seen, cluster->env->config.seed);
     if (error) {
         snprintf(problem, problem_size, "the boot number cannot be written: %s", sk_error_text(error));
         return error;
