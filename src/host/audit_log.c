@@ -11,7 +11,7 @@
 #include "host/audit_files.h"
 #include "host/clock.h"
 
-enum { WAITING_MAX = 256 * 1024, TEXT_MAX = 1024, STACK_SIZE = 256 * 1024, ROUTINE_BURST = 200 };
+enum { WAITING_MAX = 256 * 1024, TEXT_MAX = 1024, STACK_SIZE = 256 * 1024, ROUTINE_BURST = 200, RETRY_S_MAX = 32 };
 
 static const sk_ns routine_interval = 200 * SK_MS;
 
@@ -26,6 +26,7 @@ struct sk_audit_log {
     // The thread's.
     sk_audit_files files;
     size_t lost_told;
+    int retry_s;      // the pause after a failure; 0: none
     atomic_int error; // of a write, until the loop has logged it
     atomic_bool ended;
     // Shared.
@@ -83,6 +84,21 @@ static void write_batch(sk_audit_log *log, sk_slice lines, bool sync)
     }
     if (!error && sync) error = sk_audit_files_sync(&log->files);
     if (error) atomic_store(&log->error, error);
+    atomic_store(&log->base.failing, error != 0);
+    if (!error) log->retry_s = 0;
+    else if (log->retry_s < RETRY_S_MAX) log->retry_s = log->retry_s ? 2 * log->retry_s : 1;
+}
+
+// After a failure it does not wait for another record, which may never come, to say what was lost.
+static void wait_for_work(sk_audit_log *log)
+{
+    struct timespec until;
+    (void)clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += log->retry_s;
+    while (!log->waiting.size && !log->ending) {
+        if (!log->retry_s) pthread_cond_wait(&log->more, &log->lock);
+        else if (pthread_cond_timedwait(&log->more, &log->lock, &until)) return;
+    }
 }
 
 static void *work(void *argument)
@@ -90,9 +106,9 @@ static void *work(void *argument)
     sk_audit_log *log = argument;
     for (bool ending = false; !ending;) {
         pthread_mutex_lock(&log->lock);
-        while (!log->waiting.size && !log->ending) pthread_cond_wait(&log->more, &log->lock);
+        wait_for_work(log);
         sk_buffer batch = log->waiting;
-        bool sync = log->must_sync;
+        bool sync = log->must_sync || log->retry_s;
         ending = log->ending;
         log->waiting = (sk_buffer){0};
         log->must_sync = false;
@@ -157,7 +173,11 @@ sk_audit_log *sk_audit_log_open(const char *directory, sk_node_id node, uint64_t
         (sk_audit_log){.base.write = on_event, .node = node, .sink = sink, .files = {.size_max = size_max, .fd = -1}};
     snprintf(log->files.folder, sizeof log->files.folder, "%.240s/" SK_AUDIT_FOLDER, directory);
     pthread_mutex_init(&log->lock, NULL);
-    pthread_cond_init(&log->more, NULL);
+    pthread_condattr_t attributes;
+    pthread_condattr_init(&attributes);
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init(&log->more, &attributes);
+    pthread_condattr_destroy(&attributes);
     return log;
 }
 

@@ -25,6 +25,7 @@ ELSEWHERE |= {"replicas_differ", "voter_absent"}  # 73-repair, 74-witness
 ELSEWHERE |= {"log_pinned"}  # 74-missing-spaces
 ELSEWHERE |= {"file_damaged"}  # test/unit/damaged_files.c
 ELSEWHERE |= {"snapshot_failing"}  # test/unit/passing_troubles.c
+ELSEWHERE |= {"audit_failing"}  # 56-audit-trouble
 
 
 def table():

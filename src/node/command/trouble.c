@@ -4,6 +4,7 @@
 #include "node/engine/durability.h"
 #include "node/engine/snapshot_job.h"
 #include "node/engine/transfer.h"
+#include "node/env/audit_sink.h"
 #include "node/members/wall.h"
 
 static const sk_ns look_pause = 1 * SK_S, disk_patience = 2 * SK_S, descriptors_shown = 60 * SK_S;
@@ -134,6 +135,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
         return log.no_descriptors ||
                (node->troubles.descriptors_at && node->env.now < node->troubles.descriptors_at + descriptors_shown);
     case SK_TROUBLE_log_unread: return node->env.sink->losing;
+    case SK_TROUBLE_audit_failing: return node->env.config.audit && node->env.config.audit->failing;
     case SK_TROUBLE_space_full: return any_space(node, is_full);
     case SK_TROUBLE_log_pinned: return any_space(node, pins_log);
     case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);

@@ -35,6 +35,8 @@
     X(no_descriptors,                                                                                                  \
       "it had no file descriptor left: close some connections, or raise the limit (LimitNOFILE, ulimit -n)")           \
     X(log_unread, "nobody reads its log (standard error): lines are lost; read it, or write it to a file")             \
+    X(audit_failing,                                                                                                   \
+      "it cannot write its audit log, so records are lost: make room, or repair the folder 'audit' in its directory")  \
     X(space_full, "a space has reached its memory limit: delete keys, or SPACE ALTER name OPTION memory-max size")     \
     X(log_pinned, "its log cannot be shortened while a space is unavailable, and will fill the disk: repair that "     \
                   "space (skein status)")                                                                              \

@@ -18,6 +18,7 @@ typedef struct sk_audit_sink sk_audit_sink;
 struct sk_audit_sink {
     void (*write)(sk_audit_sink *sink, const sk_audit_event *event); // never blocks
     atomic_size_t written, lost; // records since the start; lost: to the rate limit, or to a disk that failed
+    atomic_bool failing;         // the last attempt to write failed
 };
 
 #endif
