@@ -318,12 +318,12 @@ static uint64_t fingerprint(const sk_replica *base)
     return hash;
 }
 
-// Seats come from the catalogue, so a snapshot carries none.
 static uint32_t other_copies(const sk_replica *replica)
 {
     return 1; // the primary
 }
 
+// Seats come from the catalogue, so a snapshot carries none.
 static void seats(const sk_replica *base, sk_buffer *out) {}
 
 static void check(const sk_replica *base)
