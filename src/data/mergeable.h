@@ -150,6 +150,8 @@ void sk_change_begin(sk_writer *writer, sk_slice key);
 // Sets the register and removes everything else seen at the key. `deadline` 0: none.
 void sk_change_set(sk_writer *writer, sk_slice key, sk_slice value, uint64_t deadline);
 bool sk_change_clear(sk_writer *writer, sk_slice key); // false: nothing is there
+// After a removal: if nothing is left, the deadline goes too, so that what is added later does not get it.
+void sk_change_clear_emptied(sk_writer *writer, sk_slice key);
 // A deadline of 0 removes the expiry, including earlier deadlines that have not arrived yet.
 bool sk_change_expire(sk_writer *writer, sk_slice key, uint64_t deadline);
 // False: this actor's tally would go beyond 64 bits.

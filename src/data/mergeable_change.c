@@ -202,6 +202,11 @@ bool sk_change_clear(sk_writer *writer, sk_slice key)
     return true;
 }
 
+void sk_change_clear_emptied(sk_writer *writer, sk_slice key)
+{
+    if (!load(writer, key) && sk_head_deadline(&writer->state->head)) replace(writer, key, NULL, (expiry){0});
+}
+
 void sk_change_begin(sk_writer *writer, sk_slice key)
 {
     sk_value value;

@@ -366,6 +366,31 @@ static void decimal_counters_are_exact(void **state)
     close_two(n);
 }
 
+static void an_emptied_key_loses_its_deadline(void **state)
+{
+    merge_node n[2];
+    open_two(n, plain);
+    ask(&n[0], "sadd s a b", ":2\r\n");
+    ask(&n[0], "hincrby h a 1", ":1\r\n");
+    ask(&n[0], "pexpire s 500", ":1\r\n");
+    ask(&n[0], "pexpire h 500", ":1\r\n");
+    meet(n);
+    ask(&n[1], "srem s a", ":1\r\n");
+    ask(&n[1], "pttl s", ":500\r\n");
+    ask(&n[1], "srem s b c", ":1\r\n");
+    ask(&n[1], "hdel h a", ":1\r\n");
+    ask(&n[1], "sadd s c", ":1\r\n");
+    meet(n);
+    ask(&n[0], "hset h b 1", ":1\r\n");
+    meet(n);
+    for (int i = 0; i < 2; i++) {
+        n[i].context.clock_ms += 500;
+        ask(&n[i], "ttl s", ":-1\r\n");
+        ask(&n[i], "ttl h", ":-1\r\n");
+    }
+    close_two(n);
+}
+
 static void deadlines(void **state)
 {
     merge_node n[2];
@@ -744,6 +769,7 @@ int main(void)
         cmocka_unit_test(C10_counters_at_the_edge),
         cmocka_unit_test(decimal_counters_are_exact),
         cmocka_unit_test(deadlines),
+        cmocka_unit_test(an_emptied_key_loses_its_deadline),
         cmocka_unit_test(scans_never_miss),
         cmocka_unit_test(images_of_version_1_are_read),
         cmocka_unit_test(images_are_the_state),

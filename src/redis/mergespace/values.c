@@ -52,8 +52,10 @@ static bool remove_name(sk_command_call *call, sk_slice key, enum sk_values_type
 {
     sk_writer *writer = &call->mergespace->writer;
     sk_change_begin(writer, key);
-    if (type == SK_VALUES_SET) return sk_change_remove_member(writer, key, name);
-    return sk_change_remove_field(writer, key, name);
+    bool removed =
+        type == SK_VALUES_SET ? sk_change_remove_member(writer, key, name) : sk_change_remove_field(writer, key, name);
+    if (removed) sk_change_clear_emptied(writer, key);
+    return removed;
 }
 
 static enum sk_values_sum count(sk_command_call *call, sk_slice key, sk_slice field, sk_slice more, bool whole,
