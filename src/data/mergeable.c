@@ -393,6 +393,7 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
     }
     sk_buffer_clear(&state->encoded);
     head_write(head, &state->encoded, &content);
+    state->effort += state->encoded.size;
     state->content += hash_of(state, key, head, content) - state->loaded.hash;
     uint8_t tag = tag_of(head);
     store_index(state, key, &state->loaded.vector, &head->context.vector, sk_head_plain(head, tag));

@@ -70,6 +70,7 @@ typedef struct sk_mergeable {
     uint64_t content;    // sum of the hashes of all live data; equal wherever `seen` is equal
     uint64_t live;       // keys that hold something
     uint64_t settling;   // actor whose settled operations are being forgotten; 0: none left
+    uint64_t effort;     // of all changes so far, in bytes copied or their equivalent; not replicated
     struct {             // the stored form of the head loaded last
         sk_buffer entry;
         sk_tree_place place;

@@ -3,6 +3,8 @@
 #include "base/error.h"
 #include "data/mergeable_private.h"
 
+enum { PART_EFFORT = 4096 }; // see sk_mergeable.effort
+
 typedef struct merge {
     sk_mergeable *state;
     const sk_piece *piece;
@@ -85,6 +87,7 @@ static void merge_range(const merge *m)
     bool has_theirs = sk_piece_part(&parts, &left, &theirs, &body);
     bool has_own = next_own(m, last, from_start, &copy, &own);
     while (has_theirs || (has_own && to_end)) {
+        m->state->effort += PART_EFFORT;
         int order = !has_own ? 1 : !has_theirs ? -1 : sk_part_compare(own, theirs);
         if (order >= 0) {
             merge_part(m, theirs, &body);

@@ -366,6 +366,41 @@ static void decimal_counters_are_exact(void **state)
     close_two(n);
 }
 
+static uint64_t work_of(merge_node *node, const char *request)
+{
+    uint64_t before = node->machine->work;
+    merge_ask(node, request);
+    return node->machine->work - before;
+}
+
+static void O11_short_requests_count_what_they_handle(void **state)
+{
+    enum { MANY = 1000 };
+    static const uint8_t large[MANY * SK_WORK_BYTES];
+    sk_slice value = sk_slice_make(large, sizeof large);
+    merge_node n;
+    merge_node_open(&n, 1, plain);
+    merge_execute(&n, 3, (sk_slice[]){sk_slice_text("set"), sk_slice_text("k"), value});
+    merge_execute(&n, 4, (sk_slice[]){sk_slice_text("hset"), sk_slice_text("h"), sk_slice_text("f"), value});
+    static const char *const copying[] = {"strlen k", "getrange k 0 0", "incr k", "expire k 100", "hstrlen h f"};
+    for (size_t i = 0; i < sizeof copying / sizeof *copying; i++) assert_true(work_of(&n, copying[i]) >= MANY);
+    // What was removed stays until it is settled.
+    for (int i = 0; i < MANY; i++) {
+        char request[32];
+        snprintf(request, sizeof request, "hincrby counts f%d 1", i);
+        merge_ask(&n, request);
+        snprintf(request, sizeof request, "set key%d 1", i);
+        merge_ask(&n, request);
+    }
+    ask(&n, "flushdb", "+OK\r\n");
+    assert_true(work_of(&n, "flushdb") >= MANY);
+    ask(&n, "hset counts f 1", ":1\r\n");
+    assert_true(work_of(&n, "hscan counts 0") >= MANY / 8);
+    assert_true(work_of(&n, "set counts 1") >= MANY);
+    assert_true(work_of(&n, "set plain 1") <= 3);
+    merge_node_close(&n);
+}
+
 static void an_emptied_key_loses_its_deadline(void **state)
 {
     merge_node n[2];
@@ -768,6 +803,7 @@ int main(void)
         cmocka_unit_test(C09_deleted_and_made_again),
         cmocka_unit_test(C10_counters_at_the_edge),
         cmocka_unit_test(decimal_counters_are_exact),
+        cmocka_unit_test(O11_short_requests_count_what_they_handle),
         cmocka_unit_test(deadlines),
         cmocka_unit_test(an_emptied_key_loses_its_deadline),
         cmocka_unit_test(scans_never_miss),

@@ -122,6 +122,7 @@ bool sk_merge_show(sk_mergespace *space, const sk_scalar *scalar, sk_buffer *out
         sk_buffer_append_slice(&space->failure, sk_buffer_slice(&space->resolved));
         return false;
     }
+    if (shown) sk_merge_charge(space, shown->size); // it is copied, also for STRLEN
     if (!sk_counter_live(&scalar->counter)) {
         if (shown) sk_buffer_append_slice(out, *shown);
         return true;

@@ -42,6 +42,14 @@ static inline uint64_t sk_merge_wall_ms(const sk_command_call *call)
     return call->mergespace->writer.wall_ms;
 }
 
+// Counts work that a request's size does not show, in bytes copied or their equivalent. A little of it is part of
+// any command.
+static inline void sk_merge_charge(sk_mergespace *space, uint64_t bytes)
+{
+    enum { CHARGED_MIN = 64 * 1024 };
+    if (bytes >= CHARGED_MIN) space->machine.work += bytes / SK_WORK_BYTES;
+}
+
 // What is shown at a key: 0 (nothing) or one of these.
 enum sk_shown { SK_SHOWN_NOTHING, SK_SHOWN_STRING, SK_SHOWN_SET, SK_SHOWN_MAP };
 enum sk_shown sk_merge_shown(uint8_t tag);

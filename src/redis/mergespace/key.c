@@ -67,6 +67,7 @@ void sk_merge_flush(sk_command_call *call)
     sk_value value;
     sk_tree_seek(&cursor, &before, (sk_slice){0});
     while (sk_key_next(&cursor, &key, &value)) sk_change_clear(&call->mergespace->writer, key);
+    call->mergespace->machine.work += before.count; // tombstones too
     sk_tree_drop(&before);
     sk_reply_simple(&call->reply, "OK");
 }
@@ -94,6 +95,7 @@ void sk_merge_randomkey(sk_command_call *call)
             sk_key_seek(&cursor, state, 0);
             continue;
         }
+        call->steps += SK_WORK_STEPS / SK_SCAN_UNIT;
         if (!value.tag || (value.meta && value.meta <= sk_merge_wall_ms(call))) continue;
         sk_reply_bulk(&call->reply, key);
         return;

@@ -101,7 +101,9 @@ static void prepare(sk_machine *machine, const sk_command_context *context, sk_s
     sk_mergespace *space = sk_mergespace_of(machine);
     tell_wall(space, context);
     space->writer.out = operations;
+    uint64_t effort = space->state.effort;
     sk_machine_job *job = run(space, context, command, true, reply);
+    sk_merge_charge(space, space->state.effort - effort);
     if (job) { // a read that its connection put behind writes: no slices
         while (job->ops->run(job, reply, SLICE_BUDGET)) {
         }

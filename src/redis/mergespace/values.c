@@ -98,9 +98,11 @@ static bool next(sk_values_cursor *cursor, sk_slice *name, sk_slice *value)
     sk_mergespace *space = cursor->call->mergespace;
     sk_value part;
     cursor->call->steps += SK_WORK_STEPS / SK_SCAN_UNIT;
-    do {
-        if (!sk_part_next(&cursor->part, name, &part)) return false;
-    } while (!part.tag);
+    uint64_t dead = 0;
+    bool found;
+    while ((found = sk_part_next(&cursor->part, name, &part)) && !part.tag) dead++;
+    sk_merge_charge(space, dead * (SK_WORK_BYTES / SK_SCAN_UNIT));
+    if (!found) return false;
     cursor->place = sk_place(*name);
     if (value) *value = (sk_slice){0};
     if (cursor->type == SK_VALUES_SET || !value) return true;
