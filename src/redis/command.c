@@ -111,7 +111,7 @@ const sk_command *sk_command_fenced(size_t argc, const sk_slice *argv, sk_reply 
     return NULL;
 }
 
-static const sk_command *find_fenced(size_t argc, const sk_slice *argv)
+const sk_command *sk_command_find_fenced(size_t argc, const sk_slice *argv)
 {
     if (argc <= SK_FENCED_AT) return NULL;
     sk_buffer ignored = {0};
@@ -123,7 +123,7 @@ static const sk_command *find_fenced(size_t argc, const sk_slice *argv)
 // After the lock's name come the keys of the fenced command.
 static bool next_fenced_key(size_t argc, const sk_slice *argv, sk_key *key)
 {
-    const sk_command *fenced = find_fenced(argc, argv);
+    const sk_command *fenced = sk_command_find_fenced(argc, argv);
     if (!fenced) return false;
     if (key->at < SK_FENCED_AT) *key = (sk_key){0};
     else key->at -= SK_FENCED_AT;
@@ -180,13 +180,23 @@ uint8_t sk_command_key_use(const sk_command *command, size_t argc, const sk_slic
 
 bool sk_command_has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv)
 {
-    if (command->run == sk_run_iftoken) command = find_fenced(argc, argv);
+    if (command->run == sk_run_iftoken) command = sk_command_find_fenced(argc, argv);
     if (!command || (strcmp(command->name, "sort") != 0 && strcmp(command->name, "sort_ro") != 0)) return false;
     for (size_t i = 3; i < argc; i++) {
         bool is_pattern = sk_slice_equal_nocase(argv[i - 1], "by") || sk_slice_equal_nocase(argv[i - 1], "get");
         if (is_pattern && argv[i].size && memchr(argv[i].data, '*', argv[i].size)) return true;
     }
     return false;
+}
+
+bool sk_command_reads_sources(const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    if (command->run == sk_run_iftoken) command = sk_command_find_fenced(argc, argv);
+    if (!command || !(command->flags & SK_COMMAND_RMW)) return false;
+    for (size_t i = 0; i < 2 && command->keys[i].first; i++) {
+        if ((command->keys[i].use & SK_KEY_HOW) == SK_KEY_LOOK) return true;
+    }
+    return command->flags & SK_COMMAND_SEARCHES;
 }
 
 static bool set_reads(size_t argc, const sk_slice *argv)
@@ -201,7 +211,7 @@ static bool set_reads(size_t argc, const sk_slice *argv)
 
 uint32_t sk_command_needs(const sk_command *command, size_t argc, const sk_slice *argv)
 {
-    const sk_command *fenced = command->run == sk_run_iftoken ? find_fenced(argc, argv) : NULL;
+    const sk_command *fenced = command->run == sk_run_iftoken ? sk_command_find_fenced(argc, argv) : NULL;
     uint32_t needs = command->flags | (fenced ? fenced->flags & SK_COMMAND_DENY_OOM : 0);
     sk_key key = {0};
     bool several = sk_command_next_key(command, argc, argv, &key) && sk_command_next_key(command, argc, argv, &key);

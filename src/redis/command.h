@@ -127,6 +127,7 @@ uint32_t sk_command_needs(const sk_command *command, size_t argc, const sk_slice
 // replied.
 enum { SK_FENCED_AT = 3 };
 const sk_command *sk_command_fenced(size_t argc, const sk_slice *argv, sk_reply *reply);
+const sk_command *sk_command_find_fenced(size_t argc, const sk_slice *argv); // the same without a reply
 // The errors of a dispatcher, in Redis's words.
 void sk_command_reply_unknown(sk_reply *reply, size_t argc, const sk_slice *argv);
 void sk_command_reply_unknown_subcommand(sk_reply *reply, const sk_slice *argv); // argv[0] and argv[1]
@@ -144,6 +145,8 @@ typedef struct sk_key {
 bool sk_command_next_key(const sk_command *command, size_t argc, const sk_slice *argv, sk_key *key);
 // Is it a SORT that reads further keys by the patterns of BY or GET?
 bool sk_command_has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv);
+// Is it a write that may read whole values, as ZUNIONSTORE, SORT and LREM do?
+bool sk_command_reads_sources(const sk_command *command, size_t argc, const sk_slice *argv);
 // The one range of keys that the older form of COMMAND INFO knows; zeros if the keys are counted.
 sk_key_range sk_command_old_range(const sk_command *command);
 // How this request uses the key. For example, SET reads the old value only with GET.

@@ -42,16 +42,24 @@ static const char *text_of(sk_buffer *buffer)
 #define ASK(f, ...) \
     (sk_buffer_clear(&(f)->line), sk_buffer_printf(&(f)->line, __VA_ARGS__), driver_ask(&(f)->d, text_of(&(f)->line)))
 
-// A transaction that has one command so many times.
-static void repeat(fixture *f, int times, const char *line)
+enum { WORDS_MAX = 8 };
+
+static size_t split(const char *line, sk_slice argv[WORDS_MAX])
 {
-    sk_slice argv[8];
     size_t argc = 0;
     while (*line) {
         size_t size = strcspn(line, " ");
         argv[argc++] = sk_slice_make(line, size);
         line += size + (line[size] == ' ');
     }
+    return argc;
+}
+
+// A transaction that has one command so many times.
+static void repeat(fixture *f, int times, const char *line)
+{
+    sk_slice argv[WORDS_MAX];
+    size_t argc = split(line, argv);
     sk_buffer_clear(&f->request);
     sk_transaction_begin(&f->request);
     while (times--) sk_transaction_add(&f->request, argc, argv);
@@ -141,10 +149,11 @@ static void pending_entries_have_a_bound(void **state)
     assert_string_equal(ASK(f, "xack s g 1"), ":1\r\n");
 }
 
-static uint64_t weight(fixture *f, const char *name, const char *first, const char *second, const char *third)
+static uint64_t weight(fixture *f, const char *line)
 {
-    sk_slice argv[] = {sk_slice_text(name), sk_slice_text(first), sk_slice_text(second), sk_slice_text(third)};
-    return sk_keyspace_weight(f->d.machine, sk_command_find(argv[0]), 4, argv);
+    sk_slice argv[WORDS_MAX];
+    size_t argc = split(line, argv);
+    return sk_keyspace_weight(f->d.machine, sk_command_find(argv[0]), argc, argv);
 }
 
 // Heavy writes are not pipelined.
@@ -155,10 +164,17 @@ static void O11_a_write_weighs_what_it_reads(void **state)
         ASK(f, "zadd z 1 %0100d", i);
         ASK(f, "rpush l %0100d", i);
     }
-    assert_true(weight(f, "zunionstore", "d", "1", "z") >= 10000);
-    assert_true(weight(f, "sort", "l", "store", "d") >= 10000);
-    assert_true(weight(f, "lrem", "l", "0", "x") >= 10000);
-    assert_true(weight(f, "zadd", "z", "1", "x") < 100);
+    assert_true(weight(f, "zunionstore d 1 z") >= 10000);
+    assert_true(weight(f, "sort l store d") >= 10000);
+    assert_true(weight(f, "lrem l 0 x") >= 10000);
+    assert_true(weight(f, "zadd z 1 x") < 100);
+    assert_true(weight(f, "iftoken lock 1 zunionstore d 1 z") >= 10000);
+    assert_true(weight(f, "iftoken lock 1 setrange k 10000 x") >= 10000);
+    assert_true(weight(f, "iftoken lock 1 set k x") < 100);
+    assert_true(weight(f, "sort none get w* store d") >= 10000);
+    assert_true(weight(f, "bitfield k set u8 80000 1") >= 10000);
+    assert_true(weight(f, "bitfield k overflow sat incrby i64 #1250 1") >= 10000);
+    assert_true(weight(f, "bitfield k set u32 0 80000") < 100);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -239,7 +239,8 @@ static void O11_what_is_ordered_is_applied_in_measure(void **state)
     feed(&g.nodes[1].w, &c);
     until_idle(&g, 1, &c);
     sk_buffer_clear(&c.output);
-    for (int i = 0; i < COPIES; i++) sk_buffer_append_text(&c.input, "COPY v w REPLACE\r\n");
+    sk_buffer_append_text(&c.input, "COPY v w\r\n");
+    for (int i = 1; i < COPIES; i++) sk_buffer_append_text(&c.input, "APPEND w x\r\n"); // each copies it
     sk_buffer_append_text(&c.input, "INCR n\r\nGET n\r\n");
     uint64_t greatest = 0, waited = 0;
     for (int turns = 0; turns < 1000 && (c.input.size || !sk_client_idle(c.client) || group_facts(&g, 3).keys < 3);
@@ -262,6 +263,37 @@ static void O11_what_is_ordered_is_applied_in_measure(void **state)
     assert_int_equal(group_facts(&g, 1).digest, group_facts(&g, 3).digest);
     group_disconnect(&g, 1, &c);
     group_close(&g);
+}
+
+// How many requests of a pipeline start together, when the first one makes the key that the others read.
+static size_t started_together(const char *first, const char *repeated)
+{
+    world w;
+    connection c;
+    sk_node_config config;
+    world_prepare(&config);
+    world_open(&w, &config);
+    connect_client(&w, &c, "10.0.0.9:50000");
+    assert_string_equal(ask(&w, &c, "DEL k"), ":0\r\n");
+    sk_buffer_printf(&c.input, "%s\r\n", first);
+    for (int i = 0; i < 40; i++) sk_buffer_printf(&c.input, "%s\r\n", repeated);
+    sk_buffer_clear(&c.output);
+    feed(&w, &c);
+    size_t started = c.client->slots.count;
+    settle(&w, &c);
+    size_t replies = 0;
+    for (size_t at = 0; at < c.output.size; at++) replies += c.output.data[at] == ':';
+    assert_int_equal(replies, 41);
+    disconnect(&w, &c);
+    world_close(&w);
+    return started;
+}
+
+static void O11_a_pipeline_that_fills_its_own_sources(void **state)
+{
+    assert_int_equal(started_together("SETRANGE k 100000 x", "APPEND k x"), 1);
+    assert_int_equal(started_together("SADD k a b", "SUNIONSTORE d k"), 16);
+    assert_int_equal(started_together("SETRANGE k 100 x", "APPEND k x"), 41);
 }
 
 // ---- O12: memory is bounded for all clients together ----
@@ -340,6 +372,7 @@ int main(void)
         cmocka_unit_test(O11_costly_reads_hold_up_their_own_client),
         cmocka_unit_test(O11_much_is_listed_in_slices),
         cmocka_unit_test(O11_what_is_ordered_is_applied_in_measure),
+        cmocka_unit_test(O11_a_pipeline_that_fills_its_own_sources),
         cmocka_unit_test(O12_unfinished_requests_are_bounded_together),
         cmocka_unit_test(O12_unread_replies_are_bounded_together),
     };

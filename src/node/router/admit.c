@@ -5,6 +5,9 @@
 //                           (pending/proposals.h) and so save a round trip
 //     reads of one space    more reads of it, but only a few costly ones
 //     anything else         nothing: the input waits
+//
+// A heavy write runs alone. Its weight is judged by the keys as they are, and unanswered writes may yet fill those.
+// So only a few writes that read whole values are under way at a time, however light they seem.
 #include "node/router/router.h"
 
 #include "base/assert.h"
@@ -13,7 +16,7 @@
 
 enum {
     QUICK_ARGUMENTS_MAX = 16,
-    SLOW_TOGETHER_MAX = 16, // costly reads of one client at a time
+    SLOW_TOGETHER_MAX = 16, // costly commands of one client at a time
     HEAVY_MIN = 64 * 1024,  // a write that copies this many bytes besides its own is not pipelined
 };
 
@@ -113,12 +116,16 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     bool placed = busy && !write && client->ordered;
     if (placed && (!quick || space->protocol->per_key || client->placed >= client->placed_max)) return false;
     if (!(command->flags & SK_COMMAND_WRITE) && !quick && client->slots.count >= SLOW_TOGETHER_MAX) return false;
-    if (busy && write && is_heavy(space, command, argc, route.argv)) return false;
+    bool modifies = command->flags & SK_COMMAND_RMW;
+    if (modifies && client->slots.count >= SLOW_TOGETHER_MAX && sk_command_reads_sources(command, argc, argv))
+        return false;
+    bool heavy = write && (busy || modifies) && is_heavy(space, command, argc, route.argv);
+    if (busy && heavy) return false;
     bool ordered = write || placed;
     if (is_full(space, ordered)) return no_room(client, command);
     client->blocked_since = 0;
     client->ordered = ordered;
-    client->exclusive = sliced;
+    client->exclusive = sliced || heavy;
     client->last_command = command;
     uint64_t number = sk_client_open_slot(client, command);
     sk_client_slot(client, number)->placed = placed;

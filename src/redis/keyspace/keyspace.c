@@ -214,19 +214,44 @@ static uint64_t weight_of_sources(const sk_keyspace *keyspace, const sk_command 
     return weight;
 }
 
+static uint64_t offset_of(sk_slice text)
+{
+    int64_t offset;
+    return sk_number_parse(text, &offset) && offset > 0 ? (uint64_t)offset : 0;
+}
+
+// About how long a string the command makes, even of a key that is absent.
+static uint64_t weight_of_offsets(const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    if (command->run == sk_run_setrange) return offset_of(argv[2]);
+    if (command->run == sk_run_setbit) return offset_of(argv[2]) / 8;
+    uint64_t weight = 0;
+    for (size_t i = 4; command->run == sk_run_bitfield && i < argc; i++) {
+        if (!sk_slice_equal_nocase(argv[i - 2], "set") && !sk_slice_equal_nocase(argv[i - 2], "incrby")) continue;
+        bool in_fields = argv[i].size && argv[i].data[0] == '#'; // of at most 8 bytes each
+        uint64_t bytes =
+            in_fields ? offset_of(sk_slice_make(argv[i].data + 1, argv[i].size - 1)) * 8 : offset_of(argv[i]) / 8;
+        if (bytes > weight) weight = bytes;
+    }
+    return weight;
+}
+
 uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv)
 {
     uint32_t needs = argc > 3 ? sk_command_needs(command, argc, argv) : command->flags;
     if (!(needs & SK_COMMAND_RMW)) return 0;
+    if (command->run == sk_run_iftoken) {
+        const sk_command *fenced = sk_command_find_fenced(argc, argv);
+        return fenced ? sk_keyspace_weight(machine, fenced, argc - SK_FENCED_AT, argv + SK_FENCED_AT) : 0;
+    }
+    if (command->run == sk_run_sort && sk_command_has_key_patterns(command, argc, argv))
+        return SK_COLLECTION_BYTES_MAX; // it may find that much
     sk_value value;
-    int64_t offset;
     bool found = sk_tree_get(&keyspace_of_const(machine)->keys, argv[command->keys[0].first], &value);
     uint64_t weight = weight_of_sources(keyspace_of_const(machine), command, argc, argv);
     if (found && value.bytes.size > weight) weight = value.bytes.size;
-    bool in_bits = command->run == sk_run_setbit;
-    bool makes = (in_bits || command->run == sk_run_setrange) && sk_number_parse(argv[2], &offset) && offset > 0;
-    if (makes && in_bits) offset /= 8;
-    return makes && (uint64_t)offset > weight ? (uint64_t)offset : weight;
+    uint64_t made = weight_of_offsets(command, argc, argv);
+    return made > weight ? made : weight;
 }
 
 // It has garbage of its own: what it gives back is what it alone had.
