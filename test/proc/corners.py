@@ -10,7 +10,9 @@ import harness
 ORDERED = r"""
 scan -1 ; scan +1 ; scan - ; scan '' ; scan -18446744073709551616 ; scan 18446744073709551615 ; scan ' 1' ; scan 1x ; scan 0 count 0 ; scan 0 type nosuch
 set a 1 ; type a ; memory usage nosuch ; memory usage a samples ; memory usage a foo 5 ; memory usage a samples x ; memory usage a samples -1 ; memory foo ; memory
-wait 0 -1 ; wait x 0 ; wait 0 x
+wait 0 -1 ; wait x 0 ; wait 0 x ; xread block 9223372036854775807 streams a $
+multi ; config foo ; exec ; multi ; pubsub foo ; exec
+command getkeys eval x 0 ; command getkeys eval x ; command getkeys fcall f 1 a ; command getkeys zunion 0 a
 command getkeys memory usage k ; command getkeys mset a 1 b 2 ; command getkeys nosuch a ; command getkeys command info ; command nosuch
 command getkeysandflags set a 1 ; command getkeysandflags set a 1 get ; command getkeysandflags mset a 1 b 2 ; command getkeysandflags copy a b
 command getkeysandflags setnx a 1 ; command getkeysandflags del a b ; command getkeysandflags getdel a ; command getkeysandflags rename a b
@@ -38,7 +40,7 @@ set k '' ; incr k ; incrbyfloat k 1 ; hset h f '' ; hincrby h f 1 ; hincrbyfloat
 set k 1 ; object refcount k ; object encoding k ; object freq k ; set k abc ; object encoding k ; object refcount k ; set k 0123456789012345678901234567890123456789abcde ; object encoding k
 hset h a 1 ; object encoding h ; object refcount h ; sadd i 1 2 ; object encoding i ; object encoding nosuch ; object refcount nosuch ; object freq nosuch
 set k 1 ; expire k 10 foo ; expire k 10 nx foo ; expire k x ; expire k 9223372036854775807 ; pexpireat k x ; persist nosuch ; ttl nosuch
-set k 1 foo ; set k 1 ex 0 ; set k 1 ex x ; set k 1 ex ; set k 1 ex 1 px 1 ; setex k 0 1 ; psetex k -1 1 ; get k x
+set k 1 foo ; set k 1 ex 0 ; set k 1 ex x ; set k 1 ex ; set k 1 ex 1 px 1 ; set k 1 ex x foo ; set k 1 ex 0 ex 100 ; set k 1 pxat 9223372036854775807 ; pexpiretime k ; setex k 0 1 ; psetex k -1 1 ; get k x
 scan -1 ; hset h a 1 ; sadd i 1 ; scan x ; scan 0 foo ; scan 0 count 0 ; hscan nosuch x ; sscan nosuch x ; hscan h 0 foo ; hscan nosuch 0 foo ; sscan nosuch 0 count 0 ; sscan i 0 count 0 ; get h ; set k 1 ; hget k f ; sadd k 1
 memory usage nosuch ; memory usage k samples x ; getrange k x 1 ; getrange k 0 0 ; strlen h ; type h ; type i ; type nosuch ; exists k h nosuch ; del h i nosuch
 """

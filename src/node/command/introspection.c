@@ -322,12 +322,14 @@ static void reply_keys(sk_node_call *call, bool with_flags)
         sk_reply_error(&call->reply, "ERR The command has no key arguments");
         return;
     }
-    size_t keys = 0;
-    if (sk_command_arity_ok(row, argc)) {
-        for (sk_key key = {0}; sk_command_next_key(row, argc, argv, &key);) keys++;
-    }
-    if (!keys) {
+    if (!sk_command_arity_ok(row, argc)) {
         sk_reply_error(&call->reply, "ERR Invalid number of arguments specified for command");
+        return;
+    }
+    size_t keys = 0;
+    for (sk_key key = {0}; sk_command_next_key(row, argc, argv, &key);) keys++;
+    if (!keys && strcmp(row->family, "scripting") != 0) { // a script needs none
+        sk_reply_error(&call->reply, "ERR Invalid arguments specified for command");
         return;
     }
     sk_reply_array(&call->reply, keys);

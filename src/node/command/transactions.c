@@ -98,6 +98,9 @@ static const sk_command *queueable(const sk_node *node, const sk_request *reques
     if (!(request->command->flags & SK_COMMAND_NODE)) return request->command;
     const sk_command *row = sk_row_of_request(node->commands, request->argc, request->argv);
     if (!sk_command_arity_ok(row, request->argc)) sk_command_reply_arity(reply, row);
+    else if (sk_node_command_find(node->commands, request->argv[0])->run == sk_node_run_container &&
+             row == request->command)
+        sk_command_reply_unknown_subcommand(reply, request->argv);
     else if (!is_among(row, local_commands)) sk_reply_error(reply, "ERR Command not allowed inside a transaction");
     else return row;
     return NULL;

@@ -77,7 +77,7 @@ enum { NO_KEY = -2, NO_DEADLINE = -1 };
 // Rounded to the nearest, as Redis does.
 static int64_t in_unit(int64_t ms, int64_t unit_ms)
 {
-    return unit_ms == 1 || ms > INT64_MAX - 500 ? ms / unit_ms : (ms + unit_ms / 2) / unit_ms;
+    return ms / unit_ms + (2 * (ms % unit_ms) >= unit_ms);
 }
 
 static void reply_left(sk_command_call *call, int64_t unit_ms)

@@ -25,6 +25,7 @@ static bool check_timeout(sk_command_call *call, size_t at)
     int64_t ms;
     if (!sk_number_parse(call->argv[at], &ms))
         return sk_call_fail(call, "ERR timeout is not an integer or out of range");
+    if (ms > INT64_MAX / 2) return sk_call_fail(call, "ERR timeout is out of range"); // Redis adds its clock to it
     return ms >= 0 || sk_call_fail(call, "ERR timeout is negative");
 }
 

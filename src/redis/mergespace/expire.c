@@ -84,9 +84,9 @@ static void reply_time(sk_command_call *call, int64_t unit_ms, bool left)
         sk_reply_integer(&call->reply, NO_DEADLINE);
         return;
     }
-    uint64_t ms = value.meta > INT64_MAX - 500 ? INT64_MAX - 500 : value.meta;
+    uint64_t ms = value.meta; // at most INT64_MAX
     if (left) ms -= ms > sk_merge_wall_ms(call) ? sk_merge_wall_ms(call) : ms;
-    sk_reply_integer(&call->reply, unit_ms == 1 ? (int64_t)ms : ((int64_t)ms + unit_ms / 2) / unit_ms);
+    sk_reply_integer(&call->reply, (int64_t)((ms + (uint64_t)unit_ms / 2) / (uint64_t)unit_ms));
 }
 
 void sk_merge_ttl(sk_command_call *call)

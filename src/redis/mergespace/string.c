@@ -95,7 +95,7 @@ static bool take_options(sk_command_call *call, uint64_t *deadline)
         bool seconds, relative;
     } times[] = {{"ex", true, true}, {"px", false, true}, {"exat", true, false}, {"pxat", false, false}};
     static const char *const ordered[] = {"nx", "xx", "get", "keepttl", "ifeq", "ifne"};
-    size_t used = SIZE_MAX;
+    size_t used = SIZE_MAX, time_at = 0;
     for (size_t i = 3; i < call->argc; i++) {
         size_t which = SIZE_MAX;
         for (size_t n = 0; n < sizeof ordered / sizeof *ordered; n++) {
@@ -111,9 +111,9 @@ static bool take_options(sk_command_call *call, uint64_t *deadline)
             return false;
         }
         used = which;
-        if (!take_deadline(call, ++i, times[which].seconds, times[which].relative, deadline)) return false;
+        time_at = ++i;
     }
-    return true;
+    return !time_at || take_deadline(call, time_at, times[used].seconds, times[used].relative, deadline);
 }
 
 // A deadline that has passed leaves nothing.
