@@ -1,5 +1,6 @@
 #include "eval/run.h"
 
+#include "base/version.h"
 #include "redis/commit/prepared.h"
 #include "redis/number.h"
 #include "redis/transaction.h"
@@ -93,6 +94,7 @@ static const sk_command keyless[] = {
     {.name = "time", .arity = 1, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "server"},
     {.name = "ping", .arity = -1, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "connection"},
     {.name = "echo", .arity = 2, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "connection"},
+    {.name = "info", .arity = -1, .flags = SK_COMMAND_NODE, .family = "server"},
 };
 
 static const sk_command *find_keyless(size_t argc, const sk_slice *argv)
@@ -104,6 +106,17 @@ static const sk_command *find_keyless(size_t argc, const sk_slice *argv)
     return NULL;
 }
 
+// Only what is the same on all nodes, since a script runs at the leader, whichever node was asked.
+static void reply_info(size_t argc, const sk_slice *argv, sk_reply *reply)
+{
+    static const char *const sections[] = {"server", "default", "all", "everything"};
+    bool wanted = argc == 1;
+    for (size_t i = 0; !wanted && i < sizeof sections / sizeof *sections; i++)
+        wanted = sk_slice_equal_nocase(argv[1], sections[i]);
+    const char *text = "# Server\r\nredis_version:" SK_REDIS_VERSION "\r\nredis_mode:standalone\r\n";
+    sk_reply_verbatim(reply, "txt", sk_slice_text(wanted ? text : ""));
+}
+
 static void call_keyless(const sk_eval_run *run, size_t argc, const sk_slice *argv, sk_reply *reply)
 {
     const sk_command_context *context = &run->setup->context;
@@ -113,6 +126,8 @@ static void call_keyless(const sk_eval_run *run, size_t argc, const sk_slice *ar
         sk_reply_array(reply, 2);
         sk_reply_bulk(reply, sk_slice_make(text, sk_number_format(text, (int64_t)(wall_ms / 1000))));
         sk_reply_bulk(reply, sk_slice_make(text, sk_number_format(text, (int64_t)(wall_ms % 1000 * 1000))));
+    } else if (sk_slice_equal_nocase(argv[0], "info")) {
+        reply_info(argc, argv, reply);
     } else if (argc == 2) {
         sk_reply_bulk(reply, argv[1]);
     } else {

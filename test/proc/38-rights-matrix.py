@@ -93,7 +93,7 @@ def in_multi(connect, commands):
 
 
 def in_scripts(connect, commands):
-    batch = [c for c in commands if (is_data(c) and "noscript" not in c.flags) or c.name in ("ping", "echo", "time")]
+    batch = [c for c in commands if (is_data(c) and "noscript" not in c.flags) or c.name in ("ping", "echo", "time", "info")]
     with connect() as client:
         return list(zip(batch, client.pipeline([["EVAL", "return redis.pcall(unpack(ARGV))", 0, *c.words] for c in batch])))
 
