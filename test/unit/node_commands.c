@@ -436,6 +436,20 @@ static void config(void **state)
     DONE;
 }
 
+static void a_blocked_client_that_leaves_was_not_slow(void **state)
+{
+    SETUP;
+    connection blocked;
+    EXPECT("DEL queue\r\nSLOWLOG RESET", ":0\r\n+OK\r\n");
+    connect_client(&w, &blocked, "10.0.0.8:50000");
+    sk_buffer_append_text(&blocked.input, "BLPOP queue 0\r\n");
+    feed(&w, &blocked);
+    for (int i = 0; i < 100; i++) turn(&w, SK_MS);
+    disconnect(&w, &blocked);
+    EXPECT("SLOWLOG LEN", ":0\r\n");
+    DONE;
+}
+
 static void server(void **state)
 {
     SETUP;
@@ -657,6 +671,7 @@ int main(void)
         cmocka_unit_test(command_shapes),
         cmocka_unit_test(config),
         cmocka_unit_test(server),
+        cmocka_unit_test(a_blocked_client_that_leaves_was_not_slow),
         cmocka_unit_test(wait_for_replicas),
         cmocka_unit_test(info),
         cmocka_unit_test(latency_buckets),

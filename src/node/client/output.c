@@ -22,6 +22,7 @@ void sk_client_gone(sk_client *client)
     sk_list_remove(&client->dirty);
     bool waits = client->wait, queued = client->quota.queue.count;
     uint64_t slot = waits ? client->wait->slot : 0;
+    if (waits && client->wait->when != SK_WAIT_SLICES) sk_client_waited(client, slot);
     sk_wait_end(client);
     sk_list_remove(&client->working);
     sk_buffer_deinit(&client->out);
