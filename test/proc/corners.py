@@ -10,7 +10,7 @@ import harness
 ORDERED = r"""
 scan -1 ; scan +1 ; scan - ; scan '' ; scan -18446744073709551616 ; scan 18446744073709551615 ; scan ' 1' ; scan 1x ; scan 0 count 0 ; scan 0 type nosuch
 set a 1 ; type a ; memory usage nosuch ; memory usage a samples ; memory usage a foo 5 ; memory usage a samples x ; memory usage a samples -1 ; memory foo ; memory
-wait 0 -1 ; wait x 0 ; wait 0 x ; xread block 9223372036854775807 streams a $
+wait 0 -1 ; wait x 0 ; wait 0 x
 eval "return redis.call('info', 'server'):match('redis_mode:(%a+)')" 0 ; eval "return redis.call('info', 'nosuch')" 0
 multi ; config foo ; exec ; multi ; pubsub foo ; exec
 command getkeys eval x 0 ; command getkeys eval x ; command getkeys fcall f 1 a ; command getkeys zunion 0 a

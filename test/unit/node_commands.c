@@ -466,6 +466,7 @@ static void server(void **state)
     EXPECT("SLOWLOG LEN", ":2\r\n");
     EXPECT("SLOWLOG RESET", "+OK\r\n");
     EXPECT("SLOWLOG LEN", ":0\r\n");
+    EXPECT("XREAD BLOCK 9223372036854775807 STREAMS a $", "-ERR timeout is out of range\r\n");
     EXPECT("SLOWLOG GET x", "-ERR count should be greater than or equal to -1\r\n");
     EXPECT("LATENCY HISTOGRAM ping NOSUCH",
            "*2\r\n$4\r\nping\r\n*4\r\n$5\r\ncalls\r\n:1\r\n$14\r\nhistogram_usec\r\n*2\r\n:0\r\n:1\r\n");
