@@ -1,4 +1,4 @@
-"""Histories that others recorded and judged, where the folder beside the repository has them: ../shared/histories/MODEL/{good,bad}."""
+"""Histories that others recorded and judged. They are not in the repository: SKEIN_HISTORIES names a folder with MODEL/{good,bad}/*.edn."""
 import glob
 import os
 import subprocess
@@ -17,12 +17,10 @@ def operations(path):
 
 
 def main():
-    # A worktree of the repository may lie one folder deeper than the repository itself.
-    places = [os.path.join(ROOT, up, "shared", "histories") for up in ("..", os.path.join("..", ".."))]
-    folder = next((place for place in places if os.path.isdir(place)), None)
+    folder = os.environ.get("SKEIN_HISTORIES")
     files = sorted(glob.glob(os.path.join(folder, "*", "*", "*.edn"))) if folder else []
     if not files:
-        print(f"could not run: no recorded histories in {places[0]}")
+        print("could not run: SKEIN_HISTORIES names no folder with recorded histories")
         return COULD_NOT_RUN
     wrong = 0
     slowest = 0.0
