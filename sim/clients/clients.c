@@ -515,7 +515,8 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
     if (!one->waiting.count) {
         // "Too many clients" may come before any request.
         if (answer.kind == SIM_ANSWER_REFUSED || answer.kind == SIM_ANSWER_DOWN) return;
-        sim_world_fail(world, SIM_VERDICT_WRONG, "client %" PRIu32 " got an answer that it did not ask for", one->id);
+        sim_world_fail(world, SIM_VERDICT_WRONG, "client %" PRIu32 " got an answer that it did not ask for: %.*s",
+                       one->id, (int)(answer.text.size < 120 ? answer.text.size : 120), (const char *)answer.text.data);
         return;
     }
     size_t index = *(size_t *)sk_ring_at(&one->waiting, 0);

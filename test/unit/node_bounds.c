@@ -362,6 +362,18 @@ static void O12_unread_replies_are_bounded_together(void **state)
     close_crowd(&w, crowd, &other);
 }
 
+static void O12_spare_capacity_closes_nobody(void **state)
+{
+    world w;
+    connection crowd[MANY], other;
+    open_crowd(&w, crowd, &other);
+    w.node->env.config.clients_memory_max = 4 * SIZE;
+    for (int i = 0; i < MANY; i++) assert_int_equal(ask(&w, &crowd[i], "GETRANGE v 0 10000")[0], '$');
+    for (int i = 0; i < MANY; i++) assert_non_null(crowd[i].client);
+    w.node->env.config.clients_memory_max = 20 * SIZE;
+    close_crowd(&w, crowd, &other);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -375,6 +387,7 @@ int main(void)
         cmocka_unit_test(O11_a_pipeline_that_fills_its_own_sources),
         cmocka_unit_test(O12_unfinished_requests_are_bounded_together),
         cmocka_unit_test(O12_unread_replies_are_bounded_together),
+        cmocka_unit_test(O12_spare_capacity_closes_nobody),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

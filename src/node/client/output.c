@@ -86,11 +86,13 @@ bool sk_clients_crowd(const sk_clients *clients)
     return clients->memory > clients->env->config.clients_memory_max;
 }
 
+// Frees empty output buffers on the way, so that nobody is closed for capacity that it does not use.
 static sk_client *greatest(sk_clients *clients)
 {
     sk_client *found = NULL;
     for (sk_list *at = clients->list.next; at != &clients->list; at = at->next) {
         sk_client *client = SK_CONTAINER(at, sk_client, link);
+        if (!client->out.size && !client->draining) sk_buffer_deinit(&client->out);
         sk_client_memory_count(client);
         if (!found || client->memory > found->memory) found = client;
     }
