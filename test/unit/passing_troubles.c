@@ -123,6 +123,22 @@ static void a_bad_segment_that_a_peer_needs_is_replaced(void **state)
     scene_close(&s);
 }
 
+// Each pass finds the files bad and has them written again, and the peer's next request raises the next alarm.
+static void repairs_that_do_not_help_are_not_repeated_at_once(void **state)
+{
+    scene s;
+    scene_open(&s);
+    group_stop(&s.g, 3);
+    fill(&s, 600, 20);
+    sim_disk_rule(disk_of(&s, 1), SIM_DISK_FAIL, 1u << SK_DISK_READ, 1, SIM_DISK_FOREVER, SK_EIO);
+    group_start(&s.g, 3);
+    group_run(&s.g, 120 * SK_S);
+    assert_in_range(s.g.nodes[1].w.node->scrub.counts.passes, 1, 3);
+    sim_disk_rules_clear(disk_of(&s, 1));
+    GROUP_UNTIL(&s.g, has_caught_up(&s, 3));
+    scene_close(&s);
+}
+
 static void snapshots_that_fail_are_a_trouble(void **state)
 {
     for (int received = 0; received < 2; received++) {
@@ -176,6 +192,7 @@ int main(void)
         cmocka_unit_test(spares_give_way_to_a_snapshot_from_a_peer),
         cmocka_unit_test(a_bad_snapshot_that_a_peer_needs_is_replaced),
         cmocka_unit_test(a_bad_segment_that_a_peer_needs_is_replaced),
+        cmocka_unit_test(repairs_that_do_not_help_are_not_repeated_at_once),
         cmocka_unit_test(snapshots_that_fail_are_a_trouble),
         cmocka_unit_test(a_lack_of_descriptors_is_not_blamed_on_the_disk),
         cmocka_unit_test(a_node_starts_on_a_full_disk),

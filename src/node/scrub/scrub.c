@@ -5,8 +5,10 @@
 
 // One piece of 64 KiB in 16 ms is 4 MB/s, which leaves most of an SD card's bandwidth to the log.
 static const sk_ns piece_pause = 16 * SK_MS, round_pause = 100 * SK_MS, stop_patience = 60 * SK_S;
-// After a false alarm, so that a peer with a bad disk cannot keep this one's busy.
+// After a false alarm, so that a peer with a bad disk cannot keep this one's busy. Also after BAD_PASSES_MAX passes in
+// a row that found bad files: writing them again does not seem to help, and wears the disk.
 static const sk_ns suspicion_pause = 300 * SK_S;
+enum { BAD_PASSES_MAX = 3 };
 
 // Nodes that start together do not scrub together.
 static void rest(sk_scrub *scrub)
@@ -166,8 +168,11 @@ static void end_pass(sk_scrub *scrub)
     scrub->counts.passes++;
     sk_scrub_counts pass = sk_scrub_latest(scrub);
     if (!pass.different && !pass.not_compared) scrub->replicas_differ = false;
-    if (pass.damaged || pass.unreadable) scrub->engines->damage_suspected = false;
-    else if (scrub->on_suspicion) scrub->suspicion_after = scrub->env->now + suspicion_pause;
+    bool bad = pass.damaged || pass.unreadable;
+    scrub->bad_passes = bad ? scrub->bad_passes + 1 : 0;
+    if (bad) scrub->engines->damage_suspected = false;
+    if (bad ? scrub->bad_passes >= BAD_PASSES_MAX : scrub->on_suspicion)
+        scrub->suspicion_after = scrub->env->now + suspicion_pause;
     sk_log(scrub->env->sink, SK_LOG_INFO,
            "msg=\"scrub finished\" bytes=%" PRIu64 " damaged=%" PRIu64 " unreadable=%" PRIu64 " equal=%" PRIu64
            " different=%" PRIu64 " not_compared=%" PRIu64,

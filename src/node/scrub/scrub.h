@@ -37,6 +37,7 @@ typedef struct sk_scrub {
 
     bool on_suspicion;     // the pass began because of engines->damage_suspected
     sk_ns suspicion_after; // when the next such pass may begin
+    uint32_t bad_passes;   // how many passes in a row have found a bad file
 
     sk_scrub_counts counts; // since the start
     sk_scrub_counts before; // `counts` when the latest pass began
