@@ -74,23 +74,22 @@ def main():
         moving(ground)
 
         # Written where nobody hears of it: elsewhere the session waits, and is told so in time.
-        ground.act("pause", 2)
-        ground.act("pause", 3)
+        ground.act("kill", 2)
+        ground.act("kill", 3)
         with ground.client(1) as client:
             for number in range(100):
                 check(client.call("SET", SPACE + f"alone{number}", number) == "OK", "SET alone")
             token = token_of(client)
             refused(client, "ERR", "SESSION", "USE", token[:-2] + ("00" if token[-2:] != "00" else "01"))
         ground.act("kill", 1)
-        ground.act("resume", 2)
-        ground.act("resume", 3)
+        ground.act("start", 2)
+        ground.act("start", 3)
+        wait_for("nodes 2 and 3 are back", lambda: ground.serves(2) and ground.serves(3))
         with ground.client(2) as client:
             wait_for("node 2 serves", lambda: client.call("GET", SPACE + "hello") == b"1")
-            here = client.call("EXISTS", SPACE + "alone99") == 1  # on its way when node 2 stopped
             begun = time.monotonic()
-            if not here:
-                refused(client, "TRYAGAIN", "SESSION", "USE", token, "WAIT", "300")
-                check(0.2 < time.monotonic() - begun < 1.5, "it waited as long as it was told")
+            refused(client, "TRYAGAIN", "SESSION", "USE", token, "WAIT", "300")
+            check(0.2 < time.monotonic() - begun < 1.5, "it waited as long as it was told")
         ground.act("start", 1)
         with ground.client(3) as client:
             def used():

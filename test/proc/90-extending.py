@@ -12,8 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-import harness
-from harness import BUILD, ROOT, Playground, check, run
+from harness import BUILD, ROOT, SKEIN, Playground, check, run
 
 sys.path.insert(0, ROOT)
 from tools.mutants.build import Base, shell
@@ -73,8 +72,7 @@ def add(copy, code_path, code, table_path, row):
 
 def use_in_daemon(copy):
     copy.link("skeind")
-    harness.SKEIN = shutil.copy(harness.SKEIN, copy.folder)  # a playground starts the daemon next to it
-    with Playground() as cluster:
+    with Playground(program=shutil.copy(SKEIN, copy.folder)) as cluster:  # it starts the daemon next to it
         cluster.wait_all_serve()
         one, two, waiter = (cluster.client(number, 60) for number in cluster.numbers)
         check(waiter.call("ZZAWAIT", "new", 10) == 0, "the wait ends at its deadline")

@@ -37,6 +37,7 @@ static void scene_open(scene *s)
 
 static void scene_close(scene *s)
 {
+    group_run(&s->g, 100 * SK_MS); // a file that is being closed is freed when the disk answers
     group_disconnect(&s->g, 1, &s->one);
     group_close(&s->g);
 }
