@@ -35,8 +35,8 @@ def run_job(ground, writes, connections, pipeline, **flags):
 
 
 def one_round(programs, directory, arguments):
-    """{build: {job: figures}}. The builds take their turns in the order of `programs`."""
-    found = {build: {} for build in programs}
+    """{build: {job: [figures of each turn]}}. The builds go A B, B A, A B, so that a drift meets both alike."""
+    found = {build: {job: [] for job in arguments.jobs} for build in programs}
     with contextlib.ExitStack() as stack:
         grounds = {}
         for build, program in programs.items():
@@ -47,15 +47,17 @@ def one_round(programs, directory, arguments):
         for ground in grounds.values():  # until the log's segments are recycled, as they are for most of a node's life
             run_job(ground, *JOBS["p16"], fill=True, seconds=arguments.warm_up, warm_up=0)
         for job in arguments.jobs:
-            for build, ground in grounds.items():
-                found[build][job] = run_job(ground, *JOBS[job], seconds=arguments.seconds, warm_up=0)
+            for turn in range(arguments.turns):
+                for build in reversed(grounds) if turn % 2 else grounds:
+                    found[build][job].append(run_job(grounds[build], *JOBS[job], seconds=1, warm_up=0))
     return found
 
 
 def row(job, rounds):
     cells = [f"{'SET' if JOBS[job][0] else 'GET'}, {JOBS[job][1]} × {JOBS[job][2]}"]
     for figure, text in ("per_second", short), ("cpu_us", lambda value: number(value, 1)):
-        here, there = ([one[build][job][figure] for one in rounds] for build in ("here", "there"))
+        here, there = ([statistics.mean(turn[figure] for turn in one[build][job]) for one in rounds]
+                       for build in ("here", "there"))
         cells += [f"{text(median(here))} / {text(median(there))}", ratio_text([a / b for a, b in zip(here, there)])]
     return cells
 
@@ -64,8 +66,8 @@ def main(words):
     parser = argparse.ArgumentParser(prog="script/bench against", description=__doc__)
     parser.add_argument("other", metavar="DIR", help="the folder with the other build's skeind and skein")
     parser.add_argument("--jobs", nargs="+", choices=JOBS, default=list(JOBS))
-    parser.add_argument("--rounds", type=int, default=12)
-    parser.add_argument("--seconds", type=int, default=1, help="of each load")
+    parser.add_argument("--rounds", type=int, default=8)
+    parser.add_argument("--turns", type=int, default=4, help="seconds of each load for each build, in a round")
     parser.add_argument("--warm-up", type=int, default=2, help="seconds of writes to each new cluster")
     common_flags(parser)
     arguments = parser.parse_args(words)
@@ -79,5 +81,5 @@ def main(words):
             say(f"round {at + 1} of {arguments.rounds}")
             raw["rounds"].append(one_round(dict(reversed(programs) if at % 2 else programs), directory, arguments))
     heads = ["connections × requests under way", "a second, this / other", "ratio (95 % interval)", "server CPU µs", "ratio (95 % interval)"]
-    return finish(arguments, "against", f"{machine_text(raw['machine'])}. {arguments.rounds} rounds, {arguments.seconds} s a figure.\n\n"
+    return finish(arguments, "against", f"{machine_text(raw['machine'])}. {arguments.rounds} rounds of {arguments.turns} turns.\n\n"
                   + table(heads, [row(job, raw["rounds"]) for job in arguments.jobs]), raw)

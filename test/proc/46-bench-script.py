@@ -52,6 +52,10 @@ def main():
         text, raw = part(folder, "spaces", "--round-trip", "10", "--only", "raft,paxos", "--seconds", "1")
         check(min(raw["raft"]["write_ms"]) >= 10 and len(raw["paxos"]["read_ms"]) == 3, raw)
 
+        text, raw = part(folder, "against", BUILD, "--jobs", "w64", "--rounds", "2", "--turns", "1", "--warm-up", "1")
+        check(all(one[build]["w64"][0]["cpu_us"] > 0 for one in raw["rounds"] for build in ("here", "there")), raw)
+        check("| SET, 64 × 1 |" in text, text)
+
         text, raw = part(folder, "compare", "--only", "redis", "--rounds", "1", "--seconds", "1")
         rounds = raw["rounds"]
         for system in ("Skein", "Redis"):
