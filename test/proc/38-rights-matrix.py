@@ -110,6 +110,7 @@ def over_http(site, tls, user, commands):
 def compare_with_redis(commands, folder):
     with RedisServer(folder) as server:
         theirs = {c.name: c for c in commands_of(server.client)}
+    theirs["wait"].categories.discard("@blocking")  # added after 7.2, which is the version that we follow
     shared = [c for c in commands if c.name in theirs]
     for ours in shared:
         expect((ours.name, ours.categories - {"@status"}), (ours.name, theirs[ours.name].categories))

@@ -10,14 +10,23 @@ end
 def sidekiq_server
   require "sidekiq/cli"
   require "sidekiq/api"
-  Sidekiq.redis = { url: URLS[0], size: 15, network_timeout: 60 }
+  connection = { url: URLS[0], size: 15, network_timeout: 60 }
+  options = { queues: ["default"], concurrency: 4, poll_interval_average: 0.2 }
+  if Sidekiq.respond_to?(:default_configuration) # since Sidekiq 7
+    config = Sidekiq.default_configuration
+    config.merge!(options)
+    config.redis = connection
+    config.default_capsule # without one it starts no workers
+  else
+    config = Sidekiq.options.update(options)
+    Sidekiq.redis = connection
+  end
   Sidekiq.logger.level = Logger::WARN
   Object.const_set(:Note, Class.new do
     include Sidekiq::Worker
     def perform(number) = Sidekiq.redis { |redis| redis.rpush("done:sidekiq", number) }
   end)
-  Sidekiq.options.update(queues: ["default"], concurrency: 4, poll_interval_average: 0.2)
-  Sidekiq::Launcher.new(Sidekiq.options).run
+  Sidekiq::Launcher.new(config).run
 end
 
 begin
