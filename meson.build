@@ -61,7 +61,7 @@ uv = dependency('libuv')
 uring = dependency('liburing')
 inih = dependency('inih')
 jansson = dependency('jansson')
-# Linked into us: LuaJIT has functions of the same names (src/script/lua51.h).
+# Linked into us: LuaJIT has functions of the same names (src/eval/lua/lua51.h).
 lua = dependency('lua5.4', static: true)
 lzf = cc.find_library('lzf', has_headers: 'liblzf/lzf.h')
 tests = get_option('tests')
@@ -69,9 +69,10 @@ cmocka = dependency('cmocka', required: tests.length() > 0)
 
 # The core: everything that has no I/O. The simulator and the daemon link the very same objects.
 core_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/trust', 'src/clock', 'src/detect', 'src/protocol', 'src/data',
-                           'src/store', 'src/rdb', 'src/redis', 'src/acl', 'src/audit', 'src/eval', 'src/node', check: true).stdout().split()
+                           'src/store', 'src/rdb', 'src/resp', 'src/redis', 'src/acl', 'src/node', check: true).stdout().split()
+core_sources += run_command(sources, '--depth1', 'src/eval', check: true).stdout().split()
 subdir('src/redis') # command_index
-script_sources = run_command(sources, 'src/script', check: true).stdout().split()
+script_sources = run_command(sources, 'src/eval/lua', check: true).stdout().split()
 script_objects = []
 if lean # LuaJIT's errors unwind through these functions, so they keep their tables
     script_objects = static_library('script', script_sources, c_args: '-fasynchronous-unwind-tables', override_options: ['b_lto=false'],

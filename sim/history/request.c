@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "protocol/protocol.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "sim/history/churn.h"
 #include "sim/history/collections.h"
 #include "sim/history/transaction.h"

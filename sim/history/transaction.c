@@ -6,7 +6,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "check/transactions.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 // An element is stored as its id * SCALE + a balance.
 enum { OPENING_BALANCE = 100, SCALE = 1000, STREAM = 2 };

@@ -1,7 +1,7 @@
 // A machine joins, as `skein member add` and `skeind --join` do it: a token, then the JOIN, each retried at any node.
 #include "sim/nemesis/private.h"
 
-#include "redis/resp.h"
+#include "resp/resp.h"
 #include "sim/host/console.h"
 #include "sim/host/process.h"
 

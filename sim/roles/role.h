@@ -2,8 +2,8 @@
 #ifndef SIM_ROLES_ROLE_H
 #define SIM_ROLES_ROLE_H
 
-#include "redis/number.h"
-#include "redis/resp.h"
+#include "resp/number.h"
+#include "resp/resp.h"
 #include "sim/world/world.h"
 
 enum { SIM_AGENTS = 6 };

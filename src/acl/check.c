@@ -5,7 +5,7 @@
 #include "base/glob.h"
 #include "base/words.h"
 #include "redis/keyspace/feed.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 enum { NEED_READ = 1, NEED_WRITE = 2, SHOWN_MAX = 256 };

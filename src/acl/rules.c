@@ -5,7 +5,7 @@
 #include "acl/category.h"
 #include "base/alloc.h"
 #include "base/words.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 #define STORED_FORM "pbkdf2-sha256:" // then rounds:salt:hash
 

@@ -1,4 +1,4 @@
-// skein audit verify: checks the hash chain of a node's audit log (audit/chain.h).
+// skein audit verify: checks the hash chain of a node's audit log (crypto/audit_chain.h).
 #include <errno.h>
 #include <glob.h>
 #include <inttypes.h>
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "audit/chain.h"
+#include "crypto/audit_chain.h"
 #include "base/words.h"
 #include "cli/cli.h"
 

@@ -8,7 +8,7 @@
 #define SK_CLI_VIEW_H
 
 #include <stdbool.h>
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 enum { SK_VIEW_NODES_MAX = 32, SK_VIEW_SPACES_MAX = 256, SK_VIEW_TEXT_MAX = 96, SK_VIEW_TROUBLES_MAX = 16 };
 

@@ -16,7 +16,7 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "net/stream.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 struct addrinfo;
 

@@ -10,7 +10,7 @@
 
 #include "base/log.h"
 #include "redis/request.h"
-#include "script/script.h"
+#include "eval/lua/script.h"
 
 // A request that goes beyond one of these is stopped and changes nothing.
 enum {

@@ -2,7 +2,7 @@
 
 #include "base/version.h"
 #include "redis/commit/prepared.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/transaction.h"
 
 enum { COUNT_ARGUMENT = 2, KEYS_ARGUMENT = 3, STEPS_PER_UNIT = 100, SLICE_BUDGET = 1000, LOGGED_MAX = 1000 };

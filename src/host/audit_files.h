@@ -2,7 +2,7 @@
 #ifndef SK_HOST_AUDIT_FILES_H
 #define SK_HOST_AUDIT_FILES_H
 
-#include "audit/chain.h"
+#include "crypto/audit_chain.h"
 
 enum { SK_AUDIT_PATH_MAX = 512 };
 

@@ -1,4 +1,4 @@
-// Writes the audit log (audit/chain.h) to the folder `audit` of the data directory.
+// Writes the audit log (crypto/audit_chain.h) to the folder `audit` of the data directory.
 //
 //     sk_audit -> rate limit for routine events -> bounded buffer -> writer thread -> four files, the oldest replaced
 //

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/prng.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 bool sk_call_fail_subcommand(sk_command_call *call, const char *container)
 {

@@ -10,7 +10,7 @@
 #include "redis/keyspace/feed.h"
 #include "redis/keyspace/lock.h"
 #include "redis/keyspace/packed.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 // ---- Arguments ----
 

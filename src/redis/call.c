@@ -3,7 +3,7 @@
 
 #include "base/assert.h"
 #include "redis/keyspace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 void sk_call_run(sk_command_call *call, sk_machine *machine, sk_command_run *run)

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/pack.h"
 #include "redis/table.h"
 

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include "base/bytes.h"
 #include "protocol/machine.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 typedef struct sk_keyspace sk_keyspace;
 typedef struct sk_mergespace sk_mergespace;

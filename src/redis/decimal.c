@@ -5,7 +5,7 @@
 // tie broken by the 41st place.
 #include <string.h>
 
-#include "redis/number.h"
+#include "resp/number.h"
 
 enum {
     TEXT_SIZE_MAX = 5 * 1024 - 1, // as Redis: a longer text is not a number

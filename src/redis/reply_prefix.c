@@ -1,6 +1,6 @@
 #include "redis/reply_prefix.h"
 
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 // Copies up to the key's "$size" line, and writes a new one and the prefix. The key itself goes with what follows.
 static void insert_prefix(sk_buffer *out, sk_slice *rest, const sk_resp_value *key, sk_slice prefix)

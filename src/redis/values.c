@@ -1,7 +1,7 @@
 #include "redis/values.h"
 
 #include "redis/keyspace/collection.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/scan.h"
 
 bool sk_call_key_uses(sk_command_call *call, sk_slice key, uint64_t uses)

@@ -2,7 +2,7 @@
 #include "base/alloc.h"
 #include "node/client/wait.h"
 #include "node/command/family.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 typedef struct await {
     sk_wait wait;

@@ -4,7 +4,7 @@
 // memory follows what came, not what it claims (E01).
 #include "base/assert.h"
 #include "base/hash.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 #include "test/support/fuzz.h"
 
 static const sk_resp_limits limits = {.inline_size_max = 64 * 1024,

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 #include "test/support/fuzz.h"
 #include "test/support/script_world.h"
 

@@ -4,7 +4,7 @@
 
 #include "redis/command.h"
 #include "redis/keyspace/keyspace.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 typedef struct driver {
     sk_machine *machine;

@@ -5,7 +5,7 @@
 
 #include "redis/command.h"
 #include "redis/mergespace/mergespace.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 typedef struct merge_node {
     sk_machine *machine;

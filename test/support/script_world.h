@@ -2,7 +2,7 @@
 #ifndef SK_TEST_SUPPORT_SCRIPT_WORLD_H
 #define SK_TEST_SUPPORT_SCRIPT_WORLD_H
 
-#include "script/script.h"
+#include "eval/lua/script.h"
 #include "test/support/driver.h"
 
 static inline void script_world_call(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *out)

@@ -16,7 +16,7 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 #include "test/support/driver.h"
 

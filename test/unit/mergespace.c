@@ -10,7 +10,7 @@
 #include "base/error.h"
 #include "base/prng.h"
 #include "redis/mergespace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "test/support/mergespaces.h"
 
 static const sk_mergespace_options plain = {0};

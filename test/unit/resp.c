@@ -9,7 +9,7 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 static const sk_resp_limits limits = {.inline_size_max = 64 * 1024,
                                       .bulk_size_max = 512 * 1024 * 1024,

@@ -5,7 +5,7 @@
 #include "host/http/head.h"
 #include "host/http/routes.h"
 #include "host/state.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 enum { EVENT_INTERVAL_MS = 2000 };
 

@@ -1,7 +1,7 @@
 #include "host/http/routes.h"
 
 #include "host/http/head.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 // The build makes these lists of bytes from the files in page/.
 static const uint8_t page_html[] = {

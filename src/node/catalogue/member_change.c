@@ -1,7 +1,7 @@
 #include "node/catalogue/member_change.h"
 
 #include "base/assert.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 // A request works on a copy, which replaces the state only if the request succeeds.
 typedef struct member_draft {

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 #include "node/catalogue/catalogue.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 static const char definitions[] = "service/", failures[] = "service-failed/";
 enum { KEY_SIZE_MAX = sizeof failures + SK_SPACE_NAME_MAX };

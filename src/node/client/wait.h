@@ -36,7 +36,7 @@ void sk_waits_due(sk_clients *clients);
 
 // ---- Pushes ----
 
-// One whole value (redis/resp.h, sk_reply_push), in the client's version of RESP.
+// One whole value (resp/resp.h, sk_reply_push), in the client's version of RESP.
 void sk_client_push(sk_client *client, sk_slice message);
 
 #endif

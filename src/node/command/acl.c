@@ -10,7 +10,7 @@
 #include "node/env/operator.h"
 #include "node/env/secret.h"
 #include "redis/arguments.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 enum { PASSWORD_BITS_DEFAULT = 256, PASSWORD_BITS_MAX = 4096, LOG_SHOWN_DEFAULT = 10 };
 

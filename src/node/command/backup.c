@@ -3,7 +3,7 @@
 
 #include "node/catalogue/catalogue_machine.h"
 #include "redis/commit/decisions.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 static const sk_ns reader_patience = 60 * SK_S;
 

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 #include "node/client/wait.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 bool sk_client_name_ok(sk_node_call *call, sk_slice name)
 {

@@ -8,7 +8,7 @@
 #include "node/command/family.h"
 #include "node/env/operator.h"
 #include "redis/arguments.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 // The node's settings under Redis's names. Those without a counterpart show Redis's default and have no effect; tools
 // ask for them and programs set them blindly.

@@ -6,7 +6,7 @@
 #include "node/access/login.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 #define WRONGPASS "WRONGPASS invalid username-password pair or user is disabled."
 

@@ -8,7 +8,7 @@
 #include "node/command/trouble.h"
 #include "node/env/audit.h"
 #include "node/members/wall.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 // Forty hexadecimal digits that differ from start to start.

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include "node/members/wall.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 static void reply_unix_time(sk_node_call *call, sk_ns at)

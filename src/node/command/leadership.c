@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 #include "node/lead/preference.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 static void pair_thousandths(sk_reply *reply, const char *name, uint32_t value)
 {

@@ -4,7 +4,7 @@
 
 #include "node/engine/byzantine.h"
 #include "node/members/wall.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 enum { SECRET_SIZE_MIN = 32, SECRET_SIZE_MAX = 128, TTL_DEFAULT_S = 3600, TTL_MAX_S = 30 * 24 * 3600 };
 

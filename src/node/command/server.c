@@ -7,7 +7,7 @@
 #include "node/client/wait.h"
 #include "node/command/acks.h"
 #include "node/members/wall.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 // ---- Time ----
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 #include "node/catalogue/services.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 enum service_option { COMMAND, ON, STRATEGY, ATTEMPTS, BACKOFF, LEASE, LOCK, RESTORE, ALONE, OPTION_COUNT };
 

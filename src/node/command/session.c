@@ -5,7 +5,7 @@
 #include "node/client/wait.h"
 #include "node/command/token.h"
 #include "node/engine/durability.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 typedef struct session_wait {
     sk_wait wait;

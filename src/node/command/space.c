@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include "node/engine/byzantine.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 // ---- Arguments ----
 

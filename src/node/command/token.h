@@ -11,7 +11,7 @@
 
 #include "clock/vector.h"
 #include "node/command/command.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 enum { SK_TOKEN_SIZE_MAX = 64 * 1024 };
 

@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "node/client/rights.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/reply_prefix.h"
 #include "redis/transaction.h"
 

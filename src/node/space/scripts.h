@@ -17,7 +17,7 @@
 #include "node/space/envelope.h"
 #include "node/space/dedup.h"
 #include "protocol/machine.h"
-#include "script/script.h"
+#include "eval/lua/script.h"
 #include "store/identity.h"
 
 typedef struct sk_scripts {

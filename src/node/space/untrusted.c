@@ -4,7 +4,7 @@
 #include "base/words.h"
 #include "eval/eval.h"
 #include "protocol/byzantine.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/transaction.h"
 #include "trust/reply.h"
 

@@ -1,6 +1,6 @@
 // Strings as arrays of bits. Bit 0 is the most significant bit of the first byte.
 #include "redis/arguments.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 // ---- Fields of 1 to 64 bits ----

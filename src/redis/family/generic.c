@@ -2,7 +2,7 @@
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/packed.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 void sk_run_del(sk_command_call *call)

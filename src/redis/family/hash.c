@@ -1,7 +1,7 @@
 // Maps of fields to strings: Redis's hashes.
 #include "redis/arguments.h"
 #include "redis/keyspace/hash.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 #include "redis/values.h"
 

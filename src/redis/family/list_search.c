@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/list.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 enum { LOOKED_MAX = 32 * SK_COLLECTION_STEPS_MAX };        // a look costs about a thirtieth of a change

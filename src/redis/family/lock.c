@@ -1,7 +1,7 @@
 // Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/locks.md says what they promise.
 #include "redis/arguments.h"
 #include "redis/keyspace/lock.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 static const int64_t duration_ms_max = (int64_t)365 * 24 * 3600 * 1000;

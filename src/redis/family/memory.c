@@ -1,6 +1,6 @@
 // MEMORY: what a key weighs in its space's logical size, by which every node judges the space's bound alike.
 #include "redis/keyspace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 enum { SAMPLES_DEFAULT = 5, SAMPLES_MAX = 1024 };

@@ -1,7 +1,7 @@
 // Sets made of several: union, intersection, difference; and SMOVE.
 #include "base/alloc.h"
 #include "redis/arguments.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 #include "redis/values.h"
 

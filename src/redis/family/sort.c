@@ -6,7 +6,7 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/zset.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 #include "redis/values.h"
 

@@ -1,7 +1,7 @@
 #include "redis/family/stream_call.h"
 
 #include "base/assert.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/pack.h"
 
 static bool parse_unsigned(const uint8_t *text, size_t size, uint64_t *out)

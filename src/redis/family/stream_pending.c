@@ -1,6 +1,6 @@
 // A group's pending entries: XACK, XPENDING, XCLAIM and XAUTOCLAIM. argv[1] is the key, argv[2] the group.
 #include "redis/family/stream_call.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 void sk_run_xack(sk_command_call *call)

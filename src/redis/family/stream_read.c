@@ -3,7 +3,7 @@
 // A reply ends early where it would exceed the bounds of keyspace/collection.h, as if COUNT had been smaller.
 #include "redis/family/feed.h"
 #include "redis/family/stream_call.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 enum { FEED_STREAMS_MAX = 16 }; // each may pass over many entries

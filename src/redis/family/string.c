@@ -1,6 +1,6 @@
 // Strings: reading and setting. Numbers and parts of strings are in family/string_change.c.
 #include "redis/arguments.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 // ---- Options of SET and GETEX ----

@@ -1,6 +1,6 @@
 // Strings: parts of them, and numbers in them. What changes a value keeps its deadline.
 #include "redis/keyspace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 static void put_changed(sk_command_call *call, sk_slice bytes, uint64_t deadline, uint8_t form)

@@ -1,7 +1,7 @@
 // LCS: the longest common subsequence of two strings, by the usual table over all pairs of prefixes.
 #include "base/alloc.h"
 #include "redis/keyspace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 
 // The table is filled in one go. With this bound the shorter string, and so every length, fits 16 bits.

@@ -2,7 +2,7 @@
 #include <math.h>
 
 #include "redis/arguments.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 #include "redis/values.h"
 #include "redis/keyspace/zset.h"

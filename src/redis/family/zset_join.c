@@ -7,7 +7,7 @@
 
 #include "base/alloc.h"
 #include "redis/arguments.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/table.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/zset.h"

@@ -3,7 +3,7 @@
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/scan.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/values.h"
 #include "redis/keyspace/zset.h"
 

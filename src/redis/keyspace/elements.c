@@ -6,7 +6,7 @@
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/keyspace/zset.h"
 
 // In the logical size, beyond an element's own bytes: about what the tree really needs.

@@ -12,7 +12,7 @@
 #include "redis/keyspace/image.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/request.h"
 #include "redis/table.h"
 #include "redis/transaction.h"

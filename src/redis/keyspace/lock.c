@@ -1,7 +1,7 @@
 #include "redis/keyspace/lock.h"
 
 #include "redis/keyspace/hash.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 static const char magic[] = "LOCK ";
 enum { MAGIC_SIZE = sizeof magic - 1 };

@@ -28,7 +28,7 @@
 #include "base/list.h"
 #include "redis/keyspace/data.h"
 #include "redis/listing.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/scan.h"
 #include "redis/table.h"
 

@@ -3,7 +3,7 @@
 #include <math.h>
 
 #include "base/assert.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 enum { SCORE_SIZE = 8 };
 

@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "redis/mergespace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/rule/rule.h"
 #include "redis/table.h"
 

@@ -1,6 +1,6 @@
 // Deadlines in a mergeable key space: wall time, the last one counts.
 #include "redis/mergespace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 enum { NO_KEY = -2, NO_DEADLINE = -1 };
 

@@ -1,7 +1,7 @@
 // Keys of a mergeable key space, whatever they hold.
 #include "base/prng.h"
 #include "redis/mergespace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 #include "redis/scan.h"
 
 static const char *const shown_names[] = {"none", "string", "set", "hash"};

@@ -1,6 +1,6 @@
 // A register and a counter as one number.
 #include "redis/mergespace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 enum { FRACTION_DIGITS = 17 };
 

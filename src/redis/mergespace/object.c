@@ -1,6 +1,6 @@
 // OBJECT and MEMORY USAGE in a mergeable key space: what Redis would say of a value that is shown so.
 #include "redis/mergespace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 enum { EMBEDDED_SIZE_MAX = 44, SHARED_INTEGER_MAX = 9999 }; // of strings
 // of maps and sets

@@ -1,6 +1,6 @@
 // Registers and counters: Redis's strings in a mergeable key space.
 #include "redis/mergespace/data.h"
-#include "redis/number.h"
+#include "resp/number.h"
 
 // ---- Reading ----
 

@@ -21,7 +21,7 @@
 
 #include "base/bytes.h"
 #include "crypto/sha1.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 typedef struct sk_script_engine sk_script_engine;
 

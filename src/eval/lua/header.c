@@ -1,6 +1,6 @@
 // A script's first line, if it is "#!lua flags=no-writes,allow-oom", and a library's: "#!lua name=mine".
-#include "redis/resp.h"
-#include "script/engine.h"
+#include "resp/resp.h"
+#include "eval/lua/engine.h"
 
 static const struct {
     const char *name;

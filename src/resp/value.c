@@ -5,8 +5,8 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "redis/number.h"
-#include "redis/resp.h"
+#include "resp/number.h"
+#include "resp/resp.h"
 
 enum { LINE_SIZE_MAX = 64 * 1024, NUMBER_TEXT_MAX = 400 };
 

@@ -6,9 +6,9 @@
 #define SK_SCRIPT_ENGINE_H
 
 #include "base/prng.h"
-#include "script/json.h"
-#include "script/lua51.h"
-#include "script/script.h"
+#include "eval/lua/json.h"
+#include "eval/lua/lua51.h"
+#include "eval/lua/script.h"
 
 enum {
     SK_SCRIPT_BYTES_PER_STEP = 16,

@@ -1,8 +1,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "redis/number.h"
-#include "redis/resp.h"
+#include "resp/number.h"
+#include "resp/resp.h"
 
 static void append_line(sk_reply *reply, char type, const char *text)
 {

@@ -1,13 +1,13 @@
 // The table `cjson`, with the numbers, errors and settings of the one in Redis. Texts are made in the engine's scratch,
 // so that an error loses nothing and a table that has itself many times over ends at the limit of memory.
-#include "script/json.h"
+#include "eval/lua/json.h"
 
 #include <limits.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 enum { NUMBER_SIZE_MAX = 40, ARRAY_NOT = -1 };
 

@@ -3,7 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/version.h"
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 enum { NUMBER_SIZE_MAX = 40, REPLICATE_ALL = 3, VERSION_NUMBER = 0x00070204 };
 _Static_assert(sizeof SK_REDIS_VERSION == sizeof "7.2.4", "VERSION_NUMBER is the same version");

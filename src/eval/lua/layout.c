@@ -9,7 +9,7 @@
 #include <ctype.h>
 #include <limits.h>
 
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 enum { INTEGER_SIZE_MAX = 32, ALIGNMENT = 8 };
 

@@ -1,6 +1,6 @@
 // The table `string`: LuaJIT's, but for what looks for patterns and what makes much of little.
 #include "base/assert.h"
-#include "script/pattern.h"
+#include "eval/lua/pattern.h"
 
 typedef struct text {
     const char *data;

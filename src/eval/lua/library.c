@@ -1,6 +1,6 @@
 // Libraries of functions (FUNCTION LOAD). A library's text runs with nothing but a small `redis` in sight, so it
 // registers the same functions wherever and whenever it is loaded again.
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 // In the registry while a library loads: its functions by their names in lower case.
 static const char registered[] = "registered";

@@ -1,4 +1,4 @@
-#include "redis/number.h"
+#include "resp/number.h"
 
 #include <ctype.h>
 #include <errno.h>

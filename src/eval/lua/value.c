@@ -1,8 +1,8 @@
 // What a command replied as Lua's values, and Lua's values as a reply: the two tables of Redis's manual.
 #include <stdlib.h>
 
-#include "redis/resp.h"
-#include "script/engine.h"
+#include "resp/resp.h"
+#include "eval/lua/engine.h"
 
 enum { GIVEN_DEPTH_MAX = 500, TAKEN_DEPTH_MAX = 64 };
 

@@ -5,7 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "redis/resp.h"
+#include "resp/resp.h"
 
 enum parser_parser_state { STATE_START, STATE_INLINE, STATE_COUNT, STATE_HEADER, STATE_BYTES, STATE_FAILED };
 enum { ARGUMENTS_MIN = 16, ARGUMENTS_KEPT_MAX = 4096, UNQUOTED_KEPT_MAX = 4096 };

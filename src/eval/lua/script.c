@@ -1,11 +1,11 @@
-#include "script/script.h"
+#include "eval/lua/script.h"
 
 #include <inttypes.h>
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "redis/resp.h"
-#include "script/engine.h"
+#include "resp/resp.h"
+#include "eval/lua/engine.h"
 
 // The state's registry has compiled scripts and loaded libraries by the SHA-1 of their texts.
 static const char functions[] = "functions";

@@ -3,7 +3,7 @@
 #ifndef SK_SCRIPT_PATTERN_H
 #define SK_SCRIPT_PATTERN_H
 
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 enum { SK_PATTERN_CAPTURES_MAX = 32 };
 enum { SK_CAPTURE_OPEN = -1, SK_CAPTURE_POSITION = -2 }; // instead of a size

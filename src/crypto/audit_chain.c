@@ -1,4 +1,4 @@
-#include "audit/chain.h"
+#include "crypto/audit_chain.h"
 
 #include <inttypes.h>
 #include "base/words.h"

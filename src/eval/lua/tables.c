@@ -1,6 +1,6 @@
 // The table `table`: LuaJIT's functions that walk through a table in one step are counted, and none changes what is
 // read-only.
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 static int32_t table_argument(lua_State *lua)
 {

@@ -1,6 +1,6 @@
 // Numbers as Redis writes and reads them: one text for one number, so that what was read back is what was written.
-#ifndef SK_REDIS_NUMBER_H
-#define SK_REDIS_NUMBER_H
+#ifndef SK_RESP_NUMBER_H
+#define SK_RESP_NUMBER_H
 
 #include <stdbool.h>
 #include "base/bytes.h"

@@ -1,4 +1,4 @@
-#include "script/lua51.h"
+#include "eval/lua/lua51.h"
 
 #include <dlfcn.h>
 

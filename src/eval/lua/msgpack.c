@@ -2,7 +2,7 @@
 // types for bytes, times and extensions).
 #include <limits.h>
 
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 enum { WRITTEN_DEPTH_MAX = 16, READ_DEPTH_MAX = 500 };
 

@@ -5,7 +5,7 @@
 // ...) is ours and asks.
 //
 //     a script's globals: {}  --__index-->  {KEYS, ARGV, redis = {} --> {call, ...}, ...}  --__index-->  an error
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 static const char real_globals[] = "globals";
 static const char loading_globals[] = "loading globals";

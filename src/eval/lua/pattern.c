@@ -1,4 +1,4 @@
-#include "script/pattern.h"
+#include "eval/lua/pattern.h"
 
 #include <ctype.h>
 

@@ -1,6 +1,6 @@
 // RESP2 and RESP3. Parsing is incremental, and the result does not depend on how the input is split.
-#ifndef SK_REDIS_RESP_H
-#define SK_REDIS_RESP_H
+#ifndef SK_RESP_RESP_H
+#define SK_RESP_RESP_H
 
 #include <stdbool.h>
 #include "base/bytes.h"

@@ -5,7 +5,7 @@
 // For that it is enough to know words, texts and comments, and what an `end` ends.
 #include <ctype.h>
 
-#include "script/engine.h"
+#include "eval/lua/engine.h"
 
 enum { DEPTH_MAX = 1000 }; // more than Lua allows
 
