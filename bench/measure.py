@@ -14,7 +14,7 @@ import time
 
 from harness import BUILD, Failure, ROOT, SKEIN
 
-DOCUMENT = os.path.join(ROOT, "docs", "performance.md")
+DOCUMENT = os.path.join(ROOT, "docs", "reference", "performance.md")
 PEERS = os.path.join(BUILD, "bench-peers")
 
 
@@ -179,12 +179,12 @@ def disk_alone(directory, seconds=1.0):
 # ---- The document ----
 
 def write_section(name, text):
-    """Puts text between the markers of docs/performance.md that carry this name."""
+    """Puts text between the markers of docs/reference/performance.md that carry this name."""
     with open(DOCUMENT, encoding="utf-8") as file:
         whole = file.read()
     pattern = re.compile(rf"(<!-- {name}: [^\n]*-->\n).*?(<!-- end of {name} -->)", re.S)
     if len(pattern.findall(whole)) != 1:
-        raise Failure(f"docs/performance.md has no place for {name}")
+        raise Failure(f"docs/reference/performance.md has no place for {name}")
     whole = pattern.sub(lambda match: match.group(1) + text.rstrip("\n") + "\n" + match.group(2), whole)
     with open(DOCUMENT, "w", encoding="utf-8") as file:
         file.write(whole)
@@ -198,7 +198,7 @@ def table(heads, rows):
 def common_flags(parser):
     parser.add_argument("--json", metavar="FILE", help="write everything measured to this file, too")
     parser.add_argument("--dir", help="where the servers' directories go (default: the temporary directory)")
-    parser.add_argument("--dry", action="store_true", help="print the section, leave docs/performance.md alone")
+    parser.add_argument("--dry", action="store_true", help="print the section, leave docs/reference/performance.md alone")
     parser.add_argument("--settings", default="", help="settings of the Skein nodes, as in '--snapshot-entries 50000'")
 
 

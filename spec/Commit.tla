@@ -1,5 +1,5 @@
 ------------------------------- MODULE Commit -------------------------------
-(* Two-phase commit across spaces (docs/commit.md). Each space, and the system *)
+(* Two-phase commit across spaces (docs/internals/commit.md). Each space, and the system *)
 (* space, is one reliable state machine. The transactions have one coordinator *)
 (* and need the same key in every space. PREPARE and DECIDE take effect once;  *)
 (* COMMIT and ABORT arrive at any later time, any number of times. Recovery    *)

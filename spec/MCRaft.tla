@@ -1,5 +1,5 @@
 ------------------------------- MODULE MCRaft -------------------------------
-(* Raft within bounds: every MCRaft_*.cfg says its own, docs/specifications.md which were exhausted. *)
+(* Raft within bounds: every MCRaft_*.cfg says its own, docs/internals/specifications.md which were exhausted. *)
 EXTENDS Raft, TLC
 ServersAlike == Permutations(Server)
 

@@ -1,5 +1,5 @@
 ------------------------------- MODULE Paxos -------------------------------
-(* One register of a paxos space (docs/paxos.md), with fixed members: prepare, accept, the skipped prepare, retries that *)
+(* One register of a paxos space (docs/internals/paxos.md), with fixed members: prepare, accept, the skipped prepare, retries that *)
 (* take effect once, reads, and forgetting a tombstone.                                                                  *)
 (*                                                                                                                       *)
 (* A step of an acceptor includes its sync. Accepts and forgets may arrive at any later time, often or never. A prepare  *)

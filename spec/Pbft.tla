@@ -1,5 +1,5 @@
 -------------------------------- MODULE Pbft --------------------------------
-(* Prepare, commit and the view change of src/protocol/pbft; the rules are numbered as in docs/pbft.md.
+(* Prepare, commit and the view change of src/protocol/pbft; the rules are numbered as in docs/internals/pbft.md.
 
    Only honest members have state. The liars lead every view and have signed everything, so a quorum needs only
    Quorum - Liars honest members. What was signed can be shown to anybody at any time, or never: that covers loss,

@@ -103,7 +103,7 @@ Crash(s) ==
 ---------------------------------------------------------------------------
 (* Elections *)
 
-\* The request is held back: elected by others' votes alone, a server could forget its own and be elected twice (docs/raft.md, C1).
+\* The request is held back: elected by others' votes alone, a server could forget its own and be elected twice (docs/internals/raft.md, C1).
 Campaign(s) ==
     /\ term[s] < MaxTerm
     /\ term' = [term EXCEPT ![s] = @ + 1]

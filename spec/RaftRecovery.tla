@@ -1,5 +1,5 @@
 ---------------------------- MODULE RaftRecovery ----------------------------
-(* What becomes of a server whose disk has lost its newest records and knows it (docs/raft.md, Damage), and reads without the log (ReadIndex):
+(* What becomes of a server whose disk has lost its newest records and knows it (docs/internals/raft.md, Damage), and reads without the log (ReadIndex):
    at the leader, through a follower, and through one that is recovering. Raft.tla has the rest, and disks that write late; here a record is on disk
    as soon as it is made, until it is lost.
 
@@ -107,7 +107,7 @@ Take(s, t) ==
     /\ Acknowledge(s, t, recovering[s], Len(offices[t]))
     /\ UNCHANGED <<life, recovering, offices, elected, chosen, losses, reads, read>>
 
-\* All that a leader knows of a server belongs to one life of it (docs/raft.md, C7).
+\* All that a leader knows of a server belongs to one life of it (docs/internals/raft.md, C7).
 Known(l, m) == IF m.life > peers[l][m.from].life THEN [Unknown EXCEPT !.life = m.life] ELSE peers[l][m.from]
 
 Hear(l, m) ==

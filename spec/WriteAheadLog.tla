@@ -102,7 +102,7 @@ CrashLosesNothing == ~everDamaged /\ up => synced >= acked \/ writing /= 0 \/ wr
 CrashIsNoDamage == ~everDamaged => ~damaged
 
 \* Damage that takes away something a later batch knew to be synced is reported. (The last synced batch has no later one that
-\* knows: for that one the peers know, docs/raft.md.)
+\* knows: for that one the peers know, docs/internals/raft.md.)
 NoSilentCut == [][ (~up /\ up' /\ GoodUpTo < GreatestMark) => damaged' ]_vars
 
 \* One write at a time, in order.

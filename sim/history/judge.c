@@ -175,7 +175,7 @@ static sk_ns storms_of(const sim_swarm *swarm)
 }
 
 // How much later than usual a lease may end. In paxos, one that was set while wall clocks disagreed is counted from
-// zero after each restart (docs/paxos.md), and a run restarts all nodes near its end.
+// zero after each restart (docs/internals/paxos.md), and a run restarts all nodes near its end.
 static sk_ns lease_delay(const sim_history *history, uint32_t key, const sim_swarm *swarm)
 {
     for (size_t i = 0; swarm->protocol->per_key && i < history->count; i++) {

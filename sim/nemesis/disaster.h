@@ -1,7 +1,7 @@
 // Unrecoverable runs. After the audit all computers lose power, and the disks of at least a majority are destroyed in a
 // detectable way. The cluster must then halt (sim/invariants/halt.h) and acknowledge nothing.
 //
-// Damage that looks like a torn tail is left out: that loss is by design (docs/architecture.md).
+// Damage that looks like a torn tail is left out: that loss is by design (docs/internals/architecture.md).
 #ifndef SIM_NEMESIS_DISASTER_H
 #define SIM_NEMESIS_DISASTER_H
 

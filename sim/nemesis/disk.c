@@ -54,7 +54,7 @@ static bool holds_segment(const sim_computer *computer, const char *file, const 
 }
 
 // Undoing an earlier swap would put back an older version of a segment. That leaves a log as it once was, which no node
-// can notice (docs/known-issues.md).
+// can notice (docs/reference/limits.md).
 static bool swap_files(sim_computer *computer, const char *one, const char *other)
 {
     if (strcmp(one, other) != 0 && (holds_segment(computer, one, other) || holds_segment(computer, other, one)))

@@ -31,7 +31,7 @@ void sim_nemesis_forget_disk(sim_nemesis *nemesis)
     nemesis->older = NULL;
 }
 
-// Founding needs every node once (docs/raft.md), so none may stop for good before that.
+// Founding needs every node once (docs/internals/raft.md), so none may stop for good before that.
 bool sim_nemesis_is_founded(const sim_world *world)
 {
     static const uint32_t spaces[] = {SK_SPACE_SYSTEM, SK_SPACE_DEFAULT};

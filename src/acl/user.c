@@ -117,7 +117,7 @@ void sk_user_remove(sk_user_table *table, sk_user *user)
     memmove(user, user + 1, (table->count - (size_t)(user - table->users)) * sizeof *user);
 }
 
-// ---- Bytes (docs/formats.md) ----
+// ---- Bytes (docs/internals/formats.md) ----
 
 static void write_user(const sk_user *user, sk_buffer *out)
 {

@@ -64,7 +64,7 @@ static bool take_piece(sk_server *node, FILE *file, size_t *size)
 }
 
 // A node's spaces lag by different amounts. They agree on every transaction if none is decided from before the node
-// catches up until it has frozen them (docs/commit.md).
+// catches up until it has frozen them (docs/internals/commit.md).
 static size_t fetch(sk_server *node, sk_backup_choice choice, bool stale, FILE *file)
 {
     size_t size = 0;

@@ -159,7 +159,7 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     if (tls && !tls[1].integer)
         fputs("skein member: this node cannot issue certificates: give --join the one that has tls/ca.key.\n"
               "If that one is lost, put your copy of ca.key into this node's tls directory and send it SIGHUP.\n"
-              "Without a copy, see \"A lost ca.key\" in docs/security.md.\n",
+              "Without a copy, see \"A lost ca.key\" in docs/operating/security.md.\n",
               stderr);
     if (bare) puts(tls ? token : secret);
     else print_join(session, tls ? token : secret, replaces);

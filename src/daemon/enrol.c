@@ -46,7 +46,7 @@ int sk_enrolment_check(sk_enrolment *enrolment, sk_remote *member, sk_ns deadlin
     if (!has_tls || enrolment->has_certificate || reply->items[1].integer) return 0;
     return fail(enrolment, SK_EINVAL,
                 "that node cannot issue certificates: join through the one that has tls/" SK_TLS_AUTHORITY_KEY
-                ", usually the first. If that one is lost, see \"A lost ca.key\" in docs/security.md");
+                ", usually the first. If that one is lost, see \"A lost ca.key\" in docs/operating/security.md");
 }
 
 // Where clients may look for this node.

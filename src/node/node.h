@@ -1,5 +1,5 @@
 // One node, without I/O of its own. This header is all that a host needs: src/host in the daemon, sim in the simulator.
-// docs/architecture.md shows the rooms inside.
+// docs/internals/architecture.md shows the rooms inside.
 //
 // One iteration of the host's loop:
 //

@@ -471,7 +471,7 @@ typedef struct sk_protocol {
     // twice (written forward into a new segment), may come too.
     void (*recover)(sk_replica *replica, const sk_record *record);
     // Ends recovery; may produce effects like a step. `damaged`: the log has unhealed interior damage, so the replica
-    // must not vote or be counted until it is refilled (docs/raft.md, Damage).
+    // must not vote or be counted until it is refilled (docs/internals/raft.md, Damage).
     void (*start)(sk_replica *replica, sk_ns now, bool damaged, sk_effects *out);
     void (*step)(sk_replica *replica, const sk_event *event, sk_effects *out);
     // When it next wants a tick: a time, 0 for the end of this turn, SK_NEVER.

@@ -1,6 +1,6 @@
 // What a node has to know about a command that blocks. In a key space these commands never wait: they reply nil when
 // there is nothing, which is also what they do in MULTI and in scripts. The node runs them again when there is
-// something (docs/waiting.md).
+// something (docs/using/messages.md).
 //
 // To add one: the flag BLOCKING in its row, and a line in `forms` in blocking.c.
 #ifndef SK_REDIS_BLOCKING_H

@@ -28,7 +28,7 @@
 
 enum { STEPS_MAX = 64, WITNESS = 3 };
 
-// What script/test runs: the bugs of docs/raft.md, C7 and C8, put back, are found among these.
+// What script/test runs: the bugs of docs/internals/raft.md, C7 and C8, put back, are found among these.
 static const uint64_t FIRST = 1000000, SCHEDULES = 100000;
 static const uint64_t FIRST_CHANGING = 1000000000, SCHEDULES_CHANGING = 10000;
 

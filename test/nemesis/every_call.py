@@ -62,7 +62,7 @@ class Memory:
         return struct.unpack_from("<q", self.map, 24)[0]
 
     def environment(self):
-        # libseccomp crashes when its own allocations fail (docs/known-issues.md).
+        # libseccomp crashes when its own allocations fail (docs/reference/limits.md).
         return {"SKEIN_SECCOMP": "off", "LD_PRELOAD": MEMORY_SHIM, "MEMORY_CONTROL": self.path, "NEMESIS_PARENT": str(os.getpid())}
 
 

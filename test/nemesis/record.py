@@ -1,4 +1,4 @@
-"""Results: a table for people, and counters that add up over runs (docs/nemesis.tsv)."""
+"""Results: a table for people, and counters that add up over runs (test/nemesis/record.tsv)."""
 import os
 
 COLUMNS = ("workload", "nemesis", "runs", "holds", "violated", "unknown", "caught", "missed", "seconds", "acked", "open", "faults", "p99_ms_max")
@@ -34,7 +34,7 @@ def load(path):
 
 
 def add(root, result):
-    path = os.path.join(root, "docs", "nemesis.tsv")
+    path = os.path.join(root, "test", "nemesis", "record.tsv")
     rows = load(path)
     row = rows.setdefault((result.workload, result.nemesis), dict.fromkeys(COLUMNS, 0) | {"workload": result.workload, "nemesis": result.nemesis})
     row["runs"] += 1

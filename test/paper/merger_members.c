@@ -1,4 +1,4 @@
-// crdt and causal spaces follow the wanted members (docs/members-protocol.md).
+// crdt and causal spaces follow the wanted members (docs/internals/raft.md).
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>

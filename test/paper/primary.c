@@ -1,4 +1,4 @@
-// The rules of primary spaces (docs/primary.md), one test for each way to break them.
+// The rules of primary spaces (docs/internals/primary.md), one test for each way to break them.
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-// Membership change (paper 6; thesis 4; docs/members-protocol.md).
+// Membership change (paper 6; thesis 4; docs/internals/raft.md).
 #include "test/support/raft_members.h"
 
 static void change(cluster *c, const char *letters)

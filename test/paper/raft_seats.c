@@ -1,4 +1,4 @@
-// Whose the seats are (docs/raft.md, Seats; pitfalls, lines O01 and R18): founding, disks lost and founded again, old
+// Whose the seats are (docs/internals/raft.md, Seats; pitfalls, lines O01 and R18): founding, disks lost and founded again, old
 // copies put back.
 #include "test/support/raft_cluster.h"
 

@@ -545,7 +545,7 @@ static void a_damaged_replica_neither_votes_nor_counts_and_heals(void **state)
 }
 
 // A recovering replica may have voted in a newer term before it was damaged. It is healed only by an entry appended
-// after the leader knew: the candidate it may have helped cannot have that one (docs/raft.md, C2).
+// after the leader knew: the candidate it may have helped cannot have that one (docs/internals/raft.md, C2).
 static void healing_waits_for_an_entry_committed_since(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-// How long a silent leader is borne: learnt patience, doubt (docs/raft.md, "Time"), and what they must leave alone
+// How long a silent leader is borne: learnt patience, doubt (docs/internals/raft.md, "Time"), and what they must leave alone
 // (R10, R13, R31).
 #include "test/support/raft_cluster.h"
 

@@ -1,4 +1,4 @@
-// The witness and the two-node tie-break (docs/witness.md). Nodes 1 and 2 have the data; 3 is the witness.
+// The witness and the two-node tie-break (docs/internals/raft.md). Nodes 1 and 2 have the data; 3 is the witness.
 #include "test/support/raft_members.h"
 
 static cluster *site(void)

@@ -30,7 +30,7 @@ def leads_any_space(ground, number):
 def main():
     size = stripped_size()
     figure("skeind, stripped:", f"{size / 1024:.0f} KiB")
-    # The goal of 1.5 MiB is missed (docs/known-issues.md). This only guards against further growth.
+    # The goal of 1.5 MiB is missed (docs/reference/limits.md). This only guards against further growth.
     check(size < 1850 * 1024, "the binary is over 1850 KiB")
     with Playground(interval=0) as ground:
         leader = ground.leader()

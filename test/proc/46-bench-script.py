@@ -10,7 +10,7 @@ import tempfile
 
 from harness import BUILD, check, ROOT, run
 
-PAGE = os.path.join(ROOT, "docs", "performance.md")
+PAGE = os.path.join(ROOT, "docs", "reference", "performance.md")
 
 
 def part(folder, *words):
@@ -66,7 +66,7 @@ def main():
         rates = [one["per_second"] for rounds in raw["rounds"].values() for one in rounds[0].values()]
         check(len(rates) == 14 and min(rates) > 0 and "| MULTI of five" in text, raw)
         check(not [name for name in os.listdir(folder) if name.startswith("skein-bench.")], "directories were left behind")
-    check(page() == before, "--dry changed docs/performance.md")
+    check(page() == before, "--dry changed docs/reference/performance.md")
 
 
 run(main)

@@ -1,5 +1,5 @@
 # all: four daemons with a space of each protocol
-"""The table "What works where" of docs/guarantees.md is true, and the verbs of skein work with all protocols in one cluster."""
+"""The table "What works where" of docs/using/spaces.md is true, and the verbs of skein work with all protocols in one cluster."""
 import json
 import pathlib
 import subprocess
@@ -8,7 +8,7 @@ from harness import SKEIN, Resp, check, expect, run, wait_for
 from nodes import fields, skein
 from owners import Owners
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "guarantees.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "using" / "spaces.md"
 EXAMPLES = {  # by the first word of the row
     "strings": ["SET s 1", "INCR n", "SADD set a", "HSET h a b", "EXPIRE s 1000"],
     "lists": ["RPUSH l a", "ZADD z 1 a", "XADD x * a b", "PFADD p a", "HEXPIRE h 1000 FIELDS 1 a"],

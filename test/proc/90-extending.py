@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # needs: release skein-sim
-"""Adds a protocol, a command and a kind of waiting as docs/extending.md says, and nowhere else; then uses them.
+"""Adds a protocol, a command and a kind of waiting as docs/internals/architecture.md says, and nowhere else; then uses them.
 
 The fixtures of test/extend go into a copy of the sources. Only what depends on the touched files is compiled, and it is
 linked ahead of the existing build's libraries.

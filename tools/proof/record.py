@@ -1,9 +1,9 @@
-"""docs/proof.tsv: the counters of all long runs, one line per subject."""
+"""tools/proof/record.tsv: the counters of all long runs, one line per subject."""
 import os
 
 from tools.common import ROOT, locked, markdown_table, read_rows, write_rows
 
-RECORD = os.path.join(ROOT, "docs", "proof.tsv")
+RECORD = os.path.join(ROOT, "tools", "proof", "record.tsv")
 COLUMNS = ("part", "subject", "runs", "failed", "seconds", "total", "last", "failure")
 
 

@@ -2,7 +2,7 @@
 //
 //     stand by --the lock is free--> wait a little, by load and battery --LOCK--> run --lease lost--> stand by
 //                                                                                  |
-//                                                        the program ends: its strategy decides (docs/services.md)
+//                                                        the program ends: its strategy decides (docs/operating/services.md)
 #ifndef SK_CLI_SERVICE_SUPERVISOR_H
 #define SK_CLI_SERVICE_SUPERVISOR_H
 

@@ -1,4 +1,4 @@
-// ACL: shows and changes the users (docs/users.md).
+// ACL: shows and changes the users (docs/operating/users.md).
 #include "node/command/family.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// READMODE: how fresh the reads of this connection must be (docs/guarantees.md).
+// READMODE: how fresh the reads of this connection must be (docs/using/spaces.md).
 #include "node/command/family.h"
 
 void sk_node_run_readmode(sk_node_call *call)

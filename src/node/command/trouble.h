@@ -15,9 +15,9 @@
       "it cannot store a snapshot, so its log grows or it stays behind the others: its log says why; it keeps trying") \
     X(file_damaged, "the scrub found a damaged file and is replacing it: keep this node and a majority running")       \
     X(replicas_differ,                                                                                                 \
-      "a peer holds other data than it does: its log says where; see 'The scrub' in docs/recovery.md")                 \
+      "a peer holds other data than it does: its log says where; see 'The scrub' in docs/operating/recovery.md")       \
     X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \
-                 "and still elect no leader, see 'A lost majority' in docs/recovery.md")                               \
+                 "and still elect no leader, see 'A lost majority' in docs/operating/recovery.md")                     \
     X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network")          \
     X(majority_replaced,                                                                                               \
       "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \

@@ -1,4 +1,4 @@
-// Drives two-phase commits (docs/commit.md): those of this node's clients, and those that other nodes have left behind.
+// Drives two-phase commits (docs/internals/commit.md): those of this node's clients, and those that other nodes have left behind.
 // It stores nothing. Every step is a proposal, which takes effect once and is answered when it is replicated.
 //
 //     QUEUED --> PREPARING --> DECIDING --> COMMITTING --> FORGETTING

@@ -1,4 +1,4 @@
-// Following the wanted members (docs/members-protocol.md).
+// Following the wanted members (docs/internals/raft.md).
 //
 // Every listed node with data is a peer. Reports carry the list's version, and nothing is settled or closed until all
 // peers report ours: a peer with another list may be taking changes from a node that we do not wait for.

@@ -1,4 +1,4 @@
-// Paxos with one register for each key: CASPaxos (Rystsov, arXiv:1802.07000). See docs/paxos.md.
+// Paxos with one register for each key: CASPaxos (Rystsov, arXiv:1802.07000). See docs/internals/paxos.md.
 //
 //     paxos.c      the row; events
 //     members.c    agrees on the next configuration

@@ -1,4 +1,4 @@
-// The messages of pbft and what they carry, as bytes. docs/pbft.md has the table.
+// The messages of pbft and what they carry, as bytes. docs/internals/pbft.md has the table.
 #ifndef SK_PROTOCOL_PBFT_MESSAGE_H
 #define SK_PROTOCOL_PBFT_MESSAGE_H
 

@@ -1,5 +1,5 @@
 // A pbft replica: the three phases of Castro and Liskov, and a view change with one lock and a timeout certificate, as
-// in Jolteon. Of n members, f = (n - 1) / 3 may do anything. docs/pbft.md explains the rules:
+// in Jolteon. Of n members, f = (n - 1) / 3 may do anything. docs/internals/pbft.md explains the rules:
 //
 //    1  prepare one chain per view                                               order.c
 //    2  after a restart, prepare nothing more in that view                       pbft.c

@@ -1,4 +1,4 @@
-// Primary and backup, after PacificA and Kafka (docs/primary.md). The system space stores the view (view.h): the epoch,
+// Primary and backup, after PacificA and Kafka (docs/internals/primary.md). The system space stores the view (view.h): the epoch,
 // its primary, and the in-sync set. Replicas change it by compare-and-set.
 //
 //     backup --claim accepted--> candidate --enough reports, none with a better log--> primary

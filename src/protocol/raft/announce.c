@@ -1,4 +1,4 @@
-// One round trip through a follower (docs/raft.md).
+// One round trip through a follower (docs/internals/raft.md).
 //
 // Where the leader and one follower are a majority, an entry on both their disks is committed, whether or not the
 // leader knows yet. So the leader *announces* how far its disk is to a follower whose clients wait, and that follower

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include "protocol/raft/raft.h"
 
-// What matters of each kind; the rest is bookkeeping (docs/raft.md has it all).
+// What matters of each kind; the rest is bookkeeping (docs/internals/raft.md has it all).
 static void write_fields(const sk_raft_message *message, sk_buffer *out)
 {
     switch (message->kind) {

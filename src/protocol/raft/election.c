@@ -176,7 +176,7 @@ static void campaign(sk_raft_replica *raft, uint8_t flags)
                            .last_index = raft->log.last,
                            .last_term = sk_raft_log_last_term(&raft->log)};
     // Held until our own vote is durable: elected by others' votes alone, we could be elected twice
-    // (docs/raft.md, C1).
+    // (docs/internals/raft.md, C1).
     ask_voters(raft, &ask, raft->state_record);
 }
 

@@ -169,7 +169,7 @@ bool sk_raft_round_answered(const sk_raft_replica *raft, uint64_t round)
 }
 
 // The peer has restarted. It should still have what it acknowledged, but only new acknowledgements count. Healing needs
-// a new entry, because it may have cast and lost a vote since it was last healed (docs/raft.md, C7).
+// a new entry, because it may have cast and lost a vote since it was last healed (docs/internals/raft.md, C7).
 static void new_life(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message)
 {
     bool first = from->boot == 0;

@@ -6,7 +6,7 @@
 //
 // This is safe because a new leader needs a vote from the majority that granted the lease. That voter granted before it
 // voted, so its grant had expired, and the leader's lease began earlier and is shorter. A clock that stops, as in a
-// paused virtual machine, breaks the assumption (docs/raft.md).
+// paused virtual machine, breaks the assumption (docs/internals/raft.md).
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 

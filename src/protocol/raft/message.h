@@ -3,7 +3,7 @@
 //   kind u8, flags u8, then the kind's fields in the order of SK_RAFT_FIELDS, each a varint; an append ends
 //   with its entries (term varint, with SK_RAFT_CONFIGURATION if it is raft's own; payload sized) up to the end of the message.
 //
-// docs/raft.md has the table of what each kind carries and when it is sent.
+// docs/internals/raft.md has the table of what each kind carries and when it is sent.
 #ifndef SK_PROTOCOL_RAFT_MESSAGE_H
 #define SK_PROTOCOL_RAFT_MESSAGE_H
 

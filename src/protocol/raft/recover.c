@@ -1,7 +1,7 @@
 // Recovery from the disk, and healing after data loss.
 //
 // A replica that lost records may have voted or acknowledged with them. It stays recovering until it holds an entry
-// that the leader appended after learning of the loss and committed without it (docs/raft.md, C2).
+// that the leader appended after learning of the loss and committed without it (docs/internals/raft.md, C2).
 #include "base/assert.h"
 #include "protocol/raft/raft.h"
 #include "wire/codec.h"
@@ -115,7 +115,7 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
         raft->term = last_term;
         raft->vote = 0;
     }
-    if (raft->void_tail) { // log the truncation before any new entry (docs/raft.md, C5)
+    if (raft->void_tail) { // log the truncation before any new entry (docs/internals/raft.md, C5)
         uint64_t above = raft->log.base.index + 1;
         sk_raft_persist(raft, SK_RECORD_TRUNCATE, above, raft->log.base.term, sk_slice_make(NULL, 0));
         raft->void_tail = false;

@@ -1,4 +1,4 @@
-// Who is counted, and who gets a seat (docs/raft.md, Seats).
+// Who is counted, and who gets a seat (docs/internals/raft.md, Seats).
 //
 // Founding a cluster, or resuming one whose majority was moved or restored, needs the votes of all members. The leader
 // appends a *charter* naming their directories and, once all have it on disk, an empty entry. Nothing commits before

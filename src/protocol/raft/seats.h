@@ -42,7 +42,7 @@ typedef struct sk_raft_seat {
 typedef struct sk_raft_configuration {
     uint64_t index; // of the entry, or of the snapshot that brought it; 0: the initial configuration
     bool known;     // false: the seats have no marks
-    // It names the founders, and is final only once another entry follows (docs/raft.md, Seats).
+    // It names the founders, and is final only once another entry follows (docs/internals/raft.md, Seats).
     bool charter;
     bool changing;          // it has not reached the membership of `version` yet
     uint64_t version;       // of the wanted membership that it follows

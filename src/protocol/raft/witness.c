@@ -1,4 +1,4 @@
-// The witness, a voter without a log, and the two-node tie-break (docs/witness.md).
+// The witness, a voter without a log, and the two-node tie-break (docs/internals/raft.md).
 //
 // A configuration says which voters with data are *absent*; the others are *present*. A witness stores the position of
 // one configuration entry.

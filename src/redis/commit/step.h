@@ -1,4 +1,4 @@
-// The log entries of two-phase commit (docs/commit.md). Each is a transaction (redis/transaction.h) with the answer
+// The log entries of two-phase commit (docs/internals/commit.md). Each is a transaction (redis/transaction.h) with the answer
 // SK_ANSWER_STEP, so fences and rights see its keys. Its header is
 //
 //     kind u8, one_key u8, part u8, id, age varint, lease varint, data (the rest)

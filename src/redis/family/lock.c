@@ -1,4 +1,4 @@
-// Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/locks.md says what they promise.
+// Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/using/locks.md says what they promise.
 #include "redis/arguments.h"
 #include "redis/keyspace/lock.h"
 #include "resp/number.h"
