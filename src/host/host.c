@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "host/clock.h"
+#include "host/handle.h"
 #include "net/socket.h"
 #include "host/state.h"
 #include "node/observe/metric.h"
@@ -60,20 +61,17 @@ static bool face_certify(sk_node_host *interface, sk_node_id node, sk_slice publ
 
 static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
 {
-    if (sk_http_port_owns(handle)) sk_http_port_output(handle, out);
-    else sk_client_port_output(handle, out);
+    ((sk_handle *)handle)->ops->output(handle, out);
 }
 
 static void face_client_close(sk_node_host *interface, void *handle, sk_buffer *out)
 {
-    if (sk_http_port_owns(handle)) sk_http_port_close_client(handle, out);
-    else sk_client_port_close_client(handle, out);
+    ((sk_handle *)handle)->ops->close(handle, out);
 }
 
 static void face_client_resume(sk_node_host *interface, void *handle)
 {
-    if (sk_http_port_owns(handle)) sk_http_port_resume_client(handle);
-    else sk_client_port_resume_client(handle);
+    ((sk_handle *)handle)->ops->resume(handle);
 }
 
 static void face_stop(sk_node_host *interface)
@@ -182,6 +180,11 @@ void sk_host_input(sk_host *host)
     uv_idle_start(&host->again, on_again);
 }
 
+static void each_port(sk_host *host, void (*act)(sk_client_port *port))
+{
+    for (sk_list *at = host->ports.next; at != &host->ports; at = at->next) act(SK_CONTAINER(at, sk_client_port, link));
+}
+
 static void finish_stop(sk_host *host, bool clean)
 {
     if (!host->running) return;
@@ -207,7 +210,7 @@ static void on_check(uv_check_t *handle)
     if (heap_next < next) next = heap_next;
     if (host->watch && !host->watch(host->watch_context)) host->watch = NULL;
     if (!host->stopping && sk_node_is_removed(host->node)) sk_host_stop(host);
-    if (host->stopping && !sk_node_is_draining(host->node)) sk_client_port_stop(&host->clients);
+    if (host->stopping && !sk_node_is_draining(host->node)) each_port(host, sk_client_port_stop);
     if (host->stopping && sk_node_stopping(host->node)) {
         finish_stop(host, true);
         return;
@@ -274,6 +277,7 @@ int sk_host_open(sk_host **out, sk_log_sink *sink)
     host->interface.ops = &host_ops;
     host->sink = sink;
     host->armed = SK_NEVER;
+    sk_list_init(&host->ports);
     if (uv_loop_init(&host->loop)) goto err_after_host;
     host->deadline_fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (host->deadline_fd < 0) goto err_after_loop;
@@ -317,7 +321,7 @@ int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, s
     host->listening = true;
     sk_streams_open(&host->streams, &host->loop);
     sk_security_start(&host->security, &host->streams);
-    sk_client_port_open(&host->clients, host, clients, config->clients_max);
+    sk_client_port_open(&host->clients, host, &sk_resp_dialect, clients);
     sk_peers_open(&host->peers, host, peers);
     return 0;
 }
@@ -337,7 +341,7 @@ void sk_host_close(sk_host *host)
     if (host->http.host) sk_http_port_close(&host->http);
     if (host->exporter.tracer) sk_exporter_close(&host->exporter);
     if (host->listening) {
-        sk_client_port_close(&host->clients);
+        each_port(host, sk_client_port_close);
         sk_peers_close(&host->peers);
         sk_security_stop(&host->security);
         sk_streams_close(&host->streams);
@@ -414,7 +418,7 @@ void sk_host_run(sk_host *host)
     uv_check_start(&host->check, on_check);
     uv_idle_start(&host->again, on_again); // the first turn comes at once
     host->running = true;
-    sk_client_port_start(&host->clients);
+    each_port(host, sk_client_port_start);
     sk_peers_start(&host->peers);
     if (host->http.host) sk_listener_start(&host->http.listener);
     uv_run(&host->loop, UV_RUN_DEFAULT);

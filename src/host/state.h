@@ -2,12 +2,12 @@
 #ifndef SK_HOST_STATE_H
 #define SK_HOST_STATE_H
 
-#include "host/client_port.h"
 #include "host/heap.h"
 #include "host/host.h"
 #include "host/http/exporter.h"
 #include "host/http/port.h"
 #include "host/peers.h"
+#include "host/port.h"
 #include "host/sensors.h"
 
 struct sk_host {
@@ -41,6 +41,7 @@ struct sk_host {
     uint16_t client_port, peer_port;
     sk_streams streams;
     sk_security security;
+    sk_list ports; // of sk_client_port
     sk_client_port clients;
     sk_peers peers;
     sk_http_port http;

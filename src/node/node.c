@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/access/spread.h"
+#include "node/client/dialect.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/command/report.h"
@@ -330,7 +331,12 @@ void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)
 
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address)
 {
-    return sk_client_open(&node->clients, handle, address);
+    return sk_node_client_open_as(node, &sk_resp_dialect, handle, address);
+}
+
+sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void *handle, const char *address)
+{
+    return sk_client_open(&node->clients, dialect, handle, address);
 }
 
 void sk_node_client_certified(sk_node *node, sk_client *client, const char *name)
@@ -351,7 +357,8 @@ bool sk_node_has_users(const sk_node *node)
 
 size_t sk_node_client_receive(sk_node *node, sk_client *client, sk_slice input)
 {
-    return sk_dispatch(node, client, input);
+    SK_ASSERT(client->all == &node->clients);
+    return client->dialect->receive(client, input);
 }
 
 void sk_node_client_drained(sk_node *node, sk_client *client)

@@ -24,6 +24,7 @@
 
 typedef struct sk_node sk_node;
 typedef struct sk_client sk_client;
+typedef struct sk_dialect sk_dialect;
 
 // Takes a new boot number and recovers the directory behind `disk`, synchronously. Returns 0, or the store's error with
 // an explanation in `problem`.
@@ -73,8 +74,11 @@ void sk_node_peer_receive(sk_node *node, sk_node_id peer, const sk_frame *frame)
 
 // ---- Clients ----
 
-// NULL: too many; the host writes "-ERR max number of clients reached\r\n" and closes.
-sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address);
+extern const sk_dialect sk_resp_dialect;
+
+// NULL: too many; the host says so in the dialect's words (client/dialect.h) and closes.
+sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void *handle, const char *address);
+sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address); // as RESP
 // Before its first request: its verified certificate has this name. Logs it in if there is such a user, and it is on.
 void sk_node_client_certified(sk_node *node, sk_client *client, const char *name);
 bool sk_node_client_logged_in(const sk_client *client); // also true if no login is needed

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 #include "base/alloc.h"
+#include "host/handle.h"
 #include "host/http/head.h"
 #include "host/http/routes.h"
 #include "host/state.h"
@@ -12,7 +13,8 @@ enum { EVENT_INTERVAL_MS = 2000 };
 static const sk_ns head_time_max = 5 * SK_S, response_time_max = 30 * SK_S;
 
 typedef struct http_connection {
-    sk_stream stream; // first: the node's handle is a pointer to it
+    sk_handle handle;
+    sk_stream stream;
     sk_http_port *port;
     sk_list link;
     char address[SK_ADDRESS_TEXT_MAX];
@@ -154,7 +156,8 @@ static void route(http_connection *one)
     sk_http_route_find(&one->route, &one->exchange.request, host->node, one->stream.tls ? NULL : one->port->hosts);
     if (host->stopping) fail(one, 503, sk_slice_text("this node is stopping\n"));
     else if (!one->route.command.size) respond(one, &one->route.response);
-    else if ((one->client = sk_node_client_open(host->node, one, one->address))) ask(one, one->route.login.size);
+    else if ((one->client = sk_node_client_open(host->node, &one->handle, one->address)))
+        ask(one, one->route.login.size);
     else fail(one, 503, sk_slice_text("this node has reached clients-max\n"));
 }
 
@@ -251,29 +254,26 @@ static const sk_stream_ops stream_ops = {
 
 // ---- Calls from the node ----
 
-bool sk_http_port_owns(const void *handle)
+static void on_resume(sk_handle *handle)
 {
-    return ((const sk_stream *)handle)->ops == &stream_ops;
+    schedule(SK_CONTAINER(handle, http_connection, handle));
 }
 
-void sk_http_port_output(void *handle, sk_buffer *out)
+static void on_output(sk_handle *handle, sk_buffer *out)
 {
-    sk_buffer_append_slice(&connection_of(handle)->reply, sk_buffer_slice(out));
+    sk_buffer_append_slice(&SK_CONTAINER(handle, http_connection, handle)->reply, sk_buffer_slice(out));
     sk_buffer_clear(out);
-    schedule(handle);
+    on_resume(handle);
 }
 
-void sk_http_port_close_client(void *handle, sk_buffer *out)
+static void on_close(sk_handle *handle, sk_buffer *out)
 {
-    sk_http_port_output(handle, out);
+    on_output(handle, out);
     sk_buffer_deinit(out);
-    connection_of(handle)->client = NULL;
+    SK_CONTAINER(handle, http_connection, handle)->client = NULL;
 }
 
-void sk_http_port_resume_client(void *handle)
-{
-    schedule(handle);
-}
+static const sk_handle_ops handle_ops = {.output = on_output, .close = on_close, .resume = on_resume};
 
 // ---- Accepting ----
 
@@ -305,6 +305,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         return;
     }
     http_connection *one = sk_alloc_zeroed(sizeof *one);
+    one->handle.ops = &handle_ops;
     one->port = port;
     one->source = sk_budget_source_of(&port->host->security.budgets[SK_PORT_HTTP], from);
     sk_address_format(from, one->address);

@@ -31,10 +31,4 @@ void sk_http_port_open(sk_http_port *port, sk_host *host, int listener, const ch
 void sk_http_port_turn(sk_http_port *port); // after the node's turn, if `due`
 void sk_http_port_close(sk_http_port *port);
 
-// The node's calls for a client (node/env/host.h), if the handle is one of this port.
-bool sk_http_port_owns(const void *handle);
-void sk_http_port_output(void *handle, sk_buffer *out);
-void sk_http_port_close_client(void *handle, sk_buffer *out);
-void sk_http_port_resume_client(void *handle);
-
 #endif

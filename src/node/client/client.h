@@ -2,6 +2,7 @@
 // knows nothing about spaces or commands: the rooms above open slots and fill them.
 //
 //   connection.c   opening and freeing a client, its gates, the memory it holds
+//   dialect.h      the language that a connection speaks
 //   slots.c        replies in order
 //   output.c       the end of a turn: hands replies to the host, resumes input, closes connections
 //   quota.c        how processor time is divided among clients
@@ -30,6 +31,7 @@
 #include "redis/request.h"
 
 typedef struct sk_client sk_client;
+typedef struct sk_dialect sk_dialect;
 typedef struct sk_gate sk_gate;
 typedef struct sk_wait sk_wait;
 
@@ -130,10 +132,16 @@ typedef struct sk_quota {
     sk_ring queue;         // of sk_task: reads that wait for a later round
 } sk_quota;
 
+enum { SK_DIALECTS_MAX = 4 };
+
 // All clients of a node.
 typedef struct sk_clients {
     sk_env *env;
     sk_users *users;
+    struct {
+        const sk_dialect *dialect;
+        void *room;
+    } spoken[SK_DIALECTS_MAX];
     sk_list list;
     uint32_t count;
     uint64_t next_id;
@@ -169,6 +177,7 @@ enum sk_maintenance { SK_MAINTENANCE_OFF, SK_MAINTENANCE_ADDRESS, SK_MAINTENANCE
 struct sk_client {
     sk_env *env;
     sk_clients *all;
+    const sk_dialect *dialect;
     void *handle; // the host's; NULL: gone
     uint64_t id;
     sk_ns opened, active;
@@ -185,7 +194,6 @@ struct sk_client {
     sk_gate *gates[SK_GATES]; // NULL: open
     const sk_command *last_command;
 
-    sk_resp_parser parser;
     sk_buffer out;
     sk_buffer *reply_in; // the buffer and offset of the reply being made
     size_t reply_from;
@@ -227,12 +235,14 @@ struct sk_client {
     char name[SK_CLIENT_NAME_MAX];
     char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
     enum sk_maintenance maintenance;
+    max_align_t state[]; // the dialect's
 };
 
 void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users);
 void sk_clients_deinit(sk_clients *clients); // frees every client
 
-sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address); // NULL: too many, or stopping
+// NULL: too many, or stopping.
+sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address);
 void sk_client_free(sk_client *client);
 void sk_client_touch(sk_client *client);                                           // flush it at the end of the turn
 void sk_client_close(sk_client *client);                                           // once its replies are written

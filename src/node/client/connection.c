@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "data/mergeable.h"
+#include "node/client/dialect.h"
 #include "node/client/interest.h"
 
 enum { PLACED_AT_FIRST = 16 }; // see sk_client.placed_max
@@ -32,13 +34,31 @@ void sk_clients_deinit(sk_clients *clients)
     sk_buffer_deinit(&clients->silent);
 }
 
-sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address)
+void sk_clients_speak(sk_clients *clients, const sk_dialect *dialect, void *room)
+{
+    size_t i = 0;
+    while (i < SK_DIALECTS_MAX && clients->spoken[i].dialect) i++;
+    SK_ASSERT(i < SK_DIALECTS_MAX);
+    clients->spoken[i].dialect = dialect;
+    clients->spoken[i].room = room;
+}
+
+static void *room_of(const sk_clients *clients, const sk_dialect *dialect)
+{
+    for (size_t i = 0; i < SK_DIALECTS_MAX; i++) {
+        if (clients->spoken[i].dialect == dialect) return clients->spoken[i].room;
+    }
+    return NULL;
+}
+
+sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address)
 {
     if (clients->count >= clients->env->config.clients_max || clients->env->stopping) {
         clients->rejected++;
         return NULL;
     }
-    sk_client *client = sk_alloc_zeroed(sizeof *client);
+    sk_client *client = sk_alloc_zeroed(sizeof *client + dialect->state_size);
+    client->dialect = dialect;
     client->env = clients->env;
     client->all = clients;
     client->handle = handle;
@@ -49,11 +69,6 @@ sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address
     client->caller.user = SK_USER_ANONYMOUS;
     client->slot_first = 1;
     client->placed_max = PLACED_AT_FIRST;
-    sk_resp_limits limits = {.inline_size_max = 64 * 1024,
-                             .bulk_size_max = clients->env->config.request_size_max,
-                             .argument_max = 1024 * 1024,
-                             .request_size_max = clients->env->config.request_size_max};
-    sk_resp_parser_init(&client->parser, &limits);
     sk_ring_init(&client->slots, sizeof(sk_reply_slot));
     sk_list_init(&client->dirty);
     sk_list_init(&client->working);
@@ -63,6 +78,7 @@ sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address
     sk_list_push_back(&clients->list, &client->link);
     clients->count++;
     clients->connections++;
+    dialect->open(client, room_of(clients, dialect));
     sk_client_memory_count(client);
     return client;
 }
@@ -70,6 +86,7 @@ sk_client *sk_client_open(sk_clients *clients, void *handle, const char *address
 void sk_client_free(sk_client *client)
 {
     if (client->all->tracer) sk_tracer_forget(client->all->tracer, client->id);
+    client->dialect->close(client);
     sk_client_memory_forget(client);
     sk_wait_end(client);
     for (int kind = 0; kind < SK_GATES; kind++) sk_client_set_gate(client, (enum sk_gate_kind)kind, NULL);
@@ -81,7 +98,6 @@ void sk_client_free(sk_client *client)
     sk_ring_deinit(&client->slots);
     for (size_t i = 0; i < client->quota.queue.count; i++) sk_task_free(sk_ring_at(&client->quota.queue, i));
     sk_ring_deinit(&client->quota.queue);
-    sk_resp_parser_deinit(&client->parser);
     sk_buffer_deinit(&client->out);
     sk_buffer_deinit(&client->pushes);
     sk_buffer_deinit(&client->audited);
@@ -130,10 +146,10 @@ enum { OF_EACH = 2048, LARGE = 64 * 1024 };
 static size_t held_by(const sk_client *client)
 {
     size_t input = client->input_left > LARGE ? 2 * client->input_left : client->input_left;
-    size_t arguments = client->parser.argv_capacity * (sizeof *client->parser.argv + sizeof *client->parser.offsets);
+    size_t state = client->dialect->memory(client);
     size_t gates = 0;
     for (size_t i = 0; i < SK_GATES; i++) gates += client->gates[i] ? client->gates[i]->memory : 0;
-    return OF_EACH + gates + client->out.capacity + client->pushes.capacity + client->held + input + arguments;
+    return OF_EACH + gates + client->out.capacity + client->pushes.capacity + client->held + input + state;
 }
 
 void sk_client_memory_count(sk_client *client)

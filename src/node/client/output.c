@@ -1,7 +1,9 @@
 // The end of a turn for clients, and the end of their connections.
 #include "node/client/client.h"
 
+#include <stdio.h>
 #include "base/assert.h"
+#include "node/client/dialect.h"
 
 static void drop_queued_reads(sk_client *client)
 {
@@ -71,13 +73,12 @@ static void evict(sk_client *client)
         client->address, client->memory, client->env->config.clients_memory_max);
     bool hears = !client->out.size; // no use telling a client that does not read
     sk_buffer_deinit(&client->out);
-    sk_reply reply = {.out = &client->out, .resp = client->resp};
-    if (hears)
-        sk_reply_errorf(
-            &reply,
-            "ERR clients of this node hold more than clients-memory-max (%zu bytes) together, and this one holds most: "
-            "send smaller requests, or fewer at once",
-            client->env->config.clients_memory_max);
+    char why[200];
+    snprintf(why, sizeof why,
+             "clients of this node hold more than clients-memory-max (%zu bytes) together, and this one holds most: "
+             "send smaller requests, or fewer at once",
+             client->env->config.clients_memory_max);
+    if (hears) client->dialect->farewell(client, why);
     hang_up(client);
 }
 

@@ -11,14 +11,7 @@ static inline void sk_client_prefetch(const sk_client *client)
     sk_prefetch(client, offsetof(sk_client, address));
 }
 
-// These two read the client, so they come after sk_client_prefetch.
-static inline void sk_client_prefetch_request(const sk_client *client)
-{
-    sk_prefetch(client->parser.argv, 1);
-    sk_prefetch(client->parser.offsets, 1);
-    sk_prefetch(client->slots.items, sizeof(sk_reply_slot));
-}
-
+// This reads the client, so it comes after sk_client_prefetch.
 static inline void sk_client_prefetch_reply(const sk_client *client)
 {
     sk_prefetch(client->handle, 6 * SK_CACHE_LINE); // the host's connection, which sends it

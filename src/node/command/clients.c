@@ -2,6 +2,7 @@
 #include "node/command/family.h"
 
 #include <stdlib.h>
+#include "node/client/dialect.h"
 #include "node/client/wait.h"
 #include "resp/number.h"
 
@@ -179,7 +180,7 @@ static void append_client(const sk_client *client, sk_buffer *out)
     append_number(out, " ssub=", sk_subscription_count(client, SK_ADVERT_SHARD));
     sk_buffer_printf(out, " multi=%d", (int)sk_client_queued(client));
     append_number(out, " qbuf=", client->input_left);
-    append_number(out, " qbuf-free=0 argv-mem=", client->parser.argv_capacity * sizeof *client->parser.argv);
+    append_number(out, " qbuf-free=0 argv-mem=", client->dialect->memory(client));
     append_number(out, " multi-mem=0 rbs=", client->out.capacity);
     append_number(out, " rbp=", client->out.capacity);
     append_number(out, " obl=0 oll=0 omem=", client->out.size);

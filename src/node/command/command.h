@@ -85,8 +85,6 @@ struct sk_node {
     uint64_t turns; // for INFO
 };
 
-// Starts as many requests from `input` as may run now. Returns the number of bytes consumed.
-size_t sk_dispatch(sk_node *node, sk_client *client, sk_slice input);
 sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_digest);
 
 // ---- Rows. Names match in any case; NULL: there is no such row ----

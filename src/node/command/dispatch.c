@@ -1,7 +1,8 @@
-// From a client's bytes to running commands.
+// The RESP dialect: from a client's bytes to running commands.
 #include "node/command/command.h"
 
 #include "base/assert.h"
+#include "node/client/dialect.h"
 #include "node/client/prefetch.h"
 #include "node/command/guard.h"
 
@@ -95,11 +96,15 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     return true;
 }
 
-size_t sk_dispatch(sk_node *node, sk_client *client, sk_slice input)
+static size_t receive(sk_client *client, sk_slice input)
 {
+    sk_resp_parser *parser = sk_client_state(client);
     sk_client_prefetch(client);
-    sk_client_prefetch_request(client);
-    SK_ASSERT(client->env == &node->env && client->handle);
+    sk_prefetch(parser->argv, 1);
+    sk_prefetch(parser->offsets, 1);
+    sk_prefetch(client->slots.items, sizeof(sk_reply_slot));
+    sk_node *node = SK_CONTAINER(client->all, sk_node, clients);
+    SK_ASSERT(client->handle);
     client->stalled = false;
     client->active = node->env.now;
     size_t consumed = 0;
@@ -115,19 +120,19 @@ size_t sk_dispatch(sk_node *node, sk_client *client, sk_slice input)
         }
         size_t used = 0;
         sk_resp_verdict verdict =
-            sk_resp_parse(&client->parser, sk_slice_make(input.data + consumed, input.size - consumed), &used);
+            sk_resp_parse(parser, sk_slice_make(input.data + consumed, input.size - consumed), &used);
         if (verdict == SK_RESP_MORE) break;
         if (verdict == SK_RESP_ERROR) {
             if (client->slots.count) {
                 client->stalled = true;
                 break;
             }
-            error_reply(client, client->parser.error);
+            error_reply(client, parser->error);
             consumed = input.size;
             sk_client_close(client);
             break;
         }
-        if (client->parser.argc && sk_resp_is_http(client->parser.argv[0])) {
+        if (parser->argc && sk_resp_is_http(parser->argv[0])) {
             char shown[SK_ADDRESS_SIZE_MAX];
             sk_log(node->env.sink, SK_LOG_WARN, "msg=\"HTTP on the RESP port: closed\" client=%s",
                    sk_log_escape(shown, sizeof shown, sk_slice_text(client->address)));
@@ -135,7 +140,7 @@ size_t sk_dispatch(sk_node *node, sk_client *client, sk_slice input)
             sk_client_close(client);
             break;
         }
-        if (client->parser.argc && !request(node, client, client->parser.argc, client->parser.argv)) {
+        if (parser->argc && !request(node, client, parser->argc, parser->argv)) {
             client->stalled = true;
             client->stalled_at = client->slots.count;
             break;
@@ -148,3 +153,43 @@ size_t sk_dispatch(sk_node *node, sk_client *client, sk_slice input)
     sk_client_memory_count(client);
     return consumed;
 }
+
+static void open_parser(sk_client *client, void *room)
+{
+    sk_resp_limits limits = {.inline_size_max = 64 * 1024,
+                             .bulk_size_max = client->env->config.request_size_max,
+                             .argument_max = 1024 * 1024,
+                             .request_size_max = client->env->config.request_size_max};
+    sk_resp_parser_init(sk_client_state(client), &limits);
+}
+
+static void close_parser(sk_client *client)
+{
+    sk_resp_parser_deinit(sk_client_state(client));
+}
+
+static size_t parser_memory(const sk_client *client)
+{
+    const sk_resp_parser *parser = sk_client_state(client);
+    return parser->argv_capacity * (sizeof *parser->argv + sizeof *parser->offsets);
+}
+
+static void farewell(sk_client *client, const char *why)
+{
+    sk_buffer_printf(&client->out, "-ERR %s\r\n", why);
+}
+
+static void turn_away(sk_buffer *out, enum sk_turned_away reason, const char *why)
+{
+    sk_buffer_printf(out, "-%s %s\r\n", reason == SK_TURNED_AWAY_DENIED ? "DENIED" : "ERR", why);
+}
+
+const sk_dialect sk_resp_dialect = {
+    .state_size = sizeof(sk_resp_parser),
+    .open = open_parser,
+    .receive = receive,
+    .memory = parser_memory,
+    .farewell = farewell,
+    .turn_away = turn_away,
+    .close = close_parser,
+};

@@ -1,9 +1,9 @@
-// The client port. Each connection becomes a client of the node.
+// A port for clients. Each connection becomes a client of the node, in the port's dialect.
 //
 // While the node accepts no more input from a client, its socket is not read, so TCP applies back-pressure. A
 // half-closed connection stays until its requests are answered, for at most HALF_CLOSED_MAX.
-#ifndef SK_HOST_CLIENT_PORT_H
-#define SK_HOST_CLIENT_PORT_H
+#ifndef SK_HOST_PORT_H
+#define SK_HOST_PORT_H
 
 #include "host/listener.h"
 #include "net/stream.h"
@@ -13,20 +13,17 @@ typedef struct sk_host sk_host;
 
 typedef struct sk_client_port {
     sk_host *host;
+    const sk_dialect *dialect;
+    sk_list link; // host->ports
     sk_listener listener;
     sk_list connections;
     uint32_t count;
-    uint32_t count_max;
 } sk_client_port;
 
-void sk_client_port_open(sk_client_port *port, sk_host *host, int listener, uint32_t count_max);
+// Takes over the listening socket. The host starts, stops and closes all its ports together.
+void sk_client_port_open(sk_client_port *port, sk_host *host, const sk_dialect *dialect, int listener);
 void sk_client_port_start(sk_client_port *port); // begins to accept
 void sk_client_port_stop(sk_client_port *port);  // stops accepting; existing clients stay
 void sk_client_port_close(sk_client_port *port); // closes all; run the loop afterwards to release the handles
-
-// The node's calls (node.h).
-void sk_client_port_output(void *handle, sk_buffer *out);
-void sk_client_port_close_client(void *handle, sk_buffer *out);
-void sk_client_port_resume_client(void *handle);
 
 #endif

@@ -1,17 +1,20 @@
-#include "host/client_port.h"
+#include "host/port.h"
 
 #include <unistd.h>
 
 #include "base/alloc.h"
 #include "net/address.h"
 #include "net/socket.h"
+#include "host/handle.h"
 #include "host/state.h"
+#include "node/client/dialect.h"
 
 #define HALF_CLOSED_MAX (10 * SK_S)
 #define TOO_MANY        "max number of clients reached"
 
 typedef struct client_connection {
-    sk_stream stream; // first: the node's handle is a pointer to it
+    sk_handle handle; // first: the node prefetches from here
+    sk_stream stream;
     sk_client_port *port;
     sk_client *client; // NULL: not opened yet, or the node has forgotten it
     char address[SK_ADDRESS_TEXT_MAX];
@@ -23,10 +26,10 @@ static client_connection *connection_of(const sk_stream *stream)
     return SK_CONTAINER(stream, client_connection, stream);
 }
 
-static void deny(sk_stream *stream, const char *code, const char *why)
+static void deny(sk_stream *stream, enum sk_turned_away reason, const char *why)
 {
     sk_buffer reply = {0};
-    sk_buffer_printf(&reply, "-%s %s\r\n", code, why);
+    connection_of(stream)->port->dialect->turn_away(&reply, reason, why);
     sk_stream_finish(stream, &reply);
 }
 
@@ -54,12 +57,12 @@ static void on_opened(sk_stream *stream)
     sk_host_input(host);
     const char *why = sk_security_denies(&host->security, stream, SK_PORT_CLIENT, sk_node_has_users(host->node));
     if (why) {
-        deny(stream, "DENIED", why);
+        deny(stream, SK_TURNED_AWAY_DENIED, why);
         return;
     }
-    one->client = sk_node_client_open(host->node, one, one->address);
+    one->client = sk_node_client_open_as(host->node, one->port->dialect, &one->handle, one->address);
     if (!one->client) {
-        deny(stream, "ERR", TOO_MANY);
+        deny(stream, SK_TURNED_AWAY_FULL, TOO_MANY);
         return;
     }
     sk_certificate shown = stream->tls ? sk_tls_other(stream->tls) : (sk_certificate){0};
@@ -147,42 +150,53 @@ static const sk_stream_ops stream_ops = {
 
 // ---- Calls from the node ----
 
-void sk_client_port_output(void *handle, sk_buffer *out)
+static sk_stream *stream_of(sk_handle *handle)
 {
-    notice_login(handle);
-    sk_stream_send(handle, out);
+    return &SK_CONTAINER(handle, client_connection, handle)->stream;
 }
 
-void sk_client_port_close_client(void *handle, sk_buffer *out)
+static void on_output(sk_handle *handle, sk_buffer *out)
 {
-    notice_login(handle);
-    connection_of(handle)->client = NULL;
-    sk_stream_finish(handle, out);
+    notice_login(stream_of(handle));
+    sk_stream_send(stream_of(handle), out);
 }
 
-void sk_client_port_resume_client(void *handle)
+static void on_close(sk_handle *handle, sk_buffer *out)
 {
-    sk_stream_offer(handle);
+    sk_stream *stream = stream_of(handle);
+    notice_login(stream);
+    connection_of(stream)->client = NULL;
+    sk_stream_finish(stream, out);
 }
+
+static void on_resume(sk_handle *handle)
+{
+    sk_stream_offer(stream_of(handle));
+}
+
+static const sk_handle_ops handle_ops = {.output = on_output, .close = on_close, .resume = on_resume};
 
 // ---- Accepting ----
 
 static void on_accepted(void *owner, int fd, const sk_socket_address *from)
 {
-    static const char too_many[] = "-ERR " TOO_MANY "\r\n";
     sk_client_port *port = owner;
     sk_host *host = port->host;
     if (fd < 0) {
         sk_node_lacks_descriptors(host->node);
         return;
     }
-    if (port->count >= port->count_max) {
-        (void)sk_socket_send(fd, too_many, sizeof too_many - 1);
+    if (port->count >= host->config.clients_max) {
+        sk_buffer words = {0};
+        port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, TOO_MANY);
+        (void)sk_socket_send(fd, words.data, words.size);
+        sk_buffer_deinit(&words);
         sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: clients-max is reached\" clients=%u", port->count);
         close(fd);
         return;
     }
     client_connection *one = sk_alloc_zeroed(sizeof *one);
+    one->handle.ops = &handle_ops;
     one->port = port;
     sk_address_format(from, one->address);
     if (!sk_stream_accept(&one->stream, &host->streams, &stream_ops, fd)) {
@@ -194,9 +208,10 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     sk_security_admit(&host->security, &one->stream, SK_PORT_CLIENT, from);
 }
 
-void sk_client_port_open(sk_client_port *port, sk_host *host, int listener, uint32_t count_max)
+void sk_client_port_open(sk_client_port *port, sk_host *host, const sk_dialect *dialect, int listener)
 {
-    *port = (sk_client_port){.host = host, .count_max = count_max};
+    *port = (sk_client_port){.host = host, .dialect = dialect};
+    sk_list_push_back(&host->ports, &port->link);
     sk_list_init(&port->connections);
     sk_listener_open(&port->listener, &host->loop, listener, host->sink, on_accepted, port);
 }
