@@ -1,0 +1,46 @@
+# all: needs the linters
+"""A new file with a lint error or a type error fails script/lint, which CI runs. Each has a twin without the error that passes."""
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+# path: (wrong, the finding, right)
+FILES = {
+    "src/null.c": ("int f(int *p)\n{\n    return p ? 0 : *p;\n}\n", "core.NullDereference", "int f(int *p)\n{\n    return p ? *p : 0;\n}\n"),
+    "test/twice.h": ("#define TWICE(x) x * 2\n", "bugprone-macro-parentheses", "#define TWICE(x) ((x) * 2)\n"),
+    "script/list": ("#!/bin/sh\nls $1\n", "SC2086", '#!/bin/sh\nls "$1"\n'),
+    "test/unused.py": ("import os\n", "F401", "def tests_need_no(types):\n    return types\n"),
+    "tools/typed.py": ('COUNT: int = "1"\n', "[assignment]", "COUNT: int = 1\n"),
+    "script/bare": ("#!/usr/bin/python3\ndef f(x):\n    return x\n", "[no-untyped-def]", "#!/usr/bin/python3\ndef f(x: int) -> int:\n    return x\n"),
+}
+
+
+def lint(tree, texts):
+    for path, text in texts.items():
+        (tree / path).parent.mkdir(exist_ok=True)
+        (tree / path).write_text(text)
+    done = subprocess.run([tree / "script/lint"], capture_output=True, text=True)
+    print(done.stdout, done.stderr)
+    return done.returncode, done.stdout.splitlines()
+
+
+def main():
+    assert "\nscript/lint\n" in (ROOT / ".ci/run").read_text()
+    with tempfile.TemporaryDirectory(prefix="skein-test.") as folder:
+        tree = Path(folder)
+        for path in "script/lint tools/lint.py tools/common.py test/lint/exempt .clang-tidy .flake8 .gitignore meson.build".split():
+            (tree / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / path, tree / path)
+        subprocess.run(["git", "init", "-q"], cwd=tree, check=True)
+        right = {path: texts[2] for path, texts in FILES.items()}
+        assert lint(tree, right | {"tools/train.py": "import os\n"})[0] == 0, "right files and exempt ones pass"
+        assert lint(tree, {"tools/typed.py": FILES["tools/typed.py"][0]})[0] == 1, "a type error alone fails"
+        status, lines = lint(tree, {path: texts[0] for path, texts in FILES.items()})
+        assert status == 1
+        for path, (_, finding, _) in FILES.items():
+            assert any(path in line and finding in line for line in lines), f"{finding} is not found in {path}"
+
+
+main()

@@ -1,0 +1,103 @@
+"""Runs clang-tidy on C, shellcheck on shell, flake8 on Python, and mypy on Python that is not a test.
+
+    script/lint             every file that git does not ignore and test/lint/exempt does not list
+    script/lint FILE...     these files, unless they are exempt
+
+.clang-tidy and .flake8 choose the checks. Who moves an exempt file changes its line in the list.
+"""
+import functools
+import os
+import re
+import subprocess
+import sys
+from typing import Callable
+
+from tools.common import PYTHON, ROOT, in_parallel, read
+
+CLANG_TIDY = "clang-tidy-19"
+FIXTURES = "test/tidy/"  # wrong on purpose
+
+
+def output(*command: str) -> tuple[int, str]:
+    try:
+        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+    except FileNotFoundError:
+        return 1, f"{command[0]} is not installed; script/bootstrap installs it\n"
+    return done.returncode, done.stdout
+
+
+def complaints(*command: str) -> str:
+    """What a tool says if it fails; empty if it passes."""
+    status, text = output(*command)
+    return (text or f"{command[0]} ended with {status}\n") if status else ""
+
+
+def language(path: str) -> str:
+    ending = os.path.splitext(path)[1]
+    if ending in (".c", ".h"):
+        return "c"
+    with open(path, "rb") as file:
+        first = file.readline(100)
+    if ending == ".py" or re.match(rb"#!.*\bpython3", first):
+        return "python"
+    return "shell" if ending in (".sh", ".bash") or re.match(rb"#!.*\b(ba)?sh\b", first) else ""
+
+
+def compiler_flags() -> list[str]:
+    flags = ["-xc", "-std=gnu17", "-D_GNU_SOURCE", "-DSK_VERIFY", "-w", "-Isrc", "-Iinclude", "-I.", "-Ibuild/src/redis"]
+    for library in re.findall(r"\bdependency\('([^']+)'", read("meson.build")):
+        status, text = output("pkg-config", "--cflags", library)
+        flags += [] if status else text.split()
+    return flags
+
+
+def lint_c(path: str, flags: list[str], exempt: set[str]) -> str:
+    """The analyzer follows calls into headers. What it finds in an exempt one is left out; a compiler's error never is."""
+    text = complaints(CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", path, "--", *flags)
+    findings = re.split(r"^(?=\S+:\d+:\d+: error: )", text, flags=re.M)[1:]
+    if not findings:
+        return text
+    return "".join(finding for finding in findings
+                   if os.path.relpath(finding.split(":")[0]) not in exempt or "[clang-diagnostic-error]" in finding)
+
+
+def check_types(paths: list[str]) -> str:
+    """Programs without an ending would all be the module __main__ unless they are named after their files."""
+    return complaints(PYTHON, "-m", "mypy", "--disallow-untyped-defs", "--disallow-incomplete-defs", "--follow-imports=silent",
+                      "--ignore-missing-imports", "--explicit-package-bases", "--scripts-are-modules",
+                      "--cache-dir=build-lint", *paths)
+
+
+def main() -> int:
+    if any(word.startswith("-") for word in sys.argv[1:]):
+        print(__doc__, file=sys.stderr)
+        return 64
+    paths = [os.path.relpath(path, ROOT) for path in sys.argv[1:]]
+    os.chdir(ROOT)
+    for path in paths:
+        if not os.path.isfile(path):
+            print(f"lint: {path} is not a file", file=sys.stderr)
+            return 64
+    if not paths:
+        listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], text=True)
+        paths = [path for path in listed.split("\0") if os.path.isfile(path) and not path.startswith(FIXTURES)]
+    exempt = set(read("test/lint/exempt").splitlines())
+    c, shell, python = ([path for path in paths if path not in exempt and language(path) == name] for name in ("c", "shell", "python"))
+    typed = [path for path in python if not path.startswith("test/")]
+
+    jobs: list[Callable[[], str]] = []
+    if typed:
+        jobs.append(functools.partial(check_types, typed))
+    if python:
+        jobs.append(functools.partial(complaints, PYTHON, "-m", "flake8", "--jobs=1", *python))
+    if shell:
+        jobs.append(functools.partial(complaints, "shellcheck", "--format=gcc", *shell))
+    flags = compiler_flags() if c else []
+    jobs += [functools.partial(lint_c, path, flags, exempt) for path in c]
+    found = "".join(in_parallel(lambda job: job(), jobs, len(os.sched_getaffinity(0))))
+    print(f"{found}lint: {len(c)} C, {len(shell)} shell and {len(python)} Python files: {'FAILED' if found else 'clean'}")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
