@@ -12,8 +12,8 @@ A Python test may start with these comments:
     # alone: REASON         run nothing else at the same time
     # needs: KIND TARGET    it also needs this program of script/build
 
-A test that cannot run here exits with status 77 and counts as neither passed nor failed. SKEIN_LONG=1 selects the long
-forms. The output of every test is kept in build-debug/log/.
+A test that cannot run here exits with status 77 and counts as neither passed nor failed. With --all it fails, unless
+test/may-skip names it and its cause. SKEIN_LONG=1 selects the long forms. The output of every test is kept in build-debug/log/.
 """
 import glob
 import os
@@ -23,9 +23,10 @@ import sys
 import threading
 import time
 
-from tools.common import PYTHON, ROOT, in_parallel, kill_group, read
+from tools.common import PYTHON, ROOT, in_parallel, kill_group, read, read_rows
 
 LOGS = os.path.join("build-debug", "log")
+MAY_SKIP = read_rows(os.path.join(ROOT, "test", "may-skip"))
 LONG = os.environ.get("SKEIN_LONG") == "1"
 FOLDERS = {"release": "build", "debug": "build-debug", "verify": "build-verify"}
 CORES = len(os.sched_getaffinity(0))
@@ -106,6 +107,8 @@ def discover():
         yield python_test(name, "verify", "skein-sim")
     for name in names("check/[0-9][0-9]-*.py"):
         yield python_test(name, "release", "skein")
+    for name in names("lint/[0-9][0-9]-*.py"):
+        yield python_test(name, "release")
     for name in names("proc/[0-9][0-9]-*.py"):
         yield python_test(name, "release", "skeind", "skein", "nemesis-shim.so", "memory-shim.so")
     # Alone, because these two start builds of their own.
@@ -124,7 +127,8 @@ def build(kind, tests, prefix=()):
 class Runner:
     """Runs each test in its own process group, so that nothing it starts outlives it."""
 
-    def __init__(self):
+    def __init__(self, strict):
+        self.strict = strict
         self.running, self.stopped, self.lock = set(), False, threading.Lock()
 
     def stop(self):
@@ -152,7 +156,16 @@ class Runner:
                 self.running.remove(process)
                 kill_group(process)
                 log.seek(0)
-                report(test, log.read().splitlines(), time.monotonic() - began, usage.ru_utime + usage.ru_stime)
+                lines = log.read().splitlines()
+                if test.status == 77 and self.strict and not may_skip(test, lines):
+                    test.status = 1
+                    lines.append("FAILED: it could not run, and test/may-skip does not allow that")
+                report(test, lines, time.monotonic() - began, usage.ru_utime + usage.ru_stime)
+
+
+def may_skip(test, lines):
+    causes = [line for line in lines if line.startswith("could not run: ")]
+    return any(name == test.name and re.search(pattern, cause) for name, pattern, _ in MAY_SKIP for cause in causes[-1:])
 
 
 def report(test, lines, seconds, cpu_seconds):
@@ -203,7 +216,7 @@ def main():
     os.makedirs(LOGS, exist_ok=True)
     if "--all" in options:
         os.environ["SKEIN_ALL"] = "1"  # tests may do more rounds
-    runner = Runner()
+    runner = Runner(strict="--all" in options)
     try:
         if "--no-build" not in options and not os.environ.get("SKEIN_NO_BOOTSTRAP"):
             subprocess.run(["script/bootstrap", *([] if "--all" in options else ["test"])], check=True)

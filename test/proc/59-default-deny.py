@@ -2,6 +2,7 @@
 import os
 import re
 import shlex
+import shutil
 import socket
 import subprocess
 import sys
@@ -37,7 +38,7 @@ def main():
     if sys.argv[1:] != ["inside"]:
         namespace = ["unshare", "-rn", "sh", "-c", f'ip link set lo up && ip address add {REMOTE} dev lo && exec "$@"', "-"]
         if subprocess.run(namespace + ["true"], capture_output=True).returncode:
-            cannot_run("it needs iproute2 and user namespaces")
+            cannot_run("it needs user namespaces" if shutil.which("ip") else "iproute2 is not installed")
         os.execvp("unshare", namespace + [sys.executable, __file__, "inside"])
     subprocess.check_call(["ip", "route", "add", "local", FAR, "dev", "lo", "src", REMOTE])
     no_password_in_clear_to_a_port_that_needs_tls()
