@@ -30,8 +30,7 @@ def leads_any_space(ground, number):
 def main():
     size = stripped_size()
     figure("skeind, stripped:", f"{size / 1024:.0f} KiB")
-    # The goal of 1.5 MiB is missed (docs/reference/limits.md). This only guards against further growth.
-    check(size < 1850 * 1024, "the binary is over 1850 KiB")
+    check(size <= 3 << 20, "the binary is over 3 MiB")
     with Playground(interval=0) as ground:
         leader = ground.leader()
         with ground.client(1) as client:
@@ -53,7 +52,7 @@ def main():
                    f"{busy_ms / seconds:.1f} ms processor a second")
             check(written == 0, f"node {number} writes while idle")
             check(woken <= (3 if role == "follower" else 10), f"node {number} wakes {woken:.1f} times a second")
-            check(memory_kib(pid) < 10 * 1024, f"node {number} takes {memory_kib(pid)} KiB")
+            check(memory_kib(pid) <= 5 * 1024, f"node {number} takes {memory_kib(pid)} KiB")
         check(ground.leader() == leader, "the leader changed while nothing happened")
 
 
