@@ -6,6 +6,8 @@ The fixtures of test/extend go into a copy of the sources. Only what depends on 
 linked ahead of the existing build's libraries.
 """
 import filecmp
+import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -18,6 +20,7 @@ sys.path.insert(0, ROOT)
 from tools.mutants.build import Base, shell
 
 RELAY = "src/protocol/relay/relay.c"
+TIDY = runpy.run_path(f"{ROOT}/script/tidy")
 
 
 def fixture(name):
@@ -64,10 +67,15 @@ class Copy:
 
 
 def add(copy, code_path, code, table_path, row):
-    before = copy.touched()
+    """That two edits suffice proves something only if no other file was prepared for them, and if they obey the layers."""
+    name = re.match(r'\w+\("?(\w+)', row)[1]
+    prepared = subprocess.run(["grep", "-rliE", f'"{name}"|(sk_|run_){name}\\b|/{name}/[a-z_]+\\.h', "src", "sim", "meson.build"],
+                              cwd=ROOT, capture_output=True, text=True)
+    check(prepared.returncode == 1, f"{name} is already known to {prepared.stdout}{prepared.stderr}")
     copy.append(code_path, fixture(code))
     copy.append(table_path, row + "\n")
-    check(copy.touched() - before == {code_path, table_path}, f"{code} touches one source file and one row")
+    broken = [what for rule in ("include", "room", "state") for _, what in TIDY["CODE_RULES"][rule](code_path, fixture(code))]
+    check(not broken, f"{code} as {code_path}: {broken}")
 
 
 def use_in_daemon(copy):

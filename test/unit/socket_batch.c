@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 
+#include <liburing.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -15,8 +17,30 @@
 
 enum { PAIRS = 3 };
 
+static bool kernel_has_rings(void)
+{
+    struct io_uring ring;
+    if (io_uring_queue_init(1, &ring, IORING_SETUP_R_DISABLED)) return false;
+    io_uring_queue_exit(&ring);
+    return true;
+}
+
+// What the kernel has taken from the ring with this descriptor; -1 if it is no ring.
+static int submitted(int fd)
+{
+    char path[64], line[256];
+    snprintf(path, sizeof path, "/proc/self/fdinfo/%d", fd);
+    FILE *file = fopen(path, "r");
+    int count = -1;
+    while (file && fgets(line, sizeof line, file)) sscanf(line, "SqHead: %d", &count);
+    if (file) fclose(file);
+    return count;
+}
+
 static void with(bool ring)
 {
+    int next_fd = dup(STDERR_FILENO);
+    close(next_fd);
     sk_socket_batch *batch = sk_socket_batch_open(ring);
     int pairs[PAIRS][2];
     uint8_t text[PAIRS][8], got[PAIRS][8];
@@ -52,11 +76,13 @@ static void with(bool ring)
         if (i) close(pairs[i][0]);
         close(pairs[i][1]);
     }
+    assert_int_equal(submitted(next_fd), ring ? 4 * PAIRS + 2 : -1);
     sk_socket_batch_close(batch);
 }
 
 static void test_ring(void **state)
 {
+    if (!kernel_has_rings()) skip();
     with(true);
 }
 
@@ -68,5 +94,8 @@ static void test_one_by_one(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_ring), cmocka_unit_test(test_one_by_one)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    if (failed || kernel_has_rings()) return failed;
+    printf("could not run: the kernel refuses io_uring\n");
+    return 77;
 }

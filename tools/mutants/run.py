@@ -1,4 +1,5 @@
 """Runs tests, models and the simulator against a mutant."""
+import functools
 import os
 import re
 import resource
@@ -34,7 +35,25 @@ def run(command, cwd, limit_s, **environment):
 
 
 def run_tests(overlay, test, pattern=None, limit_s=60):
-    """The names of the program's tests that fail, and of those that were run to an end."""
+    """The names of the program's tests that the mutant makes fail, and of those that were run to an end.
+
+    A failure or a timeout counts only if the same test passes without the mutant, in half the time.
+    """
+    failed, ended = run_program(overlay, test, pattern, limit_s)
+    if failed:
+        anyway, reached = control(overlay.base, test, pattern, limit_s // 2)
+        if anyway:
+            print(f"{test} fails in the unchanged tree ({', '.join(sorted(anyway))}): not counted as anybody's kill", flush=True)
+            failed &= reached - anyway
+    return failed, ended
+
+
+@functools.cache
+def control(base, test, pattern, limit_s):
+    return run_program(Overlay(base, None), test, pattern, limit_s)
+
+
+def run_program(overlay, test, pattern, limit_s):
     environment = {"LD_PRELOAD": overlay.base.filter, "SKEIN_TEST_FILTER": pattern} if pattern else {}
     status, output = run([overlay.link(overlay.base.program(test))], overlay.base.tree, limit_s, **environment)
     failed = set(re.findall(r"^\[  FAILED  \] (\w+)$", output, re.M))
