@@ -8,7 +8,9 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
+#include "node/members/table.h"
 #include "node/space/dedup.h"
+#include "node/space/scripts.h"
 
 static sk_envelope request(sk_node_id origin, uint64_t boot, uint64_t number, uint64_t answered)
 {
@@ -202,6 +204,22 @@ static void envelopes_survive_the_trip(void **state)
     sk_buffer_deinit(&bytes);
 }
 
+// The leader runs on its fork exactly the requests that the replicas will execute.
+static void N06_a_batch_of_scripts_takes_every_member(void **state)
+{
+    sk_dedup dedup;
+    sk_dedup_init(&dedup);
+    sk_script_batch batch = {0};
+    for (uint64_t number = 1; number <= 2; number++) {
+        for (sk_node_id origin = 1; origin <= SK_NODES_MAX; origin++) {
+            sk_envelope next = request(origin, 1, number, 0);
+            assert_true(sk_script_batch_takes(&batch, &dedup, &next));
+            assert_false(sk_script_batch_takes(&batch, &dedup, &next));
+        }
+    }
+    sk_dedup_deinit(&dedup);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +229,7 @@ int main(void)
         cmocka_unit_test(gaps_are_refused_and_change_nothing),
         cmocka_unit_test(a_new_boot_starts_anew_and_the_old_is_stale),
         cmocka_unit_test(N06_snapshot_carries_replies),
+        cmocka_unit_test(N06_a_batch_of_scripts_takes_every_member),
         cmocka_unit_test(random_retries_execute_once),
         cmocka_unit_test(envelopes_survive_the_trip),
     };

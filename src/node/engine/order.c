@@ -226,6 +226,7 @@ void sk_engine_order_waiting(sk_engine *engine)
         return;
     }
     while (good && space->scripts.waiting.count) {
+        if (sk_script_batch_is_full(&batch)) sk_script_batch_end(&batch);
         const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
         if (must_catch_up(space, first) && !sk_engine_is_settled(engine)) break;

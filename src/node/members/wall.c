@@ -60,7 +60,7 @@ static void warn(sk_members *members, uint64_t own_ms, uint64_t now_ms)
 sk_wall sk_wall_look(sk_members *members)
 {
     uint64_t own_ms = sk_wall_own_ms(members);
-    uint64_t clocks[SK_FOUNDERS_MAX];
+    uint64_t clocks[SK_NODES_MAX];
     size_t count = gather(members, own_ms, clocks), majority = sk_members_majority(members);
     uint64_t earliest_ms = own_ms;
     for (size_t i = 0; i < count && clocks[i] >= SK_WALL_BEGIN_MS; i++) earliest_ms = clocks[i];

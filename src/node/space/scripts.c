@@ -1,6 +1,7 @@
 #include "node/space/scripts.h"
 
 #include "base/alloc.h"
+#include "base/assert.h"
 
 void sk_scripts_init(sk_scripts *scripts)
 {
@@ -62,9 +63,10 @@ static bool is_next(const sk_script_batch *batch, size_t at, const sk_dedup *ded
 
 bool sk_script_batch_takes(sk_script_batch *batch, const sk_dedup *dedup, const sk_envelope *envelope)
 {
+    SK_ASSERT(!sk_script_batch_is_full(batch));
     size_t i = 0;
     while (i < batch->count && batch->last[i].origin != envelope->origin) i++;
-    if (i == SK_FOUNDERS_MAX || !is_next(batch, i, dedup, envelope)) return false;
+    if (!is_next(batch, i, dedup, envelope)) return false;
     batch->last[i].origin = envelope->origin;
     batch->last[i].boot = envelope->boot;
     batch->last[i].number = envelope->number;

@@ -17,8 +17,8 @@
 #include "node/space/envelope.h"
 #include "node/space/dedup.h"
 #include "protocol/machine.h"
+#include "protocol/protocol.h"
 #include "eval/lua/script.h"
-#include "store/identity.h"
 
 typedef struct sk_scripts {
     sk_script_engine *engine; // from the first script on
@@ -41,8 +41,14 @@ typedef struct sk_script_batch {
     struct {
         sk_node_id origin;
         uint64_t boot, number;
-    } last[SK_FOUNDERS_MAX]; // ordered in it, by origin
+    } last[SK_MEMBERS_MAX]; // ordered in it, by origin
 } sk_script_batch;
+
+// Requests of former members may still wait, so the number of members is no bound. A full batch must be ended.
+static inline bool sk_script_batch_is_full(const sk_script_batch *batch)
+{
+    return batch->count == SK_MEMBERS_MAX;
+}
 
 // Will its session let it be executed when it is applied? If so it counts as ordered.
 bool sk_script_batch_takes(sk_script_batch *batch, const sk_dedup *dedup, const sk_envelope *envelope);
