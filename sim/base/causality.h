@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { SIM_CAUSALITY_PROCESSES_MAX = 80 };
+enum { SIM_CAUSALITY_PROCESSES_MAX = 88 };
 
 enum sim_causal_kind { SIM_CAUSAL_INTERNAL, SIM_CAUSAL_SEND, SIM_CAUSAL_RECEIVE };
 

@@ -41,7 +41,7 @@ static const char usage[] =
     "                    short                  a still shorter storm, with disk damage too\n"
     "  --workload W      one workload instead of a drawn mixture; help lists them\n"
     "  --durability D    always, group or volatile for a mergeable protocol, instead of a drawn one\n"
-    "  --nodes N         so many nodes instead of a drawn number (1 to 9)\n"
+    "  --nodes N         so many nodes instead of a drawn number (1 to 9; up to 16 with --preset churn)\n"
     "  --events N        a run that is longer than so many events is stuck (default 20000000)\n"
     "  --jobs N          processes for many runs (default 2)\n"
     "  --keep-going      with many runs: go on after a failure\n"
@@ -96,7 +96,7 @@ static enum sim_plant plant_of(const char *name)
 static uint32_t nodes_of(const char *text)
 {
     uint64_t nodes = number(text, "", NULL);
-    if (nodes < 1 || nodes > SK_VOTERS_MAX) sim_options_fail("not 1 to 9: ", text);
+    if (nodes < 1 || nodes > SK_NODES_MAX) sim_options_fail("not 1 to 16: ", text);
     return (uint32_t)nodes;
 }
 
@@ -214,6 +214,8 @@ static void check_together(const sim_options *all)
     bool drops = workload == SIM_WORKLOADS_OPERATOR + 1 && sk_protocol_find(all->protocol)->per_key;
     if (workload && !drops && sim_workload_merges(workload - 1) != merges)
         sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
+    if (all->batch.given.nodes > SK_FOUNDERS_MAX && (!all->preset || strcmp(all->preset, "churn") != 0))
+        sim_options_fail("more than 9 nodes cannot found a cluster: they join it with --preset ", "churn");
     if (all->batch.given.durability && !merges)
         sim_options_fail("there is no --durability but always for protocol ", all->protocol);
     bool one = all->one && !all->file;

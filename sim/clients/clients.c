@@ -42,7 +42,7 @@ sim_clients *sim_clients_open(sim_world *world, sk_prng prng)
     clients->agents = sim_agents_open(&clients->connections, clients->count);
     sim_keys_init(&clients->keys, world->swarm.keys, world->swarm.mergeable);
     clients->keys.prefixed = world->swarm.protocol->created_only;
-    if (world->swarm.own_space) clients->stage = SIM_CLIENTS_FOUND;
+    if (world->swarm.own_space || world->swarm.crowd) clients->stage = SIM_CLIENTS_FOUND;
     for (uint32_t i = 0; i <= clients->count; i++) {
         client *one = &clients->list[i];
         one->id = i;
@@ -331,6 +331,7 @@ static void found(sim_clients *clients, client *one)
 {
     if (one->waiting.count || one->proved || one->id != clients->count) return;
     const sim_swarm *swarm = &clients->world->swarm;
+    if (!swarm->own_space) return;
     ask(clients, one,
         (sim_operation){.kind = SIM_OPERATION_FOUND,
                         .key = clients->keys.spaces,
@@ -628,14 +629,19 @@ void sim_clients_calm(sim_clients *clients, bool calm)
 
 void sim_clients_stage_set(sim_clients *clients, enum sim_clients_stage stage)
 {
+    bool spread = clients->stage == SIM_CLIENTS_FOUND && clients->world->swarm.crowd;
     clients->stage = stage;
     for (uint32_t i = 0; i <= clients->count; i++) {
         client *one = &clients->list[i];
+        if (spread) {
+            leave(clients, one, true);
+            one->preferred = i % clients->world->computer_count + 1;
+        }
         one->proved = false;
         one->audited = 0;
         one->retry = one->again = 0;
         if (stage == SIM_CLIENTS_AUDIT && i < clients->count) continue;
-        if (stage == SIM_CLIENTS_WORK && clients->world->swarm.own_space && i == clients->count) continue;
+        if (stage == SIM_CLIENTS_WORK && (spread || clients->world->swarm.own_space) && i == clients->count) continue;
         wake_at(clients, one, clients->world->now + 1 + i);
     }
 }

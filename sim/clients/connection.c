@@ -11,7 +11,7 @@ void sim_connections_init(sim_connections *connections, sim_world *world)
 {
     *connections = (sim_connections){.world = world};
     sk_list_init(&connections->all);
-    for (int i = 0; i <= SK_VOTERS_MAX; i++) sk_list_init(&connections->buffered[i]);
+    for (int i = 0; i <= SK_NODES_MAX; i++) sk_list_init(&connections->buffered[i]);
     sk_ring_init(&connections->by_number, sizeof(sim_connection *));
 }
 

@@ -39,10 +39,10 @@ typedef struct sim_packet {
 typedef struct sim_connections {
     sim_world *world;
     sk_list all;
-    sk_list buffered[SK_VOTERS_MAX + 1]; // by node: at least those whose `input` or `waiting` is in use
-    sk_ring by_number;                   // pointers, the first for number 1; NULL: gone
-    uint64_t count;                      // opened so far
-    uint32_t event;                      // recorder: the SEND of what is being sent; 0: no message
+    sk_list buffered[SK_NODES_MAX + 1]; // by node: at least those whose `input` or `waiting` is in use
+    sk_ring by_number;                  // pointers, the first for number 1; NULL: gone
+    uint64_t count;                     // opened so far
+    uint32_t event;                     // recorder: the SEND of what is being sent; 0: no message
 } sim_connections;
 
 void sim_connections_init(sim_connections *connections, sim_world *world);

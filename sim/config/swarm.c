@@ -284,6 +284,20 @@ static void shape_operator(sim_swarm *swarm, sk_prng prng, const sim_swarm_optio
     if (!given->workload) swarm->weights[SIM_WORKLOADS_OPERATOR] = sk_prng_chance(&prng, 1, 3) ? 6 : 0;
 }
 
+// More members than can found a cluster, with requests of all of them under way at once. Such a run is costly.
+static void draw_crowd(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    bool drawn = sk_prng_chance(&prng, 1, 100) && !given->nodes;
+    uint32_t members = (uint32_t)sk_prng_between(&prng, SK_FOUNDERS_MAX + 1, SK_NODES_MAX);
+    if (!drawn && given->nodes <= SK_FOUNDERS_MAX) return;
+    swarm->crowd = drawn ? members : given->nodes;
+    swarm->node_count = swarm->voters_min = 3;
+    swarm->client_count = 2 * swarm->crowd;
+    swarm->operations_max = 600;
+    swarm->think_mean = PICK_US(1000, 1000, 200000);
+    if (!given->workload && !swarm->own_space) swarm->weights[SIM_WORKLOADS_SCRIPT] = 32;
+}
+
 static void shape_churn(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
 {
     shape_operator(swarm, sk_prng_split(&prng), given);
@@ -298,6 +312,7 @@ static void shape_churn(sim_swarm *swarm, sk_prng prng, const sim_swarm_options 
     if (swarm->seat_timeout > SK_S) swarm->seat_timeout = 200 * SK_MS;
     swarm->outage = 10 * SK_MS;
     swarm->idle = 0;
+    draw_crowd(swarm, sk_prng_split(&prng), given);
 }
 
 // The preset `brief`: one storm whose faults are short, so that clients get work done between them.

@@ -26,6 +26,7 @@ enum {
     SIM_WORKLOADS_RULE = 13,
     SIM_WORKLOADS_OPERATOR = 14,
     SIM_WORKLOADS_MAILBOX = 15,
+    SIM_WORKLOADS_SCRIPT = 21,
 };
 
 typedef struct sim_swarm_phase {
@@ -74,8 +75,9 @@ typedef struct sim_swarm {
     sim_swarm_copies copies;
     sim_preset preset;
     enum sim_disaster disaster;
-    uint32_t destroyed; // nodes 1 to this one; at least a majority
-    uint32_t node_count;
+    uint32_t destroyed;        // nodes 1 to this one; at least a majority
+    uint32_t node_count;       // founders
+    uint32_t crowd;            // machines join before the work begins, until there are so many; 0: none do
     bool fault[SIM_FAULT_END]; // may fire in this run
 
     sim_swarm_phase phases[SIM_SWARM_PHASES_MAX];

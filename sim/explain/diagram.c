@@ -134,7 +134,7 @@ static void shade(const picture *drawn, uint32_t marks, uint32_t from, uint32_t 
 {
     static const char *const shades[] = {"#fde2e1", "#dbeafe", "#fef3c7", "#e9d8fd", "#d1fae5"};
     const sim_timeline *timeline = drawn->timeline;
-    uint32_t groups[SK_VOTERS_MAX + 1];
+    uint32_t groups[SK_NODES_MAX + 1];
     bool parted = false;
     sim_timeline_groups(timeline, marks, groups);
     for (uint32_t id = 1; id <= timeline->node_count; id++) parted |= groups[id] != groups[1];

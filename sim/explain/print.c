@@ -31,11 +31,11 @@ static void print_time(sk_ns time, FILE *out)
 
 void sim_timeline_groups(const sim_timeline *timeline, uint32_t end, uint32_t groups[])
 {
-    bool cut[SK_VOTERS_MAX + 1][SK_VOTERS_MAX + 1] = {{false}};
+    bool cut[SK_NODES_MAX + 1][SK_NODES_MAX + 1] = {{false}};
     for (uint32_t i = 0; i < end; i++) {
         const sim_timeline_mark *mark = &timeline->marks[i];
         if (mark->mark != SIM_MARK_CUT && mark->mark != SIM_MARK_UNCUT) continue;
-        if (mark->a <= SK_VOTERS_MAX && mark->b <= SK_VOTERS_MAX) cut[mark->a][mark->b] = mark->mark == SIM_MARK_CUT;
+        if (mark->a <= SK_NODES_MAX && mark->b <= SK_NODES_MAX) cut[mark->a][mark->b] = mark->mark == SIM_MARK_CUT;
     }
     uint32_t nodes = timeline->node_count;
     for (uint32_t a = 1; a <= nodes; a++) groups[a] = a;
@@ -51,7 +51,7 @@ void sim_timeline_groups(const sim_timeline *timeline, uint32_t end, uint32_t gr
 // Prints "n1 n3 | n2", or the single directions if groups cannot express the cuts.
 static void print_cuts(const sim_timeline *timeline, uint32_t first, uint32_t end, sk_buffer *out)
 {
-    uint32_t groups[SK_VOTERS_MAX + 1], count = 0;
+    uint32_t groups[SK_NODES_MAX + 1], count = 0;
     sim_timeline_groups(timeline, end, groups);
     for (uint32_t group = 1; group <= timeline->node_count; group++) {
         bool any = false;

@@ -35,7 +35,7 @@ void sim_print_order(const sim_timeline *timeline, uint32_t a, uint32_t b, FILE 
 
 // Joins adjacent marks into one line, such as "cut n1|n2 n3". Returns the next mark.
 uint32_t sim_print_marks(const sim_timeline *timeline, uint32_t mark, sk_buffer *out);
-// For each node id, the lowest id in its connected component after the first `marks` marks. `groups` has SK_VOTERS_MAX
+// For each node id, the lowest id in its connected component after the first `marks` marks. `groups` has SK_NODES_MAX
 // + 1 entries.
 void sim_timeline_groups(const sim_timeline *timeline, uint32_t marks, uint32_t groups[]);
 

@@ -44,13 +44,13 @@ struct sim_network {
     sim_world *world;
     sk_prng prng;
     bool calm;
-    uint32_t event;                                         // recorder: the SEND of what is being posted
-    connection pairs[SK_VOTERS_MAX + 1][SK_VOTERS_MAX + 1]; // [lower][higher]
+    uint32_t event;                                       // recorder: the SEND of what is being posted
+    connection pairs[SK_NODES_MAX + 1][SK_NODES_MAX + 1]; // [lower][higher]
 };
 
 static connection *pair_of(sim_network *network, sk_node_id a, sk_node_id b)
 {
-    SK_ASSERT(a != b && a >= 1 && b >= 1 && a <= SK_VOTERS_MAX && b <= SK_VOTERS_MAX);
+    SK_ASSERT(a != b && a >= 1 && b >= 1 && a <= SK_NODES_MAX && b <= SK_NODES_MAX);
     return a < b ? &network->pairs[a][b] : &network->pairs[b][a];
 }
 
@@ -78,8 +78,8 @@ sim_network *sim_network_open(sim_world *world, sk_prng prng)
     sim_network *network = sk_alloc_zeroed(sizeof *network);
     network->world = world;
     network->prng = prng;
-    for (sk_node_id a = 1; a <= SK_VOTERS_MAX; a++) {
-        for (sk_node_id b = a + 1; b <= SK_VOTERS_MAX; b++) {
+    for (sk_node_id a = 1; a <= SK_NODES_MAX; a++) {
+        for (sk_node_id b = a + 1; b <= SK_NODES_MAX; b++) {
             sk_list_init(&network->pairs[a][b].to[0].stalled);
             sk_list_init(&network->pairs[a][b].to[1].stalled);
         }
@@ -89,8 +89,8 @@ sim_network *sim_network_open(sim_world *world, sk_prng prng)
 
 void sim_network_close(sim_network *network)
 {
-    for (sk_node_id a = 1; a <= SK_VOTERS_MAX; a++) {
-        for (sk_node_id b = a + 1; b <= SK_VOTERS_MAX; b++) {
+    for (sk_node_id a = 1; a <= SK_NODES_MAX; a++) {
+        for (sk_node_id b = a + 1; b <= SK_NODES_MAX; b++) {
             for (int side = 0; side < 2; side++) {
                 drop_stalled(&network->pairs[a][b].to[side]);
                 sk_free(network->pairs[a][b].to[side].old);

@@ -28,8 +28,8 @@ typedef struct space_memory {
     size_t office_count, office_capacity;
     mark *marks; // by position
     size_t mark_count;
-    uint64_t committed, committed_epoch;           // the furthest that anybody said, and that node's epoch then
-    uint64_t committed_at_loss[SK_VOTERS_MAX + 1]; // by node: when its disk last lost something
+    uint64_t committed, committed_epoch;          // the furthest that anybody said, and that node's epoch then
+    uint64_t committed_at_loss[SK_NODES_MAX + 1]; // by node: when its disk last lost something
 } space_memory;
 
 typedef struct last_look { // one replica's state after its previous turn, since its process started
@@ -41,10 +41,10 @@ typedef struct last_look { // one replica's state after its previous turn, since
 struct sim_checks {
     sim_world *world;
     space_memory spaces[SPACES_MAX];
-    last_look looks[SK_VOTERS_MAX + 1][SPACES_MAX];
+    last_look looks[SK_NODES_MAX + 1][SPACES_MAX];
     sk_node_id leader;
     uint64_t leader_epoch;
-    uint64_t must_hold[SK_VOTERS_MAX + 1]; // by node, of the default space: see sim_checks_expect_detection
+    uint64_t must_hold[SK_NODES_MAX + 1];  // by node, of the default space: see sim_checks_expect_detection
     uint64_t healed_committed[SPACES_MAX]; // when all was healed
 };
 

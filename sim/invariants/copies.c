@@ -18,7 +18,7 @@ struct sim_copies {
     struct {
         uint64_t durable; // the most that it has had on disk in `epoch`
         uint64_t epoch, applied;
-    } nodes[SK_VOTERS_MAX + 1];
+    } nodes[SK_NODES_MAX + 1];
 };
 
 sim_copies *sim_copies_open(sim_world *world)

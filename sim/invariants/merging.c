@@ -21,12 +21,12 @@ typedef struct look {
 
 struct sim_merging {
     sim_world *world;
-    sk_vector wide[SK_VOTERS_MAX + 1];
-    uint64_t chunks[SK_VOTERS_MAX + 1], boots[SK_VOTERS_MAX + 1], lives[SK_VOTERS_MAX + 1]; // as of the last look
-    uint32_t last[SK_VOTERS_MAX + 1];                                                       // view
-    sk_vector held[SK_VOTERS_MAX + 1];
-    sim_synced synced[SK_VOTERS_MAX + 1];
-    sk_vector passed[SK_VOTERS_MAX + 1]; // as a member: the changes it got from others, and its own closed lives
+    sk_vector wide[SK_NODES_MAX + 1];
+    uint64_t chunks[SK_NODES_MAX + 1], boots[SK_NODES_MAX + 1], lives[SK_NODES_MAX + 1]; // as of the last look
+    uint32_t last[SK_NODES_MAX + 1];                                                     // view
+    sk_vector held[SK_NODES_MAX + 1];
+    sim_synced synced[SK_NODES_MAX + 1];
+    sk_vector passed[SK_NODES_MAX + 1]; // as a member: the changes it got from others, and its own closed lives
     sim_view *views;
     uint32_t count, capacity;
 };
@@ -35,14 +35,14 @@ sim_merging *sim_merging_open(sim_world *world)
 {
     sim_merging *merging = sk_alloc_zeroed(sizeof *merging);
     merging->world = world;
-    for (int i = 0; i <= SK_VOTERS_MAX; i++) sim_synced_init(&merging->synced[i]);
+    for (int i = 0; i <= SK_NODES_MAX; i++) sim_synced_init(&merging->synced[i]);
     return merging;
 }
 
 void sim_merging_close(sim_merging *merging)
 {
     if (!merging) return;
-    for (int i = 0; i <= SK_VOTERS_MAX; i++) {
+    for (int i = 0; i <= SK_NODES_MAX; i++) {
         sk_vector_deinit(&merging->wide[i]);
         sk_vector_deinit(&merging->held[i]);
         sim_synced_deinit(&merging->synced[i]);
@@ -51,7 +51,7 @@ void sim_merging_close(sim_merging *merging)
         sk_vector_deinit(&merging->views[i].seen);
         sk_vector_deinit(&merging->views[i].wide);
     }
-    for (size_t id = 0; id <= SK_VOTERS_MAX; id++) sk_vector_deinit(&merging->passed[id]);
+    for (size_t id = 0; id <= SK_NODES_MAX; id++) sk_vector_deinit(&merging->passed[id]);
     sk_free(merging->views);
     sk_free(merging);
 }

@@ -40,7 +40,7 @@ enum sim_trace_tla_lie sim_trace_tla_lie_find(const char *name)
 
 sim_trace_tla *sim_trace_tla_open(FILE *out, uint32_t node_count, uint32_t lines_max, enum sim_trace_tla_lie lie)
 {
-    SK_ASSERT(node_count > 0 && node_count <= SK_VOTERS_MAX);
+    SK_ASSERT(node_count > 0 && node_count <= SK_NODES_MAX);
     sim_trace_tla *trace = sk_alloc_zeroed(sizeof *trace);
     trace->out = out;
     trace->node_count = node_count;

@@ -38,6 +38,7 @@ void sim_join_begin(sim_nemesis *nemesis, sk_node_id id, sk_node_id replaces)
                                .replaces = replaces,
                                .secret = nemesis->join.secret + 1,
                                .learner = !replaces && sk_prng_chance(&nemesis->prng, 1, 5)};
+    if (world->swarm.crowd && !replaces) nemesis->join.learner |= id % 3 != 0; // at most nine may vote
     bool may_witness = world->swarm.voters_min == 1 && !world->merging && !nemesis->join.learner;
     nemesis->join.witness =
         replaces ? world->computers[replaces].identity.witness : may_witness && sk_prng_chance(&nemesis->prng, 1, 4);

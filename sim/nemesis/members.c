@@ -207,6 +207,16 @@ void sim_nemesis_tend_members(sim_nemesis *nemesis)
     }
 }
 
+bool sim_nemesis_gather(sim_nemesis *nemesis, char *why, size_t size)
+{
+    sim_world *world = nemesis->world;
+    snprintf(why, size, "only %u machines have joined", world->members.count);
+    if (nemesis->join.id || !sim_nemesis_is_founded(world)) return false;
+    if (world->computer_count == world->swarm.crowd) return true;
+    sim_join_begin(nemesis, 0, 0);
+    return false;
+}
+
 bool sim_nemesis_is_joining(const sim_nemesis *nemesis)
 {
     return nemesis->join.id != 0;

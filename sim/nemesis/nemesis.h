@@ -16,6 +16,8 @@ void sim_nemesis_tend(sim_nemesis *nemesis);              // after healing: rest
 void sim_nemesis_event(sim_nemesis *nemesis, const sim_event *event);  // FAULT, MEND
 void sim_nemesis_turned(sim_nemesis *nemesis, sim_computer *computer); // after each turn of a node
 void sim_nemesis_tend_members(sim_nemesis *nemesis); // after healing: clears away machines that are gone
+// Lets the next machine of the swarm's crowd join. True: all have been asked in; else `why` says what is missing.
+bool sim_nemesis_gather(sim_nemesis *nemesis, char *why, size_t size);
 bool sim_nemesis_is_joining(const sim_nemesis *nemesis);
 // A process has just started: a crash loop goes on.
 void sim_nemesis_started(sim_nemesis *nemesis, sim_computer *computer);

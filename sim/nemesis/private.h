@@ -49,10 +49,10 @@ struct sim_nemesis {
     sim_join join;
     sk_node_id mover; // the computer whose address changes; 0: none yet
     uint32_t orders;
-    sk_node_id via;                     // the node that got the last order,
-    sk_ns ordered_at;                   // and when
-    uint64_t voters[SK_VOTERS_MAX + 1]; // by id: its table's version and its default space's voters, as last seen
-    uint32_t ambushed;                  // the bit of the leader that was last cut off alone
+    sk_node_id via;                    // the node that got the last order,
+    sk_ns ordered_at;                  // and when
+    uint64_t voters[SK_NODES_MAX + 1]; // by id: its table's version and its default space's voters, as last seen
+    uint32_t ambushed;                 // the bit of the leader that was last cut off alone
 };
 
 sk_node_id sim_nemesis_some(sim_nemesis *nemesis);

@@ -12,7 +12,7 @@ enum { ACKNOWLEDGED = 1, REFUSED = 2, POPPED = 4 };
 typedef struct queue_state {
     uint8_t fate[NUMBERS_MAX + 1];
     uint32_t count, pushing[PRODUCERS];
-    uint32_t unanswered[SK_VOTERS_MAX + 1], excused;
+    uint32_t unanswered[SK_NODES_MAX + 1], excused;
     uint32_t last[PRODUCERS]; // acknowledged after all was healed
 } queue_state;
 

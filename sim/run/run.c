@@ -36,6 +36,7 @@ enum run_stage {
     STAGE_CATCH_UP,   // it returns over slow links, and must catch up while the writes go on
     STAGE_REFOUND,    // some runs, at the very end: all directories are emptied and the cluster is founded again
     STAGE_FORGOTTEN,  // one node is started on its directory of the old cluster
+    STAGE_CROWD,      // some runs, before the work: machines join one after another
     STAGE_END,
 };
 
@@ -60,6 +61,7 @@ static const char *const stage_names[] = {"work",
                                           "it catches up over slow links",
                                           "the cluster is founded again",
                                           "a directory of the old cluster is started",
+                                          "machines join",
                                           "the end"};
 
 typedef struct course {
@@ -79,7 +81,7 @@ sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t
     sim_plant_swarm(plant, &world->swarm);
     world->events_max = events_max;
     world->computer_count = swarm->node_count;
-    world->computer_max = swarm->voters_min ? SK_VOTERS_MAX : swarm->node_count;
+    world->computer_max = swarm->crowd ? SK_NODES_MAX : swarm->voters_min ? SK_VOTERS_MAX : swarm->node_count;
     world->trace.now = &world->now;
     world->trace.lines = lines;
     sk_prng prng;
@@ -162,6 +164,7 @@ static void enter(sim_world *world, course *at, enum run_stage stage)
         break;
     case STAGE_AUDIT:
     case STAGE_LAST_AUDIT: sim_clients_stage_set(world->clients, SIM_CLIENTS_AUDIT); break;
+    case STAGE_CROWD:
     case STAGE_FOUND: sim_nemesis_storm(world->nemesis, false); break;
     case STAGE_HANG:
         at->hung = sim_checks_leader(world->checks);
@@ -245,7 +248,9 @@ static bool may_narrow(const sim_world *world)
 // Crash-stop runs skip the second round, since their nodes do not restart.
 static enum run_stage next_stage(const sim_world *world, enum run_stage stage)
 {
-    if (stage == STAGE_FOUND) return STAGE_WORK;
+    if (stage == STAGE_FOUND && world->swarm.crowd) return STAGE_CROWD;
+    if (stage == STAGE_FOUND || stage == STAGE_CROWD) return STAGE_WORK;
+    if (stage == STAGE_FORGOTTEN) return STAGE_END;
     if (stage == STAGE_PROVE && world->swarm.idle) return STAGE_IDLE;
     if (stage == STAGE_PROVE || stage == STAGE_IDLE) return STAGE_AUDIT;
     if (stage == STAGE_AUDIT && world->swarm.disaster) return STAGE_DISASTER;
@@ -357,6 +362,7 @@ static bool stage_done(sim_world *world, const course *at, char *why, size_t siz
     case STAGE_AFTER: return clients_done(world, 0, why, size) && sim_checks_converged(world->checks, why, size);
     case STAGE_IDLE: return idle(world, at) && sim_checks_converged(world->checks, why, size);
     case STAGE_FOUND: return sim_checks_founded(world->checks, why, size);
+    case STAGE_CROWD: return sim_nemesis_gather(world->nemesis, why, size);
     case STAGE_DISASTER: return probe_disaster(world, at);
     case STAGE_HANG: return world->now - at->since >= HANG_BEFORE; // its memory fills meanwhile
     case STAGE_DESPITE: return clients_done(world, at->hung, why, size);
@@ -432,6 +438,7 @@ enum sim_verdict sim_world_run(sim_world *world)
 {
     course at = {0};
     if (world->swarm.own_space) enter(world, &at, STAGE_FOUND);
+    else if (world->swarm.crowd) enter(world, &at, STAGE_CROWD);
     else sim_world_push(world, world->now, SIM_WORLD_PHASE, 0, 0, 0, NULL);
     sim_event event;
     while (!world->over && sim_queue_pop(&world->queue, &event)) {

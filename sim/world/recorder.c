@@ -24,8 +24,8 @@ struct sim_recorder {
     uint32_t newest[SIM_CAUSALITY_PROCESSES_MAX]; // of each process
     uint32_t subject;                             // the process last looked at
     sk_ns looked;                                 // when
-    uint64_t boots[SK_VOTERS_MAX + 1];            // lives that the standings are of
-    standing standings[SK_VOTERS_MAX + 1][SPACES_MAX];
+    uint64_t boots[SK_NODES_MAX + 1];             // lives that the standings are of
+    standing standings[SK_NODES_MAX + 1][SPACES_MAX];
     sk_buffer text; // scratch
 };
 

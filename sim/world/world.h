@@ -112,7 +112,7 @@ typedef struct sim_computer {
 
     sk_identity identity; // what an empty directory is given
     char address[SK_ADDRESS_SIZE_MAX];
-    char dials[SK_VOTERS_MAX + 1][SK_ADDRESS_SIZE_MAX]; // by id: where its node looks for that peer; empty: nowhere
+    char dials[SK_NODES_MAX + 1][SK_ADDRESS_SIZE_MAX]; // by id: where its node looks for that peer; empty: nowhere
     sim_console consoles[SIM_CONSOLES];
     bool given_up; // the operator no longer counts on its vote
     bool forced;   // it may be removed without handing over its writes
@@ -134,15 +134,15 @@ struct sim_world {
     sim_trace trace;
     uint64_t events, events_max;
     uint64_t faults[SIM_FAULT_END];
-    bool sometimes[SIM_SOMETIMES_END];         // reached
-    sk_ns disaster_at;                         // when the disks were destroyed; 0: not
-    sk_ns outage_until;                        // all computers are off until then
-    sk_ns up_at;                               // healed, and all run since then; 0: not yet
-    sk_ns led_after;                           // and a leader had committed so long after that
-    uint64_t checked;                          // positions whose digests were compared between nodes
-    sim_computer computers[SK_VOTERS_MAX + 1]; // by id; 0 unused
-    uint32_t computer_count, computer_max;     // the count grows when machines join
-    sk_member_table members;                   // the newest that any node has had
+    bool sometimes[SIM_SOMETIMES_END];        // reached
+    sk_ns disaster_at;                        // when the disks were destroyed; 0: not
+    sk_ns outage_until;                       // all computers are off until then
+    sk_ns up_at;                              // healed, and all run since then; 0: not yet
+    sk_ns led_after;                          // and a leader had committed so long after that
+    uint64_t checked;                         // positions whose digests were compared between nodes
+    sim_computer computers[SK_NODES_MAX + 1]; // by id; 0 unused
+    uint32_t computer_count, computer_max;    // the count grows when machines join
+    sk_member_table members;                  // the newest that any node has had
     sk_identity founding;
 
     sim_history *history; // what the clients asked and got; they own it

@@ -205,7 +205,7 @@ static void envelopes_survive_the_trip(void **state)
 }
 
 // The leader runs on its fork exactly the requests that the replicas will execute.
-static void N06_a_batch_of_scripts_takes_every_member(void **state)
+static void R27_a_batch_of_scripts_takes_every_member(void **state)
 {
     sk_dedup dedup;
     sk_dedup_init(&dedup);
@@ -229,7 +229,7 @@ int main(void)
         cmocka_unit_test(gaps_are_refused_and_change_nothing),
         cmocka_unit_test(a_new_boot_starts_anew_and_the_old_is_stale),
         cmocka_unit_test(N06_snapshot_carries_replies),
-        cmocka_unit_test(N06_a_batch_of_scripts_takes_every_member),
+        cmocka_unit_test(R27_a_batch_of_scripts_takes_every_member),
         cmocka_unit_test(random_retries_execute_once),
         cmocka_unit_test(envelopes_survive_the_trip),
     };
