@@ -3,6 +3,7 @@
 //   user.h       users, the table of all of them, and its encoding
 //   rules.h      the rules of ACL SETUSER and of ACL files: parsing and printing
 //   check.h      whether a user may run a request
+//   topics.h     which MQTT topics a user may read and write
 //   category.h   which command is in which category
 #ifndef SK_ACL_USER_H
 #define SK_ACL_USER_H
@@ -14,6 +15,7 @@ enum {
     SK_USER_PASSWORDS_MAX = 8,
     SK_USER_SELECTORS_MAX = 33,      // with the root selector
     SK_SELECTOR_TEXT_MAX = 8 * 1024, // of each of its lists
+    SK_USER_TOPICS_MAX = 32 * 1024,
     SK_USERS_MAX = 1024,
     SK_USER_TABLE_SIZE_MAX = 256 * 1024, // encoded
     SK_SELECTOR_ROWS_MAX = 512,
@@ -52,6 +54,7 @@ typedef struct sk_user {
     size_t password_count;
     sk_selector *selectors; // the root selector first
     size_t selector_count;
+    sk_buffer topics; // words between blanks: see topics.h
 } sk_user;
 
 // Invariants: ids ascend and are below next_id; the first user is the default one.

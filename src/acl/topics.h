@@ -1,0 +1,37 @@
+// Which MQTT topics a user may read and write.
+//
+//   topic=FILTER   topic-read=FILTER   topic-write=FILTER   topic-deny=FILTER   alltopics   notopics
+//
+// The last rule that matches the topic and speaks of that access decides. If none does, only a user who may do
+// everything else is allowed. In a filter %u stands for the user's name and %c for the client's id: as plain text within
+// one level, and a rule with an empty one matches nothing. %_ is a blank and %% a percent sign. A topic that begins with
+// `$` is matched only by filters that do.
+#ifndef SK_ACL_TOPICS_H
+#define SK_ACL_TOPICS_H
+
+#include "acl/user.h"
+
+enum sk_topic_access { SK_TOPIC_READ = 1, SK_TOPIC_WRITE = 2 };
+
+typedef struct sk_topic_caller {
+    const sk_user *user; // NULL: nothing is allowed
+    sk_slice name;       // for %u: the user's, or that of a device which has this user's rights
+    sk_slice client_id;
+} sk_topic_caller;
+
+// True if no check is needed.
+static inline bool sk_topics_all(const sk_user *user)
+{
+    return user && user->unrestricted && user->topics.size == 0;
+}
+
+bool sk_topics_allow(const sk_topic_caller *caller, enum sk_topic_access access, sk_slice topic);
+// Whether a denial covers all that the valid `filter` matches, so that SUBSCRIBE is refused. Else it is granted, and
+// each delivery is checked.
+bool sk_topics_deny_filter(const sk_topic_caller *caller, sk_slice filter);
+
+// For rules.c. Besides the above there is `resettopics`, which empties the list.
+bool sk_topics_is_rule(sk_slice rule);
+const char *sk_topics_apply(sk_user *user, sk_slice rule); // NULL, or what is wrong with the rule
+
+#endif
