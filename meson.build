@@ -94,7 +94,17 @@ net_dep = declare_dependency(link_with: net, include_directories: include, depen
 
 host_sources = run_command(sources, 'src/host', check: true).stdout().split()
 subdir('src/host/http') # page
-host = static_library('host', host_sources, page, include_directories: include, dependencies: [net_dep, uv])
+llhttp = dependency('libllhttp', required: false)
+if not llhttp.found() # Debian 12 has it as source, in node-llhttp
+    if not import('fs').exists('/usr/share/llhttp/llhttp.c')
+        error('llhttp is missing: install libllhttp-dev, or on Debian 12 node-llhttp')
+    endif
+    llhttp_include = include_directories('/usr/share/include/llhttp', is_system: true)
+    llhttp = declare_dependency(include_directories: llhttp_include, link_with: static_library(
+        'llhttp', '/usr/share/llhttp/api.c', '/usr/share/llhttp/http.c', '/usr/share/llhttp/llhttp.c',
+        c_args: ['-w', '-DLLHTTP_STRICT_MODE=1'], include_directories: llhttp_include))
+endif
+host = static_library('host', host_sources, page, include_directories: include, dependencies: [net_dep, uv, llhttp])
 host_dep = declare_dependency(link_with: host, include_directories: include, dependencies: [net_dep, uv, threads])
 
 client_sources = run_command(sources, 'src/client', check: true).stdout().split()

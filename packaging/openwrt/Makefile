@@ -1,9 +1,9 @@
 # A recipe for the OpenWrt SDK. It has not been built in one yet. In the SDK, with the packages feed installed:
 #
 #   ln -s /path/to/skein/packaging/openwrt package/skein
-#   make package/skein/compile LIBLZF=/path/to/liblzf-3.6
+#   make package/skein/compile LIBLZF=/path/to/liblzf-3.6 LLHTTP=/path/to/llhttp-release
 #
-# It takes liblzf from its source, and Lua 5.4 as a static library, for which the feed has no pkg-config file.
+# It takes liblzf and llhttp from their sources, and Lua 5.4 as a static library, for which the feed has no pkg-config file.
 include $(TOPDIR)/rules.mk
 
 SKEIN_TOP:=$(realpath $(CURDIR)/../..)
@@ -26,7 +26,7 @@ define Package/skein
   SECTION:=utils
   CATEGORY:=Utilities
   TITLE:=Replicated store that speaks the Redis protocol
-  DEPENDS:=+libuv +liburing +libxxhash +libinih +jansson +libnettle +libopenssl +libseccomp +libmicrohttpd-no-ssl
+  DEPENDS:=+libuv +liburing +libxxhash +libinih +jansson +libnettle +libopenssl +libseccomp
   USERID:=skein:skein
 endef
 
@@ -36,11 +36,15 @@ endef
 
 define Build/Prepare
 	$(if $(LIBLZF),,echo "skein: set LIBLZF to the unpacked source of liblzf" >&2; false)
+	$(if $(LLHTTP),,echo "skein: set LLHTTP to an unpacked release of llhttp" >&2; false)
 	mkdir -p $(EXTRA)/liblzf
 	git -C $(SKEIN_TOP) archive HEAD | tar -x -C $(PKG_BUILD_DIR)
 	$(CP) $(LIBLZF)/lzf.h $(EXTRA)/liblzf/
 	$(TARGET_CC) $(TARGET_CFLAGS) $(FPIC) -c $(LIBLZF)/lzf_d.c -o $(EXTRA)/lzf_d.o
 	$(TARGET_AR) rcs $(EXTRA)/liblzf.a $(EXTRA)/lzf_d.o
+	cd $(EXTRA) && $(TARGET_CC) $(TARGET_CFLAGS) $(FPIC) -I$(LLHTTP)/include -c $(LLHTTP)/src/*.c
+	cd $(EXTRA) && $(TARGET_AR) rcs libllhttp.a api.o http.o llhttp.o
+	printf 'Name: libllhttp\nDescription: llhttp\nVersion: 9\nCflags: -I%s\nLibs: %s\n' $(LLHTTP)/include $(EXTRA)/libllhttp.a >$(EXTRA)/libllhttp.pc
 	printf 'Name: lua5.4\nDescription: Lua\nVersion: 5.4\nLibs: %s\n' $(STAGING_DIR)/usr/lib/liblua5.4.a >$(EXTRA)/lua5.4.pc
 endef
 

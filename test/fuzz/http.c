@@ -1,9 +1,9 @@
-// What we parse of HTTP ourselves, and trace contexts. Whatever the baggage, a span is valid JSON.
+// HTTP messages, and trace contexts. Whatever the baggage, a span is valid JSON.
 #include <jansson.h>
 
 #include "base/assert.h"
 #include "host/http/exporter.h"
-#include "host/http/head.h"
+#include "host/http/login.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -19,14 +19,28 @@ static void check_span(sk_slice input)
     sk_buffer_deinit(&text);
 }
 
+// A message that is whole at once is the same when it comes byte by byte.
+static void check_message(sk_slice input, bool is_response)
+{
+    sk_http_message whole = {.is_response = is_response, .body_size_max = 100}, slow = whole;
+    size_t size, used, count = 0;
+    if (sk_http_read(&whole, input, &size) == SK_HTTP_WHOLE) {
+        while (sk_http_read(&slow, sk_slice_make(input.data + count, 1), &used) == SK_HTTP_MORE)
+            SK_ASSERT(++count < size);
+        SK_ASSERT(count + used == size && !slow.why && slow.status == whole.status);
+        SK_ASSERT(is_response || !strcmp(slow.path, whole.path));
+        SK_ASSERT(sk_slice_equal(sk_buffer_slice(&slow.body), sk_buffer_slice(&whole.body)));
+    }
+    (void)sk_http_header_lists(&whole, "Connection", "upgrade");
+    sk_http_message_deinit(&whole);
+    sk_http_message_deinit(&slow);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     sk_slice input = sk_slice_make(data, size), user, password;
-    size_t head;
-    if (sk_http_check_head(input, &head) == SK_HTTP_WHOLE) {
-        SK_ASSERT(memmem(data, size, "\r\n\r\n", 4) == data + head - 4 && !memchr(data, 0, head));
-        SK_ASSERT(sk_http_check_head(sk_slice_make(data, head - 1), &head) == SK_HTTP_MORE);
-    }
+    check_message(input, false);
+    check_message(input, true);
     sk_buffer text = {0}, login = {0};
     sk_buffer_append_slice(&text, input);
     sk_buffer_append_byte(&text, 0);

@@ -1,4 +1,5 @@
 """The HTTP port: routes, hostile requests, readiness, metrics and reports while nodes die, and `skein top`."""
+import email.utils
 import itertools
 import json
 import socket
@@ -16,7 +17,7 @@ def exchange(port, data):
     with socket.create_connection(("127.0.0.1", port), timeout=30) as connection:
         connection.sendall(data)
         response = connection.makefile("rb").read()
-    check(response.count(b"HTTP/1.1 ") == 1 or b"<html>" in response, f"{data[:200]!r}: {response!r}")
+    check(response.count(b"HTTP/1.1 ") == 1, f"{data[:200]!r}: {response!r}")
     return int(response.split()[1])
 
 
@@ -52,13 +53,22 @@ def h05_other_sites(port):
 
 
 def h06_paths_and_methods(port):
-    for path, wanted in (("/../identity", 404), ("/./live", 404), ("//live", 404), ("/live%00x", 400), ("/%6cive", 400),
+    for path, wanted in (("/../identity", 404), ("/./live", 404), ("//live", 404), ("/live%00x", 400), ("/%6Cive", 200), ("/ready%2fx", 400), ("/live%2", 400),
                          ("/live?a=%20", 200), ("/ready/nowhere", 404), ("/ready/", 404)):
         expect((path, status(port, path)), (path, wanted))
     for method in ("POST", "PUT", "DELETE", "OPTIONS", "TRACE", "BREW"):
         expect(status(port, "/metrics", method), 405)
     for path in (b"/", b"/metrics", b"/events"):
         expect(exchange(port, b"HEAD %s HTTP/1.1\r\nHost: a\r\n\r\n" % path), 200)
+
+
+def forms_of_rfc_9112(port):
+    for head, wanted in ((b"GET http://localhost/live HTTP/1.1", 200), (b"GET http://evil.example/live HTTP/1.1", 403),
+                         (b"\r\nGET /live HTTP/1.1", 200), (b"GET /live HTTP/1.1\r\nContent-Length:0", 200)):
+        expect((head, exchange(port, head + b"\r\nHost: localhost\r\n\r\n")), (head, wanted))
+    with request(port, "/events") as response:
+        expect(response.headers["X-Accel-Buffering"], "no")
+        check(email.utils.parsedate_to_datetime(response.headers["Date"]).year >= 2025, response.headers)
 
 
 def counts(ground, port, number):
@@ -135,18 +145,11 @@ def logins(ground, port):
     expect((found["skein_login_failures_total"], found["skein_access_denied_total"]), (1, 4))
 
 
-def is_loaded(pid):
-    with open(f"/proc/{pid}/maps") as file:
-        return "libmicrohttpd" in file.read()
-
-
 def main():
     with Playground(settings=["--http-hosts", "a.example, ours.example", "--request-timeout", "20s"]) as ground:
         ports = {number: http_port(ground, number) for number in ground.numbers}
-        check(not is_loaded(ground.pid(1)), "the library is loaded before its first use")
-        for test in (h01_h02_h03_ambiguous_framing, h04_limits, h05_other_sites, h06_paths_and_methods):
+        for test in (h01_h02_h03_ambiguous_framing, h04_limits, h05_other_sites, h06_paths_and_methods, forms_of_rfc_9112):
             test(ports[1])
-        check(is_loaded(ground.pid(1)), "the library is not loaded")
         ground.create_space("meters", "crdt", 2)
         leader = ground.leader()
         counts(ground, ports[leader], leader)

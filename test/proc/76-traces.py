@@ -28,11 +28,12 @@ def conforms(value, schema):
 
 
 def attributes(owner):
+    expect(len({pair["key"] for pair in owner["attributes"]}), len(owner["attributes"]))
     return {pair["key"]: pair["value"]["stringValue"] for pair in owner["attributes"]}
 
 
 class Collector(http.server.BaseHTTPRequestHandler):
-    spans, malformed, status = [], [], 200
+    spans, malformed, answers = [], [], []  # answers: status and body for the next posts
 
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -41,8 +42,11 @@ class Collector(http.server.BaseHTTPRequestHandler):
         for batch in body["resourceSpans"]:
             node = int(attributes(batch["resource"])["service.instance.id"])
             self.spans.extend({**span, "node": node} for span in batch["scopeSpans"][0]["spans"])
-        self.send_response_only(self.status)
+        status, text = self.answers.pop(0) if self.answers else (200, b"{}")
+        self.send_response_only(status)
+        self.send_header("Retry-After", "1")
         self.end_headers()
+        self.wfile.write(text)
 
 
 def traced(client, *commands, flags="01", options=()):
@@ -81,6 +85,25 @@ def bad_contexts(client):
         check(isinstance(client.pipeline([("CLIENT", "TRACE", *words)])[0], RespError), words)
 
 
+def busy_collector(ground, number):
+    def dropped():
+        return sum(metrics(http_port(ground, node))["skein_spans_dropped_total"] for node in ground.numbers)
+
+    def post(*answers):
+        Collector.answers.extend(answers)
+        with ground.client(number, 30) as client:
+            trace = traced(client, ("STRLEN", "meters:b"))
+        wait_for("the answers are given", lambda: not Collector.answers)
+        return trace
+
+    trace = post((503, b""), (429, b""), (200, b"{}"))
+    expect((sum(span["traceId"] == trace for span in Collector.spans), dropped()), (3, 0))
+    post((200, b'{"partialSuccess": {"rejectedSpans": "1", "errorMessage": "too old"}}'))
+    wait_for("a rejected span is counted", lambda: dropped() == 1, every_s=0.1)
+    post((400, b""))
+    wait_for("a refused span is counted", lambda: dropped() > 1, every_s=0.1)
+
+
 def main():
     collector = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Collector)
     threading.Thread(target=collector.serve_forever, daemon=True).start()
@@ -95,7 +118,7 @@ def main():
                 with ground.client(follower, 30) as brief:
                     traced(brief)
             unsampled = traced(client, ("SET", "secret", "a"), flags="00")
-            write = traced(client, ("SET", "secret", "a"), options=("BAGGAGE", 'site=north;p, who = "x\\', "STATE", "a=1"))
+            write = traced(client, ("SET", "secret", "a"), options=("BAGGAGE", 'site=north;p, who = "x\\,site=south', "STATE", "a=1"))
             transaction = traced(direct, ("MULTI",), ("SET", "secret", "b"), ("EXEC",))
             merging = traced(client, ("INCR", "meters:a"))
             for _ in range(1000):
@@ -110,12 +133,8 @@ def main():
             check(40 < sampled < 170, f"{sampled} of 1000 were sampled")
             check(unsampled not in str(Collector.spans) and "secret" not in str(Collector.spans), "too much was exported")
             expect(Collector.malformed, [])
-
-            port = http_port(ground, follower)
-            expect(metrics(port)["skein_spans_dropped_total"], 0)
-            Collector.status = 503
-            traced(client, ("SET", "secret", "c"))
-            wait_for("refused spans are counted", lambda: metrics(port)["skein_spans_dropped_total"], every_s=0.1)
+            expect(metrics(http_port(ground, follower))["skein_spans_dropped_total"], 0)
+        busy_collector(ground, follower)
 
 
 run(main)

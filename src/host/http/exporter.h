@@ -1,8 +1,9 @@
-// Posts the node's spans to an OpenTelemetry collector (OTLP/HTTP with JSON), one batch at a time. A batch that fails
-// is dropped and counted. Without spans no timer runs.
+// Posts the node's spans to an OpenTelemetry collector (OTLP/HTTP with JSON), one batch at a time. A batch is sent again
+// if the collector asks for that; any other that fails is dropped and counted. Without spans no timer runs.
 #ifndef SK_HOST_HTTP_EXPORTER_H
 #define SK_HOST_HTTP_EXPORTER_H
 
+#include "host/http/message.h"
 #include "net/stream.h"
 #include "node/observe/tracer.h"
 
@@ -20,10 +21,13 @@ typedef struct sk_exporter {
     uv_getaddrinfo_t lookup;
     sk_stream stream;
     enum { SK_EXPORT_IDLE, SK_EXPORT_GATHERING, SK_EXPORT_LOOKING_UP, SK_EXPORT_POSTING } stage;
-    sk_buffer request;
+    sk_buffer request, unsent; // the request is empty between batches
+    sk_http_message response;
     uint64_t batch;    // spans in the request
     unsigned failures; // batches so far; chooses among the collector's addresses
-    bool accepted, failing;
+    unsigned tries;    // of this batch
+    uint64_t pause_ms; // before the next post, if the collector is busy
+    bool failing;
     uint64_t exported, lost; // spans
 } sk_exporter;
 

@@ -3,7 +3,6 @@
 #include <unistd.h>
 #include "base/alloc.h"
 #include "host/handle.h"
-#include "host/http/head.h"
 #include "host/http/routes.h"
 #include "host/state.h"
 #include "resp/resp.h"
@@ -21,8 +20,9 @@ typedef struct http_connection {
     const sk_budget_source *source;
     enum { READING, LOGGING_IN, ASKING, PAUSED, SENDING, FINISHED } stage; // PAUSED: until the next event
     bool due, streaming;
-    sk_buffer head, out;
-    sk_http_exchange exchange;
+    sk_buffer out;
+    sk_http_message request;
+    enum sk_http_progress progress;
     sk_http_route route;
     sk_client *client;
     sk_slice unsent; // of the command, to the node
@@ -47,9 +47,8 @@ static void release(http_connection *one)
     one->client = NULL;
     if (one->streaming && --one->port->event_streams == 0) uv_timer_stop(&one->port->tick);
     one->streaming = false;
-    sk_http_end(&one->exchange);
+    sk_http_message_deinit(&one->request);
     sk_http_route_deinit(&one->route);
-    sk_buffer_deinit(&one->head);
     sk_buffer_deinit(&one->reply);
 }
 
@@ -64,19 +63,16 @@ static void conclude(http_connection *one)
     else sk_stream_finish(&one->stream, &one->out);
 }
 
-// For requests that do not get as far as the library.
-static void refuse(http_connection *one, const char *status, const char *text)
+// For requests that do not get as far as a route.
+static void refuse(http_connection *one, unsigned status, const char *why)
 {
-    sk_buffer_printf(&one->out,
-                     "HTTP/1.1 %s\r\nConnection: close\r\nContent-Type: " SK_HTTP_TEXT
-                     "\r\nContent-Length: %zu\r\n\r\n%s\n",
-                     status, strlen(text) + 1, text);
+    sk_http_write_refusal(&one->out, status, why);
     conclude(one);
 }
 
 static void respond(http_connection *one, const sk_http_response *response)
 {
-    if (!one->streaming) sk_http_respond(&one->exchange, response);
+    if (!one->streaming) sk_http_write_response(&one->out, &one->request, response);
     conclude(one);
 }
 
@@ -112,18 +108,17 @@ static void send_event(http_connection *one, sk_slice data)
         return;
     }
     if (!one->streaming) {
+        if (!sk_http_write_response(&one->out, &one->request, &one->route.response)) {
+            conclude(one);
+            return;
+        }
         one->streaming = true;
         if (port->event_streams++ == 0) uv_timer_start(&port->tick, on_tick, EVENT_INTERVAL_MS, EVENT_INTERVAL_MS);
-        sk_http_respond(&one->exchange, &one->route.response);
     }
-    sk_buffer event = {0};
-    sk_buffer_printf(&event, "data: %.*s\n\n", (int)data.size, (const char *)data.data);
-    sk_http_push(&one->exchange, sk_buffer_slice(&event));
-    sk_buffer_deinit(&event);
+    sk_http_write_event(&one->out, &one->request, data);
     one->stage = PAUSED;
     sk_stream_expire(&one->stream, response_time_max, "it does not read its events");
-    if (one->exchange.library) sk_stream_send(&one->stream, &one->out);
-    else conclude(one); // HEAD
+    sk_stream_send(&one->stream, &one->out);
 }
 
 // ---- Requests ----
@@ -153,7 +148,7 @@ static void route(http_connection *one)
     one->port->requests++;
     sk_stream_expire(&one->stream, response_time_max, "its response took too long");
     // With TLS, the browser has checked the name against our certificate.
-    sk_http_route_find(&one->route, &one->exchange.request, host->node, one->stream.tls ? NULL : one->port->hosts);
+    sk_http_route_find(&one->route, &one->request, host->node, one->stream.tls ? NULL : one->port->hosts);
     if (host->stopping) fail(one, 503, sk_slice_text("this node is stopping\n"));
     else if (!one->route.command.size) respond(one, &one->route.response);
     else if ((one->client = sk_node_client_open(host->node, &one->handle, one->address)))
@@ -164,25 +159,13 @@ static void route(http_connection *one)
 static void take_head(http_connection *one)
 {
     sk_http_port *port = one->port;
-    size_t size = 0;
-    switch (sk_http_check_head(sk_buffer_slice(&one->head), &size)) {
-    case SK_HTTP_MORE: return;
-    case SK_HTTP_BAD: refuse(one, "400 Bad Request", "the request is malformed, or has a body"); return;
-    case SK_HTTP_TOO_LONG: refuse(one, "431 Request Header Fields Too Large", "the limit is 8192 bytes"); return;
-    case SK_HTTP_WHOLE: break;
-    }
+    if (one->progress == SK_HTTP_REFUSED) refuse(one, one->request.status, one->request.why);
+    if (one->progress != SK_HTTP_WHOLE) return;
     sk_stream_trust(&one->stream); // from here on, this file's limits apply
     const char *why =
         sk_security_denies(&port->host->security, &one->stream, SK_PORT_HTTP, sk_node_has_users(port->host->node));
-    if (why) {
-        refuse(one, "403 Forbidden", why);
-        return;
-    }
-    if (!port->library) port->library = sk_http_library_open();
-    if (!port->library)
-        refuse(one, "503 Service Unavailable", "HTTP needs libmicrohttpd (on Debian: apt install libmicrohttpd12)");
-    else if (sk_http_begin(&one->exchange, port->library, sk_buffer_part(&one->head, 0, size), &one->out)) route(one);
-    else conclude(one);
+    if (why) refuse(one, 403, why);
+    else route(one);
 }
 
 static void work(http_connection *one)
@@ -215,7 +198,8 @@ void sk_http_port_turn(sk_http_port *port)
 static size_t on_receive(sk_stream *stream, sk_slice input)
 {
     http_connection *one = connection_of(stream);
-    if (one->stage == READING) sk_buffer_append_slice(&one->head, input);
+    size_t used;
+    if (one->stage == READING) one->progress = sk_http_read(&one->request, input, &used);
     else if (one->streaming) sk_stream_cut(stream, "it sent more than one request");
     schedule(one);
     return input.size;
@@ -337,5 +321,4 @@ void sk_http_port_close(sk_http_port *port)
         sk_stream_cut(&one->stream, "this node stops");
     }
     uv_close((uv_handle_t *)&port->tick, NULL);
-    if (port->library) sk_http_library_close(port->library);
 }

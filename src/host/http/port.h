@@ -1,12 +1,11 @@
 // The HTTP port. A connection carries one request, without a body.
 //
-//     stream --> head.h --> exchange.h --> routes.h --> a client of the node: AUTH, then the route's command
+//     stream --> message.h --> routes.h --> a client of the node: AUTH, then the route's command
 //
 // Callbacks only take note of input. All work is done in sk_http_port_turn, outside the node's turn.
 #ifndef SK_HOST_HTTP_PORT_H
 #define SK_HOST_HTTP_PORT_H
 
-#include "host/http/exchange.h"
 #include "host/listener.h"
 #include "net/stream.h"
 
@@ -18,8 +17,7 @@ typedef struct sk_http_port {
     sk_host *host; // NULL: the port is off
     const char *hosts;
     sk_listener listener;
-    uv_timer_t tick; // runs while there are event streams
-    sk_http_library *library;
+    uv_timer_t tick;     // runs while there are event streams
     sk_list connections; // oldest first
     uint32_t count, event_streams;
     bool due; // some connection has work

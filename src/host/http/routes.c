@@ -1,6 +1,6 @@
 #include "host/http/routes.h"
 
-#include "host/http/head.h"
+#include "host/http/login.h"
 #include "resp/resp.h"
 
 // The build makes these lists of bytes from the files in page/.
@@ -50,14 +50,15 @@ static void encode(sk_buffer *out, size_t argc, const sk_slice *argv)
     for (size_t i = 0; i < argc; i++) sk_reply_bulk(&writer, argv[i]);
 }
 
-static void set_command(sk_http_route *route, const sk_http_request *request, size_t argc, const sk_slice *argv)
+static void set_command(sk_http_route *route, const sk_http_message *request, size_t argc, const sk_slice *argv)
 {
     sk_buffer text = {0};
     sk_slice login[3] = {sk_slice_text("AUTH")};
-    if (request->authorization && !sk_http_basic(request->authorization, &text, &login[1], &login[2])) {
+    const char *authorization = sk_http_header(request, "Authorization");
+    if (authorization && !sk_http_basic(authorization, &text, &login[1], &login[2])) {
         answer(route, 401, "only Basic authorization is supported");
     } else {
-        if (request->authorization) encode(&route->login, 3, login);
+        if (authorization) encode(&route->login, 3, login);
         encode(&route->command, argc, argv);
     }
     sk_buffer_deinit(&text);
@@ -85,7 +86,7 @@ static const char *after(const char *path, const char *prefix)
     return strncmp(path, prefix, strlen(prefix)) == 0 ? path + strlen(prefix) : NULL;
 }
 
-static void route_get(sk_http_route *route, const sk_http_request *request, sk_node *node)
+static void route_get(sk_http_route *route, const sk_http_message *request, sk_node *node)
 {
     for (size_t i = 0; i < sizeof fixed_routes / sizeof fixed_routes[0]; i++) {
         const struct fixed_route *row = &fixed_routes[i];
@@ -102,14 +103,14 @@ static void route_get(sk_http_route *route, const sk_http_request *request, sk_n
 }
 
 // POST /leader/SPACE/NODE. A page of another site cannot send X-Requested-With, since we allow no CORS.
-static void route_handover(sk_http_route *route, const sk_http_request *request, const char *space)
+static void route_handover(sk_http_route *route, const sk_http_message *request, const char *space)
 {
     const char *slash = strchr(space, '/');
     if (!slash) {
         answer(route, 404, "not found: the path is /leader/SPACE/NODE");
-    } else if (!request->requested_with) {
+    } else if (!sk_http_header(request, "X-Requested-With")) {
         answer(route, 403, "a change needs the header X-Requested-With, with any value");
-    } else if (!request->authorization) {
+    } else if (!sk_http_header(request, "Authorization")) {
         answer(route, 401, "a change needs a login");
     } else {
         sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("TRANSFER"), sk_slice_text(slash + 1),
@@ -120,7 +121,7 @@ static void route_handover(sk_http_route *route, const sk_http_request *request,
     }
 }
 
-void sk_http_route_find(sk_http_route *route, const sk_http_request *request, sk_node *node, const char *hosts)
+void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk_node *node, const char *hosts)
 {
     const char *handover = after(request->path, "/leader/");
     if (hosts && request->host && !sk_http_host_allowed(request->host, hosts)) {

@@ -3,10 +3,8 @@
 #ifndef SK_HOST_HTTP_ROUTES_H
 #define SK_HOST_HTTP_ROUTES_H
 
-#include "host/http/exchange.h"
+#include "host/http/response.h"
 #include "node/node.h"
-
-#define SK_HTTP_TEXT "text/plain; charset=utf-8"
 
 typedef struct sk_http_route {
     sk_http_response response; // with a command: its reply is the body; if endless, it is repeated as events
@@ -16,7 +14,7 @@ typedef struct sk_http_route {
 } sk_http_route;
 
 // `route` must be zeroed. `hosts` is the setting http-hosts; NULL: any name will do.
-void sk_http_route_find(sk_http_route *route, const sk_http_request *request, sk_node *node, const char *hosts);
+void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk_node *node, const char *hosts);
 void sk_http_route_deinit(sk_http_route *route);
 unsigned sk_http_status_of(sk_slice error); // for a command's error reply
 

@@ -59,13 +59,18 @@ static sk_slice take_until(sk_slice *rest, char separator)
     return part;
 }
 
-// Each member "key=value;properties" becomes the attribute baggage.key.
+// Each member "key=value;properties" becomes the attribute baggage.key. Baggage may repeat a key and OTLP
+// may not: the first counts.
 static void write_baggage(sk_buffer *out, sk_slice baggage)
 {
     sk_buffer name = {0};
+    sk_slice keys[SK_BAGGAGE_MEMBERS_MAX];
     for (size_t i = 0; baggage.size && i < SK_BAGGAGE_MEMBERS_MAX; i++) {
         sk_slice member = take_until(&baggage, ',');
-        sk_slice key = take_until(&member, '=');
+        sk_slice key = keys[i] = take_until(&member, '=');
+        size_t first = 0;
+        while (!sk_slice_equal(keys[first], key)) first++;
+        if (first != i) continue;
         sk_buffer_clear(&name);
         sk_buffer_append_text(&name, "baggage.");
         sk_buffer_append_slice(&name, key);

@@ -1,0 +1,36 @@
+#include "host/http/login.h"
+
+#include <strings.h>
+#include "crypto/base64.h"
+#include "net/address.h"
+
+bool sk_http_host_allowed(const char *host, const char *names)
+{
+    char name[256];
+    bool bracket = *host == '[';
+    size_t size = strcspn(host + bracket, bracket ? "]" : ":");
+    if (size >= sizeof name) return false;
+    memcpy(name, host + bracket, size);
+    name[size] = 0;
+    sk_socket_address address;
+    const char *domain = strrchr(name, '.');
+    if (!domain || !strcasecmp(domain, ".local") || sk_address_numeric(name, 1, &address)) return true;
+    for (const char *at = names; *at; at += strspn(at, ", ")) {
+        size_t length = strcspn(at, ", ");
+        if (length == size && !strncasecmp(at, name, size)) return true;
+        at += length;
+    }
+    return false;
+}
+
+bool sk_http_basic(const char *authorization, sk_buffer *text, sk_slice *user, sk_slice *password)
+{
+    static const char scheme[] = "Basic ";
+    if (strncasecmp(authorization, scheme, sizeof scheme - 1) != 0) return false;
+    if (!sk_base64_decode(text, sk_slice_text(authorization + sizeof scheme - 1))) return false;
+    const uint8_t *colon = text->size ? memchr(text->data, ':', text->size) : NULL;
+    if (!colon) return false;
+    *user = sk_slice_make(text->data, (size_t)(colon - text->data));
+    *password = sk_slice_make(colon + 1, text->size - user->size - 1);
+    return true;
+}

@@ -1,0 +1,14 @@
+// Who may ask: what the headers Host and Authorization say.
+#ifndef SK_HOST_HTTP_LOGIN_H
+#define SK_HOST_HTTP_LOGIN_H
+
+#include "base/bytes.h"
+
+// Against DNS rebinding: is this Host header an address, a name that no outsider can register, or one of `names`
+// (separated by commas)?
+bool sk_http_host_allowed(const char *host, const char *names);
+
+// Decodes "Basic ..." into `text`, which `user` and `password` then point into. False: it is something else.
+bool sk_http_basic(const char *authorization, sk_buffer *text, sk_slice *user, sk_slice *password);
+
+#endif

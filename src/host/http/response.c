@@ -1,0 +1,34 @@
+#include "host/http/response.h"
+
+static const char common_headers[] =
+    "Connection: close\r\n"
+    "Cache-Control: no-store\r\n"
+    "X-Content-Type-Options: nosniff\r\n"
+    "Cross-Origin-Resource-Policy: same-origin\r\n"
+    "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+    "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+    "require-trusted-types-for 'script'\r\n";
+
+bool sk_http_write_response(sk_buffer *out, const sk_http_message *request, const sk_http_response *response)
+{
+    sk_http_write_status(out, response->status);
+    sk_buffer_printf(out, "Content-Type: %s\r\n%s", response->type, common_headers);
+    if (response->allow) sk_buffer_printf(out, "Allow: %s\r\n", response->allow);
+    if (response->status == 401)
+        sk_buffer_append_text(out, "WWW-Authenticate: Basic realm=\"skein\", charset=\"UTF-8\"\r\n");
+    if (response->endless) sk_buffer_append_text(out, "X-Accel-Buffering: no\r\n"); // or nginx holds events back
+    if (!response->endless) sk_buffer_printf(out, "Content-Length: %zu\r\n", response->body.size);
+    else if (!request->http_1_0) sk_buffer_append_text(out, "Transfer-Encoding: chunked\r\n");
+    sk_buffer_append_text(out, "\r\n");
+    if (!strcmp(request->method, "HEAD")) return false;
+    if (!response->endless) sk_buffer_append_slice(out, response->body);
+    return true;
+}
+
+void sk_http_write_event(sk_buffer *out, const sk_http_message *request, sk_slice data)
+{
+    if (!request->http_1_0) sk_buffer_printf(out, "%zx\r\n", data.size + strlen("data: \n\n"));
+    sk_buffer_append_text(out, "data: ");
+    sk_buffer_append_slice(out, data);
+    sk_buffer_append_text(out, request->http_1_0 ? "\n\n" : "\n\n\r\n");
+}

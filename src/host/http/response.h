@@ -1,0 +1,19 @@
+// Responses of the HTTP port. Each is the last of its connection.
+#ifndef SK_HOST_HTTP_RESPONSE_H
+#define SK_HOST_HTTP_RESPONSE_H
+
+#include "host/http/message.h"
+
+typedef struct sk_http_response {
+    unsigned status;
+    const char *type;
+    const char *allow; // for 405
+    sk_slice body;
+    bool endless; // the body follows as events
+} sk_http_response;
+
+// These append. False: the request was HEAD, so no body is sent.
+bool sk_http_write_response(sk_buffer *out, const sk_http_message *request, const sk_http_response *response);
+void sk_http_write_event(sk_buffer *out, const sk_http_message *request, sk_slice data); // one line
+
+#endif
