@@ -97,6 +97,8 @@ static int read_credentials(sk_arguments *arguments)
     if (!config.authorities && !config.certificate && !sk_cli_value(arguments, "--tls")) return 0;
     sk_tls_problem problem;
     out->tls = sk_tls_open(&config, &problem);
+    arguments->tls_files.config = config;
+    out->files = &arguments->tls_files;
     return out->tls ? 0 : sk_cli_usage(arguments->verb, "%s", problem.text);
 }
 

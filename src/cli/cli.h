@@ -35,6 +35,7 @@ typedef struct sk_arguments {
     int count;
     char **list;                // what is not a flag
     sk_credentials credentials; // from SK_FLAGS_SERVER; sk_cli_endpoint puts them in the endpoint
+    sk_tls_files tls_files;     // of the credentials
 } sk_arguments;
 
 struct sk_verb {

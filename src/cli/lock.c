@@ -46,7 +46,7 @@ static int supervise(sk_lock_lease *held, char **command)
     sk_child_init(&running);
     setenv("SKEIN_LOCK_TOKEN", held->token, 1);
     // At a terminal it stays in our process group, or it could not read from there.
-    if (!sk_child_start(&running, command, environ, !isatty(STDIN_FILENO))) {
+    if (!sk_child_start(&running, &(sk_program){command, environ, !isatty(STDIN_FILENO)}, held)) {
         perror("skein lock: fork");
         sk_lease_release(held);
         return SK_EXIT_SOFTWARE;
@@ -100,7 +100,8 @@ const sk_verb sk_verb_lock = {
     .summary = "runs a command while holding a lock",
     .help = "Waits for the lock, runs the command with the fencing token in $SKEIN_LOCK_TOKEN, renews the lock\n"
             "meanwhile and releases it at the end. If it cannot be renewed, the command gets SIGTERM and then\n"
-            "SIGKILL before the lock expires. --addr may name several nodes, with commas.\n"
+            "SIGKILL before the lock expires. So does all that it has started, and what it leaves running at its end.\n"
+            "--addr may name several nodes, with commas.\n"
             "Exit code: the command's; 75 if the lock stayed taken; 69 if it was lost or no node answered.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],

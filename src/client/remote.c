@@ -8,9 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/words.h"
 #include "net/socket.h"
 
@@ -215,11 +217,26 @@ static int try_addresses(sk_remote *remote, const char *why)
                 remote->endpoint.port, why);
 }
 
+// Files that are half replaced do not load, and then the old ones serve until the next connection.
+static void follow_files(sk_tls *tls, sk_tls_files *files)
+{
+    const char *paths[] = {files->config.authorities, files->config.certificate, files->config.key};
+    uint64_t stamp = 0;
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+        struct stat facts;
+        if (!paths[i] || stat(paths[i], &facts) || !S_ISREG(facts.st_mode)) continue;
+        int64_t marks[] = {(int64_t)facts.st_ino, facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec};
+        stamp = sk_hash64(stamp, marks, sizeof marks);
+    }
+    if (stamp != files->stamp && sk_tls_reload(tls, &files->config, &(sk_tls_problem){0})) files->stamp = stamp;
+}
+
 int sk_remote_start(sk_remote *remote, const sk_endpoint *endpoint)
 {
     SK_ASSERT(remote->state == SK_REMOTE_CLOSED);
     remote->endpoint = *endpoint;
     remote->problem[0] = 0;
+    if (endpoint->credentials.files) follow_files(endpoint->credentials.tls, endpoint->credentials.files);
     struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     int error = getaddrinfo(endpoint->host, endpoint->port, &hints, &remote->addresses);
     if (error) {

@@ -28,10 +28,17 @@ enum {
     SK_REPLY_SIZE_MAX = 1 << 30, // one reply; more closes the connection
 };
 
+// The files that a TLS context was made of. A new connection reads them again if they have changed.
+typedef struct sk_tls_files {
+    sk_tls_config config;
+    uint64_t stamp; // of the files as they were last read; 0: not known
+} sk_tls_files;
+
 // How to log in. No request is sent before the server has accepted the password. If it refuses, every request gets that
 // refusal as its reply. Without TLS, another machine gets the password only after it has shown that it serves us so.
 typedef struct sk_credentials {
     sk_tls *tls;          // NULL: plain TCP
+    sk_tls_files *files;  // of `tls`; NULL: they are read once
     const char *user;     // NULL: the default user
     const char *password; // NULL: no AUTH is sent
 } sk_credentials;

@@ -28,6 +28,9 @@ typedef struct service_agent {
     sk_arena arena;     // of one round
     supervisor_process list[SUPERVISORS_MAX];
     size_t count;
+    sk_child signals;                  // it runs no program itself
+    uint64_t said[SK_LEASE_NODES_MAX]; // the hash of the problem last logged about each node; 0: none
+    bool failing;
 } service_agent;
 
 static uint64_t hash_of(sk_slice bytes)
@@ -76,10 +79,25 @@ static void want_none(service_agent *agent)
     for (size_t i = 0; i < agent->count; i++) agent->list[i].wanted = false;
 }
 
+// What a killed supervisor leaves has become ours, and must be gone before its successor starts.
 static void reap(service_agent *agent, int flags)
 {
+    bool killed = false;
     for (size_t i = agent->count; i-- > 0;) {
-        if (waitpid(agent->list[i].pid, NULL, flags) > 0) agent->list[i] = agent->list[--agent->count];
+        int status;
+        if (waitpid(agent->list[i].pid, &status, flags) <= 0) continue;
+        agent->list[i] = agent->list[--agent->count];
+        killed |= status != 0;
+    }
+    if (!killed) return;
+    sk_spared spared = agent->signals.others;
+    if (spared.count + agent->count > SK_SPARED_MAX) spared.count = SK_SPARED_MAX - agent->count;
+    for (size_t i = 0; i < agent->count; i++) spared.list[spared.count++] = agent->list[i].pid;
+    sk_descendants_kill(&spared);
+    for (pid_t pid; (pid = waitpid(-1, NULL, WNOHANG)) > 0;) {
+        for (size_t i = agent->count; i-- > 0;) {
+            if (agent->list[i].pid == pid) agent->list[i] = agent->list[--agent->count];
+        }
     }
 }
 
@@ -109,16 +127,35 @@ static void follow(service_agent *agent, const sk_resp_value *services)
     visit_saved(agent, false);
 }
 
+static void log_answer(service_agent *agent, size_t node, bool answered)
+{
+    uint64_t problem = answered ? 0 : hash_of(sk_slice_text(agent->link.problem));
+    if (answered && agent->failing) fputs("skein agent: the cluster answers\n", stderr);
+    if (!answered && problem != agent->said[node]) fprintf(stderr, "skein agent: %s\n", agent->link.problem);
+    agent->said[node] = problem;
+    agent->failing = !answered;
+}
+
+// False: it is time to end. Away from a terminal SIGHUP means "reload", and each new connection does that anyway.
+static bool rest(service_agent *agent)
+{
+    sk_child_wait(&agent->signals, sk_client_now() + list_pause);
+    if (agent->signals.interrupted == SIGHUP && !isatty(STDIN_FILENO)) {
+        agent->signals.interrupted = 0;
+        sk_remote_close(&agent->link.remote);
+    }
+    return !agent->signals.interrupted;
+}
+
 static void serve(service_agent *agent, sk_ns alone_at)
 {
-    sk_child signals;
-    sk_child_init(&signals);
-    for (bool answered = true; !signals.interrupted; sk_child_wait(&signals, sk_client_now() + list_pause)) {
+    sk_child_init(&agent->signals);
+    do {
         const char *words[] = {"SERVICE", "LIST", NULL};
+        size_t node = agent->link.node_index;
         enum sk_answer answer = sk_lease_ask(&agent->link, words, sk_client_now() + call_timeout);
-        if (answered != (answer == SK_ANSWER_NO))
-            fprintf(stderr, "skein agent: %s\n", answered ? agent->link.problem : "the cluster answers");
-        answered = answer == SK_ANSWER_NO;
+        bool answered = answer == SK_ANSWER_NO;
+        log_answer(agent, node, answered);
         reap(agent, WNOHANG);
         if (answered) {
             alone_at = SK_NEVER;
@@ -127,7 +164,7 @@ static void serve(service_agent *agent, sk_ns alone_at)
             visit_saved(agent, true);
         }
         sk_arena_reset(&agent->arena);
-    }
+    } while (rest(agent));
     want_none(agent);
     stop_unwanted(agent);
     reap(agent, 0);

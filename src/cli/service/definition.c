@@ -16,6 +16,11 @@ static const char *field(const sk_resp_value *item, const char *name, sk_arena *
     return copy;
 }
 
+void sk_service_key(const sk_service *service, const char *suffix, char out[SK_SERVICE_KEY_MAX])
+{
+    snprintf(out, SK_SERVICE_KEY_MAX, "service:%s%s", service->name, suffix);
+}
+
 bool sk_service_read(const sk_resp_value *item, sk_arena *arena, sk_service *out)
 {
     sk_buffer bytes = {0};

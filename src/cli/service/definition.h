@@ -13,6 +13,12 @@ typedef struct sk_service {
     sk_slice encoded; // all of it, in RESP
 } sk_service;
 
+// Besides its lock a service has two keys. "service:NAME" is held along with any other lock, so that copies exclude
+// each other when LOCK has been changed. "service:NAME:ended" is a lock with many holders that serves as a notice board:
+// each owner is "REVISION TEXT", an agent's word on how the program ended there.
+enum { SK_SERVICE_KEY_MAX = 96 };
+void sk_service_key(const sk_service *service, const char *suffix, char out[SK_SERVICE_KEY_MAX]);
+
 // The results live in the arena. False: it is malformed, or cannot be read.
 bool sk_service_read(const sk_resp_value *item, sk_arena *arena, sk_service *out);
 bool sk_service_load(int directory, const char *name, sk_arena *arena, sk_service *out);

@@ -46,17 +46,38 @@ enum sk_answer sk_lease_renew(sk_lock_lease *held, sk_ns deadline)
     sk_ns sent = sk_client_now();
     const char *words[] = {"RENEW", held->name, held->token, held->ttl_ms, NULL};
     enum sk_answer answer = sk_lease_ask(held, words, deadline);
+    const char *second[] = {"RENEW", held->second, held->second_token, held->ttl_ms, NULL};
+    if (answer == SK_ANSWER_YES && *held->second_token) answer = sk_lease_ask(held, second, deadline);
     if (answer == SK_ANSWER_YES) held->renewed_at = sent;
     return answer;
 }
 
 // If no node answers, the lock expires.
-void sk_lease_release(sk_lock_lease *held)
+static void unlock(sk_lock_lease *held, const char *name, const char *token)
 {
-    const char *words[] = {"UNLOCK", held->name, held->token, NULL};
+    const char *words[] = {"UNLOCK", name, token, NULL};
     for (size_t i = 0; i < held->node_count; i++) {
         if (sk_lease_ask(held, words, sk_client_now() + call_timeout) != SK_ANSWER_NONE) return;
     }
+}
+
+void sk_lease_release(sk_lock_lease *held)
+{
+    if (*held->second_token) unlock(held, held->second, held->second_token);
+    *held->second_token = 0;
+    unlock(held, held->name, held->token);
+}
+
+// A user who may not use that key makes do with the first lock.
+static enum sk_answer lock_second(sk_lock_lease *held)
+{
+    const char *words[] = {"LOCK", held->second, held->ttl_ms, "OWNER", held->owner, NULL};
+    enum sk_answer answer = sk_lease_ask(held, words, sk_client_now() + call_timeout);
+    *held->second_token = 0;
+    if (answer == SK_ANSWER_YES)
+        snprintf(held->second_token, sizeof held->second_token, "%lld", (long long)held->reply->integer);
+    if (answer == SK_ANSWER_NO) sk_lease_release(held);
+    return answer == SK_ANSWER_REFUSED ? SK_ANSWER_YES : answer;
 }
 
 // The owner makes it safe to ask again. The grant may have come at any time of the wait, so a RENEW begins the lease.
@@ -72,7 +93,8 @@ enum sk_answer sk_lease_try_lock(sk_lock_lease *held)
     enum sk_answer answer = sk_lease_ask(held, words, now + wait + call_timeout);
     if (answer != SK_ANSWER_YES) return answer;
     snprintf(held->token, sizeof held->token, "%lld", (long long)held->reply->integer);
-    return sk_lease_renew(held, sk_client_now() + held->ttl / 2);
+    if (held->second) answer = lock_second(held);
+    return answer == SK_ANSWER_YES ? sk_lease_renew(held, sk_client_now() + held->ttl / 2) : answer;
 }
 
 int sk_lease_read_nodes(const sk_arguments *arguments, sk_lock_lease *out)

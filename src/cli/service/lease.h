@@ -15,7 +15,8 @@ typedef struct sk_lock_lease {
     size_t node_count, node_index;
     sk_remote remote;
     const char *name, *limit;
-    char owner[128], ttl_ms[24], token[24];
+    const char *second; // another lock, which is taken after the first and renewed with it; or NULL
+    char owner[128], ttl_ms[24], token[24], second_token[24];
     sk_ns ttl, renewed_at;
     sk_ns give_up_at;           // sk_lease_try_lock waits for the lock until then
     bool polls;                 // LOCK ... WAIT was refused, so it does not wait

@@ -50,6 +50,24 @@ static void run_remove(sk_server *server, const sk_arguments *arguments)
     sk_server_needed_reply(server);
 }
 
+static void print_idle(sk_server *server, const sk_service *service)
+{
+    char key[SK_SERVICE_KEY_MAX];
+    sk_service_key(service, ":ended", key);
+    sk_server_send(server, "HOLDERS %s", sk_slice_text(key));
+    const sk_resp_value *notices = sk_server_reply(server);
+    size_t skip = strlen(service->revision) + 1, printed = 0;
+    for (size_t i = 0; i < notices->count; i++) {
+        sk_slice text = sk_resp_item(&notices->items[i], 1)->text;
+        if (text.size <= skip || memcmp(text.data, service->revision, skip - 1) != 0 || text.data[skip - 1] != ' ')
+            continue;
+        fputs(printed++ ? "; " : "ended: ", stdout);
+        for (size_t at = skip; at < text.size; at++) putchar(text.data[at] < ' ' ? '?' : text.data[at]);
+    }
+    if (printed) putchar('\n');
+    else printf("waiting for an agent with its program%s%s\n", *service->on ? " and " : "", service->on);
+}
+
 static void print_service(sk_server *server, const sk_service *service)
 {
     sk_server_send(server, "HOLDERS %s", sk_slice_text(service->lock));
@@ -60,7 +78,7 @@ static void print_service(sk_server *server, const sk_service *service)
     printf("%-16s %-9s %-30s ", service->name, service->strategy, service->command);
     if (*service->failed) printf("failed: %s\n", service->failed);
     else if (reply->type == SK_RESP_FAILURE) printf("unknown: %s\n", server->problem);
-    else if (!size) printf("waiting for an agent with its program%s%s\n", *service->on ? " and " : "", service->on);
+    else if (!size) print_idle(server, service);
     else printf("on %.*s, token %lld\n", size, (const char *)owner.data, (long long)sk_resp_item(holder, 0)->integer);
 }
 

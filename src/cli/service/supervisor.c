@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 // A program that has run for `healthy_after` begins again with its first attempt.
-static const sk_ns healthy_after = 60 * SK_S, backoff_max = 60 * SK_S, stop_grace = 10 * SK_S;
+static const sk_ns healthy_after = 60 * SK_S, backoff_max = 60 * SK_S, notice_ttl = 300 * SK_S;
 static const sk_ns look_pause = 1 * SK_S, call_timeout = 3 * SK_S, handicap_step = 100 * SK_MS;
 
 typedef struct supervisor {
@@ -16,6 +16,7 @@ typedef struct supervisor {
     sk_lock_lease lease;
     sk_child child;
     unsigned long failures; // in a row
+    char notice[24];        // the token of ours on the service's notice board; empty: none
 } supervisor;
 
 enum tenure_end { TENURE_OVER, TENURE_HAND_OVER, TENURE_RETIRE, TENURE_FAIL };
@@ -37,6 +38,30 @@ static sk_ns backoff(const supervisor *self)
     sk_ns time = self->service->backoff_ms * SK_MS;
     for (unsigned long i = 1; i < self->failures && time < backoff_max; i++) time *= 2;
     return time;
+}
+
+// ---- Notices, for skein service list (definition.h) ----
+
+static void withdraw_notice(supervisor *self)
+{
+    char key[SK_SERVICE_KEY_MAX];
+    sk_service_key(self->service, ":ended", key);
+    const char *words[] = {"UNLOCK", key, self->notice, NULL};
+    if (*self->notice) sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout);
+    *self->notice = 0;
+}
+
+static void post_notice(supervisor *self, const char *outlook, sk_ns ttl)
+{
+    char key[SK_SERVICE_KEY_MAX], text[128], ttl_ms[24];
+    sk_service_key(self->service, ":ended", key);
+    snprintf(text, sizeof text, "%.20s status %d on %.*s, %s", self->service->revision, self->child.code,
+             (int)strcspn(self->lease.owner, ":"), self->lease.owner, outlook);
+    snprintf(ttl_ms, sizeof ttl_ms, "%llu", (unsigned long long)(ttl / SK_MS));
+    withdraw_notice(self);
+    const char *words[] = {"LOCK", key, ttl_ms, "OWNER", text, "LIMIT", "64", NULL};
+    if (sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout) == SK_ANSWER_YES)
+        snprintf(self->notice, sizeof self->notice, "%lld", (long long)self->lease.reply->integer);
 }
 
 // ---- Running ----
@@ -67,7 +92,8 @@ static void start(supervisor *self, const char *line)
                            variable(&arena, "SKEIN_LOCK=", self->service->lock),
                            variable(&arena, "SKEIN_LOCK_TOKEN=", self->lease.token), NULL};
     self->child.code = SK_EXIT_FAILED;
-    if (command && sk_child_start(&self->child, command, environment, true))
+    sk_program program = {command, environment, .own_group = true};
+    if (command && sk_child_start(&self->child, &program, self->alone ? NULL : &self->lease))
         SAY(self, "started %s with token %s", command[0], self->lease.token);
     else SAY(self, "cannot start %s", line);
     sk_arena_deinit(&arena);
@@ -81,7 +107,7 @@ static bool run_once(supervisor *self, const char *line)
     if (!kept || child->interrupted) return false;
     start(self, line);
     if (child->pid) kept = keep(self, SK_NEVER);
-    sk_ns grace_end = sk_client_now() + stop_grace; // it has been passed our signal
+    sk_ns grace_end = sk_client_now() + SK_GUARD_GRACE; // it has been passed our signal
     while (kept && child->pid && sk_client_now() < grace_end) kept = keep(self, grace_end);
     sk_child_stop(child, kept ? 0 : sk_lease_at(&self->lease, SK_LEASE_KILL_PERCENT));
     SAY(self, "%s with status %d", kept ? "ended" : "lost its lease and was stopped", child->code);
@@ -141,18 +167,28 @@ static bool is_wanted(supervisor *self)
     return false;
 }
 
+// How long another will hold the lock that HOLDERS was just asked about, up to look_pause; 0: nobody else does.
+static sk_ns held_by_another(const sk_lock_lease *lease)
+{
+    const sk_resp_value *holder = sk_resp_item(lease->reply, 0);
+    int64_t left_ms = sk_resp_item(holder, 2)->integer;
+    if (left_ms <= 0 || sk_slice_equal(sk_resp_item(holder, 1)->text, sk_slice_text(lease->owner))) return 0;
+    return (sk_ns)left_ms < look_pause / SK_MS ? (sk_ns)left_ms * SK_MS : look_pause;
+}
+
 // Looks at the lock, and takes it if it is free. Returns 0 if we hold it, else when to look again.
 static sk_ns try_to_take(supervisor *self)
 {
     sk_lock_lease *lease = &self->lease;
-    const char *words[] = {"HOLDERS", lease->name, NULL};
+    const char *words[] = {"HOLDERS", lease->name, NULL}, *second[] = {"HOLDERS", lease->second, NULL};
     enum sk_answer answer = sk_lease_ask(lease, words, sk_client_now() + call_timeout);
     if (answer == SK_ANSWER_NO) {
-        const sk_resp_value *holder = sk_resp_item(lease->reply, 0);
-        int64_t left_ms = sk_resp_item(holder, 2)->integer;
-        if (left_ms > 0 && !sk_slice_equal(sk_resp_item(holder, 1)->text, sk_slice_text(lease->owner))) {
+        sk_ns taken = held_by_another(lease);
+        if (!taken && lease->second && sk_lease_ask(lease, second, sk_client_now() + call_timeout) == SK_ANSWER_NO)
+            taken = held_by_another(lease);
+        if (taken) {
             sk_service_forget(self->setup->state, self->service->name);
-            return (sk_ns)left_ms < look_pause / SK_MS ? (sk_ns)left_ms * SK_MS : look_pause;
+            return taken;
         }
         pause_for(self, handicap(self));
         answer = sk_lease_try_lock(lease);
@@ -185,14 +221,20 @@ static sk_ns hold(supervisor *self)
     if (!self->alone && self->service->alone && state >= 0 && !sk_service_save(state, self->service))
         SAY(self, "cannot note that it runs here: %s", strerror(errno));
     enum tenure_end end = run_tenure(self);
+    sk_ns rest = 2 * look_pause + backoff(self);
     if (!self->alone) {
         if (end != TENURE_OVER) sk_service_forget(state, self->service->name);
         if (end == TENURE_FAIL) report_failure(self);
+        if (end == TENURE_HAND_OVER) post_notice(self, "which will try again", rest + 10 * look_pause);
         sk_lease_release(&self->lease);
     }
     if (end == TENURE_OVER) return SK_LEASE_RETRY;
-    if (end == TENURE_HAND_OVER) return 2 * look_pause + backoff(self);
+    if (end == TENURE_HAND_OVER) return rest;
     SAY(self, "given up %s, until it is registered again", end == TENURE_FAIL ? "everywhere" : "here");
+    while (end == TENURE_RETIRE && !self->alone && !self->child.interrupted) {
+        post_notice(self, "which has given it up", notice_ttl);
+        pause_for(self, *self->notice ? notice_ttl / 2 : 10 * look_pause);
+    }
     return SK_NEVER;
 }
 
@@ -201,6 +243,9 @@ void sk_supervise(const sk_agent_setup *setup, const sk_service *service, bool a
     supervisor self = {.setup = setup, .service = service, .alone = alone, .lease = setup->nodes};
     sk_lock_lease *lease = &self.lease;
     lease->name = service->lock;
+    char own_key[SK_SERVICE_KEY_MAX];
+    sk_service_key(service, "", own_key);
+    lease->second = strcmp(service->lock, own_key) != 0 ? own_key : NULL;
     lease->limit = "1";
     lease->ttl = service->lease_ms * SK_MS;
     snprintf(lease->ttl_ms, sizeof lease->ttl_ms, "%lu", service->lease_ms);
@@ -211,5 +256,6 @@ void sk_supervise(const sk_agent_setup *setup, const sk_service *service, bool a
         sk_ns pause = alone ? 0 : try_to_take(&self);
         pause_for(&self, pause ? pause : hold(&self));
     }
+    withdraw_notice(&self);
     sk_remote_deinit(&lease->remote);
 }

@@ -1,0 +1,24 @@
+// The processes below this one, found in /proc. A subreaper loses none of them: orphans become its children, whatever
+// group or session they have moved to.
+#ifndef SK_CLI_SERVICE_DESCENDANTS_H
+#define SK_CLI_SERVICE_DESCENDANTS_H
+
+#include <stddef.h>
+#include <sys/types.h>
+
+enum { SK_SPARED_MAX = 320 };
+
+// Children that are left alone, with all below them.
+typedef struct sk_spared {
+    pid_t list[SK_SPARED_MAX];
+    size_t count;
+} sk_spared;
+
+// Makes this process a subreaper. `out`, if given, gets the children that it has already: a shell may have left some.
+void sk_descendants_adopt(sk_spared *out);
+// Signals each once. `group`, unless 0, is a process group of theirs, which is reached even without /proc.
+void sk_descendants_signal(int number, pid_t group);
+// Returns when all have died of SIGKILL, but for those that we may not signal. The caller reaps them.
+void sk_descendants_kill(const sk_spared *spared);
+
+#endif
