@@ -54,8 +54,9 @@ void sk_identity_copy_keep(sk_disk *disk, const sk_identity *identity, sk_log_si
                "msg=\"this directory counts as new: it is a copy, or 'identity' or 'boot' was damaged\"");
     sk_identity copy;
     int error = sk_identity_read(disk, copy_name, &copy);
-    if (!error && same_node(identity, &copy)) return;
-    if (error != SK_ENOENT)
+    bool whole = !error && same_node(identity, &copy);
+    if (whole && copy.level == identity->level) return;
+    if (!whole && error != SK_ENOENT)
         sk_log(sink, SK_LOG_WARN, "msg=\"the copy of the identity file is damaged: writing it again\"");
     (void)sk_identity_write(disk, copy_name, identity); // tried again at the next start
 }

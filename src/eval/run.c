@@ -61,7 +61,9 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
     context.admitted = run->admitted;
     sk_buffer *out = reply->out;
     size_t before = out->size;
-    if (sk_prepared_blocks(run->keyspace, command)) { // a key that a script has not declared
+    if ((row->flags & SK_COMMAND_LEVEL_3) && context.level < SK_LEVEL_3) {
+        sk_reply_errorf(reply, "ERR '%s' needs cluster level 3: see NODE LEVEL RAISE", row->name);
+    } else if (sk_prepared_blocks(run->keyspace, command)) { // a key that a script has not declared
         sk_buffer_append_text(out, SK_REPLY_LOCKED);
         sk_eval_cancel(run, sk_slice_text(SK_REPLY_LOCKED));
     } else if (row->flags & SK_COMMAND_READ) {

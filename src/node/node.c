@@ -13,6 +13,16 @@
 #include "node/command/trouble.h"
 #include "node/commit/locked.h"
 #include "node/members/handshake.h"
+#include "node/members/level.h"
+
+// A cluster that is being founded starts at the level of its programs.
+static void find_level(sk_node *node)
+{
+    const sk_status *system = &node->spaces.list[SK_SPACE_SYSTEM]->status;
+    sk_level_reach(&node->members, node->spaces.cache.known.level);
+    if (!system->last && !system->founding && !node->spaces.cache.known.version && !node->members.table.version)
+        sk_level_found(&node->members);
+}
 
 static bool is_command(const sk_access *access, sk_slice name)
 {
@@ -50,6 +60,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_reports_init(&node->reports, &node->members);
 
     int error = sk_cluster_recover(&node->cluster, problem, problem_size);
+    if (!error) find_level(node);
     if (!error) error = sk_config_start(node, problem, problem_size);
     if (!error) error = sk_access_start(&node->access, problem, problem_size);
     if (error) sk_node_close(node);
@@ -238,6 +249,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_health_deadline(&node->health));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_access_deadline(&node->access));
+    at = sk_earlier(at, sk_level_deadline(&node->members));
     at = sk_earlier(at, sk_peers_deadline(&node->members));
     at = sk_earlier(at, sk_scrub_deadline(&node->scrub));
     at = sk_earlier(at, sk_parking_deadline(&node->parking));
@@ -272,6 +284,8 @@ void sk_node_peer_up(sk_node *node, const sk_hello *hello)
     SK_ASSERT(peer);
     sk_node_peer_down(node, peer->id);
     sk_peer_up(&node->members, peer, hello);
+    sk_level_link(&node->members, peer);
+    find_level(node);
     sk_health_link_changed(&node->health, peer);
     peer->users = (sk_peer_users){0};
     sk_adverts_link(&node->notifier.adverts, peer);
@@ -308,6 +322,7 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
     else if (frame->kind == SK_FRAME_REPORT) sk_report_receive(node, peer->id, frame->payload);
     else if (space && frame->kind == SK_FRAME_DIGEST) sk_scrub_receive(&node->scrub, space, peer->id, frame->payload);
     else if (frame->kind == SK_FRAME_HEALTH) sk_health_receive(&node->health, peer, frame->payload);
+    else if (frame->kind == SK_FRAME_LEVEL) sk_level_receive(&node->members, peer, frame->payload);
     else if (frame->kind == SK_FRAME_USERS) sk_spread_receive(&node->access, peer, frame->payload);
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
 }

@@ -160,8 +160,8 @@ typedef struct sk_event {
         struct { // request: the node's own number for it, not 0, not reused while in flight
             uint64_t request;
             sk_slice command;
-            uint64_t seed; // random seed and RESP version, for a leaderless replica's machine
-            uint8_t resp;
+            uint64_t seed; // random seed, RESP version and level, for a leaderless replica's machine
+            uint8_t resp, level;
             sk_ns deadline;    // leaderless: nobody waits for the answer after this
             sk_node_id origin; // the node that answers the client once it has applied this; 0: none. Only a hint
         } submit;

@@ -35,6 +35,7 @@ enum sk_command_flag {
     SK_COMMAND_PUBLISH = 1 << 16,    // sends a message and changes no key
     SK_COMMAND_NAMES_KEYS = 1 << 17, // its reply names keys (reply_prefix.h)
     SK_COMMAND_SEARCHES = 1 << 18,   // a write that may read all of the value it changes
+    SK_COMMAND_LEVEL_3 = 1 << 19,    // its first use raises the cluster's level (node/members/level.h)
 };
 
 // What a command does to a key: how its value is handled, and which of these happen to it.

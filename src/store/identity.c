@@ -8,7 +8,8 @@
 #include "base/error.h"
 #include "wire/codec.h"
 
-// identity:  magic 8, version u32, node u32, cluster 16, mark u64, the file's number u64 and birth u64 (these three since version 2),
+// identity:  magic 8, version u32, level u32 and witness u8 (these two since version 4),
+//            node u32, cluster 16, mark u64, the file's number u64 and birth u64 (these three since version 2),
 //            founder count u32, {id u32, address sized}*, member table (sized; only if it joined), CRC-32C u32 of all before
 // boot:      magic 8, version u32, boot u64, the file's number and birth (since version 2), CRC-32C u32 of all before
 // stopped:   magic 8, version u32, batch number u64, CRC-32C u32 of all before
@@ -109,11 +110,16 @@ static bool names_another_file(sk_reader *reader, sk_disk_file which)
     return number != which.number || born != which.born;
 }
 
-static void encode_identity(sk_buffer *out, const void *what, sk_disk_file which)
+void sk_identity_encode(sk_buffer *out, const sk_identity *identity, sk_disk_file which)
 {
-    const sk_identity *identity = what;
     sk_buffer_append(out, identity_magic, sizeof identity_magic);
-    sk_write_u32(out, identity->witness ? SK_IDENTITY_VERSION_WITNESS : SK_IDENTITY_VERSION);
+    if (identity->level) {
+        sk_write_u32(out, SK_IDENTITY_VERSION_LEVEL);
+        sk_write_u32(out, identity->level);
+        sk_write_u8(out, identity->witness);
+    } else {
+        sk_write_u32(out, identity->witness ? SK_IDENTITY_VERSION_WITNESS : SK_IDENTITY_VERSION);
+    }
     sk_write_u32(out, identity->node);
     sk_buffer_append(out, identity->cluster.bytes, SK_CLUSTER_ID_SIZE);
     sk_write_u64(out, identity->mark);
@@ -128,14 +134,24 @@ static void encode_identity(sk_buffer *out, const void *what, sk_disk_file which
     seal(out);
 }
 
+static void encode_identity(sk_buffer *out, const void *what, sk_disk_file which)
+{
+    sk_identity_encode(out, what, which);
+}
+
 static int identity_decode(sk_slice file, sk_disk_file which, sk_identity *out)
 {
     sk_reader reader;
     uint32_t version;
-    int error = open_sealed(file, identity_magic, SK_IDENTITY_VERSION_WITNESS, &reader, &version);
+    int error = open_sealed(file, identity_magic, SK_IDENTITY_VERSION_LEVEL, &reader, &version);
     if (error) return error;
     memset(out, 0, sizeof *out);
     out->witness = version == SK_IDENTITY_VERSION_WITNESS;
+    if (version == SK_IDENTITY_VERSION_LEVEL) {
+        out->level = sk_read_u32(&reader);
+        out->witness = sk_read_u8(&reader) != 0;
+        if (out->level > SK_LEVEL) return SK_EVERSION;
+    }
     out->node = sk_read_u32(&reader);
     sk_slice cluster = sk_read_bytes(&reader, SK_CLUSTER_ID_SIZE);
     if (cluster.size == SK_CLUSTER_ID_SIZE) memcpy(out->cluster.bytes, cluster.data, SK_CLUSTER_ID_SIZE);

@@ -23,6 +23,7 @@
 enum { SK_CLUSTER_ID_SIZE = 16, SK_ADDRESS_SIZE_MAX = 64, SK_FOUNDERS_MAX = 9, SK_FORMAT_VERSION = 1 };
 enum { SK_IDENTITY_VERSION = 2 };         // 1: without mark and file
 enum { SK_IDENTITY_VERSION_WITNESS = 3 }; // the layout of 2. Older programs must not open a witness's directory
+enum { SK_IDENTITY_VERSION_LEVEL = 4 };   // with a pledged level
 enum { SK_BOOT_COUNT_BITS = 8, SK_BOOT_RANDOM_BITS = 16 };
 #define SK_BOOT_MAX (((uint64_t)1 << 56) - 1) // allows at least 2^32 starts; greater numbers are invalid
 
@@ -38,8 +39,9 @@ typedef struct sk_founder {
 typedef struct sk_identity {
     sk_cluster_id cluster;
     uint32_t node;
-    bool witness;  // it keeps the system space and no other data, for life
-    uint64_t mark; // 0: it has none yet, or may be a copy
+    bool witness;   // it keeps the system space and no other data, for life
+    uint32_t level; // lower programs must not open the directory (node/members/level.h); 0: any may
+    uint64_t mark;  // 0: it has none yet, or may be a copy
     uint32_t founder_count;
     sk_founder founders[SK_FOUNDERS_MAX];
     // A directory that joined a running cluster keeps the member table of that moment, and lists those members as
@@ -52,6 +54,8 @@ typedef struct sk_identity {
 
 // Reads the identity. 0, SK_ENOENT (nobody founded this directory), SK_ECORRUPT, SK_EVERSION, SK_EIO.
 int sk_identity_load(sk_disk *disk, sk_identity *out);
+// The contents of the identity file, which is the file `which`.
+void sk_identity_encode(sk_buffer *out, const sk_identity *identity, sk_disk_file which);
 // Founds a directory. SK_EEXIST if it has an identity, whatever it is; then nothing is changed.
 int sk_identity_found(sk_disk *disk, const sk_identity *identity);
 // Read and replace an identity under any file name, without its mark. Errors as above.

@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "base/level.h"
 
 enum sk_frame_kind {
     SK_FRAME_HELLO = 1,
@@ -33,8 +34,9 @@ enum sk_frame_kind {
     SK_FRAME_PUBLISH = 13, // node/pending/broadcast.h
     SK_FRAME_MESSAGE = 14,
     SK_FRAME_ADVERTS = 15, // node/notify/adverts.h
-    // From here on: only for peers of feature level 2 or higher. Those ignore kinds that they do not know.
+    // A program ignores kinds that it does not know. One that must be understood waits for its level.
     SK_FRAME_MEMBERS = 16,
+    SK_FRAME_LEVEL = 17, // node/members/level.h
     SK_FRAME_DIGEST = 23,
     SK_FRAME_HEALTH = 24,
     SK_FRAME_REPORT = 26,
@@ -73,7 +75,7 @@ int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used);
 //   address for clients (sized; may be empty), mark u64, founding u64, peer port u16, and the member table
 //   (node/members/table.h) once it has changed
 
-enum { SK_WIRE_VERSION = 3, SK_FEATURE_LEVEL = 2, SK_HELLO_ADDRESS_MAX = 64 };
+enum { SK_WIRE_VERSION = 3, SK_HELLO_ADDRESS_MAX = 64 };
 enum { SK_MEMBER_TABLE_SIZE_MAX = 2400 };
 
 typedef struct sk_hello {

@@ -21,7 +21,8 @@ static inline void driver_open(driver *d, sk_keyspace_limits limits)
                                  .argument_max = 1024 * 1024,
                                  .request_size_max = 1024 * 1024 * 1024};
     *d = (driver){.machine = sk_keyspace_open(&limits)};
-    d->context = (sk_command_context){.clock_ms = 1000, .wall_offset_ms = 1700000000000, .seed = 1, .resp = 2};
+    d->context = (sk_command_context){
+        .clock_ms = 1000, .wall_offset_ms = 1700000000000, .seed = 1, .resp = 2, .level = SK_LEVEL};
     sk_resp_parser_init(&d->parser, &resp);
 }
 

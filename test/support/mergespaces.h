@@ -20,7 +20,8 @@ static inline void merge_node_open(merge_node *node, uint32_t id, sk_mergespace_
     if (!options.drift_max_ms) options.drift_max_ms = 500;
     *node = (merge_node){.machine = sk_mergespace_open(&options)};
     node->machine->mergeable->identify(node->machine, 1);
-    node->context = (sk_command_context){.clock_ms = 1000, .wall_offset_ms = 1700000000000, .seed = 1, .resp = 2};
+    node->context = (sk_command_context){
+        .clock_ms = 1000, .wall_offset_ms = 1700000000000, .seed = 1, .resp = 2, .level = SK_LEVEL};
 }
 
 static inline void merge_node_close(merge_node *node)

@@ -128,7 +128,7 @@ static void newer_version_is_refused(void **state)
     uint8_t bytes[4096];
     sk_slice file = sim_disk_file(disk, "identity");
     memcpy(bytes, file.data, file.size);
-    bytes[8] = SK_IDENTITY_VERSION_WITNESS + 1;
+    bytes[8] = SK_IDENTITY_VERSION_LEVEL + 1;
 
     uint32_t crc = sk_crc32c(0, bytes, file.size - 4);
     for (unsigned i = 0; i < 4; i++) bytes[file.size - 4 + i] = (uint8_t)(crc >> (8 * i));

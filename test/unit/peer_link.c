@@ -133,7 +133,7 @@ static void run_loop(world *w, uv_run_mode mode)
 static sk_hello hello_of(uint32_t node)
 {
     return (sk_hello){.version = SK_WIRE_VERSION,
-                      .feature_level = SK_FEATURE_LEVEL,
+                      .feature_level = SK_LEVEL,
                       .node = node,
                       .boot = 7,
                       .client_address = "127.0.0.1:1"};

@@ -158,9 +158,7 @@ static bool peers_can_follow(const user_change *change, bool closes, sk_reply *e
     const sk_members *members = change->access->members;
     for (size_t i = 0; i < members->peer_count; i++) {
         const sk_peer *peer = &members->peers[i];
-        if (peer->linked && peer->feature_level < 2)
-            sk_reply_errorf(error, "ERR node %u runs a version without users: update it first", peer->id);
-        else if (!peer->linked && closes && !change->first)
+        if (!peer->linked && closes && !change->first)
             sk_reply_errorf(error,
                             "TRYAGAIN node %u is away and would stay open to everybody: nothing was changed, bring it "
                             "back or remove it first",

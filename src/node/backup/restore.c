@@ -59,6 +59,7 @@ static int read_cluster(restore_job *job)
     memcpy(order->old_cluster.bytes, cluster.data, cluster.size);
     job->identity =
         (sk_identity){.cluster = order->cluster, .node = order->node, .mark = order->mark, .founder_count = 1};
+    if (job->catalogue.level > SK_LEVEL_FIRST) job->identity.level = job->catalogue.level;
     job->identity.founders[0].id = order->node;
     renew_members(&job->catalogue, &members, &job->identity);
     return sk_backup_next(&job->reader) ? 0 : SK_ECORRUPT;

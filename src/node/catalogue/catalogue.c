@@ -6,13 +6,15 @@
 #include "base/assert.h"
 #include "base/error.h"
 
-enum { FORMAT_VERSION = 1 };
+// From level 3 on, tagged fields stand before those of format 1: {tag varint, bytes sized}*, 0.
+enum { FORMAT_VERSION = 1, FORMAT_VERSION_TAGGED = 3 };
+enum { TAG_END, TAG_LEVEL };
 
 // ---- Life ----
 
 void sk_catalogue_init(sk_catalogue *catalogue)
 {
-    *catalogue = (sk_catalogue){.next_id = SK_SPACE_FIRST_ID};
+    *catalogue = (sk_catalogue){.next_id = SK_SPACE_FIRST_ID, .level = SK_LEVEL_FIRST, .founded_level = SK_LEVEL_FIRST};
 }
 
 static void record_deinit(sk_space_record *record)
@@ -392,9 +394,34 @@ static bool read_members(sk_catalogue *fresh, sk_reader *reader)
     return true;
 }
 
+static void write_tagged(const sk_catalogue *catalogue, sk_buffer *out)
+{
+    uint8_t levels[] = {(uint8_t)catalogue->level, (uint8_t)catalogue->founded_level};
+    sk_write_varint(out, TAG_LEVEL);
+    sk_write_sized(out, sk_slice_make(levels, sizeof levels));
+    sk_write_varint(out, TAG_END);
+}
+
+static bool read_tagged(sk_catalogue *fresh, sk_reader *reader)
+{
+    for (uint64_t tag; (tag = sk_read_varint(reader)) != TAG_END && !reader->bad;) {
+        sk_reader field = sk_reader_make(sk_read_sized(reader));
+        if (tag == TAG_LEVEL) {
+            fresh->level = sk_read_u8(&field);
+            fresh->founded_level = sk_read_u8(&field);
+        } else {
+            return false;
+        }
+        if (!sk_reader_done(&field)) return false;
+    }
+    return !reader->bad && fresh->level > SK_LEVEL_FIRST && fresh->level <= SK_LEVEL;
+}
+
 void sk_catalogue_encode(const sk_catalogue *catalogue, sk_buffer *out)
 {
-    sk_write_varint(out, FORMAT_VERSION);
+    bool tagged = catalogue->level > SK_LEVEL_FIRST;
+    sk_write_varint(out, tagged ? FORMAT_VERSION_TAGGED : FORMAT_VERSION);
+    if (tagged) write_tagged(catalogue, out);
     sk_write_varint(out, catalogue->version);
     sk_write_varint(out, catalogue->routing);
     sk_write_varint(out, catalogue->next_id);
@@ -446,7 +473,8 @@ static bool read_outcomes(sk_catalogue *fresh, sk_reader *reader)
 
 static bool read_all(sk_catalogue *fresh, sk_reader *reader)
 {
-    if (sk_read_varint(reader) != FORMAT_VERSION) return false;
+    uint64_t format = sk_read_varint(reader);
+    if (format == FORMAT_VERSION_TAGGED ? !read_tagged(fresh, reader) : format != FORMAT_VERSION) return false;
     fresh->version = sk_read_varint(reader);
     fresh->routing = sk_read_varint(reader);
     uint64_t next_id = sk_read_varint(reader);

@@ -109,6 +109,7 @@ typedef struct sk_number_run { // numbers that have been used: [first, last]
 
 typedef struct sk_catalogue {
     uint64_t version, routing;
+    unsigned level, founded_level; // the cluster's (members/level.h): now, and when the default space was decided
     uint32_t next_id;
     sk_space_record *records; // by id; the default space's is the first, once it has been decided
     size_t count, capacity;
@@ -168,6 +169,7 @@ bool sk_catalogue_merge_options(sk_slice old, sk_slice given, sk_buffer *out);
 // The requests are commands of the system space, which clients cannot reach.
 #define SK_CATALOGUE_COMMAND "SPACE"
 void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max); // decides the default space's bound, once
+void sk_catalogue_write_level(sk_buffer *out, unsigned level);     // once it is reached
 void sk_catalogue_write_seat(sk_buffer *out, sk_node_id node, sk_mark mark);
 void sk_catalogue_write_member(sk_buffer *out, const sk_member_change *change, const sk_member_table *known);
 void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record); // id 0; number 0: the lowest free

@@ -7,10 +7,9 @@
 #include "base/crc.h"
 
 static const char magic[8] = {'S', 'K', 'E', 'I', 'N', 'S', 'P', '\n'};
-static const char name[] = "spaces", part[] = "spaces.part";
+static const char name[] = "spaces";
 
 enum { FILE_SIZE_MAX = 4 * 1024 * 1024 };
-enum cache_step { STEP_CREATE, STEP_WRITE, STEP_CLOSE, STEP_RENAME, STEP_SYNC_FOLDER, STEP_DONE, STEP_GIVE_UP };
 
 static const sk_ns retry_pause = 1 * SK_S;
 
@@ -54,7 +53,7 @@ static int decode(sk_catalogue_cache *cache, sk_slice file)
 
 int sk_catalogue_cache_load(sk_catalogue_cache *cache, sk_disk *disk, const sk_identity *identity)
 {
-    *cache = (sk_catalogue_cache){.disk = disk, .identity = identity};
+    *cache = (sk_catalogue_cache){.file = {.disk = disk, .name = name}, .identity = identity};
     sk_catalogue_init(&cache->known);
     sk_catalogue_init(&cache->ordered);
     sk_buffer file = {0};
@@ -72,7 +71,7 @@ void sk_catalogue_cache_deinit(sk_catalogue_cache *cache)
 {
     sk_catalogue_deinit(&cache->known);
     sk_catalogue_deinit(&cache->ordered);
-    sk_buffer_deinit(&cache->bytes);
+    sk_buffer_deinit(&cache->file.bytes);
     sk_buffer_deinit(&cache->users);
 }
 
@@ -113,61 +112,15 @@ bool sk_catalogue_cache_pass_over(sk_catalogue_cache *cache, uint32_t space)
 
 // ---- Writing ----
 
-static void advance(sk_catalogue_cache *cache);
-
-static void on_step(sk_disk_request *request)
+static void on_written(sk_replacement *file, int error)
 {
-    sk_catalogue_cache *cache = request->owner;
-    if (request->result < 0) { // the old file stays
-        cache->error = (int)request->result;
-        bool open = cache->step == STEP_WRITE;
-        cache->step = open ? STEP_GIVE_UP : STEP_DONE;
-        if (open) advance(cache);
-        else cache->writing = 0;
-        return;
-    }
-    if (cache->step == STEP_GIVE_UP) {
-        cache->writing = 0;
-        return;
-    }
-    cache->step++;
-    if (cache->step == STEP_DONE) {
+    sk_catalogue_cache *cache = SK_CONTAINER(file, sk_catalogue_cache, file);
+    if (!error) {
         cache->durable = cache->writing;
         cache->users_durable = cache->users_writing;
-        cache->writing = 0;
-        cache->error = 0;
-        return;
     }
-    advance(cache);
-}
-
-static void advance(sk_catalogue_cache *cache)
-{
-    sk_disk_request *request = &cache->request;
-    int file = request->file;
-    *request = (sk_disk_request){.file = file, .done = on_step, .owner = cache};
-    switch (cache->step) {
-    case STEP_CREATE:
-        request->op = SK_DISK_CREATE;
-        request->size = cache->bytes.size;
-        memcpy(request->name, part, sizeof part);
-        break;
-    case STEP_WRITE:
-        request->op = SK_DISK_WRITE;
-        request->bytes = sk_buffer_slice(&cache->bytes);
-        request->sync = true;
-        break;
-    case STEP_GIVE_UP: // the file that could not be written
-    case STEP_CLOSE: request->op = SK_DISK_CLOSE; break;
-    case STEP_RENAME:
-        request->op = SK_DISK_RENAME;
-        memcpy(request->name, part, sizeof part);
-        memcpy(request->name_new, name, sizeof name);
-        break;
-    case STEP_SYNC_FOLDER: request->op = SK_DISK_SYNC_FOLDER; break;
-    default: SK_UNREACHABLE();
-    }
-    sk_disk_submit(cache->disk, request);
+    cache->writing = 0;
+    cache->error = error;
 }
 
 // Users alone are not written before there is a catalogue: the next start would trust the file.
@@ -181,7 +134,7 @@ void sk_catalogue_cache_write(sk_catalogue_cache *cache, sk_ns now)
 {
     if (cache->writing || !is_behind(cache) || (cache->error && now < cache->retry_at)) return;
     cache->retry_at = now + retry_pause; // counts when this try fails
-    sk_buffer *out = &cache->bytes;
+    sk_buffer *out = &cache->file.bytes;
     sk_buffer catalogue = {0};
     sk_catalogue_encode(&cache->known, &catalogue);
     sk_buffer_clear(out);
@@ -195,8 +148,8 @@ void sk_catalogue_cache_write(sk_catalogue_cache *cache, sk_ns now)
     sk_buffer_deinit(&catalogue);
     cache->writing = cache->known.version;
     cache->users_writing = cache->users_changes;
-    cache->step = STEP_CREATE;
-    advance(cache);
+    cache->file.done = on_written;
+    sk_replacement_begin(&cache->file);
 }
 
 sk_ns sk_catalogue_cache_deadline(const sk_catalogue_cache *cache)

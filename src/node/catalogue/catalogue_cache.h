@@ -21,8 +21,8 @@
 
 #include "base/time.h"
 #include "node/catalogue/catalogue.h"
-#include "store/disk.h"
 #include "store/identity.h"
+#include "store/replace.h"
 
 enum { SK_CATALOGUE_CACHE_PASSED_OVER_MAX = 256 };
 
@@ -44,13 +44,10 @@ typedef struct sk_catalogue_cache {
     sk_buffer users;
     uint64_t users_changes, users_writing, users_durable; // counts of sk_catalogue_cache_set_users
     // Writing
-    sk_disk *disk;
     const sk_identity *identity;
-    sk_disk_request request;
-    sk_buffer bytes;
+    sk_replacement file;
     uint64_t writing; // version under way; 0: none
-    int step;
-    int error; // of the last try
+    int error;        // of the last try
     sk_ns retry_at;
 } sk_catalogue_cache;
 

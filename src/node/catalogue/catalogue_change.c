@@ -22,6 +22,11 @@ void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max)
     sk_buffer_deinit(&body);
 }
 
+void sk_catalogue_write_level(sk_buffer *out, unsigned level)
+{
+    write_request(out, "LEVEL", sk_slice_make(&(uint8_t){(uint8_t)level}, 1));
+}
+
 void sk_catalogue_write_seat(sk_buffer *out, sk_node_id node, sk_mark mark)
 {
     sk_buffer body = {0};
@@ -125,6 +130,19 @@ static void on_init(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
         sk_catalogue_add(catalogue, &record);
     }
     ok(reply);
+}
+
+static void on_level(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
+{
+    if (body.size != 1 || body.data[0] > SK_LEVEL) {
+        malformed(reply);
+        return;
+    }
+    ok(reply);
+    if (body.data[0] <= catalogue->level) return;
+    catalogue->version++;
+    catalogue->level = body.data[0];
+    if (!sk_catalogue_by_id(catalogue, SK_SPACE_DEFAULT)) catalogue->founded_level = catalogue->level;
 }
 
 static void on_seat(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
@@ -456,7 +474,7 @@ void sk_catalogue_apply(sk_catalogue *catalogue, size_t argc, const sk_slice *ar
         const char *verb;
         void (*run)(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply);
     } changes[] = {{"INIT", on_init},   {"SEAT", on_seat}, {"MEMBER", on_member}, {"CREATE", on_create},
-                   {"ALTER", on_alter}, {"DROP", on_drop}, {"SWAP", on_swap}};
+                   {"ALTER", on_alter}, {"DROP", on_drop}, {"SWAP", on_swap},     {"LEVEL", on_level}};
     size_t before = reply->size;
     for (size_t i = 0; argc == 3 && i < sizeof changes / sizeof *changes; i++) {
         if (sk_slice_equal(argv[1], sk_slice_text(changes[i].verb))) changes[i].run(catalogue, argv[2], reply);

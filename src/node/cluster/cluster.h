@@ -35,6 +35,7 @@ typedef struct sk_cluster {
     sk_parking *parking;
     sk_engines *engines;
 
+    unsigned level_seen;           // env->level, when we last looked
     bool announced;                // this boot has been proposed to the system space
     uint64_t catalogue_changes;    // the system machine's change counter, when we last looked
     uint64_t opened_version;       // the catalogue version on disk, when we last looked

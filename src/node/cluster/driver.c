@@ -72,9 +72,6 @@ static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_reco
 // every founder's vote to begin.
 static bool lacks_seats(const sk_cluster *cluster, const sk_space_record *record)
 {
-    for (size_t i = 0; i < cluster->members->peer_count; i++) {
-        if (cluster->members->peers[i].feature_level == 1) return false; // it does not know the step
-    }
     return !record->first_complete && record->first_count < cluster->members->count &&
            cluster->spaces->list[SK_SPACE_SYSTEM]->status.founding;
 }
@@ -189,6 +186,13 @@ static void drive_as_primary(sk_cluster *cluster, sk_space *space)
 
 static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
 {
+    bool asked = cluster->env->level > catalogue->level;
+    if (asked) { // ahead of INIT, so that a new cluster is founded at its level
+        sk_buffer what = {0};
+        sk_catalogue_write_level(&what, cluster->env->level);
+        change(cluster, &what);
+        sk_buffer_deinit(&what);
+    }
     if (!sk_catalogue_by_id(catalogue, SK_SPACE_DEFAULT)) {
         sk_buffer what = {0};
         sk_catalogue_write_init(&what, cluster->env->config.space_memory_max);
@@ -196,7 +200,7 @@ static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
         sk_buffer_deinit(&what);
         return true;
     }
-    bool asked = drive_fences(cluster, catalogue);
+    asked |= drive_fences(cluster, catalogue);
     asked |= sk_membership_drive(cluster, catalogue);
     for (size_t i = 0; i < catalogue->count; i++) {
         const sk_space_record *record = &catalogue->records[i];

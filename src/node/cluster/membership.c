@@ -43,10 +43,6 @@ static bool is_founded(const sk_cluster *cluster)
 
 const char *sk_cluster_members_frozen(const sk_cluster *cluster)
 {
-    for (size_t i = 0; i < cluster->members->peer_count; i++) {
-        if (cluster->members->peers[i].feature_level == 1)
-            return "ERR a member runs a version that cannot change members: update it first";
-    }
     if (!cluster->members->table.version && !is_founded(cluster))
         return "CLUSTERDOWN the cluster is still starting: certainly not applied, try again";
     if (sk_proposals_full(&sk_engine_of(cluster->spaces->list[SK_SPACE_SYSTEM])->pending.proposals))
@@ -200,15 +196,6 @@ static void record_seen(sk_cluster *cluster)
     }
 }
 
-// The first change locks out older versions. Unless an operator asks for it, it waits until we have met every peer.
-static bool may_have_old_peers(const sk_members *members)
-{
-    for (size_t i = 0; !members->table.version && i < members->peer_count; i++) {
-        if (members->peers[i].feature_level < 2) return !members->env->identity.witness;
-    }
-    return false;
-}
-
 void sk_membership_turn(sk_cluster *cluster)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
@@ -216,7 +203,6 @@ void sk_membership_turn(sk_cluster *cluster)
     if (cluster->own_step_at <= cluster->env->now) cluster->own_step_at = SK_NEVER;
     if (!system->status.leader || !sk_space_is_seated(system) || cluster->members->removed || cluster->env->stopping)
         return;
-    if (may_have_old_peers(cluster->members)) return;
     record_seen(cluster);
     enum sk_member_verb verb = own_step(cluster, self);
     if (!verb || (verb == cluster->own_step && cluster->own_step_at != SK_NEVER)) return;

@@ -1,6 +1,7 @@
 #include "node/cluster/cluster.h"
 
 #include <stdio.h>
+#include "node/members/level.h"
 
 void sk_cluster_init(sk_cluster *cluster, sk_engines *engines, sk_clients *clients)
 {
@@ -28,7 +29,7 @@ static void announce(sk_cluster *cluster)
     char key[32], value[SK_ADDRESS_SIZE_MAX + 64];
     snprintf(key, sizeof key, "node/%u", cluster->env->identity.node);
     snprintf(value, sizeof value, "boot=%llu level=%d address=%s", (unsigned long long)cluster->env->identity.boot,
-             SK_FEATURE_LEVEL, cluster->env->config.client_address);
+             SK_LEVEL, cluster->env->config.client_address);
     sk_slice argv[] = {sk_slice_text("SET"), sk_slice_text(key), sk_slice_text(value)};
     sk_engine_submit(sk_engine_of(system), NULL, 0, 2, false, 3, argv);
 }
@@ -42,10 +43,19 @@ static void notice_changes(sk_cluster *cluster)
     spaces->layout_changed = spaces->status_changed = false;
 }
 
+static void follow_level(sk_cluster *cluster)
+{
+    sk_level_reach(cluster->members, cluster->spaces->cache.known.level);
+    sk_level_turn(cluster->members);
+    if (cluster->level_seen != cluster->env->level) cluster->driver_look = true;
+    cluster->level_seen = cluster->env->level;
+}
+
 void sk_cluster_turn(sk_cluster *cluster)
 {
     announce(cluster);
     sk_cluster_follow_catalogue(cluster);
+    follow_level(cluster);
     notice_changes(cluster);
     if (cluster->spaces_look && sk_catalogue_cache_current(&cluster->spaces->cache)) {
         cluster->spaces_look = false;
@@ -66,5 +76,5 @@ sk_ns sk_cluster_deadline(const sk_cluster *cluster)
 
 bool sk_cluster_is_idle(const sk_cluster *cluster)
 {
-    return !cluster->spaces->cache.writing && sk_list_empty(&cluster->unlinking);
+    return !cluster->spaces->cache.writing && !cluster->members->pledge.writing && sk_list_empty(&cluster->unlinking);
 }

@@ -5,6 +5,7 @@
 #include "node/client/dialect.h"
 #include "node/client/prefetch.h"
 #include "node/command/guard.h"
+#include "node/members/level.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
 
@@ -20,6 +21,7 @@ static void node_request(sk_node *node, sk_client *client, const sk_node_command
                          const sk_slice *argv)
 {
     client->last_command = &command->row;
+    client->blocked_since = 0;
     uint64_t number = sk_client_open_slot(client, &command->row);
     sk_node_call call = {.node = node,
                          .client = client,
@@ -57,6 +59,21 @@ static bool needs_data(const sk_command *row)
     return !strcmp(row->family, "pubsub") || !strcmp(row->family, "transactions") || !strcmp(row->family, "generic");
 }
 
+// False: the request waits while the cluster's level rises. One that it cannot reach loses its command, and gets an
+// error in `refusal`.
+static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, sk_reply *refusal)
+{
+    const sk_command *row = asked->command ? sk_row_of_request(node->commands, asked->argc, asked->argv) : NULL;
+    if (!row || !(row->flags & SK_COMMAND_LEVEL_3)) return true;
+    char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
+    enum sk_level_answer answer = sk_level_need(&node->members, SK_LEVEL_3, why, sizeof why);
+    if (answer == SK_LEVEL_REACHED) return true;
+    if (answer == SK_LEVEL_WAIT && sk_client_block(client)) return false;
+    asked->command = NULL;
+    sk_reply_error(refusal, why);
+    return true;
+}
+
 // False: the request must wait for earlier ones.
 static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv)
 {
@@ -73,6 +90,7 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     else sk_command_reply_arity(&reply, &own->row);
     enum sk_guard_verdict verdict = sk_guard_is_needed(client) ? sk_guard(node, client, &asked, &reply) : SK_GUARD_PASS;
     if (verdict != SK_GUARD_PASS) return verdict == SK_GUARD_REFUSED;
+    if (node->env.level < SK_LEVEL && !meets_level(node, client, &asked, &reply)) return false;
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
         sk_buffer_consume(refusal, wrong);

@@ -88,7 +88,7 @@ void sk_node_run_node_status(sk_node_call *call)
     sk_reply *reply = &call->reply;
     sk_cpu_time cpu = node->env.host->ops->cpu_time(node->env.host);
     sk_troubles_look(node);
-    sk_reply_map(reply, 18);
+    sk_reply_map(reply, 19);
     sk_pair_integer(reply, "node", node->env.identity.node);
     sk_pair_integer(reply, "boot", node->env.identity.boot);
     sk_pair_integer(reply, "uptime_ms", (node->env.now - node->env.started) / SK_MS);
@@ -118,4 +118,5 @@ void sk_node_run_node_status(sk_node_call *call)
     }
     sk_reply_text(reply, "peers");
     reply_peers(call);
+    sk_pair_integer(reply, "level", node->env.level);
 }

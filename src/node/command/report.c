@@ -183,7 +183,6 @@ void sk_report_receive(sk_node *node, sk_node_id from, sk_slice payload)
 static const char *why_no_report(const sk_node *node, const sk_peer *peer, const sk_peer_report *report)
 {
     if (!peer->linked) return *peer->why ? peer->why : "there is no link";
-    if (peer->feature_level < 2) return "its version is too old to report";
     bool open = report && report->asked_at;
     bool silent = !sk_health_link(&node->health, peer->id).heard;
     if (open && (silent || node->env.now > report->asked_at + silent_after)) return "it does not answer";

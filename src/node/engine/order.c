@@ -64,6 +64,7 @@ static void run_here(sk_engine *engine, const sk_envelope *envelope)
                                       .submit = {.request = sk_submit_id(envelope),
                                                  .command = envelope->command,
                                                  .seed = sk_prng_next(&engine->env->prng),
+                                                 .level = (uint8_t)engine->env->level,
                                                  .deadline = engine->env->now + engine->env->config.request_timeout,
                                                  .resp = envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2}});
 }
@@ -149,6 +150,7 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
     if (envelope->origin) envelope->flags |= SK_ENVELOPE_ORIGIN;
     if (envelope->command.size && !(envelope->flags & SK_ENVELOPE_CONTROL))
         envelope->flags |= SK_ENVELOPE_GROWN | SK_ENVELOPE_TYPES;
+    envelope->level = envelope->command.size ? engine->env->level : SK_LEVEL_FIRST;
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
     uint64_t proposed_ms = engine->space.clock.proposed_ms;
     if (!engine->byzantine) sk_space_clock_stamp(&engine->space.clock, envelope);

@@ -16,6 +16,7 @@ typedef struct sk_env {
     sk_disk *disk;
     sk_log_sink *sink;
     sk_ns now, started; // `now` is constant during an input or a turn
+    unsigned level;     // the cluster's, as far as this node knows (members/level.h)
     sk_prng prng;
     bool stopping;     // a clean stop has begun: take no new requests
     bool turning;      // inside sk_node_turn, the only time at which the host may be given output

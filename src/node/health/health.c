@@ -68,7 +68,7 @@ static void follow_members(sk_health *health)
     }
     for (size_t i = 0; i < members->peer_count; i++) {
         const sk_peer *peer = &members->peers[i];
-        monitor(health, peer->id, peer->feature_level != 1);
+        monitor(health, peer->id, true);
         if (sk_health_member(health, peer->id)) continue;
         SK_ASSERT(health->count < SK_NODES_MAX);
         health->list[health->count++] = (sk_member_health){.id = peer->id};

@@ -5,7 +5,7 @@
 void sk_handshake_hello(const sk_members *members, uint64_t founding, sk_hello *out)
 {
     *out = (sk_hello){.version = SK_WIRE_VERSION,
-                      .feature_level = SK_FEATURE_LEVEL,
+                      .feature_level = SK_LEVEL,
                       .node = members->env->identity.node,
                       .boot = members->env->identity.boot,
                       .mark = members->env->identity.mark,
@@ -80,6 +80,11 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
     if (!peer) {
         snprintf(why, why_size, "node %u is not a member of this cluster: see skein member add", hello->node);
         return SK_EFOREIGN;
+    }
+    if (hello->feature_level < members->pledge.level) {
+        snprintf(why, why_size, "node %u runs a program of level %u, and this cluster needs level %u: upgrade it",
+                 hello->node, hello->feature_level, members->pledge.level);
+        return SK_EPROTOCOL;
     }
     if (peer->linked && hello->mark != peer->mark) {
         snprintf(why, why_size, "node %u is already running from another directory (clients: %s): stop one of the two",

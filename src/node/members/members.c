@@ -52,6 +52,10 @@ static void set_table(sk_members *members, const sk_member_table *table)
 bool sk_members_init(sk_members *members, sk_env *env)
 {
     *members = (sk_members){.env = env, .slot_end = 1};
+    env->level = SK_LEVEL_FIRST;
+    members->pledge.level = env->identity.level ? env->identity.level : SK_LEVEL_FIRST;
+    members->pledge.until = env->identity.level ? env->now + env->config.request_timeout : 0;
+    members->pledge.look = true;
     sk_member_table table;
     if (!env->identity.joined_size) sk_member_table_of_founders(&table, &env->identity);
     else if (!sk_member_table_decode(&table, sk_slice_make(env->identity.joined, env->identity.joined_size)))
@@ -63,6 +67,7 @@ bool sk_members_init(sk_members *members, sk_env *env)
 
 void sk_members_deinit(sk_members *members)
 {
+    sk_buffer_deinit(&members->pledge.file.bytes);
     while (members->peer_count) remove_peer(members, &members->peers[members->peer_count - 1]);
 }
 
@@ -198,6 +203,8 @@ void sk_peer_up(sk_members *members, sk_peer *peer, const sk_hello *hello)
     peer->wall.sets = 0; // its next clock reading replaces the old ones
     peer->boot = hello->boot;
     peer->feature_level = hello->feature_level;
+    peer->founded = hello->founding != 0;
+    peer->pledged = 0;
     if (hello->mark != peer->mark) peer->others_until = peer->mark ? peer->down_at : members->env->started;
     peer->mark = hello->mark;
     snprintf(peer->client_address, sizeof peer->client_address, "%s", hello->client_address);
@@ -241,7 +248,6 @@ void sk_peer_queue(sk_members *members, sk_node_id to, enum sk_frame_kind kind, 
 {
     sk_peer *peer = sk_members_peer(members, to);
     if (!peer || !peer->linked) return;
-    if (kind >= SK_FRAME_MEMBERS && peer->feature_level < 2) return; // it would cut the link
     sk_send_queue_add(&peer->queue, &(sk_frame){.kind = kind, .space = space, .payload = payload}, urgent);
 }
 

@@ -6,6 +6,7 @@
 //   members.c      the list, links coming and going, frames in and out
 //   send_queue.h   what waits to be sent to one peer
 //   handshake.h    whether to accept a new link
+//   level.h        what all members' programs understand
 //   wall.h         the time of day according to the members' clocks
 #ifndef SK_NODE_MEMBERS_MEMBERS_H
 #define SK_NODE_MEMBERS_MEMBERS_H
@@ -13,6 +14,7 @@
 #include "node/env/env.h"
 #include "node/members/send_queue.h"
 #include "node/members/table.h"
+#include "store/replace.h"
 
 typedef struct sk_own_wall {
     bool known;
@@ -33,12 +35,24 @@ typedef struct sk_peer_users {
     uint32_t told_durable; // ours
 } sk_peer_users;
 
+// This node's part in raising the cluster's level (level.h).
+typedef struct sk_pledge {
+    unsigned level;   // identity.level follows when it is on disk
+    unsigned writing; // 0: nothing is being written
+    bool look;        // a pledge has changed
+    sk_ns until;      // requests wait for the level until then
+    sk_ns retry_at;
+    sk_replacement file;
+} sk_pledge;
+
 typedef struct sk_peer {
     sk_node_id id;
     uint32_t slot; // 1 to SK_NODES_MAX - 1; it does not change, and is used again after the peer's removal
     char seen[SK_ADDRESS_SIZE_MAX]; // its peer port according to the link, until that is compared with the table
     char client_address[SK_HELLO_ADDRESS_MAX];
     uint16_t feature_level; // of its latest hello
+    uint16_t pledged;       // the level on its disk; 0: none that we know of
+    bool founded;           // by its latest hello it has data of this cluster
     bool votes;             // sk_member_is_voting
     bool linked;
     char why[200];      // why there is no link; empty: unknown
@@ -66,6 +80,7 @@ typedef struct sk_members {
     sk_peer peers[SK_NODES_MAX - 1];
     size_t peer_count;
     sk_own_wall wall;
+    sk_pledge pledge;
 } sk_members;
 
 typedef struct sk_voter_count {

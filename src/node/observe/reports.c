@@ -44,7 +44,7 @@ void sk_reports_ask(sk_reports *reports)
     forget_former_members(reports);
     for (size_t i = 0; i < members->peer_count; i++) {
         const sk_peer *peer = &members->peers[i];
-        if (!peer->linked || peer->feature_level < 2) continue;
+        if (!peer->linked) continue;
         sk_peer_report *report = sk_reports_find(reports, peer->id);
         if (!report) {
             report = sk_ring_push(&reports->peers);

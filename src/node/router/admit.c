@@ -11,6 +11,7 @@
 #include "node/router/router.h"
 
 #include "base/assert.h"
+#include "node/members/level.h"
 #include "node/client/rights.h"
 #include "redis/registers/registers.h"
 
@@ -137,7 +138,7 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
 void sk_router_unblock(sk_router *router)
 {
     if (sk_list_empty(&router->clients->blocked)) return;
-    bool room = router->clients->users->known;
+    bool room = router->clients->users->known && !sk_level_is_rising(router->spaces->list[SK_SPACE_SYSTEM]->members);
     for (size_t i = 0; room && i < router->spaces->count; i++)
         room = !is_full(router->spaces->list[i], true) && !is_full(router->spaces->list[i], false);
     sk_clients_unblock(router->clients, room);

@@ -38,6 +38,7 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
     }
     sk_command_context context;
     sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &context);
+    context.level = (uint8_t)envelope->level;
     context.clock_ms = space->clock.applied_ms;
     context.seed = sk_hash_mix(effect->apply.position, effect->apply.epoch);
     // Old logs contain reads. Nobody waits for them, and the dedup table would not keep a larger reply anyway.

@@ -16,7 +16,8 @@ static size_t put_head(uint8_t *start, const sk_envelope *envelope)
 {
     SK_ASSERT(envelope->answered <= envelope->number);
     uint8_t *at = start;
-    *at++ = envelope->flags;
+    bool leveled = envelope->level > SK_LEVEL_FIRST;
+    *at++ = leveled ? (uint8_t)((envelope->flags | SK_ENVELOPE_TYPES) & ~SK_ENVELOPE_GROWN) : envelope->flags;
     at = sk_put_varint(at, envelope->clock_ms);
     if (envelope->flags & SK_ENVELOPE_OFFSET) at = sk_put_varint(at, zigzag(envelope->wall_offset_ms));
     if (envelope->flags & SK_ENVELOPE_ORIGIN) {
@@ -26,6 +27,7 @@ static size_t put_head(uint8_t *start, const sk_envelope *envelope)
         at = sk_put_varint(at, envelope->number - envelope->answered);
     }
     if (envelope->flags & SK_ENVELOPE_ROUTED) at = sk_put_varint(at, envelope->routing);
+    if (leveled) *at++ = (uint8_t)envelope->level;
     return (size_t)(at - start);
 }
 
@@ -71,6 +73,12 @@ int sk_envelope_read(sk_slice payload, sk_envelope *out)
         envelope.answered = envelope.number - behind;
     }
     if (envelope.flags & SK_ENVELOPE_ROUTED) envelope.routing = sk_read_varint(&reader);
+    envelope.level = SK_LEVEL_FIRST;
+    if ((envelope.flags & (SK_ENVELOPE_GROWN | SK_ENVELOPE_TYPES)) == SK_ENVELOPE_TYPES) {
+        envelope.flags |= SK_ENVELOPE_GROWN;
+        envelope.level = sk_read_u8(&reader);
+        if (envelope.level <= SK_LEVEL_FIRST || envelope.level > SK_LEVEL) return SK_EPROTOCOL;
+    }
     if (reader.bad) return SK_EPROTOCOL;
     envelope.command = sk_slice_make(reader.at, sk_reader_left(&reader));
     *out = envelope;

@@ -8,6 +8,7 @@
 //   number    varint  (ORIGIN) the request's number in that life
 //   behind    varint  (ORIGIN) number minus `answered`
 //   routing   varint  (ROUTED) the catalogue version that it was routed by
+//   level     u8      (TYPES without GROWN) the cluster's level when it was ordered; else SK_LEVEL_FIRST
 //   command   the rest, as sk_command_encode writes it. If empty, the entry only moves the clock or uses a number
 //
 // CONTROL: the command is an order for controls.h. GROWN: it may not grow a string beyond SK_GROWN_MAX; entries of
@@ -44,6 +45,7 @@ typedef struct sk_envelope {
     uint64_t number;
     uint64_t answered; // every number up to here has been answered
     uint64_t routing;
+    unsigned level; // decides what the command means. In memory, GROWN and TYPES are both set beside it
     sk_slice command;
     sk_caller caller; // not in the entry: see rights.h
     // Not in the entry, and only set for this node's own proposals:

@@ -101,6 +101,7 @@ void sk_space_context(const sk_space *space, uint8_t resp, sk_command_context *o
                                                                         : sk_space_clock_now(&space->clock),
                                 .wall_offset_ms = space->clock.offset.ms,
                                 .seed = sk_prng_next(&space->env->prng),
+                                .level = (uint8_t)space->env->level,
                                 .resp = resp};
 }
 

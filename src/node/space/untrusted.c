@@ -46,13 +46,15 @@ static const char *request_refused(sk_slice request)
 
 // ---- Calls ----
 
-static void run_call(sk_space *space, const sk_effect *effect, size_t argc, const sk_slice *argv, sk_buffer *reply)
+static void run_call(sk_space *space, const sk_effect *effect, unsigned level, size_t argc, const sk_slice *argv,
+                     sk_buffer *reply)
 {
     sk_buffer command = {0};
     sk_command_encode(&command, argc, argv);
     sk_command_context context = {.clock_ms = space->clock.applied_ms,
                                   .seed = sk_hash_mix(effect->apply.position, effect->apply.epoch),
                                   .resp = 2,
+                                  .level = (uint8_t)level,
                                   .grown_max = SK_GROWN_MAX,
                                   .reply_max = SK_CALL_REPLY_MAX};
     const char *why = command_refused(sk_buffer_slice(&command));
@@ -65,9 +67,10 @@ static void run_call(sk_space *space, const sk_effect *effect, size_t argc, cons
 }
 
 // Sets `out` to the call's one result, or returns an error. Errors are not signed: another copy may yet run.
-static const char *settle_call(sk_space *space, sk_calls *calls, const sk_effect *effect, sk_node_id origin,
+static const char *settle_call(sk_space *space, sk_calls *calls, const sk_effect *effect, const sk_envelope *envelope,
                                const sk_request *words, const sk_kept_call **out)
 {
+    sk_node_id origin = envelope->origin;
     int64_t deadline, now = (int64_t)space->clock.applied_ms;
     if (words->argc < 3 || !sk_number_parse(words->argv[1], &deadline) || deadline <= now ||
         deadline > now + SK_CALL_LIFE_MAX_MS)
@@ -77,7 +80,7 @@ static const char *settle_call(sk_space *space, sk_calls *calls, const sk_effect
     if ((*out = sk_calls_find(calls, &call.digest))) return NULL;
     if (!sk_calls_have_room(calls, origin)) return "-BUSY this member has too many calls before their deadline\r\n";
     sk_buffer_reset(&space->reply, SK_SPACE_SCRATCH_KEPT);
-    run_call(space, effect, words->argc - 2, words->argv + 2, &space->reply);
+    run_call(space, effect, envelope->level, words->argc - 2, words->argv + 2, &space->reply);
     call.reply = sk_buffer_slice(&space->reply);
     sk_calls_add(calls, &call);
     *out = sk_calls_find(calls, &call.digest);
@@ -120,7 +123,7 @@ bool sk_untrusted_execute(sk_space *space, sk_calls *calls, const sk_trust *trus
     if (control && envelope->command.data[0] == SK_ORDER_CALL) {
         sk_request_read words;
         sk_request_read_begin(&words, sk_text_after(envelope->command, 1));
-        why = settle_call(space, calls, effect, envelope->origin, &words.request, &call);
+        why = settle_call(space, calls, effect, envelope, &words.request, &call);
         sk_request_read_end(&words);
     }
     out->reply = sk_slice_text(why ? why : "-UNKNOWN this node was catching up: send the same call again\r\n");

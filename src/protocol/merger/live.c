@@ -32,8 +32,10 @@ bool sk_merger_admit(sk_merger *merger, const sk_event *event)
 
 void sk_merger_run(sk_merger *merger, const sk_event *event)
 {
-    sk_command_context context = {
-        .clock_ms = merger->wall_ms, .seed = event->submit.seed, .resp = event->submit.resp == 3 ? 3 : 2};
+    sk_command_context context = {.clock_ms = merger->wall_ms,
+                                  .seed = event->submit.seed,
+                                  .level = event->submit.level,
+                                  .resp = event->submit.resp == 3 ? 3 : 2};
     size_t from = merger->replies.size;
     merger->ops->prepare(merger->machine, &context, event->submit.command, &merger->replies, &merger->operations);
     if (merger->answer_count == merger->answer_capacity) {

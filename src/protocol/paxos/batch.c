@@ -72,6 +72,7 @@ static void add_attempt(sk_paxos_replica *paxos, sk_paxos_job *job, sk_command_c
         sk_write_u32(replies, 0);
         context.seed = request->seed;
         context.resp = request->resp;
+        context.level = request->level;
         paxos->ops->run(paxos->machine, &context, job->key, sk_slice_make(request->command, request->size),
                         &paxos->working, replies);
         sk_put_u32(replies->data + at, (uint32_t)(replies->size - at - sizeof(uint32_t)));

@@ -128,6 +128,7 @@ void sk_paxos_job_push(sk_paxos_jobs *jobs, sk_paxos_job *job, const sk_event *s
                                   .seed = submit->submit.seed,
                                   .deadline = submit->submit.deadline,
                                   .resp = submit->submit.resp,
+                                  .level = submit->submit.level,
                                   .writes = writes,
                                   .size = command.size};
     memcpy(request->command, command.data, command.size);

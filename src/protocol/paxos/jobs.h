@@ -12,7 +12,7 @@ typedef struct sk_paxos_request {
     struct sk_paxos_request *next;
     uint64_t id, seed;
     sk_ns deadline;
-    uint8_t resp;
+    uint8_t resp, level;
     bool writes;
     size_t size;
     uint8_t command[];
