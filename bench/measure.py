@@ -147,8 +147,8 @@ def machine(directory):
 
 
 def machine_text(facts):
-    text = (f"{facts['processors']} × {facts['model']}, {facts['memory_gib']} GiB, Linux {facts['kernel'].split('-')[0]}, {facts['filesystem']}, "
-            f"{facts['date']}")
+    text = (f"{facts['processors']} × {facts['model']}, {facts['memory_gib']} GiB, Linux {facts['kernel'].split('-')[0]}, "
+            f"{facts['filesystem']}")
     if facts["load_at_start"] > 0.5:
         text += f"; **the machine was not quiet** (load {facts['load_at_start']:.1f} at the start)"
     return text
