@@ -93,6 +93,7 @@ def simulations(protocol):
 
 def discover():
     """Tests are found by their sources, so a program that was not built counts as failed."""
+    yield Test("docs/reference", [], [PYTHON, "script/reference", "--check"])
     for folder, kind in (("paper", "debug"), ("unit", "debug"), ("script", "debug"), ("model", "verify")):
         for name in names(f"{folder}/*.c"):
             build = "verify" if name == "unit/sandbox" else kind  # there is no seccomp filter under sanitizers

@@ -68,7 +68,7 @@ static void table_is_whole(void **state)
     assert_null(sk_node_command_find(&sk_node_commands, sk_slice_text("pings")));
 }
 
-// docs/reference/commands.md is written by script/commands: a row that is not there was added since.
+// docs/reference/commands.md is written by script/reference: a row that is not there was added since.
 static void every_command_is_documented(void **state)
 {
     FILE *file = fopen("docs/reference/commands.md", "r");
@@ -87,7 +87,7 @@ static void every_command_is_documented(void **state)
         for (; *row; row++)
             shown[size++] = *row == '|' ? ' ' : (char)(*row >= 'a' && *row <= 'z' ? *row - ('a' - 'A') : *row);
         shown[size] = 0; // a container is there with its subcommands
-        if (!strstr(page, shown)) fail_msg("%s is not in docs/reference/commands.md: run script/commands", shown + 3);
+        if (!strstr(page, shown)) fail_msg("%s is not in docs/reference/commands.md: run script/reference", shown + 3);
     }
 }
 
