@@ -73,7 +73,7 @@ static const char *unmet_need(const candidate *one, const sim_needs *needs)
     if (one->trial.problem[0]) return one->trial.problem;
     if (!one->linearizable && (!needs->staleness || one->trial.staleness > needs->staleness)) return "--staleness";
     if (one->may_lose && !needs->allow_loss) return "--allow-loss";
-    if (!one->protocol->multi_key && !needs->single_key) return "--single-key";
+    if (one->protocol->kind != SK_KIND_KEYS && !needs->single_key) return "--single-key";
     return NULL;
 }
 

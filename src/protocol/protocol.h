@@ -431,6 +431,37 @@ typedef struct sk_protocol_variant {
 } sk_protocol_variant;
 
 // A protocol's row: everything that code outside its folder knows about it.
+// What holds the data of its spaces (node/catalogue/kind.h).
+enum sk_machine_kind {
+    SK_KIND_KEYS,      // commands are applied in one order
+    SK_KIND_MERGEABLE, // sk_mergeable_ops
+    SK_KIND_REGISTERS, // sk_register_ops
+};
+
+// Why a space of a protocol cannot do something, as parts of error replies. NULL: it can.
+typedef struct sk_refusals {
+    const char *group_durability, *no_durability; // "a NAME space ..."
+    const char *local_reads;                      // "a node of a NAME space ..."
+    const char *linearizable_reads;               // "a NAME space ..."
+    const char *transactions;                     // "transactions need ..., which this space does not have"
+    const char *vote;                             // in a transaction across spaces: "it cannot take part: ..."
+    const char *chosen_leader;                    // "this node ..."
+    const char *changed_limit;                    // "memory-max ..."
+    const char *drop_without_force;               // a sentence
+    const char *members_without_majority;         // "the space ...": a member is removed while most are away
+} sk_refusals;
+
+// Words that several protocols share.
+#define SK_NOT_TAKEN \
+    "-TRYAGAIN this node did not come to it within request-timeout: certainly not applied, try again\r\n"
+#define SK_MUST_SYNC "must sync before it answers, or a power cut could lose committed writes. Use DURABILITY always"
+#define SK_MUST_KEEP_VOTES \
+    "without a disk would forget its votes in a power cut and could elect two leaders. Use DURABILITY always"
+#define SK_REFUSALS_OF_MERGING                             \
+    {.linearizable_reads = "has no total order of writes", \
+     .transactions = "one order of all changes",           \
+     .vote = "its nodes accept writes without asking each other, so it cannot lock a key"}
+
 typedef struct sk_protocol {
     const char *name;    // as in SPACE CREATE ... PROTOCOL name
     uint8_t number;      // in its records and snapshots on disk: 1 to 15, never reused
@@ -438,11 +469,15 @@ typedef struct sk_protocol {
     // Ends with NULL words. NULL: only the default options are compared.
     const sk_protocol_variant *variants;
 
-    // The command requirements that it supports.
-    bool total_order;
+    enum sk_machine_kind kind;
+    sk_refusals refuses;
+    // The error reply for a request that timed out and was certainly not applied. NULL: it lacked a leader.
+    const char *timed_out;
+    const char *restore_note; // what a space needs after a restore; NULL: nothing
+    const char *why_leader;   // how its leader comes about, if not by election
+
+    // How it works, for the parts of the node that must do something else for it.
     bool causal_order; // of a mergeable protocol: nothing is shown before what it depends on
-    bool read_modify_write;
-    bool multi_key;
     // Only some nodes hold a copy, and a new leader may lack entries that others have applied.
     bool primary_backup;
     // Runs commands on its machine inside step, on every node, and merges what others ran (machine.h): submits end in

@@ -179,8 +179,7 @@ static int restore_space(restore_job *job)
                          (uint64_t)kind->facts(machine).keys);
         if (!protocol->leaderless)
             sk_buffer_printf(order->report, ", term %" PRIu64 ", position %" PRIu64, info.epoch, info.position);
-        if (protocol->primary_backup) sk_buffer_printf(order->report, "; will need OPTION force-primary");
-        if (protocol->byzantine) sk_buffer_printf(order->report, "; will be read-only (skein export --stale)");
+        if (protocol->restore_note) sk_buffer_printf(order->report, "; %s", protocol->restore_note);
         sk_buffer_append_byte(order->report, '\n');
     }
     machine->ops->close(machine);

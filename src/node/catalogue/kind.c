@@ -11,19 +11,6 @@ static sk_machine *open_keyspace(sk_node_id node, sk_slice options)
     return sk_keyspace_open(&(sk_keyspace_limits){0});
 }
 
-static const char *quorum_durability_refused(enum sk_durability durability)
-{
-    switch (durability) {
-    case SK_DURABILITY_ALWAYS: return NULL;
-    case SK_DURABILITY_GROUP:
-        return "must sync before it answers, or a power cut could lose committed writes. Use DURABILITY always";
-    case SK_DURABILITY_VOLATILE:
-        return "without a disk would forget its votes in a power cut and could elect two leaders. Use "
-               "DURABILITY always";
-    }
-    return "unknown";
-}
-
 static const char *const no_options[] = {NULL};
 
 static const sk_space_kind ordered_kind = {
@@ -32,7 +19,6 @@ static const sk_space_kind ordered_kind = {
     .has_prefix = sk_keyspace_has_prefix,
     .weight = sk_keyspace_weight,
     .set_memory_max = sk_keyspace_set_memory_max,
-    .durability_refused = quorum_durability_refused,
     .options = no_options,
     .options_help = "has one option, memory-max",
 };
@@ -44,16 +30,10 @@ static sk_machine *open_registers(sk_node_id node, sk_slice options)
     return sk_registers_open();
 }
 
-static const char *register_durability_refused(enum sk_durability durability)
-{
-    return durability == SK_DURABILITY_ALWAYS ? NULL : quorum_durability_refused(SK_DURABILITY_GROUP);
-}
-
 static const sk_space_kind register_kind = {
     .open = open_registers,
     .facts = sk_registers_facts,
     .set_memory_max = sk_registers_set_memory_max,
-    .durability_refused = register_durability_refused,
     .options = no_options,
     .options_help = "has one option, memory-max",
 };
@@ -160,19 +140,10 @@ static sk_keyspace_facts mergespace_facts(const sk_machine *machine)
     return (sk_keyspace_facts){.keys = facts.keys, .expires = facts.expires, .bytes = facts.bytes};
 }
 
-// Its writes need no other node, so what is answered early can be lost here alone; and a node numbers nothing again
-// that it has lost: every start is another life (node/space/space.h, "Durability").
-static const char *any_durability(enum sk_durability durability)
-{
-    (void)durability;
-    return NULL;
-}
-
 static const sk_space_kind mergeable_kind = {
     .open = open_mergespace,
     .facts = mergespace_facts,
     .set_memory_max = sk_mergespace_set_memory_max,
-    .durability_refused = any_durability,
     .options = mergespace_options,
     .options_help = mergespace_options_help,
     .options_ok = mergespace_options_ok,
@@ -181,8 +152,15 @@ static const sk_space_kind mergeable_kind = {
 
 const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol)
 {
-    if (protocol->per_key) return &register_kind;
-    return protocol->mergeable ? &mergeable_kind : &ordered_kind;
+    static const sk_space_kind *const kinds[] = {
+        [SK_KIND_KEYS] = &ordered_kind, [SK_KIND_MERGEABLE] = &mergeable_kind, [SK_KIND_REGISTERS] = &register_kind};
+    return kinds[protocol->kind];
+}
+
+const char *sk_durability_refused(const sk_protocol *protocol, enum sk_durability durability)
+{
+    if (durability == SK_DURABILITY_ALWAYS) return NULL;
+    return durability == SK_DURABILITY_GROUP ? protocol->refuses.group_durability : protocol->refuses.no_durability;
 }
 
 sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPACE_OPTION_WORDS_MAX])
@@ -193,7 +171,7 @@ sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPA
 
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol)
 {
-    if (!protocol->mergeable) return SK_READS_LINEARIZABLE;
+    if (!protocol->refuses.linearizable_reads) return SK_READS_LINEARIZABLE;
     return protocol->causal_order ? SK_READS_SESSION : SK_READS_LOCAL;
 }
 

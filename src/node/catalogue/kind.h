@@ -21,8 +21,6 @@ typedef struct sk_space_kind {
     // What an ordered command costs beyond its own bytes (keyspace.h). NULL: no command does.
     uint64_t (*weight)(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv);
     void (*set_memory_max)(sk_machine *machine, uint64_t bytes); // logical bytes; 0: no bound
-    // NULL when the kind has this durability, else why not (static text, for an error reply).
-    const char *(*durability_refused)(enum sk_durability durability);
     const char *const *options; // names, lower case, NULL at the end; memory-max, which every kind has, apart
     const char *options_help;   // what there is, for an error reply
     // May a space have these options, `given` having been given now, in the same form, when it is created or later?
@@ -33,6 +31,7 @@ typedef struct sk_space_kind {
 } sk_space_kind;
 
 const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol);
+const char *sk_durability_refused(const sk_protocol *protocol, enum sk_durability durability); // NULL, or why not
 // Decodes options as the catalogue keeps them. The result points into `words` and `encoded`.
 sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPACE_OPTION_WORDS_MAX]);
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol); // for a space created without READS

@@ -69,11 +69,12 @@ static bool holds_no_copy(sk_node_call *call, sk_node_id id)
 {
     for (size_t i = 0; i < call->node->spaces.count; i++) {
         const sk_space *space = call->node->spaces.list[i];
-        if (space->protocol->per_key && !sk_members_count_voters(&call->node->members, 0, false).majority) {
+        const char *why = space->protocol->refuses.members_without_majority;
+        if (why && !sk_members_count_voters(&call->node->members, 0, false).majority) {
             sk_reply_errorf(&call->reply,
-                            "ERR space '%s' needs most nodes with data to change its members: bring the node back, "
+                            "ERR space '%s' %s: bring the node back, "
                             "start an empty directory under its number, or drop the space",
-                            space->name);
+                            space->name, why);
             return false;
         }
         if (!space->protocol->primary_backup || space->protocol->peer_status(space->replica, id).remote) continue;

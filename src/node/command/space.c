@@ -212,8 +212,8 @@ static bool options_ok(sk_node_call *call, const sk_protocol *protocol, argument
                        sk_buffer *given, sk_buffer *all)
 {
     if (!read_options(call, protocol, args, given)) return false;
-    if (space && protocol->byzantine && (args->what & SK_ALTER_MEMORY)) {
-        sk_reply_error(&call->reply, "ERR memory-max is part of this space's genesis, which never changes");
+    if (space && protocol->refuses.changed_limit && (args->what & SK_ALTER_MEMORY)) {
+        sk_reply_errorf(&call->reply, "ERR memory-max %s", protocol->refuses.changed_limit);
         return false;
     }
     if (!given->size)
@@ -235,18 +235,18 @@ static bool options_ok(sk_node_call *call, const sk_protocol *protocol, argument
 
 static bool durability_and_reads_ok(sk_node_call *call, const sk_protocol *protocol, const arguments *args)
 {
-    const char *why = sk_space_kind_of(protocol)->durability_refused(args->record.durability);
+    const char *why = sk_durability_refused(protocol, args->record.durability);
     if (why)
         sk_reply_errorf(&call->reply, "ERR DURABILITY %s: a %s space %s", sk_durability_name(args->record.durability),
                         protocol->name, why);
-    if (!why && protocol->per_key && args->record.reads > SK_READS_LINEARIZABLE) {
-        sk_reply_errorf(&call->reply, "ERR READS %s: a node of a %s space may hold a value that was never chosen",
-                        sk_reads_mode_name(args->record.reads), protocol->name);
+    if (!why && protocol->refuses.local_reads && args->record.reads > SK_READS_LINEARIZABLE) {
+        sk_reply_errorf(&call->reply, "ERR READS %s: a node of a %s space %s", sk_reads_mode_name(args->record.reads),
+                        protocol->name, protocol->refuses.local_reads);
         return false;
     }
-    if (why || !protocol->mergeable || args->record.reads != SK_READS_LINEARIZABLE) return !why;
-    sk_reply_errorf(&call->reply, "ERR READS linearizable: a %s space has no total order of writes. Use READS local",
-                    protocol->name);
+    if (why || !protocol->refuses.linearizable_reads || args->record.reads != SK_READS_LINEARIZABLE) return !why;
+    sk_reply_errorf(&call->reply, "ERR READS linearizable: a %s space %s. Use READS local", protocol->name,
+                    protocol->refuses.linearizable_reads);
     return false;
 }
 
@@ -340,8 +340,8 @@ static bool drop_refused(sk_node_call *call)
     const sk_node *node = call->node;
     const sk_space_record *record = sk_catalogue_by_name(&node->spaces.cache.known, call->argv[2]);
     const sk_space *space = record ? sk_spaces_find(&call->node->spaces, record->id) : NULL;
-    if (space && space->protocol->byzantine) {
-        sk_reply_error(&call->reply, "ERR a space with a signed genesis can only be dropped with FORCE");
+    if (space && space->protocol->refuses.drop_without_force) {
+        sk_reply_errorf(&call->reply, "ERR %s", space->protocol->refuses.drop_without_force);
         return true;
     }
     if (!space || !space->protocol->leaderless) return false;
@@ -514,8 +514,7 @@ void sk_node_run_space_info(sk_node_call *call)
     }
     const sk_protocol *protocol = sk_protocol_find(record->protocol);
     char loss[48];
-    const char *volatile_refused =
-        protocol ? sk_space_kind_of(protocol)->durability_refused(SK_DURABILITY_GROUP) : NULL;
+    const char *volatile_refused = protocol ? sk_durability_refused(protocol, SK_DURABILITY_GROUP) : NULL;
     sk_reply *reply = &call->reply;
     sk_reply_map(reply, RECORD_PAIRS + 13 + 10);
     reply_record(reply, record);

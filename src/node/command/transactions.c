@@ -269,11 +269,11 @@ static void set_view(sk_client *client, view to)
 
 static bool accepts(const sk_space *space, sk_reply *reply)
 {
-    if (space->protocol->mergeable)
+    if (space->protocol->refuses.transactions)
         sk_reply_errorf(reply,
-                        "ERR transactions need one order of all changes, which space '%s' does not have: nothing was "
+                        "ERR transactions need %s, which space '%s' does not have: nothing was "
                         "done. Send the commands without MULTI and WATCH, or use a " SK_PROTOCOL_DEFAULT " space",
-                        space->name);
+                        space->protocol->refuses.transactions, space->name);
     else if (sk_proposals_full(&sk_engine_of(space)->pending.proposals))
         sk_reply_error(reply, "CLUSTERDOWN too many requests wait for this space: certainly not applied, try again");
     else return true;

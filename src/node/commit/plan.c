@@ -43,14 +43,14 @@ sk_part *sk_plan_part(sk_plan *plan, uint32_t space, const sk_slice *key)
 const sk_keyspace *sk_votes_of(const sk_space *space)
 {
     if (space->closing || space->status.remote) return NULL;
-    return space->protocol->per_key ? sk_registers_votes(space->machine) : sk_keyspace_of(space->machine);
+    return space->protocol->kind == SK_KIND_REGISTERS ? sk_registers_votes(space->machine)
+                                                      : sk_keyspace_of(space->machine);
 }
 
 // NULL if the space can vote, else the reason.
 static const char *why_no_vote(const sk_space *space)
 {
-    if (space->protocol->mergeable) return "its nodes accept writes without asking each other, so it cannot lock a key";
-    if (space->protocol->byzantine) return "its members trust no coordinator";
+    if (space->protocol->refuses.vote) return space->protocol->refuses.vote;
     if (space->status.may_lose) return "it replicates asynchronously, so a failover could lose its vote";
     return NULL;
 }

@@ -82,7 +82,7 @@ const sk_tenure *sk_lead_tenure(const sk_lead *lead, const sk_space *space)
 
 const char *sk_lead_exclusion(const sk_space *space, sk_node_id to)
 {
-    if (space->protocol->byzantine) return "cannot be chosen: the members of this space take turns";
+    if (space->protocol->refuses.chosen_leader) return space->protocol->refuses.chosen_leader;
     if (!space->protocol->primary_backup) return NULL;
     sk_peer_status status = space->protocol->peer_status(space->replica, to);
     if (status.votes) return NULL;
@@ -179,8 +179,8 @@ void sk_lead_why(const sk_lead *lead, const sk_space *space, char *out, size_t s
                                              : "this side has no quorum");
         return;
     }
-    if (space->protocol->byzantine) {
-        snprintf(out, size, "its members take turns");
+    if (space->protocol->why_leader) {
+        snprintf(out, size, "%s", space->protocol->why_leader);
         return;
     }
     char origin[64] = "elected";

@@ -14,10 +14,6 @@ static const sk_ns refused_pause = 5 * SK_MS, loading_pause = 50 * SK_MS;
 static const char not_ordered[] = "-CLUSTERDOWN no leader within request-timeout: certainly not applied, try again\r\n";
 static const char maybe_ordered[] = "-UNKNOWN may or may not have been applied: no answer within request-timeout\r\n";
 
-static const char no_majority[] =
-    "-CLUSTERDOWN no majority within request-timeout: certainly not applied, try again\r\n";
-static const char not_taken[] =
-    "-TRYAGAIN this node did not come to it within request-timeout: certainly not applied, try again\r\n";
 static const char halted[] =
     "-CLUSTERDOWN this node's disk has failed: certainly not applied, restart it or go elsewhere\r\n";
 static const char loading[] =
@@ -319,13 +315,22 @@ void sk_proposals_answer(sk_proposals *proposals, uint64_t number, sk_slice repl
     if (proposals->paused && proposals->crowded) proposals->resend_at = proposals->env->now;
 }
 
+// The error for a proposal that has certainly not been applied.
+static sk_slice undelivered(const sk_proposals *proposals)
+{
+    const sk_space *space = proposals->space;
+    if (space->protocol->mergeable && space->status.role == SK_ROLE_HALTED) return sk_slice_text(halted);
+    if (space->protocol->mergeable && sk_space_is_loading(space)) return sk_slice_text(loading);
+    return sk_slice_text(space->protocol->timed_out ? space->protocol->timed_out : not_ordered);
+}
+
 void sk_proposals_refused(sk_proposals *proposals, uint64_t number, int why)
 {
     if (number <= proposals->answered_to || number - proposals->answered_to > proposals->sent.count) return;
     size_t index = (size_t)(number - proposals->answered_to - 1);
     if (why == SK_EUNKNOWN && proposals->space->protocol->per_key) { // the replica has given it up
         bool harmless = is_read(item_at(&proposals->sent, index));
-        sk_proposals_applied(proposals, number, sk_slice_text(harmless ? no_majority : maybe_ordered));
+        sk_proposals_applied(proposals, number, harmless ? undelivered(proposals) : sk_slice_text(maybe_ordered));
         return;
     }
     // it has run, and must not run twice
@@ -375,15 +380,6 @@ void sk_proposals_answer_frame(sk_proposals *proposals, sk_slice payload)
 }
 
 // ---- Timeouts and resends ----
-
-// The error for a proposal that has certainly not been applied.
-static sk_slice undelivered(const sk_proposals *proposals)
-{
-    if (proposals->space->protocol->per_key) return sk_slice_text(no_majority);
-    if (!proposals->space->protocol->mergeable) return sk_slice_text(not_ordered);
-    if (proposals->space->status.role == SK_ROLE_HALTED) return sk_slice_text(halted);
-    return sk_space_is_loading(proposals->space) ? sk_slice_text(loading) : sk_slice_text(not_taken);
-}
 
 static void expire(sk_proposals *proposals)
 {

@@ -27,26 +27,12 @@ static void refuse_need(const sk_command *command, const char *need, const sk_sp
 static bool honoured(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {
-    const sk_protocol *protocol = space->protocol;
-    if (protocol->read_modify_write && protocol->multi_key) return true;
-    if (protocol->mergeable) return true; // its machine decides: INCR, for one, does merge
-    if (protocol->per_key) {
-        const char *need = sk_command_has_key_patterns(command, argc, argv)
-                               ? "several keys in one step"
-                               : sk_registers_unsupported(&(sk_request){command, argc, argv});
-        if (need) refuse_need(command, need, space, refusal);
-        return !need;
-    }
-    uint32_t needs = sk_command_needs(command, argc, argv);
-    if ((needs & SK_COMMAND_RMW) && !protocol->read_modify_write) {
-        refuse_need(command, "to read and write in one step", space, refusal);
-        return false;
-    }
-    if ((needs & SK_COMMAND_MULTI_KEY) && !protocol->multi_key) {
-        refuse_need(command, "several keys in one step", space, refusal);
-        return false;
-    }
-    return true;
+    if (space->protocol->kind != SK_KIND_REGISTERS) return true; // a mergeable machine decides for itself
+    const char *need = sk_command_has_key_patterns(command, argc, argv)
+                           ? "several keys in one step"
+                           : sk_registers_unsupported(&(sk_request){command, argc, argv});
+    if (need) refuse_need(command, need, space, refusal);
+    return !need;
 }
 
 // ---- One space, chosen by SELECT ----
@@ -175,12 +161,12 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     if (out->space->protocol->per_key && (command->flags & SK_COMMAND_PUBLISH))
         out->space = router->spaces->list[SK_SPACE_DEFAULT];
     if (client->bound == SK_SPACE_DEFAULT && !own_keys(router, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;
-    if (out->space->protocol->mergeable && client->read_mode == SK_READS_LINEARIZABLE &&
+    if (out->space->protocol->refuses.linearizable_reads && client->read_mode == SK_READS_LINEARIZABLE &&
         (command->flags & SK_COMMAND_READ)) {
         sk_reply_errorf(refusal,
-                        "ERR READMODE linearizable: space '%s' has no total order of writes. READMODE default reads "
+                        "ERR READMODE linearizable: space '%s' %s. READMODE default reads "
                         "what this node has merged",
-                        out->space->name);
+                        out->space->name, out->space->protocol->refuses.linearizable_reads);
         return SK_ROUTE_REFUSED;
     }
     const sk_space *space = out->space;

@@ -360,9 +360,8 @@ const sk_protocol sk_primary = {
     .promise =
         "linearizable, with copies on chosen nodes; with replication async a failover loses up to max-lag writes",
     .variants = variants,
-    .total_order = true,
-    .read_modify_write = true,
-    .multi_key = true,
+    .refuses = {.group_durability = SK_MUST_SYNC, .no_durability = SK_MUST_KEEP_VOTES},
+    .restore_note = "will need OPTION force-primary",
     .created_only = true,
     .primary_backup = true,
     .writable = "the primary, and min-copies copies in sync",
