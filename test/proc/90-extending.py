@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # needs: release skein-sim
-"""Adds a protocol, a command and a kind of waiting as docs/internals/architecture.md says, and nowhere else; then uses them.
+"""Adds two protocols, a command and a kind of waiting as docs/internals/architecture.md says, and nowhere else; then uses them.
 
 The fixtures of test/extend go into a copy of the sources. Only what depends on the touched files is compiled, and it is
 linked ahead of the existing build's libraries.
@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness import BUILD, ROOT, SKEIN, Playground, check, run
+from harness import BUILD, ROOT, SKEIN, Playground, RespError, check, run, wait_for
 
 sys.path.insert(0, ROOT)
 from tools.mutants.build import Base, shell
@@ -93,6 +93,26 @@ def use_in_daemon(copy):
         one.call("SET", "n/key", "abc")
         check(two.call("ZZBITS", "n/key") == 24, "the new command reads, on another node, what the new protocol replicated")
         check("n/key" in str(two.call("COMMAND", "GETKEYS", "ZZBITS", "n/key")), "COMMAND knows the new row")
+        use_leaderless(one, two)
+
+
+def refusal(client, *words):
+    try:
+        return f"no refusal: {client.call(*words)}"
+    except RespError as error:
+        return str(error)
+
+
+def use_leaderless(one, two):
+    create = ("SPACE", "CREATE", "loose", "PREFIX", "l/", "PROTOCOL", "zzflood")
+    check("a zzflood space asks nobody" in refusal(one, *create, "READS", "linearizable"), "the row words its own refusal")
+    check(one.call(*create, "DURABILITY", "volatile", "READS", "local") == "OK", "it inherits none of paxos's refusals")
+    wait_for("the other node knows the space", lambda: "loose" in str(two.call("SPACE", "LIST")))
+    wait_for("a write reaches the other node", lambda: one.call("SET", "l/key", "abc") and two.call("GET", "l/key") == b"abc")
+    check(two.call("APPEND", "l/key", "d") == 4, "any node writes")
+    for words in ("MULTI",), ("SET", "l/key", "x"), ("SET", "other", "x"):
+        one.call(*words)
+    check("it forgets" in refusal(one, "EXEC"), "it has no vote in a transaction")
 
 
 def simulate(simulator, *options):
@@ -114,6 +134,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="skein-test.") as folder:
         copy = Copy(folder)
         add(copy, RELAY, "protocol.c", "src/protocol/protocols.def", "PROTOCOL(relay)")
+        add(copy, "src/protocol/zzflood/flood.c", "leaderless.c", "src/protocol/protocols.def", "PROTOCOL(zzflood)")
         add(copy, "src/redis/family/string.c", "command.c", "src/redis/commands.def",
             'COMMAND("zzbits", 2, READ | FAST, KEY(LOOK), "string", sk_run_zzbits, sk_merge_none, "0.1.0", "Counts bits")')
         add(copy, "src/node/command/await.c", "wait.c", "src/node/command/commands.def",
