@@ -3,15 +3,18 @@
 
 #include <stdio.h>
 #include "acl/category.h"
+#include "acl/topics.h"
 #include "base/alloc.h"
 #include "base/words.h"
 #include "resp/number.h"
 
-#define STORED_FORM "pbkdf2-sha256:" // then rounds:salt:hash
+// By enum sk_hash_kind. Then rounds:salt:hash.
+static const char *const stored_forms[SK_HASH_KINDS] = {"pbkdf2-sha256:", "pbkdf2-sha512:", "sha512:"};
 
 enum { COMMAND_RULE_MAX = 160, SHOWN_MAX = 128 };
 
 static const char syntax_error[] = "Syntax error";
+static const char one_salt[] = "All passwords of a user have the same salt. Try 'resetpass' first";
 static const char unknown_command[] = "Unknown command or category name in ACL";
 
 // ---- Lists of words ----
@@ -192,31 +195,45 @@ static sk_salt first_salt(const sk_user_edit *edit, const sk_user *user)
     return salt;
 }
 
-static const char *read_stored(sk_user *user, sk_slice text, sk_password_hash *out)
+static const char *take_salt(sk_user *user, const sk_salt *salt)
+{
+    if (user->password_count && memcmp(salt, &user->salt, sizeof *salt) != 0) return one_salt;
+    user->salt = *salt;
+    return NULL;
+}
+
+static const char *read_stored(sk_user *user, unsigned kind, sk_slice text, sk_password_hash *out)
 {
     sk_slice rounds_text, salt_text;
     int64_t rounds;
-    sk_salt salt;
+    sk_salt salt = {.kind = (uint16_t)kind};
     if (!sk_text_next(&text, ':', &rounds_text) || !sk_text_next(&text, ':', &salt_text) ||
-        !sk_number_parse(rounds_text, &rounds) || rounds < 1 || rounds > SK_ROUNDS_MAX ||
-        !sk_text_read_hex(salt_text, salt.bytes, SK_SALT_SIZE) || !sk_text_read_hex(text, out->bytes, SK_SHA256_SIZE))
+        !sk_number_parse(rounds_text, &rounds) || rounds < 1 || rounds > SK_ROUNDS_MAX || !salt_text.size ||
+        salt_text.size > 2 * SK_SALT_SIZE_MAX)
         return syntax_error;
     salt.rounds = (uint32_t)rounds;
-    if (user->password_count && memcmp(&salt, &user->salt, sizeof salt) != 0)
-        return "All passwords of a user have the same salt. Try 'resetpass' first";
-    user->salt = salt;
-    return NULL;
+    if (kind != SK_HASH_OWN) salt.size = (uint16_t)(salt_text.size / 2);
+    if (!sk_text_read_hex(salt_text, salt.bytes, sk_salt_size(&salt)) ||
+        !sk_text_read_hex(text, out->bytes, SK_SHA256_SIZE))
+        return syntax_error;
+    return take_salt(user, &salt);
 }
 
 static const char *hash_of(sk_user_edit *edit, sk_user *user, sk_slice rule, sk_password_hash *out)
 {
     sk_slice text = sk_text_after(rule, 1);
+    bool plain = rule.data[0] == '>' || rule.data[0] == '<';
+    for (unsigned kind = 0; !plain && kind < SK_HASH_KINDS; kind++) {
+        sk_slice form = sk_slice_text(stored_forms[kind]);
+        if (sk_text_begins(text, form)) return read_stored(user, kind, sk_text_after(text, form.size), out);
+    }
+    sk_salt salt;
+    if (!plain && sk_password_read_mosquitto(text, &salt, out)) return take_salt(user, &salt);
     sk_password_hash digest;
-    if (rule.data[0] == '>' || rule.data[0] == '<') sk_sha256(text, digest.bytes);
-    else if (sk_text_begins(text, sk_slice_text(STORED_FORM)))
-        return read_stored(user, sk_text_after(text, strlen(STORED_FORM)), out);
+    if (plain) sk_sha256(text, digest.bytes);
     else if (!sk_text_read_hex(text, digest.bytes, SK_SHA256_SIZE))
         return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
+    if (user->password_count && user->salt.kind != SK_HASH_OWN) return one_salt;
     if (!user->password_count) user->salt = first_salt(edit, user);
     *out = edit->derive(edit, &user->salt, &digest);
     return NULL;
@@ -246,6 +263,7 @@ static const char *apply(sk_user_edit *edit, sk_user *user, sk_slice rule)
 {
     if (!rule.size || is(rule, "sanitize-payload") || is(rule, "skip-sanitize-payload")) return NULL; // always checked
     if (is_password_rule(rule)) return apply_password(edit, user, rule);
+    if (sk_topics_is_rule(rule)) return sk_topics_apply(user, rule);
     if (rule.data[0] == '(') return add_selector(edit, user, sk_slice_make(rule.data + 1, rule.size - 2));
     if (is(rule, "on") || is(rule, "off")) {
         user->on = is(rule, "on");
@@ -358,8 +376,8 @@ bool sk_rules_load(sk_user_edit *edit, sk_slice text)
 
 void sk_rules_print_password(const sk_user *user, size_t index, sk_buffer *out)
 {
-    sk_buffer_printf(out, STORED_FORM "%u:", user->salt.rounds);
-    sk_text_append_hex(out, user->salt.bytes, SK_SALT_SIZE);
+    sk_buffer_printf(out, "%s%u:", stored_forms[user->salt.kind], user->salt.rounds);
+    sk_text_append_hex(out, user->salt.bytes, sk_salt_size(&user->salt));
     sk_buffer_append_byte(out, ':');
     sk_text_append_hex(out, user->passwords[index].bytes, SK_SHA256_SIZE);
 }
@@ -388,4 +406,6 @@ void sk_rules_print(const sk_user *user, sk_buffer *out)
         sk_buffer_append_slice(out, sk_buffer_slice(&selector->commands));
         if (i) sk_buffer_append_byte(out, ')');
     }
+    if (user->topics.size) sk_buffer_append_byte(out, ' ');
+    sk_buffer_append_slice(out, sk_buffer_slice(&user->topics));
 }

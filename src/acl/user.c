@@ -5,7 +5,8 @@
 #include "base/error.h"
 #include "wire/codec.h"
 
-enum { FORMAT = 1, FLAG_ON = 1, FLAG_NOPASS = 2 };
+// A table has the second format only while a user has one of the last two flags.
+enum { FORMAT = 1, FORMAT_MQTT = 2, FLAG_ON = 1, FLAG_NOPASS = 2, FLAG_TOPICS = 4, FLAG_HASH_KIND = 8 };
 
 // ---- One user ----
 
@@ -33,6 +34,7 @@ void sk_user_reset(sk_user *user)
 {
     user->on = user->nopass = user->unrestricted = false;
     user->password_count = 0;
+    sk_buffer_deinit(&user->topics);
     sk_user_keep_selectors(user, 0);
     sk_user_add_selector(user);
 }
@@ -113,22 +115,36 @@ void sk_user_remove(sk_user_table *table, sk_user *user)
 {
     sk_user_keep_selectors(user, 0);
     sk_free(user->selectors);
+    sk_buffer_deinit(&user->topics);
     table->count--;
     memmove(user, user + 1, (table->count - (size_t)(user - table->users)) * sizeof *user);
 }
 
 // ---- Bytes (docs/internals/formats.md) ----
 
+static uint8_t flags_of(const sk_user *user)
+{
+    bool other_kind = user->password_count && user->salt.kind != SK_HASH_OWN;
+    return (uint8_t)((user->on ? FLAG_ON : 0) | (user->nopass ? FLAG_NOPASS : 0) |
+                     (user->topics.size ? FLAG_TOPICS : 0) | (other_kind ? FLAG_HASH_KIND : 0));
+}
+
 static void write_user(const sk_user *user, sk_buffer *out)
 {
     sk_write_u32(out, user->id);
     sk_write_sized(out, sk_slice_text(user->name));
     sk_write_u32(out, user->changed);
-    sk_write_u8(out, (uint8_t)((user->on ? FLAG_ON : 0) | (user->nopass ? FLAG_NOPASS : 0)));
+    uint8_t flags = flags_of(user);
+    sk_write_u8(out, flags);
+    if (flags & FLAG_TOPICS) sk_write_sized(out, sk_buffer_slice(&user->topics));
+    if (flags & FLAG_HASH_KIND) {
+        sk_write_u8(out, (uint8_t)user->salt.kind);
+        sk_write_u8(out, (uint8_t)user->salt.size);
+    }
     sk_write_u8(out, (uint8_t)user->password_count);
     if (user->password_count) {
         sk_write_u32(out, user->salt.rounds);
-        sk_buffer_append(out, user->salt.bytes, SK_SALT_SIZE);
+        sk_buffer_append(out, user->salt.bytes, sk_salt_size(&user->salt));
         sk_buffer_append(out, user->passwords, user->password_count * SK_SHA256_SIZE);
     }
     sk_write_u8(out, (uint8_t)user->selector_count);
@@ -143,8 +159,10 @@ static void write_user(const sk_user *user, sk_buffer *out)
 
 void sk_user_table_write(const sk_user_table *table, sk_buffer *out)
 {
+    uint8_t flags = 0;
+    for (size_t i = 0; i < table->count; i++) flags |= flags_of(&table->users[i]);
     sk_write_u32(out, table->version);
-    sk_write_u8(out, FORMAT);
+    sk_write_u8(out, flags & (FLAG_TOPICS | FLAG_HASH_KIND) ? FORMAT_MQTT : FORMAT);
     sk_write_u32(out, table->next_id);
     for (size_t i = 0; i < table->count; i++) write_user(&table->users[i], out);
 }
@@ -154,7 +172,7 @@ static bool read_passwords(sk_user *user, sk_reader *reader)
     size_t count = sk_read_u8(reader);
     if (!count) return true;
     user->salt.rounds = sk_read_u32(reader);
-    sk_slice salt = sk_read_bytes(reader, SK_SALT_SIZE);
+    sk_slice salt = sk_read_bytes(reader, sk_salt_size(&user->salt));
     sk_slice hashes = sk_read_bytes(reader, count * SK_SHA256_SIZE);
     if (reader->bad || count > SK_USER_PASSWORDS_MAX) return false;
     memcpy(user->salt.bytes, salt.data, salt.size);
@@ -175,6 +193,14 @@ static bool read_user(sk_user_table *table, sk_reader *reader)
     uint8_t flags = sk_read_u8(reader);
     user->on = flags & FLAG_ON;
     user->nopass = flags & FLAG_NOPASS;
+    if (flags & FLAG_TOPICS) set_list(&user->topics, sk_read_sized(reader));
+    if (flags & FLAG_HASH_KIND) {
+        user->salt.kind = sk_read_u8(reader);
+        user->salt.size = sk_read_u8(reader);
+        if (user->salt.kind == SK_HASH_OWN || user->salt.kind >= SK_HASH_KINDS || !user->salt.size ||
+            user->salt.size > SK_SALT_SIZE_MAX)
+            return false;
+    }
     size_t count = read_passwords(user, reader) ? sk_read_u8(reader) : 0;
     if (!count || count > SK_USER_SELECTORS_MAX) return false;
     for (size_t i = 0; i < count; i++) {
@@ -193,7 +219,8 @@ int sk_user_table_read(sk_user_table *table, sk_slice bytes)
 {
     sk_reader reader = sk_reader_make(bytes);
     sk_user_table fresh = {.version = sk_read_u32(&reader)};
-    bool good = sk_read_u8(&reader) == FORMAT && bytes.size <= SK_USER_TABLE_SIZE_MAX;
+    uint8_t format = sk_read_u8(&reader);
+    bool good = (format == FORMAT || format == FORMAT_MQTT) && bytes.size <= SK_USER_TABLE_SIZE_MAX;
     uint32_t next_id = sk_read_u32(&reader);
     while (good && sk_reader_left(&reader)) good = read_user(&fresh, &reader);
     if (!good || !fresh.count || fresh.users->id != SK_USER_DEFAULT || next_id < fresh.next_id) {
@@ -210,4 +237,11 @@ uint32_t sk_user_table_version(sk_slice bytes)
 {
     sk_reader reader = sk_reader_make(bytes);
     return sk_read_u32(&reader);
+}
+
+bool sk_user_table_has_mqtt(sk_slice bytes)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    sk_read_u32(&reader);
+    return sk_read_u8(&reader) == FORMAT_MQTT;
 }

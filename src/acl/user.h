@@ -81,5 +81,7 @@ void sk_user_remove(sk_user_table *table, sk_user *user);
 void sk_user_table_write(const sk_user_table *table, sk_buffer *out);
 int sk_user_table_read(sk_user_table *table, sk_slice bytes); // replaces; 0 or SK_ECORRUPT (then unchanged)
 uint32_t sk_user_table_version(sk_slice bytes);               // 0 if they are empty
+// Whether it has topic rules or hashes from Mosquitto, which only level 3 can read.
+bool sk_user_table_has_mqtt(sk_slice bytes);
 
 #endif

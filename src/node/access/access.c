@@ -22,6 +22,7 @@ void sk_access_init(sk_access *access, sk_engines *engines, sk_clients *clients)
     sk_list_init(&access->resolved);
     sk_list_init(&access->logins.waiting);
     sk_list_init(&access->logins.hashing);
+    sk_list_init(&access->logins.quick);
 }
 
 int sk_access_start(sk_access *access, char *problem, size_t problem_size)

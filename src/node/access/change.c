@@ -8,6 +8,7 @@
 #include "node/client/wait.h"
 #include "node/env/operator.h"
 #include "node/env/secret.h"
+#include "node/members/level.h"
 
 enum change_state { PREPARING, PROPOSED, SPREADING };
 
@@ -168,6 +169,17 @@ static bool peers_can_follow(const user_change *change, bool closes, sk_reply *e
     return true;
 }
 
+// False without an error: the level is being raised.
+static bool level_allows(user_change *change, sk_slice table, sk_reply *error)
+{
+    char why[SK_LEVEL_WHY_MAX];
+    if (!sk_user_table_has_mqtt(table)) return true;
+    enum sk_level_answer answer = sk_level_need(change->access->members, 3, why, sizeof why);
+    if (answer == SK_LEVEL_REFUSED) sk_reply_error(error, why);
+    if (answer == SK_LEVEL_WAIT) change->retry_at = change->access->env->now + 10 * SK_MS;
+    return answer == SK_LEVEL_REACHED;
+}
+
 static void on_failed(user_change *change)
 {
     if (!change->first) {
@@ -189,7 +201,7 @@ static void propose(user_change *change)
     if (client_may(change, &error) && change->derived == change->derivations.count) {
         if (!good) {
             sk_reply_errorf(&error, "ERR %s", change->edit.problem);
-        } else if (peers_can_follow(change, closes, &error)) {
+        } else if (peers_can_follow(change, closes, &error) && level_allows(change, sk_buffer_slice(&table), &error)) {
             change->state = PROPOSED;
             sk_spread_propose(change->access, &change->future, sk_buffer_slice(&change->access->users->bytes),
                               sk_buffer_slice(&table));

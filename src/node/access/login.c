@@ -4,7 +4,7 @@
 #include "node/client/wait.h"
 #include "node/env/secret.h"
 
-enum { FREE_FAILURES = 3 };
+enum { FREE_FAILURES = 3, FOREIGN_PASSWORD_MAX = 64 * 1024 }; // Mosquitto's are shorter
 
 static const sk_ns pause_min = 50 * SK_MS, pause_max = SK_S, forgiven_after = 60 * SK_S;
 
@@ -108,7 +108,9 @@ static void try_waiting(sk_login *login)
     backoff->not_before = SK_NEVER;
     login->hashing = true;
     sk_list_remove(&login->link);
-    sk_list_push_back(&access->logins.hashing, &login->link);
+    // Devices with quick hashes, which come by the thousand, do not wait behind slow ones.
+    if (login->derivation.salt.rounds > SK_ROUNDS_PER_TURN) sk_list_push_back(&access->logins.hashing, &login->link);
+    else sk_list_push_back(&access->logins.quick, &login->link);
 }
 
 void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client, sk_slice name, sk_slice password)
@@ -124,6 +126,9 @@ void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client,
         login->user = user ? user->id : 0;
         login->backoff = backoff_of(access, client->address, login->user);
         sk_sha256(password, login->derivation.digest.bytes);
+        sk_buffer_append(&login->password, password.data,
+                         password.size < FOREIGN_PASSWORD_MAX ? password.size : FOREIGN_PASSWORD_MAX);
+        login->derivation.password = sk_buffer_slice(&login->password);
         try_waiting(login);
     }
 }
@@ -138,16 +143,20 @@ void sk_login_end(sk_login *login)
     sk_list_remove(&login->link);
     if (login->hashing) end_hashing(login, false); // hanging up does not save a guesser the pause
     explicit_bzero(&login->derivation, sizeof login->derivation);
+    if (login->password.size) explicit_bzero(login->password.data, login->password.size);
+    sk_buffer_deinit(&login->password);
 }
 
 // ---- A turn ----
 
-static void hash_first(sk_logins *logins)
+static void hash_first(sk_logins *logins, const sk_list *queue)
 {
-    sk_login *login = SK_CONTAINER(logins->hashing.next, sk_login, link);
-    if (!sk_derivation_run(&login->derivation, SK_ROUNDS_PER_TURN)) return;
-    bool right = is_right(login, &login->derivation.result);
-    if (right)
+    sk_login *login = SK_CONTAINER(queue->next, sk_login, link);
+    // Devices that share a user come at once from many hosts. The first one's hash does for all.
+    bool remembered = !login->derivation.done && is_remembered(login);
+    if (!remembered && !sk_derivation_run(&login->derivation, SK_ROUNDS_PER_TURN)) return;
+    bool right = remembered || is_right(login, &login->derivation.result);
+    if (right && !remembered)
         logins->tables->right[logins->tables->right_count++ % SK_REMEMBERED] =
             (sk_remembered){.tag = tag_of(login), .result = login->derivation.result};
     end_hashing(login, right);
@@ -157,7 +166,8 @@ static void hash_first(sk_logins *logins)
 void sk_logins_turn(sk_access *access)
 {
     sk_logins *logins = &access->logins;
-    if (!sk_list_empty(&logins->hashing)) hash_first(logins);
+    if (!sk_list_empty(&logins->quick)) hash_first(logins, &logins->quick);
+    if (!sk_list_empty(&logins->hashing)) hash_first(logins, &logins->hashing);
     if (access->env->now < logins->look_at) return;
     logins->look_at = SK_NEVER;
     for (sk_list *at = logins->waiting.next; at != &logins->waiting;) {
@@ -169,5 +179,5 @@ void sk_logins_turn(sk_access *access)
 
 sk_ns sk_logins_deadline(const sk_logins *logins)
 {
-    return sk_list_empty(&logins->hashing) ? logins->look_at : 0;
+    return sk_list_empty(&logins->hashing) && sk_list_empty(&logins->quick) ? logins->look_at : 0;
 }

@@ -20,6 +20,7 @@ typedef struct sk_login {
     sk_backoff *backoff;
     bool hashing;
     sk_derivation derivation;
+    sk_buffer password;
 } sk_login;
 
 // The login must be zeroed. It may be done at once.

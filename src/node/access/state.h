@@ -7,7 +7,7 @@
 // Rounds of a password hash that logins, and changes, may each use in one turn.
 enum { SK_ROUNDS_PER_TURN = 1024 };
 
-enum { SK_BACKOFFS = 1024, SK_REMEMBERED = 256 };
+enum { SK_BACKOFFS = 1024, SK_REMEMBERED = SK_USERS_MAX };
 
 typedef struct sk_backoff {
     sk_ns not_before; // SK_NEVER: an attempt is being hashed
@@ -32,6 +32,7 @@ typedef struct sk_logins {
     sk_login_tables *tables; // from the first password on
     sk_list waiting;         // for their back-off
     sk_list hashing;         // the first is under way
+    sk_list quick;           // likewise, for hashes that take one turn
     sk_ns look_at;           // when one that waits may go on
 } sk_logins;
 

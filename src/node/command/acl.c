@@ -139,7 +139,7 @@ void sk_node_run_acl_getuser(sk_node_call *call)
         sk_reply_null(reply);
         return;
     }
-    sk_reply_map(reply, 3 + field_count(user->selectors));
+    sk_reply_map(reply, (user->topics.size ? 4 : 3) + field_count(user->selectors));
     sk_reply_text(reply, "flags");
     sk_reply_set(reply, user->nopass ? 3 : 2);
     sk_reply_text(reply, user->on ? "on" : "off");
@@ -159,6 +159,9 @@ void sk_node_run_acl_getuser(sk_node_call *call)
         sk_reply_map(reply, field_count(&user->selectors[i]));
         reply_fields(reply, &user->selectors[i]);
     }
+    if (!user->topics.size) return;
+    sk_reply_text(reply, "topics");
+    sk_reply_bulk(reply, sk_buffer_slice(&user->topics));
 }
 
 // ---- Questions ----
