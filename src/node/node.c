@@ -362,7 +362,8 @@ void sk_node_client_certified(sk_node *node, sk_client *client, const char *name
 
 bool sk_node_client_logged_in(const sk_client *client)
 {
-    return sk_client_user(client) != NULL;
+    bool own_rules = client->login_required || client->anonymous;
+    return sk_client_user(client) && !(own_rules && client->caller.user == SK_USER_ANONYMOUS);
 }
 
 bool sk_node_has_users(const sk_node *node)

@@ -235,6 +235,9 @@ struct sk_client {
     char name[SK_CLIENT_NAME_MAX];
     char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
     enum sk_maintenance maintenance;
+    bool login_required; // with the next two: see admission.h
+    const char *anonymous;
+    char *certified;
     max_align_t state[]; // the dialect's
 };
 

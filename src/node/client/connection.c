@@ -101,6 +101,7 @@ void sk_client_free(sk_client *client)
     sk_buffer_deinit(&client->out);
     sk_buffer_deinit(&client->pushes);
     sk_buffer_deinit(&client->audited);
+    sk_free(client->certified);
     sk_list_remove(&client->monitor);
     sk_list_remove(&client->link);
     sk_list_remove(&client->dirty);
