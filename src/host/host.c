@@ -249,6 +249,7 @@ static void on_signal(uv_signal_t *handle, int number)
     sk_host *host = handle->data;
     if (number == SIGHUP) {
         if (host->running) sk_security_reload(&host->security);
+        if (host->running) each_port(host, sk_client_port_reload);
         return;
     }
     sk_log(host->sink, SK_LOG_INFO, "msg=\"%s\" signal=%s", host->stopping ? "stopping at once" : "stopping",
@@ -336,6 +337,13 @@ int sk_host_listen_http(sk_host *host, const char *bind, uint16_t *port, const c
     return 0;
 }
 
+int sk_host_listen_also(sk_host *host, const sk_dialect *dialect, sk_port_config *config, char *problem,
+                        size_t problem_size)
+{
+    SK_ASSERT(host->listening);
+    return sk_client_port_add(host, dialect, config, problem, problem_size);
+}
+
 void sk_host_close(sk_host *host)
 {
     if (host->http.host) sk_http_port_close(&host->http);
@@ -353,6 +361,7 @@ void sk_host_close(sk_host *host)
     uv_close((uv_handle_t *)&host->stop_timer, NULL);
     for (int i = 0; host->signals_watched && i < 3; i++) uv_close((uv_handle_t *)&host->signals[i], NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
+    sk_client_ports_free(host);
     sk_security_close(&host->security);
     int error = uv_loop_close(&host->loop);
     SK_ASSERT(error == 0);

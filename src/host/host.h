@@ -13,6 +13,7 @@
 #define SK_HOST_HOST_H
 
 #include <uv.h>
+#include "host/port_config.h"
 #include "host/security.h"
 #include "net/address.h"
 #include "node/node.h"
@@ -45,6 +46,9 @@ int sk_host_open(sk_host **host, sk_log_sink *sink);
 int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, size_t problem_size);
 // Binds the HTTP port as well. `*port` 0 takes a free one. Errors and lifetimes as above.
 int sk_host_listen_http(sk_host *host, const char *bind, uint16_t *port, const char *hosts, char *problem,
+                        size_t problem_size);
+// Likewise another port for clients. The config must outlive the host.
+int sk_host_listen_also(sk_host *host, const sk_dialect *dialect, sk_port_config *config, char *problem,
                         size_t problem_size);
 // After run has returned (or was never called), and after the disk is closed.
 void sk_host_close(sk_host *host);

@@ -1,12 +1,16 @@
 #include "host/port.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/error.h"
 #include "net/address.h"
 #include "net/socket.h"
+#include "host/framing.h"
 #include "host/handle.h"
 #include "host/state.h"
+#include "node/client/admission.h"
 #include "node/client/dialect.h"
 
 #define HALF_CLOSED_MAX (10 * SK_S)
@@ -16,7 +20,9 @@ typedef struct client_connection {
     sk_handle handle; // first: the node prefetches from here
     sk_stream stream;
     sk_client_port *port;
-    sk_client *client; // NULL: not opened yet, or the node has forgotten it
+    sk_client *client;   // NULL: not opened yet, or the node has forgotten it
+    sk_framing *framing; // NULL: not a WebSocket
+    sk_buffer *unframed; // the client's output, while it waits for earlier frames to go
     char address[SK_ADDRESS_TEXT_MAX];
     sk_list link;
 } client_connection;
@@ -26,59 +32,122 @@ static client_connection *connection_of(const sk_stream *stream)
     return SK_CONTAINER(stream, client_connection, stream);
 }
 
-static void deny(sk_stream *stream, enum sk_turned_away reason, const char *why)
+// Takes over `last`.
+static void finish(client_connection *one, sk_buffer *last)
+{
+    if (one->framing) {
+        sk_framing_write(one->framing, last);
+        sk_framing_end(one->framing);
+        sk_buffer_deinit(last);
+        last = &one->framing->output;
+        one->unframed = NULL;
+    }
+    sk_stream_finish(&one->stream, last);
+}
+
+static void deny(client_connection *one, enum sk_turned_away reason, const char *why)
 {
     sk_buffer reply = {0};
-    connection_of(stream)->port->dialect->turn_away(&reply, reason, why);
-    sk_stream_finish(stream, &reply);
+    if (one->framing) sk_http_write_refusal(&reply, reason == SK_TURNED_AWAY_FULL ? 503 : 403, why);
+    else one->port->dialect->turn_away(&reply, reason, why);
+    sk_stream_finish(&one->stream, &reply);
+}
+
+// Whether clients without a login get nothing, or just what the operator has chosen for them.
+static bool is_guarded(const sk_client_port *port)
+{
+    const sk_port_config *config = port->config;
+    return config->login_required || *config->anonymous || *config->authorities || sk_node_has_users(port->host->node);
 }
 
 // It was let in because it had to log in, has not done so, and now the default user needs no password any more.
 static bool is_unwelcome(const sk_stream *stream)
 {
-    const sk_host *host = connection_of(stream)->port->host;
-    return stream->limits && !sk_node_has_users(host->node) && !host->security.config.allow_open &&
+    const sk_client_port *port = connection_of(stream)->port;
+    return stream->limits && !is_guarded(port) && !port->host->security.config.allow_open &&
            !sk_socket_is_local(stream->fd);
 }
 
 static void notice_login(sk_stream *stream)
 {
     const client_connection *one = connection_of(stream);
-    if (!stream->limits || !one->client || is_unwelcome(stream)) return;
-    if (sk_node_client_logged_in(one->client) || !sk_node_has_users(one->port->host->node)) sk_stream_trust(stream);
+    if (!stream->limits || !one->client || is_unwelcome(stream) || (one->framing && !one->framing->upgraded)) return;
+    if (sk_node_client_logged_in(one->client) || !is_guarded(one->port)) sk_stream_trust(stream);
+}
+
+// ---- WebSocket ----
+
+// The client's output is framed only when the earlier frames have gone, so the node sees, and bounds, what piles up.
+static void send_framed(client_connection *one, sk_buffer *out)
+{
+    one->unframed = one->stream.out ? out : NULL;
+    if (one->unframed) return;
+    sk_framing_write(one->framing, out);
+    sk_stream_send(&one->stream, &one->framing->output);
+}
+
+static size_t receive_framed(client_connection *one, sk_slice bytes)
+{
+    sk_framing *framing = one->framing;
+    sk_node *node = one->port->host->node;
+    const sk_port_config *config = one->port->config;
+    size_t used = sk_framing_read(framing, bytes, config->origins, one->stream.tls ? NULL : config->hosts);
+    sk_buffer *input = &framing->input;
+    if (input->size > 0) sk_buffer_consume(input, sk_node_client_receive(node, one->client, sk_buffer_slice(input)));
+    if (input->size == 0) sk_buffer_deinit(input);
+    // What came before a closing frame still counts: it may be a DISCONNECT.
+    bool ended = framing->socket.status != SK_WEBSOCKET_OPEN && !sk_node_client_stalled(one->client);
+    if (framing->refused || ended) {
+        sk_node_client_gone(node, one->client);
+        one->client = NULL;
+        finish(one, &(sk_buffer){0});
+        return 0; // the stream has dropped its input
+    }
+    if (framing->output.size > 0) sk_stream_send(&one->stream, &framing->output);
+    return used;
 }
 
 // ---- Stream callbacks ----
+
+static void introduce(const client_connection *one)
+{
+    const sk_port_config *config = one->port->config;
+    sk_certificate shown = one->stream.tls ? sk_tls_other(one->stream.tls) : (sk_certificate){0};
+    bool counts = *shown.name && !shown.node && (!*config->authorities || config->certificate_is_login);
+    if (one->port->dialect != &sk_resp_dialect)
+        sk_admission_set(one->client, counts ? shown.name : "", config->anonymous, config->login_required);
+    else if (counts) sk_node_client_certified(one->port->host->node, one->client, shown.name);
+}
 
 static void on_opened(sk_stream *stream)
 {
     client_connection *one = connection_of(stream);
     sk_host *host = one->port->host;
     sk_host_input(host);
-    const char *why = sk_security_denies(&host->security, stream, SK_PORT_CLIENT, sk_node_has_users(host->node));
+    const char *why = sk_security_denies_client(&host->security, stream, one->port->config, is_guarded(one->port));
     if (why) {
-        deny(stream, SK_TURNED_AWAY_DENIED, why);
+        deny(one, SK_TURNED_AWAY_DENIED, why);
         return;
     }
     one->client = sk_node_client_open_as(host->node, one->port->dialect, &one->handle, one->address);
     if (!one->client) {
-        deny(stream, SK_TURNED_AWAY_FULL, TOO_MANY);
+        deny(one, SK_TURNED_AWAY_FULL, TOO_MANY);
         return;
     }
-    sk_certificate shown = stream->tls ? sk_tls_other(stream->tls) : (sk_certificate){0};
-    if (*shown.name && !shown.node) sk_node_client_certified(host->node, one->client, shown.name);
+    introduce(one);
     notice_login(stream);
 }
 
 static size_t on_receive(sk_stream *stream, sk_slice input)
 {
-    const client_connection *one = connection_of(stream);
+    client_connection *one = connection_of(stream);
     sk_host_input(one->port->host);
     if (is_unwelcome(stream)) {
         sk_stream_cut(stream, "other machines are not served without users");
         return input.size;
     }
-    size_t used = sk_node_client_receive(one->port->host->node, one->client, input);
+    size_t used =
+        one->framing ? receive_framed(one, input) : sk_node_client_receive(one->port->host->node, one->client, input);
     notice_login(stream);
     return used;
 }
@@ -100,7 +169,9 @@ static bool may_grow(sk_stream *stream)
 // All replies of a client have gone.
 static void on_drained(sk_stream *stream)
 {
-    const client_connection *one = connection_of(stream);
+    client_connection *one = connection_of(stream);
+    if (one->framing && !one->unframed) return; // the node knows nothing of these
+    if (one->framing) send_framed(one, one->unframed);
     // Only a client that was stalled on its output needs a turn.
     if (sk_node_client_stalled(one->client)) sk_host_input(one->port->host);
     sk_node_client_drained(one->port->host->node, one->client);
@@ -132,7 +203,9 @@ static void on_closed(sk_stream *stream, const char *why)
         sk_node_client_gone(host->node, one->client);
     }
     sk_list_remove(&one->link);
-    one->port->count--;
+    host->connection_count--;
+    if (one->framing) sk_framing_deinit(one->framing);
+    sk_free(one->framing);
     sk_free(one);
 }
 
@@ -157,8 +230,10 @@ static sk_stream *stream_of(sk_handle *handle)
 
 static void on_output(sk_handle *handle, sk_buffer *out)
 {
-    notice_login(stream_of(handle));
-    sk_stream_send(stream_of(handle), out);
+    client_connection *one = connection_of(stream_of(handle));
+    notice_login(&one->stream);
+    if (one->framing) send_framed(one, out);
+    else sk_stream_send(&one->stream, out);
 }
 
 static void on_close(sk_handle *handle, sk_buffer *out)
@@ -166,7 +241,7 @@ static void on_close(sk_handle *handle, sk_buffer *out)
     sk_stream *stream = stream_of(handle);
     notice_login(stream);
     connection_of(stream)->client = NULL;
-    sk_stream_finish(stream, out);
+    finish(connection_of(stream), out);
 }
 
 static void on_resume(sk_handle *handle)
@@ -186,12 +261,14 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         sk_node_lacks_descriptors(host->node);
         return;
     }
-    if (port->count >= host->config.clients_max) {
+    if (host->connection_count >= host->config.clients_max) {
         sk_buffer words = {0};
-        port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, TOO_MANY);
+        if (port->config->websocket) sk_http_write_refusal(&words, 503, TOO_MANY);
+        else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, TOO_MANY);
         (void)sk_socket_send(fd, words.data, words.size);
         sk_buffer_deinit(&words);
-        sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: clients-max is reached\" clients=%u", port->count);
+        sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: clients-max is reached\" clients=%u",
+               host->connection_count);
         close(fd);
         return;
     }
@@ -204,16 +281,63 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         return;
     }
     sk_list_push_back(&port->connections, &one->link);
-    port->count++;
-    sk_security_admit(&host->security, &one->stream, SK_PORT_CLIENT, from);
+    host->connection_count++;
+    if (port->config->websocket) one->framing = sk_alloc_zeroed(sizeof *one->framing);
+    one->stream.owner_keeps_input = port->config->websocket;
+    sk_security_admit_client(&host->security, &one->stream, port->config, port->tls, from);
 }
 
 void sk_client_port_open(sk_client_port *port, sk_host *host, const sk_dialect *dialect, int listener)
 {
-    *port = (sk_client_port){.host = host, .dialect = dialect};
+    static const sk_port_config usual;
+    *port = (sk_client_port){.host = host, .dialect = dialect, .config = &usual};
     sk_list_push_back(&host->ports, &port->link);
     sk_list_init(&port->connections);
     sk_listener_open(&port->listener, &host->loop, listener, host->sink, on_accepted, port);
+}
+
+int sk_client_port_add(sk_host *host, const sk_dialect *dialect, sk_port_config *config, char *problem,
+                       size_t problem_size)
+{
+    sk_tls *tls = NULL;
+    sk_tls_problem why;
+    if (config->tls == SK_PORT_TLS_ALWAYS && !sk_security_load_port(&host->security, config, &tls, &why)) {
+        snprintf(problem, problem_size, "mqtt-listeners: %s", why.text);
+        return SK_EINVAL;
+    }
+    int listener = sk_socket_listen(config->address.host, &config->address.port, problem, problem_size);
+    if (listener < 0) {
+        sk_tls_close(tls);
+        return listener;
+    }
+    sk_client_port *port = sk_alloc(sizeof *port);
+    sk_client_port_open(port, host, dialect, listener);
+    port->config = config;
+    port->tls = tls;
+    return 0;
+}
+
+void sk_client_ports_free(sk_host *host)
+{
+    for (sk_list *at = host->ports.next; at != &host->ports;) {
+        sk_client_port *port = SK_CONTAINER(at, sk_client_port, link);
+        at = at->next;
+        sk_tls_close(port->tls);
+        if (port != &host->clients) sk_free(port);
+    }
+    sk_list_init(&host->ports);
+}
+
+void sk_client_port_reload(sk_client_port *port)
+{
+    sk_tls_problem why;
+    unsigned number = port->config->address.port;
+    if (!port->tls) return;
+    if (sk_security_load_port(&port->host->security, port->config, &port->tls, &why))
+        sk_log(port->host->sink, SK_LOG_INFO, "msg=\"a listener's certificates loaded\" port=%u", number);
+    else
+        sk_log(port->host->sink, SK_LOG_ERROR,
+               "msg=\"certificates not reloaded: the old ones stay in use\" port=%u why=\"%s\"", number, why.text);
 }
 
 void sk_client_port_start(sk_client_port *port)

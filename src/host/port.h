@@ -6,6 +6,7 @@
 #define SK_HOST_PORT_H
 
 #include "host/listener.h"
+#include "host/port_config.h"
 #include "net/stream.h"
 #include "node/node.h"
 
@@ -14,16 +15,23 @@ typedef struct sk_host sk_host;
 typedef struct sk_client_port {
     sk_host *host;
     const sk_dialect *dialect;
+    const sk_port_config *config;
+    sk_tls *tls;  // with SK_PORT_TLS_ALWAYS
     sk_list link; // host->ports
     sk_listener listener;
     sk_list connections;
-    uint32_t count;
 } sk_client_port;
 
 // Takes over the listening socket. The host starts, stops and closes all its ports together.
 void sk_client_port_open(sk_client_port *port, sk_host *host, const sk_dialect *dialect, int listener);
-void sk_client_port_start(sk_client_port *port); // begins to accept
-void sk_client_port_stop(sk_client_port *port);  // stops accepting; existing clients stay
-void sk_client_port_close(sk_client_port *port); // closes all; run the loop afterwards to release the handles
+// Opens a further port, which sk_client_ports_free releases. `config` must outlive it; its port 0 becomes a free one.
+// 0, or as for sk_host_listen.
+int sk_client_port_add(sk_host *host, const sk_dialect *dialect, sk_port_config *config, char *problem,
+                       size_t problem_size);
+void sk_client_ports_free(sk_host *host);         // once the loop has released their handles
+void sk_client_port_reload(sk_client_port *port); // its certificates
+void sk_client_port_start(sk_client_port *port);  // begins to accept
+void sk_client_port_stop(sk_client_port *port);   // stops accepting; existing clients stay
+void sk_client_port_close(sk_client_port *port);  // closes all; run the loop afterwards to release the handles
 
 #endif

@@ -11,7 +11,9 @@ enum { REVIEW_MS = 3600 * 1000, OTHER_HANDSHAKE_PERCENT = 10 };
 
 // ---- Certificates ----
 
-static bool load(sk_security *security, sk_tls_problem *problem)
+// The node's files, except where the port names others.
+static bool load_into(const sk_security *security, const sk_port_config *port, bool allow_1_2, sk_tls **tls,
+                      sk_tls_problem *problem)
 {
     const char *dir = security->config.tls_dir;
     char authorities[SK_TLS_PATH_MAX + 16], certificate[SK_TLS_PATH_MAX + 16], key[SK_TLS_PATH_MAX + 16];
@@ -22,10 +24,25 @@ static bool load(sk_security *security, sk_tls_problem *problem)
                             .certificate = certificate,
                             .key = key,
                             .node = security->self,
-                            .allow_1_2 = security->config.tls_1_2};
-    if (security->tls ? !sk_tls_reload(security->tls, &config, problem)
-                      : !(security->tls = sk_tls_open(&config, problem)))
-        return false;
+                            .allow_1_2 = allow_1_2};
+    if (port && *port->certificate) // no client is asked for a certificate then, unless there are authorities
+        config = (sk_tls_config){.authorities = port->certificate,
+                                 .certificate = port->certificate,
+                                 .key = port->key,
+                                 .allow_1_2 = allow_1_2};
+    if (port && *port->authorities) {
+        config.authorities = port->authorities;
+        config.node = 0;
+    }
+    if (*tls) return sk_tls_reload(*tls, &config, problem);
+    *tls = sk_tls_open(&config, problem);
+    return *tls != NULL;
+}
+
+static bool load(sk_security *security, sk_tls_problem *problem)
+{
+    const char *dir = security->config.tls_dir;
+    if (!load_into(security, NULL, security->config.tls_1_2, &security->tls, problem)) return false;
     const sk_tls *tls = security->tls;
     security->issues = sk_pki_has(dir, SK_TLS_AUTHORITY_KEY);
     int64_t now = (int64_t)(sk_clock_wall_us() / 1000000);
@@ -54,10 +71,18 @@ static void on_review_step(uv_timer_t *timer)
     if (!sk_streams_recheck_step(security->streams)) uv_timer_start(timer, on_review, REVIEW_MS, 0);
 }
 
+bool sk_security_load_port(sk_security *security, const sk_port_config *config, sk_tls **tls, sk_tls_problem *problem)
+{
+    if (!uv_is_active((uv_handle_t *)&security->review)) uv_timer_start(&security->review, on_review, REVIEW_MS, 0);
+    security->ports_have_tls = true;
+    return load_into(security, config, !config->only_1_3, tls, problem);
+}
+
 void sk_security_reload(sk_security *security)
 {
     if (!security->tls) {
-        sk_log(security->sink, SK_LOG_INFO, "msg=\"no certificates to reload: turning TLS on takes a restart\"");
+        if (security->ports_have_tls) on_review(&security->review);
+        else sk_log(security->sink, SK_LOG_INFO, "msg=\"no certificates to reload: turning TLS on takes a restart\"");
         return;
     }
     sk_tls_problem problem;
@@ -118,6 +143,15 @@ void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port po
     stream->plain_allowed = port != SK_PORT_PEER;
 }
 
+static const char *denies_without_users(sk_security *security, const sk_stream *stream, enum sk_port port,
+                                        bool has_users)
+{
+    if (has_users || security->config.allow_open || sk_socket_is_local(stream->fd)) return NULL;
+    sk_budget_count(&security->budgets[port], SK_CLOSE_no_users);
+    return "other machines are served only once every client has to log in: from the node's own machine, send ACL "
+           "SETUSER default '>PASSWORD'";
+}
+
 const char *sk_security_denies(sk_security *security, const sk_stream *stream, enum sk_port port, bool has_users)
 {
     if (security->tls && !stream->tls && (security->config.tls_on_loopback || !sk_socket_is_local(stream->fd))) {
@@ -125,10 +159,31 @@ const char *sk_security_denies(sk_security *security, const sk_stream *stream, e
         return port == SK_PORT_HTTP ? "this port needs TLS: use https"
                                     : "this port needs TLS: connect with --tls --cacert ca.crt";
     }
-    if (has_users || security->config.allow_open || sk_socket_is_local(stream->fd)) return NULL;
-    sk_budget_count(&security->budgets[port], SK_CLOSE_no_users);
-    return "other machines are served only once every client has to log in: from the node's own machine, send ACL "
-           "SETUSER default '>PASSWORD'";
+    return denies_without_users(security, stream, port, has_users);
+}
+
+void sk_security_admit_client(sk_security *security, sk_stream *stream, const sk_port_config *config, sk_tls *tls,
+                              const sk_socket_address *from)
+{
+    if (config->tls == SK_PORT_TLS_AS_CLIENTS) {
+        sk_security_admit(security, stream, SK_PORT_CLIENT, from);
+        return;
+    }
+    sk_stream_limit(stream, &security->budgets[SK_PORT_CLIENT], from);
+    enum sk_tls_role role = *config->authorities ? SK_TLS_SERVER_REQUIRED : SK_TLS_SERVER;
+    if (!*config->authorities && !*config->certificate) {
+        if (security->config.client_certificates) role = SK_TLS_SERVER_REQUIRED;
+        else if (!config->websocket) role = SK_TLS_SERVER_OPTIONAL;
+    }
+    if (tls) sk_stream_secure(stream, sk_tls_session_open(tls, role, NULL));
+    else stream->ops->opened(stream);
+}
+
+const char *sk_security_denies_client(sk_security *security, const sk_stream *stream, const sk_port_config *config,
+                                      bool has_users)
+{
+    if (config->tls == SK_PORT_TLS_AS_CLIENTS) return sk_security_denies(security, stream, SK_PORT_CLIENT, has_users);
+    return denies_without_users(security, stream, SK_PORT_CLIENT, has_users);
 }
 
 // ---- Metrics ----

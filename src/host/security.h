@@ -5,6 +5,7 @@
 #define SK_HOST_SECURITY_H
 
 #include "base/log.h"
+#include "host/port_config.h"
 #include "net/stream.h"
 #include "node/env/host.h"
 
@@ -26,7 +27,7 @@ typedef struct sk_security {
     sk_streams *streams;
     sk_log_sink *sink;
     sk_tls *tls; // NULL: off
-    bool reload_failed, issues;
+    bool reload_failed, issues, ports_have_tls;
     uv_timer_t review;
     sk_budget budgets[SK_PORT_COUNT];
 } sk_security;
@@ -45,6 +46,13 @@ void sk_security_reload(sk_security *security);
 void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port port, const sk_socket_address *from);
 // For an opened stream of the client or HTTP port: NULL, or why it is not served and what to do about that.
 const char *sk_security_denies(sk_security *security, const sk_stream *stream, enum sk_port port, bool has_users);
+// The same two for a port of clients, which may have rules and certificates of its own. All share one budget.
+void sk_security_admit_client(sk_security *security, sk_stream *stream, const sk_port_config *config, sk_tls *tls,
+                              const sk_socket_address *from);
+const char *sk_security_denies_client(sk_security *security, const sk_stream *stream, const sk_port_config *config,
+                                      bool has_users);
+// Loads such certificates into `*tls`, which is NULL the first time. After a failure it is unchanged.
+bool sk_security_load_port(sk_security *security, const sk_port_config *config, sk_tls **tls, sk_tls_problem *problem);
 
 // The node's calls (node/env/host.h).
 bool sk_security_certify(sk_security *security, sk_node_id node, sk_slice public_key, sk_slice hosts,

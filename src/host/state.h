@@ -41,7 +41,8 @@ struct sk_host {
     uint16_t client_port, peer_port;
     sk_streams streams;
     sk_security security;
-    sk_list ports; // of sk_client_port
+    sk_list ports;             // of sk_client_port
+    uint32_t connection_count; // of all these
     sk_client_port clients;
     sk_peers peers;
     sk_http_port http;

@@ -540,7 +540,7 @@ static void offer_again(sk_streams *streams)
     while (!sk_list_empty(&round)) {
         sk_stream *stream = SK_CONTAINER(round.next, sk_stream, offered);
         sk_list_remove(&stream->offered);
-        if (stream->in.size) offer_kept(stream);
+        if (stream->in.size || stream->owner_keeps_input) offer_kept(stream);
         if (stream->ended && stream->state == SK_STREAM_OPEN) stream->ops->ended(stream);
         want(stream);
     }

@@ -82,6 +82,7 @@ struct sk_stream {
     bool hung_up;
     bool tls_failed;                 // that is why it is BROKEN
     bool plain_allowed;              // an accepted stream that does not begin like TLS goes on without it
+    bool owner_keeps_input;          // so sk_stream_offer calls `receive` even if `in` is empty
     sk_tls_session *tls;             // NULL: plain
     struct sk_stream_limits *limits; // NULL: trusted
     sk_buffer in;                    // unconsumed input

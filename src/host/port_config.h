@@ -1,0 +1,34 @@
+// How a port for MQTT differs from the client port. Zeroed: in nothing.
+#ifndef SK_HOST_PORT_CONFIG_H
+#define SK_HOST_PORT_CONFIG_H
+
+#include "acl/user.h"
+#include "net/address.h"
+#include "tls/certificate.h"
+
+enum { SK_PORT_ORIGINS_MAX = 400 };
+
+enum sk_port_tls {
+    SK_PORT_TLS_AS_CLIENTS, // if the node has certificates; clients on this machine may do without
+    SK_PORT_TLS_NEVER,
+    SK_PORT_TLS_ALWAYS,
+};
+
+typedef struct sk_port_config {
+    sk_address address;
+    enum sk_port_tls tls;
+    // With SK_PORT_TLS_ALWAYS.
+    char certificate[SK_TLS_PATH_MAX], key[SK_TLS_PATH_MAX]; // empty: the node's
+    char authorities[SK_TLS_PATH_MAX];                       // not empty: clients must show a certificate from them
+    bool only_1_3;
+    bool certificate_is_login; // of those authorities; the node's own always are
+
+    bool login_required;                  // even while the default user has no password
+    char anonymous[SK_USER_NAME_MAX + 1]; // the user of clients that do not log in; empty: as on the client port
+
+    bool websocket;
+    char origins[SK_PORT_ORIGINS_MAX]; // see http/upgrade.h
+    const char *hosts;
+} sk_port_config;
+
+#endif
