@@ -206,7 +206,10 @@ static void decode_connect(decoder *d, uint8_t header_flags)
     connect->keep_alive_s = (uint16_t)sk_mqtt_take_number(&d->in, 2);
     take_properties(d);
     read_connect_properties(d, connect);
-    connect->client_id = take_string(d);
+    connect->client_id = sk_mqtt_take_sized(&d->in);
+    if (!sk_mqtt_string_valid(connect->client_id))
+        fail(d, d->version == SK_MQTT_5 ? SK_MQTT_CLIENT_ID_INVALID : SK_MQTT_MALFORMED_PACKET,
+             "the client id is not UTF-8, or has control characters");
     if (connect->has_will) decode_will(d, connect);
     // In 3.1 the packet's length overrules these two flags.
     bool may_end = d->version == SK_MQTT_3_1;
@@ -320,11 +323,11 @@ static void check_header(decoder *d, const sk_mqtt_frame *frame)
     const struct rule *rule = &rules[frame->type];
     bool only_5 =
         frame->type == SK_MQTT_AUTH || (frame->type == SK_MQTT_DISCONNECT && d->sender == SK_MQTT_FROM_SERVER);
+    // [MQTT-2.1.3-1]. In 3.1 any packet that is sent again has DUP, and the other flags are unused.
+    bool own_flags = frame->type <= SK_MQTT_CONNECT || frame->type == SK_MQTT_PUBLISH;
+    if (!own_flags && frame->flags != rule->flags && d->version != SK_MQTT_3_1) malformed(d, "wrong reserved flags");
     if (!(rule->senders & 1U << d->sender) || (only_5 && d->version != SK_MQTT_5))
         forbidden(d, "a packet that this side cannot send");
-    // [MQTT-2.1.3-1]. In 3.1 any packet that is sent again has DUP, and the other flags are unused.
-    bool own_flags = frame->type == SK_MQTT_PUBLISH || frame->type == SK_MQTT_CONNECT;
-    if (!own_flags && frame->flags != rule->flags && d->version != SK_MQTT_3_1) malformed(d, "wrong reserved flags");
 }
 
 sk_mqtt_reason sk_mqtt_decode(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_sender sender,

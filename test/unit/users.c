@@ -278,6 +278,45 @@ static void A10_guessing_is_slow_and_holds_nobody_up(void **state)
     ASK(ALSO3, "AUTH app secret\r\nAUTH app other", WRONG " OK");
 }
 
+// Of "secret", by mosquitto_passwd 2.0.
+#define HASH_7                                                     \
+    "$7$101$/nGojNb2sXWhrJZf$HoLn5O0eQl+ad9YLfq0JijhCR8OSrEmF8Xzq" \
+    "jSj196DBDG4sptGgJaFzMqnLtAvugtBHZ4mZEgBi+H5SjZYlFg=="
+#define HASH_6                                                     \
+    "$6$/crUsEeme7ia6h2c$+FPHUiOqhfffMyPOBs0YMSRg9f/imcnOgKj+PYTx" \
+    "69EpEhtsp02OYTVcZOViTbht7sKGu/gxEtlNmBkzxOvdpg=="
+
+static void hashes_from_mosquitto_and_topic_rules_reach_all_nodes(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "ACL SETUSER seven on #" HASH_7 " topic=a/%u/# topic-deny=a/+/b", "OK");
+    ASK(AT1, "ACL SETUSER six on #" HASH_6, "OK");
+    ASK(AT3, "AUTH seven secret\r\nAUTH six secret\r\nAUTH seven secreT\r\nAUTH six secret2", "OK OK " WRONG " " WRONG);
+    assert_non_null(strstr(talk_ask(t, AT2, "ACL GETUSER seven"), "topics topic=a/%u/# topic-deny=a/+/b"));
+    BEGINS(AT1, "ACL SETUSER six >more", "-ERR Error in ACL SETUSER modifier '>': All passwords of a user have");
+    BEGINS(AT1, "ACL SETUSER six resetpass #$7$101$AAAA$AAAA", "-ERR");
+    ASK(AT1, "ACL SETUSER six resetpass >more", "OK");
+    ASK(AT3, "AUTH six more\r\nAUTH six secret", "OK " WRONG);
+    assert_true(sk_user_table_has_mqtt(sk_buffer_slice(&node_of(t, 2)->users.bytes)));
+    ASK(AT1, "ACL DELUSER seven", "1");
+    assert_false(sk_user_table_has_mqtt(sk_buffer_slice(&node_of(t, 2)->users.bytes)));
+}
+
+// By the simulated clock. One hash takes 200 turns.
+static void devices_that_share_a_user_cost_one_hash(void **state)
+{
+    talk *t = *state;
+    node_of(t, 1)->env.config.password_rounds = 200 * SK_ROUNDS_PER_TURN;
+    ASK(AT1, "ACL SETUSER fleet on >secret", "OK");
+    ASK(AT1, "ACL SETUSER seven on #" HASH_7, "OK");
+    talk_hang_up(t, ALSO3);
+    connect_client(&t->g.nodes[3].w, &t->list[ALSO3], "10.0.0.77:1000");
+    talk_send(t, AT3, "AUTH fleet secret");
+    assert_true(time_of(t, ALSO3, "AUTH seven secret", "OK") < 50 * SK_MS);
+    assert_true(time_of(t, ALSO3, "AUTH fleet secret", "OK") < 250 * SK_MS);
+    assert_string_equal(talk_answer(t, AT3), "OK");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +333,8 @@ int main(void)
         TALK_TEST(W07_a_revocation_ends_waits_and_subscriptions),
         TALK_TEST(A01_no_command_reaches_beyond_the_patterns),
         TALK_TEST(A10_guessing_is_slow_and_holds_nobody_up),
+        TALK_TEST(hashes_from_mosquitto_and_topic_rules_reach_all_nodes),
+        TALK_TEST(devices_that_share_a_user_cost_one_hash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
