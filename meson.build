@@ -59,7 +59,6 @@ crypto = dependency('nettle')
 openssl = dependency('openssl', version: '>=3').partial_dependency(compile_args: true) # loaded on use
 uv = dependency('libuv')
 uring = dependency('liburing')
-inih = dependency('inih')
 jansson = dependency('jansson')
 # Linked into us: LuaJIT has functions of the same names (src/eval/lua/lua51.h).
 lua = dependency('lua5.4', static: true)
@@ -136,8 +135,8 @@ foreach file : run_command(sources, 'src/daemon', check: true).stdout().split()
         daemon_parts += file
     endif
 endforeach
-daemon = static_library('daemon', daemon_parts, include_directories: include, dependencies: inih)
-daemon_dep = declare_dependency(link_with: daemon, include_directories: include, dependencies: [host_dep, client_dep, core_dep, inih])
+daemon = static_library('daemon', daemon_parts, include_directories: include)
+daemon_dep = declare_dependency(link_with: daemon, include_directories: include, dependencies: [host_dep, client_dep, core_dep])
 if daemon_main.length() > 0
     executable('skeind', daemon_main, include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
 endif

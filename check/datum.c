@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/error.h"
+#include "base/text.h"
 
 void sk_datum_reader_init(sk_datum_reader *reader, sk_slice input, sk_arena *arena)
 {
@@ -29,6 +30,12 @@ static bool is_delimiter(int c)
            c == '{' || c == '}';
 }
 
+// The size of the blank beyond ASCII that comes next, or 0.
+static size_t wide_blank(const sk_datum_reader *reader)
+{
+    return peek(reader) > 0x7f ? sk_text_blank_size(sk_text_after(reader->input, reader->at)) : 0;
+}
+
 static void skip_blank(sk_datum_reader *reader)
 {
     for (int c = peek(reader); c >= 0; c = peek(reader)) {
@@ -37,6 +44,8 @@ static void skip_blank(sk_datum_reader *reader)
             while (peek(reader) >= 0 && peek(reader) != '\n') reader->at++;
         } else if (c <= ' ' || c == ',' || (c == ':' && is_delimiter(peek_next(reader)))) {
             reader->at++;
+        } else if (wide_blank(reader)) {
+            reader->at += wide_blank(reader);
         } else {
             return;
         }
@@ -49,26 +58,32 @@ static int fail(sk_datum_reader *reader, const char *error)
     return SK_EPROTOCOL;
 }
 
-static int hex_digit(int c)
+// The four digits after \u, which it moves past.
+static bool read_unit(sk_datum_reader *reader, uint32_t *unit)
 {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
+    uint8_t bytes[2];
+    if (reader->input.size - reader->at < 4 ||
+        !sk_text_read_pasted_hex(sk_slice_make(reader->input.data + reader->at, 4), bytes, 2))
+        return false;
+    reader->at += 4;
+    *unit = (uint32_t)bytes[0] << 8 | bytes[1];
+    return true;
 }
 
-static void put_utf8(sk_buffer *out, unsigned code)
+// JSON writes what lies beyond 16 bits as a pair of surrogates. One without its partner stays as it is.
+static int read_unicode(sk_datum_reader *reader, sk_buffer *text)
 {
-    if (code < 0x80) {
-        sk_buffer_append_byte(out, (uint8_t)code);
-    } else if (code < 0x800) {
-        sk_buffer_append_byte(out, (uint8_t)(0xC0 | code >> 6));
-        sk_buffer_append_byte(out, (uint8_t)(0x80 | (code & 0x3F)));
-    } else {
-        sk_buffer_append_byte(out, (uint8_t)(0xE0 | code >> 12));
-        sk_buffer_append_byte(out, (uint8_t)(0x80 | (code >> 6 & 0x3F)));
-        sk_buffer_append_byte(out, (uint8_t)(0x80 | (code & 0x3F)));
+    uint32_t point, low;
+    if (!read_unit(reader, &point)) return fail(reader, "\\u needs four hexadecimal digits");
+    if (point >> 10 == 0xd800 >> 10 && peek(reader) == '\\' && peek_next(reader) == 'u') {
+        size_t before = reader->at;
+        reader->at += 2;
+        if (read_unit(reader, &low) && low >> 10 == 0xdc00 >> 10)
+            point = 0x10000 + ((point & 0x3ff) << 10 | (low & 0x3ff));
+        else reader->at = before;
     }
+    sk_text_append_character(text, point);
+    return 0;
 }
 
 static int read_escape(sk_datum_reader *reader, sk_buffer *text)
@@ -84,19 +99,22 @@ static int read_escape(sk_datum_reader *reader, sk_buffer *text)
     case '"':
     case '\\':
     case '/': sk_buffer_append_byte(text, (uint8_t)c); return 0;
-    case 'u': {
-        unsigned code = 0;
-        for (int i = 0; i < 4; i++) {
-            int digit = hex_digit(peek(reader));
-            if (digit < 0) return fail(reader, "\\u needs four hexadecimal digits");
-            code = code * 16 + (unsigned)digit;
-            reader->at++;
-        }
-        put_utf8(text, code);
-        return 0;
-    }
+    case 'u': return read_unicode(reader, text);
     default: return fail(reader, "unknown escape in a string");
     }
+}
+
+// JSON's "key":value, and "key" :1, which is no keyword of EDN either.
+static void skip_colon(sk_datum_reader *reader)
+{
+    size_t at = reader->at;
+    while (at < reader->input.size && (reader->input.data[at] == ' ' || reader->input.data[at] == '\t')) at++;
+    if (at + 1 >= reader->input.size || reader->input.data[at] != ':') return;
+    sk_slice value = sk_text_after(reader->input, at + 1);
+    size_t sign = value.size > 1 && value.data[0] == '-';
+    bool number = value.data[sign] >= '0' && value.data[sign] <= '9';
+    bool null = sk_text_begins(value, sk_slice_text("null")) && (value.size == 4 || is_delimiter(value.data[4]));
+    if (at == reader->at || number || null) reader->at = at + 1;
 }
 
 static int read_string(sk_datum_reader *reader, sk_datum *out)
@@ -115,7 +133,7 @@ static int read_string(sk_datum_reader *reader, sk_datum *out)
         if (error) break;
     }
     reader->at++;
-    if (!error && peek(reader) == ':') reader->at++; // JSON's "key":value
+    if (!error) skip_colon(reader);
     *out = (sk_datum){.type = SK_DATUM_STRING, .text = sk_arena_copy(reader->arena, sk_buffer_slice(&text))};
     sk_buffer_deinit(&text);
     return error ? error : 1;
@@ -148,7 +166,7 @@ static int read_number(sk_slice word, sk_datum *out)
 static int read_word(sk_datum_reader *reader, sk_datum *out)
 {
     size_t start = reader->at;
-    while (!is_delimiter(peek(reader))) reader->at++;
+    while (!is_delimiter(peek(reader)) && !wide_blank(reader)) reader->at++;
     sk_slice word = sk_slice_make(reader->input.data + start, reader->at - start);
     if (!word.size) return fail(reader, "unexpected character");
     if (read_number(word, out)) return 1;

@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/error.h"
+#include "base/text.h"
 
 typedef struct open_operation {
     int64_t process;
@@ -102,6 +103,23 @@ static int complete(reading *state, const sk_check_operation *event, const sk_da
     return 0;
 }
 
+// Other programs and spreadsheets write 2 as "2" or 2.0.
+static bool read_process(const sk_datum *process, int64_t *out)
+{
+    *out = process->integer;
+    if (process->type == SK_DATUM_FLOAT && process->number > -1e15 && process->number < 1e15) {
+        *out = (int64_t)process->number;
+        return (double)*out == process->number;
+    }
+    if (process->type != SK_DATUM_STRING) return process->type == SK_DATUM_INTEGER;
+    sk_slice digits = sk_text_trim(process->text);
+    for (size_t i = 0; i < digits.size; i++) {
+        if (i == 18 || digits.data[i] < '0' || digits.data[i] > '9') return false;
+        *out = *out * 10 + (digits.data[i] - '0');
+    }
+    return digits.size != 0;
+}
+
 static int add_event(reading *state, const sk_datum *map, size_t line)
 {
     if (map->type != SK_DATUM_MAP) return fail(state, line, "an operation must be a map");
@@ -111,11 +129,14 @@ static int add_event(reading *state, const sk_datum *map, size_t line)
     const sk_datum *value = sk_datum_get(map, "value");
     const sk_datum *key = sk_datum_get(map, "key");
     if (!process || !type) return fail(state, line, "an operation needs :process and :type");
-    if (process->type != SK_DATUM_INTEGER) return 0; // the nemesis
+    int64_t number;
+    if (!read_process(process, &number)) {
+        if (sk_datum_is(process, "nemesis") || sk_datum_is(type, "info")) return 0; // no client: it invokes nothing
+        return fail(state, line, ":process must be a client's number, or :nemesis");
+    }
     if (!f || (f->type != SK_DATUM_KEYWORD && f->type != SK_DATUM_STRING))
         return fail(state, line, "an operation needs an :f");
-    sk_check_operation event = {
-        .process = process->integer, .call = state->history->events++, .ret = SK_NO_RETURN, .line = line};
+    sk_check_operation event = {.process = number, .call = state->history->events++, .ret = SK_NO_RETURN, .line = line};
     event.f = intern(state, f->text);
     if (!event.f) return fail(state, line, "too many different :f");
     static const sk_datum nil = {.type = SK_DATUM_NIL};

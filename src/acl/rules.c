@@ -3,9 +3,10 @@
 
 #include <stdio.h>
 #include "acl/category.h"
+#include "acl/foreign.h"
 #include "acl/topics.h"
 #include "base/alloc.h"
-#include "base/words.h"
+#include "base/text.h"
 #include "resp/number.h"
 
 // By enum sk_hash_kind. Then rounds:salt:hash.
@@ -98,6 +99,7 @@ static bool is_container(sk_user_edit *edit, sk_slice name)
 // A category, a command, a subcommand or, in a rule that allows, a command with its first argument.
 static const char *check_name(sk_user_edit *edit, sk_slice name, bool allows)
 {
+    if (sk_acl_is_foreign(name)) return NULL;
     if (name.data[0] == '@') return sk_category_bit(sk_text_after(name, 1)) ? NULL : unknown_command;
     if (edit->is_command(edit, name)) return NULL;
     const uint8_t *bar = memrchr(name.data, '|', name.size);
@@ -341,16 +343,15 @@ bool sk_rules_apply(sk_user_edit *edit, sk_slice name, size_t count, const sk_sl
 static bool load_line(sk_user_edit *edit, sk_slice line)
 {
     sk_slice first, name;
-    if (line.size && line.data[line.size - 1] == '\r') line.size--;
-    if (!sk_text_next_word(&line, &first) || first.data[0] == '#') return true;
-    if (!is(first, "user") || !sk_text_next_word(&line, &name))
+    if (!sk_text_next_field(&line, &first) || first.data[0] == '#') return true;
+    if (!is(first, "user") || !sk_text_next_field(&line, &name))
         return fail(edit, "should start with user keyword followed by the username");
     sk_user *user = sk_user_by_name(edit->table, name);
     if (user && user->changed == edit->table->version) return fail(edit, "Duplicate user found");
     if (user) sk_user_reset(user);
     sk_slice *rules = sk_alloc((line.size / 2 + 2) * sizeof *rules);
     size_t count = 0;
-    while (sk_text_next_word(&line, &rules[count])) count++;
+    while (sk_text_next_field(&line, &rules[count]) && !is(rules[count], "#")) count++; // alone, # begins a comment
     bool good = sk_rules_apply(edit, name, count, rules);
     sk_free(rules);
     return good;
@@ -359,10 +360,10 @@ static bool load_line(sk_user_edit *edit, sk_slice line)
 bool sk_rules_load(sk_user_edit *edit, sk_slice text)
 {
     sk_slice line;
-    for (unsigned number = 1; sk_text_next(&text, '\n', &line); number++) {
+    for (size_t number = 0; sk_text_next_line(&text, &line, &number);) {
         if (load_line(edit, line)) continue;
         char problem[SK_RULE_PROBLEM_SIZE];
-        snprintf(problem, sizeof problem, "aclfile, line %u: %.360s", number, edit->problem);
+        snprintf(problem, sizeof problem, "aclfile, line %zu: %.360s", number, edit->problem);
         return fail(edit, problem);
     }
     sk_user_table *table = edit->table;

@@ -92,8 +92,7 @@ const char *sk_text_decode(sk_buffer *text)
     return NULL;
 }
 
-// The size of the blank with which `text` begins, or 0.
-static size_t blank_size(sk_slice text)
+size_t sk_text_blank_size(sk_slice text)
 {
     uint32_t point;
     size_t size = sk_text_read_character(text, &point);
@@ -106,9 +105,9 @@ static size_t blank_size(sk_slice text)
 
 sk_slice sk_text_trim(sk_slice text)
 {
-    for (size_t size; (size = blank_size(text));) text = sk_text_after(text, size);
+    for (size_t size; (size = sk_text_blank_size(text));) text = sk_text_after(text, size);
     for (size_t size = 1; size <= 3 && size <= text.size; size++) {
-        if (blank_size(sk_text_after(text, text.size - size)) != size) continue;
+        if (sk_text_blank_size(sk_text_after(text, text.size - size)) != size) continue;
         text.size -= size;
         size = 0;
     }
@@ -154,6 +153,25 @@ sk_slice sk_text_unquote(sk_slice text)
             return sk_slice_make(text.data + open.size, text.size - open.size - close.size);
     }
     return text;
+}
+
+void sk_text_append_pasted(sk_buffer *out, sk_slice text)
+{
+    for (text = sk_text_unquote(sk_text_trim(text)); text.size;) {
+        size_t blank = sk_text_blank_size(text);
+        if (!blank) sk_buffer_append_byte(out, text.data[0]);
+        text = sk_text_after(text, blank ? blank : 1);
+    }
+}
+
+bool sk_text_read_pasted_hex(sk_slice text, uint8_t *out, size_t size)
+{
+    sk_buffer digits = {0};
+    sk_text_append_pasted(&digits, text);
+    for (size_t i = 0; i < digits.size; i++) digits.data[i] |= digits.data[i] >= 'A' ? 0x20 : 0;
+    bool good = sk_text_read_hex(sk_buffer_slice(&digits), out, size);
+    sk_buffer_deinit(&digits);
+    return good;
 }
 
 // Takes one byte's worth off `text`, which is not empty, inside `quote` or (0) outside.

@@ -15,6 +15,7 @@ const char *sk_text_decode(sk_buffer *text);
 
 // Takes the next line off `text`, trimmed; it may be empty. Adds one to `*number`. False: the text is used up.
 bool sk_text_next_line(sk_slice *text, sk_slice *line, size_t *number);
+size_t sk_text_blank_size(sk_slice text); // of the blank with which it begins, or 0
 // Without the blanks at both ends.
 sk_slice sk_text_trim(sk_slice text);
 // Takes the next word between spaces and tabs off `text`, which then begins at the word after it. False: there is none.
@@ -25,6 +26,10 @@ sk_slice sk_text_unquote(sk_slice text);
 // "..." with the escapes \n \r \t \a \b \xHH, '...' with the escape \'.
 // Returns 1, 0 if there is no word, or SK_EINVAL if a quote is not closed or no blank follows it.
 int sk_text_next_argument(sk_slice *text, sk_buffer *word);
+
+// A token or key as it was pasted: appends it without quotes around it, and without blanks or line ends anywhere.
+void sk_text_append_pasted(sk_buffer *out, sk_slice text);
+bool sk_text_read_pasted_hex(sk_slice text, uint8_t *out, size_t size); // exactly 2 * size digits, in either case
 
 // The size of the valid UTF-8 character with which `text` begins, and its code point; 0 if there is none.
 size_t sk_text_read_character(sk_slice text, uint32_t *point);

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "crypto/audit_chain.h"
-#include "base/words.h"
+#include "base/text.h"
 #include "cli/cli.h"
 
 typedef struct audit_check {
@@ -61,7 +61,7 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(arguments->verb, "say: verify DIRECTORY");
     const char *expect = sk_cli_value(arguments, "--expect"), *directory = arguments->list[1];
     audit_check check = {.has_expected = !expect};
-    if (expect && !sk_text_read_hex(sk_slice_text(expect), check.expected, SK_SHA256_SIZE))
+    if (expect && !sk_text_read_pasted_hex(sk_slice_text(expect), check.expected, SK_SHA256_SIZE))
         return sk_cli_usage(arguments->verb, "--expect takes 64 hexadecimal digits");
     if (chdir(directory) || (chdir(SK_AUDIT_FOLDER) && errno != ENOENT)) return cannot_read(directory);
     glob_t files = {0};

@@ -3,12 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/time.h"
 #include "check/checker.h"
 #include "check/picture.h"
 #include "cli/cli.h"
+#include "client/text_file.h"
 
 enum { SECONDS = 60, MEMORY_MB = 1024, UNKNOWN = 2 };
 
@@ -40,22 +42,6 @@ static bool late(void *context)
     return now.tv_sec >= ((const checking *)context)->deadline;
 }
 
-// Reads the whole file. 0 or SK_EIO.
-static int read_all(const char *path, sk_buffer *out)
-{
-    FILE *file = strcmp(path, "-") ? fopen(path, "rb") : stdin;
-    if (!file) return SK_EIO;
-    size_t got;
-    do {
-        uint8_t *room = sk_buffer_reserve(out, 1 << 16);
-        got = fread(room, 1, 1 << 16, file);
-        out->size += got;
-    } while (got);
-    int error = ferror(file) ? SK_EIO : 0;
-    if (file != stdin) fclose(file);
-    return error;
-}
-
 static void print_report(const char *path, const sk_report *report)
 {
     printf("%s: %s %.*s\n", path, sk_verdict_name(report->verdict), (int)report->reason.size,
@@ -73,8 +59,10 @@ static sk_verdict check_file(checking *what, const char *path)
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
     what->deadline = now.tv_sec + (time_t)what->seconds;
-    if (read_all(path, &text)) {
-        sk_report_set(&report, SK_VERDICT_UNKNOWN, "the file cannot be read");
+    const char *wrong = strcmp(path, "-") ? sk_text_file_read(path, SIZE_MAX, &text)
+                                          : sk_text_file_read_from(STDIN_FILENO, SIZE_MAX, &text);
+    if (wrong) {
+        sk_report_set(&report, SK_VERDICT_UNKNOWN, "the file cannot be read: %s", wrong);
     } else if (sk_check_history_read(&history, sk_buffer_slice(&text), &what->options)) {
         sk_report_set(&report, SK_VERDICT_UNKNOWN, "no history: %s", history.error);
     } else {

@@ -1,18 +1,19 @@
 // skein trust: keys and the genesis of a pbft space, and commands whose replies are signed.
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/alloc.h"
-#include "base/words.h"
 #include "cli/cli.h"
 #include "client/key_file.h"
 #include "client/signed.h"
+#include "client/text_file.h"
 
 static const sk_flag flags[] = {
     {"--memory-mb", NULL, "N", "sign: the space's OPTION memory-max in megabytes (default 256)"},
     SK_FLAGS_SERVER,
 };
+
+enum { ANCHOR_SIZE_MAX = 64 * 1024 };
 
 static const sk_ns call_timeout = 5 * SK_S;
 
@@ -43,14 +44,17 @@ static int run_sign(const sk_arguments *arguments)
     unsigned long megabytes = SK_GENESIS_MEMORY_DEFAULT >> 20;
     if (given && sk_cli_number(given, 0, 1ul << 30, &megabytes))
         return sk_cli_usage(arguments->verb, "--memory-mb takes a whole number");
+    sk_buffer members = {0};
+    sk_text_append_pasted(&members, sk_slice_text(words[4]));
     sk_genesis genesis = {.name = sk_slice_text(words[2]),
                           .prefix = sk_slice_text(words[3]),
-                          .members = sk_slice_text(words[4]),
+                          .members = sk_buffer_slice(&members),
                           .memory_max = (uint64_t)megabytes << 20};
     sk_signer signer;
     sk_signature signature;
     const char *problem = sk_key_file_load(words[1], &signer);
     if (!problem) problem = sk_genesis_sign(&genesis, &signer, &signature);
+    sk_buffer_deinit(&members);
     return problem ? fail(words[1], problem) : print_hex(signature.bytes, sizeof signature);
 }
 
@@ -97,13 +101,11 @@ static int run_call(const sk_arguments *arguments)
         endpoints[count++].credentials = arguments->credentials;
     }
     const char *path = arguments->list[1];
-    FILE *file = fopen(path, "r");
-    if (!file) return fail(path, strerror(errno));
-    char anchor[1024];
-    size_t size = fread(anchor, 1, sizeof anchor, file);
-    fclose(file);
-    sk_signed_client client;
-    const char *problem = sk_signed_init(&client, sk_slice_make(anchor, size), endpoints, count);
+    sk_buffer anchor = {0};
+    sk_signed_client client = {0};
+    const char *problem = sk_text_file_read(path, ANCHOR_SIZE_MAX, &anchor);
+    if (!problem) problem = sk_signed_init(&client, sk_buffer_slice(&anchor), endpoints, count);
+    sk_buffer_deinit(&anchor);
     int code = problem ? fail(path, problem) : call(&client, (size_t)arguments->count - 3, arguments->list + 3);
     sk_signed_deinit(&client);
     return code;

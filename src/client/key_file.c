@@ -5,7 +5,9 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "base/words.h"
+#include "client/text_file.h"
+
+enum { FILE_SIZE_MAX = 64 * 1024 };
 
 const char *sk_key_file_create(const char *path, sk_signer *out)
 {
@@ -29,13 +31,14 @@ const char *sk_key_file_load(const char *path, sk_signer *out)
 {
     int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0) return strerror(errno);
-    char text[2 * SK_SEED_SIZE + 2];
+    sk_buffer text = {0};
     struct stat status;
-    ssize_t size = fstat(file, &status) == 0 ? read(file, text, sizeof text) : -1;
+    const char *wrong = sk_text_file_read_from(file, FILE_SIZE_MAX, &text);
+    bool good = !wrong && !fstat(file, &status) &&
+                sk_text_read_pasted_hex(sk_buffer_slice(&text), out->pair.seed, SK_SEED_SIZE);
+    sk_buffer_deinit(&text);
     close(file);
-    if (size > 0 && text[size - 1] == '\n') size--;
-    if (size < 0 || !sk_text_read_hex(sk_slice_make(text, (size_t)size), out->pair.seed, SK_SEED_SIZE))
-        return "it is not a key made by skein trust key";
+    if (!good) return wrong ? wrong : "it is not a key made by skein trust key";
     if (status.st_mode & S_IRWXO) return "other users have access to it: chmod o= it";
     if (!(out->scheme = sk_ed25519())) return SK_ED25519_MISSING;
     out->scheme->derive(&out->pair);

@@ -6,7 +6,7 @@
 #include <sys/random.h>
 #include <time.h>
 #include "base/alloc.h"
-#include "base/words.h"
+#include "base/text.h"
 #include "trust/reply.h"
 
 enum { HEAD_WORDS = 5, UNSIGNED_WORDS = 3, PENDING_MAX = 64, SHOWN_MAX = 160, INPUT_SIZE_MAX = 8 << 20 };
@@ -15,10 +15,14 @@ const char *sk_signed_init(sk_signed_client *client, sk_slice anchor, const sk_e
 {
     *client = (sk_signed_client){.verifier.scheme = sk_ed25519(), .trust.signer = &client->verifier};
     if (!client->verifier.scheme) return SK_ED25519_MISSING;
-    sk_slice name, domain, members;
-    if (!sk_text_next_word(&anchor, &name) || !sk_text_next_word(&anchor, &domain) ||
-        !sk_text_next(&anchor, '\n', &members) || sk_trust_read_members(&client->trust, members) ||
-        !sk_text_read_hex(domain, client->trust.domain.bytes, sizeof client->trust.domain))
+    sk_slice name, domain;
+    sk_buffer members = {0};
+    anchor = sk_text_unquote(sk_text_trim(anchor));
+    bool good = sk_text_next_field(&anchor, &name) && sk_text_next_field(&anchor, &domain);
+    sk_text_append_pasted(&members, anchor);
+    good = good && !sk_trust_read_members(&client->trust, sk_buffer_slice(&members));
+    sk_buffer_deinit(&members);
+    if (!good || !sk_text_read_pasted_hex(domain, client->trust.domain.bytes, sizeof client->trust.domain))
         return "that is not a reply of SPACE TRUST";
     if (count <= sk_trust_faults(&client->trust) || count > client->trust.count)
         return "give the address of each member";

@@ -9,11 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/words.h"
+#include "client/text_file.h"
+#include "daemon/config_line.h"
 #include "daemon/node_config.h"
 #include "host/memory.h"
 
-enum { FILE_SIZE_MAX = 1024 * 1024, READ_SIZE = 16 * 1024, CLIENTS_MEMORY_MIN = 1024 * 1024 };
+enum { FILE_SIZE_MAX = 1024 * 1024, CLIENTS_MEMORY_MIN = 1024 * 1024 };
 
 _Static_assert((int)SK_SETTING_VALUE_MAX <= (int)SK_OPERATOR_TEXT_MAX, "every value can be shown");
 
@@ -84,12 +85,10 @@ static bool commit(sk_operator *base)
 static bool read_file(sk_operator *base, const char *path, sk_buffer *out)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    ssize_t got = -1;
-    while (fd >= 0 && out->size <= FILE_SIZE_MAX && (got = read(fd, sk_buffer_reserve(out, READ_SIZE), READ_SIZE)) > 0)
-        out->size += (size_t)got;
-    if (got) snprintf(base->problem, sizeof base->problem, "%.400s: %s", path, strerror(got < 0 ? errno : EFBIG));
+    const char *wrong = fd < 0 ? strerror(errno) : sk_text_file_read_from(fd, FILE_SIZE_MAX, out);
+    if (wrong) snprintf(base->problem, sizeof base->problem, "%.400s: %s", path, wrong);
     if (fd >= 0) close(fd);
-    return !got;
+    return !wrong;
 }
 
 // A crash leaves the old file or the new one. Returns 0 or an errno.
@@ -151,30 +150,24 @@ static bool save_users(sk_operator *base, sk_slice text)
     return save(base, own(base)->options->settings.aclfile, text);
 }
 
-static bool line_sets(sk_slice line, const char *name)
-{
-    while (line.size && (line.data[0] == ' ' || line.data[0] == '\t')) line = sk_text_after(line, 1);
-    size_t size = strlen(name);
-    return line.size > size && sk_text_begins(line, sk_slice_text(name)) && strchr(" \t=", line.data[size]);
-}
-
 // Replaces the setting's line, or adds one at the end.
 static void rewrite_line(sk_buffer *text, const char *name, const char *value)
 {
     sk_buffer old = *text;
+    sk_config_line parts = {0};
     bool found = false;
     *text = (sk_buffer){0};
     for (sk_slice rest = sk_buffer_slice(&old), line; sk_text_next(&rest, '\n', &line);) {
-        if (line_sets(line, name)) {
-            const uint8_t *comment = memchr(line.data, '#', line.size);
-            sk_buffer_printf(text, "%s = %s%s", name, value, comment ? " " : "");
-            line = sk_text_after(line, comment ? (size_t)(comment - line.data) : line.size);
+        if (!sk_config_line_read(&parts, sk_text_trim(line)) && !strcmp(parts.key, name)) {
+            line = parts.comment;
+            sk_buffer_printf(text, "%s = %s%s", name, value, line.size ? " " : "");
             found = true;
         }
         sk_buffer_append_slice(text, line);
         sk_buffer_append_byte(text, '\n');
     }
     if (!found) sk_buffer_printf(text, "%s = %s\n", name, value);
+    sk_buffer_deinit(&parts.value);
     sk_buffer_deinit(&old);
 }
 

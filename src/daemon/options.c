@@ -1,25 +1,15 @@
 #include "daemon/options.h"
 
 #include <ctype.h>
-#include <errno.h>
-#include <ini.h>
 #include <stdio.h>
+#include <unistd.h>
 
-#include "base/assert.h"
-#include "base/error.h"
+#include "client/text_file.h"
+#include "daemon/config_line.h"
 
-enum { LINE_MAX_SIZE = SK_SETTING_VALUE_MAX + 80, VARIABLE_MAX = 64 };
+enum { FILE_SIZE_MAX = 1 << 20, VARIABLE_MAX = 64 };
 
 // ---- The file ----
-
-typedef struct file_reader {
-    FILE *file;
-    const char *name;
-    int line;
-    sk_settings *settings;
-    char *problem; // empty: none yet
-    size_t problem_size;
-} file_reader;
 
 static void unknown_key(const char *where, const char *key, char *problem, size_t size)
 {
@@ -31,93 +21,59 @@ static void unknown_key(const char *where, const char *key, char *problem, size_
     }
 }
 
-static void file_problem(file_reader *reader, const char *what)
+// What the line seems to say and does not, or NULL.
+static const char *trap_in(const sk_config_line *line)
 {
-    if (*reader->problem) return;
-    snprintf(reader->problem, reader->problem_size, "%s:%d: %s", reader->name, reader->line, what);
+    bool lost = !line->written.size && line->comment.size > 1 && !isspace(line->comment.data[1]);
+    if (lost && !strcmp(line->key, "requirepass")) return "# and ; begin a comment: put a password like this in quotes";
+    if (strcmp(line->key, "dir") != 0 || line->written.size == line->value.size) return NULL;
+    char literal[SK_SETTING_VALUE_MAX];
+    snprintf(literal, sizeof literal, "%.*s", (int)line->written.size, (const char *)line->written.data);
+    if (access(literal, F_OK) != 0) return NULL;
+    return "an earlier version kept the data in a directory with these quotes in its name: move it to the name without";
 }
 
-// Hands inih one line at a time, as inih should see it: without indentation (which it would take for a
-// continued value) and without what follows a #. NULL ends the parse; `problem` tells why if it is not the
-// end of the file.
-static char *next_line(char *line, int size, void *stream)
+static void set_from_file(sk_settings *settings, const sk_config_line *line, const char *where, int number,
+                          char *problem, size_t problem_size)
 {
-    file_reader *reader = stream;
-    if (*reader->problem || !fgets(line, size, reader->file)) return NULL;
-    reader->line++;
-    size_t length = strlen(line);
-    if ((length == 0 || line[length - 1] != '\n') && !feof(reader->file)) {
-        file_problem(reader, "the line is too long, or this is not a text file");
-        return NULL;
-    }
-    size_t indent = strspn(line, " \t\r\n");
-    memmove(line, line + indent, length - indent + 1);
-    for (char *at = line; *at; at++) {
-        if (*at == '#' && (at == line || isspace((unsigned char)at[-1]))) *at = 0;
-        if (!*at) break;
-    }
-    if (*line == 0 || *line == ';') {
-        *line = 0;
-        return line;
-    }
-    if (*line == '[') {
-        file_problem(reader, "sections are not used here (write 'key = value')");
-        return NULL;
-    }
-    if (!strchr(line, '=')) {
-        file_problem(reader, "this is not 'key = value'");
-        return NULL;
-    }
-    return line;
-}
-
-static int on_pair(void *context, const char *section, const char *name, const char *value)
-{
-    file_reader *reader = context;
-    SK_ASSERT(*section == 0);
-    if (*reader->problem) return 0;
-    char where[LINE_MAX_SIZE], wrong[SK_PROBLEM_MAX];
-    snprintf(where, sizeof where, "%s:%d", reader->name, reader->line);
-    const sk_setting *row = sk_settings_find(name);
+    const sk_setting *row = sk_settings_find(line->key);
     if (!row) {
-        unknown_key(where, name, reader->problem, reader->problem_size);
-        return 0;
+        unknown_key(where, line->key, problem, problem_size);
+        return;
     }
-    size_t count;
-    size_t index = (size_t)(row - sk_settings_rows(&count));
-    if (reader->settings->origins[index] == SK_ORIGIN_FILE) {
-        snprintf(reader->problem, reader->problem_size, "%s: %s: is already set in line %d (remove one of the two)",
-                 where, name, reader->settings->lines[index]);
-        return 0;
+    size_t count, index = (size_t)(row - sk_settings_rows(&count));
+    char wrong[SK_PROBLEM_MAX];
+    const char *trap = trap_in(line);
+    if (settings->origins[index] == SK_ORIGIN_FILE) {
+        snprintf(problem, problem_size, "%s: %s: is already set in line %d (remove one of the two)", where, line->key,
+                 settings->lines[index]);
+    } else if (trap || sk_settings_set(settings, row, (const char *)line->value.data, wrong, sizeof wrong)) {
+        snprintf(problem, problem_size, "%s: %s: %s", where, line->key, trap ? trap : wrong);
+    } else {
+        settings->origins[index] = SK_ORIGIN_FILE;
+        settings->lines[index] = number;
     }
-    if (sk_settings_set(reader->settings, row, value, wrong, sizeof wrong)) {
-        snprintf(reader->problem, reader->problem_size, "%s: %s: %s", where, name, wrong);
-        return 0;
-    }
-    reader->settings->origins[index] = SK_ORIGIN_FILE;
-    reader->settings->lines[index] = reader->line;
-    return 1;
 }
 
 static int load_file(sk_options *options, char *problem, size_t problem_size)
 {
-    FILE *file = fopen(options->config, "re");
-    if (!file) {
-        snprintf(problem, problem_size, "--config %s: %s", options->config, strerror(errno));
-        return SK_EXIT_CONFIG;
+    sk_buffer text = {0};
+    sk_config_line line = {0};
+    const char *wrong = sk_text_file_read(options->config, FILE_SIZE_MAX, &text);
+    if (!wrong && sk_config_is_of_redis(sk_buffer_slice(&text)))
+        wrong = "this is a redis.conf, which skeind does not read: write 'key = value' with the settings of 'skeind "
+                "--help' "
+                "(port, bind, dir, requirepass and aclfile have the same names)";
+    if (wrong) snprintf(problem, problem_size, "--config %s: %s", options->config, wrong);
+    size_t number = 0;
+    for (sk_slice rest = sk_buffer_slice(&text), one; !*problem && sk_text_next_line(&rest, &one, &number);) {
+        char where[SK_PROBLEM_MAX];
+        snprintf(where, sizeof where, "%s:%zu", options->config, number);
+        if ((wrong = sk_config_line_read(&line, one))) snprintf(problem, problem_size, "%s: %s", where, wrong);
+        else if (*line.key) set_from_file(&options->settings, &line, where, (int)number, problem, problem_size);
     }
-    *problem = 0;
-    file_reader reader = {.file = file,
-                          .name = options->config,
-                          .settings = &options->settings,
-                          .problem = problem,
-                          .problem_size = problem_size};
-    ini_max_line = LINE_MAX_SIZE;
-    ini_use_stack = true;
-    int line = ini_parse_stream(next_line, &reader, on_pair, &reader);
-    if (!*problem && ferror(file)) snprintf(problem, problem_size, "--config %s: cannot be read", options->config);
-    if (!*problem && line) snprintf(problem, problem_size, "%s:%d: this is not 'key = value'", options->config, line);
-    fclose(file);
+    sk_buffer_deinit(&line.value);
+    sk_buffer_deinit(&text);
     return *problem ? SK_EXIT_CONFIG : 0;
 }
 

@@ -1,11 +1,13 @@
 #include "daemon/settings.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <strings.h>
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/text.h"
 #include "daemon/units.h"
 
 #define FIELD(member) offsetof(sk_settings, member), sizeof(((sk_settings *)0)->member)
@@ -332,7 +334,7 @@ static int set_level(sk_settings *settings, const sk_setting *row, const char *t
     return SK_EINVAL;
 }
 
-int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size)
+static int set_clean(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size)
 {
     switch (row->kind) {
     case SK_SETTING_TEXT: return set_text(settings, row, text, problem, problem_size);
@@ -346,6 +348,30 @@ int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *te
     if (!wrong) return 0;
     snprintf(problem, problem_size, "'%.60s' %s", text, wrong);
     return SK_EINVAL;
+}
+
+// Paths, names and passwords keep their blanks and their case. All lose a line end, as env files from Windows leave it.
+static void clean(const sk_settings *settings, const sk_setting *row, sk_slice text, sk_buffer *out)
+{
+    const char *field = (const char *)settings + row->offset;
+    bool keyword = field == settings->reads || field == settings->http_port || field == settings->seccomp ||
+                   field == settings->detector ||
+                   (field == settings->peer_advertise && sk_slice_equal_nocase(text, "none"));
+    while (text.size && (text.data[text.size - 1] == '\r' || text.data[text.size - 1] == '\n')) text.size--;
+    if (field == settings->token || field == settings->join || field == settings->cluster_id)
+        sk_text_append_pasted(out, text);
+    else sk_buffer_append_slice(out, keyword || row->kind != SK_SETTING_TEXT ? sk_text_trim(text) : text);
+    for (size_t i = 0; keyword && i < out->size; i++) out->data[i] = (uint8_t)tolower(out->data[i]);
+    sk_buffer_append_byte(out, 0);
+}
+
+int sk_settings_set(sk_settings *settings, const sk_setting *row, const char *text, char *problem, size_t problem_size)
+{
+    sk_buffer value = {0};
+    clean(settings, row, sk_slice_text(text), &value);
+    int error = set_clean(settings, row, (const char *)value.data, problem, problem_size);
+    sk_buffer_deinit(&value);
+    return error;
 }
 
 void sk_settings_get(const sk_settings *settings, const sk_setting *row, char *out)

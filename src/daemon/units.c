@@ -17,9 +17,17 @@ static const unit sizes[] = {{"tb", (uint64_t)1 << 40},
                              {"kb", 1024},
                              {"b", 1},
                              {"", 1},
+                             {"tib", (uint64_t)1 << 40},
+                             {"gib", 1 << 30},
+                             {"mib", 1 << 20},
+                             {"kib", 1 << 10},
+                             {"t", 1000000000000}, // one letter counts in thousands, as in redis.conf
+                             {"g", 1000000000},
+                             {"m", 1000000},
+                             {"k", 1000},
                              {NULL, 0}};
-static const unit times[] = {{"h", 3600 * SK_S}, {"min", 60 * SK_S}, {"s", SK_S},
-                             {"ms", SK_MS},      {"us", SK_US},      {NULL, 0}};
+static const unit times[] = {{"h", 3600 * SK_S},  {"min", 60 * SK_S}, {"s", SK_S},   {"ms", SK_MS},      {"us", SK_US},
+                             {"d", 86400 * SK_S}, {"m", 60 * SK_S},   {"sec", SK_S}, {"\u00b5s", SK_US}, {NULL, 0}};
 
 static const char size_wanted[] = "is not a size: write a number with b, kb, mb or gb (powers of 1024), like 64kb";
 static const char time_wanted[] = "is not a time: write a number with us, ms, s, min or h, like 200ms";

@@ -1,4 +1,4 @@
-// Values as people write them: 64kb, 200ms, yes. Sizes count in powers of 1024; a time always names its unit.
+// Values as people write them: 64kb, 200ms, yes. As in Redis, 1kb is 1024 bytes and 1k 1000. A time names its unit.
 #ifndef SK_DAEMON_UNITS_H
 #define SK_DAEMON_UNITS_H
 

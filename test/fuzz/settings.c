@@ -6,11 +6,30 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text.h"
+#include "daemon/config_line.h"
 #include "daemon/settings.h"
 #include "test/support/fuzz.h"
 
+static void read_as_file(sk_slice bytes)
+{
+    sk_buffer text = {0};
+    sk_config_line line = {0};
+    size_t number = 0;
+    sk_buffer_append_slice(&text, bytes);
+    if (sk_text_decode(&text)) sk_buffer_clear(&text);
+    (void)sk_config_is_of_redis(sk_buffer_slice(&text));
+    for (sk_slice rest = sk_buffer_slice(&text), one; sk_text_next_line(&rest, &one, &number);) {
+        if (!sk_config_line_read(&line, one) && *line.key)
+            SK_ASSERT(strlen((const char *)line.value.data) == line.value.size);
+    }
+    sk_buffer_deinit(&line.value);
+    sk_buffer_deinit(&text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    read_as_file(sk_slice_make(data, size));
     char text[1024];
     if (size >= sizeof text) return 0;
     if (size) memcpy(text, data, size);

@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <cmocka.h>
 
@@ -89,7 +90,7 @@ static void units(void **state)
       times[] = {{"0", 0},           {"5us", 5000},          {"200ms", 200000000},
                  {"2s", 2000000000}, {"3min", 180000000000}, {"1h", 3600000000000}};
     static const char *const bad_sizes[] = {
-        "", "kb", "-1", "1.5mb", "1k", "1kib", "18446744073709551616", "18446744073709551615kb", "0x10"};
+        "", "kb", "-1", "1.5mb", "1x", "1kbit", "18446744073709551616", "18446744073709551615kb", "0x10"};
     static const char *const bad_times[] = {"", "ms", "200", "-2s", "2 days", "1.5s", "99999999999999h"};
     uint64_t value;
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
@@ -166,6 +167,50 @@ static void file_is_read(void **state)
     assert_string_equal(founders[1].address, "[::1]:7382");
 }
 
+static void files_as_people_save_them(void **state)
+{
+    loaded got = load_file(
+        "\ufeff# mine\r\nReads\t=\tLease\r\nhttp-port = Off\r\nspace-memory-max = 1G\r\nlog-size-max = 1GiB\r\n"
+        "leader-dwell = 5m\r\ndir =\u00a0/srv/gr\u00fcn\u00a0\r\nrequirepass = '#Secret; 1' # why\r\n"
+        "cluster-name = \"a\\x41 #b\"\r\nsigning-key = \u201c/a b\u201d\r\nadvertise = #none\r\ntls-dir = 'a'b\r\n",
+        "",
+        (char *[]){(char *)"SKEIN_PORT=7\r", (char *)"SKEIN_JOIN= a:1\r", (char *)"SKEIN_TOKEN='ab\n  cd'\n", NULL});
+    const sk_settings *settings = &got.options.settings;
+    assert_string_equal(got.problem, "");
+    assert_string_equal(settings->reads, "lease");
+    assert_string_equal(settings->http_port, "off");
+    assert_int_equal(settings->space_memory_max, 1000000000);
+    assert_int_equal(settings->log_size_max, 1 << 30);
+    assert_int_equal(settings->leader_dwell, 300 * SK_S);
+    assert_string_equal(settings->dir, "/srv/gr\u00fcn");
+    assert_string_equal(settings->requirepass, "#Secret; 1");
+    assert_string_equal(settings->cluster_name, "aA #b");
+    assert_string_equal(settings->signing_key, "/a b");
+    assert_string_equal(settings->advertise, "");
+    assert_string_equal(settings->tls_dir, "'a'b");
+    assert_int_equal(settings->port, 7);
+    assert_string_equal(settings->join, "a:1");
+    assert_string_equal(settings->token, "abcd");
+
+    got = load_file("requirepass=#a;b ;comment\n", "", no_environment);
+    assert_string_equal(got.options.settings.requirepass, "#a;b");
+    assert_int_equal(load_file("requirepass = # none yet\n", "", no_environment).status, 0);
+    file_fails("requirepass = #Secret1\n", ":1: requirepass: # and ; begin a comment");
+    file_fails("requirepass = ;Secret1\n", ":1: requirepass: # and ; begin a comment");
+    file_fails("bind 127.0.0.1 -::1\nprotected-mode yes\n", "this is a redis.conf");
+    assert_null(strstr(load_file("requirepass Secret1==\n", "", no_environment).problem, "Secret1"));
+}
+
+// Taking the quotes off must not start a node beside its data.
+static void a_directory_with_quotes_in_its_name_is_noticed(void **state)
+{
+    char folder[] = "/tmp/skein-config-XXXXXX", *before = getcwd(NULL, 0);
+    assert_false(!mkdtemp(folder) || chdir(folder) || mkdir("'data'", 0700));
+    file_fails("dir = 'data'\n", "with these quotes in its name");
+    assert_false(rmdir("'data'") || chdir(before) || rmdir(folder));
+    free(before);
+}
+
 static void precedence(void **state)
 {
     (void)state;
@@ -197,7 +242,7 @@ static void every_bad_line_is_one_clear_error(void **state)
     file_fails("port =\n", ":1: port: '' is not a number");
     file_fails("request-timeout = 200\n", "is not a time: write a number with us, ms, s, min or h");
     file_fails("request-timeout = 1us\n", "is out of range: 10ms to 1h");
-    file_fails("log-size-max = 1k\n", "is not a size");
+    file_fails("log-size-max = 1x\n", "is not a size");
     file_fails("allow-open = maybe\n", "'maybe' is neither yes nor no");
     file_fails("log-level = loud\n", "is none of debug, info, warn, error");
     file_fails("peers = 1@a:1,1@b:1\n", "peers: names node 1 twice");
@@ -215,7 +260,7 @@ static void every_bad_line_is_one_clear_error(void **state)
     file_fails("election-min = 5s\nelection-max = 1s\n", "election-min: is greater");
     file_fails("peer-port = 7379\n", "is the client port too");
     file_fails("advertise = here\n", "is not host:port");
-    file_fails("cluster-name = \"x\"\n", "control character or a quote");
+    file_fails("cluster-name = \"x\n", "control character or a quote");
     file_fails("dir =\n", "dir: is empty");
 }
 
@@ -226,7 +271,7 @@ static void long_lines_and_bytes_of_no_text(void **state)
     memset(line, 'x', 5000);
     memcpy(line, "peers = ", 8);
     line[4999] = 0;
-    file_fails(line, ":1: the line is too long");
+    file_fails(line, ":1: peers: is longer than 799 bytes");
     snprintf(line, 5000, "peers = 1@%060d.x:7380\n", 0);
     file_fails(line, "peers: '000");
     free(line);
@@ -236,10 +281,10 @@ static void long_lines_and_bytes_of_no_text(void **state)
     close(fd);
     char words[64];
     snprintf(words, sizeof words, "--config %s", name);
-    words_fail(words, SK_EXIT_CONFIG, ":1: the line is too long, or this is not a text file");
+    words_fail(words, SK_EXIT_CONFIG, "is not text");
     unlink(name);
     words_fail("--config /nowhere/at/all", SK_EXIT_CONFIG, "No such file");
-    words_fail("--config /tmp", SK_EXIT_CONFIG, "cannot be read");
+    words_fail("--config /tmp", SK_EXIT_CONFIG, "Is a directory");
 }
 
 // Security list 1: nothing but loopback without a plain word.
@@ -458,6 +503,8 @@ int main(void)
         cmocka_unit_test(units_format_reads_back),
         cmocka_unit_test(defaults_are_valid),
         cmocka_unit_test(file_is_read),
+        cmocka_unit_test(files_as_people_save_them),
+        cmocka_unit_test(a_directory_with_quotes_in_its_name_is_noticed),
         cmocka_unit_test(precedence),
         cmocka_unit_test(every_bad_line_is_one_clear_error),
         cmocka_unit_test(long_lines_and_bytes_of_no_text),

@@ -1,6 +1,7 @@
 #include "node/observe/json.h"
 
 #include <inttypes.h>
+#include "base/text.h"
 
 void sk_json_name(sk_buffer *out, const char *name)
 {
@@ -37,6 +38,13 @@ void sk_json_bytes(sk_buffer *out, const char *name, sk_slice value)
     sk_json_name(out, name);
     sk_buffer_append_byte(out, '"');
     for (size_t i = 0; i < value.size; i++) {
+        uint32_t point;
+        size_t size = sk_text_read_character(sk_text_after(value, i), &point);
+        if (size && point >= 0xa0) { // beyond ASCII and the control characters
+            sk_buffer_append(out, value.data + i, size);
+            i += size - 1;
+            continue;
+        }
         uint8_t byte = value.data[i];
         if (byte == '"' || byte == '\\') sk_buffer_append_byte(out, '\\');
         if (byte < ' ' || byte > '~') sk_buffer_printf(out, "\\\\x%02x", byte);

@@ -284,6 +284,12 @@ static sk_replica_detail detail(const sk_replica *replica)
     return (sk_replica_detail){.durable = r->durable == r->records ? sk_pbft_log_tip(&r->log)->position : r->snapshot};
 }
 
+static bool has_blank(sk_slice text)
+{
+    while (text.size && text.data[text.size - 1] > ' ') text.size--;
+    return text.size != 0;
+}
+
 // The node checks the signatures, since they cover the space's name and prefix.
 static const char *options_refused(sk_space_options all, sk_space_options given, bool created, sk_membership members)
 {
@@ -291,6 +297,8 @@ static const char *options_refused(sk_space_options all, sk_space_options given,
     if (!created) return "the genesis of a pbft space never changes: create another space and copy the keys";
     if (!sk_space_option(all, "members").data || !sk_space_option(all, "signatures").data)
         return "a pbft space needs OPTION members and OPTION signatures: see skein help trust";
+    if (has_blank(sk_space_option(all, "members")) || has_blank(sk_space_option(all, "signatures")))
+        return "members and signatures hold a blank or a line end: separate them by commas alone";
     const char *problem = sk_trust_read_members(&trust, sk_space_option(all, "members"));
     if (problem) return problem;
     unsigned voters = 0;
