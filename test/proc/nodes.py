@@ -60,6 +60,9 @@ class Nodes:
     def address(self, number):
         return f"127.0.0.1:{self.port(number)}"
 
+    def client(self, number, timeout_s=5.0):
+        return Resp(self.port(number), timeout_s)
+
     def path(self, *parts):
         return os.path.join(self.folder, *map(str, parts))
 

@@ -1,0 +1,91 @@
+# all: starts a cluster of each release twice
+"""The directories and the backup of every release open, and give the answers that the release gave. stored.py records them."""
+import ast
+import glob
+import os
+import re
+import signal
+import struct
+import subprocess
+
+from harness import ROOT, check, expect, figure, run, wait_for
+from stored import ALONE, Site, serves
+
+# Where a file of this version names its own inode and birth time (src/store/identity.c). Version 1 does not.
+OWN_FILE_AT = {("identity", 2): 40, ("identity", 3): 40, ("identity", 4): 45, ("boot", 2): 20}
+
+
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
+    return crc ^ 0xffffffff
+
+
+def make_original(path):
+    """An unpacked directory would count as a copy, and be refilled from its peers. An upgrade finds the original."""
+    with open(path, "r+b") as file:
+        data = bytearray(file.read()[:-4])
+        at = OWN_FILE_AT.get((os.path.basename(path), data[8]))
+        if at:
+            inode, born = subprocess.check_output(["stat", "-c", "%i %.9W", path], text=True).split()
+            struct.pack_into("<QQ", data, at, int(inode), int(re.sub(r"\D", "", born)))
+            file.seek(0)
+            file.write(data + struct.pack("<I", crc32c(data)))
+
+
+def compare(site, number, questions, answers):
+    differences = site.differences(number, questions, answers)
+    check(not differences, "\n".join(differences))
+
+
+def run_cluster(site, kept, count):
+    """Every node gives the old answers and takes new writes, and the replicas are equal."""
+    for number in kept["nodes"]:
+        site.start(number)
+    for number in kept["nodes"]:
+        compare(site, number, kept["questions"], kept["answers"])
+    for prefix in kept["prefixes"]:
+        site.call(1, "SET", prefix + "starts", count)
+        for number in (number for number in kept["nodes"] if serves(number, prefix)):
+            wait_for(f"node {number} has the write to {prefix}", lambda: site.call(number, "GET", prefix + "starts") == b"%d" % count, 60)
+    check(not any("trouble=refilling" in site.log(number) for number in kept["nodes"]), "a node has lost records")
+    scrubbed = site.scrub(1)
+    check(scrubbed["equal"] and not scrubbed["different"], f"the replicas differ: {scrubbed}")
+
+
+def stop(site):
+    for number in list(site.processes):
+        expect(site.end(number, signal.SIGTERM), 0)
+
+
+def open_release(path):
+    with Site() as site:
+        subprocess.run(["tar", "-xf", path, "--no-same-owner"], cwd=site.folder, check=True)
+        with open(site.path("answers")) as file:
+            kept = ast.literal_eval(file.read())
+        site.recorded_at = os.path.getmtime(site.path("answers"))
+        for number in kept["nodes"]:
+            make_original(site.path(number, "identity"))
+            make_original(site.path(number, "boot"))
+        run_cluster(site, kept, 1)
+        site.call(1, "NODE", "LEVEL", "RAISE")  # the second start replays the old log at the new level
+        stop(site)
+        run_cluster(site, kept, 2)
+        stop(site)
+        if "restored" in kept:
+            site.restore()
+            compare(site, ALONE, kept["questions"], kept["restored"])
+        figure(os.path.basename(path), f"{len(kept['answers'])} answers on each of {len(kept['nodes'])} nodes")
+
+
+def main():
+    releases = sorted(glob.glob(os.path.join(ROOT, "test", "golden", "release-*.tar.xz")))
+    check(len(releases) >= 2, "a release's directories are missing")
+    for path in releases:
+        open_release(path)
+
+
+run(main)
