@@ -411,13 +411,35 @@ static int listen_ports(daemon_state *daemon)
     return error ? complain(status_of(error), daemon->problem) : 0;
 }
 
-// Only a port that was asked for by number is worth failing for.
+// The founder whose peer address is this port of this machine; 0 if there is none.
+static uint32_t founder_at(const sk_identity *identity, const char *bind, uint16_t port)
+{
+    sk_address own = {0}, address;
+    const sk_founder *end = identity->founders + identity->founder_count;
+    for (const sk_founder *founder = identity->founders; founder < end; founder++) {
+        if (founder->id == identity->node && sk_address_parse(founder->address, &address)) own = address;
+    }
+    for (const sk_founder *founder = identity->founders; founder < end; founder++) {
+        if (!sk_address_parse(founder->address, &address) || address.port != port) continue;
+        if (strcmp(address.host, own.host) == 0 || strcmp(address.host, bind) == 0) return founder->id;
+        if (sk_address_is_any(bind) && sk_address_is_loopback(address.host)) return founder->id;
+    }
+    return 0;
+}
+
+// Only a port that was asked for by number is worth failing for, or taking from a peer.
 static int listen_http(daemon_state *daemon)
 {
     const sk_settings *settings = &daemon->options.settings;
     uint16_t port;
     const char *bind;
     if (!sk_settings_http(settings, &port, &bind)) return 0;
+    uint32_t peer = strcmp(settings->http_port, "auto") == 0 ? founder_at(&daemon->identity, bind, port) : 0;
+    if (peer) {
+        sk_log(daemon->log, SK_LOG_WARN,
+               "msg=\"no dashboard or metrics: set http-port\" why=\"%u is the peer port of node %u\"", port, peer);
+        return 0;
+    }
     int error =
         sk_host_listen_http(daemon->host, bind, &port, settings->http_hosts, daemon->problem, sizeof daemon->problem);
     if (error && strcmp(settings->http_port, "auto") != 0) return complain(status_of(error), daemon->problem);

@@ -98,7 +98,7 @@ static const sk_setting rows[] = {
 
     {"http-port", SK_SETTING_TEXT, FIELD(http_port), "auto", 0, 0, "Monitoring",
      "the port for the dashboard, /metrics, /live and /ready: a number, 0 for any free one, or off; auto: 7381 if port "
-     "is 7379, else off"},
+     "is 7379 and no founder on this machine has that peer port, else off"},
     {"http-bind", SK_SETTING_TEXT, FIELD(http_bind), "", 0, 0, NULL,
      "address of the HTTP port; empty: the same as bind"},
     {"http-hosts", SK_SETTING_TEXT, FIELD(http_hosts), "", 0, 0, NULL,
