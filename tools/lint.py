@@ -48,7 +48,7 @@ def compiler_flags() -> list[str]:
     for library in re.findall(r"\bdependency\('([^']+)'", read("meson.build")):
         status, text = output("pkg-config", "--cflags", library)
         flags += [] if status else text.split()
-    return flags
+    return flags + ["-isystem" + folder for folder in re.findall(r"include_directories\('(/[^']+)'", read("meson.build"))]
 
 
 def lint_c(path: str, flags: list[str], exempt: set[str]) -> str:
