@@ -9,12 +9,13 @@
 A Python test may start with these comments:
 
     # all: REASON           run it only with --all or by name
-    # alone: REASON         run nothing else at the same time
+    # alone: REASON         run nothing else at the same time, except the simulator on cores that are idle
     # needs: KIND TARGET    it also needs this program of script/build
 
 A test that cannot run here exits with status 77 and counts as neither passed nor failed. With --all it fails, unless
 test/may-skip names it and its cause. SKEIN_LONG=1 selects the long forms. The output of every test is kept in build-debug/log/.
 """
+import contextlib
 import glob
 import os
 import re
@@ -32,18 +33,20 @@ FOLDERS = {"release": "build", "debug": "build-debug", "verify": "build-verify"}
 CORES = len(os.sched_getaffinity(0))
 CLUSTERS = 3  # process tests at a time; they mostly wait
 BACKGROUND = ["nice", "-n", "15"]  # for CPU-bound work that runs beside them
+IDLE = ["chrt", "--idle", "0"]  # gets only the time that nobody else wants, and gives way at once
 # C tests that take more than ten seconds under the sanitizers and are left to --all.
 SLOW = {"paper/causal_catchup", "unit/damaged_files", "unit/mergeable", "unit/sim_world", "unit/space_drop", "unit/spaces",
         "unit/tree", "unit/wal_crash", "unit/wal_damage"}
 
 
 class Test:
-    def __init__(self, name, needs, command, quick=True, alone=False, limit_s=600):
+    def __init__(self, name, needs, command, quick=True, alone=False, builds=False, limit_s=600):
         self.name = name
         self.needs = needs  # (kind of build, target)
         self.command = command
         self.quick = quick and all(kind != "verify" for kind, _ in needs)  # a third build would take too long
         self.alone = alone
+        self.builds = builds
         self.limit_s = limit_s * 6 if LONG else limit_s
         self.status = None
 
@@ -112,9 +115,9 @@ def discover():
         yield python_test(name, "release")
     for name in names("proc/[0-9][0-9]-*.py"):
         yield python_test(name, "release", "skeind", "skein", "nemesis-shim.so", "memory-shim.so")
-    # Alone, because these two start builds of their own.
-    yield Test("sim/hashes", [(kind, "skein-sim") for kind in FOLDERS], ["script/sim", "hashes", "1..10"], alone=True)
-    yield Test("mutants/apply-and-sample", [("verify", "skein-sim")], ["script/mutants", "--quick"], alone=True)
+    # These two start builds of their own.
+    yield Test("sim/hashes", [(kind, "skein-sim") for kind in FOLDERS], ["script/sim", "hashes", "1..10"], builds=True)
+    yield Test("mutants/apply-and-sample", [("verify", "skein-sim")], ["script/mutants", "--quick"], builds=True)
 
 
 def build(kind, tests, prefix=()):
@@ -182,21 +185,43 @@ def report(test, lines, seconds, cpu_seconds):
 
 
 def run_all(runner, tests, to_build):
-    """Process tests start as soon as the daemon is built. The other builds and tests use the CPU that they leave."""
+    """Process tests start as soon as the daemon is built. The other builds and tests use the CPU that they leave.
+
+    Simulations come last. They need neither disk nor clock, so they go on during the tests that run alone, which mostly wait.
+    """
+    can_idle = subprocess.run(["env", *IDLE, "true"], capture_output=True).returncode == 0
     shared = [test for test in tests if not test.alone]
     clusters = [test for test in shared if test.name.startswith("proc/") and all(kind == "release" for kind, _ in test.needs)]
-    others = sorted((test for test in shared if test not in clusters), key=lambda test: not test.name.startswith("proc/"))
+    simulated = [test for test in shared if can_idle and test.command[0].endswith("/skein-sim")]
+    others = sorted((test for test in shared if test not in clusters + simulated),
+                    key=lambda test: (not test.name.startswith("proc/"), not test.builds))
+    building, others_done = threading.Lock(), threading.Event()
 
-    def run_others():
-        for kind in ("debug", "verify"):
-            build(kind, to_build, BACKGROUND if clusters else ())
-        in_parallel(lambda test: runner.run(test) if test.name.startswith("proc/") else runner.run(test, BACKGROUND), others, CORES)
+    def run_other(test):
+        with building if test.builds else contextlib.nullcontext():
+            runner.run(test) if test.name.startswith("proc/") else runner.run(test, BACKGROUND)
+
+    def on_cores():
+        try:
+            for kind in ("debug", "verify"):
+                build(kind, to_build, BACKGROUND if clusters else ())
+            in_parallel(run_other, others, CORES)
+        except BaseException:
+            runner.stop()
+            raise
+        finally:
+            others_done.set()
+        in_parallel(lambda test: runner.run(test, IDLE), simulated, CORES)
+
+    def beside():
+        in_parallel(runner.run, clusters, CLUSTERS)
+        others_done.wait()
+        for test in tests:
+            if test.alone:
+                runner.run(test)
 
     build("release", to_build)
-    in_parallel(lambda lane: lane(), [run_others, lambda: in_parallel(runner.run, clusters, CLUSTERS)], 2)
-    for test in tests:
-        if test.alone:
-            runner.run(test)
+    in_parallel(lambda lane: lane(), [on_cores, beside], 2)
 
 
 def main():
