@@ -1,6 +1,6 @@
 project('skein', 'c', version: run_command('script/version', check: true).stdout().strip(),
         license: 'Apache-2.0', meson_version: '>=1.0',
-        default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'optimization=2', 'debug=false',
+        default_options: ['c_std=gnu17', 'warning_level=2', 'optimization=2', 'debug=false',
                           'b_ndebug=false', 'b_pie=true', 'b_lundef=false'])
 
 cc = meson.get_compiler('c')
@@ -137,9 +137,7 @@ foreach file : run_command(sources, 'src/daemon', check: true).stdout().split()
 endforeach
 daemon = static_library('daemon', daemon_parts, include_directories: include)
 daemon_dep = declare_dependency(link_with: daemon, include_directories: include, dependencies: [host_dep, client_dep, core_dep])
-if daemon_main.length() > 0
-    executable('skeind', daemon_main, include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
-endif
+skeind = executable('skeind', daemon_main, install: true, include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
 cli_main = []
 cli_parts = []
 foreach file : run_command(sources, 'src/cli', check: true).stdout().split()
@@ -151,14 +149,16 @@ foreach file : run_command(sources, 'src/cli', check: true).stdout().split()
 endforeach
 cli = static_library('cli', cli_parts, include_directories: include, dependencies: jansson)
 cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [client_dep, check_dep, core_dep, jansson])
-executable('skein', cli_main, include_directories: include, dependencies: cli_dep)
+skein = executable('skein', cli_main, install: true, include_directories: include, dependencies: cli_dep)
 # The load generator over other systems' wires, for script/bench compare.
 if not get_option('fuzz')
     executable('bench-peers', 'bench/peers.c', 'bench/load_etcd.c', 'bench/load_nats.c', 'bench/load_zookeeper.c',
-               include_directories: include, dependencies: cli_dep)
+               build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
 endif
-if sim_main.length() > 0
-    executable('skein-sim', sim_main, build_by_default: tests.length() > 0, include_directories: include, dependencies: [world_dep, core_dep])
+# Installed because `skein space advise` runs it.
+executable('skein-sim', sim_main, install: true, include_directories: include, dependencies: [world_dep, core_dep])
+if tests.length() == 0
+    subdir('packaging')
 endif
 
 # Fuzz targets: with -Dfuzz=true (clang) for libFuzzer, else with a main that replays a corpus and mutations of it.
@@ -181,7 +181,7 @@ endforeach
 
 # Loaded in front of libc by script/nemesis: a disk, a clock and a memory that misbehave on command.
 if get_option('b_sanitize') == 'none'
-    shared_library('nemesis-shim', 'test/nemesis/shim.c', name_prefix: '',
+    shared_library('nemesis-shim', 'test/nemesis/shim.c', name_prefix: '', build_by_default: tests.length() > 0,
                    dependencies: [cc.find_library('dl', required: false), threads])
-    shared_library('memory-shim', 'test/nemesis/memory.c', name_prefix: '')
+    shared_library('memory-shim', 'test/nemesis/memory.c', name_prefix: '', build_by_default: tests.length() > 0)
 endif

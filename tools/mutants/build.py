@@ -53,7 +53,7 @@ class Base:
         self.compile = {}  # source: command and object
         self.link = {}     # program: command
         self.users = {}    # header: sources
-        for command in shell(["ninja", "-t", "commands", "all", "skein-sim"], self.build).split("\n"):
+        for command in shell(["ninja", "-t", "commands", "all"], self.build).split("\n"):
             source = re.search(r" -c \.\./(\S+\.c)$", command)
             program = re.match(r"(?:ccache +)?\S+ +-o ([\w-]+) ", command)
             if source:
