@@ -18,7 +18,7 @@ from nodes import Nodes, fields, skein
 BASE = 11000  # Directories remember their peers' ports. These are below the ones that other tests draw.
 ALONE = 9     # the node that is restored from the backup
 SLACK_MS = 600000  # longer than recording takes
-SETTINGS = ["--log-segment-size", "64kb", "--snapshot-entries", 100, "--request-timeout", "20s"]
+SETTINGS = ["--log-segment-size", "64kb", "--snapshot-entries", 100, "--request-timeout", "5s"]
 LIBRARY = "#!lua name=%s\nredis.register_function('%s_name', function() return 'stored' end)"
 
 # Writes, and the reads that show them. @ is the keys' prefix. A protocol may refuse a row.
