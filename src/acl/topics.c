@@ -114,7 +114,8 @@ static const char *check_filter(sk_slice filter)
     if (!sk_mqtt_filter_valid(filter)) return "Not a topic filter: + and # must be whole levels, and # the last";
     for (size_t i = 0; i < filter.size; i++) {
         bool escape = filter.data[i] == '%';
-        if (filter.data[i] == ' ' || (escape && (++i == filter.size || !strchr("uc_%", filter.data[i]))))
+        if (escape) i++;
+        if (escape ? i == filter.size || !strchr("uc_%", filter.data[i]) : filter.data[i] == ' ')
             return "In a topic filter write %u for the user, %c for the client, %_ for a blank and %% for %";
     }
     return NULL;

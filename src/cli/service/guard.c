@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "cli/cli.h"
 #include "cli/service/descendants.h"
 
@@ -108,6 +109,7 @@ static void on_child(int number)
 
 _Noreturn void sk_guard_run(int holder, const sk_program *program, sk_guard_order order)
 {
+    SK_ASSERT(holder >= 0);
     sigset_t blocked;
     sigfillset(&blocked);
     sigprocmask(SIG_SETMASK, &blocked, NULL);
