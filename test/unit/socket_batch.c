@@ -6,10 +6,11 @@
 
 #include <cmocka.h>
 
-#include <liburing.h>
+#include <linux/io_uring.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/error.h"
@@ -19,10 +20,9 @@ enum { PAIRS = 3 };
 
 static bool kernel_has_rings(void)
 {
-    struct io_uring ring;
-    if (io_uring_queue_init(1, &ring, IORING_SETUP_R_DISABLED)) return false;
-    io_uring_queue_exit(&ring);
-    return true;
+    int fd = (int)syscall(SYS_io_uring_setup, 1, &(struct io_uring_params){.flags = IORING_SETUP_R_DISABLED});
+    if (fd >= 0) close(fd);
+    return fd >= 0;
 }
 
 // What the kernel has taken from the ring with this descriptor; -1 if it is no ring.
