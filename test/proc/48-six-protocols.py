@@ -1,12 +1,16 @@
 # all: four daemons with a space of each protocol
-"""The table "What works where" of docs/using/spaces.md is true, and the verbs of skein work with all protocols in one cluster."""
+"""What the manual says of where commands work is true, and the verbs of skein work with all protocols in one cluster."""
 import json
 import pathlib
 import subprocess
+import sys
 
-from harness import SKEIN, Resp, check, expect, run, wait_for
+from harness import ROOT, SKEIN, Resp, check, expect, run, wait_for
 from nodes import fields, skein
 from owners import Owners
+
+sys.path.append(str(ROOT))
+from tools.manual import commands  # noqa: E402
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "using" / "spaces.md"
 EXAMPLES = {  # by the first word of the row
@@ -44,6 +48,35 @@ def table(nodes):
                 for example in EXAMPLES[row[0][0]]:
                     found = accepts(nodes, "ledger" if protocol == "pbft" else protocol, example)
                     check(found == cell[0], f"{example} in a {protocol} space: {found}, but the page says {cell[0]}")
+
+
+def shortest(command, syntax):
+    """The shortest request of a command, with as many different keys as it names."""
+    words, values = commands.required(syntax), {"timeout": "0.01"}
+    keys = "key", "newkey", "source", "destination"
+    return command.name.split() + [f"k{i}" if word in keys else word if word.isupper() else values.get(word, "1") for i, word in enumerate(words)]
+
+
+def reference(nodes):
+    """A space refuses a command as such exactly if the reference leaves that space out."""
+    known = commands.commands()
+    syntax = commands.syntaxes(known)
+    wrong = []
+    for protocol in "pbft", "paxos", "crdt":
+        number = fields(nodes.call(1, "SPACE", "INFO", "ledger" if protocol == "pbft" else protocol))["number"]
+        with Resp(nodes.port(1), 60) as client:
+            client.call("SELECT", number)
+            for command in known:
+                listed = commands.spaces(command, syntax[command.name])
+                words = shortest(command, syntax[command.name])
+                # FLUSHALL is about all spaces. Where there can be no scripts, it does not matter whether they can be flushed.
+                if listed == "–" or command.name == "FLUSHALL" or command.family == "scripting" and not command.keyed:
+                    continue
+                reply, = client.pipeline([words])
+                refused = isinstance(reply, Exception) and "space" in str(reply)
+                if refused == (protocol in listed):
+                    wrong.append(f"{protocol}: {' '.join(words)}: {str(reply)[:150]}")
+    check(not wrong, "\n".join(wrong))
 
 
 def arguments(nodes):
@@ -88,7 +121,7 @@ def main():
             nodes.create_space(protocol, protocol)
         nodes.create_space("primary", "primary", "OPTION", "nodes", "1,2")
         nodes.create_space("elsewhere", "primary", "OPTION", "nodes", "3,2", "min-copies", 1)
-        for part in table, arguments, locks, leaders, troubles:
+        for part in table, reference, arguments, locks, leaders, troubles:
             part(nodes)
 
 

@@ -24,7 +24,7 @@ HEAD = f"""# Commands
 Commands that Redis has work as there, with [some differences]({DIFFERENCES}). Any other gets `ERR unknown command`, and the
 connection stays open. Capitals are typed as they stand, `[ ]` is optional, `( | )` is a choice, and `...` repeats.
 
-Raft and primary spaces take every command on data. The column *also in* names the other
+Raft and primary spaces take every command on data but `SIBLINGS`. The column *also in* names the other
 [spaces]({SPACES}) that take it; *crdt* stands for causal spaces too. A paxos space takes one key at a
 time and does not wait. Crdt and causal spaces refuse options that depend on the current value, such as `NX`. A dash marks a
 command about the node or the connection.
@@ -104,6 +104,8 @@ def in_paxos(command: Command, syntax: str) -> bool:
 def spaces(command: Command, syntax: str) -> str:
     if len(command.functions) < 2:
         return "–"
+    if command.name == "SIBLINGS":
+        return "crdt only"
     takes = {"pbft": command.family != "scripting", "paxos": in_paxos(command, syntax), "crdt": command.functions[1] != "sk_merge_none"}
     return ", ".join(name for name in takes if takes[name]) or "none"
 

@@ -20,7 +20,8 @@ An unknown setting stops `skeind`. `skeind --check-config` shows the settings in
 each in a command of its own, on all nodes and durably. Redis's other parameters can be set to the value that they have.
 
 `CONFIG REWRITE` writes what was changed on this node to the file of `--config`, and leaves the other lines and comments alone.
-The daemon must be allowed to write to that file's folder. Flags and environment variables still win at the next start.
+The daemon must be allowed to write to that file's folder, which the package's unit is not: edit /etc/skein/skein.conf there.
+Flags and environment variables still win at the next start.
 """
 
 
