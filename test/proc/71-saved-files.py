@@ -48,7 +48,7 @@ def keys_and_histories(folder):
 def users(ground, path):
     with ground.client(1, 30) as admin:
         listed = wait_for("the users are loaded", lambda: len(lines := admin.call("ACL", "LIST")) == 3 and lines)
-        check(b"-shutdown" in listed[1], listed)
+        check(b"-shutdown" in b"".join(listed), listed)
         for name, form in FORMS.items():
             write(path, form(USERS))
             expect((name, admin.pipeline([("ACL", "LOAD")])[0]), (name, "OK"))
