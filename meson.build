@@ -60,6 +60,7 @@ openssl = dependency('openssl', version: '>=3').partial_dependency(compile_args:
 uv = dependency('libuv')
 uring = dependency('liburing')
 jansson = dependency('jansson')
+zlib = dependency('zlib')
 # Linked into us: LuaJIT has functions of the same names (src/eval/lua/lua51.h).
 lua = dependency('lua5.4', static: true)
 lzf = cc.find_library('lzf', has_headers: 'liblzf/lzf.h')
@@ -147,8 +148,8 @@ foreach file : run_command(sources, 'src/cli', check: true).stdout().split()
         cli_parts += file
     endif
 endforeach
-cli = static_library('cli', cli_parts, include_directories: include, dependencies: jansson)
-cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [client_dep, check_dep, core_dep, jansson])
+cli = static_library('cli', cli_parts, include_directories: include, dependencies: [jansson, zlib])
+cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [client_dep, check_dep, core_dep, jansson, zlib])
 skein = executable('skein', cli_main, install: true, include_directories: include, dependencies: cli_dep)
 # The load generator over other systems' wires, for script/bench compare.
 if not get_option('fuzz')

@@ -26,7 +26,7 @@ define Package/skein
   SECTION:=utils
   CATEGORY:=Utilities
   TITLE:=Replicated store that speaks the Redis protocol
-  DEPENDS:=+libuv +liburing +libxxhash +jansson +libnettle +libopenssl +libseccomp
+  DEPENDS:=+libuv +liburing +libxxhash +jansson +zlib +libnettle +libopenssl +libseccomp
   USERID:=skein:skein
 endef
 

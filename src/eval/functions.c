@@ -242,7 +242,7 @@ void sk_eval_function_restore(sk_eval_run *run, const sk_request *request, sk_re
 {
     sk_slice policy = request->argc > 3 ? request->argv[3] : sk_slice_text("append");
     bool flush = sk_slice_equal_nocase(policy, "flush"), replace = sk_slice_equal_nocase(policy, "replace");
-    sk_rdb_reader reader = {.bytes_max = SK_EVAL_TEXTS_MAX};
+    sk_rdb_reader reader = {.bytes_max = SK_EVAL_TEXTS_MAX, .before_15 = true};
     const char *error = NULL;
     if (request->argc > 4)
         error = "ERR unknown subcommand or wrong number of arguments for 'restore'. Try FUNCTION HELP.";

@@ -10,12 +10,13 @@ enum sk_rdb_version {
     SK_RDB_REDIS_7_2 = 11,
     SK_RDB_REDIS_7_4 = 12,
     SK_RDB_REDIS_8_8 = 14,
+    SK_RDB_REDIS_8_10 = 15,
     SK_RDB_VALKEY_9 = 80,
 };
 
 static inline bool sk_rdb_version_known(uint32_t version)
 {
-    return version <= SK_RDB_REDIS_8_8 || version == SK_RDB_VALKEY_9;
+    return version <= SK_RDB_REDIS_8_10 || version == SK_RDB_VALKEY_9;
 }
 
 // The byte that begins a value, or another record of a file.
@@ -45,6 +46,12 @@ enum sk_rdb_code {
     SK_RDB_TYPE_HASH_TIMED_LISTPACK = 25,
     SK_RDB_TYPE_STREAM_4 = 26, // adds idempotent producers
     SK_RDB_TYPE_STREAM_5 = 27, // adds pending entries without a consumer
+    SK_RDB_TYPE_ARRAY = 28,
+    SK_RDB_TYPE_TEMPLATE_LISTPACK = 29, // hashes whose names stand apart from their values (read_template.c)
+    SK_RDB_TYPE_TEMPLATE_LISTPACK_SHARED = 30,
+    SK_RDB_TYPE_TEMPLATE = 31,
+    SK_RDB_TYPE_TEMPLATE_SHARED = 32,
+    SK_RDB_TEMPLATE = 242,
     SK_RDB_SLOT_INFO = 244,
     SK_RDB_FUNCTION = 245,
     SK_RDB_MODULE_AUX = 247,

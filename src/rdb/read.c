@@ -13,7 +13,7 @@ const char *sk_rdb_result_text(enum sk_rdb_result result)
     case SK_RDB_OK: return "no error";
     case SK_RDB_BAD_FOOTER: return "the checksum is wrong, or the RDB version is too new";
     case SK_RDB_MALFORMED: return "the data is malformed";
-    case SK_RDB_UNSUPPORTED: return "the type is not supported (a module's, or too new)";
+    case SK_RDB_UNSUPPORTED: return "the type is not supported (a module's, an array, or too new)";
     default: return "the value is too large";
     }
 }
@@ -213,6 +213,8 @@ void sk_rdb_read_value(sk_rdb_reader *reader, uint8_t type)
     case SK_RDB_TYPE_STREAM_3:
     case SK_RDB_TYPE_STREAM_4:
     case SK_RDB_TYPE_STREAM_5: sk_rdb_read_stream(reader, type); break;
+    case SK_RDB_TYPE_TEMPLATE_LISTPACK:
+    case SK_RDB_TYPE_TEMPLATE: sk_rdb_read_template(reader, type); break;
     default: sk_rdb_fail(reader, SK_RDB_UNSUPPORTED);
     }
 }
@@ -225,6 +227,7 @@ enum sk_rdb_result sk_rdb_open_payload(sk_rdb_reader *reader, sk_slice payload)
     sk_reader footer = sk_reader_make(sk_slice_make(payload.data + size, SK_RDB_FOOTER_SIZE));
     reader->version = sk_read_u16(&footer);
     if (!sk_rdb_version_known(reader->version)) return SK_RDB_BAD_FOOTER;
+    if (reader->before_15 && reader->version == SK_RDB_REDIS_8_10) return SK_RDB_BAD_FOOTER;
     if (sk_read_u64(&footer) != sk_rdb_checksum(0, sk_slice_make(payload.data, size + 2))) return SK_RDB_BAD_FOOTER;
     reader->in = sk_reader_make(sk_slice_make(payload.data, size));
     return SK_RDB_OK;

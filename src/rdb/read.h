@@ -17,10 +17,11 @@ enum sk_rdb_result {
 };
 const char *sk_rdb_result_text(enum sk_rdb_result result);
 
-// Set the first three and leave the rest zero.
+// Set the first four and leave the rest zero.
 typedef struct sk_rdb_reader {
     sk_rdb_sink *sink;             // NULL: only check
     uint64_t items_max, bytes_max; // 0: no bound. The second holds for `bytes` and for `inflated`
+    bool before_15;                // refuse version 15, as programs below level 3 do
     uint64_t items, bytes, inflated;
     uint32_t version;
     sk_reader in;              // bad after any failure
@@ -48,5 +49,6 @@ sk_slice sk_rdb_read_string(sk_rdb_reader *reader, sk_buffer *room); // borrowed
 void sk_rdb_skip(sk_rdb_reader *reader, int strings, int lengths);   // in this order
 void sk_rdb_read_value(sk_rdb_reader *reader, uint8_t type);
 void sk_rdb_read_stream(sk_rdb_reader *reader, uint8_t type);
+void sk_rdb_read_template(sk_rdb_reader *reader, uint8_t type);
 
 #endif

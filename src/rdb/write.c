@@ -157,8 +157,22 @@ static void add_field(sk_rdb_writer *writer, const sk_rdb_item *item)
         writer->earliest_ms = item->time_ms;
 }
 
+static uint32_t write_hash_of_valkey(sk_rdb_writer *writer, sk_buffer *out)
+{
+    sk_write_u8(out, SK_RDB_TYPE_HASH_TIMED_VALKEY);
+    write_length(out, writer->body.count);
+    for (sk_reader in = sk_reader_make(sk_buffer_slice(&writer->body.bytes)); sk_reader_left(&in);) {
+        uint64_t deadline = sk_read_varint(&in);
+        sk_rdb_write_string(out, sk_read_sized(&in));
+        sk_rdb_write_string(out, sk_read_sized(&in));
+        sk_write_u64(out, deadline ? deadline : UINT64_MAX);
+    }
+    return SK_RDB_VALKEY_9;
+}
+
 static uint32_t write_hash(sk_rdb_writer *writer, sk_buffer *out)
 {
+    if (writer->earliest_ms && writer->for_valkey) return write_hash_of_valkey(writer, out);
     uint64_t earliest = (uint64_t)writer->earliest_ms;
     sk_write_u8(out, earliest ? SK_RDB_TYPE_HASH_TIMED : SK_RDB_TYPE_HASH);
     if (earliest) sk_write_u64(out, earliest);

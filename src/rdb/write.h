@@ -14,7 +14,8 @@ typedef struct sk_rdb_part {
 typedef struct sk_rdb_writer {
     sk_rdb_sink sink; // takes the items, in the order of item.h; never refuses
     uint64_t items;
-    bool for_7_0; // streams go without the time when each consumer was last active, so that Redis 7.0 reads them
+    bool for_7_0;    // streams go without the time when each consumer was last active, so that Redis 7.0 reads them
+    bool for_valkey; // it has a type of its own for hashes with deadlines
 
     // private
     enum sk_rdb_kind kind; // of the last item

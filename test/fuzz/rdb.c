@@ -54,6 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sk_rdb_file_write_header(&bytes, data[0]);
     sk_buffer_append(&bytes, data + 1, size - 1);
     sk_rdb_file_write_end(&bytes, sk_rdb_checksum(0, sk_buffer_slice(&bytes)));
+    SK_ASSERT(sk_rdb_file_measure(sk_buffer_slice(&bytes)) <= bytes.size);
     if (sk_rdb_file_init(&file, sk_buffer_slice(&bytes)) == SK_RDB_OK) {
         while (sk_rdb_file_next(&file)) try_payload(sk_buffer_slice(&file.payload));
     }

@@ -120,7 +120,7 @@ def differences_are_found(ours, url):
     changes = [("DEL", "plain:1"), ("PERSIST", "plain:0"), ("LMOVE", "list:small", "list:small", "LEFT", "RIGHT"),
                ("ZADD", "zset:short", 0, 1), ("XACK", "stream:small", "busy", "1-0"), ("HSET", "plain:hash:short", 1, 1)]
     send(ours, changes)
-    skein(ours, "import", url, "--compare-only", "--match", "?[^a]*", code=1, says=f"{len(changes)} differ")
+    skein(ours, "import", url, "--db", 0, "--compare-only", "--match", "?[^a]*", code=1, says=f"{len(changes)} differ")
 
 
 def a_stopped_import_goes_on(ours, source, count):
@@ -169,9 +169,9 @@ def main():
         for source in (url, path):
             a_stopped_import_goes_on(ours, source, 1500)
         ours.call("FLUSHDB")
-        skein(ours, "import", url, says=f"{len(wanted)} keys equal")
+        skein(ours, "import", url, "--db", 0, says=f"{len(wanted)} keys equal")
         differences_are_found(ours, url)
-        skein(ours, "import", path, says="left out: 1500 keys of other databases")
+        skein(ours, "import", path, "--db", 0, says="left out: 1500 keys of other databases")
         expect(ours, wanted, "import")
 
         ours.call("SPACE", "CREATE", "loose", "PREFIX", "loose/", "PROTOCOL", "crdt")

@@ -38,7 +38,8 @@ void sk_key_batch_dump(sk_key_batch *batch, sk_server *server)
         const sk_resp_value *reply = sk_server_reply(server);
         if (reply->type == SK_RESP_FAILURE) sk_server_fail(server, SK_EXIT_FAILED, reply->text);
         else if (reply->integer == NO_KEY) *key = (sk_dumped_key){.name = key->name};
-        else if (reply->integer >= 0 && __builtin_add_overflow(sk_migrate_wall_ms(), reply->integer, &key->deadline_ms))
+        else if (reply->integer >= 0 &&
+                 __builtin_add_overflow(sk_server_now_ms(server), reply->integer, &key->deadline_ms))
             key->deadline_ms = INT64_MAX;
     }
 }

@@ -62,7 +62,7 @@ static const sk_resp_value *field_deadlines(paging *job, const sk_resp_value *pa
     argv[argc++] = sk_slice_text("FIELDS");
     argv[argc++] = sk_slice_text(count);
     for (size_t i = 0; i < pairs->count; i += 2) argv[argc++] = pairs->items[i].text;
-    sk_remote_request(&job->server->remote, argc, argv);
+    sk_server_request(job->server, argc, argv);
     return sk_server_reply(job->server);
 }
 

@@ -44,7 +44,7 @@ static void end_request(batch_writer *job)
 {
     if (!job->command) return;
     const sk_slice *argv = (const sk_slice *)(const void *)job->words.data;
-    if (!job->server->code) sk_remote_request(&job->server->remote, job->words.size / sizeof *argv, argv);
+    sk_server_request(job->server, job->words.size / sizeof *argv, argv);
     job->command = NULL;
     sk_buffer_clear(&job->words);
     sk_arena_reset(&job->arena);
@@ -91,9 +91,10 @@ static void extend_request(batch_writer *job, const char *command)
 }
 
 // Sent as a duration, so the clocks of the two sides need not agree. 0: the key has no deadline.
-static int64_t time_to_live(const sk_dumped_key *key)
+static int64_t time_to_live(const batch_writer *job)
 {
-    int64_t left = key->deadline_ms - sk_migrate_wall_ms();
+    const sk_dumped_key *key = job->key;
+    int64_t left = key->deadline_ms - sk_server_now_ms(job->server);
     return !key->deadline_ms ? 0 : left > 0 ? left : 1;
 }
 
@@ -195,7 +196,7 @@ static void write_in_parts(batch_writer *job)
         walk(job, take_element);
         if (job->key->deadline_ms) {
             begin_request(job, "PEXPIRE");
-            add_words(job, "%" PRId64, time_to_live(job->key));
+            add_words(job, "%" PRId64, time_to_live(job));
         }
         end_request(job);
     }
@@ -210,7 +211,7 @@ void sk_key_batch_write(sk_key_batch *batch, sk_server *skein)
     for (job.key = batch->keys; job.key < end; job.key++) {
         if (!job.key->payload.size) continue;
         job.key->problem = job.key->payload.size > PART_SIZE ? "too large for one request" : NULL;
-        if (!job.key->problem) restore(&job, job.key->payload, time_to_live(job.key));
+        if (!job.key->problem) restore(&job, job.key->payload, time_to_live(&job));
     }
     take_replies(&job);
     for (job.key = batch->keys; job.key < end && !skein->code; job.key++) {

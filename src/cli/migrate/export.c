@@ -15,6 +15,7 @@
 typedef struct exporting {
     sk_server skein;
     const char *pattern;
+    bool for_valkey;
     FILE *file;
     uint32_t version; // the newest that a value needed
     uint64_t count;
@@ -64,6 +65,7 @@ static const char *convert(exporting *job, sk_slice payload)
     sk_rdb_writer writer;
     sk_rdb_writer_init(&writer);
     writer.for_7_0 = true;
+    writer.for_valkey = job->for_valkey;
     enum sk_rdb_result result = sk_rdb_read_payload(&(sk_rdb_reader){.sink = &writer.sink}, payload);
     uint32_t version = result ? 0 : sk_rdb_writer_finish(&writer, &job->payload);
     if (version > job->version) job->version = version;
@@ -164,6 +166,7 @@ static int run(const sk_arguments *arguments)
 {
     exporting job = {
         .pattern = sk_cli_value(arguments, "--match"), .version = SK_RDB_REDIS_5, .shown = sk_client_now()};
+    job.for_valkey = sk_cli_value(arguments, "--valkey") != NULL;
     struct stat facts;
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file name is wanted");
     if (lstat(arguments->list[0], &facts) == 0 && !S_ISREG(facts.st_mode))
@@ -175,6 +178,8 @@ static int run(const sk_arguments *arguments)
     if (!sk_server_open(&job.skein)) write_file(&job, arguments->list[0], sk_cli_value(arguments, "--space"));
     if (job.skein.code) fprintf(stderr, "skein export: %s\n", job.skein.problem);
     else printf("%" PRIu64 " keys written, RDB version %" PRIu32 "\n", job.count, job.version);
+    if (!job.skein.code && job.version == SK_RDB_REDIS_7_4)
+        fputs("hash fields have deadlines, so this file is for Redis 7.4 or later; Valkey 9 needs --valkey\n", stderr);
     tdestroy(job.written, keep_name);
     sk_arena_deinit(&job.arena);
     sk_arena_deinit(&job.batch.arena);
@@ -189,6 +194,7 @@ static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--match", NULL, "PATTERN", "only keys that match, as in SCAN"},
     {"--space", NULL, "NAME", "only this space, without its prefix (default: all spaces, with their prefixes)"},
+    {"--valkey", NULL, NULL, "write the deadlines of hash fields as Valkey 9 does (default: as Redis 7.4)"},
     {"--stale", NULL, NULL, "take what this node has applied, which may be little after a restart"},
 };
 

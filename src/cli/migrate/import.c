@@ -12,6 +12,7 @@ typedef struct importing {
     sk_server skein;
     sk_key_batch batch, copies;
     uint64_t good, bad; // keys of this pass
+    uint64_t homeless;  // and those of databases that Skein cannot keep apart
 } importing;
 
 static void count_key(importing *job, const sk_dumped_key *key, const char *problem)
@@ -39,6 +40,28 @@ static void compare_batch(importing *job)
         count_key(job, &keys[i], sk_dumped_key_difference(&keys[i], &copies->keys[i]));
 }
 
+// For an import of all databases. False: Skein has no such database of its own.
+static bool select_database(importing *job)
+{
+    sk_server *skein = &job->skein;
+    if (skein->database == job->source.database) return true;
+    if (job->source.database == 1) { // an older cluster takes it for a name of database 0, whose keys would be replaced
+        sk_server_send(skein, "SPACE INFO default");
+        if (sk_resp_field(sk_server_reply(skein), "number")->integer == 1) return false;
+    }
+    sk_server_send(skein, "SELECT %u", (uint64_t)job->source.database);
+    if (sk_server_reply(skein)->type == SK_RESP_FAILURE) return false;
+    skein->database = job->source.database;
+    return true;
+}
+
+static void take_batch(importing *job, bool copy)
+{
+    if (!job->batch.count) return;
+    if (!job->source.all || select_database(job)) (copy ? copy_batch : compare_batch)(job);
+    else if (!job->skein.code) job->homeless += job->batch.count;
+}
+
 // Says what went wrong with either side, and returns the exit code. 0: nothing did.
 static int report(const importing *job)
 {
@@ -47,36 +70,59 @@ static int report(const importing *job)
     return job->source.server.code ? job->source.server.code : job->skein.code;
 }
 
-static void show_progress(const importing *job, bool copy, uint64_t position)
+static bool is_inside(sk_import_position position)
 {
+    return position.database || position.at;
+}
+
+static void show_progress(const importing *job, bool copy, sk_import_position position)
+{
+    char database[24] = "";
+    if (position.database) snprintf(database, sizeof database, "%lu:", position.database);
     if (copy)
-        fprintf(stderr, "%" PRIu64 " keys copied; to go on from here: --resume %" PRIu64 "\n", job->good, position);
+        fprintf(stderr, "%" PRIu64 " keys copied; to go on from here: --resume %s%" PRIu64 "\n", job->good, database,
+                position.at);
     else fprintf(stderr, "%" PRIu64 " keys compared\n", job->good + job->bad);
 }
 
 // False: it was stopped.
-static bool run_pass(importing *job, bool copy, uint64_t position)
+static bool run_pass(importing *job, bool copy, sk_import_position position)
 {
     sk_ns shown = sk_client_now();
-    job->good = job->bad = 0;
+    job->good = job->bad = job->homeless = 0;
     do {
-        uint64_t next = position;
+        sk_import_position next = position;
         int attempts = 0;
         if (sk_import_source_next(&job->source, &next, &job->batch)) break;
-        do (copy ? copy_batch : compare_batch)(job);
+        do take_batch(job, copy);
         while (sk_server_retry(&job->skein, &attempts));
         if (job->skein.code) break;
         position = next;
-        if (position && sk_client_now() - shown >= SK_S) {
+        if (is_inside(position) && sk_client_now() - shown >= SK_S) {
             show_progress(job, copy, position);
             shown = sk_client_now();
         }
-    } while (position);
-    if (position) show_progress(job, copy, position);
+    } while (is_inside(position));
+    if (is_inside(position)) show_progress(job, copy, position);
     return !job->source.server.code && !job->skein.code;
 }
 
-static int copy_and_compare(importing *job, const sk_arguments *arguments, uint64_t position)
+static void say_what_is_left_out(const importing *job)
+{
+    const sk_import_source *source = &job->source;
+    if (job->homeless)
+        printf("left out: %" PRIu64
+               " keys of other databases, which this cluster lacks or takes for database 0 (see --db and --space)\n",
+               job->homeless);
+    if (source->elsewhere) printf("left out: %" PRIu64 " keys of other databases (see --db)\n", source->elsewhere);
+    if (source->functions) printf("left out: %" PRIu64 " function libraries (use FUNCTION LOAD)\n", source->functions);
+    if (source->lost) printf("left out: %" PRIu64 " keys of the AOF's base, named above\n", source->lost);
+    if (source->file.is_aof_base && !source->server.scratch)
+        puts("left out: all later writes, since this is only the base of an AOF (import its folder)");
+    if (source->notes.size) fwrite(source->notes.data, 1, source->notes.size, stdout);
+}
+
+static int copy_and_compare(importing *job, const sk_arguments *arguments, sk_import_position position)
 {
     const char *space = sk_cli_value(arguments, "--space");
     if (sk_server_open(&job->skein) || (space && sk_server_select_space(&job->skein, space))) return report(job);
@@ -85,28 +131,29 @@ static int copy_and_compare(importing *job, const sk_arguments *arguments, uint6
         printf("%" PRIu64 " keys copied, %" PRIu64 " failed\n", job->good, job->bad);
     }
     uint64_t failed = job->bad;
-    if (!run_pass(job, false, 0)) return report(job);
+    if (!run_pass(job, false, (sk_import_position){0})) return report(job);
     printf("%" PRIu64 " keys equal, %" PRIu64 " differ\n", job->good, job->bad);
-    if (job->source.elsewhere)
-        printf("left out: %" PRIu64 " keys of other databases (see --db)\n", job->source.elsewhere);
-    if (job->source.file.functions)
-        printf("left out: %" PRIu64 " function libraries (use FUNCTION LOAD)\n", job->source.file.functions);
-    return failed || job->bad ? SK_EXIT_FAILED : SK_EXIT_OK;
+    say_what_is_left_out(job);
+    return failed || job->bad || job->homeless || job->source.lost ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
 
 static int run(const sk_arguments *arguments)
 {
     importing job = {0};
     const char *resume = sk_cli_value(arguments, "--resume");
-    sk_slice position = sk_slice_text(resume ? resume : "0");
+    sk_slice text = sk_slice_text(resume ? resume : "0");
+    sk_import_position position = {0};
+    if (resume && strchr(resume, ':')) position.database = (unsigned long)sk_migrate_take_number(&text);
+    position.at = sk_migrate_take_number(&text);
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one source is wanted");
-    if (resume && resume[strspn(resume, "0123456789")]) return sk_cli_usage(arguments->verb, "--resume takes a number");
+    if (resume && (text.size || resume[strspn(resume, "0123456789:")]))
+        return sk_cli_usage(arguments->verb, "--resume takes a number, or DATABASE:NUMBER");
     sk_server_init(&job.skein);
     int code = sk_cli_endpoint(arguments, &job.skein.endpoint);
     if (code) return code;
     code = sk_import_source_init(&job.source, arguments->list[0], sk_cli_value(arguments, "--db"),
-                                 sk_cli_value(arguments, "--match"));
-    code = code ? report(&job) : copy_and_compare(&job, arguments, sk_migrate_take_number(&position));
+                                 !sk_cli_value(arguments, "--space"), sk_cli_value(arguments, "--match"));
+    code = code ? report(&job) : copy_and_compare(&job, arguments, position);
     sk_import_source_deinit(&job.source);
     sk_server_deinit(&job.skein);
     sk_arena_deinit(&job.batch.arena);
@@ -116,7 +163,8 @@ static int run(const sk_arguments *arguments)
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
-    {"--db", NULL, "N", "the database of the source (default 0)"},
+    {"--db", NULL, "N",
+     "only this database of the source, into database 0 (default: each into its own; with --space: 0)"},
     {"--match", NULL, "PATTERN", "only keys that match, as in SCAN"},
     {"--space", NULL, "NAME", "put all keys into this space, behind its prefix (default: route each by its name)"},
     {"--resume", NULL, "POSITION", "go on from a position that an earlier run printed"},
@@ -125,11 +173,12 @@ static const sk_flag flags[] = {
 
 const sk_verb sk_verb_import = {
     .name = "import",
-    .usage = "redis://[[USER]:PASSWORD@]HOST[:PORT] | FILE.rdb [flags]",
-    .summary = "copies keys from Redis, Valkey, KeyDB or an RDB file",
+    .usage = "redis://[[USER]:PASSWORD@]HOST[:PORT] | FILE | AOF-FOLDER | - [flags]",
+    .summary = "copies keys from Redis, Valkey, KeyDB, an RDB file or an AOF",
     .help =
         "Copies all types with their deadlines, then reads both sides again and compares them. Keys of the same name\n"
         "are replaced; other keys stay. The source is only read. Its password may also be given in $REDISCLI_AUTH.\n"
+        "A file may be gzip'ed; - is the standard input. Lines with \"left out\" say what was not copied.\n"
         "Exit code 0 means that every key of the source is equal here, so stop the writers first.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],

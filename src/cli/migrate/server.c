@@ -19,6 +19,7 @@ void sk_server_init(sk_server *server)
 void sk_server_deinit(sk_server *server)
 {
     sk_remote_deinit(&server->remote);
+    sk_scratch_close(server->scratch);
 }
 
 void sk_server_fail(sk_server *server, int code, sk_slice why)
@@ -70,6 +71,13 @@ bool sk_server_retry(sk_server *server, int *attempts)
     return true;
 }
 
+void sk_server_request(sk_server *server, size_t argc, const sk_slice *argv)
+{
+    if (server->code) return;
+    if (server->scratch) sk_scratch_request(server->scratch, server->database, argc, argv);
+    else sk_remote_request(&server->remote, argc, argv);
+}
+
 void sk_server_send(sk_server *server, const char *format, ...)
 {
     sk_slice argv[WORDS_MAX];
@@ -91,7 +99,7 @@ void sk_server_send(sk_server *server, const char *format, ...)
         format += size + (format[size] == ' ');
     }
     va_end(values);
-    if (!server->code) sk_remote_request(&server->remote, argc, argv);
+    sk_server_request(server, argc, argv);
 }
 
 static bool begins_with(sk_slice text, const char *word)
@@ -112,7 +120,9 @@ const sk_resp_value *sk_server_reply(sk_server *server)
     static const sk_resp_value failure = {.type = SK_RESP_FAILURE};
     const sk_resp_value *reply = &failure;
     if (server->code) return reply;
-    if (sk_remote_wait(&server->remote, sk_client_now() + REPLY_TIMEOUT_S * SK_S, &reply)) {
+    if (server->scratch) {
+        reply = sk_scratch_reply(server->scratch);
+    } else if (sk_remote_wait(&server->remote, sk_client_now() + REPLY_TIMEOUT_S * SK_S, &reply)) {
         sk_server_fail(server, SK_EXIT_UNAVAILABLE, sk_slice_text(server->remote.problem));
         return &failure;
     }
@@ -153,6 +163,11 @@ int64_t sk_migrate_wall_ms(void)
     struct timespec now;
     clock_gettime(CLOCK_REALTIME, &now);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+int64_t sk_server_now_ms(const sk_server *server)
+{
+    return server->scratch ? SK_SCRATCH_NOW_MS : sk_migrate_wall_ms();
 }
 
 uint64_t sk_migrate_take_number(sk_slice *text)

@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "cli/cli.h"
+#include "cli/migrate/scratch.h"
 
 enum { SK_SERVER_PROBLEM_MAX = 256 };
 
@@ -16,6 +17,7 @@ typedef struct sk_server {
     unsigned long database;
     bool local_reads; // READMODE local
     sk_remote remote;
+    sk_scratch *scratch;                 // owned; if set, it answers in place of `remote`
     int code;                            // 0, or the exit code for what went wrong
     char problem[SK_SERVER_PROBLEM_MAX]; // what that was, or else the last error reply
 } sk_server;
@@ -29,6 +31,7 @@ int sk_server_open(sk_server *server);
 bool sk_server_retry(sk_server *server, int *attempts);
 void sk_server_fail(sk_server *server, int code, sk_slice why);
 
+void sk_server_request(sk_server *server, size_t argc, const sk_slice *argv);
 // Queues a request: words with single spaces between them, where %s stands for a sk_slice and %u for a uint64_t.
 void sk_server_send(sk_server *server, const char *format, ...);
 // The next reply, borrowed until the one after it. Never NULL.
@@ -45,7 +48,8 @@ sk_resp_value sk_server_scan(sk_server *server, const char *pattern, uint64_t *c
 int sk_server_select_space(sk_server *server, const char *name);
 
 int64_t sk_migrate_wall_ms(void);
-uint64_t sk_migrate_take_number(sk_slice *text); // the digits at the front, and one byte behind them
+int64_t sk_server_now_ms(const sk_server *server); // from which its times to live count
+uint64_t sk_migrate_take_number(sk_slice *text);   // the digits at the front, and one byte behind them
 // "skein VERB: KEY: why" on stderr, with the key made printable.
 void sk_migrate_complain(const char *verb, sk_slice key, const char *why);
 

@@ -141,6 +141,7 @@ void sk_run_restore(sk_command_call *call)
     restored_value job = {.sink = {take}, .call = call};
     sk_rdb_reader reader = {
         .sink = &job.sink, .items_max = SK_COLLECTION_STEPS_MAX, .bytes_max = SK_COLLECTION_BYTES_MAX};
+    reader.before_15 = call->context->level < 3;
     switch (sk_rdb_read_payload(&reader, call->argv[3])) {
     case SK_RDB_OK: store(&job, deadline); break;
     case SK_RDB_BAD_FOOTER: sk_reply_error(&call->reply, "ERR DUMP payload version or checksum are wrong"); break;

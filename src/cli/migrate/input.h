@@ -1,0 +1,13 @@
+// The bytes of a file to import, mapped into memory. What is gzip'ed or comes through a pipe goes to a temporary file first.
+#ifndef SK_CLI_MIGRATE_INPUT_H
+#define SK_CLI_MIGRATE_INPUT_H
+
+#include "base/bytes.h"
+
+// "-" is the standard input. Returns NULL, or the cause as a text that is to be used at once.
+const char *sk_input_open(const char *path, sk_slice *bytes);
+void sk_input_close(sk_slice *bytes); // harmless if it is empty
+// For bytes that are neither RDB nor AOF: what they are instead, or NULL.
+const char *sk_input_other_kind(sk_slice bytes);
+
+#endif
