@@ -214,6 +214,11 @@ static void check_together(const sim_options *all)
     bool drops = workload == SIM_WORKLOADS_OPERATOR + 1 && sk_protocol_find(all->protocol)->per_key;
     if (workload && !drops && sim_workload_merges(workload - 1) != merges)
         sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
+    const sk_protocol *protocol = sk_protocol_find(all->protocol);
+    const char *name = workload ? sim_workload_at(workload - 1)->name : "";
+    bool watches = !strcmp(name, "bank") || !strcmp(name, "transaction") || !strcmp(name, "types");
+    if ((watches && protocol->created_only) || (!strcmp(name, "acks") && !protocol->primary_backup))
+        sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
     if (all->batch.given.nodes > SK_FOUNDERS_MAX && (!all->preset || strcmp(all->preset, "churn") != 0))
         sim_options_fail("more than 9 nodes cannot found a cluster: they join it with --preset ", "churn");
     if (all->batch.given.durability && !merges)

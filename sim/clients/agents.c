@@ -8,6 +8,7 @@
 typedef struct agent {
     sim_connection *connection; // NULL: none
     bool waiting;               // for a reply
+    bool moves;                 // to another node, before it asks again
     uint64_t wake;              // the number of the event that counts
 } agent;
 
@@ -39,6 +40,9 @@ static const sim_role *role_of(const sim_swarm *swarm)
     if (swarm->weights[sim_workload_find("queue")]) return &sim_role_queue;
     if (swarm->weights[sim_workload_find("users")]) return &sim_role_users;
     if (swarm->weights[sim_workload_find("transfers")]) return &sim_role_transfers;
+    if (swarm->weights[sim_workload_find("rivals")]) return &sim_role_rivals;
+    if (swarm->weights[sim_workload_find("acks")]) return &sim_role_acks;
+    if (swarm->weights[sim_workload_find("edges")]) return &sim_role_edges;
     if (swarm->weights[sim_workload_find("feed")]) return &sim_role_feed;
     return swarm->weights[sim_workload_find(swarm->mergeable ? "merge-pubsub" : "pubsub")] ? &sim_role_pubsub : NULL;
 }
@@ -103,6 +107,8 @@ void sim_agents_wake(sim_agents *agents, const sim_event *event, bool founded)
     if (event->c != one->wake) return;
     sim_role_call call = call_of(agents, event->a, 0);
     if (agents->world->healed && agents->missing) agents->missing = agents->role->missing(&call);
+    if (one->moves) hang_up(agents, one);
+    one->moves = false;
     if (!agents->missing || (!agents->world->healed && sk_prng_chance(&agents->prng, 1, one->waiting ? 8 : 100)))
         hang_up(agents, one);
     if (!agents->missing) return;
@@ -114,6 +120,8 @@ void sim_agents_output(sim_agents *agents, sim_connection *connection, sk_buffer
 {
     sim_role_call call = call_of(agents, connection->agent - 1, connection->to);
     call.left = !connection->client_open;
+    bool ignored;
+    call.moves = call.left ? &ignored : &agents->list[call.agent].moves;
     while (out->size) {
         sk_resp_value value;
         size_t used = 0;
@@ -122,7 +130,8 @@ void sim_agents_output(sim_agents *agents, sim_connection *connection, sk_buffer
             used = out->size;
         } else if (agents->missing && agents->role->hear(&call, &value) && !call.left) {
             agents->list[call.agent].waiting = false;
-            wake_within(agents, call.agent, sk_prng_chance(&agents->prng, 2, 3) ? 2 * SK_MS : 300 * SK_MS);
+            sk_ns pause = sk_prng_chance(&agents->prng, 2, 3) ? 2 * SK_MS : 300 * SK_MS;
+            wake_within(agents, call.agent, agents->role->eager && value.type != SK_RESP_FAILURE ? 100 * SK_US : pause);
         }
         sk_resp_value_deinit(&value);
         sk_buffer_consume(out, used);

@@ -39,10 +39,12 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
     uint32_t usable = swarm->node_count - sim_swarm_is_witness(swarm, swarm->node_count),
              most = usable < 5 ? usable : 5;
     uint32_t count = most < 2 || sk_prng_chance(&prng, 1, 12) ? 1 : (uint32_t)sk_prng_between(&prng, 2, most);
-    // Only the workload `append` can be judged after a loss.
-    bool may_lose = !given->workload || given->workload - 1 == SIM_WORKLOADS_APPEND;
+    bool acks = swarm->weights[SIM_WORKLOADS_ACKS], queue = swarm->weights[SIM_WORKLOADS_QUEUE];
+    // Only the workload `append`, which `acks` runs too, can be judged after a loss.
+    bool may_lose = !given->workload || given->workload - 1 == SIM_WORKLOADS_APPEND || acks;
     bool async = sk_prng_chance(&prng, 1, 3) && may_lose, semi = !async && sk_prng_chance(&prng, 1, 2);
     bool alters = sk_prng_chance(&prng, 1, 3) && swarm->preset.timing != SIM_TIMING_SYNCHRONOUS;
+    alters |= queue && swarm->preset.timing != SIM_TIMING_SYNCHRONOUS;
     if (semi && most > 2 && count < 3) count = 3;
     copies->min_copies = async || count == 1 || (!semi && sk_prng_chance(&prng, 1, 2)) ? 1 : 2;
     copies->manual = sk_prng_chance(&prng, 1, 6);
@@ -59,7 +61,7 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
     else snprintf(mode, sizeof mode, "%s", semi ? "semi-sync" : "sync");
     snprintf(swarm->create, sizeof swarm->create, "OPTION nodes %s replication %s min-copies %u failover %s", nodes,
              mode, (unsigned)copies->min_copies, copies->manual ? "manual" : "automatic");
-    if (async || copies->forces) {
+    if ((async || copies->forces) && !acks) {
         memset(swarm->weights, 0, sizeof swarm->weights);
         swarm->weights[SIM_WORKLOADS_APPEND] = 24;
     }
@@ -75,5 +77,5 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
     }
     swarm->second_protocol = "paxos"; // so that transfers span three protocols
     if (alters) draw_alters(swarm, &prng, usable, most);
-    if (alters && !given->workload) swarm->weights[SIM_WORKLOADS_SPACE] = 1;
+    if (alters && (!given->workload || acks || queue)) swarm->weights[SIM_WORKLOADS_SPACE] = 1;
 }

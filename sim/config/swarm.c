@@ -378,6 +378,18 @@ static void shape_slow_catch_up(sim_swarm *swarm)
     swarm->snapshot_inflight_max = 65536;
 }
 
+// The workload `rivals` keeps its key busy all the time, which is costly.
+static void shape_rivals(sim_swarm *swarm)
+{
+    swarm->phase_count = 2;
+    for (uint32_t i = 0; i < swarm->phase_count; i++) swarm->phases[i].length = SK_S;
+    swarm->timing.heartbeat_active = 20 * SK_MS; // where delays have a bound, it is far below the time to live
+    swarm->client_count = 1;
+    swarm->think_mean = 200 * SK_MS;
+    swarm->space_memory_max = 0;
+    swarm->idle = 0;
+}
+
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given)
 {
     memset(swarm, 0, sizeof *swarm);
@@ -411,6 +423,7 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     if (swarm->preset.failure == SIM_FAILURE_BRIEF) shape_brief(swarm, sk_prng_split(&prng), given);
     if (swarm->preset.failure == SIM_FAILURE_SHORT || swarm->preset.failure == SIM_FAILURE_BYZANTINE)
         shape_short(swarm, sk_prng_split(&prng), given);
+    if (swarm->weights[SIM_WORKLOADS_RIVALS]) shape_rivals(swarm);
     sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);
     keep_promises(swarm);
     set_bounds(swarm);

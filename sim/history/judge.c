@@ -174,18 +174,6 @@ static sk_ns storms_of(const sim_swarm *swarm)
     return sum;
 }
 
-// How much later than usual a lease may end. In paxos, one that was set while wall clocks disagreed is counted from
-// zero after each restart (docs/internals/paxos.md), and a run restarts all nodes near its end.
-static sk_ns lease_delay(const sim_history *history, uint32_t key, const sim_swarm *swarm)
-{
-    for (size_t i = 0; swarm->protocol->per_key && i < history->count; i++) {
-        const sim_operation *op = &history->list[i];
-        if (op->key == key && op->kind == SIM_OPERATION_LEND && op->clock_behind)
-            return history->list[history->count - 1].start - op->start;
-    }
-    return storms_of(swarm);
-}
-
 static bool check_kind(const sim_history *history, const sim_keys *keys, uint32_t index, const sim_swarm *swarm,
                        char *problem, size_t size)
 {
@@ -202,8 +190,7 @@ static bool check_kind(const sim_history *history, const sim_keys *keys, uint32_
     case SIM_KEY_LIST: return sim_history_check_list(history, index, sk_buffer_slice(&key->longest), problem, size);
     case SIM_KEY_SET: return sim_history_check_set(history, index, sk_buffer_slice(&key->longest), problem, size);
     case SIM_KEY_LEASE:
-        return sim_history_check_lease(history, index, swarm->drift_ppm_max, lease_delay(history, index, swarm),
-                                       problem, size);
+        return sim_history_check_lease(history, index, swarm->drift_ppm_max, storms_of(swarm), problem, size);
     case SIM_KEY_MERGE_REGISTER: // sim/invariants/merge_check.h
     case SIM_KEY_MERGE_COUNTER:
     case SIM_KEY_MERGE_SET:

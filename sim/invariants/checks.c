@@ -16,6 +16,7 @@ typedef struct office { // who leads a space in an epoch
     uint64_t epoch;
     sk_node_id leader;
     uint64_t boot;
+    uint32_t amnesia; // of its computer then
 } office;
 
 typedef struct mark { // the digest at a position
@@ -102,17 +103,20 @@ static void note_office(sim_checks *checks, const sim_computer *computer, uint32
 static void check_office(sim_checks *checks, const sim_computer *computer, uint32_t space, const sk_status *status)
 {
     space_memory *memory = &checks->spaces[space];
-    // A pbft primary whose disk lost records unnoticed is one of the f faulty members.
     const sim_swarm *swarm = &checks->world->swarm;
-    bool faulty = swarm->protocol->byzantine && space == swarm->data_space && computer->amnesia;
     for (size_t i = memory->office_count; i-- > 0;) {
-        const office *held = &memory->offices[i];
+        office *held = &memory->offices[i];
         if (held->epoch != status->epoch) continue;
+        // A pbft primary is one of the f faulty members if its disk has lost records of this very view unnoticed. That
+        // excuses one more life for each such loss.
+        if (swarm->protocol->byzantine && space == swarm->data_space && held->leader == computer->id &&
+            held->boot != computer->boots && held->amnesia != computer->amnesia && !computer->replaced)
+            *held = (office){status->epoch, computer->id, computer->boots, computer->amnesia};
         if (held->leader != computer->id)
             sim_world_fail(checks->world, SIM_VERDICT_WRONG,
                            "space %" PRIu32 ": nodes %" PRIu32 " and %" PRIu32 " both led epoch %" PRIu64, space,
                            held->leader, computer->id, status->epoch);
-        else if (held->boot != computer->boots && !faulty)
+        else if (held->boot != computer->boots)
             sim_world_fail(checks->world, SIM_VERDICT_WRONG,
                            "space %" PRIu32 ": node %" PRIu32 " led epoch %" PRIu64 " in two lives", space,
                            computer->id, status->epoch);
@@ -124,7 +128,7 @@ static void check_office(sim_checks *checks, const sim_computer *computer, uint3
         memory->offices = sk_realloc(memory->offices, memory->office_capacity * sizeof *memory->offices);
     }
     memory->offices[memory->office_count++] =
-        (office){.epoch = status->epoch, .leader = computer->id, .boot = computer->boots};
+        (office){.epoch = status->epoch, .leader = computer->id, .boot = computer->boots, .amnesia = computer->amnesia};
     SIM_TRACE(&checks->world->trace, "node %" PRIu32 " leads space %" PRIu32 " in epoch %" PRIu64, computer->id, space,
               status->epoch);
     if (status->epoch > memory->committed_epoch && status->last < memory->committed)

@@ -23,6 +23,8 @@ bool sim_nemesis_is_joining(const sim_nemesis *nemesis);
 void sim_nemesis_started(sim_nemesis *nemesis, sim_computer *computer);
 // All nodes start on empty directories, with the same cluster name. The old directory of one of them is kept.
 void sim_nemesis_refound(sim_nemesis *nemesis);
+// While all are down, the directories of the first `count` nodes are copied to new disks. `loses`: the last is empty.
+void sim_nemesis_move(sim_nemesis *nemesis, uint32_t count, bool loses);
 // That node is started on its old directory again.
 void sim_nemesis_start_forgotten(sim_nemesis *nemesis);
 void sim_nemesis_end_leader(sim_nemesis *nemesis); // kills it; it restarts later

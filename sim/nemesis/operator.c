@@ -135,6 +135,17 @@ void sim_nemesis_roll(sim_nemesis *nemesis, uint32_t left)
     sim_nemesis_mend_later(nemesis, SIM_FAULT_ROLLING_RESTART, left & ~(1u << id), 0, next);
 }
 
+void sim_nemesis_move(sim_nemesis *nemesis, uint32_t count, bool loses)
+{
+    for (sk_node_id id = 1; id <= count; id++) {
+        sim_computer *computer = &nemesis->world->computers[id];
+        if (loses && id == count) sim_nemesis_wipe(nemesis, computer);
+        else sim_disk_copied(computer->drive);
+        computer->amnesia++;
+        sim_world_count(nemesis->world, SIM_FAULT_OPERATOR_COPY);
+    }
+}
+
 void sim_nemesis_refound(sim_nemesis *nemesis)
 {
     sim_world *world = nemesis->world;

@@ -119,4 +119,4 @@ static const char *missing(const sim_role_call *call)
     return NULL;
 }
 
-const sim_role sim_role_feed = {sizeof(feed_state), ask, hear, NULL, missing};
+const sim_role sim_role_feed = {sizeof(feed_state), ask, hear, NULL, missing, false};

@@ -14,8 +14,9 @@ typedef struct sim_role_call {
     sk_prng *prng;
     uint32_t agent;
     sk_node_id node;
-    bool fresh; // ask: it is the first request of a connection
-    bool left;  // hear: the agent has hung up this connection
+    bool fresh;  // ask: it is the first request of a connection
+    bool left;   // hear: the agent has hung up this connection
+    bool *moves; // hear: set it to go to another node
 } sim_role_call;
 
 typedef struct sim_role {
@@ -24,9 +25,11 @@ typedef struct sim_role {
     bool (*hear)(const sim_role_call *call, const sk_resp_value *value); // true: the request is answered
     void (*node_stopped)(const sim_role_call *call);                     // or NULL
     const char *(*missing)(const sim_role_call *call);                   // once all is healed; NULL: nothing
+    bool eager;                                                          // agents ask again without a pause
 } sim_role;
 
-extern const sim_role sim_role_queue, sim_role_pubsub, sim_role_feed, sim_role_users, sim_role_transfers;
+extern const sim_role sim_role_queue, sim_role_pubsub, sim_role_feed, sim_role_users, sim_role_transfers,
+    sim_role_rivals, sim_role_acks, sim_role_edges;
 
 static inline bool sim_is_error(const sk_resp_value *value, const char *code)
 {

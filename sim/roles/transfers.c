@@ -5,11 +5,12 @@
 //   - Every read finds the transfers that anybody knew of when it began, once each, and none that was refused.
 //   - The ledgers agree on one order, in which a pipeline's deposits come as they were sent.
 //   - Nothing comes between a WATCH and its transfer.
+//   - A transaction that nobody waits for any more gives up its place at its node.
 //   - In the end no node has a lock or a decision left.
 #include "node/command/command.h"
 #include "sim/roles/role.h"
 
-enum { ACCOUNTS = 6, DIGITS = 3, TRANSFERS_MAX = 999 };
+enum { ACCOUNTS = 6, DIGITS = 3, TRANSFERS_MAX = 999, REMEMBERED = 64 };
 enum teller_task { CREATE, TRANSFER, WATCHED_TRANSFER, DEPOSITS, READ, AUDIT };
 
 typedef struct transfer {
@@ -33,6 +34,9 @@ typedef struct transfers_state {
     uint64_t time;             // counts replies
     bool transferred, audited; // after all was healed
     teller tellers[SIM_AGENTS];
+    sk_ns asked[SK_NODES_MAX + 1][REMEMBERED]; // by node: when it was last sent transactions
+    uint32_t asked_count[SK_NODES_MAX + 1];
+    sk_ns crowded[SK_NODES_MAX + 1]; // since when it has had more than those; 0: it has not
 } transfers_state;
 
 // ---- Requests ----
@@ -116,6 +120,8 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     } else {
         ask_transfer(call, me, out);
     }
+    if (me->task != CREATE && me->task != READ && me->task != DEPOSITS)
+        state->asked[call->node][state->asked_count[call->node]++ % REMEMBERED] = call->world->now;
     for (; from < out->size; from++) me->replies += out->data[from] == '\n';
 }
 
@@ -196,12 +202,30 @@ static void hear_write(const sim_role_call *call, const teller *me, uint32_t num
     state->transferred |= call->world->healed && me->task == TRANSFER && (happened || full);
 }
 
+// A vote and an outcome have request-timeout each. Only the system space is waited for as long as it takes.
+static void check_places(const sim_role_call *call)
+{
+    transfers_state *state = call->state;
+    const sim_world *world = call->world;
+    const sim_computer *computer = &world->computers[call->node];
+    sk_ns longest = 3 * world->swarm.request_timeout, *crowded = &state->crowded[call->node];
+    size_t recent = 0;
+    for (size_t i = 0; i < REMEMBERED; i++) recent += state->asked[call->node][i] + longest > world->now;
+    bool punctual = !world->swarm.fault[SIM_FAULT_TIMER_LATE] && !world->swarm.fault[SIM_FAULT_SLOW_CPU];
+    bool deciding = sk_engine_of(computer->node->spaces.list[SK_SPACE_SYSTEM])->pending.proposals.sent.count;
+    if (!punctual || deciding || recent == REMEMBERED || computer->node->coordinator.own_count <= recent) *crowded = 0;
+    else if (*crowded <= computer->steady_since) *crowded = world->now;
+    else if (world->now > *crowded + longest)
+        sim_world_fail(call->world, SIM_VERDICT_STUCK, "node %u keeps a transaction long after its client", call->node);
+}
+
 static bool hear(const sim_role_call *call, const sk_resp_value *value)
 {
     transfers_state *state = call->state;
     teller *me = &state->tellers[call->agent];
     if (call->left || me->heard == me->replies || sim_is_error(value, "ERR clients")) return false;
     state->time++;
+    check_places(call);
     bool last = ++me->heard == me->replies, good = value->type != SK_RESP_FAILURE;
     switch (me->task) {
     case CREATE: state->spaces += me->heard == 2 && good && me->number == state->spaces; break;
@@ -237,4 +261,4 @@ static const char *missing(const sim_role_call *call)
     return NULL;
 }
 
-const sim_role sim_role_transfers = {sizeof(transfers_state), ask, hear, NULL, missing};
+const sim_role sim_role_transfers = {sizeof(transfers_state), ask, hear, NULL, missing, false};

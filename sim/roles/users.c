@@ -117,4 +117,4 @@ static const char *missing(const sim_role_call *call)
     return ((const users_state *)call->state)->changed_when_healed ? NULL : "no change of users gets through";
 }
 
-const sim_role sim_role_users = {sizeof(users_state), ask, hear, NULL, missing};
+const sim_role sim_role_users = {sizeof(users_state), ask, hear, NULL, missing, false};

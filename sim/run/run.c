@@ -37,6 +37,7 @@ enum run_stage {
     STAGE_REFOUND,    // some runs, at the very end: all directories are emptied and the cluster is founded again
     STAGE_FORGOTTEN,  // one node is started on its directory of the old cluster
     STAGE_CROWD,      // some runs, before the work: machines join one after another
+    STAGE_MOVED,      // some paxos runs, before the power fails: most directories are copied; then all are
     STAGE_END,
 };
 
@@ -62,6 +63,7 @@ static const char *const stage_names[] = {"work",
                                           "the cluster is founded again",
                                           "a directory of the old cluster is started",
                                           "machines join",
+                                          "most directories are moved by copying",
                                           "the end"};
 
 typedef struct course {
@@ -142,6 +144,7 @@ static sk_ns narrow_length(const sim_world *world)
 
 static void enter(sim_world *world, course *at, enum run_stage stage)
 {
+    enum run_stage before = at->stage;
     at->stage = stage;
     at->since = world->now;
     SIM_TRACE(&world->trace, "stage %d", (int)stage);
@@ -154,6 +157,7 @@ static void enter(sim_world *world, course *at, enum run_stage stage)
         break;
     case STAGE_AFTER:
         sim_nemesis_power_all(world->nemesis, world->swarm.outage);
+        if (before == STAGE_MOVED) sim_nemesis_move(world->nemesis, world->computer_count, world->swarm.seed % 2);
         at->since += world->swarm.outage;
         world->outage_until = at->since;
         sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE);
@@ -193,6 +197,10 @@ static void enter(sim_world *world, course *at, enum run_stage stage)
         sim_nemesis_refound(world->nemesis);
         sim_checks_close(world->checks);
         world->checks = sim_checks_open(world);
+        break;
+    case STAGE_MOVED:
+        sim_nemesis_power_all(world->nemesis, SK_MS);
+        sim_nemesis_move(world->nemesis, world->computer_count / 2 + 1, false);
         break;
     case STAGE_FORGOTTEN: sim_nemesis_start_forgotten(world->nemesis); break;
     case STAGE_IDLE: break;
@@ -245,6 +253,14 @@ static bool may_narrow(const sim_world *world)
            sim_checks_leader(world->checks);
 }
 
+// Primary spaces, which the workload `operator` creates, would need force-primary afterwards.
+static bool may_move(const sim_world *world)
+{
+    const sim_swarm *swarm = &world->swarm;
+    return swarm->protocol->per_key && swarm->preset.failure == SIM_FAILURE_OPERATOR && world->computer_count > 2 &&
+           swarm->fault[SIM_FAULT_OPERATOR_COPY] && !swarm->weights[SIM_WORKLOADS_OPERATOR] && swarm->seed % 3 == 0;
+}
+
 // Crash-stop runs skip the second round, since their nodes do not restart.
 static enum run_stage next_stage(const sim_world *world, enum run_stage stage)
 {
@@ -259,6 +275,8 @@ static enum run_stage next_stage(const sim_world *world, enum run_stage stage)
     if (stage == STAGE_AUDIT && replicated && world->swarm.preset.failure == SIM_FAILURE_SLOW_CATCH_UP)
         return STAGE_AWAY;
     if (stage == STAGE_LAST_AUDIT && replicated && world->swarm.fault[SIM_FAULT_OPERATOR_REFOUND]) return STAGE_REFOUND;
+    if (stage == STAGE_AUDIT && may_move(world)) return STAGE_MOVED;
+    if (stage == STAGE_MOVED) return STAGE_AFTER;
     if (stage == STAGE_AUDIT && may_hang(world)) return STAGE_HANG;
     if (stage == STAGE_AUDIT && may_narrow(world)) return STAGE_NARROW;
     if (stage == STAGE_DESPITE || stage == STAGE_NARROW || stage == STAGE_CATCH_UP) return STAGE_AFTER;
@@ -355,12 +373,24 @@ static bool clients_done(const sim_world *world, sk_node_id hung, char *why, siz
     return done;
 }
 
+// A paxos deadline that was set while the wall clocks disagreed gets its time of day once they agree, from one node
+// after another. Only then can it outlast a failure of all power.
+static bool has_dated_deadlines(const sim_world *world, const course *at)
+{
+    uint64_t misled = 0;
+    for (int i = 0; i < SIM_FAULT_END; i++)
+        misled += sim_fault_class_of((enum sim_fault)i) == SIM_CLASS_WALL ? world->faults[i] : 0;
+    sk_ns turns = (world->computer_count + 5) * world->swarm.timing.heartbeat_idle;
+    return !world->swarm.protocol->per_key || !misled || world->now >= at->since + turns;
+}
+
 static bool stage_done(sim_world *world, const course *at, char *why, size_t size)
 {
     switch (at->stage) {
     case STAGE_PROVE:
     case STAGE_AFTER: return clients_done(world, 0, why, size) && sim_checks_converged(world->checks, why, size);
     case STAGE_IDLE: return idle(world, at) && sim_checks_converged(world->checks, why, size);
+    case STAGE_AUDIT: return clients_done(world, 0, why, size) && has_dated_deadlines(world, at);
     case STAGE_FOUND: return sim_checks_founded(world->checks, why, size);
     case STAGE_CROWD: return sim_nemesis_gather(world->nemesis, why, size);
     case STAGE_DISASTER: return probe_disaster(world, at);
@@ -369,6 +399,7 @@ static bool stage_done(sim_world *world, const course *at, char *why, size_t siz
     case STAGE_NARROW: return probe_narrow(world, at);
     case STAGE_CATCH_UP: return probe_catch_up(world, at, why, size);
     case STAGE_REFOUND: return sim_checks_converged(world->checks, why, size);
+    case STAGE_MOVED:
     case STAGE_FORGOTTEN: return world->now - at->since >= FORGOTTEN_LENGTH;
     default: return clients_done(world, 0, why, size);
     }

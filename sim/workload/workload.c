@@ -33,6 +33,9 @@ static const sim_workload table[] = {
     {"bank", "transfers by WATCH and by scripts", sim_workload_bank},
     {"types", "collections, transaction, bank, script and space together", sim_workload_types},
     {"transfers", "a bank with transactions across three spaces", sim_workload_register},
+    {"rivals", "a lock whose holder is dead, while others ask for it or renew theirs", sim_workload_register},
+    {"acks", "WAIT after writes that a failover may lose", sim_workload_append},
+    {"edges", "fenced flushes and blocked pops that meet transactions across spaces", sim_workload_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");
