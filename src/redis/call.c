@@ -25,7 +25,7 @@ void sk_call_run(sk_command_call *call, sk_machine *machine, sk_command_run *run
 uint64_t sk_call_deadline(const sk_command_call *call, int64_t wall_ms)
 {
     int64_t deadline;
-    call->keyspace->deadline_set = true;
+    call->keyspace->deadline_given = true;
     if (__builtin_sub_overflow(wall_ms, call->context->wall_offset_ms, &deadline)) {
         deadline = wall_ms < 0 ? 1 : INT64_MAX;
     }

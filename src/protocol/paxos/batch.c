@@ -117,6 +117,7 @@ void sk_paxos_batch_run(sk_paxos_replica *paxos, sk_paxos_job *job, uint64_t age
     // The timer runs on unless a deadline was set, so writes do not postpone expiry.
     if (working->deadline_set || !value.timer.id)
         value.timer = (sk_paxos_timer){.id = job->nonce, .clock_ms = context.clock_ms, .wall_ms = paxos->agreed_ms};
+    else if (!value.timer.wall_ms && paxos->agreed_ms > age_ms) value.timer.wall_ms = paxos->agreed_ms - age_ms;
     value.timer.due_ms = working->deadline_ms > value.timer.clock_ms ? working->deadline_ms - value.timer.clock_ms : 0;
     if (!working->deadline_ms) value.timer = (sk_paxos_timer){0};
     value.authors = add_author(paxos, value.authors, job->nonce);

@@ -30,6 +30,7 @@ typedef struct sk_paxos_age {
     struct sk_paxos_age *next;
     sk_paxos_set acceptor;
     uint64_t timer, age_ms;
+    sk_ns heard;
 } sk_paxos_age;
 
 enum sk_paxos_phase {
@@ -58,7 +59,8 @@ typedef struct sk_paxos_job {
     uint64_t nonce;
     uint32_t resends;
     sk_ns wake;
-    sk_ballot ballot; // being prepared
+    sk_ballot ballot; // being prepared,
+    sk_ns prepared;   // since then
     sk_ballot newest; // the highest that an acceptor holds, or the one being accepted
     sk_buffer value;  // its sk_paxos_value
     sk_paxos_set heard, votes, refusals, signatures;

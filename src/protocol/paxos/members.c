@@ -89,7 +89,8 @@ void sk_paxos_members_start(sk_paxos_replica *paxos, bool damaged, uint64_t epoc
         found(paxos, &paxos->founders);
     } else if (!may_be_founder || paxos->founder_mark) {
         bool listed = sk_paxos_config_find(&state->config, paxos->self, state->incarnation);
-        paxos->state.original = whole && listed ? state->incarnation : 0;
+        // A copy of a copy that was never admitted still holds the registers of the first directory.
+        paxos->state.original = !whole ? 0 : listed ? state->incarnation : state->original;
         renew(paxos); // P11
     } // else our seat had no holder when the space was created, and its first holder is the founder
 }
@@ -285,17 +286,22 @@ static void propose_config(sk_paxos_replica *paxos, const sk_paxos_config *wish)
     save(paxos, SK_PAXOS_CHANGED);
 }
 
-// If the directories of all voters were copied, nobody is left to admit them. Once the system space has seated every
-// copy, they go on with what they have. They skip an epoch, which the originals may have chosen.
+// If all voters have other directories, nobody is left to admit them. Once the system space has seated every one, the
+// copies among them go on with what they have, provided that they are a quorum; they then admit the others as usual.
+// They skip an epoch, which the originals may have chosen.
 static void inherit(sk_paxos_replica *paxos)
 {
     sk_paxos_config next = paxos->state.config;
+    sk_paxos_set heirs = 0;
     for (size_t i = 0; i < next.count; i++) {
         if (!((next.voters | next.old_voters) & sk_paxos_bit(i))) continue;
         const sk_paxos_peer *peer = sk_paxos_peer_find(paxos, next.ids[i]);
-        if (!peer || !is_seated(paxos, peer) || peer->state.original != next.incarnations[i]) return;
+        if (!peer || !is_seated(paxos, peer) || peer->state.incarnation == next.incarnations[i]) return;
+        if (peer->state.original != next.incarnations[i]) continue;
         next.incarnations[i] = as_heir(peer->state.incarnation);
+        heirs |= sk_paxos_bit(i);
     }
+    if (!sk_paxos_is_quorum(&next, heirs)) return;
     next.epoch += 2;
     install(paxos, next);
 }

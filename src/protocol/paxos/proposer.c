@@ -126,12 +126,29 @@ static void propose(sk_paxos_replica *paxos, sk_paxos_job *job, sk_ballot after,
     send_request(paxos, job);
 }
 
+// The promises have aged on their way. A batch that sets a deadline starts the timer again from this age, so for the
+// value's other deadlines that time would be lost at every such write. The best count that we know makes up for it, by
+// no more than the prepare has taken, and ends nothing.
+static uint64_t age_after_promises(const sk_paxos_replica *paxos, const sk_paxos_job *job, const sk_paxos_register *own)
+{
+    sk_paxos_timer timer = sk_paxos_job_value(job).timer;
+    uint64_t agreed_ms = sk_paxos_batch_age_ms(paxos, job);
+    if (agreed_ms >= timer.due_ms) return agreed_ms;
+    uint64_t best_ms = own->value.timer.id == timer.id ? sk_paxos_age_ms(paxos, own) : 0;
+    for (const sk_paxos_age *age = job->ages; age; age = age->next) {
+        uint64_t now_ms = age->age_ms + (paxos->now - age->heard) / SK_MS;
+        if (age->timer == timer.id && now_ms > best_ms) best_ms = now_ms;
+    }
+    uint64_t most_ms = sk_paxos_earlier(agreed_ms + (paxos->now - job->prepared) / SK_MS + 1, timer.due_ms - 1);
+    return best_ms > agreed_ms ? sk_paxos_earlier(best_ms, most_ms) : agreed_ms;
+}
+
 static void after_promise(sk_paxos_replica *paxos, sk_paxos_job *job)
 {
     if (!sk_paxos_is_quorum(&paxos->state.config, job->heard) || defers(paxos, job)) return;
     sk_paxos_register own = sk_paxos_load(paxos, job->key);
     if (sk_ballot_equal(&own.promised, &job->ballot))
-        propose(paxos, job, job->ballot, sk_paxos_batch_age_ms(paxos, job));
+        propose(paxos, job, job->ballot, age_after_promises(paxos, job, &own));
     else lose(paxos, job);
 }
 
@@ -184,7 +201,8 @@ static void on_holds(sk_paxos_replica *paxos, sk_paxos_job *job, sk_paxos_set fr
     if (reply->voted && sk_ballot_equal(&job->newest, &reply->ballot)) job->votes |= from;
     if (reply->timer) {
         sk_paxos_age *age = sk_alloc(sizeof *age);
-        *age = (sk_paxos_age){.next = job->ages, .acceptor = from, .timer = reply->timer, .age_ms = reply->age_ms};
+        *age = (sk_paxos_age){
+            .next = job->ages, .acceptor = from, .timer = reply->timer, .age_ms = reply->age_ms, .heard = paxos->now};
         job->ages = age;
     }
     if (job->phase == SK_PAXOS_READING) after_read(paxos, job);
@@ -239,6 +257,7 @@ static void prepare(sk_paxos_replica *paxos, sk_paxos_job *job, const sk_paxos_r
     job->yields = 0;
     job->ballot = (sk_ballot){
         .epoch = paxos->state.config.epoch, .round = paxos->round, .node = paxos->self, .boot = paxos->boot};
+    job->prepared = paxos->now;
     enter(paxos, job, SK_PAXOS_PREPARING);
     send_request(paxos, job);
 }

@@ -34,7 +34,7 @@ typedef struct sk_paxos_timer {
     uint64_t id; // of the attempt that started it; 0: the value has no deadline
     uint64_t clock_ms;
     uint64_t due_ms;  // the age at which the first deadline passes
-    uint64_t wall_ms; // when it started, by a majority's wall clocks; 0: they did not agree
+    uint64_t wall_ms; // when it started, by a majority's wall clocks; 0: they have not agreed since
 } sk_paxos_timer;
 
 enum { SK_PAXOS_AUTHOR_SIZE = 9 };

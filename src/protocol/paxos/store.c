@@ -37,7 +37,12 @@ sk_ns sk_paxos_chore_at(const sk_paxos_replica *paxos, const sk_paxos_register *
     sk_ns pause = paxos->timing.heartbeat_idle;
     if (!reg->value.bytes.size) return reg->changed + (turn + 1) * pause;
     uint64_t age_ms = sk_paxos_age_ms(paxos, reg), due_ms = reg->value.timer.due_ms + turn * pause / SK_MS;
-    if (age_ms < due_ms) return paxos->now + sk_paxos_earlier(due_ms - age_ms, SLEEP_MS_MAX) * SK_MS;
+    if (age_ms < due_ms) {
+        sk_ns at = paxos->now + sk_paxos_earlier(due_ms - age_ms, SLEEP_MS_MAX) * SK_MS;
+        if (reg->value.timer.wall_ms) return at;
+        // A restart would count it from zero. It is written again, with a time of day, as soon as the clocks agree.
+        return sk_paxos_earlier(at, paxos->agreed_ms ? reg->changed + (turn + 1) * pause : paxos->now + pause);
+    }
     // If it was written when it was already due by our count, the others' counts are behind: back off.
     sk_ns written_at_age = reg->changed - reg->since;
     return reg->changed + pause + (written_at_age / SK_MS > due_ms ? written_at_age - due_ms * SK_MS : 0);
@@ -152,10 +157,20 @@ void sk_paxos_save_first_promise(sk_paxos_replica *paxos, sk_slice key, sk_paxos
     put(paxos, key, reg);
 }
 
+// A timer that starts again takes over whole milliseconds. What is left of our count must not be lost each time.
+static sk_ns left_over(const sk_paxos_replica *paxos, const sk_paxos_register *reg, const sk_paxos_timer *next)
+{
+    const sk_paxos_timer *timer = &reg->value.timer;
+    sk_ns counted = paxos->now - reg->since;
+    if (!timer->id || !next->id || next->clock_ms < timer->clock_ms) return 0;
+    uint64_t taken_ms = next->clock_ms - timer->clock_ms;
+    return taken_ms > counted / SK_MS ? 0 : sk_paxos_earlier(counted - taken_ms * SK_MS, SK_MS - 1);
+}
+
 void sk_paxos_save_value(sk_paxos_replica *paxos, sk_paxos_register *reg, const sk_paxos_item *accept)
 {
     if (accept->value.timer.id != reg->value.timer.id) {
-        reg->since = paxos->now;
+        reg->since = paxos->now - left_over(paxos, reg, &accept->value.timer);
         reg->counted = accept->value.timer.id == accept->nonce; // this very accept starts it
     }
     paxos->digest += hash_of(accept->key, &accept->ballot) - hash_of(accept->key, &reg->accepted);

@@ -64,7 +64,7 @@ static uint64_t next_token(sk_command_call *call)
 static void extend(sk_command_call *call, sk_lock *lock, sk_lock_holder *holder, int64_t ttl_ms)
 {
     uint64_t deadline = call->keyspace->clock_ms + (uint64_t)ttl_ms + 1;
-    call->keyspace->deadline_set = true;
+    call->keyspace->deadline_given = true;
     if (deadline > holder->deadline) holder->deadline = deadline;
     sk_lock_put(call->keyspace, call->argv[1], lock->limit, holder);
 }

@@ -119,6 +119,7 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     count_in(keyspace, key, &value);
     sk_watch_touch(keyspace, key);
     move_deadline(keyspace, key, deadline, value.meta);
+    keyspace->deadline_set |= keyspace->deadline_given;
     bool new = sk_tree_put_at(&keyspace->keys, &place, key, value);
     SK_ASSERT(new == !had);
     keyspace->changes += new;
@@ -135,6 +136,7 @@ sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key)
         sk_recent_unpack(keyspace, key, &value);
         sk_tree_look(&keyspace->keys, key, &place, &value);
     }
+    keyspace->deadline_set |= keyspace->deadline_given;
     keyspace->content_before = keyspace->content;
     count_out(keyspace, key, &value);
     return sk_tree_own_branch(&keyspace->keys, &place);
@@ -161,6 +163,7 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
     sk_watch_touch(keyspace, key);
     sk_keyspace_touch(keyspace, key);
     move_deadline(keyspace, key, old.meta, deadline);
+    keyspace->deadline_set |= keyspace->deadline_given;
     sk_tree_set_meta(&keyspace->keys, key, deadline);
 }
 

@@ -35,7 +35,8 @@ struct sk_keyspace {
     sk_tree recent;         // no part of the state: see recent.h
     uint32_t recent_commands;
     sk_metadata metadata;
-    bool deadline_set; // no part of the state: see sk_register_value
+    // No part of the state. A command that was given a deadline has set it if it changes its key (sk_register_value).
+    bool deadline_given, deadline_set;
     uint64_t clock_ms;
     uint64_t changes;    // keys ever added or removed; used by SCAN cursors
     uint64_t content;    // sum of a hash of each entry, modulo 2^64
