@@ -316,6 +316,7 @@ typedef struct sk_status {
     // primary_backup only:
     bool remote;     // this node has no usable copy, so the leader runs its reads and sends all replies
     bool may_lose;   // a failover can lose acknowledged writes
+    sk_ns lost_at;   // when this node last learnt of a failover that may have; SK_NEVER: it cannot tell yet
     uint32_t copies; // that are in sync
     const char *why; // why it is HALTED, recovering or unable to lead, static text; NULL otherwise
 } sk_status;

@@ -120,6 +120,12 @@ const sk_command *sk_command_find_fenced(size_t argc, const sk_slice *argv)
     return command;
 }
 
+bool sk_command_fences_whole_space(const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    const sk_command *fenced = command->run == sk_run_iftoken ? sk_command_find_fenced(argc, argv) : NULL;
+    return fenced && (fenced->flags & SK_COMMAND_WHOLE_SPACE);
+}
+
 // After the lock's name come the keys of the fenced command.
 static bool next_fenced_key(size_t argc, const sk_slice *argv, sk_key *key)
 {

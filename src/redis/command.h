@@ -129,6 +129,7 @@ uint32_t sk_command_needs(const sk_command *command, size_t argc, const sk_slice
 enum { SK_FENCED_AT = 3 };
 const sk_command *sk_command_fenced(size_t argc, const sk_slice *argv, sk_reply *reply);
 const sk_command *sk_command_find_fenced(size_t argc, const sk_slice *argv); // the same without a reply
+bool sk_command_fences_whole_space(const sk_command *command, size_t argc, const sk_slice *argv); // IFTOKEN ... FLUSHDB
 // The errors of a dispatcher, in Redis's words.
 void sk_command_reply_unknown(sk_reply *reply, size_t argc, const sk_slice *argv);
 void sk_command_reply_unknown_subcommand(sk_reply *reply, const sk_slice *argv); // argv[0] and argv[1]

@@ -38,6 +38,33 @@ static void the_longest_waiting_is_served_first_on_any_node(void **state)
     assert_in_range(group_facts(&t->g, 1).status.last - last, 30, 34);
 }
 
+static void W11_a_wait_ends_when_the_copy_moves(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SPACE CREATE p PREFIX p: PROTOCOL primary OPTION nodes 1,2\r\nSET p:k 1", "OK OK");
+    BLOCKS(AT2, "BLPOP p:q 0");
+    BLOCKS(ALSO2, "XREAD BLOCK 0 STREAMS p:s $");
+    ASK(AT1, "SPACE ALTER p OPTION nodes 1,3", "OK");
+    talk_begins(talk_answer(t, AT2), "-TRYAGAIN this node's copy");
+    talk_begins(talk_answer(t, ALSO2), "-TRYAGAIN this node's copy");
+}
+
+// Even a synchronous space loses writes if its operator says so.
+static void K11_wait_confirms_nothing_across_a_forced_failover(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SPACE CREATE p PREFIX p: PROTOCOL primary OPTION nodes 1,2 min-copies 1 failover manual", "OK");
+    ASK(AT3, "SET p:k 1\r\nWAIT 1 0", "OK 1");
+    ASK(AT3, "SET p:k 2", "OK");
+    ASK(AT1, "SPACE ALTER p OPTION primary 2", "OK"); // a hand-over loses nothing
+    talk_run(t, 1000);
+    ASK(AT3, "WAIT 1 0\r\nSET p:k 3", "1 OK");
+    ASK(AT1, "SPACE ALTER p OPTION primary 0 force-primary 1", "OK");
+    talk_run(t, 1000);
+    ASK(AT3, "SET p:other 1\r\nWAIT 1 50\r\nWAIT 1 50", "OK 0 0");
+    ASK(AT3, "SET p:k 3\r\nWAIT 1 0", "OK 1");
+}
+
 static enum post lose_to_3(group *g, const letter *l)
 {
     return l->to == 3 ? POST_LOSE : POST_DELIVER;
@@ -149,6 +176,8 @@ int main(void)
         TALK_TEST(a_follower_is_woken_before_the_next_heartbeat),
         TALK_TEST(waiting_writes_nothing),
         TALK_TEST(the_longest_waiting_is_served_first_on_any_node),
+        TALK_TEST(W11_a_wait_ends_when_the_copy_moves),
+        TALK_TEST(K11_wait_confirms_nothing_across_a_forced_failover),
         TALK_TEST(a_stuck_node_does_not_keep_its_place),
         TALK_TEST(waits_outlive_the_leader),
         TALK_TEST(what_was_popped_for_a_client_that_left_is_put_back),

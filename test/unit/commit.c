@@ -1,5 +1,7 @@
 // Transactions across spaces, on three nodes. Node 1 leads all spaces; node 3 is the coordinator that gets into
 // trouble.
+#include <stdlib.h>
+
 #include "node/catalogue/catalogue_machine.h"
 #include "redis/commit/prepared.h"
 #include "test/support/talk.h"
@@ -198,6 +200,52 @@ static void T09_a_flush_waits(void **state)
     ASK(AT2, "DBSIZE", "1");
     assert_string_equal(resume(t), "9 1");
     ASK(AT1, BALANCES, "OK nil 1");
+}
+
+static void T09_a_fenced_flush_is_a_flush(void **state)
+{
+    talk *t = *state;
+    char line[160];
+    long long token = atoll(talk_ask(t, AT1, "LOCK fence 60000"));
+    snprintf(line, sizeof line, "MULTI\r\nIFTOKEN fence %lld FLUSHDB\r\nINCR a:n\r\nEXEC", token);
+    talk_begins(talk_ask(t, AT2, line), QUEUED("-CROSSSPACE"));
+    stall_undecided(t, TRANSFER);
+    snprintf(line, sizeof line, "IFTOKEN fence %lld FLUSHDB", token);
+    BLOCKS(AT1, line);
+    assert_string_equal(resume(t), "9 1");
+    ASK(AT1, BALANCES, "OK nil 1");
+    ASK(AT1, "SPACE CREATE x PREFIX x: PROTOCOL paxos", "OK");
+    talk_begins(talk_ask(t, AT1, "IFTOKEN x:fence 1 FLUSHDB"), "-ERR");
+}
+
+// The locked key is not one that the command waits for.
+static void W11_a_move_sleeps_while_its_destination_is_locked(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "RPUSH from x y", "2");
+    stall_undecided(t, "MULTI\r\nRPUSH to first\r\nINCR a:n\r\nEXEC");
+    uint64_t applied = node_of(t, 1)->spaces.list[SK_SPACE_DEFAULT]->applied;
+    BLOCKS(AT2, "BLMOVE from to LEFT RIGHT 0");
+    talk_begins(talk_ask(t, AT1, "BLMOVE from to LEFT RIGHT 0.02"), "-TRYAGAIN");
+    assert_int_equal(node_of(t, 1)->spaces.list[SK_SPACE_DEFAULT]->applied, applied);
+    assert_string_equal(resume(t), "1 1");
+    HEARS(AT2, "x");
+    ASK(AT1, "LRANGE to 0 -1", "first x");
+}
+
+static void T17_a_sick_space_holds_up_only_its_own(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SPACE CREATE p PREFIX p: PROTOCOL primary OPTION nodes 1,3\r\nSET p:n 5", "OK OK");
+    talk_stop(t, 3);
+    node_of(t, 1)->env.config.request_timeout = 200 * SK_MS;
+    for (int i = 0; i < 3; i++) {
+        talk_ask(t, AT1, "MULTI\r\nINCR a:n\r\nINCR p:n");
+        talk_begins(talk_ask(t, AT1, "EXEC"), "-TRYAGAIN");
+    }
+    ASK(AT1, TRANSFER, QUEUED("9 1"));
+    talk_run(t, 500);
+    assert_int_equal(node_of(t, 1)->coordinator.own_count, 0);
 }
 
 static void T09_a_read_that_lost_a_lock_fails(void **state)
@@ -515,6 +563,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(T09_nobody_sees_half, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T09_a_node_without_a_copy_waits_too, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T09_a_flush_waits, open_bank, talk_close),
+        cmocka_unit_test_setup_teardown(T09_a_fenced_flush_is_a_flush, open_bank, talk_close),
+        cmocka_unit_test_setup_teardown(W11_a_move_sleeps_while_its_destination_is_locked, open_bank, talk_close),
+        cmocka_unit_test_setup_teardown(T17_a_sick_space_holds_up_only_its_own, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T09_a_read_that_lost_a_lock_fails, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(blocked_commands_wait_for_locks, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T14_a_pipeline_keeps_its_order, open_bank, talk_close),

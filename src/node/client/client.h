@@ -188,6 +188,8 @@ struct sk_client {
     enum sk_reads_mode read_mode;
     sk_used_spaces used;    // the spaces that its session tokens cover
     sk_used_spaces written; // other spaces that it has written to. WAIT covers both lists
+    sk_ns unconfirmed;      // its first write that a failover could lose, and that WAIT has to answer for; 0: none
+    bool answered_for;      // WAIT has done so, and the next write takes its place
     uint32_t tries;         // how often its open requests have been routed again
     sk_ns retried_at;       // when a request that had found a key locked was last sent again
     enum sk_client_reply_mode reply_mode;
@@ -299,7 +301,8 @@ void sk_clients_shed(sk_clients *clients);        // closes the largest clients 
 void sk_clients_unblock(sk_clients *clients, bool all);
 void sk_clients_flush(sk_clients *clients);
 sk_ns sk_clients_deadline(const sk_clients *clients);
-void sk_client_drained(sk_client *client); // the host has written all of `out`
-void sk_client_gone(sk_client *client);    // the connection has ended; may free the client
+void sk_client_may_lose_write(sk_client *client); // it begins one, in a space whose failovers may lose it
+void sk_client_drained(sk_client *client);        // the host has written all of `out`
+void sk_client_gone(sk_client *client);           // the connection has ended; may free the client
 
 #endif

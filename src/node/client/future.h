@@ -2,7 +2,7 @@
 // to its owner's list.
 //
 // A proposal with a future is resolved when this node applies it, not when the leader answers, and once it has been
-// sent it never times out. A read with a future runs no command: it is resolved, with an empty reply, when this node
+// sent it times out only if it `expires`. A read with a future runs no command: it is resolved, with an empty reply, when this node
 // has applied all that was committed when the read began.
 #ifndef SK_NODE_CLIENT_FUTURE_H
 #define SK_NODE_CLIENT_FUTURE_H
@@ -17,6 +17,7 @@ typedef struct sk_future {
     sk_buffer reply;
     sk_caller caller; // whose rights a proposal needs; zero: none
     bool remote;      // the leader's answer resolves it, even if this node has not applied the entry
+    bool expires;     // after request-timeout it is resolved with UNKNOWN, as a client's request is
 } sk_future;
 
 #define SK_REPLY_SPACE_MOVED \

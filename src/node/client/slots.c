@@ -169,6 +169,12 @@ void sk_client_complete(sk_client *client, uint64_t number)
     sk_client_reconsider(client);
 }
 
+void sk_client_may_lose_write(sk_client *client)
+{
+    if (!client->unconfirmed || client->answered_for) client->unconfirmed = client->env->now;
+    client->answered_for = false;
+}
+
 void sk_client_waited(sk_client *client, uint64_t number)
 {
     sk_client_slot(client, number)->since = client->env->now;

@@ -24,6 +24,7 @@ sk_acks *sk_acks_begin(const sk_node *node, const sk_client *client, int64_t wan
     sk_acks *acks = sk_alloc_zeroed(sizeof *acks + count_max * sizeof *acks->parts);
     acks->node = node;
     acks->wanted = wanted;
+    acks->unconfirmed = client->unconfirmed;
     if (all) {
         for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) add(acks, node->spaces.list[i]->id);
         return acks;
@@ -63,9 +64,25 @@ static int64_t certain(const sk_node *node, const sk_acks_part *part)
     return others;
 }
 
+// Positions say nothing about a write that a failover has dropped from the log.
+static bool may_be_lost(const sk_acks *acks)
+{
+    for (size_t k = 0; acks->unconfirmed && k < acks->count; k++) {
+        const sk_space *space = sk_spaces_find(&acks->node->spaces, acks->parts[k].space);
+        if (space && space->protocol->status(space->replica).lost_at >= acks->unconfirmed) return true;
+    }
+    return false;
+}
+
+void sk_acks_answered(const sk_acks *acks, sk_client *client, int64_t count)
+{
+    client->answered_for = count ? count >= acks->wanted : may_be_lost(acks);
+}
+
 int64_t sk_acks_count(const sk_acks *acks)
 {
     const sk_node *node = acks->node;
+    if (may_be_lost(acks)) return 0;
     int64_t count = 0;
     for (size_t i = 0; i < node->members.peer_count; i++) {
         bool all = node->members.peers[i].linked && !sk_members_is_witness(&node->members, node->members.peers[i].id);

@@ -37,6 +37,7 @@ static enum sk_wait_result poll_replicas(sk_wait *wait, sk_reply *reply, bool la
     const sk_acks *acks = SK_CONTAINER(wait, replicas_wait, wait)->acks;
     int64_t count = sk_acks_count(acks);
     if (count < acks->wanted && !late) return SK_WAIT_ON;
+    sk_acks_answered(acks, wait->client, count);
     sk_reply_integer(reply, count);
     return SK_WAIT_DONE;
 }
@@ -64,6 +65,7 @@ void sk_node_run_wait(sk_node_call *call)
         sk_acks *acks = sk_acks_begin(call->node, call->client, replicas);
         int64_t count = sk_acks_count(acks);
         if (count >= replicas) {
+            sk_acks_answered(acks, call->client, count);
             sk_free(acks);
             sk_reply_integer(&call->reply, count);
             return;

@@ -312,6 +312,8 @@ static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node
     bool good = result == SK_ROUTE_GO && add_request(made, route.space, &routed, one, &call->reply);
     if (good) {
         if (one->row->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&call->client->written, route.space->id);
+        if ((one->row->flags & SK_COMMAND_WRITE) && route.space->protocol->primary_backup)
+            sk_client_may_lose_write(call->client);
         made->space = route.space;
         one->prefix_from = multi->prefixes.size;
         one->prefix_size = route.reply_prefix.size;
@@ -386,9 +388,9 @@ static void execute_across(transaction *multi, sk_node_call *call)
     sk_plan plan = {0};
     entry made = {.plan = &plan};
     if (add_all(&made, multi, call)) {
-        call->deferred = sk_coordinator_begin(&call->node->coordinator, &plan, call->client, call->slot);
-        if (!call->deferred)
-            sk_reply_error(&call->reply, "TRYAGAIN too many transactions wait here: certainly not applied, try again");
+        const char *refusal = sk_coordinator_begin(&call->node->coordinator, &plan, call->client, call->slot);
+        call->deferred = !refusal;
+        if (refusal) sk_reply_error(&call->reply, refusal);
     }
     sk_plan_deinit(&plan);
 }

@@ -96,6 +96,7 @@ static void send_step(commit *one, sk_part *part, sk_commit_step step)
     bool prepares = step.kind == SK_STEP_PREPARE;
     part->future.resolved = &one->resolved;
     part->future.remote = true;
+    part->future.expires = one->arrival && part != &one->system; // recovery finishes what is left
     part->future.caller = prepares ? one->task.caller : (sk_caller){0};
     one->unanswered++;
     if (!space || space->closing || (prepares && part->routing != sk_space_routing(space))) {
@@ -271,7 +272,7 @@ static void on_answers(commit *one)
 
 // ---- Time ----
 
-// Only the client stops waiting: a step that is under way still gets its answer.
+// Only the client stops waiting: a step that is under way still gets its answer, or expires.
 static void on_timeout(commit *one)
 {
     if (!one->unanswered) give_up(one, sk_slice_text(no_vote));
@@ -359,10 +360,27 @@ void sk_coordinator_deinit(sk_coordinator *coordinator)
     sk_tree_garbage_deinit(&coordinator->garbage);
 }
 
-bool sk_coordinator_begin(sk_coordinator *coordinator, sk_plan *plan, sk_client *client, uint64_t slot)
+static bool is_overdue(const sk_coordinator *coordinator, uint32_t id)
+{
+    sk_space *space = sk_spaces_find(coordinator->spaces, id);
+    return space && sk_proposals_overdue(&sk_engine_of(space)->pending.proposals);
+}
+
+// It would hold its place here, and its keys in the other spaces, until its time is up.
+static bool needs_sick_space(const sk_coordinator *coordinator, const sk_plan *plan)
+{
+    bool sick = plan->writes && is_overdue(coordinator, SK_SPACE_SYSTEM);
+    for (size_t i = 0; i < plan->count; i++) sick |= is_overdue(coordinator, plan->parts[i].space);
+    return sick;
+}
+
+const char *sk_coordinator_begin(sk_coordinator *coordinator, sk_plan *plan, sk_client *client, uint64_t slot)
 {
     const sk_env *env = coordinator->env;
-    if (coordinator->own_count == OWN_MAX || coordinator->bytes >= env->config.origin_bytes_max) return false;
+    if (needs_sick_space(coordinator, plan))
+        return "TRYAGAIN a space of this transaction takes no writes at present: certainly not applied, try again";
+    if (coordinator->own_count == OWN_MAX || coordinator->bytes >= env->config.origin_bytes_max)
+        return "TRYAGAIN too many transactions wait here: certainly not applied, try again";
     commit *one = open_commit(coordinator, plan, QUEUED, SK_NEVER);
     coordinator->own_count++;
     one->arrival = ++coordinator->number;
@@ -373,7 +391,7 @@ bool sk_coordinator_begin(sk_coordinator *coordinator, sk_plan *plan, sk_client 
                           .caller = client->caller,
                           .resp = client->resp};
     set_queued(one, true);
-    return true;
+    return NULL;
 }
 
 void sk_coordinator_suspect(sk_coordinator *coordinator, const sk_commit_id *id, sk_plan *plan, bool decided, sk_ns at)

@@ -12,6 +12,7 @@
 //   2. DECIDE is sent only after every part has voted yes.
 //   3. Once DECIDE may have been applied, COMMIT and ABORT are sent only on the system space's answer.
 //   4. FORGET is sent only after every part has confirmed its COMMIT, or its space has been dropped.
+//   5. A client's transaction waits for a participant no longer than request-timeout, so a sick one fills no places.
 //
 // After any other answer the transaction is left to recovery. One that only reads skips the decision.
 //
@@ -40,8 +41,8 @@ typedef struct sk_coordinator {
 
 void sk_coordinator_init(sk_coordinator *coordinator, sk_env *env, sk_spaces *spaces);
 void sk_coordinator_deinit(sk_coordinator *coordinator);
-// Takes the plan and answers the slot in a later turn. False: too many are under way, and nothing was taken.
-bool sk_coordinator_begin(sk_coordinator *coordinator, sk_plan *plan, sk_client *client, uint64_t slot);
+// Takes the plan and answers the slot in a later turn. Or returns why not, and has taken nothing.
+const char *sk_coordinator_begin(sk_coordinator *coordinator, sk_plan *plan, sk_client *client, uint64_t slot);
 // Finishes a decision, or one prepared part, if this node still sees it at `at`. May take the plan.
 void sk_coordinator_suspect(sk_coordinator *coordinator, const sk_commit_id *id, sk_plan *plan, bool decided, sk_ns at);
 void sk_coordinator_turn(sk_coordinator *coordinator);

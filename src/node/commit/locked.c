@@ -13,7 +13,7 @@ static void write_keys(sk_slice request, sk_buffer *out)
     sk_footprint_begin(&footprint, request);
     sk_slice argv[2] = {sk_slice_text("exists")};
     while (out->size <= CLAIM_BYTES_MAX && sk_footprint_next(&footprint, &argv[1])) sk_transaction_add(out, 2, argv);
-    if (footprint.unnamed || footprint.script || out->size > CLAIM_BYTES_MAX) sk_buffer_clear(out);
+    if (footprint.unnamed || footprint.fenced || footprint.script || out->size > CLAIM_BYTES_MAX) sk_buffer_clear(out);
     sk_footprint_end(&footprint);
 }
 

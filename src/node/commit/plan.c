@@ -58,7 +58,8 @@ static const char *why_no_vote(const sk_space *space)
 static bool names_its_keys(const sk_request *request)
 {
     return sk_request_next_key(request, &(sk_key){0}) && strcmp(request->command->family, "scripting") != 0 &&
-           !sk_command_has_key_patterns(request->command, request->argc, request->argv);
+           !sk_command_has_key_patterns(request->command, request->argc, request->argv) &&
+           !sk_command_fences_whole_space(request->command, request->argc, request->argv);
 }
 
 // False: beyond a limit.

@@ -8,6 +8,7 @@
 #include "node/engine/durability.h"
 #include "node/engine/offer.h"
 #include "node/members/wall.h"
+#include "redis/notice.h"
 
 typedef struct held_send {
     uint64_t after;
@@ -176,6 +177,8 @@ static void on_status(sk_engine *engine)
                "msg=\"copies in sync\" space=%s count=%u", space->name, status.copies);
     if (sk_space_leads(space) && status.role != SK_ROLE_LEADER && !engine->byzantine)
         sk_peers_forget(engine->members, SK_FRAME_PROTOCOL, space->id);
+    if (status.remote && !space->status.remote && *space->all->listeners) // nothing else would wake them any more
+        sk_notice_add(&space->notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
     space->status = status;
     engine->all->spaces->status_changed = true;
     bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;

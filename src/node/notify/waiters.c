@@ -4,6 +4,7 @@
 #include "node/catalogue/internal_reply.h"
 #include "node/client/wait.h"
 #include "node/space/rights.h"
+#include "redis/commit/prepared.h"
 #include "redis/commit/step.h"
 #include "redis/reply_prefix.h"
 
@@ -11,6 +12,9 @@ enum { KEYS_MAX = 1024, NAMES_SIZE_MAX = 128 * 1024, SCRATCH_KEPT = 16 * 1024 };
 
 static const sk_ns yield_max = 50 * SK_MS;
 static const uint64_t timeout_ms_max = (uint64_t)1 << 40; // 35 years; longer is for ever
+
+static const char copy_moved[] =
+    "-TRYAGAIN this node's copy of the space has been moved: certainly not applied, wait at a node that has one\r\n";
 
 // All but the first have their future under way. The last two put back a pop, with and without a time to live.
 enum waiter_state { ASLEEP, CONFIRMING, TAKING, RESTORING, RETURNING };
@@ -23,6 +27,7 @@ typedef struct waiter {
     enum waiter_state state;
     bool confirmed; // its node has been up to date at some time since it began
     bool late;      // its timeout has passed: the attempt under way is the last
+    bool locked;    // its attempt is held back, and its future is in all->locked
     uint8_t resp;
     uint32_t space;
     uint64_t ticket;
@@ -67,13 +72,37 @@ static void note_deadlines(waiter *one, const sk_space *space)
     }
 }
 
+static sk_slice command_of(const waiter *one)
+{
+    return sk_buffer_slice(one->state == TAKING      ? &one->request
+                           : one->state == RESTORING ? &one->restore
+                                                     : &one->derived);
+}
+
+static bool is_locked_out(const waiter *one, const sk_space *space)
+{
+    return !space->status.remote && sk_prepared_blocks(sk_keyspace_of(space->machine), command_of(one));
+}
+
+// Ends an attempt that is held back as if the space had replied.
+static void unlock(waiter *one, const char *reply)
+{
+    one->locked = false;
+    sk_list_remove(&one->future.link);
+    sk_future_resolve(&one->future, sk_slice_text(reply));
+}
+
+// An attempt that would meet the lock of a transaction waits here, and not by one log entry after another.
 static void submit(waiter *one, sk_space *space, enum waiter_state state)
 {
     one->state = state;
     if (state >= RESTORING) one->future.caller.user = SK_USER_NODE;
     if (state == TAKING) note_deadlines(one, space);
-    const sk_buffer *command = state == TAKING ? &one->request : state == RESTORING ? &one->restore : &one->derived;
-    sk_engine_submit_future(sk_engine_of(space), &one->future, one->resp, sk_buffer_slice(command));
+    if (one->wait.client && space->protocol->primary_backup) sk_client_may_lose_write(one->wait.client);
+    one->locked = !(state == TAKING && one->late) && is_locked_out(one, space);
+    one->all->attempts += !one->locked;
+    if (one->locked) sk_list_push_back(&one->all->locked, &one->future.link);
+    else sk_engine_submit_future(sk_engine_of(space), &one->future, one->resp, command_of(one));
 }
 
 // ---- Queues. Their names are: SK_ADVERT_QUEUE, space, sized key, kind of waiter, consumer group ----
@@ -202,6 +231,7 @@ static void on_close(sk_wait *wait)
     wait->client = NULL;
     stop_yielding(one);
     update_queues(one);
+    if (one->locked) unlock(one, SK_REPLY_LOCKED);
     if (one->state == ASLEEP) free_waiter(one);
 }
 
@@ -264,6 +294,7 @@ static enum sk_wait_result on_timeout(waiter *one, sk_space *space, sk_reply *re
         sk_reply_null_array(reply);
     } else if (!one->late) {
         one->late = true;
+        if (one->locked) unlock(one, SK_REPLY_LOCKED);
         one->wait.deadline = one->all->env->now + one->all->env->config.request_timeout;
         return SK_WAIT_ON;
     } else if (one->state == TAKING) {
@@ -280,7 +311,7 @@ static enum sk_wait_result on_poll(sk_wait *wait, sk_reply *reply, bool late)
     waiter *one = waiter_of(wait);
     sk_space *space = space_of(one);
     if (wait->client->hung_up) sk_client_close(wait->client);
-    if (is_reader(one) && one->confirmed && space) {
+    if (is_reader(one) && one->confirmed && space && !space->status.remote) {
         if (!late && sk_quota_all_taken(one->all->clients)) {
             sk_wait_look(wait); // in the next round
             return SK_WAIT_ON;
@@ -309,10 +340,19 @@ static bool has_moved(const waiter *one)
     return false;
 }
 
+// Why nothing would wake it on this node any more; NULL: something will.
+static const char *why_stranded(const waiter *one)
+{
+    const sk_space *space = space_of(one);
+    if (has_moved(one)) return SK_REPLY_SPACE_MOVED;
+    return space && space->status.remote ? copy_moved : NULL;
+}
+
 static void fall_asleep(waiter *one)
 {
     one->confirmed = true;
-    if (has_moved(one)) finish(one, sk_slice_text(SK_REPLY_SPACE_MOVED));
+    const char *why = why_stranded(one);
+    if (why) finish(one, sk_slice_text(why));
     else update_queues(one);
 }
 
@@ -412,6 +452,7 @@ void sk_waiters_init(sk_waiters *waiters, sk_router *router, sk_adverts *adverts
     sk_list_init(&waiters->list);
     sk_list_init(&waiters->resolved);
     sk_list_init(&waiters->yielding);
+    sk_list_init(&waiters->locked);
     sk_tree_init(&waiters->due, &adverts->garbage);
 }
 
@@ -494,6 +535,8 @@ void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, con
 void sk_waiters_notice(sk_waiters *waiters, const sk_space *space, const sk_notice *change)
 {
     bool all = change->kind == SK_NOTICE_ALL_KEYS;
+    waiters->changed = true;
+    waiters->copy_moved |= space->status.remote;
     sk_waits_told(&waiters->clients->interests,
                   &(sk_topic){.kind = all ? SK_TOPIC_SPACE : SK_TOPIC_KEY, .space = space->id, .name = change->name});
     sk_slice prefix = name_prefix(waiters, space->id, all ? NULL : &change->name);
@@ -513,10 +556,25 @@ void sk_waiters_advert(sk_waiters *waiters, sk_slice queue, uint64_t ticket)
 static void end_moved(sk_waiters *waiters)
 {
     waiters->catalogue_version = waiters->spaces->cache.known.version;
+    waiters->copy_moved = false;
+    waiters->changed = true;
     for (sk_list *at = waiters->list.next; at != &waiters->list;) {
         waiter *one = SK_CONTAINER(at, waiter, link);
         at = at->next;
-        if (one->state == ASLEEP && has_moved(one)) finish(one, sk_slice_text(SK_REPLY_SPACE_MOVED));
+        const char *why = one->state == ASLEEP || (one->locked && one->state == TAKING) ? why_stranded(one) : NULL;
+        if (why && one->locked) unlock(one, why);
+        else if (why) finish(one, sk_slice_text(why));
+    }
+}
+
+static void retry_unlocked(sk_waiters *waiters)
+{
+    waiters->changed = false;
+    for (sk_list *at = waiters->locked.next; at != &waiters->locked;) {
+        waiter *one = SK_CONTAINER(at, waiter, future.link);
+        at = at->next;
+        if (!space_of(one)) unlock(one, SK_REPLY_SPACE_MOVED);
+        else if (!is_locked_out(one, space_of(one))) unlock(one, SK_REPLY_LOCKED); // which is tried again
     }
 }
 
@@ -538,7 +596,8 @@ static waiter *first_yielding(const sk_waiters *waiters)
 
 void sk_waiters_turn(sk_waiters *waiters)
 {
-    if (waiters->catalogue_version != waiters->spaces->cache.known.version) end_moved(waiters);
+    if (waiters->copy_moved || waiters->catalogue_version != waiters->spaces->cache.known.version) end_moved(waiters);
+    if (waiters->changed) retry_unlocked(waiters);
     if (waiters->users_version != waiters->spaces->users->table.version) end_revoked(waiters);
     while (!sk_list_empty(&waiters->resolved)) {
         waiter *one = SK_CONTAINER(waiters->resolved.next, waiter, future.link);

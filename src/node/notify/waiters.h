@@ -26,11 +26,15 @@ typedef struct sk_waiters {
     sk_list list;     // all, with those whose client has gone
     sk_list resolved; // their futures
     sk_list yielding; // those that leave an element to another node, by deadline
+    sk_list locked;   // futures of attempts that wait for the end of a transaction across spaces
+    bool changed;     // some key has, so a lock may be gone
+    bool copy_moved;  // this node has lost its copy of a space
     sk_tree due;      // names of the queues to look at in this turn
     uint64_t ticket;  // the greatest seen
     uint64_t catalogue_version;
     uint32_t users_version;
     sk_buffer name, reply;   // scratch
+    uint64_t attempts;       // commands that it has submitted
     uint64_t returned, lost; // pops for clients that had gone: put back, or refused by the space
 } sk_waiters;
 

@@ -89,6 +89,11 @@ bool sk_proposals_full(const sk_proposals *proposals)
            proposals->bytes >= config->origin_bytes_max;
 }
 
+bool sk_proposals_overdue(const sk_proposals *proposals)
+{
+    return proposals->expired_count > 0;
+}
+
 // The leader, if it can be given requests now; else 0.
 static sk_node_id reachable_leader(const sk_proposals *proposals)
 {
@@ -394,7 +399,7 @@ static void expire(sk_proposals *proposals)
         sk_proposal *item = item_at(&proposals->sent, i);
         if (item->task.deadline > now) break;
         proposals->expired_count = i + 1;
-        if (item->answered || !item->task.command.data || item->task.future) continue;
+        if (item->answered || !item->task.command.data || (item->task.future && !item->task.future->expires)) continue;
         bool harmless = is_read(item) || (leaderless && i >= proposals->sent_count);
         settle(proposals, item, harmless ? undelivered(proposals) : sk_slice_text(maybe_ordered));
     }

@@ -58,6 +58,8 @@ void sk_proposals_init(sk_proposals *proposals, sk_space *space, sk_parking *par
 void sk_proposals_deinit(sk_proposals *proposals);
 void sk_proposals_check(const sk_proposals *proposals);
 bool sk_proposals_full(const sk_proposals *proposals);
+bool sk_proposals_overdue(
+    const sk_proposals *proposals); // one has had no result for request-timeout, and still has none
 // Queues a proposal, and sets its deadline and routing version. Its command is encoded from `request` or, if that is
 // NULL, copied from the task. Returns the command's size.
 size_t sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal, const sk_request *request);

@@ -43,6 +43,15 @@ static void stand(sk_primary_replica *replica)
     for (size_t i = 0; i < replica->peer_count; i++) sk_primary_progress_reset(replica, &replica->peers[i]);
 }
 
+// Only a copy of a synchronous set that takes over by the rules is sure to have every acknowledged write (V3).
+static bool may_have_lost(const sk_primary_replica *replica, const sk_primary_view *next)
+{
+    const sk_primary_view *view = &replica->view;
+    if (next->epoch == view->epoch || next->epoch == 1) return false;
+    if (view->lag || next->lag || replica->settings.max_lag || replica->settings.forced) return true;
+    return sk_primary_view_copy(view, next->primary) != sk_primary_view_copy(next, next->primary);
+}
+
 void sk_primary_take_options(sk_primary_replica *replica, sk_space_options options)
 {
     sk_primary_settings settings;
@@ -51,6 +60,7 @@ void sk_primary_take_options(sk_primary_replica *replica, sk_space_options optio
     if (!newer && !(first && options.version == replica->version)) return;
     if (sk_primary_settings_read(options, &settings) || !sk_primary_view_read(options, &view)) return;
     bool other_timeout = settings.timeout != replica->settings.timeout;
+    if (may_have_lost(replica, &view)) replica->lost_at = replica->now;
     replica->settings = settings;
     replica->view = view;
     replica->version = options.version;

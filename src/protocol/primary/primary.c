@@ -112,6 +112,7 @@ static sk_status status_of(const sk_replica *base)
                         .transferring = replica->successor != 0,
                         .remote = replica->filling || !sk_primary_holds(replica, replica->self),
                         .may_lose = replica->view.lag || replica->settings.max_lag,
+                        .lost_at = replica->epoch > replica->view.epoch ? SK_NEVER : replica->lost_at,
                         .copies = working_copies(replica)};
     status.why = why_not_writable(replica, &status);
     return status;

@@ -93,6 +93,7 @@ typedef struct sk_primary_replica {
     // From the catalogue. There are no settings while the node's catalogue is older than `version`.
     sk_primary_settings settings;
     sk_primary_view view;
+    sk_ns lost_at; // see sk_status
 
     // In the state record.
     uint64_t epoch, copy, version;

@@ -10,12 +10,13 @@ static void open_command(sk_footprint *footprint, sk_slice command)
     // DBSIZE is a statistic, like INFO: monitoring and backups must not wait for locks.
     footprint->unnamed |= (row->flags & SK_COMMAND_WHOLE_SPACE) && strcmp(row->name, "dbsize") != 0;
     footprint->unnamed |= sk_command_has_key_patterns(row, request->argc, request->argv);
+    footprint->fenced |= sk_command_fences_whole_space(row, request->argc, request->argv);
     footprint->script |= !strcmp(row->family, "scripting");
 }
 
 void sk_footprint_begin(sk_footprint *footprint, sk_slice request)
 {
-    footprint->unnamed = footprint->script = false;
+    footprint->unnamed = footprint->fenced = footprint->script = false;
     footprint->rest = (sk_transaction){0};
     open_command(footprint, sk_transaction_read(request, &footprint->rest) == 0 ? (sk_slice){0} : request);
 }

@@ -8,6 +8,7 @@
 typedef struct sk_footprint {
     // About the commands that have been passed so far:
     bool unnamed; // one uses keys that it does not name
+    bool fenced;  // so does one that an IFTOKEN wraps. Entries below level 3 are applied without regard to this
     bool script;  // one is a script, which may do so
 
     sk_transaction rest;

@@ -23,7 +23,7 @@ static const sk_tree *table_of(const sk_keyspace *keyspace, enum sk_table table)
 
 // ---- Tables of keys ----
 
-static bool overlaps(const sk_tree *keys, sk_slice request)
+static bool overlaps(const sk_tree *keys, sk_slice request, unsigned level)
 {
     if (!keys->count) return false;
     sk_footprint footprint;
@@ -31,7 +31,7 @@ static bool overlaps(const sk_tree *keys, sk_slice request)
     bool found = false;
     for (sk_slice key; !found && sk_footprint_next(&footprint, &key);) found = sk_tree_get(keys, key, &(sk_value){0});
     sk_footprint_end(&footprint);
-    return found || footprint.unnamed;
+    return found || footprint.unnamed || (footprint.fenced && level >= SK_LEVEL_3);
 }
 
 static void add_keys(sk_keyspace *keyspace, enum sk_table table, sk_slice request, sk_slice value)
@@ -97,12 +97,12 @@ static void end_claim(sk_keyspace *keyspace, const sk_commit_step *step)
 
 // ---- Steps ----
 
-static bool must_wait(const sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes)
+static bool must_wait(const sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes, unsigned level)
 {
     const sk_tree *claimed = table_of(keyspace, SK_TABLE_CLAIMED);
-    if (overlaps(table_of(keyspace, SK_TABLE_LOCKED), bytes)) return true;
+    if (overlaps(table_of(keyspace, SK_TABLE_LOCKED), bytes, level)) return true;
     if (table_of(keyspace, SK_TABLE_PREPARED)->bytes + bytes.size > SK_PREPARED_BYTES_MAX) return true;
-    return older_has_claim(keyspace, step) && (!claimed->count || overlaps(claimed, bytes));
+    return older_has_claim(keyspace, step) && (!claimed->count || overlaps(claimed, bytes, level));
 }
 
 static void keep(sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes)
@@ -113,10 +113,11 @@ static void keep(sk_keyspace *keyspace, const sk_commit_step *step, sk_slice byt
     add_keys(keyspace, SK_TABLE_LOCKED, bytes, name);
 }
 
-static void on_prepare(sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes, sk_reply *reply)
+static void on_prepare(sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes, unsigned level,
+                       sk_reply *reply)
 {
     if (!sk_prepared_has(keyspace, &step->id, step->part)) {
-        if (must_wait(keyspace, step, bytes)) {
+        if (must_wait(keyspace, step, bytes, level)) {
             claim(keyspace, step, bytes);
             sk_buffer_append_text(reply->out, SK_REPLY_LOCKED);
             return;
@@ -174,7 +175,7 @@ void sk_prepared_apply(sk_keyspace *keyspace, const sk_command_context *context,
     if (!sk_commit_step_read(bytes, &step) || step.kind > SK_STEP_CLAIM) {
         sk_reply_error(&reply, "ERR malformed command");
     } else if (step.kind == SK_STEP_PREPARE) {
-        on_prepare(keyspace, &step, bytes, &reply);
+        on_prepare(keyspace, &step, bytes, context->level, &reply);
     } else if (step.kind == SK_STEP_CLAIM) {
         claim(keyspace, &step, bytes);
         sk_buffer_append_text(out, SK_REPLY_DONE);
@@ -200,11 +201,11 @@ void sk_prepared_mirror(sk_keyspace *to, sk_slice key, const sk_keyspace *from)
 // ---- Questions ----
 
 // WATCH reads no value, steps check for themselves, and the leader has checked what it has run.
-bool sk_prepared_conflicts(const sk_keyspace *keyspace, sk_slice request)
+bool sk_prepared_conflicts(const sk_keyspace *keyspace, sk_slice request, unsigned level)
 {
     sk_transaction transaction;
     if (sk_transaction_read(request, &transaction) == 0 && transaction.answer != SK_ANSWER_EACH) return false;
-    return overlaps(table_of(keyspace, SK_TABLE_LOCKED), request);
+    return overlaps(table_of(keyspace, SK_TABLE_LOCKED), request, level);
 }
 
 bool sk_prepared_has(const sk_keyspace *keyspace, const sk_commit_id *id, uint8_t part)

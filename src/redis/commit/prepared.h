@@ -29,11 +29,17 @@ static inline uint64_t sk_prepared_count(const sk_keyspace *keyspace)
     return keyspace->metadata.tables[SK_TABLE_PREPARED].count;
 }
 
-bool sk_prepared_conflicts(const sk_keyspace *keyspace, sk_slice request); // the slow path of the next
-// Must this command or transaction wait for a lock?
+bool sk_prepared_conflicts(const sk_keyspace *keyspace, sk_slice request, unsigned level); // the slow path of the next
+// Must this entry, ordered at `level`, wait for a lock?
+static inline bool sk_prepared_blocks_entry(const sk_keyspace *keyspace, sk_slice request, unsigned level)
+{
+    return sk_prepared_count(keyspace) && sk_prepared_conflicts(keyspace, request, level);
+}
+
+// Likewise for a command or transaction about which this node decides alone.
 static inline bool sk_prepared_blocks(const sk_keyspace *keyspace, sk_slice request)
 {
-    return sk_prepared_count(keyspace) && sk_prepared_conflicts(keyspace, request);
+    return sk_prepared_blocks_entry(keyspace, request, SK_LEVEL);
 }
 
 bool sk_prepared_has(const sk_keyspace *keyspace, const sk_commit_id *id, uint8_t part);

@@ -64,6 +64,7 @@ static sk_machine_job *run_request(sk_keyspace *keyspace, const sk_command_conte
     }
     if (!sk_call_has_memory(&call)) return NULL;
     size_t before = out->size;
+    keyspace->deadline_given = false;
     sk_keyspace_report(keyspace, &call);
     sk_call_run(&call, &keyspace->machine, call.command->run);
     sk_keyspace_report(keyspace, NULL);
@@ -142,7 +143,8 @@ static void apply(sk_machine *machine, const sk_command_context *context, sk_sli
 {
     sk_keyspace *keyspace = keyspace_of(machine);
     if (!context->is_part) begin_entry(keyspace, context->clock_ms, EXPIRED_PER_APPLY);
-    if (!context->is_part && sk_prepared_blocks(keyspace, command)) sk_buffer_append_text(reply, SK_REPLY_LOCKED);
+    if (!context->is_part && sk_prepared_blocks_entry(keyspace, command, context->level))
+        sk_buffer_append_text(reply, SK_REPLY_LOCKED);
     else if (sk_is_transaction(command)) apply_all(keyspace, context, command, reply);
     else apply_one(keyspace, context, command, reply);
     sk_keyspace_report(keyspace, NULL);

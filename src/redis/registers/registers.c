@@ -61,6 +61,7 @@ const char *sk_registers_unsupported(const sk_request *request)
 {
     const sk_command *command = request->command;
     if (!sk_registers_is_keyed(command)) return keyless_unsupported(request);
+    if (sk_command_fences_whole_space(command, request->argc, request->argv)) return "one order of all keys";
     if (!strcmp(command->family, "scripting")) return "a leader to run it";
     if ((command->flags & SK_COMMAND_BLOCKING) && sk_blocking_parse(request, &(sk_blocking){0}))
         return "to be woken by another client's write";
@@ -188,7 +189,7 @@ static void run(sk_machine *machine, const sk_command_context *context, sk_slice
     sk_keyspace *scratch = registers->scratch;
     bool good = sk_register_unpack(scratch, key, sk_buffer_slice(&value->bytes));
     scratch->clock_ms = context->clock_ms;
-    scratch->deadline_set = false;
+    scratch->deadline_given = scratch->deadline_set = false;
     scratch->machine.work = 0;
     sk_keyspace_remove_expired(scratch, SIZE_MAX);
     size_t before = reply ? reply->size : 0;
