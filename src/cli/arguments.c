@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "cli/cli.h"
+#include "cli/login.h"
 
 int sk_cli_usage(const sk_verb *verb, const char *format, ...)
 {
@@ -52,7 +52,7 @@ int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out)
         out->credentials = arguments->credentials;
         return 0;
     }
-    if (!address) address = getenv("SKEIN_ADDR");
+    if (!address) address = sk_login_variable(arguments, "SKEIN_ADDR");
     if (!address || !*address) address = "127.0.0.1";
     if (sk_endpoint_parse(address, SK_DEFAULT_PORT, out)) {
         return sk_cli_usage(arguments->verb, "'%s' is not an address such as 192.168.1.10:7379", address);
@@ -77,15 +77,15 @@ static int find_flag(const sk_verb *verb, const char *text, const char **value)
 static const char *flag_or_variable(const sk_arguments *arguments, const char *flag, const char *variable)
 {
     const char *value = sk_cli_value(arguments, flag);
-    if (value) return value;
-    value = getenv(variable);
-    return value && *value ? value : NULL;
+    return value ? value : sk_login_variable(arguments, variable);
 }
 
 static int read_credentials(sk_arguments *arguments)
 {
     const char *unused;
     if (find_flag(arguments->verb, "--pass", &unused) < 0) return 0;
+    int code = sk_login_load(arguments);
+    if (code) return code;
     sk_credentials *out = &arguments->credentials;
     out->user = flag_or_variable(arguments, "--user", "SKEIN_USER");
     out->password = flag_or_variable(arguments, "--pass", "SKEIN_PASS");

@@ -1,7 +1,6 @@
 // skein backup fetches a backup from a node. skein restore and skein recover work on a directory, so skeind does them.
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/migrate/server.h"
+#include "cli/new_file.h"
 #include "cli/playground.h"
 #include "wire/backup.h"
 
@@ -95,21 +95,13 @@ static void read_back(sk_server *node, int file, size_t size)
 // An earlier backup of that name is replaced only by a whole one.
 static void write_file(sk_server *node, sk_backup_choice choice, bool stale, const char *path)
 {
-    char temporary[PATH_MAX];
-    snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
-    int descriptor = mkstemp(temporary);
-    FILE *file = descriptor < 0 ? NULL : fdopen(descriptor, "w");
+    FILE *file = sk_new_file_open(path);
     check_io(node, file != NULL);
     if (!file) return;
     size_t size = fetch(node, choice, stale, file);
-    check_io(node, !fflush(file) && !fsync(descriptor));
-    if (!node->code) read_back(node, descriptor, size);
-    check_io(node, !fclose(file));
-    if (!node->code) check_io(node, !rename(temporary, path));
-    if (node->code) unlink(temporary);
-    int folder = open(dirname(temporary), O_RDONLY | O_DIRECTORY);
-    check_io(node, folder >= 0 && !fsync(folder));
-    if (folder >= 0) close(folder);
+    check_io(node, !fflush(file) && !fsync(fileno(file)));
+    if (!node->code) read_back(node, fileno(file), size);
+    check_io(node, sk_new_file_close(file, path, !node->code));
     if (!node->code) printf("%s: %zu bytes, read back and verified\n", path, size);
 }
 

@@ -16,7 +16,7 @@ enum sk_exit { // sysexits.h, where it has one
     SK_EXIT_NO_PERMISSION = 77,
 };
 
-enum { SK_FLAGS_MAX = 40, SK_DEFAULT_PORT = 7379 };
+enum { SK_FLAGS_MAX = 40, SK_DEFAULT_PORT = 7379, SK_LOGIN_VARIABLES = 6 };
 
 typedef struct sk_flag {
     const char *name;   // "--addr"
@@ -33,9 +33,10 @@ typedef struct sk_arguments {
     // by index in the verb's flags; "" for a given flag without value; NULL: not given
     const char *values[SK_FLAGS_MAX];
     int count;
-    char **list;                // what is not a flag
-    sk_credentials credentials; // from SK_FLAGS_SERVER; sk_cli_endpoint puts them in the endpoint
-    sk_tls_files tls_files;     // of the credentials
+    char **list;                         // what is not a flag
+    sk_credentials credentials;          // from SK_FLAGS_SERVER; sk_cli_endpoint puts them in the endpoint
+    sk_tls_files tls_files;              // of the credentials
+    char saved[SK_LOGIN_VARIABLES][512]; // login.h
 } sk_arguments;
 
 struct sk_verb {
@@ -59,6 +60,8 @@ extern const sk_verb sk_verb_trust;
 extern const sk_verb sk_verb_get;
 extern const sk_verb sk_verb_put;
 extern const sk_verb sk_verb_del;
+extern const sk_verb sk_verb_keys;
+extern const sk_verb sk_verb_watch;
 extern const sk_verb sk_verb_lock;
 extern const sk_verb sk_verb_agent;
 extern const sk_verb sk_verb_service;
@@ -94,6 +97,8 @@ int sk_cli_exit_code(sk_slice error);
         {"--cert", NULL, "FILE", "a certificate to log in with (or $SKEIN_CERT)"},                            \
         {"--key", NULL, "FILE", "its private key (or $SKEIN_KEY)"},                                           \
         {"--user", NULL, "NAME", "log in as this user (or $SKEIN_USER)"},                                     \
-        {"--pass", "-a", "PASSWORD", "its password (or $SKEIN_PASS, which other users cannot see)"}
+    {                                                                                                         \
+        "--pass", "-a", "PASSWORD", "its password (or $SKEIN_PASS, which other users cannot see)"             \
+    }
 
 #endif

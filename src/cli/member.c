@@ -104,8 +104,33 @@ static int run_list(member_session *session)
 
 // ---- Tokens ----
 
+static void explain_lacking_key(void)
+{
+    fputs("skein member: this node cannot issue certificates: give --join the one that has tls/ca.key.\n"
+          "If that one is lost, put your copy of ca.key into this node's tls directory and send it SIGHUP.\n"
+          "Without a copy, see \"A lost ca.key\" in docs/operating/security.md.\n",
+          stderr);
+}
+
+// Puts the address of a member that issues certificates into `out`, if one says so.
+static bool find_issuer(const member_session *session, const member_rows *rows, char out[SK_ADDRESS_TEXT_MAX])
+{
+    bool found = false;
+    for (const member_row *row = rows->list; !found && row < rows->list + rows->count; row++) {
+        member_session other = {.arguments = session->arguments};
+        if (row->self || !row->linked || sk_endpoint_parse(row->clients, 0, &other.endpoint)) continue;
+        other.endpoint.credentials = session->endpoint.credentials;
+        sk_remote_init(&other.remote);
+        found = !sk_address_is_any(other.endpoint.host) && !call(&other, (const char *[]){"AUTHORITY", NULL}, true) &&
+                sk_resp_item(other.reply, 1)->integer;
+        if (found) snprintf(out, SK_ADDRESS_TEXT_MAX, "%s", row->clients);
+        sk_remote_deinit(&other.remote);
+    }
+    return found;
+}
+
 // The address that we used is of no help to another machine if it is loopback. The node may know a better one.
-static void print_join(member_session *session, const char *token, const char *replaces)
+static void print_join(member_session *session, const char *token, const char *replaces, bool admits)
 {
     member_rows rows;
     sk_address own;
@@ -116,6 +141,10 @@ static void print_join(member_session *session, const char *token, const char *r
     const member_row *self = fetch_rows(session, &rows, true) ? NULL : find_row(&rows, 0);
     if (self && sk_address_is_loopback(session->endpoint.host) && sk_address_parse(self->clients, &own))
         sk_address_join(sk_address_is_any(own.host) ? "THIS-HOST" : own.host, own.port, address);
+    if (!admits && !find_issuer(session, &rows, address)) {
+        explain_lacking_key();
+        snprintf(address, sizeof address, "NODE-WITH-CA-KEY:%lu", port);
+    }
     const member_row *old = replaces && !sk_cli_number(replaces, 1, 255, &replaced) ? find_row(&rows, replaced) : NULL;
     const char *witness = old && !strcmp(old->role, "witness") ? "--witness " : "";
     printf("On the new machine, with an empty directory and its own network settings:\n\n"
@@ -156,13 +185,10 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     char token[sizeof secret + SK_TLS_FINGERPRINT_MAX];
     const sk_resp_value *tls = session->reply->count == 2 ? session->reply->items : NULL;
     if (tls) snprintf(token, sizeof token, "%s.%.*s", secret, (int)tls[0].text.size, (const char *)tls[0].text.data);
-    if (tls && !tls[1].integer)
-        fputs("skein member: this node cannot issue certificates: give --join the one that has tls/ca.key.\n"
-              "If that one is lost, put your copy of ca.key into this node's tls directory and send it SIGHUP.\n"
-              "Without a copy, see \"A lost ca.key\" in docs/operating/security.md.\n",
-              stderr);
+    bool admits = !tls || tls[1].integer;
+    if (bare && !admits) explain_lacking_key();
     if (bare) puts(tls ? token : secret);
-    else print_join(session, tls ? token : secret, replaces);
+    else print_join(session, tls ? token : secret, replaces, admits);
     return SK_EXIT_OK;
 }
 

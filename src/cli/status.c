@@ -17,6 +17,7 @@ enum { ANSWER_MS = 2000, DEFAULT_SPACE = 1 };
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--json", NULL, NULL, "everything the nodes said, as JSON"},
+    {"--check", NULL, NULL, "exit with 75 if a space takes no writes, and with 1 if a node is away or in trouble"},
 };
 
 // NODE LIST from the entry node. 0, or prints an error and returns an exit code.
@@ -50,7 +51,8 @@ static int ask_list(const sk_endpoint *entry, sk_cluster_view *cluster)
 }
 
 // NODE STATUS from every node that has an address; returns when all have answered or their time is over.
-static void ask_all(sk_cluster_view *cluster, const sk_credentials *credentials)
+// The node that gave the list is asked at `entry`.
+static void ask_all(sk_cluster_view *cluster, const sk_endpoint *entry)
 {
     sk_poller pollers[SK_VIEW_NODES_MAX];
     struct pollfd items[SK_VIEW_NODES_MAX];
@@ -59,9 +61,10 @@ static void ask_all(sk_cluster_view *cluster, const sk_credentials *credentials)
         sk_node_view *node = &cluster->nodes[i];
         sk_endpoint endpoint = {0};
         bool known = sk_endpoint_parse(node->client_address, 0, &endpoint) == 0;
-        endpoint.credentials = *credentials;
+        endpoint.credentials = entry->credentials;
+        if (node->self) endpoint = *entry;
         sk_poller_init(&pollers[i], &endpoint, node);
-        if (known) sk_poller_ask(&pollers[i], sk_client_now(), ANSWER_MS * SK_MS);
+        if (known || node->self) sk_poller_ask(&pollers[i], sk_client_now(), ANSWER_MS * SK_MS);
         else sk_poller_reset(&pollers[i], "address unknown: it has not connected to the node you asked");
     }
     for (;;) {
@@ -100,6 +103,94 @@ static void leave_out_others(sk_cluster_view *cluster, const uint32_t *ids)
         else snprintf(node->why, sizeof node->why, "node %" PRIu32 " answers at its address", node->id);
         node->id = ids[i];
     }
+}
+
+// What the node that was asked hears of another, which does not answer us: NULL, or its part of NODE REPORT.
+static const json_t *relayed(const json_t *report, const sk_node_view *node)
+{
+    const json_t *nodes = json_object_get(report, "nodes");
+    for (size_t i = 0; !node->answered && i < json_array_size(nodes); i++) {
+        const json_t *one = json_array_get(nodes, i);
+        if (sk_ask_number(one, "id") == node->id) return json_object_get(one, "report");
+    }
+    return NULL;
+}
+
+static json_t *ask_report(const sk_endpoint *entry, const sk_cluster_view *cluster)
+{
+    bool needed = false;
+    for (size_t i = 0; i < cluster->count; i++) needed |= cluster->nodes[i].linked && !cluster->nodes[i].answered;
+    if (!needed) return NULL;
+    sk_remote remote;
+    sk_remote_init(&remote);
+    sk_ns deadline = sk_client_now() + ANSWER_MS * SK_MS;
+    const sk_resp_value *reply;
+    sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("REPORT")};
+    bool answered = !sk_remote_open(&remote, entry, deadline) && !sk_remote_call(&remote, 2, argv, deadline, &reply);
+    json_t *report = answered ? json_loadb((const char *)reply->text.data, reply->text.size, 0, NULL) : NULL;
+    sk_remote_deinit(&remote);
+    return report;
+}
+
+typedef struct space_access {
+    bool known, writable, readable;
+    const char *why;
+} space_access;
+
+static space_access access_at(const sk_node_view *node, const json_t *report, const sk_space_view *space)
+{
+    const sk_space_view *there = sk_view_space(node, space->id);
+    if (there) return (space_access){true, there->serving, there->readable, there->why};
+    const json_t *spaces = json_object_get(relayed(report, node), "spaces");
+    for (size_t i = 0; i < json_array_size(spaces); i++) {
+        const json_t *one = json_array_get(spaces, i);
+        const char *why = json_string_value(json_object_get(one, "why_not"));
+        if (strcmp(sk_ask_text(one, "name"), space->name) != 0) continue;
+        return (space_access){true, json_is_true(json_object_get(one, "writable")),
+                              json_is_true(json_object_get(one, "readable")), why ? why : "this node is a witness"};
+    }
+    return (space_access){.known = node->answered || spaces, .why = "it is not open there yet"};
+}
+
+// Also if it does not answer us, as long as a node that does is served by it. 0: there is none.
+static uint32_t leader_of(const sk_cluster_view *cluster, const json_t *report)
+{
+    if (sk_view_leader(cluster)) return sk_view_leader(cluster)->id;
+    for (size_t i = 0; i < cluster->count; i++) {
+        const sk_space_view *space = sk_view_default_space(&cluster->nodes[i]);
+        for (size_t k = 0; space && (space->serving || !strcmp(space->role, "witness")) && k < cluster->count; k++) {
+            if (cluster->nodes[k].id == space->leader && relayed(report, &cluster->nodes[k])) return space->leader;
+        }
+    }
+    return 0;
+}
+
+static const sk_node_view *knows_most_spaces(const sk_cluster_view *cluster)
+{
+    const sk_node_view *most = NULL;
+    for (size_t i = 0; i < cluster->count; i++) {
+        const sk_node_view *node = &cluster->nodes[i];
+        if (node->answered && (!most || node->space_count > most->space_count)) most = node;
+    }
+    return most;
+}
+
+static int verdict(const sk_cluster_view *cluster, const json_t *report)
+{
+    const sk_node_view *most = knows_most_spaces(cluster);
+    for (size_t i = 0; most && i < most->space_count; i++) {
+        bool writable = false;
+        for (size_t k = 0; k < cluster->count; k++)
+            writable |= access_at(&cluster->nodes[k], report, &most->spaces[i]).writable;
+        if (!writable) return SK_EXIT_TRY_LATER;
+    }
+    for (const sk_node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        const json_t *heard = relayed(report, node);
+        if (node->answered ? node->trouble_count : !heard || json_array_size(json_object_get(heard, "troubles")))
+            return SK_EXIT_FAILED;
+        if (node->changing) return SK_EXIT_FAILED;
+    }
+    return SK_EXIT_OK;
 }
 
 static json_t *space_json(const sk_space_view *space)
@@ -156,12 +247,11 @@ static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *nod
     return object;
 }
 
-static int print_json(const sk_cluster_view *cluster, json_t *partitions)
+static int print_json(const sk_cluster_view *cluster, const json_t *report, json_t *partitions)
 {
     json_t *nodes = json_array();
     for (size_t i = 0; i < cluster->count; i++) json_array_append_new(nodes, node_json(cluster, &cluster->nodes[i]));
-    const sk_node_view *leader = sk_view_leader(cluster);
-    json_t *root = json_pack("{s:o,s:i,s:f}", "nodes", nodes, "leader", leader ? (int)leader->id : 0,
+    json_t *root = json_pack("{s:o,s:i,s:f}", "nodes", nodes, "leader", (int)leader_of(cluster, report),
                              "commands_per_joule_estimated", sk_view_per_joule(cluster));
     if (!root) return SK_EXIT_SOFTWARE;
     if (partitions) json_object_set(root, "partitions", partitions);
@@ -172,50 +262,52 @@ static int print_json(const sk_cluster_view *cluster, json_t *partitions)
 }
 
 // Where a space cannot be written or read, and why: a line a node.
-static void print_refusals(const sk_cluster_view *cluster, uint32_t id)
+static void print_refusals(const sk_cluster_view *cluster, const json_t *report, const sk_space_view *space)
 {
     for (size_t i = 0; i < cluster->count; i++) {
-        const sk_node_view *node = &cluster->nodes[i];
-        const sk_space_view *there = sk_view_space(node, id);
-        if (!node->answered || (there && there->serving)) continue;
-        printf("      at node %" PRIu32 " %s: %s\n", node->id, there && there->readable ? "read-only" : "unavailable",
-               there ? there->why : "it is not open there yet");
+        space_access there = access_at(&cluster->nodes[i], report, space);
+        if (!there.known || there.writable) continue;
+        printf("      at node %" PRIu32 " %s: %s\n", cluster->nodes[i].id, there.readable ? "read-only" : "unavailable",
+               there.why);
     }
 }
 
 // One line for each space that clients can use: how many nodes can write and read it, and why the others cannot.
-static void print_spaces(const sk_cluster_view *cluster)
+static void print_spaces(const sk_cluster_view *cluster, const json_t *report)
 {
-    const sk_node_view *most = NULL; // the node that knows the most spaces
-    for (size_t i = 0; i < cluster->count; i++) {
-        const sk_node_view *node = &cluster->nodes[i];
-        if (node->answered && (!most || node->space_count > most->space_count)) most = node;
-    }
+    const sk_node_view *most = knows_most_spaces(cluster);
     for (size_t i = 0; most && i < most->space_count; i++) {
         const sk_space_view *space = &most->spaces[i];
         if (space->id < DEFAULT_SPACE) continue;
         size_t writable = 0, readable = 0;
         for (size_t k = 0; k < cluster->count; k++) {
-            const sk_space_view *there = sk_view_space(&cluster->nodes[k], space->id);
-            writable += there && there->serving;
-            readable += there && there->readable;
+            space_access there = access_at(&cluster->nodes[k], report, space);
+            writable += there.writable;
+            readable += there.readable;
         }
         printf("space %s (%s", space->name, space->protocol);
         if (space->id > DEFAULT_SPACE) printf(", prefix %s", space->prefix);
         printf("): writable on %zu, readable on %zu of %zu nodes\n", writable, readable, cluster->count);
         if (space->loss_window[0] && strcmp(space->loss_window, "none") != 0)
             printf("      replies before syncing, so a power cut can lose recent writes: %s\n", space->loss_window);
-        print_refusals(cluster, space->id);
+        print_refusals(cluster, report, space);
     }
 }
 
 // What is wrong with a node, and what to do.
-static void print_troubles(const sk_cluster_view *cluster)
+static void print_troubles(const sk_cluster_view *cluster, const json_t *report)
 {
     for (size_t i = 0; i < cluster->count; i++) {
         const sk_node_view *node = &cluster->nodes[i];
         for (size_t k = 0; node->answered && k < node->trouble_count; k++)
             printf("node %" PRIu32 ": %s\n", node->id, node->troubles[k]);
+        const json_t *heard = relayed(report, node), *troubles = json_object_get(heard, "troubles");
+        if (heard)
+            printf("node %" PRIu32 ": it runs, but does not serve this program at %s: see --cacert, and its setting "
+                   "advertise\n",
+                   node->id, node->client_address);
+        for (size_t k = 0; json_is_string(json_array_get(troubles, k)); k++)
+            printf("node %" PRIu32 ": %s\n", node->id, json_string_value(json_array_get(troubles, k)));
     }
 }
 
@@ -281,7 +373,7 @@ static void print_clients_memory(const sk_cluster_view *cluster)
            sk_view_bytes(bound, sizeof bound, most->clients_memory_max), most->id);
 }
 
-static void print_table(const sk_cluster_view *cluster, const json_t *partitions)
+static void print_table(const sk_cluster_view *cluster, const json_t *report, const json_t *partitions)
 {
     puts(sk_view_heading);
     size_t answered = 0;
@@ -297,16 +389,18 @@ static void print_table(const sk_cluster_view *cluster, const json_t *partitions
         const sk_space_view *space = sk_view_default_space(leader);
         printf("\nleader: node %" PRIu32 " (clients: %s), term %" PRIu64 "; %" PRIu64 " keys; ", leader->id,
                leader->client_address, space->epoch, space->keys);
+    } else if (leader_of(cluster, report)) {
+        printf("\nleader: node %" PRIu32 "; ", leader_of(cluster, report));
     } else {
         printf("\nno leader: the default space takes no writes; ");
     }
     printf("%zu of %zu nodes answer\n", answered, cluster->count);
-    print_troubles(cluster);
+    print_troubles(cluster, report);
     print_links(cluster);
     print_partitions(partitions);
     print_energy(cluster);
     print_clients_memory(cluster);
-    print_spaces(cluster);
+    print_spaces(cluster, report);
 }
 
 static int run(const sk_arguments *arguments)
@@ -320,12 +414,15 @@ static int run(const sk_arguments *arguments)
     if (!code) {
         uint32_t ids[SK_VIEW_NODES_MAX];
         for (size_t i = 0; i < cluster->count; i++) ids[i] = cluster->nodes[i].id;
-        ask_all(cluster, &entry.credentials);
+        ask_all(cluster, &entry);
         leave_out_others(cluster, ids);
+        json_t *report = ask_report(&entry, cluster);
         json_t *partitions; // NULL from an older node
         sk_ask(NULL, &entry, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
-        if (sk_cli_value(arguments, "--json")) code = print_json(cluster, partitions);
-        else print_table(cluster, partitions);
+        if (sk_cli_value(arguments, "--json")) code = print_json(cluster, report, partitions);
+        else print_table(cluster, report, partitions);
+        if (!code && sk_cli_value(arguments, "--check")) code = verdict(cluster, report);
+        json_decref(report);
         json_decref(partitions);
     }
     sk_free(cluster);
@@ -334,13 +431,14 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_status = {
     .name = "status",
-    .usage = "[--addr HOST:PORT] [--json]",
+    .usage = "[--addr HOST:PORT] [--json] [--check]",
     .summary = "shows each node's role, progress and problems",
-    .help = "Prints a line per node: role, term, log positions and lag in the default space, round trip, memory,\n"
-            "and bytes written since it started. Unreachable nodes are marked.\n"
-            "Then: estimated commands per joule, the clients' memory use, and for each space how many nodes can\n"
-            "read and write it, and why the others cannot.\n"
-            "Exit code 69 if the node asked does not answer.\n",
+    .help =
+        "Prints a line per node: role, term, log positions and lag in the default space, round trip, memory,\n"
+        "and bytes written since it started. Unreachable nodes are marked.\n"
+        "Then: estimated commands per joule, the clients' memory use, and for each space how many nodes can\n"
+        "read and write it, and why the others cannot.\n"
+        "Exit code 69 if the node asked does not answer. Otherwise it is 0, whatever is shown: scripts want --check.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

@@ -1,15 +1,18 @@
 // skein top: the dashboard in a terminal, drawn from NODE REPORT.
 #include <jansson.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
 #include "cli/cli.h"
 #include "cli/view.h"
 
-enum { INTERVAL_S = 2, SLOW_SHOWN = 3, EVENTS_SHOWN = 12 };
+enum { INTERVAL_S = 2, SLOW_SHOWN = 3, EVENTS_SHOWN = 12, FOLD_INDENT = 12 };
 
 static const sk_ns answer_within = 5 * SK_S;
 
@@ -179,7 +182,7 @@ static void draw(sk_buffer *page, const json_t *cluster, const json_t *earlier)
     draw_newest(page, cluster, "events", "EVENT", EVENTS_SHOWN);
 }
 
-// On a screen, the page replaces the last one and is cut to the window.
+// On a screen, the page replaces the last one. Long lines are folded; what is below the window is left out.
 static void show(const sk_buffer *page, bool screen)
 {
     struct winsize window = {0};
@@ -192,15 +195,46 @@ static void show(const sk_buffer *page, bool screen)
             fputs(screen ? "\x1b[K\n" : "\n", stdout);
             row++;
             column = 1;
-        } else if (!screen || column++ < window.ws_col) {
-            putchar(byte >= ' ' && byte <= '~' ? byte : '?');
+            continue;
         }
+        if (screen && column++ >= window.ws_col) {
+            if (++row == window.ws_row) break;
+            printf("\x1b[K\n%*s", FOLD_INDENT, "");
+            column = FOLD_INDENT + 2;
+        }
+        putchar(byte >= ' ' && byte <= '~' ? byte : '?');
     }
     if (screen) fputs("\x1b[J", stdout);
     fflush(stdout);
 }
 
 // ---- The verb ----
+
+// Waits for the next page. False: q was pressed. The terminal is changed only for so long, so no signal leaves it changed.
+static bool rest(void)
+{
+    struct termios before;
+    if (tcgetpgrp(STDIN_FILENO) != getpgrp() || tcgetattr(STDIN_FILENO, &before)) {
+        sleep(INTERVAL_S);
+        return true;
+    }
+    struct termios raw = before;
+    raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO | ISIG);
+    raw.c_cc[VMIN] = 1;
+    sigset_t all, mask;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, &mask);
+    tcsetattr(STDIN_FILENO, TCSANOW, &raw);
+    cc_t key = ' ';
+    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, INTERVAL_S * 1000) > 0 &&
+        read(STDIN_FILENO, &key, 1) != 1)
+        key = 'q';
+    tcsetattr(STDIN_FILENO, TCSANOW, &before);
+    sigprocmask(SIG_SETMASK, &mask, NULL);
+    if (key == before.c_cc[VINTR]) raise(SIGINT);
+    if (key == before.c_cc[VSUSP]) raise(SIGTSTP);
+    return key != 'q' && key != 'Q';
+}
 
 // An exit code. If it is not 0, `problem` says why.
 static int ask(sk_remote *remote, const sk_endpoint *endpoint, json_t **cluster, sk_buffer *problem)
@@ -233,7 +267,7 @@ static int run(const sk_arguments *arguments)
     sk_remote_init(&remote);
     sk_buffer page = {0};
     json_t *earlier = NULL;
-    for (;; sleep(INTERVAL_S)) {
+    for (;;) {
         json_t *cluster = NULL;
         sk_buffer_clear(&page);
         code = ask(&remote, &endpoint, &cluster, &page);
@@ -244,7 +278,7 @@ static int run(const sk_arguments *arguments)
             earlier = cluster;
         }
         show(&page, screen);
-        if (!screen) break;
+        if (!screen || !rest()) break;
     }
     if (code) fwrite(page.data, 1, page.size, stderr);
     json_decref(earlier);
@@ -257,7 +291,7 @@ const sk_verb sk_verb_top = {
     .name = "top",
     .usage = "[--addr HOST:PORT] [--once]",
     .summary = "shows the dashboard in the terminal",
-    .help = "Shows nodes, spaces, slow commands and recent events every two seconds, until Ctrl-C. It only needs to\n"
+    .help = "Shows nodes, spaces, slow commands and recent events every two seconds, until q. It only needs to\n"
             "reach one node, which asks the others. ACCESS says for each node whether the space can be read and\n"
             "written there. The rates on the first page are averages since each node started.\n",
     .flags = flags,

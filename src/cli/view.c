@@ -63,6 +63,10 @@ static int read_list(const sk_resp_value *reply, sk_cluster_view *found)
         if (!is_pairs(&reply->items[i], &row)) return SK_EPROTOCOL;
         sk_node_view *node = &found->nodes[found->count++];
         node->id = (uint32_t)number_of(row, "id");
+        node->linked = number_of(row, "linked") != 0;
+        char state[16];
+        text_of(row, "state", state, sizeof state);
+        node->changing = !strcmp(state, "joining") || !strcmp(state, "leaving");
         node->self = number_of(row, "self") != 0;
         text_of(row, "peer_address", node->peer_address, sizeof node->peer_address);
         text_of(row, "client_address", node->client_address, sizeof node->client_address);

@@ -40,7 +40,9 @@ typedef struct sk_node_view {
     uint32_t id;
     char peer_address[SK_VIEW_TEXT_MAX];
     char client_address[SK_VIEW_TEXT_MAX];
-    bool self; // it gave the list
+    bool self;     // it gave the list
+    bool linked;   // to the node that gave the list
+    bool changing; // it is joining or leaving
     bool answered;
     char why[160]; // when it did not answer
     char version[32];

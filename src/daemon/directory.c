@@ -1,5 +1,6 @@
 #include "daemon/directory.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -10,6 +11,34 @@
 #include "daemon/options.h"
 
 enum { PATH_SIZE = 256 };
+
+// True if there is an entry that another user has made, and that this one cannot use.
+static bool find_foreign(const char *dir, char *problem, size_t problem_size)
+{
+    DIR *listing = opendir(dir);
+    bool found = false;
+    for (const struct dirent *entry; listing && !found && (entry = readdir(listing));) {
+        struct stat facts;
+        if (entry->d_name[0] == '.' || !strcmp(entry->d_name, "lost+found")) continue;
+        found = !fstatat(dirfd(listing), entry->d_name, &facts, 0) && facts.st_uid != geteuid() &&
+                faccessat(dirfd(listing), entry->d_name, R_OK, 0);
+        if (found)
+            snprintf(problem, problem_size, " (%.60s belongs to user %u; as root: chown -R %u %s)", entry->d_name,
+                     (unsigned)facts.st_uid, (unsigned)geteuid(), dir);
+    }
+    if (listing) closedir(listing);
+    return found;
+}
+
+void sk_directory_hint_at_owner(const char *dir, char *problem, size_t problem_size)
+{
+    size_t used = strlen(problem);
+    struct stat facts;
+    if (!stat(dir, &facts) && facts.st_uid != geteuid() && access(dir, R_OK | W_OK | X_OK))
+        snprintf(problem + used, problem_size - used, " (it belongs to user %u; as root: chown -R %u %s)",
+                 (unsigned)facts.st_uid, (unsigned)geteuid(), dir);
+    else (void)find_foreign(dir, problem + used, problem_size - used);
+}
 
 int sk_directory_prepare(const char *dir, char *problem, size_t problem_size)
 {

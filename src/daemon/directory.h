@@ -11,4 +11,7 @@ int sk_directory_prepare(const char *dir, char *problem, size_t problem_size);
 void sk_directory_write_pid(const char *dir);
 void sk_directory_remove_pid(const char *dir);
 
+// Appends to a start's `problem` how to take the directory back, if another user has left files that this one cannot use.
+void sk_directory_hint_at_owner(const char *dir, char *problem, size_t problem_size);
+
 #endif

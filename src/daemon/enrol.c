@@ -58,6 +58,18 @@ static void list_hosts(const sk_settings *settings, const char *peer_address, sk
     if (!sk_address_is_any(settings->bind)) sk_buffer_append_text(out, settings->bind);
 }
 
+int sk_enrolment_prepare(sk_enrolment *enrolment, const char *address)
+{
+    if (!enrolment->tls || enrolment->has_certificate) return 0;
+    sk_buffer hosts = {0};
+    list_hosts(enrolment->settings, address, &hosts);
+    sk_buffer_append_byte(&hosts, 0);
+    bool ok = sk_pki_can_save(enrolment->dir, &enrolment->problem) &&
+              sk_pki_check_hosts((const char *)hosts.data, &enrolment->problem);
+    sk_buffer_deinit(&hosts);
+    return ok ? 0 : SK_EINVAL;
+}
+
 static int save(sk_enrolment *enrolment, const sk_resp_value *reply, sk_pki_bundle *bundle)
 {
     if (reply->count != 2) {

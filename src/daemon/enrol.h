@@ -26,4 +26,7 @@ int sk_enrolment_check(sk_enrolment *enrolment, sk_remote *member, sk_ns deadlin
 int sk_enrolment_finish(sk_enrolment *enrolment, sk_remote *member, sk_ns deadline, const char *nonce, uint32_t node,
                         const char *address);
 
+// Finds out, before the token is used, what would keep this side from getting its certificate.
+int sk_enrolment_prepare(sk_enrolment *enrolment, const char *address);
+
 #endif

@@ -1,8 +1,12 @@
 #include "daemon/join.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "client/remote.h"
 #include "daemon/enrol.h"
@@ -12,7 +16,48 @@
 
 static const sk_ns patience = 15 * SK_S;
 static const sk_ns token_patience = 2 * SK_S; // the member may not have heard of a new token yet
-enum { RETRY_PAUSE_MS = 200 };
+static const sk_ns first_patience = 3 * SK_S; // for a sign that it is a member at all
+enum { RETRY_PAUSE_MS = 200, NONCE_SIZE = 32 };
+
+// ---- The nonce ----
+//
+// It lets the member recognise a repeated request. It is on disk from before the request until the identity is, so a
+// join that was cut short is finished by the same command, and leaves no member behind that never comes.
+
+static const char *nonce_path(const sk_settings *settings, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/joining", settings->dir);
+    return out;
+}
+
+// False: it is a new one.
+static bool load_nonce(const sk_settings *settings, char out[NONCE_SIZE + 1])
+{
+    char path[PATH_MAX];
+    int file = open(nonce_path(settings, path), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    bool found = file >= 0 && read(file, out, NONCE_SIZE) == NONCE_SIZE;
+    out[NONCE_SIZE] = 0;
+    if (file >= 0) close(file);
+    if (!found) snprintf(out, NONCE_SIZE + 1, "%016" PRIx64 "%016" PRIx64, sk_random_u64(), sk_random_u64());
+    return found;
+}
+
+static bool save_nonce(const sk_settings *settings, const char *nonce)
+{
+    char path[PATH_MAX];
+    int file = open(nonce_path(settings, path), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    bool saved = file >= 0 && write(file, nonce, NONCE_SIZE) == NONCE_SIZE && !fsync(file);
+    if (file >= 0) close(file);
+    return saved;
+}
+
+void sk_join_forget(const sk_settings *settings)
+{
+    char path[PATH_MAX];
+    (void)unlink(nonce_path(settings, path));
+}
+
+// ---- Joining ----
 
 static void set_address(char out[SK_ADDRESS_SIZE_MAX], const char *host, uint64_t port)
 {
@@ -79,19 +124,31 @@ static int redeem(sk_enrolment *enrolment, sk_remote *remote, const sk_endpoint 
     const sk_resp_value *reply = NULL;
     char address[SK_ADDRESS_SIZE_MAX];
     first_address(settings, remote, address);
+    int error = sk_enrolment_prepare(enrolment, address);
+    if (error) return error;
+    char unused[NONCE_SIZE + 1];
+    bool repeated = load_nonce(settings, unused);
+    if (!repeated && !save_nonce(settings, nonce)) {
+        snprintf(why->text, sizeof why->text, "cannot write to %s: %s", settings->dir, strerror(errno));
+        return SK_EINVAL;
+    }
     sk_slice argv[] = {
         sk_slice_text("NODE"), sk_slice_text("JOIN"),  sk_slice_make(settings->token, strcspn(settings->token, ".")),
         sk_slice_text(nonce),  sk_slice_text(address), sk_slice_text("WITNESS")};
     if (sk_remote_call(remote, sizeof argv / sizeof *argv - !settings->witness, argv, deadline, &reply))
         return SK_EBUSY;
-    if (reply->type == SK_RESP_FAILURE) return error_of(sk_log_escape(why->text, sizeof why->text, reply->text));
+    if (reply->type == SK_RESP_FAILURE) {
+        error = error_of(sk_log_escape(why->text, sizeof why->text, reply->text));
+        if (error != SK_EBUSY && !repeated) sk_join_forget(settings);
+        return error;
+    }
     if (read_identity(reply, member, out))
         return sk_enrolment_finish(enrolment, remote, deadline, nonce, out->node, address);
     snprintf(why->text, sizeof why->text, "its answer is not that of a Skein node");
     return SK_EINVAL;
 }
 
-// One attempt, with the same results.
+// One attempt, with the same results. The member must show itself by `deadline`.
 static int ask(const sk_settings *settings, const char *nonce, sk_ns deadline, sk_identity *out, char *why, size_t size)
 {
     sk_endpoint member;
@@ -103,7 +160,7 @@ static int ask(const sk_settings *settings, const char *nonce, sk_ns deadline, s
     member.credentials.tls = enrolment.tls;
     if (!error && sk_remote_open(&remote, &member, deadline)) error = SK_EBUSY;
     if (!error) error = sk_enrolment_check(&enrolment, &remote, deadline);
-    if (!error) error = redeem(&enrolment, &remote, &member, nonce, deadline, out);
+    if (!error) error = redeem(&enrolment, &remote, &member, nonce, sk_client_now() + patience, out);
     if (*remote.problem) snprintf(why, size, "%s (join needs a member's client port)", remote.problem);
     else snprintf(why, size, "%.299s", enrolment.problem.text);
     if (error && sk_remote_tls_failed(&remote)) error = SK_EINVAL;
@@ -117,15 +174,19 @@ int sk_join(const sk_settings *settings, sk_log_sink *log, sk_identity *out, cha
     if (!*settings->token || settings->node) {
         snprintf(problem, problem_size, "%s",
                  settings->node ? "node: leave it out with join (the token decides: skein member add --node N)"
-                                : "token: is missing (skein member add prints one)");
+                                : "token: is missing (skein member add prints one; if this node was a member "
+                                  "and its directory is lost, skein member replace N does)");
         return SK_EINVAL;
     }
-    char nonce[33], why[300];
-    snprintf(nonce, sizeof nonce, "%016" PRIx64 "%016" PRIx64, sk_random_u64(), sk_random_u64());
+    char nonce[NONCE_SIZE + 1], why[300];
+    (void)load_nonce(settings, nonce);
     sk_log(log, SK_LOG_INFO, "msg=\"asking to join\" member=%s", settings->join);
-    for (sk_ns began = sk_client_now();; poll(NULL, 0, RETRY_PAUSE_MS)) {
-        int error = ask(settings, nonce, sk_client_now() + patience, out, why, sizeof why);
+    sk_ns began = sk_client_now();
+    for (bool first = true;; first = false, poll(NULL, 0, RETRY_PAUSE_MS)) {
+        int error = ask(settings, nonce, sk_client_now() + (first ? first_patience : patience), out, why, sizeof why);
         if (!error) return 0;
+        if (first && error == SK_EBUSY)
+            sk_log(log, SK_LOG_WARN, "msg=\"cannot join yet: trying for 15 s\" why=\"%s\"", why);
         if (error != SK_EINVAL && sk_client_now() - began < (error == SK_EBUSY ? patience : token_patience)) continue;
         snprintf(problem, problem_size, "join: %s: %s", settings->join, why);
         return error == SK_EBUSY ? SK_EBUSY : SK_EINVAL;

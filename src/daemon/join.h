@@ -9,4 +9,6 @@ int sk_join(const sk_settings *settings, sk_log_sink *log, sk_identity *out, cha
 // The address of our peer port, as far as the settings tell it; else empty.
 void sk_join_own_address(const sk_settings *settings, uint32_t node, char out[SK_ADDRESS_SIZE_MAX]);
 
+void sk_join_forget(const sk_settings *settings); // once the identity is on disk
+
 #endif

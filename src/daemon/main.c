@@ -58,7 +58,9 @@ static daemon_state state; // one a process; a signal handler must find it
 static int complain(int status, const char *problem)
 {
     (void)sk_stderr_sink_drain(&state.sink, LOG_WAIT);
-    sk_print_last_line("skeind: %s", problem);
+    char hint[SK_PROBLEM_MAX] = "";
+    if (state.log) sk_directory_hint_at_owner(state.options.settings.dir, hint, sizeof hint);
+    sk_print_last_line("skeind: %s%s", problem, hint);
     return status;
 }
 
@@ -151,6 +153,7 @@ static int found(daemon_state *daemon)
         snprintf(daemon->problem, sizeof daemon->problem, "dir: cannot write the identity: %s", sk_error_text(error));
         return complain(status_of(error), daemon->problem);
     }
+    sk_join_forget(settings);
     char id[SK_CLUSTER_TEXT_MAX];
     sk_found_format(&daemon->identity.cluster, id);
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"%s\" cluster=%s node=%u",
@@ -166,7 +169,7 @@ static int establish_identity(daemon_state *daemon)
     const sk_settings *settings = &daemon->options.settings;
     int error = sk_identity_load(daemon->interface, &daemon->identity);
     if (error == 0) {
-        if (*settings->join)
+        if (*settings->token)
             sk_log(daemon->log, SK_LOG_INFO,
                    "msg=\"join is ignored: this directory is a member already, and only an empty one can join\"");
         if (!sk_found_check(settings, &daemon->identity, daemon->problem, sizeof daemon->problem)) return 0;
@@ -287,6 +290,14 @@ static int open_node(daemon_state *daemon)
     int error = sk_node_open(&daemon->node, &config, &daemon->identity, sk_host_interface(daemon->host),
                              daemon->interface, daemon->log, sk_clock_boot(), daemon->problem, sizeof daemon->problem);
     if (error) return complain(status_of(error), daemon->problem);
+    const sk_member_table *members = sk_node_members(daemon->node);
+    if (*settings->token && daemon->identity.founder_count == 1 && !members->version) {
+        snprintf(daemon->problem, sizeof daemon->problem,
+                 "join: %s holds a cluster of its own, since it was once started without join. Empty it to join, or "
+                 "leave out join and token to keep it",
+                 settings->dir);
+        return complain(SK_EXIT_CONFIG, daemon->problem);
+    }
     sk_host_serve(daemon->host, daemon->node);
     if (*settings->trace_endpoint) sk_host_trace(daemon->host, settings->trace_endpoint, settings->trace_one_in);
     return 0;

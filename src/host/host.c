@@ -303,8 +303,8 @@ err_after_host:
 int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, size_t problem_size)
 {
     SK_ASSERT(!host->listening);
-    if (sk_security_open(&host->security, &config->security, config->self, host->sink, problem, problem_size))
-        return SK_EINVAL;
+    int refused = sk_security_open(&host->security, &config->security, config->self, host->sink, problem, problem_size);
+    if (refused) return refused;
     uint16_t client_port = config->client_port, peer_port = config->peer_port;
     int peers = -1;
     int clients = sk_socket_listen(config->client_bind, &client_port, problem, problem_size);

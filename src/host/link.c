@@ -81,6 +81,23 @@ static void on_refused(sk_link *link, const sk_frame *frame)
     sk_link_cut(link, why);
 }
 
+static void ask_owner(sk_link *link)
+{
+    link->held = false;
+    const char *why = link->setup->ops->hello(link, &link->other);
+    if (link->state == SK_LINK_CLOSED) return;
+    if (why && *why) {
+        refuse(link, why);
+    } else if (why) {
+        sk_link_cut(link, why);
+    } else {
+        link->state = SK_LINK_UP;
+        if (link->held) return; // the hello's deadline still runs
+        sk_stream_trust(&link->stream);
+        sk_stream_expire(&link->stream, 0, NULL);
+    }
+}
+
 static void on_hello(sk_link *link, const sk_frame *frame)
 {
     sk_hello hello;
@@ -95,18 +112,16 @@ static void on_hello(sk_link *link, const sk_frame *frame)
     } else if (error) {
         sk_link_cut(link, "it is not a Skein node");
     } else {
-        const char *why = link->setup->ops->hello(link, &hello);
-        if (link->state == SK_LINK_CLOSED) return;
-        if (why && *why) {
-            refuse(link, why);
-        } else if (why) {
-            sk_link_cut(link, why);
-        } else {
-            link->state = SK_LINK_UP;
-            sk_stream_trust(&link->stream);
-            sk_stream_expire(&link->stream, 0, NULL);
-        }
+        link->other = hello;
+        ask_owner(link);
     }
+}
+
+static void on_frame(sk_link *link, const sk_frame *frame)
+{
+    link->proven = true;
+    if (link->held) ask_owner(link);
+    if (link->state == SK_LINK_UP) link->setup->ops->frame(link, frame);
 }
 
 // Each whole frame at the start of `input` is handed on; the link may be closed after it.
@@ -139,7 +154,7 @@ static size_t on_receive(sk_stream *stream, sk_slice input)
         } else if (frame.kind == SK_FRAME_REFUSED) {
             on_refused(link, &frame);
         } else {
-            link->setup->ops->frame(link, &frame);
+            on_frame(link, &frame);
         }
     }
     return total;

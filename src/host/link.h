@@ -42,7 +42,9 @@ struct sk_link {
     const sk_link_setup *setup;
     enum sk_link_state state;
     bool dialled;
-    sk_hello own; // our hello
+    bool held;   // set by `hello`: ask me again once the other side has accepted the link too
+    bool proven; // it has, by sending a frame
+    sk_hello own, other;
     char why[SK_LINK_WHY_MAX];
     char address[SK_ADDRESS_TEXT_MAX]; // of the other side
 

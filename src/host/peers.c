@@ -135,6 +135,9 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
         if (peer && *why) peer->backoff_ms = backoff_max_ms(peer); // this needs an operator, so retry slowly
         return why;
     }
+    // The peer may have meant another node, whose address we have now.
+    link->held = !link->dialled && !link->proven && peer->link && peer->link->boot == hello->boot;
+    if (link->held) return NULL;
     if (peer->link) unlink_now(peer, "replaced by a newer connection");
     if (peer->trying && peer->trying != link) {
         sk_link *other = peer->trying;
@@ -186,7 +189,7 @@ static void on_closed(sk_link *link, const char *why)
         peer->trying = NULL;
         if (!told) say_no_link(peer, link->address, why);
         schedule(peer);
-    } else if (!link->dialled && link->since == 0) {
+    } else if (!link->dialled && link->since == 0 && !link->held) {
         if (!told)
             sk_log(sink, SK_LOG_WARN, "msg=\"connection to the peer port refused\" from=%s why=\"%s\"", link->address,
                    why);

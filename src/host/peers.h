@@ -8,7 +8,8 @@
 // connected from, with the port from its hello. A peer without any address has to dial us.
 //
 // Of two connections to one peer the newer wins, since the older is probably dead. There are two exceptions: one from
-// an earlier boot of the peer loses, and if both sides dialled at once, the lower number's wins.
+// an earlier boot of the peer loses, and if both sides dialled at once, the lower number's wins. One that the same
+// boot has dialled wins only once the peer uses it.
 #ifndef SK_HOST_PEERS_H
 #define SK_HOST_PEERS_H
 

@@ -44,7 +44,9 @@ static bool load(sk_security *security, sk_tls_problem *problem)
     const char *dir = security->config.tls_dir;
     if (!load_into(security, NULL, security->config.tls_1_2, &security->tls, problem)) return false;
     const sk_tls *tls = security->tls;
-    security->issues = sk_pki_has(dir, SK_TLS_AUTHORITY_KEY);
+    security->issues = sk_pki_can_issue(dir, problem);
+    if (!security->issues && sk_pki_has(dir, SK_TLS_AUTHORITY_KEY))
+        sk_log(security->sink, SK_LOG_WARN, "msg=\"this node cannot issue certificates\" why=\"%s\"", problem->text);
     int64_t now = (int64_t)(sk_clock_wall_us() / 1000000);
     sk_log(security->sink, SK_LOG_INFO, "msg=\"certificates loaded\" certificate=%s authority=%s days_left=%" PRId64,
            tls->own.fingerprint, tls->authority.fingerprint, (tls->own.not_after - now) / SK_TLS_DAY_S);
@@ -227,10 +229,11 @@ int sk_security_open(sk_security *security, const sk_security_config *config, sk
     other.handshake_percent = OTHER_HANDSHAKE_PERCENT;
     for (int port = 0; port < SK_PORT_COUNT; port++)
         sk_budget_init(&security->budgets[port], port == SK_PORT_CLIENT ? &config->clients : &other, sk_random_u64());
-    sk_tls_problem why;
+    sk_tls_problem why = {0};
     if (!*config->tls_dir || load(security, &why)) return 0;
-    snprintf(problem, problem_size, "tls-dir: %s", why.text);
-    return SK_EINVAL;
+    snprintf(problem, problem_size, "tls-dir: %s%s", why.text,
+             why.by_clock ? " (if this machine's clock is right)" : "");
+    return why.by_clock ? SK_EBUSY : SK_EINVAL;
 }
 
 void sk_security_start(sk_security *security, sk_streams *streams)

@@ -32,7 +32,7 @@ typedef struct sk_security {
     sk_budget budgets[SK_PORT_COUNT];
 } sk_security;
 
-// 0, or SK_EINVAL with `problem`.
+// 0, or with `problem` SK_EINVAL, or SK_EBUSY if a clock that is yet to be set may be the cause.
 int sk_security_open(sk_security *security, const sk_security_config *config, sk_node_id self, sk_log_sink *sink,
                      char *problem, size_t problem_size);
 void sk_security_start(sk_security *security, sk_streams *streams);

@@ -300,15 +300,16 @@ typedef struct sk_status {
     enum sk_role role;
     sk_node_id leader; // 0: none known
     uint64_t epoch;
-    uint64_t first;     // first position still in the log
-    uint64_t kept;      // keep entries from here on for a slow peer, if possible; 0: same as `first`
-    uint64_t last;      // last position in the log
-    uint64_t committed; // last committed position
-    uint64_t applied;   // emitted as apply
-    bool recovering;    // neither votes nor counts until a live leader has refilled it
-    bool seated;        // this directory holds its seat, according to its own log
-    bool transferring;  // it leads, and is trying to hand over
-    sk_ns disk_latency; // recent time from a record to its being durable; 0: not measured
+    uint64_t first;       // first position still in the log
+    uint64_t kept;        // keep entries from here on for a slow peer, if possible; 0: same as `first`
+    uint64_t last;        // last position in the log
+    uint64_t committed;   // last committed position
+    uint64_t applied;     // emitted as apply
+    bool recovering;      // neither votes nor counts until a live leader has refilled it
+    bool seated;          // this directory holds its seat, according to its own log
+    bool witness_refuses; // it has no leader, and a witness denied it the vote when it last asked
+    bool transferring;    // it leads, and is trying to hand over
+    sk_ns disk_latency;   // recent time from a record to its being durable; 0: not measured
     // A random id drawn when the cluster was founded, the same on all replicas of the space; 0: not known yet.
     uint64_t founding;
     // Mergeable only: a peer's state is partly merged, so the machine must not be read or snapshotted.

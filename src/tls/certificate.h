@@ -2,6 +2,7 @@
 #ifndef SK_TLS_CERTIFICATE_H
 #define SK_TLS_CERTIFICATE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define SK_TLS_AUTHORITIES   "ca.crt" // all that are trusted
@@ -30,6 +31,7 @@ typedef struct sk_certificate {
 // What went wrong, for the operator.
 typedef struct sk_tls_problem {
     char text[480];
+    bool by_clock; // set if a node's own certificate is outside its dates
 } sk_tls_problem;
 
 #endif

@@ -53,6 +53,7 @@ static bool check_own(sk_tls *tls, const sk_tls_config *config, sk_x509_list **c
                             .time_min = tls->time_min ? tls->time_min : tls->own.not_before};
     sk_x509_list *path = NULL;
     int error = sk_verify_chain(&rules, sk_x509_at(*chain, 0), *chain, &path);
+    problem->by_clock = error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID;
     if (error) return sk_tls_fail(problem, "%s: %s", config->certificate, sk_verify_text(error));
     sk_x509_list_free(*chain);
     *chain = path;

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,6 +23,14 @@ bool sk_pki_has(const char *dir, const char *name)
 {
     char path[PATH_MAX];
     return access(path_of(dir, name, path), F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
+
+bool sk_pki_can_save(const char *dir, sk_tls_problem *problem)
+{
+    char path[PATH_MAX], *existing = path;
+    snprintf(path, sizeof path, "%s", dir);
+    while (access(existing, F_OK) && errno == ENOENT && strlen(existing) > 1) existing = dirname(existing);
+    return !access(existing, W_OK | X_OK) || sk_tls_fail(problem, "cannot write to %s: %s", dir, strerror(errno));
 }
 
 // What root creates in the daemon's directory must belong to the daemon.
@@ -189,6 +198,14 @@ static bool node_names(const sk_pki_subject *subject, sk_buffer *out, sk_tls_pro
     return true;
 }
 
+bool sk_pki_check_hosts(const char *hosts, sk_tls_problem *problem)
+{
+    sk_buffer names = {0};
+    bool valid = node_names(&(sk_pki_subject){.hosts = hosts}, &names, problem);
+    sk_buffer_deinit(&names);
+    return valid;
+}
+
 static bool check_user(const char *user, sk_tls_problem *problem)
 {
     size_t size = 0;
@@ -220,6 +237,14 @@ static bool authority_init(authority *by, const char *dir, sk_tls_problem *probl
         sk_ssl.ERR_clear_error();
     }
     return sk_tls_fail(problem, "%s belongs to none of the certificates in " SK_TLS_AUTHORITIES, path);
+}
+
+bool sk_pki_can_issue(const char *dir, sk_tls_problem *problem)
+{
+    authority by;
+    bool ok = authority_init(&by, dir, problem);
+    authority_deinit(&by);
+    return ok;
 }
 
 bool sk_pki_add_authority(const char *dir, sk_tls_problem *problem)
@@ -321,10 +346,9 @@ bool sk_pki_issue(const char *dir, const sk_pki_subject *subject, const char *ou
 
 bool sk_pki_init(const char *dir, const sk_pki_subject *node, sk_tls_problem *problem)
 {
-    sk_buffer names = {0};
-    bool valid = node_names(node, &names, problem); // a mistyped host leaves nothing behind
-    sk_buffer_deinit(&names);
-    return valid && sk_pki_add_authority(dir, problem) && sk_pki_issue(dir, node, dir, problem);
+    // A mistyped host leaves nothing behind.
+    return sk_pki_check_hosts(node->hosts, problem) && sk_pki_add_authority(dir, problem) &&
+           sk_pki_issue(dir, node, dir, problem);
 }
 
 bool sk_pki_describe(const char *dir, const char *name, sk_certificate *out, size_t *count, sk_tls_problem *problem)

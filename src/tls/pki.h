@@ -17,7 +17,10 @@ typedef struct sk_pki_subject {
     int days;
 } sk_pki_subject;
 
-bool sk_pki_has(const char *dir, const char *name); // whether the file exists
+bool sk_pki_has(const char *dir, const char *name);              // whether the file exists
+bool sk_pki_can_save(const char *dir, sk_tls_problem *problem);  // it may be written to, or made
+bool sk_pki_can_issue(const char *dir, sk_tls_problem *problem); // it has the key of one of its authorities
+bool sk_pki_check_hosts(const char *hosts, sk_tls_problem *problem);
 
 // Makes the first authority, and in the same directory the certificate of the first node.
 bool sk_pki_init(const char *dir, const sk_pki_subject *node, sk_tls_problem *problem);

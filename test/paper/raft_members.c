@@ -15,7 +15,7 @@ static void begin_joint(cluster *c, const char *letters)
 {
     members_decide(c, letters);
     members_tell(c, 1);
-    cluster_turn(c, 1);
+    for (int i = 0; i < 100 && !raft_of(c, 1)->joint; i++) cluster_run(c, SK_MS);
     assert_true(raft_of(c, 1)->joint);
 }
 
@@ -123,8 +123,8 @@ static void R15_while_joint_neither_set_of_voters_writes_or_reads_alone(void **s
         cluster *c = members_new(3, 5, 1);
         if (round & 1) c->lease.length = 200 * SK_MS;
         change(members_found(c), "vvvll");
-        split(c, round & 2 ? 0x19 : 0x07);
         begin_joint(c, "vllvv");
+        split(c, round & 2 ? 0x19 : 0x07);
         assert_false(commits(c, 1, 300 * SK_MS));
         assert_int_equal(status_of(c, 1).role, SK_ROLE_LEADER);
         assert_false(reads(c, 1, 100 * SK_MS));
@@ -164,8 +164,8 @@ static void R16_a_configuration_holds_from_its_append_until_it_is_truncated(void
 {
     cluster *c = members_found(members_new(3, 4, 1));
     change(c, "vvvl");
-    cluster_isolate(c, 1, true);
     begin_joint(c, "vvvv");
+    cluster_isolate(c, 1, true);
     cluster_run(c, 10 * SK_S);
     for (int healed = 0; healed < 2; healed++) {
         assert_int_equal(sk_raft.peer_status(c->nodes[1].replica, 4).votes, !healed);
@@ -192,14 +192,15 @@ static void a_learner_ahead_of_the_voters_does_not_block_their_election(void **s
 {
     cluster *c = members_found(members_new(3, 4, 1));
     change(c, "vvvl");
-    cluster_isolate(c, 1, true);
     begin_joint(c, "vvvv");
+    cluster_isolate(c, 1, true);
     c->filter = no_entries_between_voters;
     while (cluster_leader(c) < 2) cluster_run(c, SK_MS);
     sk_node_id second = cluster_leader(c);
     cluster_run(c, 20 * SK_MS);
     assert_int_equal(sk_raft_log_last_term(&raft_of(c, 4)->log), raft_of(c, second)->term);
     members_stop(c, second);
+    while (status_of(c, 1).role == SK_ROLE_LEADER) cluster_run(c, SK_MS);
     c->filter = NULL;
     cluster_heal(c);
     assert_true(commits(c, cluster_elect(c), SK_S));
@@ -233,6 +234,18 @@ static void R17_no_change_begins_that_the_new_voters_could_not_finish(void **sta
     members_want(c, "vv-v"); // and a node that never comes holds up nothing else
     cluster_run(c, SK_S);
     assert_string_equal(members_text(c, 1), "vv-l");
+    cluster_close(c);
+}
+
+// The log is idle, so node 3 has all of it, and it answers every heartbeat.
+static void R17_no_change_relies_on_a_disk_that_has_died_unnoticed(void **state)
+{
+    cluster *c = members_found(members_new(3, 3, 1));
+    c->nodes[3].disk_latency = 3600 * SK_S;
+    members_want(c, "vxv");
+    cluster_run(c, 10 * SK_S);
+    assert_true(commits(c, 1, 10 * SK_MS));
+    change(c, "vvv");
     cluster_close(c);
 }
 
@@ -333,6 +346,7 @@ int main(void)
         cmocka_unit_test(a_learner_ahead_of_the_voters_does_not_block_their_election),
         cmocka_unit_test(R17_a_lagging_learner_is_not_promoted),
         cmocka_unit_test(R17_no_change_begins_that_the_new_voters_could_not_finish),
+        cmocka_unit_test(R17_no_change_relies_on_a_disk_that_has_died_unnoticed),
         cmocka_unit_test(R17_quorums_of_all_old_and_new_sets_of_seven),
         cmocka_unit_test(R19_a_leader_with_an_older_list_finishes_a_change_and_does_not_undo_it),
         cmocka_unit_test(N03_numbers_come_and_go_without_end_through_snapshots),

@@ -9,6 +9,7 @@
 
 #include "base/glob.h"
 #include "cli/migrate/batch.h"
+#include "cli/new_file.h"
 #include "rdb/file.h"
 #include "rdb/write.h"
 
@@ -147,19 +148,14 @@ static void finish_file(exporting *job)
 
 static void write_file(exporting *job, const char *path, const char *space)
 {
-    char *temporary = sk_arena_take(&job->arena, strlen(path) + sizeof ".XXXXXX");
-    strcpy(stpcpy(temporary, path), ".XXXXXX");
-    int descriptor = mkstemp(temporary);
-    job->file = descriptor < 0 ? NULL : fdopen(descriptor, "w+");
+    job->file = sk_new_file_open(path);
     check_io(job, job->file != NULL);
     if (!job->file) return;
     write_header(job);
     if (!space) write_all_spaces(job);
     else if (!sk_server_select_space(&job->skein, space)) write_space(job, (sk_slice){0});
     if (!job->skein.code) finish_file(job);
-    check_io(job, fclose(job->file) == 0);
-    if (!job->skein.code) check_io(job, rename(temporary, path) == 0);
-    if (job->skein.code) unlink(temporary);
+    check_io(job, sk_new_file_close(job->file, path, !job->skein.code));
 }
 
 static int run(const sk_arguments *arguments)

@@ -131,7 +131,12 @@ static void log_answer(service_agent *agent, size_t node, bool answered)
 {
     uint64_t problem = answered ? 0 : hash_of(sk_slice_text(agent->link.problem));
     if (answered && agent->failing) fputs("skein agent: the cluster answers\n", stderr);
-    if (!answered && problem != agent->said[node]) fprintf(stderr, "skein agent: %s\n", agent->link.problem);
+    if (!answered && problem != agent->said[node])
+        fprintf(stderr, "skein agent: %s%s\n", agent->link.problem,
+                sk_cli_exit_code(sk_slice_text(agent->link.problem)) == SK_EXIT_NO_PERMISSION
+                    ? " (it needs a user with an agent's rights, in SKEIN_USER and SKEIN_PASS; the package reads them "
+                      "from /etc/skein/agent.env)"
+                    : "");
     agent->said[node] = problem;
     agent->failing = !answered;
 }

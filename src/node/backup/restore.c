@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/snapshot_job.h"
+#include "redis/keyspace/feed.h"
 #include "wire/backup.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
@@ -149,6 +150,13 @@ static void report_missing(const restore_job *job, uint64_t from, uint64_t to)
     }
 }
 
+// Each restore skips another distance, since one backup may be restored twice. Ids stay exact as doubles.
+static void skip_feed(const restore_job *job, sk_machine *machine)
+{
+    uint64_t distance = ((uint64_t)1 << 40) + sk_get_u64(job->order->cluster.bytes) % ((uint64_t)1 << 44);
+    if (sk_keyspace_of(machine)) sk_feed_skip(SK_CONTAINER(machine, sk_keyspace, machine), distance);
+}
+
 static int restore_space(restore_job *job)
 {
     sk_restore *order = job->order;
@@ -173,6 +181,7 @@ static int restore_space(restore_job *job)
     sk_machine *machine = kind->open(order->node, created ? record->options : (sk_slice){0});
     error = load_image(&job->reader, machine);
     if (!error && system) sk_catalogue_machine_set(machine, &job->catalogue);
+    if (!error && !system) skip_feed(job, machine);
     if (!error && order->disk && info.position) error = write_snapshot(job, &info, head, machine);
     if (!error && order->report) {
         sk_buffer_printf(order->report, "  %-16s %-7s %9" PRIu64 " keys", name, protocol->name,

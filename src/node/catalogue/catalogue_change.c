@@ -174,6 +174,10 @@ static void on_seat(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
 static void on_member(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
 {
     uint32_t before = catalogue->members.version;
+    if (catalogue->level >= 3 && sk_member_change_clashes(&catalogue->members, &catalogue->tokens, body)) {
+        refuse(reply, SK_ERR_JOIN_ADDRESS);
+        return;
+    }
     sk_member_change_apply(&catalogue->members, &catalogue->tokens, body, reply);
     if (catalogue->members.version == before) return;
     catalogue->version++;
@@ -274,7 +278,10 @@ static void on_create(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
     }
     if (collides(catalogue, &wanted, reply) || busy(catalogue, reply)) return;
     if (catalogue->count >= SK_SPACES_CREATED_MAX + 1 || catalogue->next_id >= UINT32_MAX - 1) {
-        refuse(reply, "ERR there are as many spaces as a cluster can have: drop one first");
+        _Static_assert(SK_SPACES_CREATED_MAX == 254, "the reply names it");
+        refuse(reply, catalogue->level >= 3
+                          ? "ERR there are as many spaces as a cluster can have, 254 and the default: drop one first"
+                          : "ERR there are as many spaces as a cluster can have: drop one first");
         return;
     }
     uint32_t number = wanted.number ? wanted.number : sk_catalogue_number_lowest(catalogue);

@@ -222,6 +222,26 @@ const sk_join_token *sk_join_token_for(const sk_member_table *table, const sk_jo
     return token->uses || sk_member_joined_with(table, join->number) ? token : NULL;
 }
 
+sk_node_id sk_join_address_owner(const sk_member_table *table, const sk_join_token *token, const sk_member_change *join)
+{
+    if (!*join->address || !strcmp(join->address, SK_ADDRESS_NONE) || sk_member_joined_with(table, join->number))
+        return 0;
+    for (const sk_member_record *member = table->list; member < table->list + table->count; member++) {
+        if (member->id == token->replaces || member->state == SK_STATE_LEAVING) continue;
+        if (!strcmp(member->address, join->address)) return member->id;
+    }
+    return 0;
+}
+
+bool sk_member_change_clashes(const sk_member_table *table, const sk_join_tokens *tokens, sk_slice request)
+{
+    sk_reader reader = sk_reader_make(request);
+    sk_member_change change;
+    if (!read_change(&change, &reader) || change.verb != SK_CHANGE_JOIN) return false;
+    const sk_join_token *token = sk_join_token_for(table, tokens, &change);
+    return token && sk_join_address_owner(table, token, &change);
+}
+
 static const char *on_token(member_draft *draft, const sk_member_change *change)
 {
     const sk_join_token *token = &change->token;

@@ -9,6 +9,9 @@
 enum { SK_JOIN_TOKENS_MAX = 32 };
 
 #define SK_ERR_JOIN_TOKEN "BADTOKEN the token is unknown, used or expired: make another with skein member add"
+#define SK_ERR_JOIN_ADDRESS                                                                                          \
+    "ERR a member has that address: give this machine its own and use the token again, or take that member's place " \
+    "with skein member replace"
 
 typedef struct sk_join_token {
     uint8_t hash[SK_SHA256_SIZE]; // of the secret
@@ -68,6 +71,11 @@ sk_node_id sk_member_joined_with(const sk_member_table *table, uint64_t nonce); 
 // The token that admits this JOIN, or has admitted it before; NULL: none.
 const sk_join_token *sk_join_token_for(const sk_member_table *table, const sk_join_tokens *tokens,
                                        const sk_member_change *join);
+// The member that has the JOIN's address and is to stay; 0: none.
+sk_node_id sk_join_address_owner(const sk_member_table *table, const sk_join_token *token,
+                                 const sk_member_change *join);
+// Is the request such a JOIN? Two that come at once both pass the check of the node that takes them.
+bool sk_member_change_clashes(const sk_member_table *table, const sk_join_tokens *tokens, sk_slice request);
 void sk_join_tokens_write(const sk_join_tokens *tokens, sk_buffer *out);
 bool sk_join_tokens_read(sk_join_tokens *tokens, sk_reader *reader);
 

@@ -91,8 +91,11 @@ static bool lacks_data(sk_node_call *call, sk_backup_choice choice)
         if (space->closing || !sk_backup_includes(choice, sk_slice_text(space->name))) continue;
         if (lacks_copy(call, space)) return true;
         if (is_loaded(space)) continue;
-        sk_reply_errorf(&call->reply, "LOADING this node has not loaded space '%s' yet: ask another, or try again",
-                        space->name);
+        sk_reply_errorf(&call->reply, "LOADING this node has not loaded space '%s' yet: ask another, or try again%s",
+                        space->name,
+                        space->status.leader ? ""
+                                             : ". After a start that needs a majority. Without one, stop the node, "
+                                               "copy its directory, and use skein recover");
         return true;
     }
     return false;

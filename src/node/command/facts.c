@@ -2,6 +2,7 @@
 #include "node/command/command.h"
 
 #include "base/assert.h"
+#include "node/cluster/voters.h"
 #include "node/command/trouble.h"
 #include "node/engine/byzantine.h"
 
@@ -19,22 +20,39 @@ static const char *why_disk(const sk_node *node, const sk_space *space)
     return NULL;
 }
 
+static const char *why_no_leader(const sk_node *node, const sk_space *space, const sk_status *status)
+{
+    for (size_t i = 0; i < node->members.peer_count; i++) {
+        if (sk_voter_is_missed(&node->health, space, node->members.peers[i].id))
+            return "only another node's disk has the latest writes, so the witness elects nobody else: bring that "
+                   "one back, or see skein help recover";
+    }
+    if (status->last || space->protocol->leaderless) return "no leader is known";
+    const sk_seat *seat = sk_catalogue_seat(&node->spaces.cache.known, node->env.identity.node);
+    if (seat && (seat->times || seat->mark != node->env.identity.mark))
+        return "this node has a new data directory, and no node with the data leads: see what those say";
+    return "it begins once all nodes of the cluster have been up together";
+}
+
 static const char *why_not_serving(const sk_node *node, const sk_space *space, const sk_status *status)
 {
     if (sk_members_is_leaving(&node->members)) return "this node is leaving the cluster";
-    if (status->role == SK_ROLE_WITNESS) return "this node is a witness";
+    if (status->role == SK_ROLE_WITNESS)
+        return sk_voter_awaits_seat(&node->health, &node->spaces, node->env.identity.node)
+                   ? "this witness replaces an earlier one, and votes once that one has been silent for 10 s"
+                   : "this node is a witness";
     const char *disk = why_disk(node, space);
     if (disk) return disk;
     if (status->why) return status->why;
     if (node->members.self->state == SK_STATE_JOINING && !sk_space_is_seated(space))
         return "this node is joining the cluster";
-    if (!status->leader && !status->last && !space->protocol->leaderless)
-        return "it begins once all nodes of the cluster have been up together";
-    if (!status->leader) return "no leader is known";
+    if (!status->leader) return why_no_leader(node, space, status);
     if (!sk_space_is_seated(space))
         return "this node replaces an earlier data directory, and votes once that one has been silent for 10 s";
     if (status->leader != node->env.identity.node && !sk_peer_linked(&node->members, status->leader))
         return "the leader is out of reach";
+    if (sk_voters_disks_prevent_commit(&node->health, space))
+        return "cannot be written: too few voters have a disk that works";
     return NULL;
 }
 
@@ -71,6 +89,8 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
     facts.outsider = is_outsider(engine);
     facts.serving = !facts.why_not;
     bool local = space->read_mode == SK_READS_SESSION || space->read_mode == SK_READS_LOCAL;
+    if (space->read_mode == SK_READS_SESSION && !space->protocol->leaderless)
+        local = sk_local_reads_ready(space, engine->pending.proposals.answered_max);
     facts.readable = facts.serving || (local && !facts.status.remote && facts.status.role != SK_ROLE_WITNESS &&
                                        !sk_space_is_loading(space));
     if (with_digest && !sk_engine_of(space)->backlog.partial) {

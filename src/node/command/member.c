@@ -2,8 +2,10 @@
 // the change. The spaces follow by themselves, and NODE LIST shows how far they are.
 #include "node/command/family.h"
 
+#include "node/cluster/voters.h"
 #include "node/engine/byzantine.h"
 #include "node/members/wall.h"
+#include "protocol/quorum.h"
 #include "resp/number.h"
 
 enum { SECRET_SIZE_MIN = 32, SECRET_SIZE_MAX = 128, TTL_DEFAULT_S = 3600, TTL_MAX_S = 30 * 24 * 3600 };
@@ -54,15 +56,42 @@ static bool is_reachable(const sk_node *node, sk_node_id id)
     return id == node->env.identity.node || sk_peer_linked(&node->members, id);
 }
 
+// With the tie-break too: the change itself needs the voters that remain.
 static bool majority_remains(sk_node_call *call, sk_node_id without)
 {
-    sk_voter_count voters = sk_members_count_voters(&call->node->members, without, true);
-    if (!voters.all || voters.majority) return true;
+    const sk_members *members = &call->node->members;
+    size_t all = 0, sound = 0;
+    sk_node_id weak = 0;
+    const char *why = NULL;
+    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
+        if (member->id == without || !sk_member_is_voting(member)) continue;
+        const char *weakness = sk_voter_weakness(&call->node->health, &call->node->spaces, member->id);
+        all++;
+        sound += !weakness;
+        if (!weakness) continue;
+        weak = member->id;
+        why = weakness;
+    }
+    if (!why || sk_quorum_granted(sound, all)) return true;
     sk_reply_errorf(&call->reply,
-                    "ERR without node %u only %zu of %zu voters are reachable, which is no majority: bring back or "
-                    "remove the unreachable ones first",
-                    without, voters.reachable, voters.all);
+                    "ERR without node %u only %zu of %zu voters are reachable and sound, which is no majority: node %u "
+                    "%s; mend, replace or remove that one first",
+                    without, sound, all, weak, why);
     return false;
+}
+
+static bool is_not_missed(sk_node_call *call, sk_node_id id)
+{
+    for (size_t i = 0; i < call->node->spaces.count; i++) {
+        const sk_space *space = call->node->spaces.list[i];
+        if (!sk_voter_is_missed(&call->node->health, space, id)) continue;
+        sk_reply_errorf(&call->reply,
+                        "ERR only node %u has the latest writes of space '%s': bring it back, and do not erase its "
+                        "disk. If that is lost, see skein help recover",
+                        id, space->name);
+        return false;
+    }
+    return true;
 }
 
 static bool holds_no_copy(sk_node_call *call, sk_node_id id)
@@ -114,6 +143,7 @@ void sk_node_run_node_token(sk_node_call *call)
     ok = ok && require(call, uses == 1 || !(token->node || token->replaces), "ERR a token for one node has one use");
     ok = ok && require(call, !token->replaces || token->node != token->replaces || token->release,
                        "ERR that node is running: stop it first, or give its replacement a new number");
+    ok = ok && (!token->replaces || is_not_missed(call, token->replaces));
     ok = ok && (!token->replaces || token->node == token->replaces || holds_no_copy(call, token->replaces));
     ok = ok && require(call, token->node == token->replaces || !is_in_genesis(call->node, token->replaces),
                        "ERR that node is in the genesis of a space: its replacement needs its number and signing key");
@@ -142,8 +172,11 @@ void sk_node_run_node_join(sk_node_call *call)
     if (!require(call, call->argv[3].size <= SECRET_SIZE_MAX, "ERR the nonce is too long")) return;
     if (!require(call, sk_member_address_set(change.address, call->argv[4]), "ERR that is not an address")) return;
     change.number = hash_nonce(&change.token, call->argv[3]);
-    if (require(call, sk_join_token_for(&known->members, &known->tokens, &change) != NULL, SK_ERR_JOIN_TOKEN))
-        submit(call, &change);
+    const sk_join_token *token = sk_join_token_for(&known->members, &known->tokens, &change);
+    if (!require(call, token != NULL, SK_ERR_JOIN_TOKEN)) return;
+    sk_node_id owner = sk_join_address_owner(sk_cluster_member_table(&call->node->cluster), token, &change);
+    if (owner) sk_reply_errorf(&call->reply, SK_ERR_JOIN_ADDRESS " (node %u, at %s)", owner, change.address);
+    else submit(call, &change);
 }
 
 // NODE AUTHORITY: nil without TLS, else the authority's fingerprint and whether this node issues certificates.
@@ -190,7 +223,7 @@ void sk_node_run_node_remove(sk_node_call *call)
     const sk_node *node = call->node;
     sk_member_change change = {.verb = SK_CHANGE_REMOVE};
     if (!read_number(call, 2, SK_NODE_ID_MAX, &change.node) || !read_flag(call, 3, "force", &change.flag)) return;
-    if (!holds_no_copy(call, change.node)) return;
+    if (!holds_no_copy(call, change.node) || !is_not_missed(call, change.node)) return;
     bool away = sk_member_table_find(&node->members.table, change.node) && !is_reachable(node, change.node);
     if (require(call, change.flag || !away || !sk_cluster_has_mergeable(&node->cluster),
                 "ERR that node is away, and may hold writes to crdt or causal spaces that no other node has: bring it "
@@ -211,6 +244,7 @@ void sk_node_run_node_promote(sk_node_call *call)
 void sk_node_run_node_demote(sk_node_call *call)
 {
     sk_member_change change = {.verb = SK_CHANGE_DEMOTE};
-    if (read_number(call, 2, SK_NODE_ID_MAX, &change.node) && majority_remains(call, change.node))
+    if (read_number(call, 2, SK_NODE_ID_MAX, &change.node) && is_not_missed(call, change.node) &&
+        majority_remains(call, change.node))
         submit(call, &change);
 }

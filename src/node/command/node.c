@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include "base/version.h"
+#include "node/cluster/voters.h"
 #include "node/command/trouble.h"
 
 // A flat array of names and values for each node, the same in RESP2 and RESP3.
@@ -27,7 +28,8 @@ void sk_node_run_node_list(sk_node_call *call)
         sk_reply_text(reply, "self");
         sk_reply_integer(reply, self);
         sk_pair_text(reply, "role", sk_member_role_name(member->role));
-        sk_pair_text(reply, "state", sk_member_state_name(member->state));
+        bool waits = member->state == SK_STATE_ACTIVE && sk_voter_awaits_seat(&node->health, &node->spaces, member->id);
+        sk_pair_text(reply, "state", sk_member_state_name(waits ? SK_STATE_JOINING : member->state));
         sk_pair_text(reply, "seen_at", member->seen);
     }
 }

@@ -155,6 +155,11 @@ void sk_troubles_look(sk_node *node)
         if (there) sk_log(node->env.sink, SK_LOG_WARN, "msg=\"trouble: %s\" trouble=%s", table[i].text, table[i].name);
         else sk_log(node->env.sink, SK_LOG_INFO, "msg=\"trouble is over\" trouble=%s", table[i].name);
     }
+    sk_vitals *own = sk_health_own(&node->health);
+    bool fails =
+        troubles->now & (1u << SK_TROUBLE_disk_full | 1u << SK_TROUBLE_disk_failing | 1u << SK_TROUBLE_disk_hanging);
+    node->health.news |= fails != own->disk_fails;
+    own->disk_fails = fails;
 }
 
 void sk_troubles_turn(sk_node *node)

@@ -2,13 +2,14 @@
 
 #include "wire/codec.h"
 
-enum { HAS_BATTERY = 1, CHARGING = 2, STOPPING = 4 };
+enum { HAS_BATTERY = 1, CHARGING = 2, STOPPING = 4, DISK_FAILS = 8 };
 enum { HYSTERESIS = SK_PROFILE_FULL / 10, FORECAST_MINUTES = 5 };
 
 void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
 {
     const sk_profile *profile = &vitals->profile;
-    int flags = profile->has_battery * HAS_BATTERY | profile->charging * CHARGING | vitals->stopping * STOPPING;
+    int flags = profile->has_battery * HAS_BATTERY | profile->charging * CHARGING | vitals->stopping * STOPPING |
+                vitals->disk_fails * DISK_FAILS;
     int64_t age_ms = (int64_t)(now / SK_MS) - vitals->taken_ms;
     uint32_t fields[] = {vitals->id,       age_ms < UINT32_MAX ? (uint32_t)age_ms : UINT32_MAX,
                          (uint32_t)flags,  profile->battery,
@@ -38,6 +39,7 @@ bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out)
     uint32_t flags = read_up_to(&reader, UINT32_MAX);
     out->profile.has_battery = flags & HAS_BATTERY;
     out->profile.charging = flags & CHARGING;
+    out->disk_fails = flags & DISK_FAILS;
     out->stopping = flags & STOPPING;
     out->profile.battery = read_up_to(&reader, SK_PROFILE_FULL);
     out->profile.drain = read_up_to(&reader, SK_PROFILE_DRAIN_MAX);

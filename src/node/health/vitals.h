@@ -27,6 +27,7 @@ typedef struct sk_vitals {
     enum sk_energy_level level;
     uint32_t priority;
     bool stopping;
+    bool disk_fails;                  // it is full, refuses writes, or hangs
     uint32_t disk_us;                 // of a sync of the log
     uint32_t round_trip_us, loss_ppm; // means over the peers that it hears
     sk_node_id successor;             // whom it is handing leadership to; 0: nobody

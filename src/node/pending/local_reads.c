@@ -44,14 +44,14 @@ static uint64_t applied_of_ours(const sk_space *space)
 }
 
 // A partly loaded state must not be read.
-static bool is_ready(const sk_space *space, uint64_t needs)
+bool sk_local_reads_ready(const sk_space *space, uint64_t needs)
 {
     return needs <= applied_of_ours(space) && !sk_space_is_loading(space);
 }
 
 void sk_local_reads_add(sk_local_reads *reads, const sk_task *read, uint64_t needs)
 {
-    if (!oldest(reads) && is_ready(reads->space, needs)) {
+    if (!oldest(reads) && sk_local_reads_ready(reads->space, needs)) {
         sk_query_run(reads->parking, reads->space, read);
         return;
     }
@@ -65,7 +65,7 @@ void sk_local_reads_turn(sk_local_reads *reads)
     sk_space *space = reads->space;
     for (const waiting_read *one; (one = oldest(reads)); drop_oldest(reads)) {
         const sk_task *read = &one->task;
-        if (is_ready(space, one->needs)) sk_query_run(reads->parking, space, read);
+        if (sk_local_reads_ready(space, one->needs)) sk_query_run(reads->parking, space, read);
         else if (read->deadline > space->env->now) return;
         else
             sk_client_answer(read->client, read->slot,

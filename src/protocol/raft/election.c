@@ -82,7 +82,7 @@ void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t pro
         sk_raft_become_follower(raft, raft->term, leader);
     }
     raft->passes = raft->wary_attempts = 0;
-    raft->unreadable = false;
+    raft->unreadable = raft->witness_refuses = false;
     // Cap the promise by our own idle interval.
     uint64_t bound_ms = 2 * raft->timing.heartbeat_idle / SK_MS + 1;
     sk_ns promise = (promise_ms < bound_ms ? promise_ms : bound_ms) * SK_MS;
@@ -129,7 +129,7 @@ static void become_leader(sk_raft_replica *raft)
     }
     raft->round = 0;
     raft->passes = raft->wary_attempts = 0;
-    raft->unreadable = false;
+    raft->unreadable = raft->witness_refuses = false;
     sk_raft_term_begin(raft);
     sk_raft_heartbeat_begin(raft);
 }
@@ -359,6 +359,8 @@ void sk_raft_on_prevote_answer(sk_raft_replica *raft, sk_raft_peer *from, const 
         sk_raft_ignore(raft, SK_RAFT_IGNORE_wrong_role);
         return;
     }
+    if (message->flags & SK_RAFT_WITNESS)
+        raft->witness_refuses = !(message->flags & (SK_RAFT_GRANTED | SK_RAFT_RECOVERING));
     if (!(message->flags & SK_RAFT_GRANTED)) return;
     count_grant(from, message->flags);
     count_grants(raft);

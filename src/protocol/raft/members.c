@@ -90,14 +90,18 @@ static void pick_voters(sk_raft_replica *raft)
     for (size_t i = 0; i < raft->peer_count; i++) raft->peers[i].picked |= raft->peers[i].seat.votes != 0;
 }
 
-// A joint configuration cannot be taken back, so the new voters must be able to commit now (R17).
+// A joint configuration cannot be taken back, so the new voters must be able to commit now (R17). An idle log says
+// nothing of their disks, so they must have stored the entry that announced this change.
 static bool picked_are_ready(const sk_raft_replica *raft)
 {
     size_t picked = 0, ready = 0;
     bool data = false;
+    const sk_raft_configuration *now = sk_raft_seats_now(&raft->seats);
+    if (now->version != raft->wanted_version) return false;
     for (const sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
         picked += peer->picked;
         if (!peer->picked || !sk_raft_caught_up(raft, peer)) continue;
+        if (!peer->witness && sk_raft_durable_at(raft, peer) < now->index) continue;
         ready++;
         data |= !peer->witness && !peer->seat.absent;
     }

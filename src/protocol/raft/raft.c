@@ -410,6 +410,7 @@ static sk_status status(const sk_replica *replica)
                        .applied = raft->applied,
                        .recovering = raft->recovering,
                        .seated = sk_raft_own(raft)->seated || raft->witness,
+                       .witness_refuses = raft->witness_refuses && !raft->leader,
                        .transferring = raft->transfer.until != 0,
                        .disk_latency = raft->disk,
                        .founding = sk_raft_cluster_number(raft),

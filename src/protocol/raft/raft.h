@@ -208,7 +208,8 @@ typedef struct sk_raft_replica {
     enum sk_raft_role role;
     sk_node_id leader;
     const char *why;
-    bool unreadable; // we stepped down because we could not read our log, and nobody has led since
+    bool witness_refuses; // see sk_status
+    bool unreadable;      // we stepped down because we could not read our log, and nobody has led since
     bool started;
     bool eager;                   // as in the last event
     bool first_choice;            // campaigns early, once

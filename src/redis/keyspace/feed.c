@@ -92,6 +92,32 @@ void sk_feed_stop(sk_keyspace *keyspace)
     wake_readers(keyspace);
 }
 
+void sk_feed_skip(sk_keyspace *keyspace, uint64_t revisions)
+{
+    if (!sk_feed_is_on(keyspace)) {
+        set_counter(keyspace, restart_counter, get_counter(keyspace, restart_counter) + revisions);
+        return;
+    }
+    uint8_t key[ID_SIZE];
+    sk_buffer entry = {0};
+    sk_command_encode(&entry, 2, (sk_slice[]){sk_slice_text("event"), sk_slice_text("progress")});
+    sk_stream_id id = {.ms = sk_feed_newest(keyspace).ms + revisions};
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_FEED, key_of(id, key), sk_buffer_slice(&entry), 0);
+    sk_buffer_deinit(&entry);
+}
+
+// Revisions follow each other without a gap, except where some were skipped.
+bool sk_feed_was_skipped(const sk_keyspace *keyspace, sk_stream_id id, sk_stream_id *next)
+{
+    uint8_t bytes[ID_SIZE];
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_tree_seek(&cursor, table_of(keyspace), key_of((sk_stream_id){.ms = id.ms}, bytes));
+    if (!sk_tree_next(&cursor, &key, NULL)) return false;
+    *next = sk_feed_id_of(key);
+    return next->ms > id.ms;
+}
+
 static void append(sk_keyspace *keyspace, size_t count, const sk_slice *fields)
 {
     sk_stream_id id = sk_feed_newest(keyspace);

@@ -23,6 +23,10 @@ static inline bool sk_feed_is_on(const sk_keyspace *keyspace)
 // If it is on already, only its size changes.
 void sk_feed_start(sk_keyspace *keyspace, uint64_t bytes_max);
 void sk_feed_stop(sk_keyspace *keyspace);
+// For a restored space: its next revision comes so much later, beyond all that the history after the backup has used.
+void sk_feed_skip(sk_keyspace *keyspace, uint64_t revisions);
+// Is this position, from the oldest to the newest, one of those? Then `next` is the first after them.
+bool sk_feed_was_skipped(const sk_keyspace *keyspace, sk_stream_id id, sk_stream_id *next);
 // These do nothing while it is off.
 void sk_feed_add(sk_keyspace *keyspace, const char *event, sk_slice key, const sk_key_state *before,
                  const sk_key_state *after);

@@ -1,0 +1,15 @@
+// A file that takes its name only when it is whole. However the program ends before that, an older file of the name
+// stays, and nothing else is left. (Only on a file system without O_TMPFILE does SIGKILL leave NAME.XXXXXX.)
+// One at a time.
+#ifndef SK_CLI_NEW_FILE_H
+#define SK_CLI_NEW_FILE_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+// For reading and writing, by its owner alone. NULL: see errno.
+FILE *sk_new_file_open(const char *path);
+// Closes it and, if `keep`, makes it durable under its name. False: see errno.
+bool sk_new_file_close(FILE *file, const char *path, bool keep);
+
+#endif
