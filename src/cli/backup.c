@@ -11,7 +11,18 @@
 #include "cli/migrate/server.h"
 #include "cli/new_file.h"
 #include "cli/playground.h"
+#include "client/sealed.h"
+#include "tls/pki.h"
 #include "wire/backup.h"
+
+typedef struct backup_file {
+    FILE *file;
+    size_t size;
+    sk_buffer passphrase; // empty: it is not encrypted
+    sk_pki_bundle authority;
+    sk_sealer sealer;
+    sk_buffer sealed; // not yet written
+} backup_file;
 
 static void check_io(sk_server *node, bool good)
 {
@@ -53,56 +64,100 @@ static int64_t hold_commits(sk_server *node, const char *milliseconds)
     return sk_server_needed_reply(node)->integer;
 }
 
+static void write_bytes(sk_server *node, backup_file *out, sk_slice bytes)
+{
+    check_io(node, !bytes.size || fwrite(bytes.data, 1, bytes.size, out->file) == bytes.size);
+    out->size += bytes.size;
+}
+
+static void write_sealed(sk_server *node, backup_file *out)
+{
+    write_bytes(node, out, sk_buffer_slice(&out->sealed));
+    sk_buffer_clear(&out->sealed);
+}
+
+static void begin_sealing(backup_file *out)
+{
+    sk_pki_bundle head = {0};
+    sk_sealed_put_field(&head.key, sk_buffer_slice(&out->authority.authorities));
+    sk_sealed_put_field(&head.key, sk_buffer_slice(&out->authority.key));
+    sk_sealer_begin(&out->sealer, sk_buffer_slice(&out->passphrase), &out->sealed);
+    sk_sealer_add(&out->sealer, sk_buffer_slice(&head.key), &out->sealed);
+    sk_pki_bundle_deinit(&head);
+}
+
 // Appends the next piece. True: more follow.
-static bool take_piece(sk_server *node, FILE *file, size_t *size)
+static bool take_piece(sk_server *node, backup_file *out)
 {
     const sk_resp_value *reply = sk_server_needed_reply(node);
     sk_slice piece = sk_resp_item(reply, 0)->text;
-    check_io(node, !piece.size || fwrite(piece.data, 1, piece.size, file) == piece.size);
-    *size += piece.size;
+    if (out->passphrase.size) {
+        sk_sealer_add(&out->sealer, piece, &out->sealed);
+        write_sealed(node, out);
+    } else {
+        write_bytes(node, out, piece);
+    }
     return !node->code && sk_resp_item(reply, 1)->integer;
 }
 
 // A node's spaces lag by different amounts. They agree on every transaction if none is decided from before the node
 // catches up until it has frozen them (docs/internals/commit.md).
-static size_t fetch(sk_server *node, sk_backup_choice choice, bool stale, FILE *file)
+static void fetch(sk_server *node, sk_backup_choice choice, bool stale, backup_file *out)
 {
-    size_t size = 0;
     int64_t decisions = stale ? 0 : hold_commits(node, "3000");
     if (!stale) catch_up(node, choice);
     if (choice.only.data) sk_server_send(node, "BACKUP BEGIN %s", choice.only);
     else if (choice.without.data) sk_server_send(node, "BACKUP BEGIN WITHOUT %s", choice.without);
     else sk_server_send(node, "BACKUP BEGIN");
-    bool more = take_piece(node, file, &size);
+    bool more = take_piece(node, out);
     if (more && !stale && hold_commits(node, "0") != decisions)
         sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text("a transaction across spaces came between: try again"));
-    for (; more; more = take_piece(node, file, &size)) sk_server_send(node, "BACKUP NEXT");
-    return size;
+    for (; more; more = take_piece(node, out)) sk_server_send(node, "BACKUP NEXT");
 }
 
 // From the device, not from the page cache.
-static void read_back(sk_server *node, int file, size_t size)
+static void read_back(sk_server *node, const backup_file *out)
 {
+    int file = fileno(out->file);
+    size_t size = out->size;
     (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
     void *bytes = mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);
     check_io(node, bytes != MAP_FAILED);
     if (bytes == MAP_FAILED) return;
-    if (!sk_backup_is_whole(sk_slice_make(bytes, size)))
-        sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text("the file does not match the node's checksums"));
+    sk_slice all = sk_slice_make(bytes, size);
+    if (out->passphrase.size ? sk_sealed_open(all, sk_buffer_slice(&out->passphrase), NULL) != NULL
+                             : !sk_backup_is_whole(all))
+        sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text("the file does not match its checksums"));
     munmap(bytes, size);
 }
 
 // An earlier backup of that name is replaced only by a whole one.
-static void write_file(sk_server *node, sk_backup_choice choice, bool stale, const char *path)
+static void write_file(sk_server *node, sk_backup_choice choice, bool stale, const char *path, backup_file *out)
 {
-    FILE *file = sk_new_file_open(path);
-    check_io(node, file != NULL);
-    if (!file) return;
-    size_t size = fetch(node, choice, stale, file);
-    check_io(node, !fflush(file) && !fsync(fileno(file)));
-    if (!node->code) read_back(node, fileno(file), size);
-    check_io(node, sk_new_file_close(file, path, !node->code));
-    if (!node->code) printf("%s: %zu bytes, read back and verified\n", path, size);
+    out->file = sk_new_file_open(path);
+    check_io(node, out->file != NULL);
+    if (!out->file) return;
+    if (out->passphrase.size) begin_sealing(out);
+    fetch(node, choice, stale, out);
+    if (out->passphrase.size) sk_sealer_finish(&out->sealer, &out->sealed);
+    write_sealed(node, out);
+    check_io(node, !fflush(out->file) && !fsync(fileno(out->file)));
+    if (!node->code) read_back(node, out);
+    check_io(node, sk_new_file_close(out->file, path, !node->code));
+    if (!node->code)
+        printf("%s: %zu bytes, read back and verified%s%s\n", path, out->size,
+               out->passphrase.size ? "; encrypted" : "", out->authority.key.size ? ", with the authority" : "");
+}
+
+static int read_secrets(const sk_arguments *arguments, backup_file *out)
+{
+    const char *path = sk_cli_value(arguments, "--passphrase-file"), *dir = sk_cli_value(arguments, "--authority");
+    if (dir && !path) return sk_cli_usage(arguments->verb, "--authority needs --passphrase-file");
+    const char *why = path ? sk_passphrase_read(path, &out->passphrase) : NULL;
+    if (why) return sk_cli_usage(arguments->verb, "%s: %s", path, why);
+    sk_tls_problem problem;
+    if (!dir || sk_pki_export_authority(dir, &out->authority, &problem)) return 0;
+    return sk_cli_usage(arguments->verb, "%s", problem.text);
 }
 
 static int run_backup(const sk_arguments *arguments)
@@ -119,12 +174,16 @@ static int run_backup(const sk_arguments *arguments)
     sk_server node;
     sk_server_init(&node);
     int code = sk_cli_endpoint(arguments, &node.endpoint);
-    if (code) return code;
-    if (!sk_server_open(&node))
-        write_file(&node, choice, sk_cli_value(arguments, "--stale") != NULL, arguments->list[0]);
+    backup_file out = {0};
+    if (!code) code = read_secrets(arguments, &out);
+    if (!code && !sk_server_open(&node))
+        write_file(&node, choice, sk_cli_value(arguments, "--stale") != NULL, arguments->list[0], &out);
     if (node.code) fprintf(stderr, "skein backup: %s\n", node.problem);
     sk_server_deinit(&node);
-    return node.code;
+    sk_buffer_deinit(&out.passphrase);
+    sk_buffer_deinit(&out.sealed);
+    sk_pki_bundle_deinit(&out.authority);
+    return code ? code : node.code;
 }
 
 static int run_in_skeind(const sk_arguments *arguments)
@@ -151,6 +210,8 @@ static const sk_flag backup_flags[] = {
     {"--space", NULL, "NAME", "the keys of this space only"},
     {"--without", NULL, "NAME,...", "leave out the keys of these spaces"},
     {"--stale", NULL, NULL, "take what this node has, even if it reaches no majority"},
+    {"--passphrase-file", NULL, "FILE", "encrypt it with the first line of FILE, or of standard input for -"},
+    {"--authority", NULL, "DIR", "with that: include the authority and its key, from a voter's tls directory"},
 };
 
 const sk_verb sk_verb_backup = {
@@ -158,7 +219,7 @@ const sk_verb sk_verb_backup = {
     .usage = "FILE [flags]",
     .summary = "saves a running cluster to a file",
     .help = "Saves all spaces as one node has them at one instant, with their settings, users, services and scripts.\n"
-            "The cluster serves meanwhile. The file is not encrypted.\n",
+            "The cluster serves meanwhile. Without --passphrase-file the file is not encrypted.\n",
     .flags = backup_flags,
     .flag_count = sizeof backup_flags / sizeof backup_flags[0],
     .run = run_backup,
@@ -167,6 +228,7 @@ const sk_verb sk_verb_backup = {
 static const sk_flag restore_flags[] = {
     {"--dir", NULL, "DIR", "the data directory to make"},
     {"--space", NULL, "NAME", "leave all other spaces empty"},
+    {"--passphrase-file", NULL, "FILE", "for an encrypted backup"},
     {"--check", NULL, NULL, "only load the backup and show what it holds"},
     {"--force", NULL, NULL, "if DIR holds a node, move its files to DIR/lost"},
 };

@@ -106,10 +106,10 @@ static int run_list(member_session *session)
 
 static void explain_lacking_key(void)
 {
-    fputs("skein member: this node cannot issue certificates: give --join the one that has tls/ca.key.\n"
-          "If that one is lost, put your copy of ca.key into this node's tls directory and send it SIGHUP.\n"
-          "Without a copy, see \"A lost ca.key\" in docs/operating/security.md.\n",
-          stderr);
+    fputs(
+        "skein member: this node cannot issue certificates: give --join one that has tls/ca.key, as voters with data\n"
+        "do. If none has, see \"A lost ca.key\" in docs/operating/security.md.\n",
+        stderr);
 }
 
 // Puts the address of a member that issues certificates into `out`, if one says so.
@@ -214,14 +214,16 @@ static int await(member_session *session, unsigned long id, const char *role, bo
 }
 
 // Only the node that is asked can tell whether it has the key.
-static void warn_of_authority(member_session *session, const member_row *leaver)
+static void warn_of_authority(member_session *session, const member_rows *rows, const member_row *leaver)
 {
     if (call(session, (const char *[]){"AUTHORITY", NULL}, true) || session->reply->count != 2) return;
     bool has_key = session->reply->items[1].integer != 0;
-    if (has_key == leaver->self)
-        fprintf(stderr,
-                "skein member: node %lu %s tls/ca.key, which admits new nodes: copy it before you erase that disk\n",
-                leaver->id, has_key ? "has" : "may have");
+    char other[SK_ADDRESS_TEXT_MAX];
+    if (has_key != leaver->self) return;
+    bool shared = has_key && find_issuer(session, rows, other);
+    fprintf(stderr, "skein member: node %lu %s tls/ca.key, which admits new nodes: %s\n", leaver->id,
+            has_key ? "has" : "may have",
+            shared ? "another member has it too, so erase that disk" : "copy it before you erase that disk");
 }
 
 // `id` 0: the node that is asked.
@@ -232,7 +234,7 @@ static int run_change(member_session *session, const char *verb, unsigned long i
     if (code) return code;
     const member_row *row = find_row(&rows, id);
     if (row) id = row->id;
-    if (row && !role) warn_of_authority(session, row);
+    if (row && !role) warn_of_authority(session, &rows, row);
     char number[24];
     snprintf(number, sizeof number, "%lu", id);
     bool force = !role && sk_cli_value(session->arguments, "--force");

@@ -45,8 +45,8 @@ int sk_enrolment_check(sk_enrolment *enrolment, sk_remote *member, sk_ns deadlin
         return fail(enrolment, SK_EINVAL, "the cluster has TLS, and the token lacks the part after the dot");
     if (!has_tls || enrolment->has_certificate || reply->items[1].integer) return 0;
     return fail(enrolment, SK_EINVAL,
-                "that node cannot issue certificates: join through the one that has tls/" SK_TLS_AUTHORITY_KEY
-                ", usually the first. If that one is lost, see \"A lost ca.key\" in docs/operating/security.md");
+                "that node cannot issue certificates: join through one that has tls/" SK_TLS_AUTHORITY_KEY
+                ", as voters with data do. If none has, see \"A lost ca.key\" in docs/operating/security.md");
 }
 
 // Where clients may look for this node.
@@ -58,14 +58,15 @@ static void list_hosts(const sk_settings *settings, const char *peer_address, sk
     if (!sk_address_is_any(settings->bind)) sk_buffer_append_text(out, settings->bind);
 }
 
-int sk_enrolment_prepare(sk_enrolment *enrolment, const char *address)
+int sk_enrolment_prepare(sk_enrolment *enrolment, const sk_remote *member, const char *address)
 {
     if (!enrolment->tls || enrolment->has_certificate) return 0;
     sk_buffer hosts = {0};
     list_hosts(enrolment->settings, address, &hosts);
     sk_buffer_append_byte(&hosts, 0);
     bool ok = sk_pki_can_save(enrolment->dir, &enrolment->problem) &&
-              sk_pki_check_hosts((const char *)hosts.data, &enrolment->problem);
+              sk_pki_check_hosts((const char *)hosts.data, &enrolment->problem) &&
+              sk_tls_other_permits(member->stream.tls, (const char *)hosts.data, &enrolment->problem);
     sk_buffer_deinit(&hosts);
     return ok ? 0 : SK_EINVAL;
 }

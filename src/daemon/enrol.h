@@ -27,6 +27,6 @@ int sk_enrolment_finish(sk_enrolment *enrolment, sk_remote *member, sk_ns deadli
                         const char *address);
 
 // Finds out, before the token is used, what would keep this side from getting its certificate.
-int sk_enrolment_prepare(sk_enrolment *enrolment, const char *address);
+int sk_enrolment_prepare(sk_enrolment *enrolment, const sk_remote *member, const char *address);
 
 #endif

@@ -124,7 +124,7 @@ static int redeem(sk_enrolment *enrolment, sk_remote *remote, const sk_endpoint 
     const sk_resp_value *reply = NULL;
     char address[SK_ADDRESS_SIZE_MAX];
     first_address(settings, remote, address);
-    int error = sk_enrolment_prepare(enrolment, address);
+    int error = sk_enrolment_prepare(enrolment, remote, address);
     if (error) return error;
     char unused[NONCE_SIZE + 1];
     bool repeated = load_nonce(settings, unused);

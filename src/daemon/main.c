@@ -393,11 +393,11 @@ static void check_certificate_host(const daemon_state *daemon)
     sk_address advertised;
     const char *host = sk_address_parse(settings->advertise, &advertised) ? advertised.host : settings->bind;
     if (!sk_settings_tls_dir(settings, dir) || sk_address_is_any(host) || sk_pki_names_host(dir, host)) return;
-    sk_log(
-        daemon->log, SK_LOG_WARN,
-        "msg=\"the certificate lacks this node's address, so clients will refuse it: issue another where ca.key is\" "
-        "command=\"skein pki node %u %s\"",
-        daemon->identity.node, host);
+    sk_log(daemon->log, SK_LOG_WARN,
+           "msg=\"the certificate lacks this node's address, so clients refuse it until it is renewed, which "
+           "needs a member with ca.key\" "
+           "command=\"skein pki node %u %s\"",
+           daemon->identity.node, host);
 }
 
 static int listen_ports(daemon_state *daemon)
@@ -411,6 +411,7 @@ static int listen_ports(daemon_state *daemon)
                              .dials_only = !strcmp(settings->peer_advertise, SK_ADDRESS_NONE),
                              .alone = daemon->identity.founder_count <= 1,
                              .self = daemon->identity.node,
+                             .witness = daemon->identity.witness,
                              .power_supply = settings->power_supply,
                              .security = sk_settings_security_config(settings),
                              .clients_max = (uint32_t)settings->clients_max,

@@ -170,6 +170,7 @@ static bool take_recovery_word(sk_options *options, int argc, char *const *argv,
     else if (*at == 1 && is(word, "recover", NULL)) options->verb = SK_VERB_RECOVER;
     else if (restore && *at == 2 && !is(word, "--help", "-h")) options->backup = word;
     else if (restore && more && is(word, "--space", NULL)) options->space = argv[++*at];
+    else if (restore && more && is(word, "--passphrase-file", NULL)) options->passphrase_file = argv[++*at];
     else if (restore && is(word, "--check", NULL)) options->check = true;
     else if ((restore || options->verb == SK_VERB_RECOVER) && is(word, "--force", NULL)) options->force = true;
     else return false;

@@ -31,9 +31,10 @@ enum sk_daemon_verb {
 
 typedef struct sk_options {
     enum sk_daemon_verb verb;
-    const char *config;         // the file's name, from argv; NULL: none
-    const char *backup, *space; // for restore, from argv
-    bool check, force;          // for restore and recover
+    const char *config;          // the file's name, from argv; NULL: none
+    const char *backup, *space;  // for restore, from argv
+    const char *passphrase_file; // likewise
+    bool check, force;           // for restore and recover
     sk_settings settings;
 } sk_options;
 

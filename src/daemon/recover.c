@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/key_file.h"
+#include "client/sealed.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/identity_copy.h"
@@ -39,8 +40,11 @@ typedef struct recovery {
     int directory;
     sk_serial_disk disk;
     sk_restore restore;
-    char old_files[48]; // where they go, in the directory
-    sk_buffer text;     // for standard output
+    sk_slice mapped;                     // the file
+    sk_buffer opened;                    // its plain text, if it is encrypted,
+    sk_slice authorities, authority_key; // which may have these
+    char old_files[48];                  // where they go, in the directory
+    sk_buffer text;                      // for standard output
 } recovery;
 
 #define FAIL(status, format, ...) (fprintf(stderr, "skeind: " format "\n", __VA_ARGS__), (status))
@@ -56,7 +60,8 @@ static int end(recovery *job, int status)
 {
     if (job->text.size) fwrite(job->text.data, 1, job->text.size, stdout);
     sk_buffer_deinit(&job->text);
-    if (job->restore.file.size) munmap((void *)(uintptr_t)job->restore.file.data, job->restore.file.size);
+    if (job->mapped.size) munmap((void *)(uintptr_t)job->mapped.data, job->mapped.size);
+    sk_buffer_deinit(&job->opened);
     if (!job->locked) return status;
     close(job->directory);
     sk_host_disk_close(job->locked);
@@ -117,6 +122,21 @@ static bool clear_directory(recovery *job)
 
 // ---- Restoring ----
 
+static int decrypt_backup(recovery *job, const char *path)
+{
+    const char *file = job->options->passphrase_file;
+    if (!file) return FAIL(SK_EXIT_FAILED, "%s is encrypted: give --passphrase-file", path);
+    sk_buffer passphrase = {0};
+    const char *why = sk_passphrase_read(file, &passphrase), *culprit = why ? file : path;
+    if (!why) why = sk_sealed_open(job->mapped, sk_buffer_slice(&passphrase), &job->opened);
+    sk_buffer_deinit(&passphrase);
+    job->restore.file = sk_buffer_slice(&job->opened);
+    if (!why && !(sk_sealed_take_field(&job->restore.file, &job->authorities) &&
+                  sk_sealed_take_field(&job->restore.file, &job->authority_key)))
+        why = "it is not a backup";
+    return why ? FAIL(SK_EXIT_FAILED, "%s: %s", culprit, why) : 0;
+}
+
 static int map_backup(recovery *job, const char *path)
 {
     struct stat facts;
@@ -125,8 +145,8 @@ static int map_backup(recovery *job, const char *path)
     void *bytes = fstat(file, &facts) ? MAP_FAILED : mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, file, 0);
     close(file);
     if (bytes == MAP_FAILED) return FAIL(SK_EXIT_FAILED, "%s is empty, too large, or not a regular file", path);
-    job->restore.file = sk_slice_make(bytes, (size_t)facts.st_size);
-    return 0;
+    job->restore.file = job->mapped = sk_slice_make(bytes, (size_t)facts.st_size);
+    return sk_sealed_is(job->mapped) ? decrypt_backup(job, path) : 0;
 }
 
 // Loads all of it before the directory is touched.
@@ -147,6 +167,7 @@ static int check_backup(recovery *job, const char *path)
     if (!error) {
         sk_buffer_printf(&job->text, "Node %u of cluster %s, at %s:\n", restore->node, cluster, when);
         sk_buffer_append_slice(&job->text, sk_buffer_slice(&table));
+        if (job->authority_key.size) sk_buffer_append_text(&job->text, "  and the certificate authority\n");
     }
     sk_buffer_deinit(&table);
     if (error == SK_ENOENT) return FAIL(SK_EXIT_FAILED, "%s does not hold the space %s", path, restore->only);
@@ -169,7 +190,29 @@ static void record_event(recovery *job, const char *event)
     sk_audit_log_close(audit, 60 * SK_S);
 }
 
-// The node needs a certificate for its number, and the authority's key to admit the others. A backup has neither.
+// An authority that is there and works is as new as the backup's, or newer. The node adds its addresses by itself.
+static int restore_authority(recovery *job)
+{
+    if (!job->authority_key.size) return 0;
+    char dir[SK_TLS_PATH_MAX];
+    sk_tls_problem problem;
+    (void)sk_settings_tls_dir(&job->options->settings, dir);
+    int rank = sk_pki_key_rank(dir, &problem);
+    bool kept = rank >= 0 && rank != SK_PKI_NO_KEY;
+    sk_buffer hosts = {0};
+    sk_pki_list_hosts(dir, &hosts);
+    sk_buffer_append_byte(&hosts, 0);
+    sk_pki_subject node = {.node = job->restore.node, .hosts = (const char *)hosts.data, .days = SK_PKI_NODE_DAYS};
+    bool ok = (kept || sk_pki_import_authority(dir, job->authorities, job->authority_key, &problem)) &&
+              sk_pki_issue(dir, &node, dir, &problem);
+    sk_buffer_deinit(&hosts);
+    if (!ok) return FAIL(SK_EXIT_FAILED, "the data is restored, but not the authority: %s", problem.text);
+    sk_buffer_printf(&job->text, "%s %s, and has a new certificate for this node.\n", dir,
+                     kept ? "keeps its own authority" : "has the backup's authority");
+    return 0;
+}
+
+// The node needs a certificate for its number, and the authority's key to admit the others.
 static void advise_on_certificates(recovery *job)
 {
     char dir[SK_TLS_PATH_MAX];
@@ -213,8 +256,9 @@ static int found_cluster(recovery *job, const char *path, const char *event)
         "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
         "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
         dir, job->restore.node);
+    int status = restore_authority(job);
     advise_on_certificates(job);
-    return 0;
+    return status;
 }
 
 int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)

@@ -19,7 +19,7 @@ static const char allowed[] =
     "fsync fdatasync fallocate ftruncate ftruncate64 fadvise64 fadvise64_64 arm_fadvise64_64 getdents64 getcwd "
     "stat stat64 fstat fstat64 newfstatat fstatat64 statx statfs statfs64 fstatfs fstatfs64 access faccessat "
     "faccessat2 "
-    "rename renameat renameat2 linkat unlink unlinkat mkdir mkdirat readlink readlinkat fchmod "
+    "rename renameat renameat2 linkat unlink unlinkat mkdir mkdirat readlink readlinkat fchmod fchown fchown32 "
     // sockets; a cluster of one opens its peer port when it grows
     "accept4 connect bind listen shutdown socketpair send sendto sendmsg sendmmsg recv recvfrom recvmsg "
     "getsockopt setsockopt getsockname getpeername io_uring_enter "

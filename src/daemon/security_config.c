@@ -9,6 +9,11 @@ bool sk_settings_tls_dir(const sk_settings *settings, char out[SK_TLS_PATH_MAX])
     return *settings->tls_dir || strchr(settings->token, '.') || sk_pki_has(settings->dir, "tls");
 }
 
+static void set_host(char out[SK_HOST_NAME_MAX], const char *host)
+{
+    if (!sk_address_is_any(host) && strlen(host) < SK_HOST_NAME_MAX) memcpy(out, host, strlen(host) + 1);
+}
+
 sk_security_config sk_settings_security_config(const sk_settings *settings)
 {
     uint64_t half = (settings->clients_max + 1) / 2; // the rest is kept for clients that have logged in
@@ -16,6 +21,9 @@ sk_security_config sk_settings_security_config(const sk_settings *settings)
         .tls_1_2 = !strcmp(settings->tls_version_min, "1.2"),
         .tls_on_loopback = settings->tls_on_loopback,
         .client_certificates = settings->tls_auth_clients,
+        .tls_optional = settings->tls_optional,
+        .share_key = settings->tls_share_key,
+        .follows_address = !*settings->advertise && sk_address_is_any(settings->bind),
         .allow_open = settings->allow_open,
         .clients = {.connections = (uint32_t)(settings->logins_max < half ? settings->logins_max : half),
                     .handshake_percent = (uint32_t)settings->handshake_percent,
@@ -24,5 +32,9 @@ sk_security_config sk_settings_security_config(const sk_settings *settings)
                     .login = settings->login_timeout},
     };
     if (!sk_settings_tls_dir(settings, config.tls_dir)) *config.tls_dir = 0;
+    sk_address address;
+    if (sk_address_parse(settings->advertise, &address)) set_host(config.hosts[0], address.host);
+    if (sk_address_parse(settings->peer_advertise, &address)) set_host(config.hosts[1], address.host);
+    set_host(config.hosts[2], settings->bind);
     return config;
 }

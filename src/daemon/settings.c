@@ -61,6 +61,10 @@ static const sk_setting rows[] = {
      "yes: clients on this machine need TLS too"},
     {"tls-auth-clients", SK_SETTING_FLAG, FIELD(tls_auth_clients), "no", 0, 0, NULL,
      "yes: TLS on the client port needs a client certificate; nodes cannot join through this one then"},
+    {"tls-optional", SK_SETTING_FLAG, FIELD(tls_optional), "no", 0, 0, NULL,
+     "yes: peers and clients without TLS are served too, while a running cluster turns it on node by node"},
+    {"tls-share-key", SK_SETTING_FLAG, FIELD(tls_share_key), "yes", 0, 0, NULL,
+     "no: this node neither gives the authority's key to other voters nor takes it from them"},
     {"logins-max", SK_SETTING_NUMBER, FIELD(logins_max), "512", 1, 1000000, NULL,
      "client connections that have not logged in yet, at most half of clients-max; the address with the most loses its "
      "oldest"},

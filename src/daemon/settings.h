@@ -48,7 +48,7 @@ typedef struct sk_settings {
     char tls_dir[240];
     char signing_key[240];
     char tls_version_min[8];
-    bool tls_on_loopback, tls_auth_clients;
+    bool tls_on_loopback, tls_auth_clients, tls_optional, tls_share_key;
     uint64_t logins_max, handshake_percent;
     sk_ns first_byte_timeout, handshake_timeout, login_timeout;
     char seccomp[8];

@@ -115,7 +115,10 @@ static int check_bind(const sk_settings *settings, const char *key, const char *
                       key, host);
     }
     char dir[SK_TLS_PATH_MAX];
-    if (sk_address_is_loopback(host) || settings->allow_open || sk_settings_tls_dir(settings, dir)) return 0;
+    if (sk_address_is_loopback(host) || settings->allow_open) return 0;
+    if (settings->tls_optional)
+        return refuse(problem, size, "tls-optional: lets anybody pose as a node, so it needs allow-open = yes");
+    if (sk_settings_tls_dir(settings, dir)) return 0;
     return refuse(
         problem, size,
         "%s: %s can be reached from other machines, so it needs TLS and users. Run `skein pki init ADDRESS --dir %s`, "
@@ -130,6 +133,8 @@ static int check_security(const sk_settings *settings, char *problem, size_t siz
     if ((settings->tls_on_loopback || settings->tls_auth_clients) && !sk_settings_tls_dir(settings, dir))
         return refuse(problem, size, "tls-on-loopback and tls-auth-clients need TLS: run `skein pki init --dir %s`",
                       dir);
+    if (settings->tls_optional && (settings->tls_on_loopback || settings->tls_auth_clients))
+        return refuse(problem, size, "tls-optional: contradicts tls-on-loopback and tls-auth-clients");
     if (strcmp(settings->tls_version_min, "1.2") != 0 && strcmp(settings->tls_version_min, "1.3") != 0)
         return refuse(problem, size, "tls-version-min: '%s' is neither 1.2 nor 1.3", settings->tls_version_min);
     const char *mode = settings->seccomp;

@@ -11,6 +11,7 @@
 #include "net/socket.h"
 #include "host/state.h"
 #include "node/observe/metric.h"
+#include "tls/pki.h"
 
 // When turns follow this closely, the timer is not re-armed for a later deadline. One early wake-up is cheaper than a
 // system call per turn.
@@ -48,6 +49,30 @@ static void face_peer_measured(sk_node_host *interface, sk_node_id peer, sk_ns r
     sk_peers_measured(&host_of(interface)->peers, peer, round_trip);
 }
 
+static void renewal_send(sk_renewal *renewal, sk_node_id peer, sk_slice frame)
+{
+    sk_peers_send_secret(&SK_CONTAINER(renewal, sk_host, renewal)->peers, peer, frame);
+}
+
+static bool renewal_may_hold_key(sk_renewal *renewal, sk_node_id node)
+{
+    const sk_host *host = SK_CONTAINER(renewal, sk_host, renewal);
+    const sk_member_record *member = sk_member_table_find(sk_node_members(host->node), node);
+    if (node == host->config.self && host->config.witness) return false; // the table may not know yet
+    return member && member->role == SK_MEMBER_VOTER && member->state != SK_STATE_LEAVING;
+}
+
+static bool renewal_is_alone(sk_renewal *renewal)
+{
+    return sk_node_members(SK_CONTAINER(renewal, sk_host, renewal)->node)->count == 1;
+}
+
+static void on_look(sk_security *security)
+{
+    sk_host *host = SK_CONTAINER(security, sk_host, security);
+    if (host->node) sk_renewal_look(&host->renewal);
+}
+
 static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
 {
     sk_security_describe(&host_of(interface)->security, out);
@@ -56,7 +81,8 @@ static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
 static bool face_certify(sk_node_host *interface, sk_node_id node, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities)
 {
-    return sk_security_certify(&host_of(interface)->security, node, public_key, hosts, certificate, authorities);
+    return sk_security_certify(&host_of(interface)->security, node, SK_PKI_NODE_DAYS, public_key, hosts, certificate,
+                               authorities);
 }
 
 static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
@@ -244,12 +270,20 @@ void sk_host_stop(sk_host *host)
     uv_idle_start(&host->again, on_again);
 }
 
+static void reload_certificates(sk_renewal *renewal)
+{
+    sk_host *host = SK_CONTAINER(renewal, sk_host, renewal);
+    sk_security_reload(&host->security);
+    each_port(host, sk_client_port_reload);
+}
+
+static const sk_renewal_ops renewal_ops = {renewal_send, renewal_may_hold_key, renewal_is_alone, reload_certificates};
+
 static void on_signal(uv_signal_t *handle, int number)
 {
     sk_host *host = handle->data;
     if (number == SIGHUP) {
-        if (host->running) sk_security_reload(&host->security);
-        if (host->running) each_port(host, sk_client_port_reload);
+        if (host->running) reload_certificates(&host->renewal);
         return;
     }
     sk_log(host->sink, SK_LOG_INFO, "msg=\"%s\" signal=%s", host->stopping ? "stopping at once" : "stopping",
@@ -321,6 +355,8 @@ int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, s
     host->peer_port = config->alone ? 0 : peer_port;
     host->listening = true;
     sk_streams_open(&host->streams, &host->loop);
+    host->renewal = (sk_renewal){.ops = &renewal_ops, .security = &host->security};
+    host->security.on_look = on_look;
     sk_security_start(&host->security, &host->streams);
     sk_client_port_open(&host->clients, host, &sk_resp_dialect, clients);
     sk_peers_open(&host->peers, host, peers);

@@ -33,6 +33,7 @@ typedef struct sk_host_config {
     sk_founder addresses[SK_FOUNDERS_MAX];
     uint32_t address_count;
     const char *power_supply; // the folder with the batteries; NULL: none
+    bool witness;
     sk_security_config security;
     uint32_t clients_max;
     size_t peer_output_max;

@@ -52,6 +52,8 @@ struct sk_link {
     sk_list siblings;
     sk_node_id peer; // whose link this is (UP), or is meant to be (dialled); 0: not known
     uint64_t boot;
+    bool tried_tls; // dialled
+    bool greeted;   // by host/renewal.h
     sk_ns since;
 };
 

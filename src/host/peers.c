@@ -23,6 +23,7 @@ enum {
 static const char quietly[] = ""; // a reason that is not logged
 
 static void schedule(sk_host_peer *peer);
+static bool dial_without_tls(sk_host_peer *peer, const sk_link *failed);
 
 static sk_host_peer *find(sk_peers *peers, sk_node_id id)
 {
@@ -156,14 +157,23 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
     sk_log(peers->host->sink, SK_LOG_INFO, "msg=\"peer linked\" peer=%u address=%s boot=%llu dialled=%s", peer->id,
            link->address, (unsigned long long)hello->boot, link->dialled ? "yes" : "no");
     sk_node_peer_up(peers->host->node, hello);
+    if (peers->host->security.tls && !link->stream.tls)
+        sk_log(peers->host->sink, SK_LOG_WARN, "msg=\"this link has no TLS, as tls-optional allows\" peer=%u",
+               peer->id);
     return NULL;
 }
 
 static void on_frame(sk_link *link, const sk_frame *frame)
 {
     sk_peers *peers = link->setup->owner;
+    if (link->stream.tls && !link->greeted) {
+        link->greeted = true; // only now have both sides accepted the link
+        sk_security_notice(&peers->host->security, link->stream.fd);
+        sk_renewal_link_up(&peers->host->renewal, link->peer);
+    }
     sk_host_input(peers->host);
-    sk_node_peer_receive(peers->host->node, link->peer, frame);
+    if (frame->kind != SK_FRAME_CERTIFICATES) sk_node_peer_receive(peers->host->node, link->peer, frame);
+    else if (link->stream.tls) sk_renewal_receive(&peers->host->renewal, link->peer, frame->payload);
 }
 
 static void on_closed(sk_link *link, const char *why)
@@ -187,6 +197,7 @@ static void on_closed(sk_link *link, const char *why)
         schedule(peer);
     } else if (peer && peer->trying == link) {
         peer->trying = NULL;
+        if (!told && dial_without_tls(peer, link)) return;
         if (!told) say_no_link(peer, link->address, why);
         schedule(peer);
     } else if (!link->dialled && link->since == 0 && !link->held) {
@@ -205,19 +216,36 @@ static void own_hello(const sk_peers *peers, sk_hello *out)
         peers->host->config.peers_fixed || peers->host->config.dials_only ? 0 : sk_host_peer_port(peers->host);
 }
 
-static void dial(sk_host_peer *peer, const sk_socket_address *to)
+static void dial_with(sk_host_peer *peer, const sk_socket_address *to, sk_tls *tls)
 {
     sk_hello own;
     own_hello(peer->peers, &own);
     peer->trying = sk_link_dial(&peer->peers->setup, to, &own);
     if (peer->trying) {
-        sk_tls *tls = peer->peers->host->security.tls;
+        peer->trying->tried_tls = tls != NULL;
         if (tls) sk_stream_secure(&peer->trying->stream, sk_tls_session_open(tls, SK_TLS_PEER_DIALS, NULL));
         peer->trying->peer = peer->id;
         sk_list_push_back(&peer->peers->links, &peer->trying->siblings);
     } else {
         schedule(peer);
     }
+}
+
+static void dial(sk_host_peer *peer, const sk_socket_address *to)
+{
+    dial_with(peer, to, peer->peers->host->security.tls);
+}
+
+// While a cluster turns TLS on, the peer may not have it yet.
+static bool dial_without_tls(sk_host_peer *peer, const sk_link *failed)
+{
+    sk_address address;
+    sk_socket_address to;
+    if (!peer->peers->host->config.security.tls_optional || !failed->tried_tls || failed->other.node ||
+        !sk_address_parse(failed->address, &address) || !sk_address_numeric(address.host, address.port, &to))
+        return false;
+    dial_with(peer, &to, NULL);
+    return true;
 }
 
 static void on_lookup(uv_getaddrinfo_t *request, int status, struct addrinfo *list)
@@ -396,6 +424,13 @@ void sk_peers_send(sk_peers *peers, sk_node_id id, sk_slice frames)
 {
     const sk_host_peer *peer = find(peers, id);
     if (peer && peer->link) sk_link_send(peer->link, frames);
+}
+
+void sk_peers_send_secret(sk_peers *peers, sk_node_id id, sk_slice frames)
+{
+    for (const sk_host_peer *peer = peers->list; peer < peers->list + peers->count; peer++) {
+        if ((!id || peer->id == id) && peer->link && peer->link->stream.tls) sk_link_send(peer->link, frames);
+    }
 }
 
 void sk_peers_cut(sk_peers *peers, sk_node_id id, const char *why)

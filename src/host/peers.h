@@ -60,6 +60,7 @@ void sk_peers_close(sk_peers *peers); // run the loop afterwards to release the 
 void sk_peers_add(sk_peers *peers, sk_node_id id, const char *address, const char *seen);
 void sk_peers_remove(sk_peers *peers, sk_node_id id);
 void sk_peers_send(sk_peers *peers, sk_node_id peer, sk_slice frames);
+void sk_peers_send_secret(sk_peers *peers, sk_node_id peer, sk_slice frames); // only over TLS; peer 0: to all
 void sk_peers_cut(sk_peers *peers, sk_node_id peer, const char *why);
 // Fits the retransmission timeout of its link to the round trip.
 void sk_peers_measured(sk_peers *peers, sk_node_id id, sk_ns round_trip);

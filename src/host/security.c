@@ -9,7 +9,20 @@
 
 enum { REVIEW_MS = 3600 * 1000, OTHER_HANDSHAKE_PERCENT = 10 };
 
+static const sk_ns look_pause = 3 * SK_S, aging_pause = 60 * SK_S;
+
 // ---- Certificates ----
+
+void sk_security_find_key(sk_security *security)
+{
+    sk_tls_problem problem;
+    security->key_rank = sk_pki_key_rank(security->config.tls_dir, &problem);
+    security->issues = security->key_rank >= 0 && security->key_rank != SK_PKI_NO_KEY;
+    if (security->key_rank < 0)
+        sk_log(security->sink, SK_LOG_WARN,
+               "msg=\"this node cannot issue certificates: remove that file and reload, to get a peer's\" why=\"%s\"",
+               problem.text);
+}
 
 // The node's files, except where the port names others.
 static bool load_into(const sk_security *security, const sk_port_config *port, bool allow_1_2, sk_tls **tls,
@@ -41,12 +54,9 @@ static bool load_into(const sk_security *security, const sk_port_config *port, b
 
 static bool load(sk_security *security, sk_tls_problem *problem)
 {
-    const char *dir = security->config.tls_dir;
     if (!load_into(security, NULL, security->config.tls_1_2, &security->tls, problem)) return false;
     const sk_tls *tls = security->tls;
-    security->issues = sk_pki_can_issue(dir, problem);
-    if (!security->issues && sk_pki_has(dir, SK_TLS_AUTHORITY_KEY))
-        sk_log(security->sink, SK_LOG_WARN, "msg=\"this node cannot issue certificates\" why=\"%s\"", problem->text);
+    sk_security_find_key(security);
     int64_t now = (int64_t)(sk_clock_wall_us() / 1000000);
     sk_log(security->sink, SK_LOG_INFO, "msg=\"certificates loaded\" certificate=%s authority=%s days_left=%" PRId64,
            tls->own.fingerprint, tls->authority.fingerprint, (tls->own.not_after - now) / SK_TLS_DAY_S);
@@ -57,12 +67,20 @@ static bool load(sk_security *security, sk_tls_problem *problem)
     return true;
 }
 
+static void on_look(uv_timer_t *timer)
+{
+    sk_security *security = timer->data;
+    security->on_look(security);
+}
+
 // A few connections in each turn, since every one costs a signature check.
 static void on_review_step(uv_timer_t *timer);
 
 static void on_review(uv_timer_t *timer)
 {
     sk_security *security = timer->data;
+    security->noticed_at = sk_clock_boot();
+    uv_timer_start(&security->look, on_look, 0, 0);
     sk_streams_recheck_begin(security->streams);
     uv_timer_start(timer, on_review_step, 1, 1);
 }
@@ -95,7 +113,7 @@ void sk_security_reload(sk_security *security)
     on_review(&security->review);
 }
 
-bool sk_security_certify(sk_security *security, sk_node_id node, sk_slice public_key, sk_slice hosts,
+bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities)
 {
     sk_tls_problem problem;
@@ -104,7 +122,7 @@ bool sk_security_certify(sk_security *security, sk_node_id node, sk_slice public
     sk_buffer_append_slice(&bundle.public_key, public_key);
     sk_buffer_append_slice(&names, hosts);
     sk_buffer_append_byte(&names, 0);
-    sk_pki_subject subject = {.node = node, .hosts = (const char *)names.data, .days = SK_PKI_DAYS};
+    sk_pki_subject subject = {.node = node, .hosts = (const char *)names.data, .days = days};
     bool ok = sk_pki_sign(security->config.tls_dir, &subject, &bundle, &problem);
     if (ok) sk_log(security->sink, SK_LOG_INFO, "msg=\"certificate issued\" node=%u hosts=%s", node, subject.hosts);
     else sk_log(security->sink, SK_LOG_ERROR, "msg=\"no certificate issued\" node=%u why=\"%s\"", node, problem.text);
@@ -130,6 +148,30 @@ void sk_security_describe(const sk_security *security, sk_tls_facts *out)
 
 // ---- Connections ----
 
+// However many connections come, they cause one look in look_pause at most.
+void sk_security_notice(sk_security *security, int fd)
+{
+    if (!security->tls) return;
+    const sk_certificate *own = &security->tls->own;
+    int64_t left = own->not_after - (int64_t)(sk_clock_wall_us() / 1000000);
+    sk_ns now = sk_clock_boot();
+    bool aging = left < (own->not_after - own->not_before) / 3 && now >= security->noticed_at + aging_pause;
+    sk_socket_address local = {.size = sizeof local.bytes};
+    char text[SK_ADDRESS_TEXT_MAX];
+    sk_address address = {0};
+    if (security->config.follows_address && !getsockname(fd, (struct sockaddr *)&local.bytes, &local.size)) {
+        sk_address_format(&local, text);
+        if (!sk_address_parse(text, &address)) *address.host = 0;
+    }
+    const char *host = address.host + (strncmp(address.host, "::ffff:", 7) ? 0 : 7);
+    bool moved = *host && !sk_address_is_loopback(host) && strcmp(host, security->reached_at) != 0;
+    if (moved) snprintf(security->reached_at, sizeof security->reached_at, "%s", host);
+    if ((!moved && !aging) || uv_is_active((uv_handle_t *)&security->look)) return;
+    bool soon_after = security->noticed_at && now < security->noticed_at + look_pause;
+    security->noticed_at = now;
+    uv_timer_start(&security->look, on_look, soon_after ? look_pause / SK_MS : 0, 0);
+}
+
 void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port port, const sk_socket_address *from)
 {
     sk_stream_limit(stream, &security->budgets[port], from);
@@ -137,12 +179,13 @@ void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port po
         if (stream->ops->opened) stream->ops->opened(stream);
         return;
     }
+    sk_security_notice(security, stream->fd);
     enum sk_tls_role role = SK_TLS_SERVER; // a browser would ask its user for a certificate
     if (port == SK_PORT_PEER) role = SK_TLS_PEER_ACCEPTS;
     if (port == SK_PORT_CLIENT)
         role = security->config.client_certificates ? SK_TLS_SERVER_REQUIRED : SK_TLS_SERVER_OPTIONAL;
     sk_stream_secure(stream, sk_tls_session_open(security->tls, role, NULL));
-    stream->plain_allowed = port != SK_PORT_PEER;
+    stream->plain_allowed = port != SK_PORT_PEER || security->config.tls_optional;
 }
 
 static const char *denies_without_users(sk_security *security, const sk_stream *stream, enum sk_port port,
@@ -156,7 +199,8 @@ static const char *denies_without_users(sk_security *security, const sk_stream *
 
 const char *sk_security_denies(sk_security *security, const sk_stream *stream, enum sk_port port, bool has_users)
 {
-    if (security->tls && !stream->tls && (security->config.tls_on_loopback || !sk_socket_is_local(stream->fd))) {
+    if (security->tls && !stream->tls && !security->config.tls_optional &&
+        (security->config.tls_on_loopback || !sk_socket_is_local(stream->fd))) {
         sk_budget_count(&security->budgets[port], SK_CLOSE_no_tls);
         return port == SK_PORT_HTTP ? "this port needs TLS: use https"
                                     : "this port needs TLS: connect with --tls --cacert ca.crt";
@@ -172,6 +216,7 @@ void sk_security_admit_client(sk_security *security, sk_stream *stream, const sk
         return;
     }
     sk_stream_limit(stream, &security->budgets[SK_PORT_CLIENT], from);
+    sk_security_notice(security, stream->fd);
     enum sk_tls_role role = *config->authorities ? SK_TLS_SERVER_REQUIRED : SK_TLS_SERVER;
     if (!*config->authorities && !*config->certificate) {
         if (security->config.client_certificates) role = SK_TLS_SERVER_REQUIRED;
@@ -240,13 +285,16 @@ void sk_security_start(sk_security *security, sk_streams *streams)
 {
     security->streams = streams;
     uv_timer_init(streams->loop, &security->review);
-    security->review.data = security;
+    uv_timer_init(streams->loop, &security->look);
+    security->review.data = security->look.data = security;
+    if (security->tls) uv_timer_start(&security->look, on_look, 0, 0);
     if (security->tls) uv_timer_start(&security->review, on_review, REVIEW_MS, 0);
 }
 
 void sk_security_stop(sk_security *security)
 {
     uv_close((uv_handle_t *)&security->review, NULL);
+    uv_close((uv_handle_t *)&security->look, NULL);
 }
 
 void sk_security_close(sk_security *security)

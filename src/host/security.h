@@ -10,6 +10,7 @@
 #include "node/env/host.h"
 
 enum sk_port { SK_PORT_CLIENT, SK_PORT_PEER, SK_PORT_HTTP, SK_PORT_COUNT };
+enum { SK_SECURITY_HOSTS = 3 };
 enum { SK_PORT_PENDING_MAX = 32 }; // connections before login, on the peer port and on the HTTP port
 
 typedef struct sk_security_config {
@@ -18,6 +19,11 @@ typedef struct sk_security_config {
     bool tls_on_loopback;     // local clients need TLS too
     bool client_certificates; // are required on the client port
     bool allow_open;          // remote clients need no users
+    bool tls_optional;        // peers and clients without TLS are served too
+    bool share_key;           // the authority's, among the voters
+    // Where this node says that it is; some may be empty. If clients are told no address, it is where it is reached.
+    char hosts[SK_SECURITY_HOSTS][SK_HOST_NAME_MAX];
+    bool follows_address;
     sk_budget_limits clients; // the other ports have the same deadlines
 } sk_security_config;
 
@@ -28,7 +34,11 @@ typedef struct sk_security {
     sk_log_sink *sink;
     sk_tls *tls; // NULL: off
     bool reload_failed, issues, ports_have_tls;
-    uv_timer_t review;
+    int key_rank;                      // sk_pki_key_rank
+    char reached_at[SK_HOST_NAME_MAX]; // the own address of the latest connection with another machine
+    sk_ns noticed_at;                  // when a connection last called for a look
+    uv_timer_t review, look;
+    void (*on_look)(struct sk_security *security); // for renewal.h; called from the loop
     sk_budget budgets[SK_PORT_COUNT];
 } sk_security;
 
@@ -39,6 +49,8 @@ void sk_security_start(sk_security *security, sk_streams *streams);
 void sk_security_stop(sk_security *security);
 void sk_security_close(sk_security *security); // once the loop has released all streams
 void sk_security_reload(sk_security *security);
+void sk_security_find_key(sk_security *security);       // only the authority's
+void sk_security_notice(sk_security *security, int fd); // a new connection may show a new address, or a new date
 
 // Puts a stream that was just accepted under the port's budget until sk_stream_trust, and starts TLS if the node has
 // it.
@@ -55,7 +67,7 @@ const char *sk_security_denies_client(sk_security *security, const sk_stream *st
 bool sk_security_load_port(sk_security *security, const sk_port_config *config, sk_tls **tls, sk_tls_problem *problem);
 
 // The node's calls (node/env/host.h).
-bool sk_security_certify(sk_security *security, sk_node_id node, sk_slice public_key, sk_slice hosts,
+bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities);
 void sk_security_describe(const sk_security *security, sk_tls_facts *out);
 void sk_security_metrics(const sk_security *security, sk_buffer *out);

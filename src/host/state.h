@@ -8,6 +8,7 @@
 #include "host/http/port.h"
 #include "host/peers.h"
 #include "host/port.h"
+#include "host/renewal.h"
 #include "host/sensors.h"
 
 struct sk_host {
@@ -41,6 +42,7 @@ struct sk_host {
     uint16_t client_port, peer_port;
     sk_streams streams;
     sk_security security;
+    sk_renewal renewal;
     sk_list ports;             // of sk_client_port
     uint32_t connection_count; // of all these
     sk_client_port clients;

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #define SK_TLS_AUTHORITIES   "ca.crt" // all that are trusted
-#define SK_TLS_AUTHORITY_KEY "ca.key" // only where certificates are issued
+#define SK_TLS_AUTHORITY_KEY "ca.key" // on the voters with data
 #define SK_TLS_NODE_CERT     "node.crt"
 #define SK_TLS_NODE_KEY      "node.key"
 

@@ -1,15 +1,14 @@
 #include "tls/pki.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tls/x509.h"
+#include "tls/names.h"
 
-enum { PUBLIC_KEY_MAX = 2048, HOSTS_MAX = 1024 };
+enum { PUBLIC_KEY_MAX = 2048, PEM_SIZE_MAX = 16 * 1024, SPREAD_DAYS = 7, URGENT_DAYS = 30 };
 
 // ---- Files ----
 
@@ -133,25 +132,16 @@ static EVP_PKEY *parse_public_key(const sk_buffer *text, sk_tls_problem *problem
 typedef struct authority {
     sk_x509_list *trusted;
     X509 *issuer; // the one of them that `key` belongs to
+    int rank;     // its place among them
     EVP_PKEY *key;
 } authority;
 
 typedef struct profile {
     const char *name;
     int days;
-    const char *constraints, *usage, *purposes, *names; // extensions in OpenSSL's notation; NULL: left out
+    const char *constraints, *usage, *purposes, *names, *limits; // extensions in OpenSSL's notation; NULL: left out
+    X509_EXTENSION *inherited;
 } profile;
-
-static bool extend(X509 *certificate, X509 *issuer, int id, const char *value)
-{
-    if (!value) return true;
-    X509V3_CTX context = {0};
-    sk_ssl.X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
-    X509_EXTENSION *extension = sk_ssl.X509V3_EXT_nconf_nid(NULL, &context, id, value);
-    bool ok = extension && sk_ssl.X509_add_ext(certificate, extension, -1);
-    sk_ssl.X509_EXTENSION_free(extension);
-    return ok;
-}
 
 // Appends a certificate for `key`, self-signed if by->issuer is NULL. It starts a day ago, since clocks differ.
 static bool certify(const authority *by, const profile *what, EVP_PKEY *key, sk_buffer *out, sk_tls_problem *problem)
@@ -169,39 +159,24 @@ static bool certify(const authority *by, const profile *what, EVP_PKEY *key, sk_
               sk_ssl.X509_NAME_add_entry_by_NID(sk_ssl.X509_get_subject_name(made), NID_commonName, MBSTRING_ASC,
                                                 (const uint8_t *)what->name, -1, -1, 0) &&
               sk_ssl.X509_set_issuer_name(made, sk_ssl.X509_get_subject_name(issuer));
-    ok = ok && extend(made, issuer, NID_basic_constraints, what->constraints) &&
-         extend(made, issuer, NID_key_usage, what->usage) && extend(made, issuer, NID_ext_key_usage, what->purposes) &&
-         extend(made, issuer, NID_subject_alt_name, what->names) &&
-         extend(made, issuer, NID_subject_key_identifier, "hash") &&
-         extend(made, issuer, NID_authority_key_identifier, by->issuer ? "keyid" : NULL) &&
+    ok = ok && sk_x509_extend(made, issuer, NID_basic_constraints, what->constraints) &&
+         sk_x509_extend(made, issuer, NID_key_usage, what->usage) &&
+         sk_x509_extend(made, issuer, NID_ext_key_usage, what->purposes) &&
+         sk_x509_extend(made, issuer, NID_subject_alt_name, what->names) &&
+         sk_x509_extend(made, issuer, NID_subject_key_identifier, "hash") &&
+         sk_x509_extend(made, issuer, NID_authority_key_identifier, by->issuer ? "keyid" : NULL) &&
+         sk_x509_extend(made, issuer, NID_name_constraints, what->limits) &&
+         (!what->inherited || sk_ssl.X509_add_ext(made, what->inherited, -1)) &&
          sk_ssl.X509_sign(made, by->key, sk_ssl.EVP_sha256()) > 0;
     ok = put_certificate(ok ? made : NULL, out, problem);
     sk_ssl.X509_free(made);
     return ok;
 }
 
-// The alternative names of a node, ending with NUL. Hosts may come from a joining node, so they are checked.
-static bool node_names(const sk_pki_subject *subject, sk_buffer *out, sk_tls_problem *problem)
-{
-    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
-    char hosts[HOSTS_MAX], *rest = NULL;
-    if (snprintf(hosts, sizeof hosts, "%s", subject->hosts) >= HOSTS_MAX) return sk_tls_fail(problem, "too many hosts");
-    sk_buffer_printf(out, "URI:" SK_TLS_NODE_URI "%u,DNS:localhost,IP:127.0.0.1,IP:::1", subject->node);
-    for (const char *host = strtok_r(hosts, ",", &rest); host; host = strtok_r(NULL, ",", &rest)) {
-        struct in6_addr address;
-        bool numeric = inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
-        if (!numeric && host[strspn(host, allowed)])
-            return sk_tls_fail(problem, "a host must be a DNS name or an IP address, without a port");
-        sk_buffer_printf(out, ",%s:%s", numeric ? "IP" : "DNS", host);
-    }
-    sk_buffer_append_byte(out, 0);
-    return true;
-}
-
 bool sk_pki_check_hosts(const char *hosts, sk_tls_problem *problem)
 {
     sk_buffer names = {0};
-    bool valid = node_names(&(sk_pki_subject){.hosts = hosts}, &names, problem);
+    bool valid = sk_names_of_node(0, hosts, &names, problem);
     sk_buffer_deinit(&names);
     return valid;
 }
@@ -222,32 +197,64 @@ static void authority_deinit(authority *by)
     if (by->key) sk_ssl.EVP_PKEY_free(by->key);
 }
 
+// -1: it is none of theirs.
+static int rank_of(const sk_x509_list *authorities, const EVP_PKEY *key)
+{
+    for (int i = 0; i < SK_PKI_NO_KEY && sk_x509_at(authorities, i); i++) {
+        if (sk_ssl.X509_check_private_key(sk_x509_at(authorities, i), key)) return i;
+        sk_ssl.ERR_clear_error();
+    }
+    return -1;
+}
+
+static bool has_signed(X509 *issuer, X509 *certificate)
+{
+    bool has = sk_ssl.X509_verify(certificate, sk_ssl.X509_get0_pubkey(issuer)) == 1;
+    sk_ssl.ERR_clear_error();
+    return has;
+}
+
+static sk_x509_list *read_list(const char *dir, const char *name, sk_tls_problem *problem)
+{
+    char path[PATH_MAX];
+    return sk_x509_read(path_of(dir, name, path), problem);
+}
+
 // Deinit it after a failure too.
 static bool authority_init(authority *by, const char *dir, sk_tls_problem *problem)
 {
     char path[PATH_MAX];
     *by = (authority){0};
     if (!sk_pki_has(dir, SK_TLS_AUTHORITY_KEY))
-        return sk_tls_fail(
-            problem, "%s has no " SK_TLS_AUTHORITY_KEY ": certificates are issued where `skein pki init` was run", dir);
+        return sk_tls_fail(problem,
+                           "%s has no " SK_TLS_AUTHORITY_KEY
+                           ": certificates are issued in the tls directory of a voter with data",
+                           dir);
     if (!(by->trusted = sk_x509_read(path_of(dir, SK_TLS_AUTHORITIES, path), problem))) return false;
     if (!(by->key = sk_x509_read_key(path_of(dir, SK_TLS_AUTHORITY_KEY, path), problem))) return false;
-    for (int i = 0; (by->issuer = sk_x509_at(by->trusted, i)); i++) {
-        if (sk_ssl.X509_check_private_key(by->issuer, by->key)) return true;
-        sk_ssl.ERR_clear_error();
-    }
+    by->rank = rank_of(by->trusted, by->key);
+    if (by->rank >= 0) by->issuer = sk_x509_at(by->trusted, by->rank);
+    if (by->issuer) return true;
     return sk_tls_fail(problem, "%s belongs to none of the certificates in " SK_TLS_AUTHORITIES, path);
 }
 
-bool sk_pki_can_issue(const char *dir, sk_tls_problem *problem)
+int sk_pki_key_rank(const char *dir, sk_tls_problem *problem)
 {
     authority by;
-    bool ok = authority_init(&by, dir, problem);
+    int rank = authority_init(&by, dir, problem) ? by.rank : sk_pki_has(dir, SK_TLS_AUTHORITY_KEY) ? -1 : SK_PKI_NO_KEY;
     authority_deinit(&by);
+    return rank;
+}
+
+bool sk_pki_permits(const char *dir, const char *hosts, sk_tls_problem *problem)
+{
+    sk_x509_list *list = read_list(dir, SK_TLS_AUTHORITIES, problem);
+    bool ok = list && sk_pki_check_hosts(hosts, problem) && sk_names_permitted(sk_x509_at(list, 0), hosts, problem);
+    sk_x509_list_free(list);
     return ok;
 }
 
-bool sk_pki_add_authority(const char *dir, sk_tls_problem *problem)
+bool sk_pki_add_authority(const char *dir, const char *limits, sk_tls_problem *problem)
 {
     char path[PATH_MAX], name[SK_TLS_NAME_MAX];
     sk_pki_bundle made = {0};
@@ -265,13 +272,34 @@ bool sk_pki_add_authority(const char *dir, sk_tls_problem *problem)
                     .usage = "critical,keyCertSign,cRLSign"};
     bool ok = !sk_pki_has(dir, SK_TLS_AUTHORITIES) ||
               (by.trusted = sk_x509_read(path_of(dir, SK_TLS_AUTHORITIES, path), problem));
+    sk_buffer notation = {0};
+    if (ok && limits && *limits) ok = sk_names_limits(limits, &notation, problem);
+    what.limits = (const char *)notation.data;
+    X509 *before = ok && !limits && by.trusted ? sk_x509_at(by.trusted, 0) : NULL;
+    if (before)
+        what.inherited = sk_ssl.X509_get_ext(before, sk_ssl.X509_get_ext_by_NID(before, NID_name_constraints, -1));
     // The key comes last: after a crash in between, the old key still has its certificate.
     ok = ok && certify(&by, &what, by.key, &made.authorities, problem) &&
          put_list(by.trusted, &made.authorities, problem) &&
          write_file(dir, SK_TLS_AUTHORITIES, &made.authorities, 0644, problem) &&
          write_file(dir, SK_TLS_AUTHORITY_KEY, &made.key, 0600, problem);
+    sk_buffer_deinit(&notation);
     authority_deinit(&by);
     sk_pki_bundle_deinit(&made);
+    return ok;
+}
+
+static bool node_has_followed(const authority *by, const char *dir, sk_tls_problem *problem)
+{
+    if (!sk_pki_has(dir, SK_TLS_NODE_CERT)) return true;
+    sk_x509_list *own = read_list(dir, SK_TLS_NODE_CERT, problem);
+    if (!own) return false;
+    bool ok = has_signed(by->issuer, sk_x509_at(own, 0)) ||
+              sk_tls_fail(problem,
+                          "this node's certificate is from an old authority, and it could not start again. Give every "
+                          "node a new one first; here: skein pki node %u --dir %.100s --out %.100s",
+                          sk_x509_describe(sk_x509_at(own, 0)).node, dir, dir);
+    sk_x509_list_free(own);
     return ok;
 }
 
@@ -279,7 +307,9 @@ bool sk_pki_retire(const char *dir, sk_tls_problem *problem)
 {
     authority by;
     sk_buffer text = {0};
-    bool ok = authority_init(&by, dir, problem) && put_certificate(by.issuer, &text, problem) &&
+    bool ok = authority_init(&by, dir, problem) &&
+              (!by.rank || sk_tls_fail(problem, "%s has the key of an old authority: retire where you rotated", dir)) &&
+              node_has_followed(&by, dir, problem) && put_certificate(by.issuer, &text, problem) &&
               write_file(dir, SK_TLS_AUTHORITIES, &text, 0644, problem);
     sk_buffer_deinit(&text);
     authority_deinit(&by);
@@ -301,12 +331,14 @@ bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *
     authority by;
     sk_buffer names = {0};
     bool ok = authority_init(&by, dir, problem) &&
-              (subject->node ? node_names(subject, &names, problem) : check_user(subject->user, problem));
+              (subject->node ? sk_names_of_node(subject->node, subject->hosts, &names, problem) &&
+                                   sk_names_permitted(by.issuer, subject->hosts, problem)
+                             : check_user(subject->user, problem));
     EVP_PKEY *key = ok ? parse_public_key(&bundle->public_key, problem) : NULL;
     char node[SK_TLS_NAME_MAX];
-    snprintf(node, sizeof node, "node %u", subject->node);
+    snprintf(node, sizeof node, SK_PKI_NODE_NAME, subject->node);
     profile what = {.name = subject->node ? node : subject->user,
-                    .days = subject->days,
+                    .days = subject->node && subject->days > SK_PKI_NODE_DAYS ? SK_PKI_NODE_DAYS : subject->days,
                     .constraints = "critical,CA:FALSE",
                     .usage = "critical,digitalSignature",
                     .purposes = subject->node ? "serverAuth,clientAuth" : "clientAuth",
@@ -347,8 +379,13 @@ bool sk_pki_issue(const char *dir, const sk_pki_subject *subject, const char *ou
 bool sk_pki_init(const char *dir, const sk_pki_subject *node, sk_tls_problem *problem)
 {
     // A mistyped host leaves nothing behind.
-    return sk_pki_check_hosts(node->hosts, problem) && sk_pki_add_authority(dir, problem) &&
-           sk_pki_issue(dir, node, dir, problem);
+    if (!sk_pki_check_hosts(node->hosts, problem) || !sk_pki_add_authority(dir, node->limits, problem)) return false;
+    if (sk_pki_issue(dir, node, dir, problem)) return true;
+    char path[PATH_MAX];
+    unlink(path_of(dir, SK_TLS_AUTHORITY_KEY, path));
+    unlink(path_of(dir, SK_TLS_AUTHORITIES, path));
+    rmdir(dir);
+    return false;
 }
 
 bool sk_pki_describe(const char *dir, const char *name, sk_certificate *out, size_t *count, sk_tls_problem *problem)
@@ -375,4 +412,110 @@ bool sk_pki_names_host(const char *dir, const char *host)
                  sk_ssl.X509_check_host(own, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1;
     sk_x509_list_free(list);
     return named;
+}
+
+void sk_pki_list_hosts(const char *dir, sk_buffer *out)
+{
+    sk_x509_list *list = read_list(dir, SK_TLS_NODE_CERT, &(sk_tls_problem){0});
+    if (list) sk_names_list(sk_x509_at(list, 0), out);
+    sk_x509_list_free(list);
+}
+
+// ---- Renewing, and moving the authority ----
+
+static BIO *open_text(sk_slice text)
+{
+    return text.size && text.size <= PEM_SIZE_MAX ? sk_ssl.BIO_new_mem_buf(text.data, (int)text.size) : NULL;
+}
+
+static bool write_text(const char *dir, const char *name, sk_slice text, mode_t mode, sk_tls_problem *problem)
+{
+    sk_pki_bundle copy = {0};
+    sk_buffer_append_slice(&copy.key, text);
+    bool ok = write_file(dir, name, &copy.key, mode, problem);
+    sk_pki_bundle_deinit(&copy);
+    return ok;
+}
+
+bool sk_pki_own_public_key(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem)
+{
+    char path[PATH_MAX];
+    EVP_PKEY *key = sk_x509_read_key(path_of(dir, SK_TLS_NODE_KEY, path), problem);
+    if (!key) return false;
+    BIO *bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
+    bool ok = take_text(bio, bio && sk_ssl.PEM_write_bio_PUBKEY(bio, key), &bundle->public_key, problem);
+    sk_ssl.EVP_PKEY_free(key);
+    return ok;
+}
+
+static bool may_follow(const sk_x509_list *trusted, X509 *present, X509 *next, sk_tls_problem *problem)
+{
+    X509 *issuer;
+    for (int i = 0; (issuer = sk_x509_at(trusted, i)) && !has_signed(issuer, next);) i++;
+    if (!issuer) return sk_tls_fail(problem, "the new one is from an authority that " SK_TLS_AUTHORITIES " lacks");
+    int64_t now = time(NULL);
+    return has_signed(issuer, present) ||
+           now > sk_x509_describe(issuer).not_before + (int64_t)(1 + SPREAD_DAYS) * SK_TLS_DAY_S ||
+           now > sk_x509_describe(present).not_after - (int64_t)URGENT_DAYS * SK_TLS_DAY_S ||
+           sk_tls_fail(problem, "the authority is less than a week old, so not everybody may trust it yet; "
+                                "skein pki node does not wait");
+}
+
+bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, sk_tls_problem *problem)
+{
+    char path[PATH_MAX];
+    EVP_PKEY *key = sk_x509_read_key(path_of(dir, SK_TLS_NODE_KEY, path), problem);
+    if (!key) return false;
+    sk_x509_list *trusted = read_list(dir, SK_TLS_AUTHORITIES, problem);
+    sk_x509_list *present = trusted ? read_list(dir, SK_TLS_NODE_CERT, problem) : NULL;
+    BIO *bio = open_text(certificate);
+    X509 *next = bio ? sk_ssl.PEM_read_bio_X509(bio, NULL, NULL, "") : NULL;
+    sk_certificate facts = next ? sk_x509_describe(next) : (sk_certificate){0};
+    bool fits = facts.node == node && facts.not_before <= time(NULL) && time(NULL) < facts.not_after &&
+                sk_ssl.X509_check_private_key(next, key);
+    bool ok = present && (fits || sk_tls_fail(problem, "the new one is not for this node, its key and this time")) &&
+              may_follow(trusted, sk_x509_at(present, 0), next, problem) &&
+              write_text(dir, SK_TLS_NODE_CERT, certificate, 0644, problem);
+    sk_ssl.X509_free(next);
+    sk_ssl.BIO_free(bio);
+    sk_x509_list_free(present);
+    sk_x509_list_free(trusted);
+    sk_ssl.EVP_PKEY_free(key);
+    return ok;
+}
+
+bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem)
+{
+    authority by;
+    bool ok = authority_init(&by, dir, problem) && put_list(by.trusted, &bundle->authorities, problem);
+    if (ok) {
+        BIO *bio = sk_ssl.BIO_new(sk_ssl.BIO_s_mem());
+        ok = take_text(bio, bio && sk_ssl.PEM_write_bio_PrivateKey(bio, by.key, NULL, NULL, 0, NULL, NULL),
+                       &bundle->key, problem);
+    }
+    authority_deinit(&by);
+    return ok;
+}
+
+bool sk_pki_import_authority(const char *dir, sk_slice authorities, sk_slice key, sk_tls_problem *problem)
+{
+    return sk_x509_ready(problem) && write_text(dir, SK_TLS_AUTHORITIES, authorities, 0644, problem) &&
+           write_text(dir, SK_TLS_AUTHORITY_KEY, key, 0600, problem);
+}
+
+bool sk_pki_take_key(const char *dir, sk_slice text, sk_tls_problem *problem)
+{
+    int present = sk_pki_key_rank(dir, problem);
+    sk_x509_list *trusted = read_list(dir, SK_TLS_AUTHORITIES, problem);
+    if (!trusted) return false;
+    BIO *bio = open_text(text);
+    EVP_PKEY *key = bio ? sk_ssl.PEM_read_bio_PrivateKey(bio, NULL, NULL, "") : NULL;
+    int rank = key ? rank_of(trusted, key) : -1;
+    *problem->text = 0;
+    bool ok = rank < 0 ? sk_tls_fail(problem, "a peer's key is of an authority that " SK_TLS_AUTHORITIES " lacks")
+                       : rank < present && write_text(dir, SK_TLS_AUTHORITY_KEY, text, 0600, problem);
+    sk_ssl.EVP_PKEY_free(key);
+    sk_ssl.BIO_free(bio);
+    sk_x509_list_free(trusted);
+    return ok;
 }

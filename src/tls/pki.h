@@ -8,25 +8,34 @@
 #include "base/bytes.h"
 #include "tls/certificate.h"
 
-enum { SK_PKI_DAYS = 5 * 365, SK_PKI_AUTHORITY_DAYS = 20 * 365 };
+#define SK_PKI_NODE_NAME "node %u"
+
+enum {
+    SK_PKI_DAYS = 5 * 365, // of a client's certificate
+    SK_PKI_AUTHORITY_DAYS = 20 * 365,
+    SK_PKI_NODE_LIFE_DAYS_MAX = 825, // Apple's systems refuse a server's certificate that lasts longer
+    SK_PKI_NODE_DAYS = 823,          // from now: it begins a day ago, and both ends count
+    SK_PKI_NO_KEY = 255,
+};
 
 typedef struct sk_pki_subject {
-    uint32_t node;     // 0: a client
-    const char *user;  // of a client
-    const char *hosts; // of a node: its names and addresses, separated by commas; loopback is always added
-    int days;
+    uint32_t node;      // 0: a client
+    const char *user;   // of a client
+    const char *hosts;  // of a node: its names and addresses, separated by commas; loopback is always added
+    int days;           // for a node, at most SK_PKI_NODE_DAYS are given
+    const char *limits; // sk_pki_init: as for sk_pki_add_authority
 } sk_pki_subject;
 
-bool sk_pki_has(const char *dir, const char *name);              // whether the file exists
-bool sk_pki_can_save(const char *dir, sk_tls_problem *problem);  // it may be written to, or made
-bool sk_pki_can_issue(const char *dir, sk_tls_problem *problem); // it has the key of one of its authorities
+bool sk_pki_has(const char *dir, const char *name);             // whether the file exists
+bool sk_pki_can_save(const char *dir, sk_tls_problem *problem); // it may be written to, or made
 bool sk_pki_check_hosts(const char *hosts, sk_tls_problem *problem);
 
 // Makes the first authority, and in the same directory the certificate of the first node.
 bool sk_pki_init(const char *dir, const sk_pki_subject *node, sk_tls_problem *problem);
-// Makes a new authority, which issues from now on. Earlier ones stay trusted.
-bool sk_pki_add_authority(const char *dir, sk_tls_problem *problem);
-// Stops trusting all but the one that issues.
+// Makes a new authority, which issues from now on. Earlier ones stay trusted. It is limited to the domains and networks
+// in `limits`; NULL: as the newest so far; empty: not at all.
+bool sk_pki_add_authority(const char *dir, const char *limits, sk_tls_problem *problem);
+// Stops trusting all but the one that issues. Refused while the directory's own node needs another.
 bool sk_pki_retire(const char *dir, sk_tls_problem *problem);
 // Writes a new key, its certificate and the authorities to the directory `out`, as node.* or client.*.
 bool sk_pki_issue(const char *dir, const sk_pki_subject *subject, const char *out, sk_tls_problem *problem);
@@ -34,6 +43,11 @@ bool sk_pki_issue(const char *dir, const sk_pki_subject *subject, const char *ou
 bool sk_pki_describe(const char *dir, const char *name, sk_certificate *out, size_t *count, sk_tls_problem *problem);
 // Whether the node's certificate has this name or address.
 bool sk_pki_names_host(const char *dir, const char *host);
+void sk_pki_list_hosts(const char *dir, sk_buffer *out); // appends those that it has, each with a comma
+bool sk_pki_permits(const char *dir, const char *hosts, sk_tls_problem *problem); // by the newest authority
+// Whose key the directory has: 0 for the newest authority, 1 for the one before. Else, with `problem`: SK_PKI_NO_KEY,
+// or -1 for a file that is of no use.
+int sk_pki_key_rank(const char *dir, sk_tls_problem *problem);
 
 // ---- sk_pki_issue in three steps, so that a joining node's private key never leaves it ----
 
@@ -46,5 +60,17 @@ bool sk_pki_make_key(sk_pki_bundle *bundle, sk_tls_problem *problem); // fills k
 bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *bundle, sk_tls_problem *problem);
 bool sk_pki_save(const char *out, bool node, const sk_pki_bundle *bundle, sk_tls_problem *problem);
 void sk_pki_bundle_deinit(sk_pki_bundle *bundle); // wipes the key
+
+// ---- Renewing, and moving the authority ----
+
+bool sk_pki_own_public_key(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem);
+// Replaces the node's certificate, if this one is for its number and key. One from another authority is taken only once
+// the operator has had a week to spread that, unless the present one is about to end.
+bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, sk_tls_problem *problem);
+bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem); // key and authorities
+bool sk_pki_import_authority(const char *dir, sk_slice authorities, sk_slice key, sk_tls_problem *problem);
+// Stores the key of a trusted authority. False with an empty `problem`: the directory has as new a key, or one that is
+// not understood and so not ours to overwrite.
+bool sk_pki_take_key(const char *dir, sk_slice key, sk_tls_problem *problem);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "tls/names.h"
 #include "tls/verify.h"
 
 enum { RECORD_MAX = 16 * 1024 };
@@ -88,6 +89,15 @@ sk_certificate sk_tls_other(const sk_tls_session *session)
 {
     X509 *leaf = other_certificate(session);
     return leaf ? sk_x509_describe(leaf) : (sk_certificate){0};
+}
+
+bool sk_tls_other_permits(const sk_tls_session *session, const char *hosts, sk_tls_problem *problem)
+{
+    const sk_x509_list *chain = session->established ? sk_ssl.SSL_get_peer_cert_chain(session->ssl) : NULL;
+    for (int i = 0; chain && sk_x509_at(chain, i); i++) {
+        if (!sk_names_permitted(sk_x509_at(chain, i), hosts, problem)) return false;
+    }
+    return true;
 }
 
 const char *sk_tls_recheck(const sk_tls_session *session)

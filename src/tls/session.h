@@ -48,6 +48,8 @@ void sk_tls_end(sk_tls_session *session);                     // adds close_noti
 
 // The other side's certificate; zeroed if it has shown none.
 sk_certificate sk_tls_other(const sk_tls_session *session);
+// Whether the authorities that it has shown may vouch for these hosts.
+bool sk_tls_other_permits(const sk_tls_session *session, const char *hosts, sk_tls_problem *problem);
 // NULL, or why that certificate would be refused now: it has expired, or its authority was removed.
 const char *sk_tls_recheck(const sk_tls_session *session);
 

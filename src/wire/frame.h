@@ -44,6 +44,7 @@ enum sk_frame_kind {
     SK_FRAME_USERS = 31, // node/access/spread.h
     SK_FRAME_QUERY = 34, // node/pending/remote_reads.h
     SK_FRAME_RESULT = 35,
+    SK_FRAME_CERTIFICATES = 47, // between hosts: host/renewal.h
     SK_FRAME_KIND_END = 64,
 };
 

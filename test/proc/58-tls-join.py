@@ -69,7 +69,7 @@ def E13_no_secret_is_stored(site, secret):
 
 def main():
     with Site() as site:
-        site.start_all("--request-timeout", "30s")
+        site.start_all("--request-timeout", "30s", "--tls-share-key", "no")
         with Resp(site.port(1), 60) as admin:
             admin.call("ACL", "SETUSER", "default", ">" + PASSWORD)
             login = ["-p", site.port(1), "--cacert", site.authorities, "--pass", PASSWORD]

@@ -1,6 +1,7 @@
 # all: waits for seats to move
 """No accepted command ends a working cluster, and status tells the truth."""
 import concurrent.futures
+import contextlib
 import glob
 import json
 import os
@@ -171,6 +172,11 @@ def wrong_clock():
         expect((site.processes.pop(1).wait(60), "clock" in site.log(1)), (69, True))
 
 
+def has_file_in(pid, folder):
+    with contextlib.suppress(FileNotFoundError):
+        return any(os.readlink(path).startswith(folder) for path in glob.glob(f"/proc/{pid}/fd/*"))
+
+
 def backups():
     with Site(0) as site:
         site.start(1)
@@ -178,14 +184,13 @@ def backups():
         site.call(1, "SET", "early", 1)
         early = fields(site.call(1, "FEED", "INFO"))["newest"]
         site.tool("backup", site.path("night"))
-        rules, environment = site.shimmed()
-        rules.set("sync_delay_us", 60_000_000)
-        for verb, how in (("backup", signal.SIGINT), ("export", signal.SIGTERM)):
-            syncs = rules.get("sync_delays")
-            slow = subprocess.Popen([SKEIN, verb, site.path("night"), "--addr", site.address(1)], env=environment)
-            wait_for("it syncs", lambda: rules.get("sync_delays") > syncs)
-            slow.send_signal(how)
-            expect((slow.wait(60), glob.glob(site.path("night*"))), (-how, [site.path("night")]))
+        site.processes[1].send_signal(signal.SIGSTOP)
+        for verb in ("backup", "export"):
+            slow = subprocess.Popen([SKEIN, verb, site.path("night"), "--addr", site.address(1)])
+            wait_for("it has begun its file", lambda: has_file_in(slow.pid, site.folder))
+            slow.terminate()
+            expect((slow.wait(60), glob.glob(site.path("night*"))), (-signal.SIGTERM, [site.path("night")]))
+        site.processes[1].send_signal(signal.SIGCONT)
         undone = []
         for _ in range(2):  # the second time, what followed the first restore is undone too
             site.call(1, "SET", "undone", 1)

@@ -1,0 +1,155 @@
+#include "client/sealed.h"
+
+#include <nettle/chacha-poly1305.h>
+#include <nettle/memops.h>
+#include <nettle/pbkdf2.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "client/text_file.h"
+
+enum {
+    MAGIC_SIZE = 8,
+    SALT_SIZE = 16,
+    HEAD_SIZE = MAGIC_SIZE + 4 + SALT_SIZE,
+    CHUNK_SIZE = 64 * 1024,
+    TAG_SIZE = CHACHA_POLY1305_DIGEST_SIZE,
+    ROUNDS = 600 * 1000,
+    ROUNDS_MAX = 20 * ROUNDS,
+    PASSPHRASE_FILE_MAX = 4096,
+};
+
+static const char magic[] = "SKEINEN1";
+
+static void put_number(uint8_t *out, uint64_t number, size_t size)
+{
+    for (size_t i = 0; i < size; i++) out[i] = (uint8_t)(number >> 8 * i);
+}
+
+static uint32_t get_u32(const uint8_t *in)
+{
+    return in[0] | (uint32_t)in[1] << 8 | (uint32_t)in[2] << 16 | (uint32_t)in[3] << 24;
+}
+
+const char *sk_passphrase_read(const char *path, sk_buffer *out)
+{
+    sk_buffer file = {0};
+    const char *why = strcmp(path, "-") ? sk_text_file_read(path, PASSPHRASE_FILE_MAX, &file)
+                                        : sk_text_file_read_from(STDIN_FILENO, PASSPHRASE_FILE_MAX, &file);
+    sk_slice text = sk_buffer_slice(&file), line;
+    if (!why && sk_text_next_line(&text, &line, &(size_t){0})) sk_buffer_append_slice(out, line);
+    sk_buffer_deinit(&file);
+    return why ? why : out->size ? NULL : "its first line is empty";
+}
+
+static void derive(sk_sealer *sealer, sk_slice passphrase, const uint8_t head[HEAD_SIZE])
+{
+    *sealer = (sk_sealer){0};
+    pbkdf2_hmac_sha256(passphrase.size, passphrase.data, get_u32(head + MAGIC_SIZE), SALT_SIZE, head + MAGIC_SIZE + 4,
+                       sizeof sealer->key, sealer->key);
+}
+
+static void begin_chunk(sk_sealer *sealer, size_t size, struct chacha_poly1305_ctx *cipher)
+{
+    uint8_t nonce[CHACHA_POLY1305_NONCE_SIZE] = {[8] = size < CHUNK_SIZE};
+    put_number(nonce, sealer->chunks++, 8);
+    chacha_poly1305_set_key(cipher, sealer->key);
+    chacha_poly1305_set_nonce(cipher, nonce);
+}
+
+static void seal_waiting(sk_sealer *sealer, sk_buffer *out)
+{
+    struct chacha_poly1305_ctx cipher;
+    size_t size = sealer->waiting.size;
+    uint8_t *into = sk_buffer_reserve(out, size + TAG_SIZE);
+    begin_chunk(sealer, size, &cipher);
+    chacha_poly1305_encrypt(&cipher, size, into, sealer->waiting.data);
+    chacha_poly1305_digest(&cipher, TAG_SIZE, into + size);
+    out->size += size + TAG_SIZE;
+    sk_buffer_clear(&sealer->waiting);
+}
+
+void sk_sealer_begin(sk_sealer *sealer, sk_slice passphrase, sk_buffer *out)
+{
+    uint8_t head[HEAD_SIZE];
+    memcpy(head, magic, MAGIC_SIZE);
+    put_number(head + MAGIC_SIZE, ROUNDS, 4);
+    ssize_t size = getrandom(head + MAGIC_SIZE + 4, SALT_SIZE, 0);
+    SK_ASSERT(size == SALT_SIZE);
+    derive(sealer, passphrase, head);
+    sk_buffer_append(out, head, sizeof head);
+}
+
+void sk_sealer_add(sk_sealer *sealer, sk_slice plain, sk_buffer *out)
+{
+    for (size_t at = 0; at < plain.size;) {
+        size_t room = CHUNK_SIZE - sealer->waiting.size, size = plain.size - at < room ? plain.size - at : room;
+        sk_buffer_append(&sealer->waiting, plain.data + at, size);
+        at += size;
+        if (size == room) seal_waiting(sealer, out);
+    }
+}
+
+void sk_sealer_finish(sk_sealer *sealer, sk_buffer *out)
+{
+    seal_waiting(sealer, out);
+    sk_buffer_deinit(&sealer->waiting);
+    explicit_bzero(sealer->key, sizeof sealer->key);
+}
+
+bool sk_sealed_is(sk_slice file)
+{
+    return file.size >= MAGIC_SIZE && !memcmp(file.data, magic, MAGIC_SIZE);
+}
+
+// Into sealer->waiting.
+static bool open_chunk(sk_sealer *sealer, const uint8_t *chunk, size_t size)
+{
+    struct chacha_poly1305_ctx cipher;
+    uint8_t tag[TAG_SIZE];
+    sk_buffer_clear(&sealer->waiting);
+    begin_chunk(sealer, size, &cipher);
+    chacha_poly1305_decrypt(&cipher, size, sk_buffer_reserve(&sealer->waiting, CHUNK_SIZE), chunk);
+    chacha_poly1305_digest(&cipher, TAG_SIZE, tag);
+    sealer->waiting.size = size;
+    return memeql_sec(tag, chunk + size, TAG_SIZE);
+}
+
+const char *sk_sealed_open(sk_slice file, sk_slice passphrase, sk_buffer *out)
+{
+    static const char damaged[] = "it is damaged or cut short";
+    uint32_t rounds = sk_sealed_is(file) && file.size >= HEAD_SIZE ? get_u32(file.data + MAGIC_SIZE) : 0;
+    if (!rounds || rounds > ROUNDS_MAX) return damaged;
+    sk_sealer sealer;
+    derive(&sealer, passphrase, file.data);
+    if (out) (void)sk_buffer_reserve(out, file.size);
+    const char *why = NULL;
+    for (size_t at = HEAD_SIZE, size = CHUNK_SIZE; !why && size == CHUNK_SIZE; at += size + TAG_SIZE) {
+        size_t left = file.size - at;
+        size = left < TAG_SIZE ? 0 : left - TAG_SIZE < CHUNK_SIZE ? left - TAG_SIZE : CHUNK_SIZE;
+        if (left < TAG_SIZE) why = damaged;
+        else if (!open_chunk(&sealer, file.data + at, size))
+            why = at == HEAD_SIZE ? "the passphrase is wrong, or the file is damaged" : damaged;
+        else if (out) sk_buffer_append_slice(out, sk_buffer_slice(&sealer.waiting));
+    }
+    sk_buffer_deinit(&sealer.waiting);
+    explicit_bzero(sealer.key, sizeof sealer.key);
+    return why;
+}
+
+void sk_sealed_put_field(sk_buffer *out, sk_slice field)
+{
+    uint8_t size[4];
+    put_number(size, field.size, sizeof size);
+    sk_buffer_append(out, size, sizeof size);
+    sk_buffer_append_slice(out, field);
+}
+
+bool sk_sealed_take_field(sk_slice *plain, sk_slice *field)
+{
+    if (plain->size < 4 || get_u32(plain->data) > plain->size - 4) return false;
+    *field = sk_slice_make(plain->data + 4, get_u32(plain->data));
+    *plain = sk_slice_make(field->data + field->size, plain->size - 4 - field->size);
+    return true;
+}

@@ -1,0 +1,34 @@
+// A file that is encrypted with a passphrase.
+//
+//     "SKEINEN1", rounds u32, salt of 16 bytes, then chunks: up to 64 KiB of ChaCha20-Poly1305 (RFC 8439) and its tag
+//
+// The key is PBKDF2-HMAC-SHA-256 of the passphrase. A chunk's nonce is its number and whether it is the last, which is
+// the only short one: so none can be missing, moved or added.
+#ifndef SK_CLIENT_SEALED_H
+#define SK_CLIENT_SEALED_H
+
+#include "base/bytes.h"
+
+typedef struct sk_sealer {
+    uint8_t key[32];
+    uint64_t chunks;
+    sk_buffer waiting;
+} sk_sealer;
+
+// The first line of a file, or of standard input for "-". NULL, or why not, to be printed after the path.
+const char *sk_passphrase_read(const char *path, sk_buffer *out);
+
+// Each appends to `out` what can be written. `finish` also frees the sealer.
+void sk_sealer_begin(sk_sealer *sealer, sk_slice passphrase, sk_buffer *out);
+void sk_sealer_add(sk_sealer *sealer, sk_slice plain, sk_buffer *out);
+void sk_sealer_finish(sk_sealer *sealer, sk_buffer *out);
+
+bool sk_sealed_is(sk_slice file);
+// Appends the plain text to `out`; without one it only checks. NULL, or why not, as static text.
+const char *sk_sealed_open(sk_slice file, sk_slice passphrase, sk_buffer *out);
+
+// A sealed backup begins with the authority's certificates and its key, each behind its size (u32); both may be empty.
+void sk_sealed_put_field(sk_buffer *out, sk_slice field);
+bool sk_sealed_take_field(sk_slice *plain, sk_slice *field);
+
+#endif

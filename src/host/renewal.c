@@ -1,0 +1,220 @@
+#include "host/renewal.h"
+
+#include "host/clock.h"
+#include "tls/pki.h"
+#include "wire/codec.h"
+#include "wire/frame.h"
+
+enum message { OFFER = 1, WANT, KEY, ASK, ANSWER };
+enum { CLOCKS_APART_MAX_S = SK_TLS_DAY_S / 2 }; // a certificate begins a day before it is made
+
+static const sk_ns renewal_pause = 2 * SK_S; // for the other peers' answers to the same question
+
+static int64_t wall_s(void)
+{
+    return (int64_t)(sk_clock_wall_us() / 1000000);
+}
+
+static void send_message(sk_renewal *renewal, sk_node_id peer, enum message kind, sk_slice body)
+{
+    sk_buffer payload = {0}, frame = {0};
+    sk_write_u8(&payload, (uint8_t)kind);
+    sk_buffer_append_slice(&payload, body);
+    sk_frame_write(&frame, &(sk_frame){.kind = SK_FRAME_CERTIFICATES, .payload = sk_buffer_slice(&payload)});
+    renewal->ops->send(renewal, peer, sk_buffer_slice(&frame));
+    explicit_bzero(payload.data, payload.size);
+    explicit_bzero(frame.data, frame.size);
+    sk_buffer_deinit(&payload);
+    sk_buffer_deinit(&frame);
+}
+
+// ---- The authority's key ----
+
+static void want_key(sk_renewal *renewal, sk_node_id peer)
+{
+    const sk_security *security = renewal->security;
+    if (!security->config.share_key || security->key_rank <= 0 || !renewal->ops->may_hold_key(renewal, security->self))
+        return;
+    send_message(renewal, peer, WANT, sk_slice_make(&(uint8_t){(uint8_t)security->key_rank}, 1));
+}
+
+static void on_want(sk_renewal *renewal, sk_node_id peer, int rank)
+{
+    const sk_security *security = renewal->security;
+    if (!security->config.share_key || !security->issues || security->key_rank >= rank ||
+        !renewal->ops->may_hold_key(renewal, peer))
+        return;
+    sk_pki_bundle bundle = {0};
+    if (sk_pki_export_authority(security->config.tls_dir, &bundle, &(sk_tls_problem){0}))
+        send_message(renewal, peer, KEY, sk_buffer_slice(&bundle.key));
+    sk_pki_bundle_deinit(&bundle);
+}
+
+static void on_key(sk_renewal *renewal, sk_node_id peer, sk_slice key)
+{
+    sk_security *security = renewal->security;
+    if (!security->config.share_key || security->key_rank <= 0 || !renewal->ops->may_hold_key(renewal, security->self))
+        return;
+    sk_tls_problem problem;
+    if (!sk_pki_take_key(security->config.tls_dir, key, &problem)) {
+        if (*problem.text)
+            sk_log(security->sink, SK_LOG_WARN, "msg=\"no copy of the authority's key is kept here\" why=\"%s\"",
+                   problem.text);
+        return;
+    }
+    sk_log(security->sink, SK_LOG_INFO, "msg=\"this node now has a copy of the authority's key\" from=%u", peer);
+    sk_security_find_key(security);
+    sk_renewal_look(renewal);
+}
+
+// ---- This node's certificate ----
+
+// Appends those of this node's hosts that its certificate lacks and may have, each with a comma.
+static void list_missing(const sk_security *security, sk_buffer *out)
+{
+    const char *dir = security->config.tls_dir;
+    for (size_t i = 0; i <= SK_SECURITY_HOSTS; i++) {
+        const char *host = i < SK_SECURITY_HOSTS ? security->config.hosts[i] : security->reached_at;
+        if (*host && !sk_pki_names_host(dir, host) && sk_pki_permits(dir, host, &(sk_tls_problem){0}))
+            sk_buffer_printf(out, "%s,", host);
+    }
+}
+
+// If so, `hosts` gets those of the next one, and a zero byte.
+static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
+{
+    const sk_certificate *own = &renewal->security->tls->own;
+    int64_t now = wall_s(), life = own->not_after - own->not_before;
+    char name[SK_TLS_NAME_MAX];
+    snprintf(name, sizeof name, SK_PKI_NODE_NAME, own->node);
+    if (strcmp(own->name, name) != 0 || now >= own->not_after) return false; // another's work, or a clock to doubt
+    if (renewal->renewed_at && sk_clock_boot() < renewal->renewed_at + renewal_pause) return false;
+    list_missing(renewal->security, hosts);
+    bool due = hosts->size || own->not_after - now < life / 3 || now < own->not_before ||
+               life > (int64_t)SK_PKI_NODE_LIFE_DAYS_MAX * SK_TLS_DAY_S;
+    sk_pki_list_hosts(renewal->security->config.tls_dir, hosts);
+    sk_buffer_append_byte(hosts, 0);
+    return due;
+}
+
+// The next one lasts as long as this one.
+static uint32_t next_days(const sk_security *security)
+{
+    int64_t days = (security->tls->own.not_after - security->tls->own.not_before) / SK_TLS_DAY_S - 1;
+    return days < 1 ? 1 : days > SK_PKI_NODE_DAYS ? SK_PKI_NODE_DAYS : (uint32_t)days;
+}
+
+static void say_failed(const sk_security *security, const sk_tls_problem *problem)
+{
+    sk_log(security->sink, SK_LOG_WARN, "msg=\"the certificate is not renewed yet\" why=\"%s\"", problem->text);
+}
+
+static void install(sk_renewal *renewal, sk_slice certificate)
+{
+    sk_security *security = renewal->security;
+    sk_tls_problem problem;
+    if (!sk_pki_take_certificate(security->config.tls_dir, security->self, certificate, &problem)) {
+        say_failed(security, &problem);
+        return;
+    }
+    renewal->renewed_at = sk_clock_boot();
+    sk_log(security->sink, SK_LOG_INFO, "msg=\"certificate renewed\"");
+    renewal->ops->reload(renewal);
+}
+
+static void sign_own(sk_renewal *renewal, const sk_buffer *hosts)
+{
+    const sk_security *security = renewal->security;
+    const char *dir = security->config.tls_dir;
+    sk_pki_subject subject = {
+        .node = security->self, .hosts = (const char *)hosts->data, .days = (int)next_days(security)};
+    sk_pki_bundle bundle = {0};
+    sk_tls_problem problem;
+    if (sk_pki_own_public_key(dir, &bundle, &problem) && sk_pki_sign(dir, &subject, &bundle, &problem))
+        install(renewal, sk_buffer_slice(&bundle.certificate));
+    else say_failed(security, &problem);
+    sk_pki_bundle_deinit(&bundle);
+}
+
+static void ask(sk_renewal *renewal, sk_node_id peer, const sk_buffer *hosts)
+{
+    sk_pki_bundle bundle = {0};
+    sk_buffer body = {0};
+    sk_tls_problem problem;
+    if (sk_pki_own_public_key(renewal->security->config.tls_dir, &bundle, &problem)) {
+        sk_write_u64(&body, (uint64_t)wall_s());
+        sk_write_u32(&body, next_days(renewal->security));
+        sk_write_sized(&body, sk_buffer_slice(&bundle.public_key));
+        sk_write_sized(&body, sk_slice_make(hosts->data, hosts->size - 1));
+        send_message(renewal, peer, ASK, sk_buffer_slice(&body));
+    } else {
+        say_failed(renewal->security, &problem);
+    }
+    sk_buffer_deinit(&body);
+    sk_pki_bundle_deinit(&bundle);
+}
+
+static void on_ask(sk_renewal *renewal, sk_node_id peer, sk_reader *reader)
+{
+    uint64_t theirs = sk_read_u64(reader), ours = (uint64_t)wall_s();
+    uint32_t days = sk_read_u32(reader);
+    sk_slice public_key = sk_read_sized(reader), hosts = sk_read_sized(reader);
+    if (reader->bad || !days || days > SK_PKI_NODE_DAYS) return;
+    if ((theirs > ours ? theirs - ours : ours - theirs) > CLOCKS_APART_MAX_S) return;
+    sk_buffer certificate = {0}, authorities = {0};
+    if (renewal->security->issues)
+        (void)sk_security_certify(renewal->security, peer, (int)days, public_key, hosts, &certificate, &authorities);
+    send_message(renewal, peer, ANSWER, sk_buffer_slice(&certificate));
+    sk_buffer_deinit(&certificate);
+    sk_buffer_deinit(&authorities);
+}
+
+static void on_answer(sk_renewal *renewal, sk_slice certificate)
+{
+    sk_buffer hosts = {0};
+    if (is_due(renewal, &hosts)) {
+        if (certificate.size) install(renewal, certificate);
+        else if (renewal->security->issues) sign_own(renewal, &hosts);
+    }
+    sk_buffer_deinit(&hosts);
+}
+
+// ---- Events ----
+
+// Peer 0: all of them.
+static void visit(sk_renewal *renewal, sk_node_id peer)
+{
+    const sk_security *security = renewal->security;
+    if (!security->tls) return;
+    if (security->issues && security->config.share_key) send_message(renewal, peer, OFFER, (sk_slice){0});
+    want_key(renewal, peer);
+    sk_buffer hosts = {0};
+    if (is_due(renewal, &hosts)) {
+        if (!renewal->ops->is_alone(renewal)) ask(renewal, peer, &hosts);
+        else if (security->issues) sign_own(renewal, &hosts);
+    }
+    sk_buffer_deinit(&hosts);
+}
+
+void sk_renewal_look(sk_renewal *renewal)
+{
+    visit(renewal, 0);
+}
+
+void sk_renewal_link_up(sk_renewal *renewal, sk_node_id peer)
+{
+    visit(renewal, peer);
+}
+
+void sk_renewal_receive(sk_renewal *renewal, sk_node_id peer, sk_slice payload)
+{
+    sk_reader reader = sk_reader_make(payload);
+    switch (sk_read_u8(&reader)) {
+    case OFFER: want_key(renewal, peer); break;
+    case WANT: on_want(renewal, peer, sk_read_u8(&reader)); break;
+    case KEY: on_key(renewal, peer, sk_read_bytes(&reader, sk_reader_left(&reader))); break;
+    case ASK: on_ask(renewal, peer, &reader); break;
+    case ANSWER: on_answer(renewal, sk_read_bytes(&reader, sk_reader_left(&reader))); break;
+    default: break;
+    }
+}

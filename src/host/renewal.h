@@ -1,0 +1,38 @@
+// Keeps the authority's key on every voter with data, and this node's certificate fit for use. It talks only over links
+// on which both sides have shown a node's certificate, and stores nothing but the files of the TLS directory.
+//
+//     OFFER                          I have the key
+//     WANT    rank                   send it, if it is of a newer authority than mine
+//     KEY     PEM
+//     ASK     time, public key, hosts    my certificate is due. Ignored unless our clocks agree
+//     ANSWER  PEM, or nothing            nothing: your clock is right, but I have no key
+//
+// A certificate is due in the last third of its life, if it lasts too long or has not begun, and if it lacks an address
+// of this node. The node's key stays, so one rename replaces it. A node that has peers signs for itself only once one
+// has confirmed its clock: a certificate from a wrong date would lock it out.
+#ifndef SK_HOST_RENEWAL_H
+#define SK_HOST_RENEWAL_H
+
+#include "host/security.h"
+
+typedef struct sk_renewal sk_renewal;
+
+typedef struct sk_renewal_ops {
+    void (*send)(sk_renewal *renewal, sk_node_id peer, sk_slice frame); // over a link with TLS; peer 0: to all
+    bool (*may_hold_key)(sk_renewal *renewal, sk_node_id node);
+    bool (*is_alone)(sk_renewal *renewal);
+    void (*reload)(sk_renewal *renewal); // the certificates of all ports
+} sk_renewal_ops;
+
+struct sk_renewal {
+    const sk_renewal_ops *ops;
+    sk_security *security;
+    sk_ns renewed_at; // 0: not since the start
+};
+
+// At the start, after a reload, every hour, and when the node is reached at a new address.
+void sk_renewal_look(sk_renewal *renewal);
+void sk_renewal_link_up(sk_renewal *renewal, sk_node_id peer);
+void sk_renewal_receive(sk_renewal *renewal, sk_node_id peer, sk_slice payload);
+
+#endif
