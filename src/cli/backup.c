@@ -5,13 +5,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "cli/migrate/server.h"
 #include "cli/new_file.h"
 #include "cli/playground.h"
-#include "client/sealed.h"
+#include "client/passphrase.h"
+#include "crypto/sealed.h"
 #include "tls/pki.h"
 #include "wire/backup.h"
 
@@ -81,7 +84,10 @@ static void begin_sealing(backup_file *out)
     sk_pki_bundle head = {0};
     sk_sealed_put_field(&head.key, sk_buffer_slice(&out->authority.authorities));
     sk_sealed_put_field(&head.key, sk_buffer_slice(&out->authority.key));
-    sk_sealer_begin(&out->sealer, sk_buffer_slice(&out->passphrase), &out->sealed);
+    uint8_t salt[SK_SEALED_SALT_SIZE];
+    ssize_t size = getrandom(salt, sizeof salt, 0);
+    SK_ASSERT(size == sizeof salt);
+    sk_sealer_begin(&out->sealer, sk_buffer_slice(&out->passphrase), salt, &out->sealed);
     sk_sealer_add(&out->sealer, sk_buffer_slice(&head.key), &out->sealed);
     sk_pki_bundle_deinit(&head);
 }

@@ -4,19 +4,8 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
-#include <signal.h>
-#include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
-
-static char temporary[PATH_MAX]; // a signal handler must find it
-static volatile sig_atomic_t is_named;
-
-static void on_signal(int number)
-{
-    if (is_named) unlink(temporary);
-    signal(number, SIG_DFL);
-    raise(number);
-}
 
 static int open_folder(const char *path, int flags)
 {
@@ -25,39 +14,34 @@ static int open_folder(const char *path, int flags)
     return open(dirname(copy), flags | O_CLOEXEC, 0600);
 }
 
-// Makes an empty file under the temporary name.
-static int take_name(const char *path)
+static const char *temporary_of(const char *path, char out[PATH_MAX])
 {
-    static const int ending[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE, SIGXFSZ};
-    for (size_t i = 0; i < sizeof ending / sizeof *ending; i++) {
-        if (signal(ending[i], on_signal) == SIG_IGN) signal(ending[i], SIG_IGN);
-    }
-    snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
-    int descriptor = mkostemp(temporary, O_CLOEXEC);
-    is_named = descriptor >= 0;
-    return descriptor;
+    snprintf(out, PATH_MAX, "%s.skein-partial", path);
+    return out;
+}
+
+static bool is_named(int descriptor)
+{
+    struct stat facts;
+    return !fstat(descriptor, &facts) && facts.st_nlink;
 }
 
 FILE *sk_new_file_open(const char *path)
 {
+    char temporary[PATH_MAX];
+    (void)unlink(temporary_of(path, temporary));
     int descriptor = access("/proc/self/fd", X_OK) ? -1 : open_folder(path, O_TMPFILE | O_RDWR);
-    if (descriptor < 0) descriptor = take_name(path);
+    if (descriptor < 0) descriptor = open(temporary, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     return descriptor < 0 ? NULL : fdopen(descriptor, "w+");
 }
 
 // linkat replaces nothing, so even a file without a name needs the temporary one for a moment.
-static bool put_in_place(int descriptor, const char *path)
+static bool put_in_place(int descriptor, const char *temporary, const char *path)
 {
-    if (!is_named) {
-        char own[32];
-        snprintf(own, sizeof own, "/proc/self/fd/%d", descriptor);
-        int empty = take_name(path);
-        if (empty < 0 || close(empty) || unlink(temporary) ||
-            linkat(AT_FDCWD, own, AT_FDCWD, temporary, AT_SYMLINK_FOLLOW))
-            return false;
-    }
+    char own[32];
+    snprintf(own, sizeof own, "/proc/self/fd/%d", descriptor);
+    if (!is_named(descriptor) && linkat(AT_FDCWD, own, AT_FDCWD, temporary, AT_SYMLINK_FOLLOW)) return false;
     if (rename(temporary, path)) return false;
-    is_named = false;
     int folder = open_folder(path, O_RDONLY | O_DIRECTORY);
     if (folder < 0) return errno == EACCES; // a drop box
     bool synced = !fsync(folder) || errno == EINVAL;
@@ -67,11 +51,12 @@ static bool put_in_place(int descriptor, const char *path)
 
 bool sk_new_file_close(FILE *file, const char *path, bool keep)
 {
-    bool good = !keep || (!fflush(file) && !fsync(fileno(file)) && put_in_place(fileno(file), path));
+    char temporary[PATH_MAX];
+    temporary_of(path, temporary);
+    bool kept = keep && !fflush(file) && !fsync(fileno(file)) && put_in_place(fileno(file), temporary, path);
     int error = errno;
+    if (!kept && is_named(fileno(file))) (void)unlink(temporary);
     (void)fclose(file);
-    if (is_named) unlink(temporary);
-    is_named = false;
     errno = error;
-    return good;
+    return kept || !keep;
 }

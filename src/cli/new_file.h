@@ -1,6 +1,6 @@
 // A file that takes its name only when it is whole. However the program ends before that, an older file of the name
-// stays, and nothing else is left. (Only on a file system without O_TMPFILE does SIGKILL leave NAME.XXXXXX.)
-// One at a time.
+// stays, and nothing else is left. Only a file system without O_TMPFILE, such as FAT, keeps NAME.skein-partial until
+// the next attempt.
 #ifndef SK_CLI_NEW_FILE_H
 #define SK_CLI_NEW_FILE_H
 

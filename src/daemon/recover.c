@@ -11,7 +11,8 @@
 #include <unistd.h>
 
 #include "client/key_file.h"
-#include "client/sealed.h"
+#include "client/passphrase.h"
+#include "crypto/sealed.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/identity_copy.h"

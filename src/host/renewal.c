@@ -5,7 +5,7 @@
 #include "wire/codec.h"
 #include "wire/frame.h"
 
-enum message { OFFER = 1, WANT, KEY, ASK, ANSWER };
+enum renewal_message { OFFER = 1, WANT, KEY, ASK, ANSWER };
 enum { CLOCKS_APART_MAX_S = SK_TLS_DAY_S / 2 }; // a certificate begins a day before it is made
 
 static const sk_ns renewal_pause = 2 * SK_S; // for the other peers' answers to the same question
@@ -15,7 +15,7 @@ static int64_t wall_s(void)
     return (int64_t)(sk_clock_wall_us() / 1000000);
 }
 
-static void send_message(sk_renewal *renewal, sk_node_id peer, enum message kind, sk_slice body)
+static void send_message(sk_renewal *renewal, sk_node_id peer, enum renewal_message kind, sk_slice body)
 {
     sk_buffer payload = {0}, frame = {0};
     sk_write_u8(&payload, (uint8_t)kind);

@@ -13,14 +13,14 @@
 
 enum { DEPTH_MAX = 4096 };
 
-typedef struct process {
+typedef struct process_facts {
     pid_t pid, parent, group;
     pid_t branch; // the child of ours that it is, or descends from
     bool dead;
-} process;
+} process_facts;
 
 // proc(5): "pid (name) state parent group ...", where the name may hold any character.
-static bool read_process(pid_t pid, process *out)
+static bool read_process(pid_t pid, process_facts *out)
 {
     char text[128];
     snprintf(text, sizeof text, "/proc/%d/stat", (int)pid);
@@ -31,17 +31,17 @@ static bool read_process(pid_t pid, process *out)
     text[size > 0 ? size : 0] = 0;
     char *at = strrchr(text, ')');
     if (!at || strlen(at) < 4) return false;
-    *out = (process){.pid = pid, .dead = at[2] == 'Z'};
+    *out = (process_facts){.pid = pid, .dead = at[2] == 'Z'};
     out->parent = (pid_t)strtol(at + 3, &at, 10);
     out->group = (pid_t)strtol(at, NULL, 10);
     return true;
 }
 
-static bool read_descendant(pid_t pid, process *out)
+static bool read_descendant(pid_t pid, process_facts *out)
 {
     pid_t self = getpid();
     if (!read_process(pid, out)) return false;
-    process above = *out;
+    process_facts above = *out;
     for (int steps = 0; above.parent != self; steps++) {
         if (above.parent <= 1 || steps == DEPTH_MAX) return false;
         if (read_process(above.parent, &above)) continue;
@@ -55,7 +55,7 @@ static bool read_descendant(pid_t pid, process *out)
 }
 
 // Closes `proc` at the end.
-static bool next_descendant(DIR *proc, process *out)
+static bool next_descendant(DIR *proc, process_facts *out)
 {
     if (!proc) return false;
     for (const struct dirent *entry; (entry = readdir(proc));) {
@@ -71,7 +71,7 @@ void sk_descendants_adopt(sk_spared *out)
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     if (!out) return;
     out->count = 0;
-    process one;
+    process_facts one;
     for (DIR *proc = opendir("/proc"); next_descendant(proc, &one);) {
         if (one.pid == one.branch && out->count < SK_SPARED_MAX) out->list[out->count++] = one.pid;
     }
@@ -79,7 +79,7 @@ void sk_descendants_adopt(sk_spared *out)
 
 void sk_descendants_signal(int number, pid_t group)
 {
-    process one;
+    process_facts one;
     if (group) kill(-group, number);
     for (DIR *proc = opendir("/proc"); next_descendant(proc, &one);) {
         if (one.group != group) kill(one.pid, number);
@@ -99,7 +99,7 @@ void sk_descendants_kill(const sk_spared *spared)
 {
     for (bool alive = true; alive;) {
         alive = false;
-        process one;
+        process_facts one;
         for (DIR *proc = opendir("/proc"); next_descendant(proc, &one);) {
             if (!is_spared(spared, one.branch) && !kill(one.pid, SIGKILL) && !one.dead) alive = true;
         }

@@ -1,23 +1,17 @@
-#include "client/sealed.h"
+#include "crypto/sealed.h"
 
 #include <nettle/chacha-poly1305.h>
 #include <nettle/memops.h>
 #include <nettle/pbkdf2.h>
-#include <sys/random.h>
-#include <unistd.h>
-
-#include "base/assert.h"
-#include "client/text_file.h"
 
 enum {
     MAGIC_SIZE = 8,
-    SALT_SIZE = 16,
+    SALT_SIZE = SK_SEALED_SALT_SIZE,
     HEAD_SIZE = MAGIC_SIZE + 4 + SALT_SIZE,
     CHUNK_SIZE = 64 * 1024,
     TAG_SIZE = CHACHA_POLY1305_DIGEST_SIZE,
     ROUNDS = 600 * 1000,
     ROUNDS_MAX = 20 * ROUNDS,
-    PASSPHRASE_FILE_MAX = 4096,
 };
 
 static const char magic[] = "SKEINEN1";
@@ -30,17 +24,6 @@ static void put_number(uint8_t *out, uint64_t number, size_t size)
 static uint32_t get_u32(const uint8_t *in)
 {
     return in[0] | (uint32_t)in[1] << 8 | (uint32_t)in[2] << 16 | (uint32_t)in[3] << 24;
-}
-
-const char *sk_passphrase_read(const char *path, sk_buffer *out)
-{
-    sk_buffer file = {0};
-    const char *why = strcmp(path, "-") ? sk_text_file_read(path, PASSPHRASE_FILE_MAX, &file)
-                                        : sk_text_file_read_from(STDIN_FILENO, PASSPHRASE_FILE_MAX, &file);
-    sk_slice text = sk_buffer_slice(&file), line;
-    if (!why && sk_text_next_line(&text, &line, &(size_t){0})) sk_buffer_append_slice(out, line);
-    sk_buffer_deinit(&file);
-    return why ? why : out->size ? NULL : "its first line is empty";
 }
 
 static void derive(sk_sealer *sealer, sk_slice passphrase, const uint8_t head[HEAD_SIZE])
@@ -70,13 +53,12 @@ static void seal_waiting(sk_sealer *sealer, sk_buffer *out)
     sk_buffer_clear(&sealer->waiting);
 }
 
-void sk_sealer_begin(sk_sealer *sealer, sk_slice passphrase, sk_buffer *out)
+void sk_sealer_begin(sk_sealer *sealer, sk_slice passphrase, const uint8_t salt[SK_SEALED_SALT_SIZE], sk_buffer *out)
 {
     uint8_t head[HEAD_SIZE];
     memcpy(head, magic, MAGIC_SIZE);
     put_number(head + MAGIC_SIZE, ROUNDS, 4);
-    ssize_t size = getrandom(head + MAGIC_SIZE + 4, SALT_SIZE, 0);
-    SK_ASSERT(size == SALT_SIZE);
+    memcpy(head + MAGIC_SIZE + 4, salt, SALT_SIZE);
     derive(sealer, passphrase, head);
     sk_buffer_append(out, head, sizeof head);
 }

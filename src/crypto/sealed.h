@@ -4,10 +4,12 @@
 //
 // The key is PBKDF2-HMAC-SHA-256 of the passphrase. A chunk's nonce is its number and whether it is the last, which is
 // the only short one: so none can be missing, moved or added.
-#ifndef SK_CLIENT_SEALED_H
-#define SK_CLIENT_SEALED_H
+#ifndef SK_CRYPTO_SEALED_H
+#define SK_CRYPTO_SEALED_H
 
 #include "base/bytes.h"
+
+enum { SK_SEALED_SALT_SIZE = 16 }; // random bytes
 
 typedef struct sk_sealer {
     uint8_t key[32];
@@ -15,11 +17,8 @@ typedef struct sk_sealer {
     sk_buffer waiting;
 } sk_sealer;
 
-// The first line of a file, or of standard input for "-". NULL, or why not, to be printed after the path.
-const char *sk_passphrase_read(const char *path, sk_buffer *out);
-
 // Each appends to `out` what can be written. `finish` also frees the sealer.
-void sk_sealer_begin(sk_sealer *sealer, sk_slice passphrase, sk_buffer *out);
+void sk_sealer_begin(sk_sealer *sealer, sk_slice passphrase, const uint8_t salt[SK_SEALED_SALT_SIZE], sk_buffer *out);
 void sk_sealer_add(sk_sealer *sealer, sk_slice plain, sk_buffer *out);
 void sk_sealer_finish(sk_sealer *sealer, sk_buffer *out);
 
