@@ -97,8 +97,6 @@ int sk_cli_exit_code(sk_slice error);
         {"--cert", NULL, "FILE", "a certificate to log in with (or $SKEIN_CERT)"},                            \
         {"--key", NULL, "FILE", "its private key (or $SKEIN_KEY)"},                                           \
         {"--user", NULL, "NAME", "log in as this user (or $SKEIN_USER)"},                                     \
-    {                                                                                                         \
-        "--pass", "-a", "PASSWORD", "its password (or $SKEIN_PASS, which other users cannot see)"             \
-    }
+        {"--pass", "-a", "PASSWORD", "its password (or $SKEIN_PASS, which other users cannot see)"}
 
 #endif

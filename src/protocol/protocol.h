@@ -459,11 +459,10 @@ typedef struct sk_refusals {
 #define SK_MUST_SYNC "must sync before it answers, or a power cut could lose committed writes. Use DURABILITY always"
 #define SK_MUST_KEEP_VOTES \
     "without a disk would forget its votes in a power cut and could elect two leaders. Use DURABILITY always"
-#define SK_REFUSALS_OF_MERGING                                                                            \
-    {                                                                                                     \
-        .linearizable_reads = "has no total order of writes", .transactions = "one order of all changes", \
-        .vote = "its nodes accept writes without asking each other, so it cannot lock a key"              \
-    }
+#define SK_REFUSALS_OF_MERGING                             \
+    {.linearizable_reads = "has no total order of writes", \
+     .transactions = "one order of all changes",           \
+     .vote = "its nodes accept writes without asking each other, so it cannot lock a key"}
 
 typedef struct sk_protocol {
     const char *name;    // as in SPACE CREATE ... PROTOCOL name
