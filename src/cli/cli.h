@@ -62,6 +62,8 @@ extern const sk_verb sk_verb_put;
 extern const sk_verb sk_verb_del;
 extern const sk_verb sk_verb_keys;
 extern const sk_verb sk_verb_watch;
+extern const sk_verb sk_verb_pub;
+extern const sk_verb sk_verb_sub;
 extern const sk_verb sk_verb_lock;
 extern const sk_verb sk_verb_agent;
 extern const sk_verb sk_verb_service;
@@ -89,14 +91,15 @@ int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out);
 int sk_cli_exit_code(sk_slice error);
 
 // Flags that every verb with a server has.
-#define SK_FLAGS_SERVER                                                                                       \
-    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR)"},                \
-        {"--host", "-h", "HOST", "the same in two parts, as redis-cli has it"}, {"--port", "-p", "PORT", ""}, \
-        {"--tls", NULL, NULL, "use TLS; the next three imply it"},                                            \
-        {"--cacert", NULL, "FILE", "the authorities to trust (or $SKEIN_CACERT; default: the system's)"},     \
-        {"--cert", NULL, "FILE", "a certificate to log in with (or $SKEIN_CERT)"},                            \
-        {"--key", NULL, "FILE", "its private key (or $SKEIN_KEY)"},                                           \
-        {"--user", NULL, "NAME", "log in as this user (or $SKEIN_USER)"},                                     \
+#define SK_FLAGS_SERVER \
+    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR)"}, SK_FLAGS_SERVER_REST
+#define SK_FLAGS_SERVER_REST                                                                              \
+    {"--host", "-h", "HOST", "the same in two parts, as redis-cli has it"}, {"--port", "-p", "PORT", ""}, \
+        {"--tls", NULL, NULL, "use TLS; the next three imply it"},                                        \
+        {"--cacert", NULL, "FILE", "the authorities to trust (or $SKEIN_CACERT; default: the system's)"}, \
+        {"--cert", NULL, "FILE", "a certificate to log in with (or $SKEIN_CERT)"},                        \
+        {"--key", NULL, "FILE", "its private key (or $SKEIN_KEY)"},                                       \
+        {"--user", NULL, "NAME", "log in as this user (or $SKEIN_USER)"},                                 \
         {"--pass", "-a", "PASSWORD", "its password (or $SKEIN_PASS, which other users cannot see)"}
 
 #endif

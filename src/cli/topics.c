@@ -1,0 +1,247 @@
+// pub, sub: MQTT from a shell script, with any broker that has version 5.
+#include <stdio.h>
+
+#include "base/words.h"
+#include "cli/cli.h"
+#include "client/mqtt.h"
+#include "mqtt/topic.h"
+
+enum { PLAIN_PORT = 1883, TLS_PORT = 8883, ANSWER_S = 10, KEEP_ALIVE_S = 30, FILTERS_MAX = 256, SECONDS_MAX = 1 << 30 };
+enum { PAYLOAD_MAX = SK_MQTT_REMAINING_MAX - 2 * SK_MQTT_STRING_SIZE_MAX, READ_SIZE = 64 * 1024 };
+
+#define FLAGS_BROKER                                                                                              \
+    {"--addr", NULL, "HOST:PORT", "the MQTT port (default: the host of $SKEIN_ADDR, and 1883 or with TLS 8883)"}, \
+        SK_FLAGS_SERVER_REST, {"--qos", "-q", "N", "0, 1 or 2 (default 1)"}
+
+static int number_flag(const sk_arguments *arguments, const char *name, unsigned long max, unsigned long *value)
+{
+    const char *text = sk_cli_value(arguments, name);
+    if (!text || !sk_cli_number(text, 0, max, value)) return 0;
+    return sk_cli_usage(arguments->verb, "%s takes 0 to %lu", name, max);
+}
+
+static int find_broker(const sk_arguments *arguments, sk_endpoint *out)
+{
+    int code = sk_cli_endpoint(arguments, out);
+    const char *address = sk_cli_value(arguments, "--addr");
+    bool has_port =
+        address ? !sk_endpoint_parse(address, 0, &(sk_endpoint){0}) : sk_cli_value(arguments, "--port") != NULL;
+    if (!code && !has_port)
+        (void)snprintf(out->port, sizeof out->port, "%d", out->credentials.tls ? TLS_PORT : PLAIN_PORT);
+    return code;
+}
+
+static int exit_code(sk_mqtt_reason reason, int otherwise)
+{
+    if (reason == SK_MQTT_BAD_LOGIN || reason == SK_MQTT_NOT_AUTHORIZED) return SK_EXIT_NO_PERMISSION;
+    bool passes = reason == SK_MQTT_SERVER_UNAVAILABLE || reason == SK_MQTT_SERVER_BUSY;
+    return passes ? SK_EXIT_TRY_LATER : otherwise;
+}
+
+static int complain(const sk_mqtt_remote *remote, const char *more)
+{
+    (void)fprintf(stderr, "skein: %s%s\n", remote->problem, more);
+    return exit_code(remote->reason, SK_EXIT_UNAVAILABLE);
+}
+
+static int refused(sk_slice what, unsigned reason)
+{
+    const char *text = sk_mqtt_reason_text(reason);
+    (void)fprintf(stderr, "skein: %.*s: %s\n", (int)what.size, (const char *)what.data, text ? text : "refused");
+    return exit_code((sk_mqtt_reason)reason, SK_EXIT_FAILED);
+}
+
+static sk_ns soon(void)
+{
+    return sk_client_now() + ANSWER_S * SK_S;
+}
+
+// ---- pub ----
+
+static int publish(sk_mqtt_remote *remote, const sk_mqtt_publish *message)
+{
+    static const char doubt[] = "; the message may or may not have been published";
+    sk_mqtt_put_publish(&remote->out, SK_MQTT_5, message);
+    for (bool done = message->qos == 0; !done;) {
+        sk_mqtt_packet packet;
+        if (sk_mqtt_remote_wait(remote, soon(), &packet)) return complain(remote, doubt);
+        if (sk_mqtt_failed(packet.reason)) return refused(message->topic, packet.reason);
+        if (packet.type == SK_MQTT_PUBREC) sk_mqtt_put_ack(&remote->out, SK_MQTT_5, SK_MQTT_PUBREL, packet.id, 0);
+        done = packet.type == SK_MQTT_PUBACK || packet.type == SK_MQTT_PUBCOMP;
+    }
+    return sk_mqtt_remote_leave(remote, soon()) || message->qos > 0 ? SK_EXIT_OK : complain(remote, doubt);
+}
+
+static bool read_input(sk_buffer *out)
+{
+    while (!feof(stdin) && !ferror(stdin) && out->size <= PAYLOAD_MAX)
+        out->size += fread(sk_buffer_reserve(out, READ_SIZE), 1, READ_SIZE, stdin);
+    return !ferror(stdin) && out->size <= PAYLOAD_MAX;
+}
+
+static int run_pub(const sk_arguments *arguments)
+{
+    unsigned long qos = 1, expiry_s = 0;
+    sk_endpoint endpoint;
+    if (arguments->count < 1 || arguments->count > 2)
+        return sk_cli_usage(arguments->verb, "a topic and a message are wanted");
+    sk_slice topic = sk_slice_text(arguments->list[0]);
+    if (!sk_mqtt_topic_valid(topic)) return sk_cli_usage(arguments->verb, "a topic is text without + and #");
+    int code = number_flag(arguments, "--qos", 2, &qos);
+    if (!code) code = number_flag(arguments, "--expiry", SECONDS_MAX, &expiry_s);
+    if (!code) code = find_broker(arguments, &endpoint);
+    if (code) return code;
+    sk_buffer payload = {0};
+    if (arguments->count == 2) sk_buffer_append_text(&payload, arguments->list[1]);
+    else if (!read_input(&payload)) code = sk_cli_usage(arguments->verb, "the input cannot be read, or is too long");
+    sk_mqtt_publish message = {.topic = topic,
+                               .payload = sk_buffer_slice(&payload),
+                               .id = 1,
+                               .qos = (uint8_t)qos,
+                               .retain = sk_cli_value(arguments, "--retain") != NULL,
+                               .expires = expiry_s > 0,
+                               .expiry_s = (uint32_t)expiry_s};
+    if (!code) {
+        sk_mqtt_remote remote;
+        sk_mqtt_connect connect = {.version = SK_MQTT_5, .clean_start = true, .keep_alive_s = KEEP_ALIVE_S};
+        code = sk_mqtt_remote_open(&remote, &endpoint, connect, soon()) ? complain(&remote, "")
+                                                                        : publish(&remote, &message);
+        sk_mqtt_remote_deinit(&remote);
+    }
+    sk_buffer_deinit(&payload);
+    return code;
+}
+
+// ---- sub ----
+
+typedef struct listening {
+    sk_mqtt_remote remote;
+    sk_mqtt_subscription filters[FILTERS_MAX];
+    size_t filter_count;
+    unsigned long wanted, heard; // messages; wanted 0: no limit
+    bool raw;
+    uint8_t unreleased[(UINT16_MAX + 1) / 8]; // packet ids of QoS 2
+    sk_buffer line;
+} listening;
+
+// One line each, whatever the payload holds: a device must not be able to forge a line, or to drive the terminal.
+static void print(listening *job, const sk_mqtt_publish *message)
+{
+    sk_buffer *line = &job->line;
+    sk_buffer_clear(line);
+    if (!job->raw) sk_buffer_printf(line, "%.*s ", (int)message->topic.size, (const char *)message->topic.data);
+    if (job->raw || sk_mqtt_string_valid(message->payload)) sk_buffer_append_slice(line, message->payload);
+    else sk_text_append_quoted(line, message->payload);
+    sk_buffer_append_byte(line, '\n');
+    (void)fwrite(line->data, 1, line->size, stdout);
+    job->heard++;
+}
+
+static int hear(listening *job, const sk_mqtt_packet *packet)
+{
+    uint8_t *byte = &job->unreleased[packet->id / 8], bit = (uint8_t)(1 << packet->id % 8);
+    sk_buffer *out = &job->remote.out;
+    if (packet->type == SK_MQTT_SUBACK) {
+        for (size_t i = 0; i < packet->codes.size && i < job->filter_count; i++)
+            if (packet->codes.data[i] >= SK_MQTT_UNSPECIFIED_ERROR)
+                return refused(job->filters[i].text, packet->codes.data[i]);
+    } else if (packet->type == SK_MQTT_PUBREL) {
+        *byte &= (uint8_t)~bit;
+        sk_mqtt_put_ack(out, SK_MQTT_5, SK_MQTT_PUBCOMP, packet->id, 0);
+    } else if (packet->type == SK_MQTT_PUBLISH) {
+        uint8_t qos = packet->publish.qos;
+        if (qos < 2 || !(*byte & bit)) print(job, &packet->publish);
+        if (qos == 2) *byte |= bit;
+        if (qos > 0) sk_mqtt_put_ack(out, SK_MQTT_5, qos == 1 ? SK_MQTT_PUBACK : SK_MQTT_PUBREC, packet->id, 0);
+    }
+    return 0;
+}
+
+static int listen_until(listening *job, sk_ns deadline)
+{
+    sk_mqtt_remote *remote = &job->remote;
+    sk_mqtt_put_subscribe(&remote->out, SK_MQTT_5, SK_MQTT_SUBSCRIBE, 1, (sk_slice){0}, job->filters,
+                          job->filter_count);
+    for (int error = 0; !error && (!job->wanted || job->heard < job->wanted);) {
+        sk_mqtt_packet packet;
+        // Acknowledgements leave only while we wait, so never before their messages are written.
+        if (!sk_mqtt_remote_has_packet(remote) && fflush(stdout)) return SK_EXIT_FAILED;
+        error = sk_mqtt_remote_wait(remote, deadline, &packet);
+        if (error && error != SK_ETIMEDOUT) return complain(remote, "");
+        int code = error ? 0 : hear(job, &packet);
+        if (code) return code;
+    }
+    if (fflush(stdout)) return SK_EXIT_FAILED;
+    sk_mqtt_remote_leave(remote, soon());
+    return job->heard < job->wanted ? SK_EXIT_FAILED : SK_EXIT_OK;
+}
+
+static int run_sub(const sk_arguments *arguments)
+{
+    listening job = {.raw = sk_cli_value(arguments, "--raw") != NULL};
+    unsigned long qos = 1, seconds = 0;
+    sk_endpoint endpoint;
+    const char *id = sk_cli_value(arguments, "--id");
+    if (arguments->count < 1 || arguments->count > FILTERS_MAX)
+        return sk_cli_usage(arguments->verb, "1 to %d filters are wanted, such as '#'", FILTERS_MAX);
+    if (id && (!*id || !sk_mqtt_string_valid(sk_slice_text(id))))
+        return sk_cli_usage(arguments->verb, "--id takes text");
+    int code = number_flag(arguments, "--qos", 2, &qos);
+    if (!code) code = number_flag(arguments, "--count", UINT32_MAX, &job.wanted);
+    if (!code) code = number_flag(arguments, "--seconds", SECONDS_MAX, &seconds);
+    if (!code) code = find_broker(arguments, &endpoint);
+    for (int i = 0; !code && i < arguments->count; i++) {
+        sk_mqtt_subscription *one = &job.filters[job.filter_count++];
+        *one = (sk_mqtt_subscription){.text = sk_slice_text(arguments->list[i]), .qos = (uint8_t)qos};
+        if (!sk_mqtt_subscription_split(one->text, &one->group, &one->filter))
+            code = sk_cli_usage(arguments->verb, "in a filter + and # are whole levels, and # is the last");
+    }
+    if (code) return code;
+    sk_mqtt_connect connect = {.version = SK_MQTT_5,
+                               .clean_start = !id,
+                               .client_id = sk_slice_text(id ? id : ""),
+                               .session_expiry_s = id ? SK_MQTT_NEVER : 0,
+                               .keep_alive_s = KEEP_ALIVE_S};
+    if (sk_mqtt_remote_open(&job.remote, &endpoint, connect, soon())) code = complain(&job.remote, "");
+    else code = listen_until(&job, seconds ? sk_client_now() + seconds * SK_S : SK_NEVER);
+    sk_mqtt_remote_deinit(&job.remote);
+    sk_buffer_deinit(&job.line);
+    return code;
+}
+
+static const sk_flag pub_flags[] = {
+    FLAGS_BROKER,
+    {"--retain", "-r", NULL, "later subscribers get it too; an empty message removes the retained one"},
+    {"--expiry", NULL, "SECONDS", "after which it is no longer delivered"},
+};
+
+const sk_verb sk_verb_pub = {
+    .name = "pub",
+    .usage = "TOPIC [MESSAGE] [flags]",
+    .summary = "publishes an MQTT message",
+    .help =
+        "Without MESSAGE, all of the standard input is the message. At QoS 1 and 2, exit code 0 means acknowledged.\n",
+    .flags = pub_flags,
+    .flag_count = sizeof pub_flags / sizeof *pub_flags,
+    .run = run_pub,
+};
+
+static const sk_flag sub_flags[] = {
+    FLAGS_BROKER,
+    {"--count", NULL, "N", "end after so many messages"},
+    {"--seconds", NULL, "S", "end after this time; with exit code 1 if --count was not reached"},
+    {"--id", NULL, "ID", "use a stored session, which collects messages until the next run"},
+    {"--raw", NULL, NULL, "print only the payloads, unchanged, each with a newline"},
+};
+
+const sk_verb sk_verb_sub = {
+    .name = "sub",
+    .usage = "FILTER... [flags]",
+    .summary = "prints MQTT messages",
+    .help =
+        "Prints a line for each message: its topic, a blank and its payload. A payload that is not a line of text is\n"
+        "put in quotes, with escapes. Exit code 69 if the connection is lost.\n",
+    .flags = sub_flags,
+    .flag_count = sizeof sub_flags / sizeof *sub_flags,
+    .run = run_sub,
+};
