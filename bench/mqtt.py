@@ -1,0 +1,134 @@
+"""script/bench mqtt: the broker beside one Mosquitto that stores nothing, and beside any other by its address. All stay up and take turns,
+so that they meet the same conditions.
+"""
+import argparse
+import contextlib
+import json
+import os
+import re
+import resource
+import shlex
+import shutil
+import subprocess
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from harness import BUILD, bytes_written, Failure, free_base, memory_kib, SKEIN, SKEIND, wait_for
+from measure import common_flags, dies_with_us, Directory, end, finish, machine, machine_text, median, say, short, start, table
+
+GENERATOR = os.path.join(BUILD, "bench-mqtt")
+
+
+class Load(NamedTuple):
+    name: str
+    nodes: int
+    flags: str
+
+
+LOADS = {"qos0": Load("QoS 0", 1, "--qos 0"),
+         "qos1": Load("QoS 1, clean sessions", 1, "--qos 1"),
+         "clean": Load("QoS 1, clean sessions", 3, "--qos 1"),
+         "stored1": Load("QoS 1, stored sessions", 3, "--qos 1 --stored"),
+         "stored2": Load("QoS 2, stored sessions", 3, "--qos 2 --stored"),
+         "fan": Load("QoS 1, one publisher to 1,000 stored subscribers", 3, "--qos 1 --stored --publishers 1 --subscribers 1000")}
+
+
+class Broker(NamedTuple):
+    addresses: list[str]
+    pids: list[int]
+
+
+@contextlib.contextmanager
+def serving(directory: str, ports: list[int], commands: list[list[str]]) -> Iterator[Broker]:
+    processes = [start(command, os.path.join(directory, f"{port}.log")) for port, command in zip(ports, commands)]
+    try:
+        for port in ports:
+            probe = [SKEIN, "pub", "-p", str(port), "bench/ready", ""]
+            wait_for(f"port {port} serves", lambda: subprocess.run(probe, capture_output=True).returncode == 0, 60, 0.1)
+        yield Broker([f"127.0.0.1:{port}" for port in ports], [process.pid for process in processes])
+    finally:
+        end(processes)
+
+
+def skein(directory: str, nodes: int, settings: str) -> contextlib.AbstractContextManager[Broker]:
+    base, numbers = free_base(nodes), range(1, nodes + 1)
+    peers = ",".join(f"{number}@127.0.0.1:{base + 100 + number}" for number in numbers)
+    return serving(directory, [base + number for number in numbers],
+                   [[SKEIND, "--dir", os.path.join(directory, f"node-{base + number}"), "--node", str(number), "--peers", peers, "--port", "0",
+                     "--peer-port", str(base + 100 + number), "--mqtt-port", str(base + number), "--clients-max", "20000",
+                     *shlex.split(settings)] for number in numbers])
+
+
+def mosquitto(directory: str, program: str) -> contextlib.AbstractContextManager[Broker]:
+    port = free_base(1) + 1
+    path = os.path.join(directory, f"mosquitto-{port}.conf")
+    with open(path, "w") as file:
+        file.write(f"listener {port} 127.0.0.1\nallow_anonymous true\npersistence false\nset_tcp_nodelay true\nlog_type error\n")
+    return serving(directory, [port], [[program, "-c", path]])
+
+
+def generate(broker: Broker, flags: str, arguments: argparse.Namespace) -> dict[str, Any]:
+    command = [GENERATOR, "--addr", ",".join(broker.addresses), "--seconds", str(arguments.seconds), "--warm-up", str(arguments.warm_up),
+               *flags.split()]
+    before = sum(map(bytes_written, broker.pids))
+    done = subprocess.run(command, capture_output=True, text=True, timeout=arguments.seconds + 600, preexec_fn=dies_with_us)
+    if done.returncode:
+        raise Failure(f"{' '.join(command)}: {done.stderr.strip()}")
+    return {**json.loads(done.stdout), "disk_bytes": sum(map(bytes_written, broker.pids)) - before}
+
+
+def memory(broker: Broker, connections: int) -> dict[str, float]:
+    """Of a broker that has just started; each connection has a subscription."""
+    idle = memory_kib(broker.pids[0])
+    command = [GENERATOR, "--addr", broker.addresses[0], "--idle", "--publishers", "1", "--subscribers", str(connections - 1)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=dies_with_us) as holder:
+        if not holder.stdout or not holder.stdout.readline():
+            raise Failure(f"{connections} connections could not be opened")
+        return {"idle_mib": idle / 1024, "connection_bytes": (memory_kib(broker.pids[0]) - idle) * 1024 / connections}
+
+
+def text_of(raw: dict[str, Any], arguments: argparse.Namespace) -> str:
+    rows = []
+    for key, brokers in raw["rounds"].items():
+        rates = {name: median([one["deliveries_per_second"] for one in rounds]) for name, rounds in brokers.items()}
+        written = median([one["disk_bytes"] / one["messages"] for one in brokers["Skein"]])
+        rows.append([LOADS[key].name, LOADS[key].nodes, *map(short, rates.values()), f"{rates['Skein'] / rates['Mosquitto']:.1f}", f"{written:.3g}"])
+    others = [other.partition("=")[0] for other in arguments.other]
+    sizes = [[name, f"{one['idle_mib']:.1f} MiB", f"{one['connection_bytes']:,.0f} B"] for name, one in raw["memory"].items()]
+    return (f"{machine_text(raw['machine'])}. Deliveries per second, median of {arguments.rounds} rounds: 64-byte messages, 16 publishers with 16 "
+            f"subscribers, 16 under way each. One Mosquitto {raw['mosquitto']}, which stores nothing.\n\n"
+            + table(["load", "nodes", "Skein", "Mosquitto", *others, "Skein / Mosquitto", "Skein's bytes to disk a message"], rows) + "\n\n"
+            + table(["memory", "idle", f"each of {arguments.idle:,} idle subscribers"], sizes))
+
+
+def main(words: list[str]) -> int:
+    parser = argparse.ArgumentParser(prog="script/bench mqtt", description=__doc__)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=int, default=4, help="of each load")
+    parser.add_argument("--warm-up", type=int, default=1)
+    parser.add_argument("--idle", type=int, default=10000, help="connections, for the memory")
+    parser.add_argument("--only", type=lambda text: text.split(","), default=list(LOADS), help="of " + ",".join(LOADS))
+    parser.add_argument("--other", action="append", default=[], metavar="NAME=IP:PORT", help="a running broker that needs no login")
+    common_flags(parser)
+    arguments = parser.parse_args(words)
+    program = shutil.which("mosquitto", path=os.environ["PATH"] + ":/usr/sbin")
+    if not program or not os.path.exists(GENERATOR):
+        raise Failure(f"this needs Mosquitto (apt install mosquitto) and {GENERATOR} (script/build package)")
+    if not set(arguments.only) <= set(LOADS) or not all("=" in other for other in arguments.other):
+        parser.error("--only or --other is wrong")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    version = re.findall(r"version (\S+)", subprocess.run([program, "-h"], capture_output=True, text=True).stdout)[0]
+    with Directory(arguments.dir) as directory, contextlib.ExitStack() as stack:
+        raw: dict[str, Any] = {"machine": machine(directory), "mosquitto": version, "rounds": {}, "memory": {}}
+        for name, fresh in (("Skein", skein(directory, 1, arguments.settings)), ("Mosquitto", mosquitto(directory, program))):
+            with fresh as broker:
+                raw["memory"][name] = memory(broker, arguments.idle)
+        clusters = {nodes: stack.enter_context(skein(directory, nodes, arguments.settings)) for nodes in {LOADS[key].nodes for key in arguments.only}}
+        others = {"Mosquitto": stack.enter_context(mosquitto(directory, program))}
+        others.update({name: Broker([address], []) for name, _, address in (other.partition("=") for other in arguments.other)})
+        for key in arguments.only * arguments.rounds:
+            for name, broker in {"Skein": clusters[LOADS[key].nodes], **others}.items():
+                found = generate(broker, LOADS[key].flags, arguments)
+                say(f"{key}, {name}: {short(found['deliveries_per_second'])}")
+                raw["rounds"].setdefault(key, {}).setdefault(name, []).append(found)
+        return int(finish(arguments, "mqtt", text_of(raw, arguments), raw))
