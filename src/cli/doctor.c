@@ -14,7 +14,7 @@
 #include "cli/view.h"
 #include "net/socket.h"
 
-enum { ANSWER_S = 2, DAY_S = 86400, SLOW_MS = 10, PAGE_SIZE = 4096 };
+enum { ANSWER_S = 2, DAY_S = 86400, SLOW_MS = 10, FLASH_PAGE_SIZE = 4096 };
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
@@ -29,7 +29,7 @@ static const sk_flag flags[] = {
 // flushes them.
 static double page_bytes(uint64_t bytes, uint64_t syncs)
 {
-    return (double)bytes + (double)syncs * PAGE_SIZE;
+    return (double)bytes + (double)syncs * FLASH_PAGE_SIZE;
 }
 
 void sk_forecast_make(const sk_node_view *before, const sk_node_view *after, double seconds, sk_forecast *out)

@@ -561,7 +561,7 @@ int main(int argc, char **argv, char **environment)
     signal(SIGPIPE, SIG_IGN);
     hear_signals(SIG_BLOCK); // until the handlers are installed
     sk_host_own_memory();
-    // The loop's thread pool only looks up names and saves settings: one thread is enough, started on first use.
+    // The loop's thread pool only finds the trace collector and saves settings: one thread is enough, started on first use.
     setenv("UV_THREADPOOL_SIZE", "1", 0);
     daemon->started = sk_clock_boot();
     sk_buffer text = {0};

@@ -17,7 +17,8 @@ static const char allowed[] =
     // files
     "read write readv writev pread64 pwrite64 preadv pwritev open openat close lseek _llseek fcntl fcntl64 flock "
     "fsync fdatasync fallocate ftruncate ftruncate64 fadvise64 fadvise64_64 arm_fadvise64_64 getdents64 getcwd "
-    "stat stat64 fstat fstat64 newfstatat fstatat64 statx statfs statfs64 fstatfs fstatfs64 access faccessat "
+    "stat stat64 lstat lstat64 fstat fstat64 newfstatat fstatat64 statx statfs statfs64 fstatfs fstatfs64 access "
+    "faccessat "
     "faccessat2 "
     "rename renameat renameat2 linkat unlink unlinkat mkdir mkdirat readlink readlinkat fchmod fchown fchown32 "
     // sockets; a cluster of one opens its peer port when it grows
@@ -30,7 +31,7 @@ static const char allowed[] =
     "clock_nanosleep_time64 nanosleep "
     // memory, threads and signals
     "brk mmap mmap2 munmap mremap mprotect madvise futex futex_time64 set_robust_list rseq sched_yield "
-    "sched_getaffinity "
+    "sched_getaffinity membarrier "
     "rt_sigaction rt_sigprocmask rt_sigreturn sigreturn restart_syscall exit exit_group "
     // facts about this process
     "getpid gettid getuid getuid32 geteuid geteuid32 getgid getgid32 getegid getegid32 getrusage getrlimit ugetrlimit "
@@ -76,6 +77,12 @@ static void add_rules(filter *filter)
     allow_if(filter, "tgkill", 0, UINT32_MAX, (uint32_t)getpid());
     allow_if(filter, "prlimit64", 0, UINT32_MAX, 0);
     allow_if(filter, "prctl", 0, UINT32_MAX, PR_SET_NAME);
+    allow_if(filter, "prctl", 0, UINT32_MAX, PR_CAPBSET_READ); // systemd's NSS modules, when they are loaded
+#ifndef __GLIBC__
+    // On a kernel without membarrier, musl's dlopen stops the other threads with this signal of its own.
+    allow_if(filter, "tkill", 1, UINT32_MAX, 34);
+    allow_if(filter, "ioctl", 1, UINT32_MAX, TIOCGWINSZ); // its stdio asks whether a file is a terminal
+#endif
     allow_if(filter, "ioctl", 1, UINT32_MAX, FIONBIO);
     allow_if(filter, "ioctl", 1, UINT32_MAX, FIONREAD);
     allow_if(filter, "socket", 0, UINT32_MAX, AF_INET);

@@ -5,7 +5,11 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
+#ifndef STATX_INO // musl before 1.2.5
+#include <linux/stat.h>
+#endif
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
@@ -128,7 +132,7 @@ static int allocate(int fd, uint64_t size)
 static int identify(int fd, sk_disk_file *out)
 {
     struct statx status;
-    if (statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &status) < 0) return last_error();
+    if (syscall(SYS_statx, fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &status) < 0) return last_error();
     *out = (sk_disk_file){.number = status.stx_ino};
     if (status.stx_mask & STATX_BTIME)
         out->born = (uint64_t)status.stx_btime.tv_sec * 1000000000 + status.stx_btime.tv_nsec;

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "host/clock.h"
 #include "host/handle.h"
+#include "host/loop.h"
 #include "net/socket.h"
 #include "host/state.h"
 #include "node/observe/metric.h"
@@ -313,7 +314,7 @@ int sk_host_open(sk_host **out, sk_log_sink *sink)
     host->sink = sink;
     host->armed = SK_NEVER;
     sk_list_init(&host->ports);
-    if (uv_loop_init(&host->loop)) goto err_after_host;
+    if (sk_loop_init(&host->loop)) goto err_after_host;
     host->deadline_fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (host->deadline_fd < 0) goto err_after_loop;
     if (uv_poll_init(&host->loop, &host->deadline_poll, host->deadline_fd)) goto err_after_deadline;
@@ -474,7 +475,7 @@ bool sk_host_looking_up(const sk_host *host)
 {
     if (host->exporter.stage == SK_EXPORT_LOOKING_UP) return true;
     for (size_t i = 0; i < host->peers.count; i++) {
-        if (host->peers.list[i].looking) return true;
+        if (host->peers.list[i].lookup) return true;
     }
     return false;
 }

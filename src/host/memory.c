@@ -1,5 +1,6 @@
 #include "host/memory.h"
 
+#include <limits.h>
 #include <link.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -41,32 +42,39 @@ static uint64_t lesser(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-// The limit of a cgroup and of all above it. `group`: its path below `root`; it is cut.
-static uint64_t least_of_groups(const char *root, char *group, const char *name)
+// The limit of a cgroup and of all above it. `group`: its path below `root`.
+static uint64_t least_of_groups(const char *root, const char *group, const char *name)
 {
     uint64_t least = UINT64_MAX;
-    for (;;) {
-        char path[600];
-        int size = snprintf(path, sizeof path, "%s%s/%s", root, group, name);
+    for (const char *end = strchr(group, 0); end; end = memrchr(group, '/', (size_t)(end - group))) {
+        char path[PATH_MAX];
+        int size = snprintf(path, sizeof path, "%s%.*s/%s", root, (int)(end - group), group, name);
         if (size > 0 && (size_t)size < sizeof path) least = lesser(least, number_in(path));
-        char *slash = strrchr(group, '/');
-        if (!slash) return least;
-        *slash = 0;
     }
+    return least;
 }
 
-static uint64_t cgroup_memory(void)
+// A line is "number:controllers:path", and the path may hold colons too. Above memory.high a process is all but stopped.
+uint64_t sk_host_cgroup_memory(const char *list, const char *mount)
 {
     uint64_t least = UINT64_MAX;
-    char line[512];
-    FILE *file = fopen("/proc/self/cgroup", "re");
+    char line[PATH_MAX], old_mount[256];
+    snprintf(old_mount, sizeof old_mount, "%s/memory", mount);
+    FILE *file = fopen(list, "re");
     while (file && fgets(line, sizeof line, file)) {
         line[strcspn(line, "\n")] = 0;
-        char *group = strrchr(line, ':');
+        char *group = line;
+        (void)strsep(&group, ":");
+        char *controllers = strsep(&group, ":");
         if (!group) continue;
-        if (!strncmp(line, "0::", 3)) least = lesser(least, least_of_groups("/sys/fs/cgroup", group + 1, "memory.max"));
-        else if (strstr(line, ":memory:"))
-            least = lesser(least, least_of_groups("/sys/fs/cgroup/memory", group + 1, "memory.limit_in_bytes"));
+        if (!*controllers) {
+            least = lesser(least, least_of_groups(mount, group, "memory.max"));
+            least = lesser(least, least_of_groups(mount, group, "memory.high"));
+        }
+        for (const char *name; (name = strsep(&controllers, ","));) {
+            if (!strcmp(name, "memory"))
+                least = lesser(least, least_of_groups(old_mount, group, "memory.limit_in_bytes"));
+        }
     }
     if (file) fclose(file);
     return least;
@@ -74,8 +82,9 @@ static uint64_t cgroup_memory(void)
 
 uint64_t sk_host_memory_total(void)
 {
-    static const __rlimit_resource_t limits[] = {RLIMIT_AS, RLIMIT_DATA};
-    uint64_t least = lesser(cgroup_memory(), SIZE_MAX / 2); // a 32-bit process cannot use all of a large machine
+    static const __typeof__(RLIMIT_AS) limits[] = {RLIMIT_AS, RLIMIT_DATA};
+    uint64_t least = sk_host_cgroup_memory("/proc/self/cgroup", "/sys/fs/cgroup");
+    least = lesser(least, SIZE_MAX / 2); // a 32-bit process cannot use all of a large machine
     long pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
     if (pages > 0 && page > 0) least = lesser(least, (uint64_t)pages * (uint64_t)page);
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {

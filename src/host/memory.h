@@ -8,6 +8,8 @@
 void sk_host_own_memory(void);
 // The memory available to this process: the minimum of physical memory, its cgroup limits and its resource limits.
 uint64_t sk_host_memory_total(void);
+// The least limit of the cgroups that the file `list` names, as /proc/self/cgroup does. UINT64_MAX: none.
+uint64_t sk_host_cgroup_memory(const char *list, const char *mount);
 // Drops the read-only pages of the program and its libraries from the resident set. Those that are used again come back
 // from the page cache.
 void sk_host_release_code(void);

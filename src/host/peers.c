@@ -54,7 +54,7 @@ static sk_host_peer *find_or_add(sk_peers *peers, sk_node_id id)
         peers->count++;
         peer->peers = peers;
         uv_timer_init(&peers->host->loop, &peer->retry);
-        peer->retry.data = peer->lookup.data = peer;
+        peer->retry.data = peer;
     }
     peer->id = id;
     peer->first = peers->host->config.self < id;
@@ -248,17 +248,17 @@ static bool dial_without_tls(sk_host_peer *peer, const sk_link *failed)
     return true;
 }
 
-static void on_lookup(uv_getaddrinfo_t *request, int status, struct addrinfo *list)
+static void on_lookup(void *owner, const struct addrinfo *list, const char *problem)
 {
-    sk_host_peer *peer = request->data;
-    peer->looking = false;
+    sk_host_peer *peer = owner;
+    peer->lookup = NULL;
     uint32_t count = 0;
     for (const struct addrinfo *at = list; at; at = at->ai_next) count++;
     if (peer->peers->closing || !peer->id || peer->link || peer->trying) {
         // nothing to do any more
-    } else if (status || count == 0) {
+    } else if (count == 0) {
         char why[SK_LINK_WHY_MAX];
-        snprintf(why, sizeof why, "its name is not found: %s", status ? uv_strerror(status) : "no address");
+        snprintf(why, sizeof why, "its name is not found: %s", problem);
         say_no_link(peer, peer->address, why);
         schedule(peer);
     } else {
@@ -268,7 +268,6 @@ static void on_lookup(uv_getaddrinfo_t *request, int status, struct addrinfo *li
         memcpy(&address.bytes, chosen->ai_addr, chosen->ai_addrlen);
         dial(peer, &address);
     }
-    uv_freeaddrinfo(list);
 }
 
 // False: it has none.
@@ -288,7 +287,7 @@ static bool next_address(sk_host_peer *peer, sk_address *out)
 
 static void attempt(sk_host_peer *peer)
 {
-    if (peer->peers->closing || peer->link || peer->trying || peer->looking) return;
+    if (peer->peers->closing || peer->link || peer->trying || peer->lookup) return;
     sk_address address;
     if (!next_address(peer, &address)) return;
     sk_socket_address numeric;
@@ -296,12 +295,9 @@ static void attempt(sk_host_peer *peer)
         dial(peer, &numeric);
         return;
     }
-    // A name: looked up on every attempt, since it may move. This is the only use of the loop's thread pool.
-    char port[8];
-    snprintf(port, sizeof port, "%u", (unsigned)address.port);
-    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    peer->looking = uv_getaddrinfo(&peer->peers->host->loop, &peer->lookup, on_lookup, address.host, port, &hints) == 0;
-    if (!peer->looking) schedule(peer);
+    // A name: looked up on every attempt, since it may move.
+    peer->lookup = sk_lookup_start(&peer->peers->host->loop, &address, on_lookup, peer);
+    if (!peer->lookup) schedule(peer);
 }
 
 static void on_retry(uv_timer_t *timer)
@@ -413,7 +409,7 @@ void sk_peers_close(sk_peers *peers)
     for (size_t i = 0; i < peers->count; i++) {
         sk_host_peer *peer = &peers->list[i];
         uv_close((uv_handle_t *)&peer->retry, NULL);
-        if (peer->looking) uv_cancel((uv_req_t *)&peer->lookup);
+        if (peer->lookup) sk_lookup_cancel(peer->lookup);
     }
     for (sk_list *at = peers->links.next; at != &peers->links; at = at->next) {
         sk_link_cut(SK_CONTAINER(at, sk_link, siblings), "this node stops");

@@ -16,6 +16,7 @@
 #include "base/prng.h"
 #include "host/link.h"
 #include "host/listener.h"
+#include "host/lookup.h"
 #include "node/node.h"
 
 typedef struct sk_host sk_host;
@@ -35,8 +36,7 @@ typedef struct sk_host_peer {
     uint32_t attempts;
     char said[SK_LINK_WHY_MAX]; // why there is no link, as last logged
     sk_ns said_at;
-    uv_getaddrinfo_t lookup;
-    bool looking;
+    sk_lookup *lookup; // NULL: none is under way
 } sk_host_peer;
 
 struct sk_peers {

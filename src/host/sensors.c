@@ -47,21 +47,54 @@ static uint32_t thousandths(double share, uint32_t max)
     return share * 1000 < max ? (uint32_t)(share * 1000 + 0.5) : max;
 }
 
+// For drivers that know only a level. Low and Critical lie below the defaults of battery-low and battery-critical.
+static double share_of_level(int supply)
+{
+    static const struct {
+        const char *name;
+        double share;
+    } levels[] = {{"Critical", 0.05}, {"Low", 0.2}, {"Normal", 0.6}, {"High", 0.8}, {"Full", 1}};
+    char level[32];
+    read_line(supply, "capacity_level", level, sizeof level);
+    for (size_t i = 0; i < sizeof levels / sizeof *levels; i++) {
+        if (!strcmp(level, levels[i].name)) return levels[i].share;
+    }
+    return NAN;
+}
+
+// Mains, USB or a wireless charger. "online" is 2 for one with a programmable voltage.
+static bool feeds_us(int supply)
+{
+    return read_number(supply, "online") > 0 && !says(supply, "type", "Battery") && !says(supply, "scope", "Device");
+}
+
 // False: it is not a battery that powers this machine. A wireless mouse has the scope Device.
-static bool add_battery(int supply, sk_profile *sum)
+static bool add_battery(int supply, bool fed, sk_profile *sum)
 {
     if (!says(supply, "type", "Battery") && !says(supply, "type", "UPS")) return false;
     if (says(supply, "scope", "Device") || says(supply, "present", "0")) return false;
     double charge = read_number(supply, "capacity") / 100;
     if (!isfinite(charge)) charge = share_of_full(supply, "energy_now", "charge_now");
+    if (!isfinite(charge)) charge = share_of_level(supply);
     if (!isfinite(charge)) return false;
     sum->battery += thousandths(charge, SK_PROFILE_FULL);
     char status[32];
     read_line(supply, "status", status, sizeof status);
     if (!strcmp(status, "Charging") || !strcmp(status, "Full") || !strcmp(status, "Not charging")) return true;
+    if (fed && strcmp(status, "Discharging") != 0) return true; // a fuel gauge may not know
     sum->charging = false;
     sum->drain += thousandths(fabs(share_of_full(supply, "power_now", "current_now")), SK_PROFILE_DRAIN_MAX);
     return true;
+}
+
+// -1: there are no more.
+static int next_supply(DIR *folder)
+{
+    int supply = -1;
+    for (const struct dirent *entry; supply < 0 && (entry = readdir(folder));) {
+        if (entry->d_name[0] != '.') supply = openat(dirfd(folder), entry->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    }
+    return supply;
 }
 
 // Several batteries count as their mean.
@@ -71,13 +104,10 @@ static sk_profile read_batteries(const char *path)
     if (!folder) return (sk_profile){0};
     sk_profile sum = {.has_battery = true, .charging = true};
     uint32_t count = 0;
-    for (const struct dirent *entry; (entry = readdir(folder));) {
-        if (entry->d_name[0] == '.') continue;
-        int supply = openat(dirfd(folder), entry->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (supply < 0) continue;
-        count += add_battery(supply, &sum);
-        close(supply);
-    }
+    bool fed = false;
+    for (int supply; (supply = next_supply(folder)) >= 0; close(supply)) fed |= feeds_us(supply);
+    rewinddir(folder);
+    for (int supply; (supply = next_supply(folder)) >= 0; close(supply)) count += add_battery(supply, fed, &sum);
     closedir(folder);
     if (!count) return (sk_profile){0};
     sum.battery /= count;

@@ -60,11 +60,18 @@ static bool a_thread_finds_a_name(void)
     return !pthread_create(&thread, NULL, look_up, NULL) && !pthread_join(thread, &found) && found;
 }
 
+// What musl's dlopen and systemd's NSS modules do.
+static bool other_libraries_work(void)
+{
+    return !denied(syscall(SYS_membarrier, 0, 0, 0)) && prctl(PR_CAPBSET_READ, 0) >= 0;
+}
+
 static void the_filter_denies_and_allows(void **state)
 {
     assert_int_equal(status_of("deny", all_are_denied), 0);
     assert_int_equal(WTERMSIG(status_of("kill", all_are_denied)), SIGSYS);
     assert_int_equal(WEXITSTATUS(status_of("off", all_are_denied)), 1);
+    assert_int_equal(status_of("kill", other_libraries_work), 0);
     assert_int_equal(status_of("kill", a_thread_finds_a_name), 0);
 }
 

@@ -1,0 +1,129 @@
+// What a node reads of its machine: cgroups and batteries from made-up folders, names, and its own loop.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include <dirent.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "host/lookup.h"
+#include "host/loop.h"
+#include "host/memory.h"
+#include "host/sensors.h"
+
+static void put(const char *path, const char *text)
+{
+    char folder[256];
+    for (const char *at = path; (at = strchr(at + 1, '/'));) {
+        snprintf(folder, sizeof folder, "%.*s", (int)(at - path), path);
+        (void)mkdir(folder, 0700);
+    }
+    FILE *file = fopen(path, "w");
+    assert_non_null(file);
+    fprintf(file, "%s\n", text);
+    fclose(file);
+}
+
+static void cgroup_limits(void **state)
+{
+    put("list", "0::/pod.slice:runtime:abc/node");
+    put("fs/pod.slice:runtime:abc/node/memory.max", "max");
+    assert_true(sk_host_cgroup_memory("list", "fs") == UINT64_MAX);
+    put("fs/pod.slice:runtime:abc/memory.max", "300");
+    assert_int_equal(sk_host_cgroup_memory("list", "fs"), 300);
+    put("fs/pod.slice:runtime:abc/node/memory.high", "200");
+    assert_int_equal(sk_host_cgroup_memory("list", "fs"), 200);
+    put("list", "5:cpu:/x:memory:y\n4:blkio,memory:/a:b"); // version 1 may mount controllers together
+    put("fs/memory/x:memory:y/memory.limit_in_bytes", "1");
+    put("fs/memory/a:b/memory.limit_in_bytes", "100");
+    assert_int_equal(sk_host_cgroup_memory("list", "fs"), 100);
+}
+
+static sk_profile power(void)
+{
+    return sk_sensors_read(&(sk_sensors){0}, "power");
+}
+
+static void batteries_that_say_little(void **state)
+{
+    put("power/gauge/type", "Battery");
+    put("power/gauge/capacity_level", "Critical");
+    assert_true(power().has_battery && !power().charging);
+    assert_int_equal(power().battery, 50);
+    put("power/ac/type", "Mains");
+    put("power/ac/online", "0");
+    assert_false(power().charging);
+    put("power/ac/online", "1");
+    assert_true(power().charging);
+    put("power/gauge/status", "Discharging"); // the supply is too weak
+    assert_false(power().charging);
+}
+
+static int release_slow[2];
+
+// Stands in for the resolver: "slow" answers only when it is told to.
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **out)
+{
+    char byte;
+    return !strcmp(name, "slow") && read(release_slow[0], &byte, 1) != 1 ? EAI_FAIL : EAI_NONAME;
+}
+
+static void on_done(void *owner, const struct addrinfo *list, const char *why)
+{
+    ++*(int *)owner;
+}
+
+static void slow_names_hold_up_nothing(void **state)
+{
+    enum { SLOW = 8 };
+    uv_loop_t loop;
+    sk_lookup *slow[SLOW];
+    int slow_done = 0, quick_done = 0;
+    assert_false(pipe(release_slow) || sk_loop_init(&loop));
+    for (int i = 0; i < SLOW; i++) slow[i] = sk_lookup_start(&loop, &(sk_address){.host = "slow"}, on_done, &slow_done);
+    assert_non_null(sk_lookup_start(&loop, &(sk_address){.host = "quick"}, on_done, &quick_done));
+    while (!quick_done) uv_run(&loop, UV_RUN_ONCE);
+    for (int i = 0; i < SLOW; i++) sk_lookup_cancel(slow[i]);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    assert_int_equal(slow_done, 0);
+    close(release_slow[1]);
+}
+
+static void a_loop_has_no_ring(void **state)
+{
+    uv_loop_t loop;
+    assert_int_equal(sk_loop_init(&loop), 0);
+    DIR *folder = opendir("/proc/self/fd");
+    for (const struct dirent *entry; folder && (entry = readdir(folder));) {
+        char target[256] = "";
+        if (readlinkat(dirfd(folder), entry->d_name, target, sizeof target - 1) > 0)
+            assert_null(strstr(target, "io_uring"));
+    }
+    assert_true(folder && !closedir(folder));
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
+static int remove_one(const char *path, const struct stat *facts, int kind, struct FTW *walk)
+{
+    return remove(path);
+}
+
+int main(void)
+{
+    char folder[] = "/tmp/skein-facts-XXXXXX";
+    if (!mkdtemp(folder) || chdir(folder)) return 1;
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(cgroup_limits),
+        cmocka_unit_test(batteries_that_say_little),
+        cmocka_unit_test(slow_names_hold_up_nothing),
+        cmocka_unit_test(a_loop_has_no_ring),
+    };
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    return nftw(folder, remove_one, 8, FTW_DEPTH | FTW_PHYS) || failed;
+}
