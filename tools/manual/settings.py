@@ -12,7 +12,8 @@ HEAD = f"""# Settings
 `script/reference` writes this page from {TABLE}.
 
 A flag (`--port 7379`) wins over the environment (`SKEIN_PORT=7379`, with underscores for dashes), which wins over the file of
-`--config` (`port = 7379`). Sizes are written `64kb`, `16mb` or `1gb`, in powers of 1024, and times `200ms`, `2s` or `5min`.
+`--config` (`port = 7379`). Sizes are written `64kb`, `16mb` or `1gb`, in powers of 1024 (`1g` is 10⁹, as in Redis), and times `200ms`, `2s` or `5min`.
+In the file, `#` or `;` after a blank begins a comment; a value with such text goes in quotes. A redis.conf is not read.
 An unknown setting stops `skeind`. `skeind --check-config` shows the settings in effect, or the first mistake.
 
 `CONFIG GET` knows these settings and Redis's parameters, but never shows passwords or tokens. `CONFIG SET` changes those marked
