@@ -4,7 +4,6 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
-#include <dirent.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,7 +23,7 @@ static void put(const char *path, const char *text)
         (void)mkdir(folder, 0700);
     }
     FILE *file = fopen(path, "w");
-    assert_non_null(file);
+    if (!file) abort();
     fprintf(file, "%s\n", text);
     fclose(file);
 }
@@ -99,13 +98,11 @@ static void a_loop_has_no_ring(void **state)
 {
     uv_loop_t loop;
     assert_int_equal(sk_loop_init(&loop), 0);
-    DIR *folder = opendir("/proc/self/fd");
-    for (const struct dirent *entry; folder && (entry = readdir(folder));) {
-        char target[256] = "";
-        if (readlinkat(dirfd(folder), entry->d_name, target, sizeof target - 1) > 0)
-            assert_null(strstr(target, "io_uring"));
+    for (int fd = 0; fd < 256; fd++) {
+        char path[32], target[256] = "";
+        snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+        if (readlink(path, target, sizeof target - 1) > 0) assert_null(strstr(target, "io_uring"));
     }
-    assert_true(folder && !closedir(folder));
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
