@@ -1,6 +1,8 @@
 #include "acl/check.h"
 
 #include "acl/category.h"
+#include "acl/topics.h"
+#include "mqtt/topic.h"
 #include "base/assert.h"
 #include "base/glob.h"
 #include "base/words.h"
@@ -246,8 +248,26 @@ static sk_denial check_fenced(sk_selector *selector, const sk_key_scope *scope, 
     return denial.what || !inner.command ? denial : check_command(selector, scope, &inner);
 }
 
+// Replies are not filtered, so wildcards and the commands about all clients need the right to every topic.
+static sk_denial check_topics(const sk_user *user, const sk_request *request)
+{
+    if (strcmp(request->command->family, "mqtt") != 0 || is_named(request, "mqtt|help")) return allowed;
+    if (sk_topics_all(user) || (user && sk_slice_equal_nocase(sk_buffer_slice(&user->topics), "alltopics")))
+        return allowed;
+    bool writes = is_named(request, "mqtt|publish");
+    if (!user || !(writes || is_named(request, "mqtt|get"))) return deny_command(SK_DENIED_COMMAND, request);
+    sk_topic_caller caller = {.user = user, .name = sk_slice_text(user->name)};
+    bool allows = sk_mqtt_topic_valid(request->argv[2]) &&
+                  sk_topics_allow(&caller, writes ? SK_TOPIC_WRITE : SK_TOPIC_READ, request->argv[2]);
+    return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
+}
+
 sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
 {
+    if (user && request->command->family[0] == 'm' && !(request->command->flags & SK_COMMAND_PARENT)) {
+        sk_denial denial = check_topics(user, request);
+        if (denial.what) return denial;
+    }
     if ((user && user->unrestricted) || (request->command->flags & SK_COMMAND_NO_AUTH)) return allowed;
     sk_denial closest = deny_command(SK_DENIED_LOGIN, request);
     bool fenced = request->command->run == sk_run_iftoken && request->argc > SK_FENCED_AT;

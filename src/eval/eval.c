@@ -130,7 +130,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
     sk_reply reply = {.out = &answer, .resp = setup->context.resp};
     sk_transaction transaction;
     bool several = sk_transaction_read(request, &transaction) == 0;
-    bool verbatim = several && (transaction.answer == SK_ANSWER_TICKET || transaction.answer == SK_ANSWER_STEP);
+    bool verbatim = several && transaction.answer != SK_ANSWER_EACH && transaction.answer != SK_ANSWER_GIVEN;
     if (verbatim) {
         fork->ops->apply(fork, &setup->context, request, &answer);
     } else {

@@ -173,7 +173,7 @@ static void on_drained(sk_stream *stream)
     if (one->framing && !one->unframed) return; // the node knows nothing of these
     if (one->framing) send_framed(one, one->unframed);
     // Only a client that was stalled on its output needs a turn.
-    if (sk_node_client_stalled(one->client)) sk_host_input(one->port->host);
+    if (sk_node_client_stalled(one->client) || sk_node_client_paced(one->client)) sk_host_input(one->port->host);
     sk_node_client_drained(one->port->host->node, one->client);
 }
 

@@ -14,6 +14,9 @@
 #include "node/commit/locked.h"
 #include "node/members/handshake.h"
 #include "node/members/level.h"
+#include "node/mqtt/broker.h"
+#include "node/mqtt/mqtt.h"
+#include "node/mqtt/peers.h"
 
 // A cluster that is being founded starts at the level of its programs.
 static void find_level(sk_node *node)
@@ -54,6 +57,8 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_notifier_init(&node->notifier, &node->router, &node->engines);
     sk_access_init(&node->access, &node->engines, &node->clients);
     node->access.is_command = is_command;
+    sk_broker_init(&node->broker, &node->engines, &node->access, &node->notifier.subscribers);
+    sk_clients_speak(&node->clients, &sk_mqtt_dialect, &node->broker);
     sk_cluster_init(&node->cluster, &node->engines, &node->clients);
     sk_lead_init(&node->lead, &node->health, &node->cluster);
     node->commands = &sk_node_commands;
@@ -61,6 +66,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
 
     int error = sk_cluster_recover(&node->cluster, problem, problem_size);
     if (!error) find_level(node);
+    if (!error) sk_broker_start(&node->broker);
     if (!error) error = sk_config_start(node, problem, problem_size);
     if (!error) error = sk_access_start(&node->access, problem, problem_size);
     if (error) sk_node_close(node);
@@ -72,6 +78,7 @@ void sk_node_close(sk_node *node)
 {
     node->env.config.audit = NULL;     // it may be closed already, and ending a login would write to it
     sk_clients_deinit(&node->clients); // first, because their waits may use the spaces
+    sk_broker_deinit(&node->broker);
     sk_lead_deinit(&node->lead);
     sk_cluster_deinit(&node->cluster);
     sk_access_deinit(&node->access);
@@ -94,6 +101,7 @@ void sk_node_close(sk_node *node)
 
 void sk_node_drain(sk_node *node)
 {
+    sk_broker_stop(&node->broker);
     sk_lead_drain(&node->lead);
 }
 
@@ -104,7 +112,8 @@ bool sk_node_is_draining(const sk_node *node)
 
 bool sk_node_stopping(sk_node *node)
 {
-    if (node->lead.draining) return false;
+    sk_broker_stop(&node->broker);
+    if (node->lead.draining || !sk_broker_is_idle(&node->broker)) return false;
     node->env.stopping = true;
     if (!sk_engines_are_idle(&node->engines) || !sk_cluster_is_idle(&node->cluster)) return false;
     if (!sk_list_empty(&node->clients.dirty)) return false;
@@ -229,7 +238,9 @@ sk_ns sk_node_turn(sk_node *node)
     if (node->backup.spaces && node->env.now >= node->backup.expires) sk_export_end(&node->backup);
 
     // Replication comes first, so that the disk and the peers work while we do the rest.
+    sk_broker_turn(&node->broker);
     sk_engines_turn(&node->engines);
+    sk_broker_end_turn(&node->broker);
     sk_notifier_turn(&node->notifier);
 
     // Long work, a slice of each.
@@ -246,6 +257,7 @@ sk_ns sk_node_turn(sk_node *node)
     if (more || sk_members_are_behind(&node->members, sk_cluster_member_table(&node->cluster))) return 0;
     at = sk_earlier(at, sk_clients_deadline(&node->clients));
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
+    at = sk_earlier(at, sk_broker_deadline(&node->broker));
     at = sk_earlier(at, sk_health_deadline(&node->health));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_access_deadline(&node->access));
@@ -322,6 +334,8 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
     else if (frame->kind == SK_FRAME_REPORT) sk_report_receive(node, peer->id, frame->payload);
     else if (space && frame->kind == SK_FRAME_DIGEST) sk_scrub_receive(&node->scrub, space, peer->id, frame->payload);
     else if (frame->kind == SK_FRAME_HEALTH) sk_health_receive(&node->health, peer, frame->payload);
+    else if (frame->kind == SK_FRAME_MQTT_BATCH || frame->kind == SK_FRAME_MQTT_CONFIRM)
+        sk_mqtt_peers_receive(&node->broker, peer->id, frame);
     else if (frame->kind == SK_FRAME_LEVEL) sk_level_receive(&node->members, peer, frame->payload);
     else if (frame->kind == SK_FRAME_USERS) sk_spread_receive(&node->access, peer, frame->payload);
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
@@ -330,7 +344,9 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
 void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)
 {
     sk_peer *peer = sk_members_peer(&node->members, id);
-    if (!peer || !peer->linked || sk_peer_flow_control(&node->members, peer, frame)) return;
+    if (!peer || !peer->linked) return;
+    peer->heard_at = node->env.now;
+    if (sk_peer_flow_control(&node->members, peer, frame)) return;
     sk_frame whole;
     if (frame->kind == SK_FRAME_MEMBERS) {
         receive_members(node, frame->payload);
@@ -398,6 +414,11 @@ void sk_node_client_gone(sk_node *node, sk_client *client)
 bool sk_node_client_stalled(const sk_client *client)
 {
     return client->stalled;
+}
+
+bool sk_node_client_paced(const sk_client *client)
+{
+    return client->paced;
 }
 
 bool sk_node_client_busy(const sk_client *client)
@@ -487,5 +508,6 @@ uint64_t sk_node_work(const sk_node *node)
 void sk_node_check(const sk_node *node)
 {
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_check(sk_engine_of(node->spaces.list[i]));
+    sk_broker_check(&node->broker);
     sk_wal_check(node->engines.wal);
 }

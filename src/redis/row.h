@@ -45,6 +45,7 @@
     BRACES({.first = 1, .last = 1, .step = 1, .use = first_}, {.first = 2, .last = -1, .step = 1, .use = others_})
 #define SECOND_KEY_AND_MORE(first_, others_) \
     BRACES({.first = 2, .last = 2, .step = 1, .use = first_}, {.first = 3, .last = -1, .step = 1, .use = others_})
+#define LINKED_STREAM     BRACES({.first = 4, .last = 4, .step = 1, .use = CHANGE | INSERT})
 #define STREAM_KEYS(use_) BRACES({.first = 1, .last = -1, .step = 1, .use = use_, .word = SK_KEY_WORD_STREAMS})
 #define KEY_AND_STORE(options_)                                      \
     BRACES({.first = 1, .last = 1, .step = 1, .use = LOOK | ACCESS}, \

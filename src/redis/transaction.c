@@ -97,7 +97,7 @@ int sk_transaction_read(sk_slice bytes, sk_transaction *out)
         found.count += command.size > 0;
     } while (command.size);
     found.commands = sk_slice_make(begin, (size_t)(rest.data - begin));
-    if (!rest.size || rest.data[0] > SK_ANSWER_STEP) return SK_EPROTOCOL;
+    if (!rest.size || rest.data[0] > SK_ANSWER_MQTT) return SK_EPROTOCOL;
     found.answer = (enum sk_transaction_answer)rest.data[0];
     rest = sk_slice_make(rest.data + 1, rest.size - 1);
     if (found.answer == SK_ANSWER_EACH && !are_tickets(rest, found.count)) return SK_EPROTOCOL;
@@ -105,7 +105,9 @@ int sk_transaction_read(sk_slice bytes, sk_transaction *out)
         return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_TICKET && (rest.size || found.count != 1)) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN && (sk_unpack(&rest, &found.seed) != 1 || !rest.size)) return SK_EPROTOCOL;
+    if (found.answer == SK_ANSWER_MQTT && found.count) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN) found.reply = rest;
+    else if (found.answer == SK_ANSWER_MQTT) found.step = rest;
     else found.tickets = rest;
     *out = found;
     return 0;

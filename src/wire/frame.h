@@ -45,6 +45,8 @@ enum sk_frame_kind {
     SK_FRAME_QUERY = 34, // node/pending/remote_reads.h
     SK_FRAME_RESULT = 35,
     SK_FRAME_CERTIFICATES = 47, // between hosts: host/renewal.h
+    SK_FRAME_MQTT_BATCH = 52,   // node/mqtt/peers.h
+    SK_FRAME_MQTT_CONFIRM = 53,
     SK_FRAME_KIND_END = 64,
 };
 

@@ -205,6 +205,8 @@ struct sk_client {
     bool hung_up;        // the other side has closed its end
     bool closing;        // close once all is written
     bool stalled;        // input waits: until the slots are empty, half of them are, or `out` has gone
+    bool self_resumed;   // its dialect ends a stall, not its slots
+    bool paced;          // its dialect has more to send once `out` has gone
     bool resume;         // tell the host in this turn
     size_t stalled_at;   // open slots when it stalled
     sk_ns blocked_since; // since when its next request has found the space full; 0: it has not

@@ -8,6 +8,7 @@
 #include "node/command/trouble.h"
 #include "node/env/audit.h"
 #include "node/members/wall.h"
+#include "node/mqtt/status.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
@@ -320,6 +321,11 @@ static void section_skein(sk_node *node, sk_buffer *out)
 
 // ---- INFO ----
 
+static void section_mqtt(sk_node *node, sk_buffer *out)
+{
+    sk_broker_append_info(&node->broker, out);
+}
+
 static const struct section {
     const char *name;  // as asked for
     const char *title; // as shown
@@ -340,6 +346,7 @@ static const struct section {
     {"cluster", "Cluster", section_cluster, false},
     {"keyspace", "Keyspace", section_keyspace, false},
     {"skein", "Skein", section_skein, false},
+    {"mqtt", "MQTT", section_mqtt, true},
 };
 
 static bool section_wanted(const sk_node_call *call, const struct section *section)

@@ -8,6 +8,7 @@
 #include "node/command/trouble.h"
 #include "node/env/audit.h"
 #include "node/members/wall.h"
+#include "node/mqtt/status.h"
 
 enum { FAMILIES_MAX = 32, WATTS_PER_CORE = 5 };
 
@@ -267,6 +268,7 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_spaces(node, &text);
     write_elections(node, &text);
     write_peers(node, &text);
+    sk_broker_append_metrics(&node->broker, &text);
     if (node->env.host->ops->metrics) node->env.host->ops->metrics(node->env.host, &text);
     sk_reply_verbatim(&call->reply, "txt", sk_buffer_slice(&text));
     sk_buffer_deinit(&text);

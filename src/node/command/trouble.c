@@ -137,6 +137,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_log_unread: return node->env.sink->losing;
     case SK_TROUBLE_audit_failing: return node->env.config.audit && node->env.config.audit->failing;
     case SK_TROUBLE_space_full: return any_space(node, is_full);
+    case SK_TROUBLE_mqtt_dropping: return node->env.now < node->broker.dropping_until;
     case SK_TROUBLE_log_pinned: return any_space(node, pins_log);
     case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);
     case SK_TROUBLE_COUNT: break;

@@ -22,6 +22,16 @@ typedef struct sk_leadership_config {
     sk_ns drain_timeout; // 0: a stop begins without hand-over and notices
 } sk_leadership_config;
 
+typedef struct sk_mqtt_config {
+    bool on;                    // there is a port, so attach before the first client comes
+    uint16_t id_range;          // packet ids of stored messages, at most 32768; the same on every node
+    uint16_t window;            // unacknowledged messages of a connection, in each direction
+    uint32_t subscriptions_max; // of a session
+    size_t packet_size_max;
+    sk_ns progress_interval; // until acknowledgements of QoS 1 are logged
+    sk_ns save_interval;     // until retained messages of QoS 0 are
+} sk_mqtt_config;
+
 typedef struct sk_node_config {
     const sk_protocol *protocol; // of the system and the default space: an ordered one, the same on every node
     sk_timing timing;
@@ -30,6 +40,7 @@ typedef struct sk_node_config {
     sk_limits limits;
     const sk_detect_method *detector;
     sk_leadership_config leadership;
+    sk_mqtt_config mqtt;
     bool one_master; // only the leader of the default space calls itself a master
     sk_wal_config wal;
     sk_ns request_timeout;

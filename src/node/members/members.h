@@ -59,6 +59,7 @@ typedef struct sk_peer {
     sk_mark mark;       // identifies the data directory at the other end of the latest link
     uint64_t boot;      // that directory's latest boot number
     sk_ns round_trip;   // as the failure detector has measured it; 0: not yet
+    sk_ns heard_at;     // its latest frame
     sk_ns down_at;      // when the latest link was lost
     sk_ns others_until; // another directory may have been linked under this id until then
     sk_send_queue queue;

@@ -101,7 +101,7 @@ bool sk_space_execute(sk_space *space, const sk_effect *effect, sk_applied *out)
 // An entry that is replayed after a restart wakes blocked clients, but is not news to subscribers.
 void sk_space_choose_notices(sk_space *space)
 {
-    bool wanted = *space->all->listeners > 0;
+    bool wanted = *space->all->listeners > 0 || space->all->overheard;
     bool replayed = space->applied <= space->recovered && space->applied_epoch <= space->recovered_epoch;
     space->machine->notices = wanted && !replayed ? &space->notices : NULL;
     if (wanted && replayed && !space->notices.size)

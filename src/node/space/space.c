@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "redis/keyspace/keyspace.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/members/wall.h"
 
@@ -59,6 +60,7 @@ void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_p
                         .protocol = protocol,
                         .read_mode = sk_reads_mode_default(protocol)};
     space->machine = kind->open(space->env->identity.node, options);
+    if (id == SK_SPACE_DEFAULT) sk_keyspace_set_default(space->machine);
     sk_dedup_init(&space->dedup);
     sk_scripts_init(&space->scripts);
     sk_space_clock_init(&space->clock, members, space->machine, id);

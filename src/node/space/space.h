@@ -67,6 +67,7 @@ struct sk_spaces {
     bool watched[SK_SPACES_MAX];  // it takes part in every turn, because it has work at the disk
     sk_catalogue_cache cache;     // the catalogue that this node routes by
     const size_t *listeners;      // entries leave no notices while this is 0
+    bool overheard;               // unless channels are linked to MQTT topics
     struct sk_audience *audience; // for PUBLISH in scripts
 
     sk_users *users;

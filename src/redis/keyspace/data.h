@@ -50,6 +50,10 @@ struct sk_keyspace {
     sk_buffer name_key;   // of a member or field
     sk_buffer expiry_key; // for expiries, and for the order of sorted sets
     sk_buffer expired_key;
+    // No part of the state either. The default space has the broker's (mqtt/table.h).
+    bool is_default, querying;
+    sk_buffer *mqtt_events; // NULL: nobody listens
+    const struct sk_mqtt_local *mqtt_local;
 };
 
 // A live key's value, borrowed until the next write. False: there is none, or its deadline is not after the clock.

@@ -12,6 +12,7 @@
 #include "redis/keyspace/image.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
+#include "redis/mqtt/apply.h"
 #include "resp/number.h"
 #include "redis/request.h"
 #include "redis/table.h"
@@ -39,6 +40,7 @@ static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, size_t expired
     sk_keyspace_report_entry(keyspace);
     if (clock_ms > keyspace->clock_ms) keyspace->clock_ms = clock_ms;
     sk_keyspace_remove_expired(keyspace, expired_max);
+    if (sk_mqtt_table(keyspace)->count) sk_mqtt_advance(keyspace, expired_max);
 }
 
 static void give_back_scratch(sk_keyspace *keyspace)
@@ -113,6 +115,10 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         apply_watch(keyspace, &transaction, &reply);
         return;
     }
+    if (transaction.answer == SK_ANSWER_MQTT) {
+        sk_mqtt_apply(keyspace, context, transaction.step, &reply);
+        return;
+    }
     if (transaction.answer == SK_ANSWER_STEP) {
         sk_prepared_apply(keyspace, context, bytes, out);
         return;
@@ -172,14 +178,18 @@ static sk_machine_job *query(sk_machine *machine, const sk_command_context *cont
         sk_buffer_append_text(reply, SK_REPLY_LOCKED);
         return NULL;
     }
+    keyspace->querying = true;
     sk_machine_job *job = run(keyspace, context, command, SK_COMMAND_WRITE, reply);
+    keyspace->querying = false;
     give_back_scratch(keyspace);
     return job;
 }
 
 static uint64_t next_deadline(const sk_machine *machine)
 {
-    return sk_keyspace_next_deadline(keyspace_of_const(machine));
+    uint64_t of_keys = sk_keyspace_next_deadline(keyspace_of_const(machine));
+    uint64_t of_broker = sk_mqtt_next_deadline(keyspace_of_const(machine));
+    return of_keys < of_broker ? of_keys : of_broker;
 }
 
 static uint64_t digest(const sk_machine *machine)
@@ -264,6 +274,8 @@ static sk_machine *fork_keyspace(sk_machine *machine)
     sk_keyspace *fork = sk_alloc_zeroed(sizeof *fork);
     fork->machine.ops = machine->ops;
     fork->limits = keyspace->limits;
+    fork->is_default = keyspace->is_default;
+    fork->mqtt_local = keyspace->mqtt_local;
     fork->keys = sk_tree_snapshot(&keyspace->keys);
     fork->expiries = sk_tree_snapshot(&keyspace->expiries);
     fork->field_expiries = sk_tree_snapshot(&keyspace->field_expiries);
@@ -340,6 +352,11 @@ sk_keyspace_facts sk_keyspace_facts_of(const sk_machine *machine)
     return (sk_keyspace_facts){.keys = keyspace->keys.count - expired,
                                .expires = keyspace->expiries.count - expired,
                                .bytes = sk_keyspace_bytes(keyspace)};
+}
+
+void sk_keyspace_set_default(sk_machine *machine)
+{
+    if (machine->ops == &keyspace_ops) keyspace_of(machine)->is_default = true;
 }
 
 void sk_keyspace_set_memory_max(sk_machine *machine, uint64_t bytes)

@@ -37,6 +37,7 @@ sk_keyspace_facts sk_keyspace_facts_of(const sk_machine *machine);
 // Bytes that an ordered command would copy or make on every replica beyond its own, as far as the state tells now.
 // `argv` as the key space sees it.
 uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv);
+void sk_keyspace_set_default(sk_machine *machine); // it is the default space's, so MQTT commands run on it
 // A new bound on the logical size, as all replicas are told at the same entry.
 void sk_keyspace_set_memory_max(sk_machine *machine, uint64_t bytes);
 // Whether any key or lock has this prefix. To bound the work, says yes after passing a thousand expired keys.

@@ -21,6 +21,7 @@ enum sk_table {
     SK_TABLE_CLAIMED = 10,       //
     SK_TABLE_DECIDED = 11,       // see commit/decisions.h
     SK_TABLE_ABORTED = 12,       //
+    SK_TABLE_MQTT = 14,          // see mqtt/table.h
     SK_TABLES
 };
 

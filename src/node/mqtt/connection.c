@@ -1,0 +1,128 @@
+#include "node/mqtt/connection.h"
+
+#include "node/client/admission.h"
+#include "node/client/dialect.h"
+#include "node/client/rights.h"
+
+enum { SHOWN_MAX = 160 };
+
+sk_mqtt_connection *sk_mqtt_find(const sk_broker *broker, sk_slice id)
+{
+    sk_value value;
+    if (!sk_tree_get(&broker->local.ids, id, &value)) return NULL;
+    return (sk_mqtt_connection *)(uintptr_t)value.meta; // NOLINT(performance-no-int-to-ptr)
+}
+
+void sk_mqtt_enter(sk_mqtt_connection *connection)
+{
+    bool is_new =
+        sk_tree_put(&connection->broker->local.ids, connection->id, (sk_value){.meta = (uintptr_t)connection});
+    SK_ASSERT(is_new);
+}
+
+// A will goes with the right to its topic.
+static void check_will(sk_mqtt_connection *connection)
+{
+    sk_mqtt_session session;
+    sk_mqtt_message will;
+    if (connection->generation && !connection->goodbye &&
+        sk_mqtt_session_get(connection->broker->keyspace, connection->id, &session) &&
+        sk_mqtt_message_read(session.will, &will))
+        connection->goodbye = !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
+}
+
+void sk_mqtt_lost(sk_mqtt_connection *connection)
+{
+    sk_broker *broker = connection->broker;
+    SK_ASSERT(connection->phase != SK_MQTT_CLOSED);
+    check_will(connection);
+    if (connection->phase == SK_MQTT_OPEN) {
+        broker->open_count--;
+        if (broker->hooks.presence) broker->hooks.presence(broker->hooks.owner, connection, false);
+    }
+    if (sk_mqtt_find(broker, connection->id) == connection) sk_tree_remove(&broker->local.ids, connection->id);
+    *(sk_mqtt_connection **)sk_client_state(connection->client) = NULL;
+    connection->client = NULL;
+    connection->phase = SK_MQTT_CLOSED;
+    sk_list_remove(&connection->sending);
+    sk_list_remove(&connection->progress);
+    sk_list_remove(&connection->waiting);
+    sk_list_push_back(&broker->closed, &connection->waiting);
+}
+
+void sk_mqtt_close(sk_mqtt_connection *connection, sk_mqtt_reason reason, const char *why)
+{
+    sk_client *client = connection->client;
+    if (!client) return;
+    char id[SHOWN_MAX];
+    if (why)
+        sk_log(client->env->sink, SK_LOG_INFO, "msg=\"MQTT client closed\" id=\"%s\" from=%s reason=\"%s\" why=\"%s\"",
+               sk_log_escape(id, sizeof id, connection->id), client->address, sk_mqtt_reason_text(reason), why);
+    bool open = connection->phase == SK_MQTT_OPEN;
+    if (open && reason) sk_mqtt_put_disconnect(&client->out, connection->version, reason, (sk_slice){0});
+    if (!open && reason) sk_mqtt_put_connack(&client->out, connection->version, false, reason, (sk_slice){0});
+    connection->broker->counts.refused += !open;
+    sk_mqtt_lost(connection);
+    sk_client_close(client);
+}
+
+// Two devices with one id are a common mistake, so the log has both addresses.
+void sk_mqtt_displace(sk_mqtt_connection *connection, sk_slice by_address)
+{
+    char id[SHOWN_MAX], by[SHOWN_MAX];
+    sk_log(connection->broker->env->sink, SK_LOG_INFO, "msg=\"MQTT client id taken over\" id=\"%s\" from=%s by=%s",
+           sk_log_escape(id, sizeof id, connection->id), connection->client->address,
+           sk_log_escape(by, sizeof by, by_address));
+    connection->broker->counts.taken_over++;
+    // CONNACK has no such reason.
+    sk_mqtt_close(connection, connection->phase == SK_MQTT_OPEN ? SK_MQTT_SESSION_TAKEN_OVER : SK_MQTT_SERVER_BUSY,
+                  NULL);
+}
+
+void sk_mqtt_resume(sk_mqtt_connection *connection)
+{
+    sk_client *client = connection->client;
+    if (!client || !client->stalled) return;
+    client->resume = true;
+    client->active = client->env->now; // its keep-alive does not count the time that we did not read
+    sk_client_touch(client);
+}
+
+void sk_mqtt_acknowledge(sk_mqtt_connection *connection, sk_mqtt_type type, uint16_t id, sk_mqtt_reason reason)
+{
+    if (!connection->client) return;
+    sk_mqtt_put_ack(&connection->client->out, connection->version, type, id, reason);
+    sk_client_touch(connection->client);
+}
+
+sk_slice sk_mqtt_request(const sk_mqtt_connection *connection, sk_mqtt_packet *out)
+{
+    sk_mqtt_frame frame;
+    sk_mqtt_reason reason = sk_mqtt_frame_read(sk_buffer_slice(&connection->request), SIZE_MAX, &frame);
+    if (!reason) reason = sk_mqtt_decode(&frame, connection->version, SK_MQTT_FROM_CLIENT, out);
+    SK_ASSERT(!reason); // it was decoded before
+    return sk_buffer_part(&connection->request, frame.size, connection->request.size - frame.size);
+}
+
+void sk_mqtt_request_end(sk_mqtt_connection *connection)
+{
+    if (connection->request.size) explicit_bzero(connection->request.data, connection->request.size); // a password
+    sk_buffer_deinit(&connection->request);
+    connection->changing = false;
+    sk_mqtt_resume(connection);
+}
+
+sk_topic_caller sk_mqtt_caller(const sk_mqtt_connection *connection)
+{
+    return (sk_topic_caller){.user = sk_client_user(connection->client),
+                             .name = sk_admission_name(connection->client),
+                             .client_id = connection->id};
+}
+
+bool sk_mqtt_check_rights(sk_mqtt_connection *connection, enum sk_topic_access access, sk_slice topic)
+{
+    sk_topic_caller caller = sk_mqtt_caller(connection);
+    connection->rights_for = connection->broker->access->users->table.version + 1;
+    connection->may_all = sk_topics_all(caller.user);
+    return connection->may_all || sk_topics_allow(&caller, access, topic);
+}

@@ -1,0 +1,22 @@
+// The MQTT broker (docs/internals/mqtt.md). What is replicated lies in redis/mqtt; this room has the connections.
+//
+//   dialect.c         bytes -> packets -> one of the next four
+//   connect.h         CONNECT, DISCONNECT, keep-alive
+//   subscribe.h       SUBSCRIBE, UNSUBSCRIBE
+//   publish.h         PUBLISH, PUBREL: which lane
+//   outbox.h          what is sent to one connection, its answers, its session's progress
+//   broker.c          a turn: what the log has brought, and what waited for that
+//   lives.h           attaching to the cluster, and losing touch with it
+//   peers.h           the direct lane
+//   deliver.h         one message to this node's subscribers; retained messages that are not logged yet
+//   status.h          INFO, metrics and $SYS
+//   lanes.h, subscriptions.h, connection.h, state.h   what those share
+#ifndef SK_NODE_MQTT_MQTT_H
+#define SK_NODE_MQTT_MQTT_H
+
+#include "node/client/dialect.h"
+#include "node/mqtt/state.h"
+
+extern const sk_dialect sk_mqtt_dialect;
+
+#endif

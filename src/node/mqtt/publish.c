@@ -1,0 +1,288 @@
+#include "node/mqtt/publish.h"
+
+#include "base/alloc.h"
+#include "mqtt/topic.h"
+#include "node/mqtt/connection.h"
+#include "node/mqtt/deliver.h"
+#include "node/mqtt/lanes.h"
+#include "node/mqtt/subscriptions.h"
+
+enum {
+    UNRELEASED_BYTES = (UINT16_MAX + 1) / 8,
+    // Of an entry: messages that need none, but would otherwise wait for their publisher's earlier ones in it.
+    RIDDEN_MAX = 16 * 1024,
+};
+
+// ---- What a connection remembers ----
+
+static bool is_unreleased(const sk_mqtt_connection *connection, uint16_t id)
+{
+    return connection->unreleased && (connection->unreleased[id / 8] >> id % 8 & 1);
+}
+
+void sk_mqtt_unreleased_add(sk_mqtt_connection *connection, uint16_t id)
+{
+    if (!connection->unreleased) connection->unreleased = sk_alloc_zeroed(UNRELEASED_BYTES);
+    connection->unreleased[id / 8] |= (uint8_t)(1 << id % 8);
+    connection->unreleased_count++;
+}
+
+void sk_mqtt_inbound_shrink(sk_mqtt_connection *connection)
+{
+    if (connection->unreleased_count) return;
+    sk_free(connection->unreleased);
+    connection->unreleased = NULL;
+}
+
+void sk_mqtt_inbound_deinit(sk_mqtt_connection *connection)
+{
+    for (size_t i = 0; connection->aliases && i < SK_MQTT_ALIASES; i++) sk_buffer_deinit(&connection->aliases[i]);
+    sk_free(connection->aliases);
+    sk_free(connection->unreleased);
+}
+
+size_t sk_mqtt_inbound_memory(const sk_mqtt_connection *connection)
+{
+    return connection->alias_bytes + (connection->unreleased ? UNRELEASED_BYTES : 0);
+}
+
+// False: the connection is closed.
+static bool resolve_alias(sk_mqtt_connection *connection, uint16_t alias, sk_slice *topic)
+{
+    if (alias > SK_MQTT_ALIASES) {
+        sk_mqtt_close(connection, SK_MQTT_TOPIC_ALIAS_INVALID, "its topic alias is above the maximum");
+        return false;
+    }
+    if (!connection->aliases) {
+        connection->alias_bytes = SK_MQTT_ALIASES * sizeof(sk_buffer);
+        connection->aliases = sk_alloc_zeroed(connection->alias_bytes);
+    }
+    sk_buffer *known = &connection->aliases[alias - 1];
+    if (topic->size) {
+        connection->alias_bytes -= known->capacity;
+        sk_buffer_clear(known);
+        sk_buffer_append_slice(known, *topic);
+        connection->alias_bytes += known->capacity;
+    }
+    *topic = sk_buffer_slice(known);
+    if (!topic->size) sk_mqtt_close(connection, SK_MQTT_PROTOCOL_ERROR, "it has not set this topic alias");
+    return topic->size;
+}
+
+sk_mqtt_message sk_mqtt_message_of(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
+{
+    sk_mqtt_message message = {.topic = publish->topic,
+                               .payload = publish->payload,
+                               .properties = publish->properties,
+                               .publisher = connection->publisher,
+                               .qos = publish->qos,
+                               .retain = publish->retain};
+    if (publish->present & ~SK_MQTT_FORWARDED) {
+        sk_buffer *kept = &connection->broker->properties;
+        sk_buffer_clear(kept);
+        sk_mqtt_properties_copy(kept, publish->properties, SK_MQTT_FORWARDED);
+        message.properties = sk_buffer_slice(kept);
+    }
+    return message;
+}
+
+// $SYS is the broker's, except where Mosquitto's bridges report their state.
+bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic)
+{
+    if (topic.data[0] == '$') {
+        if (sk_mqtt_is_status(topic))
+            return sk_mqtt_matches(sk_slice_text("$SYS/broker/connection/+/state"), topic) &&
+                   sk_mqtt_caller(connection).user;
+        if (sk_mqtt_matches(sk_slice_text("$share/#"), topic)) return false;
+    }
+    return sk_mqtt_may(connection, SK_TOPIC_WRITE, topic);
+}
+
+// ---- Lanes ----
+
+// All topics travel in the default space. `routes` is only filled as far as the direct lane needs it.
+static bool needs_entry(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes *routes)
+{
+    *routes = (sk_mqtt_routes){0};
+    if (message->retain && (message->qos || !message->payload.size ||
+                            !sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0})))
+        return true;
+    if (!(message->qos ? broker->totals.routes : broker->totals.greedy_routes)) return false;
+    *routes = sk_mqtt_routes_of(broker->keyspace, message->topic, &broker->routes, &broker->key);
+    return sk_mqtt_routes_store(*routes, message->qos);
+}
+
+static sk_slice encode(sk_broker *broker, const sk_mqtt_message *message)
+{
+    sk_buffer_clear(&broker->encoded);
+    sk_mqtt_message_write(&broker->encoded, message);
+    return sk_buffer_slice(&broker->encoded);
+}
+
+static uint64_t send_logged(sk_broker *broker, const sk_mqtt_connection *from, const sk_mqtt_message *message,
+                            uint16_t id)
+{
+    broker->counts.logged++;
+    return sk_mqtt_log_as(broker, from, &(sk_mqtt_record){SK_MQTT_STEP_PUBLISH, id, .bytes = encode(broker, message)})
+        ->number;
+}
+
+// At QoS 0 the origin chooses each group's member. Returns the batch, or 0.
+static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice message)
+{
+    uint64_t batch = 0;
+    for (size_t i = 0; i < routes.count; i++) {
+        uint64_t group = routes.list[i].number;
+        sk_value member;
+        if (routes.list[i].kind != SK_MQTT_ROUTE_GROUP ||
+            !sk_mqtt_member_at(broker->keyspace, group, broker->turns[group % SK_MQTT_TURNS]++, &member))
+            continue;
+        if (sk_mqtt_find(broker, member.bytes)) sk_mqtt_deliver_share(broker, member.bytes, member.meta, 0, message);
+        else
+            batch = sk_mqtt_direct_add(broker,
+                                       &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, member.meta, 0, member.bytes, message})
+                        ->number;
+    }
+    return batch;
+}
+
+// Returns its batch, or 0 if it is complete.
+static uint64_t send_direct(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes routes)
+{
+    bool leaves = broker->peer_count || (message->qos && !sk_broker_is_alone(broker));
+    uint64_t number = 0;
+    if (leaves || message->retain || routes.count) {
+        sk_mqtt_stamp stamp = message->retain ? sk_broker_stamp(broker) : (sk_mqtt_stamp){0};
+        sk_mqtt_record record = {SK_MQTT_DIRECT_MESSAGE, stamp.sequence, stamp.tick, .bytes = encode(broker, message)};
+        if (message->retain) sk_mqtt_overlay_put(broker, broker->life, stamp, message->topic, record.bytes);
+        number = share_out(broker, routes, record.bytes);
+        if (leaves) {
+            sk_mqtt_batch *batch = sk_mqtt_direct_add(broker, &record);
+            if (message->qos) batch->reliable = batch->needs_read = true;
+            number = batch->number;
+        }
+    }
+    sk_mqtt_deliver(broker, message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
+    return number;
+}
+
+bool sk_broker_publish(sk_broker *broker, const sk_mqtt_message *message)
+{
+    if (!broker->life) return false;
+    sk_mqtt_routes routes;
+    bool logged = needs_entry(broker, message, &routes);
+    if (sk_mqtt_lane_is_full(broker, logged ? &broker->log : &broker->direct)) return false;
+    if (logged) send_logged(broker, NULL, message, 0);
+    else send_direct(broker, message, routes);
+    return true;
+}
+
+// ---- Packets ----
+
+// Behind the answers to its earlier messages.
+static bool answer(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, sk_mqtt_reason reason)
+{
+    if (!publish->qos) return true;
+    sk_mqtt_type type = publish->qos == 1 ? SK_MQTT_PUBACK : SK_MQTT_PUBREC;
+    sk_mqtt_lane *lane = sk_mqtt_lane_of(connection);
+    if (!lane) {
+        sk_mqtt_acknowledge(connection, type, publish->id, reason);
+        return true;
+    }
+    sk_mqtt_wait(lane, (sk_mqtt_waiter){connection, .id = publish->id, .then = SK_MQTT_THEN_ACKNOWLEDGE,
+                                        .type = (uint8_t)type, .reason = (uint8_t)reason});
+    *(lane == &connection->broker->log ? &connection->logged : &connection->direct) = lane->last;
+    return true;
+}
+
+// Before version 5 a message cannot be refused, only left unacknowledged.
+static bool refuse_retained(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
+{
+    connection->broker->counts.retained_refused++;
+    if (connection->version == SK_MQTT_5 || !publish->qos) return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
+    sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED,
+                  "retained messages take a quarter of the default space's memory-max");
+    return true;
+}
+
+static bool may_ride(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
+{
+    sk_mqtt_batch *entry = sk_mqtt_lane_open(&connection->broker->log);
+    size_t size = message->topic.size + message->properties.size + message->payload.size + SK_MQTT_ROW_BYTES;
+    if (!entry || entry->number != connection->logged || entry->ridden + size > RIDDEN_MAX) return false;
+    entry->ridden += size;
+    return true;
+}
+
+// A client that sends more than the window allows is only read more slowly.
+static sk_mqtt_lane *crowded_lane(sk_mqtt_connection *connection)
+{
+    sk_broker *broker = connection->broker;
+    if (connection->references <= 2u * broker->config->window) return NULL;
+    if (broker->log.last > broker->log.completed) return &broker->log;
+    return broker->direct.last > broker->direct.completed ? &broker->direct : NULL;
+}
+
+bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_lane *crowded = crowded_lane(connection);
+    if (crowded) return sk_mqtt_hold_input(connection, crowded);
+    sk_mqtt_message message = sk_mqtt_message_of(connection, publish);
+    if (publish->alias && !resolve_alias(connection, publish->alias, &message.topic)) return true;
+    if (publish->qos == 2 && is_unreleased(connection, publish->id))
+        return answer(connection, publish, SK_MQTT_SUCCESS);
+    if (publish->qos == 2 && connection->version == SK_MQTT_5 &&
+        connection->unreleased_count >= broker->config->window) {
+        sk_mqtt_close(connection, SK_MQTT_RECEIVE_MAXIMUM_EXCEEDED, "it leaves too many messages unreleased");
+        return true;
+    }
+    if (!sk_mqtt_may_publish(connection,
+                             message.topic)) { // older clients are acknowledged, or they would retry for ever
+        broker->counts.denied++;
+        return answer(connection, publish, SK_MQTT_NOT_AUTHORIZED);
+    }
+    if (message.retain && sk_mqtt_retained_is_full(broker->keyspace, &broker->totals, &message))
+        return refuse_retained(connection, publish);
+    if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
+
+    sk_mqtt_routes routes = {0};
+    bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
+    sk_mqtt_lane *current = sk_mqtt_lane_of(connection);
+    bool logged = remembered || needs_entry(broker, &message, &routes) ||
+                  (current == &broker->log && may_ride(connection, &message));
+    sk_mqtt_lane *lane = logged ? &broker->log : &broker->direct;
+    if (current && current != lane) return sk_mqtt_hold_input(connection, current);
+    if (sk_mqtt_lane_is_full(broker, lane)) return sk_mqtt_hold_input(connection, lane);
+
+    broker->counts.received++;
+    if (publish->qos == 2) sk_mqtt_unreleased_add(connection, publish->id);
+    if (logged) {
+        connection->logged = send_logged(broker, connection, &message, remembered ? publish->id : 0);
+    } else {
+        uint64_t batch = send_direct(broker, &message, routes);
+        if (batch) connection->direct = batch;
+    }
+    return answer(connection, publish, SK_MQTT_SUCCESS);
+}
+
+bool sk_mqtt_on_release(sk_mqtt_connection *connection, uint16_t id)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_lane *crowded = crowded_lane(connection);
+    if (crowded) return sk_mqtt_hold_input(connection, crowded);
+    bool known = is_unreleased(connection, id);
+    sk_mqtt_reason reason = known ? SK_MQTT_SUCCESS : SK_MQTT_PACKET_ID_NOT_FOUND;
+    if (known) {
+        connection->unreleased[id / 8] &= (uint8_t)~(1 << id % 8);
+        connection->unreleased_count--;
+    }
+    if (known && connection->stored)
+        sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_RELEASE, .first = id});
+    // A repeat waits too: the release before it may be under way.
+    if (connection->stored && broker->log.last > broker->log.completed)
+        sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .id = id, .then = SK_MQTT_THEN_ACKNOWLEDGE,
+                                                    .type = SK_MQTT_PUBCOMP, .reason = (uint8_t)reason});
+    else sk_mqtt_acknowledge(connection, SK_MQTT_PUBCOMP, id, reason);
+    return true;
+}

@@ -1,0 +1,225 @@
+// The state of the broker on one node, and of its connections. mqtt.h has the map of this room.
+#ifndef SK_NODE_MQTT_STATE_H
+#define SK_NODE_MQTT_STATE_H
+
+#include "mqtt/packet.h"
+#include "mqtt/trie.h"
+#include "node/access/login.h"
+#include "node/engine/engine.h"
+#include "node/notify/subscribers.h"
+#include "redis/mqtt/publish.h"
+
+typedef struct sk_broker sk_broker;
+
+enum { SK_MQTT_TURNS = 61 };
+
+//     NEW --CONNECT--> ADMITTING --+--> CLAIMING (no session row) --+--> OPEN --> CLOSED
+//                                  '--> CONNECTING <--> CONTENDING -'
+enum sk_mqtt_phase {
+    SK_MQTT_NEW,
+    SK_MQTT_ADMITTING,  // waits for its login, or for this node to be attached
+    SK_MQTT_CLAIMING,   // its id is on the direct lane
+    SK_MQTT_CONNECTING, // its CONNECT is in the log
+    SK_MQTT_CONTENDING, // waits for the session's owner to leave
+    SK_MQTT_OPEN,
+    SK_MQTT_CLOSED,
+};
+
+typedef struct sk_mqtt_outbox {
+    sk_ring queue;   // what waits for the window, or for the client to read
+    sk_ring flights; // open deliveries, in the order of sending
+    size_t queued_bytes;
+    uint64_t sent;              // the last sequence taken from the session's queues
+    uint64_t unsure;            // see sk_mqtt_session
+    uint32_t packet_size_max;   // 0: any
+    uint32_t unlogged;          // stored messages finished since progress was last logged for trimming
+    uint16_t window, used;      // the client's Receive Maximum, and how much of it flights take
+    uint16_t loose;             // flights whose id does not follow from a sequence
+    uint16_t next_id, free_ids; // for those: from next_id on, so many are known to be free
+    uint16_t last_found;        // index in `flights`
+    bool logged_loose;          // the logged progress lists one of them
+    bool needs_commit;          // `held` has a step of QoS 2 that no logged progress shows yet
+    uint32_t commits;           // progress entries that `held` waits for
+    size_t promised;            // the bytes of it that they release
+    sk_buffer held;             // packets that must not leave yet
+} sk_mqtt_outbox;
+
+// It outlives its client until no lane refers to it.
+typedef struct sk_mqtt_connection {
+    sk_broker *broker;
+    sk_client *client; // NULL: closed
+    enum sk_mqtt_phase phase;
+    sk_mqtt_version version;
+    bool stored;   // its session outlives it
+    bool bridge;   // Mosquitto's: no echo, and retain as published
+    bool assigned; // we chose its id
+    bool goodbye;  // its will is not to be published
+    bool loaded;   // its outbox has its session's progress
+    bool changing; // a SUBSCRIBE or UNSUBSCRIBE is under way, and input waits
+    bool holding;  // input waits for a lane
+    uint16_t keep_alive_s;
+    uint32_t expiry_s;
+    uint64_t publisher;  // sk_mqtt_publisher of its id
+    uint64_t mark;       // deliver.c: the last message that matched,
+    uint32_t match;      // and its last match for that
+    uint32_t rights_for; // 1 + the version of the users by which `may_all` was found
+    bool may_all;
+    sk_mqtt_outbox outbox;
+
+    uint64_t logged, direct; // the last batch in each lane with a message of it
+    uint32_t references;     // by waiters, and 1 until it is reaped
+    uint32_t unreleased_count;
+    uint8_t *unreleased; // a bit for each packet id of QoS 2 that it has not released; NULL: none
+    sk_buffer *aliases;  // NULL until it sets one
+    size_t alias_bytes;
+    sk_buffer filters; // pointers: subscriptions.c
+    size_t filter_bytes;
+
+    sk_slice id;         // owned
+    uint64_t token;      // its client's id
+    uint64_t generation; // of its session's row; 0: it has none
+    uint64_t contended;  // the generation that it waits to end
+    sk_mqtt_stamp claim;
+    sk_ns since;       // in this phase
+    sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
+    sk_login *login;
+    sk_list link;     // broker->connections
+    sk_list waiting;  // broker->waiting or ->closed
+    sk_list sending;  // broker->sending
+    sk_list progress; // broker->progressed or ->urgent
+} sk_mqtt_connection;
+
+typedef struct sk_mqtt_batch {
+    sk_list link;
+    uint64_t number;
+    sk_buffer bytes;
+    sk_future future; // of the entry, or of a direct batch's read
+    bool sealed;      // it takes no more
+    bool awaited;     // the engine has the future
+    bool resolved;
+    // In the log.
+    uint64_t actor; // the generation in its last AS step; UINT64_MAX: it needs one
+    size_t ridden;  // bytes of messages that need no entry, but follow one that does
+    // On the direct lane.
+    bool reliable; // somebody is told that it has arrived everywhere
+    bool needs_read;
+    bool decided;
+    uint64_t routes_version; // by which its first message needed no entry
+    uint64_t relay;          // the entry that relays it; 0: none
+    sk_ns sent_at;
+} sk_mqtt_batch;
+
+typedef struct sk_mqtt_lane {
+    sk_list batches; // oldest first
+    sk_ring waiters; // of sk_mqtt_waiter; their batches ascend
+    uint64_t last, completed;
+    size_t bytes;
+} sk_mqtt_lane;
+
+// Another attached node.
+typedef struct sk_mqtt_peer {
+    uint64_t life;
+    sk_node_id node;
+    uint64_t first;     // of our batches that it was sent
+    uint64_t confirmed; // of ours
+    uint64_t delivered; // of its batches
+    bool late;          // our batches do not wait for it
+    bool owed;          // a confirmation
+    bool blocked;       // one of its frames waits for a relay, and later ones with it
+    bool greeted;       // it has saved its retained messages since we attached
+} sk_mqtt_peer;
+
+typedef struct sk_mqtt_counts {
+    uint64_t connections, refused, taken_over; // since the start
+    uint64_t packets_received, bytes_received, bytes_sent;
+    uint64_t received, sent; // PUBLISH packets
+    uint64_t logged, relayed;
+    uint64_t dropped;         // for subscribers that read too slowly, or took no packet so large
+    uint64_t batches_dropped; // direct ones, for a node that is far behind
+    uint64_t denied, retained_refused;
+    uint64_t lives_lost;
+} sk_mqtt_counts;
+
+// For a room above, such as a registry of devices. Each may be NULL.
+typedef struct sk_mqtt_hooks {
+    void *owner;
+    // Asked before the users. True: it has decided, and `*user` has the rights of the client; 0: it is refused.
+    bool (*log_in)(void *owner, const sk_client *client, const sk_mqtt_connect *connect, uint32_t *user);
+    void (*presence)(void *owner, const sk_mqtt_connection *connection, bool connected);
+} sk_mqtt_hooks;
+
+struct sk_broker {
+    sk_env *env;
+    const sk_mqtt_config *config;
+    sk_members *members;
+    sk_engines *engines;
+    sk_access *access;
+    sk_subscribers *channels;
+    sk_space *home; // the default space; NULL on a witness
+    sk_keyspace *keyspace;
+    sk_mqtt_hooks hooks;
+
+    bool on;                // it has a port, or has had a client
+    bool stopping, leaving; // it is told to; it has begun to
+    sk_ns leave_by;
+    uint64_t life;      // 0: not attached
+    uint64_t given_up;  // an earlier life that is still listed
+    uint64_t token;     // of the last ATTACH
+    uint64_t snapshots; // installed, when it last looked
+    sk_ns attached_at, led_at, leading_since, watch_at;
+    sk_future control; // of an entry that attaches or expels
+    bool controlling;
+
+    sk_buffer events;      // from the key space
+    sk_mqtt_totals totals; // as of the last event
+    uint64_t links;        // as of then
+    uint64_t content;      // the hash of the table then
+    bool stirred;          // since the waiting connections were looked at
+    uint64_t tick;         // the logical clock of stamps
+    sk_mqtt_lane log, direct;
+    sk_list resolved, orphans; // futures; batches of an earlier life whose futures the engine still has
+    sk_mqtt_peer *peers;
+    size_t peer_count;
+    sk_list frames; // that wait for their turn
+    size_t frame_bytes;
+
+    sk_list connections;
+    sk_list waiting;    // ADMITTING or CONTENDING
+    sk_list closed;     // to be reaped
+    sk_list sending;    // their queue can go on, or waits only for the client to read
+    sk_list progressed; // have progress to log at `progress_at`
+    sk_list urgent;     // likewise, at once
+    sk_ns progress_at, sweep_at, save_at, status_at, waiting_at;
+    sk_tree_garbage garbage;
+    sk_mqtt_trie trie;
+    size_t open_count, subscription_count, status_filters;
+    sk_mqtt_local local;
+    uint64_t arrivals; // of overlaid messages
+    uint64_t mark;
+    uint32_t turns[SK_MQTT_TURNS]; // of groups at QoS 0, by their number
+
+    sk_mqtt_counts counts;
+    sk_ns dropping_until; // the queues have lost a message lately
+    sk_buffer encoded, properties, routes, key, matched, matches, targets, options, ids_sent; // scratch
+};
+
+static inline uint64_t sk_broker_now_ms(const sk_broker *broker)
+{
+    return sk_space_clock_now(&broker->home->clock);
+}
+
+// With one member nothing can happen elsewhere, so there is nobody to tell or ask.
+static inline bool sk_broker_is_alone(const sk_broker *broker)
+{
+    return broker->members->count == 1;
+}
+
+static inline sk_mqtt_stamp sk_broker_stamp(sk_broker *broker)
+{
+    enum { NODE_BITS = 8, COUNT_BITS = 12 };
+    uint64_t by_clock = sk_broker_now_ms(broker) << COUNT_BITS, by_count = (broker->tick >> NODE_BITS) + 1;
+    broker->tick = (by_clock > by_count ? by_clock : by_count) << NODE_BITS | (broker->env->identity.node & 0xff);
+    return (sk_mqtt_stamp){broker->totals.sequence, broker->tick};
+}
+
+#endif

@@ -1,0 +1,149 @@
+#include "node/mqtt/subscribe.h"
+
+#include "node/mqtt/connection.h"
+#include "node/mqtt/lanes.h"
+#include "node/mqtt/outbox.h"
+#include "node/mqtt/status.h"
+#include "node/mqtt/subscriptions.h"
+
+// A byte for each filter lies behind the kept request: a refusal's reason, or these bits.
+enum { EXISTED = 1, LOGGED = 2 };
+
+static sk_mqtt_options options_of(const sk_mqtt_connection *connection, const sk_mqtt_packet *packet,
+                                  const sk_mqtt_subscription *one)
+{
+    sk_mqtt_options options = (sk_mqtt_options)packet->filters.subscription_id << SK_MQTT_OPTION_ID_SHIFT | one->qos;
+    if (one->no_local || (connection->bridge && !one->group.size)) options |= SK_MQTT_OPTION_NO_LOCAL;
+    if (one->retain_as_published || connection->bridge) options |= SK_MQTT_OPTION_KEEP_RETAIN;
+    return options;
+}
+
+// `room`: how many more subscriptions the session may have.
+static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_mqtt_packet *packet,
+                     const sk_mqtt_subscription *one, int64_t *room)
+{
+    sk_broker *broker = connection->broker;
+    if (!one->valid) return SK_MQTT_FILTER_INVALID;
+    sk_value row;
+    const sk_mqtt_subscriber *old = one->group.size ? NULL : sk_mqtt_subscriber_find(connection, one->filter);
+    bool existed = old || (one->group.size &&
+                           sk_mqtt_get(broker->keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session, one->text), &row));
+    bool replicated = connection->stored || one->group.size;
+    if (packet->type == SK_MQTT_UNSUBSCRIBE) return existed ? (replicated ? EXISTED | LOGGED : EXISTED) : 0;
+    sk_topic_caller caller = sk_mqtt_caller(connection);
+    if (!sk_topics_all(caller.user) && sk_topics_deny_filter(&caller, one->filter)) return SK_MQTT_NOT_AUTHORIZED;
+    if (!existed && (--*room < 0 || (replicated && sk_mqtt_sessions_are_full(broker->keyspace, &broker->totals))))
+        return SK_MQTT_QUOTA_EXCEEDED;
+    bool same = existed && (old ? old->options : sk_mqtt_value_number(&row)) == options_of(connection, packet, one);
+    return (uint8_t)((existed ? EXISTED : 0) | (replicated && !same ? LOGGED : 0));
+}
+
+// True: it needs an entry.
+static bool judge_all(sk_mqtt_connection *connection, const sk_mqtt_packet *packet)
+{
+    const sk_broker *broker = connection->broker;
+    sk_mqtt_session session = {0};
+    if (connection->generation) sk_mqtt_session_get(broker->keyspace, connection->id, &session);
+    int64_t room = (int64_t)broker->config->subscriptions_max -
+                   (int64_t)sk_mqtt_count(broker->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number));
+    if (!connection->stored) room -= (int64_t)sk_mqtt_subscriber_count(connection);
+    bool logged = false;
+    sk_slice rest = packet->filters.rest;
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&rest, packet->type, &one);) {
+        uint8_t verdict = judge(connection, session.number, packet, &one, &room);
+        logged |= !sk_mqtt_failed(verdict) && (verdict & LOGGED);
+        sk_buffer_append_byte(&connection->request, verdict);
+    }
+    return logged;
+}
+
+void sk_mqtt_subscribe_log(sk_mqtt_connection *connection)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_packet packet;
+    const uint8_t *verdict = sk_mqtt_request(connection, &packet).data;
+    bool adds = packet.type == SK_MQTT_SUBSCRIBE;
+    if (connection->outbox.flights.count) sk_mqtt_log_progress(connection, SK_MQTT_PROGRESS_TRIM);
+    // Even those that seem unchanged: a filter may come twice, and the last counts.
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
+        if (sk_mqtt_failed(*verdict) || !(connection->stored || one.group.size)) continue;
+        sk_mqtt_log_as(broker, connection,
+                       &(sk_mqtt_record){adds ? SK_MQTT_STEP_SUBSCRIBE : SK_MQTT_STEP_UNSUBSCRIBE,
+                                         adds ? options_of(connection, &packet, &one) : 0, .name = one.text});
+    }
+    sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_CHANGED});
+}
+
+// A clean session gets a row when it joins a group.
+static void promote(sk_mqtt_connection *connection)
+{
+    sk_broker *broker = connection->broker;
+    sk_buffer_clear(&broker->encoded);
+    sk_mqtt_session_write(&broker->encoded, &(sk_mqtt_session){.token = connection->token,
+                                                               .user = connection->client->caller.user,
+                                                               .address = sk_slice_text(connection->client->address)});
+    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, 0, SK_MQTT_CONNECT_CLEAN, connection->id,
+                                              sk_buffer_slice(&broker->encoded)});
+    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CONNECTED});
+}
+
+bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *packet, sk_slice whole)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_lane *earlier = sk_mqtt_lane_of(connection);
+    if (earlier) return sk_mqtt_hold_input(connection, earlier);
+    if (packet->filters.count > broker->config->subscriptions_max) {
+        sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "one packet has more filters than a session may have");
+        return true;
+    }
+    connection->changing = true;
+    sk_buffer_append_slice(&connection->request, whole);
+    if (judge_all(connection, packet)) {
+        if (connection->generation) sk_mqtt_subscribe_log(connection);
+        else promote(connection);
+    } else if (packet->type == SK_MQTT_UNSUBSCRIBE || (sk_broker_is_alone(broker) && !broker->events.size)) {
+        sk_mqtt_subscribe_finish(connection, broker->totals.sequence);
+    } else {
+        sk_mqtt_batch *batch = sk_mqtt_direct_batch(broker);
+        batch->needs_read = true;
+        sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_SUBSCRIBE});
+    }
+    return true;
+}
+
+static void answer(sk_mqtt_connection *connection, sk_mqtt_packet packet, const uint8_t *verdict)
+{
+    sk_buffer *codes = &connection->broker->encoded;
+    bool adds = packet.type == SK_MQTT_SUBSCRIBE;
+    sk_buffer_clear(codes);
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
+        uint8_t success = adds ? one.qos : *verdict & EXISTED ? SK_MQTT_SUCCESS : SK_MQTT_NO_SUBSCRIPTION_EXISTED;
+        sk_buffer_append_byte(codes, sk_mqtt_failed(*verdict) ? *verdict : success);
+    }
+    sk_mqtt_put_suback(&connection->client->out, connection->version, adds ? SK_MQTT_SUBACK : SK_MQTT_UNSUBACK,
+                       packet.id, sk_buffer_slice(codes));
+    sk_client_touch(connection->client);
+}
+
+void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
+{
+    if (!connection->client || !connection->changing) return;
+    sk_mqtt_packet packet;
+    const uint8_t *verdict = sk_mqtt_request(connection, &packet).data;
+    answer(connection, packet, verdict);
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
+        if (sk_mqtt_failed(*verdict) || one.group.size) continue;
+        if (packet.type == SK_MQTT_UNSUBSCRIBE) {
+            sk_mqtt_subscriber_remove(connection, one.filter);
+            continue;
+        }
+        sk_mqtt_options options = options_of(connection, &packet, &one);
+        sk_mqtt_subscriber_put(connection, one.filter, options);
+        if (one.retain_handling == 2 || (one.retain_handling == 1 && (*verdict & EXISTED))) continue;
+        if (sk_mqtt_is_status(one.filter)) sk_mqtt_status_offer(connection, one.filter, options);
+        sk_mqtt_offer_retained(connection, one.filter, options, sequence);
+    }
+    sk_mqtt_request_end(connection);
+    sk_mqtt_outbox_wake(connection);
+    if (connection->client) sk_client_memory_count(connection->client);
+}

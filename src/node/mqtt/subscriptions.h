@@ -1,0 +1,36 @@
+// The subscriptions of this node's connections, in a trie. Shared ones are not here: the replicated state deals out
+// their messages.
+#ifndef SK_NODE_MQTT_SUBSCRIPTIONS_H
+#define SK_NODE_MQTT_SUBSCRIPTIONS_H
+
+#include "node/mqtt/state.h"
+
+typedef struct sk_mqtt_subscriber {
+    sk_mqtt_connection *connection;
+    sk_mqtt_options options;
+} sk_mqtt_subscriber;
+
+// A value of the trie.
+typedef struct sk_mqtt_filter {
+    sk_mqtt_subscriber *list;
+    size_t count, capacity;
+    size_t size;
+    uint8_t text[];
+} sk_mqtt_filter;
+
+sk_mqtt_subscriber *sk_mqtt_subscriber_find(const sk_mqtt_connection *connection, sk_slice filter); // or NULL
+void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options);
+void sk_mqtt_subscriber_remove(sk_mqtt_connection *connection, sk_slice filter);
+void sk_mqtt_subscriber_remove_all(sk_mqtt_connection *connection);
+
+static inline size_t sk_mqtt_subscriber_count(const sk_mqtt_connection *connection)
+{
+    return connection->filters.size / sizeof(sk_mqtt_filter *);
+}
+
+static inline bool sk_mqtt_is_status(sk_slice topic) // or filter
+{
+    return topic.size >= 4 && !memcmp(topic.data, "$SYS", 4) && (topic.size == 4 || topic.data[4] == '/');
+}
+
+#endif

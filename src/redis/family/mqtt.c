@@ -1,0 +1,298 @@
+// MQTT PUBLISH, GET, CLIENTS, KICK and the links (docs/using/mqtt.md). They run on the broker's replicated state.
+#include "redis/family/mqtt.h"
+
+#include "base/glob.h"
+#include "mqtt/topic.h"
+#include "redis/arguments.h"
+#include "redis/mqtt/apply.h"
+#include "redis/table.h"
+
+enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COUNT_MAX = 10000 }; // decide outcomes
+
+static bool check_home(sk_command_call *call)
+{
+    return call->keyspace->is_default ||
+           sk_call_fail(call,
+                        "ERR MQTT commands, and the streams that they link, belong to the default space: SELECT 0");
+}
+
+static bool check_filter(sk_command_call *call, sk_slice filter)
+{
+    return check_home(call) && (sk_mqtt_filter_valid(filter) || sk_call_fail(call, "ERR invalid topic filter"));
+}
+
+static bool read_number(sk_command_call *call, size_t index, int64_t least, int64_t most, int64_t *out)
+{
+    if (!sk_call_integer(call, index, out)) return false;
+    return (*out >= least && *out <= most) || sk_call_fail(call, SK_ERR_NOT_INTEGER);
+}
+
+static void begin_change(sk_command_call *call, sk_mqtt_change *change)
+{
+    sk_mqtt_change_begin(change, call->keyspace);
+    change->totals.wall_offset_ms = call->context->wall_offset_ms;
+}
+
+static const sk_mqtt_local *local_of(const sk_command_call *call)
+{
+    return call->keyspace->querying ? call->keyspace->mqtt_local : NULL;
+}
+
+static bool read_publish(sk_command_call *call, sk_mqtt_message *out)
+{
+    *out = (sk_mqtt_message){.topic = call->argv[2], .payload = call->argv[3]};
+    if (!sk_mqtt_topic_valid(out->topic))
+        return sk_call_fail(call, "ERR invalid topic: it must be text without + and #");
+    if (sk_mqtt_matches(sk_slice_text("$SYS/#"), out->topic)) return sk_call_fail(call, "ERR $SYS is the broker's own");
+    if (out->payload.size > PAYLOAD_MAX) return sk_call_fail(call, "ERR a message has 8 MiB at most");
+    for (size_t i = 4; i < call->argc; i++) {
+        int64_t number;
+        if (sk_call_is(call, i, "retain")) {
+            out->retain = true;
+        } else if (i + 1 < call->argc && sk_call_is(call, i, "qos")) {
+            if (!read_number(call, ++i, 0, 2, &number)) return false;
+            out->qos = (uint8_t)number;
+        } else if (i + 1 < call->argc && sk_call_is(call, i, "ex")) {
+            if (!read_number(call, ++i, 1, UINT32_MAX, &number)) return false;
+            out->expires_ms = call->keyspace->clock_ms + (uint64_t)number * 1000;
+        } else {
+            return sk_call_fail(call, SK_ERR_SYNTAX);
+        }
+    }
+    return true;
+}
+
+// MQTT PUBLISH topic payload [QOS n] [RETAIN] [EX seconds]
+void sk_run_mqtt_publish(sk_command_call *call)
+{
+    sk_mqtt_message message;
+    if (!check_home(call) || !read_publish(call, &message)) return;
+    sk_mqtt_totals totals = sk_mqtt_totals_of(call->keyspace);
+    if (message.retain && sk_mqtt_retained_is_full(call->keyspace, &totals, &message)) {
+        sk_reply_error(&call->reply, "OOM retained messages take a quarter of the default space's memory-max");
+        return;
+    }
+    sk_mqtt_change change;
+    sk_buffer bytes = {0};
+    sk_mqtt_message_write(&bytes, &message);
+    begin_change(call, &change);
+    sk_mqtt_publish_logged(&change, sk_buffer_slice(&bytes), false);
+    sk_mqtt_finish(&change);
+    sk_buffer_deinit(&bytes);
+    sk_reply_simple(&call->reply, "OK");
+}
+
+// [AFTER name] [COUNT n], from argument `at` on. `from` gets the least name to list.
+static bool read_page(sk_command_call *call, size_t at, sk_buffer *from, int64_t *count)
+{
+    *count = COUNT_DEFAULT;
+    size_t after = 0;
+    for (; at < call->argc; at += 2) {
+        bool counts = sk_call_is(call, at, "count");
+        if (at + 1 == call->argc || (!counts && !sk_call_is(call, at, "after")))
+            return sk_call_fail(call, SK_ERR_SYNTAX);
+        if (counts && !read_number(call, at + 1, 1, COUNT_MAX, count)) return false;
+        if (!counts) after = at + 1;
+    }
+    if (after) sk_buffer_append_slice(from, call->argv[after]);
+    if (after) sk_buffer_append_byte(from, 0);
+    return true;
+}
+
+// MQTT GET filter [AFTER topic] [COUNT n]
+void sk_run_mqtt_get(sk_command_call *call)
+{
+    sk_buffer from = {0}, pairs = {0};
+    int64_t count_max, count = 0;
+    if (!check_filter(call, call->argv[2]) || !read_page(call, 3, &from, &count_max)) return;
+    sk_reply body = {.out = &pairs, .resp = call->reply.resp, .end = call->context->reply_max};
+    for (enum sk_mqtt_walked walked = SK_MQTT_WALK_PASSED;
+         walked != SK_MQTT_WALK_ENDED && count < count_max && !body.over;) {
+        sk_mqtt_retained found;
+        walked = sk_mqtt_retained_next(call->keyspace, local_of(call), call->argv[2], &from, &found);
+        call->steps += SK_WORK_STEPS;
+        if (walked != SK_MQTT_WALK_FOUND ||
+            (found.message.expires_ms && found.message.expires_ms <= call->context->clock_ms))
+            continue;
+        sk_reply_bulk(&body, found.message.topic);
+        sk_reply_bulk(&body, found.message.payload);
+        count++;
+    }
+    sk_reply_map(&call->reply, (size_t)count);
+    sk_reply_ready(&call->reply, sk_buffer_slice(&pairs));
+    call->reply.over |= body.over;
+    sk_buffer_deinit(&from);
+    sk_buffer_deinit(&pairs);
+}
+
+void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
+{
+    sk_reply_map(reply, 7);
+    sk_reply_text(reply, "id");
+    sk_reply_bulk(reply, client->id);
+    sk_reply_text(reply, "address");
+    sk_reply_bulk(reply, client->address);
+    const char *const names[] = {"node", "expiry", "will", "subscriptions", "backlog"};
+    const uint64_t values[] = {client->node, client->expiry_s, client->has_will, client->subscriptions,
+                               client->backlog};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        sk_reply_text(reply, names[i]);
+        sk_reply_integer(reply, (int64_t)values[i]);
+    }
+}
+
+static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_session *session, sk_reply *reply)
+{
+    sk_value life;
+    bool connected = sk_mqtt_get(call->keyspace, SK_MQTT_KEY1(LIFE, session->life), &life);
+    uint64_t subscriptions = sk_mqtt_count(call->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session->number));
+    sk_mqtt_reply_client(reply,
+                         &(sk_mqtt_client_facts){id, session->address, connected ? sk_mqtt_value_number(&life) : 0,
+                                                 session->expiry_s, subscriptions,
+                                                 sk_mqtt_backlog(call->keyspace, session->number), session->will.size});
+    call->steps += (subscriptions + 2) * SK_WORK_STEPS;
+}
+
+// MQTT CLIENTS [pattern [AFTER id] [COUNT n]]
+void sk_run_mqtt_clients(sk_command_call *call)
+{
+    sk_buffer from = {0}, list = {0};
+    int64_t count_max;
+    if (!check_home(call) || !read_page(call, 3, &from, &count_max)) return;
+    sk_slice pattern = call->argc > 2 ? call->argv[2] : sk_slice_text("*");
+    const sk_mqtt_local *local = local_of(call);
+    sk_reply body = {.out = &list, .resp = call->reply.resp};
+    sk_mqtt_scan scan;
+    sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_NAME(SESSION, sk_buffer_slice(&from)), 0);
+    sk_tree_cursor others;
+    sk_slice other_id = {0};
+    sk_value other = {0};
+    if (local) sk_tree_seek(&others, &local->ids, sk_buffer_slice(&from));
+    bool has_row = sk_mqtt_scan_next(&scan), has_other = local && sk_tree_next(&others, &other_id, &other);
+    size_t count = 0;
+    while (count < (size_t)count_max && (has_row || has_other)) {
+        int order = !has_other ? -1 : !has_row ? 1 : sk_slice_compare(scan.name, other_id);
+        sk_mqtt_session session;
+        call->steps += SK_WORK_STEPS / 4;
+        if (sk_glob_match(pattern, order <= 0 ? scan.name : other_id, false)) {
+            if (order > 0) {
+                count += local->reply_client(other.meta, &body);
+            } else if (sk_mqtt_session_read(scan.value.bytes, &session)) {
+                reply_session(call, scan.name, &session, &body);
+                count++;
+            }
+        }
+        if (order <= 0) has_row = sk_mqtt_scan_next(&scan);
+        if (order >= 0) has_other = sk_tree_next(&others, &other_id, &other);
+    }
+    sk_reply_array(&call->reply, count);
+    sk_reply_ready(&call->reply, sk_buffer_slice(&list));
+    sk_buffer_deinit(&from);
+    sk_buffer_deinit(&list);
+}
+
+// MQTT KICK id [FORGET]
+void sk_run_mqtt_kick(sk_command_call *call)
+{
+    bool forget = call->argc == 4 && sk_call_is(call, 3, "forget");
+    if (!check_home(call) || (call->argc > 3 && !forget && !sk_call_fail(call, SK_ERR_SYNTAX))) return;
+    sk_mqtt_change change;
+    sk_mqtt_loaded loaded = {0};
+    begin_change(call, &change);
+    sk_mqtt_tell(&change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_KICKED, .name = call->argv[2]});
+    if (sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded) && loaded.session.life)
+        sk_mqtt_session_end(&change, &loaded, SK_MQTT_ENDING_UNHEARD);
+    if (forget && sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded))
+        sk_mqtt_session_remove(&change, &loaded);
+    sk_buffer_deinit(&loaded.bytes);
+    sk_mqtt_finish(&change);
+    sk_reply_simple(&call->reply, "OK");
+}
+
+// filter CHANNELS, or filter STREAM key and `more` arguments.
+static bool read_link(sk_command_call *call, size_t more, sk_mqtt_route_name *out)
+{
+    *out = (sk_mqtt_route_name){.kind = SK_MQTT_ROUTE_CHANNELS, .filter = call->argv[2]};
+    if (!check_filter(call, out->filter)) return false;
+    if (call->argc == 4 && sk_call_is(call, 3, "channels")) return true;
+    if (call->argc != 5 + more || !sk_call_is(call, 3, "stream")) return sk_call_fail(call, SK_ERR_SYNTAX);
+    out->kind = SK_MQTT_ROUTE_STREAM;
+    out->name = call->argv[4];
+    return true;
+}
+
+// MQTT LINK filter CHANNELS | STREAM key MAXLEN n
+void sk_run_mqtt_link(sk_command_call *call)
+{
+    sk_mqtt_route_name route;
+    int64_t length = 0;
+    if (!read_link(call, 2, &route)) return;
+    if (route.kind == SK_MQTT_ROUTE_STREAM && !((sk_call_is(call, 5, "maxlen") || sk_call_fail(call, SK_ERR_SYNTAX)) &&
+                                                read_number(call, 6, 1, INT64_MAX, &length)))
+        return;
+    if (sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)) >= LINKS_MAX) {
+        sk_reply_errorf(&call->reply, "ERR there are %d links already", LINKS_MAX);
+        return;
+    }
+    sk_mqtt_change change;
+    begin_change(call, &change);
+    uint64_t link = sk_mqtt_route_add(&change, &route);
+    sk_mqtt_put(&change, SK_MQTT_KEY1(LINK, link), sk_mqtt_route_spell(&change.value, &route), (uint64_t)length);
+    sk_mqtt_change_end(&change);
+    sk_reply_simple(&call->reply, "OK");
+}
+
+// MQTT UNLINK filter CHANNELS | STREAM key
+void sk_run_mqtt_unlink(sk_command_call *call)
+{
+    sk_mqtt_route_name route;
+    if (!read_link(call, 0, &route)) return;
+    sk_mqtt_change change;
+    begin_change(call, &change);
+    uint64_t link = sk_mqtt_route_remove(&change, &route);
+    sk_mqtt_remove(&change, SK_MQTT_KEY1(LINK, link));
+    sk_mqtt_change_end(&change);
+    sk_reply_integer(&call->reply, link != 0);
+}
+
+// Each as the arguments of MQTT LINK.
+void sk_run_mqtt_links(sk_command_call *call)
+{
+    if (!check_home(call)) return;
+    sk_reply *reply = &call->reply;
+    sk_reply_array(reply, (size_t)sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)));
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+        sk_mqtt_route_name route = sk_mqtt_route_parse(scan.value.bytes);
+        bool stream = route.kind == SK_MQTT_ROUTE_STREAM;
+        sk_reply_array(reply, stream ? 5 : 2);
+        sk_reply_bulk(reply, route.filter);
+        sk_reply_text(reply, stream ? "STREAM" : "CHANNELS");
+        if (!stream) continue;
+        sk_reply_bulk(reply, route.name);
+        sk_reply_text(reply, "MAXLEN");
+        sk_reply_integer(reply, (int64_t)scan.value.meta);
+    }
+}
+
+void sk_run_mqtt_help(sk_command_call *call)
+{
+    static const char *const lines[] = {
+        "MQTT <subcommand> [<arg> ...]. Subcommands are:",
+        "PUBLISH <topic> <payload> [QOS <0|1|2>] [RETAIN] [EX <seconds>]",
+        "    Publishes a message; in MULTI or a script together with the other writes.",
+        "GET <filter> [AFTER <topic>] [COUNT <n>]",
+        "    Returns the topics and payloads of retained messages, in order; 1000 unless COUNT says otherwise.",
+        "CLIENTS [<pattern> [AFTER <id>] [COUNT <n>]]",
+        "    Returns the cluster's sessions, and this node's connections that have none.",
+        "KICK <id> [FORGET]",
+        "    Closes a client's connection on whichever node. FORGET also ends its session.",
+        "LINK <filter> CHANNELS | STREAM <key> MAXLEN <n>",
+        "    Makes these topics channels too, or appends their messages to a stream.",
+        "UNLINK <filter> CHANNELS | STREAM <key>",
+        "    Removes a link.",
+        "LINKS",
+        "    Returns the links.",
+    };
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+}

@@ -1,0 +1,16 @@
+// One client in the reply of MQTT CLIENTS.
+#ifndef SK_REDIS_FAMILY_MQTT_H
+#define SK_REDIS_FAMILY_MQTT_H
+
+#include "resp/resp.h"
+
+typedef struct sk_mqtt_client_facts {
+    sk_slice id, address;
+    uint64_t node; // 0: it is not connected
+    uint64_t expiry_s, subscriptions, backlog;
+    bool has_will;
+} sk_mqtt_client_facts;
+
+void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client);
+
+#endif

@@ -1,0 +1,141 @@
+#include "redis/mqtt/publish.h"
+
+#include "base/level.h"
+#include "mqtt/topic.h"
+#include "resp/number.h"
+
+// ---- Retained messages ----
+
+static bool read_retained(const sk_value *row, const sk_mqtt_local *local, sk_slice topic, sk_mqtt_retained *out)
+{
+    if (row->bytes.size < 8) return false;
+    *out = (sk_mqtt_retained){.stamp = {row->meta, sk_get_u64(row->bytes.data)},
+                              .bytes = sk_slice_make(row->bytes.data + 8, row->bytes.size - 8)};
+    sk_value newer;
+    if (local && sk_tree_get(&local->overlay, topic, &newer)) {
+        const uint8_t *at = newer.bytes.data;
+        sk_mqtt_stamp stamp = {sk_get_u64(at), sk_get_u64(at + 8)};
+        if (sk_mqtt_stamp_after(stamp, out->stamp))
+            *out = (sk_mqtt_retained){.stamp = stamp,
+                                      .overlaid = newer.bytes,
+                                      .bytes = {at + SK_MQTT_OVERLAY_HEAD, newer.bytes.size - SK_MQTT_OVERLAY_HEAD}};
+    }
+    return sk_mqtt_message_read(out->bytes, &out->message);
+}
+
+bool sk_mqtt_retained_get(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice topic,
+                          sk_mqtt_retained *out)
+{
+    sk_value row;
+    return sk_mqtt_get(keyspace, SK_MQTT_NAME(RETAINED, topic), &row) && read_retained(&row, local, topic, out);
+}
+
+enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice filter,
+                                          sk_buffer *from, sk_mqtt_retained *out)
+{
+    sk_mqtt_scan scan;
+    sk_slice start = from->size ? sk_buffer_slice(from) : sk_mqtt_filter_prefix(filter);
+    if (!sk_mqtt_first(&scan, keyspace, SK_MQTT_NAME(RETAINED, start), 0)) return SK_MQTT_WALK_ENDED;
+    if (!sk_mqtt_matches(filter, scan.name))
+        return sk_mqtt_filter_seek(filter, scan.name, from) ? SK_MQTT_WALK_PASSED : SK_MQTT_WALK_ENDED;
+    sk_buffer_clear(from);
+    sk_buffer_append_slice(from, scan.name);
+    sk_buffer_append_byte(from, 0);
+    return read_retained(&scan.value, local, scan.name, out) ? SK_MQTT_WALK_FOUND : SK_MQTT_WALK_PASSED;
+}
+
+static uint64_t weight_of(const sk_mqtt_message *message)
+{
+    return 2 * message->topic.size + message->properties.size + message->payload.size + 2 * (uint64_t)SK_MQTT_ROW_BYTES;
+}
+
+bool sk_mqtt_retained_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_message *message)
+{
+    uint64_t weight = weight_of(message);
+    if (!message->payload.size || totals->retained_bytes + weight <= sk_mqtt_bytes_max(keyspace)) return false;
+    sk_mqtt_retained old;
+    return !sk_mqtt_retained_get(keyspace, NULL, message->topic, &old) || weight_of(&old.message) < weight;
+}
+
+// An empty payload removes it.
+static void retain(sk_mqtt_change *change, sk_mqtt_stamp stamp, const sk_mqtt_message *message, sk_slice bytes)
+{
+    sk_mqtt_retained old;
+    bool had = sk_mqtt_retained_get(change->keyspace, NULL, message->topic, &old), has = message->payload.size;
+    if (had) change->totals.retained_bytes -= weight_of(&old.message);
+    sk_mqtt_plan(change, SK_MQTT_TASK_RETAINED, message->topic, had ? old.message.expires_ms : 0,
+                 has ? message->expires_ms : 0);
+    if (!has) {
+        sk_mqtt_remove(change, SK_MQTT_NAME(RETAINED, message->topic));
+        return;
+    }
+    sk_buffer_clear(&change->value);
+    sk_write_u64(&change->value, stamp.tick);
+    sk_buffer_append_slice(&change->value, bytes);
+    sk_mqtt_put(change, SK_MQTT_NAME(RETAINED, message->topic), sk_buffer_slice(&change->value), stamp.sequence);
+    change->totals.retained_bytes += weight_of(message);
+}
+
+void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice bytes)
+{
+    sk_mqtt_message message;
+    sk_mqtt_retained old;
+    if (!sk_mqtt_message_read(bytes, &message) || !message.payload.size) return;
+    bool newer =
+        sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) && sk_mqtt_stamp_after(stamp, old.stamp);
+    if (newer) retain(change, stamp, &message, bytes);
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVE, stamp.sequence, stamp.tick, .bytes = bytes});
+}
+
+void sk_mqtt_retained_remove(sk_mqtt_change *change, sk_slice topic)
+{
+    retain(change, (sk_mqtt_stamp){0}, &(sk_mqtt_message){.topic = topic}, (sk_slice){0});
+}
+
+// ---- Publishing ----
+
+static void append_to_stream(sk_mqtt_change *change, uint64_t link, const sk_mqtt_message *message)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_value row;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, link), &row)) return;
+    sk_slice key = sk_mqtt_route_parse(row.bytes).name;
+    if (sk_keyspace_is_locked(keyspace, key)) {
+        change->totals.dropped++;
+        return;
+    }
+    uint8_t length[24];
+    const sk_slice argv[] = {sk_slice_text("xadd"),   key,
+                             sk_slice_text("maxlen"), {length, sk_number_format(length, (int64_t)row.meta)},
+                             sk_slice_text("*"),      sk_slice_text("topic"),
+                             message->topic,          sk_slice_text("payload"),
+                             message->payload};
+    sk_command_context context = {.clock_ms = keyspace->clock_ms,
+                                  .wall_offset_ms = change->totals.wall_offset_ms,
+                                  .level = SK_LEVEL_3,
+                                  .resp = 2,
+                                  .is_part = true};
+    sk_buffer_clear(&change->value);
+    sk_buffer_clear(&change->key);
+    sk_command_encode(&change->value, sizeof argv / sizeof *argv, argv);
+    keyspace->machine.ops->apply(&keyspace->machine, &context, sk_buffer_slice(&change->value), &change->key);
+    change->totals.dropped += !change->key.size || change->key.data[0] == '-';
+}
+
+void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed)
+{
+    sk_mqtt_message message;
+    if (!sk_mqtt_message_read(bytes, &message)) return;
+    uint64_t sequence = ++change->totals.sequence;
+    if (message.retain && sk_mqtt_topic_valid(message.topic))
+        retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, relayed, .bytes = bytes});
+    if (!(message.qos ? change->totals.routes : change->totals.greedy_routes)) return;
+    sk_mqtt_routes routes = sk_mqtt_routes_of(change->keyspace, message.topic, &change->routes, &change->key);
+    if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
+    for (size_t i = 0; i < routes.count; i++) {
+        const sk_mqtt_route *route = &routes.list[i];
+        if (route->kind == SK_MQTT_ROUTE_GROUP) sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
+        if (route->kind == SK_MQTT_ROUTE_STREAM) append_to_stream(change, route->number, &message);
+    }
+}

@@ -1,0 +1,46 @@
+// What a logged message does, and the retained messages.
+#ifndef SK_REDIS_MQTT_PUBLISH_H
+#define SK_REDIS_MQTT_PUBLISH_H
+
+#include "redis/mqtt/queue.h"
+
+// Retains it, queues it, appends it to linked streams and tells the broker. `message` is not borrowed from the table.
+// `relayed`: it has gone directly to the subscribers that need no queue.
+void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool relayed);
+
+// What a node knows beyond the replicated state. Only queries see it.
+typedef struct sk_mqtt_local sk_mqtt_local;
+struct sk_mqtt_local {
+    // Retained messages of QoS 0 that are not logged yet: topic -> four numbers of 8 bytes (the stamp, and two of the
+    // broker's), message. One counts only while its topic has a row with an older stamp.
+    sk_tree overlay;
+    sk_tree ids; // client id -> its connection to this node, in `meta`
+    // Appends that connection to MQTT CLIENTS. False: it is not open.
+    bool (*reply_client)(uint64_t connection, sk_reply *reply);
+};
+
+enum { SK_MQTT_OVERLAY_HEAD = 4 * 8 };
+
+typedef struct sk_mqtt_retained {
+    sk_mqtt_message message;
+    sk_slice bytes; // the same, encoded
+    sk_mqtt_stamp stamp;
+    sk_slice overlaid; // the overlay's value, if it is from there
+} sk_mqtt_retained;
+
+// These may find expired ones. `local` may be NULL.
+bool sk_mqtt_retained_get(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice topic,
+                          sk_mqtt_retained *out);
+// One step of a walk over the topics that `filter` matches. `from` begins empty and is moved on.
+enum sk_mqtt_walked { SK_MQTT_WALK_ENDED, SK_MQTT_WALK_PASSED, SK_MQTT_WALK_FOUND };
+enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice filter,
+                                          sk_buffer *from, sk_mqtt_retained *out);
+// Whether retaining this would go beyond the bound.
+bool sk_mqtt_retained_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals,
+                              const sk_mqtt_message *message);
+
+// Replaces a retained message that is older. It neither creates nor removes one.
+void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice message);
+void sk_mqtt_retained_remove(sk_mqtt_change *change, sk_slice topic);
+
+#endif

@@ -1,0 +1,220 @@
+#include "redis/mqtt/queue.h"
+
+enum { TRIM_AT_LEAST = 256 }; // rows, however small the budget: finding the bound may have cost more
+
+static void put_message(sk_mqtt_change *change, uint64_t sequence, sk_slice message)
+{
+    sk_mqtt_put(change, SK_MQTT_KEY1(MESSAGE, sequence), message, 0);
+    change->totals.queued_bytes += message.size + SK_MQTT_ROW_BYTES;
+}
+
+// `options` is for a session's own queue.
+static void put_listed(sk_mqtt_change *change, uint64_t queue, uint64_t sequence, sk_mqtt_options options,
+                       uint64_t group)
+{
+    if (options) sk_mqtt_put_number(change, SK_MQTT_KEY2(LISTED, queue, sequence), options, group);
+    else sk_mqtt_put(change, SK_MQTT_KEY2(LISTED, queue, sequence), (sk_slice){0}, group);
+    change->totals.queued_bytes += SK_MQTT_ROW_BYTES;
+}
+
+static uint64_t references_of(const sk_keyspace *keyspace, uint64_t sequence)
+{
+    sk_value value;
+    return sk_mqtt_get(keyspace, SK_MQTT_KEY1(REFERENCES, sequence), &value) ? value.meta : 1;
+}
+
+static void set_references(sk_mqtt_change *change, uint64_t sequence, uint64_t count)
+{
+    if (count > 1) sk_mqtt_put(change, SK_MQTT_KEY1(REFERENCES, sequence), (sk_slice){0}, count);
+    else sk_mqtt_remove(change, SK_MQTT_KEY1(REFERENCES, sequence));
+}
+
+void sk_mqtt_list(sk_mqtt_change *change, uint64_t queue, uint64_t sequence, sk_mqtt_options options)
+{
+    if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY2(LISTED, queue, sequence), &(sk_value){0})) return;
+    put_listed(change, queue, sequence, options, 0);
+    set_references(change, sequence, references_of(change->keyspace, sequence) + 1);
+}
+
+void sk_mqtt_unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence)
+{
+    sk_mqtt_remove(change, SK_MQTT_KEY2(LISTED, queue, sequence));
+    change->totals.queued_bytes -= SK_MQTT_ROW_BYTES;
+    uint64_t references = references_of(change->keyspace, sequence);
+    sk_value value;
+    if (references > 1) {
+        set_references(change, sequence, references - 1);
+    } else if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(MESSAGE, sequence), &value)) {
+        change->totals.queued_bytes -= value.bytes.size + SK_MQTT_ROW_BYTES;
+        sk_mqtt_remove(change, SK_MQTT_KEY1(MESSAGE, sequence));
+    }
+}
+
+void sk_mqtt_enqueue(sk_mqtt_change *change, sk_mqtt_routes routes, uint64_t sequence, sk_slice message)
+{
+    uint64_t references = 0;
+    for (size_t i = 0; i < routes.count; i++) {
+        if (routes.list[i].kind != SK_MQTT_ROUTE_QUEUE) continue;
+        put_listed(change, routes.list[i].number, sequence, 0, 0);
+        references++;
+    }
+    if (references) put_message(change, sequence, message);
+    if (references > 1) set_references(change, sequence, references);
+}
+
+// ---- Groups ----
+
+bool sk_mqtt_member_at(const sk_keyspace *keyspace, uint64_t group, uint64_t turn, sk_value *out)
+{
+    uint64_t count = sk_mqtt_count(keyspace, SK_MQTT_KEY1(MEMBER, group));
+    return count && sk_mqtt_at(keyspace, SK_MQTT_KEY1(MEMBER, group), turn % count, out);
+}
+
+// False: no member is connected.
+static bool deal_one(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_slice message)
+{
+    sk_value turn, member;
+    if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(TURN, group), &turn)) turn.meta = 0;
+    sk_mqtt_session session;
+    if (!sk_mqtt_member_at(change->keyspace, group, turn.meta, &member) ||
+        !sk_mqtt_session_get(change->keyspace, member.bytes, &session))
+        return false;
+    uint64_t sequence = qos && (member.meta & SK_MQTT_OPTION_QOS) ? ++change->totals.sequence : 0;
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SHARE, sequence, member.meta, member.bytes, message});
+    sk_mqtt_put(change, SK_MQTT_KEY1(TURN, group), (sk_slice){0}, turn.meta + 1);
+    if (!sequence) return true;
+    put_message(change, sequence, message);
+    put_listed(change, session.number, sequence, member.meta, group);
+    return true;
+}
+
+void sk_mqtt_enqueue_shared(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_slice message)
+{
+    sk_mqtt_scan waiting;
+    bool behind = qos && sk_mqtt_first(&waiting, change->keyspace, SK_MQTT_KEY1(LISTED, group), 1);
+    if ((!behind && deal_one(change, group, qos, message)) || !qos) return;
+    put_message(change, ++change->totals.sequence, message);
+    put_listed(change, group, change->totals.sequence, 0, 0);
+}
+
+bool sk_mqtt_deal(sk_mqtt_change *change, uint64_t group, int64_t *budget)
+{
+    for (sk_mqtt_scan first; sk_mqtt_first(&first, change->keyspace, SK_MQTT_KEY1(LISTED, group), 1); *budget -= 4) {
+        if (*budget <= 0) return false;
+        sk_value stored;
+        if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(MESSAGE, first.number), &stored)) {
+            sk_buffer_clear(&change->value);
+            sk_buffer_append_slice(&change->value, stored.bytes);
+            *budget -= (int64_t)(stored.bytes.size / SK_WORK_BYTES);
+            if (!deal_one(change, group, 1, sk_buffer_slice(&change->value))) return true;
+        }
+        sk_mqtt_unlist(change, group, first.number);
+    }
+    return true;
+}
+
+// ---- Trimming ----
+
+static uint64_t floor_of(const sk_keyspace *keyspace, uint64_t session, uint64_t from)
+{
+    sk_value progress;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(PROGRESS, session), &progress)) return UINT64_MAX;
+    return progress.meta > from ? progress.meta : from;
+}
+
+bool sk_mqtt_trim(sk_mqtt_change *change, uint64_t queue, int64_t *budget)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    sk_mqtt_scan listed, holder;
+    if (!sk_mqtt_first(&listed, keyspace, SK_MQTT_KEY1(LISTED, queue), 1)) return true;
+    uint64_t passed = floor_of(keyspace, queue, 0); // if it is a session's own
+    sk_mqtt_scan_begin(&holder, keyspace, SK_MQTT_KEY1(HOLDER, queue), 1);
+    for (; passed >= listed.number && sk_mqtt_scan_next(&holder); --*budget) {
+        uint64_t floor = floor_of(keyspace, holder.number, holder.value.meta);
+        if (floor < passed) passed = floor;
+    }
+    for (;;) {
+        uint64_t sequences[TRIM_AT_LEAST];
+        size_t count = 0;
+        sk_mqtt_scan_begin(&listed, keyspace, SK_MQTT_KEY1(LISTED, queue), 1);
+        while (count < TRIM_AT_LEAST && sk_mqtt_scan_next(&listed) && listed.number <= passed)
+            sequences[count++] = listed.number;
+        for (size_t i = 0; i < count; i++) sk_mqtt_unlist(change, queue, sequences[i]);
+        *budget -= (int64_t)count;
+        if (count < TRIM_AT_LEAST) return true;
+        if (*budget <= 0) return false;
+    }
+}
+
+// ---- The bound ----
+
+typedef struct backlog {
+    uint64_t queue, count;
+    uint64_t weight; // as if all its messages were like the one in the middle
+} backlog;
+
+// The first queue after backlog->queue that lists anything.
+static bool next_backlog(const sk_keyspace *keyspace, backlog *at)
+{
+    sk_mqtt_scan scan;
+    if (!sk_mqtt_first(&scan, keyspace, SK_MQTT_KEY1(LISTED, at->queue + 1), 0)) return false;
+    at->queue = scan.number;
+    at->count = sk_mqtt_count(keyspace, SK_MQTT_KEY1(LISTED, at->queue));
+    sk_slice key;
+    sk_value message = {0};
+    uint64_t middle = sk_mqtt_rank(keyspace, SK_MQTT_KEY1(LISTED, at->queue)) + at->count / 2;
+    if (sk_tree_at(sk_mqtt_table(keyspace), middle, &key, NULL) && key.size == 1 + 2 * 8)
+        sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, sk_mqtt_key_number(key.data + 1 + 8)), &message);
+    at->weight = at->count * (message.bytes.size + 2 * (uint64_t)SK_MQTT_ROW_BYTES);
+    return true;
+}
+
+static void drop_oldest(sk_mqtt_change *change, uint64_t queue)
+{
+    sk_mqtt_scan first;
+    sk_value stored;
+    sk_mqtt_message message;
+    if (!sk_mqtt_first(&first, change->keyspace, SK_MQTT_KEY1(LISTED, queue), 1)) return;
+    bool expired = sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(MESSAGE, first.number), &stored) &&
+                   sk_mqtt_message_read(stored.bytes, &message) && message.expires_ms &&
+                   message.expires_ms <= change->keyspace->clock_ms;
+    change->totals.dropped += !expired;
+    sk_mqtt_unlist(change, queue, first.number);
+}
+
+// It goes a little below the bound, because each round looks at every queue.
+void sk_mqtt_make_room(sk_mqtt_change *change)
+{
+    uint64_t bound = sk_mqtt_bytes_max(change->keyspace), slack_max = (uint64_t)1024 * 1024;
+    if (change->totals.queued_bytes <= bound) return;
+    uint64_t goal = bound - (bound / 16 < slack_max ? bound / 16 : slack_max);
+    while (change->totals.queued_bytes > goal) {
+        uint64_t heaviest = 0;
+        for (backlog at = {0}; next_backlog(change->keyspace, &at);)
+            heaviest = at.weight > heaviest ? at.weight : heaviest;
+        if (!heaviest) return;
+        for (backlog at = {0}; change->totals.queued_bytes > goal && next_backlog(change->keyspace, &at);) {
+            if (at.weight < heaviest - heaviest / 4) continue;
+            for (uint64_t i = 0; i <= at.count / 64 && change->totals.queued_bytes > goal; i++)
+                drop_oldest(change, at.queue);
+        }
+    }
+}
+
+static uint64_t listed_after(const sk_keyspace *keyspace, uint64_t queue, uint64_t sequence)
+{
+    return sk_mqtt_rank(keyspace, SK_MQTT_KEY1(LISTED, queue + 1)) -
+           sk_mqtt_rank(keyspace, SK_MQTT_KEY2(LISTED, queue, sequence + 1));
+}
+
+uint64_t sk_mqtt_backlog(const sk_keyspace *keyspace, uint64_t session)
+{
+    uint64_t count = listed_after(keyspace, session, floor_of(keyspace, session, 0));
+    sk_mqtt_scan scan;
+    sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session), 1);
+    for (sk_value holder; sk_mqtt_scan_next(&scan);) {
+        if (sk_mqtt_get(keyspace, SK_MQTT_KEY2(HOLDER, scan.value.meta, session), &holder))
+            count += listed_after(keyspace, scan.value.meta, floor_of(keyspace, session, holder.meta));
+    }
+    return count;
+}
