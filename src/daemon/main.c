@@ -14,6 +14,7 @@
 #include "daemon/found.h"
 #include "daemon/join.h"
 #include "daemon/identity_copy.h"
+#include "daemon/listeners.h"
 #include "daemon/node_config.h"
 #include "daemon/notify.h"
 #include "daemon/operator.h"
@@ -32,6 +33,7 @@
 #include "node/node.h"
 #include "store/snapshot.h"
 #include "tls/pki.h"
+#include "node/mqtt/mqtt.h"
 
 typedef struct daemon_state {
     sk_options options;
@@ -47,6 +49,7 @@ typedef struct daemon_state {
     sk_ns started;
     uint16_t http_port; // 0: none
     char problem[SK_PROBLEM_MAX];
+    sk_listeners listeners;
 } daemon_state;
 
 static daemon_state state; // one a process; a signal handler must find it
@@ -464,6 +467,19 @@ static int listen_http(daemon_state *daemon)
     return 0;
 }
 
+static int listen_mqtt(daemon_state *daemon)
+{
+    sk_listeners *listeners = &daemon->listeners;
+    int error = sk_listeners_read(&daemon->options.settings, listeners, daemon->problem, sizeof daemon->problem);
+    for (sk_port_config *port = listeners->ports; !error && port < listeners->ports + listeners->count; port++) {
+        error = sk_host_listen_also(daemon->host, &sk_mqtt_dialect, port, daemon->problem, sizeof daemon->problem);
+        char address[SK_ADDRESS_TEXT_MAX];
+        sk_address_join(port->address.host, port->address.port, address);
+        if (!error) sk_log(daemon->log, SK_LOG_INFO, "msg=\"MQTT\" %s=%s", sk_listener_scheme(port), address);
+    }
+    return error ? complain(status_of(error), daemon->problem) : 0;
+}
+
 // The disk's thread has ended, so the directory is opened once more without one. A failure leaves it as a crash would.
 static void end_run(daemon_state *daemon, uint64_t last_batch, const sk_snapshot_info *wrong)
 {
@@ -517,6 +533,7 @@ static int run_daemon(daemon_state *daemon)
     if (!status) sk_identity_copy_keep(daemon->interface, &daemon->identity, daemon->log);
     if (!status) status = listen_ports(daemon);
     if (!status) status = listen_http(daemon);
+    if (!status) status = listen_mqtt(daemon);
     if (status) return status;
     say_start(daemon);
     check_certificate_host(daemon);

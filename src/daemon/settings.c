@@ -52,6 +52,14 @@ static const sk_setting rows[] = {
     {"peers-fixed", SK_SETTING_FLAG, FIELD(peers_fixed), "no", 0, 0, NULL,
      "yes: other nodes dial this one only at its configured address, not at the one it last connected from"},
 
+    {"mqtt-port", SK_SETTING_TEXT, FIELD(mqtt_port), "off", 0, 0, "MQTT",
+     "the port for MQTT, with the client port's address and its rules for TLS and logins: a number, 0 for any free "
+     "one, "
+     "or off"},
+    {"mqtt-listeners", SK_SETTING_TEXT, FIELD(mqtt_listeners), "", 0, 0, NULL,
+     "more ports for MQTT, with commas between them. Each is mqtt, mqtts, ws or wss://ADDRESS:PORT, then any of "
+     "anonymous=no|USER cert=FILE key=FILE ca=FILE login=certificate tls=1.3 origin=URL"},
+
     {"tls-dir", SK_SETTING_TEXT, FIELD(tls_dir), "", 0, 0, "TLS and budgets",
      "holds ca.crt, node.crt and node.key, which SIGHUP reloads; empty: tls in the data directory, and no TLS if that "
      "is missing"},

@@ -45,6 +45,8 @@ typedef struct sk_settings {
     bool allow_open;
     bool peers_fixed;
 
+    char mqtt_port[8], mqtt_listeners[SK_SETTING_VALUE_MAX];
+
     char tls_dir[240];
     char signing_key[240];
     char tls_version_min[8];

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "daemon/listeners.h"
 #include "daemon/security_config.h"
 #include "daemon/settings.h"
 #include "daemon/units.h"
@@ -224,6 +225,7 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (!error) error = check_security(settings, problem, size);
     if (!error) error = check_cluster(settings, problem, size);
     if (!error) error = check_monitoring(settings, problem, size);
+    if (!error) error = sk_listeners_read(settings, &(sk_listeners){0}, problem, size);
     if (error) return error;
     if (settings->reset_default_user && !*settings->requirepass)
         return refuse(problem, size, "reset-default-user: needs requirepass");
