@@ -261,6 +261,7 @@ static void node_config(const daemon_state *daemon, sk_node_config *out)
     const sk_settings *settings = &daemon->options.settings;
     sk_settings_node_config(settings, out);
     if (daemon->identity.witness) sk_node_config_witness(out);
+    out->mqtt.on = daemon->listeners.count > 0;
     out->seed = sk_random_u64();
     sk_random_bytes(out->secret, sizeof out->secret);
     out->resp_port = sk_host_client_port(daemon->host);
