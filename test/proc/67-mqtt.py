@@ -4,7 +4,7 @@ import shutil
 import subprocess
 
 from harness import cannot_run, check, expect, RespError, run, wait_for
-from mqtt import Brokers, Client, IF_NEW, KEEP_RETAIN, NEVER, NO_LOCAL, packet, PUBACK, PUBCOMP, PUBREC, PUBREL
+from mqtt import Brokers, Client, IF_NEW, KEEP_RETAIN, NEVER, NO_LOCAL, packet, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL
 from nodes import fields
 
 STORED = {"clean": False, "session": 3600}
@@ -251,7 +251,7 @@ def real_clients(site, paho):
         expect(subprocess.run([*reader, "-p", str(site.mqtt_port(3)), "-C", "1"], capture_output=True, timeout=60).stdout, b"kept\n")
     newer = [paho.CallbackAPIVersion.VERSION2] if hasattr(paho, "CallbackAPIVersion") else []
     client, heard = paho.Client(*newer, protocol=paho.MQTTv5), queue.Queue()
-    sent = paho.Properties(paho.PacketTypes.PUBLISH)
+    sent = paho.Properties(PUBLISH)
     sent.ResponseTopic, sent.UserProperty = "answer", [("a", "1"), ("a", "2")]
     client.on_connect = lambda *_: client.subscribe("paho", 2)
     client.on_subscribe = lambda *_: client.publish("paho", "x", 2, properties=sent)
@@ -278,6 +278,7 @@ def main():
         rights(site)
         full_queue(site)
     with Brokers(1) as site:
+        site.wait_all_serve()
         client = site.connect(1, "alone", **STORED)
         client.subscribe("t")
         site.connect(1, "").publish("t", "x")

@@ -1,17 +1,16 @@
 """MQTT under load while nodes are killed, the leader too, and all are restarted: stored sessions lose nothing that was acknowledged, QoS 2
 arrives once, order holds, each will comes once, and nobody on a surviving node is disconnected. SKEIN_LONG=1: 20 kills."""
 import collections
-import os
 import random
 import struct
 import threading
 import time
 
-from harness import check, expect, figure, run, wait_for
+from harness import check, expect, figure, LONG, run, wait_for
 from mqtt import Brokers, Client, Closed, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL
 from nodes import fields
 
-KILLS = 20 if os.environ.get("SKEIN_LONG") else 3
+KILLS = 20 if LONG else 3
 STORED = {"clean": False, "session": 3600}
 
 

@@ -13,7 +13,7 @@
 #include "node/mqtt/subscribe.h"
 #include "node/mqtt/subscriptions.h"
 
-static const sk_ns connect_timeout = 10 * SK_S, sweep_pause = 250 * SK_MS, idle_after = 2 * SK_S;
+static const sk_ns connect_timeout = 10 * SK_S, sweep_pause = 250 * SK_MS;
 
 sk_mqtt_connection *sk_mqtt_connection_open(sk_broker *broker, sk_client *client)
 {
@@ -25,7 +25,7 @@ sk_mqtt_connection *sk_mqtt_connection_open(sk_broker *broker, sk_client *client
     sk_list_init(&connection->sending);
     sk_list_init(&connection->progress);
     sk_list_push_back(&broker->connections, &connection->link);
-    broker->sweep_at = sk_earlier(broker->sweep_at, broker->env->now + idle_after);
+    broker->sweep_at = sk_earlier(broker->sweep_at, broker->env->now + SK_MQTT_IDLE_AFTER);
     return connection;
 }
 
@@ -403,7 +403,7 @@ static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
         if (connection->phase == SK_MQTT_NEW) sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
         return now + connect_timeout;
     }
-    if (now >= client->active + idle_after) {
+    if (now >= client->active + SK_MQTT_IDLE_AFTER) {
         sk_mqtt_outbox_shrink(&connection->outbox);
         sk_mqtt_inbound_shrink(connection);
         if (!client->out.size && !client->draining) sk_buffer_deinit(&client->out);
@@ -412,7 +412,7 @@ static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
     sk_ns limit = (sk_ns)connection->keep_alive_s * 1500 * SK_MS;
     sk_ns at = !limit ? SK_NEVER : (client->stalled ? now : client->active) + limit;
     if (now >= at) sk_mqtt_close(connection, SK_MQTT_KEEP_ALIVE_TIMEOUT, "it has been silent");
-    return now < client->active + idle_after ? sk_earlier(at, client->active + idle_after) : at;
+    return now < client->active + SK_MQTT_IDLE_AFTER ? sk_earlier(at, client->active + SK_MQTT_IDLE_AFTER) : at;
 }
 
 // One pass over all connections serves all deadlines of a quarter of a second.

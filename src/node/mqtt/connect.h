@@ -8,6 +8,8 @@
 
 #include "node/mqtt/state.h"
 
+#define SK_MQTT_IDLE_AFTER (2 * SK_S) // a silent connection gives its buffers back
+
 sk_mqtt_connection *sk_mqtt_connection_open(sk_broker *broker, sk_client *client);
 void sk_mqtt_connection_release(sk_mqtt_connection *connection); // the last reference frees it
 

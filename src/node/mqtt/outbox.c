@@ -11,20 +11,20 @@ enum {
     UNLOGGED_MAX = 256,      // finished deliveries; so much progress is worth an entry
 };
 
-typedef struct walk {
+typedef struct retained_walk {
     sk_buffer filter, from;
     uint64_t sequence, arrivals; // when it began
-} walk;
+} retained_walk;
 
-typedef struct item {
+typedef struct queued {
     uint64_t sequence; // of a stored message; else 0, and one of:
     sk_mqtt_copy *copy;
-    walk *walk;
+    retained_walk *walk;
     sk_mqtt_options options;
     uint16_t id; // not 0: it is sent again, and has a flight already
     bool retained;
     bool more; // the next item only has the options of another subscription
-} item;
+} queued;
 
 typedef struct flight {
     uint64_t sequence;
@@ -35,7 +35,7 @@ typedef struct flight {
     bool unsent;   // on this connection
 } flight;
 
-static item *item_at(const sk_mqtt_outbox *outbox, size_t index)
+static queued *item_at(const sk_mqtt_outbox *outbox, size_t index)
 {
     return sk_ring_at(&outbox->queue, index);
 }
@@ -66,20 +66,21 @@ void sk_mqtt_post_end(sk_mqtt_post *post)
     post->copy = NULL;
 }
 
-static size_t weight_of(const item *one)
+static size_t weight_of(const queued *one)
 {
-    return sizeof *one + (one->copy ? one->copy->size : 0) + (one->walk ? sizeof(walk) + one->walk->filter.size : 0);
+    return sizeof *one + (one->copy ? one->copy->size : 0) +
+           (one->walk ? sizeof(retained_walk) + one->walk->filter.size : 0);
 }
 
-static void push(sk_mqtt_outbox *outbox, item one)
+static void push(sk_mqtt_outbox *outbox, queued one)
 {
-    *(item *)sk_ring_push(&outbox->queue) = one;
+    *(queued *)sk_ring_push(&outbox->queue) = one;
     outbox->queued_bytes += weight_of(&one);
 }
 
 static void pop(sk_mqtt_outbox *outbox)
 {
-    item *first = item_at(outbox, 0);
+    queued *first = item_at(outbox, 0);
     outbox->queued_bytes -= weight_of(first);
     release_copy(first->copy);
     if (first->walk) {
@@ -92,7 +93,7 @@ static void pop(sk_mqtt_outbox *outbox)
 
 void sk_mqtt_outbox_init(sk_mqtt_outbox *outbox)
 {
-    sk_ring_init(&outbox->queue, sizeof(item));
+    sk_ring_init(&outbox->queue, sizeof(queued));
     sk_ring_init(&outbox->flights, sizeof(flight));
 }
 
@@ -371,9 +372,9 @@ static void enqueue(sk_mqtt_connection *connection, sk_mqtt_post *post, uint64_t
     }
     bool first = !outbox->queue.count;
     if (!sequence) post->copy->references++;
-    push(outbox, (item){sequence, sequence ? NULL : post->copy, .options = options[0], .retained = post->retained,
-                        .more = count > 1});
-    for (size_t i = 1; i < count; i++) push(outbox, (item){.options = options[i], .more = i + 1 < count});
+    push(outbox, (queued){sequence, sequence ? NULL : post->copy, .options = options[0], .retained = post->retained,
+                          .more = count > 1});
+    for (size_t i = 1; i < count; i++) push(outbox, (queued){.options = options[i], .more = i + 1 < count});
     if (first) sk_mqtt_outbox_wake(connection);
     sk_client_memory_count(connection->client);
     if (outbox->queued_bytes <= broker->env->config.client_output_max) return;
@@ -409,11 +410,11 @@ void sk_mqtt_offer(sk_mqtt_connection *connection, sk_mqtt_post *post, const sk_
 static void push_walk(sk_mqtt_connection *connection, sk_slice filter, sk_slice from, sk_mqtt_options options,
                       uint64_t sequence)
 {
-    walk *one = sk_alloc(sizeof *one);
-    *one = (walk){.sequence = sequence, .arrivals = connection->broker->arrivals};
+    retained_walk *one = sk_alloc(sizeof *one);
+    *one = (retained_walk){.sequence = sequence, .arrivals = connection->broker->arrivals};
     sk_buffer_append_slice(&one->filter, filter);
     sk_buffer_append_slice(&one->from, from);
-    push(&connection->outbox, (item){.walk = one, .options = options});
+    push(&connection->outbox, (queued){.walk = one, .options = options});
 }
 
 void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options, uint64_t sequence)
@@ -428,10 +429,10 @@ void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_
 // ---- The queue ----
 
 // These return false if the window or a packet id holds the queue up.
-static bool step_walk(sk_mqtt_connection *connection, const item *first)
+static bool step_walk(sk_mqtt_connection *connection, const queued *first)
 {
     sk_broker *broker = connection->broker;
-    walk *one = first->walk;
+    retained_walk *one = first->walk;
     if ((first->options & SK_MQTT_OPTION_QOS) &&
         (connection->outbox.used >= connection->outbox.window || !loose_id(connection)))
         return false;
@@ -448,7 +449,7 @@ static bool step_walk(sk_mqtt_connection *connection, const item *first)
     return true;
 }
 
-static bool step_message(sk_mqtt_connection *connection, const item *first)
+static bool step_message(sk_mqtt_connection *connection, const queued *first)
 {
     sk_broker *broker = connection->broker;
     sk_mqtt_outbox *outbox = &connection->outbox;
@@ -480,7 +481,7 @@ static bool pump(sk_mqtt_connection *connection)
     for (size_t steps = 0; outbox->queue.count; steps++) {
         if (outbox->held.size > PACE_BYTES) return false;
         if (steps == STEPS_A_TURN || connection->client->out.size > PACE_BYTES) return true;
-        const item *first = item_at(outbox, 0);
+        const queued *first = item_at(outbox, 0);
         if (!(first->walk ? step_walk(connection, first) : step_message(connection, first))) return false;
     }
     return false;
@@ -546,7 +547,7 @@ static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_b
         sk_mqtt_open_write(out, floor, &open);
     }
     for (size_t i = 0; with_walks && i < outbox->queue.count; i++) {
-        const item *one = item_at(outbox, i);
+        const queued *one = item_at(outbox, i);
         if (!one->walk) continue;
         sk_mqtt_open_write(out, floor,
                            &(sk_mqtt_open){SK_MQTT_AWAIT_WALK, .options = one->options,
@@ -640,7 +641,7 @@ static const listed *push_listed(sk_mqtt_outbox *outbox, const listed *at, const
 {
     for (const listed *first = at;; at++) {
         bool more = at + 1 < end && at[1].sequence == first->sequence;
-        push(outbox, (item){.sequence = first->sequence, .options = at->options, .id = id, .more = more});
+        push(outbox, (queued){.sequence = first->sequence, .options = at->options, .id = id, .more = more});
         if (!more) return at + 1;
     }
 }
@@ -649,7 +650,7 @@ static void reopen(sk_mqtt_connection *connection, const sk_mqtt_open *open, con
 {
     sk_broker *broker = connection->broker;
     sk_mqtt_outbox *outbox = &connection->outbox;
-    uint16_t id = open->sequence ? (uint16_t)(1 + open->sequence % broker->config->id_range) : open->id;
+    uint16_t id = (uint16_t)(open->sequence ? 1 + open->sequence % broker->config->id_range : open->id);
     add_flight(outbox, (flight){open->sequence, open->sequence ? NULL : copy_of(open->topic), open->options, id,
                                 (uint8_t)open->await, true});
     outbox->logged_loose |= !open->sequence;
@@ -659,9 +660,9 @@ static void reopen(sk_mqtt_connection *connection, const sk_mqtt_open *open, con
     } else if (at < end && at->sequence == open->sequence) {
         push_listed(outbox, at, end, id);
     } else if (!open->sequence && sk_mqtt_retained_get(broker->keyspace, &broker->local, open->topic, &retained)) {
-        push(outbox, (item){.copy = copy_of(retained.bytes), .options = open->options, .id = id, .retained = true});
+        push(outbox, (queued){.copy = copy_of(retained.bytes), .options = open->options, .id = id, .retained = true});
     } else {
-        push(outbox, (item){.id = id});
+        push(outbox, (queued){.id = id});
     }
 }
 

@@ -1,0 +1,286 @@
+// The broker's replicated state: routes against plain matching, takeover and wills, and random entries.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <cmocka.h>
+#include "base/prng.h"
+#include "mqtt/topic.h"
+#include "redis/mqtt/apply.h"
+
+typedef struct site {
+    sk_machine *machine;
+    sk_keyspace *keyspace;
+    sk_buffer events, steps;
+    uint64_t clock_ms;
+} site;
+
+static void open_site(site *one, uint64_t memory_max)
+{
+    *one = (site){.machine = sk_keyspace_open(&(sk_keyspace_limits){.memory_max = memory_max}), .clock_ms = 1};
+    one->keyspace = SK_CONTAINER(one->machine, sk_keyspace, machine);
+    one->keyspace->mqtt_events = &one->events;
+}
+
+static void close_site(site *one)
+{
+    one->machine->ops->close(one->machine);
+    sk_buffer_deinit(&one->events);
+    sk_buffer_deinit(&one->steps);
+}
+
+static void add_step(site *one, enum sk_mqtt_record_kind kind, uint64_t first, uint64_t second, const char *name,
+                     sk_buffer *bytes)
+{
+    sk_mqtt_record_write(&one->steps, &(sk_mqtt_record){kind, first, second, sk_slice_text(name),
+                                                        bytes ? sk_buffer_slice(bytes) : (sk_slice){0}});
+    if (bytes) sk_buffer_deinit(bytes);
+}
+
+// Applies the steps as the life's next entry, or `skip` later. True: it counted.
+static bool apply_steps(site *one, uint64_t life, uint64_t skip)
+{
+    sk_value row = {0};
+    sk_mqtt_get(one->keyspace, SK_MQTT_KEY1(LIFE, life), &row);
+    sk_buffer entry = {0}, reply = {0};
+    sk_mqtt_entry_begin(&entry, life, row.meta + 1 + skip);
+    sk_buffer_append_slice(&entry, sk_buffer_slice(&one->steps));
+    sk_buffer_clear(&one->steps);
+    sk_buffer_clear(&one->events);
+    one->machine->ops->apply(one->machine, &(sk_command_context){.clock_ms = one->clock_ms, .resp = 2, .level = 3},
+                             sk_buffer_slice(&entry), &reply);
+    sk_mqtt_check(one->keyspace);
+    bool counted = reply.data[0] == '+';
+    sk_buffer_deinit(&entry);
+    sk_buffer_deinit(&reply);
+    return counted;
+}
+
+static size_t told(const site *one, enum sk_mqtt_record_kind kind, uint64_t *first)
+{
+    size_t count = 0;
+    sk_reader reader = sk_reader_make(sk_buffer_slice(&one->events));
+    for (sk_mqtt_record event; sk_mqtt_record_next(&reader, &event);) {
+        if (event.kind == kind && first) *first = event.first;
+        count += event.kind == kind;
+    }
+    return count;
+}
+
+static uint64_t attach(site *one, uint64_t node)
+{
+    uint64_t life = 0;
+    add_step(one, SK_MQTT_STEP_ATTACH, node, 1, "", NULL);
+    apply_steps(one, 0, 0);
+    told(one, SK_MQTT_EVENT_ATTACHED, &life);
+    return life;
+}
+
+static sk_mqtt_session session_of(const site *one, const char *id)
+{
+    sk_mqtt_session session;
+    sk_mqtt_session_get(one->keyspace, sk_slice_text(id), &session);
+    return session;
+}
+
+static void add_connect(site *one, const char *id, uint64_t generation, uint64_t flags, uint32_t expiry_s,
+                        uint32_t delay_s)
+{
+    sk_buffer will = {0}, bytes = {0};
+    sk_mqtt_message_write(&will, &(sk_mqtt_message){.topic = sk_slice_text("a/will"), .qos = 1});
+    sk_mqtt_session_write(
+        &bytes, &(sk_mqtt_session){.expiry_s = expiry_s, .will_delay_s = delay_s, .will = sk_buffer_slice(&will)});
+    sk_buffer_deinit(&will);
+    add_step(one, SK_MQTT_STEP_CONNECT, generation, flags, id, &bytes);
+}
+
+static void add_publish(site *one, const char *topic, uint64_t packet_id)
+{
+    sk_buffer bytes = {0};
+    sk_mqtt_message_write(
+        &bytes, &(sk_mqtt_message){.topic = sk_slice_text(topic), .payload = sk_slice_text("payload"), .qos = 1});
+    add_step(one, SK_MQTT_STEP_PUBLISH, packet_id, 0, "", &bytes);
+}
+
+static void add_progress(site *one, uint64_t floor)
+{
+    sk_buffer bytes = {0};
+    sk_write_varint(&bytes, floor);
+    sk_write_varint(&bytes, floor);
+    add_step(one, SK_MQTT_STEP_PROGRESS, true, 0, "", &bytes);
+}
+
+static void draw_name(sk_prng *prng, bool filter, char out[32])
+{
+    static const char *const levels[] = {"a", "ab", "", "$x", "!", "+", "#"};
+    size_t size;
+    do {
+        size = 0;
+        for (uint64_t left = 1 + sk_prng_next(prng) % 3; left--;)
+            size += (size_t)snprintf(out + size, 32 - size, "%s%s", levels[sk_prng_next(prng) % (filter ? 7 : 5)],
+                                     left ? "/" : "");
+    } while (!sk_mqtt_filter_valid(sk_slice_make(out, size)));
+}
+
+static void routes_are_the_filters_that_match(void **state)
+{
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    for (int round = 0; round < 200; round++) {
+        site one;
+        open_site(&one, 0);
+        sk_mqtt_change change;
+        sk_mqtt_change_begin(&change, one.keyspace);
+        char filters[20][32], topic[32];
+        uint64_t numbers[20];
+        for (size_t i = 0; i < 20; i++) {
+            draw_name(&prng, true, filters[i]);
+            uint8_t group = (uint8_t)('a' + i);
+            numbers[i] = sk_mqtt_route_add(
+                &change, &(sk_mqtt_route_name){SK_MQTT_ROUTE_GROUP, sk_slice_text(filters[i]), {&group, 1}});
+        }
+        for (int tries = 0; tries < 50; tries++) {
+            draw_name(&prng, false, topic);
+            sk_mqtt_routes routes = sk_mqtt_routes_of(one.keyspace, sk_slice_text(topic), &change.routes, &change.key);
+            for (size_t i = 0; i < 20; i++) {
+                size_t found = 0;
+                for (size_t j = 0; j < routes.count; j++) found += routes.list[j].number == numbers[i];
+                assert_int_equal(found, sk_mqtt_matches(sk_slice_text(filters[i]), sk_slice_text(topic)));
+            }
+        }
+        sk_mqtt_change_end(&change);
+        close_site(&one);
+    }
+}
+
+static void outdated_steps_are_void_and_wills_come_once(void **state)
+{
+    site one;
+    open_site(&one, 0);
+    uint64_t first = attach(&one, 1), second = attach(&one, 2);
+    add_connect(&one, "id", 0, 0, 60, 0);
+    apply_steps(&one, first, 0);
+    uint64_t generation = session_of(&one, "id").generation;
+    add_connect(&one, "id", 0, SK_MQTT_CONNECT_FORCE, 60, 0); // abandoned
+    add_connect(&one, "id", generation, 0, 60, 0);
+    apply_steps(&one, second, 0);
+    assert_int_equal(told(&one, SK_MQTT_EVENT_ASKED, NULL), 1);
+    assert_int_equal(session_of(&one, "id").life, first);
+    add_connect(&one, "id", generation, SK_MQTT_CONNECT_FORCE, 60, 5);
+    apply_steps(&one, second, 0);
+    assert_int_equal(told(&one, SK_MQTT_EVENT_MESSAGE, NULL), 1);
+    add_step(&one, SK_MQTT_STEP_AS, generation, 0, "id", NULL);
+    add_publish(&one, "t", 0);
+    add_step(&one, SK_MQTT_STEP_END, false, 0, "", NULL);
+    assert_true(apply_steps(&one, first, 0));
+    assert_int_equal(one.events.size, 0);
+    assert_false(apply_steps(&one, first, 1));
+    attach(&one, 2);
+    assert_int_equal(told(&one, SK_MQTT_EVENT_MESSAGE, NULL), 0);
+    assert_false(apply_steps(&one, second, 0));
+    assert_int_equal(one.machine->ops->next_deadline(one.machine), 5001);
+    one.machine->ops->advance(one.machine, 5001);
+    one.machine->ops->advance(one.machine, 60001);
+    assert_int_equal(told(&one, SK_MQTT_EVENT_MESSAGE, NULL), 1);
+    assert_int_equal(session_of(&one, "id").number, 0);
+    close_site(&one);
+}
+
+static void a_message_for_many_is_stored_once(void **state)
+{
+    site one;
+    open_site(&one, 0);
+    uint64_t life = attach(&one, 1);
+    char id[16];
+    for (int i = 0; i < 100; i++) {
+        snprintf(id, sizeof id, "%d", i);
+        add_connect(&one, id, 0, 0, 60, 0);
+        apply_steps(&one, life, 0);
+        add_step(&one, SK_MQTT_STEP_AS, session_of(&one, id).generation, 0, id, NULL);
+        add_step(&one, SK_MQTT_STEP_SUBSCRIBE, 1, 0, "t", NULL);
+        apply_steps(&one, life, 0);
+    }
+    uint64_t rows = sk_mqtt_table(one.keyspace)->count;
+    add_publish(&one, "t", 0);
+    apply_steps(&one, life, 0);
+    for (int i = 0; i < 100; i++) {
+        assert_int_equal(sk_mqtt_table(one.keyspace)->count, rows + 2);
+        snprintf(id, sizeof id, "%d", i);
+        add_step(&one, SK_MQTT_STEP_AS, session_of(&one, id).generation, 0, id, NULL);
+        add_progress(&one, sk_mqtt_totals_of(one.keyspace).sequence);
+        apply_steps(&one, life, 0);
+    }
+    assert_int_equal(sk_mqtt_table(one.keyspace)->count, rows);
+    close_site(&one);
+}
+
+static void add_random_step(site *one, sk_prng *prng)
+{
+    static const char *const ids[] = {"x", "y", "z"}, *const texts[] = {"a/#", "a/+", "b", "$share/g/a/+",
+                                                                        "$share/h/#"};
+    uint64_t r = sk_prng_next(prng);
+    const char *id = ids[r % 3], *text = texts[(r >> 8) % 5];
+    uint64_t generation = session_of(one, id).generation, some = (r >> 16) % 4;
+    add_step(one, SK_MQTT_STEP_AS, generation, 0, id, NULL);
+    switch ((r >> 24) % 10) {
+    case 0: add_connect(one, id, generation, some, (uint32_t)(r >> 32) % 3, (uint32_t)(r >> 40) % 3); break;
+    case 1: add_step(one, SK_MQTT_STEP_END, some & 1, some, "", NULL); break;
+    case 2:
+    case 3: add_step(one, SK_MQTT_STEP_SUBSCRIBE, some % 3, 0, text, NULL); break;
+    case 4: add_step(one, SK_MQTT_STEP_UNSUBSCRIBE, 0, 0, text, NULL); break;
+    case 5: add_progress(one, sk_mqtt_totals_of(one->keyspace).sequence - some); break;
+    default: add_publish(one, some & 1 ? "a/1" : "b", r >> 32 & 1 ? 0 : some);
+    }
+}
+
+// Replaces the state by its own image.
+static void restore(site *one)
+{
+    const sk_machine_ops *ops = one->machine->ops;
+    uint64_t digest = ops->digest(one->machine);
+    sk_buffer bytes = {0};
+    sk_machine_image *image = ops->image_open(one->machine);
+    while (ops->image_next(image, &bytes, 4096)) continue;
+    ops->image_close(image);
+    sk_machine_restore *restoring = ops->restore_open(one->machine);
+    assert_int_equal(ops->restore_add(restoring, sk_buffer_slice(&bytes)), 0);
+    assert_int_equal(ops->restore_finish(restoring), 0);
+    assert_int_equal(ops->digest(one->machine), digest);
+    sk_buffer_deinit(&bytes);
+}
+
+static void random_entries_leave_nothing_behind(void **state)
+{
+    for (uint64_t seed = 0; seed < 60; seed++) {
+        sk_prng prng;
+        sk_prng_init(&prng, seed);
+        site one;
+        open_site(&one, seed % 2 ? 2048 : 0);
+        uint64_t life = attach(&one, 1);
+        for (int i = 0; i < 400; i++) {
+            for (uint64_t left = 1 + sk_prng_next(&prng) % 4; left--;) add_random_step(&one, &prng);
+            if (i % 50 == 48) one.steps.size -= sk_prng_next(&prng) % one.steps.size; // malformed
+            one.clock_ms += sk_prng_next(&prng) % 100;
+            assert_true(apply_steps(&one, life, 0));
+            assert_true(sk_mqtt_totals_of(one.keyspace).queued_bytes <= sk_mqtt_bytes_max(one.keyspace));
+            if (i % 100 == 50) restore(&one);
+            if (i % 100 == 99) life = attach(&one, 1);
+        }
+        one.machine->ops->advance(one.machine, one.clock_ms + 10000);
+        assert_int_equal(sk_mqtt_table(one.keyspace)->count, 2); // the totals and the life
+        assert_int_equal(sk_mqtt_totals_of(one.keyspace).queued_bytes, 0);
+        close_site(&one);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(routes_are_the_filters_that_match),
+        cmocka_unit_test(outdated_steps_are_void_and_wills_come_once),
+        cmocka_unit_test(a_message_for_many_is_stored_once),
+        cmocka_unit_test(random_entries_leave_nothing_behind),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
