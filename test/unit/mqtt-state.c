@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <cmocka.h>
+#include "base/list.h"
 #include "base/prng.h"
 #include "mqtt/topic.h"
 #include "redis/mqtt/apply.h"
@@ -20,6 +21,7 @@ static void open_site(site *one, uint64_t memory_max)
 {
     *one = (site){.machine = sk_keyspace_open(&(sk_keyspace_limits){.memory_max = memory_max}), .clock_ms = 1};
     one->keyspace = SK_CONTAINER(one->machine, sk_keyspace, machine);
+    sk_keyspace_set_default(one->machine);
     one->keyspace->mqtt_events = &one->events;
 }
 

@@ -1,6 +1,7 @@
 #include "redis/mqtt/apply.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "redis/transaction.h"
 
 enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
@@ -215,6 +216,10 @@ void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_
     sk_reader reader = sk_reader_make(entry);
     run in = {.life = sk_read_varint(&reader)};
     uint64_t number = sk_read_varint(&reader);
+    if (reader.bad || !keyspace->is_default || context->level < SK_LEVEL_3) {
+        sk_reply_error(reply, "ERR malformed command");
+        return;
+    }
     sk_mqtt_change_begin(&in.change, keyspace);
     in.change.totals.wall_offset_ms = context->wall_offset_ms;
     bool counts = !in.life || count_entry(&in.change, in.life, number);
