@@ -248,14 +248,12 @@ static sk_denial check_fenced(sk_selector *selector, const sk_key_scope *scope, 
     return denial.what || !inner.command ? denial : check_command(selector, scope, &inner);
 }
 
-// Replies are not filtered, so wildcards and the commands about all clients need the right to every topic.
+// The reply of MQTT GET is not filtered, so a wildcard needs the right to every topic.
 static sk_denial check_topics(const sk_user *user, const sk_request *request)
 {
-    if (strcmp(request->command->family, "mqtt") != 0 || is_named(request, "mqtt|help")) return allowed;
-    if (sk_topics_all(user) || (user && sk_slice_equal_nocase(sk_buffer_slice(&user->topics), "alltopics")))
-        return allowed;
     bool writes = is_named(request, "mqtt|publish");
-    if (!user || !(writes || is_named(request, "mqtt|get"))) return deny_command(SK_DENIED_COMMAND, request);
+    if (!writes && !is_named(request, "mqtt|get")) return allowed;
+    if (sk_topics_all(user) || sk_slice_equal_nocase(sk_buffer_slice(&user->topics), "alltopics")) return allowed;
     sk_topic_caller caller = {.user = user, .name = sk_slice_text(user->name)};
     bool allows = sk_mqtt_topic_valid(request->argv[2]) &&
                   sk_topics_allow(&caller, writes ? SK_TOPIC_WRITE : SK_TOPIC_READ, request->argv[2]);
@@ -264,7 +262,7 @@ static sk_denial check_topics(const sk_user *user, const sk_request *request)
 
 sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
 {
-    if (user && request->command->family[0] == 'm' && !(request->command->flags & SK_COMMAND_PARENT)) {
+    if (user && request->command->family[0] == 'm' && request->argc > 2) {
         sk_denial denial = check_topics(user, request);
         if (denial.what) return denial;
     }

@@ -67,6 +67,7 @@ def rights_of(commands, categories):
               ("+@all %W~key &*", lambda c: all(use <= {"W"} for use in c.uses)),
               ("(+@all %R~key &*) (+@all %W~key)", lambda c: len(set().union(*c.uses)) < 2),
               (everything + " db=7", lambda c: not c.uses and (not is_data(c) or c.name in CHANNELS)),
+              (everything + " resettopics topic=other", lambda c: c.name not in ("mqtt|get", "mqtt|publish")),
               (everything + " -@dangerous", lambda c: "@dangerous" not in c.categories)]
     rights += [(f"~* &* +@{name}", lambda c, name=name: f"@{name}" in c.categories) for name in categories]
     # By name. For any two commands, one of these users has just one of them.
@@ -147,7 +148,7 @@ def main():
         for rules, allows in rights:
             def plain():
                 return logged_in(Resp(port, 60), "tried")
-            admin.call("ACL", "SETUSER", "tried", "reset", "on", ">secret", *rules.split())
+            admin.call("ACL", "SETUSER", "tried", "reset", "on", ">secret", "alltopics", *rules.split())
             judge("plain", rules, allows, directly(plain, commands))
             judge("TLS", rules, allows, directly(lambda: logged_in(TlsResp(port, tls), "tried"), commands))
             judge("certificate", rules, allows, directly(lambda: TlsResp(port, certified), commands))

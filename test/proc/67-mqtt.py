@@ -1,3 +1,4 @@
+# all: needs Paho and mosquitto-clients
 """The MQTT broker on three nodes, packet by packet and with real clients: each case is a mistake that brokers have made."""
 import queue
 import shutil
@@ -11,7 +12,9 @@ STORED = {"clean": False, "session": 3600}
 
 
 def clean_traffic(site):
-    site.connect(1, "other", **STORED).subscribe("something/else")
+    others = [site.connect(number, f"other{number}", **STORED) for number in (1, 2, 3)]
+    for other in others:
+        other.subscribe("something/else")
     before = site.call(2, "DBSIZE"), site.spaces(2)["default"]["applied"]
     readers = [site.connect(number, f"reader{number}", version=version) for number, version in ((1, 5), (2, 4), (3, 3))]
     expect([reader.subscribe("plain/+", 2) for reader in readers], [2, 2, 2])
@@ -209,7 +212,7 @@ def beside_redis(site):
 
 
 def rights(site):
-    site.call(1, "ACL", "SETUSER", "lamp", "on", ">p", "+mqtt", "topic=lamp/%c/#", "topic-read=news/#")
+    site.call(1, "ACL", "SETUSER", "lamp", "on", ">p", "+mqtt|get", "+mqtt|publish", "topic=lamp/%c/#", "topic-read=news/#")
     login, writer = ("lamp", "p"), site.connect(1, "")
     expect(Client(site.mqtt_port(2), "a", login=("lamp", "wrong")).code, 0x87)
     expect(Client(site.mqtt_port(2), "a", login=login, will=("news/a", "", 0, False, {})).code, 0x87)

@@ -1,3 +1,4 @@
+# all: kills nodes under load
 """MQTT under load while nodes are killed, the leader too, and all are restarted: stored sessions lose nothing that was acknowledged, QoS 2
 arrives once, order holds, each will comes once, and nobody on a surviving node is disconnected. SKEIN_LONG=1: 20 kills."""
 import collections
