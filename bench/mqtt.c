@@ -247,8 +247,9 @@ static bool read_flags(const sk_arguments *arguments, load *job)
         sk_address address;
         (void)snprintf(text, sizeof text, "%.*s", (int)part.size, (const char *)part.data);
         if (job->address_count == ADDRESSES_MAX || !sk_address_parse(text, &address) ||
-            !sk_address_numeric(address.host, address.port, &job->addresses[job->address_count++]))
+            !sk_address_numeric(address.host, address.port, &job->addresses[job->address_count]))
             return false;
+        job->address_count++;
     }
     job->stored = sk_cli_value(arguments, "--stored") != NULL;
     return job->address_count > 0 && read_number(arguments, "--publishers", 1, 100000, &job->publishers) &&
@@ -270,7 +271,8 @@ static void prepare(load *job)
     job->payload = sk_alloc_zeroed(job->size);
     for (size_t i = 0; i < job->count; i++) {
         connection *one = &job->all[i];
-        *one = (connection){.load = job, .publisher = &job->all[i % job->publishers]};
+        *one =
+            (connection){.load = job, .publisher = i < job->publishers ? one : job->all[i - job->publishers].publisher};
         (void)snprintf(one->id, sizeof one->id, "bench/%d/%zu", (int)getpid(), i);
         if (i < job->publishers) one->flights = sk_alloc_zeroed(job->window * sizeof(flight));
     }

@@ -131,4 +131,4 @@ def main(words: list[str]) -> int:
                 found = generate(broker, LOADS[key].flags, arguments)
                 say(f"{key}, {name}: {short(found['deliveries_per_second'])}")
                 raw["rounds"].setdefault(key, {}).setdefault(name, []).append(found)
-        return int(finish(arguments, "mqtt", text_of(raw, arguments), raw))
+    return int(finish(arguments, "mqtt", text_of(raw, arguments), raw))

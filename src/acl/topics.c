@@ -6,7 +6,7 @@
 enum { DENY = 0, BOTH = SK_TOPIC_READ | SK_TOPIC_WRITE };
 
 // A word that does not end in `=` has no filter, and matches everything.
-static const struct kind {
+static const struct rule_kind {
     const char *word;
     unsigned access;
 } kinds[] = {{"topic=", BOTH},
@@ -17,7 +17,7 @@ static const struct kind {
              {"notopics", DENY}};
 
 typedef struct rule {
-    const struct kind *kind; // NULL: the word is no rule
+    const struct rule_kind *kind; // NULL: the word is no rule
     bool everything;
     sk_slice filter;
 } rule;

@@ -12,7 +12,7 @@
 enum { CLIENT = 1 << SK_MQTT_FROM_CLIENT, SERVER = 1 << SK_MQTT_FROM_SERVER, BOTH = CLIENT | SERVER };
 
 // What each packet allows (tables 2-1, 2-2 and 2-4).
-static const struct rule {
+static const struct packet_rule {
     const char *name;
     uint8_t senders;
     uint8_t flags;
@@ -320,7 +320,7 @@ static void decode_codes(decoder *d)
 
 static void check_header(decoder *d, const sk_mqtt_frame *frame)
 {
-    const struct rule *rule = &rules[frame->type];
+    const struct packet_rule *rule = &rules[frame->type];
     bool only_5 =
         frame->type == SK_MQTT_AUTH || (frame->type == SK_MQTT_DISCONNECT && d->sender == SK_MQTT_FROM_SERVER);
     // [MQTT-2.1.3-1]. In 3.1 any packet that is sent again has DUP, and the other flags are unused.

@@ -17,35 +17,35 @@ struct sk_mqtt_trie_node {
     uint16_t size;
     uint8_t level[];
 };
-typedef sk_mqtt_trie_node node;
+typedef sk_mqtt_trie_node trie_node;
 
-static uint32_t hash_of(const sk_mqtt_trie *trie, const node *parent, sk_slice level)
+static uint32_t hash_of(const sk_mqtt_trie *trie, const trie_node *parent, sk_slice level)
 {
     sk_hash_key key = {.k0 = trie->key.k0 ^ parent->hash, .k1 = trie->key.k1};
     return (uint32_t)sk_siphash(key, level.data, level.size);
 }
 
-static node **bucket_of(const sk_mqtt_trie *trie, uint32_t hash)
+static trie_node **bucket_of(const sk_mqtt_trie *trie, uint32_t hash)
 {
     return &trie->buckets[hash & (trie->bucket_count - 1)];
 }
 
-static bool is_named(const node *at, sk_slice level)
+static bool is_named(const trie_node *at, sk_slice level)
 {
     return at->size == level.size && (level.size == 0 || memcmp(at->level, level.data, level.size) == 0);
 }
 
-static node *named_child(const sk_mqtt_trie *trie, const node *parent, sk_slice level)
+static trie_node *named_child(const sk_mqtt_trie *trie, const trie_node *parent, sk_slice level)
 {
     if (parent->named_count == 0) return NULL;
     if (parent->named_count == 1 && parent->newest) return is_named(parent->newest, level) ? parent->newest : NULL;
     uint32_t hash = hash_of(trie, parent, level);
-    node *at = *bucket_of(trie, hash);
+    trie_node *at = *bucket_of(trie, hash);
     while (at && !(at->hash == hash && at->parent == parent && is_named(at, level))) at = at->next;
     return at;
 }
 
-static node *child(const sk_mqtt_trie *trie, const node *parent, sk_slice level)
+static trie_node *child(const sk_mqtt_trie *trie, const trie_node *parent, sk_slice level)
 {
     if (sk_mqtt_level_is(level, '+')) return parent->plus;
     return sk_mqtt_level_is(level, '#') ? parent->all : named_child(trie, parent, level);
@@ -53,15 +53,15 @@ static node *child(const sk_mqtt_trie *trie, const node *parent, sk_slice level)
 
 static void resize(sk_mqtt_trie *trie, size_t count)
 {
-    node **old = trie->buckets;
+    trie_node **old = trie->buckets;
     size_t old_count = trie->bucket_count;
-    trie->buckets = (node **)sk_alloc_zeroed(count * sizeof(node *));
+    trie->buckets = (trie_node **)sk_alloc_zeroed(count * sizeof(trie_node *));
     trie->bucket_count = count;
-    trie->memory = trie->memory - old_count * sizeof(node *) + count * sizeof(node *);
+    trie->memory = trie->memory - old_count * sizeof(trie_node *) + count * sizeof(trie_node *);
     for (size_t i = 0; i < old_count; i++) {
         while (old[i]) {
-            node *at = old[i];
-            node **bucket = bucket_of(trie, at->hash);
+            trie_node *at = old[i];
+            trie_node **bucket = bucket_of(trie, at->hash);
             old[i] = at->next;
             at->next = *bucket;
             *bucket = at;
@@ -70,44 +70,44 @@ static void resize(sk_mqtt_trie *trie, size_t count)
     sk_free((void *)old);
 }
 
-static node *add_child(sk_mqtt_trie *trie, node *parent, sk_slice level)
+static trie_node *add_child(sk_mqtt_trie *trie, trie_node *parent, sk_slice level)
 {
     SK_ASSERT(level.size <= SK_MQTT_STRING_SIZE_MAX);
     if (trie->node_count == trie->bucket_count) resize(trie, trie->bucket_count > 0 ? 2 * trie->bucket_count : 16);
-    node *added = sk_alloc_zeroed(sizeof(node) + level.size);
+    trie_node *added = sk_alloc_zeroed(sizeof(trie_node) + level.size);
     added->parent = parent;
     added->hash = hash_of(trie, parent, level);
     added->size = (uint16_t)level.size;
     if (level.size > 0) memcpy(added->level, level.data, level.size);
-    node **bucket = bucket_of(trie, added->hash);
+    trie_node **bucket = bucket_of(trie, added->hash);
     added->next = *bucket;
     *bucket = added;
     trie->node_count++;
-    trie->memory += sizeof(node) + level.size;
+    trie->memory += sizeof(trie_node) + level.size;
     if (sk_mqtt_level_is(level, '+')) return parent->plus = added;
     if (sk_mqtt_level_is(level, '#')) return parent->all = added;
     parent->named_count++;
     return parent->newest = added;
 }
 
-static void remove_leaf(sk_mqtt_trie *trie, node *leaf)
+static void remove_leaf(sk_mqtt_trie *trie, trie_node *leaf)
 {
-    node *parent = leaf->parent;
+    trie_node *parent = leaf->parent;
     if (parent->plus == leaf) parent->plus = NULL;
     else if (parent->all == leaf) parent->all = NULL;
     else parent->named_count--;
     if (parent->newest == leaf) parent->newest = NULL;
-    node **link = bucket_of(trie, leaf->hash);
+    trie_node **link = bucket_of(trie, leaf->hash);
     while (*link != leaf) link = &(*link)->next;
     *link = leaf->next;
     trie->node_count--;
-    trie->memory -= sizeof(node) + leaf->size;
+    trie->memory -= sizeof(trie_node) + leaf->size;
     sk_free(leaf);
 }
 
-static node *find(const sk_mqtt_trie *trie, sk_slice filter)
+static trie_node *find(const sk_mqtt_trie *trie, sk_slice filter)
 {
-    node *at = trie->root;
+    trie_node *at = trie->root;
     for (bool more = true; at && more;) {
         sk_slice level;
         more = sk_mqtt_level_take(&filter, &level);
@@ -125,7 +125,7 @@ void sk_mqtt_trie_deinit(sk_mqtt_trie *trie, sk_mqtt_trie_visit *release, void *
 {
     for (size_t i = 0; i < trie->bucket_count; i++) {
         while (trie->buckets[i]) {
-            node *at = trie->buckets[i];
+            trie_node *at = trie->buckets[i];
             trie->buckets[i] = at->next;
             if (at->value && release) release(context, at->value);
             sk_free(at);
@@ -138,7 +138,7 @@ void sk_mqtt_trie_deinit(sk_mqtt_trie *trie, sk_mqtt_trie_visit *release, void *
 
 void *sk_mqtt_trie_get(const sk_mqtt_trie *trie, sk_slice filter)
 {
-    node *at = find(trie, filter);
+    trie_node *at = find(trie, filter);
     return at ? at->value : NULL;
 }
 
@@ -147,14 +147,14 @@ void *sk_mqtt_trie_put(sk_mqtt_trie *trie, sk_slice filter, void *value)
     SK_ASSERT(value != NULL);
     SK_VERIFY_ASSERT(sk_mqtt_filter_valid(filter));
     if (!trie->root) {
-        trie->root = sk_alloc_zeroed(sizeof(node));
-        trie->memory += sizeof(node);
+        trie->root = sk_alloc_zeroed(sizeof(trie_node));
+        trie->memory += sizeof(trie_node);
     }
-    node *at = trie->root;
+    trie_node *at = trie->root;
     for (bool more = true; more;) {
         sk_slice level;
         more = sk_mqtt_level_take(&filter, &level);
-        node *next = child(trie, at, level);
+        trie_node *next = child(trie, at, level);
         at = next ? next : add_child(trie, at, level);
     }
     void *old = at->value;
@@ -165,13 +165,13 @@ void *sk_mqtt_trie_put(sk_mqtt_trie *trie, sk_slice filter, void *value)
 
 void *sk_mqtt_trie_remove(sk_mqtt_trie *trie, sk_slice filter)
 {
-    node *at = find(trie, filter);
+    trie_node *at = find(trie, filter);
     if (!at || !at->value) return NULL;
     void *old = at->value;
     at->value = NULL;
     trie->count--;
     while (at->parent && !at->value && !at->plus && !at->all && at->named_count == 0) {
-        node *parent = at->parent;
+        trie_node *parent = at->parent;
         remove_leaf(trie, at);
         at = parent;
     }
@@ -180,7 +180,7 @@ void *sk_mqtt_trie_remove(sk_mqtt_trie *trie, sk_slice filter)
     return old;
 }
 
-static size_t visit_node(const node *at, sk_mqtt_trie_visit *visit, void *context)
+static size_t visit_node(const trie_node *at, sk_mqtt_trie_visit *visit, void *context)
 {
     if (!at || !at->value) return 0;
     if (visit) visit(context, at->value);
@@ -191,7 +191,7 @@ size_t sk_mqtt_trie_match(const sk_mqtt_trie *trie, sk_slice topic, sk_mqtt_trie
 {
     // Depth first: each level leaves at most one branch for later.
     struct branch {
-        const node *at;
+        const trie_node *at;
         size_t next; // where the topic's next level begins; beyond its size if there is none
     } stack[SK_MQTT_LEVELS_MAX + 1];
     size_t depth = 0;
@@ -210,7 +210,7 @@ size_t sk_mqtt_trie_match(const sk_mqtt_trie *trie, sk_slice topic, sk_mqtt_trie
         sk_slice level, rest = sk_slice_make(topic.data + branch.next, topic.size - branch.next);
         sk_mqtt_level_take(&rest, &level);
         size_t next = branch.next + level.size + 1;
-        const node *named = named_child(trie, branch.at, level);
+        const trie_node *named = named_child(trie, branch.at, level);
         SK_ASSERT(depth < SK_MQTT_LEVELS_MAX);
         if (wild && branch.at->plus) stack[depth++] = (struct branch){branch.at->plus, next};
         if (named) stack[depth++] = (struct branch){named, next};
