@@ -108,6 +108,10 @@ static void announce_ready(playground *ground)
     }
     if (ground->nodes[0].http_port)
         sk_playground_say(ground, "dashboard http://127.0.0.1:%u/", ground->nodes[0].http_port);
+    char ports[SK_PLAYGROUND_NODES_MAX * 24] = "mqtt";
+    for (uint32_t i = 0; i < ground->node_count; i++)
+        snprintf(ports + strlen(ports), sizeof ports - strlen(ports), " 127.0.0.1:%u", ground->nodes[i].mqtt_port);
+    sk_playground_say(ground, "%s", ports);
     ground->ready = true;
     if (ground->screen) sk_playground_say(ground, "ready");
     else sk_playground_say(ground, "%s", text);

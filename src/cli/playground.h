@@ -31,7 +31,7 @@ typedef struct playground_node {
     bool paused;
     bool cut; // from all others; clients still reach it
     bool ever_started;
-    uint16_t port, peer_port, http_port;
+    uint16_t port, peer_port, http_port, mqtt_port;
     int end_status;   // of waitpid, once it has ended
     sk_ns restart_at; // 0: no automatic restart
     sk_poller poller;

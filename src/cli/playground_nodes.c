@@ -22,7 +22,14 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 
-enum { END_LIMIT_S = 10, ARGUMENTS_MAX = 64, HTTP_PORT_DISTANCE = 80, PEER_PORT_DISTANCE = 100, LOG_TAIL_SIZE = 2000 };
+enum {
+    END_LIMIT_S = 10,
+    ARGUMENTS_MAX = 64,
+    MQTT_PORT_DISTANCE = 40,
+    HTTP_PORT_DISTANCE = 80,
+    PEER_PORT_DISTANCE = 100,
+    LOG_TAIL_SIZE = 2000
+};
 
 static int can_run(const char *path)
 {
@@ -124,6 +131,8 @@ int sk_playground_take_directory(playground *ground)
     return read_or_write_founding(ground, nodes_given);
 }
 
+enum { USUAL_BASE = 7400, USUAL_MQTT_BASE = 1882 }; // so that clients find node 1 without being told
+
 // Binds a port of the loopback address and lets it go: the port (0 asks for any free one), or 0 when it is taken.
 static uint16_t try_port(uint16_t port)
 {
@@ -150,6 +159,10 @@ static int choose_ports(playground *ground)
         node->port = (uint16_t)(ground->port_base + node->number);
         node->peer_port = try_port((uint16_t)(node->port + PEER_PORT_DISTANCE));
         if (!node->peer_port) node->peer_port = try_port(0);
+        bool usual = ground->port_base == USUAL_BASE;
+        node->mqtt_port =
+            try_port((uint16_t)(usual ? USUAL_MQTT_BASE + node->number : node->port + (unsigned)MQTT_PORT_DISTANCE));
+        if (!node->mqtt_port) node->mqtt_port = try_port(0);
         if (!try_port(node->port)) {
             fprintf(stderr, "skein playground: port %u is taken; choose others with --base-port\n", node->port);
             return SK_EXIT_UNAVAILABLE;
@@ -210,7 +223,7 @@ typedef struct command_line {
     char *argv[ARGUMENTS_MAX];
     int argc;
     char directory[SK_PLAYGROUND_PATH_MAX + 32];
-    char number[16], port[8], peer_port[8], http_port[8], peers[SK_PLAYGROUND_NODES_MAX * 32];
+    char number[16], port[8], peer_port[8], http_port[8], mqtt_port[8], peers[SK_PLAYGROUND_NODES_MAX * 32];
 } command_line;
 
 static void add(command_line *line, const char *text)
@@ -284,6 +297,9 @@ int sk_playground_start_node(playground *ground, playground_node *node)
     snprintf(line.http_port, sizeof line.http_port, "%u", node->http_port);
     add(&line, "--http-port");
     add(&line, line.http_port);
+    snprintf(line.mqtt_port, sizeof line.mqtt_port, "%u", node->mqtt_port);
+    add(&line, "--mqtt-port");
+    add(&line, line.mqtt_port);
     for (int i = 0; i < ground->extra_count; i++) add(&line, ground->extra[i]);
     pid_t pid = spawn(ground, node, line.argv);
     if (pid < 0) return SK_EFAILED;

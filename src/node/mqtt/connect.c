@@ -49,6 +49,8 @@ static void wait_as(sk_mqtt_connection *connection, enum sk_mqtt_phase phase)
 
 // ---- CONNECT ----
 
+enum { CONNACK_SIZE = 18, ASSIGNED_ID_SIZE = 40 }; // of what accept_connection sends
+
 static void take_id(sk_mqtt_connection *connection, sk_slice id)
 {
     char assigned[48];
@@ -74,6 +76,11 @@ void sk_mqtt_on_connect(sk_mqtt_connection *connection, const sk_mqtt_connect *c
     if (!connect->client_id.size && connect->version != SK_MQTT_5 &&
         (connect->version == SK_MQTT_3_1 || !connect->clean_start)) {
         sk_mqtt_close(connection, SK_MQTT_CLIENT_ID_INVALID, "it needs a client id");
+        return;
+    }
+    if (connect->packet_size_max < CONNACK_SIZE + (connect->client_id.size ? 0U : ASSIGNED_ID_SIZE)) {
+        connection->version = 0; // not even a refusal may be larger [MQTT-3.1.2-24]
+        sk_mqtt_close(connection, SK_MQTT_PACKET_TOO_LARGE, "its Maximum Packet Size has no room for CONNACK");
         return;
     }
     take_id(connection, connect->client_id);
