@@ -4,6 +4,7 @@
 
 #include "cli/migrate/compare.h"
 #include "cli/migrate/source.h"
+#include "cli/mosquitto/import.h"
 
 enum { COMPLAINTS_MAX = 20 }; // in one pass
 
@@ -137,8 +138,20 @@ static int copy_and_compare(importing *job, const sk_arguments *arguments, sk_im
     return failed || job->bad || job->homeless || job->source.lost ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
 
+static int run_mosquitto(const sk_arguments *arguments)
+{
+    static const char *const for_keys[] = {"--db", "--match", "--space", "--resume", "--compare-only"};
+    for (size_t i = 0; i < sizeof for_keys / sizeof *for_keys; i++) {
+        if (sk_cli_value(arguments, for_keys[i])) return sk_cli_usage(arguments->verb, "%s is for keys", for_keys[i]);
+    }
+    if (arguments->count != 2) return sk_cli_usage(arguments->verb, "name a mosquitto.conf or a mosquitto.db");
+    return sk_mosquitto_import(arguments, arguments->list[1], sk_cli_value(arguments, "--dry-run") != NULL);
+}
+
 static int run(const sk_arguments *arguments)
 {
+    if (arguments->count > 0 && !strcmp(arguments->list[0], "mosquitto")) return run_mosquitto(arguments);
+    if (sk_cli_value(arguments, "--dry-run")) return sk_cli_usage(arguments->verb, "--dry-run is for mosquitto");
     importing job = {0};
     const char *resume = sk_cli_value(arguments, "--resume");
     sk_slice text = sk_slice_text(resume ? resume : "0");
@@ -169,17 +182,22 @@ static const sk_flag flags[] = {
     {"--space", NULL, "NAME", "put all keys into this space, behind its prefix (default: route each by its name)"},
     {"--resume", NULL, "POSITION", "go on from a position that an earlier run printed"},
     {"--compare-only", NULL, NULL, "write nothing"},
+    {"--dry-run", NULL, NULL, "mosquitto: only read the files and say what would be taken"},
 };
 
 const sk_verb sk_verb_import = {
     .name = "import",
-    .usage = "redis://[[USER]:PASSWORD@]HOST[:PORT] | FILE | AOF-FOLDER | - [flags]",
-    .summary = "copies keys from Redis, Valkey, KeyDB, an RDB file or an AOF",
+    .usage = "redis://[[USER]:PASSWORD@]HOST[:PORT] | FILE | AOF-FOLDER | - | mosquitto FILE [flags]",
+    .summary = "copies keys from Redis, Valkey, KeyDB, an RDB file or an AOF; takes over a Mosquitto",
     .help =
         "Copies all types with their deadlines, then reads both sides again and compares them. Keys of the same name\n"
         "are replaced; other keys stay. The source is only read. Its password may also be given in $REDISCLI_AUTH.\n"
         "A file may be gzip'ed; - is the standard input. Lines with \"left out\" say what was not copied.\n"
-        "Exit code 0 means that every key of the source is equal here, so stop the writers first.\n",
+        "Exit code 0 means that every key of the source is equal here, so stop the writers first.\n"
+        "\n"
+        "mosquitto FILE reads a mosquitto.conf and the files that it names, or a mosquitto.db alone. It imports\n"
+        "users, topic rights, retained messages and sessions, prints the listeners as a setting, and lists each line\n"
+        "that it did not take; then the exit code is 1. Stop Mosquitto first, so that it saves its database.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

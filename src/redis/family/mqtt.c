@@ -5,6 +5,7 @@
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
 #include "redis/mqtt/apply.h"
+#include "redis/mqtt/restore.h"
 #include "redis/table.h"
 
 enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COUNT_MAX = 10000 }; // decide outcomes
@@ -80,6 +81,28 @@ void sk_run_mqtt_publish(sk_command_call *call)
     sk_mqtt_finish(&change);
     sk_buffer_deinit(&bytes);
     sk_reply_simple(&call->reply, "OK");
+}
+
+// MQTT RESTORE packets [SESSION id seconds]
+void sk_run_mqtt_restore(sk_command_call *call)
+{
+    int64_t expiry_s = 0;
+    bool is_session =
+        call->argc == 6 && sk_call_is(call, 3, "session") && call->argv[4].size && sk_mqtt_string_valid(call->argv[4]);
+    if (!check_home(call) || (is_session && !read_number(call, 5, 1, UINT32_MAX, &expiry_s))) return;
+    const char *refusal = is_session || call->argc == 3
+                              ? sk_mqtt_restore_refused(call->keyspace, call->argv[2], is_session)
+                              : SK_ERR_SYNTAX;
+    if (refusal) {
+        sk_reply_error(&call->reply, refusal);
+        return;
+    }
+    sk_mqtt_change change;
+    begin_change(call, &change);
+    bool added = is_session ? sk_mqtt_restore_session(&change, call->argv[2], call->argv[4], (uint32_t)expiry_s)
+                            : sk_mqtt_restore_retained(&change, call->argv[2]);
+    sk_mqtt_finish(&change);
+    sk_reply_integer(&call->reply, added);
 }
 
 // [AFTER name] [COUNT n], from argument `at` on. `from` gets the least name to list.
@@ -293,6 +316,8 @@ void sk_run_mqtt_help(sk_command_call *call)
         "    Removes a link.",
         "LINKS",
         "    Returns the links.",
+        "RESTORE <packets> [SESSION <id> <seconds>]",
+        "    Adds a retained message or a session, unless it exists. For skein import mosquitto.",
     };
     sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }

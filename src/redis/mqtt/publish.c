@@ -87,6 +87,13 @@ void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVE, stamp.sequence, stamp.tick, .bytes = bytes});
 }
 
+void sk_mqtt_retained_add(sk_mqtt_change *change, sk_slice bytes)
+{
+    sk_mqtt_message message;
+    if (sk_mqtt_message_read(bytes, &message))
+        retain(change, (sk_mqtt_stamp){++change->totals.sequence, 0}, &message, bytes);
+}
+
 void sk_mqtt_retained_remove(sk_mqtt_change *change, sk_slice topic)
 {
     retain(change, (sk_mqtt_stamp){0}, &(sk_mqtt_message){.topic = topic}, (sk_slice){0});

@@ -41,6 +41,7 @@ bool sk_mqtt_retained_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals 
 
 // Replaces a retained message that is older. It neither creates nor removes one.
 void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice message);
+void sk_mqtt_retained_add(sk_mqtt_change *change, sk_slice message); // without publishing it
 void sk_mqtt_retained_remove(sk_mqtt_change *change, sk_slice topic);
 
 #endif

@@ -36,6 +36,13 @@ void sk_mqtt_list(sk_mqtt_change *change, uint64_t queue, uint64_t sequence, sk_
     set_references(change, sequence, references_of(change->keyspace, sequence) + 1);
 }
 
+void sk_mqtt_enqueue_own(sk_mqtt_change *change, uint64_t session, sk_mqtt_options options, sk_slice message)
+{
+    uint64_t sequence = ++change->totals.sequence;
+    put_message(change, sequence, message);
+    put_listed(change, session, sequence, options, 0);
+}
+
 void sk_mqtt_unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence)
 {
     sk_mqtt_remove(change, SK_MQTT_KEY2(LISTED, queue, sequence));

@@ -11,6 +11,8 @@
 // Stores a message of QoS 1 or 2 for the routes that are queues of filters.
 void sk_mqtt_enqueue(sk_mqtt_change *change, sk_mqtt_routes routes, uint64_t sequence, sk_slice message);
 void sk_mqtt_enqueue_shared(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_slice message);
+// For one session alone, under a new sequence.
+void sk_mqtt_enqueue_own(sk_mqtt_change *change, uint64_t session, sk_mqtt_options options, sk_slice message);
 // Lists a stored message once more, or once less.
 void sk_mqtt_list(sk_mqtt_change *change, uint64_t queue, uint64_t sequence, sk_mqtt_options options);
 void sk_mqtt_unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence);

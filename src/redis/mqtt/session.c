@@ -125,7 +125,7 @@ void sk_mqtt_session_subscribe(sk_mqtt_change *change, const sk_mqtt_loaded *loa
     } else {
         sk_mqtt_session_unsubscribe(change, loaded, text);
     }
-    if (shared) join_group(change, queue, session, loaded->id, options);
+    if (shared && loaded->session.life) join_group(change, queue, session, loaded->id, options);
     sk_mqtt_put_number(change, SK_MQTT_NAME1(SUBSCRIPTION, session, text), options, queue);
 }
 
@@ -241,6 +241,23 @@ void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk
 
 // ---- Connecting ----
 
+static void begin_progress(sk_mqtt_change *change, const sk_mqtt_session *session)
+{
+    uint8_t bytes[2 * SK_VARINT_SIZE_MAX], *end = sk_put_varint(sk_put_varint(bytes, session->number), session->number);
+    sk_mqtt_session_progress(change, session->number, sk_slice_make(bytes, (size_t)(end - bytes)), false);
+}
+
+void sk_mqtt_session_add(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
+{
+    sk_mqtt_session *session = &loaded->session;
+    session->number = session->generation = ++change->totals.sequence;
+    if (session->expiry_s != SK_MQTT_NEVER)
+        session->ends_ms = change->keyspace->clock_ms + (uint64_t)session->expiry_s * 1000;
+    sk_mqtt_plan(change, SK_MQTT_TASK_SESSION, loaded->id, 0, session->ends_ms);
+    store(change, loaded->id, session);
+    begin_progress(change, session);
+}
+
 // `old` is away, or zeroed.
 static void install(sk_mqtt_change *change, sk_slice id, sk_mqtt_session *session, const sk_mqtt_session *old)
 {
@@ -257,9 +274,7 @@ static void install(sk_mqtt_change *change, sk_slice id, sk_mqtt_session *sessio
                  &(sk_mqtt_record){SK_MQTT_EVENT_CONNECTED, session->life, session->token, id, session->address});
     for (subscription at = {0}; next_subscription(change->keyspace, session->number, "$share/", &at);)
         join_group(change, at.queue, session->number, id, at.options);
-    if (session->resumed) return;
-    uint8_t bytes[2 * SK_VARINT_SIZE_MAX], *end = sk_put_varint(sk_put_varint(bytes, session->number), session->number);
-    sk_mqtt_session_progress(change, session->number, sk_slice_make(bytes, (size_t)(end - bytes)), false);
+    if (!session->resumed) begin_progress(change, session);
 }
 
 static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqtt_session *asked, sk_mqtt_loaded *old)
@@ -276,8 +291,8 @@ static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqt
     // The agenda may be behind.
     if (old->session.will_ms && old->session.will_ms <= keyspace->clock_ms) publish_will(change, old);
     bool expired = old->session.ends_ms && old->session.ends_ms <= keyspace->clock_ms;
-    if (old->session.number &&
-        (expired || (step->second & SK_MQTT_CONNECT_CLEAN) || old->session.user != asked->user)) {
+    if (old->session.number && (expired || (step->second & SK_MQTT_CONNECT_CLEAN) ||
+                                (old->session.user && old->session.user != asked->user))) {
         sk_mqtt_session_remove(change, old);
         old->session = (sk_mqtt_session){0};
     }

@@ -24,6 +24,8 @@ typedef struct sk_mqtt_loaded {
 bool sk_mqtt_session_load(const sk_keyspace *keyspace, sk_slice id, sk_mqtt_loaded *out); // reuses out->bytes
 
 void sk_mqtt_session_connect(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step);
+// Makes a session that is away, from an id and an expiry. It has user 0, so it goes to whoever resumes it first.
+void sk_mqtt_session_add(sk_mqtt_change *change, sk_mqtt_loaded *loaded);
 
 enum sk_mqtt_ending {
     SK_MQTT_ENDING_GOODBYE, // no will

@@ -1,0 +1,104 @@
+// What `skein import mosquitto` reads of a Mosquitto 1.6 or 2, and what it makes of it.
+//
+//   config.c     mosquitto.conf -> listeners, and the names of the other files
+//   users.c      password and ACL files -> users with topic rules
+//   database.c   mosquitto.db -> retained messages and sessions, as packets for MQTT RESTORE
+//   import.c     the command: finds and reads the files, then writes
+//
+// Only import.c does I/O. Slices point into the files' bytes, which the caller keeps. Nothing comes out more open than it
+// was: a listener with a restriction that Skein lacks is left out whole.
+#ifndef SK_CLI_MOSQUITTO_SITE_H
+#define SK_CLI_MOSQUITTO_SITE_H
+
+#include "base/bytes.h"
+#include "base/ring.h"
+
+// What to tell the operator, a line each. No line repeats a password or a hash.
+typedef struct sk_remarks {
+    sk_buffer text;
+    size_t losses; // lines about something that will be missed
+    bool fatal;    // the last line says why nothing can be imported
+} sk_remarks;
+
+typedef struct sk_place {
+    const char *file;
+    size_t line; // 0: the whole file
+} sk_place;
+
+enum sk_remark_kind { SK_REMARK_NOT_NEEDED, SK_REMARK_NOT_TAKEN, SK_REMARK_FATAL };
+
+void sk_remark(sk_remarks *remarks, enum sk_remark_kind kind, sk_place place, sk_slice what, const char *why);
+
+// ---- mosquitto.conf ----
+
+typedef struct sk_mosquitto_access {
+    sk_slice password_file, acl_file;
+    bool anonymous, anonymous_given;
+    bool plugin; // it may have decided logins and rights
+} sk_mosquitto_access;
+
+typedef struct sk_mosquitto_listener {
+    sk_place place;
+    unsigned long port;
+    sk_slice address, certificate, key, authorities;
+    sk_buffer origins; // as options
+    bool websocket, ipv6, only_1_3, needs_certificate, identity;
+    const char *left_out; // why; NULL: it is taken
+    sk_mosquitto_access access;
+    char guest[32]; // the user of clients without a login, or empty
+} sk_mosquitto_listener;
+
+typedef struct sk_mosquitto_config {
+    sk_ring listeners; // of sk_mosquitto_listener. The first is that of `port` and `bind_address`
+    size_t current;
+    bool first_is_used, per_listener, persistence;
+    sk_mosquitto_access access; // unless per_listener
+    sk_slice location, database;
+} sk_mosquitto_config;
+
+void sk_mosquitto_config_init(sk_mosquitto_config *config);
+void sk_mosquitto_config_deinit(sk_mosquitto_config *config);
+// Takes lines off `text` and counts them in `place`. Stops at an include_dir, and returns its folder; empty at the end.
+sk_slice sk_mosquitto_config_read(sk_mosquitto_config *config, sk_slice *text, sk_place *place, sk_remarks *remarks);
+// After the last file. Gives each listener its own `access`, and leaves out those that Skein cannot have.
+void sk_mosquitto_config_finish(sk_mosquitto_config *config, sk_remarks *remarks);
+// The value of mqtt-listeners.
+void sk_mosquitto_config_print(const sk_mosquitto_config *config, sk_buffer *out);
+
+// ---- Users ----
+
+typedef struct sk_mosquitto_user {
+    sk_place place;
+    sk_slice name, hash;
+    sk_buffer allowed, denied; // topic rules, each after a blank
+} sk_mosquitto_user;
+
+typedef struct sk_mosquitto_users {
+    sk_ring list;                          // of sk_mosquitto_user
+    sk_mosquitto_user anonymous, patterns; // only their rules
+    bool has_acl;
+} sk_mosquitto_users;
+
+void sk_mosquitto_users_init(sk_mosquitto_users *users);
+void sk_mosquitto_users_deinit(sk_mosquitto_users *users);
+void sk_mosquitto_passwords_read(sk_mosquitto_users *users, sk_slice text, const char *file, sk_remarks *remarks);
+void sk_mosquitto_acl_read(sk_mosquitto_users *users, sk_slice text, const char *file, sk_remarks *remarks);
+// Appends the topic rules for ACL SETUSER, each after a blank. `user` NULL: one whom the ACL file does not name.
+void sk_mosquitto_rules(const sk_mosquitto_users *users, const sk_mosquitto_user *user, sk_buffer *out);
+
+// ---- mosquitto.db ----
+
+typedef struct sk_mosquitto_item {
+    sk_slice name; // a session's client id, or a retained message's topic
+    bool is_session;
+    uint32_t expiry_s; // of a session
+    size_t queued;     // its messages
+    sk_buffer packets; // of MQTT 5
+} sk_mosquitto_item;
+
+bool sk_mosquitto_is_database(sk_slice bytes);
+// Appends to `items`, a ring of sk_mosquitto_item, what has not expired at `now_s` since 1970.
+void sk_mosquitto_database_read(sk_ring *items, sk_slice bytes, int64_t now_s, const char *file, sk_remarks *remarks);
+void sk_mosquitto_items_deinit(sk_ring *items);
+
+#endif
