@@ -171,6 +171,7 @@ def shared(site):
     members, writer = [site.connect(1, "member1"), site.connect(2, "member2", **STORED)], site.connect(3, "")
     for member in members:
         member.subscribe("$share/workers/job")
+    site.call(3, "MQTT", "CLIENTS")  # a read: at QoS 0 a node shares out by what it has applied
     for qos in (0, 1):
         for number in range(6):
             writer.publish("job", number, qos)
