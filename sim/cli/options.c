@@ -41,6 +41,7 @@ static const char usage[] =
     "                    short                  a still shorter storm, with disk damage too\n"
     "  --workload W      one workload instead of a drawn mixture; help lists them\n"
     "  --durability D    always, group or volatile for a mergeable protocol, instead of a drawn one\n"
+    "  --block N         bytes that a power cut may spoil together, instead of a drawn number (1 or 256)\n"
     "  --nodes N         so many nodes instead of a drawn number (1 to 9; up to 16 with --preset churn)\n"
     "  --events N        a run that is longer than so many events is stuck (default 20000000)\n"
     "  --jobs N          processes for many runs (default 2)\n"
@@ -98,6 +99,13 @@ static uint32_t nodes_of(const char *text)
     uint64_t nodes = number(text, "", NULL);
     if (nodes < 1 || nodes > SK_NODES_MAX) sim_options_fail("not 1 to 16: ", text);
     return (uint32_t)nodes;
+}
+
+static uint32_t block_of(const char *text)
+{
+    uint64_t block = number(text, "", NULL);
+    if (block != 1 && block != 256) sim_options_fail("not 1 or 256: ", text);
+    return (uint32_t)block;
 }
 
 static const char *protocol_of(const char *name)
@@ -159,6 +167,7 @@ void sim_options_seed_line(sim_options *options, char *line)
             options->batch.given.preset = preset_of(options->preset = value, options->protocol);
         else if (!strcmp(word, "--workload")) options->batch.given.workload = workload_of(value);
         else if (!strcmp(word, "--durability")) options->batch.given.durability = durability_of(value);
+        else if (!strcmp(word, "--block")) options->batch.given.block = block_of(value);
         else if (!strcmp(word, "--nodes")) options->batch.given.nodes = nodes_of(value);
         else sim_options_fail("not an option of a seed: ", word);
     }
@@ -236,6 +245,7 @@ static const struct option list[] = {
     {"seed", required_argument, NULL, 's'},
     {"seeds", required_argument, NULL, 'S'},
     {"nodes", required_argument, NULL, 'n'},
+    {"block", required_argument, NULL, 'B'},
     {"events", required_argument, NULL, 'e'},
     {"jobs", required_argument, NULL, 'j'},
     {"keep-going", no_argument, NULL, 'k'},
@@ -296,6 +306,7 @@ sim_options sim_options_parse(int argc, char **argv)
             if (all.batch.first > all.batch.last) sim_options_fail("no seeds: ", optarg);
             break;
         case 'n': all.batch.given.nodes = nodes_of(optarg); break;
+        case 'B': all.batch.given.block = block_of(optarg); break;
         case 'e': all.batch.events_max = number(optarg, "", NULL); break;
         case 'j':
             all.batch.jobs = (uint32_t)number(optarg, "", NULL);

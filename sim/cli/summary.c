@@ -21,6 +21,7 @@ void sim_summary_replay(FILE *out, const sim_options *options, uint64_t seed)
     const sim_batch_options *batch = &options->batch;
     fprintf(out, "replay: skein-sim --protocol %s --seed %" PRIu64, options->protocol, seed);
     if (batch->given.nodes) fprintf(out, " --nodes %" PRIu32, batch->given.nodes);
+    if (batch->given.block) fprintf(out, " --block %" PRIu32, batch->given.block);
     if (options->preset) fprintf(out, " --preset %s", options->preset);
     if (batch->given.workload) fprintf(out, " --workload %s", sim_workload_at(batch->given.workload - 1)->name);
     if (batch->given.durability)

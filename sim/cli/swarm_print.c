@@ -17,6 +17,7 @@ void sim_swarm_print(const sim_swarm *swarm, FILE *out)
     fprintf(out, "seed %" PRIu64 ": nodes=%" PRIu32 " preset=%s%s", swarm->seed, swarm->node_count, preset,
             disasters[swarm->disaster]);
     if (swarm->disaster) fprintf(out, " of %" PRIu32, swarm->destroyed);
+    if (swarm->block_size) fprintf(out, " block=%" PRIu64, swarm->block_size);
     if (swarm->crowd) fprintf(out, " members=%" PRIu32, swarm->crowd);
     if (*swarm->create) fprintf(out, "\n  space: %s", swarm->create);
     fputs("\n  faults:", out);

@@ -425,6 +425,8 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
         shape_short(swarm, sk_prng_split(&prng), given);
     if (swarm->weights[SIM_WORKLOADS_RIVALS]) shape_rivals(swarm);
     sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);
+    uint32_t block = given->block ? given->block : (uint32_t)PICK(1, 256); // as small as the segments are
+    swarm->block_size = block > 1 ? block : 0;
     keep_promises(swarm);
     set_bounds(swarm);
 }

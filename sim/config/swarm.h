@@ -53,6 +53,7 @@ typedef struct sim_swarm_options {
     uint32_t workload;    // index + 1; 0: a drawn mixture
     const char *protocol; // of the data; NULL: the default
     uint32_t durability;  // enum sk_durability + 1; 0: drawn
+    uint32_t block;       // bytes; 1: a power cut spoils no others; 0: drawn
     sim_preset preset;
 } sim_swarm_options;
 
@@ -111,6 +112,7 @@ typedef struct sim_swarm {
     sk_limits limits;
     sk_ns request_timeout, seat_timeout;
     uint64_t segment_size, wal_size_max;
+    uint64_t block_size; // that a power cut may spoil, as the nodes know; 0: writes harm only their own bytes
     uint64_t space_memory_max;
     enum sk_durability durability; // of the mergeable space
     uint32_t group_ms;

@@ -34,6 +34,7 @@ typedef struct sim_disk_config {
     uint32_t read_error_ppm;
     uint32_t write_error_ppm;
     uint32_t sync_error_ppm;
+    uint64_t block_size; // a crash may spoil all of such a block if an unsynced write changes it; 0: never
 } sim_disk_config;
 
 // Microseconds for everything, no bound, no errors.
@@ -45,6 +46,7 @@ typedef struct sim_disk_counts {
     uint64_t crashes;
     uint64_t writes_lost; // unsynced writes dropped by a crash
     uint64_t writes_torn;
+    uint64_t blocks_spoilt;
     uint64_t names_lost; // unsynced creates, renames, unlinks dropped by a crash
     uint64_t folders_lost;
     uint64_t in_flight_lost; // requests interrupted by a crash
@@ -142,6 +144,7 @@ bool sim_disk_corrupt(sim_disk *disk, const char *prefix, char *what, size_t wha
 void sim_disk_wipe(sim_disk *disk); // an empty directory
 // Goes back to what `older` (a crash image taken before) held.
 void sim_disk_roll_back(sim_disk *disk, const sim_disk *older);
+void sim_disk_renumber(sim_disk *disk); // as a file system without lasting inodes does at each mount
 // Gives every file a new identity, as copying the directory file by file would.
 void sim_disk_copied(sim_disk *disk);
 

@@ -220,6 +220,12 @@ void sim_disk_roll_back(sim_disk *disk, const sim_disk *older)
     disk->counts.rollbacks++;
 }
 
+void sim_disk_renumber(sim_disk *disk)
+{
+    for (size_t i = 0; i < disk->names.count; i++)
+        disk->names.list[i].file->which.number = disk->salt + ++disk->files_made;
+}
+
 // ---- Looking ----
 
 size_t sim_disk_file_count(const sim_disk *disk)

@@ -167,6 +167,26 @@ static void keep_torn(sim_disk *disk, sim_file *file, const sim_change *change)
     }
 }
 
+static bool changes_range(const sim_change *change, uint64_t begin, uint64_t end)
+{
+    size_t from = begin > change->offset ? (size_t)(begin - change->offset) : 0;
+    size_t to = end - change->offset < change->after_size ? (size_t)(end - change->offset) : change->after_size;
+    return to > change->before_size || memcmp(change->before + from, change->after + from, to - from) != 0;
+}
+
+// Flash that loses power while it rewrites a block may return it blank, or as anything.
+static void spoil_blocks(sim_disk *disk, sim_file *file, const sim_change *change)
+{
+    uint64_t block = disk->config.block_size, end = change->offset + change->after_size;
+    for (uint64_t at = change->offset / block * block; at < end && at < file->size; at += block) {
+        if (!changes_range(change, at, at + block) || !sk_prng_chance(&disk->prng, 1, 4)) continue;
+        bool blank = sk_prng_chance(&disk->prng, 2, 3);
+        for (uint64_t i = at; i < at + block && i < file->size; i++)
+            file->data[i] = blank ? 0 : (uint8_t)sk_prng_next(&disk->prng);
+        disk->counts.blocks_spoilt++;
+    }
+}
+
 static void crash_file(sim_disk *disk, sim_file *file)
 {
     for (size_t i = file->change_count; i-- > 0;) undo(file, &file->changes[i]);
@@ -182,6 +202,9 @@ static void crash_file(sim_disk *disk, sim_file *file)
         } else {
             keep_torn(disk, file, change);
         }
+    }
+    for (size_t i = 0; disk->config.block_size && i < file->change_count; i++) {
+        if (!file->changes[i].length) spoil_blocks(disk, file, &file->changes[i]);
     }
     changes_free(file);
 }

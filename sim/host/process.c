@@ -240,6 +240,7 @@ void sim_computer_init(sim_computer *computer, sim_world *world, sk_node_id id)
     config.write_max = config.read_max = world->swarm.disk_mean;
     config.sync_min = world->swarm.disk_mean / 2;
     config.sync_max = world->swarm.disk_mean * 2;
+    config.block_size = world->swarm.block_size;
     computer->drive = sim_disk_open(sk_prng_split(&computer->prng), &config);
     computer->disk = sim_disk_face(computer->drive);
     computer->turn_at = computer->disk_at = SK_NEVER;
@@ -273,7 +274,7 @@ void sim_computer_gather(sim_computer *computer)
 {
     sim_disk_counts counts = sim_disk_counts_of(computer->drive);
     computer->world->faults[SIM_FAULT_DISK_POWER] += counts.writes_lost + counts.names_lost;
-    computer->world->faults[SIM_FAULT_DISK_TORN] += counts.writes_torn;
+    computer->world->faults[SIM_FAULT_DISK_TORN] += counts.writes_torn + counts.blocks_spoilt;
     computer->world->faults[SIM_FAULT_DISK_SHORT] += counts.short_then_error;
 }
 
@@ -307,6 +308,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->limits = swarm->limits;
     config->wal.segment_size = swarm->segment_size;
     config->wal.size_max = swarm->wal_size_max;
+    config->wal.block_size = swarm->block_size;
     config->request_timeout = swarm->request_timeout;
     config->seat_timeout = swarm->seat_timeout;
     config->scrub_interval = swarm->fault[SIM_FAULT_DISK_ROT] ? 2 * SK_S : 0;

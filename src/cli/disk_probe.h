@@ -26,6 +26,7 @@ typedef struct sk_probe_series {
 typedef struct sk_probe {
     sk_probe_series alone, grouped;
     bool in_memory;    // tmpfs: nothing there is durable
+    bool on_fat;       // FAT or exFAT, on which no node is founded
     char problem[160]; // when it failed: what and where
 } sk_probe;
 

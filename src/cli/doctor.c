@@ -25,11 +25,10 @@ static const sk_flag flags[] = {
 
 // ---- A node's disk writes ----
 
-// The disk writes whole pages. An unaligned write of s bytes touches s / 4096 + 1 pages on average, and each sync
-// flushes them.
+// The disk writes whole pages. The log fills its own, unless it is told to pack them; then each sync costs at least one.
 static double page_bytes(uint64_t bytes, uint64_t syncs)
 {
-    return (double)bytes + (double)syncs * FLASH_PAGE_SIZE;
+    return bytes / FLASH_PAGE_SIZE > syncs ? (double)bytes : (double)syncs * FLASH_PAGE_SIZE;
 }
 
 void sk_forecast_make(const sk_node_view *before, const sk_node_view *after, double seconds, sk_forecast *out)
@@ -137,6 +136,8 @@ static void print_disk(const char *directory, const sk_probe *probe)
     }
     if (probe->in_memory)
         puts("  this is memory (tmpfs): nothing here outlives a power cut. Name a directory on the disk.");
+    else if (probe->on_fat)
+        puts("  this is FAT or exFAT: files here do not survive a power cut safely. Use ext4, f2fs, xfs or btrfs.");
     else if (p99 > SLOW_MS)
         printf("  slow: one sync in a hundred takes over %d ms. Writes will wait for it; put the log on a better card "
                "or disk if that is too long.\n",

@@ -3,9 +3,11 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "daemon/options.h"
@@ -40,6 +42,17 @@ void sk_directory_hint_at_owner(const char *dir, char *problem, size_t problem_s
     else (void)find_foreign(dir, problem + used, problem_size - used);
 }
 
+// FAT and exFAT have no lasting inode numbers, and a power cut during a rename can lose both names. A node that lives
+// on one already must still start.
+static bool is_new_on_fat(const char *dir)
+{
+    enum { MAGIC_FAT = 0x4d44, MAGIC_EXFAT = 0x2011bab0 }; // linux/magic.h
+    struct statfs system;
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/identity", dir);
+    return !statfs(dir, &system) && (system.f_type == MAGIC_FAT || system.f_type == MAGIC_EXFAT) && access(path, F_OK);
+}
+
 int sk_directory_prepare(const char *dir, char *problem, size_t problem_size)
 {
     if (mkdir(dir, 0700) && errno != EEXIST) {
@@ -58,6 +71,13 @@ int sk_directory_prepare(const char *dir, char *problem, size_t problem_size)
     if (access(dir, R_OK | W_OK | X_OK)) {
         snprintf(problem, problem_size, "dir: %s cannot be read and written by this user: %s", dir, strerror(errno));
         return SK_EXIT_PERMISSION;
+    }
+    if (is_new_on_fat(dir)) {
+        snprintf(
+            problem, problem_size,
+            "dir: %s is on FAT or exFAT, where files do not survive a power cut safely (use ext4, f2fs, xfs or btrfs)",
+            dir);
+        return SK_EXIT_CONFIG;
     }
     if (found.st_mode & (S_IWGRP | S_IWOTH)) {
         snprintf(problem, problem_size, "dir: others may write into %s (chmod 700 %s)", dir, dir);

@@ -36,6 +36,7 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
     out->password_rounds = (uint32_t)settings->password_rounds;
     out->commit_delay = settings->commit_delay;
     out->flash_endurance = settings->flash_endurance;
+    out->wal.block_size = settings->log_block_size;
     out->wal.segment_size = settings->log_segment_size;
     out->wal.size_max = settings->log_size_max;
     out->request_timeout = settings->request_timeout;

@@ -174,6 +174,9 @@ static const sk_setting rows[] = {
     {"commit-delay", SK_SETTING_TIME, FIELD(commit_delay), "0", 0, 100 * SK_MS, "Disk",
      "how long a write may wait to be synced together with others: less flash wear, slower replies; 0: group "
      "only the writes that arrive while the disk is busy"},
+    {"log-block-size", SK_SETTING_SIZE, FIELD(log_block_size), "4kb", 0, 64 * KB, NULL,
+     "what a power cut may spoil around a write: each sync of the log begins a new block of this size; 0: the disk "
+     "never harms other bytes, so the log is packed"},
     {"log-segment-size", SK_SETTING_SIZE, FIELD(log_segment_size), "8mb", 64 * KB, GB, NULL,
      "bytes of one segment of the log, allocated ahead"},
     {"log-size-max", SK_SETTING_SIZE, FIELD(log_size_max), "96mb", 256 * KB, 1024 * GB, NULL,

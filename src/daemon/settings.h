@@ -82,7 +82,7 @@ typedef struct sk_settings {
     uint64_t slowlog_max_len, latency_threshold;
 
     sk_ns commit_delay;
-    uint64_t log_segment_size, log_size_max, log_memory_max;
+    uint64_t log_block_size, log_segment_size, log_size_max, log_memory_max;
     uint64_t snapshot_entries, snapshot_bytes, snapshot_inflight_max;
     uint64_t space_memory_max, space_pending_max;
 

@@ -255,6 +255,11 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     }
     if (leases && settings->election_min > 60 * SK_S)
         return refuse(problem, size, "reads: a lease lasts election-min, which may be 60s at most then");
+    uint64_t block = settings->log_block_size;
+    if (block && (block < 512 || (block & (block - 1))))
+        return refuse(problem, size, "log-block-size: must be 0, or a power of two from 512 to 64kb");
+    if (settings->log_segment_size < 16 * block)
+        return refuse(problem, size, "log-segment-size: has no room for 16 blocks of log-block-size");
     if (settings->log_size_max < 4 * settings->log_segment_size) {
         return refuse(problem, size,
                       "log-size-max: has no room for four segments of log-segment-size (raise it or make "

@@ -7,7 +7,7 @@
 //
 // What survives a power cut: bytes of a file only after a SYNC (or a WRITE with `sync`) of that file
 // completed; the existence, name and disappearance of a file only after a SYNC_FOLDER of its folder. Of
-// unsynced writes any subset may survive, torn at any byte; a write never harms bytes outside its own range.
+// unsynced writes any subset may survive, torn at any byte, and the rest of the blocks that they change may be spoilt.
 #ifndef SK_STORE_DISK_H
 #define SK_STORE_DISK_H
 

@@ -104,10 +104,12 @@ static void write_which(sk_buffer *out, sk_disk_file which)
     sk_write_u64(out, which.born);
 }
 
+// Some file systems number their files anew at each mount. A time of birth tells a copy by itself, if the clock was set.
 static bool names_another_file(sk_reader *reader, sk_disk_file which)
 {
+    const uint64_t year_2020 = 1577836800 * (uint64_t)1000000000;
     uint64_t number = sk_read_u64(reader), born = sk_read_u64(reader);
-    return number != which.number || born != which.born;
+    return born != which.born || (born < year_2020 && number != which.number);
 }
 
 void sk_identity_encode(sk_buffer *out, const sk_identity *identity, sk_disk_file which)

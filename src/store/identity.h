@@ -2,7 +2,7 @@
 //
 // Each directory has a *mark* of 64 random bits. It lets peers tell apart directories with the same node number: a
 // replacement disk, a restored backup, a copy. The identity file records its own inode and birth time, which survive a
-// rename but not a copy. If they differ, or there is no mark, the directory draws a new mark before contacting any
+// rename but not a copy. If the birth differs (without a clock: either), or there is no mark, the directory draws a new mark before contacting any
 // peer. An image of a whole disk cannot be detected this way.
 //
 // A backup that is copied over the directory leaves `identity` the file it was. So `boot` names its own file too: it is

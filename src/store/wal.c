@@ -276,8 +276,10 @@ bool sk_wal_is_behind(const sk_wal *wal)
 
 // ---- Writing ----
 
-static void seal(sk_wal *wal, uint8_t *bytes, uint64_t size, uint32_t records, uint64_t oldest)
+static void seal(sk_wal *wal, sk_buffer *bytes, uint32_t records, uint64_t oldest)
 {
+    uint32_t fillers = sk_wal_fill(bytes, wal->config.block_size, wal->current->used); // I8
+    size_t size = bytes->size;
     SK_ASSERT(size <= SK_WAL_BATCH_SIZE_MAX);
     wal->number += wal->passed_over ? 2 : 1;
     wal->passed_over = false;
@@ -286,10 +288,12 @@ static void seal(sk_wal *wal, uint8_t *bytes, uint64_t size, uint32_t records, u
                                   .synced = wal->synced,
                                   .oldest = oldest,
                                   .boot = wal->identity.boot,
-                                  .records = records,
+                                  .records = records + fillers,
                                   .next = wal->preparing == SK_WAL_PREPARED,
                                   .chain = wal->chain};
-    sk_wal_batch_seal(bytes, wal->current->seed, &header);
+    sk_wal_batch_seal(bytes->data, wal->current->seed, &header);
+    memset(sk_buffer_reserve(bytes, 8), 0, 8);
+    bytes->size = (size_t)sk_wal_aligned(size);
     wal->told = records == 0;
     wal->writing_next = header.next;
     wal->chain = header.header;
@@ -358,11 +362,26 @@ static void write_done(sk_disk_request *request)
     if (news) wal->owner->durable(wal->owner, wal->durable);
 }
 
+// The header's block is never written again, so from now on its loss is damage.
+static void erase_header_copy(sk_wal *wal)
+{
+    static const uint8_t zeros[SK_WAL_HEADER_SIZE];
+    wal->current->header_copied = false;
+    wal->carry_request = (sk_disk_request){.op = SK_DISK_WRITE,
+                                           .file = wal->current->file,
+                                           .offset = wal->current->size - sizeof zeros,
+                                           .bytes = sk_slice_make(zeros, sizeof zeros)};
+    wal->stats.bytes_written += sizeof zeros;
+    wal->writes_left++;
+    sk_wal_submit(wal, &wal->carry_request, write_done, wal);
+}
+
 static void write_at_end(sk_wal *wal, sk_disk_request *request, sk_slice bytes, bool sync)
 {
     *request = (sk_disk_request){
         .op = SK_DISK_WRITE, .file = wal->current->file, .offset = wal->current->used, .bytes = bytes, .sync = sync};
     if (wal->writes_left == 0) wal->written_from = wal->current->used;
+    if (wal->current->header_copied && wal->current->durable) erase_header_copy(wal);
     wal->current->used += bytes.size;
     SK_ASSERT(wal->current->used <= wal->current->size);
     wal->stats.bytes_written += bytes.size;
@@ -371,18 +390,16 @@ static void write_at_end(sk_wal *wal, sk_disk_request *request, sk_slice bytes, 
     sk_wal_submit(wal, request, write_done, wal);
 }
 
-static void pad(sk_buffer *bytes)
+static void begin_bytes(sk_buffer *bytes)
 {
-    size_t more = (size_t)(sk_wal_aligned(bytes->size) - bytes->size);
-    memset(sk_buffer_reserve(bytes, 8), 0, more);
-    bytes->size += more;
+    sk_buffer_clear(bytes);
+    sk_buffer_reserve(bytes, SK_WAL_BATCH_HEADER_SIZE);
+    bytes->size = SK_WAL_BATCH_HEADER_SIZE;
 }
 
 static uint32_t carry_build(sk_wal *wal)
 {
-    sk_buffer_clear(&wal->carry);
-    sk_buffer_reserve(&wal->carry, SK_WAL_BATCH_HEADER_SIZE);
-    wal->carry.size = SK_WAL_BATCH_HEADER_SIZE;
+    begin_bytes(&wal->carry);
     return sk_wal_carry(wal, &wal->carry);
 }
 
@@ -393,21 +410,21 @@ static bool make_room(sk_wal *wal, uint64_t size, bool empty)
     uint64_t left = wal->current->condemned ? 0 : wal->current->size - wal->current->used;
     bool says_next = wal->preparing == SK_WAL_PREPARED && !wal->next_announced;
     // An empty batch leaves room for the one that announces the next segment.
-    uint64_t kept = !empty ? SK_WAL_TAIL : says_next ? 0 : SK_WAL_BATCH_HEADER_SIZE;
-    if (size + kept <= left) return true;
+    uint64_t block = wal->config.block_size, empty_size = sk_wal_filled_size(block, 0, SK_WAL_BATCH_HEADER_SIZE);
+    uint64_t kept = !empty ? sk_wal_tail(wal) : says_next ? 0 : empty_size;
+    if (sk_wal_size_in(wal, wal->current, size) + kept <= left) return true;
     uint32_t records = carry_build(wal);
-    uint64_t carry_size = wal->carry.size;
-    uint64_t need = SK_WAL_HEADER_SIZE + sk_wal_aligned(carry_size) + size + SK_WAL_TAIL;
+    uint64_t carry_size = sk_wal_filled_size(block, SK_WAL_HEADER_SIZE, wal->carry.size);
+    uint64_t need = SK_WAL_HEADER_SIZE + carry_size + sk_wal_filled_size(block, 0, size) + sk_wal_tail(wal);
     if (!sk_wal_prepare(wal, need)) return false;
     if (!wal->next_announced) {
-        if (left >= SK_WAL_BATCH_HEADER_SIZE) wal->batch_wanted = true;
+        if (left >= sk_wal_size_in(wal, wal->current, SK_WAL_BATCH_HEADER_SIZE)) wal->batch_wanted = true;
         else sk_wal_name_next(wal);
         return false;
     }
     sk_wal_roll(wal);
     // Older segments are needed until the carry is durable, so this write must not release them (I6).
-    seal(wal, wal->carry.data, carry_size, records, wal->oldest_sealed);
-    pad(&wal->carry);
+    seal(wal, &wal->carry, records, wal->oldest_sealed);
     write_at_end(wal, &wal->carry_request, sk_buffer_slice(&wal->carry), false);
     return true;
 }
@@ -424,8 +441,7 @@ static void write_batch(sk_wal *wal, sk_wal_batch *batch, bool rolled)
     wal->written_sequence = batch->sequence;
     wal->written_bytes = batch->bytes.size - SK_WAL_BATCH_HEADER_SIZE;
     wal->written_at = wal->current->used;
-    seal(wal, batch->bytes.data, batch->bytes.size, batch->records, oldest);
-    pad(&batch->bytes);
+    seal(wal, &batch->bytes, batch->records, oldest);
     wal->oldest_sealed = wal->written_oldest = oldest;
     wal->batch_wanted = sk_wal_oldest_needed(wal) > oldest;
     write_at_end(wal, &wal->batch_request, sk_buffer_slice(&batch->bytes), true);
@@ -437,10 +453,11 @@ static void write_empty(sk_wal *wal, bool rolled)
     if (oldest < wal->oldest_sealed) oldest = wal->oldest_sealed;
     wal->written = NULL;
     wal->written_sequence = wal->durable;
-    seal(wal, wal->empty, sizeof wal->empty, 0, oldest);
+    begin_bytes(&wal->empty);
+    seal(wal, &wal->empty, 0, oldest);
     wal->oldest_sealed = wal->written_oldest = oldest;
     wal->batch_wanted = rolled && sk_wal_oldest_needed(wal) > oldest;
-    write_at_end(wal, &wal->batch_request, sk_slice_make(wal->empty, sizeof wal->empty), true);
+    write_at_end(wal, &wal->batch_request, sk_buffer_slice(&wal->empty), true);
 }
 
 void sk_wal_write_next(sk_wal *wal)
@@ -452,7 +469,7 @@ void sk_wal_write_next(sk_wal *wal)
     wal->write_error = 0;
     if (records) {
         sk_wal_batch *batch = SK_CONTAINER(wal->pending.next, sk_wal_batch, link);
-        if (make_room(wal, sk_wal_aligned(batch->bytes.size), false)) {
+        if (make_room(wal, batch->bytes.size, false)) {
             wal->writing = true;
             write_batch(wal, batch, wal->current != before);
             return;
@@ -460,7 +477,9 @@ void sk_wal_write_next(sk_wal *wal)
     }
     // While a batch waits for room an empty one still goes out: it may free the segment that gives the room.
     if (!wal->batch_wanted) return;
-    if (records && SK_WAL_BATCH_HEADER_SIZE > wal->current->size - wal->current->used) return;
+    if (records &&
+        sk_wal_size_in(wal, wal->current, SK_WAL_BATCH_HEADER_SIZE) > wal->current->size - wal->current->used)
+        return;
     if (!make_room(wal, SK_WAL_BATCH_HEADER_SIZE, true)) return;
     wal->writing = true;
     write_empty(wal, wal->current != before);
@@ -476,6 +495,7 @@ int sk_wal_open(sk_wal **out, sk_disk *disk, const sk_identity *identity, const 
     wal->disk = disk;
     wal->identity = *identity;
     wal->config = *config;
+    while (wal->config.block_size > config->segment_size / 16) wal->config.block_size /= 2;
     wal->owner = owner;
     wal->sink = sink;
     sk_list_init(&wal->pending);
@@ -537,6 +557,7 @@ void sk_wal_close(sk_wal *wal)
     batches_drop(wal, &wal->pool);
     if (wal->written) batch_free(wal->written);
     sk_buffer_deinit(&wal->carry);
+    sk_buffer_deinit(&wal->empty);
     sk_wal_spaces_free(wal);
     sk_free(wal);
 }

@@ -11,7 +11,7 @@
 //   wal/N.spare   a former segment kept for reuse; overwriting it needs no block allocation
 //   wal/N.next    empty, at most one: announces segment N when the previous segment cannot take a batch to do so
 //   wal/reserve   deleted when the disk is full, to make room for snapshots
-// wal_format.h has the exact layout. We assume that a write never harms bytes outside its own range.
+// wal_format.h has the exact layout. We assume that a write harms no bytes outside the blocks that it touches.
 //
 // append copies a record into the pending batch. flush writes that batch at once or, if a write is under way, as soon
 // as it completes: group commit without a timer. The next segment is prepared before the current one is full.
@@ -26,6 +26,7 @@
 //       failed batch's number and so invalidates its remains. They count as durable only after that
 //   I6  a segment is freed only when a newer one is durable and every space has released its entries
 //   I7  bytes recovered from the page cache are synced before they are acted on (R21)
+//   I8  no write changes a block that holds a durable batch
 #ifndef SK_STORE_WAL_H
 #define SK_STORE_WAL_H
 
@@ -47,6 +48,7 @@ struct sk_wal_owner {
 typedef struct sk_wal_config {
     uint64_t segment_size; // bytes, header included; a batch larger than this gets a segment of its own size
     uint64_t size_max;     // of all segments and spares; above it, spaces are asked to snapshot (sk_wal_pressed)
+    uint64_t block_size; // a power of two; at most a sixteenth of a segment counts. 0: a write harms only its own bytes
 } sk_wal_config;
 
 typedef struct sk_wal_found {

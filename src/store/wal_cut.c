@@ -142,7 +142,7 @@ static int write_zeros(sk_wal_scan *scan, const sk_wal_file *file, uint64_t from
 static uint64_t used_behind(sk_wal_scan *scan, sk_wal_file *file, uint64_t from)
 {
     if (from > file->size) return from;
-    sk_wal_window_open(&scan->window, file->file, file->size);
+    sk_wal_window_open(&scan->window, file->file, file->size - (file->header_copied ? SK_WAL_HEADER_SIZE : 0));
     if (!file->recycled) return sk_wal_window_used(&scan->window, from);
     uint64_t end = from;
     sk_wal_batch_header header;
@@ -221,16 +221,30 @@ static uint64_t unsynced_from(sk_wal_scan *scan, const sk_wal_file *file)
     return at == SK_WAL_HEADER_SIZE ? 0 : at; // the segment's header may be unsynced too
 }
 
+// The first write into the segment, or erasing it, may have spoilt the header.
+static int restore_header(sk_wal_scan *scan, const sk_wal_file *file)
+{
+    sk_wal_window_open(&scan->window, file->file, file->size);
+    const uint8_t *copy = sk_wal_window_get(&scan->window, file->size - SK_WAL_HEADER_SIZE, SK_WAL_HEADER_SIZE);
+    if (scan->window.unreadable) return SK_EIO;
+    return run(scan, (sk_disk_request){.op = SK_DISK_WRITE,
+                                       .file = file->file,
+                                       .bytes = sk_slice_make(copy, SK_WAL_HEADER_SIZE),
+                                       .sync = true});
+}
+
 static int keep_next(sk_wal_scan *scan, sk_wal_file *file, uint64_t used)
 {
     sk_wal *wal = scan->wal;
     int error = used > SK_WAL_HEADER_SIZE ? write_zeros(scan, file, SK_WAL_HEADER_SIZE, used) : 0;
     // The file's length may exist only in the page cache.
-    if (!error) error = write_over(scan, file, file->size - 1, file->size);
-    if (!error) error = write_again(scan, file, 0, SK_WAL_HEADER_SIZE);
+    if (!error) error = write_over(scan, file, file->size - (file->header_copied ? SK_WAL_HEADER_SIZE : 1), file->size);
+    if (!error)
+        error = file->header_copied ? restore_header(scan, file) : write_again(scan, file, 0, SK_WAL_HEADER_SIZE);
     if (error) return error;
     wal->next = sk_wal_segment_new(wal, file->number, file->size);
     wal->next->recycled = file->recycled;
+    wal->next->header_copied = file->header_copied;
     wal->next->file = file->file;
     wal->preparing = SK_WAL_PREPARED;
     wal->next_announced = scan->next_announced || scan->named == file->number;
@@ -264,6 +278,7 @@ static int keep(sk_wal_scan *scan, sk_wal_file *file)
     sk_wal_segment *segment = sk_wal_segment_new(wal, file->number, file->size);
     segment->used = segment->durable = file->used;
     segment->recycled = file->recycled;
+    segment->header_copied = file->header_copied;
     // A file cut at an odd place takes no more batches.
     if (segment->used != sk_wal_aligned(segment->used)) segment->used = segment->size;
     segment->file = file->file;

@@ -116,6 +116,31 @@ void sk_wal_record_put(sk_buffer *out, uint32_t space, const sk_record *record)
     out->size += (size_t)(at - begin) + record->payload.size;
 }
 
+// A filler without its payload has 10 or 11 bytes. The batch's alignment makes up for the difference.
+enum { FILLER_SIZE_MIN = 11, FILLER_SHORT_MAX = 16383 };
+
+uint64_t sk_wal_filled_size(uint64_t block, uint64_t at, uint64_t size)
+{
+    uint64_t gap = block ? (block - (at + size) % block) % block : 0;
+    if (gap < 8) return sk_wal_aligned(size);
+    return size + gap + (gap < FILLER_SIZE_MIN ? block : 0);
+}
+
+uint32_t sk_wal_fill(sk_buffer *batch, uint64_t block, uint64_t at)
+{
+    uint64_t filled = sk_wal_filled_size(block, at, batch->size);
+    if (filled == sk_wal_aligned(batch->size)) return 0;
+    size_t zeros = (size_t)(filled - batch->size) - FILLER_SIZE_MIN;
+    zeros -= zeros > FILLER_SHORT_MAX; // its size takes a third byte
+    uint8_t *to = sk_put_varint(sk_buffer_reserve(batch, FILLER_SIZE_MIN + 1 + zeros), SK_WAL_FILLER_SPACE);
+    *to++ = SK_WAL_RECORD_SNAPSHOT;
+    to = sk_put_varint(sk_put_varint(sk_put_varint(sk_put_varint(to, 0), 0), 0), zeros);
+    memset(to, 0, zeros);
+    batch->size = (size_t)(to - batch->data) + zeros;
+    SK_ASSERT(sk_wal_aligned(batch->size) == filled);
+    return 1;
+}
+
 bool sk_wal_record_take(sk_slice *from, uint32_t *space, sk_record *out)
 {
     sk_reader reader = sk_reader_make(*from);

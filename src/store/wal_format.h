@@ -19,6 +19,10 @@
 //   record          space, kind, number, position, epoch, payload size, payload. All varints except kind, a u8 with
 //                   the protocol in its upper half
 //
+// A power cut may spoil all of a block that is being written. So a batch ends with a *filler*, a snapshot record of no
+// space, that takes it to the end of its block. Only the segment header shares a block with a later write. Until that
+// one is durable, the file's last bytes hold a copy of the header. Readers that know neither see nothing wrong.
+//
 // The seed is the CRC of cluster, node and segment number. So bytes of another log, of a recycled segment or of a
 // client's value never parse as a batch (D07). The header has its own CRC, so a size is checked before use and
 // searching for batches after damage takes one pass (D08).
@@ -43,6 +47,8 @@ enum {
     // An internal record kind: the space has a durable snapshot at `position`. Carried into new segments like STATE.
     SK_WAL_RECORD_SNAPSHOT = 4,
 };
+
+#define SK_WAL_FILLER_SPACE UINT32_MAX
 
 typedef struct sk_wal_segment_header {
     uint64_t boot;
@@ -86,6 +92,11 @@ static inline uint64_t sk_wal_aligned(uint64_t size)
 {
     return (size + 7) & ~(uint64_t)7;
 }
+
+// The bytes that a batch of `size` takes at offset `at`, so that it ends with a block. `block` 0: it need not.
+uint64_t sk_wal_filled_size(uint64_t block, uint64_t at, uint64_t size);
+// Appends the filler that this takes, and returns how many records that were: 0 or 1.
+uint32_t sk_wal_fill(sk_buffer *batch, uint64_t block, uint64_t at);
 
 void sk_wal_record_put(sk_buffer *out, uint32_t space, const sk_record *record);
 // Takes one record off the front; the payload is borrowed. False if malformed.

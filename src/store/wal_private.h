@@ -15,8 +15,6 @@
 #include "store/wal_format.h"
 
 enum {
-    // Bytes kept free at a segment's end so that an empty batch (which frees older segments) always fits.
-    SK_WAL_TAIL = 8 * SK_WAL_BATCH_HEADER_SIZE,
     SK_WAL_BATCH_TARGET = 4 << 20, // a pending batch beyond this is closed and another begun
     SK_WAL_POINT_BYTES = 32 << 10, // neighbouring runs of a space are one point of the index up to this size
     SK_WAL_BUFFER_KEEP = 1 << 20,  // capacity that a batch keeps for the next use
@@ -35,6 +33,7 @@ typedef struct sk_wal_segment {
     uint32_t readers;
     bool condemned;          // see sk_wal_condemn
     bool recycled;           // an older segment's bytes follow its last batch
+    bool header_copied;      // the copy at its end is still there (wal_format.h)
     bool unlinked;           // closed and freed when the last reader has gone
     sk_disk_request request; // unlink, then close; or rename to a spare
 } sk_wal_segment;
@@ -115,7 +114,7 @@ struct sk_wal {
     uint64_t written_sequence;
     uint64_t written_from, written_at; // offsets in the current segment of this write, and of its batch of records
     sk_buffer carry;
-    uint8_t empty[SK_WAL_BATCH_HEADER_SIZE];
+    sk_buffer empty;
     sk_disk_request carry_request, batch_request;
 
     // Batches on disk.
@@ -161,6 +160,18 @@ struct sk_wal {
     sk_list reads;    // sk_wal_read_state
     size_t under_way; // disk requests in flight
 };
+
+// What a batch of `size` bytes takes in the segment, if it comes next.
+static inline uint64_t sk_wal_size_in(const sk_wal *wal, const sk_wal_segment *segment, uint64_t size)
+{
+    return sk_wal_filled_size(wal->config.block_size, segment->used, size);
+}
+
+// Bytes kept free at a segment's end so that an empty batch (which frees older segments) always fits.
+static inline uint64_t sk_wal_tail(const sk_wal *wal)
+{
+    return wal->config.block_size ? 4 * wal->config.block_size : 8 * (uint64_t)SK_WAL_BATCH_HEADER_SIZE;
+}
 
 // ---- wal.c ----
 

@@ -143,6 +143,7 @@ void sk_wal_scan_evidence(sk_wal_scan *scan, sk_wal_file *file, uint64_t offset,
 static void note_record(sk_wal_scan *scan, const sk_wal_file *file, uint64_t begin, uint64_t end, uint32_t id,
                         const sk_record *record)
 {
+    if (id == SK_WAL_FILLER_SPACE && (int)record->kind == SK_WAL_RECORD_SNAPSHOT) return;
     sk_wal_space *space = sk_wal_space_get(scan->wal, id);
     if ((int)record->kind == SK_WAL_RECORD_SNAPSHOT) {
         space->snapshot = record->position;
@@ -268,6 +269,15 @@ static int list_files(sk_wal_scan *scan)
     return error;
 }
 
+static bool read_header_copy(sk_wal_scan *scan, const sk_wal_file *file, sk_wal_segment_header *out)
+{
+    const sk_identity *identity = &scan->wal->identity;
+    if (file->size < 2 * (uint64_t)SK_WAL_HEADER_SIZE) return false;
+    const uint8_t *bytes = sk_wal_window_get(&scan->window, file->size - SK_WAL_HEADER_SIZE, SK_WAL_HEADER_SIZE);
+    return !sk_wal_segment_header_get(bytes, identity, out) && out->node == identity->node &&
+           out->segment == file->number && out->file_size == file->size;
+}
+
 // 0, SK_EFOREIGN (then it is misplaced), SK_EVERSION. Another node's log is damage where there are peers to refill
 // from.
 static int look_at_header(sk_wal_scan *scan, sk_wal_file *file)
@@ -279,6 +289,14 @@ static int look_at_header(sk_wal_scan *scan, sk_wal_file *file)
     if (!bytes) return 0;
     sk_wal_segment_header header;
     int error = sk_wal_segment_header_get(bytes, identity, &header);
+    sk_wal_segment_header copy;
+    file->header_copied = read_header_copy(scan, file, &copy);
+    if (error == SK_ECORRUPT && file->header_copied &&
+        !sk_wal_scan_batch(&scan->window, sk_wal_seed(identity, file->number), SK_WAL_HEADER_SIZE,
+                           &(sk_wal_batch_header){0})) {
+        header = copy;
+        error = 0;
+    }
     bool other_node = !error && header.node != identity->node;
     file->misplaced = error == SK_EFOREIGN || other_node || (!error && header.segment != file->number);
     if (other_node && identity->founder_count < 2) error = SK_EFOREIGN;

@@ -1,6 +1,7 @@
 // The scan of the log at start: what wal_recover.c finds and wal_cut.c acts on.
 //
-// A segment is *whole* if its header is valid. A batch is *accepted* if it is valid, follows the previous one by number
+// A segment is *whole* if its header is valid, or was spoilt with its first batch and has a copy.
+// A batch is *accepted* if it is valid, follows the previous one by number
 // and chain, and is not skipped by the next segment. The scan stops where it can accept nothing; call the batch number
 // expected there k.
 //
@@ -41,6 +42,7 @@ typedef struct sk_wal_file {
     bool misplaced;         // a whole header of another segment, or of another node's log
     bool unreadable;        // in part
     bool recycled;          // an older segment's bytes follow its last batch
+    bool header_copied;     // its last bytes are a copy of its header
     uint64_t used;          // end of the last accepted batch
     uint64_t accepted;
     uint64_t number_last; // of the last accepted batch

@@ -146,15 +146,19 @@ static void on_prepared(sk_wal *wal)
 
 static void prepare_done(sk_disk_request *request);
 
+// Its copy comes first, where there is one.
 static void write_header(sk_wal *wal)
 {
+    bool copy = wal->config.block_size && !wal->next->header_copied;
+    wal->next->header_copied |= copy;
     header_put(wal, wal->next);
     wal->stats.bytes_written += SK_WAL_HEADER_SIZE;
-    wal->stats.syncs++;
+    wal->stats.syncs += !copy;
     wal->next_request = (sk_disk_request){.op = SK_DISK_WRITE,
                                           .file = wal->next->file,
+                                          .offset = copy ? wal->next->size - SK_WAL_HEADER_SIZE : 0,
                                           .bytes = sk_slice_make(wal->next_header, SK_WAL_HEADER_SIZE),
-                                          .sync = true};
+                                          .sync = !copy};
     sk_wal_submit(wal, &wal->next_request, prepare_done, wal);
 }
 
@@ -194,7 +198,8 @@ static void prepare_done(sk_disk_request *request)
         write_header(wal);
         break;
     case SK_DISK_WRITE:
-        if (wal->next_was) rename_spare(wal);
+        if (!request->sync) write_header(wal);
+        else if (wal->next_was) rename_spare(wal);
         else sync_name(wal);
         break;
     case SK_DISK_RENAME: sync_name(wal); break;
@@ -218,6 +223,7 @@ static void prepare_start(sk_wal *wal, uint64_t size)
         wal->next->seed = sk_wal_seed(&wal->identity, number);
         wal->next->used = SK_WAL_HEADER_SIZE;
         wal->next->recycled = true;
+        wal->next->header_copied = false;
         wal->next->durable = 0;
         write_header(wal);
         return;
@@ -252,7 +258,8 @@ bool sk_wal_prepare(sk_wal *wal, uint64_t need)
         sk_wal_segment_unpin(small);
     }
     if (wal->resting) return false;
-    uint64_t size = (need + 4095) & ~(uint64_t)4095;
+    uint64_t unit = wal->config.block_size > 4096 ? wal->config.block_size : 4096,
+             size = (need + unit - 1) / unit * unit;
     prepare_start(wal, size > wal->config.segment_size ? size : wal->config.segment_size);
     return false;
 }
@@ -514,6 +521,7 @@ static int run_write(sk_wal *wal, int file, uint64_t offset, const uint8_t *byte
 // A batch written at start: its header's place and the records are in `batch`.
 static int write_batch_now(sk_wal *wal, sk_wal_segment *segment, sk_buffer *batch, uint32_t records, bool next)
 {
+    records += sk_wal_fill(batch, wal->config.block_size, segment->used);
     sk_wal_batch_header header = {.size = (uint32_t)batch->size,
                                   .number = wal->number + 1,
                                   .synced = wal->synced,
@@ -558,7 +566,8 @@ static int name_now(sk_wal *wal)
 static int announce_next(sk_wal *wal)
 {
     if (!wal->current) return 0;
-    if (wal->current->size - wal->current->used < SK_WAL_BATCH_HEADER_SIZE) return name_now(wal);
+    if (wal->current->size - wal->current->used < sk_wal_size_in(wal, wal->current, SK_WAL_BATCH_HEADER_SIZE))
+        return name_now(wal);
     sk_buffer empty = {0};
     batch_begin(&empty);
     int error = write_batch_now(wal, wal->current, &empty, 0, true);
@@ -572,7 +581,8 @@ int sk_wal_start_segment(sk_wal *wal, uint64_t number)
     batch_begin(&batch);
     uint32_t records = sk_wal_carry(wal, &batch);
     uint64_t size = wal->config.segment_size;
-    uint64_t need = SK_WAL_HEADER_SIZE + sk_wal_aligned(batch.size) + SK_WAL_TAIL;
+    uint64_t need = SK_WAL_HEADER_SIZE + sk_wal_filled_size(wal->config.block_size, SK_WAL_HEADER_SIZE, batch.size) +
+                    sk_wal_tail(wal);
     if (need > size) size = need;
     sk_wal_segment *segment = sk_wal_segment_new(wal, number, size);
     if (wal->oldest_sealed == 0) wal->oldest_sealed = wal->oldest_durable = number;
@@ -583,7 +593,10 @@ int sk_wal_start_segment(sk_wal *wal, uint64_t number)
     if (error) goto err_after_segment;
     segment->file = request.file;
     header_put(wal, segment);
-    error = run_write(wal, segment->file, 0, wal->next_header, SK_WAL_HEADER_SIZE);
+    segment->header_copied = wal->config.block_size && wal->current; // only one that is announced can be missed
+    if (segment->header_copied)
+        error = run_write(wal, segment->file, size - SK_WAL_HEADER_SIZE, wal->next_header, SK_WAL_HEADER_SIZE);
+    if (!error) error = run_write(wal, segment->file, 0, wal->next_header, SK_WAL_HEADER_SIZE);
     if (error) goto err_after_file;
     request = (sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "wal"};
     error = (int)sk_disk_run(wal->disk, &request);

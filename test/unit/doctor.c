@@ -25,8 +25,8 @@ static void test_forecast(void **state)
     *after = (sk_node_view){.boot = 3, .uptime_ms = 100000, .disk_bytes_written = 1050000, .disk_syncs = 50};
     sk_forecast_make(before, after, 10, &forecast);
     assert_false(forecast.restarted);
-    assert_int_equal((int64_t)forecast.bytes_a_day, (5000 + 5 * 4096) * INT64_C(86400));
-    assert_int_equal((int64_t)forecast.mean_bytes_a_day, (10500 + 4096 / 2) * INT64_C(86400));
+    assert_int_equal((int64_t)forecast.bytes_a_day, 5 * 4096 * INT64_C(86400));
+    assert_int_equal((int64_t)forecast.mean_bytes_a_day, 10500 * INT64_C(86400));
     assert_int_equal((int64_t)forecast.syncs_a_second, 5);
 
     sk_forecast_make(before, before, 10, &forecast); // idle

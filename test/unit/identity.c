@@ -81,6 +81,26 @@ static void O01_a_copy_is_another_directory(void **state)
     }
 }
 
+// Without a clock the times of birth repeat, and only the numbers tell a copy.
+static void O01_new_inode_numbers_are_no_copy(void **state)
+{
+    for (int has_clock = 0; has_clock <= 1; has_clock++) {
+        sim_disk *disk = disk_new(1);
+        sk_identity identity = sample();
+        sk_ns now = has_clock ? 1800000000 * SK_S : SK_S;
+        sim_disk_time(disk, now);
+        assert_int_equal(sk_identity_found(sim_disk_face(disk), &identity), 0);
+        assert_int_equal(sk_identity_boot(sim_disk_face(disk), &identity, 0, 0), 0);
+        assert_int_equal(sk_identity_mark(sim_disk_face(disk), &identity, 7), 0);
+        sim_disk_renumber(disk);
+        assert_int_equal(mark_of(disk), has_clock ? 7 : 0);
+        sim_disk_time(disk, now + SK_S);
+        sim_disk_copied(disk);
+        assert_int_equal(mark_of(disk), 0);
+        sim_disk_close(disk);
+    }
+}
+
 // A damaged identity is no reason to found a second cluster in the same directory.
 static void damaged_identity_is_not_replaced(void **state)
 {
@@ -210,6 +230,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(found_then_load),
         cmocka_unit_test(O01_a_copy_is_another_directory),
+        cmocka_unit_test(O01_new_inode_numbers_are_no_copy),
         cmocka_unit_test(damaged_identity_is_not_replaced),
         cmocka_unit_test(D08_every_bit_of_identity_and_boot),
         cmocka_unit_test(newer_version_is_refused),

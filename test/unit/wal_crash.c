@@ -1,5 +1,6 @@
 // Crash points of the log: a random script, the power cut at every request boundary, many draws of what the
 // disk keeps.
+#include "store/wal_format.h"
 #include "test/unit/wal_model.h"
 
 static uint64_t images, tails_cut;
@@ -19,6 +20,15 @@ static uint64_t times(uint64_t seeds)
 static uint64_t from(uint64_t seed)
 {
     return seed + from_environment("WAL_CRASH_FROM", 0);
+}
+
+static uint64_t block_size; // of the disks of the running test
+
+static sim_disk *disk_for(uint64_t seed)
+{
+    sim_disk *disk = disk_new(seed);
+    sim_disk_knobs(disk)->block_size = block_size;
+    return disk;
 }
 
 static void say(const char *what, uint64_t seed, uint64_t step, uint64_t draw, const judge *judge)
@@ -126,7 +136,7 @@ static void crash_script(uint64_t seed, unsigned steps, unsigned draws, int deep
     model model;
     model_init(&model);
     rig rig;
-    rig_init(&rig, disk_new(seed), 8192);
+    rig_init(&rig, disk_for(seed), 8192);
     assert_int_equal(rig_open(&rig, &model, NULL, NULL), 0);
     sk_prng prng;
     sk_prng_init(&prng, seed + 77);
@@ -164,7 +174,7 @@ static void a_roll_after_everything_was_released(void **state)
         model model;
         model_init(&model);
         rig rig;
-        rig_init(&rig, disk_new(seed), 8192);
+        rig_init(&rig, disk_for(seed), 8192);
         assert_int_equal(rig_open(&rig, &model, NULL, NULL), 0);
         for (int i = 0; i < 12; i++) {
             append_state(&model, &rig, 1, seed);
@@ -194,7 +204,7 @@ static void lives_one_after_another(void **state)
         model_init(&model);
         rig rig;
         judge *verdict = sk_alloc(sizeof *verdict);
-        rig_init(&rig, disk_new(seed), 8192);
+        rig_init(&rig, disk_for(seed), 8192);
         assert_int_equal(rig_open(&rig, &model, NULL, NULL), 0);
         sk_prng prng;
         sk_prng_init(&prng, seed);
@@ -224,6 +234,34 @@ static void lives_one_after_another(void **state)
     }
 }
 
+static void D15_a_spoilt_block_takes_no_earlier_write(void **state)
+{
+    block_size = 256;
+    for (uint64_t seed = from(200); seed < from(200) + times(6); seed++) crash_script(seed, 200, 2, (int)(seed % 3));
+    a_roll_after_everything_was_released(state);
+    lives_one_after_another(state);
+    block_size = 0;
+}
+
+static void D15_a_filler_ends_with_its_block(void **state)
+{
+    static const uint64_t blocks[] = {512, 4096, 32768};
+    sk_buffer batch = {0};
+    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) {
+        for (size_t size = SK_WAL_BATCH_HEADER_SIZE; size <= SK_WAL_BATCH_HEADER_SIZE + blocks[i]; size++) {
+            sk_buffer_clear(&batch);
+            sk_buffer_reserve(&batch, size);
+            batch.size = size;
+            uint32_t fillers = sk_wal_fill(&batch, blocks[i], SK_WAL_HEADER_SIZE), space;
+            assert_int_equal((SK_WAL_HEADER_SIZE + sk_wal_aligned(batch.size)) % blocks[i], 0);
+            sk_slice rest = sk_buffer_part(&batch, size, batch.size - size);
+            assert_true(!fillers || sk_wal_record_take(&rest, &space, &(sk_record){0}));
+            assert_int_equal(rest.size, 0);
+        }
+    }
+    sk_buffer_deinit(&batch);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,6 +269,8 @@ int main(void)
         cmocka_unit_test(D14_recovery_itself_crashes),
         cmocka_unit_test(a_roll_after_everything_was_released),
         cmocka_unit_test(lives_one_after_another),
+        cmocka_unit_test(D15_a_spoilt_block_takes_no_earlier_write),
+        cmocka_unit_test(D15_a_filler_ends_with_its_block),
     };
     return cmocka_run_group_tests_name("wal_crash", tests, NULL, NULL);
 }

@@ -134,7 +134,8 @@ static sk_log_sink rig_sink = {.write = rig_silent, .level = SK_LOG_INFO};
 static inline void rig_init(rig *rig, sim_disk *disk, uint64_t segment_size)
 {
     *rig = (struct rig){.disk = disk, .identity = rig_identity()};
-    rig->config = (sk_wal_config){.segment_size = segment_size, .size_max = segment_size * 4};
+    rig->config = (sk_wal_config){
+        .segment_size = segment_size, .size_max = segment_size * 4, .block_size = sim_disk_knobs(disk)->block_size};
     rig->owner = (sk_wal_owner){.durable = rig_durable};
 }
 
