@@ -10,6 +10,7 @@ import tempfile
 from harness import check, ConnectionLost, expect, figure, free_base, Resp, RespError, run, SKEIN, SKEIND, wait_for
 
 SEGMENT_HEADER, BATCH_HEADER = 64, 56  # src/store/wal_format.h
+FILLER = b"\xff\xff\xff\xff\x0f"
 
 
 class Site:
@@ -140,7 +141,7 @@ def damaged_after_a_crash(site):
             with open(path, "rb") as file:
                 data, at, batches = file.read(), SEGMENT_HEADER, []
             while size := int.from_bytes(data[at + 4:at + 8], "little"):
-                batches.append((at, size))
+                batches.append((at, BATCH_HEADER if data.startswith(FILLER, at + BATCH_HEADER) else size))
                 at += (size + 7) // 8 * 8
             if batches:
                 return path, batches
