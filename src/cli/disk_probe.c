@@ -96,7 +96,7 @@ int sk_probe_disk(const char *directory, sk_probe *probe)
     struct stat facts = {0};
     if (statfs(directory, &system) < 0) return fail(probe, "cannot look", directory);
     probe->in_memory = system.f_type == TMPFS;
-    probe->on_fat = system.f_type == 0x4d44 || system.f_type == 0x2011bab0; // linux/magic.h
+    probe->on_fat = system.f_type == 0x4d44 || system.f_type == 0x2011bab0; // see statfs(2)
     probe_file file = {.fd = open_nameless(directory)};
     if (file.fd < 0) return fail(probe, "cannot make a file", directory);
     sk_prng prng;

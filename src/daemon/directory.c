@@ -46,7 +46,7 @@ void sk_directory_hint_at_owner(const char *dir, char *problem, size_t problem_s
 // on one already must still start.
 static bool is_new_on_fat(const char *dir)
 {
-    enum { MAGIC_FAT = 0x4d44, MAGIC_EXFAT = 0x2011bab0 }; // linux/magic.h
+    enum { MAGIC_FAT = 0x4d44, MAGIC_EXFAT = 0x2011bab0 }; // see statfs(2)
     struct statfs system;
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/identity", dir);

@@ -518,6 +518,7 @@ typedef struct sk_protocol {
     sk_status (*status)(const sk_replica *replica);
     // What is known of `peer`; zeros for a non-member. For ourselves only the seat is set.
     sk_peer_status (*peer_status)(const sk_replica *replica, sk_node_id peer);
+    bool failover_may_lose; // WAIT must heed sk_status.lost_at
     // For WAIT on a node that does not lead: how many other nodes certainly hold a write that this one has answered.
     // NULL: the rest of a majority of the cluster's voters.
     uint32_t (*other_copies)(const sk_replica *replica);

@@ -312,7 +312,7 @@ static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node
     bool good = result == SK_ROUTE_GO && add_request(made, route.space, &routed, one, &call->reply);
     if (good) {
         if (one->row->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&call->client->written, route.space->id);
-        if ((one->row->flags & SK_COMMAND_WRITE) && route.space->protocol->primary_backup)
+        if ((one->row->flags & SK_COMMAND_WRITE) && route.space->protocol->failover_may_lose)
             sk_client_may_lose_write(call->client);
         made->space = route.space;
         one->prefix_from = multi->prefixes.size;

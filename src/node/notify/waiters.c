@@ -98,7 +98,7 @@ static void submit(waiter *one, sk_space *space, enum waiter_state state)
     one->state = state;
     if (state >= RESTORING) one->future.caller.user = SK_USER_NODE;
     if (state == TAKING) note_deadlines(one, space);
-    if (one->wait.client && space->protocol->primary_backup) sk_client_may_lose_write(one->wait.client);
+    if (one->wait.client && space->protocol->failover_may_lose) sk_client_may_lose_write(one->wait.client);
     one->locked = !(state == TAKING && one->late) && is_locked_out(one, space);
     one->all->attempts += !one->locked;
     if (one->locked) sk_list_push_back(&one->all->locked, &one->future.link);

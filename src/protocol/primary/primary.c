@@ -379,6 +379,7 @@ const sk_protocol sk_primary = {
     .fingerprint = fingerprint,
     .status = status_of,
     .peer_status = peer_status,
+    .failover_may_lose = true,
     .other_copies = other_copies,
     .seats = seats,
     .check = check,
