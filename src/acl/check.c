@@ -79,13 +79,13 @@ static bool allows_command(sk_selector *selector, const sk_request *request)
 
 // ---- Spaces ----
 
-// The default space has the numbers 0 and 1.
-static bool allows_space(const sk_selector *selector, int64_t number)
+static bool allows_space(const sk_selector *selector, const sk_key_scope *scope, int64_t number)
 {
     sk_slice rest = sk_buffer_slice(&selector->spaces), part;
     if (!sk_text_next(&rest, '=', &part)) return true;
     for (int64_t listed; sk_text_next(&rest, ',', &part);) {
-        if (sk_number_parse(part, &listed) && (listed == number || (listed <= 1 && number <= 1))) return true;
+        if (sk_number_parse(part, &listed) && (listed == number || (scope->one_is_zero && listed <= 1 && number <= 1)))
+            return true;
     }
     return false;
 }
@@ -95,9 +95,10 @@ static bool allows_keyless(const sk_selector *selector, const sk_key_scope *scop
 {
     int64_t number;
     if (is_named(request, "select"))
-        return !sk_number_parse(request->argv[1], &number) || number < 1 || allows_space(selector, number);
+        return !sk_number_parse(request->argv[1], &number) || number < 1 || allows_space(selector, scope, number);
     if (is_named(request, "flushall")) return !selector->spaces.size;
-    return (request->command->flags & (SK_COMMAND_NODE | SK_COMMAND_PUBLISH)) || allows_space(selector, scope->number);
+    return (request->command->flags & (SK_COMMAND_NODE | SK_COMMAND_PUBLISH)) ||
+           allows_space(selector, scope, scope->number);
 }
 
 // ---- Keys ----
@@ -177,7 +178,7 @@ static sk_denial check_key(const sk_selector *selector, const sk_key_scope *scop
     sk_slice name = request->argv[key->at];
     sk_key_scope home = scope->route ? scope->route(scope->context, name) : *scope;
     if (scope->route) name = sk_text_after(name, home.prefix.size);
-    if (!allows_space(selector, home.number)) return deny_argument(SK_DENIED_SPACE, request, key->at);
+    if (!allows_space(selector, scope, home.number)) return deny_argument(SK_DENIED_SPACE, request, key->at);
     bool allows;
     if (sk_feed_is_name(name) && is_named(request, "xread")) { // it shows the values of all keys that it selects
         sk_text_next(&name, ':', &(sk_slice){0});

@@ -15,6 +15,7 @@ struct sk_key_scope {
     // Or, if not NULL: keys have their whole names, and this tells number and prefix for each.
     sk_key_scope (*route)(const void *context, sk_slice key);
     const void *context;
+    bool one_is_zero; // both numbers name the default space
 };
 
 // A later one is more specific.

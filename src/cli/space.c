@@ -135,7 +135,8 @@ static int show(const sk_arguments *arguments, const sk_resp_value *reply)
 static int run(const sk_arguments *arguments)
 {
     if (!arguments->count)
-        return sk_cli_usage(arguments->verb, "expected list, info, route, protocols, advise, create, alter or drop");
+        return sk_cli_usage(arguments->verb,
+                            "expected list, info, route, protocols, advise, create, alter, drop or separate");
     if (arguments->count >= WORDS_MAX) return sk_cli_usage(arguments->verb, "too many words");
     sk_endpoint endpoint;
     int code = sk_cli_endpoint(arguments, &endpoint);
@@ -164,16 +165,17 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_space = {
     .name = "space",
     .usage = "list | info NAME | route KEY | protocols | advise | create NAME prefix P protocol X ... | alter NAME ... "
-             "| drop NAME [force]",
+             "| drop NAME [force] | separate",
     .summary = "lists, creates, alters and drops key spaces",
     .help = "  list                 all spaces, and whether each can be written and read at this node, now\n"
             "  info NAME            its guarantees, size and progress, and why it is unavailable if it is\n"
             "  route KEY            which space a key belongs to, and why\n"
             "  trust NAME           what skein trust call needs to check a pbft space's replies\n"
             "  protocols            what each protocol promises\n"
+            "  separate             makes database 1 an empty one, where it is a name of the default space\n"
             "  advise               compares the protocols for your load, on this cluster's links and disks\n"
             "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
-            "                       [option memory-max 64mb]\n"
+            "                       [option memory-max 64mb] [option memory-policy allkeys-lru]\n"
             "  create NAME prefix P protocol paxos [option memory-max 64mb]\n"
             "  create NAME prefix P protocol pbft option members LIST signatures LIST    (see skein help trust)\n"
             "  create NAME prefix P protocol primary option nodes 1,2 [replication sync|semi-sync|async]\n"

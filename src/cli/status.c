@@ -286,10 +286,14 @@ static void print_spaces(const sk_cluster_view *cluster, const json_t *report)
             readable += there.readable;
         }
         printf("space %s (%s", space->name, space->protocol);
-        if (space->id > DEFAULT_SPACE) printf(", prefix %s", space->prefix);
+        if (*space->prefix) printf(", prefix %s", space->prefix);
+        else if (space->id > DEFAULT_SPACE) printf(", database %" PRIu32, space->number);
         printf("): writable on %zu, readable on %zu of %zu nodes\n", writable, readable, cluster->count);
         if (space->loss_window[0] && strcmp(space->loss_window, "none") != 0)
             printf("      replies before syncing, so a power cut can lose recent writes: %s\n", space->loss_window);
+        if (space->id == DEFAULT_SPACE && space->number)
+            puts(
+                "      databases 0 and 1 are the same keys here: `skein space separate` makes 1 a database of its own");
         print_refusals(cluster, report, space);
     }
 }

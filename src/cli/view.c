@@ -88,6 +88,7 @@ static void read_space(pairs row, sk_space_view *out)
 {
     *out = (sk_space_view){
         .id = (uint32_t)number_of(row, "id"),
+        .number = (uint32_t)number_of(row, "number"),
         .leader = (uint32_t)number_of(row, "leader"),
         .epoch = number_of(row, "epoch"),
         .first = number_of(row, "first"),

@@ -32,6 +32,8 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
         .drain_timeout = settings->drain_timeout < drain_max ? settings->drain_timeout : drain_max};
     out->detector = sk_detect_method_named(settings->detector);
     out->one_master = settings->one_master;
+    _Static_assert(sizeof settings->sentinel_name <= sizeof out->sentinel_name, "it fits");
+    memcpy(out->sentinel_name, settings->sentinel_name, sizeof settings->sentinel_name);
     out->tie_break = settings->two_node_tie_break;
     out->password_rounds = (uint32_t)settings->password_rounds;
     out->commit_delay = settings->commit_delay;

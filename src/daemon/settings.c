@@ -134,6 +134,8 @@ static const sk_setting rows[] = {
     {"one-master", SK_SETTING_FLAG, FIELD(one_master), "no", 0, 0, NULL,
      "yes: only the leader says role:master, for clients that are given several addresses and insist on one master "
      "(Valkey GLIDE); all nodes still take writes"},
+    {"sentinel-name", SK_SETTING_TEXT, FIELD(sentinel_name), "mymaster", 0, 0, NULL,
+     "the master's name in SENTINEL MASTERS, for clients that look for theirs in that list (redis-py)"},
     {"detector", SK_SETTING_TEXT, FIELD(detector), "swim", 0, 0, NULL,
      "the failure detector: swim, phi or timeout; it probes every second heartbeat-idle"},
     {"power-supply", SK_SETTING_TEXT, FIELD(power_supply), "/sys/class/power_supply", 0, 0, NULL,

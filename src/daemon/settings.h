@@ -72,6 +72,7 @@ typedef struct sk_settings {
     uint64_t leader_priority, battery_low, battery_critical, battery_voters_min;
     sk_ns leader_dwell, drain_timeout, lazy_interval;
     bool one_master;
+    char sentinel_name[64];
     char detector[16];
     char power_supply[240];
 

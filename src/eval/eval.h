@@ -23,8 +23,10 @@ enum {
 };
 
 typedef struct sk_eval_setup {
-    sk_script_engine **engine;  // opened at the first script; the caller closes it
-    sk_machine *fork;           // of a key space, with everything that was ordered before
+    sk_script_engine **engine; // opened at the first script; the caller closes it
+    sk_machine *fork;          // of a key space, with everything that was ordered before
+    const sk_keyspace *shared; // if that is a database: the default space, whose scripts and functions it can call
+    uint32_t database;
     sk_command_context context; // of the entry that it will be
     sk_log_sink *sink;
     void *owner;

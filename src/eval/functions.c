@@ -67,14 +67,23 @@ static size_t count_functions(library of)
     return count;
 }
 
+static bool find_function(const sk_keyspace *keyspace, const char *key, sk_value *function, library *out)
+{
+    sk_value record;
+    if (!keyspace || !sk_tree_get(&keyspace->metadata.tables[SK_TABLE_FUNCTIONS], sk_slice_text(key), function) ||
+        !sk_tree_get(&keyspace->metadata.tables[SK_TABLE_LIBRARIES], function->bytes, &record))
+        return false;
+    *out = read_library(record.bytes);
+    return !out->functions.bad;
+}
+
 void sk_eval_fcall(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {
     char key[SK_SCRIPT_NAME_MAX + 1];
     sk_value function;
     library found;
-    if (!sk_script_name_key(request->argv[1], key) ||
-        !sk_tree_get(table_of(run, SK_TABLE_FUNCTIONS), sk_slice_text(key), &function) ||
-        !find_library(run, function.bytes, &found)) {
+    if (!sk_script_name_key(request->argv[1], key) || !(find_function(run->setup->shared, key, &function, &found) ||
+                                                        find_function(run->keyspace, key, &function, &found))) {
         sk_reply_error(reply, "ERR Function not found");
         return;
     }

@@ -2,6 +2,7 @@
 
 #include "base/version.h"
 #include "redis/commit/prepared.h"
+#include "redis/notice.h"
 #include "resp/number.h"
 #include "redis/transaction.h"
 
@@ -97,6 +98,14 @@ static const sk_command keyless[] = {
     {.name = "ping", .arity = -1, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "connection"},
     {.name = "echo", .arity = 2, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "connection"},
     {.name = "info", .arity = -1, .flags = SK_COMMAND_NODE, .family = "server"},
+    {.name = "select", .arity = 2, .flags = SK_COMMAND_NODE | SK_COMMAND_FAST, .family = "connection"},
+};
+static const sk_command pubsub[] = {
+    {.name = "pubsub|channels", .arity = -2, .flags = SK_COMMAND_NODE, .family = "pubsub"},
+    {.name = "pubsub|numpat", .arity = 2, .flags = SK_COMMAND_NODE, .family = "pubsub"},
+    {.name = "pubsub|numsub", .arity = -2, .flags = SK_COMMAND_NODE, .family = "pubsub"},
+    {.name = "pubsub|shardchannels", .arity = -2, .flags = SK_COMMAND_NODE, .family = "pubsub"},
+    {.name = "pubsub|shardnumsub", .arity = -2, .flags = SK_COMMAND_NODE, .family = "pubsub"},
 };
 
 static const sk_command *find_keyless(size_t argc, const sk_slice *argv)
@@ -104,6 +113,11 @@ static const sk_command *find_keyless(size_t argc, const sk_slice *argv)
     for (size_t i = 0; argc <= 2 && i < sizeof keyless / sizeof *keyless; i++) {
         if (sk_slice_equal_nocase(argv[0], keyless[i].name) && sk_command_arity_ok(&keyless[i], argc))
             return &keyless[i];
+    }
+    for (size_t i = 0; argc >= 2 && sk_slice_equal_nocase(argv[0], "pubsub") && i < sizeof pubsub / sizeof *pubsub;
+         i++) {
+        if (sk_slice_equal_nocase(argv[1], strchr(pubsub[i].name, '|') + 1) && sk_command_arity_ok(&pubsub[i], argc))
+            return &pubsub[i];
     }
     return NULL;
 }
@@ -119,8 +133,19 @@ static void reply_info(size_t argc, const sk_slice *argv, sk_reply *reply)
     sk_reply_verbatim(reply, "txt", sk_slice_text(wanted ? text : ""));
 }
 
-static void call_keyless(const sk_eval_run *run, size_t argc, const sk_slice *argv, sk_reply *reply)
+// A script is one entry of one space.
+static void reply_select(const sk_eval_run *run, sk_slice which, sk_reply *reply)
 {
+    int64_t number;
+    if (!sk_number_parse(which, &number)) sk_reply_error(reply, SK_ERR_NOT_INTEGER);
+    else if (number == run->setup->database) sk_reply_simple(reply, "OK");
+    else sk_reply_error(reply, "ERR a script stays in its database: SELECT the other before it is called");
+}
+
+static void call_keyless(const sk_eval_run *run, const sk_request *call, sk_reply *reply)
+{
+    size_t argc = call->argc;
+    const sk_slice *argv = call->argv;
     const sk_command_context *context = &run->setup->context;
     uint64_t wall_ms = context->clock_ms + (uint64_t)context->wall_offset_ms;
     uint8_t text[24];
@@ -130,6 +155,11 @@ static void call_keyless(const sk_eval_run *run, size_t argc, const sk_slice *ar
         sk_reply_bulk(reply, sk_slice_make(text, sk_number_format(text, (int64_t)(wall_ms % 1000 * 1000))));
     } else if (sk_slice_equal_nocase(argv[0], "info")) {
         reply_info(argc, argv, reply);
+    } else if (sk_slice_equal_nocase(argv[0], "select")) {
+        reply_select(run, argv[1], reply);
+    } else if (sk_slice_equal_nocase(argv[0], "pubsub")) {
+        if (context->audience) context->audience->describe(context->audience, call, reply);
+        else sk_reply_error(reply, "ERR subscribers are not known here");
     } else if (argc == 2) {
         sk_reply_bulk(reply, argv[1]);
     } else {
@@ -168,8 +198,10 @@ static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *ar
         return;
     }
     bool allowed = allows(run, &(sk_request){row, argc, argv}, &reply);
+    sk_audience *audience = run->setup->context.audience;
+    if (allowed && audience) audience->show(audience, run->setup->database, &(sk_request){row, argc, argv});
     if (!allowed || (row->flags & SK_COMMAND_NODE)) {
-        if (allowed) call_keyless(run, argc, argv, &reply);
+        if (allowed) call_keyless(run, &(sk_request){row, argc, argv}, &reply);
         sk_eval_check_limits(run, 0);
         return;
     }

@@ -41,7 +41,9 @@ void sk_eval_sha(sk_eval_run *run, const sk_request *request, sk_reply *reply)
     sk_stored_script stored;
     _Static_assert(sizeof script.name == sizeof stored.name, "both are a SHA-1");
     if (!sk_eval_arguments(request, SK_ERR_NOT_INTEGER, &script, reply)) return;
-    if (!sk_keyspace_script(run->keyspace, request->argv[1], &stored)) {
+    const sk_keyspace *shared = run->setup->shared;
+    if (!sk_keyspace_script(run->keyspace, request->argv[1], &stored) &&
+        !(shared && sk_keyspace_script(shared, request->argv[1], &stored))) {
         sk_reply_error(reply, "NOSCRIPT No matching script. Please use EVAL.");
         return;
     }

@@ -55,6 +55,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     node->commit_recovery = (sk_commit_recovery){.coordinator = &node->coordinator, .sweep_at = SK_NEVER};
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);
     sk_notifier_init(&node->notifier, &node->router, &node->engines);
+    node->notifier.subscribers.audience.describe = sk_pubsub_describe;
     sk_access_init(&node->access, &node->engines, &node->clients);
     node->access.is_command = is_command;
     sk_broker_init(&node->broker, &node->engines, &node->access, &node->notifier.subscribers);
@@ -230,6 +231,7 @@ sk_ns sk_node_turn(sk_node *node)
 
     // Spaces open and close, and the requests that waited for that go on.
     sk_cluster_turn(&node->cluster);
+    sk_databases_turn(&node->router.databases);
     sk_router_retry(&node->router);
     sk_cluster_answer_waiters(&node->cluster);
     sk_coordinator_turn(&node->coordinator);
@@ -242,6 +244,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_engines_turn(&node->engines);
     sk_broker_end_turn(&node->broker);
     sk_notifier_turn(&node->notifier);
+    sk_sentinel_turn(node);
 
     // Long work, a slice of each.
     bool more = sk_router_work(&node->router);
@@ -256,6 +259,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_ns at = sk_engines_end_turn(&node->engines, more);
     if (more || sk_members_are_behind(&node->members, sk_cluster_member_table(&node->cluster))) return 0;
     at = sk_earlier(at, sk_clients_deadline(&node->clients));
+    at = sk_earlier(at, sk_databases_deadline(&node->router.databases));
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_broker_deadline(&node->broker));
     at = sk_earlier(at, sk_health_deadline(&node->health));

@@ -156,6 +156,7 @@ struct sk_machine {
     uint64_t work;         // units used by all commands and jobs
     uint64_t hits, misses; // keys that reads looked for and found, or did not find
     uint64_t expired;      // keys removed because their deadline had passed
+    uint64_t evicted;      // keys removed to make room
 };
 
 typedef struct sk_machine_job_ops {

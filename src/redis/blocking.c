@@ -175,9 +175,11 @@ void sk_blocking_pin(sk_machine *machine, const sk_blocking *blocking, const sk_
     char(*texts)[2 * SK_NUMBER_SIZE_MAX + 2] = sk_alloc(blocking->key_count * sizeof *texts);
     for (size_t i = 0; i < blocking->key_count; i++) {
         sk_slice key = argv[blocking->keys + i], *id = &argv[blocking->keys + blocking->key_count + i];
-        if (!sk_slice_equal(*id, sk_slice_text("$"))) continue;
+        bool with_last = sk_slice_equal(*id, sk_slice_text("+")) && !sk_feed_is_name(key);
+        if (!with_last && !sk_slice_equal(*id, sk_slice_text("$"))) continue;
         sk_stream_id last =
             sk_feed_is_name(key) ? sk_feed_newest(keyspace) : sk_stream_get_head(stream_at(keyspace, key)).last;
+        if (with_last) last = sk_stream_before_last(stream_at(keyspace, key));
         snprintf(texts[i], sizeof *texts, "%" PRIu64 "-%" PRIu64, last.ms, last.sequence);
         *id = sk_slice_text(texts[i]);
     }

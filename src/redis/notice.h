@@ -3,7 +3,7 @@
 #ifndef SK_REDIS_NOTICE_H
 #define SK_REDIS_NOTICE_H
 
-#include "base/bytes.h"
+#include "redis/request.h"
 
 enum sk_notice_kind {
     SK_NOTICE_KEY,           // name: a key that changed; text: the keyspace event ("set", "expired", ...)
@@ -18,10 +18,12 @@ typedef struct sk_notice {
     sk_slice name, text;
 } sk_notice;
 
-// Tells a script how many subscribers a message has (sk_command_context.audience).
+// The clients of the node that runs a script (sk_command_context.audience).
 typedef struct sk_audience sk_audience;
 struct sk_audience {
-    uint64_t (*count)(sk_audience *audience, const sk_notice *message);
+    uint64_t (*count)(sk_audience *audience, const sk_notice *message); // of its subscribers
+    void (*describe)(sk_audience *audience, const sk_request *pubsub, sk_reply *reply);
+    void (*show)(sk_audience *audience, uint32_t database, const sk_request *call); // to the monitors
 };
 
 // Does nothing if `notices` is NULL.

@@ -10,7 +10,7 @@ typedef struct sk_scan {
     uint64_t count;
     sk_slice pattern;
     sk_slice type;
-    bool has_pattern, has_type, no_values;
+    bool has_pattern, has_type, no_values, no_scores;
 } sk_scan;
 
 // Cursor at argv[index], then COUNT, MATCH and, for SCAN, TYPE. False: the error has been replied. Of a value, Redis

@@ -49,9 +49,13 @@ void sk_call_scan_values(sk_command_call *call, enum sk_values_type type)
         sk_reply_error(&call->reply, "ERR NOVALUES option can only be used in HSCAN");
         return;
     }
+    if (scan.no_scores && type != SK_VALUES_SCORES) {
+        sk_reply_error(&call->reply, "ERR NOSCORES option can only be used in ZSCAN");
+        return;
+    }
     sk_buffer found = {0};
     sk_reply body = {.out = &found, .resp = call->reply.resp};
-    bool values = type != SK_VALUES_SET && !scan.no_values;
+    bool values = type != SK_VALUES_SET && !scan.no_values && !scan.no_scores;
     size_t given = 0;
     uint64_t looked = 0;
     uint64_t next = 0;

@@ -345,6 +345,10 @@ def deviation(request, ours, theirs, subtracted):
         return "hexadecimal floats are not numbers"
     if name == b"object" and request[1:2] and request[1].lower() == b"refcount" and theirs == b":1\r\n":
         return "a copied small integer is not shared in Redis"
+    if name == b"bitcount" and len(request) == 3 and theirs == b"-ERR syntax error\r\n":
+        return "BITCOUNT takes a start alone, as in Valkey"
+    if name == b"xread" and b"+" in request and b"Invalid stream ID" in theirs:
+        return "XREAD takes + for the last entry, as in Redis 7.4"
     if name in (b"zrank", b"zrevrank") and len(request) == 4 and b"wrong number of arguments" in theirs:
         return "ZRANK takes WITHSCORE, as in Redis 7.2"
     if name == b"object" and request[1:] == [b"encoding", b"sort:zset"] and b"listpack" in ours and b"skiplist" in theirs:
@@ -544,7 +548,7 @@ def run_rows(connect, report):
     _, theirs = connect(2)
     for row in filter(None, ours):
         name, arity, first, last, step = row.split(b" ")
-        if name.split(b"|")[0] in OWN_ROWS:
+        if name.split(b"|")[0] in OWN_ROWS or name == b"script|show":  # that one is Valkey's
             continue
         theirs.send(encode([b"command", b"info", name]))
         reply = theirs.replies.next()

@@ -8,10 +8,11 @@ from libraries import MISSING, Scenario
 SCENARIOS = {
     "scenarios.cjs": """bullmq bull bee-queue node-resque redlock redis-semaphore rate-limiter-flexible rate-limit-redis
         fastify-rate-limit socket.io socket.io-streams graphql-subscriptions keyv cache-manager cacheable unstorage
-        connect-redis ioredis ioredis-multi ioredis-pubsub iovalkey node-redis node-redis-3""",
+        connect-redis ioredis ioredis-multi ioredis-pubsub iovalkey node-redis node-redis-cache node-redis-sentinel
+        node-redis-3""",
     "scenarios.py": "celery rq channels-redis limits django-redis flask-caching redis-py redis-py-pipeline redis-py-lock hiredis",
     "scenarios.rb": "sidekiq rails-cache redis-rb",
-    "scenarios.php": "symfony-lock symfony-cache php-session phpredis predis",
+    "scenarios.php": "laravel symfony-lock symfony-cache php-session phpredis predis",
     "scenario.pl": "perl-redis",
     "scenario.lua": "lua-redis",
     "scenario.go": "redigo",

@@ -82,7 +82,7 @@ def refusals(client):
     refused(client, "ERR DB index is out of range", "SELECT", 77)
     check(client.call("SET", "plain", "2") == "OK" and client.call("GET", "telemetry/gw1/temp") == b"21.5", "nothing came of the refusals")
     with Resp(client.port) as bound:
-        bound.call("SELECT", 1)
+        bound.call("SELECT", "default")
         refused(bound, "ERR this key belongs to space 'telemetry'", "SET", "telemetry/x", "1")
 
 

@@ -141,12 +141,14 @@ static void select_space(void **state)
     assert_int_equal(c.client->selected, 1);
     EXPECT("SELECT 0", "+OK\r\n");
     assert_int_equal(c.client->selected, 0);
-    EXPECT("SELECT 2", "-ERR DB index is out of range\r\n");
+    EXPECT("SELECT 16", "-ERR DB index is out of range\r\n");
     EXPECT("SELECT -1", "-ERR DB index is out of range\r\n");
     EXPECT("SELECT x", "-ERR value is not an integer or out of range\r\n");
     EXPECT("SELECT 4294967297", "-ERR value is not an integer or out of range\r\n");
     EXPECT("SET k v", "+OK\r\n");
     EXPECT("SELECT 1", "+OK\r\n");
+    EXPECT("GET k", "$-1\r\n");
+    EXPECT("SELECT default", "+OK\r\n");
     EXPECT("GET k", "$1\r\nv\r\n");
     DONE;
 }
@@ -414,7 +416,7 @@ static void config(void **state)
                               "$17\r\nmaxmemory-clients\r\n$10\r\n1073741824\r\n"
                               "$16\r\nmaxmemory-policy\r\n$10\r\nnoeviction\r\n"
                               "$17\r\nmaxmemory-samples\r\n$1\r\n5\r\n");
-    EXPECT("CONFIG GET databases port port", "*4\r\n$9\r\ndatabases\r\n$1\r\n2\r\n$4\r\nport\r\n$4\r\n7379\r\n");
+    EXPECT("CONFIG GET databases port port", "*4\r\n$9\r\ndatabases\r\n$2\r\n16\r\n$4\r\nport\r\n$4\r\n7379\r\n");
     EXPECT("CONFIG GET bind", "*2\r\n$4\r\nbind\r\n$8\r\n10.0.0.1\r\n");
     EXPECT("CONFIG GET", "-ERR wrong number of arguments for 'config|get' command\r\n");
     EXPECT("SET a 1", "+OK\r\n");

@@ -131,9 +131,43 @@ static void refused_commands_stay_refused(void **state)
     sim_disk_close(w.disk);
 }
 
+static void database_1_is_the_default_space_until_it_is_separated(void **state)
+{
+    world w = {.host = {&host_ops}, .now = SK_S, .sink = {.write = on_log, .level = SK_LOG_ERROR}};
+    sk_node_config config;
+    world_prepare(&config);
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    w.disk = sim_disk_open(prng, NULL);
+    load_folder(w.disk, "test/golden/directory-2-refused", "");
+    load_folder(w.disk, "test/golden/directory-2-refused", "wal");
+    for (int start = 0; start < 3; start++) {
+        connection zero, one;
+        node_open(&w, &config);
+        for (int i = 0; i < 100; i++) turn(&w, 10 * SK_MS);
+        connect_client(&w, &zero, "10.0.0.9:50000");
+        connect_client(&w, &one, "10.0.0.9:50001");
+        assert_string_equal(ask(&w, &one, "SELECT 1"), "+OK\r\n");
+        assert_string_equal(ask(&w, &one, "GET k"), start < 2 ? "$1\r\nv\r\n" : "$3\r\nown\r\n");
+        if (start == 0) { // another database raises the level, and leaves 1 as it is
+            assert_string_equal(ask(&w, &zero, "SELECT 7\r\nSETNX k seven\r\nSELECT 0"), "+OK\r\n:1\r\n+OK\r\n");
+        } else if (start == 1) {
+            assert_string_equal(ask(&w, &zero, "SPACE SEPARATE"), "+OK\r\n");
+            assert_string_equal(ask(&w, &one, "SETNX k own"), ":1\r\n");
+        }
+        assert_string_equal(ask(&w, &zero, "GET k"), "$1\r\nv\r\n");
+        disconnect(&w, &zero);
+        disconnect(&w, &one);
+        sim_disk_crash(w.disk);
+        sk_node_close(w.node);
+    }
+    sim_disk_close(w.disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(O20_a_directory_of_version_1),
-                                       cmocka_unit_test(refused_commands_stay_refused)};
+                                       cmocka_unit_test(refused_commands_stay_refused),
+                                       cmocka_unit_test(database_1_is_the_default_space_until_it_is_separated)};
     return cmocka_run_group_tests_name("old_directories", tests, NULL, NULL);
 }

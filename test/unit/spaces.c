@@ -294,7 +294,9 @@ static void created_used_and_there_again(void **state)
     is(&s, "GET s/a", "$-1\r\n");
     is(&s, "SET s/a default", "+OK\r\n");
     is(&s, "DBSIZE", ":2\r\n");
-    is(&s, "SELECT 2", "-ERR DB index is out of range\r\n");
+    is(&s, "SELECT 2", "+OK\r\n"); // an empty database again
+    is(&s, "DBSIZE", ":0\r\n");
+    is(&s, "SELECT 0", "+OK\r\n");
     begins(say(&s, "SPACE CREATE s PREFIX s/ PROTOCOL raft"), "-ERR the default space has keys with this prefix");
     spaces_crash(&s);
     is(&s, "GET s/a", "$7\r\ndefault\r\n");
@@ -401,7 +403,7 @@ static void options_are_checked(void **state)
         begins(say(&s, line), bad[i].why);
     }
     begins(say(&s, "SPACE CREATE s PREFIX s/ PROTOCOL raft OPTION conflict merge"),
-           "-ERR OPTION 'conflict': a raft space has one option");
+           "-ERR OPTION 'conflict': a raft space has the options");
     is(&s,
        "SPACE CREATE s PREFIX s/ PROTOCOL crdt OPTION CONFLICT custom OPTION Rule \"return s[1]\" READS local OPTION "
        "counter pn",

@@ -17,7 +17,7 @@ In the file, `#` or `;` after a blank begins a comment; a value with such text g
 An unknown setting stops `skeind`. `skeind --check-config` shows the settings in effect, or the first mistake.
 
 `CONFIG GET` knows these settings and Redis's parameters, but never shows passwords or tokens. `CONFIG SET` changes those marked
-*live* below, on one node: all that it names, or none. It can also change `maxmemory` (of the default space) or `requirepass`,
+*live* below, on one node: all that it names, or none. It can also change `maxmemory` and `maxmemory-policy` (of each database) or `requirepass`,
 each in a command of its own, on all nodes and durably. Redis's other parameters can be set to the value that they have.
 
 `CONFIG REWRITE` writes what was changed on this node to the file of `--config`, and leaves the other lines and comments alone.

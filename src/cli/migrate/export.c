@@ -13,12 +13,15 @@
 #include "rdb/file.h"
 #include "rdb/write.h"
 
+enum { DEFAULT_SPACE = 1 }; // its id
+
 typedef struct exporting {
     sk_server skein;
     const char *pattern;
     bool for_valkey;
     FILE *file;
     uint32_t version; // the newest that a value needed
+    uint8_t database; // in the file
     uint64_t count;
     sk_ns shown;
     sk_key_batch batch;
@@ -54,7 +57,10 @@ static void keep_name(void *name)
 static bool is_new(exporting *job, sk_slice name)
 {
     sk_slice *copy = sk_arena_take(&job->arena, sizeof *copy);
-    *copy = sk_arena_copy(&job->arena, name);
+    uint8_t *bytes = sk_arena_take(&job->arena, 1 + name.size);
+    bytes[0] = job->database;
+    if (name.size) memcpy(bytes + 1, name.data, name.size);
+    *copy = sk_slice_make(bytes, 1 + name.size);
     sk_slice **found = tsearch(copy, &job->written, compare_names);
     check_io(job, found != NULL);
     return found && *found == copy;
@@ -119,9 +125,14 @@ static void write_all_spaces(exporting *job)
     sk_resp_value spaces = sk_resp_copy(&job->arena, sk_server_reply(&job->skein));
     if (spaces.type != SK_RESP_ARRAY) sk_server_fail(&job->skein, SK_EXIT_FAILED, spaces.text);
     for (size_t i = 0; i < spaces.count && !job->skein.code; i++) {
-        job->skein.database = (unsigned long)sk_resp_field(&spaces.items[i], "number")->integer;
-        if (job->skein.database && !sk_server_open(&job->skein))
-            write_space(job, sk_resp_field(&spaces.items[i], "prefix")->text);
+        sk_slice prefix = sk_resp_field(&spaces.items[i], "prefix")->text;
+        bool is_default = sk_resp_field(&spaces.items[i], "id")->integer == DEFAULT_SPACE;
+        job->skein.database = is_default ? 0 : (unsigned long)sk_resp_field(&spaces.items[i], "number")->integer;
+        job->database = prefix.size ? 0 : (uint8_t)job->skein.database;
+        sk_write_u8(&job->out, SK_RDB_SELECT);
+        sk_write_u8(&job->out, job->database);
+        write_out(job);
+        if (!sk_server_open(&job->skein)) write_space(job, prefix);
     }
 }
 
@@ -189,8 +200,9 @@ static int run(const sk_arguments *arguments)
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--match", NULL, "PATTERN", "only keys that match, as in SCAN"},
-    {"--space", NULL, "NAME", "only this space, without its prefix (default: all spaces, with their prefixes)"},
     {"--valkey", NULL, NULL, "write the deadlines of hash fields as Valkey 9 does (default: as Redis 7.4)"},
+    {"--space", NULL, "NAME",
+     "only this space, without its prefix (default: all databases, and in 0 all spaces with their prefixes)"},
     {"--stale", NULL, NULL, "take what this node has applied, which may be little after a restart"},
 };
 

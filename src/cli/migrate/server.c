@@ -154,7 +154,6 @@ int sk_server_select_space(sk_server *server, const char *name)
 {
     sk_server_send(server, "SPACE INFO %s", sk_slice_text(name));
     server->database = (unsigned long)sk_resp_field(sk_server_needed_reply(server), "number")->integer;
-    if (!server->database) sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text("this space cannot be selected"));
     return server->code ? server->code : sk_server_open(server);
 }
 

@@ -363,6 +363,22 @@ static void add_library(lua_State *lua, const char *name)
     sk_lua.setfield(lua, -2, name);
 }
 
+// Valkey's name for the same table.
+static void add_redis(lua_State *lua)
+{
+    add_library(lua, "redis");
+    sk_lua.getfield(lua, -1, "redis");
+    sk_lua.setfield(lua, -2, "server");
+}
+
+// Seconds, estimated from the steps of this run, so that no clock of this process decides anything.
+static int run_clock(lua_State *lua)
+{
+    enum { STEPS_A_SECOND = 100 * 1000 * 1000 };
+    sk_lua.pushnumber(lua, (double)sk_script_engine_of(lua)->steps / STEPS_A_SECOND);
+    return 1;
+}
+
 static void refuse_missing_fields(lua_State *lua)
 {
     sk_lua.createtable(lua, 0, 1);
@@ -385,7 +401,7 @@ static void open_loading_globals(lua_State *lua)
     }
     sk_script_register(lua, &(sk_lua_entry){"register_function", sk_script_register_function}, 1);
     refuse_missing_fields(lua);
-    add_library(lua, "redis");
+    add_redis(lua);
     refuse_missing_fields(lua);
     sk_lua.setfield(lua, SK_LUA_REGISTRY, loading_globals);
     sk_lua.settop(lua, -2);
@@ -425,8 +441,11 @@ void sk_script_open_globals(lua_State *lua, sk_script_engine *engine)
     add_library(lua, "cmsgpack");
     sk_script_open_layout(lua);
     add_library(lua, "struct");
+    sk_lua.createtable(lua, 0, 1);
+    sk_script_register(lua, &(sk_lua_entry){"clock", run_clock}, 1);
+    add_library(lua, "os");
     sk_script_open_redis(lua);
-    add_library(lua, "redis");
+    add_redis(lua);
     refuse_missing_fields(lua);
     open_loading_globals(lua);
     sk_lua.pushvalue(lua, -1);

@@ -160,6 +160,21 @@ bool sk_space_record_is_open(const sk_space_record *record)
     return record && record->phase != SK_PHASE_CREATING && record->phase != SK_PHASE_UNHEARD;
 }
 
+bool sk_catalogue_has_databases(const sk_catalogue *catalogue)
+{
+    for (size_t i = 0; i < catalogue->count; i++) {
+        if (sk_space_record_is_database(&catalogue->records[i])) return true;
+    }
+    return false;
+}
+
+enum sk_eviction_policy sk_space_record_policy(const sk_space_record *record)
+{
+    enum sk_eviction_policy policy = SK_POLICY_NONE;
+    if (record) (void)sk_space_options_policy(record->options, &policy);
+    return policy;
+}
+
 const char *sk_space_name_refused(sk_slice name)
 {
     if (!name.size || name.size > SK_SPACE_NAME_MAX) return "a space's name has 1 to 63 characters";
@@ -177,7 +192,7 @@ const char *sk_space_name_refused(sk_slice name)
 
 static bool owns_prefix(const sk_space_record *record)
 {
-    return record->id >= SK_SPACE_FIRST_ID && sk_space_record_is_open(record);
+    return record->prefix.size && sk_space_record_is_open(record);
 }
 
 void sk_catalogue_index(sk_catalogue *catalogue)
@@ -233,7 +248,7 @@ bool sk_catalogue_number_used(const sk_catalogue *catalogue, uint32_t number)
     return false;
 }
 
-// 0 is the routed view and 1 the default space.
+// 0 is the routed view, and 1 a database or the default space.
 uint32_t sk_catalogue_number_lowest(const sk_catalogue *catalogue)
 {
     uint32_t number = 2;
@@ -521,7 +536,7 @@ void sk_catalogue_check(const sk_catalogue *catalogue)
         for (size_t k = 0; k < i; k++) {
             const sk_space_record *other = &catalogue->records[k];
             SK_ASSERT(strcmp(one->name, other->name) != 0 && one->number != other->number);
-            if (one->id < SK_SPACE_FIRST_ID || other->id < SK_SPACE_FIRST_ID) continue;
+            if (!one->prefix.size || !other->prefix.size) continue;
             SK_ASSERT(!sk_prefix_begins(one->prefix, other->prefix) && !sk_prefix_begins(other->prefix, one->prefix));
         }
     }

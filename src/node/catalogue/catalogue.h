@@ -29,11 +29,16 @@
 // default space carry the routing version they were routed by. Only one space changes at a time, so comparing versions
 // tells whether a router knew of a fence.
 //
+// Databases. A space without a prefix is reached by SELECT alone. DATABASE creates one for a number from 1 to 15, with no
+// fence, and again after it has been dropped. The default space has the number 0; in a cluster that was founded below
+// level 3 it has 1 as well, until SEPARATE.
+//
 // Seats. The system space's protocol decides which data directory stands for each node id. The catalogue records that
 // for the other spaces. A new space starts with the seats at its creation.
 //
 // Invariants (sk_catalogue_check): ids ascend and are below next_id; names and numbers are unique; no created space's
-// prefix begins another's; at most one space is creating, fenced or dropping. Ids and numbers are never reused.
+// prefix begins another's; at most one space is creating, fenced or dropping. Ids are never reused, nor numbers
+// by CREATE.
 #ifndef SK_NODE_CATALOGUE_H
 #define SK_NODE_CATALOGUE_H
 
@@ -49,9 +54,11 @@ enum {
     SK_SPACES_CREATED_MAX = 254, // not counting the system and default spaces
     SK_SPACE_NUMBER_MAX = 1000 * 1000,
     SK_OUTCOMES_MAX = 16,
+    SK_DATABASES = 16, // numbers below it can always be selected
 };
 
 enum { SK_SPACE_SYSTEM = 0, SK_SPACE_DEFAULT = 1, SK_SPACE_FIRST_ID = 2 }; // ids
+#define SK_SPACE_UNMADE UINT32_MAX // in place of an id: a database that is no space yet
 
 enum sk_space_phase {
     SK_PHASE_CREATING = 1,
@@ -78,7 +85,7 @@ typedef struct sk_space_record {
     enum sk_reads_mode reads;
     uint64_t version;       // of its last change
     uint64_t fence_version; // of its creation or, dropping, of the DROP
-    uint64_t limit_version; // when memory_max was last set
+    uint64_t limit_version; // when memory_max or the policy was last set
     uint64_t memory_max;    // logical bytes; 0: no bound
     bool forced;            // dropping: even when it holds keys
     sk_slice prefix;        // owned
@@ -153,6 +160,18 @@ static inline size_t sk_catalogue_created(const sk_catalogue *catalogue)
 {
     return catalogue->by_prefix_count;
 }
+// Was it created by DATABASE? False for NULL.
+static inline bool sk_space_record_is_database(const sk_space_record *record)
+{
+    return record && record->id >= SK_SPACE_FIRST_ID && !record->prefix.size;
+}
+bool sk_catalogue_has_databases(const sk_catalogue *catalogue);
+// Is database 1 known to be apart from the default space?
+static inline bool sk_catalogue_is_separate(const sk_catalogue *catalogue)
+{
+    return catalogue->count && catalogue->records[0].number == 0;
+}
+enum sk_eviction_policy sk_space_record_policy(const sk_space_record *record); // none for NULL
 // NULL if the name is valid, else the reason.
 const char *sk_space_name_refused(sk_slice name);
 
@@ -161,7 +180,14 @@ const char *sk_space_name_refused(sk_slice name);
 // Applies one of the requests below. Appends an error, +OK, or an internal reply (internal_reply.h).
 void sk_catalogue_apply(sk_catalogue *catalogue, size_t argc, const sk_slice *argv, sk_buffer *reply);
 
-enum sk_alter { SK_ALTER_READS = 1, SK_ALTER_MEMORY = 2, SK_ALTER_DURABILITY = 4, SK_ALTER_OPTIONS = 8 };
+enum sk_alter {
+    SK_ALTER_READS = 1,
+    SK_ALTER_MEMORY = 2,
+    SK_ALTER_DURABILITY = 4,
+    SK_ALTER_OPTIONS = 8,
+    SK_ALTER_POLICY = 16,    // it is among the options; level 3
+    SK_ALTER_DATABASES = 32, // every database too
+};
 
 // Merges two option lists; `given` wins. False: too many, or malformed.
 bool sk_catalogue_merge_options(sk_slice old, sk_slice given, sk_buffer *out);
@@ -173,6 +199,8 @@ void sk_catalogue_write_level(sk_buffer *out, unsigned level);     // once it is
 void sk_catalogue_write_seat(sk_buffer *out, sk_node_id node, sk_mark mark);
 void sk_catalogue_write_member(sk_buffer *out, const sk_member_change *change, const sk_member_table *known);
 void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record); // id 0; number 0: the lowest free
+void sk_catalogue_write_database(sk_buffer *out, uint32_t number);             // level 3
+void sk_catalogue_write_separate(sk_buffer *out);                              // level 3
 // `record` has the name and the new values; `what` is a mask of sk_alter.
 void sk_catalogue_write_alter(sk_buffer *out, const sk_space_record *record, uint32_t what);
 // A replica's change to its own space's options (SK_EFFECT_ALTER).

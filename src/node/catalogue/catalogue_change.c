@@ -1,6 +1,7 @@
 // How the catalogue changes: a function of the state and the request alone, the same on every replica.
 #include "node/catalogue/catalogue.h"
 
+#include <stdio.h>
 #include <string.h>
 #include "base/assert.h"
 #include "node/catalogue/internal_reply.h"
@@ -50,6 +51,16 @@ void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record)
     sk_space_record_write(&body, record);
     write_request(out, "CREATE", sk_buffer_slice(&body));
     sk_buffer_deinit(&body);
+}
+
+void sk_catalogue_write_database(sk_buffer *out, uint32_t number)
+{
+    write_request(out, "DATABASE", sk_slice_make(&(uint8_t){(uint8_t)number}, 1));
+}
+
+void sk_catalogue_write_separate(sk_buffer *out)
+{
+    write_request(out, "SEPARATE", sk_slice_text(""));
 }
 
 void sk_catalogue_write_alter(sk_buffer *out, const sk_space_record *record, uint32_t what)
@@ -118,7 +129,7 @@ static void on_init(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
     if (!sk_catalogue_by_id(catalogue, SK_SPACE_DEFAULT)) {
         catalogue->version++;
         sk_space_record record = {.id = SK_SPACE_DEFAULT,
-                                  .number = 1,
+                                  .number = catalogue->founded_level < SK_LEVEL_3,
                                   .name = "default",
                                   .protocol = SK_PROTOCOL_DEFAULT,
                                   .phase = SK_PHASE_ACTIVE,
@@ -249,7 +260,7 @@ static bool collides(const sk_catalogue *catalogue, const sk_space_record *wante
     }
     for (size_t i = 0; i < catalogue->count; i++) {
         const sk_space_record *other = &catalogue->records[i];
-        if (other->id < SK_SPACE_FIRST_ID) continue;
+        if (!other->prefix.size) continue;
         if (!sk_prefix_begins(other->prefix, wanted->prefix) && !sk_prefix_begins(wanted->prefix, other->prefix))
             continue;
         if (other->phase == SK_PHASE_UNHEARD) unheard(other, &reply);
@@ -265,6 +276,19 @@ static void begun(const sk_space_record *record, sk_buffer *reply)
 {
     sk_internal_reply_write(
         reply, &(sk_internal_reply){.kind = SK_INTERNAL_WAIT, .id = record->id, .version = record->fence_version});
+}
+
+static const sk_space_record *begin_creating(sk_catalogue *catalogue, sk_space_record wanted, uint32_t number)
+{
+    catalogue->version++;
+    wanted.id = catalogue->next_id++;
+    wanted.number = number;
+    wanted.phase = SK_PHASE_CREATING;
+    wanted.forced = false;
+    wanted.version = wanted.fence_version = wanted.limit_version = catalogue->version;
+    choose_first_voters(catalogue, &wanted);
+    if (!sk_catalogue_number_used(catalogue, number)) sk_catalogue_number_use(catalogue, number);
+    return sk_catalogue_add(catalogue, &wanted);
 }
 
 static void on_create(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
@@ -289,15 +313,26 @@ static void on_create(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
         refuse(reply, "ERR all numbers have been used");
         return;
     }
-    catalogue->version++;
-    wanted.id = catalogue->next_id++;
-    wanted.number = number;
-    wanted.phase = SK_PHASE_CREATING;
-    wanted.forced = false;
-    wanted.version = wanted.fence_version = wanted.limit_version = catalogue->version;
-    choose_first_voters(catalogue, &wanted);
-    sk_catalogue_number_use(catalogue, number);
-    begun(sk_catalogue_add(catalogue, &wanted), reply);
+    begun(begin_creating(catalogue, wanted, number), reply);
+}
+
+// It is like the default space. Nobody waits for the reply: a node asks again until the catalogue has the database.
+static void on_database(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
+{
+    const sk_space_record *like = sk_catalogue_by_id(catalogue, SK_SPACE_DEFAULT);
+    if (body.size != 1 || !body.data[0] || body.data[0] >= SK_DATABASES || !like) {
+        malformed(reply);
+        return;
+    }
+    ok(reply);
+    uint32_t number = body.data[0];
+    if (sk_catalogue_by_number(catalogue, number) || sk_catalogue_under_way(catalogue)) return;
+    if (catalogue->count >= SK_SPACES_CREATED_MAX + 1 || catalogue->next_id >= UINT32_MAX - 1) return;
+    sk_space_record wanted = *like;
+    snprintf(wanted.name, sizeof wanted.name, "db%u", number);
+    for (unsigned i = 2; sk_catalogue_by_name(catalogue, sk_slice_text(wanted.name)); i++)
+        snprintf(wanted.name, sizeof wanted.name, "db%u-%u", number, i);
+    (void)begin_creating(catalogue, wanted, number);
 }
 
 static sk_space_record *change(sk_catalogue *catalogue, const sk_space_record *record)
@@ -306,6 +341,17 @@ static sk_space_record *change(sk_catalogue *catalogue, const sk_space_record *r
     sk_space_record *changed = &catalogue->records[record - catalogue->records];
     changed->version = catalogue->version;
     return changed;
+}
+
+static void on_separate(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
+{
+    const sk_space_record *record = sk_catalogue_by_id(catalogue, SK_SPACE_DEFAULT);
+    if (!record) {
+        refuse(reply, "TRYAGAIN the cluster is still starting: certainly not applied, try again");
+        return;
+    }
+    if (record->number) change(catalogue, record)->number = 0;
+    ok(reply);
 }
 
 bool sk_catalogue_merge_options(sk_slice old, sk_slice given, sk_buffer *out)
@@ -350,6 +396,22 @@ static void no_such_space(sk_slice name, sk_buffer *reply)
                     (int)(name.size < 64 ? name.size : 64), (const char *)name.data);
 }
 
+// False: too many options; nothing was changed.
+static bool alter(sk_catalogue *catalogue, uint32_t id, const sk_space_record *wanted, uint64_t what)
+{
+    if ((what & SK_ALTER_OPTIONS) && !alter_options(catalogue, sk_catalogue_by_id(catalogue, id), wanted->options))
+        return false;
+    sk_space_record *changed = change(catalogue, sk_catalogue_by_id(catalogue, id));
+    if (what & SK_ALTER_READS) changed->reads = wanted->reads;
+    if (what & SK_ALTER_DURABILITY) {
+        changed->durability = wanted->durability;
+        changed->durability_ms = wanted->durability_ms;
+    }
+    if (what & SK_ALTER_MEMORY) changed->memory_max = wanted->memory_max;
+    if (what & (SK_ALTER_MEMORY | SK_ALTER_POLICY)) changed->limit_version = catalogue->version;
+    return true;
+}
+
 static void on_alter(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
 {
     sk_reader reader = sk_reader_make(body);
@@ -364,20 +426,13 @@ static void on_alter(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
         no_such_space(sk_slice_text(wanted.name), reply);
         return;
     }
-    uint32_t id = record->id;
-    if ((what & SK_ALTER_OPTIONS) && !alter_options(catalogue, record, wanted.options)) {
+    if (!alter(catalogue, record->id, &wanted, what)) {
         refuse(reply, "ERR too many options");
         return;
     }
-    sk_space_record *changed = change(catalogue, sk_catalogue_by_id(catalogue, id));
-    if (what & SK_ALTER_READS) changed->reads = wanted.reads;
-    if (what & SK_ALTER_DURABILITY) {
-        changed->durability = wanted.durability;
-        changed->durability_ms = wanted.durability_ms;
-    }
-    if (what & SK_ALTER_MEMORY) {
-        changed->memory_max = wanted.memory_max;
-        changed->limit_version = catalogue->version;
+    for (size_t i = 0; (what & SK_ALTER_DATABASES) && i < catalogue->count; i++) {
+        if (sk_space_record_is_database(&catalogue->records[i]))
+            (void)alter(catalogue, catalogue->records[i].id, &wanted, what);
     }
     ok(reply);
 }
@@ -480,8 +535,9 @@ void sk_catalogue_apply(sk_catalogue *catalogue, size_t argc, const sk_slice *ar
     static const struct {
         const char *verb;
         void (*run)(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply);
-    } changes[] = {{"INIT", on_init},   {"SEAT", on_seat}, {"MEMBER", on_member}, {"CREATE", on_create},
-                   {"ALTER", on_alter}, {"DROP", on_drop}, {"SWAP", on_swap},     {"LEVEL", on_level}};
+    } changes[] = {{"INIT", on_init},         {"SEAT", on_seat},        {"MEMBER", on_member}, {"CREATE", on_create},
+                   {"ALTER", on_alter},       {"DROP", on_drop},        {"SWAP", on_swap},     {"LEVEL", on_level},
+                   {"DATABASE", on_database}, {"SEPARATE", on_separate}};
     size_t before = reply->size;
     for (size_t i = 0; argc == 3 && i < sizeof changes / sizeof *changes; i++) {
         if (sk_slice_equal(argv[1], sk_slice_text(changes[i].verb))) changes[i].run(catalogue, argv[2], reply);

@@ -12,6 +12,26 @@ static sk_machine *open_keyspace(sk_node_id node, sk_slice options)
 }
 
 static const char *const no_options[] = {NULL};
+static const char *const keyspace_options[] = {SK_OPTION_POLICY, NULL};
+
+bool sk_space_options_policy(sk_slice encoded, enum sk_eviction_policy *out)
+{
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    size_t count = sk_space_options_decode(encoded, words).count;
+    *out = SK_POLICY_NONE;
+    for (size_t i = 0; i + 1 < count; i += 2) {
+        if (sk_slice_equal(words[i], sk_slice_text(SK_OPTION_POLICY))) return sk_policy_parse(words[i + 1], out);
+    }
+    return true;
+}
+
+static bool keyspace_options_ok(sk_slice options, sk_slice given, bool created, sk_buffer *why)
+{
+    enum sk_eviction_policy policy;
+    if (sk_space_options_policy(options, &policy)) return true;
+    sk_buffer_append_text(why, "OPTION " SK_OPTION_POLICY " is one of " SK_POLICY_NAMES);
+    return false;
+}
 
 static const sk_space_kind ordered_kind = {
     .open = open_keyspace,
@@ -19,8 +39,9 @@ static const sk_space_kind ordered_kind = {
     .has_prefix = sk_keyspace_has_prefix,
     .weight = sk_keyspace_weight,
     .set_memory_max = sk_keyspace_set_memory_max,
-    .options = no_options,
-    .options_help = "has one option, memory-max",
+    .options = keyspace_options,
+    .options_help = "has the options memory-max and " SK_OPTION_POLICY,
+    .options_ok = keyspace_options_ok,
 };
 
 // ---- Spaces that order each key by itself ----

@@ -5,6 +5,7 @@
 
 #include "protocol/machine.h"
 #include "protocol/protocol.h"
+#include "redis/keyspace/eviction.h"
 #include "redis/keyspace/keyspace.h"
 
 enum sk_durability { SK_DURABILITY_ALWAYS, SK_DURABILITY_GROUP, SK_DURABILITY_VOLATILE };
@@ -34,6 +35,9 @@ const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol);
 const char *sk_durability_refused(const sk_protocol *protocol, enum sk_durability durability); // NULL, or why not
 // Decodes options as the catalogue keeps them. The result points into `words` and `encoded`.
 sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPACE_OPTION_WORDS_MAX]);
+#define SK_OPTION_POLICY "memory-policy"
+bool sk_space_options_policy(sk_slice encoded,
+                             enum sk_eviction_policy *out);            // false: they name one that does not exist
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol); // for a space created without READS
 
 const char *sk_durability_name(enum sk_durability durability);

@@ -37,14 +37,14 @@ typedef struct sk_wait sk_wait;
 
 // ---- Gates ----
 //
-//     request --> rights --> subscriber --> transaction --> runs
-//                    |           |               |
-//                 NOPERM     only PING ...    QUEUED
+//     request --> rights --> subscriber --> tracking --> transaction --> runs
+//                    |           |                            |
+//                 NOPERM     only PING ...                  QUEUED
 //
 // A gate is a state of the connection that intercepts requests. Embed sk_gate in a struct that holds that state. It
 // lasts until it is replaced, the connection ends, or RESET.
 
-enum sk_gate_kind { SK_GATE_SUBSCRIBER, SK_GATE_TRANSACTION, SK_GATES };
+enum sk_gate_kind { SK_GATE_SUBSCRIBER, SK_GATE_TRACKING, SK_GATE_TRANSACTION, SK_GATES };
 
 typedef struct sk_gate_ops {
     // True: the gate has answered the request in `reply`. A request that it lets pass may be shown to it again, if it
@@ -145,11 +145,15 @@ typedef struct sk_clients {
     sk_list list;
     uint32_t count;
     uint64_t next_id;
-    sk_list dirty;    // have output, or are to be closed or resumed
-    sk_list working;  // have a wait to poll in this turn, or queued reads
-    sk_list idle;     // have a wait that sleeps until a change or its deadline
-    sk_ns idle_until; // no later than the earliest of those deadlines
-    sk_list blocked;  // their next request waits for room in a space
+    sk_list dirty;     // have output, or are to be closed or resumed
+    sk_list working;   // have a wait to poll in this turn, or queued reads
+    sk_list idle;      // have a wait that sleeps until a change or its deadline
+    sk_ns idle_until;  // no later than the earliest of those deadlines
+    sk_list blocked;   // their next request waits for room in a space
+    sk_list held;      // their next request waits for the catalogue, or for the end of a pause
+    sk_ns held_until;  // when they are all resumed
+    sk_ns pause_until; // CLIENT PAUSE; 0: none
+    bool pause_all;    // not only writes
     sk_interests interests;
     uint64_t round, round_work; // quota.c
     size_t memory;              // held by all clients together
@@ -183,8 +187,11 @@ struct sk_client {
     sk_ns opened, active;
     sk_caller caller;
     uint8_t resp;
-    uint32_t selected; // space number bound by SELECT; 0: the routed view
-    uint32_t bound;    // that space's id; 0: none
+    uint32_t selected; // the number that SELECT chose
+    uint32_t bound;    // that space's id, or SK_SPACE_UNMADE; 0: the routed view
+    bool unsettled;    // that space was not open yet, or is the default one as 1 by a catalogue that may be old
+    bool altered;      // it has set a bound or a policy, which its next write must meet
+    sk_ns held_since;  // of its next request (router/databases.h); 0: it is not held
     enum sk_reads_mode read_mode;
     sk_used_spaces used;    // the spaces that its session tokens cover
     sk_used_spaces written; // other spaces that it has written to. WAIT covers both lists
@@ -233,8 +240,11 @@ struct sk_client {
     sk_quota quota;
 
     // Last, so that the fields that every request uses share few cache lines.
-    sk_list monitor;   // all->monitors
-    sk_buffer audited; // for the audit record of the admin command that runs: user and command, each with a NUL
+    sk_list held_link;     // all->held
+    uint64_t confirmation; // that its held request needs; 0: none
+    bool wants_rdb;        // REPLCONF rdb-only
+    sk_list monitor;       // all->monitors
+    sk_buffer audited;     // for the audit record of the admin command that runs: user and command, each with a NUL
     char address[SK_ADDRESS_SIZE_MAX];
     char name[SK_CLIENT_NAME_MAX];
     char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
@@ -250,6 +260,7 @@ void sk_clients_deinit(sk_clients *clients); // frees every client
 
 // NULL: too many, or stopping.
 sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address);
+sk_client *sk_clients_find(sk_clients *clients, uint64_t id); // NULL: none that is connected and not being closed
 void sk_client_free(sk_client *client);
 void sk_client_touch(sk_client *client);                                           // flush it at the end of the turn
 void sk_client_close(sk_client *client);                                           // once its replies are written
@@ -272,6 +283,8 @@ bool sk_client_refuse(sk_client *client, const sk_command *command, const sk_buf
 // For a request that cannot start yet. True: it must come again, after sk_clients_unblock. False: it has waited for
 // request-timeout.
 bool sk_client_block(sk_client *client);
+// For a request that waits for something else. It comes again after sk_clients_release, at the latest at `until`.
+void sk_client_hold(sk_client *client, sk_ns until);
 void sk_client_waited(sk_client *client, uint64_t slot);      // the time so far does not count as latency
 bool sk_client_hears(const sk_client *client, uint64_t slot); // will anybody read this reply?
 bool sk_client_idle(const sk_client *client);                 // no slot is open
@@ -301,6 +314,7 @@ bool sk_clients_crowd(const sk_clients *clients); // they hold more than clients
 void sk_clients_shed(sk_clients *clients);        // closes the largest clients until the rest fit
 // Resumes blocked clients: all if the spaces have room again, else those whose request has timed out.
 void sk_clients_unblock(sk_clients *clients, bool all);
+void sk_clients_release(sk_clients *clients);
 void sk_clients_flush(sk_clients *clients);
 sk_ns sk_clients_deadline(const sk_clients *clients);
 void sk_client_may_lose_write(sk_client *client); // it begins one, in a space whose failovers may lose it

@@ -12,12 +12,13 @@ enum { PLACED_AT_FIRST = 16 }; // see sk_client.placed_max
 
 void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users)
 {
-    *clients = (sk_clients){.env = env, .users = users, .next_id = 1, .idle_until = SK_NEVER};
+    *clients = (sk_clients){.env = env, .users = users, .next_id = 1, .idle_until = SK_NEVER, .held_until = SK_NEVER};
     sk_list_init(&clients->list);
     sk_list_init(&clients->dirty);
     sk_list_init(&clients->working);
     sk_list_init(&clients->idle);
     sk_list_init(&clients->blocked);
+    sk_list_init(&clients->held);
     sk_list_init(&clients->monitors);
     sk_interests_init(&clients->interests, env->config.seed);
     sk_statistics_init(&clients->statistics, env->now);
@@ -73,6 +74,7 @@ sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *
     sk_list_init(&client->dirty);
     sk_list_init(&client->working);
     sk_list_init(&client->blocked);
+    sk_list_init(&client->held_link);
     sk_list_init(&client->monitor);
     sk_ring_init(&client->quota.queue, sizeof(sk_task));
     sk_list_push_back(&clients->list, &client->link);
@@ -81,6 +83,15 @@ sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *
     dialect->open(client, room_of(clients, dialect));
     sk_client_memory_count(client);
     return client;
+}
+
+sk_client *sk_clients_find(sk_clients *clients, uint64_t id)
+{
+    for (sk_list *at = clients->list.next; at != &clients->list; at = at->next) {
+        sk_client *client = SK_CONTAINER(at, sk_client, link);
+        if (client->id == id && client->handle && !client->closing) return client;
+    }
+    return NULL;
 }
 
 void sk_client_free(sk_client *client)
@@ -107,6 +118,7 @@ void sk_client_free(sk_client *client)
     sk_list_remove(&client->dirty);
     sk_list_remove(&client->working);
     sk_list_remove(&client->blocked);
+    sk_list_remove(&client->held_link);
     client->all->count--;
     sk_free(client);
 }

@@ -19,7 +19,7 @@ void sk_interests_deinit(sk_interests *interests)
 
 static uint64_t hash_of(const sk_interests *interests, const sk_topic *topic)
 {
-    return sk_siphash(interests->key, topic->name.data, topic->name.size) + ((uint64_t)topic->space << 2 | topic->kind);
+    return sk_siphash(interests->key, topic->name.data, topic->name.size) + ((uint64_t)topic->space << 3 | topic->kind);
 }
 
 static sk_list *bucket_of(const sk_interests *interests, uint64_t hash)

@@ -14,6 +14,7 @@ enum sk_topic_kind {
     SK_TOPIC_SPACE,   // a whole space (FLUSHDB); no name
     SK_TOPIC_CHANNEL, // of publish and subscribe; space 0
     SK_TOPIC_QUEUE,   // clients that wait to take from a key; space 0
+    SK_TOPIC_TRACKED, // a key that clients have cached (notify/tracking.h)
 };
 
 typedef struct sk_topic {

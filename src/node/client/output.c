@@ -21,6 +21,7 @@ void sk_client_gone(sk_client *client)
     client->handle = NULL;
     sk_client_memory_forget(client);
     sk_list_remove(&client->blocked);
+    sk_list_remove(&client->held_link);
     sk_list_remove(&client->dirty);
     bool waits = client->wait, queued = client->quota.queue.count;
     uint64_t slot = waits ? client->wait->slot : 0;
@@ -53,6 +54,23 @@ void sk_clients_unblock(sk_clients *clients, bool all)
         at = at->next;
         if (!all && clients->env->now - client->blocked_since < clients->env->config.request_timeout) continue;
         sk_list_remove(&client->blocked);
+        client->resume = true;
+        sk_client_touch(client);
+    }
+}
+
+void sk_client_hold(sk_client *client, sk_ns until)
+{
+    if (sk_list_empty(&client->held_link)) sk_list_push_back(&client->all->held, &client->held_link);
+    client->all->held_until = sk_earlier(client->all->held_until, until);
+}
+
+void sk_clients_release(sk_clients *clients)
+{
+    clients->held_until = SK_NEVER;
+    while (!sk_list_empty(&clients->held)) {
+        sk_client *client = SK_CONTAINER(clients->held.next, sk_client, held_link);
+        sk_list_remove(&client->held_link);
         client->resume = true;
         sk_client_touch(client);
     }
@@ -139,6 +157,7 @@ static void flush(sk_client *client)
 
 void sk_clients_flush(sk_clients *clients)
 {
+    if (clients->held_until <= clients->env->now) sk_clients_release(clients);
     while (!sk_list_empty(&clients->dirty)) {
         sk_client *client = SK_CONTAINER(clients->dirty.next, sk_client, dirty);
         flush(client);
@@ -158,7 +177,7 @@ void sk_client_drained(sk_client *client)
 
 sk_ns sk_clients_deadline(const sk_clients *clients)
 {
-    sk_ns at = clients->idle_until;
+    sk_ns at = sk_earlier(clients->idle_until, clients->held_until);
     for (const sk_list *link = clients->working.next; link != &clients->working; link = link->next) {
         const sk_client *client = SK_CONTAINER(link, sk_client, working);
         if (!client->wait && client->draining) continue; // its queued reads go on when it has read its replies

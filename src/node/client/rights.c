@@ -8,11 +8,18 @@
 
 enum { SHOWN_SIZE_MAX = 64 * 1024 }; // of one request's arguments, for MONITOR
 
+sk_key_scope sk_client_scope(const sk_client *client)
+{
+    const sk_users *users = client->all->users;
+    if (client->bound != SK_SPACE_UNMADE) return sk_users_scope(users, client->bound);
+    return (sk_key_scope){.number = client->selected, .one_is_zero = !sk_catalogue_is_separate(users->catalogue)};
+}
+
 bool sk_client_allows(sk_client *client, const sk_request *request, const char *context, const char *head,
                       sk_reply *refusal)
 {
     sk_users *users = client->all->users;
-    sk_key_scope scope = sk_users_scope(users, client->bound);
+    sk_key_scope scope = sk_client_scope(client);
     sk_refusal_source source = {.context = context,
                                 .address = client->address,
                                 .command = head ? "exec" : request->command->name,
@@ -43,14 +50,13 @@ bool sk_client_may_go_on_monitoring(const sk_client *client, const sk_user *user
     return !sk_acl_check(user, &(sk_key_scope){0}, &(sk_request){.command = client->all->monitor_row}).what;
 }
 
-void sk_monitors_show(const sk_client *client, const sk_request *request)
+void sk_monitors_show(sk_clients *clients, uint32_t database, const char *from, const sk_request *request)
 {
     uint32_t flags = request->command->flags;
-    if (flags & SK_COMMAND_ADMIN) return;
-    uint64_t us = client->env->host->ops->wall_us(client->env->host);
+    if ((flags & SK_COMMAND_ADMIN) || sk_list_empty(&clients->monitors)) return;
+    uint64_t us = clients->env->host->ops->wall_us(clients->env->host);
     sk_buffer line = {0};
-    sk_buffer_printf(&line, "+%" PRIu64 ".%06" PRIu64 " [%u %s]", us / 1000000, us % 1000000, client->selected,
-                     client->address);
+    sk_buffer_printf(&line, "+%" PRIu64 ".%06" PRIu64 " [%u %s]", us / 1000000, us % 1000000, database, from);
     for (size_t i = 0; i < request->argc; i++) {
         // What is allowed before a login carries the credentials.
         sk_slice argument = i && (flags & SK_COMMAND_NO_AUTH) ? sk_slice_text("(redacted)") : request->argv[i];
@@ -60,7 +66,7 @@ void sk_monitors_show(const sk_client *client, const sk_request *request)
         if (!fits) break;
     }
     sk_buffer_append_text(&line, "\r\n");
-    for (sk_list *at = client->all->monitors.next; at != &client->all->monitors; at = at->next) {
+    for (sk_list *at = clients->monitors.next; at != &clients->monitors; at = at->next) {
         sk_client *monitor = SK_CONTAINER(at, sk_client, monitor);
         if (!monitor->closing) sk_client_push(monitor, sk_buffer_slice(&line));
     }

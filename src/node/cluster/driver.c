@@ -62,7 +62,7 @@ static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_reco
     if (controls->limit_version >= record->limit_version) return true;
     if (!record->memory_max && !controls->limit_version) return true; // a space starts without a limit
     sk_buffer what = {0};
-    sk_controls_write_limit(&what, record->limit_version, record->memory_max);
+    sk_controls_write_limit(&what, record->limit_version, record->memory_max, sk_space_record_policy(record));
     order(cluster, space, &what);
     sk_buffer_deinit(&what);
     return false;
@@ -82,6 +82,8 @@ static void drive_creating(sk_cluster *cluster, const sk_catalogue *catalogue, c
     if (lacks_seats(cluster, record)) {
         if (catalogue->members.version || catalogue->seat_count >= cluster->members->count)
             step(cluster, "SEATED", record);
+    } else if (sk_space_record_is_database(record)) {
+        step(cluster, "FENCED", record);
     } else if (space->controls.fence_judged < record->id) {
         sk_buffer what = {0};
         sk_controls_write_fence(&what, record->id, record->fence_version, record->prefix);

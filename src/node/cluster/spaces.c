@@ -46,8 +46,8 @@ void sk_cluster_open_cached(sk_cluster *cluster)
 {
     sk_engine_open(cluster->engines, SK_SPACE_SYSTEM, "system", cluster->env->config.protocol, (sk_slice){0});
     sk_engine_open(cluster->engines, SK_SPACE_DEFAULT, "default", cluster->env->config.protocol, (sk_slice){0});
-    cluster->spaces->list[SK_SPACE_DEFAULT]->number = 1;
     const sk_catalogue *known = &cluster->spaces->cache.known;
+    cluster->spaces->list[SK_SPACE_DEFAULT]->number = known->count ? known->records[0].number : 0;
     for (size_t i = 0; i < known->count; i++) {
         const sk_space_record *record = &known->records[i];
         if (record->id < SK_SPACE_FIRST_ID || !sk_space_record_is_open(record)) continue;

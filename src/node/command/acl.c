@@ -6,6 +6,7 @@
 #include "acl/rules.h"
 #include "base/words.h"
 #include "node/access/change.h"
+#include "node/client/rights.h"
 #include "node/command/config.h"
 #include "node/env/operator.h"
 #include "node/env/secret.h"
@@ -208,7 +209,7 @@ void sk_node_run_acl_dryrun(sk_node_call *call)
     } else if (!sk_command_arity_ok(request.command, request.argc)) {
         sk_command_reply_arity(&call->reply, request.command);
     } else {
-        sk_key_scope scope = sk_users_scope(&call->node->users, call->client->bound);
+        sk_key_scope scope = sk_client_scope(call->client);
         sk_denial denial = sk_acl_check(user, &scope, &request);
         if (!denial.what) {
             sk_reply_simple(&call->reply, "OK");

@@ -74,41 +74,59 @@ void sk_node_run_client_switch(sk_node_call *call)
     }
 }
 
-// ---- Tracking: not supported ----
+// ---- PAUSE: of this node's clients ----
 
-void sk_node_run_client_tracking(sk_node_call *call)
+void sk_node_run_client_pause(sk_node_call *call)
 {
-    if (sk_slice_equal_nocase(call->argv[2], "off")) sk_reply_simple(&call->reply, "OK");
-    else if (!sk_slice_equal_nocase(call->argv[2], "on")) sk_reply_error(&call->reply, SK_ERR_SYNTAX);
-    else
-        sk_reply_error(
-            &call->reply,
-            "ERR CLIENT TRACKING is not supported: this server does not tell clients which keys have changed");
+    const int64_t ms_max = (int64_t)1 << 40; // 35 years
+    sk_clients *clients = &call->node->clients;
+    bool all = call->argc == 3 || sk_slice_equal_nocase(call->argv[3], "all");
+    int64_t ms;
+    if (call->argc > 4) {
+        sk_reply_error(&call->reply,
+                       "ERR unknown subcommand or wrong number of arguments for 'pause'. Try CLIENT HELP.");
+    } else if (!all && !sk_slice_equal_nocase(call->argv[3], "write")) {
+        sk_reply_error(&call->reply, "ERR CLIENT PAUSE mode must be WRITE or ALL");
+    } else if (!sk_number_parse(call->argv[2], &ms)) {
+        sk_reply_error(&call->reply, "ERR timeout is not an integer or out of range");
+    } else if (ms < 0) {
+        sk_reply_error(&call->reply, "ERR timeout is negative");
+    } else { // the longer and the stricter of two pauses count
+        sk_ns now = clients->env->now, until = now + (sk_ns)(ms < ms_max ? ms : ms_max) * SK_MS;
+        clients->pause_all = all || (clients->pause_all && clients->pause_until > now);
+        if (until > clients->pause_until) clients->pause_until = until;
+        sk_reply_simple(&call->reply, "OK");
+    }
 }
 
-void sk_node_run_client_trackinginfo(sk_node_call *call)
+void sk_node_run_client_unpause(sk_node_call *call)
 {
-    sk_reply_map(&call->reply, 3);
-    sk_reply_text(&call->reply, "flags");
-    sk_reply_set(&call->reply, 1);
-    sk_reply_text(&call->reply, "off");
-    sk_reply_text(&call->reply, "redirect");
-    sk_reply_integer(&call->reply, -1);
-    sk_reply_text(&call->reply, "prefixes");
-    sk_reply_array(&call->reply, 0);
+    call->node->clients.pause_until = 0;
+    sk_clients_release(&call->node->clients);
+    sk_reply_simple(&call->reply, "OK");
 }
 
-void sk_node_run_client_caching(sk_node_call *call)
+// Scripts travel as writes, even those that only read.
+static bool may_write(const sk_client *client, const sk_command *command)
 {
-    sk_reply_error(
-        &call->reply,
-        "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled");
+    if (!strcmp(command->name, "exec")) return sk_client_has_queued_writes(client);
+    if (sk_client_queued(client) >= 0) return false;
+    return (command->flags & SK_COMMAND_WRITE) && !strstr(command->name, "_ro");
 }
 
-void sk_node_run_client_getredir(sk_node_call *call)
+// Unlike in Redis, a pause of all commands can be ended, and the node can be asked how it is.
+bool sk_client_is_paused(sk_client *client, const sk_command *command)
 {
-    sk_reply_integer(&call->reply, -1);
+    sk_clients *clients = client->all;
+    if (clients->env->now >= clients->pause_until) clients->pause_until = 0;
+    bool spared =
+        !strcmp(command->name, "client") || !strcmp(command->name, "node") || (command->flags & SK_COMMAND_NO_AUTH);
+    if (!clients->pause_until || spared || !(clients->pause_all || may_write(client, command))) return false;
+    sk_client_hold(client, clients->pause_until);
+    return true;
 }
+
+// ---- REPLY ----
 
 // OFF and SKIP answer nothing themselves.
 void sk_node_run_client_reply(sk_node_call *call)
@@ -159,6 +177,7 @@ static const char *flags_of(const sk_client *client)
     if (client->wait) return "b";
     if (!sk_list_empty(&client->monitor)) return "O";
     if (sk_client_queued(client) >= 0) return "x";
+    if (sk_tracker_of(client)) return type_of(client) == TYPE_PUBSUB ? "Pt" : "t";
     return type_of(client) == TYPE_PUBSUB ? "P" : "N";
 }
 
@@ -187,7 +206,8 @@ static void append_client(const sk_client *client, sk_buffer *out)
     append_number(out, " tot-mem=", client->memory);
     append_text(out, " events=r cmd=", client->last_command ? client->last_command->name : "NULL");
     append_text(out, " user=", sk_users_name(client->all->users, client->caller.user));
-    append_number(out, " redir=-1 resp=", client->resp);
+    sk_buffer_printf(out, " redir=%lld", (long long)sk_client_redirect(client));
+    append_number(out, " resp=", client->resp);
     append_text(out, " lib-name=", client->library);
     append_text(out, " lib-ver=", client->library_version);
     sk_buffer_append_byte(out, '\n');
@@ -359,15 +379,6 @@ void sk_node_run_client_kill(sk_node_call *call)
 
 // ---- UNBLOCK ----
 
-static sk_client *client_by_id(sk_node *node, uint64_t id)
-{
-    for (sk_list *at = node->clients.list.next; at != &node->clients.list; at = at->next) {
-        sk_client *client = SK_CONTAINER(at, sk_client, link);
-        if (client->id == id && present(client)) return client;
-    }
-    return NULL;
-}
-
 void sk_node_run_client_unblock(sk_node_call *call)
 {
     int64_t id;
@@ -384,7 +395,7 @@ void sk_node_run_client_unblock(sk_node_call *call)
         sk_reply_error(&call->reply, SK_ERR_NOT_INTEGER);
         return;
     }
-    sk_client *client = client_by_id(call->node, (uint64_t)id);
+    sk_client *client = sk_clients_find(&call->node->clients, (uint64_t)id);
     sk_wait *wait = client ? client->wait : NULL;
     bool blocked = wait && wait->when != SK_WAIT_SLICES; // else it is busy
     if (blocked && error) {

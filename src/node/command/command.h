@@ -59,6 +59,14 @@ typedef struct sk_troubles {
     uint64_t disk_durable;
 } sk_troubles;
 
+enum { SK_SENTINEL_NAMES_MAX = 8 };
+
+typedef struct sk_sentinel {
+    sk_node_id leader;                                     // the last one known
+    char names[SK_SENTINEL_NAMES_MAX][SK_CLIENT_NAME_MAX]; // the latest that clients have asked for
+    uint64_t asked;                                        // how many there were
+} sk_sentinel;
+
 // The rooms, lowest first. Each points only to rooms before it.
 struct sk_node {
     sk_env env;
@@ -84,9 +92,12 @@ struct sk_node {
     sk_troubles troubles;
     sk_reports reports;
     sk_wear wear;
+    sk_sentinel sentinel;
     uint64_t turns; // for INFO
 };
 
+void sk_pubsub_describe(sk_audience *audience, const sk_request *pubsub, sk_reply *reply); // for scripts
+void sk_sentinel_turn(sk_node *node); // tells its clients of a new leader
 sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_digest);
 
 // ---- Rows. Names match in any case; NULL: there is no such row ----

@@ -39,7 +39,7 @@ static void write_bind(const sk_node *node, char *out)
 
 static void write_databases(const sk_node *node, char *out)
 {
-    uint32_t greatest = 1; // the default space's
+    uint32_t greatest = SK_DATABASES - 1;
     const sk_catalogue *known = &node->spaces.cache.known;
     for (size_t i = 0; i < known->count; i++) {
         if (known->records[i].number > greatest) greatest = known->records[i].number;
@@ -62,6 +62,12 @@ static void write_maxmemory(const sk_node *node, char *out)
 {
     const sk_space_record *record = sk_catalogue_by_id(&node->spaces.cache.known, SK_SPACE_DEFAULT);
     write_number(out, record ? record->memory_max : node->spaces.list[SK_SPACE_DEFAULT]->controls.memory_max);
+}
+
+static void write_policy(const sk_node *node, char *out)
+{
+    const sk_space_record *record = sk_catalogue_by_id(&node->spaces.cache.known, SK_SPACE_DEFAULT);
+    snprintf(out, VALUE_SIZE_MAX, "%s", sk_policy_name(sk_space_record_policy(record)));
 }
 
 static void write_maxmemory_clients(const sk_node *node, char *out)
@@ -163,7 +169,7 @@ static const parameter parameters[] = {
     SHOWN("maxclients", write_maxclients),
     SHOWN("maxmemory", write_maxmemory),
     {.name = "maxmemory-clients", .write = write_maxmemory_clients, .setting = "clients-memory-max"},
-    FIXED("maxmemory-policy", "noeviction"),
+    SHOWN("maxmemory-policy", write_policy),
     FIXED("maxmemory-samples", "5"),
     FIXED("min-replicas-max-lag", "10"),
     FIXED("min-replicas-to-write", "0"),
@@ -290,7 +296,10 @@ static const char *why_not(sk_node *node, const parameter *what, sk_slice value)
     if (what->setting && node->env.config.outside) return NULL;
     if (!strcmp(what->name, "requirepass")) return "requirepass must be set in a CONFIG SET of its own";
     if (sk_slice_equal_nocase(value, value_of(node, what, now))) return NULL;
-    if (what->write == write_maxmemory) return "maxmemory must be set in a CONFIG SET of its own";
+    if (what->write == write_policy && !sk_policy_parse(value, &(enum sk_eviction_policy){0}))
+        return "argument(s) must be one of the following: " SK_POLICY_NAMES;
+    if (what->write == write_maxmemory || what->write == write_policy)
+        return "maxmemory must be set in a CONFIG SET of its own, or with maxmemory-policy";
     return what->write ? "this node reads it once, at start" : "Skein supports no other value";
 }
 
@@ -323,16 +332,28 @@ static bool prepare(sk_node_call *call, size_t at)
     return !why || refuse(call, name, why);
 }
 
-// The default space's bound, the same on every node.
-static void set_maxmemory(sk_node_call *call)
+// The bound and the policy of every database, the same on every node. False: it sets something else too, or nothing.
+static bool set_memory(sk_node_call *call)
 {
-    const sk_slice argv[] = {sk_slice_text("space"),  sk_slice_text("alter"),      sk_slice_text("default"),
-                             sk_slice_text("option"), sk_slice_text("memory-max"), call->argv[3]};
+    sk_slice argv[8] = {sk_slice_text("space"), sk_slice_text("alter"), sk_slice_text("default"),
+                        sk_slice_text("option")};
     sk_node_call alter = *call;
-    alter.argc = sizeof argv / sizeof argv[0];
+    alter.argc = 4;
     alter.argv = argv;
-    sk_node_run_space_alter(&alter);
+    if (call->argc > 6 || (call->argc == 6 && find(call->argv[2]) == find(call->argv[4]))) return false;
+    for (size_t i = 2; i < call->argc; i += 2) {
+        bool bound = sk_slice_equal_nocase(call->argv[i], "maxmemory");
+        if (!bound && !(sk_slice_equal_nocase(call->argv[i], "maxmemory-policy") &&
+                        sk_policy_parse(call->argv[i + 1], &(enum sk_eviction_policy){0})))
+            return false;
+        if (!bound && call->node->env.level < SK_LEVEL_3) continue; // noeviction, as it has always been
+        argv[alter.argc++] = sk_slice_text(bound ? "memory-max" : SK_OPTION_POLICY);
+        argv[alter.argc++] = call->argv[i + 1];
+    }
+    if (alter.argc == 4) return false;
+    sk_call_alter_space(&alter, SK_ALTER_DATABASES);
     call->deferred = alter.deferred;
+    return true;
 }
 
 void sk_node_run_config_set(sk_node_call *call)
@@ -342,10 +363,7 @@ void sk_node_run_config_set(sk_node_call *call)
         return;
     }
     if (sk_call_too_many(call, 2)) return;
-    if (call->argc == 4 && sk_slice_equal_nocase(call->argv[2], "maxmemory")) {
-        set_maxmemory(call);
-        return;
-    }
+    if (set_memory(call)) return;
     if (call->argc == 4 && sk_slice_equal_nocase(call->argv[2], "requirepass")) {
         sk_change_users(&call->node->access, call->client, call->slot, SK_USERS_PASSWORD, 1, &call->argv[3]);
         return;
@@ -426,7 +444,7 @@ void sk_node_run_config_resetstat(sk_node_call *call)
     sk_statistics_reset(&node->clients.statistics, node->env.now);
     for (size_t i = 0; i < node->spaces.count; i++) {
         sk_machine *machine = node->spaces.list[i]->machine;
-        machine->hits = machine->misses = machine->expired = 0;
+        machine->hits = machine->misses = machine->expired = machine->evicted = 0;
     }
     sk_reply_simple(&call->reply, "OK");
 }

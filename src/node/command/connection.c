@@ -194,28 +194,9 @@ void sk_node_run_monitor(sk_node_call *call)
 
 void sk_node_run_select(sk_node_call *call)
 {
-    int64_t number;
-    if (!sk_number_parse(call->argv[1], &number) || number < INT32_MIN || number > INT32_MAX) {
-        sk_reply_error(&call->reply, SK_ERR_NOT_INTEGER);
-        return;
-    }
-    uint32_t id = number == 1 ? SK_SPACE_DEFAULT : 0; // 0 is the routed view
-    if (number > 1) {
-        const sk_space_record *record = sk_catalogue_by_number(&call->node->spaces.cache.known, (uint32_t)number);
-        if (sk_space_record_is_open(record)) id = record->id;
-    }
-    if (number > 1 && !id && sk_catalogue_cache_lost(&call->node->spaces.cache)) {
-        sk_reply_error(&call->reply,
-                       "TRYAGAIN this node lost its list of spaces and has not heard it from the others yet");
-        return;
-    }
-    if (number < 0 || (number > 0 && !id)) {
-        sk_reply_error(&call->reply, "ERR DB index is out of range");
-        return;
-    }
-    call->client->selected = (uint32_t)number;
-    call->client->bound = id;
-    sk_reply_simple(&call->reply, "OK");
+    const char *error = sk_databases_select(&call->node->router.databases, call->client, call->argv[1]);
+    if (error) sk_reply_error(&call->reply, error);
+    else sk_reply_simple(&call->reply, "OK");
 }
 
 void sk_node_run_quit(sk_node_call *call)
@@ -230,6 +211,7 @@ void sk_node_run_reset(sk_node_call *call)
     sk_client *client = call->client;
     memset(client->name, 0, sizeof client->name);
     client->selected = client->bound = 0;
+    client->unsettled = false;
     client->read_mode = SK_READS_DEFAULT;
     client->maintenance = SK_MAINTENANCE_OFF;
     client->used = (sk_used_spaces){0};
@@ -237,6 +219,7 @@ void sk_node_run_reset(sk_node_call *call)
     client->caller.user = SK_USER_ANONYMOUS;
     sk_list_remove(&client->monitor);
     sk_client_set_gate(client, SK_GATE_SUBSCRIBER, NULL);
+    sk_client_set_gate(client, SK_GATE_TRACKING, NULL);
     sk_client_set_gate(client, SK_GATE_TRANSACTION, NULL);
     client->resp = call->reply.resp = 2;
     sk_call_speak(call);

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "node/client/dialect.h"
 #include "node/client/prefetch.h"
+#include "node/command/family.h"
 #include "node/command/guard.h"
 #include "node/members/level.h"
 
@@ -64,13 +65,23 @@ static bool needs_data(const sk_command *row)
 static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, sk_reply *refusal)
 {
     const sk_command *row = asked->command ? sk_row_of_request(node->commands, asked->argc, asked->argv) : NULL;
-    if (!row || !(row->flags & SK_COMMAND_LEVEL_3)) return true;
+    if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked))) return true;
     char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
     enum sk_level_answer answer = sk_level_need(&node->members, SK_LEVEL_3, why, sizeof why);
     if (answer == SK_LEVEL_REACHED) return true;
     if (answer == SK_LEVEL_WAIT && sk_client_block(client)) return false;
     asked->command = NULL;
     sk_reply_error(refusal, why);
+    return true;
+}
+
+// The same for a request that depends on which spaces exist (router/databases.h).
+static bool has_database(sk_node *node, sk_client *client, sk_request *asked, sk_reply *refusal)
+{
+    enum sk_hold hold = sk_databases_hold(&node->router.databases, client, asked, refusal);
+    if (hold != SK_HOLD_REFUSED) return hold == SK_HOLD_PASS;
+    sk_client_fail_transaction(node, client, asked->command);
+    asked->command = NULL;
     return true;
 }
 
@@ -88,9 +99,13 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     if (!own) asked.command = sk_command_select_in(row, argc, argv, &reply);
     else if (sk_command_arity_ok(&own->row, argc)) asked.command = &own->row;
     else sk_command_reply_arity(&reply, &own->row);
+    if (client->selected) sk_databases_follow(&node->router.databases, client);
     enum sk_guard_verdict verdict = sk_guard_is_needed(client) ? sk_guard(node, client, &asked, &reply) : SK_GUARD_PASS;
     if (verdict != SK_GUARD_PASS) return verdict == SK_GUARD_REFUSED;
     if (node->env.level < SK_LEVEL && !meets_level(node, client, &asked, &reply)) return false;
+    if (node->clients.pause_until && asked.command && sk_client_is_paused(client, asked.command)) return false;
+    if (asked.command && sk_databases_concern(client, asked.command) && !has_database(node, client, &asked, &reply))
+        return false;
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
         sk_buffer_consume(refusal, wrong);

@@ -37,6 +37,19 @@ const char *sk_role_name(enum sk_role role);
 // False: not a valid client name; the error has been replied. An empty name is valid.
 bool sk_client_name_ok(sk_node_call *call, sk_slice name);
 
+// True: CLIENT PAUSE holds the request back.
+bool sk_client_is_paused(sk_client *client, const sk_command *command);
+
+// ---- space.c ----
+
+// SPACE ALTER, with more bits of enum sk_alter.
+void sk_call_alter_space(sk_node_call *call, uint32_t also);
+bool sk_request_sets_policy(const sk_command *row, const sk_request *request); // which needs level 3
+
+// ---- tracking.c ----
+
+int64_t sk_client_redirect(const sk_client *client); // as CLIENT GETREDIR
+
 // ---- role.c ----
 
 bool sk_role_is_master(const sk_node *node);
@@ -45,6 +58,7 @@ void sk_role_append_info(sk_node *node, sk_buffer *out);
 // ---- transactions.c ----
 
 int64_t sk_client_queued(const sk_client *client); // commands since MULTI; -1 outside of one
+bool sk_client_has_queued_writes(const sk_client *client);
 
 // A request was refused before the gates saw it. That fails a transaction that it belongs to.
 void sk_client_fail_transaction(sk_node *node, sk_client *client, const sk_command *row);

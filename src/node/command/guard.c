@@ -72,7 +72,7 @@ void sk_guard_monitor(const sk_node *node, const sk_client *client, const sk_req
     if ((resolved.command->flags & SK_COMMAND_NODE) &&
         SK_CONTAINER(resolved.command, sk_node_command, row)->run == sk_node_run_container)
         return;
-    sk_monitors_show(client, &resolved);
+    sk_monitors_show(client->all, client->selected, client->address, &resolved);
 }
 
 // ---- Audit ----

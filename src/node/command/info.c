@@ -79,8 +79,8 @@ static void section_clients(sk_node *node, sk_buffer *out)
     }
     sk_buffer_printf(out,
                      "connected_clients:%" PRIu32 "\r\ncluster_connections:0\r\nmaxclients:%" PRIu32
-                     "\r\nblocked_clients:%" PRIu32 "\r\ntracking_clients:0\r\n",
-                     node->clients.count, node->env.config.clients_max, blocked);
+                     "\r\nblocked_clients:%" PRIu32 "\r\ntracking_clients:%zu\r\n",
+                     node->clients.count, node->env.config.clients_max, blocked, node->notifier.trackers.count);
 }
 
 static void section_memory(sk_node *node, sk_buffer *out)
@@ -100,7 +100,9 @@ static void section_memory(sk_node *node, sk_buffer *out)
         append_human("total_system_memory_human", node->env.config.memory_total, out);
     }
     sk_buffer_printf(out, "mem_clients_normal:%zu\r\n", node->clients.memory);
-    sk_buffer_append_text(out, "maxmemory_policy:noeviction\r\nmem_allocator:libc\r\n");
+    const sk_space_record *record = sk_catalogue_by_id(&node->spaces.cache.known, SK_SPACE_DEFAULT);
+    sk_buffer_printf(out, "maxmemory_policy:%s\r\nmem_allocator:libc\r\n",
+                     sk_policy_name(sk_space_record_policy(record)));
 }
 
 static void section_persistence(sk_node *node, sk_buffer *out)
@@ -157,12 +159,13 @@ static void section_stats(sk_node *node, sk_buffer *out)
 {
     const sk_traffic *total = &node->clients.statistics.total;
     sk_traffic rate = sk_statistics_rate(&node->clients.statistics, node->env.now);
-    uint64_t hits = 0, misses = 0, expired = 0;
+    uint64_t hits = 0, misses = 0, expired = 0, evicted = 0;
     for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) {
         const sk_machine *machine = node->spaces.list[i]->machine;
         hits += machine->hits;
         misses += machine->misses;
         expired += machine->expired;
+        evicted += machine->evicted;
     }
     sk_buffer_printf(out,
                      "total_connections_received:%" PRIu64 "\r\ntotal_commands_processed:%" PRIu64
@@ -173,11 +176,10 @@ static void section_stats(sk_node *node, sk_buffer *out)
     append_kbps("instantaneous_input_kbps", rate.input_bytes, out);
     append_kbps("instantaneous_output_kbps", rate.output_bytes, out);
     sk_buffer_printf(out,
-                     "rejected_connections:%" PRIu64 "\r\nexpired_keys:%" PRIu64
-                     "\r\nevicted_keys:0\r\nevicted_clients:%" PRIu64 "\r\nkeyspace_hits:%" PRIu64
-                     "\r\nkeyspace_misses:%" PRIu64 "\r\n"
+                     "rejected_connections:%" PRIu64 "\r\nexpired_keys:%" PRIu64 "\r\nevicted_keys:%" PRIu64
+                     "\r\nevicted_clients:%" PRIu64 "\r\nkeyspace_hits:%" PRIu64 "\r\nkeyspace_misses:%" PRIu64 "\r\n"
                      "total_error_replies:%" PRIu64 "\r\neventloop_cycles:%" PRIu64 "\r\n",
-                     node->clients.rejected, expired, node->clients.shed, hits, misses,
+                     node->clients.rejected, expired, evicted, node->clients.shed, hits, misses,
                      node->clients.statistics.error_replies, node->turns);
     const uint64_t *refused = node->users.refused;
     sk_buffer_printf(

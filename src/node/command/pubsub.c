@@ -63,7 +63,7 @@ void sk_node_run_unsubscribe(sk_node_call *call)
 
 static enum sk_advert_kind asked_kind(const sk_node_call *call)
 {
-    return strstr(call->client->last_command->name, "shard") ? SK_ADVERT_SHARD : SK_ADVERT_CHANNEL;
+    return (call->argv[1].data[0] | 0x20) == 's' ? SK_ADVERT_SHARD : SK_ADVERT_CHANNEL;
 }
 
 // Counts the different names of a kind, and replies them if there is a `reply`. `pattern` may be NULL.
@@ -89,7 +89,7 @@ static size_t list_names(const sk_adverts *adverts, uint8_t kind, const sk_slice
 void sk_node_run_pubsub_channels(sk_node_call *call)
 {
     if (call->argc > 3) {
-        sk_call_wrong_arity(call);
+        sk_command_reply_arity(&call->reply, sk_row_of_request(call->node->commands, call->argc, call->argv));
         return;
     }
     size_t begin = call->reply.out->size;
@@ -111,4 +111,11 @@ void sk_node_run_pubsub_numsub(sk_node_call *call)
         sk_reply_integer(&call->reply, (int64_t)sk_subscribers_of(&call->node->notifier.subscribers, asked_kind(call),
                                                                   call->argv[i]));
     }
+}
+
+void sk_pubsub_describe(sk_audience *audience, const sk_request *pubsub, sk_reply *reply)
+{
+    sk_node *node = SK_CONTAINER(audience, sk_node, notifier.subscribers.audience);
+    sk_node_command_find_sub(node->commands, "pubsub", pubsub->argv[1])
+        ->run(&(sk_node_call){.node = node, .argc = pubsub->argc, .argv = pubsub->argv, .reply = *reply});
 }

@@ -144,8 +144,7 @@ static bool read_pair(sk_node_call *call, size_t *at, arguments *out)
         out->record.number = (uint32_t)number;
         return true;
     }
-    sk_reply_errorf(&call->reply, "ERR NUMBER is from 2 to %d: 0 is the routed view, 1 the default space",
-                    SK_SPACE_NUMBER_MAX);
+    sk_reply_errorf(&call->reply, "ERR NUMBER is from 2 to %d: 0 and 1 are always databases", SK_SPACE_NUMBER_MAX);
     return false;
 }
 
@@ -187,6 +186,7 @@ static bool read_options(sk_node_call *call, const sk_protocol *protocol, argume
         }
         const char *known = option_name(call, protocol, name);
         if (!known) return false;
+        if (!strcmp(known, SK_OPTION_POLICY)) out->what |= SK_ALTER_POLICY;
         kept[count++] = sk_slice_text(known);
         kept[count++] = value;
     }
@@ -305,7 +305,7 @@ static const sk_space_record *find_named(sk_node_call *call, sk_slice name)
     return record;
 }
 
-void sk_node_run_space_alter(sk_node_call *call)
+void sk_call_alter_space(sk_node_call *call, uint32_t also)
 {
     arguments args;
     if (!read_arguments(call, &args)) return;
@@ -326,11 +326,38 @@ void sk_node_run_space_alter(sk_node_call *call)
     bool good = !(args.what & (SK_ALTER_DURABILITY | SK_ALTER_READS)) || durability_and_reads_ok(call, protocol, &args);
     if (good && options_ok(call, protocol, &args, record, &given, &options)) {
         args.record.options = sk_buffer_slice(&given);
-        sk_catalogue_write_alter(&request, &args.record, args.what);
+        sk_catalogue_write_alter(&request, &args.record, args.what | also);
+        call->client->altered |= !record->prefix.size && (args.what & (SK_ALTER_MEMORY | SK_ALTER_POLICY));
         submit(call, &request);
     }
     sk_buffer_deinit(&given);
     sk_buffer_deinit(&options);
+    sk_buffer_deinit(&request);
+}
+
+void sk_node_run_space_alter(sk_node_call *call)
+{
+    sk_call_alter_space(call, 0);
+}
+
+bool sk_request_sets_policy(const sk_command *row, const sk_request *request)
+{
+    bool config = !strcmp(row->name, "config|set");
+    if (!config && strcmp(row->name, "space|create") != 0 && strcmp(row->name, "space|alter") != 0) return false;
+    for (size_t i = 2; i + 1 < request->argc; i++) {
+        enum sk_eviction_policy policy;
+        if (sk_slice_equal_nocase(request->argv[i], config ? "maxmemory-policy" : SK_OPTION_POLICY) &&
+            sk_policy_parse(request->argv[i + 1], &policy) && (policy || !config))
+            return true;
+    }
+    return false;
+}
+
+void sk_node_run_space_separate(sk_node_call *call)
+{
+    sk_buffer request = {0};
+    sk_catalogue_write_separate(&request);
+    submit(call, &request);
     sk_buffer_deinit(&request);
 }
 
@@ -427,7 +454,6 @@ static void reply_record(sk_reply *reply, const sk_space_record *record)
 
 // Stands in for the default space's record until the catalogue has one.
 static const sk_space_record undecided = {.id = SK_SPACE_DEFAULT,
-                                          .number = 1,
                                           .name = "default",
                                           .protocol = SK_PROTOCOL_DEFAULT,
                                           .phase = SK_PHASE_ACTIVE,

@@ -421,6 +421,15 @@ int64_t sk_client_queued(const sk_client *client)
     return multi && multi->state == QUEUEING ? (int64_t)(multi->items.count - multi->watch_count) : -1;
 }
 
+bool sk_client_has_queued_writes(const sk_client *client)
+{
+    const transaction *multi = transaction_of(client);
+    for (size_t i = 0; multi && i < multi->items.count; i++) {
+        if (((const multi_item *)sk_ring_at(&multi->items, i))->row->flags & SK_COMMAND_WRITE) return true;
+    }
+    return false;
+}
+
 void sk_client_fail_transaction(sk_node *node, sk_client *client, const sk_command *row)
 {
     const char *name = row ? row->name : "";

@@ -123,6 +123,9 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
                            .allows = space->all->users->table.version ? allows_call : NULL,
                            .cpu_ms = cpu_ms,
                            .is_foreign = is_foreign};
+    setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;
+    if (space->id >= SK_SPACE_FIRST_ID && !space->prefix.size)
+        setup.shared = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);
     sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &setup.context);
     bool ahead = envelope->clock_ms > space->clock.applied_ms;
     setup.context.clock_ms = ahead ? envelope->clock_ms : space->clock.applied_ms;

@@ -42,6 +42,7 @@ typedef struct sk_node_config {
     sk_leadership_config leadership;
     sk_mqtt_config mqtt;
     bool one_master; // only the leader of the default space calls itself a master
+    char sentinel_name[64];
     sk_wal_config wal;
     sk_ns request_timeout;
     sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it

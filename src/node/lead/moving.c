@@ -60,7 +60,7 @@ static bool notify(sk_client *client, const sk_health *health)
     if (!client->handle || client->closing || client->resp != 3 || client->maintenance == SK_MAINTENANCE_OFF)
         return false;
     if (client->maintenance == SK_MAINTENANCE_TOLD) return true;
-    if (client->gates[SK_GATE_SUBSCRIBER] || client->selected) return false;
+    if (client->gates[SK_GATE_SUBSCRIBER] || client->bound) return false;
     const char *address = client->maintenance == SK_MAINTENANCE_ADDRESS ? destination(client, health) : NULL;
     if (!address && client->maintenance == SK_MAINTENANCE_ADDRESS) return false;
     if (!client->gates[SK_GATE_TRANSACTION]) push_moving(client, address); // else after its EXEC

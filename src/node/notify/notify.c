@@ -9,12 +9,14 @@ void sk_notifier_init(sk_notifier *notifier, sk_router *router, sk_engines *engi
     sk_adverts_init(&notifier->adverts, engines->members);
     sk_subscribers_init(&notifier->subscribers, router->clients, &notifier->adverts);
     sk_waiters_init(&notifier->waiters, router, &notifier->adverts);
+    sk_trackers_init(&notifier->trackers, router->clients, router->spaces);
     router->spaces->listeners = &router->clients->interests.count;
     router->spaces->audience = &notifier->subscribers.audience;
 }
 
 void sk_notifier_deinit(sk_notifier *notifier)
 {
+    sk_trackers_deinit(&notifier->trackers);
     sk_waiters_deinit(&notifier->waiters);
     sk_subscribers_deinit(&notifier->subscribers);
     sk_adverts_deinit(&notifier->adverts);
@@ -59,6 +61,15 @@ static bool publish(sk_notifier *notifier, sk_client *client, sk_space *space, c
     return true;
 }
 
+// Its space is about to open here. False: it has waited for request-timeout.
+static bool awaits_space(sk_client *client)
+{
+    if (!client->blocked_since) client->blocked_since = client->env->now;
+    sk_ns end = client->blocked_since + client->env->config.request_timeout;
+    if (client->env->now < end) sk_client_hold(client, end);
+    return client->env->now < end;
+}
+
 bool sk_notifier_admit(sk_notifier *notifier, sk_client *client, const sk_request *request)
 {
     const sk_command *command = request->command;
@@ -70,6 +81,8 @@ bool sk_notifier_admit(sk_notifier *notifier, sk_client *client, const sk_reques
     sk_route route;
     enum sk_route_result result = sk_route_find(notifier->router, client, command, request->argc, request->argv, &route,
                                                 &(sk_reply){.out = refusal, .resp = client->resp});
+    if (blocks && result == SK_ROUTE_WAIT && awaits_space(client)) return false;
+    if (blocks) client->blocked_since = 0;
     if (result == SK_ROUTE_WAIT) sk_buffer_append_text(refusal, SK_REPLY_SPACES_CHANGING);
     if (result != SK_ROUTE_GO) return sk_client_refuse(client, command, refusal);
     if (!blocks) return publish(notifier, client, route.space, request);
@@ -106,10 +119,22 @@ static void take_notices(sk_notifier *notifier, sk_space *space)
             sk_subscribers_deliver(&notifier->subscribers, &notice);
         } else {
             sk_waiters_notice(&notifier->waiters, space, &notice);
+            sk_trackers_notice(&notifier->trackers, space, &notice);
             sk_key_events_deliver(&notifier->subscribers, space, &notice);
         }
     }
     sk_buffer_reset(&space->notices, SK_SPACE_SCRATCH_KEPT);
+}
+
+// Tells all replicas which keys this node's clients use, so that they evict others.
+static void report_reads(sk_space *space)
+{
+    sk_engine *engine = sk_engine_of(space);
+    if (space->closing || space->env->stopping || sk_proposals_full(&engine->pending.proposals)) return;
+    sk_buffer order = {0};
+    sk_controls_write_reads(&order, space->machine);
+    sk_engine_submit_control(engine, sk_buffer_slice(&order));
+    sk_buffer_deinit(&order);
 }
 
 void sk_notifier_turn(sk_notifier *notifier)
@@ -118,12 +143,15 @@ void sk_notifier_turn(sk_notifier *notifier)
     if (*engines->spaces->listeners) engines->eager_until = engines->env->now + eager_time;
     for (size_t i = 0; i < engines->active_count; i++) {
         if (engines->active[i]->notices.size) take_notices(notifier, engines->active[i]);
+        if (sk_eviction_report_is_due(engines->active[i]->machine)) report_reads(engines->active[i]);
     }
     sk_waiters_turn(&notifier->waiters);
+    sk_trackers_turn(&notifier->trackers);
     sk_adverts_flush(&notifier->adverts);
 }
 
 sk_ns sk_notifier_deadline(const sk_notifier *notifier)
 {
-    return notifier->adverts.changes.size ? 0 : sk_waiters_deadline(&notifier->waiters);
+    if (notifier->adverts.changes.size) return 0;
+    return sk_earlier(sk_waiters_deadline(&notifier->waiters), sk_trackers_deadline(&notifier->trackers));
 }

@@ -2,11 +2,13 @@
 //
 //     a space's notices --+--> waiters.h       blocking commands
 //                         +--> subscribers.h   messages and keyspace events
+//                         +--> tracking.h      invalidations for clients with a cache
 //                              adverts.h       what the clients of the other nodes wait for
 #ifndef SK_NODE_NOTIFY_NOTIFY_H
 #define SK_NODE_NOTIFY_NOTIFY_H
 
 #include "node/notify/subscribers.h"
+#include "node/notify/tracking.h"
 #include "node/notify/waiters.h"
 
 typedef struct sk_notifier {
@@ -15,6 +17,7 @@ typedef struct sk_notifier {
     sk_adverts adverts;
     sk_subscribers subscribers;
     sk_waiters waiters;
+    sk_trackers trackers;
 } sk_notifier;
 
 void sk_notifier_init(sk_notifier *notifier, sk_router *router, sk_engines *engines);

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/glob.h"
+#include "node/client/rights.h"
 #include "node/client/wait.h"
 
 enum { KINDS = SK_ADVERT_SHARD + 1, UNREAD_MAX = 32 * 1024 * 1024, SCRATCH_KEPT = 16 * 1024 };
@@ -184,6 +185,11 @@ static uint64_t count_audience(sk_audience *audience, const sk_notice *message)
     return sk_subscribers_reached(SK_CONTAINER(audience, sk_subscribers, audience), message);
 }
 
+static void show_call(sk_audience *audience, uint32_t database, const sk_request *call)
+{
+    sk_monitors_show(SK_CONTAINER(audience, sk_subscribers, audience)->clients, database, "lua", call);
+}
+
 uint64_t sk_subscribers_name_count(const sk_subscribers *subscribers, enum sk_advert_kind kind)
 {
     return name_count(&subscribers->adverts->tables[0], kind);
@@ -191,7 +197,8 @@ uint64_t sk_subscribers_name_count(const sk_subscribers *subscribers, enum sk_ad
 
 void sk_subscribers_init(sk_subscribers *subscribers, sk_clients *clients, sk_adverts *adverts)
 {
-    *subscribers = (sk_subscribers){.audience.count = count_audience, .clients = clients, .adverts = adverts};
+    *subscribers = (sk_subscribers){
+        .audience = {.count = count_audience, .show = show_call}, .clients = clients, .adverts = adverts};
 }
 
 void sk_subscribers_deinit(sk_subscribers *subscribers)

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "node/catalogue/internal_reply.h"
+#include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/space/rights.h"
 #include "redis/commit/prepared.h"
@@ -16,8 +17,8 @@ static const uint64_t timeout_ms_max = (uint64_t)1 << 40; // 35 years; longer is
 static const char copy_moved[] =
     "-TRYAGAIN this node's copy of the space has been moved: certainly not applied, wait at a node that has one\r\n";
 
-// All but the first have their future under way. The last two put back a pop, with and without a time to live.
-enum waiter_state { ASLEEP, CONFIRMING, TAKING, RESTORING, RETURNING };
+// All but the first two have their future under way. The last two put back a pop, with and without a time to live.
+enum waiter_state { ASLEEP, MISROUTED, CONFIRMING, TAKING, RESTORING, RETURNING };
 
 typedef struct waiter {
     sk_wait wait; // wait.client is NULL once the client has gone, or has been answered
@@ -30,6 +31,7 @@ typedef struct waiter {
     bool locked;    // its attempt is held back, and its future is in all->locked
     uint8_t resp;
     uint32_t space;
+    uint64_t routing; // the version that it was routed by; MISROUTED: that it needs
     uint64_t ticket;
     sk_ns yield_until; // 0: it does not yield
     sk_blocking blocking;
@@ -232,7 +234,8 @@ static void on_close(sk_wait *wait)
     stop_yielding(one);
     update_queues(one);
     if (one->locked) unlock(one, SK_REPLY_LOCKED);
-    if (one->state == ASLEEP) free_waiter(one);
+    one->all->misrouted -= one->state == MISROUTED;
+    if (one->state <= MISROUTED) free_waiter(one);
 }
 
 static void write_reply(const waiter *one, sk_slice reply, sk_buffer *out)
@@ -427,8 +430,24 @@ static void on_abandoned(waiter *one, sk_space *space, enum waiter_state state, 
     free_waiter(one);
 }
 
+static bool is_misrouted(waiter *one)
+{
+    const sk_client *client = one->wait.client;
+    sk_slice reply = sk_buffer_slice(&one->future.reply);
+    if (one->confirmed || one->space != SK_SPACE_DEFAULT || !client || client->bound) return false;
+    if (one->state == CONFIRMING ? reply.size : !sk_is_internal_reply(reply)) return false;
+    uint64_t needed = sk_space_turns_away(space_of(one), one->routing, sk_buffer_slice(&one->request));
+    if (needed) one->routing = needed;
+    return needed;
+}
+
 static void on_resolved(waiter *one)
 {
+    if (is_misrouted(one)) {
+        one->state = MISROUTED;
+        one->all->misrouted++;
+        return;
+    }
     sk_slice reply = sk_buffer_slice(&one->future.reply);
     sk_space *space = space_of(one);
     enum waiter_state state = one->state;
@@ -447,8 +466,8 @@ static void on_resolved(waiter *one)
 
 void sk_waiters_init(sk_waiters *waiters, sk_router *router, sk_adverts *adverts)
 {
-    *waiters =
-        (sk_waiters){.env = router->env, .clients = router->clients, .spaces = router->spaces, .adverts = adverts};
+    *waiters = (sk_waiters){
+        .env = router->env, .router = router, .clients = router->clients, .spaces = router->spaces, .adverts = adverts};
     sk_list_init(&waiters->list);
     sk_list_init(&waiters->resolved);
     sk_list_init(&waiters->yielding);
@@ -494,10 +513,9 @@ static void add_interests(waiter *one)
     update_queues(one);
 }
 
-void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, const sk_request *request,
-                    const sk_blocking *blocking)
+static void begin(sk_waiters *waiters, sk_client *client, uint64_t slot, sk_space *space, const sk_request *request,
+                  const sk_blocking *blocking)
 {
-    uint64_t slot = sk_client_open_slot(client, request->command);
     const char *error = check_room(waiters, space, request, blocking);
     if (error) {
         sk_client_answer(client, slot, sk_slice_text(error));
@@ -508,6 +526,7 @@ void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, con
                     .all = waiters,
                     .resp = client->resp,
                     .space = space->id,
+                    .routing = sk_space_routing(space),
                     .ticket = ++waiters->ticket,
                     .blocking = *blocking,
                     .argc = request->argc};
@@ -530,6 +549,12 @@ void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, con
     if (one->state != ASLEEP) return;
     one->state = CONFIRMING;
     sk_reads_add(&sk_engine_of(space)->pending.reads, &(sk_task){.future = &one->future, .command = sk_slice_text("")});
+}
+
+void sk_waiters_add(sk_waiters *waiters, sk_client *client, sk_space *space, const sk_request *request,
+                    const sk_blocking *blocking)
+{
+    begin(waiters, client, sk_client_open_slot(client, request->command), space, request, blocking);
 }
 
 void sk_waiters_notice(sk_waiters *waiters, const sk_space *space, const sk_notice *change)
@@ -578,6 +603,45 @@ static void retry_unlocked(sk_waiters *waiters)
     }
 }
 
+static void route_again(waiter *one)
+{
+    sk_waiters *waiters = one->all;
+    sk_client *client = one->wait.client;
+    sk_request_read read;
+    sk_route route;
+    sk_buffer request = {0};
+    sk_buffer_append_slice(&request, sk_buffer_slice(&one->request));
+    sk_request_read_begin(&read, sk_buffer_slice(&request));
+    sk_buffer_clear(&waiters->reply);
+    sk_reply refusal = {.out = &waiters->reply, .resp = one->resp};
+    enum sk_route_result result =
+        sk_route_find(waiters->router, client, read.request.command, one->argc, read.argv, &route, &refusal);
+    if (result == SK_ROUTE_GO && !sk_client_allows(client, &read.request, "toplevel", NULL, &refusal))
+        result = SK_ROUTE_REFUSED;
+    if (result == SK_ROUTE_REFUSED) {
+        finish(one, sk_buffer_slice(&waiters->reply));
+    } else if (result == SK_ROUTE_GO && (!sk_keyspace_of(route.space->machine) || route.space->status.remote)) {
+        finish(one, sk_slice_text(SK_REPLY_SPACE_MOVED));
+    } else if (result == SK_ROUTE_GO) {
+        sk_blocking blocking = one->blocking;
+        uint64_t slot = one->wait.slot;
+        sk_wait_end(client);
+        read.request.argv = route.argv;
+        begin(waiters, client, slot, route.space, &read.request, &blocking);
+    }
+    sk_request_read_end(&read);
+    sk_buffer_deinit(&request);
+}
+
+static void route_misrouted(sk_waiters *waiters)
+{
+    for (sk_list *at = waiters->list.next; at != &waiters->list;) {
+        waiter *one = SK_CONTAINER(at, waiter, link);
+        at = at->next;
+        if (one->state == MISROUTED && one->routing <= waiters->spaces->cache.known.routing) route_again(one);
+    }
+}
+
 static void end_revoked(sk_waiters *waiters)
 {
     waiters->users_version = waiters->spaces->users->table.version;
@@ -604,6 +668,7 @@ void sk_waiters_turn(sk_waiters *waiters)
         sk_list_remove(&one->future.link);
         on_resolved(one);
     }
+    if (waiters->misrouted) route_misrouted(waiters);
     for (waiter *one; (one = first_yielding(waiters)) && one->yield_until <= waiters->env->now;) {
         serve_own_queues(one);
         stop_yielding(one);

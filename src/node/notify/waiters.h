@@ -7,6 +7,9 @@
 //                                                                                  |
 //                                                     its client has gone:    RETURNING what it took
 //
+// A waiter that an old catalogue has sent to the default space meets the fence there with its first step. It is
+// MISROUTED until this node knows the key's space, and then begins again.
+//
 // Waiters for one key (and type, or consumer group) form a queue. Each has a ticket from a Lamport clock, and nodes
 // advertise the first ticket of each queue. A waiter leaves one element to each node with an earlier ticket, but only
 // for a moment, since that node may be stuck. XREAD takes nothing, so it has no queue and is never TAKING.
@@ -20,6 +23,7 @@
 
 typedef struct sk_waiters {
     sk_env *env;
+    sk_router *router;
     sk_clients *clients;
     sk_spaces *spaces;
     sk_adverts *adverts;
@@ -31,6 +35,7 @@ typedef struct sk_waiters {
     bool copy_moved;  // this node has lost its copy of a space
     sk_tree due;      // names of the queues to look at in this turn
     uint64_t ticket;  // the greatest seen
+    size_t misrouted; // waiters in that state
     uint64_t catalogue_version;
     uint32_t users_version;
     sk_buffer name, reply;   // scratch

@@ -100,6 +100,7 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     const sk_command *command = request->command;
     size_t argc = request->argc;
     const sk_slice *argv = request->argv;
+    if (sk_databases_concern(client, command) && sk_databases_start(&router->databases, client, request)) return true;
     sk_buffer *refusal = &router->env->scratch;
     sk_buffer_clear(refusal);
     sk_route route;

@@ -3,14 +3,17 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "redis/registers/registers.h"
+#include "redis/table.h"
 
 void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking)
 {
     *router = (sk_router){.env = clients->env, .clients = clients, .spaces = spaces, .parking = parking};
+    sk_databases_init(&router->databases, clients, spaces);
 }
 
 void sk_router_deinit(sk_router *router)
 {
+    sk_databases_deinit(&router->databases);
     sk_free(router->argv);
 }
 
@@ -46,6 +49,7 @@ void sk_route_reply_dropped(const sk_client *client, sk_reply *reply)
 
 static enum sk_route_result bound_space(sk_router *router, const sk_client *client, sk_route *out, sk_reply *refusal)
 {
+    if (client->bound == SK_SPACE_UNMADE) return SK_ROUTE_WAIT;
     sk_space *space = sk_spaces_find(router->spaces, client->bound);
     if (client->bound >= SK_SPACE_FIRST_ID &&
         !sk_space_record_is_open(sk_catalogue_by_id(&router->spaces->cache.known, client->bound))) {
@@ -57,7 +61,20 @@ static enum sk_route_result bound_space(sk_router *router, const sk_client *clie
     return SK_ROUTE_GO;
 }
 
-// Even after SELECT 1, the default space takes no keys of other spaces.
+// A key space takes DB 0 for itself.
+static bool copies_out(const sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv,
+                       sk_reply *refusal)
+{
+    if (client->bound < SK_SPACE_FIRST_ID || command->run != sk_run_copy) return false;
+    for (size_t i = 3; i + 1 < argc; i++) {
+        if (!sk_slice_equal_nocase(argv[i], "db")) continue;
+        sk_reply_error(refusal, "ERR COPY stays within its database: leave out DB, or use DUMP and RESTORE");
+        return true;
+    }
+    return false;
+}
+
+// Even after SELECT default, the default space takes no keys of other spaces.
 static bool own_keys(const sk_router *router, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {
@@ -92,7 +109,12 @@ static const sk_slice *cut(sk_router *router, const sk_command *command, size_t 
 
 static bool whole_refused(const sk_catalogue *known, const sk_command *command, sk_reply *refusal)
 {
-    if (strcmp(command->name, "flushall") != 0) return false;
+    if (!(command->flags & SK_COMMAND_WHOLE_SPACE) || strcmp(command->name, "flushall") != 0) return false;
+    if (!sk_catalogue_created(known)) { // else databases.c has taken it
+        if (!sk_catalogue_has_databases(known)) return false;
+        sk_reply_error(refusal, "ERR FLUSHALL of several databases cannot be part of a transaction: send it alone");
+        return true;
+    }
     sk_reply_errorf(refusal,
                     "ERR FLUSHALL would empty %zu other spaces too: FLUSHDB empties the default space, SELECT n and "
                     "FLUSHDB another, SPACE DROP name FORCE drops one",
@@ -152,8 +174,10 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     *out = (sk_route){.space = router->spaces->list[SK_SPACE_DEFAULT], .argv = argv};
     if (sk_catalogue_cache_lost(&router->spaces->cache)) return SK_ROUTE_WAIT;
     const sk_catalogue *known = &router->spaces->cache.known;
-    if (!client->bound && !sk_catalogue_created(known)) return SK_ROUTE_GO;
-    if (sk_catalogue_created(known) && whole_refused(known, command, refusal)) return SK_ROUTE_REFUSED;
+    if (whole_refused(known, command, refusal)) return SK_ROUTE_REFUSED;
+    if (client->bound ? sk_databases_share(&router->databases, client, command) : !sk_catalogue_created(known))
+        return SK_ROUTE_GO;
+    if (copies_out(client, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;
     enum sk_route_result result = client->bound ? bound_space(router, client, out, refusal)
                                                 : routed_space(router, command, argc, argv, out, refusal);
     if (result != SK_ROUTE_GO) return result;

@@ -2,22 +2,21 @@
 //
 //   route.c    which space. Normally a key's prefix picks the space and is cut off, and requests without keys go to the
 //              default space. After SELECT n a connection sees that one space, with keys as they are
+//   databases.h  what SELECT chooses; requests that need a newer catalogue, or a database that is no space yet
+//   errand.h   a command that asks several spaces in turn
 //   admit.c    when: keeps a connection's requests in order, and routes parked requests again
 //   rounds.c   serves clients with queued reads or waits, in turns
 #ifndef SK_NODE_ROUTER_ROUTER_H
 #define SK_NODE_ROUTER_ROUTER_H
 
-#include "node/engine/engine.h"
-
-#define SK_REPLY_LIST_LOST                                                                                             \
-    "-TRYAGAIN this node lost its list of spaces and has not heard it from the others yet, so it cannot tell where a " \
-    "key belongs: certainly not applied, try again\r\n"
+#include "node/router/databases.h"
 
 typedef struct sk_router {
     sk_env *env;
     sk_clients *clients;
     sk_spaces *spaces;
     sk_parking *parking;
+    sk_databases databases;
     sk_slice *argv; // of the last request whose prefix was cut off
     size_t argv_capacity;
 } sk_router;

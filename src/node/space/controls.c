@@ -15,7 +15,8 @@ enum control_order {
     ORDER_CLOSE = 3,
     ORDER_LIMIT = 4,
     ORDER_USERS = 8,
-    ORDER_CHECKPOINT = 16
+    ORDER_CHECKPOINT = 16,
+    ORDER_READS = 24,
 };
 enum { RULES_VERSION = 1, RULES_VERSION_USERS = 2, FENCES_MAX = SK_SPACES_CREATED_MAX };
 
@@ -208,11 +209,18 @@ void sk_controls_write_close(sk_buffer *out, uint64_t version, bool force)
     sk_write_u8(out, force);
 }
 
-void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_max)
+void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_max, enum sk_eviction_policy policy)
 {
     sk_write_u8(out, ORDER_LIMIT);
     sk_write_varint(out, version);
     sk_write_varint(out, memory_max);
+    if (policy) sk_write_u8(out, (uint8_t)policy); // level 3
+}
+
+void sk_controls_write_reads(sk_buffer *out, sk_machine *machine)
+{
+    sk_write_u8(out, ORDER_READS);
+    sk_eviction_write_report(machine, out);
 }
 
 sk_slice sk_controls_checkpoint(void)
@@ -272,10 +280,12 @@ static void on_limit(sk_controls *controls, const sk_space_kind *kind, sk_machin
 {
     uint64_t version = sk_read_varint(order);
     uint64_t memory_max = sk_read_varint(order);
-    if (!sk_reader_done(order) || version <= controls->limit_version) return;
+    uint8_t policy = sk_reader_left(order) ? sk_read_u8(order) : SK_POLICY_NONE;
+    if (!sk_reader_done(order) || version <= controls->limit_version || policy >= SK_POLICIES) return;
     controls->limit_version = version;
     controls->memory_max = memory_max;
     kind->set_memory_max(machine, memory_max);
+    sk_eviction_set_policy(machine, (enum sk_eviction_policy)policy);
 }
 
 void sk_controls_apply(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_slice order)
@@ -291,6 +301,7 @@ void sk_controls_apply(sk_controls *controls, const sk_space_kind *kind, sk_mach
     case ORDER_CLOSE: on_close(controls, kind, machine, &reader); break;
     case ORDER_USERS: on_users(controls, &reader); break;
     case ORDER_LIMIT: on_limit(controls, kind, machine, &reader); break;
+    case ORDER_READS: sk_eviction_apply_report(machine, sk_read_bytes(&reader, sk_reader_left(&reader))); break;
     default: break;
     }
 }

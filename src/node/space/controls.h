@@ -53,7 +53,8 @@ const sk_fence *sk_controls_fence(const sk_controls *controls, uint32_t id);
 void sk_controls_write_fence(sk_buffer *out, uint32_t id, uint64_t version, sk_slice prefix);
 void sk_controls_write_unfence(sk_buffer *out, uint32_t id);
 void sk_controls_write_close(sk_buffer *out, uint64_t version, bool force);
-void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_max);
+void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_max, enum sk_eviction_policy policy);
+void sk_controls_write_reads(sk_buffer *out, sk_machine *machine); // redis/keyspace/eviction.h
 sk_slice sk_controls_checkpoint(void); // changes nothing: every replica notes its digest there, for the scrub
 void sk_controls_write_users(sk_buffer *out, uint32_t version, uint64_t epoch);
 // Applies an order. A malformed one is ignored.

@@ -30,7 +30,7 @@ typedef struct sk_space {
     // From the catalogue.
     uint32_t id;
     const char *name; // owned
-    uint32_t number;  // for SELECT; 0: the system space, or not known yet
+    uint32_t number;  // for SELECT; 0: the system or default space, or not known yet
     sk_buffer prefix; // empty for the default space
     const sk_space_kind *kind;
     const sk_protocol *protocol;

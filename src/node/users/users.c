@@ -42,16 +42,18 @@ const char *sk_users_name(const sk_users *users, uint32_t id)
 static sk_key_scope route(const void *catalogue, sk_slice key)
 {
     const sk_space_record *owner = sk_catalogue_owner(catalogue, key);
-    return owner ? (sk_key_scope){.number = owner->number, .prefix = owner->prefix} : (sk_key_scope){.number = 1};
+    return owner ? (sk_key_scope){.number = owner->number, .prefix = owner->prefix} : (sk_key_scope){0};
 }
 
 sk_key_scope sk_users_scope(const sk_users *users, uint32_t space)
 {
-    if (space < SK_SPACE_FIRST_ID) return (sk_key_scope){.number = 1, .route = route, .context = users->catalogue};
+    bool alias = !sk_catalogue_is_separate(users->catalogue);
+    if (space < SK_SPACE_FIRST_ID)
+        return (sk_key_scope){.route = route, .context = users->catalogue, .one_is_zero = alias};
     const sk_space_record *record = sk_catalogue_by_id(users->catalogue, space);
     // Without the catalogue the names of its keys are not known. No literal pattern matches a blank.
     if (!record) return (sk_key_scope){.number = UINT32_MAX, .prefix = sk_slice_text(" ")};
-    return (sk_key_scope){.number = record->number, .prefix = record->prefix};
+    return (sk_key_scope){.number = record->number, .prefix = record->prefix, .one_is_zero = alias};
 }
 
 bool sk_users_allow(sk_users *users, uint32_t user, const sk_key_scope *scope, const sk_request *request,

@@ -217,9 +217,10 @@ static bool get_word(sk_slice bytes, uint64_t at, uint64_t end, uint64_t *word)
 
 static bool parse_count_range(sk_command_call *call, sk_slice bytes, bit_range *range)
 {
-    if (call->argc == 3 || call->argc > 5) return sk_call_fail(call, SK_ERR_SYNTAX);
-    if (call->argc > 2 && !(sk_call_integer(call, 2, &range->first) && sk_call_integer(call, 3, &range->last)))
-        return false;
+    if (call->argc > 5 || (call->argc == 3 && call->context->level < SK_LEVEL_3))
+        return sk_call_fail(call, SK_ERR_SYNTAX);
+    if (call->argc > 2 && !sk_call_integer(call, 2, &range->first)) return false;
+    if (call->argc > 3 && !sk_call_integer(call, 3, &range->last)) return false;
     if (range->first < 0 && range->first > range->last) return true;
     return parse_unit(call, 4, range) && resolve(call, bytes, range);
 }

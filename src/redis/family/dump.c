@@ -1,7 +1,10 @@
 // DUMP: a value in Redis's format (rdb/item.h). It is made in one go, so it has the same bounds as RESTORE.
+#include "redis/family/dump.h"
+
 #include "base/arena.h"
 #include "base/assert.h"
 #include "rdb/write.h"
+#include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/stream.h"
 #include "redis/keyspace/zset.h"
@@ -12,15 +15,15 @@ typedef struct dump {
     sk_command_call *call;
     const sk_branch *branch;
     sk_rdb_writer writer;
-    uint64_t bytes; // of the items; beyond the bound they are no longer written
-    sk_arena arena; // for one entry of a stream
+    uint64_t bytes, bytes_max; // of the items; beyond the bound they are no longer written
+    sk_arena arena;            // for one entry of a stream
 } dump;
 
 static void add(dump *job, sk_rdb_item item)
 {
     job->bytes += sk_rdb_item_size(&item);
     if (item.time_ms < 0) item.time_ms = 0;
-    if (job->bytes <= SK_COLLECTION_BYTES_MAX) job->writer.sink.take(&job->writer.sink, &item);
+    if (job->bytes <= job->bytes_max) job->writer.sink.take(&job->writer.sink, &item);
 }
 
 static sk_rdb_id id_of(sk_stream_id id)
@@ -55,7 +58,7 @@ static void add_elements(dump *job, enum sk_key_type type)
     sk_slice key;
     sk_value value;
     sk_tree_seek_at(&cursor, &job->branch->tree[0], 0);
-    while (job->bytes <= SK_COLLECTION_BYTES_MAX && sk_tree_next(&cursor, &key, &value)) {
+    while (job->bytes <= job->bytes_max && sk_tree_next(&cursor, &key, &value)) {
         switch (type) {
         case SK_TYPE_LIST: add(job, (sk_rdb_item){.kind = SK_RDB_ELEMENT, .value = value.bytes}); break;
         case SK_TYPE_SET: add(job, (sk_rdb_item){.kind = SK_RDB_MEMBER, .name = sk_name_of(key)}); break;
@@ -106,6 +109,14 @@ static void add_head_and_groups(dump *job)
     }
 }
 
+static void add_all(dump *job, const sk_value *value)
+{
+    enum sk_key_type type = value->tag & SK_TYPE_MASK;
+    if (job->branch) add_elements(job, type);
+    else add(job, (sk_rdb_item){.kind = SK_RDB_STRING, .value = value->bytes});
+    if (type == SK_TYPE_STREAM) add_head_and_groups(job);
+}
+
 // False: it is too large.
 static bool add_value(dump *job, const sk_value *value)
 {
@@ -114,9 +125,7 @@ static bool add_value(dump *job, const sk_value *value)
     job->branch = sk_recent_branch(job->call->keyspace, job->call->argv[1], value);
     for (uint32_t i = 0; i < sk_collection_types[type].kept; i++) items += job->branch->tree[i].count;
     if (items > SK_COLLECTION_STEPS_MAX) return false;
-    if (job->branch) add_elements(job, type);
-    else add(job, (sk_rdb_item){.kind = SK_RDB_STRING, .value = value->bytes});
-    if (type == SK_TYPE_STREAM) add_head_and_groups(job);
+    add_all(job, value);
     job->call->steps += (size_t)(items * SK_WORK_STEPS + job->bytes);
     return job->bytes <= SK_COLLECTION_BYTES_MAX;
 }
@@ -124,7 +133,7 @@ static bool add_value(dump *job, const sk_value *value)
 void sk_run_dump(sk_command_call *call)
 {
     sk_value value;
-    dump job = {.call = call};
+    dump job = {.call = call, .bytes_max = SK_COLLECTION_BYTES_MAX};
     sk_rdb_writer_init(&job.writer);
     if (sk_keyspace_find(call->keyspace, call->argv[1], &value) && !add_value(&job, &value)) {
         sk_reply_errorf(&call->reply,
@@ -138,4 +147,20 @@ void sk_run_dump(sk_command_call *call)
     }
     sk_rdb_writer_deinit(&job.writer);
     sk_arena_deinit(&job.arena);
+}
+
+uint32_t sk_dump_value(sk_command_call *call, const sk_value *value, sk_buffer *out)
+{
+    sk_tree_garbage garbage = {0};
+    sk_branch *unpacked = sk_is_packed(value) ? sk_packed_unpack(value, &garbage) : NULL;
+    dump job = {.call = call, .branch = unpacked ? unpacked : sk_value_branch(value), .bytes_max = UINT64_MAX};
+    sk_rdb_writer_init(&job.writer);
+    job.writer.for_7_0 = true;
+    add_all(&job, value);
+    uint32_t version = job.writer.items ? sk_rdb_writer_finish(&job.writer, out) : 0;
+    sk_rdb_writer_deinit(&job.writer);
+    sk_arena_deinit(&job.arena);
+    if (unpacked) sk_branch_release(unpacked);
+    sk_tree_garbage_deinit(&garbage);
+    return version;
 }

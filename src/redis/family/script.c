@@ -16,6 +16,13 @@ void sk_run_script_exists(sk_command_call *call)
         sk_reply_integer(&call->reply, sk_keyspace_script(call->keyspace, call->argv[i], &(sk_stored_script){0}));
 }
 
+void sk_run_script_show(sk_command_call *call)
+{
+    sk_stored_script script;
+    if (sk_keyspace_script(call->keyspace, call->argv[2], &script)) sk_reply_bulk(&call->reply, script.text);
+    else sk_reply_error(&call->reply, "NOSCRIPT No matching script.");
+}
+
 static void flush(sk_command_call *call, enum sk_table one, enum sk_table other, const char *bad_option)
 {
     if (call->argc > 3 || (call->argc == 3 && !sk_call_is(call, 2, "sync") && !sk_call_is(call, 2, "async"))) {
@@ -70,8 +77,12 @@ void sk_run_function_stats(sk_command_call *call)
 
 void sk_run_script_help(sk_command_call *call)
 {
-    static const char *const lines[] = {"SCRIPT <subcommand> with one of:", "EXISTS <sha1> [<sha1> ...]",
-                                        "FLUSH [ASYNC|SYNC]", "KILL", "LOAD <script>"};
+    static const char *const lines[] = {"SCRIPT <subcommand> with one of:",
+                                        "EXISTS <sha1> [<sha1> ...]",
+                                        "FLUSH [ASYNC|SYNC]",
+                                        "KILL",
+                                        "LOAD <script>",
+                                        "SHOW <sha1>"};
     sk_reply_lines(&call->reply, lines, sizeof lines / sizeof *lines);
 }
 

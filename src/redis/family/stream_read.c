@@ -87,6 +87,7 @@ static bool check_stream(sk_command_call *call, const stream_read *read, size_t 
         return false;
     }
     if (sk_call_is(call, at, read->grouped ? ">" : "$")) return true;
+    if (!read->grouped && call->context->level >= SK_LEVEL_3 && sk_call_is(call, at, "+")) return true;
     if (sk_call_is(call, at, "$"))
         return sk_call_fail(call, "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the "
                                   "history of this consumer by specifying a proper ID, or use the > ID to get new "
@@ -181,6 +182,9 @@ static bool serve(sk_command_call *call, const stream_read *read, size_t key)
     sk_branch *stream;
     sk_stream_id id;
     if (!read->grouped && sk_feed_is_name(call->argv[key])) return serve_feed(call, read, key);
+    if (!read->grouped && sk_call_is(call, key + read->streams, "+"))
+        return sk_call_collection(call, call->argv[key], SK_TYPE_STREAM, &stream) == SK_FOUND &&
+               reply_after(call, read, key, stream, sk_stream_before_last(stream)).count;
     bool has_id = sk_stream_id_parse(call->argv[key + read->streams], 0, &id);
     if (!read->grouped)
         return has_id && sk_call_collection(call, call->argv[key], SK_TYPE_STREAM, &stream) == SK_FOUND &&

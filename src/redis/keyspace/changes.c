@@ -140,6 +140,11 @@ static void report(sk_keyspace *keyspace)
     sk_key_state before = changes->before, after = state_of(keyspace, key);
     changes->open = false;
     if (is_unchanged(&before, &after)) return;
+    if (changes->evicting) {
+        notify(keyspace, key, 'e', "evicted");
+        sk_feed_add(keyspace, "evicted", key, &before, &after);
+        return;
+    }
     const char *event = call ? event_of(call, key) : "hexpired";
     if (!after.exists && is_deletion(call, event, before.type)) event = "del";
     if (is(event, "expire") && !after.deadline) event = "persist";

@@ -18,6 +18,7 @@ typedef struct sk_key_state {
 
 typedef struct sk_key_changes {
     const sk_command_call *call; // the command that runs; NULL while expired keys and fields are removed
+    bool evicting;               // without a command: keys are evicted, not expired
     bool open;                   // `key` was touched and is not reported yet
     bool in_revision;            // the entry that is being applied has added to the feed
     sk_key_state before;

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
@@ -90,6 +91,12 @@ static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value
     sk_recent_forget(keyspace, key, value);
 }
 
+static void note_write(sk_keyspace *keyspace, sk_slice key)
+{
+    sk_watch_touch(keyspace, key);
+    sk_eviction_used(keyspace, key);
+}
+
 static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
     sk_keyspace_touch(keyspace, key);
@@ -97,6 +104,7 @@ static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *va
     keyspace->machine.work += work_bytes(value) / SK_WORK_BYTES;
     count_out(keyspace, key, value);
     move_deadline(keyspace, key, value->meta, 0);
+    sk_eviction_forget(keyspace, key);
     bool was = sk_tree_remove(&keyspace->keys, key);
     SK_ASSERT(was);
     keyspace->changes++;
@@ -117,7 +125,7 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     keyspace->machine.work += (work_bytes(&value) + (had ? work_bytes(&old) : 0)) / SK_WORK_BYTES;
     if (had) count_out(keyspace, key, &old);
     count_in(keyspace, key, &value);
-    sk_watch_touch(keyspace, key);
+    note_write(keyspace, key);
     move_deadline(keyspace, key, deadline, value.meta);
     keyspace->deadline_set |= keyspace->deadline_given;
     bool new = sk_tree_put_at(&keyspace->keys, &place, key, value);
@@ -148,7 +156,7 @@ void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_ty
     value.tag = (uint8_t)type;
     count_in(keyspace, key, &value);
     // A list's hash does not see every reordering.
-    if (type == SK_TYPE_LIST || keyspace->content != keyspace->content_before) sk_watch_touch(keyspace, key);
+    if (type == SK_TYPE_LIST || keyspace->content != keyspace->content_before) note_write(keyspace, key);
 }
 
 void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t deadline)
@@ -160,7 +168,7 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
         remove_entry(keyspace, key, &old);
         return;
     }
-    sk_watch_touch(keyspace, key);
+    note_write(keyspace, key);
     sk_keyspace_touch(keyspace, key);
     move_deadline(keyspace, key, old.meta, deadline);
     keyspace->deadline_set |= keyspace->deadline_given;
@@ -183,6 +191,7 @@ void sk_keyspace_remove_all(sk_keyspace *keyspace)
     sk_tree_drop(&keyspace->expiries);
     sk_tree_drop(&keyspace->field_expiries);
     sk_tree_drop(&keyspace->recent);
+    sk_eviction_forget_all(keyspace);
 }
 
 // While a locked key holds up the removals, the clock must still reach the deadlines of other keys.
@@ -196,6 +205,7 @@ static uint64_t next_deadline_in(const sk_keyspace *keyspace, const sk_tree *ind
 
 uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace)
 {
+    if (sk_eviction_is_behind(keyspace)) return keyspace->clock_ms;
     uint64_t deadline = next_deadline_in(keyspace, &keyspace->expiries);
     uint64_t of_field = next_deadline_in(keyspace, &keyspace->field_expiries);
     if (of_field < deadline) deadline = of_field;
@@ -232,14 +242,15 @@ uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value)
 uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
 {
     return keyspace->keys.bytes + keyspace->collected + keyspace->keys.count * KEY_OVERHEAD + keyspace->expiries.bytes +
-           keyspace->expiries.count * EXPIRY_OVERHEAD;
+           keyspace->expiries.count * EXPIRY_OVERHEAD + sk_eviction_bytes(keyspace);
 }
 
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more)
 {
     uint64_t max = keyspace->limits.memory_max;
     uint64_t used = sk_keyspace_bytes(keyspace);
-    return max && (used > max || more > max - used);
+    if (!max || (used <= max && more <= max - used)) return false;
+    return !sk_eviction_makes_room(keyspace) || used > 2 * max || more > 2 * max - used;
 }
 
 static void check_value(const sk_value *value)

@@ -34,6 +34,8 @@ struct sk_keyspace {
     sk_tree field_expiries; // the earliest deadline among a hash's fields, its key -> nothing
     sk_tree recent;         // no part of the state: see recent.h
     uint32_t recent_commands;
+    sk_tree read;         // no part of the state either: key -> how often, since the last report (eviction.h)
+    uint64_t reported_at; // `changes` at that report
     sk_metadata metadata;
     // No part of the state. A command that was given a deadline has set it if it changes its key (sk_register_value).
     bool deadline_given, deadline_set;
@@ -88,7 +90,7 @@ uint64_t sk_keyspace_expired_count(const sk_keyspace *keyspace); // expired but 
 uint64_t sk_keyspace_live_count(const sk_keyspace *keyspace);
 uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace);               // logical
 uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value); // one entry's part of it
-// Would `more` bytes go beyond the space's bound?
+// Would `more` bytes go beyond the space's bound? One that evicts may be over it until the next entry, up to twice.
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more);
 
 uint64_t sk_keyspace_entry_hash(sk_slice key, const sk_value *value); // what `content` sums

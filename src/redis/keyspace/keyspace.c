@@ -9,6 +9,7 @@
 #include "redis/keyspace/admit.h"
 #include "redis/keyspace/collection.h"
 #include "redis/keyspace/data.h"
+#include "redis/keyspace/eviction.h"
 #include "redis/keyspace/image.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
@@ -41,6 +42,7 @@ static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, size_t expired
     if (clock_ms > keyspace->clock_ms) keyspace->clock_ms = clock_ms;
     sk_keyspace_remove_expired(keyspace, expired_max);
     if (sk_mqtt_table(keyspace)->count) sk_mqtt_advance(keyspace, expired_max);
+    sk_eviction_run(keyspace);
 }
 
 static void give_back_scratch(sk_keyspace *keyspace)
@@ -65,6 +67,7 @@ static sk_machine_job *run_request(sk_keyspace *keyspace, const sk_command_conte
         return NULL;
     }
     if (!sk_call_has_memory(&call)) return NULL;
+    if (forbidden & SK_COMMAND_WRITE) sk_eviction_read(keyspace, request);
     size_t before = out->size;
     keyspace->deadline_given = false;
     sk_keyspace_report(keyspace, &call);
@@ -280,6 +283,7 @@ static sk_machine *fork_keyspace(sk_machine *machine)
     fork->expiries = sk_tree_snapshot(&keyspace->expiries);
     fork->field_expiries = sk_tree_snapshot(&keyspace->field_expiries);
     sk_tree_init(&fork->recent, &fork->garbage);
+    sk_tree_init(&fork->read, &fork->garbage);
     fork->keys.garbage = fork->field_expiries.garbage = fork->expiries.garbage = &fork->garbage;
     fork->metadata = sk_metadata_snapshot(&keyspace->metadata, &fork->garbage);
     fork->clock_ms = keyspace->clock_ms;
@@ -293,6 +297,7 @@ static void close_keyspace(sk_machine *machine)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
     sk_tree_drop(&keyspace->recent);
+    sk_tree_drop(&keyspace->read);
     sk_tree_drop(&keyspace->field_expiries);
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
@@ -333,6 +338,7 @@ sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits)
     keyspace->limits = *limits;
     if (!keyspace->limits.value_size_max) keyspace->limits.value_size_max = SK_VALUE_SIZE_MAX_DEFAULT;
     sk_tree_init(&keyspace->recent, &keyspace->garbage);
+    sk_tree_init(&keyspace->read, &keyspace->garbage);
     sk_tree_init(&keyspace->field_expiries, &keyspace->garbage);
     sk_tree_init(&keyspace->keys, &keyspace->garbage);
     sk_tree_init(&keyspace->expiries, &keyspace->garbage);

@@ -54,6 +54,12 @@ uint64_t sk_lock_room(sk_keyspace *keyspace, sk_slice name)
     return find(keyspace, name, &lock) && lock.count ? lock.limit - lock.count : 1;
 }
 
+bool sk_lock_is_held(sk_keyspace *keyspace, sk_slice name)
+{
+    sk_lock lock;
+    return keyspace->field_expiries.count && find(keyspace, name, &lock) && lock.count;
+}
+
 void sk_lock_put(sk_keyspace *keyspace, sk_slice name, uint64_t limit, const sk_lock_holder *holder)
 {
     uint8_t digits[SK_NUMBER_SIZE_MAX];

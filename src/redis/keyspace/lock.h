@@ -26,6 +26,7 @@ bool sk_lock_read(sk_keyspace *keyspace, sk_slice name, sk_lock *out, sk_reply *
 void sk_lock_put(sk_keyspace *keyspace, sk_slice name, uint64_t limit, const sk_lock_holder *holder);
 sk_lock_holder *sk_lock_holder_of(sk_lock *lock, int64_t token); // NULL: none
 uint64_t sk_lock_room(sk_keyspace *keyspace, sk_slice name);     // for how many more, at least; 0 only if it is full
+bool sk_lock_is_held(sk_keyspace *keyspace, sk_slice name);
 // Does this token (as a client wrote it) hold the lock now? False: the error has been replied.
 bool sk_lock_check(sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_reply *reply);
 

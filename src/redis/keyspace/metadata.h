@@ -1,6 +1,6 @@
 // The state of a key space that is not its keys: a few tables that are replicated, forked and saved with the keys, but
-// that no key names and FLUSHDB does not touch. Each table is bounded by the module that uses it; none counts towards
-// the space's memory bound.
+// that no key names and FLUSHDB does not touch. Each table is bounded by the module that uses it; only USES counts
+// towards the space's memory bound, and forgets the keys that FLUSHDB removes.
 #ifndef SK_REDIS_KEYSPACE_METADATA_H
 #define SK_REDIS_KEYSPACE_METADATA_H
 
@@ -21,6 +21,7 @@ enum sk_table {
     SK_TABLE_CLAIMED = 10,       //
     SK_TABLE_DECIDED = 11,       // see commit/decisions.h
     SK_TABLE_ABORTED = 12,       //
+    SK_TABLE_USES = 13,          // see eviction.h
     SK_TABLE_MQTT = 14,          // see mqtt/table.h
     SK_TABLES
 };

@@ -113,6 +113,10 @@ bool sk_scan_parse_options(sk_command_call *call, size_t index, bool of_space, s
         } else if (!of_space && sk_slice_equal_nocase(call->argv[i], "novalues")) {
             out->no_values = true;
             i--; // it has no argument
+        } else if (!of_space && call->context->level >= SK_LEVEL_3 &&
+                   sk_slice_equal_nocase(call->argv[i], "noscores")) {
+            out->no_scores = true;
+            i--;
         } else {
             count = 0;
         }

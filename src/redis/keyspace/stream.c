@@ -173,6 +173,15 @@ sk_stream_span sk_stream_entries(const sk_branch *stream, sk_stream_id first, sk
     return span_of(stream, SK_STREAM_ENTRIES, &low, &high);
 }
 
+sk_stream_id sk_stream_before_last(const sk_branch *stream)
+{
+    uint64_t count = stream ? stream->tree[SK_STREAM_ENTRIES].count : 0;
+    if (!count) return sk_stream_get_head(stream).last;
+    sk_stream_id id = sk_stream_id_at(stream, (sk_stream_span){SK_STREAM_ENTRIES, 0, count}, count - 1);
+    sk_stream_id_previous(&id);
+    return id;
+}
+
 sk_stream_id sk_stream_first_id(const sk_branch *stream)
 {
     sk_stream_span all = {SK_STREAM_ENTRIES, 0, sk_collection_count(stream)};

@@ -84,6 +84,8 @@ void sk_stream_put(sk_branch *stream, sk_stream_id id, sk_slice fields);
 bool sk_stream_remove(sk_branch *stream, sk_stream_id id);
 sk_stream_span sk_stream_entries(const sk_branch *stream, sk_stream_id first, sk_stream_id last); // both included
 sk_stream_id sk_stream_first_id(const sk_branch *stream);                                         // 0-0 if it is empty
+// The ID behind which only the last entry follows; with none, or NULL, the last that was ever added.
+sk_stream_id sk_stream_before_last(const sk_branch *stream);
 // Two ways to remove the oldest entries. The first costs as much as what it removes, the second as much as all that is
 // left, groups included.
 void sk_stream_remove_oldest(sk_branch *stream, uint64_t count);

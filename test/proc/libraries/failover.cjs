@@ -16,6 +16,13 @@ async function produce(submit) {
 }
 
 main({
+  'ioredis-sentinel'() {
+    const client = new (require('ioredis'))({ sentinels: ports.map((port) => ({ host, port })), name: 'any-name', db: 0 });
+    let count = 0;
+    client.on('error', () => {});
+    return until(() => client.sadd('done:ioredis', count).then(() => void count++, () => {}));
+  },
+
   bullmq() {
     const { Queue, Worker } = require('bullmq');
     const queue = new Queue(name, { connection });

@@ -60,6 +60,26 @@ main({
     assert.equal(await (await nodeRedis(1)).hGet('node-redis', 'a'), '1');
   },
 
+  async 'node-redis-cache'() {
+    const cache = new (require('redis').BasicClientSideCache)();
+    const reader = await require('redis').createClient({ url: url(0), RESP: 3, clientSideCache: cache }).connect();
+    const writer = await nodeRedis(1);
+    await writer.set('cached', 'old');
+    await until(async () => (assert.equal(await reader.get('cached'), 'old'), cache.stats().hitCount));
+    await writer.set('cached', 'new');
+    await until(async () => (await reader.get('cached')) === 'new');
+    for (let n = 0; n < 20; n++) {
+      await reader.set('cached', n);
+      await until(async () => (await reader.get('cached')) === `${n}`);
+    }
+  },
+
+  async 'node-redis-sentinel'() {
+    const sentinelRootNodes = ports.map((port) => ({ host, port }));
+    const sentinel = await require('redis').createSentinel({ name: 'mymaster', sentinelRootNodes }).connect();
+    assert.equal(await sentinel.incr('by-sentinel'), 1);
+  },
+
   async 'node-redis-3'() {
     const batch = require('redis3').createClient(ports[0], host).multi().set('three', 1).incr('three');
     assert.deepEqual(await require('node:util').promisify(batch.exec).call(batch), ['OK', 2]);

@@ -33,6 +33,24 @@ case 'predis':
     Predis\Autoloader::register();
     expect((new Predis\Client("tcp://127.0.0.1:$argv[2]"))->transaction()->incr('predis')->incr('predis')->execute(), [1, 2]);
     break;
+case 'laravel': // its default layout: jobs in database 0, the cache in 1
+    need('Illuminate/autoload.php');
+    $at = fn($node, $database) => ['host' => '127.0.0.1', 'port' => (int)$GLOBALS['argv'][2 + $node], 'database' => $database];
+    $app = new Illuminate\Container\Container();
+    $redis = new Illuminate\Redis\RedisManager($app, 'phpredis', ['default' => $at(0, 0), 'cache' => $at(1, 1)]);
+    $queue = new Illuminate\Queue\RedisQueue($redis, 'default', 'default');
+    $queue->setContainer($app);
+    $cache = new Illuminate\Cache\Repository(new Illuminate\Cache\RedisStore($redis, 'laravel', 'cache'));
+    foreach (range(1, 10) as $n) $queue->push('Mail@send', [$n]);
+    expect([$cache->remember('page', 600, fn() => 'html'), $cache->add('page', 'other', 600)], ['html', false]);
+    expect([$cache->flush(), $cache->get('page')], [true, null]);
+    foreach (range(1, 10) as $n) {
+        $job = $queue->pop();
+        expect($job->payload()['data'], [$n]);
+        $job->delete();
+    }
+    expect($queue->size(), 0);
+    break;
 case 'php-session':
     foreach ([1, 2, 3] as $visit) {
         session_id('ada');

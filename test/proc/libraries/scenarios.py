@@ -18,6 +18,19 @@ def redis_py():
     assert client(1).hgetall("py") == {b"a": b"1"}
 
 
+def redis_py_sentinel():
+    from redis.sentinel import Sentinel
+    master = Sentinel([("127.0.0.1", int(port)) for port in sys.argv[2:]], min_other_sentinels=1).master_for("site")
+    count = 0
+    while True:
+        try:
+            master.sadd("done:redis-py", count)
+            count += 1
+        except redis.ConnectionError:
+            pass
+        time.sleep(0.02)
+
+
 def redis_py_pipeline():
     assert client(0).pipeline().set("piped", 1).incr("piped").execute() == [True, 2]
     seen = []
