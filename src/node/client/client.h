@@ -20,6 +20,7 @@
 #include "base/list.h"
 #include "base/ring.h"
 #include "node/catalogue/kind.h"
+#include "node/client/dialect.h"
 #include "node/client/future.h"
 #include "node/client/latency_events.h"
 #include "node/client/slow_log.h"
@@ -30,8 +31,6 @@
 #include "node/users/users.h"
 #include "redis/request.h"
 
-typedef struct sk_client sk_client;
-typedef struct sk_dialect sk_dialect;
 typedef struct sk_gate sk_gate;
 typedef struct sk_wait sk_wait;
 
@@ -257,6 +256,14 @@ struct sk_client {
 
 void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users);
 void sk_clients_deinit(sk_clients *clients); // frees every client
+
+// For a dialect with a room of its own, when the node opens.
+void sk_clients_speak(sk_clients *clients, const sk_dialect *dialect, void *room);
+
+static inline void *sk_client_state(const sk_client *client)
+{
+    return (void *)client->state;
+}
 
 // NULL: too many, or stopping.
 sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address);

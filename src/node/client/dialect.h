@@ -5,7 +5,10 @@
 #ifndef SK_NODE_CLIENT_DIALECT_H
 #define SK_NODE_CLIENT_DIALECT_H
 
-#include "node/client/client.h"
+#include "base/bytes.h"
+
+typedef struct sk_client sk_client;
+typedef struct sk_dialect sk_dialect;
 
 enum sk_turned_away { SK_TURNED_AWAY_FULL, SK_TURNED_AWAY_DENIED };
 
@@ -24,13 +27,5 @@ struct sk_dialect {
     // Frees the state. The connection has ended and its slots are complete, or the node closes.
     void (*close)(sk_client *client);
 };
-
-// For a dialect with a room of its own, when the node opens.
-void sk_clients_speak(sk_clients *clients, const sk_dialect *dialect, void *room);
-
-static inline void *sk_client_state(const sk_client *client)
-{
-    return (void *)client->state;
-}
 
 #endif
