@@ -27,6 +27,10 @@ static void the_longest_waiting_is_served_first_on_any_node(void **state)
 {
     talk *t = *state;
     static const int order[] = {AT3, AT1, ALSO2, AT2, ALSO3};
+    for (sk_node_id id = 1; id <= 3; id++) { // equal disks, so that chance does not decide who commits first
+        sim_disk_config *disk = sim_disk_knobs(t->g.nodes[id].w.disk);
+        disk->sync_min = disk->sync_max = 500 * SK_US;
+    }
     for (size_t i = 0; i < 5; i++) BLOCKS(order[i], "BRPOP q 0");
     uint64_t last = group_facts(&t->g, 1).status.last;
     for (size_t i = 0; i < 15; i++) {
@@ -34,8 +38,9 @@ static void the_longest_waiting_is_served_first_on_any_node(void **state)
         HEARS(order[i % 5], "q a");
         BLOCKS(order[i % 5], "BRPOP q 0");
     }
-    // A pop comes up empty only if an advert overtakes the news of a commit. A race of all nodes would take 60 entries.
-    assert_in_range(group_facts(&t->g, 1).status.last - last, 30, 34);
+    // A pop comes up empty only if an advert overtakes the news of a commit: here in the three turns that pass from one
+    // follower to the other. A race of all nodes would take 60 entries.
+    assert_in_range(group_facts(&t->g, 1).status.last - last, 30, 33);
 }
 
 static void W11_a_wait_ends_when_the_copy_moves(void **state)

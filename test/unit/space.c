@@ -171,6 +171,7 @@ static void counters_survive(uint64_t rounds, sk_ns pace)
 {
     space_world s;
     space_open(&s, 20);
+    ask(&s.w, &s.c, "SET counter 0"); // a node that is still starting takes no input
     uint64_t asked = 0;
     for (uint64_t round = 0; round < rounds; round++) {
         for (int i = 0; i < 40; i++) {
@@ -179,7 +180,8 @@ static void counters_survive(uint64_t rounds, sk_ns pace)
             turn(&s.w, pace);
             asked++;
         }
-        uint64_t applied = caught_up(&s, 2 * asked).applied;
+        settle(&s.w, &s.c);
+        uint64_t applied = default_space(&s).applied;
         for (int i = 0; i < 1000 && !default_space(&s).snapshot_position; i++) turn(&s.w, SK_MS);
         assert_true(default_space(&s).snapshot_position > 0);
         space_restart(&s, SK_S);
