@@ -66,7 +66,8 @@ static bool hear(const sim_role_call *call, const sk_resp_value *value)
     check_attempts(call);
     if (value->count == 2 && sim_is_error(&value->items[0], "STALE"))
         sim_world_fail(call->world, SIM_VERDICT_WRONG, "a transaction has taken effect in one of its spaces only");
-    if (call->left || !me->replies || --me->replies) return false;
+    if (call->left || !me->replies) return false;
+    if (--me->replies) return false;
     if (value->count > 2) state->created |= is_active(value);
     else if (value->count == 2 || sim_is_error(value, "OOM") || sim_is_error(value, "EXECABORT"))
         state->committed |= call->world->healed;
