@@ -6,8 +6,17 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "resp/resp.h"
+#include "resp/too_large.h"
 
-enum parser_parser_state { STATE_START, STATE_INLINE, STATE_COUNT, STATE_HEADER, STATE_BYTES, STATE_FAILED };
+enum parser_parser_state {
+    STATE_START,
+    STATE_INLINE,
+    STATE_COUNT,
+    STATE_HEADER,
+    STATE_BYTES,
+    STATE_FAILED,
+    STATE_TOO_LARGE
+};
 enum { ARGUMENTS_MIN = 16, ARGUMENTS_KEPT_MAX = 4096, UNQUOTED_KEPT_MAX = 4096 };
 
 void sk_resp_parser_init(sk_resp_parser *parser, const sk_resp_limits *limits)
@@ -220,10 +229,12 @@ static bool parse_bulk_header(sk_resp_parser *parser, sk_slice input, sk_resp_ve
     if (header == HEADER_MORE) return false;
     if (header == HEADER_BAD || size < 0 || (uint64_t)size > parser->limits.bulk_size_max) {
         *verdict = fail(parser, "ERR Protocol error: invalid bulk length");
+        if (header == HEADER_OK && size > 0) parser->state = STATE_TOO_LARGE;
         return false;
     }
     if (next > parser->limits.request_size_max || (uint64_t)size > parser->limits.request_size_max - next) {
         *verdict = fail(parser, "ERR Protocol error: too big request");
+        parser->state = STATE_TOO_LARGE;
         return false;
     }
     parser->offset = next;
@@ -291,6 +302,11 @@ sk_resp_verdict sk_resp_parse(sk_resp_parser *parser, sk_slice input, size_t *us
 size_t sk_resp_parser_wants(const sk_resp_parser *parser)
 {
     return parser->state == STATE_BYTES ? parser->wanted : 0;
+}
+
+bool sk_resp_is_too_large(const sk_resp_parser *parser)
+{
+    return parser->state == STATE_TOO_LARGE;
 }
 
 bool sk_resp_is_http(sk_slice name)

@@ -1,12 +1,15 @@
 // The RESP dialect: from a client's bytes to running commands.
 #include "node/command/command.h"
 
+#include <stdio.h>
+
 #include "base/assert.h"
 #include "node/client/dialect.h"
 #include "node/client/prefetch.h"
 #include "node/command/family.h"
 #include "node/command/guard.h"
 #include "node/members/level.h"
+#include "resp/too_large.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
 
@@ -16,6 +19,16 @@ static void error_reply(sk_client *client, const char *text)
     sk_reply reply = {.out = sk_client_reply_at(client, number), .resp = client->resp};
     sk_reply_error(&reply, text);
     sk_client_complete(client, number);
+}
+
+static void refuse_framing(sk_client *client, const sk_resp_parser *parser)
+{
+    char text[160];
+    bool too_large = sk_resp_is_too_large(parser);
+    if (too_large)
+        snprintf(text, sizeof text, "%s: a request has at most %zu bytes (request-size-max)", parser->error,
+                 parser->limits.request_size_max);
+    error_reply(client, too_large ? text : parser->error);
 }
 
 static void node_request(sk_node *node, sk_client *client, const sk_node_command *command, size_t argc,
@@ -160,7 +173,7 @@ static size_t receive(sk_client *client, sk_slice input)
                 client->stalled = true;
                 break;
             }
-            error_reply(client, parser->error);
+            refuse_framing(client, parser);
             consumed = input.size;
             sk_client_close(client);
             break;
