@@ -2,6 +2,7 @@
 //
 // The text of an EVAL is replicated too, the first time it runs. Clients send EVAL once on a connection and EVALSHA
 // from then on, also inside MULTI where they cannot recover from NOSCRIPT; and their connection may outlive a leader.
+#include "eval/lua/compile.h"
 #include "eval/run.h"
 #include "redis/keyspace/scripts.h"
 
@@ -65,7 +66,9 @@ void sk_eval_script_load(sk_eval_run *run, const sk_request *request, sk_reply *
         }
         sk_script_engine *engine = sk_eval_engine(run, reply);
         sk_eval_count_steps(run, text.size);
-        if (!engine || !sk_script_compile(engine, name, text, reply->out)) return;
+        sk_script_run script = {.text = text, .resp = reply->resp, .world = sk_eval_world(run)};
+        memcpy(script.name, name, sizeof name);
+        if (!engine || !sk_script_compile_timed(engine, &script, reply->out)) return;
         sk_eval_edit(run,
                      (sk_metadata_edit){
                          .kind = SK_EDIT_PUT, .table = SK_TABLE_SCRIPTS, .key = sk_slice_text(name), .bytes = text});

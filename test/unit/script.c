@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "eval/lua/compile.h"
 #include "redis/rule/rule.h"
 #include "test/support/script_world.h"
 
@@ -148,6 +149,57 @@ static void late_scripts_are_stopped(void **state)
     sk_script_run_it(b.engine, &script, &b.steps, &b.reply);
     assert_true(asked > 20 && b.steps < limits.steps_max / 2);
     gives(&b, "return 1", ":1\r\n");
+    close_bench(&b);
+}
+
+static void was_late(bench *b)
+{
+    sk_buffer_append_byte(&b->reply, 0);
+    assert_string_equal((const char *)b->reply.data, "-ERR the script was stopped: it takes too long\r\n");
+    sk_buffer_clear(&b->reply);
+    asked = 0;
+}
+
+// The text takes few steps, so only the compiler can ask often enough to be late.
+static void compiling_is_stopped_when_late(void **state)
+{
+    static const char first_line[] = "#!lua name=long\n";
+    bench b;
+    open_bench(&b);
+    sk_buffer text = {0};
+    sk_buffer_append_text(&text, first_line);
+    sk_buffer_append_text(&text, "local k = 2999 return k == 0");
+    for (int i = 1; i < 3000; i++) sk_buffer_printf(&text, " or k == %d", i);
+    sk_slice body = sk_buffer_part(&text, strlen(first_line), text.size - strlen(first_line));
+    asked = 0;
+
+    sk_script_run script = script_world_run(&b.d, body);
+    script.world.is_late = is_late;
+    assert_false(sk_script_run_it(b.engine, &script, &b.steps, &b.reply));
+    was_late(&b);
+    assert_false(sk_script_compile_timed(b.engine, &script, &b.reply));
+    was_late(&b);
+
+    script = script_world_run(&b.d, sk_buffer_slice(&text));
+    script.world.is_late = is_late;
+    assert_false(sk_script_load_library(b.engine, &script, &b.steps, &b.reply));
+    was_late(&b);
+
+    static const char *const loaders[] = {"return loadstring(ARGV[1])()", "pcall(loadstring, ARGV[1]) return 1",
+                                          "local s = ARGV[1] load(function() local t = s s = nil return t end)"};
+    for (size_t i = 0; i < sizeof loaders / sizeof *loaders; i++) {
+        script = script_world_run(&b.d, sk_slice_text(loaders[i]));
+        script.arguments = &body;
+        script.argument_count = 1;
+        script.world.is_late = is_late;
+        sk_script_run_it(b.engine, &script, &b.steps, &b.reply);
+        was_late(&b);
+    }
+
+    // With time enough all pieces arrive: only the last term is true.
+    sk_buffer_append_byte(&text, 0);
+    gives(&b, (const char *)text.data + strlen(first_line), ":1\r\n");
+    sk_buffer_deinit(&text);
     close_bench(&b);
 }
 
@@ -343,6 +395,7 @@ int main(void)
         cmocka_unit_test(greedy_scripts_are_stopped),
         cmocka_unit_test(long_library_calls_are_counted),
         cmocka_unit_test(late_scripts_are_stopped),
+        cmocka_unit_test(compiling_is_stopped_when_late),
         cmocka_unit_test(deep_scripts_end),
         cmocka_unit_test(bytecode_is_no_script),
         cmocka_unit_test(nothing_is_left_for_the_next),

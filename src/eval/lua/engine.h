@@ -54,6 +54,8 @@ sk_script_engine *sk_script_engine_of(lua_State *lua);
 void sk_script_charge(lua_State *lua, sk_script_engine *engine, uint64_t steps);
 // Charges for parsing all string arguments of the running function as numbers.
 void sk_script_charge_arguments(lua_State *lua);
+// Pushes the function that `text` is, or why it is none (false). Raises if a limit is reached meanwhile.
+bool sk_script_push_compiled(lua_State *lua, sk_slice text, const char *name);
 // Call before anything that may re-enter Lua. Returns the previous depth, which the caller or an error handler
 // restores.
 int sk_script_enter(lua_State *lua, sk_script_engine *engine);

@@ -113,8 +113,7 @@ bool sk_script_push_library(lua_State *lua, sk_script_engine *engine, sk_slice t
     sk_lua.createtable(lua, 0, 0);
     sk_lua.pushvalue(lua, -1);
     sk_lua.setfield(lua, SK_LUA_REGISTRY, registered);
-    if (sk_lua.L_loadbufferx(lua, (const char *)body.data, body.size, "@user_function", "t") != SK_LUA_OK)
-        return fail(lua, engine, "compiling function");
+    if (!sk_script_push_compiled(lua, body, "@user_function")) return fail(lua, engine, "compiling function");
     sk_script_set_loading(lua, engine, true);
     int status = sk_lua.pcall(lua, 0, 0, 0);
     sk_script_charge(lua, engine, 1); // raises if it was stopped

@@ -14,6 +14,7 @@
 
 typedef struct lua_State lua_State;
 typedef int sk_lua_function(lua_State *lua);
+typedef const char *sk_lua_reader(lua_State *lua, void *context, size_t *size);
 typedef void *sk_lua_allocate(void *context, void *old, size_t old_size, size_t size);
 
 enum { // lua.h and luajit.h
@@ -48,75 +49,75 @@ typedef struct sk_lua_debug {
 typedef void sk_lua_hook(lua_State *lua, sk_lua_debug *where);
 
 // field, symbol, result, arguments
-#define SK_LUA_SYMBOLS(X)                                                                                    \
-    X(L_newstate, luaL_newstate, lua_State *, (void))                                                        \
-    X(close, lua_close, void, (lua_State *))                                                                 \
-    X(getallocf, lua_getallocf, sk_lua_allocate *, (lua_State *, void **))                                   \
-    X(setallocf, lua_setallocf, void, (lua_State *, sk_lua_allocate *, void *))                              \
-    X(gc, lua_gc, int, (lua_State *, int, int))                                                              \
-    X(setmode, luaJIT_setmode, int, (lua_State *, int, int))                                                 \
-    X(gettop, lua_gettop, int, (lua_State *))                                                                \
-    X(settop, lua_settop, void, (lua_State *, int))                                                          \
-    X(pushvalue, lua_pushvalue, void, (lua_State *, int))                                                    \
-    X(remove, lua_remove, void, (lua_State *, int))                                                          \
-    X(insert, lua_insert, void, (lua_State *, int))                                                          \
-    X(replace, lua_replace, void, (lua_State *, int))                                                        \
-    X(checkstack, lua_checkstack, int, (lua_State *, int))                                                   \
-    X(type, lua_type, int, (lua_State *, int))                                                               \
-    X(typename, lua_typename, const char *, (lua_State *, int))                                              \
-    X(rawequal, lua_rawequal, int, (lua_State *, int, int))                                                  \
-    X(lessthan, lua_lessthan, int, (lua_State *, int, int))                                                  \
-    X(isnumber, lua_isnumber, int, (lua_State *, int))                                                       \
-    X(tonumber, lua_tonumber, double, (lua_State *, int))                                                    \
-    X(toboolean, lua_toboolean, int, (lua_State *, int))                                                     \
-    X(tolstring, lua_tolstring, const char *, (lua_State *, int, size_t *))                                  \
-    X(objlen, lua_objlen, size_t, (lua_State *, int))                                                        \
-    X(iscfunction, lua_iscfunction, int, (lua_State *, int))                                                 \
-    X(tocfunction, lua_tocfunction, sk_lua_function *, (lua_State *, int))                                   \
-    X(touserdata, lua_touserdata, void *, (lua_State *, int))                                                \
-    X(topointer, lua_topointer, const void *, (lua_State *, int))                                            \
-    X(pushnil, lua_pushnil, void, (lua_State *))                                                             \
-    X(pushnumber, lua_pushnumber, void, (lua_State *, double))                                               \
-    X(pushboolean, lua_pushboolean, void, (lua_State *, int))                                                \
-    X(pushlstring, lua_pushlstring, void, (lua_State *, const char *, size_t))                               \
-    X(pushstring, lua_pushstring, void, (lua_State *, const char *))                                         \
-    X(pushfstring, lua_pushfstring, const char *, (lua_State *, const char *, ...))                          \
-    X(pushlightuserdata, lua_pushlightuserdata, void, (lua_State *, void *))                                 \
-    X(pushcclosure, lua_pushcclosure, void, (lua_State *, sk_lua_function *, int))                           \
-    X(createtable, lua_createtable, void, (lua_State *, int, int))                                           \
-    X(getfield, lua_getfield, void, (lua_State *, int, const char *))                                        \
-    X(setfield, lua_setfield, void, (lua_State *, int, const char *))                                        \
-    X(gettable, lua_gettable, void, (lua_State *, int))                                                      \
-    X(rawget, lua_rawget, void, (lua_State *, int))                                                          \
-    X(rawgeti, lua_rawgeti, void, (lua_State *, int, int))                                                   \
-    X(rawset, lua_rawset, void, (lua_State *, int))                                                          \
-    X(rawseti, lua_rawseti, void, (lua_State *, int, int))                                                   \
-    X(getmetatable, lua_getmetatable, int, (lua_State *, int))                                               \
-    X(setmetatable, lua_setmetatable, int, (lua_State *, int))                                               \
-    X(next, lua_next, int, (lua_State *, int))                                                               \
-    X(concat, lua_concat, void, (lua_State *, int))                                                          \
-    X(call, lua_call, void, (lua_State *, int, int))                                                         \
-    X(pcall, lua_pcall, int, (lua_State *, int, int, int))                                                   \
-    X(cpcall, lua_cpcall, int, (lua_State *, sk_lua_function *, void *))                                     \
-    X(error, lua_error, int, (lua_State *))                                                                  \
-    X(sethook, lua_sethook, int, (lua_State *, sk_lua_hook *, int, int))                                     \
-    X(getstack, lua_getstack, int, (lua_State *, int, sk_lua_debug *))                                       \
-    X(getinfo, lua_getinfo, int, (lua_State *, const char *, sk_lua_debug *))                                \
-    X(L_loadbufferx, luaL_loadbufferx, int, (lua_State *, const char *, size_t, const char *, const char *)) \
-    X(L_error, luaL_error, int, (lua_State *, const char *, ...))                                            \
-    X(L_argerror, luaL_argerror, int, (lua_State *, int, const char *))                                      \
-    X(L_checktype, luaL_checktype, void, (lua_State *, int, int))                                            \
-    X(L_checkany, luaL_checkany, void, (lua_State *, int))                                                   \
-    X(L_checkstack, luaL_checkstack, void, (lua_State *, int, const char *))                                 \
-    X(L_checklstring, luaL_checklstring, const char *, (lua_State *, int, size_t *))                         \
-    X(L_optlstring, luaL_optlstring, const char *, (lua_State *, int, const char *, size_t *))               \
-    X(L_checknumber, luaL_checknumber, double, (lua_State *, int))                                           \
-    X(L_checkinteger, luaL_checkinteger, ptrdiff_t, (lua_State *, int))                                      \
-    X(L_optinteger, luaL_optinteger, ptrdiff_t, (lua_State *, int, ptrdiff_t))                               \
-    X(open_base, luaopen_base, int, (lua_State *))                                                           \
-    X(open_table, luaopen_table, int, (lua_State *))                                                         \
-    X(open_string, luaopen_string, int, (lua_State *))                                                       \
-    X(open_math, luaopen_math, int, (lua_State *))                                                           \
+#define SK_LUA_SYMBOLS(X)                                                                        \
+    X(L_newstate, luaL_newstate, lua_State *, (void))                                            \
+    X(close, lua_close, void, (lua_State *))                                                     \
+    X(getallocf, lua_getallocf, sk_lua_allocate *, (lua_State *, void **))                       \
+    X(setallocf, lua_setallocf, void, (lua_State *, sk_lua_allocate *, void *))                  \
+    X(gc, lua_gc, int, (lua_State *, int, int))                                                  \
+    X(setmode, luaJIT_setmode, int, (lua_State *, int, int))                                     \
+    X(gettop, lua_gettop, int, (lua_State *))                                                    \
+    X(settop, lua_settop, void, (lua_State *, int))                                              \
+    X(pushvalue, lua_pushvalue, void, (lua_State *, int))                                        \
+    X(remove, lua_remove, void, (lua_State *, int))                                              \
+    X(insert, lua_insert, void, (lua_State *, int))                                              \
+    X(replace, lua_replace, void, (lua_State *, int))                                            \
+    X(checkstack, lua_checkstack, int, (lua_State *, int))                                       \
+    X(type, lua_type, int, (lua_State *, int))                                                   \
+    X(typename, lua_typename, const char *, (lua_State *, int))                                  \
+    X(rawequal, lua_rawequal, int, (lua_State *, int, int))                                      \
+    X(lessthan, lua_lessthan, int, (lua_State *, int, int))                                      \
+    X(isnumber, lua_isnumber, int, (lua_State *, int))                                           \
+    X(tonumber, lua_tonumber, double, (lua_State *, int))                                        \
+    X(toboolean, lua_toboolean, int, (lua_State *, int))                                         \
+    X(tolstring, lua_tolstring, const char *, (lua_State *, int, size_t *))                      \
+    X(objlen, lua_objlen, size_t, (lua_State *, int))                                            \
+    X(iscfunction, lua_iscfunction, int, (lua_State *, int))                                     \
+    X(tocfunction, lua_tocfunction, sk_lua_function *, (lua_State *, int))                       \
+    X(touserdata, lua_touserdata, void *, (lua_State *, int))                                    \
+    X(topointer, lua_topointer, const void *, (lua_State *, int))                                \
+    X(pushnil, lua_pushnil, void, (lua_State *))                                                 \
+    X(pushnumber, lua_pushnumber, void, (lua_State *, double))                                   \
+    X(pushboolean, lua_pushboolean, void, (lua_State *, int))                                    \
+    X(pushlstring, lua_pushlstring, void, (lua_State *, const char *, size_t))                   \
+    X(pushstring, lua_pushstring, void, (lua_State *, const char *))                             \
+    X(pushfstring, lua_pushfstring, const char *, (lua_State *, const char *, ...))              \
+    X(pushlightuserdata, lua_pushlightuserdata, void, (lua_State *, void *))                     \
+    X(pushcclosure, lua_pushcclosure, void, (lua_State *, sk_lua_function *, int))               \
+    X(createtable, lua_createtable, void, (lua_State *, int, int))                               \
+    X(getfield, lua_getfield, void, (lua_State *, int, const char *))                            \
+    X(setfield, lua_setfield, void, (lua_State *, int, const char *))                            \
+    X(gettable, lua_gettable, void, (lua_State *, int))                                          \
+    X(rawget, lua_rawget, void, (lua_State *, int))                                              \
+    X(rawgeti, lua_rawgeti, void, (lua_State *, int, int))                                       \
+    X(rawset, lua_rawset, void, (lua_State *, int))                                              \
+    X(rawseti, lua_rawseti, void, (lua_State *, int, int))                                       \
+    X(getmetatable, lua_getmetatable, int, (lua_State *, int))                                   \
+    X(setmetatable, lua_setmetatable, int, (lua_State *, int))                                   \
+    X(next, lua_next, int, (lua_State *, int))                                                   \
+    X(concat, lua_concat, void, (lua_State *, int))                                              \
+    X(call, lua_call, void, (lua_State *, int, int))                                             \
+    X(pcall, lua_pcall, int, (lua_State *, int, int, int))                                       \
+    X(cpcall, lua_cpcall, int, (lua_State *, sk_lua_function *, void *))                         \
+    X(error, lua_error, int, (lua_State *))                                                      \
+    X(sethook, lua_sethook, int, (lua_State *, sk_lua_hook *, int, int))                         \
+    X(getstack, lua_getstack, int, (lua_State *, int, sk_lua_debug *))                           \
+    X(getinfo, lua_getinfo, int, (lua_State *, const char *, sk_lua_debug *))                    \
+    X(loadx, lua_loadx, int, (lua_State *, sk_lua_reader *, void *, const char *, const char *)) \
+    X(L_error, luaL_error, int, (lua_State *, const char *, ...))                                \
+    X(L_argerror, luaL_argerror, int, (lua_State *, int, const char *))                          \
+    X(L_checktype, luaL_checktype, void, (lua_State *, int, int))                                \
+    X(L_checkany, luaL_checkany, void, (lua_State *, int))                                       \
+    X(L_checkstack, luaL_checkstack, void, (lua_State *, int, const char *))                     \
+    X(L_checklstring, luaL_checklstring, const char *, (lua_State *, int, size_t *))             \
+    X(L_optlstring, luaL_optlstring, const char *, (lua_State *, int, const char *, size_t *))   \
+    X(L_checknumber, luaL_checknumber, double, (lua_State *, int))                               \
+    X(L_checkinteger, luaL_checkinteger, ptrdiff_t, (lua_State *, int))                          \
+    X(L_optinteger, luaL_optinteger, ptrdiff_t, (lua_State *, int, ptrdiff_t))                   \
+    X(open_base, luaopen_base, int, (lua_State *))                                               \
+    X(open_table, luaopen_table, int, (lua_State *))                                             \
+    X(open_string, luaopen_string, int, (lua_State *))                                           \
+    X(open_math, luaopen_math, int, (lua_State *))                                               \
     X(open_bit, luaopen_bit, int, (lua_State *))
 
 typedef struct sk_lua51 {

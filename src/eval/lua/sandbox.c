@@ -189,7 +189,7 @@ static int load_text(lua_State *lua, int at, const char *name)
     size_t size;
     const char *text = sk_lua.tolstring(lua, at, &size);
     sk_script_charge(lua, sk_script_engine_of(lua), size);
-    if (sk_lua.L_loadbufferx(lua, text, size, name ? name : text, "t") == SK_LUA_OK) return 1;
+    if (sk_script_push_compiled(lua, sk_slice_make(text, size), name ? name : text)) return 1;
     sk_lua.pushnil(lua);
     sk_lua.insert(lua, -2);
     return 2;

@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "resp/resp.h"
+#include "eval/lua/compile.h"
 #include "eval/lua/engine.h"
 
 // The state's registry has compiled scripts and loaded libraries by the SHA-1 of their texts.
@@ -15,6 +16,7 @@ enum {
     STRIDE = 1000,              // instructions between two calls of the hook, at most
     PERIOD = 32 * 1000,         // steps between two readings of the clock, at most
     PERIOD_BYTES = 128 << 20,   // an instruction may read a whole string: so many bytes between two readings
+    PIECE_SIZE = 1024,          // bytes that are compiled between two readings
     STOPPING_SIZE = 256 * 1024, // memory for what still runs when it has ended
     KEPT_PARTS = 4,             // a state that holds more than 1/4 of what it may is not used again
     LARGEST_KEPT = 512 * 1024,  // nor one in which later scripts would have to read the clock very often
@@ -135,6 +137,35 @@ static void *allocate(void *context, void *old, size_t old_size, size_t size)
     return memory;
 }
 
+// ---- Compiling ----
+
+typedef struct text_pieces {
+    sk_slice text;
+    size_t given;
+} text_pieces;
+
+// No hook runs in the compiler, and a long chain of `or` or `elseif` takes it quadratic time. So it gets the text in
+// pieces, and the clock is read between them.
+static const char *next_piece(lua_State *lua, void *context, size_t *size)
+{
+    text_pieces *from = context;
+    size_t left = from->text.size - from->given;
+    *size = left < PIECE_SIZE ? left : PIECE_SIZE;
+    if (!left) return NULL;
+    if (from->given) charge(lua, sk_script_engine_of(lua), 0, 0);
+    const char *piece = (const char *)from->text.data + from->given;
+    from->given += *size;
+    return piece;
+}
+
+bool sk_script_push_compiled(lua_State *lua, sk_slice text, const char *name)
+{
+    // "t": text alone, as bytecode can do anything to the process.
+    int status = sk_lua.loadx(lua, next_piece, &(text_pieces){.text = text}, name, "t");
+    check_over(lua, sk_script_engine_of(lua)); // the compiler catches what next_piece raises
+    return status == SK_LUA_OK;
+}
+
 // ---- The state ----
 
 static void close_state(sk_script_engine *engine)
@@ -223,12 +254,6 @@ static int on_error(lua_State *lua)
     return 1;
 }
 
-// "t": text alone, as bytecode can do anything to the process.
-static int load_text(lua_State *lua, sk_slice text)
-{
-    return sk_lua.L_loadbufferx(lua, (const char *)text.data, text.size, source, "t");
-}
-
 // Leaves the function at the top, or an error in `answer`.
 static bool push_function(lua_State *lua, sk_script_engine *engine, const char *name, sk_slice text, sk_buffer *answer)
 {
@@ -247,8 +272,8 @@ static bool push_function(lua_State *lua, sk_script_engine *engine, const char *
     sk_buffer *kept = &engine->scratch;
     sk_buffer_clear(kept);
     sk_script_keep_lines(body, kept);
-    if (load_text(lua, sk_buffer_slice(kept)) != SK_LUA_OK) {
-        if (load_text(lua, body) != SK_LUA_OK) // what it says of the text as it was
+    if (!sk_script_push_compiled(lua, sk_buffer_slice(kept), source)) {
+        if (!sk_script_push_compiled(lua, body, source)) // what it says of the text as it was
             sk_lua.remove(lua, -2);
         sk_reply_errorf(&reply, "ERR Error compiling script (new function): %s", sk_lua.tolstring(lua, -1, NULL));
         return false;
@@ -351,8 +376,7 @@ static void tell_over(const sk_script_engine *engine, sk_reply *reply)
 
 // Calls `function` in a state that is ready, within the limits. What it wrote to `answer`, or why it was stopped,
 // becomes the reply.
-static void run_within(sk_script_engine *engine, sk_lua_function *function, void *argument, uint8_t resp,
-                       sk_buffer *out)
+static void run_within(sk_script_engine *engine, sk_lua_function *function, uint8_t resp, sk_buffer *out)
 {
     sk_reply reply = {.out = out, .resp = resp};
     engine->steps = engine->timed_at = RUN_STEPS;
@@ -366,7 +390,7 @@ static void run_within(sk_script_engine *engine, sk_lua_function *function, void
         return;
     }
     set_stride(engine);
-    int status = sk_lua.cpcall(engine->lua, function, argument);
+    int status = sk_lua.cpcall(engine->lua, function, NULL);
     engine->stride = 0;
     sk_lua.sethook(engine->lua, NULL, 0, 0);
     if (engine->over) {
@@ -393,7 +417,7 @@ static bool run_with(sk_script_engine *engine, sk_lua_function *function, const 
     engine->compiled = false;
     engine->resp = 2;
     sk_prng_init(&engine->random, run->seed);
-    run_within(engine, function, NULL, run->resp, reply);
+    run_within(engine, function, run->resp, reply);
     engine->run = NULL;
     *steps += engine->steps;
     return engine->compiled;
@@ -421,26 +445,25 @@ bool sk_script_load_library(sk_script_engine *engine, const sk_script_run *run, 
     return run_with(engine, load_library, run, steps, reply) && !engine->over;
 }
 
-typedef struct compilation {
-    const char *name;
-    sk_slice text;
-    bool good;
-} compilation;
-
 static int compile(lua_State *lua)
 {
     sk_script_engine *engine = sk_script_engine_of(lua);
-    compilation *job = sk_lua.touserdata(lua, 1);
-    job->good = push_function(lua, engine, job->name, job->text, &engine->answer);
+    engine->compiled = push_function(lua, engine, engine->run->name, engine->run->text, &engine->answer);
     return 0;
+}
+
+bool sk_script_compile_timed(sk_script_engine *engine, const sk_script_run *run, sk_buffer *reply)
+{
+    uint64_t steps = 0;
+    size_t before = reply->size;
+    bool good = run_with(engine, compile, run, &steps, reply) && !engine->over;
+    SK_ASSERT(good == (reply->size == before));
+    return good;
 }
 
 bool sk_script_compile(sk_script_engine *engine, const char *name, sk_slice text, sk_buffer *reply)
 {
-    SK_ASSERT(!engine->run);
-    compilation job = {.name = name, .text = text};
-    size_t before = reply->size;
-    run_within(engine, compile, &job, 2, reply);
-    SK_ASSERT(job.good || reply->size > before);
-    return job.good;
+    sk_script_run run = {.text = text, .resp = 2};
+    memcpy(run.name, name, SK_SHA1_HEX_SIZE);
+    return sk_script_compile_timed(engine, &run, reply);
 }
