@@ -3,7 +3,7 @@
 #define SK_TEST_EXTEND_DIALECT_H
 
 #include "base/alloc.h"
-#include "node/client/client.h"
+#include "node/client/dialect.h"
 #include "node/client/wait.h"
 #include "node/engine/engine.h"
 

@@ -20,7 +20,6 @@
 #include "base/list.h"
 #include "base/ring.h"
 #include "node/catalogue/kind.h"
-#include "node/client/dialect.h"
 #include "node/client/future.h"
 #include "node/client/latency_events.h"
 #include "node/client/slow_log.h"
@@ -31,6 +30,8 @@
 #include "node/users/users.h"
 #include "redis/request.h"
 
+typedef struct sk_client sk_client;
+typedef struct sk_dialect sk_dialect;
 typedef struct sk_gate sk_gate;
 typedef struct sk_wait sk_wait;
 
@@ -254,16 +255,27 @@ struct sk_client {
     max_align_t state[]; // the dialect's
 };
 
+enum sk_turned_away { SK_TURNED_AWAY_FULL, SK_TURNED_AWAY_DENIED };
+
+// See dialect.h.
+struct sk_dialect {
+    size_t state_size;
+    // Sets up the zeroed state. `room` is what sk_clients_speak was given for this dialect, or NULL.
+    void (*open)(sk_client *client, void *room);
+    // Takes what it can of `input`, and returns how much that was. If it leaves whole requests it sets
+    // client->stalled, and later client->resume. It keeps client->input_left and the memory count current.
+    size_t (*receive)(sk_client *client, sk_slice input);
+    size_t (*memory)(const sk_client *client); // bytes that the state has allocated
+    // Appends to client->out that the connection is closed for holding too much memory.
+    void (*farewell)(sk_client *client, const char *why);
+    // Appends the last words to a connection that does not become a client.
+    void (*turn_away)(sk_buffer *out, enum sk_turned_away reason, const char *why);
+    // Frees the state. The connection has ended and its slots are complete, or the node closes.
+    void (*close)(sk_client *client);
+};
+
 void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users);
 void sk_clients_deinit(sk_clients *clients); // frees every client
-
-// For a dialect with a room of its own, when the node opens.
-void sk_clients_speak(sk_clients *clients, const sk_dialect *dialect, void *room);
-
-static inline void *sk_client_state(const sk_client *client)
-{
-    return (void *)client->state;
-}
 
 // NULL: too many, or stopping.
 sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *handle, const char *address);

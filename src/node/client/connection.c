@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "data/mergeable.h"
+#include "node/client/dialect.h"
 #include "node/client/interest.h"
 
 enum { PLACED_AT_FIRST = 16 }; // see sk_client.placed_max

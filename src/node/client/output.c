@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include "base/assert.h"
+#include "node/client/dialect.h"
 
 static void drop_queued_reads(sk_client *client)
 {

@@ -14,7 +14,7 @@
 #ifndef SK_NODE_MQTT_MQTT_H
 #define SK_NODE_MQTT_MQTT_H
 
-#include "node/client/client.h"
+#include "node/client/dialect.h"
 #include "node/mqtt/state.h"
 
 extern const sk_dialect sk_mqtt_dialect;
