@@ -35,7 +35,7 @@ CLUSTERS = 3  # process tests at a time; they mostly wait
 BACKGROUND = ["nice", "-n", "15"]  # for CPU-bound work that runs beside them
 IDLE = ["chrt", "--idle", "0"]  # gets only the time that nobody else wants, and gives way at once
 # C tests that take more than ten seconds under the sanitizers and are left to --all.
-SLOW = {"paper/causal_catchup", "unit/damaged_files", "unit/mergeable", "unit/sim_world", "unit/space_drop", "unit/spaces",
+SLOW = {"paper/causal_catchup", "unit/damaged_files", "unit/long_run", "unit/mergeable", "unit/sim_world", "unit/space_drop", "unit/spaces",
         "unit/tree", "unit/wal_crash", "unit/wal_damage"}
 
 

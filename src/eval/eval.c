@@ -9,6 +9,14 @@
 
 // A transaction of at most so many commands, each with its own bound, may be ordered without being tried first.
 enum { UNTRIED_COMMANDS_MAX = 32 };
+// A request that is stopped after reading so much was working on data, and not only looping.
+enum { READ_SIZE_LARGE = 256 * 1024 };
+
+static const sk_eval_limits short_limits = {
+    .work_max = SK_EVAL_WORK_MAX,
+    .request_ms_max = 1000,
+    .script_ms_max = SK_SCRIPT_CPU_MAX_MS,
+    .script = {.steps_max = SK_SCRIPT_STEPS_MAX, .memory_max = SK_SCRIPT_MEMORY_MAX, .reply_max = SK_EVAL_BYTES_MAX}};
 
 static const struct {
     const char *name;
@@ -120,12 +128,14 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
         fork->ops->advance(fork, setup->context.clock_ms);
         return true;
     }
+    sk_eval_limits limits = setup->limits.work_max ? setup->limits : short_limits;
     sk_eval_run run = {.setup = setup,
+                       .limits = limits,
                        .keyspace = SK_CONTAINER(fork, sk_keyspace, machine),
                        .entry = entry,
-                       .entry_size_max = request.size + SK_EVAL_BYTES_MAX,
+                       .entry_size_max = request.size + limits.script.reply_max,
                        .timed_work = fork->work,
-                       .work_max = fork->work + SK_EVAL_WORK_MAX};
+                       .work_max = fork->work + limits.work_max};
     sk_buffer answer = {0};
     sk_reply reply = {.out = &answer, .resp = setup->context.resp};
     sk_transaction transaction;
@@ -139,6 +149,10 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
         else if (several) run_each(&run, &transaction, &reply);
         else run_one(&run, request, &reply);
     }
+    bool large = run.keyspace->outgrew || run.read_size > READ_SIZE_LARGE;
+    if (setup->too_large)
+        *setup->too_large =
+            run.cancelled && large && !sk_is_locked_reply(sk_buffer_slice(&run.error)) && sk_eval_is_needed(request);
     if (verbatim || (run.cancelled && !sk_eval_is_needed(request))) { // ordered as it came
         sk_buffer_clear(entry);
         sk_buffer_append_slice(entry, request);

@@ -22,12 +22,20 @@ enum {
     SK_SCRIPT_CPU_MAX_MS = 200, // less than followers wait for their leader
 };
 
+typedef struct sk_eval_limits {
+    uint64_t work_max, request_ms_max, script_ms_max;
+    sk_script_limits script; // its reply_max also bounds the writes
+} sk_eval_limits;
+
 typedef struct sk_eval_setup {
     sk_script_engine **engine; // opened at the first script; the caller closes it
     sk_machine *fork;          // of a key space, with everything that was ordered before
     const sk_keyspace *shared; // if that is a database: the default space, whose scripts and functions it can call
     uint32_t database;
     sk_command_context context; // of the entry that it will be
+    sk_eval_limits limits;      // zeros: those above
+    const bool *abandoned;      // stops it, and from then on `owner` is not used. May be NULL
+    bool *too_large;            // set if the size of its data stopped it: see long_script.h. May be NULL
     sk_log_sink *sink;
     void *owner;
     uint64_t (*cpu_ms)(void *owner);                   // used by the process so far

@@ -4,12 +4,12 @@
 #include "redis/commit/prepared.h"
 #include "redis/notice.h"
 #include "resp/number.h"
+#include "redis/table.h"
 #include "redis/transaction.h"
 
 enum { COUNT_ARGUMENT = 2, KEYS_ARGUMENT = 3, STEPS_PER_UNIT = 100, SLICE_BUDGET = 1000, LOGGED_MAX = 1000 };
 
-static const sk_script_limits limits = {
-    .steps_max = SK_SCRIPT_STEPS_MAX, .memory_max = SK_SCRIPT_MEMORY_MAX, .reply_max = SK_EVAL_BYTES_MAX};
+enum { SHORT_REPLY_MAX = 64 };
 
 // ---- Limits ----
 
@@ -19,24 +19,34 @@ void sk_eval_cancel(sk_eval_run *run, sk_slice error)
     run->cancelled = true;
 }
 
+// A long run may pause here. True: it has been abandoned meanwhile.
+static bool pace(sk_eval_run *run, uint64_t units)
+{
+    sk_keyspace_pace(run->keyspace, units);
+    if (!run->setup->abandoned || !*run->setup->abandoned) return false;
+    sk_eval_cancel(run, sk_slice_text("-ERR abandoned\r\n"));
+    return true;
+}
+
 // Units of work are estimates. This keeps a request out of the log whose commands cost far more than they count.
 static bool takes_too_long(sk_eval_run *run)
 {
-    enum { UNITS_PER_CHECK = 256, REQUEST_CPU_MAX_MS = 1000 };
+    enum { UNITS_PER_CHECK = 256 };
     if (run->keyspace->machine.work - run->timed_work < UNITS_PER_CHECK) return false;
     run->timed_work = run->keyspace->machine.work;
     uint64_t now_ms = run->setup->cpu_ms(run->setup->owner);
-    if (!run->end_cpu_ms) run->end_cpu_ms = now_ms + REQUEST_CPU_MAX_MS;
+    if (!run->end_cpu_ms) run->end_cpu_ms = now_ms + run->limits.request_ms_max;
     return now_ms > run->end_cpu_ms;
 }
 
 void sk_eval_check_limits(sk_eval_run *run, size_t reply_size)
 {
+    if (pace(run, 1)) return;
     if (run->keyspace->machine.work > run->work_max || takes_too_long(run))
         sk_eval_cancel(run, sk_slice_text("-ERR too much work for one step: nothing was done, do it in parts\r\n"));
     if (run->entry->size > run->entry_size_max)
         sk_eval_cancel(run, sk_slice_text("-ERR too many bytes written in one step: nothing was done\r\n"));
-    if (reply_size > SK_EVAL_BYTES_MAX)
+    if (reply_size > run->limits.script.reply_max)
         sk_eval_cancel(run, sk_slice_text("-ERR too many bytes read in one step: nothing was done\r\n"));
     else if (run->entry->size + reply_size > SK_EVAL_ENTRY_MAX)
         sk_eval_cancel(run, sk_slice_text("-ERR too many bytes written and read in one step: nothing was done\r\n"));
@@ -49,7 +59,9 @@ static void query(sk_eval_run *run, const sk_command_context *context, sk_slice 
     sk_machine *fork = run->setup->fork;
     sk_machine_job *job = fork->ops->query(fork, context, command, out);
     if (!job) return;
-    while (!run->cancelled && job->ops->run(job, out, SLICE_BUDGET)) sk_eval_check_limits(run, 0);
+    while (!run->cancelled && job->ops->run(job, out, SLICE_BUDGET)) {
+        if (!pace(run, SLICE_BUDGET)) sk_eval_check_limits(run, 0);
+    }
     job->ops->close(job);
 }
 
@@ -58,10 +70,11 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
     const sk_eval_setup *setup = run->setup;
     sk_command_context context = sk_transaction_context(&setup->context, setup->context.seed, run->entry_count);
     context.resp = reply->resp;
-    context.reply_max = SK_EVAL_BYTES_MAX;
+    context.reply_max = run->limits.script.reply_max;
     context.admitted = run->admitted;
     sk_buffer *out = reply->out;
     size_t before = out->size;
+    if (!run->cancelled) run->keyspace->outgrew = false;
     if ((row->flags & SK_COMMAND_LEVEL_3) && context.level < SK_LEVEL_3) {
         sk_reply_errorf(reply, "ERR '%s' needs cluster level 3: see NODE LEVEL RAISE", row->name);
     } else if (sk_prepared_blocks(run->keyspace, command)) { // a key that a script has not declared
@@ -77,7 +90,14 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
             run->admitted = true;
         }
     }
-    sk_eval_check_limits(run, out->size > before ? out->size : SIZE_MAX);
+    bool refused = out->size == before; // for the size of its reply
+    if ((row->flags & SK_COMMAND_READ) && (refused || out->size - before > SHORT_REPLY_MAX))
+        run->read_size += refused ? context.reply_max : out->size - before;
+    // At level 3 the entry would be applied with larger bounds, so its refusal here must not count.
+    if (run->keyspace->outgrew && !context.may_be_long && context.level >= SK_LEVEL_3 && setup->too_large &&
+        ((row->flags & (SK_COMMAND_WALKS | SK_COMMAND_COUNTED)) || row->run == sk_run_iftoken))
+        sk_eval_cancel(run, sk_slice_text("-ERR too many elements for one step: nothing was done\r\n"));
+    if (!pace(run, command.size / 16)) sk_eval_check_limits(run, refused ? SIZE_MAX : out->size);
 }
 
 void sk_eval_edit(sk_eval_run *run, sk_metadata_edit edit)
@@ -169,6 +189,7 @@ static void call_keyless(const sk_eval_run *run, const sk_request *call, sk_repl
 
 static bool allows(const sk_eval_run *run, const sk_request *call, sk_reply *refusal)
 {
+    if (run->setup->abandoned && *run->setup->abandoned) return true; // nothing of it takes effect
     return !run->setup->allows || run->setup->allows(run->setup->owner, call, refusal);
 }
 
@@ -207,6 +228,7 @@ static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *ar
     }
     sk_buffer_clear(&run->scratch);
     sk_command_encode(&run->scratch, argc, argv);
+    if (pace(run, 0)) return;
     if (run->setup->is_foreign(run->setup->owner, sk_buffer_slice(&run->scratch)))
         sk_reply_error(&reply, "ERR the script calls for a key that belongs to another space");
     else if (run->read_only && !(row->flags & SK_COMMAND_READ))
@@ -227,8 +249,9 @@ static void on_log(void *context, int level, sk_slice text)
 static bool is_late(void *context)
 {
     sk_eval_run *run = context;
+    if (pace(run, SLICE_BUDGET)) return true;
     uint64_t now_ms = run->setup->cpu_ms(run->setup->owner);
-    if (!run->cpu_ms_max) run->cpu_ms_max = now_ms + SK_SCRIPT_CPU_MAX_MS;
+    if (!run->cpu_ms_max) run->cpu_ms_max = now_ms + run->limits.script_ms_max;
     return now_ms > run->cpu_ms_max;
 }
 
@@ -249,7 +272,7 @@ sk_script_engine *sk_eval_engine(sk_eval_run *run, sk_reply *reply)
     sk_script_engine **engine = run->setup->engine;
     if (*engine) return *engine;
     sk_buffer why = {0};
-    *engine = sk_script_engine_open(&limits, &why);
+    *engine = sk_script_engine_open(&run->limits.script, &why);
     if (!*engine) sk_reply_errorf(reply, "ERR %.*s", (int)why.size, (const char *)why.data);
     sk_buffer_deinit(&why);
     return *engine;

@@ -13,7 +13,9 @@ enum { SK_EVAL_TEXTS_MAX = 4 * 1024 * 1024 };
 
 typedef struct sk_eval_run {
     const sk_eval_setup *setup;
+    sk_eval_limits limits;
     sk_keyspace *keyspace; // the fork
+    size_t read_size;      // of the long replies that its reads have had
     sk_buffer *entry;
     size_t entry_count, entry_size_max;
     uint64_t work_max;   // of the fork's counter

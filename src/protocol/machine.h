@@ -27,6 +27,7 @@ typedef struct sk_command_context {
     uint64_t seed;                // for commands that choose at random; same on all replicas (queries: the node's own)
     uint8_t resp;                 // 2 or 3: the form of the reply
     uint8_t level;                // the cluster's when this was ordered: a lower one keeps a command's old meaning
+    bool may_be_long;             // the larger bounds hold (redis/keyspace/long_run.h)
     bool is_part;                 // of an entry whose deferred work (see `advance`) has been done
     bool admitted;                // part of a transaction that has begun: a full space does not stop it halfway
     size_t grown_max;             // the longest that a string may grow; 0: the machine's own limit

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/prng.h"
+#include "redis/keyspace/collection.h"
 #include "resp/number.h"
 
 bool sk_call_fail_subcommand(sk_command_call *call, const char *container)
@@ -117,7 +118,8 @@ static void draw_different(sk_prng *prng, uint64_t count, sk_draw *draw)
 
 bool sk_draw_begin(sk_command_call *call, sk_draw *draw, uint64_t elements)
 {
-    enum { DRAWN_MAX = 16384 };
+    enum { MERGED_DRAWN_MAX = 1 << 20 }; // a mergeable space has no long runs
+    uint64_t drawn_max = call->mergespace ? MERGED_DRAWN_MAX : sk_call_steps_max(call);
     sk_prng prng;
     if (draw->single && !elements) {
         sk_reply_null(&call->reply);
@@ -125,8 +127,10 @@ bool sk_draw_begin(sk_command_call *call, sk_draw *draw, uint64_t elements)
     }
     uint64_t size = draw->wanted < 0 ? 0 - (uint64_t)draw->wanted : (uint64_t)draw->wanted;
     if (!elements || (draw->wanted > 0 && size > elements)) size = elements;
-    if (size > DRAWN_MAX) {
-        sk_reply_errorf(&call->reply, "ERR value is out of range, at most %d elements may be drawn at once", DRAWN_MAX);
+    if (size > drawn_max) {
+        sk_reply_errorf(&call->reply, "ERR value is out of range, at most %d elements may be drawn at once",
+                        (int)drawn_max);
+        if (call->keyspace) call->keyspace->outgrew = true;
         return false;
     }
     if (!draw->single && draw->pairs) sk_reply_pairs(&call->reply, (size_t)size);

@@ -36,6 +36,8 @@ enum sk_command_flag {
     SK_COMMAND_NAMES_KEYS = 1 << 17, // its reply names keys (reply_prefix.h)
     SK_COMMAND_SEARCHES = 1 << 18,   // a write that may read all of the value it changes
     SK_COMMAND_LEVEL_3 = 1 << 19,    // its first use raises the cluster's level (node/members/level.h)
+    SK_COMMAND_WALKS = 1 << 28,      // may visit all elements of its keys (keyspace/long_run.h)
+    SK_COMMAND_COUNTED = 1 << 29,    // visits as many as an argument says
 };
 
 // What a command does to a key: how its value is handled, and which of these happen to it.

@@ -99,9 +99,6 @@ def skein(ours, *words, code=0, says=""):
 def payloads_go_both_ways(ours, redis, wanted):
     for key, value in wanted.items():
         reply = ours.pipeline([("RESTORE", key, max(value[1], 0) * DAY_MS, redis.client.call("DUMP", key))])[0]
-        if key.startswith(b"large:"):
-            check("at most 16384" in str(reply) and not ours.call("EXISTS", key), f"RESTORE of {key}: {reply}")
-            continue
         expect(ours, {key: value}, "RESTORE here")
         payload = ours.call("DUMP", key)
         if reads_version(redis, payload[-10]):

@@ -41,13 +41,18 @@ bool sk_backlog_takes(sk_backlog *backlog, const sk_effect *effect, bool has_tim
     return true;
 }
 
-bool sk_backlog_next(sk_backlog *backlog, uint64_t applied, bool has_time, sk_effect *out)
+const sk_effect *sk_backlog_peek(sk_backlog *backlog, uint64_t applied)
 {
     // Skip entries that an installed snapshot covers.
     while (backlog->waiting.count && first(backlog)->kind == SK_EFFECT_APPLY &&
            first(backlog)->apply.position <= applied)
         drop_first(backlog);
-    if (!backlog->waiting.count || backlog->partial || !has_time) return false;
+    return backlog->waiting.count ? first(backlog) : NULL;
+}
+
+bool sk_backlog_next(sk_backlog *backlog, uint64_t applied, bool has_time, sk_effect *out)
+{
+    if (!sk_backlog_peek(backlog, applied) || backlog->partial || !has_time) return false;
     *out = *first(backlog);
     sk_ring_pop_front(&backlog->waiting, 1);
     return true;

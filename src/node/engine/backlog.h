@@ -21,6 +21,7 @@ void sk_backlog_deinit(sk_backlog *backlog);
 bool sk_backlog_takes(sk_backlog *backlog, const sk_effect *effect, bool has_time);
 // The next effect after position `applied`. The caller frees its payload.
 bool sk_backlog_next(sk_backlog *backlog, uint64_t applied, bool has_time, sk_effect *out);
+const sk_effect *sk_backlog_peek(sk_backlog *backlog, uint64_t applied); // that effect; NULL: none
 // The greatest position that the replica need not hand out again.
 uint64_t sk_backlog_handed(const sk_backlog *backlog, uint64_t applied);
 

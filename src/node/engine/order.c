@@ -86,40 +86,31 @@ enum { BATCHED_SIZE_MAX = 64 * 1024 };
 
 _Static_assert(SK_EVAL_ENTRY_MAX + 1024 * 1024 <= SK_FRAME_SIZE_MAX, "an entry and its headers travel in one frame");
 
-typedef struct script_owner {
-    const sk_space *space;
-    const sk_envelope *envelope;
-} script_owner;
-
 static bool allows_call(void *owner, const sk_request *call, sk_reply *refusal)
 {
-    const script_owner *script = owner;
+    const sk_script_owner *script = owner;
     return sk_space_allows_call(script->space, script->envelope, call, refusal);
 }
 
 static uint64_t cpu_ms(void *owner)
 {
-    const sk_space *space = ((script_owner *)owner)->space;
+    const sk_space *space = ((sk_script_owner *)owner)->space;
     sk_cpu_time used = space->env->host->ops->cpu_time(space->env->host);
     return (used.user + used.system) / SK_MS;
 }
 
 static bool is_foreign(void *owner, sk_slice command)
 {
-    return sk_space_turns_away(((script_owner *)owner)->space, 0, command) != 0;
+    return sk_space_turns_away(((sk_script_owner *)owner)->space, 0, command) != 0;
 }
 
-// Replaces the command by what it wrote and replies. One that the dedup table or a fence will keep from being executed
-// stays as it is.
-static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *envelope)
+static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machine *machine)
 {
-    sk_space *space = &engine->space;
-    if (envelope->origin && !sk_script_batch_takes(batch, &space->dedup, envelope)) return;
-    if (envelope->command.size && sk_space_turns_away(space, envelope->routing, envelope->command)) return;
+    const sk_envelope *envelope = owner->envelope;
     sk_eval_setup setup = {.engine = &space->scripts.engine,
-                           .fork = batch->machine,
-                           .sink = engine->env->sink,
-                           .owner = &(script_owner){space, envelope},
+                           .fork = machine,
+                           .sink = space->env->sink,
+                           .owner = owner,
                            .allows = space->all->users->table.version ? allows_call : NULL,
                            .cpu_ms = cpu_ms,
                            .is_foreign = is_foreign};
@@ -131,11 +122,24 @@ static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *env
     setup.context.clock_ms = ahead ? envelope->clock_ms : space->clock.applied_ms;
     setup.context.wall_offset_ms = sk_space_clock_offset_ms(&space->clock, envelope);
     setup.context.audience = space->all->audience;
-    setup.context.grown_max = SK_GROWN_MAX;
+    setup.context.grown_max = envelope->level < SK_LEVEL_3 ? SK_GROWN_MAX : 0;
+    return setup;
+}
+
+// Replaces the command by what it wrote and replies. One that the dedup table or a fence will keep from being executed
+// stays as it is, and so does one for which scripts.first_is_long is set.
+static void evaluate(sk_engine *engine, sk_script_batch *batch, sk_envelope *envelope)
+{
+    sk_space *space = &engine->space;
+    if (envelope->origin && !sk_script_batch_takes(batch, &space->dedup, envelope)) return;
+    if (envelope->command.size && sk_space_turns_away(space, envelope->routing, envelope->command)) return;
+    sk_script_owner owner = {space, envelope};
+    sk_eval_setup setup = setup_of(space, &owner, batch->machine);
+    if (envelope->level >= SK_LEVEL_3) setup.too_large = &space->scripts.first_is_long;
     uint64_t work = batch->machine->work;
     bool reusable = sk_eval(&setup, envelope->command, &space->reply);
     engine->all->ordered_work += batch->machine->work - work;
-    envelope->command = sk_buffer_slice(&space->reply);
+    if (!space->scripts.first_is_long) envelope->command = sk_buffer_slice(&space->reply);
     if (!reusable) sk_script_batch_end(batch);
 }
 
@@ -147,18 +151,20 @@ static sk_slice make_entry(sk_engine *engine, const sk_envelope *envelope)
     return sk_buffer_slice(&engine->envelope);
 }
 
-// False: the replica refused it.
-static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *batch)
+static void stamp(sk_engine *engine, sk_envelope *envelope)
 {
     if (envelope->origin) envelope->flags |= SK_ENVELOPE_ORIGIN;
     if (envelope->command.size && !(envelope->flags & SK_ENVELOPE_CONTROL))
         envelope->flags |= SK_ENVELOPE_GROWN | SK_ENVELOPE_TYPES;
     envelope->level = envelope->command.size ? engine->env->level : SK_LEVEL_FIRST;
     if (envelope->routing) envelope->flags |= SK_ENVELOPE_ROUTED;
-    uint64_t proposed_ms = engine->space.clock.proposed_ms;
     if (!engine->byzantine) sk_space_clock_stamp(&engine->space.clock, envelope);
     if (engine->all->tracer) sk_tracer_order(engine->all->tracer, sk_write_id_of(engine, envelope), engine->space.name);
-    if (batch) evaluate(engine, batch, envelope);
+}
+
+// False: the replica refused it.
+static bool hand_over(sk_engine *engine, const sk_envelope *envelope)
+{
     sk_slice entry = make_entry(engine, envelope);
     uint64_t request = sk_submit_id(envelope);
     engine->refused = 0;
@@ -166,9 +172,23 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
     sk_node_id origin = engine->space.id == SK_SPACE_SYSTEM ? 0 : envelope->origin;
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SUBMIT,
                                       .submit = {.request = request, .command = entry, .origin = origin}});
-    if (engine->refused != request) return true;
-    engine->space.clock.proposed_ms = proposed_ms; // that time never reached the log
-    return false;
+    return engine->refused != request;
+}
+
+// False: the replica refused it. With a batch it is the first that waits, and is taken unless it turns out long.
+static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *batch)
+{
+    sk_scripts *scripts = &engine->space.scripts;
+    uint64_t proposed_ms = engine->space.clock.proposed_ms;
+    sk_envelope taken = {0};
+    stamp(engine, envelope);
+    if (batch) evaluate(engine, batch, envelope);
+    bool later = batch && scripts->first_is_long;
+    if (batch && !later) sk_scripts_take(scripts, &taken);
+    bool good = later || hand_over(engine, envelope);
+    if (later || !good) engine->space.clock.proposed_ms = proposed_ms; // that time never reached the log
+    sk_free((void *)(uintptr_t)taken.command.data);
+    return good;
 }
 
 // Only then does a script see everything that was ordered before it.
@@ -218,6 +238,32 @@ static bool announce_users(sk_engine *engine)
     return good;
 }
 
+// A slice of the long script at the head of the queue. Nothing else is ordered meanwhile.
+static void order_long(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    sk_scripts *scripts = &space->scripts;
+    if (!scripts->running) {
+        if (!sk_engine_is_settled(engine)) return;
+        scripts->stamped = *(const sk_envelope *)sk_ring_at(&scripts->waiting, 0);
+        stamp(engine, &scripts->stamped);
+        scripts->owner = (sk_script_owner){space, &scripts->stamped};
+        sk_eval_setup setup = setup_of(space, &scripts->owner, space->machine);
+        scripts->running =
+            sk_long_script_begin(&setup, scripts->stamped.command, engine->env->config.clients_memory_max / 2);
+    }
+    if (sk_long_script_slice(scripts->running, engine->env->config.turn_work_max)) return;
+    sk_envelope envelope = scripts->stamped, taken;
+    sk_buffer_clear(&space->reply);
+    sk_buffer_append_slice(&space->reply, sk_long_script_entry(scripts->running));
+    envelope.command = sk_buffer_slice(&space->reply);
+    sk_scripts_take(scripts, &taken);
+    sk_free((void *)(uintptr_t)taken.command.data);
+    if (hand_over(engine, &envelope)) return;
+    sk_engine_refuse_waiting(engine, SK_EBUSY);
+    sk_engine_refuse(engine, &envelope, SK_EBUSY);
+}
+
 // Scripts, and what came behind them. Ordinary writes run on the same fork, so that a script behind one of them need
 // not wait for another commit.
 void sk_engine_order_waiting(sk_engine *engine)
@@ -226,11 +272,15 @@ void sk_engine_order_waiting(sk_engine *engine)
     sk_script_batch batch = {0};
     sk_envelope next;
     bool good = true;
+    if (space->scripts.first_is_long) {
+        order_long(engine);
+        return;
+    }
     if (must_announce_users(engine) && !announce_users(engine)) {
         sk_engine_refuse_waiting(engine, SK_EBUSY);
         return;
     }
-    while (good && space->scripts.waiting.count) {
+    while (good && space->scripts.waiting.count && !space->scripts.first_is_long) {
         if (sk_script_batch_is_full(&batch)) sk_script_batch_end(&batch);
         const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
@@ -240,10 +290,15 @@ void sk_engine_order_waiting(sk_engine *engine)
         if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;
         if (runs && !sk_engines_have_time(engine->all)) break;
         if (runs && !batch.machine) batch.machine = space->machine->ops->fork(space->machine);
-        if (!runs) sk_script_batch_end(&batch);
+        if (runs) {
+            next = *first;
+            good = submit(engine, &next, &batch);
+            continue;
+        }
+        sk_script_batch_end(&batch);
         sk_scripts_take(&space->scripts, &next);
         sk_slice command = next.command;
-        good = denied ? submit_denial(engine, next) : submit(engine, &next, runs ? &batch : NULL);
+        good = denied ? submit_denial(engine, next) : submit(engine, &next, NULL);
         sk_free((void *)(uintptr_t)command.data);
     }
     sk_script_batch_end(&batch);

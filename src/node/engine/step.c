@@ -239,11 +239,25 @@ static bool may_apply(const sk_engine *engine)
     return sk_engines_have_time(engine->all) && !engine->at_checkpoint;
 }
 
+// False: the next entry is long, and needs more turns.
+static bool is_rehearsed(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    sk_space_end_rehearsal(space);
+    const sk_effect *next = sk_backlog_peek(&engine->backlog, space->applied);
+    sk_envelope room;
+    if (!next || !may_apply(engine)) return true;
+    const sk_envelope *envelope = envelope_of(next, &room);
+    if (!space->rehearsal && !sk_space_is_long(space, envelope)) return true;
+    return !sk_space_rehearse(space, next, envelope);
+}
+
 // What earlier turns had no time for.
 void sk_engine_catch_up(sk_engine *engine)
 {
     sk_effect effect;
-    while (sk_backlog_next(&engine->backlog, engine->space.applied, may_apply(engine), &effect)) {
+    while (is_rehearsed(engine) &&
+           sk_backlog_next(&engine->backlog, engine->space.applied, may_apply(engine), &effect)) {
         sk_envelope envelope;
         apply_or_query(engine, &effect, envelope_of(&effect, &envelope));
         if (effect.kind == SK_EFFECT_APPLY) sk_free((void *)(uintptr_t)effect.apply.payload.data);
@@ -259,7 +273,9 @@ static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envel
     case SK_EFFECT_APPLY:
     case SK_EFFECT_QUERY:
         // A leaderless replica has already run what it applies.
-        if (engine->space.protocol->leaderless || !sk_backlog_takes(&engine->backlog, effect, may_apply(engine)))
+        if (engine->space.protocol->leaderless ||
+            !sk_backlog_takes(&engine->backlog, effect,
+                              may_apply(engine) && !sk_space_is_long(&engine->space, envelope)))
             apply_or_query(engine, effect, envelope);
         break;
     case SK_EFFECT_REFUSE: on_refuse(engine, effect); break;

@@ -42,6 +42,7 @@ static void begin_slices(sk_space *space, sk_client *client, uint64_t slot, sk_m
     sliced_read *read = sk_alloc_zeroed(sizeof *read);
     read->space = space;
     read->job = job;
+    client->exclusive = true;
     sk_wait_init(&read->wait, &ops, SK_WAIT_SLICES, SK_NEVER);
     sk_wait_begin(&read->wait, client, slot);
 }
@@ -73,6 +74,7 @@ void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
         sk_command_context context;
         sk_space_context(space, read->resp, &context);
         context.reply_max = space->env->config.reply_size_max;
+        context.may_be_long = client->slots.count == 1; // else it could not wait for a job
         size_t size = reply->size;
         uint64_t work = space->machine->work;
         sk_machine_job *job = space->machine->ops->query(space->machine, &context, read->command, reply);

@@ -57,6 +57,21 @@ static bool park(sk_router *router, sk_client *client, const sk_command *command
     return true;
 }
 
+static bool is_long(const sk_space *space, const sk_request *request)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    return keyspace && sk_keyspace_is_long(keyspace, request);
+}
+
+// A string beyond SK_GROWN_MAX raises the cluster's level. If that cannot be done, the space refuses the command.
+static bool waits_for_level(sk_space *space, sk_client *client, const sk_request *request)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    char why[SK_LEVEL_WHY_MAX];
+    return keyspace && sk_keyspace_outgrows(keyspace, request->command, request->argv, SK_GROWN_MAX) &&
+           sk_level_need(space->members, SK_LEVEL_3, why, sizeof why) == SK_LEVEL_WAIT && sk_client_block(client);
+}
+
 static bool is_heavy(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv)
 {
     return space->kind->weight && space->kind->weight(space->machine, command, argc, argv) >= HEAVY_MIN;
@@ -112,7 +127,10 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     }
     sk_space *space = route.space;
     bool write = is_submitted(space, command);
-    bool sliced = (command->flags & SK_COMMAND_SLICED) || (!write && space->status.remote); // both run alone
+    sk_request routed = {command, argc, route.argv};
+    if (router->env->level < SK_LEVEL_3 && waits_for_level(space, client, &routed)) return false;
+    // These run alone.
+    bool sliced = (command->flags & SK_COMMAND_SLICED) || (!write && (space->status.remote || is_long(space, &routed)));
     bool quick = (command->flags & SK_COMMAND_FAST) && argc <= QUICK_ARGUMENTS_MAX;
     bool busy = client->slots.count > 0;
     if (busy && (client->exclusive || space->id != client->space || sliced)) return false;

@@ -23,6 +23,54 @@ static bool was_refused(sk_slice command)
     return refused;
 }
 
+// Members of a byzantine space do not trust each other with much work.
+static bool may_be_long(const sk_space *space, const sk_envelope *envelope)
+{
+    return envelope->level >= SK_LEVEL_3 && sk_protocol_trusts_leader(space->protocol);
+}
+
+// The same before and after the space's clock has seen the entry.
+static sk_command_context context_of(const sk_space *space, const sk_effect *effect, const sk_envelope *envelope)
+{
+    sk_command_context context;
+    sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &context);
+    context.level = (uint8_t)envelope->level;
+    context.may_be_long = may_be_long(space, envelope);
+    context.clock_ms = envelope->clock_ms > space->clock.applied_ms ? envelope->clock_ms : space->clock.applied_ms;
+    if (envelope->flags & SK_ENVELOPE_OFFSET) context.wall_offset_ms = envelope->wall_offset_ms;
+    context.seed = sk_hash_mix(effect->apply.position, effect->apply.epoch);
+    // Old logs contain reads. Nobody waits for them, and the dedup table would not keep a larger reply anyway.
+    context.reply_max = SK_DEDUP_REPLY_MAX;
+    context.grown_max = (envelope->flags & SK_ENVELOPE_GROWN) && !context.may_be_long ? SK_GROWN_MAX : 0;
+    return context;
+}
+
+bool sk_space_is_long(const sk_space *space, const sk_envelope *envelope)
+{
+    if (!envelope || !may_be_long(space, envelope) || (envelope->flags & SK_ENVELOPE_CONTROL)) return false;
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    return keyspace && sk_keyspace_is_long_entry(keyspace, envelope->command);
+}
+
+bool sk_space_rehearse(sk_space *space, const sk_effect *effect, const sk_envelope *envelope)
+{
+    SK_ASSERT(effect->apply.position == space->applied + 1);
+    if (!space->rehearsal) {
+        sk_command_context context = context_of(space, effect, envelope);
+        space->rehearsal = sk_rehearsal_begin(space->machine, &context, envelope->command, *space->all->listeners > 0);
+        space->rehearsed = effect->apply.position;
+    }
+    SK_ASSERT(space->rehearsed == effect->apply.position);
+    return sk_rehearsal_slice(space->rehearsal, space->env->config.turn_work_max);
+}
+
+void sk_space_end_rehearsal(sk_space *space)
+{
+    if (!space->rehearsal || space->rehearsed > space->applied) return;
+    sk_rehearsal_end(space->rehearsal);
+    space->rehearsal = NULL;
+}
+
 // Puts the machine's reply in space->reply, or an internal reply if the entry is turned away.
 static void run_command(sk_space *space, const sk_effect *effect, const sk_envelope *envelope)
 {
@@ -36,19 +84,14 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
         sk_buffer_append_text(&space->reply, "-" SK_ERR_USERS_UNKNOWN "\r\n");
         return;
     }
-    sk_command_context context;
-    sk_space_context(space, envelope->flags & SK_ENVELOPE_RESP3 ? 3 : 2, &context);
-    context.level = (uint8_t)envelope->level;
-    context.clock_ms = space->clock.applied_ms;
-    context.seed = sk_hash_mix(effect->apply.position, effect->apply.epoch);
-    // Old logs contain reads. Nobody waits for them, and the dedup table would not keep a larger reply anyway.
-    context.reply_max = SK_DEDUP_REPLY_MAX;
-    context.grown_max = envelope->flags & SK_ENVELOPE_GROWN ? SK_GROWN_MAX : 0;
+    sk_command_context context = context_of(space, effect, envelope);
     sk_slice command = envelope->command;
     // An empty command fails too, and does the same expiry work.
     if (!(envelope->flags & SK_ENVELOPE_TYPES) && space->id != SK_SPACE_SYSTEM && was_refused(command))
         command.size = 0;
-    space->machine->ops->apply(space->machine, &context, command, &space->reply);
+    if (space->rehearsal && space->rehearsed == effect->apply.position)
+        sk_rehearsal_take(space->rehearsal, &context, &space->reply);
+    else space->machine->ops->apply(space->machine, &context, command, &space->reply);
     if (!space->reply.size) sk_buffer_append_slice(&space->reply, sk_dedup_not_kept());
 }
 

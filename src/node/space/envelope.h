@@ -11,7 +11,7 @@
 //   level     u8      (TYPES without GROWN) the cluster's level when it was ordered; else SK_LEVEL_FIRST
 //   command   the rest, as sk_command_encode writes it. If empty, the entry only moves the clock or uses a number
 //
-// CONTROL: the command is an order for controls.h. GROWN: it may not grow a string beyond SK_GROWN_MAX; entries of
+// CONTROL: the command is an order for controls.h. GROWN: it may not grow a string beyond SK_GROWN_MAX below level 3; entries of
 // older versions lack this flag and run without the limit. TYPES: the version that ordered it has more types than
 // strings; without this flag, what older versions refused stays refused (apply.c).
 #ifndef SK_NODE_ENVELOPE_H

@@ -28,9 +28,17 @@ void sk_scripts_wait(sk_scripts *scripts, const sk_envelope *envelope)
     waiting->command.data = own;
 }
 
+static void end_long(sk_scripts *scripts)
+{
+    sk_long_script_end(scripts->running);
+    scripts->running = NULL;
+    scripts->first_is_long = false;
+}
+
 bool sk_scripts_take(sk_scripts *scripts, sk_envelope *out)
 {
     if (!scripts->waiting.count) return false;
+    end_long(scripts);
     *out = *(sk_envelope *)sk_ring_at(&scripts->waiting, 0);
     sk_ring_pop_front(&scripts->waiting, 1);
     return true;
@@ -40,6 +48,7 @@ bool sk_scripts_take_last(sk_scripts *scripts, sk_envelope *out)
 {
     size_t count = scripts->waiting.count;
     if (!count) return false;
+    if (count == 1) end_long(scripts);
     *out = *(sk_envelope *)sk_ring_at(&scripts->waiting, count - 1);
     sk_ring_pop_back(&scripts->waiting, 1);
     return true;

@@ -18,11 +18,20 @@
 #include "node/space/dedup.h"
 #include "protocol/machine.h"
 #include "protocol/protocol.h"
-#include "eval/lua/script.h"
+#include "eval/long_script.h"
+
+typedef struct sk_script_owner {
+    const void *space;
+    const sk_envelope *envelope;
+} sk_script_owner;
 
 typedef struct sk_scripts {
     sk_script_engine *engine; // from the first script on
     sk_ring waiting;          // of sk_envelope, their commands owned
+    bool first_is_long;       // the first that waits needs a second attempt, in slices
+    sk_long_script *running;  // that attempt; NULL: not begun
+    sk_script_owner owner;    // of `running`
+    sk_envelope stamped;      // its envelope, with the clock that it sees
 } sk_scripts;
 
 void sk_scripts_init(sk_scripts *scripts);
@@ -30,6 +39,7 @@ void sk_scripts_deinit(sk_scripts *scripts);
 
 // Keeps a copy until the time has come.
 void sk_scripts_wait(sk_scripts *scripts, const sk_envelope *envelope);
+// Taking the first ends its long attempt.
 // The first that waits, if there is one; its command is the caller's to free.
 bool sk_scripts_take(sk_scripts *scripts, sk_envelope *out);
 bool sk_scripts_take_last(sk_scripts *scripts, sk_envelope *out);

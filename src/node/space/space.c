@@ -68,11 +68,12 @@ void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_p
 
 void sk_space_deinit(sk_space *space)
 {
+    sk_scripts_deinit(&space->scripts); // these two may hold forks of the machine
+    sk_rehearsal_end(space->rehearsal);
     space->machine->ops->close(space->machine);
     sk_dedup_deinit(&space->dedup);
     sk_controls_deinit(&space->controls);
     sk_space_clock_deinit(&space->clock);
-    sk_scripts_deinit(&space->scripts);
     sk_buffer_deinit(&space->notices);
     sk_buffer_deinit(&space->reply);
     sk_buffer_deinit(&space->prefix);

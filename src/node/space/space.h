@@ -13,6 +13,7 @@
 #include "node/catalogue/catalogue_cache.h"
 #include "node/space/controls.h"
 #include "node/space/scripts.h"
+#include "redis/keyspace/long_run.h"
 #include "node/space/dedup.h"
 #include "node/space/space_clock.h"
 #include "node/users/users.h"
@@ -48,6 +49,8 @@ typedef struct sk_space {
     sk_dedup dedup;
     sk_space_clock clock;
     sk_controls controls;
+    sk_rehearsal *rehearsal; // of the entry at `rehearsed`, which is long; else NULL
+    uint64_t rehearsed;
     sk_scripts scripts;
 
     uint64_t checkpoint, checkpoint_epoch, checkpoint_digest; // the last checkpoint entry, and the digest there
@@ -95,6 +98,10 @@ void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_p
 void sk_space_deinit(sk_space *space);
 void sk_space_rename(sk_space *space, const char *name); // copies it
 bool sk_space_leads(const sk_space *space);
+// Should the next entry be rehearsed before it is applied (redis/keyspace/long_run.h)? `envelope` may be NULL.
+bool sk_space_is_long(const sk_space *space, const sk_envelope *envelope);
+bool sk_space_rehearse(sk_space *space, const sk_effect *effect, const sk_envelope *envelope); // a slice; false: done
+void sk_space_end_rehearsal(sk_space *space);                                        // one that is of no use any more
 void sk_space_context(const sk_space *space, uint8_t resp, sk_command_context *out); // for a query that runs now
 uint64_t sk_space_digest(const sk_space *space);                                     // of all replicated state
 

@@ -22,6 +22,7 @@ typedef struct dump {
 static void add(dump *job, sk_rdb_item item)
 {
     job->bytes += sk_rdb_item_size(&item);
+    sk_keyspace_pace(job->call->keyspace, 1);
     if (item.time_ms < 0) item.time_ms = 0;
     if (job->bytes <= job->bytes_max) job->writer.sink.take(&job->writer.sink, &item);
 }
@@ -124,21 +125,22 @@ static bool add_value(dump *job, const sk_value *value)
     uint64_t items = 0;
     job->branch = sk_recent_branch(job->call->keyspace, job->call->argv[1], value);
     for (uint32_t i = 0; i < sk_collection_types[type].kept; i++) items += job->branch->tree[i].count;
-    if (items > SK_COLLECTION_STEPS_MAX) return false;
+    if (items > sk_call_steps_max(job->call)) return false;
     add_all(job, value);
     job->call->steps += (size_t)(items * SK_WORK_STEPS + job->bytes);
-    return job->bytes <= SK_COLLECTION_BYTES_MAX;
+    return job->bytes <= sk_call_bytes_max(job->call);
 }
 
 void sk_run_dump(sk_command_call *call)
 {
     sk_value value;
-    dump job = {.call = call, .bytes_max = SK_COLLECTION_BYTES_MAX};
+    dump job = {.call = call, .bytes_max = sk_call_bytes_max(call)};
     sk_rdb_writer_init(&job.writer);
     if (sk_keyspace_find(call->keyspace, call->argv[1], &value) && !add_value(&job, &value)) {
         sk_reply_errorf(&call->reply,
                         "ERR DUMP gives at most %d elements and %d bytes: 'skein export' reads larger values in parts",
-                        SK_COLLECTION_STEPS_MAX, SK_COLLECTION_BYTES_MAX);
+                        (int)sk_call_steps_max(call), (int)sk_call_bytes_max(call));
+        call->keyspace->outgrew = true;
     } else if (job.writer.items) {
         sk_rdb_writer_finish(&job.writer, &call->keyspace->scratch);
         sk_reply_bulk(&call->reply, sk_buffer_slice(&call->keyspace->scratch));

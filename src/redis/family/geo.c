@@ -265,7 +265,7 @@ static bool parse_options(sk_command_call *call, size_t at, geo_search *search)
 
 // ---- Searches ----
 
-enum { CANDIDATES_MAX = 4 * SK_COLLECTION_STEPS_MAX }; // a distance costs less than a change
+enum { CANDIDATES_PER_STEP = 4 }; // a distance costs less than a change
 
 static void consider(geo_search *search, sk_slice key)
 {
@@ -281,7 +281,7 @@ static void consider(geo_search *search, sk_slice key)
 static bool find_matches(sk_command_call *call, geo_search *search)
 {
     sk_geo_cover cover;
-    size_t candidates = 0;
+    uint64_t candidates = 0, candidates_max = CANDIDATES_PER_STEP * sk_call_steps_max(call);
     sk_geo_cover_area(&search->area, &cover);
     for (size_t i = 0; i < cover.count; i++) {
         sk_zset_bounds bounds = {
@@ -291,13 +291,15 @@ static bool find_matches(sk_command_call *call, geo_search *search)
         sk_slice key;
         if (left) sk_tree_seek_at(&cursor, &search->set->tree[1], from);
         while (left-- && sk_tree_next(&cursor, &key, NULL)) {
-            if (++candidates > CANDIDATES_MAX) {
+            if (++candidates > candidates_max) {
                 sk_reply_errorf(&call->reply,
                                 "ERR '%s' looks at %d members at most: search a smaller area, or use COUNT with ANY",
-                                call->command->name, CANDIDATES_MAX);
+                                call->command->name, (int)candidates_max);
+                call->keyspace->outgrew = true;
                 return false;
             }
             sk_collection_charge(call, 1, 0);
+            sk_keyspace_pace(call->keyspace, 1);
             consider(search, key);
             if (search->any && (int64_t)search->count == search->wanted) return true;
         }
@@ -305,17 +307,18 @@ static bool find_matches(sk_command_call *call, geo_search *search)
     return true;
 }
 
-static int nearest_first(const void *left, const void *right)
+static int nearest_first(const void *left, const void *right, void *keyspace)
 {
+    sk_keyspace_pace(keyspace, 1);
     const geo_match *a = left, *b = right;
     if (a->distance_m != b->distance_m) return a->distance_m < b->distance_m ? -1 : 1;
     return (a->order > b->order) - (a->order < b->order);
 }
 
-static int farthest_first(const void *left, const void *right)
+static int farthest_first(const void *left, const void *right, void *keyspace)
 {
     const geo_match *a = left, *b = right;
-    return a->distance_m == b->distance_m ? nearest_first(a, b) : nearest_first(b, a);
+    return a->distance_m == b->distance_m ? nearest_first(a, b, keyspace) : nearest_first(b, a, keyspace);
 }
 
 // Sorts the matches and keeps as many as are wanted. False: they are too large; replied.
@@ -323,7 +326,8 @@ static bool choose_matches(sk_command_call *call, geo_search *search)
 {
     uint64_t bytes = 0;
     if (search->sorted && search->count)
-        qsort(search->matches, search->count, sizeof(geo_match), search->descending ? farthest_first : nearest_first);
+        qsort_r(search->matches, search->count, sizeof(geo_match), search->descending ? farthest_first : nearest_first,
+                call->keyspace);
     if (search->wanted && search->wanted < (int64_t)search->count) search->count = (size_t)search->wanted;
     for (size_t i = 0; i < search->count; i++) bytes += search->matches[i].member.size;
     return sk_collection_allows_bytes(call, bytes);
@@ -347,6 +351,7 @@ static void store_matches(sk_command_call *call, const geo_search *search)
     if (!sk_collection_allows(call, search->count)) return;
     sk_branch *result = sk_collection_open(call->keyspace, SK_TYPE_ZSET);
     for (size_t i = 0; i < search->count; i++) {
+        sk_keyspace_pace(call->keyspace, 1);
         const geo_match *match = &search->matches[i];
         sk_zset_put(call->keyspace, result, match->member,
                     search->store_distance ? match->distance_m / search->unit_m : match->score);

@@ -150,6 +150,7 @@ static void draw_fields(sk_command_call *call, sk_draw *draw, const sk_tree *fie
         sk_slice key;
         sk_value value;
         sk_tree_at(fields, draw->index[i], &key, &value);
+        sk_keyspace_pace(call->keyspace, 1);
         if (draw->pairs && call->reply.resp > 2) sk_reply_array(&call->reply, 2);
         sk_reply_bulk(&call->reply, sk_name_of(key));
         if (draw->pairs) sk_reply_bulk(&call->reply, value.bytes);
@@ -178,7 +179,7 @@ void sk_run_hrandfield(sk_command_call *call)
     if (!sk_draw_parse(call, "withvalues", &draw) ||
         sk_call_collection(call, call->argv[1], SK_TYPE_HASH, &map) == SK_WRONG)
         return;
-    sk_tree_init(&live, &call->keyspace->garbage);
+    sk_tree_init(&live, call->keyspace->garbage);
     if (sk_hash_expired_count(call->keyspace, map)) copy_live_fields(call, map, &live);
     else if (map) live = sk_tree_snapshot(&map->tree[0]);
     draw_fields(call, &draw, &live);

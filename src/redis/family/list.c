@@ -60,6 +60,7 @@ static void pop(sk_command_call *call, sk_slice key, bool last, uint64_t count)
         sk_list_at(list, index, &element);
         sk_reply_bulk(&call->reply, element);
         sk_list_remove(list, index);
+        sk_keyspace_pace(call->keyspace, 1);
     }
     sk_collection_end(call->keyspace);
 }
@@ -250,7 +251,7 @@ void sk_run_ltrim(sk_command_call *call)
     uint64_t removed = length(list) - count;
     if (removed) {
         if (!may_trim(call, &list->tree[0], from, count)) return;
-        sk_list_keep(sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_LIST), from, count);
+        sk_list_keep(call->keyspace, sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_LIST), from, count);
         sk_collection_end(call->keyspace);
     }
     sk_reply_simple(&call->reply, "OK");

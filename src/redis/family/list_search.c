@@ -1,13 +1,12 @@
-// Lists: elements that are looked for. Nothing tells where they are, so a list is walked, at most LOOKED_MAX elements
-// far.
+// Lists: elements that are looked for. Nothing tells where they are, so a list is walked, up to a bound.
 #include "base/alloc.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/list.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
-enum { LOOKED_MAX = 32 * SK_COLLECTION_STEPS_MAX };        // a look costs about a thirtieth of a change
-enum { COMPARED_BYTES_MAX = 8 * SK_COLLECTION_BYTES_MAX }; // most comparisons end at their first bytes
+enum { LOOKS_PER_STEP = 32 };   // a look costs about a thirtieth of a change
+enum { COMPARED_PER_BYTE = 8 }; // most comparisons end at their first bytes
 enum { COMPARED_BYTES_PER_STEP = 8 * SK_WORK_BYTES / SK_WORK_STEPS };
 
 typedef struct list_search {
@@ -38,9 +37,12 @@ static bool find(sk_command_call *call, list_search *search)
     sk_tree_cursor cursor;
     sk_value value;
     sk_tree_seek_at(&cursor, &search->list->tree[0], search->back ? size : 0);
-    for (; looked < far && looked < LOOKED_MAX && search->count < SK_COLLECTION_STEPS_MAX; looked++) {
+    uint64_t found_max = sk_call_steps_max(call), looked_max = LOOKS_PER_STEP * found_max;
+    uint64_t compared_max = COMPARED_PER_BYTE * sk_call_bytes_max(call);
+    for (; looked < far && looked < looked_max && search->count < found_max; looked++) {
+        if (looked % LOOKS_PER_STEP == 0) sk_keyspace_pace(call->keyspace, 1);
         (search->back ? sk_tree_previous : sk_tree_next)(&cursor, NULL, &value);
-        if (compared > COMPARED_BYTES_MAX) return sk_collection_allows_bytes(call, compared); // refuses
+        if (compared > compared_max) return sk_collection_allows_bytes(call, compared); // refuses
         if (value.bytes.size == search->element.size) {
             compared += value.bytes.size;
             call->steps += value.bytes.size / COMPARED_BYTES_PER_STEP;
@@ -56,7 +58,8 @@ static bool find(sk_command_call *call, list_search *search)
     call->steps += (size_t)looked * (SK_WORK_STEPS / 32);
     if (looked >= far) return true;
     sk_reply_errorf(&call->reply, "ERR '%s' looks at %d elements at most, and finds up to %d", call->command->name,
-                    LOOKED_MAX, SK_COLLECTION_STEPS_MAX);
+                    (int)looked_max, (int)found_max);
+    call->keyspace->outgrew = true;
     return false;
 }
 
@@ -131,8 +134,10 @@ void sk_run_lrem(sk_command_call *call)
     if (!list || find(call, &search)) {
         if (search.count) list = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_LIST);
         // Each removal moves those behind it: the last ones go first.
-        for (size_t i = 0; i < search.count; i++)
+        for (size_t i = 0; i < search.count; i++) {
             sk_list_remove(list, search.found[search.back ? i : search.count - 1 - i]);
+            sk_keyspace_pace(call->keyspace, 1);
+        }
         if (search.count) sk_collection_end(call->keyspace);
         sk_reply_integer(&call->reply, (int64_t)search.count);
     }

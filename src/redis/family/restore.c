@@ -61,6 +61,7 @@ static bool take(sk_rdb_sink *sink, const sk_rdb_item *item)
     sk_keyspace *keyspace = job->call->keyspace;
     uint64_t count = job->branch ? sk_collection_count(job->branch) : 0;
     sk_value value = {.bytes = item->value};
+    sk_keyspace_pace(keyspace, 1);
     sk_buffer_clear(&keyspace->scratch);
     switch (item->kind) {
     case SK_RDB_STRING: sk_buffer_append_slice(&keyspace->scratch, item->value); return true;
@@ -140,7 +141,7 @@ void sk_run_restore(sk_command_call *call)
     if (!parse(call, &deadline)) return;
     restored_value job = {.sink = {take}, .call = call};
     sk_rdb_reader reader = {
-        .sink = &job.sink, .items_max = SK_COLLECTION_STEPS_MAX, .bytes_max = SK_COLLECTION_BYTES_MAX};
+        .sink = &job.sink, .items_max = sk_call_steps_max(call), .bytes_max = sk_call_bytes_max(call)};
     reader.before_15 = call->context->level < 3;
     switch (sk_rdb_read_payload(&reader, call->argv[3])) {
     case SK_RDB_OK: store(&job, deadline); break;
@@ -149,7 +150,8 @@ void sk_run_restore(sk_command_call *call)
         sk_reply_errorf(
             &call->reply,
             "ERR RESTORE takes at most %d elements and %d bytes: 'skein import' writes larger values in parts",
-            SK_COLLECTION_STEPS_MAX, SK_COLLECTION_BYTES_MAX);
+            (int)sk_call_steps_max(call), (int)sk_call_bytes_max(call));
+        call->keyspace->outgrew = true;
         break;
     default: sk_reply_error(&call->reply, "ERR Bad data format");
     }

@@ -85,7 +85,10 @@ void sk_run_srandmember(sk_command_call *call)
     uint64_t uses = draw.wanted < 0 ? 0 - (uint64_t)draw.wanted : (uint64_t)draw.wanted;
     if (draw.wanted > 0 && uses > count) uses = count;
     if (!sk_call_key_uses(call, call->argv[1], uses) || !sk_draw_begin(call, &draw, count)) return;
-    for (size_t i = 0; i < draw.size && !call->reply.over; i++) reply_members(call, draw.index[i], 1);
+    for (size_t i = 0; i < draw.size && !call->reply.over; i++) {
+        reply_members(call, draw.index[i], 1);
+        sk_keyspace_pace(call->keyspace, 1);
+    }
     sk_draw_end(&draw);
 }
 
@@ -109,6 +112,7 @@ void sk_run_spop(sk_command_call *call)
     size_t begin = call->reply.out->size, taken = 0;
     sk_buffer member = {0};
     for (; taken < size && call->reply.out->size - begin < SK_COLLECTION_BYTES_MAX; taken++, count--) {
+        sk_keyspace_pace(call->keyspace, 1);
         sk_values_cursor cursor = {0};
         sk_slice name;
         sk_slice nothing;

@@ -60,7 +60,8 @@ static void add_from(sk_command_call *call, set_joining *joining, size_t from)
     call->values->seek_at(&cursor, call, joining->keys[from], SET, 0);
     while (!(joining->limit && joining->found == joining->limit) && call->values->next(&cursor, &name, NULL)) {
         joining->bytes += (uint64_t)name.size * (joining->operation == UNION ? from + 1 : joining->count);
-        if (joining->bytes > SK_COLLECTION_BYTES_MAX) break;
+        if (joining->bytes > sk_call_bytes_max(call)) break;
+        sk_keyspace_pace(call->keyspace, joining->count);
         if (!is_wanted(call, joining, from, name)) continue;
         joining->found++;
         if (joining->body) sk_reply_bulk(joining->body, name);

@@ -69,7 +69,8 @@ static uint64_t limited(const sort_state *sort, uint64_t count, uint64_t *first)
 static bool spend(sk_command_call *call, sort_state *sort, size_t bytes)
 {
     sort->bytes += bytes;
-    return sort->bytes <= SK_COLLECTION_BYTES_MAX || sk_collection_allows_bytes(call, sort->bytes);
+    sk_keyspace_pace(call->keyspace, 1);
+    return sort->bytes <= sk_call_bytes_max(call) || sk_collection_allows_bytes(call, sort->bytes);
 }
 
 // Replaces borrowed bytes by a copy, whose address is never NULL.
@@ -139,8 +140,9 @@ static bool load(sk_command_call *call, sort_state *sort)
     return true;
 }
 
-static int compare_items(const void *left, const void *right)
+static int compare_items(const void *left, const void *right, void *keyspace)
 {
+    sk_keyspace_pace(keyspace, 1);
     const sort_item *a = left, *b = right;
     if (a->number != b->number) return a->number < b->number ? -1 : 1;
     int order = sk_slice_compare(a->text, b->text);
@@ -151,6 +153,7 @@ static bool sort_ascending(sk_command_call *call, sort_state *sort)
 {
     for (size_t i = 0; i < sort->count; i++) {
         sort_item *item = &sort->items[i];
+        sk_keyspace_pace(call->keyspace, 1);
         sk_slice weight = item->element;
         if (sort->by && !look_up(call, sort, *sort->by, item->element, &weight)) return false;
         if (sort->alpha) {
@@ -160,7 +163,7 @@ static bool sort_ascending(sk_command_call *call, sort_state *sort)
             return sk_call_fail(call, "ERR One or more scores can't be converted into double");
         }
     }
-    if (sort->count) qsort(sort->items, sort->count, sizeof *sort->items, compare_items);
+    if (sort->count) qsort_r(sort->items, sort->count, sizeof *sort->items, compare_items, call->keyspace);
     return true;
 }
 
@@ -176,7 +179,10 @@ static void reply_results(sk_reply *reply, const sk_slice *results, size_t count
 static void store_results(sk_command_call *call, sk_slice key, const sk_slice *results, size_t count)
 {
     sk_branch *list = sk_collection_open(call->keyspace, SK_TYPE_LIST);
-    for (size_t i = 0; i < count; i++) sk_list_insert(list, i, results[i]);
+    for (size_t i = 0; i < count; i++) {
+        sk_list_insert(list, i, results[i]);
+        sk_keyspace_pace(call->keyspace, 1);
+    }
     sk_collection_replace(call->keyspace, key, SK_TYPE_LIST, list);
     sk_reply_integer(&call->reply, (int64_t)count);
 }

@@ -1,6 +1,7 @@
 // Streams: adding, trimming, deleting and ranges.
 #include "redis/family/stream_call.h"
 #include "redis/table.h"
+#include "redis/values.h"
 
 // ---- Trimming ----
 
@@ -95,7 +96,11 @@ static bool trim_stream(sk_command_call *call, sk_branch *stream, const trimming
         return true;
     }
     if (!sk_collection_allows_range(call, entries, 0, count)) return false;
-    sk_stream_remove_oldest(stream, count);
+    for (uint64_t part; count; count -= part) {
+        part = count < SK_VALUES_AT_ONCE ? count : SK_VALUES_AT_ONCE;
+        sk_stream_remove_oldest(stream, part);
+        sk_keyspace_pace(call->keyspace, part);
+    }
     return true;
 }
 

@@ -212,6 +212,7 @@ void sk_run_zrandmember(sk_command_call *call)
         sk_slice key;
         sk_value value;
         sk_tree_at(&set->tree[1], draw.index[i], &key, &value);
+        sk_keyspace_pace(call->keyspace, 1);
         (draw.pairs ? sk_give_scored : sk_give_member)(&call->reply, key, &value);
     }
     sk_draw_end(&draw);
@@ -231,6 +232,7 @@ static void pop(sk_command_call *call, sk_slice key, bool last, uint64_t count, 
         if (form == PAIRS) sk_reply_array(&call->reply, 2);
         sk_reply_bulk(&call->reply, member);
         sk_reply_double(&call->reply, score);
+        sk_keyspace_pace(call->keyspace, 1);
     }
     sk_collection_end(call->keyspace);
 }

@@ -169,6 +169,7 @@ static void add_source(sk_keyspace *keyspace, const zset_joining *joining, const
     if (!source->set) return;
     sk_tree_seek(&cursor, &source->set->tree[0], (sk_slice){0});
     while (sk_tree_next(&cursor, &key, &value)) {
+        sk_keyspace_pace(keyspace, joining->count);
         if (joining->operation == UNION) {
             score = weighted(source, &value);
             if (sk_zset_get(keyspace, result, sk_name_of(key), &before))

@@ -65,8 +65,10 @@ static void store_range(sk_command_call *call, const range_request *request, sk_
     sk_slice key;
     sk_value value;
     if (count) sk_tree_seek_at(&cursor, &set->tree[1], from);
-    for (uint64_t i = 0; i < count && sk_tree_next(&cursor, &key, &value); i++)
+    for (uint64_t i = 0; i < count && sk_tree_next(&cursor, &key, &value); i++) {
         sk_zset_put(keyspace, result, sk_ranked_member(key), sk_ranked_score(key));
+        sk_keyspace_pace(call->keyspace, 1);
+    }
     sk_collection_replace(keyspace, call->argv[1], SK_TYPE_ZSET, result);
     sk_reply_integer(&call->reply, (int64_t)count);
 }
@@ -169,7 +171,10 @@ static void remove_range(sk_command_call *call, enum sk_zset_order order)
         double score;
         if (!sk_collection_allows_range(call, &set->tree[1], from, count)) return;
         set = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_ZSET);
-        for (uint64_t i = 0; i < count; i++) sk_zset_take(call->keyspace, set, from, &score);
+        for (uint64_t i = 0; i < count; i++) {
+            sk_zset_take(call->keyspace, set, from, &score);
+            sk_keyspace_pace(call->keyspace, 1);
+        }
         sk_collection_end(call->keyspace);
     }
     sk_reply_integer(&call->reply, (int64_t)count);

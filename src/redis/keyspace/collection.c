@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/list.h"
+#include "redis/keyspace/long_run.h"
 #include "redis/keyspace/recent.h"
 #include "redis/listing.h"
 #include "redis/scan.h"
@@ -25,7 +26,7 @@ enum sk_found sk_call_collection(sk_command_call *call, sk_slice key, enum sk_ke
 
 sk_branch *sk_collection_open(sk_keyspace *keyspace, enum sk_key_type type)
 {
-    return sk_branch_open(sk_collection_types[type].trees, &keyspace->garbage);
+    return sk_branch_open(sk_collection_types[type].trees, keyspace->garbage);
 }
 
 void sk_collection_replace(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch)
@@ -66,6 +67,21 @@ void sk_collection_end(sk_keyspace *keyspace)
 
 // ---- Bounds ----
 
+static bool may_be_long(const sk_command_call *call)
+{
+    return call->context->may_be_long && (call->command->flags & (SK_COMMAND_WALKS | SK_COMMAND_COUNTED));
+}
+
+uint64_t sk_call_steps_max(const sk_command_call *call)
+{
+    return may_be_long(call) ? SK_LONG_STEPS_MAX : SK_COLLECTION_STEPS_MAX;
+}
+
+uint64_t sk_call_bytes_max(const sk_command_call *call)
+{
+    return may_be_long(call) ? SK_LONG_BYTES_MAX : SK_COLLECTION_BYTES_MAX;
+}
+
 void sk_collection_charge(sk_command_call *call, uint64_t elements, uint64_t bytes)
 {
     call->steps += (size_t)(elements * (SK_WORK_STEPS / SK_SCAN_UNIT) + bytes / SK_WORK_BYTES * SK_WORK_STEPS);
@@ -73,26 +89,28 @@ void sk_collection_charge(sk_command_call *call, uint64_t elements, uint64_t byt
 
 bool sk_collection_allows(sk_command_call *call, uint64_t elements)
 {
-    if (elements <= SK_COLLECTION_STEPS_MAX) {
+    if (elements <= sk_call_steps_max(call)) {
         sk_collection_charge(call, elements, 0);
         return true;
     }
     sk_reply_errorf(
         &call->reply,
         "ERR '%s' would look at %llu elements, and every node would wait for it: at most %d, do it in parts",
-        call->command->name, (unsigned long long)elements, SK_COLLECTION_STEPS_MAX);
+        call->command->name, (unsigned long long)elements, (int)sk_call_steps_max(call));
+    if (call->keyspace) call->keyspace->outgrew = true;
     return false;
 }
 
 bool sk_collection_allows_bytes(sk_command_call *call, uint64_t bytes)
 {
-    if (bytes <= SK_COLLECTION_BYTES_MAX) {
+    if (bytes <= sk_call_bytes_max(call)) {
         sk_collection_charge(call, 0, bytes);
         return true;
     }
     sk_reply_errorf(&call->reply,
                     "ERR '%s' would handle more than %d bytes, and every node would wait for it: do it in parts",
-                    call->command->name, SK_COLLECTION_BYTES_MAX);
+                    call->command->name, (int)sk_call_bytes_max(call));
+    if (call->keyspace) call->keyspace->outgrew = true;
     return false;
 }
 

@@ -5,7 +5,7 @@
 // only with sk_collection_put and _remove, which maintain `content`. The row's `add` rebuilds the other trees.
 //
 // An ordered command runs on every node, so it is refused if it would visit more than SK_COLLECTION_STEPS_MAX elements
-// beyond its arguments (sk_collection_allows). Large reads reply in slices (sk_call_reply_range).
+// beyond its arguments (sk_collection_allows), unless it may be long (long_run.h). Large reads reply in slices (sk_call_reply_range).
 #ifndef SK_REDIS_COLLECTION_H
 #define SK_REDIS_COLLECTION_H
 
@@ -23,6 +23,9 @@ sk_branch *sk_collection_open(sk_keyspace *keyspace, enum sk_key_type type);
 void sk_collection_replace(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
 
 enum { SK_COLLECTION_STEPS_MAX = 16384, SK_COLLECTION_BYTES_MAX = 16 * 1024 * 1024 };
+// The bounds of this call. Refusing for them must set keyspace->outgrew, as the functions below do.
+uint64_t sk_call_steps_max(const sk_command_call *call);
+uint64_t sk_call_bytes_max(const sk_command_call *call);
 // False: the command would look at too many; the error has been replied.
 bool sk_collection_allows(sk_command_call *call, uint64_t elements);
 // The same for the bytes of the elements that it would copy, hash or reply.

@@ -8,6 +8,7 @@
 #ifndef SK_REDIS_KEYSPACE_DATA_H
 #define SK_REDIS_KEYSPACE_DATA_H
 
+#include "base/fiber.h"
 #include "data/tree.h"
 #include "redis/command.h"
 #include "redis/keyspace/changes.h"
@@ -28,7 +29,11 @@ enum sk_string_form {
 struct sk_keyspace {
     sk_machine machine; // first
     sk_keyspace_limits limits;
-    sk_tree_garbage garbage;
+    sk_tree_garbage *garbage; // its own, except in the fork of a long run
+    sk_tree_garbage own_garbage;
+    sk_fiber *fiber;               // in the fork of a long run (long_run.h); else NULL
+    struct sk_long_run *abandoned; // long runs that nobody waits for
+    bool outgrew;                  // a command was refused that a long run might do
     sk_tree keys;
     sk_tree expiries;
     sk_tree field_expiries; // the earliest deadline among a hash's fields, its key -> nothing
@@ -57,6 +62,16 @@ struct sk_keyspace {
     sk_buffer *mqtt_events; // NULL: nobody listens
     const struct sk_mqtt_local *mqtt_local;
 };
+
+// A copy, in O(1). `garbage`: NULL for its own. With that of `keyspace` the two can exchange their states.
+sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage);
+void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork);
+
+// A long run may pause here. A unit is about one changed element. `keyspace` may be NULL.
+static inline void sk_keyspace_pace(const sk_keyspace *keyspace, uint64_t units)
+{
+    if (keyspace && keyspace->fiber) sk_fiber_pace(keyspace->fiber, units);
+}
 
 // A live key's value, borrowed until the next write. False: there is none, or its deadline is not after the clock.
 bool sk_keyspace_find(sk_keyspace *keyspace, sk_slice key, sk_value *out);

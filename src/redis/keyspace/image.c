@@ -46,7 +46,7 @@ sk_machine_image *sk_keyspace_image_open(sk_machine *machine)
     sk_tree_seek(&image->cursor, &image->keys, sk_slice_make(NULL, 0));
     image->clock_ms = keyspace->clock_ms;
     image->changes = keyspace->changes;
-    image->metadata = sk_metadata_snapshot(&keyspace->metadata, &keyspace->garbage);
+    image->metadata = sk_metadata_snapshot(&keyspace->metadata, keyspace->garbage);
     image->content = keyspace->content + sk_metadata_digest(&keyspace->metadata);
     image->version = keyspace->collected || sk_metadata_count(&keyspace->metadata) ? VERSION : VERSION_STRINGS;
     return image;
@@ -203,10 +203,10 @@ sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine)
 {
     sk_machine_restore *restore = sk_alloc_zeroed(sizeof *restore);
     restore->keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
-    sk_tree_init(&restore->field_expiries, &restore->keyspace->garbage);
-    restore->builder = sk_tree_builder_open(&restore->keyspace->garbage);
-    sk_tree_init(&restore->expiries, &restore->keyspace->garbage);
-    sk_metadata_init(&restore->metadata, &restore->keyspace->garbage);
+    sk_tree_init(&restore->field_expiries, restore->keyspace->garbage);
+    restore->builder = sk_tree_builder_open(restore->keyspace->garbage);
+    sk_tree_init(&restore->expiries, restore->keyspace->garbage);
+    sk_metadata_init(&restore->metadata, restore->keyspace->garbage);
     return restore;
 }
 
@@ -299,7 +299,7 @@ static int begin_collection(sk_machine_restore *restore, sk_slice *rest, sk_slic
     sk_buffer_clear(&collection->key);
     sk_buffer_append_slice(&collection->key, key);
     collection->value = *value;
-    collection->branch = sk_branch_open(collection->type->trees, &restore->keyspace->garbage);
+    collection->branch = sk_branch_open(collection->type->trees, restore->keyspace->garbage);
     collection->branch->form = (uint32_t)form;
     collection->tree = 0;
     restore->stage = STAGE_TREE;
@@ -323,9 +323,9 @@ static int end_tree(sk_machine_restore *restore)
     bool packed = sk_packed_make(&value, room);
     bool good = (branch->tree[0].count || collection->type->stays) &&
                 add_entry(restore, sk_buffer_slice(&collection->key), &value);
-    size_t garbage = restore->keyspace->garbage.count;
+    size_t garbage = restore->keyspace->garbage->count;
     drop_unfinished(collection);
-    if (packed) sk_tree_collect_since(&restore->keyspace->garbage, garbage);
+    if (packed) sk_tree_collect_since(restore->keyspace->garbage, garbage);
     return good ? TAKE_OK : TAKE_BAD;
 }
 
@@ -335,7 +335,7 @@ static int take_tree(sk_machine_restore *restore, sk_slice *bytes)
     int got = sk_unpack(bytes, &collection->left);
     if (got != TAKE_OK) return got;
     collection->builder =
-        (collection->type->list ? sk_tree_builder_open_list : sk_tree_builder_open)(&restore->keyspace->garbage);
+        (collection->type->list ? sk_tree_builder_open_list : sk_tree_builder_open)(restore->keyspace->garbage);
     collection->last = 0;
     restore->stage = STAGE_ELEMENTS;
     return collection->left ? TAKE_OK : end_tree(restore);
@@ -475,9 +475,9 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
     sk_tree_drop(&keyspace->field_expiries);
     keyspace->field_expiries = sk_tree_snapshot(&restore->field_expiries);
     keyspace->expiries = restore->expiries;
-    sk_tree_init(&restore->expiries, &keyspace->garbage);
+    sk_tree_init(&restore->expiries, keyspace->garbage);
     sk_metadata_drop(&keyspace->metadata);
-    keyspace->metadata = sk_metadata_snapshot(&restore->metadata, &keyspace->garbage);
+    keyspace->metadata = sk_metadata_snapshot(&restore->metadata, keyspace->garbage);
     keyspace->clock_ms = restore->clock_ms;
     keyspace->changes = restore->changes;
     keyspace->content = restore->content;

@@ -11,6 +11,7 @@
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/image.h"
+#include "redis/keyspace/long_run.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
 #include "redis/mqtt/apply.h"
@@ -123,7 +124,9 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         return;
     }
     if (transaction.answer == SK_ANSWER_STEP) {
-        sk_prepared_apply(keyspace, context, bytes, out);
+        sk_command_context bounded = *context;
+        bounded.may_be_long = false; // a decision does not name the commands that it runs
+        sk_prepared_apply(keyspace, &bounded, bytes, out);
         return;
     }
     bool each = transaction.answer == SK_ANSWER_EACH;
@@ -138,6 +141,7 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         sk_command_context own = sk_transaction_context(context, seed, i);
         own.reply_max = used < SK_TRANSACTION_REPLY_MAX ? SK_TRANSACTION_REPLY_MAX - used : 1;
         apply_one(keyspace, &own, command, out);
+        sk_keyspace_pace(keyspace, 1 + command.size / 16);
         if (!each) out->size = before;
         else if (out->size == before) sk_reply_error(&reply, SK_ERR_TRANSACTION_REPLY);
         if (used > WRITE_REPLIES_MAX && out->size - before > SHORT_REPLY_MAX) {
@@ -181,6 +185,8 @@ static sk_machine_job *query(sk_machine *machine, const sk_command_context *cont
         sk_buffer_append_text(reply, SK_REPLY_LOCKED);
         return NULL;
     }
+    if (context->may_be_long && !keyspace->fiber && sk_keyspace_is_long_entry(keyspace, command))
+        return sk_long_read(keyspace, context, command);
     keyspace->querying = true;
     sk_machine_job *job = run(keyspace, context, command, SK_COMMAND_WRITE, reply);
     keyspace->querying = false;
@@ -212,7 +218,8 @@ static size_t memory(const sk_machine *machine)
 
 static bool collect(sk_machine *machine, size_t budget)
 {
-    return sk_tree_collect(&keyspace_of(machine)->garbage, budget);
+    bool more = sk_long_runs_collect(keyspace_of(machine), budget);
+    return sk_tree_collect(keyspace_of(machine)->garbage, budget) || more;
 }
 
 // Of the values that a write may read whole: the sources of ZUNIONSTORE or SORT, the list that LREM searches.
@@ -269,40 +276,68 @@ uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command
     return made > weight ? made : weight;
 }
 
-// It has garbage of its own: what it gives back is what it alone had.
-static sk_machine *fork_keyspace(sk_machine *machine)
+sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
 {
-    sk_keyspace *keyspace = keyspace_of(machine);
     SK_ASSERT(!keyspace->changing);
     sk_keyspace *fork = sk_alloc_zeroed(sizeof *fork);
-    fork->machine.ops = machine->ops;
+    fork->machine.ops = keyspace->machine.ops;
+    fork->garbage = garbage ? garbage : &fork->own_garbage;
     fork->limits = keyspace->limits;
     fork->is_default = keyspace->is_default;
     fork->mqtt_local = keyspace->mqtt_local;
     fork->keys = sk_tree_snapshot(&keyspace->keys);
     fork->expiries = sk_tree_snapshot(&keyspace->expiries);
     fork->field_expiries = sk_tree_snapshot(&keyspace->field_expiries);
-    sk_tree_init(&fork->recent, &fork->garbage);
-    sk_tree_init(&fork->read, &fork->garbage);
-    fork->keys.garbage = fork->field_expiries.garbage = fork->expiries.garbage = &fork->garbage;
-    fork->metadata = sk_metadata_snapshot(&keyspace->metadata, &fork->garbage);
+    sk_tree_init(&fork->recent, fork->garbage);
+    sk_tree_init(&fork->read, fork->garbage);
+    fork->keys.garbage = fork->field_expiries.garbage = fork->expiries.garbage = fork->garbage;
+    fork->metadata = sk_metadata_snapshot(&keyspace->metadata, fork->garbage);
     fork->clock_ms = keyspace->clock_ms;
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
     fork->collected = keyspace->collected;
-    return &fork->machine;
+    return fork;
+}
+
+#define EXCHANGE(field)                                     \
+    do {                                                    \
+        __typeof__(keyspace->field) kept = keyspace->field; \
+        keyspace->field = fork->field;                      \
+        fork->field = kept;                                 \
+    } while (0)
+
+// All that sk_keyspace_fork copies and that an entry can change.
+void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork)
+{
+    SK_ASSERT(keyspace->garbage == fork->garbage && !keyspace->changing && !fork->changing);
+    EXCHANGE(keys);
+    EXCHANGE(expiries);
+    EXCHANGE(field_expiries);
+    EXCHANGE(recent);
+    EXCHANGE(metadata);
+    EXCHANGE(clock_ms);
+    EXCHANGE(changes);
+    EXCHANGE(content);
+    EXCHANGE(collected);
+}
+
+// It has garbage of its own: what it gives back is what it alone had.
+static sk_machine *fork_keyspace(sk_machine *machine)
+{
+    return &sk_keyspace_fork(keyspace_of(machine), NULL)->machine;
 }
 
 static void close_keyspace(sk_machine *machine)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
+    while (sk_long_runs_collect(keyspace, UINT64_MAX)) continue;
     sk_tree_drop(&keyspace->recent);
     sk_tree_drop(&keyspace->read);
     sk_tree_drop(&keyspace->field_expiries);
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
     sk_metadata_drop(&keyspace->metadata);
-    sk_tree_garbage_deinit(&keyspace->garbage);
+    sk_tree_garbage_deinit(&keyspace->own_garbage);
     sk_buffer_deinit(&keyspace->scratch);
     sk_buffer_deinit(&keyspace->name_key);
     sk_buffer_deinit(&keyspace->expiry_key);
@@ -336,13 +371,14 @@ sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits)
     sk_keyspace *keyspace = sk_alloc_zeroed(sizeof *keyspace);
     keyspace->machine.ops = &keyspace_ops;
     keyspace->limits = *limits;
+    keyspace->garbage = &keyspace->own_garbage;
     if (!keyspace->limits.value_size_max) keyspace->limits.value_size_max = SK_VALUE_SIZE_MAX_DEFAULT;
-    sk_tree_init(&keyspace->recent, &keyspace->garbage);
-    sk_tree_init(&keyspace->read, &keyspace->garbage);
-    sk_tree_init(&keyspace->field_expiries, &keyspace->garbage);
-    sk_tree_init(&keyspace->keys, &keyspace->garbage);
-    sk_tree_init(&keyspace->expiries, &keyspace->garbage);
-    sk_metadata_init(&keyspace->metadata, &keyspace->garbage);
+    sk_tree_init(&keyspace->recent, keyspace->garbage);
+    sk_tree_init(&keyspace->read, keyspace->garbage);
+    sk_tree_init(&keyspace->field_expiries, keyspace->garbage);
+    sk_tree_init(&keyspace->keys, keyspace->garbage);
+    sk_tree_init(&keyspace->expiries, keyspace->garbage);
+    sk_metadata_init(&keyspace->metadata, keyspace->garbage);
     return &keyspace->machine;
 }
 
@@ -363,6 +399,15 @@ sk_keyspace_facts sk_keyspace_facts_of(const sk_machine *machine)
 void sk_keyspace_set_default(sk_machine *machine)
 {
     if (machine->ops == &keyspace_ops) keyspace_of(machine)->is_default = true;
+}
+
+bool sk_keyspace_outgrows(const sk_keyspace *keyspace, const sk_command *command, const sk_slice *argv, uint64_t size)
+{
+    if (command->run != sk_run_append && command->run != sk_run_setrange) return false;
+    sk_value value = {0};
+    (void)sk_tree_get(&keyspace->keys, argv[1], &value);
+    uint64_t end = command->run == sk_run_append ? value.bytes.size + argv[2].size : offset_of(argv[2]) + argv[3].size;
+    return end <= keyspace->limits.value_size_max && (end > size || value.bytes.size > size);
 }
 
 void sk_keyspace_set_memory_max(sk_machine *machine, uint64_t bytes)

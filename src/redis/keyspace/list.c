@@ -90,13 +90,16 @@ void sk_list_remove(sk_branch *list, uint64_t index)
     list->content += share_of(list, index, false);
 }
 
-void sk_list_keep(sk_branch *list, uint64_t index, uint64_t count)
+void sk_list_keep(const sk_keyspace *keyspace, sk_branch *list, uint64_t index, uint64_t count)
 {
     uint64_t size = list->tree[0].count;
     SK_ASSERT(index + count <= size);
     if (size - count <= count) {
-        while (list->tree[0].count > index + count) sk_list_remove(list, list->tree[0].count - 1);
-        while (index--) sk_list_remove(list, 0);
+        for (; size > count; size--) {
+            sk_list_remove(list, size > index + count ? size - 1 : 0);
+            if (size <= index + count) index--;
+            sk_keyspace_pace(keyspace, 1);
+        }
         return;
     }
     sk_tree_builder *builder = sk_tree_builder_open_list(list->tree[0].garbage);
@@ -106,6 +109,7 @@ void sk_list_keep(sk_branch *list, uint64_t index, uint64_t count)
     list->content = 0;
     sk_tree_seek_at(&cursor, &list->tree[0], index);
     while (count-- && sk_tree_next(&cursor, NULL, &value)) {
+        sk_keyspace_pace(keyspace, 1);
         sk_tree_builder_add(builder, (sk_slice){0}, value);
         list->content += sk_list_hash((sk_slice){0}, &value, &last);
     }

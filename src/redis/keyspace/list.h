@@ -11,7 +11,7 @@ void sk_list_insert(sk_branch *list, uint64_t index, sk_slice element); // befor
 void sk_list_set(sk_branch *list, uint64_t index, sk_slice element);
 void sk_list_remove(sk_branch *list, uint64_t index);
 // Keeps `count` elements from an index on: as much work as there are kept or removed ones, whichever are fewer.
-void sk_list_keep(sk_branch *list, uint64_t index, uint64_t count);
+void sk_list_keep(const sk_keyspace *keyspace, sk_branch *list, uint64_t index, uint64_t count);
 
 // For the row in elements.c.
 bool sk_list_valid(uint32_t tree, sk_slice key, const sk_value *value);

@@ -11,7 +11,7 @@ sk_branch *sk_recent_branch(sk_keyspace *keyspace, sk_slice key, const sk_value 
     sk_tree_place place;
     sk_value copy;
     if (sk_tree_look(&keyspace->recent, key, &place, &copy) && copy.shared) return sk_value_branch(&copy);
-    sk_branch *branch = sk_packed_unpack(value, &keyspace->garbage);
+    sk_branch *branch = sk_packed_unpack(value, keyspace->garbage);
     sk_tree_put_at(&keyspace->recent, &place, key, sk_branch_value(branch));
     sk_branch_release(branch);
     return branch;
@@ -54,7 +54,7 @@ void sk_recent_pack(sk_keyspace *keyspace)
     if (!keyspace->recent.count) return;
     if (keyspace->recent.count < KEYS_MAX && ++keyspace->recent_commands < COMMANDS_MAX) return;
     keyspace->recent_commands = 0;
-    size_t garbage = keyspace->garbage.count;
+    size_t garbage = keyspace->garbage->count;
     sk_tree_cursor cursor;
     sk_slice key;
     sk_value copy, value;
@@ -65,5 +65,5 @@ void sk_recent_pack(sk_keyspace *keyspace)
             change_form(keyspace, key, value);
     }
     sk_tree_drop(&keyspace->recent);
-    sk_tree_collect_since(&keyspace->garbage, garbage);
+    sk_tree_collect_since(keyspace->garbage, garbage);
 }

@@ -360,7 +360,7 @@ static sk_machine_restore *restore_open(sk_machine *machine)
 
 static bool collect(sk_machine *machine, size_t budget)
 {
-    return sk_tree_collect(&registers_of(machine)->stored->garbage, budget);
+    return sk_tree_collect(registers_of(machine)->stored->garbage, budget);
 }
 
 static void close_machine(sk_machine *machine)

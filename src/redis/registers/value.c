@@ -29,7 +29,7 @@ bool sk_register_unpack(sk_keyspace *keyspace, sk_slice key, sk_slice bytes)
 {
     if (sk_metadata_count(&keyspace->metadata)) sk_metadata_drop(&keyspace->metadata);
     sk_keyspace_remove_all(keyspace);
-    sk_tree_collect_since(&keyspace->garbage, 0);
+    sk_tree_collect_since(keyspace->garbage, 0);
     keyspace->clock_ms = 0;
     if (!bytes.size) return true;
     sk_slice rest = sk_slice_make(bytes.data + 1, bytes.size - 1);
