@@ -102,8 +102,10 @@ def in_paxos(command: Command, syntax: str) -> bool:
 
 
 def spaces(command: Command, syntax: str) -> str:
-    if len(command.functions) < 2:
+    if len(command.functions) < 2 or command.name == "MQTT HELP":
         return "–"
+    if command.family == "mqtt":
+        return "default space only"
     if command.name == "SIBLINGS":
         return "crdt only"
     takes = {"pbft": command.family != "scripting", "paxos": in_paxos(command, syntax), "crdt": command.functions[1] != "sk_merge_none"}
