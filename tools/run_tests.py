@@ -10,7 +10,7 @@ A Python test may start with these comments:
 
     # all: REASON           run it only with --all or by name
     # alone: REASON         run nothing else at the same time, except the simulator on cores that are idle
-    # needs: KIND TARGET    it also needs this program of script/build
+    # needs: KIND TARGET... it also needs these programs of script/build
 
 A test that cannot run here exits with status 77 and counts as neither passed nor failed. With --all it fails, unless
 test/may-skip names it and its cause. SKEIN_LONG=1 selects the long forms. The output of every test is kept in build-debug/log/.
@@ -58,7 +58,8 @@ def program_test(name, kind, target, *arguments, **options):
 def python_test(name, kind, *targets):
     path = f"test/{name}.py"
     marks = dict(re.findall(r"^# (all|alone|needs): (.*)", read(path), re.M))
-    needs = [(kind, target) for target in targets] + ([tuple(marks["needs"].split())] if "needs" in marks else [])
+    other_kind, *others = marks.get("needs", kind).split()
+    needs = [(kind, target) for target in targets] + [(other_kind, target) for target in others]
     return Test(name, needs, [PYTHON, path], quick="all" not in marks, alone="alone" in marks)
 
 
