@@ -61,6 +61,7 @@ const char *sk_registers_unsupported(const sk_request *request)
 {
     const sk_command *command = request->command;
     if (!sk_registers_is_keyed(command)) return keyless_unsupported(request);
+    if (!strcmp(command->family, "mqtt")) return "the broker's state";
     if (sk_command_fences_whole_space(command, request->argc, request->argv)) return "one order of all keys";
     if (!strcmp(command->family, "scripting")) return "a leader to run it";
     if ((command->flags & SK_COMMAND_BLOCKING) && sk_blocking_parse(request, &(sk_blocking){0}))
