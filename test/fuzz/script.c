@@ -147,10 +147,18 @@ static const char *const words[] = {
     "ok",
 };
 
+static const char *read_all(lua_State *lua, void *context, size_t *size)
+{
+    sk_slice *text = context;
+    *size = text->size;
+    text->size = 0;
+    return (const char *)text->data;
+}
+
 static bool compiles(sk_slice text)
 {
     lua_State *lua = sk_lua.L_newstate();
-    int status = sk_lua.L_loadbufferx(lua, (const char *)text.data, text.size, "=x", "t");
+    int status = sk_lua.loadx(lua, read_all, &text, "=x", "t");
     sk_lua.close(lua);
     return status == SK_LUA_OK;
 }

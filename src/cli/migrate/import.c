@@ -127,6 +127,11 @@ static int copy_and_compare(importing *job, const sk_arguments *arguments, sk_im
 {
     const char *space = sk_cli_value(arguments, "--space");
     if (sk_server_open(&job->skein) || (space && sk_server_select_space(&job->skein, space))) return report(job);
+    if (job->source.all) { // a cluster that 0.2.0 founded takes only database 0, as it did, until SPACE SEPARATE
+        sk_server_send(&job->skein, "SPACE INFO default");
+        job->source.all = sk_resp_field(sk_server_reply(&job->skein), "number")->integer != 1;
+        if (!job->source.all) sk_buffer_clear(&job->source.databases);
+    }
     if (!sk_cli_value(arguments, "--compare-only")) {
         if (!run_pass(job, true, position)) return report(job);
         printf("%" PRIu64 " keys copied, %" PRIu64 " failed\n", job->good, job->bad);

@@ -321,6 +321,17 @@ static void admit(sk_mqtt_connection *connection)
     else claim(connection);
 }
 
+// There is no way back from a raised level, so no stranger may ask for it.
+static void ask_for_level(sk_mqtt_connection *connection)
+{
+    sk_mqtt_packet packet;
+    sk_mqtt_request(connection, &packet);
+    uint32_t user = 0;
+    if (!find_user(connection, &packet.connect, &user)) return;
+    if (user) connection->broker->level_wanted = connection->broker->stirred = true;
+    else refuse_login(connection, packet.connect.user);
+}
+
 void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
 {
     broker->waiting_at = SK_NEVER;
@@ -337,6 +348,7 @@ void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
         sk_ns give_up_at = connection->since + 3 * broker->env->config.request_timeout / 2;
         if (connection->phase == SK_MQTT_CONTENDING) contend(connection);
         else if (ready && (!connection->login || connection->login->done)) admit(connection);
+        else if (!refusal && broker->env->level < SK_LEVEL_3 && !broker->level_wanted) ask_for_level(connection);
         else if (!ready && (refusal || broker->env->now >= give_up_at))
             sk_mqtt_close(connection, SK_MQTT_SERVER_UNAVAILABLE, refusal ? refusal : "this node has no leader");
         else if (!ready) broker->waiting_at = sk_earlier(broker->waiting_at, give_up_at);

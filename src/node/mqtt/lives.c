@@ -157,7 +157,8 @@ const char *sk_mqtt_life_turn(sk_broker *broker, char *why, size_t why_size)
     if (broker->home->status.remote) return "this node has no copy of the default space";
     // A port alone does not raise the level, so that the node can go back to its old program until a client comes.
     if (broker->env->level < SK_LEVEL_3) {
-        if (sk_list_empty(&broker->waiting)) return NULL;
+        if (sk_list_empty(&broker->waiting)) broker->level_wanted = false;
+        if (!broker->level_wanted) return NULL;
         enum sk_level_answer answer = sk_level_need(broker->members, SK_LEVEL_3, why, why_size);
         if (answer != SK_LEVEL_REACHED) return answer == SK_LEVEL_REFUSED ? why : NULL;
     }

@@ -174,6 +174,7 @@ struct sk_broker {
     sk_mqtt_totals totals; // as of the last event
     uint64_t links;        // as of then
     uint64_t content;      // the hash of the table then
+    bool level_wanted;     // by a waiting connection whose login is right
     bool stirred;          // since the waiting connections were looked at
     uint64_t tick;         // the logical clock of stamps
     sk_mqtt_lane log, direct;
