@@ -38,7 +38,8 @@ def what_is_stopped_changes_nothing(client):
     refused(transaction(client, ("SET", "trace", 1), endless), "EXECABORT")
     client.call("SETRANGE", "large", 2_000_000, "x")
     expect(len(transaction(client, ("GET", "large"))[0]), 2_000_001)
-    refused(transaction(client, ("SET", "trace", 1), *[("GET", "large")] * 9), "too many bytes read")
+    expect(len(transaction(client, *[("GET", "large")] * 9)), 9)  # at its second attempt
+    refused(transaction(client, ("SET", "trace", 1), *[("GET", "large")] * 40), "too many bytes read")
     refused(transaction(client, ("SET", "trace", 1), *[("COPY", "large", "copy", "REPLACE")] * 1000), "too much work")
     expect(client.call("DEL", "trace", "copy", "large"), 1)
 
