@@ -17,6 +17,7 @@ enum parser_parser_state {
     STATE_FAILED,
     STATE_TOO_LARGE
 };
+enum { REDIS_BULK_MAX = 512 * 1024 * 1024 };
 enum { ARGUMENTS_MIN = 16, ARGUMENTS_KEPT_MAX = 4096, UNQUOTED_KEPT_MAX = 4096 };
 
 void sk_resp_parser_init(sk_resp_parser *parser, const sk_resp_limits *limits)
@@ -229,7 +230,8 @@ static bool parse_bulk_header(sk_resp_parser *parser, sk_slice input, sk_resp_ve
     if (header == HEADER_MORE) return false;
     if (header == HEADER_BAD || size < 0 || (uint64_t)size > parser->limits.bulk_size_max) {
         *verdict = fail(parser, "ERR Protocol error: invalid bulk length");
-        if (header == HEADER_OK && size > 0) parser->state = STATE_TOO_LARGE;
+        // Beyond what Redis takes, the words stay Redis's.
+        if (header == HEADER_OK && size > 0 && size <= REDIS_BULK_MAX) parser->state = STATE_TOO_LARGE;
         return false;
     }
     if (next > parser->limits.request_size_max || (uint64_t)size > parser->limits.request_size_max - next) {
