@@ -326,7 +326,16 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     script->world = sk_eval_world(run);
     uint64_t steps = 0;
     size_t before = reply->out->size;
+    // A text of the default space may be dropped while a long run pauses.
+    sk_slice borrowed = script->text;
+    sk_buffer text = {0};
+    if (run->keyspace->fiber && run->setup->shared) {
+        sk_buffer_append_slice(&text, borrowed);
+        script->text = sk_buffer_slice(&text);
+    }
     bool compiled = sk_script_run_it(engine, script, &steps, reply->out);
+    script->text = borrowed;
+    sk_buffer_deinit(&text);
     sk_eval_count_steps(run, steps);
     sk_slice result = sk_buffer_part(reply->out, before, reply->out->size - before);
     if (sk_script_was_stopped(engine)) {

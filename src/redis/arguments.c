@@ -133,6 +133,10 @@ bool sk_draw_begin(sk_command_call *call, sk_draw *draw, uint64_t elements)
         if (call->keyspace) call->keyspace->outgrew = true;
         return false;
     }
+    if (size > SK_COLLECTION_STEPS_MAX && call->reply.end && size > call->context->reply_max / strlen("$0\r\n\r\n")) {
+        call->reply.over = true;
+        return false;
+    }
     if (!draw->single && draw->pairs) sk_reply_pairs(&call->reply, (size_t)size);
     else if (!draw->single) sk_reply_array(&call->reply, (size_t)size);
     if (!size) return false;

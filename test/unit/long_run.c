@@ -67,6 +67,7 @@ static void rehearsing_changes_no_result(void **state)
     assert_in_range(slices, 29, 31);
     sk_rehearsal_take(rehearsal, &context, &reply);
     sk_rehearsal_end(rehearsal);
+    assert_true(sliced->work >= direct->work);
     assert_true(sk_slice_equal(sk_buffer_slice(&reply), sk_buffer_slice(&wanted)));
     assert_int_equal(sliced->ops->digest(sliced), direct->ops->digest(direct));
     direct->ops->close(direct);
@@ -105,6 +106,18 @@ static void a_script_runs_once_over_a_change_of_leader(void **state)
     ASK(AT3, "GET n", "40000");
 }
 
+static void long_reads_take_turns(void **state)
+{
+    talk *t = *state;
+    fill(t);
+    talk_send(t, AT1, "ZINTERCARD 1 s");
+    talk_send(t, ALSO1, "SINTERCARD 2 s s");
+    talk_run(t, 3);
+    assert_non_null(sk_keyspace_of(group_space(&t->g, 1)->machine)->reading);
+    talk_hang_up(t, AT1);
+    assert_string_equal(talk_answer(t, ALSO1), "40000");
+}
+
 static void what_nobody_waits_for_is_freed(void **state)
 {
     talk *t = *state;
@@ -126,6 +139,7 @@ int main(void)
         TALK_TEST(rehearsing_changes_no_result),
         TALK_TEST(a_script_keeps_its_place),
         TALK_TEST(a_script_runs_once_over_a_change_of_leader),
+        TALK_TEST(long_reads_take_turns),
         TALK_TEST(what_nobody_waits_for_is_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

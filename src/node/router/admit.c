@@ -68,7 +68,8 @@ static bool waits_for_level(sk_space *space, sk_client *client, const sk_request
 {
     const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
     char why[SK_LEVEL_WHY_MAX];
-    return keyspace && sk_keyspace_outgrows(keyspace, request->command, request->argv, SK_GROWN_MAX) &&
+    return keyspace && sk_protocol_trusts_leader(space->protocol) &&
+           sk_keyspace_outgrows(keyspace, request->command, request->argv, SK_GROWN_MAX) &&
            sk_level_need(space->members, SK_LEVEL_3, why, sizeof why) == SK_LEVEL_WAIT && sk_client_block(client);
 }
 

@@ -57,7 +57,8 @@ bool sk_space_rehearse(sk_space *space, const sk_effect *effect, const sk_envelo
     SK_ASSERT(effect->apply.position == space->applied + 1);
     if (!space->rehearsal) {
         sk_command_context context = context_of(space, effect, envelope);
-        space->rehearsal = sk_rehearsal_begin(space->machine, &context, envelope->command, *space->all->listeners > 0);
+        bool heard = *space->all->listeners > 0 || space->all->overheard;
+        space->rehearsal = sk_rehearsal_begin(space->machine, &context, envelope->command, heard);
         space->rehearsed = effect->apply.position;
     }
     SK_ASSERT(space->rehearsed == effect->apply.position);

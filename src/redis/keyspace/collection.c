@@ -139,7 +139,13 @@ bool sk_collection_allows_range(sk_command_call *call, const sk_tree *tree, uint
 {
     uint64_t bytes = 0;
     if (!sk_collection_allows(call, count)) return false;
-    if (count > 1) measure(tree, from, count, &bytes);
+    for (uint64_t done = 0; count > 1 && done < count && bytes <= sk_call_bytes_max(call);) {
+        uint64_t part, fit = measure(tree, from + done, count - done, &part);
+        if (!fit) break;
+        bytes += part;
+        done += fit;
+        sk_keyspace_pace(call->keyspace, fit / 8);
+    }
     return sk_collection_allows_bytes(call, bytes);
 }
 

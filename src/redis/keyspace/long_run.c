@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/list.h"
 #include "redis/keyspace/collection.h"
+#include "redis/keyspace/eviction.h"
 #include "redis/listing.h"
 #include "redis/notice.h"
 #include "redis/table.h"
@@ -41,6 +42,7 @@ bool sk_long_run_slice(sk_long_run *run, uint64_t units)
 
 static void free_run(sk_long_run *run)
 {
+    if (run->keyspace->reading == run) run->keyspace->reading = NULL;
     sk_fiber_close(run->fork->fiber);
     run->fork->machine.ops->close(&run->fork->machine);
     run->close(run);
@@ -223,6 +225,8 @@ void sk_rehearsal_take(sk_rehearsal *rehearsal, const sk_command_context *contex
     sk_keyspace *keyspace = rehearsal->run.keyspace, *fork = rehearsal->run.fork;
     sk_keyspace_exchange(keyspace, fork);
     keyspace->machine.expired += fork->machine.expired;
+    keyspace->machine.evicted += fork->machine.evicted;
+    keyspace->machine.work += fork->machine.work;
     sk_buffer_append_slice(reply, sk_buffer_slice(&rehearsal->reply));
     if (keyspace->mqtt_events) sk_buffer_append_slice(keyspace->mqtt_events, sk_buffer_slice(&rehearsal->mqtt_events));
     if (!keyspace->machine.notices) return;
@@ -238,6 +242,7 @@ void sk_rehearsal_end(sk_rehearsal *rehearsal)
 typedef struct long_read {
     sk_listing listing; // first
     sk_rehearsal *running;
+    bool begun;
 } long_read;
 
 static void query(sk_long_run *run)
@@ -251,10 +256,24 @@ static void query(sk_long_run *run)
     if (job) job->ops->close(job);
 }
 
+// After their first slice, long reads run one at a time, so that their memory does not add up. Those that wait work on
+// the one that runs, whose own client may be slow or gone.
+static bool read_slice(long_read *read, size_t budget)
+{
+    sk_long_run *own = &read->running->run;
+    sk_keyspace *keyspace = own->keyspace;
+    sk_long_run *next = read->begun && keyspace->reading ? keyspace->reading : own;
+    read->begun = true;
+    bool more = sk_long_run_slice(next, budget);
+    if (more && !keyspace->reading) keyspace->reading = next;
+    if (!more && keyspace->reading == next) keyspace->reading = NULL;
+    return more || next != own;
+}
+
 static size_t find_reply(sk_listing *listing, sk_reply *body, size_t budget)
 {
     sk_rehearsal *running = SK_CONTAINER(listing, long_read, listing)->running;
-    listing->found_all = !sk_long_run_slice(&running->run, budget);
+    listing->found_all = !read_slice(SK_CONTAINER(listing, long_read, listing), budget);
     if (!listing->found_all) return 0;
     listing->machine->hits += running->run.fork->machine.hits;
     listing->machine->misses += running->run.fork->machine.misses;
@@ -276,6 +295,10 @@ sk_machine_job *sk_long_read(sk_keyspace *keyspace, const sk_command_context *co
 {
     static const sk_listing_ops ops = {.find = find_reply, .head = no_head, .close = close_read};
     long_read *read = sk_alloc_zeroed(sizeof *read);
+    sk_request_read request;
+    if (sk_request_read_begin(&request, command) && request.request.command)
+        sk_eviction_read(keyspace, &request.request);
+    sk_request_read_end(&request);
     read->running = begin(&keyspace->machine, context, command, query);
     return sk_listing_begin(&read->listing, &ops, &(sk_command_call){.context = context}, &keyspace->machine);
 }
