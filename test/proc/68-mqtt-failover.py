@@ -70,7 +70,7 @@ class Writer(Device):
                 self.next += 1
                 self.offer(client, self.next - 1)
             kind, _, body = client.read()
-            for number in [number for number in self.open if number % 16 + 1 == struct.unpack_from("!H", body)[0] and kind <= PUBCOMP]:
+            for number in [number for number in self.open if kind <= PUBCOMP and number % 16 + 1 == struct.unpack_from("!H", body)[0]]:
                 if kind == PUBREC:
                     self.open[number] = PUBREL
                     self.offer(client, number)
@@ -139,7 +139,22 @@ def kill_nodes(site, devices, writers):
     return bystanders
 
 
+def rare_heartbeats():
+    """A node is not taken for dead between two heartbeats, however often the leader looks."""
+    with Brokers(3, ("--heartbeat-idle", "30s")) as site:
+        site.wait_all_serve()
+        leader = site.spaces(1)["default"]["leader"]
+        clients = {number: site.connect(number, f"idle{number}", will=("will", "gone", 1, False, {})) for number in (1, 2, 3)}
+        clients[leader].subscribe("will")
+        for _ in range(35):  # more than three request timeouts, in which only the leader has anything to do
+            clients[leader].quiet()
+            time.sleep(0.2)
+        for client in clients.values():
+            client.quiet()
+
+
 def main():
+    rare_heartbeats()
     with Brokers(3) as site:
         site.wait_all_serve()
         wills = Reader(site, "wills", 1, "will/#", 2, **STORED)

@@ -7,15 +7,22 @@
 #include "node/mqtt/peers.h"
 #include "redis/mqtt/apply.h"
 
+// A healthy node that is idle speaks only when it answers a heartbeat.
+static sk_ns patience(const sk_broker *broker)
+{
+    sk_ns timeout = broker->env->config.request_timeout, beats = 2 * broker->env->config.timing.heartbeat_idle;
+    return timeout > beats ? timeout : beats;
+}
+
 // A node that is cut off closes its connections before the others publish their wills.
 static sk_ns cut_off_after(const sk_broker *broker)
 {
-    return 2 * broker->env->config.request_timeout;
+    return 2 * patience(broker);
 }
 
 static sk_ns expel_after(const sk_broker *broker)
 {
-    return 5 * broker->env->config.request_timeout / 2;
+    return 5 * patience(broker) / 2;
 }
 
 static sk_ns greeted_at(const sk_broker *broker)
