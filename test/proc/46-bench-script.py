@@ -40,7 +40,7 @@ def main():
         text, raw = part(folder, "flash", "--seconds", "1", "--idle-seconds", "1", "--keys", "1000", "--settings", "--snapshot-entries 5000")
         # A write of its own takes a page, sometimes two; twice that would mean that writes were made which are not counted.
         check(raw["alone"]["bytes"] < 2 * 4096, raw)
-        check(raw["alone"]["bytes"] > 4096 > raw["whole"]["bytes"] > 256 and raw["whole"]["snapshots"] >= 3, raw)
+        check(raw["alone"]["bytes"] > 2048 > raw["whole"]["bytes"] > 256 and raw["whole"]["snapshots"] >= 3, raw)
 
         text, raw = part(folder, "memory", "--keys", "20000", "--idle", "500", "--rounds", "1", "--seconds", "1")
         check(raw["full_mib"][0] > raw["rest_mib"][0] > 1 and raw["idle_alone_mib"][1] > raw["idle_alone_mib"][0], raw)
