@@ -82,15 +82,13 @@ uint64_t sk_host_cgroup_memory(const char *list, const char *mount)
 
 uint64_t sk_host_memory_total(void)
 {
-    static const __typeof__(RLIMIT_AS) limits[] = {RLIMIT_AS, RLIMIT_DATA};
     uint64_t least = sk_host_cgroup_memory("/proc/self/cgroup", "/sys/fs/cgroup");
     least = lesser(least, SIZE_MAX / 2); // a 32-bit process cannot use all of a large machine
     long pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
     if (pages > 0 && page > 0) least = lesser(least, (uint64_t)pages * (uint64_t)page);
-    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
-        struct rlimit limit;
-        if (!getrlimit(limits[i], &limit) && limit.rlim_cur != RLIM_INFINITY) least = lesser(least, limit.rlim_cur);
-    }
+    struct rlimit limit;
+    if (!getrlimit(RLIMIT_AS, &limit) && limit.rlim_cur != RLIM_INFINITY) least = lesser(least, limit.rlim_cur);
+    if (!getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur != RLIM_INFINITY) least = lesser(least, limit.rlim_cur);
     return least;
 }
 

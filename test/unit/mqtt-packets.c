@@ -147,7 +147,7 @@ static void wrong_packets_get_their_reason(void **state)
 {
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         sk_mqtt_packet packet;
-        int reason = decode(spell(wrong[i].words), wrong[i].version, SK_MQTT_FROM_CLIENT, &packet);
+        int reason = (int)decode(spell(wrong[i].words), wrong[i].version, SK_MQTT_FROM_CLIENT, &packet);
         if (reason != wrong[i].reason) fail_msg("%s (%s): 0x%x", wrong[i].words, wrong[i].clause, reason);
         assert_non_null(packet.problem);
     }
