@@ -157,8 +157,11 @@ void sk_troubles_look(sk_node *node)
         else sk_log(node->env.sink, SK_LOG_INFO, "msg=\"trouble is over\" trouble=%s", table[i].name);
     }
     sk_vitals *own = sk_health_own(&node->health);
-    bool fails =
-        troubles->now & (1u << SK_TROUBLE_disk_full | 1u << SK_TROUBLE_disk_failing | 1u << SK_TROUBLE_disk_hanging);
+    // A log that found no room for its next segment goes on in the current one, and stays `full` until that ends.
+    const sk_wal *wal = node->engines.wal;
+    bool stopped = sk_wal_is_resting(wal) || sk_wal_is_failing(wal) || (own->disk_fails && sk_wal_busy(wal));
+    bool fails = (troubles->now & (1u << SK_TROUBLE_disk_failing | 1u << SK_TROUBLE_disk_hanging)) ||
+                 ((troubles->now & 1u << SK_TROUBLE_disk_full) && stopped);
     node->health.news |= fails != own->disk_fails;
     own->disk_fails = fails;
 }
@@ -172,7 +175,7 @@ void sk_troubles_turn(sk_node *node)
         troubles->disk_since = node->env.now;
         if (troubles->now & 1u << SK_TROUBLE_disk_hanging) troubles->look_at = 0; // there may be no later turn
     }
-    if (node->env.now < troubles->look_at) return;
+    if (node->env.now < troubles->look_at && !sk_health_own(&node->health)->disk_fails) return;
     troubles->look_at = node->env.now + look_pause;
     sk_troubles_look(node);
 }
