@@ -117,7 +117,8 @@ def refused_while_mixed(site, old_number):
         check(said.startswith("ERR") and f"node {old_number} runs an older program" in said, said)
         token = site.call(number, "LOCK", f"lock{number}", 600000)
         said = str(site.once(number, "IFTOKEN", f"lock{number}", token, "MQTT", "PUBLISH", "door", "open"))
-        check("IFTOKEN takes one plain write" in said, f"a wrapped command passes the level: {said}")
+        refused = "IFTOKEN takes one plain write" in said or "unknown command 'MQTT'" in said  # an old leader's answer may come first
+        check(refused, f"a wrapped command passes the level: {said}")
 
 
 def old_program_stays_out(site, old):
