@@ -1,0 +1,172 @@
+#include "base/json_patch.h"
+
+#include <stdlib.h>
+#include "base/words.h"
+
+// ---- The normal form ----
+
+static void normalize_string(sk_buffer *out, sk_slice string)
+{
+    static const char escapes[] = "\"\\bfnrt", meanings[] = "\"\\\b\f\n\r\t";
+    if (!memchr(string.data, '\\', string.size)) {
+        sk_buffer_append_slice(out, string);
+        return;
+    }
+    sk_buffer text = {0};
+    sk_json_append_unquoted(&text, string);
+    sk_buffer_append_byte(out, '"');
+    for (size_t i = 0; i < text.size; i++) {
+        const char *meaning = memchr(meanings, text.data[i], sizeof meanings - 1);
+        if (meaning) sk_buffer_printf(out, "\\%c", escapes[meaning - meanings]);
+        else if (text.data[i] < ' ') sk_buffer_printf(out, "\\u%04x", text.data[i]);
+        else sk_buffer_append_byte(out, text.data[i]);
+    }
+    sk_buffer_append_byte(out, '"');
+    sk_buffer_deinit(&text);
+}
+
+static sk_slice without_last_zeros(sk_slice number)
+{
+    if (!memchr(number.data, '.', number.size) || memchr(number.data, 'e', number.size) ||
+        memchr(number.data, 'E', number.size))
+        return number;
+    while (number.data[number.size - 1] == '0') number.size--;
+    number.size -= number.data[number.size - 1] == '.';
+    return number;
+}
+
+// `out` ends in a bracket that opens, or in a value.
+static void separate(sk_buffer *out)
+{
+    if (out->data[out->size - 1] != '{' && out->data[out->size - 1] != '[') sk_buffer_append_byte(out, ',');
+}
+
+static void begin_member(sk_buffer *out, sk_slice name)
+{
+    separate(out);
+    sk_buffer_append_slice(out, name);
+    sk_buffer_append_byte(out, ':');
+}
+
+typedef struct member {
+    sk_slice name, value;
+} member;
+
+static int compare_members(const void *one, const void *other)
+{
+    const member *a = one, *b = other;
+    int order = sk_slice_compare(a->name, b->name);
+    return order ? order : (a->value.data > b->value.data) - (a->value.data < b->value.data);
+}
+
+static void normalize_object(sk_buffer *out, sk_slice object)
+{
+    sk_buffer names = {0}, list = {0};
+    for (member one; sk_json_next(&object, &one.name, &one.value);) {
+        size_t before = names.size;
+        normalize_string(&names, one.name);
+        one.name.size = names.size - before;
+        sk_buffer_append(&list, &one, sizeof one);
+    }
+    member *members = (member *)(void *)list.data;
+    size_t count = list.size / sizeof(member);
+    for (size_t i = 0, at = 0; i < count; at += members[i++].name.size) members[i].name.data = names.data + at;
+    if (count) qsort(members, count, sizeof(member), compare_members);
+    sk_buffer_append_byte(out, '{');
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 < count && sk_slice_equal(members[i].name, members[i + 1].name)) continue;
+        begin_member(out, members[i].name);
+        sk_json_normalize(out, members[i].value);
+    }
+    sk_buffer_append_byte(out, '}');
+    sk_buffer_deinit(&names);
+    sk_buffer_deinit(&list);
+}
+
+void sk_json_normalize(sk_buffer *out, sk_slice value)
+{
+    switch (sk_json_type_of(value)) {
+    case SK_JSON_OBJECT: normalize_object(out, value); break;
+    case SK_JSON_STRING: normalize_string(out, value); break;
+    case SK_JSON_NUMBER: sk_buffer_append_slice(out, without_last_zeros(value)); break;
+    case SK_JSON_ARRAY:
+        sk_buffer_append_byte(out, '[');
+        for (sk_slice element; sk_json_next(&value, NULL, &element);) {
+            separate(out);
+            sk_json_normalize(out, element);
+        }
+        sk_buffer_append_byte(out, ']');
+        break;
+    default: sk_buffer_append_slice(out, value);
+    }
+}
+
+// ---- Two objects, side by side ----
+
+typedef struct pair {
+    sk_slice rest[2];
+    member next[2];
+    sk_slice name, value[2]; // a value is none where the name is missing
+} pair;
+
+static void advance(pair *both, int side)
+{
+    member *next = &both->next[side];
+    if (!sk_json_next(&both->rest[side], &next->name, &next->value)) *next = (member){0};
+}
+
+// What is no object counts as an empty one.
+static pair pair_of(sk_slice first, sk_slice second)
+{
+    pair both = {.rest = {first, second}};
+    for (int side = 0; side < 2; side++) {
+        if (sk_json_type_of(both.rest[side]) == SK_JSON_OBJECT) advance(&both, side);
+    }
+    return both;
+}
+
+static bool next_name(pair *both)
+{
+    sk_slice first = both->next[0].name, second = both->next[1].name;
+    both->name = !second.size || (first.size && sk_slice_compare(first, second) < 0) ? first : second;
+    if (!both->name.size) return false;
+    for (int side = 0; side < 2; side++) {
+        bool has = sk_slice_equal(both->next[side].name, both->name);
+        both->value[side] = has ? both->next[side].value : (sk_slice){0};
+        if (has) advance(both, side);
+    }
+    return true;
+}
+
+void sk_json_merge(sk_buffer *out, sk_slice target, sk_slice patch)
+{
+    if (sk_json_type_of(patch) != SK_JSON_OBJECT) {
+        sk_buffer_append_slice(out, patch.size ? patch : target);
+        return;
+    }
+    sk_buffer_append_byte(out, '{');
+    for (pair both = pair_of(target, patch); next_name(&both);) {
+        if (sk_json_type_of(both.value[1]) == SK_JSON_NULL) continue;
+        begin_member(out, both.name);
+        sk_json_merge(out, both.value[0], both.value[1]);
+    }
+    sk_buffer_append_byte(out, '}');
+}
+
+void sk_json_lacking(sk_buffer *out, sk_slice wanted, sk_slice have)
+{
+    sk_buffer_append_byte(out, '{');
+    for (pair both = pair_of(wanted, have); next_name(&both);) {
+        if (!both.value[0].size || sk_slice_equal(both.value[0], both.value[1])) continue;
+        size_t before = out->size;
+        begin_member(out, both.name);
+        size_t begun = out->size;
+        if (sk_json_type_of(both.value[0]) != SK_JSON_OBJECT || sk_json_type_of(both.value[1]) != SK_JSON_OBJECT) {
+            sk_buffer_append_slice(out, both.value[0]);
+            continue;
+        }
+        sk_json_lacking(out, both.value[0], both.value[1]);
+        if (out->size == begun + 2) out->size = before; // {}
+    }
+    sk_buffer_append_byte(out, '}');
+}
