@@ -14,8 +14,8 @@
 #include "node/observe/metric.h"
 #include "tls/pki.h"
 
-// When turns follow this closely, the timer is not re-armed for a later deadline. One early wake-up is cheaper than a
-// system call per turn.
+// The timer is put off to a later deadline at most once in this time. One early wake-up is cheaper than a system call
+// per turn.
 #define BUSY_WITHIN (5 * SK_MS)
 
 // ---- The node's calls ----
@@ -181,13 +181,12 @@ static void arm(sk_host *host, sk_ns time)
     if (time == host->armed) return;
     if (host->armed == SK_NEVER || time < host->armed) {
         set_deadline(host, time);
-        host->armed_at = sk_clock_boot();
         return;
     }
     sk_ns now = sk_clock_boot();
-    if (now - host->armed_at < BUSY_WITHIN) return;
+    if (now - host->postponed_at < BUSY_WITHIN) return;
     set_deadline(host, time);
-    host->armed_at = now;
+    host->postponed_at = now;
 }
 
 static void on_deadline(uv_poll_t *handle, int status, int events)

@@ -27,7 +27,7 @@ struct sk_host {
     uv_poll_t deadline_poll;
     int deadline_fd;
     sk_ns armed; // SK_NEVER: disarmed
-    sk_ns armed_at;
+    sk_ns postponed_at;
 
     uv_signal_t signals[3];
     bool signals_watched;

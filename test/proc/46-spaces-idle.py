@@ -1,33 +1,36 @@
 # all: a measurement
 # alone: counts wake-ups
 """What idle spaces cost: memory and wake-ups of a node with many, beside what it took with one."""
-import glob
 import time
 
-from harness import check, figure, LONG, memory_kib, Playground, run
+from harness import check, figure, LONG, memory_kib, Playground, run, wakeups
 
 SPACES = 200 if LONG else 60
-SECONDS = 30
+SECONDS = 30 if LONG else 15
+TICK = 0.01
 KIB_A_SPACE = 3 * 1024 / 200
 WAKEUPS_MORE = 1.0
-
-
-def switches(pid):
-    """As in 40-idle.py: times that a thread went to sleep of its own."""
-    total = 0
-    for path in glob.glob(f"/proc/{pid}/task/*/status"):
-        with open(path) as file:
-            total += sum(int(line.split()[1]) for line in file if line.startswith("voluntary_ctxt_switches"))
-    return total
+SLEEPS_MAX = 10  # a second, as for one space in 40-idle.py
 
 
 def measure(ground):
-    before = {number: switches(ground.pid(number)) for number in ground.numbers}
+    """For each node: wake-ups a second, sleeps a second, and memory.
+
+    Whether a thread sleeps between a heartbeat and its reply, microseconds later, is up to the scheduler: the same work is
+    one to four sleeps. So sleeps without a quiet tick between them are one wake-up, as they are for a processor's idle states.
+    """
+    pids = {number: ground.pid(number) for number in ground.numbers}
+    first = {number: wakeups(pid) for number, pid in pids.items()}
+    last, awake, woken = dict(first), dict.fromkeys(pids, False), dict.fromkeys(pids, 0)
     started = time.monotonic()
-    time.sleep(SECONDS)
+    while time.monotonic() - started < SECONDS:
+        time.sleep(TICK)
+        for number, pid in pids.items():
+            sleeps = wakeups(pid)
+            woken[number] += sleeps != last[number] and not awake[number]
+            awake[number], last[number] = sleeps != last[number], sleeps
     seconds = time.monotonic() - started
-    return {number: ((switches(ground.pid(number)) - before[number]) / seconds, memory_kib(ground.pid(number)))
-            for number in ground.numbers}
+    return {number: (woken[number] / seconds, (last[number] - first[number]) / seconds, memory_kib(pid)) for number, pid in pids.items()}
 
 
 def main():
@@ -43,12 +46,13 @@ def main():
         time.sleep(8)
         many = measure(ground)
         for number in ground.numbers:
-            more_kib = many[number][1] - one[number][1]
+            more_kib = many[number][2] - one[number][2]
             more_wakeups = many[number][0] - one[number][0]
             figure(f"{SPACES} idle spaces (node {number}):", f"{more_kib} KiB and {more_wakeups:+.1f} wake-ups/s more than one space "
                    f"(goal for 200: 3072 KiB, 1.0)")
             check(more_kib <= KIB_A_SPACE * SPACES + 512, f"node {number} takes {more_kib} KiB more")
             check(more_wakeups <= WAKEUPS_MORE, f"node {number} wakes {more_wakeups:.1f} times a second more")
+            check(many[number][1] <= SLEEPS_MAX, f"node {number} goes to sleep {many[number][1]:.1f} times a second")
         with ground.client(2) as client:
             check(client.call("SET", f"s{SPACES - 1}/x", "1") == "OK" and client.call("GET", f"s{SPACES - 1}/x") == b"1", "the last one serves")
 
