@@ -62,9 +62,9 @@ static void write_begin(sk_machine_image *image, sk_buffer *out)
     image->began = true;
 }
 
-static void write_entry_head(sk_buffer *out, sk_slice key, const sk_value *value)
+static void write_entry_head(sk_buffer *out, uint64_t tag, sk_slice key, const sk_value *value)
 {
-    sk_pack_append(out, (uint64_t)value->tag + 1);
+    sk_pack_append(out, tag + 1);
     sk_pack_append(out, value->meta);
     sk_pack_append(out, key.size);
     sk_buffer_append_slice(out, key);
@@ -123,12 +123,16 @@ static void write_end(const sk_machine_image *image, sk_buffer *out)
 }
 
 // The keys, then the metadata.
-static bool next_entry(sk_machine_image *image, sk_slice *key, sk_value *value)
+static bool next_entry(sk_machine_image *image, uint64_t *tag, sk_slice *key, sk_value *value)
 {
     enum sk_table table;
-    if (!image->metadata_index && sk_tree_next(&image->cursor, key, value)) return true;
+    if (!image->metadata_index && sk_tree_next(&image->cursor, key, value)) {
+        *tag = value->tag;
+        return true;
+    }
     if (!sk_metadata_at(&image->metadata, image->metadata_index++, &table, key, value)) return false;
-    value->tag = (uint8_t)(TYPE_METADATA | table << TABLE_SHIFT);
+    *tag = TYPE_METADATA | (uint64_t)table << TABLE_SHIFT;
+    value->tag = TYPE_METADATA;
     return true;
 }
 
@@ -150,11 +154,12 @@ bool sk_keyspace_image_next(sk_machine_image *image, sk_buffer *out, size_t budg
         }
         sk_slice key;
         sk_value value;
-        if (!next_entry(image, &key, &value)) {
+        uint64_t tag;
+        if (!next_entry(image, &tag, &key, &value)) {
             write_end(image, out);
             return false;
         }
-        write_entry_head(out, key, &value);
+        write_entry_head(out, tag, key, &value);
         begin_value(image, out, &value);
     }
     return true;
