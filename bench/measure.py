@@ -146,11 +146,14 @@ def machine(directory):
             "filesystem": kind, "date": time.strftime("%Y-%m-%d"), "load_at_start": os.getloadavg()[0]}
 
 
+NOT_QUIET = "**the machine was not quiet**"
+
+
 def machine_text(facts):
     text = (f"{facts['processors']} × {facts['model']}, {facts['memory_gib']} GiB, Linux {facts['kernel'].split('-')[0]}, "
             f"{facts['filesystem']}")
     if facts["load_at_start"] > 0.5:
-        text += f"; **the machine was not quiet** (load {facts['load_at_start']:.1f} at the start)"
+        text += f"; {NOT_QUIET} (load {facts['load_at_start']:.1f} at the start)"
     return text
 
 
@@ -207,8 +210,12 @@ def finish(arguments, name, text, raw):
     if arguments.json:
         with open(arguments.json, "w", encoding="utf-8") as file:
             json.dump(raw, file, indent=1)
-    if not arguments.dry:
-        write_section(name, text)
+    if arguments.dry:
+        return 0
+    if NOT_QUIET in text:
+        say("not written: the machine was busy; run it again when the load has fallen to 0.5")
+        return 1
+    write_section(name, text)
     return 0
 
 

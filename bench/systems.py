@@ -164,8 +164,9 @@ def resp_attempt(port, timeout_s, *behind):
 
 
 class Redis(System):
-    name, wire = "Redis", "resp"
-    package = program = "redis-server"
+    program = "valkey-server" if shutil.which("valkey-server") else "redis-server"  # the faster one, where it is installed
+    name, wire = "Valkey" if program == "valkey-server" else "Redis", "resp"
+    package = "redis-server"
     acknowledgement = ("the primary has fsynced and one replica has the write (WAIT 1 behind every write); a failover may still lose it: "
                        "Sentinel does not ask who was acknowledged")
     settings = "appendonly yes, appendfsync always, save '', WAIT 1 0 behind every SET or burst of 16; failover by three Sentinels, down-after 1 s"
@@ -177,7 +178,7 @@ class Redis(System):
         self.sentinel_ports = self.ports[NODES:]
         self.ports = self.ports[:NODES]
         for number in range(NODES):
-            command = ["redis-server", "--port", self.ports[number], "--bind", "127.0.0.1", "--dir", self.node_directory(number), "--save", "",
+            command = [self.program, "--port", self.ports[number], "--bind", "127.0.0.1", "--dir", self.node_directory(number), "--save", "",
                        "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0", "--maxclients", "12000"]
             if number:
                 command += ["--replicaof", "127.0.0.1", self.ports[0]]
@@ -211,7 +212,7 @@ class Redis(System):
                 file.write(f"port {self.sentinel_ports[number]}\nbind 127.0.0.1\ndir {self.directory}\n"
                            f"sentinel monitor m 127.0.0.1 {self.ports[0]} 2\nsentinel down-after-milliseconds m 1000\n"
                            "sentinel failover-timeout m 5000\nsentinel parallel-syncs m 2\n")
-            self.processes.append(start(["redis-server", path, "--sentinel"], os.path.join(self.directory, f"sentinel-{number}.log")))
+            self.processes.append(start([self.program, path, "--sentinel"], os.path.join(self.directory, f"sentinel-{number}.log")))
 
         def met():
             try:
@@ -231,7 +232,7 @@ class Redis(System):
 
     @classmethod
     def version(cls):
-        return version_of(["redis-server", "--version"], r"v=(\S+)")
+        return version_of([cls.program, "--version"], r"v=(\S+)")
 
 
 class Etcd(System):

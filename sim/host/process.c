@@ -309,6 +309,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->wal.segment_size = swarm->segment_size;
     config->wal.size_max = swarm->wal_size_max;
     config->wal.block_size = swarm->block_size;
+    if (!swarm->block_size) config->gather_from = SK_NEVER; // half of the runs have the plainest log
     config->request_timeout = swarm->request_timeout;
     config->seat_timeout = swarm->seat_timeout;
     config->scrub_interval = swarm->fault[SIM_FAULT_DISK_ROT] ? 2 * SK_S : 0;

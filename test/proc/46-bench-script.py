@@ -4,6 +4,7 @@
 """script/bench: each part runs, in its shortest form, and says what it promises. The figures themselves are for a quiet machine."""
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -42,6 +43,9 @@ def main():
         check(raw["alone"]["bytes"] < 2 * 4096, raw)
         check(raw["alone"]["bytes"] > 2048 > raw["whole"]["bytes"] > 256 and raw["whole"]["snapshots"] >= 3, raw)
 
+        text, raw = part(folder, "slow", "--rounds", "1", "--seconds", "1")
+        check(raw["rounds"][0]["1"]["ms"] >= 5 and raw["rounds"][0]["64"]["syncs"] > 0 and "| 64 |" in text, raw)
+
         text, raw = part(folder, "memory", "--keys", "20000", "--idle", "500", "--rounds", "1", "--seconds", "1")
         check(raw["full_mib"][0] > raw["rest_mib"][0] > 1 and raw["idle_alone_mib"][1] > raw["idle_alone_mib"][0], raw)
 
@@ -61,10 +65,11 @@ def main():
 
         text, raw = part(folder, "compare", "--only", "redis", "--rounds", "1", "--seconds", "1")
         rounds = raw["rounds"]
-        for system in ("Skein", "Redis"):
+        peer = "Valkey" if shutil.which("valkey-server") else "Redis"
+        for system in ("Skein", peer):
             check(all(rounds[system][0][job]["per_second"] > 0 for job in ("w1", "w64", "w256", "p16", "r64")), rounds)
             check(rounds[system][0]["kill_ms"] > 0 and rounds[system][0]["stop_ms"] > 0, rounds)
-        check("| Redis |" in text and "WAIT 1" in text, text)
+        check(f"| {peer} |" in text and "WAIT 1" in text, text)
         text, raw = part(folder, "compare", "--types", "--rounds", "1", "--seconds", "1")
         rates = [one["per_second"] for rounds in raw["rounds"].values() for one in rounds[0].values()]
         check(len(rates) == 14 and min(rates) > 0 and "| MULTI of five" in text, raw)

@@ -56,6 +56,8 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     bool unhurried = engine->durability == SK_DURABILITY_ALWAYS && engine->all->unsynced < UNHURRIED_MAX;
     if (unhurried && within < effect->persist.within) within = effect->persist.within;
     log_grew(engine->all, effect->persist.record.payload.size, within);
+    if (!within && sk_record_is_entry(record.kind)) sk_gather_add(&engine->all->gather, engine->env->now);
+    else if (!within) engine->all->gather.hurried = true;
     if (sk_list_empty(&engine->marked)) sk_list_push_back(&engine->all->marked, &engine->marked);
 }
 

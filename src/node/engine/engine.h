@@ -14,6 +14,7 @@
 #define SK_NODE_ENGINE_ENGINE_H
 
 #include "node/engine/backlog.h"
+#include "node/engine/gather.h"
 #include "node/engine/meter.h"
 #include "node/pending/pending.h"
 #include "node/space/calls.h"
@@ -46,6 +47,7 @@ typedef struct sk_engines {
     uint64_t logged;    // about how many bytes the replicas have appended since the start
     sk_list marked;     // engines with records that are not durable yet
     sk_ns sync_latency; // smoothed
+    sk_gather gather;
     sk_ns log_again_at, log_pause; // backoff after a failed write
     bool healing;                  // the log was damaged and some space is still being refilled
     sk_ns unmark_at;               // when to remove the log's damage mark

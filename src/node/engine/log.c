@@ -22,6 +22,7 @@ static void on_durable(sk_wal_owner *owner, uint64_t sequence)
     sk_durations_add(&engines->syncs, sk_wal_stats_of(engines->wal).sync_last);
     if (engines->tracer) sk_tracer_durable(engines->tracer, sequence);
     time_sync(engines);
+    sk_gather_synced(&engines->gather, engines->env->now);
     sk_list some;
     sk_list_init(&some);
     while (!sk_list_empty(&engines->marked)) {
@@ -45,16 +46,24 @@ void sk_engines_log_init(sk_engines *engines)
     sk_list_init(&engines->marked);
 }
 
+sk_ns sk_engines_log_deadline(const sk_engines *engines)
+{
+    if (engines->sync_latency < engines->env->config.gather_from) return engines->sync_at;
+    sk_ns until = sk_gather_until(&engines->gather, engines->sync_latency);
+    return until > engines->sync_at ? until : engines->sync_at;
+}
+
 // As soon as one record cannot wait, all are flushed.
 void sk_engines_log_flush(sk_engines *engines)
 {
-    bool wait = engines->sync_at != SK_NEVER && engines->env->now < engines->sync_at &&
+    bool wait = engines->sync_at != SK_NEVER && engines->env->now < sk_engines_log_deadline(engines) &&
                 engines->unsynced < UNSYNCED_MAX && !engines->env->stopping;
     wait = wait && !sk_wal_is_behind(engines->wal); // requests are refused until the log catches up
     for (size_t i = 0; wait && i < engines->active_count; i++)
         wait = !sk_engine_wants_sync(sk_engine_of(engines->active[i]));
     if (wait) return;
     sk_wal_flush(engines->wal);
+    sk_gather_flushed(&engines->gather, engines->env->now);
     // A witness's last record may stand for days of writes, so damage to it must not pass for a torn tail. It writes
     // rarely, and can afford a second sync.
     if (engines->env->identity.witness && !sk_wal_busy(engines->wal)) sk_wal_conclude(engines->wal);

@@ -5,7 +5,8 @@
 #include "node/engine/engine.h"
 
 void sk_engines_log_init(sk_engines *engines);
-void sk_engines_log_flush(sk_engines *engines);  // unless all new records may still wait
+sk_ns sk_engines_log_deadline(const sk_engines *engines); // of the next flush
+void sk_engines_log_flush(sk_engines *engines);           // unless all new records may still wait
 void sk_engines_log_repair(sk_engines *engines); // once a turn: retries after a failure, removes the damage mark
 
 #endif

@@ -149,7 +149,7 @@ sk_ns sk_engines_end_turn(sk_engines *engines, bool again)
         spaces->wake[engine->space.index] = again ? 0 : deadline(engine);
         spaces->watched[engine->space.index] = engine->job.writer || !sk_transfers_quiet(engine);
     }
-    sk_ns at = sk_earlier(engines->sync_at, sk_earlier(engines->unmark_at, engines->log_again_at));
+    sk_ns at = sk_earlier(sk_engines_log_deadline(engines), sk_earlier(engines->unmark_at, engines->log_again_at));
     for (size_t i = 0; i < spaces->count; i++) at = sk_earlier(at, spaces->wake[i]);
     return at;
 }

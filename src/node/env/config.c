@@ -31,6 +31,7 @@ void sk_node_config_default(sk_node_config *config)
                  .progress_interval = 5 * SK_S,
                  .save_interval = 60 * SK_S},
         .wal = {.segment_size = 8 * 1024 * 1024, .size_max = 96 * 1024 * 1024, .block_size = 4096},
+        .gather_from = SK_MS,
         .seat_timeout = 10 * SK_S,
         .request_timeout = 2 * SK_S,
         .scrub_interval = 24 * 3600 * SK_S,

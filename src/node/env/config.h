@@ -48,6 +48,7 @@ typedef struct sk_node_config {
     sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it
     sk_ns scrub_interval;      // between passes of the scrub; 0: only on request
     sk_ns commit_delay;        // how long an entry may wait for others to share its sync
+    sk_ns gather_from;         // with syncs this slow, writers are gathered (engine/gather.h)
     uint64_t space_memory_max; // logical bytes of a space's data; 0: no bound
     size_t request_size_max;   // one client request
     size_t client_output_max;  // unread replies of one client; beyond: it is closed, with a log line

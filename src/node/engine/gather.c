@@ -1,0 +1,53 @@
+#include "node/engine/gather.h"
+
+#include "node/env/env.h"
+
+enum { PAUSE_MAX = 63 };
+
+void sk_gather_add(sk_gather *gather, sk_ns now)
+{
+    if (gather->held++ == 0) gather->first = now;
+    gather->last = now;
+}
+
+sk_ns sk_gather_until(const sk_gather *gather, sk_ns sync)
+{
+    if (!gather->held || gather->hurried || gather->rest) return 0;
+    if (gather->writing) return gather->began + 2 * sync; // the log could not begin sooner, unless the disk fails
+    if (gather->held >= gather->expected || gather->first > gather->ended + sync) return 0;
+    sk_ns from = gather->first > gather->ended ? gather->first : gather->ended;
+    return sk_earlier((gather->last > from ? gather->last : from) + sync / 4, from + sync / 2);
+}
+
+// A wait was worth it if half of those who were missing came.
+static void judge(sk_gather *gather)
+{
+    if (gather->rest || gather->hurried) return;
+    bool worth = 2 * gather->held >= gather->expected + gather->early;
+    gather->rest = worth ? 0 : gather->pause;
+    if (worth) gather->pause /= 2;
+    else if (gather->pause < PAUSE_MAX) gather->pause = 2 * gather->pause + 1;
+}
+
+void sk_gather_flushed(sk_gather *gather, sk_ns now)
+{
+    if (gather->writing) {
+        gather->queued += gather->held;
+    } else if (gather->held) {
+        judge(gather);
+        gather->writing = gather->held;
+        gather->began = now;
+    }
+    gather->held = 0;
+    gather->hurried = false;
+}
+
+void sk_gather_synced(sk_gather *gather, sk_ns now)
+{
+    gather->early = gather->queued + gather->held;
+    gather->expected = gather->writing + gather->early;
+    gather->writing = gather->queued;
+    gather->queued = 0;
+    gather->began = gather->ended = now;
+    gather->rest -= gather->rest > 0;
+}
