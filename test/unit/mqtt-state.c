@@ -144,13 +144,19 @@ static void routes_are_the_filters_that_match(void **state)
         }
         for (int tries = 0; tries < 50; tries++) {
             draw_name(&prng, false, topic);
-            sk_mqtt_routes routes = sk_mqtt_routes_of(one.keyspace, sk_slice_text(topic), &change.routes, &change.key);
+            sk_mqtt_routes routes = sk_mqtt_routes_recall(one.keyspace, sk_slice_text(topic), &change.routes);
             for (size_t i = 0; i < 20; i++) {
                 size_t found = 0;
                 for (size_t j = 0; j < routes.count; j++) found += routes.list[j].number == numbers[i];
                 assert_int_equal(found, sk_mqtt_matches(sk_slice_text(filters[i]), sk_slice_text(topic)));
             }
         }
+        sk_mqtt_route_name own = {SK_MQTT_ROUTE_QUEUE, .filter = sk_slice_text(topic)};
+        size_t before = sk_mqtt_routes_recall(one.keyspace, own.filter, &change.routes).count;
+        sk_mqtt_route_add(&change, &own);
+        assert_int_equal(sk_mqtt_routes_recall(one.keyspace, own.filter, &change.routes).count, before + 1);
+        sk_mqtt_route_remove(&change, &own);
+        assert_int_equal(sk_mqtt_routes_recall(one.keyspace, own.filter, &change.routes).count, before);
         sk_mqtt_change_end(&change);
         close_site(&one);
     }

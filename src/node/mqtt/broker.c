@@ -74,6 +74,8 @@ void sk_broker_deinit(sk_broker *broker)
     sk_tree_drop(&broker->local.overlay);
     sk_tree_garbage_deinit(&broker->garbage);
     sk_buffer_deinit(&broker->control.reply);
+    sk_buffer_deinit(&broker->last_routes.topic);
+    sk_buffer_deinit(&broker->last_routes.found);
     shrink_scratch(broker, 0);
 }
 
@@ -157,6 +159,7 @@ static void take_events(sk_broker *broker)
     uint64_t content = broker->keyspace->metadata.content[SK_TABLE_MQTT];
     if (content == broker->content) return;
     broker->content = content;
+    sk_buffer_clear(&broker->last_routes.topic);
     broker->stirred = true;
     uint64_t dropped = broker->totals.dropped;
     broker->totals = sk_mqtt_totals_of(broker->keyspace);

@@ -108,7 +108,7 @@ static bool needs_entry(sk_broker *broker, const sk_mqtt_message *message, sk_mq
                             !sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0})))
         return true;
     if (!(message->qos ? broker->totals.routes : broker->totals.greedy_routes)) return false;
-    *routes = sk_mqtt_routes_of(broker->keyspace, message->topic, &broker->routes, &broker->key);
+    *routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     return sk_mqtt_routes_store(*routes, message->qos);
 }
 
@@ -274,7 +274,7 @@ bool sk_mqtt_on_release(sk_mqtt_connection *connection, uint16_t id)
     bool known = is_unreleased(connection, id);
     sk_mqtt_reason reason = known ? SK_MQTT_SUCCESS : SK_MQTT_PACKET_ID_NOT_FOUND;
     if (known) {
-        connection->unreleased[id / 8] &= (uint8_t)~(1 << id % 8);
+        connection->unreleased[id / 8] &= (uint8_t) ~(1 << id % 8);
         connection->unreleased_count--;
     }
     if (known && connection->stored)

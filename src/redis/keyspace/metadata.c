@@ -54,13 +54,14 @@ void sk_metadata_put(sk_metadata *metadata, enum sk_table table, sk_slice key, s
     sk_tree_put_at(&metadata->tables[table], &place, key, value);
 }
 
-void sk_metadata_remove(sk_metadata *metadata, enum sk_table table, sk_slice key)
+size_t sk_metadata_remove(sk_metadata *metadata, enum sk_table table, sk_slice key)
 {
     sk_value old;
     sk_tree_place place;
-    if (!sk_tree_look(&metadata->tables[table], key, &place, &old)) return;
+    if (!sk_tree_look(&metadata->tables[table], key, &place, &old)) return 0;
     metadata->content[table] -= entry_hash(key, &old);
     sk_tree_remove_at(&metadata->tables[table], &place);
+    return old.bytes.size;
 }
 
 void sk_metadata_clear(sk_metadata *metadata, enum sk_table table)

@@ -138,7 +138,7 @@ void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, relayed, .bytes = bytes});
     if (!(message.qos ? change->totals.routes : change->totals.greedy_routes)) return;
-    sk_mqtt_routes routes = sk_mqtt_routes_of(change->keyspace, message.topic, &change->routes, &change->key);
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];

@@ -43,18 +43,21 @@ void sk_mqtt_enqueue_own(sk_mqtt_change *change, uint64_t session, sk_mqtt_optio
     put_listed(change, session, sequence, options, 0);
 }
 
-void sk_mqtt_unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence)
+static void unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence, uint64_t references)
 {
     sk_mqtt_remove(change, SK_MQTT_KEY2(LISTED, queue, sequence));
     change->totals.queued_bytes -= SK_MQTT_ROW_BYTES;
-    uint64_t references = references_of(change->keyspace, sequence);
-    sk_value value;
     if (references > 1) {
         set_references(change, sequence, references - 1);
-    } else if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(MESSAGE, sequence), &value)) {
-        change->totals.queued_bytes -= value.bytes.size + SK_MQTT_ROW_BYTES;
-        sk_mqtt_remove(change, SK_MQTT_KEY1(MESSAGE, sequence));
+        return;
     }
+    size_t size = sk_mqtt_remove(change, SK_MQTT_KEY1(MESSAGE, sequence));
+    if (size) change->totals.queued_bytes -= size + SK_MQTT_ROW_BYTES;
+}
+
+void sk_mqtt_unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence)
+{
+    unlist(change, queue, sequence, references_of(change->keyspace, sequence));
 }
 
 void sk_mqtt_enqueue(sk_mqtt_change *change, sk_mqtt_routes routes, uint64_t sequence, sk_slice message)
@@ -129,6 +132,16 @@ static uint64_t floor_of(const sk_keyspace *keyspace, uint64_t session, uint64_t
     return progress.meta > from ? progress.meta : from;
 }
 
+// `sequences` ascend. Mostly one look shows that no other queue lists any of them.
+static void unlist_all(sk_mqtt_change *change, uint64_t queue, const uint64_t *sequences, size_t count)
+{
+    sk_mqtt_scan first;
+    bool shared = count && sk_mqtt_first(&first, change->keyspace, SK_MQTT_KEY1(REFERENCES, sequences[0]), 0) &&
+                  first.number <= sequences[count - 1];
+    for (size_t i = 0; i < count; i++)
+        unlist(change, queue, sequences[i], shared ? references_of(change->keyspace, sequences[i]) : 1);
+}
+
 bool sk_mqtt_trim(sk_mqtt_change *change, uint64_t queue, int64_t *budget)
 {
     const sk_keyspace *keyspace = change->keyspace;
@@ -146,7 +159,7 @@ bool sk_mqtt_trim(sk_mqtt_change *change, uint64_t queue, int64_t *budget)
         sk_mqtt_scan_begin(&listed, keyspace, SK_MQTT_KEY1(LISTED, queue), 1);
         while (count < TRIM_AT_LEAST && sk_mqtt_scan_next(&listed) && listed.number <= passed)
             sequences[count++] = listed.number;
-        for (size_t i = 0; i < count; i++) sk_mqtt_unlist(change, queue, sequences[i]);
+        unlist_all(change, queue, sequences, count);
         *budget -= (int64_t)count;
         if (count < TRIM_AT_LEAST) return true;
         if (*budget <= 0) return false;

@@ -30,20 +30,20 @@ static bool take_filter(const search *in, const char *end)
     return false;
 }
 
-// The first byte of the least filter that goes on from the key so far; -1: there is none.
-static int least_next(const search *in)
+// The least row whose filter goes on from the key so far. It comes in as that of a shorter key, and often stays.
+static bool find_least(const search *in, sk_slice *row)
 {
+    if (begins(*row, in->key, in->key->size)) return true;
     sk_tree_cursor cursor;
-    sk_slice key;
     sk_tree_seek(&cursor, in->table, sk_buffer_slice(in->key));
-    return sk_tree_next(&cursor, &key, NULL) && begins(key, in->key, in->key->size) ? key.data[in->key->size] : -1;
+    return sk_tree_next(&cursor, row, NULL) && begins(*row, in->key, in->key->size);
 }
 
 // It goes no deeper than the deepest filter. Wildcards sort before most other bytes, so one seek usually rules them out.
-static void descend(const search *in, sk_slice rest, bool wildcards) // NOLINT(misc-no-recursion)
+static void descend(const search *in, sk_slice row, sk_slice rest, bool wildcards) // NOLINT(misc-no-recursion)
 {
-    int least = least_next(in);
-    if (least < 0) return;
+    if (!find_least(in, &row)) return;
+    uint8_t least = row.data[in->key->size];
     if (wildcards && least <= '#') take_filter(in, "#");
     sk_slice level;
     bool more = sk_mqtt_level_take(&rest, &level);
@@ -52,7 +52,7 @@ static void descend(const search *in, sk_slice rest, bool wildcards) // NOLINT(m
         sk_buffer_append_slice(in->key, plus ? sk_slice_text("+") : level);
         if (more) {
             sk_buffer_append_byte(in->key, '/');
-            descend(in, rest, true);
+            descend(in, row, rest, true);
         } else if (take_filter(in, "")) {
             take_filter(in, "/#");
         }
@@ -60,13 +60,27 @@ static void descend(const search *in, sk_slice rest, bool wildcards) // NOLINT(m
     }
 }
 
+static sk_mqtt_routes routes_in(const sk_buffer *found)
+{
+    return (sk_mqtt_routes){(const sk_mqtt_route *)(const void *)found->data, found->size / sizeof(sk_mqtt_route)};
+}
+
 sk_mqtt_routes sk_mqtt_routes_of(const sk_keyspace *keyspace, sk_slice topic, sk_buffer *found, sk_buffer *key)
 {
     sk_buffer_clear(found);
     sk_buffer_clear(key);
     sk_buffer_append_byte(key, SK_MQTT_ROW_ROUTE);
-    descend(&(search){sk_mqtt_table(keyspace), found, key}, topic, topic.data[0] != '$');
-    return (sk_mqtt_routes){(const sk_mqtt_route *)(const void *)found->data, found->size / sizeof(sk_mqtt_route)};
+    descend(&(search){sk_mqtt_table(keyspace), found, key}, (sk_slice){0}, topic, topic.data[0] != '$');
+    return routes_in(found);
+}
+
+sk_mqtt_routes sk_mqtt_routes_recall(const sk_keyspace *keyspace, sk_slice topic, sk_mqtt_last_routes *last)
+{
+    if (last->topic.size && sk_slice_equal(sk_buffer_slice(&last->topic), topic)) return routes_in(&last->found);
+    sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, topic, &last->found, &last->topic);
+    sk_buffer_clear(&last->topic);
+    sk_buffer_append_slice(&last->topic, topic);
+    return routes;
 }
 
 bool sk_mqtt_routes_store(sk_mqtt_routes routes, uint8_t qos)
@@ -103,6 +117,7 @@ uint64_t sk_mqtt_route_add(sk_mqtt_change *change, const sk_mqtt_route_name *rou
     sk_slice name = sk_mqtt_route_spell(&change->key, route);
     sk_value value;
     if (sk_mqtt_get(change->keyspace, SK_MQTT_NAME(ROUTE, name), &value)) return value.meta;
+    sk_buffer_clear(&change->routes.topic);
     change->totals.routes++;
     change->totals.greedy_routes += route->kind != SK_MQTT_ROUTE_QUEUE;
     change->totals.routes_version++;
@@ -115,6 +130,7 @@ uint64_t sk_mqtt_route_remove(sk_mqtt_change *change, const sk_mqtt_route_name *
     sk_slice name = sk_mqtt_route_spell(&change->key, route);
     sk_value value;
     if (!sk_mqtt_get(change->keyspace, SK_MQTT_NAME(ROUTE, name), &value)) return 0;
+    sk_buffer_clear(&change->routes.topic);
     change->totals.routes--;
     change->totals.greedy_routes -= route->kind != SK_MQTT_ROUTE_QUEUE;
     sk_mqtt_remove(change, SK_MQTT_NAME(ROUTE, name));

@@ -24,6 +24,8 @@ typedef struct sk_mqtt_routes {
 
 // The result lies in `found`; `key` is scratch.
 sk_mqtt_routes sk_mqtt_routes_of(const sk_keyspace *keyspace, sk_slice topic, sk_buffer *found, sk_buffer *key);
+// The same, without a search if the topic is the last one's: a busy publisher's messages come in runs.
+sk_mqtt_routes sk_mqtt_routes_recall(const sk_keyspace *keyspace, sk_slice topic, sk_mqtt_last_routes *last);
 bool sk_mqtt_routes_store(sk_mqtt_routes routes, uint8_t qos); // a message of this QoS must be logged
 
 typedef struct sk_mqtt_route_name {

@@ -152,7 +152,8 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
     uint8_t bytes[sizeof numbers / sizeof *numbers * SK_VARINT_SIZE_MAX], *at = bytes;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) at = sk_put_varint(at, numbers[i]);
     sk_mqtt_put(change, SK_MQTT_KEY(TOTALS), sk_slice_make(bytes, (size_t)(at - bytes)), 0);
-    sk_buffer_deinit(&change->routes);
+    sk_buffer_deinit(&change->routes.topic);
+    sk_buffer_deinit(&change->routes.found);
     sk_buffer_deinit(&change->value);
     sk_buffer_deinit(&change->key);
 }
@@ -171,12 +172,13 @@ void sk_mqtt_put_number(sk_mqtt_change *change, const sk_mqtt_key *key, uint64_t
     sk_mqtt_put(change, key, sk_slice_make(bytes, (size_t)(sk_put_varint(bytes, in_bytes) - bytes)), number);
 }
 
-void sk_mqtt_remove(sk_mqtt_change *change, const sk_mqtt_key *key)
+size_t sk_mqtt_remove(sk_mqtt_change *change, const sk_mqtt_key *key)
 {
     spelled text;
-    sk_metadata_remove(&change->keyspace->metadata, SK_TABLE_MQTT, spell(&text, key));
+    size_t size = sk_metadata_remove(&change->keyspace->metadata, SK_TABLE_MQTT, spell(&text, key));
     change->keyspace->machine.work++;
     forget(&text);
+    return size;
 }
 
 void sk_mqtt_tell(sk_mqtt_change *change, const sk_mqtt_record *event)

@@ -122,10 +122,16 @@ bool sk_mqtt_sessions_are_full(const sk_keyspace *keyspace, const sk_mqtt_totals
 
 // ---- Changing ----
 
+// The routes of the topic that was last looked up (route.h). Empty `topic` when they may have changed.
+typedef struct sk_mqtt_last_routes {
+    sk_buffer topic, found;
+} sk_mqtt_last_routes;
+
 typedef struct sk_mqtt_change {
     sk_keyspace *keyspace;
     sk_mqtt_totals totals;
-    sk_buffer routes, value, key; // scratch
+    sk_mqtt_last_routes routes;
+    sk_buffer value, key; // scratch
 } sk_mqtt_change;
 
 void sk_mqtt_change_begin(sk_mqtt_change *change, sk_keyspace *keyspace);
@@ -133,7 +139,8 @@ void sk_mqtt_change_end(sk_mqtt_change *change);
 // Neither the key's name nor `bytes` may be borrowed from the table.
 void sk_mqtt_put(sk_mqtt_change *change, const sk_mqtt_key *key, sk_slice bytes, uint64_t number);
 void sk_mqtt_put_number(sk_mqtt_change *change, const sk_mqtt_key *key, uint64_t in_bytes, uint64_t number);
-void sk_mqtt_remove(sk_mqtt_change *change, const sk_mqtt_key *key);
+// Returns the size of the row's bytes; 0 if there was none.
+size_t sk_mqtt_remove(sk_mqtt_change *change, const sk_mqtt_key *key);
 void sk_mqtt_tell(sk_mqtt_change *change, const sk_mqtt_record *event);
 // Moves a task from one time to another; 0: none.
 void sk_mqtt_plan(sk_mqtt_change *change, enum sk_mqtt_task task, sk_slice name, uint64_t from_ms, uint64_t to_ms);
