@@ -23,8 +23,8 @@ typedef struct client_connection {
     sk_client *client;   // NULL: not opened yet, or the node has forgotten it
     sk_framing *framing; // NULL: not a WebSocket
     sk_buffer *unframed; // the client's output, while it waits for earlier frames to go
-    char address[SK_ADDRESS_TEXT_MAX];
     sk_list link;
+    char address[];
 } client_connection;
 
 static client_connection *connection_of(const sk_stream *stream)
@@ -272,10 +272,12 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         close(fd);
         return;
     }
-    client_connection *one = sk_alloc_zeroed(sizeof *one);
+    char address[SK_ADDRESS_TEXT_MAX];
+    sk_address_format(from, address);
+    client_connection *one = sk_alloc_zeroed(sizeof *one + strlen(address) + 1);
     one->handle.ops = &handle_ops;
     one->port = port;
-    sk_address_format(from, one->address);
+    memcpy(one->address, address, strlen(address) + 1);
     if (!sk_stream_accept(&one->stream, &host->streams, &stream_ops, fd)) {
         sk_free(one);
         return;

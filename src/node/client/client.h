@@ -178,6 +178,11 @@ enum sk_client_reply_mode { SK_REPLY_ON, SK_REPLY_OFF, SK_REPLY_SKIP }; // SKIP:
 // Whether a client wants a MOVING push before this node stops, and with another node's address in it.
 enum sk_maintenance { SK_MAINTENANCE_OFF, SK_MAINTENANCE_ADDRESS, SK_MAINTENANCE_NO_ADDRESS, SK_MAINTENANCE_TOLD };
 
+typedef struct sk_client_names {
+    char name[SK_CLIENT_NAME_MAX];
+    char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
+} sk_client_names;
+
 struct sk_client {
     sk_env *env;
     sk_clients *all;
@@ -246,8 +251,7 @@ struct sk_client {
     sk_list monitor;       // all->monitors
     sk_buffer audited;     // for the audit record of the admin command that runs: user and command, each with a NUL
     char address[SK_ADDRESS_SIZE_MAX];
-    char name[SK_CLIENT_NAME_MAX];
-    char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
+    sk_client_names *names; // NULL: it has given none. See sk_client_names_of
     enum sk_maintenance maintenance;
     bool login_required; // with the next two: see admission.h
     const char *anonymous;
@@ -287,6 +291,8 @@ void sk_client_set_gate(sk_client *client, enum sk_gate_kind kind, sk_gate *gate
 void sk_wait_end(sk_client *client);            // closes its wait, if any; the slot stays open
 void sk_client_memory_count(sk_client *client); // call when its buffers have grown or shrunk
 void sk_client_memory_forget(sk_client *client);
+const sk_client_names *sk_client_names_of(const sk_client *client);
+sk_client_names *sk_client_names_own(sk_client *client); // to change them
 
 // ---- Slots ----
 

@@ -94,6 +94,18 @@ sk_client *sk_clients_find(sk_clients *clients, uint64_t id)
     return NULL;
 }
 
+const sk_client_names *sk_client_names_of(const sk_client *client)
+{
+    static const sk_client_names none;
+    return client->names ? client->names : &none;
+}
+
+sk_client_names *sk_client_names_own(sk_client *client)
+{
+    if (!client->names) client->names = sk_alloc_zeroed(sizeof *client->names);
+    return client->names;
+}
+
 void sk_client_free(sk_client *client)
 {
     if (client->all->tracer) sk_tracer_forget(client->all->tracer, client->id);
@@ -113,6 +125,7 @@ void sk_client_free(sk_client *client)
     sk_buffer_deinit(&client->pushes);
     sk_buffer_deinit(&client->audited);
     sk_free(client->certified);
+    sk_free(client->names);
     sk_list_remove(&client->monitor);
     sk_list_remove(&client->link);
     sk_list_remove(&client->dirty);

@@ -101,7 +101,8 @@ static void count(sk_client *client, const sk_reply_slot *at)
                      at->command->flags & SK_COMMAND_FAST ? SK_LATENCY_FAST_COMMAND : SK_LATENCY_COMMAND,
                      client->env->now, took);
     if (took >= client->all->slow_log.slower_than)
-        sk_slow_log_add(&client->all->slow_log, at->command, client->env->now, took, client->address, client->name);
+        sk_slow_log_add(&client->all->slow_log, at->command, client->env->now, took, client->address,
+                        sk_client_names_of(client)->name);
 }
 
 static void end_trace(const sk_client *client, uint64_t number)

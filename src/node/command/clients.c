@@ -22,14 +22,14 @@ bool sk_client_name_ok(sk_node_call *call, sk_slice name)
 void sk_node_run_client_setname(sk_node_call *call)
 {
     if (!sk_client_name_ok(call, call->argv[2])) return;
-    sk_call_set_text(call->client->name, sizeof call->client->name, call->argv[2]);
+    sk_call_set_text(sk_client_names_own(call->client)->name, SK_CLIENT_NAME_MAX, call->argv[2]);
     sk_reply_simple(&call->reply, "OK");
 }
 
 void sk_node_run_client_getname(sk_node_call *call)
 {
-    if (call->client->name[0]) {
-        sk_reply_text(&call->reply, call->client->name);
+    if (sk_client_names_of(call->client)->name[0]) {
+        sk_reply_text(&call->reply, sk_client_names_of(call->client)->name);
     } else {
         sk_reply_null(&call->reply);
     }
@@ -45,9 +45,9 @@ void sk_node_run_client_setinfo(sk_node_call *call)
     sk_slice option = call->argv[2], value = call->argv[3];
     char *to;
     if (sk_slice_equal_nocase(option, "lib-name")) {
-        to = call->client->library;
+        to = sk_client_names_own(call->client)->library;
     } else if (sk_slice_equal_nocase(option, "lib-ver")) {
-        to = call->client->library_version;
+        to = sk_client_names_own(call->client)->library_version;
     } else {
         sk_reply_errorf(&call->reply, "ERR Unrecognized option '%.*s'", SK_CALL_TEXT(option));
         return;
@@ -189,7 +189,7 @@ static void append_client(const sk_client *client, sk_buffer *out)
     append_number(out, "id=", client->id);
     append_text(out, " addr=", client->address);
     append_text(out, " laddr=", client->env->config.client_address);
-    append_text(out, " fd=-1 name=", client->name);
+    append_text(out, " fd=-1 name=", sk_client_names_of(client)->name);
     append_number(out, " age=", (client->env->now - client->opened) / SK_S);
     append_number(out, " idle=", (client->env->now - client->active) / SK_S);
     append_text(out, " flags=", flags_of(client));
@@ -208,8 +208,8 @@ static void append_client(const sk_client *client, sk_buffer *out)
     append_text(out, " user=", sk_users_name(client->all->users, client->caller.user));
     sk_buffer_printf(out, " redir=%lld", (long long)sk_client_redirect(client));
     append_number(out, " resp=", client->resp);
-    append_text(out, " lib-name=", client->library);
-    append_text(out, " lib-ver=", client->library_version);
+    append_text(out, " lib-name=", sk_client_names_of(client)->library);
+    append_text(out, " lib-ver=", sk_client_names_of(client)->library_version);
     sk_buffer_append_byte(out, '\n');
 }
 

@@ -47,7 +47,7 @@ static const sk_ns login_timeout = 10 * SK_S;
 
 static void greet(sk_client *client, const greeting *hello, sk_reply *reply)
 {
-    memcpy(client->name, hello->name, sizeof client->name);
+    if (*hello->name || client->names) memcpy(sk_client_names_own(client)->name, hello->name, sizeof hello->name);
     reply->resp = client->resp = hello->resp;
     sk_reply_map(reply, 9);
     sk_reply_text(reply, "server");
@@ -173,7 +173,8 @@ void sk_node_run_hello(sk_node_call *call)
         }
     }
     greeting hello = {.node = call->node, .resp = (uint8_t)protocol};
-    sk_call_set_text(hello.name, sizeof hello.name, name ? *name : sk_slice_text(call->client->name));
+    sk_call_set_text(hello.name, sizeof hello.name,
+                     name ? *name : sk_slice_text(sk_client_names_of(call->client)->name));
     if (user) log_in(call, user[0], user[1], &hello);
     else if (sk_client_user(call->client)) greet(call->client, &hello, &call->reply);
     else
@@ -209,7 +210,7 @@ void sk_node_run_quit(sk_node_call *call)
 void sk_node_run_reset(sk_node_call *call)
 {
     sk_client *client = call->client;
-    memset(client->name, 0, sizeof client->name);
+    if (client->names) memset(client->names->name, 0, sizeof client->names->name);
     client->selected = client->bound = 0;
     client->unsettled = false;
     client->read_mode = SK_READS_DEFAULT;

@@ -16,7 +16,7 @@ static bool can_dial(const sk_client *client, const char *address)
 {
     const char *port = strrchr(address, ':'), *own_port = strrchr(client->env->config.client_address, ':');
     if (!port || !own_port || *address == '[' || starts_with(address, "0.0.0.0:")) return false;
-    if (starts_with(client->library, "redis-py") && strcmp(port, own_port) != 0) return false;
+    if (starts_with(sk_client_names_of(client)->library, "redis-py") && strcmp(port, own_port) != 0) return false;
     return !starts_with(address, "127.") || starts_with(client->address, "127.");
 }
 

@@ -440,6 +440,7 @@ static bool step_walk(sk_mqtt_connection *connection, const queued *first)
     enum sk_mqtt_walked walked =
         sk_mqtt_retained_next(broker->keyspace, &broker->local, sk_buffer_slice(&one->filter), &one->from, &found);
     if (walked == SK_MQTT_WALK_ENDED) pop(&connection->outbox);
+    if (!connection->outbox.queue.count) sk_ring_deinit(&connection->outbox.queue); // most never need it again
     if (walked != SK_MQTT_WALK_FOUND) return true;
     bool newer = found.overlaid.size ? sk_get_u64(found.overlaid.data + 24) > one->arrivals
                                      : !found.stamp.tick && found.stamp.sequence > one->sequence;

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 
 enum { OF_EACH = 128 }; // bytes counted for a subscription besides its text, which the trie has too
+enum { FIRST_BYTES = 3 * sizeof(sk_mqtt_filter *) };
 
 static sk_mqtt_filter **filters_of(const sk_mqtt_connection *connection)
 {
@@ -43,6 +44,8 @@ void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice text, sk_mq
         filter->list = sk_realloc(filter->list, filter->capacity * sizeof *filter->list);
     }
     filter->list[filter->count++] = (sk_mqtt_subscriber){connection, options};
+    if (!connection->filters.capacity) // a device has few, and a buffer would begin with room for eight
+        connection->filters = (sk_buffer){.data = sk_alloc(FIRST_BYTES), .capacity = FIRST_BYTES};
     sk_buffer_append(&connection->filters, (const void *)&filter, sizeof(sk_mqtt_filter *));
     connection->filter_bytes += OF_EACH + 2 * text.size;
     broker->subscription_count++;
