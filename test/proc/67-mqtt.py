@@ -160,11 +160,37 @@ def options(site):
     check(client.receive().payload.startswith("skein"), "$SYS")
     expect(writer.publish("$SYS/broker/version", "mine"), 0x87)
     for data, reason in ((writer.publication("", "x", alias=9), 0x82), (writer.publication("t", "x", alias=999), 0x94),
-                         (b"\x30\xff\xff\xff\x7f", 0x95), (packet(PUBREL, b"\0\1"), 0x81)):
+                         (b"\x30\xff\xff\xff\x7f", 0x95), (packet(PUBREL, b"\0\1"), 0x81), (b"\x0a\xc0", 0x82)):
         wrong = site.connect(1, "")
         wrong.send(data)
         expect(wrong.reason(), reason)
     expect(Client(site.mqtt_port(1), "", clean=False, version=4).code, 2)
+
+
+def sent_aliases(site):
+    reader, writer = site.connect(1, "", aliases=2, size=100), site.connect(2, "")
+    reader.subscribe("short/#")
+    fills = "x" * (100 - len(writer.publication("short/0", "", 1)))  # leaves no room for an alias
+    for topic, payload in (("0", fills), ("1", ""), ("2", ""), ("3", ""), ("2", ""), ("1", fills), ("3", "")):
+        writer.publish("short/" + topic, payload)
+    expect([((one := reader.receive()).topic, one.alias) for _ in range(7)],
+           [("short/0", None), ("short/1", 1), ("short/2", 2), ("short/3", None), ("", 2), ("", 1), ("short/3", None)])
+
+
+def status(site):
+    def read(name):
+        client = site.connect(1, "")
+        client.subscribe("$SYS/broker/" + name, 0)
+        value = float(client.receive().payload)
+        client.drop()
+        return value
+
+    writer, received = site.connect(1, ""), read("publish/bytes/received")
+    writer.publish("counted", "12345")
+    expect(read("publish/bytes/received"), received + 5)
+    check(read("publish/messages/sent") < read("messages/sent") and read("clients/maximum") >= 2, "$SYS counts")
+    wait_for("a load is shown", lambda: read("load/publish/received/15min") > 0, 60, 0.2)
+    check(read("load/publish/received/15min") <= read("publish/messages/received") / 15, "an average is of the counted")
 
 
 def shared(site):
@@ -276,17 +302,25 @@ def main():
         cannot_run("apt install mosquitto-clients python3-paho-mqtt")
     with Brokers(3, ("--password-rounds", 1000)) as site:
         site.wait_all_serve()
-        for case in (clean_traffic, one_connection_an_id, wills, queues, exactly_once, retained, options, shared, beside_redis):
+        for case in (clean_traffic, one_connection_an_id, wills, queues, exactly_once, retained, options, sent_aliases, shared, beside_redis):
             case(site)
         real_clients(site, paho)
         rights(site)
         full_queue(site)
+    with Brokers(3) as site:
+        site.wait_all_serve()
+        client = site.connect(1, "")
+        site.processes[1].terminate()
+        expect(client.reason(), 0x9C)
     with Brokers(1) as site:
         site.wait_all_serve()
         client = site.connect(1, "alone", **STORED)
         client.subscribe("t")
         site.connect(1, "").publish("t", "x")
         expect(client.payloads(1), ["x"])
+        status(site)
+        site.processes[1].terminate()
+        expect(client.reason(), 0x8B)
 
 
 run(main)

@@ -9,8 +9,8 @@ from nodes import Nodes
 CONNECT, CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBSCRIBE, SUBACK, UNSUBSCRIBE, UNSUBACK, PINGREQ, PINGRESP, DISCONNECT = range(1, 15)
 NO_LOCAL, KEEP_RETAIN, IF_NEW, NEVER = 4, 8, 16, 32
 PROPERTIES = {"expiry": (0x02, "!I"), "identifier": (0x0B, None), "session": (0x11, "!I"), "delay": (0x18, "!I"), "window": (0x21, "!H"),
-              "alias": (0x23, "!H"), "size": (0x27, "!I")}
-Message = collections.namedtuple("Message", "topic payload qos retain dup id expiry identifiers")
+              "alias": (0x23, "!H"), "aliases": (0x22, "!H"), "size": (0x27, "!I")}
+Message = collections.namedtuple("Message", "topic payload qos retain dup id expiry identifiers alias")
 
 
 class Closed(Exception):
@@ -122,15 +122,17 @@ class Client:
         at, qos = 2 + struct.unpack_from("!H", body)[0], flags >> 1 & 3
         topic, number, expiry, identifiers = body[2:at].decode(), struct.unpack_from("!H", body, at)[0] if qos else 0, None, []
         size, at = take_varint(body, at + 2 * bool(qos)) if self.version == 5 else (0, at + 2 * bool(qos))
-        end = at + size
+        end, alias = at + size, None
         while at < end:
             if body[at] == 0x02:
                 expiry, at = struct.unpack_from("!I", body, at + 1)[0], at + 5
+            elif body[at] == 0x23:
+                alias, at = struct.unpack_from("!H", body, at + 1)[0], at + 3
             else:
                 expect(body[at], 0x0B)
                 identifier, at = take_varint(body, at + 1)
                 identifiers.append(identifier)
-        return Message(topic, body[end:].decode(), qos, bool(flags & 1), bool(flags & 8), number, expiry, sorted(identifiers))
+        return Message(topic, body[end:].decode(), qos, bool(flags & 1), bool(flags & 8), number, expiry, sorted(identifiers), alias)
 
     def receive(self, ack=True):
         kind, flags, body = self.read()

@@ -90,6 +90,8 @@ void sk_mqtt_on_connect(sk_mqtt_connection *connection, const sk_mqtt_connect *c
     connection->stored = connect->session_expiry_s > 0;
     uint16_t window = broker->config->window;
     connection->outbox.window = connect->receive_max && connect->receive_max < window ? connect->receive_max : window;
+    connection->outbox.alias_max =
+        connect->alias_max < SK_MQTT_ALIASES_SENT ? (uint8_t)connect->alias_max : SK_MQTT_ALIASES_SENT;
     connection->outbox.packet_size_max =
         connect->packet_size_max < SK_MQTT_REMAINING_MAX ? connect->packet_size_max : 0;
     sk_buffer_append_slice(&connection->request, whole);
@@ -112,11 +114,12 @@ static void accept_connection(sk_mqtt_connection *connection, bool resumed)
     }
     sk_mqtt_put_connack(&connection->client->out, connection->version, resumed, SK_MQTT_SUCCESS,
                         sk_buffer_slice(properties));
+    sk_mqtt_count_answer(connection, connection->client->out.size);
     sk_client_touch(connection->client);
     wait_as(connection, SK_MQTT_OPEN);
     connection->client->active = broker->env->now;
     broker->sweep_at = sk_earlier(broker->sweep_at, broker->env->now + SK_S);
-    broker->open_count++;
+    if (++broker->open_count > broker->counts.open_most) broker->counts.open_most = broker->open_count;
     broker->counts.connections++;
     sk_mqtt_request_end(connection);
     if (broker->hooks.presence) broker->hooks.presence(broker->hooks.owner, connection, true);

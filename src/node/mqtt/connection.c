@@ -91,7 +91,9 @@ void sk_mqtt_resume(sk_mqtt_connection *connection)
 void sk_mqtt_acknowledge(sk_mqtt_connection *connection, sk_mqtt_type type, uint16_t id, sk_mqtt_reason reason)
 {
     if (!connection->client) return;
+    size_t before = connection->client->out.size;
     sk_mqtt_put_ack(&connection->client->out, connection->version, type, id, reason);
+    sk_mqtt_count_answer(connection, connection->client->out.size - before);
     sk_client_touch(connection->client);
 }
 

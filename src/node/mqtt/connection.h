@@ -20,6 +20,13 @@ void sk_mqtt_acknowledge(sk_mqtt_connection *connection, sk_mqtt_type type, uint
 sk_slice sk_mqtt_request(const sk_mqtt_connection *connection, sk_mqtt_packet *out);
 void sk_mqtt_request_end(sk_mqtt_connection *connection);
 
+// Of a packet other than PUBLISH.
+static inline void sk_mqtt_count_answer(const sk_mqtt_connection *connection, size_t size)
+{
+    connection->broker->counts.answers++;
+    connection->broker->counts.answer_bytes += size;
+}
+
 sk_topic_caller sk_mqtt_caller(const sk_mqtt_connection *connection);
 bool sk_mqtt_check_rights(sk_mqtt_connection *connection, enum sk_topic_access access, sk_slice topic);
 

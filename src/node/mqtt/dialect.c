@@ -5,9 +5,11 @@
 #include "node/mqtt/connection.h"
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/publish.h"
+#include "node/mqtt/status.h"
 #include "node/mqtt/subscribe.h"
 
 enum { CONNECT_SIZE_MAX = 256 * 1024 }; // what may be claimed before a login
+enum { PING_SIZE = 2 };
 
 // NULL: it has been closed.
 static sk_mqtt_connection *connection_of(const sk_client *client)
@@ -19,6 +21,8 @@ static void open_client(sk_client *client, void *room)
 {
     sk_broker *broker = room;
     broker->on = true;
+    sk_mqtt_loads_sample(broker);
+    broker->counts.sockets++;
     client->self_resumed = true;
     *(sk_mqtt_connection **)sk_client_state(client) = sk_mqtt_connection_open(broker, client);
 }
@@ -64,6 +68,7 @@ static bool on_packet(sk_mqtt_connection *connection, const sk_mqtt_packet *pack
     case SK_MQTT_UNSUBSCRIBE: return !connection->changing && sk_mqtt_on_subscribe(connection, packet, whole);
     case SK_MQTT_PINGREQ:
         sk_mqtt_put_ping(&connection->client->out, SK_MQTT_PINGRESP);
+        sk_mqtt_count_answer(connection, PING_SIZE);
         sk_client_touch(connection->client);
         return true;
     case SK_MQTT_DISCONNECT:
@@ -93,6 +98,7 @@ static size_t receive(sk_client *client, sk_slice input)
 {
     size_t used = 0;
     client->stalled = false;
+    if (connection_of(client)) sk_mqtt_loads_sample(connection_of(client)->broker);
     for (sk_mqtt_connection *connection;
          (connection = connection_of(client)) && !client->closing && used < input.size;) {
         sk_broker *broker = connection->broker;
@@ -102,6 +108,7 @@ static size_t receive(sk_client *client, sk_slice input)
                                                    first ? CONNECT_SIZE_MAX : broker->config->packet_size_max, &frame);
         if (first && frame.type != SK_MQTT_CONNECT)
             sk_mqtt_close(connection, SK_MQTT_PROTOCOL_ERROR, "it does not begin with CONNECT");
+        else if (!frame.type) sk_mqtt_close(connection, SK_MQTT_PROTOCOL_ERROR, "a packet of type 0");
         else if (reason) sk_mqtt_close(connection, reason, "the length of a packet");
         if (!connection->client || !frame.whole) break;
         client->stalled = !on_frame(connection, &frame, sk_slice_make(input.data + used, frame.size));

@@ -120,13 +120,22 @@ bool sk_mqtt_is_ready(const sk_broker *broker)
     return true;
 }
 
+static bool another_serves(const sk_broker *broker)
+{
+    for (size_t i = 0; i < broker->peer_count; i++) {
+        if (sk_peer_linked(broker->members, broker->peers[i].node)) return true;
+    }
+    return false;
+}
+
 // The ends of its connections are logged first, with their progress.
 static void leave(sk_broker *broker)
 {
     if (!broker->leaving) {
         broker->leaving = true;
         broker->leave_by = broker->env->now + broker->env->config.request_timeout / 2;
-        sk_mqtt_close_all(broker, SK_MQTT_SERVER_SHUTTING_DOWN, true);
+        sk_mqtt_close_all(broker, another_serves(broker) ? SK_MQTT_USE_ANOTHER_SERVER : SK_MQTT_SERVER_SHUTTING_DOWN,
+                          true);
         sk_mqtt_reap(broker);
         if (broker->life) sk_mqtt_overlay_save(broker, false);
     }

@@ -9,6 +9,8 @@ enum {
     PACE_BYTES = 256 * 1024, // with more unread output than this, only QoS 0 passes the queue
     STEPS_A_TURN = 2048,     // of one connection's queue
     UNLOGGED_MAX = 256,      // finished deliveries; so much progress is worth an entry
+    ALIAS_BYTES = 4,         // the most that an alias adds to a packet's properties and their length
+    RELEASE_BYTES = 4,
 };
 
 typedef struct retained_walk {
@@ -99,6 +101,8 @@ void sk_mqtt_outbox_init(sk_mqtt_outbox *outbox)
 
 void sk_mqtt_outbox_deinit(sk_mqtt_outbox *outbox)
 {
+    if (outbox->aliased) sk_buffer_deinit(outbox->aliased);
+    sk_free(outbox->aliased);
     while (outbox->queue.count) pop(outbox);
     for (size_t i = 0; i < outbox->flights.count; i++) release_copy(flight_at(outbox, i)->topic);
     sk_ring_deinit(&outbox->queue);
@@ -109,13 +113,15 @@ void sk_mqtt_outbox_deinit(sk_mqtt_outbox *outbox)
 void sk_mqtt_outbox_shrink(sk_mqtt_outbox *outbox)
 {
     if (outbox->queue.count || outbox->flights.count || outbox->held.size) return;
-    sk_mqtt_outbox_deinit(outbox);
-    sk_mqtt_outbox_init(outbox);
+    sk_ring_deinit(&outbox->queue);
+    sk_ring_deinit(&outbox->flights);
+    sk_buffer_deinit(&outbox->held);
 }
 
 size_t sk_mqtt_outbox_memory(const sk_mqtt_outbox *outbox)
 {
-    return outbox->queued_bytes + outbox->flights.capacity * sizeof(flight) + outbox->held.capacity;
+    return outbox->queued_bytes + outbox->flights.capacity * sizeof(flight) + outbox->held.capacity +
+           (outbox->aliased ? outbox->aliased->capacity : 0);
 }
 
 // ---- Flights ----
@@ -267,12 +273,42 @@ static bool may_send(sk_mqtt_connection *connection, const sk_mqtt_message *mess
     return false;
 }
 
+// The first topics that a connection is sent get an alias, and keep it.
+static void abbreviate(sk_mqtt_outbox *outbox, sk_mqtt_publish *packet)
+{
+    if (packet->topic.size <= ALIAS_BYTES || packet->topic.size > UINT8_MAX) return;
+    if (!outbox->aliased) outbox->aliased = sk_alloc_zeroed(sizeof *outbox->aliased);
+    sk_buffer *known = outbox->aliased;
+    uint16_t alias = 1;
+    for (size_t at = 0; at < known->size; at += 1U + known->data[at], alias++) {
+        if (!sk_slice_equal(sk_buffer_part(known, at + 1, known->data[at]), packet->topic)) continue;
+        packet->alias = alias;
+        packet->topic.size = 0;
+        return;
+    }
+    if (alias > outbox->alias_max) return;
+    packet->alias = alias;
+    if (outbox->packet_size_max && sk_mqtt_publish_size(SK_MQTT_5, packet) > outbox->packet_size_max) {
+        packet->alias = 0;
+        return;
+    }
+    sk_buffer_append_byte(known, (uint8_t)packet->topic.size);
+    sk_buffer_append_slice(known, packet->topic);
+}
+
 static void put(sk_mqtt_connection *connection, const sk_mqtt_publish *packet, bool commit_first)
 {
+    sk_mqtt_publish shorter;
+    if (connection->outbox.alias_max) {
+        shorter = *packet;
+        abbreviate(&connection->outbox, &shorter);
+        packet = &shorter;
+    }
     sk_buffer *out = output_of(connection, commit_first);
     size_t before = out->size, capacity = out->capacity;
     sk_mqtt_put_publish(out, connection->version, packet);
     connection->broker->counts.sent++;
+    connection->broker->counts.payload_sent += packet->payload.size;
     connection->broker->counts.bytes_sent += out->size - before;
     if (out->capacity != capacity) sk_client_memory_count(connection->client);
 }
@@ -327,6 +363,7 @@ static void send_release(sk_mqtt_connection *connection, flight *one, bool commi
     if (one->unsent) connection->outbox.used++;
     one->unsent = false;
     sk_mqtt_put_ack(output_of(connection, commit_first), connection->version, SK_MQTT_PUBREL, one->id, SK_MQTT_SUCCESS);
+    sk_mqtt_count_answer(connection, RELEASE_BYTES);
 }
 
 // `packet` is NULL if the message is gone. The client may hold its id all the same, so at QoS 2 that is released.

@@ -256,6 +256,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     if (sk_mqtt_lane_is_full(broker, lane)) return sk_mqtt_hold_input(connection, lane);
 
     broker->counts.received++;
+    broker->counts.payload_received += message.payload.size;
     if (publish->qos == 2) sk_mqtt_unreleased_add(connection, publish->id);
     if (logged) {
         connection->logged = send_logged(broker, connection, &message, remembered ? publish->id : 0);

@@ -11,7 +11,7 @@
 
 typedef struct sk_broker sk_broker;
 
-enum { SK_MQTT_TURNS = 61 };
+enum { SK_MQTT_TURNS = 61, SK_MQTT_ALIASES_SENT = 16 };
 
 //     NEW --CONNECT--> ADMITTING --+--> CLAIMING (no session row) --+--> OPEN --> CLOSED
 //                                  '--> CONNECTING <--> CONTENDING -'
@@ -39,9 +39,11 @@ typedef struct sk_mqtt_outbox {
     uint16_t last_found;        // index in `flights`
     bool logged_loose;          // the logged progress lists one of them
     bool needs_commit;          // `held` has a step of QoS 2 that no logged progress shows yet
+    uint8_t alias_max;          // of the topic aliases that it is sent
     uint32_t commits;           // progress entries that `held` waits for
     size_t promised;            // the bytes of it that they release
     sk_buffer held;             // packets that must not leave yet
+    sk_buffer *aliased;         // their topics, each behind a byte with its size; NULL: none yet
 } sk_mqtt_outbox;
 
 // It outlives its client until no lane refers to it.
@@ -130,15 +132,27 @@ typedef struct sk_mqtt_peer {
 } sk_mqtt_peer;
 
 typedef struct sk_mqtt_counts {
-    uint64_t connections, refused, taken_over; // since the start
+    uint64_t sockets, connections, refused, taken_over; // since the start
+    uint64_t open_most;
     uint64_t packets_received, bytes_received, bytes_sent;
     uint64_t received, sent; // PUBLISH packets
+    uint64_t payload_received, payload_sent;
+    uint64_t answers, answer_bytes; // other packets sent
     uint64_t logged, relayed;
     uint64_t dropped;         // for subscribers that read too slowly, or took no packet so large
     uint64_t batches_dropped; // direct ones, for a node that is far behind
     uint64_t denied, retained_refused;
     uint64_t lives_lost;
 } sk_mqtt_counts;
+
+enum { SK_MQTT_LOADS = 9, SK_MQTT_LOAD_SPANS = 3 };
+
+// Moving averages of some counts, for $SYS.
+typedef struct sk_mqtt_loads {
+    uint64_t second; // of the node's uptime, at the last sample
+    uint64_t counts[SK_MQTT_LOADS];
+    double per_minute[SK_MQTT_LOADS][SK_MQTT_LOAD_SPANS];
+} sk_mqtt_loads;
 
 // For a room above, such as a registry of devices. Each may be NULL.
 typedef struct sk_mqtt_hooks {
@@ -200,6 +214,7 @@ struct sk_broker {
     uint32_t turns[SK_MQTT_TURNS]; // of groups at QoS 0, by their number
 
     sk_mqtt_counts counts;
+    sk_mqtt_loads loads;
     sk_ns dropping_until; // the queues have lost a message lately
     sk_mqtt_last_routes last_routes;
     sk_buffer encoded, properties, routes, key, matched, matches, targets, options, ids_sent; // scratch

@@ -18,7 +18,7 @@ typedef struct figure {
     const char *help;
 } figure;
 
-enum { FIGURES_MAX = 32, TEXT_MAX = 96 };
+enum { FIGURES_MAX = 64, TEXT_MAX = 96 };
 
 static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
 {
@@ -50,7 +50,7 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
         {"received_bytes_total", "bytes/received", counts->bytes_received, "Their size."},
         {"messages_received_total", "publish/messages/received", counts->received, "Messages taken from publishers."},
         {"messages_sent_total", "publish/messages/sent", counts->sent, "Messages sent to subscribers."},
-        {"sent_bytes_total", "publish/bytes/sent", counts->bytes_sent, "Their size."},
+        {"sent_bytes_total", NULL, counts->bytes_sent, "Their size."},
         {"messages_logged_total", NULL, counts->logged, "Messages that this node put in the log."},
         {"messages_relayed_total", NULL, counts->relayed,
          "Messages that it logged afterwards, mostly because a node was late."},
@@ -66,8 +66,15 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
          "How often this node lost touch with the cluster and closed its MQTT clients."},
         {NULL, "clients/active", broker->open_count, NULL},
         {NULL, "clients/total", broker->open_count + away, NULL},
-        {NULL, "messages/sent", counts->sent, NULL},
-        {NULL, "bytes/sent", counts->bytes_sent, NULL},
+        {NULL, "clients/inactive", away, NULL},
+        {NULL, "clients/maximum", counts->open_most, NULL},
+        {NULL, "connections/socket/count", counts->sockets, NULL},
+        {NULL, "shared_subscriptions/count", sk_mqtt_count(keyspace, SK_MQTT_KEY(MEMBER)), NULL},
+        {NULL, "messages/stored", sk_mqtt_count(keyspace, SK_MQTT_KEY(MESSAGE)), NULL},
+        {NULL, "messages/sent", counts->sent + counts->answers, NULL},
+        {NULL, "bytes/sent", counts->bytes_sent + counts->answer_bytes, NULL},
+        {NULL, "publish/bytes/received", counts->payload_received, NULL},
+        {NULL, "publish/bytes/sent", counts->payload_sent, NULL},
     };
     _Static_assert(sizeof list <= FIGURES_MAX * sizeof(figure), "they fit");
     memcpy(out, list, sizeof list);
@@ -96,6 +103,58 @@ void sk_broker_append_metrics(const sk_broker *broker, sk_buffer *out)
         snprintf(name, sizeof name, "skein_mqtt_%s", list[i].name);
         sk_metric_single(out, name, list[i].value, list[i].help);
     }
+}
+
+// ---- Load averages ----
+
+typedef struct load {
+    const char *topic; // behind $SYS/broker/load/
+    uint64_t count;
+} load;
+
+static const unsigned span_minutes[SK_MQTT_LOAD_SPANS] = {1, 5, 15};
+
+static load load_at(const sk_mqtt_counts *counts, size_t index)
+{
+    const load list[SK_MQTT_LOADS] = {{"messages/received", counts->packets_received},
+                                      {"messages/sent", counts->sent + counts->answers},
+                                      {"publish/received", counts->received},
+                                      {"publish/sent", counts->sent},
+                                      {"publish/dropped", counts->dropped},
+                                      {"bytes/received", counts->bytes_received},
+                                      {"bytes/sent", counts->bytes_sent + counts->answer_bytes},
+                                      {"sockets", counts->sockets},
+                                      {"connections", counts->connections + counts->refused}};
+    return list[index];
+}
+
+// How much of an average is left after so many seconds.
+static double decay(unsigned minutes, uint64_t seconds)
+{
+    double left = 1, factor = 1 - 1 / (60.0 * minutes);
+    for (; seconds; seconds /= 2) {
+        if (seconds % 2) left *= factor;
+        factor *= factor;
+    }
+    return left;
+}
+
+// All that is new was counted in the last sample's second, however long ago that is.
+void sk_mqtt_loads_sample(sk_broker *broker)
+{
+    sk_mqtt_loads *loads = &broker->loads;
+    uint64_t second = (broker->env->now - broker->env->started) / SK_S;
+    if (second <= loads->second) return;
+    for (size_t i = 0; i < SK_MQTT_LOADS; i++) {
+        uint64_t count = load_at(&broker->counts, i).count;
+        for (size_t span = 0; span < SK_MQTT_LOAD_SPANS; span++) {
+            double *average = &loads->per_minute[i][span];
+            *average += (double)(count - loads->counts[i]) / span_minutes[span];
+            *average *= decay(span_minutes[span], second - loads->second);
+        }
+        loads->counts[i] = count;
+    }
+    loads->second = second;
 }
 
 // ---- $SYS ----
@@ -129,6 +188,15 @@ static void tell_all(sk_broker *broker, const newcomer *to)
         snprintf(text, sizeof text, "%" PRIu64, list[i].value);
         if (list[i].topic) tell(broker, to, list[i].topic, text);
     }
+    sk_mqtt_loads_sample(broker);
+    for (size_t i = 0; i < SK_MQTT_LOADS; i++) {
+        for (size_t span = 0; span < SK_MQTT_LOAD_SPANS; span++) {
+            char name[TEXT_MAX / 2];
+            snprintf(name, sizeof name, "load/%s/%umin", load_at(&broker->counts, i).topic, span_minutes[span]);
+            snprintf(text, sizeof text, "%.2f", broker->loads.per_minute[i][span]);
+            tell(broker, to, name, text);
+        }
+    }
 }
 
 void sk_mqtt_status_offer(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options)
@@ -138,6 +206,7 @@ void sk_mqtt_status_offer(sk_mqtt_connection *connection, sk_slice filter, sk_mq
 
 void sk_mqtt_status_turn(sk_broker *broker)
 {
+    sk_mqtt_loads_sample(broker);
     if (broker->status_filters && broker->env->now >= broker->status_at) tell_all(broker, NULL);
     if (!broker->status_filters) broker->status_at = SK_NEVER;
     else if (broker->status_at == SK_NEVER || broker->env->now >= broker->status_at)

@@ -9,6 +9,7 @@ bool sk_broker_has_figures(const sk_broker *broker); // MQTT is used, here or el
 void sk_broker_append_info(const sk_broker *broker, sk_buffer *out);
 void sk_broker_append_metrics(const sk_broker *broker, sk_buffer *out);
 void sk_mqtt_status_offer(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options);
+void sk_mqtt_loads_sample(sk_broker *broker); // before input is counted, so that it needs no wake-up of its own
 void sk_mqtt_status_turn(sk_broker *broker);
 bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply); // see sk_mqtt_local
 

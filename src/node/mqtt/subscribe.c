@@ -120,8 +120,10 @@ static void answer(sk_mqtt_connection *connection, sk_mqtt_packet packet, const 
         uint8_t success = adds ? one.qos : *verdict & EXISTED ? SK_MQTT_SUCCESS : SK_MQTT_NO_SUBSCRIPTION_EXISTED;
         sk_buffer_append_byte(codes, sk_mqtt_failed(*verdict) ? *verdict : success);
     }
+    size_t before = connection->client->out.size;
     sk_mqtt_put_suback(&connection->client->out, connection->version, adds ? SK_MQTT_SUBACK : SK_MQTT_UNSUBACK,
                        packet.id, sk_buffer_slice(codes));
+    sk_mqtt_count_answer(connection, connection->client->out.size - before);
     sk_client_touch(connection->client);
 }
 
