@@ -171,6 +171,7 @@ typedef struct sk_clients {
 enum {
     SK_CLIENT_OUTPUT_SOFT_MAX = 1024 * 1024, // with more unread output than this, a client's input waits
     SK_CLIENT_OUTPUT_KEPT = 16 * 1024,       // capacity that an empty output buffer may keep
+    SK_CLIENT_OUTPUT_SMALL = 64,
 };
 
 enum sk_client_reply_mode { SK_REPLY_ON, SK_REPLY_OFF, SK_REPLY_SKIP }; // SKIP: only the next reply
@@ -198,21 +199,21 @@ struct sk_client {
     bool altered;      // it has set a bound or a policy, which its next write must meet
     sk_ns held_since;  // of its next request (router/databases.h); 0: it is not held
     enum sk_reads_mode read_mode;
-    sk_used_spaces used;    // the spaces that its session tokens cover
-    sk_used_spaces written; // other spaces that it has written to. WAIT covers both lists
-    sk_ns unconfirmed;      // its first write that a failover could lose, and that WAIT has to answer for; 0: none
-    bool answered_for;      // WAIT has done so, and the next write takes its place
-    uint32_t tries;         // how often its open requests have been routed again
-    sk_ns retried_at;       // when a request that had found a key locked was last sent again
     enum sk_client_reply_mode reply_mode;
+    sk_used_spaces used;      // the spaces that its session tokens cover
+    sk_used_spaces written;   // other spaces that it has written to. WAIT covers both lists
+    sk_ns unconfirmed;        // its first write that a failover could lose, and that WAIT has to answer for; 0: none
+    bool answered_for;        // WAIT has done so, and the next write takes its place
+    uint32_t tries;           // how often its open requests have been routed again
+    sk_ns retried_at;         // when a request that had found a key locked was last sent again
     sk_gate *gates[SK_GATES]; // NULL: open
     const sk_command *last_command;
 
     sk_buffer out;
     sk_buffer *reply_in; // the buffer and offset of the reply being made
     size_t reply_from;
-    bool writing;        // the last reply in `out` is unfinished,
-    sk_buffer pushes;    // so these wait
+    sk_buffer pushes;    // wait while it is `writing`
+    bool writing;        // the last reply in `out` is unfinished
     bool draining;       // the host has not written all of `out` yet
     bool hung_up;        // the other side has closed its end
     bool closing;        // close once all is written
@@ -238,21 +239,21 @@ struct sk_client {
     uint32_t space;      // the space of all open slots
     uint32_t publishing; // if that is the system space: they are messages without a log entry, for this space
     bool ordered;        // the open slots go through the log; else they are plain reads
+    bool exclusive;      // nothing else may start until the open slots are answered
     // Open reads that are ordered behind writes. They cannot wait for a quota, so the limit adapts to their cost.
     size_t placed, placed_max;
-    bool exclusive; // nothing else may start until the open slots are answered
-    sk_wait *wait;  // of the only slot; NULL: none
+    sk_wait *wait; // of the only slot; NULL: none
     sk_quota quota;
 
     // Last, so that the fields that every request uses share few cache lines.
     sk_list held_link;     // all->held
     uint64_t confirmation; // that its held request needs; 0: none
-    bool wants_rdb;        // REPLCONF rdb-only
     sk_list monitor;       // all->monitors
     sk_buffer audited;     // for the audit record of the admin command that runs: user and command, each with a NUL
     char address[SK_ADDRESS_SIZE_MAX];
     sk_client_names *names; // NULL: it has given none. See sk_client_names_of
     enum sk_maintenance maintenance;
+    bool wants_rdb;      // REPLCONF rdb-only
     bool login_required; // with the next two: see admission.h
     const char *anonymous;
     char *certified;
@@ -264,6 +265,7 @@ enum sk_turned_away { SK_TURNED_AWAY_FULL, SK_TURNED_AWAY_DENIED };
 // See dialect.h.
 struct sk_dialect {
     size_t state_size;
+    bool mostly_silent; // its clients are many and say little, so a small output buffer is not kept
     // Sets up the zeroed state. `room` is what sk_clients_speak was given for this dialect, or NULL.
     void (*open)(sk_client *client, void *room);
     // Takes what it can of `input`, and returns how much that was. If it leaves whole requests it sets

@@ -170,6 +170,8 @@ void sk_client_drained(sk_client *client)
 {
     SK_ASSERT(client->handle && client->out.size == 0);
     client->draining = false;
+    if (client->dialect->mostly_silent && client->out.capacity <= SK_CLIENT_OUTPUT_SMALL)
+        sk_buffer_deinit(&client->out);
     sk_buffer_reset(&client->out, SK_CLIENT_OUTPUT_KEPT);
     sk_client_memory_count(client);
     if (client->stalled || client->closing) sk_client_touch(client);

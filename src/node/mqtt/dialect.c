@@ -126,6 +126,7 @@ static size_t receive(sk_client *client, sk_slice input)
 }
 
 const sk_dialect sk_mqtt_dialect = {.state_size = sizeof(sk_mqtt_connection *),
+                                    .mostly_silent = true,
                                     .open = open_client,
                                     .receive = receive,
                                     .memory = memory,

@@ -59,13 +59,13 @@ typedef struct sk_mqtt_connection {
     bool loaded;   // its outbox has its session's progress
     bool changing; // a SUBSCRIBE or UNSUBSCRIBE is under way, and input waits
     bool holding;  // input waits for a lane
+    bool may_all;  // topics
     uint16_t keep_alive_s;
     uint32_t expiry_s;
     uint64_t publisher;  // sk_mqtt_publisher of its id
     uint64_t mark;       // deliver.c: the last message that matched,
     uint32_t match;      // and its last match for that
     uint32_t rights_for; // 1 + the version of the users by which `may_all` was found
-    bool may_all;
     sk_mqtt_outbox outbox;
 
     uint64_t logged, direct; // the last batch in each lane with a message of it
