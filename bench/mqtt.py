@@ -92,7 +92,8 @@ def text_of(raw: dict[str, Any], arguments: argparse.Namespace) -> str:
     for key, brokers in raw["rounds"].items():
         rates = {name: median([one["deliveries_per_second"] for one in rounds]) for name, rounds in brokers.items()}
         written = median([one["disk_bytes"] / one["messages"] for one in brokers["Skein"]])
-        rows.append([LOADS[key].name, LOADS[key].nodes, *map(short, rates.values()), f"{rates['Skein'] / rates['Mosquitto']:.1f}", f"{written:.3g}"])
+        rows.append([LOADS[key].name, LOADS[key].nodes, *map(short, rates.values()), f"{rates['Skein'] / rates['Mosquitto']:.1f}",
+                     f"{written:,.0f}" if written >= 10 else f"{written:.2g}"])
     others = [other.partition("=")[0] for other in arguments.other]
     sizes = [[name, f"{one['idle_mib']:.1f} MiB", f"{one['connection_bytes']:,.0f} B"] for name, one in raw["memory"].items()]
     return (f"{machine_text(raw['machine'])}. Deliveries per second, median of {arguments.rounds} rounds: 64-byte messages, 16 publishers with 16 "
