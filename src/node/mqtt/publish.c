@@ -275,7 +275,7 @@ bool sk_mqtt_on_release(sk_mqtt_connection *connection, uint16_t id)
     bool known = is_unreleased(connection, id);
     sk_mqtt_reason reason = known ? SK_MQTT_SUCCESS : SK_MQTT_PACKET_ID_NOT_FOUND;
     if (known) {
-        connection->unreleased[id / 8] &= (uint8_t) ~(1 << id % 8);
+        connection->unreleased[id / 8] &= (uint8_t)~(1 << id % 8);
         connection->unreleased_count--;
     }
     if (known && connection->stored)

@@ -107,24 +107,24 @@ void sk_broker_append_metrics(const sk_broker *broker, sk_buffer *out)
 
 // ---- Load averages ----
 
-typedef struct load {
+typedef struct averaged {
     const char *topic; // behind $SYS/broker/load/
     uint64_t count;
-} load;
+} averaged;
 
 static const unsigned span_minutes[SK_MQTT_LOAD_SPANS] = {1, 5, 15};
 
-static load load_at(const sk_mqtt_counts *counts, size_t index)
+static averaged load_at(const sk_mqtt_counts *counts, size_t index)
 {
-    const load list[SK_MQTT_LOADS] = {{"messages/received", counts->packets_received},
-                                      {"messages/sent", counts->sent + counts->answers},
-                                      {"publish/received", counts->received},
-                                      {"publish/sent", counts->sent},
-                                      {"publish/dropped", counts->dropped},
-                                      {"bytes/received", counts->bytes_received},
-                                      {"bytes/sent", counts->bytes_sent + counts->answer_bytes},
-                                      {"sockets", counts->sockets},
-                                      {"connections", counts->connections + counts->refused}};
+    const averaged list[SK_MQTT_LOADS] = {{"messages/received", counts->packets_received},
+                                          {"messages/sent", counts->sent + counts->answers},
+                                          {"publish/received", counts->received},
+                                          {"publish/sent", counts->sent},
+                                          {"publish/dropped", counts->dropped},
+                                          {"bytes/received", counts->bytes_received},
+                                          {"bytes/sent", counts->bytes_sent + counts->answer_bytes},
+                                          {"sockets", counts->sockets},
+                                          {"connections", counts->connections + counts->refused}};
     return list[index];
 }
 
