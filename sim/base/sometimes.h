@@ -40,6 +40,9 @@
     X(MEMBER_RESTED, "member-rested")                               \
     X(SESSION_MOVED, "session-moved-with-its-token")                \
     X(FAILOVER_LOST, "failover-lost-acknowledged-writes")           \
+    X(MQTT_RELAYED, "mqtt-batch-relayed")                           \
+    X(MQTT_LIFE_LOST, "mqtt-node-closed-its-clients")               \
+    X(MQTT_DROPPED, "mqtt-queue-overflowed")                        \
     X(WINDOW_CUT, "ended-within-its-window")
 
 enum sim_sometimes {

@@ -40,6 +40,7 @@ sim_clients *sim_clients_open(sim_world *world, sk_prng prng)
     SK_ASSERT(clients->count <= SIM_SWARM_CLIENTS_MAX);
     sim_connections_init(&clients->connections, world);
     clients->agents = sim_agents_open(&clients->connections, clients->count);
+    clients->devices = sim_devices_open(&clients->connections, clients->count);
     sim_keys_init(&clients->keys, world->swarm.keys, world->swarm.mergeable);
     clients->keys.prefixed = world->swarm.protocol->created_only;
     if (world->swarm.own_space || world->swarm.crowd) clients->stage = SIM_CLIENTS_FOUND;
@@ -58,6 +59,7 @@ sim_clients *sim_clients_open(sim_world *world, sk_prng prng)
 void sim_clients_close(sim_clients *clients)
 {
     sim_agents_close(clients->agents);
+    sim_devices_close(clients->devices);
     sim_connections_deinit(&clients->connections);
     for (uint32_t i = 0; i <= clients->count; i++) {
         sk_ring_deinit(&clients->list[i].waiting);
@@ -571,6 +573,10 @@ static void on_reply(sim_clients *clients, const sim_packet *packet)
         if (packet->end) sim_agents_closed(clients->agents, connection);
         return;
     }
+    if (connection->device) {
+        if (packet->end) sim_devices_closed(clients->devices, connection);
+        return;
+    }
     if (connection->greedy) {
         if (packet->end) sim_greedy_closed(connection);
         return;
@@ -605,7 +611,9 @@ void sim_clients_event(sim_clients *clients, const sim_event *event)
 {
     switch ((enum sim_world_event)event->kind) {
     case SIM_WORLD_CLIENT:
-        if (event->b) sim_agents_wake(clients->agents, event, clients->stage != SIM_CLIENTS_FOUND);
+        if (event->b == SIM_DEVICES_WAKE)
+            sim_devices_wake(clients->devices, event, clients->stage != SIM_CLIENTS_FOUND);
+        else if (event->b) sim_agents_wake(clients->agents, event, clients->stage != SIM_CLIENTS_FOUND);
         else if (clients->list[event->a].wake == event->c) on_client(clients, &clients->list[event->a]);
         break;
     case SIM_WORLD_REQUEST:
@@ -659,12 +667,13 @@ bool sim_clients_stage_done(const sim_clients *clients, sk_node_id hung)
     for (uint32_t i = 0; i < clients->count; i++) {
         if (!clients->list[i].proved && clients->list[i].preferred != hung) return false;
     }
-    return !sim_agents_missing(clients->agents);
+    return !sim_agents_missing(clients->agents) && !sim_devices_missing(clients->devices);
 }
 
 void sim_clients_describe(const sim_clients *clients, char *out, size_t size)
 {
-    const char *missing = sim_agents_missing(clients->agents);
+    const char *missing =
+        clients->devices ? sim_devices_missing(clients->devices) : sim_agents_missing(clients->agents);
     snprintf(out, size, "%s", missing ? missing : "");
     if (clients->stage == SIM_CLIENTS_AUDIT) {
         snprintf(out, size, "the audit has read %" PRIu32 " of %" PRIu32 " keys", clients->list[clients->count].audited,

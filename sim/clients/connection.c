@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "node/mqtt/mqtt.h"
+#include "sim/invariants/mqtt.h"
 #include "sim/world/computer.h"
 #include "sim/world/recorder.h"
 
@@ -102,7 +104,9 @@ static bool node_end_opens(sim_connections *connections, sim_connection *connect
     char address[32];
     snprintf(address, sizeof address, "10.1.0.%" PRIu32 ":%" PRIu64, connection->client,
              20000 + connection->number % 40000);
-    connection->side = sk_node_client_open(computer->node, connection, address);
+    connection->side = connection->device
+                           ? sk_node_client_open_as(computer->node, &sk_mqtt_dialect, connection, address)
+                           : sk_node_client_open(computer->node, connection, address);
     connection->node_open = connection->side != NULL;
     bool taken = connection->side != NULL;
     if (!taken) reset(connections, connection);
@@ -120,8 +124,11 @@ void sim_connection_feed(sim_connections *connections, sim_connection *connectio
         size_t used = sk_node_client_receive(computer->node, connection->side, sk_buffer_slice(&connection->input));
         SK_ASSERT(used <= connection->input.size);
         sk_buffer_consume(&connection->input, used);
+        if (connection->device) connection->device->bytes_read += used;
     }
-    if (connection->client_left) node_end_gone(connection, computer);
+    // A host that does not read a stalled client sees its close only if that is a reset.
+    bool unseen = connection->device && connection->side->stalled && connection->number % 4;
+    if (connection->client_left && !unseen) node_end_gone(connection, computer);
 }
 
 void sim_connection_arrive(sim_connections *connections, sim_connection *connection, const sim_packet *packet)

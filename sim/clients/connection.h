@@ -12,7 +12,8 @@ typedef struct sim_connection {
     struct sim_connections *owner;
     uint64_t number;
     uint32_t client;
-    uint32_t agent; // sim/clients/agents.h: its number plus 1; 0: it is no agent's
+    uint32_t agent;          // sim/clients/agents.h: its number plus 1; 0: it is no agent's
+    struct sim_link *device; // sim/clients/devices.h; NULL: it speaks RESP
     sk_node_id to;
     bool client_open; // the client still uses it
     bool node_open;   // the node still knows it (side is set)

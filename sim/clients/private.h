@@ -6,6 +6,7 @@
 #include "sim/clients/agents.h"
 #include "sim/clients/clients.h"
 #include "sim/clients/connection.h"
+#include "sim/clients/devices.h"
 #include "sim/workload/sessions.h"
 
 typedef struct client {
@@ -32,6 +33,7 @@ struct sim_clients {
     enum sim_clients_stage stage;
     sim_connections connections;
     sim_agents *agents;
+    sim_devices *devices;
     sim_history history;
     sim_keys keys;
     uint64_t answers[SIM_OUTCOME_END]; // by outcome

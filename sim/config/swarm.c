@@ -390,6 +390,29 @@ static void shape_rivals(sim_swarm *swarm)
     swarm->idle = 0;
 }
 
+// The devices do the work. Few packet ids make them wrap, and a small memory makes queues overflow.
+static void shape_mqtt(sim_swarm *swarm, sk_prng prng)
+{
+    sim_swarm_mqtt *mqtt = &swarm->mqtt;
+    mqtt->plain = sk_prng_chance(&prng, 1, 5);
+    mqtt->early = sk_prng_chance(&prng, 3, 4);
+    mqtt->id_range = (uint16_t)PICK(2, 4, 4, 8, 32768);
+    mqtt->window = (uint16_t)PICK(4, 16);
+    mqtt->think = PICK_US(200000, 300000, 500000);
+    mqtt->progress_interval = PICK_US(100000, 500000, 2000000);
+    mqtt->save_interval = PICK_US(300000, 2000000);
+    swarm->space_memory_max = sk_prng_chance(&prng, 1, 8) ? 24000 : 0;
+    swarm->client_count = 1;
+    swarm->pipeline_max = 1;
+    swarm->think_mean = SK_S;
+    swarm->idle = 0;
+    swarm->outage = 10 * SK_MS;
+    // Most frames of the direct lane would otherwise arrive.
+    swarm->hostile_frames = sk_prng_chance(&prng, 1, 2);
+    if (swarm->limits.log_entries_max < 100) swarm->limits.log_entries_max = 100;
+    if (swarm->limits.log_bytes_max < 4000) swarm->limits.log_bytes_max = 20000;
+}
+
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given)
 {
     memset(swarm, 0, sizeof *swarm);
@@ -424,6 +447,7 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     if (swarm->preset.failure == SIM_FAILURE_SHORT || swarm->preset.failure == SIM_FAILURE_BYZANTINE)
         shape_short(swarm, sk_prng_split(&prng), given);
     if (swarm->weights[SIM_WORKLOADS_RIVALS]) shape_rivals(swarm);
+    if (swarm->weights[SIM_WORKLOADS_MQTT]) shape_mqtt(swarm, sk_prng_split(&prng));
     sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);
     uint32_t block = given->block ? given->block : (uint32_t)PICK(1, 256); // as small as the segments are
     swarm->block_size = block > 1 ? block : 0;

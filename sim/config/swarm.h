@@ -13,7 +13,7 @@
 #include "sim/config/preset.h"
 
 enum { SIM_SWARM_IDLE_LEADERS = 3 }; // leaders killed during the idle stage
-enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX = 32, SIM_SWARM_CREATE_MAX = 2048 };
+enum { SIM_SWARM_PHASES_MAX = 8, SIM_SWARM_CLIENTS_MAX = 64, SIM_WORKLOADS_MAX = 48, SIM_SWARM_CREATE_MAX = 2048 };
 
 // Rows of the table of workloads (sim/workload/workload.h) that a seed's draw refers to.
 enum {
@@ -30,6 +30,7 @@ enum {
     SIM_WORKLOADS_SCRIPT = 21,
     SIM_WORKLOADS_RIVALS = 27,
     SIM_WORKLOADS_ACKS = 28,
+    SIM_WORKLOADS_MQTT = 30,
 };
 
 typedef struct sim_swarm_phase {
@@ -67,6 +68,14 @@ typedef struct sim_swarm_copies {
     char alters[SIM_SWARM_ALTERS][64]; // options that the workload `space` sets, in place of creating spaces
 } sim_swarm_copies;
 
+// The workload `mqtt`.
+typedef struct sim_swarm_mqtt {
+    bool plain; // no device has a session, a will or a retained message
+    bool early; // nodes attach before their first client
+    uint16_t id_range, window;
+    sk_ns think, progress_interval, save_interval;
+} sim_swarm_mqtt;
+
 typedef struct sim_swarm {
     uint64_t seed;
     const sk_protocol *protocol; // of the data
@@ -77,6 +86,7 @@ typedef struct sim_swarm {
     char create[SIM_SWARM_CREATE_MAX]; // created_only: the end of its SPACE CREATE, as an inline command
     const char *second_protocol;       // of the space that the workload `transfers` adds; NULL: the default
     sim_swarm_copies copies;
+    sim_swarm_mqtt mqtt;
     sim_preset preset;
     enum sim_disaster disaster;
     uint32_t destroyed;        // nodes 1 to this one; at least a majority

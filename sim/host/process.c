@@ -12,6 +12,7 @@
 #include "sim/invariants/checks.h"
 #include "sim/invariants/loss.h"
 #include "sim/invariants/merging.h"
+#include "sim/invariants/mqtt.h"
 #include "sim/invariants/trace_tla.h"
 #include "sim/world/recorder.h"
 
@@ -100,6 +101,7 @@ void sim_computer_turn(sim_computer *computer)
     watch_disk(computer);
     if (world->recorder) sim_recorder_look(world->recorder, computer);
     sim_checks_turn(world->checks, computer);
+    if (world->mqtt) sim_mqtt_turned(world->mqtt, computer);
     if (world->tla) sim_trace_tla_look(world->tla, computer, false);
     if (wake != SK_NEVER) {
         sk_ns time = sim_computer_world_time(computer, wake);
@@ -327,6 +329,13 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     // Some stages of other presets demand that the leader stays.
     config->leadership.dwell = swarm->voters_min ? SK_S : 0;
     if (swarm->voters_min) config->leadership.voters_min = swarm->voters_min;
+    if (swarm->weights[SIM_WORKLOADS_MQTT]) {
+        config->mqtt.on = swarm->mqtt.early;
+        config->mqtt.id_range = swarm->mqtt.id_range;
+        config->mqtt.window = swarm->mqtt.window;
+        config->mqtt.progress_interval = swarm->mqtt.progress_interval;
+        config->mqtt.save_interval = swarm->mqtt.save_interval;
+    }
     config->seed = seed;
     config->signer = sim_stub_signer(computer->id);
     snprintf(config->client_address, sizeof config->client_address, "10.0.0.%" PRIu32 ":6379", computer->id);

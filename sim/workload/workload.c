@@ -36,6 +36,7 @@ static const sim_workload table[] = {
     {"rivals", "a lock whose holder is dead, while others ask for it or renew theirs", sim_workload_register},
     {"acks", "WAIT after writes that a failover may lose", sim_workload_append},
     {"edges", "fenced flushes and blocked pops that meet transactions across spaces", sim_workload_register},
+    {"mqtt", "devices that publish, subscribe and move between nodes", sim_workload_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

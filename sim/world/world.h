@@ -124,6 +124,7 @@ typedef struct sim_checks sim_checks;
 typedef struct sim_nemesis sim_nemesis;
 typedef struct sim_copies sim_copies;
 typedef struct sim_merging sim_merging;
+typedef struct sim_mqtt sim_mqtt;
 typedef struct sim_trace_tla sim_trace_tla;
 typedef struct sim_recorder sim_recorder;
 
@@ -152,6 +153,7 @@ struct sim_world {
     sim_nemesis *nemesis;
     sim_copies *copies;     // NULL unless the data's protocol is primary_backup. See sim/invariants/copies.h
     sim_merging *merging;   // NULL: the data's protocol is not mergeable. See sim/invariants/merging.h
+    sim_mqtt *mqtt;         // NULL: there are no devices. See sim/invariants/mqtt.h
     sk_ns slept;            // total of the jumps by which all clocks were advanced
     sim_trace_tla *tla;     // NULL: not wanted. See sim/invariants/trace_tla.h
     sim_recorder *recorder; // NULL: not wanted. See sim/world/recorder.h

@@ -1,0 +1,553 @@
+#include "sim/invariants/mqtt.h"
+
+#include <inttypes.h>
+#include "base/alloc.h"
+#include "node/command/command.h"
+#include "node/mqtt/lanes.h"
+#include "redis/mqtt/apply.h"
+#include "resp/number.h"
+
+#define BIT(filter) (1u << SIM_FILTER_##filter)
+
+enum { HELD_MAX = 64 };
+
+const char *const sim_topic_names[] = {"p/a", "p/b", "q/a", "q/b", "r/a", "r/b", "job", "will"};
+const char *const sim_filter_names[] = {"p/#", "p/a", "q/a", "q/b", "q/+", "r/#", "$share/g/job", "will"};
+
+unsigned sim_filters_of(enum sim_mqtt_topic topic)
+{
+    static const unsigned filters[] = {BIT(PLAIN) | BIT(PLAIN_A),
+                                       BIT(PLAIN),
+                                       BIT(QUEUED) | BIT(QUEUED_A),
+                                       BIT(QUEUED) | BIT(QUEUED_B),
+                                       BIT(RETAINED),
+                                       BIT(RETAINED),
+                                       BIT(SHARED),
+                                       BIT(WILL)};
+    return filters[topic];
+}
+
+typedef struct delivery {
+    const sim_message *message;
+    uint8_t qos;
+} delivery;
+
+typedef struct held_id {
+    const sim_message *message; // NULL: it has no payload
+    uint16_t id;
+} held_id;
+
+typedef struct subscriber {
+    enum sim_device_kind kind;
+    unsigned sure, maybe; // filters that it has; that it may have
+    uint8_t qos[SIM_FILTERS];
+    sim_moment granted[SIM_FILTERS]; // when that QoS was; 0: it is not known to be
+    bool has_session;
+    bool awaits_retained;
+    sim_moment forced;      // when a node last forced its way to this id
+    held_id held[HELD_MAX]; // QoS 2 that it has received, and the broker has not released
+    size_t held_count;
+} subscriber;
+
+struct sim_mqtt {
+    sim_world *world;
+    sim_moment now;
+    bool sessions_end;
+    subscriber subscribers[SIM_DEVICES];
+    sk_ring links; // pointers
+    uint32_t count;
+    sim_message messages[SIM_MQTT_MESSAGES_MAX];
+};
+
+#define EACH_MESSAGE(mqtt, one) for (sim_message *one = (mqtt)->messages; one < (mqtt)->messages + (mqtt)->count; one++)
+
+sim_mqtt *sim_mqtt_open(sim_world *world, const enum sim_device_kind *kinds)
+{
+    sim_mqtt *mqtt = sk_alloc_zeroed(sizeof *mqtt);
+    mqtt->world = world;
+    sk_ring_init(&mqtt->links, sizeof(sim_link *));
+    for (size_t i = 0; i < SIM_DEVICES; i++) mqtt->subscribers[i].kind = kinds[i];
+    return mqtt;
+}
+
+void sim_mqtt_close(sim_mqtt *mqtt)
+{
+    for (size_t i = 0; i < mqtt->links.count; i++) {
+        sim_link *link = *(sim_link **)sk_ring_at(&mqtt->links, i);
+        sk_buffer_deinit(&link->deliveries);
+        sk_free(link);
+    }
+    sk_ring_deinit(&mqtt->links);
+    sk_free(mqtt);
+}
+
+static const sk_broker *broker_of(const sim_mqtt *mqtt, sk_node_id id)
+{
+    const sk_node *node = mqtt->world->computers[id].node;
+    return node && node->broker.home && !node->broker.home->status.remote ? &node->broker : NULL;
+}
+
+static void fail(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message, const char *what,
+                 const sim_message *other)
+{
+    char tail[24] = "";
+    if (other) snprintf(tail, sizeof tail, " %" PRIu32, other->number);
+    sim_world_fail(mqtt->world, SIM_VERDICT_WRONG,
+                   "device %" PRIu32 " (link %" PRIu32 ", node %" PRIu32 "): message %" PRIu32 " %s%s", link->device,
+                   link->number, link->node, message ? message->number : 0, what, tail);
+}
+
+// ---- What devices do ----
+
+sim_link *sim_mqtt_link(sim_mqtt *mqtt, sim_link link)
+{
+    sim_link *made = sk_alloc(sizeof *made);
+    *made = link;
+    *(sim_link **)sk_ring_push(&mqtt->links) = made;
+    made->number = (uint32_t)mqtt->links.count;
+    made->opened = ++mqtt->now;
+    return made;
+}
+
+static void release_from(sim_mqtt *mqtt, uint32_t device, unsigned filters)
+{
+    mqtt->subscribers[device].sure &= ~filters;
+    if (filters & BIT(RETAINED)) mqtt->subscribers[device].awaits_retained = false;
+    EACH_MESSAGE(mqtt, one) one->receipts[device].owed &= (uint8_t)~filters;
+}
+
+static void will_is_due(sim_mqtt *mqtt, const sim_link *link)
+{
+    if (link->will && link->will->qos && link->accepted && !link->goodbye) link->will->acknowledged = ++mqtt->now;
+}
+
+void sim_mqtt_leave(sim_mqtt *mqtt, sim_link *link)
+{
+    subscriber *own = &mqtt->subscribers[link->device];
+    link->left = true;
+    if (!link->will_delay_s || !link->stored) will_is_due(mqtt, link);
+    if (own->kind == SIM_DEVICE_STORED) return;
+    release_from(mqtt, link->device, ~0u);
+    own->held_count = 0;
+    if (own->kind == SIM_DEVICE_FICKLE) return;
+    own->maybe = 0;
+    EACH_MESSAGE(mqtt, one) one->receipts[link->device].allowed = 0;
+}
+
+void sim_mqtt_stays_away(sim_mqtt *mqtt, const sim_link *link)
+{
+    if (link->will_delay_s == SIM_MQTT_SOON_S || mqtt->subscribers[link->device].kind != SIM_DEVICE_STORED)
+        will_is_due(mqtt, link);
+    release_from(mqtt, link->device, ~0u);
+}
+
+void sim_mqtt_end_sessions(sim_mqtt *mqtt)
+{
+    mqtt->sessions_end = true;
+}
+
+// The filters that must get what is sent now.
+static unsigned owed_to(const subscriber *one, bool stored)
+{
+    unsigned filters = one->sure;
+    for (unsigned i = 0; stored && i < SIM_FILTERS; i++) filters &= one->qos[i] ? ~0u : ~(1u << i);
+    return one->kind == SIM_DEVICE_STORED ? filters : filters & ~BIT(SHARED);
+}
+
+sim_message *sim_mqtt_message(sim_mqtt *mqtt, sim_link *link, enum sim_mqtt_topic topic, uint8_t qos)
+{
+    if (mqtt->count == SIM_MQTT_MESSAGES_MAX) return NULL;
+    sim_message *made = &mqtt->messages[mqtt->count++];
+    *made = (sim_message){.number = mqtt->count, .link = link, .topic = topic, .qos = qos, .sent = ++mqtt->now};
+    made->sends = topic == SIM_MQTT_TOPIC_WILL;
+    for (size_t i = 0; i < SIM_DEVICES; i++) {
+        const subscriber *one = &mqtt->subscribers[i];
+        made->receipts[i].allowed = (uint8_t)(one->maybe & sim_filters_of(topic));
+        if (qos)
+            made->receipts[i].owed = (uint8_t)(owed_to(one, one->kind != SIM_DEVICE_CLEAN) & sim_filters_of(topic));
+    }
+    return made;
+}
+
+void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, uint8_t qos)
+{
+    subscriber *own = &mqtt->subscribers[link->device];
+    if (!qos || !own->qos[filter]) release_from(mqtt, link->device, 1u << filter);
+    own->qos[filter] = qos;
+    own->granted[filter] = 0;
+    own->maybe |= 1u << filter;
+    EACH_MESSAGE(mqtt, one) one->receipts[link->device].allowed |= (uint8_t)(1u << filter & sim_filters_of(one->topic));
+    if (filter != SIM_FILTER_RETAINED || link->asked_retained) return;
+    link->asked_retained = ++mqtt->now;
+    EACH_MESSAGE(mqtt, one)
+    own->awaits_retained |= own->kind == SIM_DEVICE_CLEAN && one->topic == SIM_MQTT_TOPIC_RETAINED && one->visible;
+}
+
+void sim_mqtt_unsubscribe(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter)
+{
+    release_from(mqtt, link->device, 1u << filter);
+}
+
+bool sim_mqtt_is_subscribed(const sim_mqtt *mqtt, uint32_t device, enum sim_filter filter)
+{
+    return mqtt->subscribers[device].sure >> filter & 1;
+}
+
+void sim_mqtt_finish(sim_link *link, uint16_t id)
+{
+    for (size_t i = 0; i < link->open_count; i++) {
+        if (link->open_ids[i] == id) link->open_ids[i] = link->open_ids[--link->open_count];
+    }
+}
+
+// ---- Answers ----
+
+void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
+{
+    subscriber *own = &mqtt->subscribers[link->device];
+    link->accepted = ++mqtt->now;
+    link->life = broker_of(mqtt, link->node)->life;
+    if (link->left && (!link->will_delay_s || !link->stored)) will_is_due(mqtt, link);
+    if (link->left || mqtt->sessions_end) return;
+    if (own->kind == SIM_DEVICE_CLEAN ? present : own->kind == SIM_DEVICE_STORED && own->has_session && !present)
+        sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "device %" PRIu32 " %s", link->device,
+                       present ? "finds a session after Clean Start" : "has lost its session");
+    own->has_session = true;
+}
+
+void sim_mqtt_on_suback(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter, bool subscribed)
+{
+    subscriber *own = &mqtt->subscribers[link->device];
+    own->granted[filter] = ++mqtt->now;
+    if (subscribed) own->sure |= 1u << filter;
+    else if (own->kind != SIM_DEVICE_FICKLE) own->maybe &= ~(1u << filter);
+}
+
+static bool is_retained(const sim_message *message)
+{
+    return message->topic == SIM_MQTT_TOPIC_RETAINED || message->topic == SIM_MQTT_TOPIC_REMOVED;
+}
+
+static void note_visible(sim_mqtt *mqtt, sim_message *message)
+{
+    if (is_retained(message) && message->qos && !message->visible) message->visible = ++mqtt->now;
+}
+
+void sim_mqtt_on_acknowledged(sim_mqtt *mqtt, const sim_link *link, sim_message *message)
+{
+    message->acknowledged = ++mqtt->now;
+    message->expired_ms = sk_broker_now_ms(broker_of(mqtt, link->node)) + 1000 * SIM_MQTT_SOON_S + 1;
+    note_visible(mqtt, message);
+}
+
+void sim_mqtt_on_release(sim_mqtt *mqtt, sim_link *link, uint16_t id)
+{
+    subscriber *own = &mqtt->subscribers[link->device];
+    link->holds = true;
+    for (size_t i = 0; !link->left && i < own->held_count; i++) {
+        if (own->held[i].id == id) own->held[i] = own->held[--own->held_count];
+    }
+}
+
+// ---- Deliveries ----
+
+// Whether the link's own node has logged its end, as far as the node `at` can know.
+static bool ended_in_order(const sim_mqtt *mqtt, const sim_link *link, sk_node_id at)
+{
+    return link->accepted && mqtt->subscribers[link->device].forced < link->opened &&
+           sk_mqtt_get(broker_of(mqtt, at)->keyspace, SK_MQTT_KEY1(LIFE, link->life), &(sk_value){0});
+}
+
+static bool replaces(const sim_link *later, const sim_link *earlier)
+{
+    return later->device == earlier->device && earlier->accepted && earlier->accepted < later->opened;
+}
+
+// Whether a subscriber at the node `at` that gets both must get them in this order.
+static bool precedes(const sim_mqtt *mqtt, const sim_message *first, const sim_message *second, sk_node_id at)
+{
+    if (first->link->device != second->link->device || first->sends > 1 || first == second) return false;
+    if (first->topic == SIM_MQTT_TOPIC_SHARED || second->topic == SIM_MQTT_TOPIC_SHARED) return false;
+    if (first->topic == SIM_MQTT_TOPIC_WILL) return replaces(second->link, first->link);
+    if (first->link != second->link) return first->acknowledged && first->acknowledged < second->link->opened;
+    if (second->topic != SIM_MQTT_TOPIC_WILL) return first->number < second->number && second->sends == 1;
+    return ended_in_order(mqtt, second->link, at);
+}
+
+static bool may_repeat(const sim_mqtt *mqtt, const sim_message *message)
+{
+    return message->sends > 1 &&
+           (message->qos < 2 || mqtt->subscribers[message->link->device].kind != SIM_DEVICE_STORED);
+}
+
+// A stored session's QoS 0 deliveries bypass its queue.
+static bool travel_together(const sim_mqtt *mqtt, const sim_link *link, uint8_t qos, uint8_t other)
+{
+    return mqtt->subscribers[link->device].kind == SIM_DEVICE_CLEAN || !qos == !other;
+}
+
+static void check_order(sim_mqtt *mqtt, sim_link *link, const sim_message *message, uint8_t qos)
+{
+    const delivery *list = (const delivery *)(const void *)link->deliveries.data;
+    for (size_t i = 0; i < link->deliveries.size / sizeof *list; i++) {
+        if (!travel_together(mqtt, link, qos, list[i].qos)) continue;
+        if (list[i].message == message && !may_repeat(mqtt, message) && message->topic != SIM_MQTT_TOPIC_SHARED)
+            fail(mqtt, link, message, "comes twice on one connection", NULL);
+        if (precedes(mqtt, message, list[i].message, link->node))
+            fail(mqtt, link, message, "comes after message", list[i].message);
+    }
+    sk_buffer_append(&link->deliveries, &(delivery){message, qos}, sizeof(delivery));
+    if (link->left || !travel_together(mqtt, link, qos, 1) || mqtt->world->swarm.space_memory_max) return;
+    EACH_MESSAGE(mqtt, one)
+    {
+        const sim_receipt *receipt = &one->receipts[link->device];
+        if (!receipt->owed || receipt->heard || one->expires || one->removes) continue;
+        bool taken = one->acknowledged || (one->topic != SIM_MQTT_TOPIC_WILL && message->topic != SIM_MQTT_TOPIC_WILL);
+        if (taken && precedes(mqtt, one, message, link->node)) fail(mqtt, link, message, "comes before message", one);
+    }
+}
+
+static void check_will(const sim_mqtt *mqtt, const sim_link *link, const sim_message *will)
+{
+    const sim_link *owner = will->link;
+    if (owner->goodbye && owner->bytes_read == owner->bytes_sent && ended_in_order(mqtt, owner, link->node))
+        fail(mqtt, link, will, "is the will of a connection that said goodbye", NULL);
+    if (mqtt->subscribers[owner->device].kind == SIM_DEVICE_STORED && owner->will_delay_s == SIM_MQTT_NEVER_S &&
+        !mqtt->sessions_end)
+        fail(mqtt, link, will, "is a will whose delay has not passed", NULL);
+}
+
+// A write that hides `value` from a read which begins at `asked`, or NULL. `value` NULL: the topic had none.
+static const sim_message *hidden_by(const sim_mqtt *mqtt, enum sim_mqtt_topic topic, const sim_message *value,
+                                    sim_moment asked)
+{
+    for (const sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++) {
+        if (one->topic != topic || !one->visible || one->visible > asked) continue;
+        if (!value) return one;
+        bool before = value->visible && value->visible < one->sent;
+        before |= value->link == one->link && value->number < one->number && one->sends == 1;
+        if (before && value->sends == 1) return one;
+    }
+    return NULL;
+}
+
+static void check_retained(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message)
+{
+    bool resumes = mqtt->subscribers[link->device].kind != SIM_DEVICE_CLEAN;
+    const sim_message *newer = hidden_by(mqtt, message->topic, message, resumes ? link->opened : link->asked_retained);
+    if (!is_retained(message)) fail(mqtt, link, message, "comes as retained", NULL);
+    if (newer) fail(mqtt, link, message, "comes as retained, but was replaced by message", newer);
+}
+
+static void check_window(const sim_mqtt *mqtt, sim_link *link, const sim_message *message, uint16_t id)
+{
+    for (size_t i = 0; i < link->open_count; i++) {
+        if (link->open_ids[i] == id) fail(mqtt, link, message, "has a packet id that is open", NULL);
+    }
+    if (link->open_count == link->window) fail(mqtt, link, message, "exceeds the window", NULL);
+    else link->open_ids[link->open_count++] = id;
+}
+
+// An open delivery of a retained message is sent again as it began, but with the topic's present value.
+static bool is_renewed(const sk_mqtt_publish *publish)
+{
+    return publish->retain && publish->dup;
+}
+
+// False: the device takes it for a repeat of QoS 2, and drops it.
+static bool take_id(sim_mqtt *mqtt, const sim_link *link, const sim_message *message, const sk_mqtt_publish *publish)
+{
+    subscriber *own = &mqtt->subscribers[link->device];
+    for (size_t i = 0; i < own->held_count; i++) {
+        if (own->held[i].id != publish->id) continue;
+        if (publish->qos != 2 || (own->held[i].message != message && !is_renewed(publish)))
+            fail(mqtt, link, message, "has the packet id that QoS 2 still holds for message", own->held[i].message);
+        return false;
+    }
+    SK_ASSERT(own->held_count < HELD_MAX);
+    if (publish->qos == 2) own->held[own->held_count++] = (held_id){message, publish->id};
+    return true;
+}
+
+static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message,
+                         const sk_mqtt_publish *publish)
+{
+    if (may_repeat(mqtt, message)) return;
+    for (size_t i = 0; message->topic == SIM_MQTT_TOPIC_SHARED && i < SIM_DEVICES; i++) {
+        const sim_receipt *other = &message->receipts[i];
+        if (other->heard && other->qos == 2) fail(mqtt, link, message, "comes again after QoS 2 in its group", NULL);
+    }
+    const sim_receipt *first = &message->receipts[link->device];
+    if (!first->heard || !first->qos || !publish->qos || message->topic == SIM_MQTT_TOPIC_SHARED ||
+        mqtt->subscribers[link->device].kind != SIM_DEVICE_STORED)
+        return;
+    if (first->qos == 2) fail(mqtt, link, message, "comes twice at QoS 2", NULL);
+    // A subscription that has changed meanwhile may repeat it at QoS 2.
+    if (first->id != publish->id || (!publish->dup && publish->qos == 1))
+        fail(mqtt, link, message, "repeats without DUP or its id", NULL);
+}
+
+static void check_qos(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message, uint8_t qos)
+{
+    const subscriber *own = &mqtt->subscribers[link->device];
+    for (size_t i = 0; qos < message->qos && i < SIM_FILTERS; i++) {
+        bool owed = message->receipts[link->device].owed >> i & 1;
+        if (owed && own->granted[i] && own->granted[i] < message->sent && qos < own->qos[i])
+            fail(mqtt, link, message, "comes at less than its QoS", NULL);
+    }
+}
+
+static sim_message *message_of(sim_mqtt *mqtt, const sk_mqtt_publish *publish)
+{
+    sk_slice digits = publish->payload;
+    while (digits.size && digits.data[digits.size - 1] == ' ') digits.size--;
+    int64_t number;
+    if (!sk_number_parse(digits, &number) || number < 1 || number > mqtt->count) return NULL;
+    sim_message *message = &mqtt->messages[number - 1];
+    bool fits = sk_slice_equal(publish->topic, sk_slice_text(sim_topic_names[message->topic]));
+    return fits && (publish->qos <= message->qos || is_renewed(publish)) ? message : NULL;
+}
+
+void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *publish)
+{
+    sim_message *message = message_of(mqtt, publish);
+    if (!message && publish->payload.size) fail(mqtt, link, NULL, "was never published like that", NULL);
+    if (publish->qos) check_window(mqtt, link, message, publish->id);
+    link->holds |= publish->qos == 2;
+    bool fresh = !link->left && (!publish->qos || take_id(mqtt, link, message, publish));
+    if (!message) return;
+    if (replaces(message->link, link) && message->link->accepted)
+        fail(mqtt, link, message, "is from the connection that has replaced this one", NULL);
+    if (message->topic == SIM_MQTT_TOPIC_WILL) check_will(mqtt, link, message);
+    if (message->expires && message->expired_ms && message->sends == 1 && !publish->dup && !link->holds &&
+        sk_broker_now_ms(broker_of(mqtt, link->node)) > message->expired_ms)
+        fail(mqtt, link, message, "has expired", NULL);
+    if (publish->retain) check_retained(mqtt, link, message);
+    else check_order(mqtt, link, message, publish->qos);
+    note_visible(mqtt, message);
+    if (!fresh) return;
+    if (message->topic == SIM_MQTT_TOPIC_RETAINED) mqtt->subscribers[link->device].awaits_retained = false;
+    sim_receipt *receipt = &message->receipts[link->device];
+    if (!receipt->allowed && !is_renewed(publish)) fail(mqtt, link, message, "comes without a subscription", NULL);
+    if (publish->retain) return;
+    check_repeat(mqtt, link, message, publish);
+    check_qos(mqtt, link, message, publish->qos);
+    if (!receipt->heard || publish->qos > receipt->qos)
+        *receipt = (sim_receipt){receipt->owed, receipt->allowed, publish->qos, publish->id, true};
+}
+
+// ---- Inside the nodes ----
+
+static void note_forced(sim_mqtt *mqtt, const sk_mqtt_batch *entry)
+{
+    sk_reader reader = sk_reader_make(sk_buffer_slice(&entry->bytes));
+    for (int head = 0; head < 5; head++) sk_read_varint(&reader); // see sk_mqtt_entry_begin
+    for (sk_mqtt_record step; sk_mqtt_record_next(&reader, &step);) {
+        if (step.kind == SK_MQTT_STEP_CONNECT && (step.second & SK_MQTT_CONNECT_FORCE))
+            mqtt->subscribers[step.name.data[step.name.size - 1] - '0'].forced = ++mqtt->now;
+    }
+}
+
+void sim_mqtt_turned(sim_mqtt *mqtt, const sim_computer *computer)
+{
+    const sk_broker *broker = &computer->node->broker;
+    for (const sk_list *at = broker->log.batches.next; at != &broker->log.batches; at = at->next)
+        note_forced(mqtt, sk_mqtt_batch_of(at));
+    if (broker->counts.logged && mqtt->world->swarm.mqtt.plain)
+        sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "node %" PRIu32 " logs a message that nobody stores",
+                       computer->id);
+    if (broker->counts.relayed) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_RELAYED);
+    if (broker->counts.lives_lost) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_LIFE_LOST);
+    if (broker->totals.dropped) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_DROPPED);
+}
+
+// ---- The end ----
+
+// The first device that still waits for it, or SIM_DEVICES.
+static uint32_t awaited_by(const sim_message *message)
+{
+    uint32_t waiting = SIM_DEVICES;
+    if (!message->acknowledged || message->expires || message->removes) return waiting;
+    for (uint32_t i = SIM_DEVICES; i-- > 0;) {
+        if (message->receipts[i].heard && message->topic == SIM_MQTT_TOPIC_SHARED) return SIM_DEVICES;
+        if (message->receipts[i].owed && !message->receipts[i].heard) waiting = i;
+    }
+    return waiting;
+}
+
+bool sim_mqtt_is_delivered(const sim_mqtt *mqtt, char *why, size_t size)
+{
+    uint64_t dropped = 0;
+    for (sk_node_id id = 1; id <= mqtt->world->computer_count; id++) {
+        const sk_broker *broker = broker_of(mqtt, id);
+        if (broker && broker->totals.dropped > dropped) dropped = broker->totals.dropped;
+    }
+    uint64_t missing = 0;
+    for (const sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++) {
+        uint32_t device = awaited_by(one);
+        if (device == SIM_DEVICES) continue;
+        snprintf(why, size, "message %" PRIu32 " (%s) does not reach device %" PRIu32, one->number,
+                 sim_topic_names[one->topic], device);
+        if (mqtt->subscribers[device].kind == SIM_DEVICE_CLEAN || ++missing > dropped) return false;
+    }
+    for (uint32_t i = 0; i < SIM_DEVICES; i++) {
+        snprintf(why, size, "device %" PRIu32 " gets no retained message, or no PUBREL", i);
+        if (mqtt->subscribers[i].awaits_retained || mqtt->subscribers[i].held_count) return false;
+    }
+    return true;
+}
+
+// Its number; 0: there is none.
+static int64_t retained_at(const sk_broker *broker, enum sim_mqtt_topic topic)
+{
+    sk_mqtt_retained found;
+    if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, sk_slice_text(sim_topic_names[topic]), &found))
+        return 0;
+    sk_slice digits = found.message.payload;
+    while (digits.size && digits.data[digits.size - 1] == ' ') digits.size--;
+    int64_t number = 0;
+    sk_number_parse(digits, &number);
+    return number;
+}
+
+static bool may_be_last(const sim_mqtt *mqtt, enum sim_mqtt_topic topic, int64_t number)
+{
+    if (number) return !hidden_by(mqtt, topic, &mqtt->messages[number - 1], UINT64_MAX);
+    for (const sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++) {
+        if (one->topic == topic && one->removes && !hidden_by(mqtt, topic, one, UINT64_MAX)) return true;
+    }
+    return !hidden_by(mqtt, topic, NULL, UINT64_MAX);
+}
+
+bool sim_mqtt_is_settled(const sim_mqtt *mqtt, char *why, size_t size)
+{
+    const sk_broker *other = NULL;
+    for (sk_node_id id = 1; id <= mqtt->world->computer_count; id++) {
+        const sk_broker *broker = broker_of(mqtt, id);
+        if (!broker) continue;
+        snprintf(why, size, "node %" PRIu32 " still stores messages", id);
+        if (sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(MESSAGE))) return false;
+        for (enum sim_mqtt_topic topic = SIM_MQTT_TOPIC_RETAINED; topic <= SIM_MQTT_TOPIC_REMOVED; topic++) {
+            int64_t number = retained_at(broker, topic);
+            snprintf(why, size, "node %" PRIu32 " retains message %" PRId64 " for %s", id, number,
+                     sim_topic_names[topic]);
+            if (!may_be_last(mqtt, topic, number) || (other && number != retained_at(other, topic))) return false;
+        }
+        other = broker;
+    }
+    return true;
+}
+
+bool sim_mqtt_is_empty(const sim_mqtt *mqtt, char *why, size_t size)
+{
+    for (sk_node_id id = 1; id <= mqtt->world->computer_count; id++) {
+        const sk_broker *broker = broker_of(mqtt, id);
+        if (!broker) continue;
+        uint64_t lasting = sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(TOTALS)) +
+                           sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LIFE)) +
+                           sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(RETAINED));
+        snprintf(why, size, "node %" PRIu32 " keeps rows of sessions that have ended", id);
+        if (sk_mqtt_table(broker->keyspace)->count > lasting) return false;
+    }
+    return true;
+}
