@@ -107,6 +107,8 @@ static void on_message(sk_broker *broker, const sk_mqtt_record *event)
 static void on_session(sk_broker *broker, const sk_mqtt_record *event)
 {
     sk_mqtt_connection *ours = sk_mqtt_find(broker, event->name);
+    if (ours && event->kind == SK_MQTT_EVENT_CONNECTED)
+        ours->won |= event->first == broker->life && event->second == ours->token;
     if (!ours || ours->phase != SK_MQTT_OPEN) return;
     bool named = ours->generation == event->first;
     switch (event->kind) {

@@ -247,6 +247,8 @@ void sk_mqtt_connect_logged(sk_mqtt_connection *connection)
         connection->loaded = true;
         accept_connection(connection, session.resumed);
         load_session(connection, &session);
+    } else if (connection->won) { // and lost at once. Another CONNECT would bring its will a second time
+        sk_mqtt_displace(connection, session.address);
     } else {
         ask_for_session(connection);
     }

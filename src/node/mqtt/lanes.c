@@ -93,6 +93,9 @@ sk_mqtt_batch *sk_mqtt_log_add(sk_broker *broker, const sk_mqtt_record *step)
 sk_mqtt_batch *sk_mqtt_log_as(sk_broker *broker, const sk_mqtt_connection *connection, const sk_mqtt_record *step)
 {
     sk_mqtt_batch *batch = entry(broker);
+    if (broker->unconfirmed) // an empty relay: it must not be delivered after this step
+        add(&broker->log, batch, &(sk_mqtt_record){.kind = SK_MQTT_STEP_RELAY, .first = broker->unconfirmed});
+    broker->unconfirmed = 0;
     uint64_t actor = connection ? connection->generation : 0;
     if (batch->actor != actor)
         add(&broker->log, batch,

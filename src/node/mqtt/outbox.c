@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/subscriptions.h"
 
 enum {
     PACE_BYTES = 256 * 1024, // with more unread output than this, only QoS 0 passes the queue
@@ -16,6 +17,7 @@ enum {
 typedef struct retained_walk {
     sk_buffer filter, from;
     uint64_t sequence, arrivals; // when it began
+    bool withdrawn;
 } retained_walk;
 
 typedef struct queued {
@@ -78,6 +80,7 @@ static void push(sk_mqtt_outbox *outbox, queued one)
 {
     *(queued *)sk_ring_push(&outbox->queue) = one;
     outbox->queued_bytes += weight_of(&one);
+    outbox->walks += one.walk != NULL;
 }
 
 static void pop(sk_mqtt_outbox *outbox)
@@ -89,6 +92,7 @@ static void pop(sk_mqtt_outbox *outbox)
         sk_buffer_deinit(&first->walk->filter);
         sk_buffer_deinit(&first->walk->from);
         sk_free(first->walk);
+        outbox->walks--;
     }
     sk_ring_pop_front(&outbox->queue, 1);
 }
@@ -463,6 +467,16 @@ void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_
         sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "more waits for it than client-output-max");
 }
 
+void sk_mqtt_withdraw_retained(sk_mqtt_connection *connection, sk_slice filter)
+{
+    for (size_t i = 0, left = connection->outbox.walks; left; i++) {
+        retained_walk *one = item_at(&connection->outbox, i)->walk;
+        if (!one) continue;
+        one->withdrawn |= sk_slice_equal(sk_buffer_slice(&one->filter), filter);
+        left--;
+    }
+}
+
 // ---- The queue ----
 
 // These return false if the window or a packet id holds the queue up.
@@ -470,6 +484,10 @@ static bool step_walk(sk_mqtt_connection *connection, const queued *first)
 {
     sk_broker *broker = connection->broker;
     retained_walk *one = first->walk;
+    if (one->withdrawn) {
+        pop(&connection->outbox);
+        return true;
+    }
     if ((first->options & SK_MQTT_OPTION_QOS) &&
         (connection->outbox.used >= connection->outbox.window || !loose_id(connection)))
         return false;
@@ -586,7 +604,7 @@ static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_b
     }
     for (size_t i = 0; with_walks && i < outbox->queue.count; i++) {
         const queued *one = item_at(outbox, i);
-        if (!one->walk) continue;
+        if (!one->walk || one->walk->withdrawn) continue;
         sk_mqtt_open_write(out, floor,
                            &(sk_mqtt_open){SK_MQTT_AWAIT_WALK, .options = one->options,
                                            .topic = sk_buffer_slice(&one->walk->from),
@@ -728,7 +746,7 @@ void sk_mqtt_outbox_load(sk_mqtt_connection *connection, const sk_mqtt_session *
     }
     while (at < end) at = at->sequence > progress.sent ? push_listed(outbox, at, end, 0) : at + 1;
     while (sk_mqtt_open_next(&walks, &open)) {
-        if (open.await == SK_MQTT_AWAIT_WALK)
+        if (open.await == SK_MQTT_AWAIT_WALK && sk_mqtt_subscriber_find(connection, open.filter))
             push_walk(connection, open.filter, open.topic, open.options, connection->broker->totals.sequence);
     }
     sk_buffer_deinit(&all);

@@ -56,6 +56,7 @@ void sk_mqtt_peers_forget(sk_broker *broker)
     sk_free(broker->peers);
     broker->peers = NULL;
     broker->peer_count = 0;
+    broker->unconfirmed = 0;
 }
 
 // ---- Their batches ----
@@ -271,6 +272,7 @@ static bool decide(sk_broker *broker, sk_mqtt_batch *batch)
         return true;
     }
     if (waits || (batch->needs_read && !batch->resolved)) return false;
+    batch->unconfirmed = missed;
     if (batch->reliable && batch->routes_version != broker->totals.routes_version &&
         any_reliable(broker, batch, is_wanted))
         relay(broker, batch);
@@ -290,6 +292,7 @@ void sk_mqtt_peers_decide(sk_broker *broker)
     while (!sk_list_empty(head)) {
         const sk_mqtt_batch *first = sk_mqtt_batch_of(head->next);
         if (!first->decided || first->awaited || first->relay > broker->log.completed) return;
+        if (first->unconfirmed) broker->unconfirmed = first->number;
         sk_mqtt_lane_complete_first(&broker->direct);
     }
 }

@@ -10,7 +10,8 @@
 // when that entry is applied. A node delivers each batch once, whichever way it comes first.
 //
 // A node delivers a batch only when it has heard as much of the log as the origin had, and has delivered the reliable
-// batch before it. With the rule that a connection uses one lane at a time, that keeps each publisher's order.
+// batch before it. With the rule that a connection uses one lane at a time, that keeps each publisher's order. A batch
+// that is not reliable completes without a late node; the origin's next entry makes that node deliver it then or never.
 //
 //   MQTT_BATCH frame      varints: life, number, the sequence heard, the earlier batch to wait for; records
 //   MQTT_CONFIRM frame    varints: the origin's life, our life, the last batch delivered

@@ -33,6 +33,7 @@ typedef struct sk_mqtt_outbox {
     uint64_t unsure;            // see sk_mqtt_session
     uint32_t packet_size_max;   // 0: any
     uint32_t unlogged;          // stored messages finished since progress was last logged for trimming
+    uint32_t walks;             // through retained messages, in `queue`
     uint16_t window, used;      // the client's Receive Maximum, and how much of it flights take
     uint16_t loose;             // flights whose id does not follow from a sequence
     uint16_t next_id, free_ids; // for those: from next_id on, so many are known to be free
@@ -56,6 +57,7 @@ typedef struct sk_mqtt_connection {
     bool bridge;   // Mosquitto's: no echo, and retain as published
     bool assigned; // we chose its id
     bool goodbye;  // its will is not to be published
+    bool won;      // its CONNECT has taken effect, so its will is in the table or published
     bool loaded;   // its outbox has its session's progress
     bool changing; // a SUBSCRIBE or UNSUBSCRIBE is under way, and input waits
     bool holding;  // input waits for a lane
@@ -106,6 +108,7 @@ typedef struct sk_mqtt_batch {
     bool reliable; // somebody is told that it has arrived everywhere
     bool needs_read;
     bool decided;
+    bool unconfirmed;        // it is not reliable, and did not wait for all nodes
     uint64_t routes_version; // by which its first message needed no entry
     uint64_t relay;          // the entry that relays it; 0: none
     sk_ns sent_at;
@@ -192,6 +195,7 @@ struct sk_broker {
     bool stirred;          // since the waiting connections were looked at
     uint64_t tick;         // the logical clock of stamps
     sk_mqtt_lane log, direct;
+    uint64_t unconfirmed;      // a completed direct batch that a late node may still get; 0: the log has said so
     sk_list resolved, orphans; // futures; batches of an earlier life whose futures the engine still has
     sk_mqtt_peer *peers;
     size_t peer_count;

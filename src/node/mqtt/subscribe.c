@@ -137,6 +137,7 @@ void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
         if (sk_mqtt_failed(*verdict) || one.group.size) continue;
         if (packet.type == SK_MQTT_UNSUBSCRIBE) {
             sk_mqtt_subscriber_remove(connection, one.filter);
+            sk_mqtt_withdraw_retained(connection, one.filter);
             continue;
         }
         sk_mqtt_options options = options_of(connection, &packet, &one);
