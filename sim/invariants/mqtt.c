@@ -59,8 +59,6 @@ struct sim_mqtt {
     sim_message messages[SIM_MQTT_MESSAGES_MAX];
 };
 
-#define EACH_MESSAGE(mqtt, one) for (sim_message *one = (mqtt)->messages; one < (mqtt)->messages + (mqtt)->count; one++)
-
 sim_mqtt *sim_mqtt_open(sim_world *world, const enum sim_device_kind *kinds)
 {
     sim_mqtt *mqtt = sk_alloc_zeroed(sizeof *mqtt);
@@ -113,7 +111,8 @@ static void release_from(sim_mqtt *mqtt, uint32_t device, unsigned filters)
 {
     mqtt->subscribers[device].sure &= ~filters;
     if (filters & BIT(RETAINED)) mqtt->subscribers[device].awaits_retained = false;
-    EACH_MESSAGE(mqtt, one) one->receipts[device].owed &= (uint8_t)~filters;
+    for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
+        one->receipts[device].owed &= (uint8_t)~filters;
 }
 
 static void will_is_due(sim_mqtt *mqtt, const sim_link *link)
@@ -131,7 +130,8 @@ void sim_mqtt_leave(sim_mqtt *mqtt, sim_link *link)
     own->held_count = 0;
     if (own->kind == SIM_DEVICE_FICKLE) return;
     own->maybe = 0;
-    EACH_MESSAGE(mqtt, one) one->receipts[link->device].allowed = 0;
+    for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
+        one->receipts[link->device].allowed = 0;
 }
 
 void sim_mqtt_stays_away(sim_mqtt *mqtt, const sim_link *link)
@@ -176,11 +176,12 @@ void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, 
     own->qos[filter] = qos;
     own->granted[filter] = 0;
     own->maybe |= 1u << filter;
-    EACH_MESSAGE(mqtt, one) one->receipts[link->device].allowed |= (uint8_t)(1u << filter & sim_filters_of(one->topic));
+    for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
+        one->receipts[link->device].allowed |= (uint8_t)(1u << filter & sim_filters_of(one->topic));
     if (filter != SIM_FILTER_RETAINED || link->asked_retained) return;
     link->asked_retained = ++mqtt->now;
-    EACH_MESSAGE(mqtt, one)
-    own->awaits_retained |= own->kind == SIM_DEVICE_CLEAN && one->topic == SIM_MQTT_TOPIC_RETAINED && one->visible;
+    for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
+        own->awaits_retained |= own->kind == SIM_DEVICE_CLEAN && one->topic == SIM_MQTT_TOPIC_RETAINED && one->visible;
 }
 
 void sim_mqtt_unsubscribe(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter)
@@ -286,6 +287,11 @@ static bool travel_together(const sim_mqtt *mqtt, const sim_link *link, uint8_t 
     return mqtt->subscribers[link->device].kind == SIM_DEVICE_CLEAN || !qos == !other;
 }
 
+static bool may_have_lost(const sim_mqtt *mqtt, const sim_link *link)
+{
+    return mqtt->subscribers[link->device].kind != SIM_DEVICE_CLEAN && broker_of(mqtt, link->node)->totals.dropped;
+}
+
 static void check_order(sim_mqtt *mqtt, sim_link *link, const sim_message *message, uint8_t qos)
 {
     const delivery *list = (const delivery *)(const void *)link->deliveries.data;
@@ -297,9 +303,8 @@ static void check_order(sim_mqtt *mqtt, sim_link *link, const sim_message *messa
             fail(mqtt, link, message, "comes after message", list[i].message);
     }
     sk_buffer_append(&link->deliveries, &(delivery){message, qos}, sizeof(delivery));
-    if (link->left || !travel_together(mqtt, link, qos, 1) || mqtt->world->swarm.space_memory_max) return;
-    EACH_MESSAGE(mqtt, one)
-    {
+    if (link->left || !travel_together(mqtt, link, qos, 1) || may_have_lost(mqtt, link)) return;
+    for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++) {
         const sim_receipt *receipt = &one->receipts[link->device];
         if (!receipt->owed || receipt->heard || one->expires || one->removes) continue;
         bool taken = one->acknowledged || (one->topic != SIM_MQTT_TOPIC_WILL && message->topic != SIM_MQTT_TOPIC_WILL);
@@ -390,7 +395,7 @@ static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_m
 static void check_qos(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message, uint8_t qos)
 {
     const subscriber *own = &mqtt->subscribers[link->device];
-    for (size_t i = 0; qos < message->qos && i < SIM_FILTERS; i++) {
+    for (size_t i = 0; qos < message->qos && !may_have_lost(mqtt, link) && i < SIM_FILTERS; i++) {
         bool owed = message->receipts[link->device].owed >> i & 1;
         if (owed && own->granted[i] && own->granted[i] < message->sent && qos < own->qos[i])
             fail(mqtt, link, message, "comes at less than its QoS", NULL);
