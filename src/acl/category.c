@@ -5,7 +5,7 @@
 static const char *const names[SK_CATEGORIES] = {
     "@keyspace", "@read",        "@write",      "@set",         "@sortedset", "@list",  "@hash",   "@string",
     "@bitmap",   "@hyperloglog", "@geo",        "@stream",      "@pubsub",    "@admin", "@fast",   "@slow",
-    "@blocking", "@dangerous",   "@connection", "@transaction", "@scripting", "@lock",  "@status",
+    "@blocking", "@dangerous",   "@connection", "@transaction", "@scripting", "@lock",  "@status", "@timeseries",
 };
 
 #define FAMILY(name_, categories_) {.family = name_, .categories = categories_},

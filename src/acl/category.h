@@ -1,4 +1,4 @@
-// ACL categories: Redis's, in its order, and two of our own. rights.def says which command is in which.
+// ACL categories: Redis's, in its order, two of our own, and RedisTimeSeries'. rights.def says which command is in which.
 #ifndef SK_ACL_CATEGORY_H
 #define SK_ACL_CATEGORY_H
 
@@ -28,6 +28,7 @@ enum sk_category {
     SK_CATEGORY_SCRIPTING,
     SK_CATEGORY_LOCK,
     SK_CATEGORY_STATUS,
+    SK_CATEGORY_TIMESERIES,
     SK_CATEGORIES,
 };
 

@@ -39,6 +39,7 @@
 #define KEYS(use_)                   BRACES({.first = 1, .last = -1, .step = 1, .use = use_})
 #define KEYS_AND_TIMEOUT(use_)       BRACES({.first = 1, .last = -2, .step = 1, .use = use_})
 #define KEYS_AND_VALUES(use_)        BRACES({.first = 1, .last = -1, .step = 2, .use = use_})
+#define KEYS_AND_SAMPLES(use_)       BRACES({.first = 1, .last = -1, .step = 3, .use = use_})
 #define COUNTED_KEYS(counted_, use_) BRACES({.first = counted_ + 1, .step = 1, .counted = counted_, .use = use_})
 #define KEY_AND_COUNTED(first_, counted_, use_)               \
     BRACES({.first = 1, .last = 1, .step = 1, .use = first_}, \

@@ -548,7 +548,7 @@ def run_rows(connect, report):
     _, theirs = connect(2)
     for row in filter(None, ours):
         name, arity, first, last, step = row.split(b" ")
-        if name.split(b"|")[0] in OWN_ROWS or name == b"script|show":  # that one is Valkey's
+        if name.split(b"|")[0] in OWN_ROWS or name.startswith(b"ts.") or name == b"script|show":  # a module's; Valkey's
             continue
         theirs.send(encode([b"command", b"info", name]))
         reply = theirs.replies.next()

@@ -12,7 +12,8 @@ ROW = re.compile(rf'^COMMAND\("([\w|.-]+)",\s+(-?\d+),\s+([^,]+),\s+([^"]+),\s+"
 # In the order of the page. A family that is not here comes last, under its own name.
 TITLES = {
     "string": "Strings", "generic": "Keys", "hash": "Hashes", "list": "Lists", "set": "Sets", "sorted-set": "Sorted sets",
-    "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLog", "geo": "Geo", "transactions": "Transactions",
+    "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLog", "geo": "Geo", "timeseries": "Series",
+    "transactions": "Transactions",
     "scripting": "Scripts", "pubsub": "Publish and subscribe", "lock": "Locks", "connection": "Connections", "server": "Server",
     "cluster": "Redis Cluster", "skein": "Skein", "mqtt": "MQTT",
 }
@@ -108,7 +109,8 @@ def spaces(command: Command, syntax: str) -> str:
         return "default space only"
     if command.name == "SIBLINGS":
         return "crdt only"
-    takes = {"pbft": command.family != "scripting", "paxos": in_paxos(command, syntax), "crdt": command.functions[1] != "sk_merge_none"}
+    takes = {"pbft": command.family != "scripting", "paxos": command.family != "timeseries" and in_paxos(command, syntax),
+             "crdt": command.functions[1] != "sk_merge_none"}
     return ", ".join(name for name in takes if takes[name]) or "none"
 
 

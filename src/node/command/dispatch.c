@@ -9,6 +9,7 @@
 #include "node/command/family.h"
 #include "node/command/guard.h"
 #include "node/members/level.h"
+#include "redis/series/payload.h"
 #include "resp/too_large.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
@@ -78,7 +79,9 @@ static bool needs_data(const sk_command *row)
 static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, sk_reply *refusal)
 {
     const sk_command *row = asked->command ? sk_row_of_request(node->commands, asked->argc, asked->argv) : NULL;
-    if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked))) return true;
+    bool series =
+        row && !(row->flags & SK_COMMAND_READ) && !(row->flags & SK_COMMAND_NODE) && sk_request_uses_series(asked);
+    if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked) || series)) return true;
     char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
     enum sk_level_answer answer = sk_level_need(&node->members, SK_LEVEL_3, why, sizeof why);
     if (answer == SK_LEVEL_REACHED) return true;

@@ -201,6 +201,12 @@ static void close_transfer(sk_wait *wait)
 // A file must not lack keys in silence.
 static bool refuse_spaces(sk_node_call *call)
 {
+    for (size_t i = SK_SPACE_DEFAULT; i < call->node->spaces.count; i++) {
+        const sk_keyspace *keyspace = keyspace_of(call->node->spaces.list[i]);
+        if (!keyspace || !keyspace->series.postings.count) continue;
+        sk_reply_error(&call->reply, "ERR an RDB file cannot hold series: use skein export");
+        return true;
+    }
     const sk_catalogue *known = &call->node->spaces.cache.known;
     for (const sk_space_record *record = known->records; record < known->records + known->count; record++) {
         if (!sk_space_record_is_open(record)) continue;

@@ -4,6 +4,7 @@
 #include "redis/commit/footprint.h"
 #include "redis/keyspace/admit.h"
 #include "redis/notice.h"
+#include "redis/series/write.h"
 
 typedef struct part_name {
     uint8_t bytes[SK_COMMIT_ID_SIZE + 1];
@@ -23,13 +24,23 @@ static const sk_tree *table_of(const sk_keyspace *keyspace, enum sk_table table)
 
 // ---- Tables of keys ----
 
-static bool overlaps(const sk_tree *keys, sk_slice request, unsigned level)
+// A series goes with those that its downsampling rules link it to.
+static bool has_key(const sk_keyspace *keyspace, const sk_tree *keys, sk_slice key)
+{
+    sk_slice linked[SK_DOWNSAMPLINGS_MAX + 1];
+    for (size_t i = sk_series_linked(keyspace, key, linked); i--;) {
+        if (sk_tree_get(keys, linked[i], &(sk_value){0})) return true;
+    }
+    return sk_tree_get(keys, key, &(sk_value){0});
+}
+
+static bool overlaps(const sk_keyspace *keyspace, const sk_tree *keys, sk_slice request, unsigned level)
 {
     if (!keys->count) return false;
     sk_footprint footprint;
     sk_footprint_begin(&footprint, request);
     bool found = false;
-    for (sk_slice key; !found && sk_footprint_next(&footprint, &key);) found = sk_tree_get(keys, key, &(sk_value){0});
+    for (sk_slice key; !found && sk_footprint_next(&footprint, &key);) found = has_key(keyspace, keys, key);
     sk_footprint_end(&footprint);
     return found || footprint.unnamed || (footprint.fenced && level >= SK_LEVEL_3);
 }
@@ -38,8 +49,24 @@ static void add_keys(sk_keyspace *keyspace, enum sk_table table, sk_slice reques
 {
     sk_footprint footprint;
     sk_footprint_begin(&footprint, request);
-    for (sk_slice key; sk_footprint_next(&footprint, &key); keyspace->machine.work++)
+    for (sk_slice key; sk_footprint_next(&footprint, &key); keyspace->machine.work++) {
+        sk_slice linked[SK_DOWNSAMPLINGS_MAX + 1];
+        for (size_t i = sk_series_linked(keyspace, key, linked); i--;)
+            sk_metadata_put(&keyspace->metadata, table, linked[i], value, 0);
         sk_metadata_put(&keyspace->metadata, table, key, value, 0);
+    }
+    sk_footprint_end(&footprint);
+}
+
+// Before the part runs, which may change the links.
+static void unlock_linked(sk_keyspace *keyspace, sk_slice request)
+{
+    sk_footprint footprint;
+    sk_footprint_begin(&footprint, request);
+    for (sk_slice key, linked[SK_DOWNSAMPLINGS_MAX + 1]; sk_footprint_next(&footprint, &key);) {
+        for (size_t i = sk_series_linked(keyspace, key, linked); i--;)
+            sk_metadata_remove(&keyspace->metadata, SK_TABLE_LOCKED, linked[i]);
+    }
     sk_footprint_end(&footprint);
 }
 
@@ -100,9 +127,9 @@ static void end_claim(sk_keyspace *keyspace, const sk_commit_step *step)
 static bool must_wait(const sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes, unsigned level)
 {
     const sk_tree *claimed = table_of(keyspace, SK_TABLE_CLAIMED);
-    if (overlaps(table_of(keyspace, SK_TABLE_LOCKED), bytes, level)) return true;
+    if (overlaps(keyspace, table_of(keyspace, SK_TABLE_LOCKED), bytes, level)) return true;
     if (table_of(keyspace, SK_TABLE_PREPARED)->bytes + bytes.size > SK_PREPARED_BYTES_MAX) return true;
-    return older_has_claim(keyspace, step) && (!claimed->count || overlaps(claimed, bytes, level));
+    return older_has_claim(keyspace, step) && (!claimed->count || overlaps(keyspace, claimed, bytes, level));
 }
 
 static void keep(sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes)
@@ -160,6 +187,7 @@ static void on_outcome(sk_keyspace *keyspace, const sk_command_context *context,
     sk_value prepared;
     bool found = sk_tree_get(table_of(keyspace, SK_TABLE_PREPARED), name, &prepared);
     end_claim(keyspace, step);
+    if (found && keyspace->series.postings.count) unlock_linked(keyspace, prepared.bytes);
     if (found && step->kind == SK_STEP_COMMIT) run(keyspace, context, prepared, out);
     else sk_buffer_append_text(out, SK_REPLY_DONE);
     if (!found) return;
@@ -205,7 +233,7 @@ bool sk_prepared_conflicts(const sk_keyspace *keyspace, sk_slice request, unsign
 {
     sk_transaction transaction;
     if (sk_transaction_read(request, &transaction) == 0 && transaction.answer != SK_ANSWER_EACH) return false;
-    return overlaps(table_of(keyspace, SK_TABLE_LOCKED), request, level);
+    return overlaps(keyspace, table_of(keyspace, SK_TABLE_LOCKED), request, level);
 }
 
 bool sk_prepared_has(const sk_keyspace *keyspace, const sk_commit_id *id, uint8_t part)

@@ -9,6 +9,8 @@
 #include "redis/keyspace/stream.h"
 #include "redis/keyspace/zset.h"
 #include "redis/pack.h"
+#include "redis/series/payload.h"
+#include "redis/series/record.h"
 #include "redis/table.h"
 
 typedef struct dump {
@@ -126,7 +128,8 @@ static bool add_value(dump *job, const sk_value *value)
     job->branch = sk_recent_branch(job->call->keyspace, job->call->argv[1], value);
     for (uint32_t i = 0; i < sk_collection_types[type].kept; i++) items += job->branch->tree[i].count;
     if (items > sk_call_steps_max(job->call)) return false;
-    add_all(job, value);
+    if (type == SK_TYPE_SERIES) job->bytes = sk_value_weight(value);
+    else add_all(job, value);
     job->call->steps += (size_t)(items * SK_WORK_STEPS + job->bytes);
     return job->bytes <= sk_call_bytes_max(job->call);
 }
@@ -141,6 +144,9 @@ void sk_run_dump(sk_command_call *call)
                         "ERR DUMP gives at most %d elements and %d bytes: 'skein export' reads larger values in parts",
                         (int)sk_call_steps_max(call), (int)sk_call_bytes_max(call));
         call->keyspace->outgrew = true;
+    } else if (job.branch && sk_is_series(&value)) {
+        sk_series_dump(call->keyspace, job.branch, &call->keyspace->scratch);
+        sk_reply_bulk(&call->reply, sk_buffer_slice(&call->keyspace->scratch));
     } else if (job.writer.items) {
         sk_rdb_writer_finish(&job.writer, &call->keyspace->scratch);
         sk_reply_bulk(&call->reply, sk_buffer_slice(&call->keyspace->scratch));
@@ -153,6 +159,7 @@ void sk_run_dump(sk_command_call *call)
 
 uint32_t sk_dump_value(sk_command_call *call, const sk_value *value, sk_buffer *out)
 {
+    if (sk_is_series(value)) return UINT32_MAX; // no version of Redis's files holds it
     sk_tree_garbage garbage = {0};
     sk_branch *unpacked = sk_is_packed(value) ? sk_packed_unpack(value, &garbage) : NULL;
     dump job = {.call = call, .branch = unpacked ? unpacked : sk_value_branch(value), .bytes_max = UINT64_MAX};

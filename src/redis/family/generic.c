@@ -2,6 +2,7 @@
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/packed.h"
+#include "redis/series/write.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
@@ -90,6 +91,7 @@ static void rename_key(sk_command_call *call, bool only_new)
     if (!taken && !sk_slice_equal(from, to)) {
         sk_keyspace_put(call->keyspace, to, value);
         sk_keyspace_remove(call->keyspace, from);
+        sk_series_renamed(call->keyspace, from, to);
     }
     if (only_new) sk_reply_integer(&call->reply, !taken);
     else sk_reply_simple(&call->reply, "OK");

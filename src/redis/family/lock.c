@@ -160,5 +160,7 @@ void sk_run_iftoken(sk_command_call *call)
     call->command = fenced;
     call->argc -= SK_FENCED_AT;
     call->argv += SK_FENCED_AT;
-    if (sk_call_has_memory(call)) fenced->run(call);
+    if (call->context->level < SK_LEVEL_3 && !strcmp(fenced->family, "timeseries")) // as an old replica answers
+        sk_command_reply_unknown(&call->reply, call->argc, call->argv);
+    else if (sk_call_has_memory(call)) fenced->run(call);
 }

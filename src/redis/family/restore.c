@@ -5,6 +5,7 @@
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
 #include "redis/keyspace/zset.h"
+#include "redis/series/payload.h"
 #include "redis/table.h"
 
 typedef struct restored_value {
@@ -135,6 +136,18 @@ static void store(const restored_value *job, uint64_t deadline)
     sk_reply_simple(&call->reply, "OK");
 }
 
+static enum sk_rdb_result read_series(restored_value *job, sk_rdb_reader *reader, sk_slice payload)
+{
+    enum sk_rdb_result result = sk_rdb_open_payload(reader, payload);
+    if (result != SK_RDB_OK) return result;
+    if (payload.size > reader->bytes_max) return SK_RDB_TOO_LARGE;
+    sk_read_u8(&reader->in);
+    job->type = SK_TYPE_SERIES;
+    job->branch = sk_series_undump(job->call->keyspace, sk_slice_make(reader->in.at, sk_reader_left(&reader->in)));
+    sk_rdb_require(reader, job->branch != NULL);
+    return sk_rdb_result_of(reader);
+}
+
 void sk_run_restore(sk_command_call *call)
 {
     uint64_t deadline = 0;
@@ -143,7 +156,8 @@ void sk_run_restore(sk_command_call *call)
     sk_rdb_reader reader = {
         .sink = &job.sink, .items_max = sk_call_steps_max(call), .bytes_max = sk_call_bytes_max(call)};
     reader.before_15 = call->context->level < 3;
-    switch (sk_rdb_read_payload(&reader, call->argv[3])) {
+    bool is_series = call->context->level >= SK_LEVEL_3 && sk_is_series_payload(call->argv[3]);
+    switch (is_series ? read_series(&job, &reader, call->argv[3]) : sk_rdb_read_payload(&reader, call->argv[3])) {
     case SK_RDB_OK: store(&job, deadline); break;
     case SK_RDB_BAD_FOOTER: sk_reply_error(&call->reply, "ERR DUMP payload version or checksum are wrong"); break;
     case SK_RDB_TOO_LARGE:

@@ -55,6 +55,13 @@ static const struct alias {
     {"setnx", "set", NULL},
     {"smove", "srem", "sadd"},
     {"sort", "sortstore", NULL},
+    {"ts.add", "ts.add", "ts.add:dest"},
+    {"ts.createrule", "ts.createrule:src", "ts.createrule:dest"},
+    {"ts.decrby", "ts.decrby", "ts.add:dest"},
+    {"ts.deleterule", "ts.deleterule:src", "ts.deleterule:dest"},
+    {"ts.incrby", "ts.incrby", "ts.add:dest"},
+    {"ts.ingest", "ts.add", NULL},
+    {"ts.madd", "ts.add", NULL},
     {"xgroup|create", "xgroup-create", NULL},
     {"xgroup|createconsumer", "xgroup-createconsumer", NULL},
     {"xgroup|delconsumer", "xgroup-delconsumer", NULL},
@@ -87,8 +94,8 @@ static const char *event_of(const sk_command_call *call, sk_slice key)
 static char class_of(const sk_command_call *call, const char *event, uint8_t type)
 {
     static const char of_type[SK_TYPE_MASK + 1] = {
-        [SK_TYPE_STRING] = '$', [SK_TYPE_SET] = 's',  [SK_TYPE_HASH] = 'h',
-        [SK_TYPE_ZSET] = 'z',   [SK_TYPE_LIST] = 'l', [SK_TYPE_STREAM] = 't'};
+        [SK_TYPE_STRING] = '$', [SK_TYPE_SET] = 's',    [SK_TYPE_HASH] = 'h',  [SK_TYPE_ZSET] = 'z',
+        [SK_TYPE_LIST] = 'l',   [SK_TYPE_STREAM] = 't', [SK_TYPE_SERIES] = 'd'};
     if (is(event, "xack") || is(event, "xclaim") || is(event, "xautoclaim") || is(event, "xreadgroup")) return 0;
     if (is(event, "del") || is(event, "expire") || is(event, "persist")) return 'g';
     return call && is(call->command->family, "generic") && !is(event, "sortstore") ? 'g' : of_type[type];
@@ -145,7 +152,7 @@ static void report(sk_keyspace *keyspace)
         sk_feed_add(keyspace, "evicted", key, &before, &after);
         return;
     }
-    const char *event = call ? event_of(call, key) : "hexpired";
+    const char *event = call ? event_of(call, key) : before.type == SK_TYPE_SERIES ? "ts.add:dest" : "hexpired";
     if (!after.exists && is_deletion(call, event, before.type)) event = "del";
     if (is(event, "expire") && !after.deadline) event = "persist";
     char class = class_of(call, event, after.exists ? after.type : before.type);

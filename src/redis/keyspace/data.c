@@ -7,6 +7,8 @@
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
+#include "redis/series/events.h"
+#include "redis/series/record.h"
 
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.
 enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32 };
@@ -102,6 +104,7 @@ static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *va
     sk_keyspace_touch(keyspace, key);
     bool live = is_live(keyspace, value);
     keyspace->machine.work += work_bytes(value) / SK_WORK_BYTES;
+    if (keyspace->series.postings.count) sk_series_leave(keyspace, key, value);
     count_out(keyspace, key, value);
     move_deadline(keyspace, key, value->meta, 0);
     sk_eviction_forget(keyspace, key);
@@ -124,6 +127,8 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     uint64_t deadline = had ? old.meta : 0;
     keyspace->machine.work += (work_bytes(&value) + (had ? work_bytes(&old) : 0)) / SK_WORK_BYTES;
     if (had) count_out(keyspace, key, &old);
+    if (had && keyspace->series.postings.count) sk_series_leave(keyspace, key, &old);
+    if ((value.tag & SK_TYPE_MASK) == SK_TYPE_SERIES) sk_series_enter(keyspace, key, &value);
     count_in(keyspace, key, &value);
     note_write(keyspace, key);
     move_deadline(keyspace, key, deadline, value.meta);
@@ -184,6 +189,8 @@ bool sk_keyspace_remove(sk_keyspace *keyspace, sk_slice key)
 void sk_keyspace_remove_all(sk_keyspace *keyspace)
 {
     sk_keyspace_touch_all(keyspace);
+    if (keyspace->series.postings.count) sk_series_tell(keyspace, &(sk_series_event){.kind = SK_SERIES_FLUSHING});
+    sk_series_index_drop(&keyspace->series);
     keyspace->changes += keyspace->keys.count;
     keyspace->content = 0;
     keyspace->collected = 0;
@@ -242,7 +249,8 @@ uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value)
 uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
 {
     return keyspace->keys.bytes + keyspace->collected + keyspace->keys.count * KEY_OVERHEAD + keyspace->expiries.bytes +
-           keyspace->expiries.count * EXPIRY_OVERHEAD + sk_eviction_bytes(keyspace);
+           keyspace->expiries.count * EXPIRY_OVERHEAD + sk_series_index_bytes(&keyspace->series) +
+           sk_eviction_bytes(keyspace);
 }
 
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more)
@@ -260,6 +268,7 @@ static void check_value(const sk_value *value)
     const sk_collection_type *type = &sk_collection_types[value->tag & SK_TYPE_MASK];
     SK_ASSERT(type->name && (branch ? branch->count : 0) == type->trees);
     if (branch) sk_collection_check(branch, type);
+    SK_ASSERT(!sk_is_series(value) || sk_series_is_whole(branch));
     if (sk_is_packed(value)) sk_branch_release(branch);
     sk_tree_garbage_deinit(&garbage);
 }

@@ -16,6 +16,7 @@
 #include "redis/keyspace/expiry.h"
 #include "redis/keyspace/keyspace.h"
 #include "redis/keyspace/metadata.h"
+#include "redis/series/index.h"
 
 // A tag: the type in the low four bits, the form of a string in the others. The form only answers OBJECT ENCODING as
 // Redis would.
@@ -42,6 +43,7 @@ struct sk_keyspace {
     uint32_t recent_commands;
     sk_tree read;         // no part of the state either: key -> how often, since the last report (eviction.h)
     uint64_t reported_at; // `changes` at that report
+    sk_series_index series;
     sk_metadata metadata;
     // No part of the state. A command that was given a deadline has set it if it changes its key (sk_register_value).
     bool deadline_given, deadline_set;

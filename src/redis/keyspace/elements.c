@@ -8,6 +8,7 @@
 #include "redis/keyspace/stream.h"
 #include "resp/number.h"
 #include "redis/keyspace/zset.h"
+#include "redis/series/record.h"
 
 // In the logical size, beyond an element's own bytes: about what the tree really needs.
 enum { BRANCH_OVERHEAD = 96, ELEMENT_OVERHEAD = 12 };
@@ -57,6 +58,12 @@ const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
                       .packs = SK_PACKS_VALUE,
                       .valid = sk_list_valid,
                       .hash = sk_list_hash},
+    [SK_TYPE_SERIES] = {.name = "TSDB-TYPE",
+                        .encoding = {"raw", "raw"},
+                        .stays = true,
+                        .trees = SK_SERIES_TREES,
+                        .kept = SK_SERIES_TREES,
+                        .valid = sk_series_valid},
     [SK_TYPE_STREAM] = {.name = "stream",
                         .encoding = {"stream", "stream"},
                         .stays = true,

@@ -6,6 +6,7 @@
 //     sorted set    place, member -> score               and, made from that: score in sortable bytes, member -> nothing
 //     list          (no keys) -> element, found by its index
 //     stream        see stream.h
+//     series        see series/record.h
 //
 // A *place* is a prefix of the name's hash. Names are sorted by it, so SSCAN, HSCAN and ZSCAN can resume from a number
 // without missing any.
@@ -22,6 +23,7 @@ enum sk_key_type {
     SK_TYPE_ZSET = 3,
     SK_TYPE_LIST = 4,
     SK_TYPE_STREAM = 5,
+    SK_TYPE_SERIES = 6,
     SK_TYPE_MASK = 15
 };
 

@@ -9,6 +9,7 @@
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
 #include "redis/pack.h"
+#include "redis/series/record.h"
 
 static const uint8_t magic[7] = {'S', 'K', 'K', 'E', 'Y', 'S', 0};
 enum { VERSION_STRINGS = 1, VERSION = 2 };
@@ -192,6 +193,7 @@ struct sk_machine_restore {
     sk_keyspace *keyspace;
     sk_tree_builder *builder;
     sk_tree expiries, field_expiries;
+    sk_series_index series;
     sk_metadata metadata;
     unfinished_collection collection;
     enum image_stage stage;
@@ -211,6 +213,7 @@ sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine)
     sk_tree_init(&restore->field_expiries, restore->keyspace->garbage);
     restore->builder = sk_tree_builder_open(restore->keyspace->garbage);
     sk_tree_init(&restore->expiries, restore->keyspace->garbage);
+    sk_series_index_init(&restore->series, restore->keyspace->garbage);
     sk_metadata_init(&restore->metadata, restore->keyspace->garbage);
     return restore;
 }
@@ -260,10 +263,12 @@ static bool tag_known(const sk_machine_restore *restore, uint64_t tag)
 
 static bool add_entry(sk_machine_restore *restore, sk_slice key, const sk_value *value)
 {
+    if (sk_is_series(value) && !sk_series_is_whole(sk_value_branch(value))) return false;
     if (!sk_tree_builder_add(restore->builder, key, *value)) return false;
     restore->content += sk_keyspace_entry_hash(key, value);
     restore->collected += sk_value_weight(value) - value->bytes.size;
     sk_expiry_move(&restore->field_expiries, &restore->expiry_key, key, 0, sk_hash_first_deadline(value));
+    sk_series_index_add(&restore->series, key, value);
     restore->count++;
     if (!value->meta) return true;
     sk_slice expiry = sk_expiry_key(&restore->expiry_key, value->meta, key);
@@ -457,6 +462,7 @@ void sk_keyspace_restore_abort(sk_machine_restore *restore)
     if (restore->builder) sk_tree_builder_drop(restore->builder);
     sk_tree_drop(&restore->expiries);
     sk_metadata_drop(&restore->metadata);
+    sk_series_index_drop(&restore->series);
     drop_unfinished(&restore->collection);
     sk_tree_drop(&restore->field_expiries);
     sk_buffer_deinit(&restore->collection.key);
@@ -483,6 +489,8 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
     sk_tree_init(&restore->expiries, keyspace->garbage);
     sk_metadata_drop(&keyspace->metadata);
     keyspace->metadata = sk_metadata_snapshot(&restore->metadata, keyspace->garbage);
+    sk_series_index_drop(&keyspace->series);
+    keyspace->series = sk_series_index_snapshot(&restore->series, keyspace->garbage);
     keyspace->clock_ms = restore->clock_ms;
     keyspace->changes = restore->changes;
     keyspace->content = restore->content;

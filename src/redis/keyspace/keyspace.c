@@ -17,6 +17,7 @@
 #include "redis/mqtt/apply.h"
 #include "resp/number.h"
 #include "redis/request.h"
+#include "redis/series/write.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 
@@ -24,6 +25,7 @@
 enum { EXPIRED_PER_APPLY = 32, EXPIRED_PER_ADVANCE = 1024 };
 enum { SCRATCH_KEPT_MAX = 64 * 1024 };
 enum { SLICE_BUDGET = 4096 };
+enum { SAMPLES_PER_EXPIRED = 64 }; // the deferred work of series, in proportion
 // Once a transaction has replied so much, only short replies of its writes are kept. Every replica builds them.
 enum { WRITE_REPLIES_MAX = 64 * 1024 * 1024, SHORT_REPLY_MAX = 1024 };
 
@@ -43,6 +45,7 @@ static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, size_t expired
     if (clock_ms > keyspace->clock_ms) keyspace->clock_ms = clock_ms;
     sk_keyspace_remove_expired(keyspace, expired_max);
     if (sk_mqtt_table(keyspace)->count) sk_mqtt_advance(keyspace, expired_max);
+    if (keyspace->series.due.count) sk_series_advance(keyspace, expired_max * SAMPLES_PER_EXPIRED);
     sk_eviction_run(keyspace);
 }
 
@@ -196,6 +199,7 @@ static sk_machine_job *query(sk_machine *machine, const sk_command_context *cont
 
 static uint64_t next_deadline(const sk_machine *machine)
 {
+    if (sk_series_is_behind(keyspace_of_const(machine))) return keyspace_of_const(machine)->clock_ms;
     uint64_t of_keys = sk_keyspace_next_deadline(keyspace_of_const(machine));
     uint64_t of_broker = sk_mqtt_next_deadline(keyspace_of_const(machine));
     return of_keys < of_broker ? of_keys : of_broker;
@@ -291,6 +295,7 @@ sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
     sk_tree_init(&fork->recent, fork->garbage);
     sk_tree_init(&fork->read, fork->garbage);
     fork->keys.garbage = fork->field_expiries.garbage = fork->expiries.garbage = fork->garbage;
+    fork->series = sk_series_index_snapshot(&keyspace->series, fork->garbage);
     fork->metadata = sk_metadata_snapshot(&keyspace->metadata, fork->garbage);
     fork->clock_ms = keyspace->clock_ms;
     fork->changes = keyspace->changes;
@@ -314,6 +319,7 @@ void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork)
     EXCHANGE(expiries);
     EXCHANGE(field_expiries);
     EXCHANGE(recent);
+    EXCHANGE(series);
     EXCHANGE(metadata);
     EXCHANGE(clock_ms);
     EXCHANGE(changes);
@@ -336,6 +342,7 @@ static void close_keyspace(sk_machine *machine)
     sk_tree_drop(&keyspace->field_expiries);
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
+    sk_series_index_drop(&keyspace->series);
     sk_metadata_drop(&keyspace->metadata);
     sk_tree_garbage_deinit(&keyspace->own_garbage);
     sk_buffer_deinit(&keyspace->scratch);
@@ -378,6 +385,7 @@ sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits)
     sk_tree_init(&keyspace->field_expiries, keyspace->garbage);
     sk_tree_init(&keyspace->keys, keyspace->garbage);
     sk_tree_init(&keyspace->expiries, keyspace->garbage);
+    sk_series_index_init(&keyspace->series, keyspace->garbage);
     sk_metadata_init(&keyspace->metadata, keyspace->garbage);
     return &keyspace->machine;
 }

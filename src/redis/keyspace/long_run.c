@@ -7,6 +7,7 @@
 #include "redis/keyspace/eviction.h"
 #include "redis/listing.h"
 #include "redis/notice.h"
+#include "redis/series/batch.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 #include "resp/number.h"
@@ -115,6 +116,8 @@ bool sk_keyspace_is_long(const sk_keyspace *keyspace, const sk_request *request)
 {
     sk_request inner = unwrapped(request);
     if (!inner.command) return false;
+    if (inner.command->run == sk_run_ts_madd) return inner.argc / 3 > SK_INGEST_SAMPLES;
+    if (inner.command->run == sk_run_ts_ingest) return sk_batches_samples(inner.argc, inner.argv) > SK_INGEST_SAMPLES;
     if (inner.command->flags & SK_COMMAND_COUNTED) return has_large_count(&inner);
     if (!(inner.command->flags & SK_COMMAND_WALKS)) return false;
     if (sk_request_size(&inner) > COMMAND_SIZE_LONG) return true;

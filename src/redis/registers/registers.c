@@ -6,6 +6,7 @@
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/image.h"
 #include "redis/registers/value.h"
+#include "redis/series/payload.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 
@@ -60,6 +61,7 @@ static const char *keyless_unsupported(const sk_request *request)
 const char *sk_registers_unsupported(const sk_request *request)
 {
     const sk_command *command = request->command;
+    if (sk_request_uses_series(request)) return "series";
     if (!sk_registers_is_keyed(command)) return keyless_unsupported(request);
     if (!strcmp(command->family, "mqtt")) return "the broker's state";
     if (sk_command_fences_whole_space(command, request->argc, request->argv)) return "one order of all keys";

@@ -1,0 +1,17 @@
+// Replies about the series at a call's key, which must exist, in any kind of space.
+#ifndef SK_REDIS_FAMILY_SERIES_READ_H
+#define SK_REDIS_FAMILY_SERIES_READ_H
+
+#include "redis/command.h"
+#include "redis/series/series.h"
+
+void sk_call_reply_series(sk_command_call *call, sk_machine *machine, const sk_series_store *store); // perhaps as a job
+
+typedef struct sk_series_sizes {
+    uint64_t samples, bytes, chunks;
+} sk_series_sizes;
+
+void sk_call_reply_series_info(sk_command_call *call, const sk_series_store *store, const sk_series *series,
+                               const sk_series_sizes *sizes);
+
+#endif

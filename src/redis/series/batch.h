@@ -1,0 +1,39 @@
+// The samples of one series as an argument of `TS.INGEST key batch [key batch ...]`, which writes many samples of many
+// series in one entry and parses no text. Absent series are created. A sample overwrites one with the same time.
+//
+//     flags; retention in a varint; the labels with their size; then for each sample:
+//     its time less the one before, zigzagged in a varint; its value in eight bytes
+//
+// The reply is an array: the number of samples that were stored, then for each batch that was not stored whole its
+// index, how many of its samples were refused, and the first error as a string.
+#ifndef SK_REDIS_SERIES_BATCH_H
+#define SK_REDIS_SERIES_BATCH_H
+
+#include "data/samples.h"
+#include "wire/codec.h"
+
+enum { SK_INGEST_SAMPLES = 5000 }; // a command with more runs in slices (keyspace/long_run.h), which costs more
+
+// What a series gets if it is new.
+typedef struct sk_batch_head {
+    uint64_t retention_ms;
+    sk_slice labels;    // see labels.h
+    bool labels_in_key; // before these, those of sk_labels_of_key: they cost no room in the log
+} sk_batch_head;
+
+void sk_batch_begin(sk_buffer *out, const sk_batch_head *head);
+// `before`: the time of the batch's previous sample; 0 for the first.
+void sk_batch_add(sk_buffer *out, uint64_t before, sk_sample sample);
+
+typedef struct sk_batch {
+    sk_batch_head head;
+    size_t count;
+    sk_reader rest;
+    uint64_t time;
+} sk_batch;
+
+bool sk_batch_open(sk_batch *batch, sk_slice bytes); // false: some part of it is malformed
+bool sk_batch_next(sk_batch *batch, sk_sample *out);
+size_t sk_batches_samples(size_t argc, const sk_slice *argv); // of a TS.INGEST; stops counting beyond SK_INGEST_SAMPLES
+
+#endif

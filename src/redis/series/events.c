@@ -1,0 +1,31 @@
+#include "redis/series/events.h"
+
+#include "redis/keyspace/data.h"
+#include "redis/series/record.h"
+
+void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    (void)keyspace;
+    (void)event;
+}
+
+static void tell_whole(sk_keyspace *keyspace, enum sk_series_event_kind kind, sk_slice key, const sk_value *value)
+{
+    sk_series series;
+    sk_series_view(sk_value_branch(value), &series);
+    sk_series_tell(keyspace, &(sk_series_event){.kind = kind, .key = key, .series = &series, .to = SK_TIME_MAX});
+}
+
+void sk_series_enter(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+{
+    if (!sk_is_series(value)) return;
+    sk_series_index_add(&keyspace->series, key, value);
+    tell_whole(keyspace, SK_SERIES_APPEARED, key, value);
+}
+
+void sk_series_leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+{
+    if (!sk_is_series(value)) return;
+    tell_whole(keyspace, SK_SERIES_DROPPING, key, value);
+    sk_series_index_remove(&keyspace->series, key, value);
+}
