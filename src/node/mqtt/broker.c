@@ -47,8 +47,7 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
 void sk_broker_start(sk_broker *broker)
 {
     sk_space *home = sk_spaces_find(broker->engines->spaces, SK_SPACE_DEFAULT);
-    if (!home || !sk_keyspace_of(home->machine) || sk_members_is_witness(broker->members, broker->env->identity.node))
-        return;
+    if (!home || !sk_keyspace_of(home->machine) || broker->env->identity.witness) return;
     broker->home = home;
     broker->keyspace = SK_CONTAINER(home->machine, sk_keyspace, machine);
 }
