@@ -12,6 +12,8 @@ import threading
 import time
 
 from harness import ROOT, SKEIND, ConnectionLost, RespError, cannot_run, check, expect, figure, run, wait_for
+from mqtt import Brokers, Client
+from nodes import fields, Nodes
 from owners import MEMBERS, Owners
 
 RELEASE = "7235ef763178afee6d730c42de151a3a35453a59"
@@ -138,8 +140,23 @@ def old_program_stays_out(site, old):
     site.start(4)
 
 
+def no_stranger_raises_the_level(old):
+    with Nodes(1, program=old) as site:
+        site.call(1, "ACL", "SETUSER", "lamp", "on", ">right")
+        expect(site.end(1, signal.SIGTERM), 0)
+        port = Brokers.mqtt_port(site, 1)
+        site.start(1, "--mqtt-port", port)
+        site.call(1, "SET", "up", 1)
+        expect(Client(port, "stranger", login=("lamp", "wrong")).code, 0x87)
+        site.call(1, "SET", "later", 1)
+        expect(fields(site.call(1, "NODE", "LEVEL"))["level"], 2)
+        wait_for("a right password is accepted", lambda: Client(port, "lamp", login=("lamp", "right")).code == 0, 60, 0.1)
+        expect(fields(site.call(1, "NODE", "LEVEL"))["level"], 3)
+
+
 def main():
     old = os.environ.get("SKEIN_OTHER") or build_release()
+    no_stranger_raises_the_level(old)
     with Owners(4, ["--snapshot-entries", 100, "--request-timeout", "5s"], program=old) as site:
         site.create()
         for protocol in "raft", "paxos", "crdt", "causal":
