@@ -36,6 +36,7 @@ typedef struct device {
     bool changing, subscribing;
     enum sim_filter filter; // that is being changed
     unsigned hint;          // a topic on which it should act next, or NO_TOPIC
+    bool asleep;            // its node has closed it, and it does not come back
     bool finished;          // its part of this stage
     uint64_t wake;
 } device;
@@ -261,10 +262,22 @@ static void go(sim_devices *devices, device *one, enum parting parting)
     forget_link(devices, one);
 }
 
+static bool has_other_connection(sim_devices *devices, const sim_link *link)
+{
+    for (sk_list *at = devices->connections->all.next; at != &devices->connections->all; at = at->next) {
+        const sim_link *other = SK_CONTAINER(at, sim_connection, link)->device;
+        if (other && other != link && other->device == link->device) return true;
+    }
+    return false;
+}
+
 void sim_devices_closed(sim_devices *devices, sim_connection *connection)
 {
     device *one = &devices->list[connection->device->device];
     if (one->link == connection->device) {
+        // Its will and its share of a group then depend on the others' noticing that its node is gone.
+        one->asleep = one->kind != SIM_DEVICE_STORED && one->link->accepted && one->link->will && !draw(devices, 3) &&
+                      !has_other_connection(devices, one->link);
         forget_link(devices, one);
         wake_within(devices, one, 100 * SK_MS);
     }
@@ -341,11 +354,14 @@ static sk_ns work(sim_devices *devices, device *one)
         change(devices, one, SIM_FILTER_WILL);
     else if (one->kind == SIM_DEVICE_CLEAN && lacks(devices, one, SIM_FILTER_PLAIN) && draw(devices, 2))
         change(devices, one, SIM_FILTER_PLAIN);
+    else if (one->kind == SIM_DEVICE_CLEAN && !shape->plain && lacks(devices, one, SIM_FILTER_WILL) && draw(devices, 2))
+        change(devices, one, SIM_FILTER_WILL);
     else if (one->hint == NO_TOPIC && !draw(devices, 3))
         change(devices, one, (enum sim_filter)draw(devices, shape->plain ? SIM_FILTER_RETAINED : SIM_FILTERS));
+    bool soon = one->changing && draw(devices, 2); // devices subscribe to several filters when they come
     if (!one->changing || !draw(devices, 4)) publish_some(devices, one);
     one->hint = NO_TOPIC;
-    if (draw(devices, 100) >= one->restless) return 2 * shape->think;
+    if (draw(devices, 100) >= one->restless) return soon ? 30 * SK_MS : 2 * shape->think;
     go(devices, one, (enum parting)draw(devices, PARTINGS));
     return draw(devices, 2) ? SK_MS : draw(devices, 4) ? shape->think : 3 * SK_S;
 }
@@ -388,7 +404,7 @@ static bool stage_is_done(sim_devices *devices)
     if (devices->stage == STAGE_WORK) return devices->world->healed;
     for (const device *one = devices->list; one < devices->list + SIM_DEVICES; one++) {
         snprintf(why, size, "device %" PRIu32 " gets no answer", one->number);
-        if (!one->finished || (devices->stage == STAGE_SETTLE && is_busy(one))) return false;
+        if (!one->asleep && (!one->finished || (devices->stage == STAGE_SETTLE && is_busy(one)))) return false;
     }
     if (devices->stage == STAGE_CLEAR) return sim_mqtt_is_empty(devices->mqtt, why, size);
     if (has_stray_link(devices) || !sim_mqtt_is_delivered(devices->mqtt, why, size)) return false;
@@ -433,7 +449,7 @@ void sim_devices_wake(sim_devices *devices, const sim_event *event, bool founded
     if (one->number == WATCHER) advance(devices);
     bool stays = devices->stage <= STAGE_SETTLE || (devices->stage == STAGE_AWAY && one->number == WATCHER);
     sk_ns pause = 150 * SK_MS;
-    if (!one->link && founded && (stays || !one->finished)) come(devices, one);
+    if (!one->link && founded && !one->asleep && (stays || !one->finished)) come(devices, one);
     else if (one->link && devices->stage == STAGE_WORK) pause = work(devices, one);
     else if (one->link) finish(devices, one);
     if (one->link) flush(devices, one->link, false);

@@ -407,10 +407,19 @@ static void shape_mqtt(sim_swarm *swarm, sk_prng prng)
     swarm->think_mean = SK_S;
     swarm->idle = 0;
     swarm->outage = 10 * SK_MS;
-    // Most frames of the direct lane would otherwise arrive.
-    swarm->hostile_frames = sk_prng_chance(&prng, 1, 2);
-    if (swarm->limits.log_entries_max < 100) swarm->limits.log_entries_max = 100;
+    swarm->limits.log_entries_max = PICK(30, 100, 1000);
     if (swarm->limits.log_bytes_max < 4000) swarm->limits.log_bytes_max = 20000;
+    // The broker's rules matter when a node lags, misses frames, or is away until it is expelled.
+    static const enum sim_fault telling[] = {SIM_FAULT_NET_LOSS,    SIM_FAULT_NET_REORDER, SIM_FAULT_NET_ONE_WAY,
+                                             SIM_FAULT_NET_ISOLATE, SIM_FAULT_PAUSE,       SIM_FAULT_KILL};
+    for (size_t i = 0; i < sizeof telling / sizeof *telling; i++)
+        swarm->fault[telling[i]] |= sk_prng_chance(&prng, 2, 5) && sim_preset_allows(&swarm->preset, telling[i]);
+    if (swarm->fault[SIM_FAULT_NET_LOSS]) swarm->loss = (uint32_t)PICK(30000, 100000, 200000);
+    if (swarm->fault[SIM_FAULT_NET_REORDER]) swarm->reorder = (uint32_t)PICK(50000, 300000);
+    swarm->hostile_frames = sk_prng_chance(&prng, 2, 3);
+    swarm->fault_hold = PICK_US(100000, 500000, 1000000);
+    swarm->request_timeout = PICK_US(300000, 300000, 1000000);
+    swarm->timing.heartbeat_idle = swarm->timing.heartbeat_active * PICK(1, 2);
 }
 
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given)
