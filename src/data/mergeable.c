@@ -394,7 +394,9 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
     sk_buffer_clear(&state->encoded);
     head_write(head, &state->encoded, &content);
     state->effort += state->encoded.size;
-    state->content += hash_of(state, key, head, content) - state->loaded.hash;
+    uint64_t difference = hash_of(state, key, head, content) - state->loaded.hash;
+    state->content += difference;
+    if (difference && state->changed) state->changed(state->watcher, key, head);
     uint8_t tag = tag_of(head);
     store_index(state, key, &state->loaded.vector, &head->context.vector, sk_head_plain(head, tag));
     uint64_t deadline = sk_head_deadline(head);

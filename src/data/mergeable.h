@@ -80,6 +80,8 @@ typedef struct sk_mergeable {
         uint8_t tag;
         bool fresh; // `keys` was not written since
     } loaded;
+    void *watcher; // with it `changed` is called when a head's content changes. It must not touch the state
+    void (*changed)(void *watcher, sk_slice key, const sk_head *head);
     bool cut;     // more pieces of this key follow; its context is joined with the last one
     sk_head head; // this and all fields below are scratch
     sk_piece piece;

@@ -17,7 +17,7 @@ bool sk_notice_take(sk_slice *notices, sk_notice *out)
 {
     sk_slice rest = *notices;
     uint64_t kind, class, name_size, text_size;
-    if (sk_unpack(&rest, &kind) != 1 || kind > SK_NOTICE_SHARD_MESSAGE) return false;
+    if (sk_unpack(&rest, &kind) != 1 || kind > SK_NOTICE_REGISTER) return false;
     if (sk_unpack(&rest, &class) != 1 || class > 'z') return false;
     if (sk_unpack(&rest, &name_size) != 1 || sk_unpack(&rest, &text_size) != 1) return false;
     if (name_size > rest.size || text_size > rest.size - name_size) return false;

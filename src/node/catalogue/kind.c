@@ -63,10 +63,10 @@ static const sk_space_kind register_kind = {
 
 static const uint64_t drift_max_ms = 500; // of stamps; decides no outcome (clock/hlc.h)
 
-static const char *const mergespace_options[] = {"register", "counter", "conflict", "rule", NULL};
+static const char *const mergespace_options[] = {"register", "counter", "conflict", "rule", "mqtt", NULL};
 static const char mergespace_options_help[] =
     "has the options register (lww or mv), counter (pn or g), conflict (last-writer, "
-    "merge or custom), rule and memory-max";
+    "merge or custom), rule, mqtt (yes or no) and memory-max";
 
 static bool take_conflict(enum sk_conflict *out, sk_slice value)
 {
@@ -86,6 +86,10 @@ static bool take_option(sk_mergespace_options *out, sk_slice name, sk_slice valu
     if (sk_slice_equal_nocase(name, "rule")) {
         out->rule = value;
         return true;
+    }
+    if (sk_slice_equal_nocase(name, "mqtt")) {
+        out->topics = sk_slice_equal_nocase(value, "yes");
+        return out->topics || sk_slice_equal_nocase(value, "no");
     }
     if (sk_slice_equal_nocase(name, "register")) {
         out->multi_value = sk_slice_equal_nocase(value, "mv");
@@ -119,7 +123,8 @@ static bool mergespace_options_ok(sk_slice options, sk_slice given, bool created
     if (!take_options(&all, options, &name)) {
         sk_buffer_printf(why, "OPTION '%.*s' has no such value: ", (int)name.size, (const char *)name.data);
         sk_buffer_append_text(
-            why, "register is lww or mv, counter pn or g, conflict last-writer, merge or custom (with a rule)");
+            why, "register is lww or mv, counter pn or g, conflict last-writer, merge or custom (with a rule), "
+                 "mqtt yes or no");
         return false;
     }
     (void)take_options(&fresh, given, &name);

@@ -345,6 +345,10 @@ bool sk_request_sets_policy(const sk_command *row, const sk_request *request)
     bool config = !strcmp(row->name, "config|set");
     if (!config && strcmp(row->name, "space|create") != 0 && strcmp(row->name, "space|alter") != 0) return false;
     for (size_t i = 2; i + 1 < request->argc; i++) {
+        // So does the broker's option, which an old member would not know.
+        if (!config && sk_slice_equal_nocase(request->argv[i], "mqtt") &&
+            (sk_slice_equal_nocase(request->argv[i + 1], "yes") || sk_slice_equal_nocase(request->argv[i + 1], "no")))
+            return true;
         enum sk_eviction_policy policy;
         if (sk_slice_equal_nocase(request->argv[i], config ? "maxmemory-policy" : SK_OPTION_POLICY) &&
             sk_policy_parse(request->argv[i + 1], &policy) && (policy || !config))

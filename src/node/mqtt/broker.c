@@ -3,10 +3,13 @@
 #include "node/members/level.h"
 #include "node/mqtt/connect.h"
 #include "node/mqtt/connection.h"
+#include "node/mqtt/cut_off.h"
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/lives.h"
+#include "node/mqtt/merged.h"
 #include "node/mqtt/peers.h"
+#include "node/mqtt/spool.h"
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscribe.h"
 #include "redis/mqtt/apply.h"
@@ -36,6 +39,10 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
                         &broker->connections, &broker->waiting,    &broker->closed,
                         &broker->sending,     &broker->progressed, &broker->urgent};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) sk_list_init(lists[i]);
+    sk_list_init(&broker->writes);
+    sk_list_init(&broker->written);
+    sk_tree_init(&broker->local.merged, &broker->garbage);
+    sk_tree_init(&broker->merged.spool, &broker->garbage);
     sk_mqtt_lane_init(&broker->log);
     sk_mqtt_lane_init(&broker->direct);
     sk_tree_init(&broker->local.ids, &broker->garbage);
@@ -63,9 +70,17 @@ static void shrink_scratch(sk_broker *broker, size_t kept)
     }
 }
 
+static void take_writes(sk_broker *broker)
+{
+    for (sk_mqtt_connection *from; (from = sk_mqtt_writes_next(broker));) sk_mqtt_connection_release(from);
+}
+
 void sk_broker_deinit(sk_broker *broker)
 {
+    sk_mqtt_merged_deinit(broker); // first, so that no will is written any more
     sk_mqtt_give_up_life(broker, NULL);
+    sk_mqtt_writes_abandon(broker);
+    take_writes(broker);
     while (!sk_list_empty(&broker->orphans)) sk_mqtt_batch_free(sk_mqtt_batch_of(broker->orphans.next));
     if (broker->keyspace) broker->keyspace->mqtt_events = NULL;
     sk_mqtt_trie_deinit(&broker->trie, NULL, NULL);
@@ -85,7 +100,7 @@ void sk_broker_stop(sk_broker *broker)
 
 bool sk_broker_is_idle(const sk_broker *broker)
 {
-    return !broker->life && !broker->given_up;
+    return !broker->life && !broker->given_up && !broker->open_count && sk_list_empty(&broker->writes);
 }
 
 // ---- Events ----
@@ -226,6 +241,7 @@ static void catch_up(sk_broker *broker)
 {
     take_events(broker);
     take_futures(broker);
+    take_writes(broker);
     complete_entries(broker);
     sk_mqtt_peers_deliver(broker);
     sk_mqtt_peers_decide(broker);
@@ -254,6 +270,8 @@ void sk_broker_turn(sk_broker *broker)
     char why[SK_LEVEL_WHY_MAX];
     const char *refusal = sk_mqtt_life_turn(broker, why, sizeof why);
     broker->stirred = false;
+    sk_mqtt_merged_turn(broker);
+    broker->local.cut_off = sk_mqtt_serves_cut_off(broker);
     sk_mqtt_connects_turn(broker, sk_mqtt_is_ready(broker), refusal);
     sk_mqtt_reap(broker);
     sk_mqtt_status_turn(broker);
@@ -271,6 +289,7 @@ void sk_broker_turn(sk_broker *broker)
 void sk_broker_end_turn(sk_broker *broker)
 {
     if (!broker->on || !broker->home) return;
+    sk_mqtt_merged_deliver(broker); // before the answers to the writes that caused them
     catch_up(broker);
     sk_mqtt_deliver_channels(broker);
     sk_mqtt_outboxes_turn(broker);
@@ -285,6 +304,7 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     if (!sk_list_empty(&broker->closed)) return 0;
     if (!broker->home) return at;
     if (broker->events.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->urgent)) return 0;
+    if (!sk_list_empty(&broker->written) || sk_mqtt_spool_is_due(broker)) return 0;
     if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
     if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
     if (!sk_list_empty(&broker->progressed)) at = sk_earlier(at, broker->progress_at);

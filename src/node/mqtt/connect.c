@@ -7,6 +7,7 @@
 #include "node/client/rights.h"
 #include "node/env/secret.h"
 #include "node/mqtt/connection.h"
+#include "node/mqtt/cut_off.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/publish.h"
@@ -122,7 +123,7 @@ static void accept_connection(sk_mqtt_connection *connection, bool resumed)
     if (++broker->open_count > broker->counts.open_most) broker->counts.open_most = broker->open_count;
     broker->counts.connections++;
     sk_mqtt_request_end(connection);
-    if (broker->hooks.presence) broker->hooks.presence(broker->hooks.owner, connection, true);
+    if (broker->hooks.presence && !connection->cut_off) broker->hooks.presence(broker->hooks.owner, connection, true);
 }
 
 static void log_connect(sk_mqtt_connection *connection, uint64_t generation, bool force)
@@ -315,15 +316,22 @@ static void admit(sk_mqtt_connection *connection)
     }
     bool has_row = sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(SESSION, connection->id), &(sk_value){0});
     bool needs_row = connection->stored || connect->has_will;
-    if (needs_row && !has_row && sk_mqtt_sessions_are_full(broker->keyspace, &broker->totals)) {
+    if (broker->life && needs_row && !has_row && sk_mqtt_sessions_are_full(broker->keyspace, &broker->totals)) {
         sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "sessions take a quarter of the default space's memory-max");
         return;
     }
     sk_mqtt_connection *earlier = sk_mqtt_find(broker, connection->id);
     if (earlier) sk_mqtt_displace(earlier, sk_slice_text(connection->client->address));
     sk_mqtt_enter(connection);
-    if (needs_row || has_row) ask_for_session(connection);
-    else claim(connection);
+    if (!broker->life) {
+        sk_mqtt_reap(broker); // the earlier one's will comes first
+        sk_mqtt_cut_off_begin(connection, connect);
+        accept_connection(connection, false);
+    } else if (needs_row || has_row) {
+        ask_for_session(connection);
+    } else {
+        claim(connection);
+    }
 }
 
 // There is no way back from a raised level, so no stranger may ask for it.
@@ -351,7 +359,9 @@ void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
         sk_list_remove(&connection->waiting);
         sk_list_push_back(&broker->waiting, &connection->waiting);
         sk_ns give_up_at = connection->since + 3 * broker->env->config.request_timeout / 2;
+        bool alone = (refusal || broker->env->now >= give_up_at) && sk_mqtt_serves_cut_off(broker);
         if (connection->phase == SK_MQTT_CONTENDING) contend(connection);
+        else if (alone) admit(connection);
         else if (ready && (!connection->login || connection->login->done)) admit(connection);
         else if (!refusal && broker->env->level < SK_LEVEL_3 && !broker->level_wanted) ask_for_level(connection);
         else if (!ready && (refusal || broker->env->now >= give_up_at))
@@ -405,6 +415,7 @@ void sk_mqtt_reap(sk_broker *broker)
         sk_mqtt_request_end(connection);
         sk_mqtt_subscriber_remove_all(connection);
         sk_mqtt_connect_end(connection);
+        if (connection->cut_off) sk_mqtt_cut_off_end(connection);
         sk_mqtt_connection_release(connection);
     }
 }

@@ -25,6 +25,8 @@ static void check_will(sk_mqtt_connection *connection)
 {
     sk_mqtt_session session;
     sk_mqtt_message will;
+    if (!connection->goodbye && sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will))
+        connection->goodbye = !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
     if (connection->generation && !connection->goodbye &&
         sk_mqtt_session_get(connection->broker->keyspace, connection->id, &session) &&
         sk_mqtt_message_read(session.will, &will))
@@ -38,7 +40,8 @@ void sk_mqtt_lost(sk_mqtt_connection *connection)
     check_will(connection);
     if (connection->phase == SK_MQTT_OPEN) {
         broker->open_count--;
-        if (broker->hooks.presence) broker->hooks.presence(broker->hooks.owner, connection, false);
+        if (broker->hooks.presence && !connection->cut_off)
+            broker->hooks.presence(broker->hooks.owner, connection, false);
     }
     if (sk_mqtt_find(broker, connection->id) == connection) sk_tree_remove(&broker->local.ids, connection->id);
     *(sk_mqtt_connection **)sk_client_state(connection->client) = NULL;
@@ -91,9 +94,10 @@ void sk_mqtt_resume(sk_mqtt_connection *connection)
 void sk_mqtt_acknowledge(sk_mqtt_connection *connection, sk_mqtt_type type, uint16_t id, sk_mqtt_reason reason)
 {
     if (!connection->client) return;
-    size_t before = connection->client->out.size;
-    sk_mqtt_put_ack(&connection->client->out, connection->version, type, id, reason);
-    sk_mqtt_count_answer(connection, connection->client->out.size - before);
+    sk_buffer *out = connection->last_write ? &connection->last_write->answers : &connection->client->out;
+    size_t before = out->size;
+    sk_mqtt_put_ack(out, connection->version, type, id, reason);
+    sk_mqtt_count_answer(connection, out->size - before);
     sk_client_touch(connection->client);
 }
 

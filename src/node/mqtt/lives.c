@@ -94,6 +94,7 @@ void sk_mqtt_on_attached(sk_broker *broker, uint64_t life, uint64_t token)
         add_listed(broker, life, life + 1);
         sk_mqtt_overlay_save(broker, true);
     } else if (token && token == broker->token) {
+        sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
         broker->life = life;
         broker->given_up = 0;
         broker->attached_at = broker->led_at = broker->env->now;

@@ -9,6 +9,8 @@
 //   lives.h           attaching to the cluster, and losing touch with it
 //   peers.h           the direct lane
 //   deliver.h         one message to this node's subscribers; retained messages that are not logged yet
+//   merged.h          topics of crdt and causal spaces; with spool.h and cut_off.h
+//   writes.h          to other spaces than the default one
 //   status.h          INFO, metrics and $SYS
 //   lanes.h, subscriptions.h, connection.h, state.h   what those share
 #ifndef SK_NODE_MQTT_MQTT_H

@@ -5,7 +5,9 @@
 #include "node/mqtt/connection.h"
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/merged.h"
 #include "node/mqtt/subscriptions.h"
+#include "node/mqtt/writes.h"
 
 enum {
     UNRELEASED_BYTES = (UINT16_MAX + 1) / 8,
@@ -100,7 +102,7 @@ bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic)
 
 // ---- Lanes ----
 
-// All topics travel in the default space. `routes` is only filled as far as the direct lane needs it.
+// For a topic of the default space. `routes` is only filled as far as the direct lane needs it.
 static bool needs_entry(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes *routes)
 {
     *routes = (sk_mqtt_routes){0};
@@ -117,6 +119,15 @@ static sk_slice encode(sk_broker *broker, const sk_mqtt_message *message)
     sk_buffer_clear(&broker->encoded);
     sk_mqtt_message_write(&broker->encoded, message);
     return sk_buffer_slice(&broker->encoded);
+}
+
+static void append_to_foreign_streams(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message)
+{
+    if (!broker->links) return;
+    sk_buffer found = {0}; // the broker's scratch is in use
+    sk_mqtt_append_linked(broker, from, message,
+                          sk_mqtt_routes_of(broker->keyspace, message->topic, &found, &broker->key));
+    sk_buffer_deinit(&found);
 }
 
 static uint64_t send_logged(sk_broker *broker, const sk_mqtt_connection *from, const sk_mqtt_message *message,
@@ -168,10 +179,14 @@ static uint64_t send_direct(sk_broker *broker, const sk_mqtt_message *message, s
 
 bool sk_broker_publish(sk_broker *broker, const sk_mqtt_message *message)
 {
-    if (!broker->life) return false;
+    if (broker->write_bytes > broker->env->config.origin_bytes_max) return false;
+    sk_space *merged = sk_mqtt_merged_space(broker, message->topic);
+    if (merged) sk_mqtt_merged_publish(broker, NULL, merged, *message);
+    if (merged || !broker->life) return merged;
     sk_mqtt_routes routes;
     bool logged = needs_entry(broker, message, &routes);
     if (sk_mqtt_lane_is_full(broker, logged ? &broker->log : &broker->direct)) return false;
+    append_to_foreign_streams(broker, NULL, message);
     if (logged) send_logged(broker, NULL, message, 0);
     else send_direct(broker, message, routes);
     return true;
@@ -205,6 +220,26 @@ static bool refuse_retained(sk_mqtt_connection *connection, const sk_mqtt_publis
     return true;
 }
 
+static bool refuse_cut_off(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
+{
+    connection->broker->counts.dropped += !publish->qos;
+    if (connection->version == SK_MQTT_5 || !publish->qos)
+        return answer(connection, publish, SK_MQTT_IMPLEMENTATION_SPECIFIC);
+    sk_mqtt_close(connection, SK_MQTT_SERVER_UNAVAILABLE, "this node is cut off, and the topic needs a majority");
+    return true;
+}
+
+static bool publish_merged(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, sk_space *space,
+                           const sk_mqtt_message *message)
+{
+    if (connection->retaining && !message->retain) return false; // it would overtake them
+    connection->broker->counts.received++;
+    connection->broker->counts.payload_received += message->payload.size;
+    if (publish->qos == 2) sk_mqtt_unreleased_add(connection, publish->id);
+    sk_mqtt_merged_publish(connection->broker, connection, space, *message);
+    return answer(connection, publish, SK_MQTT_SUCCESS);
+}
+
 static bool may_ride(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
 {
     sk_mqtt_batch *entry = sk_mqtt_lane_open(&connection->broker->log);
@@ -228,6 +263,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     sk_broker *broker = connection->broker;
     sk_mqtt_lane *crowded = crowded_lane(connection);
     if (crowded) return sk_mqtt_hold_input(connection, crowded);
+    if (connection->last_write && sk_mqtt_writes_are_full(connection)) return false;
     sk_mqtt_message message = sk_mqtt_message_of(connection, publish);
     if (publish->alias && !resolve_alias(connection, publish->alias, &message.topic)) return true;
     if (publish->qos == 2 && is_unreleased(connection, publish->id))
@@ -242,9 +278,12 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
         broker->counts.denied++;
         return answer(connection, publish, SK_MQTT_NOT_AUTHORIZED);
     }
+    if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
+    sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
+    if (merged) return publish_merged(connection, publish, merged, &message);
+    if (connection->cut_off) return refuse_cut_off(connection, publish);
     if (message.retain && sk_mqtt_retained_is_full(broker->keyspace, &broker->totals, &message))
         return refuse_retained(connection, publish);
-    if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
 
     sk_mqtt_routes routes = {0};
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
@@ -258,6 +297,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     broker->counts.received++;
     broker->counts.payload_received += message.payload.size;
     if (publish->qos == 2) sk_mqtt_unreleased_add(connection, publish->id);
+    append_to_foreign_streams(broker, connection, &message);
     if (logged) {
         connection->logged = send_logged(broker, connection, &message, remembered ? publish->id : 0);
     } else {

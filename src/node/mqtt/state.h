@@ -47,6 +47,28 @@ typedef struct sk_mqtt_outbox {
     sk_buffer *aliased;         // their topics, each behind a byte with its size; NULL: none yet
 } sk_mqtt_outbox;
 
+// A write to another space (writes.h).
+typedef struct sk_mqtt_write_state {
+    sk_future future;
+    sk_list link;
+    struct sk_mqtt_connection *from;
+    struct sk_mqtt_write_state *before, *after; // of that connection
+    sk_buffer answers;                          // that wait for it, and for those before it
+    size_t size;
+    bool owed, retains;
+} sk_mqtt_write_state;
+
+// Topics of mergeable spaces (merged.h).
+typedef struct sk_mqtt_merged {
+    sk_buffer spaces;   // their ids
+    uint64_t layout;    // of the catalogue, when it last looked
+    uint64_t links_for; // the routes whose links have been copied
+    sk_tree spool;      // key -> its space
+    uint64_t spooled;   // the number in this node's last key
+    sk_buffer moving;   // keys that are in this batch of this life's log lane
+    uint64_t moving_life, moving_batch;
+} sk_mqtt_merged;
+
 // It outlives its client until no lane refers to it.
 typedef struct sk_mqtt_connection {
     sk_broker *broker;
@@ -60,6 +82,7 @@ typedef struct sk_mqtt_connection {
     bool won;      // its CONNECT has taken effect, so its will is in the table or published
     bool loaded;   // its outbox has its session's progress
     bool changing; // a SUBSCRIBE or UNSUBSCRIBE is under way, and input waits
+    bool cut_off;  // see cut_off.h
     bool holding;  // input waits for a lane
     bool may_all;  // topics
     uint16_t keep_alive_s;
@@ -73,6 +96,8 @@ typedef struct sk_mqtt_connection {
     uint64_t logged, direct; // the last batch in each lane with a message of it
     uint32_t references;     // by waiters, and 1 until it is reaped
     uint32_t unreleased_count;
+    uint32_t retaining; // of its writes to other spaces
+    sk_mqtt_write_state *last_write;
     uint8_t *unreleased; // a bit for each packet id of QoS 2 that it has not released; NULL: none
     sk_buffer *aliases;  // NULL until it sets one
     size_t alias_bytes;
@@ -86,6 +111,7 @@ typedef struct sk_mqtt_connection {
     sk_mqtt_stamp claim;
     sk_ns since;       // in this phase
     sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
+    sk_buffer will;    // only if it is cut off
     sk_login *login;
     sk_list link;     // broker->connections
     sk_list waiting;  // broker->waiting or ->closed
@@ -213,6 +239,9 @@ struct sk_broker {
     sk_mqtt_trie trie;
     size_t open_count, subscription_count, status_filters;
     sk_mqtt_local local;
+    sk_mqtt_merged merged;
+    sk_list writes, written; // all; the futures of those that are resolved
+    size_t write_bytes;
     uint64_t arrivals; // of overlaid messages
     uint64_t mark;
     uint32_t turns[SK_MQTT_TURNS]; // of groups at QoS 0, by their number

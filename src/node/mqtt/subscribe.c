@@ -24,6 +24,8 @@ static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_
 {
     sk_broker *broker = connection->broker;
     if (!one->valid) return SK_MQTT_FILTER_INVALID;
+    if (connection->cut_off && one->group.size)
+        return packet->type == SK_MQTT_SUBSCRIBE ? SK_MQTT_SHARED_NOT_SUPPORTED : 0;
     sk_value row;
     const sk_mqtt_subscriber *old = one->group.size ? NULL : sk_mqtt_subscriber_find(connection, one->filter);
     bool existed = old || (one->group.size &&
@@ -101,7 +103,8 @@ bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *
     if (judge_all(connection, packet)) {
         if (connection->generation) sk_mqtt_subscribe_log(connection);
         else promote(connection);
-    } else if (packet->type == SK_MQTT_UNSUBSCRIBE || (sk_broker_is_alone(broker) && !broker->events.size)) {
+    } else if (packet->type == SK_MQTT_UNSUBSCRIBE || connection->cut_off ||
+               (sk_broker_is_alone(broker) && !broker->events.size)) {
         sk_mqtt_subscribe_finish(connection, broker->totals.sequence);
     } else {
         sk_mqtt_batch *batch = sk_mqtt_direct_batch(broker);

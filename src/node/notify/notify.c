@@ -115,6 +115,7 @@ static void take_notices(sk_notifier *notifier, sk_space *space)
 {
     sk_slice rest = sk_buffer_slice(&space->notices);
     for (sk_notice notice; sk_notice_take(&rest, &notice);) {
+        if (notice.kind >= SK_NOTICE_TOPIC) continue; // the broker has had it
         if (notice.kind >= SK_NOTICE_MESSAGE) {
             sk_subscribers_deliver(&notifier->subscribers, &notice);
         } else {

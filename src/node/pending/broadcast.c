@@ -235,7 +235,7 @@ static void stamp(sk_broadcast *broadcast, sk_node_id origin, uint64_t boot, uin
     deliver_ordered(broadcast);
 }
 
-static void send_unordered(sk_broadcast *broadcast, const sk_notice *message)
+void sk_broadcast_tell(sk_broadcast *broadcast, const sk_notice *message)
 {
     sk_space *space = broadcast->space;
     const sk_identity *identity = &broadcast->env->identity;
@@ -246,7 +246,6 @@ static void send_unordered(sk_broadcast *broadcast, const sk_notice *message)
     sk_notice_add(frame, message);
     send_to_all(broadcast, frame);
     sk_vector_raise(&broadcast->delivered, sk_actor_make(identity->node, identity->boot), broadcast->counter);
-    sk_notice_add(&space->notices, message);
 }
 
 static void forward(sk_broadcast *broadcast, sk_client *client, uint64_t slot, const sk_notice *message)
@@ -287,7 +286,8 @@ void sk_broadcast_publish(sk_broadcast *broadcast, sk_client *client, uint64_t s
     sk_space *space = broadcast->space;
     sk_space_touch(space);
     if (space->protocol->mergeable) {
-        send_unordered(broadcast, message);
+        sk_broadcast_tell(broadcast, message);
+        sk_notice_add(&space->notices, message);
     } else if (sk_space_leads(space)) {
         stamp(broadcast, 0, 0, 0, message);
     } else {
@@ -315,7 +315,8 @@ static void answer_first(sk_broadcast *broadcast, const char *reply)
 static bool read_message(sk_reader *reader, sk_slice *bytes, sk_notice *out)
 {
     sk_slice rest = *bytes = sk_read_bytes(reader, sk_reader_left(reader));
-    return !reader->bad && sk_notice_take(&rest, out) && !rest.size && out->kind >= SK_NOTICE_MESSAGE;
+    return !reader->bad && sk_notice_take(&rest, out) && !rest.size && out->kind >= SK_NOTICE_MESSAGE &&
+           out->kind <= SK_NOTICE_TOPIC;
 }
 
 static void on_publish(sk_broadcast *broadcast, const sk_peer *peer, sk_message_source *source, sk_reader *reader)

@@ -48,6 +48,7 @@ void sk_broadcast_forget(sk_broadcast *broadcast, const sk_peer *peer); // it is
 bool sk_broadcast_is_ready(const sk_broadcast *broadcast, const sk_notice *message);
 // Answers the slot, now or within request-timeout.
 void sk_broadcast_publish(sk_broadcast *broadcast, sk_client *client, uint64_t slot, const sk_notice *message);
+void sk_broadcast_tell(sk_broadcast *broadcast, const sk_notice *message); // in a mergeable space, only the others
 void sk_broadcast_receive(sk_broadcast *broadcast, const sk_peer *peer, const sk_frame *frame);
 void sk_broadcast_deliver(sk_broadcast *broadcast); // after each applied entry
 void sk_broadcast_turn(sk_broadcast *broadcast);

@@ -130,6 +130,22 @@ static void cross_space(const sk_space_record *one, const sk_space_record *other
                     one ? one->name : "default", other ? other->name : "default");
 }
 
+// A link stays in the default space wherever its stream is. That space does not know the others, so it is told.
+static enum sk_route_result link_elsewhere(sk_router *router, const sk_space_record *owner, const sk_command *command,
+                                           size_t argc, const sk_slice *argv, sk_route *out, sk_reply *refusal)
+{
+    const sk_space *space = sk_spaces_find(router->spaces, owner->id);
+    if (!space || space->closing) return SK_ROUTE_WAIT;
+    if (space->protocol->kind != SK_KIND_KEYS || space->protocol->byzantine) {
+        sk_reply_errorf(refusal, "ERR space '%s' takes no linked stream: use one of PROTOCOL raft or primary",
+                        owner->name);
+        return SK_ROUTE_REFUSED;
+    }
+    out->argv = cut(router, command, argc, argv, 0);
+    if (sk_slice_equal_nocase(argv[3], "stream")) router->argv[3] = sk_slice_text("routed-stream");
+    return SK_ROUTE_GO;
+}
+
 static enum sk_route_result routed_space(sk_router *router, const sk_command *command, size_t argc,
                                          const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
@@ -146,6 +162,7 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
         owner = one;
     }
     if (!owner) return SK_ROUTE_GO; // the default space
+    if (!strcmp(command->name, "mqtt|link")) return link_elsewhere(router, owner, command, argc, argv, out, refusal);
     if (!strcmp(command->family, "scripting")) {
         sk_reply_errorf(refusal,
                         "ERR a script names keys by itself, which would be without the prefix of space '%s' there: "

@@ -12,9 +12,7 @@ enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COU
 
 static bool check_home(sk_command_call *call)
 {
-    return call->keyspace->is_default ||
-           sk_call_fail(call,
-                        "ERR MQTT commands, and the streams that they link, belong to the default space: SELECT 0");
+    return call->keyspace->is_default || sk_call_fail(call, "ERR MQTT commands belong to the default space: SELECT 0");
 }
 
 static bool check_filter(sk_command_call *call, sk_slice filter)
@@ -238,10 +236,23 @@ static bool read_link(sk_command_call *call, size_t more, sk_mqtt_route_name *ou
     *out = (sk_mqtt_route_name){.kind = SK_MQTT_ROUTE_CHANNELS, .filter = call->argv[2]};
     if (!check_filter(call, out->filter)) return false;
     if (call->argc == 4 && sk_call_is(call, 3, "channels")) return true;
-    if (call->argc != 5 + more || !sk_call_is(call, 3, "stream")) return sk_call_fail(call, SK_ERR_SYNTAX);
-    out->kind = SK_MQTT_ROUTE_STREAM;
+    bool foreign = sk_call_is(call, 3, "routed-stream"); // node/router/route.c
+    if (call->argc != 5 + more || !(foreign || sk_call_is(call, 3, "stream"))) return sk_call_fail(call, SK_ERR_SYNTAX);
+    out->kind = foreign ? SK_MQTT_ROUTE_FOREIGN : SK_MQTT_ROUTE_STREAM;
     out->name = call->argv[4];
     return true;
+}
+
+// The key's space may have changed since it was linked.
+static bool unlink_route(sk_mqtt_change *change, sk_mqtt_route_name route)
+{
+    uint64_t link = sk_mqtt_route_remove(change, &route);
+    if (!link && route.kind != SK_MQTT_ROUTE_CHANNELS) {
+        route.kind = route.kind == SK_MQTT_ROUTE_STREAM ? SK_MQTT_ROUTE_FOREIGN : SK_MQTT_ROUTE_STREAM;
+        link = sk_mqtt_route_remove(change, &route);
+    }
+    sk_mqtt_remove(change, SK_MQTT_KEY1(LINK, link));
+    return link != 0;
 }
 
 // MQTT LINK filter CHANNELS | STREAM key MAXLEN n
@@ -250,8 +261,9 @@ void sk_run_mqtt_link(sk_command_call *call)
     sk_mqtt_route_name route;
     int64_t length = 0;
     if (!read_link(call, 2, &route)) return;
-    if (route.kind == SK_MQTT_ROUTE_STREAM && !((sk_call_is(call, 5, "maxlen") || sk_call_fail(call, SK_ERR_SYNTAX)) &&
-                                                read_number(call, 6, 1, INT64_MAX, &length)))
+    if (route.kind != SK_MQTT_ROUTE_CHANNELS &&
+        !((sk_call_is(call, 5, "maxlen") || sk_call_fail(call, SK_ERR_SYNTAX)) &&
+          read_number(call, 6, 1, INT64_MAX, &length)))
         return;
     if (sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)) >= LINKS_MAX) {
         sk_reply_errorf(&call->reply, "ERR there are %d links already", LINKS_MAX);
@@ -259,6 +271,7 @@ void sk_run_mqtt_link(sk_command_call *call)
     }
     sk_mqtt_change change;
     begin_change(call, &change);
+    unlink_route(&change, route);
     uint64_t link = sk_mqtt_route_add(&change, &route);
     sk_mqtt_put(&change, SK_MQTT_KEY1(LINK, link), sk_mqtt_route_spell(&change.value, &route), (uint64_t)length);
     sk_mqtt_change_end(&change);
@@ -272,10 +285,9 @@ void sk_run_mqtt_unlink(sk_command_call *call)
     if (!read_link(call, 0, &route)) return;
     sk_mqtt_change change;
     begin_change(call, &change);
-    uint64_t link = sk_mqtt_route_remove(&change, &route);
-    sk_mqtt_remove(&change, SK_MQTT_KEY1(LINK, link));
+    bool existed = unlink_route(&change, route);
     sk_mqtt_change_end(&change);
-    sk_reply_integer(&call->reply, link != 0);
+    sk_reply_integer(&call->reply, existed);
 }
 
 // Each as the arguments of MQTT LINK.
@@ -287,7 +299,7 @@ void sk_run_mqtt_links(sk_command_call *call)
     sk_mqtt_scan scan;
     for (sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name route = sk_mqtt_route_parse(scan.value.bytes);
-        bool stream = route.kind == SK_MQTT_ROUTE_STREAM;
+        bool stream = route.kind == SK_MQTT_ROUTE_STREAM || route.kind == SK_MQTT_ROUTE_FOREIGN;
         sk_reply_array(reply, stream ? 5 : 2);
         sk_reply_bulk(reply, route.filter);
         sk_reply_text(reply, stream ? "STREAM" : "CHANNELS");

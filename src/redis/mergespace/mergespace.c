@@ -348,6 +348,7 @@ void sk_mergespace_set_options(sk_machine *machine, const sk_mergespace_options 
     sk_mergespace *space = sk_mergespace_of(machine);
     space->options.multi_value = options->multi_value;
     space->options.grow_only = options->grow_only;
+    space->options.topics = options->topics;
     space->options.conflict = options->conflict;
     sk_buffer_reset(&space->rule, 0);
     sk_buffer_append_slice(&space->rule, options->rule);

@@ -21,7 +21,9 @@
 #ifndef SK_REDIS_MERGESPACE_H
 #define SK_REDIS_MERGESPACE_H
 
+#include "data/tree.h"
 #include "protocol/machine.h"
+#include "redis/notice.h"
 
 enum sk_conflict { SK_CONFLICT_LAST_WRITER, SK_CONFLICT_MERGE, SK_CONFLICT_CUSTOM };
 enum {
@@ -35,6 +37,7 @@ typedef struct sk_mergespace_options {
     // OPTION register mv: SIBLINGS lists all concurrent values even under last-writer.
     bool multi_value;
     bool grow_only; // OPTION counter g: counters take no decrements
+    bool topics;    // OPTION mqtt yes
     enum sk_conflict conflict;
     sk_slice rule;         // text, for SK_CONFLICT_CUSTOM; copied
     uint64_t drift_max_ms; // how far stamps of others may be ahead of this node's wall time and still be followed
@@ -44,7 +47,7 @@ typedef struct sk_mergespace_options {
 // A machine with an empty key space: its ops and its mergeable ops. Closed through its ops.
 sk_machine *sk_mergespace_open(const sk_mergespace_options *options);
 
-// What an operator may change while the space is open: multi_value, grow_only, conflict and rule. The others stay.
+// What an operator may change while the space is open: multi_value, grow_only, topics, conflict and rule. The others stay.
 void sk_mergespace_set_options(sk_machine *machine, const sk_mergespace_options *options);
 void sk_mergespace_set_memory_max(sk_machine *machine, uint64_t bytes); // logical bytes; 0: no bound
 
@@ -56,5 +59,24 @@ typedef struct sk_mergespace_facts {
     uint64_t index; // entries in the index of changes
 } sk_mergespace_facts;
 sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine);
+
+// ---- news.c ----
+
+enum { SK_WATCHED_MARK = '#' };
+
+typedef struct sk_register_news {
+    sk_slice key, value;  // borrowed. No value: it is absent
+    uint64_t deadline_ms; // wall time, which may have passed; 0: none
+    uint64_t winner;      // names the write that is shown
+} sk_register_news;
+
+// These two take any machine. Changes are appended to `notices` (NULL: nowhere) until the state is replaced. True: that
+// was not so before, and the watcher must read all registers.
+bool sk_mergespace_takes_topics(sk_machine *machine);
+bool sk_mergespace_watch(sk_machine *machine, sk_buffer *notices);
+bool sk_register_news_read(const sk_notice *notice, sk_register_news *out);
+sk_register_news sk_mergespace_register(sk_machine *machine, sk_slice key);
+void sk_mergespace_seek(sk_machine *machine, sk_tree_cursor *cursor);
+bool sk_mergespace_next(sk_machine *machine, sk_tree_cursor *cursor, sk_register_news *out);
 
 #endif

@@ -197,6 +197,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
                             in->actor.session.generation != step->first || in->actor.session.life != in->life);
         break;
     case SK_MQTT_STEP_RELAY: relay(in, step); break;
+    case SK_MQTT_STEP_MERGED: sk_mqtt_publish_merged(change, step->bytes, step->first); break;
     case SK_MQTT_STEP_SAVE:
         sk_mqtt_retained_save(change, (sk_mqtt_stamp){step->first, step->second}, step->bytes);
         break;

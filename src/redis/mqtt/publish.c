@@ -23,11 +23,18 @@ static bool read_retained(const sk_value *row, const sk_mqtt_local *local, sk_sl
     return sk_mqtt_message_read(out->bytes, &out->message);
 }
 
+static bool read_merged(const sk_value *value, sk_mqtt_retained *out)
+{
+    *out = (sk_mqtt_retained){.bytes = value->bytes};
+    return sk_mqtt_message_read(out->bytes, &out->message) && out->message.payload.size;
+}
+
 bool sk_mqtt_retained_get(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice topic,
                           sk_mqtt_retained *out)
 {
     sk_value row;
-    return sk_mqtt_get(keyspace, SK_MQTT_NAME(RETAINED, topic), &row) && read_retained(&row, local, topic, out);
+    if (sk_mqtt_get(keyspace, SK_MQTT_NAME(RETAINED, topic), &row)) return read_retained(&row, local, topic, out);
+    return local && sk_tree_get(&local->merged, topic, &row) && read_merged(&row, out);
 }
 
 enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice filter,
@@ -35,13 +42,24 @@ enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_
 {
     sk_mqtt_scan scan;
     sk_slice start = from->size ? sk_buffer_slice(from) : sk_mqtt_filter_prefix(filter);
-    if (!sk_mqtt_first(&scan, keyspace, SK_MQTT_NAME(RETAINED, start), 0)) return SK_MQTT_WALK_ENDED;
+    bool is_row = !(local && local->cut_off) && sk_mqtt_first(&scan, keyspace, SK_MQTT_NAME(RETAINED, start), 0);
+    bool is_merged = false;
+    if (local && local->merged.count) {
+        sk_slice topic;
+        sk_value value;
+        sk_tree_cursor cursor;
+        sk_tree_seek(&cursor, &local->merged, start);
+        is_merged = sk_tree_next(&cursor, &topic, &value) && (!is_row || sk_slice_compare(topic, scan.name) < 0);
+        if (is_merged) scan = (sk_mqtt_scan){.name = topic, .value = value};
+    }
+    if (!is_row && !is_merged) return SK_MQTT_WALK_ENDED;
     if (!sk_mqtt_matches(filter, scan.name))
         return sk_mqtt_filter_seek(filter, scan.name, from) ? SK_MQTT_WALK_PASSED : SK_MQTT_WALK_ENDED;
     sk_buffer_clear(from);
     sk_buffer_append_slice(from, scan.name);
     sk_buffer_append_byte(from, 0);
-    return read_retained(&scan.value, local, scan.name, out) ? SK_MQTT_WALK_FOUND : SK_MQTT_WALK_PASSED;
+    bool found = is_merged ? read_merged(&scan.value, out) : read_retained(&scan.value, local, scan.name, out);
+    return found ? SK_MQTT_WALK_FOUND : SK_MQTT_WALK_PASSED;
 }
 
 static uint64_t weight_of(const sk_mqtt_message *message)
@@ -129,12 +147,12 @@ static void append_to_stream(sk_mqtt_change *change, uint64_t link, const sk_mqt
     change->totals.dropped += !change->key.size || change->key.data[0] == '-';
 }
 
-void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed)
+static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool retains)
 {
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     uint64_t sequence = ++change->totals.sequence;
-    if (message.retain && sk_mqtt_topic_valid(message.topic))
+    if (retains && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, relayed, .bytes = bytes});
     if (!(message.qos ? change->totals.routes : change->totals.greedy_routes)) return;
@@ -145,4 +163,20 @@ void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed
         if (route->kind == SK_MQTT_ROUTE_GROUP) sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
         if (route->kind == SK_MQTT_ROUTE_STREAM) append_to_stream(change, route->number, &message);
     }
+}
+
+void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed)
+{
+    publish(change, bytes, relayed, true);
+}
+
+void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard)
+{
+    sk_mqtt_message message;
+    sk_mqtt_retained old;
+    if (!sk_mqtt_message_read(bytes, &message)) return;
+    bool replaces = message.retain && sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) &&
+                    old.stamp.sequence <= heard;
+    if (replaces) sk_mqtt_retained_remove(change, message.topic);
+    publish(change, bytes, !replaces, false);
 }

@@ -7,6 +7,9 @@
 // Retains it, queues it, appends it to linked streams and tells the broker. `message` is not borrowed from the table.
 // `relayed`: it has gone directly to the subscribers that need no queue.
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool relayed);
+// The same for one that another space retains and has delivered. It removes a retained message here that its origin had
+// heard of, and then goes to all subscribers, because new ones were shown that.
+void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice message, uint64_t heard);
 
 // What a node knows beyond the replicated state. Only queries see it.
 typedef struct sk_mqtt_local sk_mqtt_local;
@@ -14,6 +17,9 @@ struct sk_mqtt_local {
     // Retained messages of QoS 0 that are not logged yet: topic -> four numbers of 8 bytes (the stamp, and two of the
     // broker's), message. One counts only while its topic has a row with an older stamp.
     sk_tree overlay;
+    // Retained messages of mergeable spaces: topic -> message, perhaps an empty one. A row hides it, unless `cut_off`.
+    sk_tree merged;
+    bool cut_off;
     sk_tree ids; // client id -> its connection to this node, in `meta`
     // Appends that connection to MQTT CLIENTS. False: it is not open.
     bool (*reply_client)(uint64_t connection, sk_reply *reply);

@@ -46,6 +46,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_RELAY = 12,      // batch                           its records
     SK_MQTT_STEP_SAVE = 13,       // a stamp                         message    retained at QoS 0
     SK_MQTT_STEP_SAVED = 14,      //                                            ends a run of those
+    SK_MQTT_STEP_MERGED = 20,     // sequence heard                  message    of a mergeable space's topic
 
     // In direct batches.
     SK_MQTT_DIRECT_MESSAGE = 32,  // a stamp, if retained            message

@@ -10,6 +10,7 @@ enum sk_mqtt_route_kind {
     SK_MQTT_ROUTE_GROUP = 'g',    // a shared subscription
     SK_MQTT_ROUTE_STREAM = 's',   // MQTT LINK
     SK_MQTT_ROUTE_CHANNELS = 'c', //
+    SK_MQTT_ROUTE_FOREIGN = 'f',  // a stream of another space, to which a message's origin appends
 };
 
 typedef struct sk_mqtt_route {

@@ -1,0 +1,51 @@
+#include "node/mqtt/cut_off.h"
+
+#include "base/level.h"
+#include "node/mqtt/merged.h"
+#include "node/mqtt/publish.h"
+#include "node/mqtt/subscriptions.h"
+
+bool sk_mqtt_serves_cut_off(const sk_broker *broker)
+{
+    return broker->merged.spaces.size && !broker->life && !broker->leaving && !broker->stopping &&
+           broker->access->users->known && broker->env->level >= SK_LEVEL_3;
+}
+
+// CONNACK says that there is no session, but some devices do not look, and never subscribe again.
+static void recall_subscriptions(sk_mqtt_connection *connection)
+{
+    const sk_keyspace *keyspace = connection->broker->keyspace;
+    sk_mqtt_session session;
+    if (!sk_mqtt_session_get(keyspace, connection->id, &session) || session.user != connection->client->caller.user)
+        return;
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number), 1);
+         sk_mqtt_scan_next(&scan);) {
+        if (!sk_prefix_begins(sk_slice_text("$share/"), scan.name))
+            sk_mqtt_subscriber_put(connection, scan.name, sk_mqtt_value_number(&scan.value));
+    }
+}
+
+void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect *connect)
+{
+    connection->cut_off = true;
+    connection->stored = false;
+    if (!connect->clean_start) recall_subscriptions(connection);
+    if (!connect->has_will || !sk_mqtt_merged_space(connection->broker, connect->will.topic)) return;
+    sk_mqtt_message will = sk_mqtt_message_of(connection, &connect->will);
+    if (connect->will.expires) will.expires_ms = (uint64_t)connect->will.expiry_s * 1000 + 1;
+    sk_mqtt_message_write(&connection->will, &will);
+}
+
+void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_message will;
+    if (!connection->goodbye && !broker->env->stopping &&
+        sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will)) {
+        sk_space *space = sk_mqtt_merged_space(broker, will.topic);
+        if (will.expires_ms) will.expires_ms += sk_broker_now_ms(broker);
+        if (space) sk_mqtt_merged_publish(broker, NULL, space, will);
+    }
+    sk_buffer_deinit(&connection->will);
+}

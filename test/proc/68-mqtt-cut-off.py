@@ -1,0 +1,173 @@
+# all: cuts a node off and restarts it
+"""Topics of crdt and causal spaces: they are delivered once in a whole cluster, go on at a gateway that is cut off, also after its restart,
+and merge afterwards. Links append to the gateway's own space meanwhile."""
+from harness import check, expect, Playground, RespError, run, wait_for
+from mqtt import Client, Closed, KEEP_RETAIN, NO_LOCAL
+
+STORED = {"clean": False, "session": 3600}
+
+
+class Site:
+    def __init__(self, ground):
+        self.ground = ground
+        self.ports = [0] + [int(word.split(":")[1]) for word in ground.wait_line(r"^mqtt ")[1].split()[1:]]
+
+    def call(self, number, *words):
+        def answered():
+            with self.ground.client(number, 60) as client:
+                reply, = client.pipeline([words])
+            check(not str(reply).startswith("ERR") or "already" in str(reply), f"{words}: {reply}")
+            return (not isinstance(reply, RespError) or "already" in str(reply)) and [reply]
+        return wait_for(words, answered, 60, 0.1)[0]
+
+    def attached(self, number):
+        return b"mqtt_attached:1" in self.call(number, "INFO", "mqtt")
+
+    def connect(self, number, name, **options):
+        def accepted():
+            try:
+                client = Client(self.ports[number], name, **options)
+            except Closed:
+                return None
+            return not client.code and client
+        return wait_for(f"node {number} takes {name}", accepted, 60, 0.1)
+
+    def retained(self, number, text):
+        found = self.call(number, "MQTT", "GET", text)
+        return {topic.decode(): payload.decode() for topic, payload in zip(found[::2], found[1::2])}
+
+    def wait_retained(self, text, wanted):
+        for number in 1, 2, 3:
+            wait_for((number, text, wanted), lambda: self.retained(number, text) == wanted, 60, 0.05)
+
+    def spooled(self, number):
+        with self.ground.client(number, 60) as client:
+            return client.pipeline([("SELECT", 5), ("KEYS", "#spool/*")])[1]
+
+
+def in_a_whole_cluster(site, prefix):
+    near, far = site.connect(1, "near"), site.connect(2, "far")
+    near.subscribe(f"{prefix}/whole/#", 2 | KEEP_RETAIN)
+    far.subscribe(f"{prefix}/whole/#", 2)
+    writer = site.connect(1, "writer")
+    writer.subscribe(f"{prefix}/whole/#", 1 | NO_LOCAL)
+    sent = [(number % 3, number % 4 < 2) for number in range(24)]
+    for number, (qos, retain) in enumerate(sent):
+        expect(writer.publish(f"{prefix}/whole/a", number, qos, retain), 0)
+    for client in near, far:
+        got = [client.receive() for _ in sent]
+        expect([(one.payload, one.qos) for one in got], [(str(number), min(qos, 1)) for number, (qos, _) in enumerate(sent)])
+        expect([one.retain for one in got], [retain and client is near for _, retain in sent])
+        client.quiet()
+    writer.quiet()
+    site.wait_retained(f"{prefix}/whole/#", {f"{prefix}/whole/a": "21"})
+    writer.publish(f"{prefix}/whole/a", "", retain=True)
+    expect(far.receive().payload, "")
+    writer.publish(f"{prefix}/whole/brief", "x", retain=True, expiry=1)
+    site.wait_retained(f"{prefix}/whole/#", {})
+
+
+def a_will_hides_the_key_until_the_next_message(site):
+    topic = "site/bridge/state"
+    device = site.connect(1, "bridge", will=(topic, "offline", 1, True, {}))
+    device.publish(topic, "online", retain=True)
+    device.drop()
+    site.wait_retained(topic, {topic: "offline"})
+    site.connect(2, "bridge").publish(topic, "online", retain=True)
+    site.wait_retained(topic, {topic: "online"})
+
+
+def links(site):
+    site.call(1, "SPACE", "CREATE", "own", "PREFIX", "own/", "PROTOCOL", "primary", "OPTION", "nodes", 3)
+    site.call(1, "XLEN", "own/log")
+    site.call(1, "MQTT", "LINK", "+/meter", "STREAM", "own/log", "MAXLEN", 100)
+    site.call(1, "MQTT", "LINK", "site/door", "STREAM", "doors", "MAXLEN", 100)
+    for number in 3, 2:
+        expect(site.call(number, "MQTT", "LINKS")[0], [b"+/meter", b"STREAM", b"own/log", b"MAXLEN", 100])
+    with site.ground.client(1, 60) as client:
+        refusal, = client.pipeline([("MQTT", "LINK", "#", "STREAM", "site/log", "MAXLEN", 1)])
+    check("takes no linked stream" in str(refusal), refusal)
+    site.connect(2, "meter").publish("plain/meter", "m0")
+    expect(site.call(3, "XRANGE", "own/log", "-", "+")[0][1], [b"topic", b"plain/meter", b"payload", b"m0"])
+
+
+def payloads(site, number, key):
+    return [entry[1][3].decode() for entry in site.call(number, "XRANGE", key, "-", "+")]
+
+
+def cut_off(site):
+    logger = site.connect(1, "logger", **STORED)
+    logger.subscribe("site/data")
+    logger.goodbye()
+    centre = site.connect(1, "centre")
+    centre.publish("site/lamp", "before", retain=True)
+    centre.publish("site/gone", "before", retain=True)
+    site.wait_retained("site/+", {"site/lamp": "before", "site/gone": "before"})
+    centre.subscribe("site/valve")
+    site.ground.act("cut", 3)
+    wait_for("the gateway gives up", lambda: not site.attached(3), 60)
+
+    panel, sensor = site.connect(3, "panel"), site.connect(3, "sensor", will=("site/sensor", "lost", 1, False, {}), **STORED)
+    panel.subscribe("site/lamp")
+    expect(panel.receive()[:4], ("site/lamp", "before", 1, True))
+    expect(panel.subscribe("$share/g/site/data"), 0x9E)
+    panel.subscribe("site/data")
+    panel.subscribe("site/sensor")
+    for number in range(5):
+        expect(sensor.publish("site/data", number), 0)
+    expect(panel.payloads(5), list("01234"))
+    expect(sensor.publish("site/meter", "m1"), 0)
+    expect(payloads(site, 3, "own/log"), ["m0", "m1"])
+    expect(sensor.publish("elsewhere", "x"), 0x83)
+    sensor.publish("site/valve", "open", retain=True)
+    sensor.publish("site/gone", "", retain=True)
+    sensor.publish("site/lamp", "gateway", retain=True)
+    expect(panel.receive().payload, "gateway")
+    sensor.drop()
+    expect(panel.receive().payload, "lost")
+    site.connect(1, "switch").publish("site/lamp", "centre", retain=True)
+
+    site.ground.act("kill", 3)
+    site.ground.act("start", 3)
+    panel, sensor = site.connect(3, "panel"), site.connect(3, "sensor", version=4)
+    check(not site.attached(3), "the gateway is not cut off any more")
+    panel.subscribe("site/+")
+    expect({one.topic: one.payload for one in (panel.receive(), panel.receive())}, {"site/lamp": "gateway", "site/valve": "open"})
+    for number in range(5, 10):
+        sensor.publish("site/data", number)
+    sensor.publish("site/door", "open", 0)
+    expect(panel.payloads(6), list("56789") + ["open"])
+
+    site.ground.act("heal")
+    wait_for("the gateway attaches", lambda: site.attached(3), 60)
+    site.wait_retained("site/+", {"site/lamp": "centre", "site/valve": "open"})
+    expect(centre.receive().payload, "open")
+    expect(site.connect(2, "logger", **STORED).payloads(10), list("0123456789"))
+    wait_for("the link has the door", lambda: payloads(site, 1, "doors") == ["open"], 60)
+    wait_for("the spool is empty", lambda: not any(map(site.spooled, (1, 2, 3))), 60)
+    try:
+        while True:
+            panel.read()
+    except Closed:
+        pass
+    expect(site.call(1, "MQTT", "UNLINK", "+/meter", "STREAM", "own/log"), 1)
+
+
+def main():
+    with Playground(cuts=True) as ground:
+        site = Site(ground)
+        site.call(1, "SPACE", "CREATE", "site", "PREFIX", "site/", "PROTOCOL", "crdt", "NUMBER", 5, "OPTION", "mqtt", "yes")
+        site.call(1, "SPACE", "CREATE", "hall", "PREFIX", "hall/", "PROTOCOL", "causal")
+        site.call(1, "SPACE", "ALTER", "hall", "OPTION", "mqtt", "yes")
+        for number in 1, 2, 3:
+            wait_for("the option is known", lambda: "mqtt" in str(site.call(number, "SPACE", "INFO", "hall")), 60)
+            wait_for("it attaches", lambda: site.attached(number), 60)
+            site.call(number, "GET", "site/x")
+        in_a_whole_cluster(site, "site")
+        in_a_whole_cluster(site, "hall")
+        a_will_hides_the_key_until_the_next_message(site)
+        links(site)
+        cut_off(site)
+
+
+run(main)
