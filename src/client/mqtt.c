@@ -21,17 +21,29 @@ static size_t on_receive(sk_stream *stream, sk_slice input)
 
 static const sk_stream_ops stream_ops = {.first_read = (size_t)64 * 1024, .receive = on_receive};
 
-// Waits once for the socket, and does what it can.
-static void step(sk_mqtt_remote *remote, sk_ns until)
+struct pollfd sk_mqtt_remote_prepare(sk_mqtt_remote *remote, sk_ns *until)
 {
     sk_stream *stream = &remote->stream;
     sk_buffer_consume(&stream->in, remote->taken);
     remote->taken = 0;
     if (remote->out.size > 0) sk_stream_send(stream, &remote->out);
+    if (remote->ping_at < *until) *until = remote->ping_at;
+    if (stream->state == SK_STREAM_BROKEN) *until = 0;
+    return (struct pollfd){.fd = stream->fd, .events = sk_stream_events(stream)};
+}
+
+void sk_mqtt_remote_ready(sk_mqtt_remote *remote, short events)
+{
+    if (events) sk_stream_ready(&remote->stream, events);
+}
+
+// Waits once for the socket, and does what it can.
+static void step(sk_mqtt_remote *remote, sk_ns until)
+{
+    struct pollfd item = sk_mqtt_remote_prepare(remote, &until);
     sk_ns now = sk_client_now();
     sk_ns left_ms = until > now ? (until - now) / SK_MS + 1 : 0;
-    struct pollfd item = {.fd = stream->fd, .events = sk_stream_events(stream)};
-    if (poll(&item, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms) > 0) sk_stream_ready(stream, item.revents);
+    if (poll(&item, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms) > 0) sk_mqtt_remote_ready(remote, item.revents);
 }
 
 static void hang_up(sk_mqtt_remote *remote)
@@ -70,7 +82,8 @@ int sk_mqtt_remote_open(sk_mqtt_remote *remote, const sk_endpoint *endpoint, sk_
     int error = dial(remote, deadline);
     if (error) return error;
     const sk_credentials *login = &endpoint->credentials;
-    connect.has_user = connect.has_password = login->password != NULL;
+    connect.has_password = login->password != NULL;
+    connect.has_user = login->user || login->password;
     connect.user = sk_slice_text(login->user ? login->user : "default");
     connect.password = sk_slice_text(login->password ? login->password : "");
     if (connect.user.size > UINT16_MAX || connect.password.size > UINT16_MAX)
@@ -83,6 +96,12 @@ int sk_mqtt_remote_open(sk_mqtt_remote *remote, const sk_endpoint *endpoint, sk_
     if (error) return error;
     remote->reason = packet.reason;
     if (packet.reason) return fail(remote, SK_ECONNECT, "refused: ", sk_mqtt_reason_text(packet.reason));
+    remote->session_present = packet.session_present;
+    remote->retains = sk_mqtt_property_number(packet.properties, SK_MQTT_RETAIN_AVAILABLE, 1);
+    remote->qos_max = (uint8_t)sk_mqtt_property_number(packet.properties, SK_MQTT_MAXIMUM_QOS, 2);
+    remote->receive_max = (uint16_t)sk_mqtt_property_number(packet.properties, SK_MQTT_RECEIVE_MAXIMUM, UINT16_MAX);
+    remote->packet_size_max =
+        sk_mqtt_property_number(packet.properties, SK_MQTT_MAXIMUM_PACKET_SIZE, SK_MQTT_REMAINING_MAX);
     remote->keep_alive =
         sk_mqtt_property_number(packet.properties, SK_MQTT_SERVER_KEEP_ALIVE, connect.keep_alive_s) * SK_S;
     if (remote->keep_alive) remote->ping_at = sk_client_now() + remote->keep_alive;
@@ -117,21 +136,27 @@ static int take(sk_mqtt_remote *remote, sk_mqtt_packet *packet)
     return fail(remote, SK_ECONNECT, "disconnected: ", sk_mqtt_reason_text(packet->reason));
 }
 
+int sk_mqtt_remote_next(sk_mqtt_remote *remote, sk_mqtt_packet *packet)
+{
+    int found = take(remote, packet);
+    if (found) return found;
+    if (remote->stream.state == SK_STREAM_BROKEN) return fail(remote, SK_ECONNECT, remote->stream.why, "");
+    sk_ns now = sk_client_now();
+    if (now < remote->ping_at) return 0;
+    if (remote->pinged) return fail(remote, SK_ECONNECT, "the broker has gone silent", "");
+    sk_mqtt_put_ping(&remote->out, SK_MQTT_PINGREQ);
+    remote->pinged = true;
+    remote->ping_at = now + remote->keep_alive;
+    return 0;
+}
+
 int sk_mqtt_remote_wait(sk_mqtt_remote *remote, sk_ns deadline, sk_mqtt_packet *packet)
 {
     for (;;) {
-        int found = take(remote, packet);
+        int found = sk_mqtt_remote_next(remote, packet);
         if (found) return found < 0 ? found : 0;
-        if (remote->stream.state == SK_STREAM_BROKEN) return fail(remote, SK_ECONNECT, remote->stream.why, "");
-        sk_ns now = sk_client_now();
-        if (now >= deadline) return fail(remote, SK_ETIMEDOUT, "no answer in time", "");
-        if (now >= remote->ping_at) {
-            if (remote->pinged) return fail(remote, SK_ECONNECT, "the broker has gone silent", "");
-            sk_mqtt_put_ping(&remote->out, SK_MQTT_PINGREQ);
-            remote->pinged = true;
-            remote->ping_at = now + remote->keep_alive;
-        }
-        step(remote, deadline < remote->ping_at ? deadline : remote->ping_at);
+        if (sk_client_now() >= deadline) return fail(remote, SK_ETIMEDOUT, "no answer in time", "");
+        step(remote, deadline);
     }
 }
 

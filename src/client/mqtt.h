@@ -5,6 +5,7 @@
 #ifndef SK_CLIENT_MQTT_H
 #define SK_CLIENT_MQTT_H
 
+#include <poll.h>
 #include "client/remote.h"
 #include "mqtt/packet.h"
 
@@ -12,6 +13,11 @@ typedef struct sk_mqtt_remote {
     sk_buffer out;         // append packets here; they leave during the next wait
     sk_mqtt_reason reason; // with which the broker has refused or ended the connection, or 0
     char problem[SK_REMOTE_PROBLEM_MAX];
+    // What CONNACK has said.
+    bool session_present, retains;
+    uint8_t qos_max;
+    uint16_t receive_max;
+    uint32_t packet_size_max;
 
     // private
     sk_endpoint endpoint;
@@ -31,5 +37,11 @@ bool sk_mqtt_remote_has_packet(const sk_mqtt_remote *remote); // so a wait would
 // Sends what is left and DISCONNECT, and waits for the broker to close. False: it has not.
 bool sk_mqtt_remote_leave(sk_mqtt_remote *remote, sk_ns deadline);
 void sk_mqtt_remote_deinit(sk_mqtt_remote *remote);
+
+// A wait in three parts, for those who poll several: take all packets (1, 0 if there is none, or an error), prepare, which
+// may bring `until` forward, poll, and pass on the result.
+int sk_mqtt_remote_next(sk_mqtt_remote *remote, sk_mqtt_packet *packet);
+struct pollfd sk_mqtt_remote_prepare(sk_mqtt_remote *remote, sk_ns *until);
+void sk_mqtt_remote_ready(sk_mqtt_remote *remote, short events);
 
 #endif

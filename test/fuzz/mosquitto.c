@@ -3,8 +3,8 @@
 #include "acl/topics.h"
 #include "base/assert.h"
 #include "base/words.h"
-#include "cli/mosquitto/site.h"
-#include "mqtt/packet.h"
+#include "cli/mosquitto/bridges.h"
+#include "mqtt/topic.h"
 #include "test/support/fuzz.h"
 
 static void read_config(sk_slice text, sk_remarks *remarks)
@@ -15,6 +15,12 @@ static void read_config(sk_slice text, sk_remarks *remarks)
     while (sk_mosquitto_config_read(&config, &text, &place, remarks).size > 0) continue;
     sk_mosquitto_config_finish(&config, remarks);
     sk_mosquitto_config_print(&config, &remarks->text);
+    for (size_t i = 0; !remarks->fatal && i < config.bridges.count; i++) {
+        sk_buffer name = {0};
+        sk_slice mapped = sk_bridge_map(sk_ring_at(&config.bridges, i), SK_BRIDGE_LOCAL, sk_slice_text("a/b"), &name);
+        SK_ASSERT(mapped.size == 0 || sk_mqtt_topic_valid(mapped));
+        sk_buffer_deinit(&name);
+    }
     sk_mosquitto_config_deinit(&config);
 }
 

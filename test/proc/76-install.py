@@ -47,7 +47,7 @@ def files(folder):
 def check_files(prefix, runs_from):
     expect(files(prefix / "bin"), {"skeind", "skein", "skein-sim"})
     expect(files(prefix / "share/man"), {"man1/skein.1", "man8/skeind.8"})
-    for unit, program in ("skein", "skeind"), ("skein-agent", "skein"):
+    for unit, program in ("skein", "skeind"), ("skein-agent", "skein"), ("skein-bridge", "skein"), ("skein-float@", "skein"):
         check(f"\nExecStart={runs_from}/bin/{program} " in (prefix / f"lib/systemd/system/{unit}.service").read_text(), unit)
     check(os.access(prefix / "sbin/skein-setup", os.X_OK), "skein-setup cannot be run")
     links = [page.parent / link for page in (prefix / "share/doc/skein").rglob("*.md")

@@ -157,6 +157,7 @@ static int run(const sk_arguments *arguments)
 {
     if (arguments->count > 0 && !strcmp(arguments->list[0], "mosquitto")) return run_mosquitto(arguments);
     if (sk_cli_value(arguments, "--dry-run")) return sk_cli_usage(arguments->verb, "--dry-run is for mosquitto");
+    if (sk_cli_value(arguments, "--bridges")) return sk_cli_usage(arguments->verb, "--bridges is for mosquitto");
     importing job = {0};
     const char *resume = sk_cli_value(arguments, "--resume");
     sk_slice text = sk_slice_text(resume ? resume : "0");
@@ -187,6 +188,7 @@ static const sk_flag flags[] = {
     {"--space", NULL, "NAME", "put all keys into this space, behind its prefix (default: route each by its name)"},
     {"--resume", NULL, "POSITION", "go on from a position that an earlier run printed"},
     {"--compare-only", NULL, NULL, "write nothing"},
+    {"--bridges", NULL, "FILE", "mosquitto: where its bridges are written, for skein bridge (default bridges.conf)"},
     {"--dry-run", NULL, NULL, "mosquitto: only read the files and say what would be taken"},
 };
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
-#include "cli/mosquitto/site.h"
+#include "cli/mosquitto/bridges.h"
 #include "net/address.h"
 
 enum { DEFAULT_PORT = 1883, LISTENERS_MAX = 8 }; // of mqtt-listeners
@@ -21,10 +21,6 @@ static const struct other {
     {"max_queued_ max_inflight_ memory_limit", NOT_NEEDED, "queues are bounded by the default space's memory-max"},
     {"set_tcp_nodelay retry_interval retain_expiry_interval dhparamfile websockets_headers_size packet_buffer_size",
      NOT_NEEDED, "Skein has no such tuning"},
-    {"connection address addresses topic bridge_ remote_ local_ cleansession clientid username password idle_timeout "
-     "keepalive_interval notifications notifications_ notification_topic restart_timeout round_robin start_type "
-     "threshold try_private",
-     NOT_TAKEN, "outgoing bridges are not imported"},
     {"auth_opt_ plugin_opt_ auth_plugin_", NOT_TAKEN, "Skein has no plug-ins"},
     {"max_connections global_max_", NOT_TAKEN, "see clients-max, which counts all ports together"},
     {"capath", NOT_TAKEN, "put the authorities into one file, and name it with ca="},
@@ -95,6 +91,7 @@ void sk_mosquitto_config_init(sk_mosquitto_config *config)
 {
     *config = (sk_mosquitto_config){.database = sk_slice_text("mosquitto.db")};
     sk_ring_init(&config->listeners, sizeof(sk_mosquitto_listener));
+    sk_ring_init(&config->bridges, sizeof(sk_bridge));
     add_listener(config, (sk_place){0}, DEFAULT_PORT);
 }
 
@@ -102,6 +99,7 @@ void sk_mosquitto_config_deinit(sk_mosquitto_config *config)
 {
     for (size_t i = 0; i < config->listeners.count; i++) sk_buffer_deinit(&listener_at(config, i)->origins);
     sk_ring_deinit(&config->listeners);
+    sk_bridges_deinit(&config->bridges);
 }
 
 // ---- Lines. Each function returns whether the key is its own ----
@@ -202,6 +200,7 @@ sk_slice sk_mosquitto_config_read(sk_mosquitto_config *config, sk_slice *text, s
     for (sk_slice rest; !remarks->fatal && sk_text_next_line(text, &rest, &place->line);) {
         line in = {.place = *place, .remarks = remarks};
         if (!sk_text_next_field(&rest, &in.key) || in.key.data[0] == '#') continue;
+        sk_slice value = rest;
         in.value = sk_text_unquote(rest);
         sk_mosquitto_listener *listener = listener_at(config, config->current);
         if (!listener_at(config, 0)->place.file) listener_at(config, 0)->place = *place;
@@ -210,7 +209,8 @@ sk_slice sk_mosquitto_config_read(sk_mosquitto_config *config, sk_slice *text, s
         } else if (is(in.key, "include_dir")) {
             return in.value;
         } else if (!read_listener(config, &in) && !read_transport(listener, &in) &&
-                   !read_access(config, listener, &in) && !read_general(config, &in)) {
+                   !read_access(config, listener, &in) && !read_general(config, &in) &&
+                   !sk_bridges_read(&config->bridges, in.key, value, *place, remarks)) {
             read_other(config, &in);
         }
     }
@@ -298,6 +298,7 @@ void sk_mosquitto_config_finish(sk_mosquitto_config *config, sk_remarks *remarks
                 (void)snprintf(listener->guest, sizeof listener->guest, "mqtt-guest-%lu-%zu", listener->port, taken);
         }
     }
+    sk_bridges_finish(&config->bridges, remarks);
     config->access = any || config->per_listener ? chosen : config->access;
 }
 

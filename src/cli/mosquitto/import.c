@@ -10,7 +10,8 @@
 
 #include "base/alloc.h"
 #include "cli/migrate/server.h"
-#include "cli/mosquitto/site.h"
+#include "cli/mosquitto/bridges.h"
+#include "cli/new_file.h"
 #include "client/text_file.h"
 
 enum { TEXT_MAX = 64 * 1024 * 1024, READ_SIZE = 1024 * 1024, BATCH = 256, BATCH_BYTES = 1024 * 1024 };
@@ -28,9 +29,9 @@ typedef struct takeover {
     bool has_config; // else only a database
     sk_mosquitto_config config;
     sk_ring accounts, items;
-    const char *database;
+    const char *database, *bridge_file;
     sk_server skein;
-    size_t users, retained, sessions, queued, present;
+    size_t users, retained, sessions, queued, present, bridges;
 } takeover;
 
 // ---- Files ----
@@ -309,6 +310,28 @@ static void read_all(takeover *job)
         sk_mosquitto_database_read(&job->items, all, sk_migrate_wall_ms() / 1000, job->database, &job->remarks);
 }
 
+// Mosquitto's default client id has the machine's name. With it the bridge finds its sessions on both sides.
+static void write_bridges(takeover *job, bool dry)
+{
+    char host[SK_HOST_SIZE_MAX] = "";
+    if (gethostname(host, sizeof host - 1)) *host = 0;
+    sk_buffer text = {0};
+    for (size_t i = 0; i < job->config.bridges.count; i++) {
+        const sk_bridge *one = sk_ring_at(&job->config.bridges, i);
+        if (one->left_out) continue;
+        if (job->bridges++ > 0) sk_buffer_append_byte(&text, '\n');
+        sk_buffer_append_slice(&text, sk_buffer_slice(&one->lines));
+        if (one->logins[SK_BRIDGE_REMOTE].id.size == 0)
+            sk_buffer_printf(&text, "remote_clientid %s.%.*s\n", host, (int)one->name.size,
+                             (const char *)one->name.data);
+    }
+    FILE *file = text.size > 0 && !dry ? sk_new_file_open(job->bridge_file) : NULL;
+    bool written = file && fwrite(text.data, 1, text.size, file) == text.size;
+    if (file) written = sk_new_file_close(file, job->bridge_file, written) && written;
+    if (text.size > 0 && !dry && !written) unreadable(job, job->bridge_file, strerror(errno));
+    sk_buffer_deinit(&text);
+}
+
 static int report(const takeover *job, bool dry)
 {
     const sk_buffer *remarks = &job->remarks.text;
@@ -332,6 +355,10 @@ static int report(const takeover *job, bool dry)
         printf("Put this into each node's skein.conf, and restart the nodes one by one:\n\nmqtt-listeners = %.*s\n",
                (int)setting.size, (const char *)setting.data);
     sk_buffer_deinit(&setting);
+    if (job->bridges > 0)
+        printf(
+            "\n%s %zu bridges to %s. Copy it to /etc/skein/bridges.conf on each node, and start skein-bridge there.\n",
+            dry ? "Would write" : "Wrote", job->bridges, job->bridge_file);
     return job->remarks.losses > 0 ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
 
@@ -346,6 +373,8 @@ int sk_mosquitto_import(const sk_arguments *arguments, const char *path, bool dr
     sk_ring_init(&job.items, sizeof(sk_mosquitto_item));
     sk_mosquitto_config_init(&job.config);
     read_all(&job);
+    job.bridge_file = sk_cli_value(arguments, "--bridges") ? sk_cli_value(arguments, "--bridges") : "bridges.conf";
+    if (!job.remarks.fatal) write_bridges(&job, dry);
     if (dry) {
         job.users = job.accounts.count;
         for (size_t i = 0; i < job.items.count; i++) count_item(&job, sk_ring_at(&job.items, i));

@@ -1,6 +1,7 @@
 // What `skein import mosquitto` reads of a Mosquitto 1.6 or 2, and what it makes of it.
 //
 //   config.c     mosquitto.conf -> listeners, and the names of the other files
+//   bridges.h    its `connection` sections
 //   users.c      password and ACL files -> users with topic rules
 //   database.c   mosquitto.db -> retained messages and sessions, as packets for MQTT RESTORE
 //   import.c     the command: finds and reads the files, then writes
@@ -50,6 +51,7 @@ typedef struct sk_mosquitto_listener {
 
 typedef struct sk_mosquitto_config {
     sk_ring listeners; // of sk_mosquitto_listener. The first is that of `port` and `bind_address`
+    sk_ring bridges;   // of sk_bridge
     size_t current;
     bool first_is_used, per_listener, persistence;
     sk_mosquitto_access access; // unless per_listener

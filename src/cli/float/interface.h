@@ -1,0 +1,24 @@
+// An address on a network interface of this machine. Functions return 0, or -1 with errno.
+#ifndef SK_CLI_FLOAT_INTERFACE_H
+#define SK_CLI_FLOAT_INTERFACE_H
+
+#include <net/if.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct sk_floating {
+    int family;
+    uint8_t bytes[16];
+    char device[IF_NAMESIZE]; // empty: the one that has another address in the same subnet
+} sk_floating;
+
+bool sk_floating_parse(sk_floating *address, const char *text);
+bool sk_floating_is_here(const sk_floating *address); // on any interface
+int sk_floating_find_device(sk_floating *address);
+// Or renews it. The kernel takes it away after so many seconds, whatever becomes of this process.
+int sk_floating_add(const sk_floating *address, uint32_t seconds);
+int sk_floating_remove(const sk_floating *address);
+// Tells the neighbours: a gratuitous ARP request, or an unsolicited neighbour advertisement.
+int sk_floating_announce(const sk_floating *address);
+
+#endif

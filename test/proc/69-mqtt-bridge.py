@@ -1,0 +1,148 @@
+# all: kills the bridging machine
+"""skein bridge with Debian's Mosquitto, from imported `connection` sections: both ways, prefixes, TLS and a login, no echo, and nothing
+lost while Mosquitto is away or the bridging machine dies. At QoS 2 nothing comes twice."""
+import contextlib
+import getpass
+import os
+import signal
+import socket
+import subprocess
+
+import mosquitto
+from harness import check, expect, run, SKEIN, wait_for
+from mosquitto import call, certificate
+from mqtt import Brokers, Client, PUBLISH, PUBREC, PUBREL, PUBCOMP
+
+STORED = {"clean": False, "session": 3600}
+COUNT = 150
+
+
+def write(path, text):
+    with open(path, "w", newline="") as file:
+        file.write(text)
+    return path
+
+
+def bad_files(site):
+    head = "connection a\naddress 127.0.0.1:1\n"
+    for text, said in (("", "no `connection` section"), (head, "lacks address or topic"), (head + "topic # sideways\n", ":3: error: topic"),
+                       (head + "topic #/x\n", "do not make a topic filter"), (head + "topic #\nbridge_psk 00\n", "the whole bridge"),
+                       ("connection a\naddress h:x\n", "not HOST"), (head + "topic #\nlistener 1\n", "no setting of a bridge")):
+        found = call(SKEIN, "bridge", write(site.path("bad.conf"), text), "--addr", site.address(1), code=64)
+        check(said in found, found)
+
+
+def configure(site, plain, secure):
+    authority = certificate(site.folder, "authority")
+    server = certificate(site.folder, "server", authority)
+    call("mosquitto_passwd", "-b", "-c", site.path("passwords"), "hub", "a secret")
+    far = write(site.path("far.conf"), f"user {getpass.getuser()}\npersistence true\npersistence_location {site.folder}/\nper_listener_settings true\n"
+                f"listener {plain} 127.0.0.1\nallow_anonymous true\nlistener {secure} 127.0.0.1\ncertfile {server}.crt\nkeyfile {server}.key\n"
+                f"password_file {site.path('passwords')}\n")
+    old = write(site.path("old.conf"), f"connection safe\r\naddress 127.0.0.1:{secure}\r\nbridge_cafile {authority}.crt\r\nremote_username hub\r\n"
+                "remote_password a secret\r\nremote_clientid safe\r\nrestart_timeout 1\r\ntopic # both 2 here/ there/\r\n"
+                f"connection five\r\naddress 127.0.0.1:{plain}\r\nbridge_protocol_version mqttv50\r\nrestart_timeout 1\r\nstart_type lazy\r\n"
+                'notification_topic five/state\r\ntopic up/# out 1\r\ntopic "" in 1 lamp remote/lamp\r\n')
+    said = call(SKEIN, "import", "mosquitto", old, "--bridges", site.path("bridges.conf"), "--addr", site.address(1), code=1)
+    check("old.conf:13: not taken: start_type" in said and "Wrote 2 bridges" in said and "secret" not in said, said)
+    expect(os.stat(site.path("bridges.conf")).st_mode & 0o077, 0)
+    return far
+
+
+def take(client, count):
+    """With many under way, PUBREL and PUBLISH alternate freely."""
+    found, unreleased = [], 0
+    while len(found) < count or unreleased:
+        kind, flags, body = client.read()
+        if kind == PUBLISH:
+            found.append(message := client.parse(flags, body))
+            expect(message.qos, 2)
+            client.ack(PUBREC, message.id)
+        else:
+            expect(kind, PUBREL)
+            client.ack(PUBCOMP, int.from_bytes(body[:2], "big"))
+        unreleased += 1 if kind == PUBLISH else -1
+    return [message.payload for message in found]
+
+
+def wait_state(client, topic, state):
+    client.subscribe(topic, 0)
+    while client.receive().payload != state:
+        pass
+    client.drop()
+
+
+def both_ways(site, plain):
+    wait_state(site.connect(1, "watcher"), "$SYS/broker/connection/safe/state", "1")
+    wait_state(Client(plain, "watcher"), "five/state", "1")
+    near, far = site.connect(2, "near"), Client(plain, "far")
+    writers = site.connect(1, "near-writer"), Client(plain, "far-writer")
+    for text in "here/t/#", "lamp", "up/in":
+        near.subscribe(text, 1)
+    for text in "there/t/#", "up/out":
+        far.subscribe(text, 1)
+    for number in range(3):  # an echo would come before the next message
+        writers[0].publish("here/t/a", f"out{number}")
+        expect(far.receive()[:2], ("there/t/a", f"out{number}"))
+        writers[1].publish("there/t/b", f"in{number}")
+        expect([near.receive()[:2] for _ in "ab"], [("here/t/a", f"out{number}"), ("here/t/b", f"in{number}")])
+        expect(far.receive().topic, "there/t/b")
+    writers[1].publish("up/in", "stays")
+    writers[1].publish("remote/lamp", "on", retain=True)
+    expect(near.receive()[:3], ("lamp", "on", 1))
+    expect(site.call(1, "MQTT", "GET", "lamp"), [b"lamp", b"on"])
+    writers[0].publish("up/out", "x", expiry=3600)
+    check(3000 < far.receive().expiry <= 3600, "the expiry has not crossed")
+
+
+def holder(site, number, bridges):
+    name = site.call(number, "GET", "bridge:safe").decode()
+    with open(f"/proc/{name.split(':')[-2]}/stat") as facts:
+        parent = int(facts.read().split()[3])
+    return next(number for number, process in bridges.items() if process.pid == parent)
+
+
+def main():
+    mosquitto.need()
+    with Brokers() as site, contextlib.ExitStack() as ends:
+        site.wait_all_serve()
+        plain, secure = site.base + 15, site.base + 16
+        bad_files(site)
+        far = configure(site, plain, secure)
+        bridges = {}
+        for number in 1, 2, 3:
+            bridges[number] = subprocess.Popen([SKEIN, "bridge", site.path("bridges.conf"), "--addr", site.address(number),
+                                                "--mqtt-port", str(site.mqtt_port(number))], start_new_session=True)
+            ends.callback(bridges[number].wait)
+            ends.callback(bridges[number].terminate)
+        with mosquitto.running(far, plain):
+            both_ways(site, plain)
+            for client, text in (Client(plain, "far-sink", **STORED), "there/out"), (site.connect(1, "near-sink", **STORED), "here/in"):
+                client.subscribe(text, 2)
+                client.goodbye()
+        writer = site.connect(1, "near-writer")
+        for number in range(COUNT):
+            writer.publish("here/out", number, 2)
+        with mosquitto.running(far, plain):
+            sink, writer = Client(plain, "far-sink", **STORED), Client(plain, "far-writer")
+            if not sink.input:  # until the first has crossed, and others are under way
+                sink.socket.recv(1, socket.MSG_PEEK)
+            dead = holder(site, 1, bridges)
+            os.killpg(bridges[dead].pid, signal.SIGKILL)
+            site.end(dead)
+            for number in range(COUNT):
+                writer.publish("there/in", number, 2)
+            alive = dead % 3 + 1
+            site.call(alive, "MQTT", "PUBLISH", "here/out", "end", "QOS", 2)
+            writer.publish("there/in", "end", 2)
+            wanted = [*map(str, range(COUNT)), "end"]
+            expect(take(sink, COUNT + 1), wanted)
+            expect(take(site.connect(alive, "near-sink", **STORED), COUNT + 1), wanted)
+            check(holder(site, alive, bridges) != dead, "the claim has not moved")
+            for number in site.processes:
+                bridges[number].terminate()
+                expect(bridges[number].wait(60), 0)
+            wait_for("the far side is told", lambda: call("mosquitto_sub", "-h", "127.0.0.1", "-p", plain, "-t", "five/state", "-C", 1) == "0\n", 60)
+
+
+run(main)
