@@ -18,6 +18,7 @@ WORDS_FOR_A_CAPABILITY = 900
 # Each of these pages adds to the budget, once it exists.
 CAPABILITIES = {
     "docs/internals/mqtt.md",
+    "docs/operating/bridges.md",
     "docs/using/devices.md",
     "docs/using/from-mosquitto.md",
     "docs/using/mqtt.md",
