@@ -137,12 +137,18 @@ def cut_off(site):
         sensor.publish("site/data", number)
     sensor.publish("site/door", "open", 0)
     expect(panel.payloads(6), list("56789") + ["open"])
+    waiting = site.call(3, "GET", b"site/" + min(site.spooled(3)))
 
     site.ground.act("heal")
     wait_for("the gateway attaches", lambda: site.attached(3), 60)
     site.wait_retained("site/+", {"site/lamp": "centre", "site/valve": "open"})
     expect(centre.receive().payload, "open")
-    expect(site.connect(2, "logger", **STORED).payloads(10), list("0123456789"))
+    logger = site.connect(2, "logger", **STORED)
+    expect(logger.payloads(10), list("0123456789"))
+    site.call(2, "SET", f"site/#spool/{9:08}/{1:016}/{1:016}", waiting)  # as if left by a node that has died
+    expect(logger.payloads(1), ["0"])
+    site.call(2, "DEL", "site/#retained/site/valve")
+    expect(centre.receive()[:2], ("site/valve", ""))
     wait_for("the link has the door", lambda: payloads(site, 1, "doors") == ["open"], 60)
     wait_for("the spool is empty", lambda: not any(map(site.spooled, (1, 2, 3))), 60)
     try:

@@ -109,9 +109,10 @@ def main():
         plain, secure = site.base + 15, site.base + 16
         bad_files(site)
         far = configure(site, plain, secure)
+        site.call(1, "ACL", "SETUSER", "bridges", "on", ">b", *"+get +set +publish +subscribe +readmode ~bridge:* &bridge:* alltopics".split())
         bridges = {}
         for number in 1, 2, 3:
-            bridges[number] = subprocess.Popen([SKEIN, "bridge", site.path("bridges.conf"), "--addr", site.address(number),
+            bridges[number] = subprocess.Popen([SKEIN, "bridge", site.path("bridges.conf"), "--addr", site.address(number), "--user", "bridges", "--pass", "b",
                                                 "--mqtt-port", str(site.mqtt_port(number))], start_new_session=True)
             ends.callback(bridges[number].wait)
             ends.callback(bridges[number].terminate)

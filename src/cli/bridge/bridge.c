@@ -99,20 +99,17 @@ static int run_keeper(const keeper *job, const sk_arguments *arguments, unsigned
 // All end when one does.
 static int run_keepers(keeper *jobs, size_t count, const sk_arguments *arguments, unsigned long port)
 {
-    sigset_t ends, before;
+    sigset_t ends;
     sigemptyset(&ends);
     sigaddset(&ends, SIGTERM);
     sigaddset(&ends, SIGINT);
     sigaddset(&ends, SIGCHLD);
-    sigprocmask(SIG_BLOCK, &ends, &before);
-    sk_claim_catch_signals();
+    sigprocmask(SIG_BLOCK, &ends, NULL); // the keepers too, for sk_claim_should_stop
     int code = 0, status;
     for (size_t i = 0; !code && i < count; i++) {
         jobs[i].pid = fork_bound(SIGTERM);
         if (jobs[i].pid < 0) code = SK_EXIT_SOFTWARE;
-        if (jobs[i].pid != 0) continue;
-        sigprocmask(SIG_SETMASK, &before, NULL);
-        _exit(run_keeper(&jobs[i], arguments, port));
+        if (jobs[i].pid == 0) _exit(run_keeper(&jobs[i], arguments, port));
     }
     struct sigaction only_ends = {.sa_handler = SIG_DFL, .sa_flags = SA_NOCLDSTOP};
     sigaction(SIGCHLD, &only_ends, NULL);

@@ -12,7 +12,7 @@ static const sk_ns answer_time = 20 * SK_S, quiet_time = 200 * SK_MS, settle_tim
 
 // Subscribing brings retained messages. Each side does so only when what was queued has crossed, so that an old value does
 // not overwrite a newer one on its way.
-enum stage { LOCAL_DUE, LOCAL_ASKED, REMOTE_DUE, REMOTE_ASKED, RUNNING };
+enum relay_stage { LOCAL_DUE, LOCAL_ASKED, REMOTE_DUE, REMOTE_ASKED, RUNNING };
 
 typedef struct relay {
     const sk_bridge *bridge;
@@ -21,7 +21,7 @@ typedef struct relay {
     char ids[2][SK_BRIDGE_ID_MAX + 8];
     sk_buffer state_topic, topic, properties;
     bool local_is_new; // its session was not there, and the other broker has not been told
-    enum stage stage;
+    enum relay_stage stage;
     sk_ns staged_at, busy_at;
     size_t open;       // messages that have crossed and have no answer yet
     size_t sweeps[2];  // PUBCOMPs that answer our own PUBRELs

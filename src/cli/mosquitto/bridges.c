@@ -5,11 +5,11 @@
 
 enum { BRIDGES_MAX = 64, TOPICS_MAX = 1024, HOST_MAX = 255, SECONDS_MAX = 86400 };
 
-typedef struct line {
+typedef struct bridge_line {
     sk_place place;
     sk_slice key, value, word;
     sk_remarks *remarks;
-} line;
+} bridge_line;
 
 static bool is(sk_slice text, const char *word)
 {
@@ -24,12 +24,12 @@ static bool is_one_of(sk_slice key, const char *keys)
     return false;
 }
 
-static void wrong(const line *in, const char *why)
+static void wrong(const bridge_line *in, const char *why)
 {
     sk_remark(in->remarks, SK_REMARK_FATAL, in->place, in->key, why);
 }
 
-static bool flag(const line *in)
+static bool flag(const bridge_line *in)
 {
     if (is(in->word, "true") || is(in->word, "1")) return true;
     if (!is(in->word, "false") && !is(in->word, "0")) wrong(in, "neither true nor false");
@@ -45,7 +45,7 @@ static bool parse_number(sk_slice text, unsigned long max, unsigned long *out)
     return text.size > 0 && number <= max;
 }
 
-static unsigned long number(const line *in, sk_slice text, unsigned long max)
+static unsigned long number(const bridge_line *in, sk_slice text, unsigned long max)
 {
     unsigned long value;
     if (parse_number(text, max, &value)) return value;
@@ -68,7 +68,7 @@ bool sk_bridge_next_address(sk_slice *rest, sk_slice *host, unsigned long *port)
     return host->size > 0 && host->size <= HOST_MAX;
 }
 
-static void read_addresses(sk_bridge *bridge, const line *in)
+static void read_addresses(sk_bridge *bridge, const bridge_line *in)
 {
     sk_slice rest = bridge->addresses = in->value, host;
     unsigned long port;
@@ -121,7 +121,7 @@ static void next_word(sk_slice *rest, sk_slice *word)
 }
 
 // pattern [[[out | in | both] qos] local-prefix remote-prefix]
-static void read_topic(sk_bridge *bridge, const line *in)
+static void read_topic(sk_bridge *bridge, const bridge_line *in)
 {
     sk_slice words[5] = {[1] = sk_slice_text("out"), sk_slice_text("0")}, rest = in->value;
     for (size_t i = 0; i < 5 && rest.size > 0 && (i == 0 || rest.data[0] != '#'); i++) next_word(&rest, &words[i]);
@@ -145,7 +145,7 @@ static void read_topic(sk_bridge *bridge, const line *in)
 
 // ---- Lines. Each function returns whether the key is its own ----
 
-static bool read_login(sk_bridge *bridge, const line *in)
+static bool read_login(sk_bridge *bridge, const bridge_line *in)
 {
     sk_slice key = in->key;
     bool local = sk_text_begins(key, sk_slice_text("local_"));
@@ -164,7 +164,7 @@ static bool read_login(sk_bridge *bridge, const line *in)
     return true;
 }
 
-static bool read_transport(sk_bridge *bridge, const line *in)
+static bool read_transport(sk_bridge *bridge, const bridge_line *in)
 {
     sk_slice rest = in->value, word;
     if (is(in->key, "address") || is(in->key, "addresses")) read_addresses(bridge, in);
@@ -186,7 +186,7 @@ static bool read_transport(sk_bridge *bridge, const line *in)
     return true;
 }
 
-static bool read_messages(sk_bridge *bridge, const line *in)
+static bool read_messages(sk_bridge *bridge, const bridge_line *in)
 {
     if (is(in->key, "topic")) read_topic(bridge, in);
     else if (is(in->key, "try_private")) bridge->plain_client = !flag(in);
@@ -206,7 +206,7 @@ static bool read_messages(sk_bridge *bridge, const line *in)
 }
 
 // Nothing is sent less safely than it was: a bridge with a check that Skein lacks is left out.
-static void read_other(sk_bridge *bridge, const line *in)
+static void read_other(sk_bridge *bridge, const bridge_line *in)
 {
     bool usual = is(in->word, "false") || is(in->word, "automatic");
     if (is(in->key, "bridge_attempt_unsubscribe") || (usual && !is(in->key, "round_robin"))) return;
@@ -226,7 +226,7 @@ static void read_other(sk_bridge *bridge, const line *in)
     sk_remark(in->remarks, SK_REMARK_NOT_TAKEN, in->place, in->key, why);
 }
 
-static void begin_bridge(sk_ring *bridges, const line *in)
+static void begin_bridge(sk_ring *bridges, const bridge_line *in)
 {
     for (size_t i = 0; i < bridges->count; i++) {
         if (sk_slice_equal(((sk_bridge *)sk_ring_at(bridges, i))->name, in->word)) wrong(in, "its name is taken");
@@ -251,7 +251,7 @@ bool sk_bridges_read(sk_ring *bridges, sk_slice key, sk_slice value, sk_place pl
                    "idle_timeout keepalive_interval notifications notifications_ notification_topic restart_timeout "
                    "round_robin start_type threshold try_private"))
         return false;
-    line in = {.place = place, .key = key, .value = value, .remarks = remarks};
+    bridge_line in = {.place = place, .key = key, .value = value, .remarks = remarks};
     sk_text_next_field(&value, &in.word);
     if (is(key, "connection")) begin_bridge(bridges, &in);
     if (bridges->count == 0) {

@@ -8,23 +8,19 @@
 
 static const sk_ns beat = 500 * SK_MS, silence = 1250 * SK_MS;
 
-static volatile sig_atomic_t stopping;
-
-static void on_signal(int number)
-{
-    stopping = 1;
-}
-
 void sk_claim_catch_signals(void)
 {
-    struct sigaction action = {.sa_handler = on_signal};
-    sigaction(SIGTERM, &action, NULL);
-    sigaction(SIGINT, &action, NULL);
+    sigset_t ends;
+    sigemptyset(&ends);
+    sigaddset(&ends, SIGTERM);
+    sigaddset(&ends, SIGINT);
+    sigprocmask(SIG_BLOCK, &ends, NULL);
 }
 
 bool sk_claim_should_stop(void)
 {
-    return stopping;
+    sigset_t pending;
+    return !sigpending(&pending) && (sigismember(&pending, SIGTERM) > 0 || sigismember(&pending, SIGINT) > 0);
 }
 
 int sk_claim_init(sk_claim *claim, const sk_arguments *arguments, const char *key)

@@ -27,7 +27,7 @@ bool sk_claim_step(sk_claim *claim);
 bool sk_claim_is_held(const sk_claim *claim);
 void sk_claim_deinit(sk_claim *claim); // hands it over at once, so stop acting first
 
-// SIGTERM and SIGINT only set a flag from now on.
+// SIGTERM and SIGINT stay pending from now on, until somebody asks.
 void sk_claim_catch_signals(void);
 bool sk_claim_should_stop(void);
 

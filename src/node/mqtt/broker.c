@@ -3,7 +3,6 @@
 #include "node/members/level.h"
 #include "node/mqtt/connect.h"
 #include "node/mqtt/connection.h"
-#include "node/mqtt/cut_off.h"
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/lives.h"
@@ -271,7 +270,6 @@ void sk_broker_turn(sk_broker *broker)
     const char *refusal = sk_mqtt_life_turn(broker, why, sizeof why);
     broker->stirred = false;
     sk_mqtt_merged_turn(broker);
-    broker->local.cut_off = sk_mqtt_serves_cut_off(broker);
     sk_mqtt_connects_turn(broker, sk_mqtt_is_ready(broker), refusal);
     sk_mqtt_reap(broker);
     sk_mqtt_status_turn(broker);

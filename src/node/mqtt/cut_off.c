@@ -8,7 +8,7 @@
 bool sk_mqtt_serves_cut_off(const sk_broker *broker)
 {
     return broker->merged.spaces.size && !broker->life && !broker->leaving && !broker->stopping &&
-           broker->access->users->known && broker->env->level >= SK_LEVEL_3;
+           !broker->home->status.remote && broker->access->users->known && broker->env->level >= SK_LEVEL_3;
 }
 
 // CONNACK says that there is no session, but some devices do not look, and never subscribe again.

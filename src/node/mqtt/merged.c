@@ -10,6 +10,7 @@
 #define RETAINED "#retained/"
 #define LINKS    "#links"
 
+enum { CLOCKS_APART_MS = 1000 };
 enum { REMOVAL_KEPT_MS = 60 * 1000 }; // an empty message is a value, so that subscribers hear of it
 
 static sk_space *space_at(const sk_broker *broker, size_t index) // NULL: it has been dropped
@@ -40,6 +41,18 @@ sk_space *sk_mqtt_merged_find(const sk_broker *broker, sk_slice topic)
 
 // ---- What the spaces hold ----
 
+// The empty message that removed it may have expired before it got here.
+static void take_removal(sk_broker *broker, sk_slice topic)
+{
+    sk_value old;
+    sk_mqtt_message message;
+    if (!sk_tree_get(&broker->local.merged, topic, &old)) return;
+    bool shown = sk_mqtt_message_read(old.bytes, &message) && message.payload.size &&
+                 (!message.expires_ms || message.expires_ms > sk_broker_now_ms(broker) + CLOCKS_APART_MS);
+    sk_tree_remove(&broker->local.merged, topic);
+    if (shown) sk_mqtt_deliver(broker, &(sk_mqtt_message){.topic = topic, .retain = true}, 0, SK_MQTT_TO_OTHERS);
+}
+
 // Its expiry is the key's: wall time, which nodes share even while they are apart.
 static void take_retained(sk_broker *broker, const sk_space *space, const sk_register_news *news, bool delivers)
 {
@@ -47,7 +60,7 @@ static void take_retained(sk_broker *broker, const sk_space *space, const sk_reg
     if (!sk_mqtt_topic_valid(topic) || !sk_prefix_begins(sk_buffer_slice(&space->prefix), topic)) return;
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(news->value, &message) || !sk_slice_equal(message.topic, topic) || message.qos > 1) {
-        sk_tree_remove(&broker->local.merged, topic);
+        take_removal(broker, topic);
         return;
     }
     message.expires_ms = message.payload.size ? sk_mqtt_merged_expiry(broker, news->deadline_ms) : 0;

@@ -492,8 +492,8 @@ static bool step_walk(sk_mqtt_connection *connection, const queued *first)
         (connection->outbox.used >= connection->outbox.window || !loose_id(connection)))
         return false;
     sk_mqtt_retained found;
-    enum sk_mqtt_walked walked =
-        sk_mqtt_retained_next(broker->keyspace, &broker->local, sk_buffer_slice(&one->filter), &one->from, &found);
+    enum sk_mqtt_walked walked = sk_mqtt_retained_next(connection->cut_off ? NULL : broker->keyspace, &broker->local,
+                                                       sk_buffer_slice(&one->filter), &one->from, &found);
     if (walked == SK_MQTT_WALK_ENDED) pop(&connection->outbox);
     if (!connection->outbox.queue.count) sk_ring_deinit(&connection->outbox.queue); // most never need it again
     if (walked != SK_MQTT_WALK_FOUND) return true;

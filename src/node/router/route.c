@@ -136,7 +136,7 @@ static enum sk_route_result link_elsewhere(sk_router *router, const sk_space_rec
 {
     const sk_space *space = sk_spaces_find(router->spaces, owner->id);
     if (!space || space->closing) return SK_ROUTE_WAIT;
-    if (space->protocol->kind != SK_KIND_KEYS || space->protocol->byzantine) {
+    if (space->protocol->kind != SK_KIND_KEYS || !sk_protocol_trusts_leader(space->protocol)) {
         sk_reply_errorf(refusal, "ERR space '%s' takes no linked stream: use one of PROTOCOL raft or primary",
                         owner->name);
         return SK_ROUTE_REFUSED;

@@ -42,7 +42,7 @@ enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_
 {
     sk_mqtt_scan scan;
     sk_slice start = from->size ? sk_buffer_slice(from) : sk_mqtt_filter_prefix(filter);
-    bool is_row = !(local && local->cut_off) && sk_mqtt_first(&scan, keyspace, SK_MQTT_NAME(RETAINED, start), 0);
+    bool is_row = keyspace && sk_mqtt_first(&scan, keyspace, SK_MQTT_NAME(RETAINED, start), 0);
     bool is_merged = false;
     if (local && local->merged.count) {
         sk_slice topic;

@@ -17,9 +17,8 @@ struct sk_mqtt_local {
     // Retained messages of QoS 0 that are not logged yet: topic -> four numbers of 8 bytes (the stamp, and two of the
     // broker's), message. One counts only while its topic has a row with an older stamp.
     sk_tree overlay;
-    // Retained messages of mergeable spaces: topic -> message, perhaps an empty one. A row hides it, unless `cut_off`.
+    // Retained messages of mergeable spaces: topic -> message, perhaps an empty one. A row hides it.
     sk_tree merged;
-    bool cut_off;
     sk_tree ids; // client id -> its connection to this node, in `meta`
     // Appends that connection to MQTT CLIENTS. False: it is not open.
     bool (*reply_client)(uint64_t connection, sk_reply *reply);
@@ -38,6 +37,7 @@ typedef struct sk_mqtt_retained {
 bool sk_mqtt_retained_get(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice topic,
                           sk_mqtt_retained *out);
 // One step of a walk over the topics that `filter` matches. `from` begins empty and is moved on.
+// Without a `keyspace` it finds only those of mergeable spaces.
 enum sk_mqtt_walked { SK_MQTT_WALK_ENDED, SK_MQTT_WALK_PASSED, SK_MQTT_WALK_FOUND };
 enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice filter,
                                           sk_buffer *from, sk_mqtt_retained *out);
