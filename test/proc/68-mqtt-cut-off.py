@@ -46,6 +46,8 @@ class Site:
 
 
 def in_a_whole_cluster(site, prefix):
+    site.call(1, "SET", f"{prefix}/ready", 1)
+    wait_for("writes pass", lambda: site.call(2, "GET", f"{prefix}/ready"), 60)
     near, far = site.connect(1, "near"), site.connect(2, "far")
     near.subscribe(f"{prefix}/whole/#", 2 | KEEP_RETAIN)
     far.subscribe(f"{prefix}/whole/#", 2)
@@ -104,6 +106,8 @@ def cut_off(site):
     centre.publish("site/gone", "before", retain=True)
     site.wait_retained("site/+", {"site/lamp": "before", "site/gone": "before"})
     centre.subscribe("site/valve")
+    wait_for("the gateway knows the links", lambda: b"doors" in (site.call(3, "GET", "site/#links") or b""), 60)
+    wait_for("nothing is left to move", lambda: not any(map(site.spooled, (2, 3))), 60)
     site.ground.act("cut", 3)
     wait_for("the gateway gives up", lambda: not site.attached(3), 60)
 
@@ -125,10 +129,10 @@ def cut_off(site):
     expect(panel.receive().payload, "gateway")
     sensor.drop()
     expect(panel.receive().payload, "lost")
-    site.connect(1, "switch").publish("site/lamp", "centre", retain=True)
 
     site.ground.act("kill", 3)
     site.ground.act("start", 3)
+    site.connect(1, "switch").publish("site/lamp", "centre", retain=True)
     panel, sensor = site.connect(3, "panel"), site.connect(3, "sensor", version=4)
     check(not site.attached(3), "the gateway is not cut off any more")
     panel.subscribe("site/+")
@@ -168,7 +172,6 @@ def main():
         for number in 1, 2, 3:
             wait_for("the option is known", lambda: "mqtt" in str(site.call(number, "SPACE", "INFO", "hall")), 60)
             wait_for("it attaches", lambda: site.attached(number), 60)
-            site.call(number, "GET", "site/x")
         in_a_whole_cluster(site, "site")
         in_a_whole_cluster(site, "hall")
         a_will_hides_the_key_until_the_next_message(site)
