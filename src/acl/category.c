@@ -3,9 +3,10 @@
 #define IN(category) (1u << SK_CATEGORY_##category)
 
 static const char *const names[SK_CATEGORIES] = {
-    "@keyspace", "@read",        "@write",      "@set",         "@sortedset", "@list",  "@hash",   "@string",
-    "@bitmap",   "@hyperloglog", "@geo",        "@stream",      "@pubsub",    "@admin", "@fast",   "@slow",
-    "@blocking", "@dangerous",   "@connection", "@transaction", "@scripting", "@lock",  "@status", "@timeseries",
+    "@keyspace", "@read",   "@write",       "@set",       "@sortedset",  "@list",        "@hash",
+    "@string",   "@bitmap", "@hyperloglog", "@geo",       "@stream",     "@pubsub",      "@admin",
+    "@fast",     "@slow",   "@blocking",    "@dangerous", "@connection", "@transaction", "@scripting",
+    "@lock",     "@status", "@timeseries",  "@ledger",
 };
 
 #define FAMILY(name_, categories_) {.family = name_, .categories = categories_},

@@ -50,6 +50,7 @@ struct sk_verb {
 };
 
 extern const sk_verb sk_verb_audit;
+extern const sk_verb sk_verb_ledger;
 extern const sk_verb sk_verb_check;
 extern const sk_verb sk_verb_status;
 extern const sk_verb sk_verb_top;

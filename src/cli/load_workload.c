@@ -28,6 +28,7 @@ static const sk_load_workload workloads[] = {
       {"SET", "d:#", "$"},
       {"SET", "e:#", "$"},
       {"EXEC"}}},
+    {"ledger", {{"LEDGER.APPEND", "ledger:bench", "@"}}},
     {"publish", {{"PUBLISH", "bench", "$"}}},
 };
 
@@ -71,6 +72,21 @@ static void put_word(const sk_load_link *link, sk_buffer *out, const char *text,
     out->size += (size_t)(sk_load_put_text(to, "\r\n") - start);
 }
 
+// An entry that no other equals, since a ledger would not append that: the value, behind the time and two counts.
+static void put_entry(sk_load_link *link, sk_buffer *out)
+{
+    const workload_state *state = sk_load_state(link);
+    size_t value_size = sk_load_plan_of(link)->value_size;
+    char mark[72], *end = sk_load_put_text(sk_load_put_number(mark, sk_client_now(), 1), " ");
+    end = sk_load_put_text(sk_load_put_number(end, sk_load_number(link), 1), " ");
+    end = sk_load_put_text(sk_load_put_number(end, state->operations, 1), " ");
+    size_t mark_size = (size_t)(end - mark), size = value_size > mark_size ? value_size : mark_size;
+    char *start = (char *)sk_buffer_reserve(out, size + 64);
+    char *to = mempcpy(put_head(start, '$', size), mark, mark_size);
+    to = mempcpy(to, sk_load_value(link), size - mark_size);
+    out->size += (size_t)(sk_load_put_text(to, "\r\n") - start);
+}
+
 static void put_command(sk_load_link *link, sk_buffer *out, const char *const *words, uint64_t key)
 {
     workload_state *state = sk_load_state(link);
@@ -78,7 +94,10 @@ static void put_command(sk_load_link *link, sk_buffer *out, const char *const *w
     while (words[count]) count++;
     char *start = (char *)sk_buffer_reserve(out, 32);
     out->size += (size_t)(put_head(start, '*', count) - start);
-    for (size_t i = 0; i < count; i++) put_word(link, out, words[i], key);
+    for (size_t i = 0; i < count; i++) {
+        if (words[i][0] == '@') put_entry(link, out);
+        else put_word(link, out, words[i], key);
+    }
     state->values++;
 }
 

@@ -7,5 +7,6 @@
 enum { SK_SHA256_SIZE = 32 };
 
 void sk_sha256(sk_slice bytes, uint8_t out[SK_SHA256_SIZE]);
+void sk_sha256_parts(const sk_slice *parts, size_t count, uint8_t out[SK_SHA256_SIZE]); // of all in a row
 
 #endif

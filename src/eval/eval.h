@@ -42,6 +42,7 @@ typedef struct sk_eval_setup {
     bool (*is_foreign)(void *owner, sk_slice command); // has it a key of another space?
     // May the script's user run this? If not, the error is replied unless `refusal` is NULL. NULL: everything.
     bool (*allows)(void *owner, const sk_request *call, sk_reply *refusal);
+    bool may_lose; // the space may lose acknowledged writes, so it takes none to a ledger
 } sk_eval_setup;
 
 // Must this request (as it travels) go through sk_eval? Any other may; an empty one only moves the clock.

@@ -77,6 +77,8 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
     if (!run->cancelled) run->keyspace->outgrew = false;
     if ((row->flags & SK_COMMAND_LEVEL_3) && context.level < SK_LEVEL_3) {
         sk_reply_errorf(reply, "ERR '%s' needs cluster level 3: see NODE LEVEL RAISE", row->name);
+    } else if (row->run == sk_run_ledger_append && setup->may_lose) {
+        sk_reply_error(reply, "ERR a ledger needs a space that loses no acknowledged write");
     } else if (sk_prepared_blocks(run->keyspace, command)) { // a key that a script has not declared
         sk_buffer_append_text(out, SK_REPLY_LOCKED);
         sk_eval_cancel(run, sk_slice_text(SK_REPLY_LOCKED));

@@ -10,6 +10,7 @@
 #include "node/client/wait.h"
 #include "node/command/report.h"
 #include "node/command/config.h"
+#include "node/command/signed_heads.h"
 #include "node/command/trouble.h"
 #include "node/commit/locked.h"
 #include "node/members/handshake.h"
@@ -51,6 +52,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_parking_init(&node->parking);
     sk_engines_init(&node->engines, &node->members, &node->spaces, &node->parking);
     sk_scrub_init(&node->scrub, &node->engines);
+    if (config->signer.scheme) node->signed_heads = sk_signed_heads_open(disk);
     sk_coordinator_init(&node->coordinator, &node->env, &node->spaces);
     node->commit_recovery = (sk_commit_recovery){.coordinator = &node->coordinator, .sweep_at = SK_NEVER};
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);
@@ -86,6 +88,7 @@ void sk_node_close(sk_node *node)
     sk_notifier_deinit(&node->notifier);
     sk_router_deinit(&node->router);
     sk_coordinator_deinit(&node->coordinator);
+    sk_signed_heads_close(node->signed_heads);
     sk_export_end(&node->backup);
     sk_scrub_deinit(&node->scrub);
     sk_engines_deinit(&node->engines);

@@ -104,7 +104,7 @@ const sk_command *sk_command_fenced(size_t argc, const sk_slice *argv, sk_reply 
     const sk_command *command = sk_command_select(argc - SK_FENCED_AT, argv + SK_FENCED_AT, reply);
     if (!command) return NULL;
     if ((command->flags & SK_COMMAND_WRITE) && strcmp(command->family, "scripting") != 0 &&
-        strcmp(command->family, "mqtt") != 0 && command->run != sk_run_iftoken)
+        strcmp(command->family, "mqtt") != 0 && command->run != sk_run_ledger_append && command->run != sk_run_iftoken)
         return command;
     sk_reply_errorf(reply, "ERR IFTOKEN takes one plain write: put IFTOKEN and '%s' between MULTI and EXEC",
                     command->name);

@@ -12,7 +12,7 @@ ROW = re.compile(rf'^COMMAND\("([\w|.-]+)",\s+(-?\d+),\s+([^,]+),\s+([^"]+),\s+"
 # In the order of the page. A family that is not here comes last, under its own name.
 TITLES = {
     "string": "Strings", "generic": "Keys", "hash": "Hashes", "list": "Lists", "set": "Sets", "sorted-set": "Sorted sets",
-    "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLog", "geo": "Geo", "timeseries": "Series",
+    "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLog", "geo": "Geo", "timeseries": "Series", "ledger": "Ledgers",
     "transactions": "Transactions",
     "scripting": "Scripts", "pubsub": "Publish and subscribe", "lock": "Locks", "connection": "Connections", "server": "Server",
     "cluster": "Redis Cluster", "skein": "Skein", "mqtt": "MQTT",
@@ -107,6 +107,8 @@ def spaces(command: Command, syntax: str) -> str:
         return "–"
     if command.family == "mqtt":
         return "default space only"
+    if command.family == "ledger":
+        return "pbft"
     if command.name == "SIBLINGS":
         return "crdt only"
     takes = {"pbft": command.family != "scripting", "paxos": command.family != "timeseries" and in_paxos(command, syntax),

@@ -21,6 +21,7 @@ CAPABILITIES = {
     "docs/operating/bridges.md",
     "docs/using/devices.md",
     "docs/using/from-mosquitto.md",
+    "docs/using/ledgers.md",
     "docs/using/mqtt.md",
 }
 

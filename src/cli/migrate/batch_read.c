@@ -39,11 +39,12 @@ static void read_string(paging *job)
     if (reply->type == SK_RESP_BULK) add(job, &(sk_rdb_item){.kind = SK_RDB_STRING, .value = reply->text});
 }
 
-static void read_list(paging *job)
+static void read_list(paging *job, const char *command)
 {
     const sk_resp_value *page;
     do {
-        sk_server_send(job->server, "LRANGE %s %u %u", job->key, job->writer.items, job->writer.items + job->count - 1);
+        sk_server_send(job->server, "%s %s %u %u", sk_slice_text(command), job->key, job->writer.items,
+                       job->writer.items + job->count - 1);
         page = reply_to(job);
         for (size_t i = 0; i < page->count; i++)
             add(job, &(sk_rdb_item){.kind = SK_RDB_ELEMENT, .value = page->items[i].text});
@@ -209,7 +210,8 @@ static void read_value(paging *job)
     sk_server_send(job->server, "TYPE %s", job->key);
     sk_slice type = reply_to(job)->text;
     if (sk_slice_equal_nocase(type, "string")) read_string(job);
-    else if (sk_slice_equal_nocase(type, "list")) read_list(job);
+    else if (sk_slice_equal_nocase(type, "list")) read_list(job, "LRANGE");
+    else if (sk_slice_equal_nocase(type, "ledger")) read_list(job, "LEDGER.RANGE");
     else if (sk_slice_equal_nocase(type, "set")) scan(job, "SSCAN", add_members);
     else if (sk_slice_equal_nocase(type, "zset")) scan(job, "ZSCAN", add_scored);
     else if (sk_slice_equal_nocase(type, "hash")) scan(job, "HSCAN", add_fields);

@@ -93,7 +93,8 @@ struct sk_node {
     sk_reports reports;
     sk_wear wear;
     sk_sentinel sentinel;
-    uint64_t turns; // for INFO
+    struct sk_signed_heads *signed_heads; // NULL without a signing key
+    uint64_t turns;                       // for INFO
 };
 
 void sk_pubsub_describe(sk_audience *audience, const sk_request *pubsub, sk_reply *reply); // for scripts

@@ -114,6 +114,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
                            .allows = space->all->users->table.version ? allows_call : NULL,
                            .cpu_ms = cpu_ms,
                            .is_foreign = is_foreign};
+    setup.may_lose = space->status.may_lose;
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;
     if (space->id >= SK_SPACE_FIRST_ID && !space->prefix.size)
         setup.shared = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);

@@ -72,7 +72,7 @@ typedef struct sk_node_config {
 
     uint32_t password_rounds; // of the hashes that this node makes
     size_t acl_log_max;
-    sk_signer signer;            // for spaces with a signed genesis
+    sk_signer signer;            // for spaces with a signed genesis, and ledgers
     uint8_t secret[32];          // from the host's entropy; see secret.h
     struct sk_audit_sink *audit; // audit.h; may be NULL
     struct sk_operator *outside; // operator.h; may be NULL

@@ -1,7 +1,9 @@
 #include "node/router/databases.h"
 
 #include "base/alloc.h"
+#include "base/words.h"
 #include "node/members/level.h"
+#include "redis/keyspace/ledger.h"
 #include "resp/number.h"
 
 static const sk_ns make_pause = 200 * SK_MS;
@@ -293,6 +295,11 @@ static enum sk_wait_result poll_flush(sk_wait *wait, sk_reply *reply, bool late)
     sk_space *space = next ? sk_spaces_find(flush->spaces, next->id) : NULL;
     if (good && !next) {
         sk_reply_simple(reply, "OK");
+        return SK_WAIT_DONE;
+    }
+    if (!flush->errand.asking && sk_text_begins(answer, sk_slice_text("-" SK_ERR_FLUSH_LEDGERS))) {
+        sk_reply_error(reply,
+                       SK_ERR_FLUSH_LEDGERS ": FLUSHALL has stopped there, and may have emptied other databases");
         return SK_WAIT_DONE;
     }
     if (!good || late || !space || space->closing) {

@@ -27,9 +27,23 @@ static void refuse_need(const sk_command *command, const char *need, const sk_sp
                     command->name, need, space->name, space->protocol->name);
 }
 
+// What is signed must never be taken back. A ledger stays readable in a space that has been weakened since.
+static bool suits_ledger(const sk_space *space, const sk_command *command, sk_reply *refusal)
+{
+    bool binds = command->flags & (SK_COMMAND_WRITE | SK_COMMAND_NODE);
+    if (space->protocol->kind == SK_KIND_KEYS && !(binds && space->status.may_lose)) return true;
+    sk_reply_errorf(
+        refusal,
+        "ERR a ledger needs a space that puts all writes in one order and loses none, which space '%s' (%s) "
+        "does not promise: use a " SK_PROTOCOL_DEFAULT " space",
+        space->name, space->protocol->name);
+    return false;
+}
+
 static bool honoured(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {
+    if (command->family[0] == 'l' && !strcmp(command->family, "ledger")) return suits_ledger(space, command, refusal);
     if (space->protocol->kind != SK_KIND_REGISTERS) return true; // a mergeable machine decides for itself
     const char *need = sk_command_has_key_patterns(command, argc, argv)
                            ? "several keys in one step"

@@ -63,6 +63,7 @@ static void add_elements(dump *job, enum sk_key_type type)
     sk_tree_seek_at(&cursor, &job->branch->tree[0], 0);
     while (job->bytes <= job->bytes_max && sk_tree_next(&cursor, &key, &value)) {
         switch (type) {
+        case SK_TYPE_LEDGER: // Redis has none, so the entries travel as a list
         case SK_TYPE_LIST: add(job, (sk_rdb_item){.kind = SK_RDB_ELEMENT, .value = value.bytes}); break;
         case SK_TYPE_SET: add(job, (sk_rdb_item){.kind = SK_RDB_MEMBER, .name = sk_name_of(key)}); break;
         case SK_TYPE_ZSET:

@@ -1,5 +1,6 @@
 // Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/using/locks.md says what they promise.
 #include "redis/arguments.h"
+#include "redis/keyspace/ledger.h"
 #include "redis/keyspace/lock.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -162,5 +163,5 @@ void sk_run_iftoken(sk_command_call *call)
     call->argv += SK_FENCED_AT;
     if (call->context->level < SK_LEVEL_3 && !strcmp(fenced->family, "timeseries")) // as an old replica answers
         sk_command_reply_unknown(&call->reply, call->argc, call->argv);
-    else if (sk_call_has_memory(call)) fenced->run(call);
+    else if (sk_ledger_allows(call) && sk_call_has_memory(call)) fenced->run(call);
 }

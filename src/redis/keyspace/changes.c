@@ -94,8 +94,8 @@ static const char *event_of(const sk_command_call *call, sk_slice key)
 static char class_of(const sk_command_call *call, const char *event, uint8_t type)
 {
     static const char of_type[SK_TYPE_MASK + 1] = {
-        [SK_TYPE_STRING] = '$', [SK_TYPE_SET] = 's',    [SK_TYPE_HASH] = 'h',  [SK_TYPE_ZSET] = 'z',
-        [SK_TYPE_LIST] = 'l',   [SK_TYPE_STREAM] = 't', [SK_TYPE_SERIES] = 'd'};
+        [SK_TYPE_STRING] = '$', [SK_TYPE_SET] = 's',    [SK_TYPE_HASH] = 'h',   [SK_TYPE_ZSET] = 'z',
+        [SK_TYPE_LIST] = 'l',   [SK_TYPE_STREAM] = 't', [SK_TYPE_SERIES] = 'd', [SK_TYPE_LEDGER] = 'd'};
     if (is(event, "xack") || is(event, "xclaim") || is(event, "xautoclaim") || is(event, "xreadgroup")) return 0;
     if (is(event, "del") || is(event, "expire") || is(event, "persist")) return 'g';
     return call && is(call->command->family, "generic") && !is(event, "sortstore") ? 'g' : of_type[type];

@@ -80,6 +80,7 @@ static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
     keyspace->content += hash_value(key, value);
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
     keyspace->collected += collected_in(value);
+    keyspace->ledgers += sk_is_ledger(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, 0, sk_hash_first_deadline(value));
     sk_recent_note(keyspace, key, value);
 }
@@ -89,6 +90,7 @@ static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value
     keyspace->content -= hash_value(key, value);
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
     keyspace->collected -= collected_in(value);
+    keyspace->ledgers -= sk_is_ledger(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, sk_hash_first_deadline(value), 0);
     sk_recent_forget(keyspace, key, value);
 }
@@ -101,6 +103,7 @@ static void note_write(sk_keyspace *keyspace, sk_slice key)
 
 static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
+    if (sk_is_ledger(value)) return false;
     sk_keyspace_touch(keyspace, key);
     bool live = is_live(keyspace, value);
     keyspace->machine.work += work_bytes(value) / SK_WORK_BYTES;
@@ -124,6 +127,7 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     sk_value old;
     sk_tree_place place;
     bool had = sk_tree_look(&keyspace->keys, key, &place, &old);
+    if (had && sk_is_ledger(&old)) return;
     uint64_t deadline = had ? old.meta : 0;
     keyspace->machine.work += (work_bytes(&value) + (had ? work_bytes(&old) : 0)) / SK_WORK_BYTES;
     if (had) count_out(keyspace, key, &old);
@@ -169,6 +173,7 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
     sk_value old;
     bool had = sk_tree_get(&keyspace->keys, key, &old);
     SK_ASSERT(had);
+    if (sk_is_ledger(&old)) return;
     if (deadline && deadline <= keyspace->clock_ms) {
         remove_entry(keyspace, key, &old);
         return;
@@ -188,6 +193,7 @@ bool sk_keyspace_remove(sk_keyspace *keyspace, sk_slice key)
 
 void sk_keyspace_remove_all(sk_keyspace *keyspace)
 {
+    if (keyspace->ledgers) return;
     sk_keyspace_touch_all(keyspace);
     if (keyspace->series.postings.count) sk_series_tell(keyspace, &(sk_series_event){.kind = SK_SERIES_FLUSHING});
     sk_series_index_drop(&keyspace->series);
@@ -279,7 +285,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     sk_tree_check(&keyspace->expiries);
     uint64_t content = 0;
     uint64_t expiries = 0, field_expiries = 0;
-    uint64_t collected = 0;
+    uint64_t collected = 0, ledgers = 0;
     SK_ASSERT(!keyspace->changing);
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, sk_slice_make(NULL, 0));
@@ -289,6 +295,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     while (sk_tree_next(&cursor, &key, &value)) {
         content += sk_keyspace_entry_hash(key, &value);
         collected += collected_in(&value);
+        ledgers += sk_is_ledger(&value);
         check_value(&value);
         sk_value nothing;
         uint64_t first = sk_hash_first_deadline(&value);
@@ -300,6 +307,6 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     }
     sk_buffer_deinit(&buffer);
     SK_ASSERT(content == keyspace->content);
-    SK_ASSERT(collected == keyspace->collected);
+    SK_ASSERT(collected == keyspace->collected && ledgers == keyspace->ledgers);
     SK_ASSERT(expiries == keyspace->expiries.count && field_expiries == keyspace->field_expiries.count);
 }

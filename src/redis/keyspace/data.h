@@ -51,6 +51,7 @@ struct sk_keyspace {
     uint64_t changes;    // keys ever added or removed; used by SCAN cursors
     uint64_t content;    // sum of a hash of each entry, modulo 2^64
     uint64_t collected;  // logical bytes of all collections, less the packed bytes that `keys` counts
+    uint64_t ledgers;    // keys of that type
     sk_branch *changing; // open for writing (collection.h); not counted in `content` and `collected` meanwhile
     sk_slice changing_key;
     uint64_t content_before; // shows whether it did change
@@ -74,6 +75,12 @@ void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork);
 static inline void sk_keyspace_pace(const sk_keyspace *keyspace, uint64_t units)
 {
     if (keyspace && keyspace->fiber) sk_fiber_pace(keyspace->fiber, units);
+}
+
+// Only its branch can be changed: the functions below neither replace nor remove it, and give it no deadline.
+static inline bool sk_is_ledger(const sk_value *value)
+{
+    return (value->tag & SK_TYPE_MASK) == SK_TYPE_LEDGER;
 }
 
 // A live key's value, borrowed until the next write. False: there is none, or its deadline is not after the clock.

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "data/mergeable.h"
 #include "redis/keyspace/hash.h"
+#include "redis/keyspace/ledger.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
 #include "resp/number.h"
@@ -64,6 +65,14 @@ const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
                         .trees = SK_SERIES_TREES,
                         .kept = SK_SERIES_TREES,
                         .valid = sk_series_valid},
+    [SK_TYPE_LEDGER] = {.name = "ledger",
+                        .encoding = {"ledger", "ledger"},
+                        .list = true,
+                        .trees = SK_LEDGER_TREES,
+                        .kept = 1,
+                        .valid = sk_ledger_valid,
+                        .hash = sk_list_hash,
+                        .add = sk_ledger_restore},
     [SK_TYPE_STREAM] = {.name = "stream",
                         .encoding = {"stream", "stream"},
                         .stays = true,

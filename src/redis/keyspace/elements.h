@@ -5,6 +5,7 @@
 //     hash          place, field -> value, deadline      and, made from that: deadline, field -> nothing
 //     sorted set    place, member -> score               and, made from that: score in sortable bytes, member -> nothing
 //     list          (no keys) -> element, found by its index
+//     ledger        see ledger.h
 //     stream        see stream.h
 //     series        see series/record.h
 //
@@ -24,6 +25,7 @@ enum sk_key_type {
     SK_TYPE_LIST = 4,
     SK_TYPE_STREAM = 5,
     SK_TYPE_SERIES = 6,
+    SK_TYPE_LEDGER = 7,
     SK_TYPE_MASK = 15
 };
 

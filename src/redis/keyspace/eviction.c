@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
+#include "redis/keyspace/ledger.h"
 #include "redis/keyspace/lock.h"
 #include "redis/pack.h"
 
@@ -89,7 +90,8 @@ bool sk_eviction_is_behind(const sk_keyspace *keyspace)
 bool sk_eviction_makes_room(const sk_keyspace *keyspace)
 {
     enum sk_eviction_policy policy = policy_of(keyspace);
-    return policy && candidates_of(keyspace, policy)->count;
+    const sk_tree *candidates = candidates_of(keyspace, policy);
+    return policy && candidates->count > (candidates == &keyspace->keys ? keyspace->ledgers : 0);
 }
 
 uint64_t sk_eviction_bytes(const sk_keyspace *keyspace)
@@ -229,6 +231,7 @@ static bool choose(sk_keyspace *keyspace, enum sk_eviction_policy policy, sk_buf
         else sk_expiry_at(candidates, rank, &key);
         uint64_t worth = worth_of(keyspace, policy, key);
         if (worth >= least || sk_keyspace_is_locked(keyspace, key) || sk_lock_is_held(keyspace, key)) continue;
+        if (sk_ledger_at(keyspace, key)) continue;
         least = worth;
         sk_buffer_clear(victim);
         sk_buffer_append_slice(victim, key);

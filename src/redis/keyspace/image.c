@@ -199,7 +199,7 @@ struct sk_machine_restore {
     enum image_stage stage;
     uint8_t version;
     uint64_t clock_ms, changes, content;
-    uint64_t collected; // as in the key space
+    uint64_t collected, ledgers; // as in the key space
     uint64_t count, count_wanted;
     sk_buffer pending;     // bytes of an element that is not complete
     size_t pending_wanted; // no use to look at pending before it has so many
@@ -264,7 +264,8 @@ static bool tag_known(const sk_machine_restore *restore, uint64_t tag)
 static bool add_entry(sk_machine_restore *restore, sk_slice key, const sk_value *value)
 {
     if (sk_is_series(value) && !sk_series_is_whole(sk_value_branch(value))) return false;
-    if (!sk_tree_builder_add(restore->builder, key, *value)) return false;
+    if ((sk_is_ledger(value) && value->meta) || !sk_tree_builder_add(restore->builder, key, *value)) return false;
+    restore->ledgers += sk_is_ledger(value);
     restore->content += sk_keyspace_entry_hash(key, value);
     restore->collected += sk_value_weight(value) - value->bytes.size;
     sk_expiry_move(&restore->field_expiries, &restore->expiry_key, key, 0, sk_hash_first_deadline(value));
@@ -495,6 +496,7 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
     keyspace->changes = restore->changes;
     keyspace->content = restore->content;
     keyspace->collected = restore->collected;
+    keyspace->ledgers = restore->ledgers;
     sk_keyspace_restore_abort(restore);
     return 0;
 }

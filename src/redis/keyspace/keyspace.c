@@ -11,6 +11,7 @@
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/image.h"
+#include "redis/keyspace/ledger.h"
 #include "redis/keyspace/long_run.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
@@ -70,7 +71,7 @@ static sk_machine_job *run_request(sk_keyspace *keyspace, const sk_command_conte
         sk_reply_errorf(&call.reply, "ERR command '%s' cannot run here", call.command->name);
         return NULL;
     }
-    if (!sk_call_has_memory(&call)) return NULL;
+    if (!sk_ledger_allows(&call) || !sk_call_has_memory(&call)) return NULL;
     if (forbidden & SK_COMMAND_WRITE) sk_eviction_read(keyspace, request);
     size_t before = out->size;
     keyspace->deadline_given = false;
@@ -301,6 +302,7 @@ sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
     fork->collected = keyspace->collected;
+    fork->ledgers = keyspace->ledgers;
     return fork;
 }
 
@@ -325,6 +327,7 @@ void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork)
     EXCHANGE(changes);
     EXCHANGE(content);
     EXCHANGE(collected);
+    EXCHANGE(ledgers);
 }
 
 // It has garbage of its own: what it gives back is what it alone had.
