@@ -15,6 +15,7 @@ static const char usage[] =
     "       skein-sim advise [--help]      compares the protocols on given links and disks\n"
     "       skein-sim detectors [--help]   compares the failure detectors\n"
     "       skein-sim energy [--help]      a day of three solar gateways, with and without care for their batteries\n"
+    "       skein-sim quantum [--help]     a study of agreement with entangled qubits\n"
     "\n"
     "Runs simulated clusters: the node's own code over simulated time, network and disks. One seed is one run, the\n"
     "same bit for bit wherever it is repeated.\n"

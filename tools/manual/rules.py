@@ -19,6 +19,7 @@ WORDS_FOR_A_CAPABILITY = 900
 CAPABILITIES = {
     "docs/internals/mqtt.md",
     "docs/operating/bridges.md",
+    "docs/internals/quantum.md",
     "docs/using/devices.md",
     "docs/using/from-mosquitto.md",
     "docs/using/ledgers.md",
