@@ -18,6 +18,7 @@ void sim_swarm_print(const sim_swarm *swarm, FILE *out)
             disasters[swarm->disaster]);
     if (swarm->disaster) fprintf(out, " of %" PRIu32, swarm->destroyed);
     if (swarm->block_size) fprintf(out, " block=%" PRIu64, swarm->block_size);
+    if (swarm->space_cut) fprintf(out, " space-cut=%" PRIu64 "ms", swarm->space_cut / SK_MS);
     if (swarm->crowd) fprintf(out, " members=%" PRIu32, swarm->crowd);
     if (*swarm->create) fprintf(out, "\n  space: %s", swarm->create);
     fputs("\n  faults:", out);

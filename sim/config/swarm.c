@@ -422,6 +422,19 @@ static void shape_mqtt(sim_swarm *swarm, sk_prng prng)
     swarm->timing.heartbeat_idle = swarm->timing.heartbeat_active * PICK(1, 2);
 }
 
+// One long storm, in which a space is cut for many request timeouts and little else happens.
+static void shape_sick_space(sim_swarm *swarm, sk_prng prng)
+{
+    if (!sk_prng_chance(&prng, 1, 4)) return;
+    for (int i = 0; i < SIM_FAULT_END; i++) {
+        if (sim_fault_strikes((enum sim_fault)i)) swarm->fault[i] &= sk_prng_chance(&prng, 1, 8);
+    }
+    swarm->fault[SIM_FAULT_NET_BY_KIND] = true;
+    swarm->space_cut = 9 * swarm->request_timeout;
+    swarm->phase_count = 2;
+    swarm->phases[1].length = swarm->space_cut + 2 * SK_S;
+}
+
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given)
 {
     memset(swarm, 0, sizeof *swarm);
@@ -460,6 +473,8 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);
     uint32_t block = given->block ? given->block : (uint32_t)PICK(1, 256); // as small as the segments are
     swarm->block_size = block > 1 ? block : 0;
+    if (swarm->weights[SIM_WORKLOADS_TRANSFERS] && swarm->preset.failure == SIM_FAILURE_OPERATOR)
+        shape_sick_space(swarm, sk_prng_split(&prng));
     keep_promises(swarm);
     set_bounds(swarm);
 }

@@ -28,6 +28,7 @@ enum {
     SIM_WORKLOADS_MAILBOX = 15,
     SIM_WORKLOADS_QUEUE = 16,
     SIM_WORKLOADS_SCRIPT = 21,
+    SIM_WORKLOADS_TRANSFERS = 26,
     SIM_WORKLOADS_RIVALS = 27,
     SIM_WORKLOADS_ACKS = 28,
     SIM_WORKLOADS_MQTT = 30,
@@ -98,6 +99,7 @@ typedef struct sim_swarm {
     uint32_t phase_count;
     sk_ns lead_max;   // time allowed for electing a leader after healing
     sk_ns idle;       // length of the idle stage; 0: none
+    sk_ns space_cut;  // a partition by kind takes all frames of one space instead, for so long; 0: it does not
     sk_ns outage;     // length of the final power outage
     sk_ns heal_max;   // time allowed for each stage after healing
     sk_ns fault_mean; // between two faults of a storm

@@ -195,12 +195,13 @@ static uint32_t kind_bit(const sk_frame *frame)
     return kind < SIM_NETWORK_KINDS ? 1u << kind : 0;
 }
 
-// Is the frame lost to a send omission, or to a partition by kind?
+// Is the frame lost to a send omission, or to a partition by kind or by space?
 static bool omitted(sim_network *network, sk_node_id from, sk_node_id to, const sk_frame *frame)
 {
     uint32_t omits = network->world->computers[from].omit_send;
     if (omits && sk_prng_chance(&network->prng, omits, 1000000)) return true;
-    return (towards(network, from, to)->way.lost & kind_bit(frame)) != 0;
+    const sim_network_way *way = &towards(network, from, to)->way;
+    return (way->lost & kind_bit(frame)) || (way->cut_space && frame->space == way->cut_space);
 }
 
 static void send_honest(sim_network *network, const connection *pair, sk_node_id from, sk_node_id to,

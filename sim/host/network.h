@@ -16,6 +16,7 @@ typedef struct sim_network_way {
     uint32_t capacity;  // messages under way at a time; the others wait
     size_t mtu;         // a longer message blocks the direction until it is reset or repaired
     uint32_t lost;      // bits (see kind_bit) of the kinds of frames that never arrive
+    uint32_t cut_space; // nor do those of the space with this id; 0: none
 } sim_network_way;
 
 enum { SIM_FRAME_KINDS = 13 };   // later frame kinds share their faults with a protocol's message kinds

@@ -298,6 +298,19 @@ static void change_configuration(sim_computer *computer, sk_node_config *config)
     sim_world_count(world, SIM_FAULT_CONFIG);
 }
 
+// Then no disk has lost anything that was synced. A node that thinks otherwise gives up its vote for nothing, and a
+// majority of them ends the cluster.
+static bool has_only_lost_power(const sim_world *world)
+{
+    for (int i = 0; i < SIM_FAULT_END; i++) {
+        enum sim_fault_class class = sim_fault_class_of((enum sim_fault)i);
+        bool harms = class == SIM_CLASS_STORAGE || class == SIM_CLASS_LOSS || class == SIM_CLASS_OPERATOR ||
+                     class == SIM_CLASS_MEMBERS;
+        if (harms && (world->swarm.fault[i] || world->faults[i])) return false;
+    }
+    return !world->plant && !world->swarm.disaster;
+}
+
 static void configure(const sim_computer *computer, sk_node_config *config, uint64_t seed)
 {
     const sim_swarm *swarm = &computer->world->swarm;
@@ -389,6 +402,9 @@ void sim_computer_start(sim_computer *computer)
                           sk_node_identity(computer->node)->boot);
         sim_recorder_look(world->recorder, computer);
     }
+    if (sk_node_is_marked(computer->node) && has_only_lost_power(world))
+        sim_world_fail(world, SIM_VERDICT_WRONG, "node %" PRIu32 " takes a power cut for damage to its log",
+                       computer->id);
     uint64_t boot = sk_node_identity(computer->node)->boot;
     // Peers refuse an old boot number, so the operator restarts the node until it has caught up.
     if (boot < computer->restored_boot) {

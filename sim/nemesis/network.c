@@ -200,6 +200,22 @@ static bool lose_kind(sim_nemesis *nemesis)
     return true;
 }
 
+// All frames of one created space are lost, so it is sick for long while the nodes and the other spaces work.
+static bool cut_space(sim_nemesis *nemesis)
+{
+    sim_world *world = nemesis->world;
+    if (sim_network_way_of(world->network, 1, 2)->cut_space) return false;
+    uint32_t space = SK_SPACE_FIRST_ID + (uint32_t)sk_prng_below(&nemesis->prng, 2);
+    for (sk_node_id from = 1; from <= world->computer_count; from++) {
+        for (sk_node_id to = 1; to <= world->computer_count; to++) {
+            if (from == to) continue;
+            sim_network_way_of(world->network, from, to)->cut_space = space;
+            sim_nemesis_mend_later(nemesis, SIM_FAULT_NET_BY_KIND, from * 256 + to, 0, world->swarm.space_cut);
+        }
+    }
+    return true;
+}
+
 void sim_nemesis_mend_way(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id from, sk_node_id to)
 {
     sim_network_way *way = sim_network_way_of(nemesis->world->network, from, to);
@@ -207,7 +223,7 @@ void sim_nemesis_mend_way(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id
     if (fault == SIM_FAULT_NET_BANDWIDTH) way->bandwidth = 0;
     if (fault == SIM_FAULT_NET_CAPACITY) way->capacity = 0;
     if (fault == SIM_FAULT_NET_MTU) way->mtu = 0;
-    if (fault == SIM_FAULT_NET_BY_KIND) way->lost = 0;
+    if (fault == SIM_FAULT_NET_BY_KIND) way->lost = way->cut_space = 0;
     sim_network_way_mended(nemesis->world->network, from, to);
 }
 
@@ -224,7 +240,7 @@ bool sim_nemesis_strike_network(sim_nemesis *nemesis, enum sim_fault fault)
     case SIM_FAULT_NET_BANDWIDTH:
     case SIM_FAULT_NET_CAPACITY:
     case SIM_FAULT_NET_MTU: return worsen(nemesis, fault, a, b);
-    case SIM_FAULT_NET_BY_KIND: return lose_kind(nemesis);
+    case SIM_FAULT_NET_BY_KIND: return world->swarm.space_cut ? cut_space(nemesis) : lose_kind(nemesis);
     case SIM_FAULT_NET_RESET: sim_network_break(world->network, a, b, world->swarm.notice_max); return true;
     case SIM_FAULT_NET_HALF_OPEN:
         sim_network_refuse(world->network, a, b, world->now + sim_nemesis_hold(nemesis));

@@ -10,7 +10,7 @@
 #include "node/command/command.h"
 #include "sim/roles/role.h"
 
-enum { ACCOUNTS = 6, DIGITS = 3, TRANSFERS_MAX = 999, REMEMBERED = 64 };
+enum { ACCOUNTS = 6, DIGITS = 3, TRANSFERS_MAX = 999 };
 enum teller_task { CREATE, TRANSFER, WATCHED_TRANSFER, DEPOSITS, READ, AUDIT };
 
 typedef struct transfer {
@@ -34,9 +34,7 @@ typedef struct transfers_state {
     uint64_t time;             // counts replies
     bool transferred, audited; // after all was healed
     teller tellers[SIM_AGENTS];
-    sk_ns asked[SK_NODES_MAX + 1][REMEMBERED]; // by node: when it was last sent transactions
-    uint32_t asked_count[SK_NODES_MAX + 1];
-    sk_ns crowded[SK_NODES_MAX + 1]; // since when it has had more than those; 0: it has not
+    sk_ns crowded[SK_NODES_MAX + 1]; // by node: since when it has had an old transaction; 0: it has not
 } transfers_state;
 
 // ---- Requests ----
@@ -120,8 +118,6 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     } else {
         ask_transfer(call, me, out);
     }
-    if (me->task != CREATE && me->task != READ && me->task != DEPOSITS)
-        state->asked[call->node][state->asked_count[call->node]++ % REMEMBERED] = call->world->now;
     for (; from < out->size; from++) me->replies += out->data[from] == '\n';
 }
 
@@ -209,11 +205,9 @@ static void check_places(const sim_role_call *call)
     const sim_world *world = call->world;
     const sim_computer *computer = &world->computers[call->node];
     sk_ns longest = 3 * world->swarm.request_timeout, *crowded = &state->crowded[call->node];
-    size_t recent = 0;
-    for (size_t i = 0; i < REMEMBERED; i++) recent += state->asked[call->node][i] + longest > world->now;
     bool punctual = !world->swarm.fault[SIM_FAULT_TIMER_LATE] && !world->swarm.fault[SIM_FAULT_SLOW_CPU];
     bool deciding = sk_engine_of(computer->node->spaces.list[SK_SPACE_SYSTEM])->pending.proposals.sent.count;
-    if (!punctual || deciding || recent == REMEMBERED || computer->node->coordinator.own_count <= recent) *crowded = 0;
+    if (!punctual || deciding || sk_coordinator_longest(&computer->node->coordinator) <= longest) *crowded = 0;
     else if (*crowded <= computer->steady_since) *crowded = world->now;
     else if (world->now > *crowded + longest)
         sim_world_fail(call->world, SIM_VERDICT_STUCK, "node %u keeps a transaction long after its client", call->node);

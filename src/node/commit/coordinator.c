@@ -435,6 +435,14 @@ sk_ns sk_coordinator_deadline(const sk_coordinator *coordinator)
     return at;
 }
 
+sk_ns sk_coordinator_longest(const sk_coordinator *coordinator)
+{
+    for (sk_list *link = coordinator->list.next; link != &coordinator->list; link = link->next) {
+        if (commit_of(link)->arrival) return coordinator->env->now - commit_of(link)->since;
+    }
+    return 0;
+}
+
 bool sk_coordinator_is_idle(const sk_coordinator *coordinator)
 {
     return !coordinator->queues.count;

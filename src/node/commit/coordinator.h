@@ -47,6 +47,7 @@ const char *sk_coordinator_begin(sk_coordinator *coordinator, sk_plan *plan, sk_
 void sk_coordinator_suspect(sk_coordinator *coordinator, const sk_commit_id *id, sk_plan *plan, bool decided, sk_ns at);
 void sk_coordinator_turn(sk_coordinator *coordinator);
 sk_ns sk_coordinator_deadline(const sk_coordinator *coordinator);
-bool sk_coordinator_is_idle(const sk_coordinator *coordinator); // no client waits
+sk_ns sk_coordinator_longest(const sk_coordinator *coordinator); // that a client's transaction has had its place
+bool sk_coordinator_is_idle(const sk_coordinator *coordinator);  // no client waits
 
 #endif
