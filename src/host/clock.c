@@ -61,6 +61,15 @@ sk_cpu_time sk_clock_cpu(void)
     return (sk_cpu_time){.user = of_timeval(usage.ru_utime), .system = of_timeval(usage.ru_stime)};
 }
 
+sk_cpu_time sk_cpu_clock_read(sk_cpu_clock *clock)
+{
+    struct timespec now;
+    if (clock_gettime(CLOCK_MONOTONIC_COARSE, &now) < 0) return sk_clock_cpu();
+    sk_ns tick = (sk_ns)now.tv_sec * SK_S + (sk_ns)now.tv_nsec;
+    if (tick != clock->tick) *clock = (sk_cpu_clock){.tick = tick, .used = sk_clock_cpu()};
+    return clock->used;
+}
+
 size_t sk_memory_rss(void)
 {
     int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);

@@ -13,4 +13,11 @@ uint64_t sk_random_u64(void);
 size_t sk_memory_rss(void);     // resident bytes of this process; 0: unknown
 sk_cpu_time sk_clock_cpu(void); // of all threads of this process
 
+// The same, as of the kernel's last tick, and so mostly without a system call. Starts zeroed.
+typedef struct sk_cpu_clock {
+    sk_ns tick;
+    sk_cpu_time used;
+} sk_cpu_clock;
+sk_cpu_time sk_cpu_clock_read(sk_cpu_clock *clock);
+
 #endif

@@ -124,7 +124,7 @@ static size_t face_memory_rss(sk_node_host *interface)
 
 static sk_cpu_time face_cpu_time(sk_node_host *interface)
 {
-    return sk_clock_cpu();
+    return sk_cpu_clock_read(&host_of(interface)->cpu); // a script with long strings asks every few steps
 }
 
 static void face_metrics(sk_node_host *interface, sk_buffer *out)

@@ -2,6 +2,7 @@
 #ifndef SK_HOST_STATE_H
 #define SK_HOST_STATE_H
 
+#include "host/clock.h"
 #include "host/heap.h"
 #include "host/host.h"
 #include "host/http/exporter.h"
@@ -18,6 +19,7 @@ struct sk_host {
     uv_loop_t loop;
     sk_node *node; // NULL: nobody is served
     sk_heap heap;
+    sk_cpu_clock cpu;
     sk_sensors sensors;
 
     uv_check_t check;

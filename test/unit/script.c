@@ -140,6 +140,14 @@ static void late_scripts_are_stopped(void **state)
     sk_buffer_append_byte(&b.reply, 0);
     assert_string_equal((const char *)b.reply.data, "-ERR the script was stopped: it takes too long\r\n");
     assert_true(b.steps < 200000);
+    // At most 16 MiB are read between two looks at the clock.
+    asked = 0;
+    script =
+        script_world_run(&b.d, sk_slice_text("local s = ('x'):rep(1000000) for i = 1, 400 do local _ = s < s end"));
+    script.world.is_late = is_late;
+    sk_buffer_clear(&b.reply);
+    sk_script_run_it(b.engine, &script, &b.steps, &b.reply);
+    assert_true(sk_script_was_stopped(b.engine));
     // The clock is also read within one call of a library.
     asked = 0;
     script =

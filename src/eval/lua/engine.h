@@ -24,6 +24,7 @@ struct sk_script_engine {
     void *allocate_context;
     size_t held;
     size_t largest;           // no string of this state is longer
+    bool making_array;        // what is allocated now is no string
     enum sk_script_over over; // once a limit is exceeded, every step raises an error
     // Of the run under way
     const sk_script_run *run;

@@ -15,7 +15,7 @@ static const char source[] = "@user_script";
 enum {
     STRIDE = 1000,              // instructions between two calls of the hook, at most
     PERIOD = 32 * 1000,         // steps between two readings of the clock, at most
-    PERIOD_BYTES = 128 << 20,   // an instruction may read a whole string: so many bytes between two readings
+    PERIOD_BYTES = 16 << 20,    // an instruction may read a whole string: so many bytes between two readings
     PIECE_SIZE = 1024,          // bytes that are compiled between two readings
     STOPPING_SIZE = 256 * 1024, // memory for what still runs when it has ended
     KEPT_PARTS = 4,             // a state that holds more than 1/4 of what it may is not used again
@@ -121,7 +121,7 @@ static void *allocate(void *context, void *old, size_t old_size, size_t size)
 {
     sk_script_engine *engine = context;
     if (size > old_size) {
-        if (!old && size > engine->largest) { // strings are never resized
+        if (!old && size > engine->largest && !engine->making_array) { // strings are never resized
             engine->largest = size;
             if (engine->stride && !engine->over) set_stride(engine);
         }
@@ -382,7 +382,7 @@ static void run_within(sk_script_engine *engine, sk_lua_function *function, uint
     engine->steps = engine->timed_at = RUN_STEPS;
     engine->over = SK_SCRIPT_WITHIN;
     engine->depth = 0;
-    engine->loading = false;
+    engine->loading = engine->making_array = false;
     engine->json = SK_JSON_DEFAULTS;
     sk_buffer_clear(&engine->answer);
     if (!engine->lua && !open_state(engine)) {

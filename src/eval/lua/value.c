@@ -65,7 +65,10 @@ static void push_value(value_reader *in);
 
 static void push_elements(value_reader *in, int64_t count)
 {
+    sk_script_engine *engine = sk_script_engine_of(in->lua);
+    engine->making_array = true;
     sk_lua.createtable(in->lua, count > 0 && count < in->end - in->at ? (int)count : 0, 0);
+    engine->making_array = false;
     for (int64_t i = 1; i <= count; i++) {
         push_value(in);
         sk_lua.rawseti(in->lua, -2, (int)i);
