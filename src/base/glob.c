@@ -43,14 +43,14 @@ static bool item_matches(sk_slice pattern, size_t at, uint8_t raw, bool fold, si
     return any || folded(pattern.data[at], fold) == byte;
 }
 
-static enum sk_glob_result match(sk_slice pattern, sk_slice text, bool fold, size_t steps_max)
+static enum sk_glob_result match(sk_slice pattern, sk_slice text, bool fold, size_t steps_max, uint64_t *taken)
 {
     if (pattern.size > steps_max) pattern.size = steps_max + 1; // the steps run out before this end matters
     size_t p = 0, t = 0;
     size_t star = SIZE_MAX,
            star_text = 0; // where pattern and text resume after the last star
     size_t steps = 0;
-    while (t < text.size) {
+    while (t < text.size && steps <= steps_max) {
         size_t next = p;
         if (p < pattern.size && pattern.data[p] == '*') {
             star = next = ++p;
@@ -61,24 +61,29 @@ static enum sk_glob_result match(sk_slice pattern, sk_slice text, bool fold, siz
             p = next;
             t++;
         } else {
-            if (star == SIZE_MAX) return next > steps_max ? SK_GLOB_GAVE_UP : SK_GLOB_DIFFERS;
             steps += next - p;
+            if (star == SIZE_MAX) {
+                *taken += steps;
+                return next > steps_max ? SK_GLOB_GAVE_UP : SK_GLOB_DIFFERS;
+            }
             p = star;
             t = ++star_text;
         }
-        if (++steps > steps_max) return SK_GLOB_GAVE_UP;
+        steps++;
     }
-    while (p < pattern.size && pattern.data[p] == '*') p++;
+    *taken += steps;
+    if (steps > steps_max) return SK_GLOB_GAVE_UP;
+    for (; p < pattern.size && pattern.data[p] == '*'; p++) ++*taken;
     if (p > steps_max) return SK_GLOB_GAVE_UP;
     return p == pattern.size ? SK_GLOB_MATCHES : SK_GLOB_DIFFERS;
 }
 
 bool sk_glob_match(sk_slice pattern, sk_slice text, bool fold)
 {
-    return match(pattern, text, fold, SK_GLOB_STEPS_MAX) == SK_GLOB_MATCHES;
+    return match(pattern, text, fold, SK_GLOB_STEPS_MAX, &(uint64_t){0}) == SK_GLOB_MATCHES;
 }
 
-enum sk_glob_result sk_glob_match_within(sk_slice pattern, sk_slice text, size_t steps_max)
+enum sk_glob_result sk_glob_match_within(sk_slice pattern, sk_slice text, size_t steps_max, uint64_t *taken)
 {
-    return match(pattern, text, false, steps_max);
+    return match(pattern, text, false, steps_max, taken);
 }

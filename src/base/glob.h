@@ -14,8 +14,8 @@ enum { SK_GLOB_STEPS_MAX = 1 << 20 };
 // Does the whole text match? `fold`: ASCII letters match whatever their case. An unclosed [ ends with the pattern.
 bool sk_glob_match(sk_slice pattern, sk_slice text, bool fold);
 
-// The same with the caller's own limit, and without folding.
+// The same with the caller's own limit, and without folding. Adds the steps that it took to `*taken`.
 enum sk_glob_result { SK_GLOB_DIFFERS, SK_GLOB_MATCHES, SK_GLOB_GAVE_UP };
-enum sk_glob_result sk_glob_match_within(sk_slice pattern, sk_slice text, size_t steps_max);
+enum sk_glob_result sk_glob_match_within(sk_slice pattern, sk_slice text, size_t steps_max, uint64_t *taken);
 
 #endif

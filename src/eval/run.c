@@ -164,6 +164,18 @@ static void reply_select(const sk_eval_run *run, sk_slice which, sk_reply *reply
     else sk_reply_error(reply, "ERR a script stays in its database: SELECT the other before it is called");
 }
 
+static void reply_pubsub(const sk_eval_run *run, const sk_request *call, sk_reply *reply)
+{
+    sk_audience *audience = run->setup->context.audience;
+    if (!audience) {
+        sk_reply_error(reply, "ERR subscribers are not known here");
+        return;
+    }
+    uint64_t steps = audience->steps;
+    audience->describe(audience, call, reply);
+    run->keyspace->machine.work += (audience->steps - steps) / SK_AUDIENCE_STEPS_OF_UNIT;
+}
+
 static void call_keyless(const sk_eval_run *run, const sk_request *call, sk_reply *reply)
 {
     size_t argc = call->argc;
@@ -180,8 +192,7 @@ static void call_keyless(const sk_eval_run *run, const sk_request *call, sk_repl
     } else if (sk_slice_equal_nocase(argv[0], "select")) {
         reply_select(run, argv[1], reply);
     } else if (sk_slice_equal_nocase(argv[0], "pubsub")) {
-        if (context->audience) context->audience->describe(context->audience, call, reply);
-        else sk_reply_error(reply, "ERR subscribers are not known here");
+        reply_pubsub(run, call, reply);
     } else if (argc == 2) {
         sk_reply_bulk(reply, argv[1]);
     } else {

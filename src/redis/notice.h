@@ -22,7 +22,9 @@ typedef struct sk_notice {
 
 // The clients of the node that runs a script (sk_command_context.audience).
 typedef struct sk_audience sk_audience;
+enum { SK_AUDIENCE_STEPS_OF_UNIT = 64 };
 struct sk_audience {
+    uint64_t steps; // of all matching for `count` and `describe`; whoever calls them is charged
     uint64_t (*count)(sk_audience *audience, const sk_notice *message); // of its subscribers
     void (*describe)(sk_audience *audience, const sk_request *pubsub, sk_reply *reply);
     void (*show)(sk_audience *audience, uint32_t database, const sk_request *call); // to the monitors

@@ -117,6 +117,89 @@ static void a_costly_pattern_is_cut_off_and_plain_ones_are_not(void **state)
     assert_non_null(t->list[AT2].client);
 }
 
+// Names like "*0012x", each of which takes some steps for each byte of a channel.
+static void subscribe_many(talk *t, int who, const char *command, const char *before, int count)
+{
+    sk_buffer line = {0};
+    for (int i = 0; i < count; i++) {
+        sk_buffer_clear(&line);
+        sk_buffer_printf(&line, "%s %s%04dx%c", command, before, i, 0);
+        talk_ask(t, who, (const char *)line.data);
+    }
+    sk_buffer_deinit(&line);
+    talk_run(t, 20);
+}
+
+static sk_subscribers *subscribers_at(talk *t, sk_node_id id)
+{
+    return &t->g.nodes[id].w.node->notifier.subscribers;
+}
+
+#define FIFTY_MESSAGES "EVAL \"for i = 1, 50 do redis.call('PUBLISH', 'c0299x', i) end\" 0"
+
+static void patterns_delay_messages_and_nothing_else(void **state)
+{
+    talk *t = *state;
+    subscribe_many(t, ALSO2, "PSUBSCRIBE", "*", 300);
+    talk_ask(t, AT2, "SUBSCRIBE c0299x");
+    t->g.nodes[2].w.node->env.config.turn_work_max = 10; // less than one message takes
+    ASK(AT1, FIFTY_MESSAGES, "nil");
+    ASK(AT1, "INCR n", "1");
+    talk_run(t, 10);
+    assert_int_equal(group_facts(&t->g, 2).keys, 1);
+    assert_true(subscribers_at(t, 2)->late.size > 0);
+    for (int ms = 0; ms < 1000; ms++) {
+        talk_turn(t);
+        assert_in_range(subscribers_at(t, 2)->steps, 0, 4 * 10 * SK_AUDIENCE_STEPS_OF_UNIT + 100);
+    }
+    sk_buffer wanted = {0};
+    for (int who = AT2; who <= ALSO2; who += 3) {
+        sk_buffer_clear(&wanted);
+        for (int i = 1; i <= 50; i++)
+            sk_buffer_printf(&wanted, " %s c0299x %d", who == AT2 ? "message" : "pmessage *0299x", i);
+        sk_buffer_append_byte(&wanted, 0);
+        assert_string_equal(talk_heard(t, who), (const char *)wanted.data + 1);
+    }
+    sk_buffer_deinit(&wanted);
+    assert_null(subscribers_at(t, 2)->late.data);
+    // Counting the receivers is the script's work.
+    talk_begins(talk_ask(t, AT1, "EVAL \"for i = 1, 200 do redis.call('PUBLISH', ('c'):rep(400), i) end\" 0"),
+                "-ERR too much work");
+}
+
+static void whoever_makes_messages_pile_up_is_cut_off(void **state)
+{
+    talk *t = *state;
+    subscribe_many(t, ALSO2, "PSUBSCRIBE", "*", 300);
+    talk_ask(t, AT2, "PSUBSCRIBE c*");
+    t->g.nodes[2].w.node->env.config.turn_work_max = 10;
+    t->g.nodes[2].w.node->env.config.clients_memory_max = 400 * 1000;
+    t->g.nodes[2].w.node->env.config.client_output_max = 400 * 1000;
+    ASK(AT1, "EVAL \"for i = 1, 60 do redis.call('PUBLISH', 'c', ('m'):rep(1000) .. i) end\" 0", "nil");
+    bool last = false;
+    for (int ms = 0; ms < 500; ms++) {
+        talk_turn(t);
+        last |= strstr(talk_heard(t, AT2), "m60") != NULL;
+    }
+    talk_begins(talk_heard(t, ALSO2), "-ERR this subscriber has most of the patterns");
+    assert_true(last);
+    assert_non_null(t->list[AT2].client);
+}
+
+static void a_list_of_channels_has_a_bound(void **state)
+{
+    talk *t = *state;
+    char name[2001] = "", line[1100] = "PUBSUB CHANNELS *";
+    memset(name, 'a', sizeof name - 1);
+    subscribe_many(t, ALSO1, "SUBSCRIBE", name, 40);
+    memset(line + strlen(line), 'a', 1000);
+    line[strlen(line)] = 'b';
+    talk_begins(talk_ask(t, AT1, line), "-ERR matching this pattern takes more than 33554432 steps");
+    assert_int_equal(strlen(talk_ask(t, AT1, "PUBSUB CHANNELS *0007x")), 2005);
+    talk_begins(talk_ask(t, AT1, "EVAL \"for i = 1, 1e5 do redis.call('PUBSUB', 'CHANNELS', '*aaaab') end\" 0"),
+                "-ERR too much work");
+}
+
 static enum post keep_from_1_to_3(group *g, const letter *l)
 {
     return l->from == 1 && l->to == 3 ? POST_KEEP : POST_DELIVER;
@@ -205,6 +288,9 @@ int main(void)
         TALK_TEST(a_key_expires_once_for_each_subscriber),
         TALK_TEST(a_slow_subscriber_is_cut_off_with_the_reason),
         TALK_TEST(a_costly_pattern_is_cut_off_and_plain_ones_are_not),
+        TALK_TEST(patterns_delay_messages_and_nothing_else),
+        TALK_TEST(whoever_makes_messages_pile_up_is_cut_off),
+        TALK_TEST(a_list_of_channels_has_a_bound),
         TALK_TEST(crdt_messages_come_as_they_arrive),
         TALK_TEST(causal_messages_wait_for_earlier_ones_but_not_for_ever),
         TALK_TEST(causal_messages_wait_for_writes),

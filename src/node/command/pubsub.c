@@ -34,7 +34,10 @@ void sk_node_run_subscribe(sk_node_call *call)
     size_t bytes = 0;
     for (size_t i = 1; i < call->argc; i++) bytes += call->argv[i].size;
     if (!sk_adverts_have_room(&notifier->adverts, call->argc, bytes)) {
-        sk_reply_error(&call->reply, "ERR this node has no room for so many names of channels and patterns");
+        sk_reply_errorf(
+            &call->reply,
+            "ERR this node has no room for so many names of channels and patterns: it takes %zu bytes of them",
+            sk_adverts_bytes_max(&notifier->adverts));
         return;
     }
     for (size_t i = 1; i < call->argc; i++) {
@@ -66,24 +69,32 @@ static enum sk_advert_kind asked_kind(const sk_node_call *call)
     return (call->argv[1].data[0] | 0x20) == 's' ? SK_ADVERT_SHARD : SK_ADVERT_CHANNEL;
 }
 
-// Counts the different names of a kind, and replies them if there is a `reply`. `pattern` may be NULL.
-static size_t list_names(const sk_adverts *adverts, uint8_t kind, const sk_slice *pattern, sk_reply *reply)
+// Counts the different names of a kind, and replies them if there is a `reply`. `pattern` may be NULL. SIZE_MAX:
+// matching it takes too long.
+static size_t list_names(const sk_node_call *call, uint8_t kind, const sk_slice *pattern, sk_reply *reply)
 {
+    const sk_adverts *adverts = &call->node->notifier.adverts;
     sk_slice prefix = sk_slice_make(&kind, 1), advert;
     size_t count = 0;
+    uint64_t steps = 0, matching = 0;
     for (size_t table = 0; table < adverts->members->slot_end; table++) {
         sk_tree_cursor cursor;
         sk_tree_seek(&cursor, &adverts->tables[table], prefix);
-        while (sk_adverts_next(&cursor, prefix, &advert, NULL)) {
+        while (matching < SK_NAMES_STEPS_MAX && sk_adverts_next(&cursor, prefix, &advert, NULL)) {
             sk_slice name = sk_slice_make(advert.data + 1, advert.size - 1);
             size_t first = 0;
             while (first < table && !sk_adverts_get(adverts, first, advert)) first++;
-            if (first < table || (pattern && !sk_glob_match(*pattern, name, false))) continue;
+            steps += SK_NAME_STEPS * (1 + (uint64_t)first);
+            if (first < table) continue;
+            if (pattern && sk_glob_match_within(*pattern, name, SK_GLOB_STEPS_MAX, &matching) != SK_GLOB_MATCHES)
+                continue;
             if (reply) sk_reply_bulk(reply, name);
             count++;
         }
     }
-    return count;
+    call->node->notifier.subscribers.audience.steps += steps + matching;
+    if (call->client) sk_quota_take(call->client, (steps + matching) / SK_AUDIENCE_STEPS_OF_UNIT);
+    return matching < SK_NAMES_STEPS_MAX ? count : SIZE_MAX;
 }
 
 void sk_node_run_pubsub_channels(sk_node_call *call)
@@ -93,14 +104,19 @@ void sk_node_run_pubsub_channels(sk_node_call *call)
         return;
     }
     size_t begin = call->reply.out->size;
-    size_t count = list_names(&call->node->notifier.adverts, (uint8_t)asked_kind(call),
-                              call->argc == 3 ? &call->argv[2] : NULL, &call->reply);
-    sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);
+    size_t count = list_names(call, (uint8_t)asked_kind(call), call->argc == 3 ? &call->argv[2] : NULL, &call->reply);
+    if (count != SIZE_MAX) {
+        sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);
+        return;
+    }
+    call->reply.out->size = begin;
+    sk_reply_errorf(&call->reply, "ERR matching this pattern takes more than %d steps: use a simpler one, or none",
+                    SK_NAMES_STEPS_MAX);
 }
 
 void sk_node_run_pubsub_numpat(sk_node_call *call)
 {
-    sk_reply_integer(&call->reply, (int64_t)list_names(&call->node->notifier.adverts, SK_ADVERT_PATTERN, NULL, NULL));
+    sk_reply_integer(&call->reply, (int64_t)list_names(call, SK_ADVERT_PATTERN, NULL, NULL));
 }
 
 void sk_node_run_pubsub_numsub(sk_node_call *call)

@@ -48,10 +48,16 @@ void sk_adverts_set(sk_adverts *adverts, sk_slice name, uint64_t number)
     if (adverts->changes.size >= CHANGES_KEPT) sk_adverts_flush(adverts);
 }
 
+size_t sk_adverts_bytes_max(const sk_adverts *adverts)
+{
+    size_t of_link = adverts->members->env->config.peer_output_max / 4;
+    return of_link < BYTES_MAX ? of_link : BYTES_MAX;
+}
+
 bool sk_adverts_have_room(const sk_adverts *adverts, size_t count, size_t bytes)
 {
     uint64_t weight = weight_of(&adverts->tables[0]) + count * ENTRY_OVERHEAD + bytes;
-    return weight <= BYTES_MAX && weight <= adverts->members->env->config.peer_output_max / 4;
+    return weight <= sk_adverts_bytes_max(adverts);
 }
 
 bool sk_adverts_next(sk_tree_cursor *cursor, sk_slice prefix, sk_slice *name, uint64_t *number)

@@ -27,6 +27,7 @@ uint64_t sk_adverts_get(const sk_adverts *adverts, size_t table, sk_slice name);
 void sk_adverts_set(sk_adverts *adverts, sk_slice name, uint64_t number);
 // Do so many more names of so many bytes fit? The table has to fit in a link's queue.
 bool sk_adverts_have_room(const sk_adverts *adverts, size_t count, size_t bytes);
+size_t sk_adverts_bytes_max(const sk_adverts *adverts);
 // The next entry of a cursor that was put at `prefix`, while names begin with that.
 bool sk_adverts_next(sk_tree_cursor *cursor, sk_slice prefix, sk_slice *name, uint64_t *number);
 

@@ -54,9 +54,10 @@ static bool publish(sk_notifier *notifier, sk_client *client, sk_space *space, c
     } else if (space->protocol->mergeable || !sk_router_admit(notifier->router, client, request)) {
         return false;
     }
-    sk_quota_take(client, sk_subscribers_name_count(&notifier->subscribers, SK_ADVERT_PATTERN));
+    uint64_t steps = notifier->subscribers.audience.steps;
     if (slot >= client->slot_first)
         sk_client_slot(client, slot)->receivers = (uint32_t)sk_notifier_receivers(notifier, request);
+    sk_quota_take(client, (notifier->subscribers.audience.steps - steps) / SK_AUDIENCE_STEPS_OF_UNIT);
     if (direct) sk_broadcast_publish(broadcast, client, slot, &message);
     return true;
 }
@@ -142,6 +143,7 @@ void sk_notifier_turn(sk_notifier *notifier)
 {
     sk_engines *engines = notifier->engines;
     if (*engines->spaces->listeners) engines->eager_until = engines->env->now + eager_time;
+    sk_subscribers_turn(&notifier->subscribers);
     for (size_t i = 0; i < engines->active_count; i++) {
         if (engines->active[i]->notices.size) take_notices(notifier, engines->active[i]);
         if (sk_eviction_report_is_due(engines->active[i]->machine)) report_reads(engines->active[i]);
@@ -153,6 +155,6 @@ void sk_notifier_turn(sk_notifier *notifier)
 
 sk_ns sk_notifier_deadline(const sk_notifier *notifier)
 {
-    if (notifier->adverts.changes.size) return 0;
+    if (notifier->adverts.changes.size || notifier->subscribers.late.size) return 0;
     return sk_earlier(sk_waiters_deadline(&notifier->waiters), sk_trackers_deadline(&notifier->trackers));
 }

@@ -168,13 +168,16 @@ uint64_t sk_subscribers_reached(sk_subscribers *subscribers, const sk_notice *me
 {
     if (message->kind == SK_NOTICE_SHARD_MESSAGE) return sk_subscribers_of(subscribers, SK_ADVERT_SHARD, message->name);
     uint64_t count = sk_subscribers_of(subscribers, SK_ADVERT_CHANNEL, message->name), number;
+    uint64_t *taken = &subscribers->audience.steps, end = *taken + SK_NAMES_STEPS_MAX;
     for (size_t i = 0; i < subscribers->adverts->members->slot_end; i++) {
         size_t steps = pattern_steps_max(&subscribers->adverts->tables[i], message->name);
         if (!steps) continue;
         sk_tree_cursor cursor;
         sk_tree_seek(&cursor, &subscribers->adverts->tables[i], PATTERNS);
-        for (sk_slice name; sk_adverts_next(&cursor, PATTERNS, &name, &number);) {
-            if (sk_glob_match_within(without_kind(name), message->name, steps) == SK_GLOB_MATCHES) count += number;
+        for (sk_slice name; *taken < end && sk_adverts_next(&cursor, PATTERNS, &name, &number);) {
+            *taken += SK_NAME_STEPS;
+            if (sk_glob_match_within(without_kind(name), message->name, steps, taken) == SK_GLOB_MATCHES)
+                count += number;
         }
     }
     return count;
@@ -207,6 +210,8 @@ void sk_subscribers_deinit(sk_subscribers *subscribers)
     sk_buffer_deinit(&subscribers->push);
     sk_buffer_deinit(&subscribers->key);
     sk_buffer_deinit(&subscribers->channel);
+    sk_buffer_deinit(&subscribers->late);
+    sk_buffer_deinit(&subscribers->resume);
 }
 
 // ---- Delivery ----
@@ -259,18 +264,74 @@ static void push_to_all(sk_subscribers *subscribers, const sk_topic *topic, cons
     sk_buffer_reset(reply.out, SCRATCH_KEPT);
 }
 
-void sk_subscribers_deliver(sk_subscribers *subscribers, const sk_notice *message)
+static bool has_time(const sk_subscribers *subscribers)
 {
+    return subscribers->steps / SK_AUDIENCE_STEPS_OF_UNIT < 4 * subscribers->clients->env->config.turn_work_max;
+}
+
+// Begins, or goes on at `resume`. False: the turn's steps have run out, and `resume` says where.
+static bool deliver(sk_subscribers *subscribers, const sk_notice *message)
+{
+    sk_buffer *resume = &subscribers->resume;
     bool shard = message->kind == SK_NOTICE_SHARD_MESSAGE;
     sk_topic topic = topic_of(subscribers, shard ? SK_ADVERT_SHARD : SK_ADVERT_CHANNEL, message->name);
-    push_to_all(subscribers, &topic, message);
+    if (!resume->size) push_to_all(subscribers, &topic, message);
     size_t steps = shard ? 0 : pattern_steps_max(&subscribers->adverts->tables[0], message->name);
-    if (!steps) return;
     sk_tree_cursor cursor;
-    sk_tree_seek(&cursor, &subscribers->adverts->tables[0], PATTERNS);
-    while (sk_adverts_next(&cursor, PATTERNS, &topic.name, NULL)) {
-        enum sk_glob_result result = sk_glob_match_within(without_kind(topic.name), message->name, steps);
+    if (steps)
+        sk_tree_seek(&cursor, &subscribers->adverts->tables[0], resume->size ? sk_buffer_slice(resume) : PATTERNS);
+    sk_buffer_reset(resume, SCRATCH_KEPT);
+    while (steps && sk_adverts_next(&cursor, PATTERNS, &topic.name, NULL)) {
+        if (!has_time(subscribers)) {
+            sk_buffer_append_slice(resume, topic.name);
+            return false;
+        }
+        subscribers->steps += SK_NAME_STEPS;
+        enum sk_glob_result result =
+            sk_glob_match_within(without_kind(topic.name), message->name, steps, &subscribers->steps);
         if (result == SK_GLOB_MATCHES) push_to_all(subscribers, &topic, message);
         if (result == SK_GLOB_GAVE_UP) cut_off_all(subscribers, &topic);
     }
+    return true;
+}
+
+void sk_subscribers_deliver(sk_subscribers *subscribers, const sk_notice *message)
+{
+    if (subscribers->late.size || !deliver(subscribers, message)) sk_notice_add(&subscribers->late, message);
+}
+
+// One at a time: its patterns go with its connection, at the end of the turn.
+static void cut_off_greediest(sk_subscribers *subscribers)
+{
+    sk_client *found = NULL;
+    size_t most = 0;
+    for (sk_list *at = subscribers->clients->list.next; at != &subscribers->clients->list; at = at->next) {
+        sk_client *client = SK_CONTAINER(at, sk_client, link);
+        size_t count = sk_subscription_count(client, SK_ADVERT_PATTERN);
+        if (count <= most || client->closing) continue;
+        found = client;
+        most = count;
+    }
+    if (found) cut_off(subscribers, found, "has most of the patterns that hold up messages");
+}
+
+void sk_subscribers_turn(sk_subscribers *subscribers)
+{
+    sk_buffer *late = &subscribers->late;
+    subscribers->steps = 0;
+    if (!late->size) return;
+    sk_slice rest = sk_buffer_part(late, subscribers->late_at, late->size - subscribers->late_at);
+    for (sk_notice message;
+         has_time(subscribers) && sk_notice_take(&rest, &message) && deliver(subscribers, &message);) {
+        subscribers->late_at = late->size - rest.size;
+        subscribers->steps += SK_NAME_STEPS;
+    }
+    size_t left = late->size - subscribers->late_at;
+    if (left <= subscribers->late_at) {
+        sk_buffer_consume(late, subscribers->late_at);
+        subscribers->late_at = 0;
+    }
+    if (!left) sk_buffer_deinit(late);
+    if (left > UNREAD_MAX || left > subscribers->clients->env->config.clients_memory_max / 8)
+        cut_off_greediest(subscribers);
 }

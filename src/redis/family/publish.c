@@ -9,7 +9,9 @@ static void publish(sk_command_call *call, enum sk_notice_kind kind)
     sk_notice message = {.kind = kind, .name = call->argv[1], .text = call->argv[2]};
     sk_notice_add(call->keyspace->machine.notices, &message);
     sk_audience *audience = call->context->audience;
+    uint64_t steps = audience ? audience->steps : 0;
     sk_reply_integer(&call->reply, audience ? (int64_t)audience->count(audience, &message) : 0);
+    if (audience) call->keyspace->machine.work += (audience->steps - steps) / SK_AUDIENCE_STEPS_OF_UNIT;
 }
 
 void sk_run_publish(sk_command_call *call)
