@@ -207,6 +207,19 @@ bool sk_mergeable_head(sk_mergeable *state, sk_slice key, sk_head *out, uint8_t 
     return true;
 }
 
+sk_head_extent sk_mergeable_extent(const sk_mergeable *state, sk_slice key)
+{
+    sk_buffer entry = {0};
+    sk_head head = {0};
+    sk_value value;
+    sk_head_extent extent = {0};
+    if (sk_tree_get(&state->keys, sk_key_entry(&entry, key), &value) && sk_head_read(&head, value.bytes) == 0)
+        extent = (sk_head_extent){.bytes = value.bytes.size, .parts = head.parts};
+    sk_head_deinit(&head);
+    sk_buffer_deinit(&entry);
+    return extent;
+}
+
 void sk_mergeable_prefetch(sk_mergeable *state, const sk_slice *keys, size_t count)
 {
     sk_slice entries[SK_TREE_TOGETHER];
@@ -397,6 +410,7 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
     uint64_t difference = hash_of(state, key, head, content) - state->loaded.hash;
     state->content += difference;
     if (difference && state->changed) state->changed(state->watcher, key, head);
+    if (head->parts > state->parts_max) state->parts_max = head->parts;
     uint8_t tag = tag_of(head);
     store_index(state, key, &state->loaded.vector, &head->context.vector, sk_head_plain(head, tag));
     uint64_t deadline = sk_head_deadline(head);

@@ -71,6 +71,7 @@ typedef struct sk_mergeable {
     uint64_t live;       // keys that hold something
     uint64_t settling;   // actor whose settled operations are being forgotten; 0: none left
     uint64_t effort;     // of all changes so far, in bytes copied or their equivalent; not replicated
+    uint64_t parts_max;  // that a key has had; not replicated
     struct {             // the stored form of the head loaded last
         sk_buffer entry;
         sk_tree_place place;
@@ -108,6 +109,10 @@ static inline void sk_mergeable_note_stamp(sk_mergeable *state, uint64_t stamp)
 // change. False: nothing is known of the key (out is empty). The tag tells what is there.
 bool sk_mergeable_head(sk_mergeable *state, sk_slice key, sk_head *out, uint8_t *tag);
 void sk_head_deinit(sk_head *head);
+typedef struct sk_head_extent {
+    uint64_t bytes, parts;
+} sk_head_extent;
+sk_head_extent sk_mergeable_extent(const sk_mergeable *state, sk_slice key); // live or not
 // The key's expiry in wall time; 0: never. The latest write wins, whether it set or removed a deadline.
 uint64_t sk_head_deadline(const sk_head *head);
 // Whether the key is live now. The value's tag gives its type.

@@ -168,6 +168,7 @@ typedef struct sk_machine_job_ops {
 
 struct sk_machine_job {
     const sk_machine_job_ops *ops;
+    size_t memory; // bytes that it holds for its reply, as of the last run
 };
 
 #endif

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "redis/keyspace/data.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -64,11 +65,24 @@ bool sk_call_has_memory(sk_command_call *call)
     return false;
 }
 
+// What Redis refuses too keeps its words. So do old entries, since replicas remember and compare replies.
+static void refuse_size(sk_command_call *call, uint64_t size, uint64_t more)
+{
+    static const char too_long[] = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
+    const uint64_t redis_max = (uint64_t)512 * 1024 * 1024;
+    if (call->context->level < SK_LEVEL_3 || size > redis_max || more > redis_max - size)
+        sk_reply_error(&call->reply, too_long);
+    else
+        sk_reply_errorf(&call->reply,
+                        "%s: in this space %s makes at most %" PRIu64 " bytes, whatever the settings: use several keys",
+                        too_long, call->command->name, call->keyspace->limits.value_size_max);
+}
+
 bool sk_call_may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64_t claimed)
 {
     uint64_t max = call->keyspace->limits.value_size_max, grown = call->context->grown_max;
     if (size > max || more > max - size) {
-        sk_reply_error(&call->reply, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+        refuse_size(call, size, more);
         return false;
     }
     if (grown && (size > grown || more > grown - size)) {

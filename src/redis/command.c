@@ -195,6 +195,11 @@ bool sk_command_has_key_patterns(const sk_command *command, size_t argc, const s
     return false;
 }
 
+bool sk_command_moves_element(const sk_command *command)
+{
+    return command->run == sk_run_lmove || command->run == sk_run_rpoplpush;
+}
+
 bool sk_command_reads_sources(const sk_command *command, size_t argc, const sk_slice *argv)
 {
     if (command->run == sk_run_iftoken) command = sk_command_find_fenced(argc, argv);
@@ -202,7 +207,9 @@ bool sk_command_reads_sources(const sk_command *command, size_t argc, const sk_s
     for (size_t i = 0; i < 2 && command->keys[i].first; i++) {
         if ((command->keys[i].use & SK_KEY_HOW) == SK_KEY_LOOK) return true;
     }
-    return command->flags & SK_COMMAND_SEARCHES;
+    bool claims =
+        command->run == sk_run_xclaim || command->run == sk_run_xautoclaim || command->run == sk_run_xreadgroup;
+    return (command->flags & SK_COMMAND_SEARCHES) || claims || sk_command_moves_element(command);
 }
 
 static bool set_reads(size_t argc, const sk_slice *argv)

@@ -149,7 +149,8 @@ typedef struct sk_key {
 bool sk_command_next_key(const sk_command *command, size_t argc, const sk_slice *argv, sk_key *key);
 // Is it a SORT that reads further keys by the patterns of BY or GET?
 bool sk_command_has_key_patterns(const sk_command *command, size_t argc, const sk_slice *argv);
-// Is it a write that may read whole values, as ZUNIONSTORE, SORT and LREM do?
+bool sk_command_moves_element(const sk_command *command); // from the end of a list
+// Is it a write that may read whole values, as ZUNIONSTORE, SORT and LREM do, or any element, as LMOVE and XCLAIM?
 bool sk_command_reads_sources(const sk_command *command, size_t argc, const sk_slice *argv);
 // The one range of keys that the older form of COMMAND INFO knows; zeros if the keys are counted.
 sk_key_range sk_command_old_range(const sk_command *command);

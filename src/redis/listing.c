@@ -9,6 +9,7 @@ static bool run(sk_machine_job *job, sk_buffer *out, size_t budget)
     if (!listing->found_all) {
         sk_reply body = {.out = &listing->body, .resp = listing->resp, .end = listing->reply_max};
         listing->machine->work += listing->ops->find(listing, &body, budget);
+        job->memory = listing->body.size + (listing->found_all ? 0 : listing->working);
         if (body.over) return false; // without a reply (machine.h)
         if (!listing->found_all) return true;
         listing->ops->head(listing, &(sk_reply){.out = out, .resp = listing->resp});

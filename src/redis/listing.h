@@ -23,6 +23,7 @@ struct sk_listing {
     sk_machine *machine;
     sk_buffer body; // RESP-encoded
     size_t told;    // bytes of it already copied to the reply
+    size_t working; // bytes that find() holds besides
     size_t reply_max;
     size_t given; // entries in it
     uint8_t resp;

@@ -274,6 +274,7 @@ static void a_value_has_a_bound(void **state)
     driver d;
     driver_open(&d, (sk_keyspace_limits){.value_size_max = 100});
     const char *too_long = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n";
+    d.context.level = SK_LEVEL_FIRST; // later ones also name the limit
     assert_string_equal(driver_ask(&d, "setrange a 99 x"), ":100\r\n");
     assert_string_equal(driver_ask(&d, "setrange a 100 x"), too_long);
     assert_string_equal(driver_ask(&d, "setrange a 9223372036854775807 xx"), too_long);

@@ -153,7 +153,7 @@ static uint64_t weight(fixture *f, const char *line)
 {
     sk_slice argv[WORDS_MAX];
     size_t argc = split(line, argv);
-    return sk_keyspace_weight(f->d.machine, sk_command_find(argv[0]), argc, argv);
+    return sk_keyspace_weight(f->d.machine, sk_command_find(argv[0]), argc, argv, 0);
 }
 
 // Heavy writes are not pipelined.

@@ -132,6 +132,62 @@ static void what_nobody_waits_for_is_freed(void **state)
     turn_until(t, rehearses, 3); // and the nodes close
 }
 
+static void a_long_read_counts_as_its_clients_memory(void **state)
+{
+    static const char *const reads[] = {"SORT_RO s LIMIT 0 1", "ZINTERCARD 1 s", "SUNION s", "SMEMBERS s"};
+    talk *t = *state;
+    fill(t);
+    sk_node *node = t->g.nodes[1].w.node;
+    node->env.config.clients_memory_max = 200 * 1000;
+    for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
+        talk_send(t, AT1, reads[i]);
+        talk_run(t, 1000);
+        talk_begins(talk_heard(t, AT1), "-ERR clients of this node hold more than clients-memory-max");
+        talk_hang_up(t, AT1);
+        group_connect(&t->g, 1, &t->list[AT1]);
+    }
+    ASK(ALSO1, "SINTERCARD 1 s", "40000"); // it needs none
+}
+
+// The sanitizer does not see what LuaJIT reads, so freed memory must be spoilt.
+const char *__asan_default_options(void) // NOLINT(bugprone-reserved-identifier): the sanitizer's name
+{
+    return "max_free_fill_size=1048576";
+}
+
+// The library is the default space's, and is dropped while the long run pauses in the compiler.
+static void a_long_script_outlives_its_borrowed_text(void **state)
+{
+    talk *t = *state;
+    sk_buffer text = {0};
+    sk_buffer_append_text(&text, "#!lua name=l\n");
+    for (int i = 0; i < 40000; i++) sk_buffer_append_text(&text, "-- filling\n");
+    sk_buffer_append_text(&text, "redis.register_function('f', function() return #redis.call('SUNION', 's') end)");
+    sk_reply request = {.out = &t->list[ALSO1].input, .resp = 2};
+    sk_reply_array(&request, 3);
+    sk_reply_text(&request, "FUNCTION");
+    sk_reply_text(&request, "LOAD");
+    sk_reply_bulk(&request, sk_buffer_slice(&text));
+    sk_buffer_deinit(&text);
+    ASK(ALSO1, "PING", "l PONG");
+    ASK(AT1, "SELECT 1", "OK");
+    fill(t);
+    const sk_spaces *spaces = &t->g.nodes[1].w.node->spaces;
+    const sk_space *database = spaces->list[spaces->count - 1];
+    talk_send(t, AT1, "FCALL f 0");
+    for (int ms = 0; ms < 1000 && !runs_a_script(database); ms++) talk_turn(t);
+    ASK(ALSO1, "FUNCTION FLUSH", "OK");
+    assert_true(runs_a_script(database));
+    assert_string_equal(talk_answer(t, AT1), "40000");
+}
+
+static void a_string_that_is_too_long_is_told_the_limit(void **state)
+{
+    talk *t = *state;
+    assert_non_null(strstr(talk_ask(t, AT2, "SETBIT b 1000000000 1"), "setbit makes at most 67108864 bytes"));
+    ASK(AT2, "SETRANGE b 536870912 x", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +197,9 @@ int main(void)
         TALK_TEST(a_script_runs_once_over_a_change_of_leader),
         TALK_TEST(long_reads_take_turns),
         TALK_TEST(what_nobody_waits_for_is_freed),
+        TALK_TEST(a_long_read_counts_as_its_clients_memory),
+        TALK_TEST(a_long_script_outlives_its_borrowed_text),
+        TALK_TEST(a_string_that_is_too_long_is_told_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -296,6 +296,73 @@ static void O11_a_pipeline_that_fills_its_own_sources(void **state)
     assert_int_equal(started_together("SETRANGE k 100 x", "APPEND k x"), 41);
 }
 
+// Commands on lines of their own. The word "@" stands for SIZE bytes.
+static void append_line(sk_buffer *out, const char *text)
+{
+    static char large[SIZE];
+    memset(large, 'x', SIZE);
+    for (const char *end; *text; text = *end ? end + 1 : end) {
+        size_t words = 1;
+        end = text + strcspn(text, "\n");
+        for (const char *at = text; at < end; at++) words += *at == ' ';
+        sk_reply reply = {.out = out, .resp = 2};
+        sk_reply_array(&reply, words);
+        for (size_t size; words--; text += size + 1) {
+            size = strcspn(text, " \n");
+            sk_reply_bulk(&reply, *text == '@' ? sk_slice_make(large, SIZE) : sk_slice_make(text, size));
+        }
+    }
+}
+
+// The same, after something that has been answered.
+static size_t started_after(const char *before, const char *first, const char *repeated)
+{
+    world w;
+    connection c;
+    sk_node_config config;
+    world_prepare(&config);
+    world_open(&w, &config);
+    connect_client(&w, &c, "10.0.0.9:50000");
+    assert_string_equal(ask(&w, &c, "SPACE CREATE s PREFIX s: PROTOCOL crdt"), "+OK\r\n");
+    append_line(&c.input, before);
+    settle(&w, &c);
+    append_line(&c.input, first);
+    for (int i = 0; i < 40; i++) append_line(&c.input, repeated);
+    sk_buffer_clear(&c.output);
+    feed(&w, &c);
+    size_t started = c.client->slots.count;
+    settle(&w, &c);
+    assert_null(memchr(c.output.data, '-', c.output.size));
+    disconnect(&w, &c);
+    world_close(&w);
+    return started;
+}
+
+static void O11_a_pipeline_copies_nothing_large(void **state)
+{
+    assert_int_equal(started_after("DEL k", "SET k @", "APPEND k x"), 1);
+    assert_int_equal(started_after("DEL k", "SET k @", "RPUSH l x"), 41);
+    assert_int_equal(started_after("DEL k", "RPUSH k @", "LMOVE k k LEFT LEFT"), 1);
+    assert_int_equal(started_after("RPUSH k @ a", "DEL x", "LMOVE k k LEFT LEFT"), 1);
+    assert_int_equal(started_after("RPUSH k a @ a", "DEL x", "LMOVE k k LEFT RIGHT"), 16);
+    assert_int_equal(started_after("HSET k f @ g 1", "DEL x", "HEXPIRE k 100 FIELDS 1 f"), 1);
+    assert_int_equal(started_after("HSET k f @ g 1", "DEL x", "HEXPIRE k 100 FIELDS 1 g"), 41);
+    assert_int_equal(started_after("SADD k @", "RENAME k l", "SUNIONSTORE d l"), 1);
+}
+
+static void O11_nor_does_one_in_a_crdt_space(void **state)
+{
+    assert_int_equal(started_after("SET s:k @", "DEL s:x", "EXPIRE s:k 100"), 1);
+    assert_int_equal(started_after("DEL s:k", "SET s:k @", "EXPIRE s:k 100"), 1);
+    assert_int_equal(started_after("SET s:k small", "DEL s:x", "EXPIRE s:k 100"), 41);
+    sk_buffer counters = {0};
+    for (int i = 0; i < 300; i++) sk_buffer_printf(&counters, "HINCRBY s:k f%d 1\n", i);
+    sk_buffer_printf(&counters, "DEL s:k%c", 0);
+    assert_int_equal(started_after((const char *)counters.data, "DEL s:x", "SET s:k 1"), 1);
+    assert_int_equal(started_after((const char *)counters.data, "DEL s:x", "SET s:other 1"), 41);
+    sk_buffer_deinit(&counters);
+}
+
 // ---- O12: memory is bounded for all clients together ----
 
 enum { MANY = 60 };
@@ -385,6 +452,8 @@ int main(void)
         cmocka_unit_test(O11_much_is_listed_in_slices),
         cmocka_unit_test(O11_what_is_ordered_is_applied_in_measure),
         cmocka_unit_test(O11_a_pipeline_that_fills_its_own_sources),
+        cmocka_unit_test(O11_a_pipeline_copies_nothing_large),
+        cmocka_unit_test(O11_nor_does_one_in_a_crdt_space),
         cmocka_unit_test(O12_unfinished_requests_are_bounded_together),
         cmocka_unit_test(O12_unread_replies_are_bounded_together),
         cmocka_unit_test(O12_spare_capacity_closes_nobody),

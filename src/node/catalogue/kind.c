@@ -169,6 +169,7 @@ static sk_keyspace_facts mergespace_facts(const sk_machine *machine)
 static const sk_space_kind mergeable_kind = {
     .open = open_mergespace,
     .facts = mergespace_facts,
+    .weight = sk_mergespace_weight,
     .set_memory_max = sk_mergespace_set_memory_max,
     .options = mergespace_options,
     .options_help = mergespace_options_help,

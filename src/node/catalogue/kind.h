@@ -19,8 +19,9 @@ typedef struct sk_space_kind {
     sk_machine *(*open)(sk_node_id node, sk_slice options);
     sk_keyspace_facts (*facts)(const sk_machine *machine);
     bool (*has_prefix)(const sk_machine *machine, sk_slice prefix); // a key that begins so? (the default space's kind)
-    // What an ordered command costs beyond its own bytes (keyspace.h). NULL: no command does.
-    uint64_t (*weight)(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv);
+    // What a write costs beyond its own bytes (keyspace.h). NULL: no command does.
+    uint64_t (*weight)(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv,
+                       uint64_t ahead);
     void (*set_memory_max)(sk_machine *machine, uint64_t bytes); // logical bytes; 0: no bound
     const char *const *options; // names, lower case, NULL at the end; memory-max, which every kind has, apart
     const char *options_help;   // what there is, for an error reply

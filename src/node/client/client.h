@@ -83,6 +83,7 @@ struct sk_wait {
     const sk_wait_ops *ops;
     sk_ns deadline; // SK_NEVER: none
     enum sk_wait_when when;
+    size_t memory; // bytes it holds, counted as its client's
     // Private to this room.
     sk_client *client;
     uint64_t slot;
@@ -242,6 +243,7 @@ struct sk_client {
     bool exclusive;      // nothing else may start until the open slots are answered
     // Open reads that are ordered behind writes. They cannot wait for a quota, so the limit adapts to their cost.
     size_t placed, placed_max;
+    size_t ahead;  // bytes that the open writes may add to a value (router/admit.c)
     sk_wait *wait; // of the only slot; NULL: none
     sk_quota quota;
 

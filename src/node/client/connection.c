@@ -175,7 +175,8 @@ static size_t held_by(const sk_client *client)
     size_t state = client->dialect->memory(client);
     size_t gates = 0;
     for (size_t i = 0; i < SK_GATES; i++) gates += client->gates[i] ? client->gates[i]->memory : 0;
-    return OF_EACH + gates + client->out.capacity + client->pushes.capacity + client->held + input + state;
+    size_t wait = client->wait ? client->wait->memory : 0;
+    return OF_EACH + gates + wait + client->out.capacity + client->pushes.capacity + client->held + input + state;
 }
 
 void sk_client_memory_count(sk_client *client)

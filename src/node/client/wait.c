@@ -53,6 +53,7 @@ void sk_wait_poll(sk_client *client)
         client->writing &= wait->replied;
         client->all->statistics.total.output_bytes += reply.out->size - size;
         if (wait->when == SK_WAIT_SLICES) sk_client_touch(client);
+        if (wait->memory) sk_client_memory_count(client);
         return;
     }
     if (wait->when != SK_WAIT_SLICES) sk_client_waited(client, slot);

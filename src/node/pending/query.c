@@ -22,6 +22,7 @@ static enum sk_wait_result poll(sk_wait *wait, sk_reply *reply, bool late)
     size_t size = reply->out->size;
     bool more = read->job->ops->run(read->job, reply->out, BUDGET);
     sk_quota_take(wait->client, read->space->machine->work - work);
+    wait->memory = read->job->memory;
     if (more) return SK_WAIT_ON;
     if (!wait->replied && reply->out->size == size) sk_client_reply_too_large(wait->client, reply->out);
     return SK_WAIT_DONE;

@@ -6,14 +6,15 @@
 //     reads of one space    more reads of it, but only a few costly ones
 //     anything else         nothing: the input waits
 //
-// A heavy write runs alone. Its weight is judged by the keys as they are, and unanswered writes may yet fill those.
-// So only a few writes that read whole values are under way at a time, however light they seem.
+// A heavy write runs alone. Its weight is judged by the keys as they are, and by what the connection's unanswered
+// writes may yet add to them. Others may do so too, so only a few writes that read whole values are under way at a time.
 #include "node/router/router.h"
 
 #include "base/assert.h"
 #include "node/members/level.h"
 #include "node/client/rights.h"
 #include "redis/registers/registers.h"
+#include "redis/table.h"
 
 enum {
     QUICK_ARGUMENTS_MAX = 16,
@@ -73,9 +74,22 @@ static bool waits_for_level(sk_space *space, sk_client *client, const sk_request
            sk_level_need(space->members, SK_LEVEL_3, why, sizeof why) == SK_LEVEL_WAIT && sk_client_block(client);
 }
 
-static bool is_heavy(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv)
+static bool is_heavy(const sk_space *space, const sk_request *write, uint64_t ahead)
 {
-    return space->kind->weight && space->kind->weight(space->machine, command, argc, argv) >= HEAVY_MIN;
+    return space->kind->weight &&
+           space->kind->weight(space->machine, write->command, write->argc, write->argv, ahead) >= HEAVY_MIN;
+}
+
+// What a write adds to a value that a later one may copy. Small ones add up only in a string.
+static size_t growth_of(const sk_request *write)
+{
+    const sk_command *command = write->command;
+    if (command->run == sk_run_iftoken) command = sk_command_find_fenced(write->argc, write->argv);
+    if (!command) return 0;
+    if (command->run == sk_run_restore || (command->flags & SK_COMMAND_NO_SCRIPT)) return HEAVY_MIN; // cannot be told
+    size_t size = 0;
+    for (size_t i = 2; i < write->argc; i++) size += write->argv[i].size;
+    return size >= HEAVY_MIN / 4 || command->run == sk_run_append ? size : 0;
 }
 
 // Does it take the path of a write? Where each key is ordered by itself, reads of a key do too.
@@ -142,13 +156,15 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     bool modifies = command->flags & SK_COMMAND_RMW;
     if (modifies && client->slots.count >= SLOW_TOGETHER_MAX && sk_command_reads_sources(command, argc, argv))
         return false;
-    bool heavy = write && (busy || modifies) && is_heavy(space, command, argc, route.argv);
+    if (!busy) client->ahead = 0;
+    bool heavy = write && (busy || modifies) && is_heavy(space, &routed, client->ahead);
     if (busy && heavy) return false;
     bool ordered = write || placed;
     if (is_full(space, ordered)) return no_room(client, command);
     client->blocked_since = 0;
     client->ordered = ordered;
     client->exclusive = sliced || heavy;
+    if (write && client->ahead < HEAVY_MIN) client->ahead += growth_of(&routed);
     client->last_command = command;
     uint64_t number = sk_client_open_slot(client, command);
     sk_client_slot(client, number)->placed = placed;

@@ -291,6 +291,7 @@ static bool find_matches(sk_command_call *call, geo_search *search)
         sk_slice key;
         if (left) sk_tree_seek_at(&cursor, &search->set->tree[1], from);
         while (left-- && sk_tree_next(&cursor, &key, NULL)) {
+            call->keyspace->working = search->count * sizeof(geo_match);
             if (++candidates > candidates_max) {
                 sk_reply_errorf(&call->reply,
                                 "ERR '%s' looks at %d members at most: search a smaller area, or use COUNT with ANY",

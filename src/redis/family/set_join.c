@@ -65,6 +65,7 @@ static void add_from(sk_command_call *call, set_joining *joining, size_t from)
         if (!is_wanted(call, joining, from, name)) continue;
         joining->found++;
         if (joining->body) sk_reply_bulk(joining->body, name);
+        if (joining->body && call->keyspace) call->keyspace->working = joining->body->out->size;
         if (!joining->result) continue;
         sk_collection_put(joining->result, 0, sk_name_key(&call->keyspace->name_key, name), (sk_value){0});
         sk_collection_note(joining->result, SK_TYPE_SET, name, name.size);

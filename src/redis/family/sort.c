@@ -77,6 +77,7 @@ static bool spend(sk_command_call *call, sort_state *sort, size_t bytes)
 static bool keep(sk_command_call *call, sort_state *sort, sk_slice *bytes)
 {
     if (!spend(call, sort, bytes->size)) return false;
+    call->keyspace->working += bytes->size;
     *bytes = bytes->size ? sk_arena_copy(&sort->copies, *bytes) : sk_slice_text("");
     return true;
 }
@@ -130,6 +131,7 @@ static bool load(sk_command_call *call, sort_state *sort)
     }
     if (!sk_collection_allows(call, count)) return false;
     sort->items = sk_alloc_zeroed(((size_t)count + 1) * sizeof *sort->items);
+    call->keyspace->working = count * sizeof *sort->items;
     sk_tree_cursor cursor;
     sk_tree_seek_at(&cursor, tree, first);
     for (sk_slice key; sort->count < count && sk_tree_next(&cursor, &key, &value);) {

@@ -178,6 +178,7 @@ static void add_source(sk_keyspace *keyspace, const zset_joining *joining, const
             continue;
         }
         sk_zset_put(keyspace, result, sk_name_of(key), score);
+        keyspace->working = sk_collection_bytes(result);
         if (joining->limit && sk_collection_count(result) == (uint64_t)joining->limit) return;
     }
 }

@@ -35,6 +35,7 @@ struct sk_keyspace {
     sk_fiber *fiber;               // in the fork of a long run (long_run.h); else NULL
     struct sk_long_run *abandoned; // long runs that nobody waits for
     struct sk_long_run *reading;   // the long read whose turn it is
+    uint64_t working;              // bytes that the command holds for itself; read only in the fork of a long read
     bool outgrew;                  // a command was refused that a long run might do
     sk_tree keys;
     sk_tree expiries;

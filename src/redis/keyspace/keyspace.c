@@ -231,7 +231,9 @@ static bool collect(sk_machine *machine, size_t budget)
 static uint64_t weight_of_sources(const sk_keyspace *keyspace, const sk_command *command, size_t argc,
                                   const sk_slice *argv)
 {
-    bool searches = command->flags & SK_COMMAND_SEARCHES;
+    // What is renamed may become the source of the next one.
+    bool searches =
+        (command->flags & SK_COMMAND_SEARCHES) || command->run == sk_run_rename || command->run == sk_run_renamenx;
     uint64_t weight = 0;
     for (sk_key key = {0}; sk_command_next_key(command, argc, argv, &key);) {
         sk_value value;
@@ -263,13 +265,47 @@ static uint64_t weight_of_offsets(const sk_command *command, size_t argc, const 
     return weight;
 }
 
-uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv)
+static bool copies_string(const sk_command *command)
+{
+    return command->run == sk_run_append || command->run == sk_run_setrange || command->run == sk_run_setbit ||
+           command->run == sk_run_bitfield || command->run == sk_run_getex;
+}
+
+static bool copies_fields(const sk_command *command)
+{
+    return command->run == sk_run_hexpire || command->run == sk_run_hpexpire || command->run == sk_run_hexpireat ||
+           command->run == sk_run_hpexpireat || command->run == sk_run_hpersist || command->run == sk_run_hgetex;
+}
+
+// Of the elements that it may copy: those at the ends of a list, the fields that it names. A packed value is small.
+static uint64_t weight_of_elements(const sk_value *value, const sk_command *command, size_t argc, const sk_slice *argv)
+{
+    const sk_branch *branch = sk_value_branch(value);
+    enum sk_key_type type = value->tag & SK_TYPE_MASK;
+    uint64_t weight = 0;
+    sk_slice key;
+    sk_value element;
+    if (branch && type == SK_TYPE_LIST && sk_command_moves_element(command)) {
+        if (sk_tree_at(&branch->tree[0], 0, &key, &element)) weight += element.bytes.size;
+        if (sk_tree_at(&branch->tree[0], branch->tree[0].count - 1, &key, &element)) weight += element.bytes.size;
+    }
+    if (!branch || type != SK_TYPE_HASH || !copies_fields(command)) return weight;
+    sk_buffer name = {0};
+    for (size_t i = 2; i < argc; i++) {
+        if (sk_tree_get(&branch->tree[0], sk_name_key(&name, argv[i]), &element)) weight += element.bytes.size;
+    }
+    sk_buffer_deinit(&name);
+    return weight;
+}
+
+uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv,
+                            uint64_t ahead)
 {
     uint32_t needs = argc > 3 ? sk_command_needs(command, argc, argv) : command->flags;
     if (!(needs & SK_COMMAND_RMW)) return 0;
     if (command->run == sk_run_iftoken) {
         const sk_command *fenced = sk_command_find_fenced(argc, argv);
-        return fenced ? sk_keyspace_weight(machine, fenced, argc - SK_FENCED_AT, argv + SK_FENCED_AT) : 0;
+        return fenced ? sk_keyspace_weight(machine, fenced, argc - SK_FENCED_AT, argv + SK_FENCED_AT, ahead) : 0;
     }
     if (command->run == sk_run_sort && sk_command_has_key_patterns(command, argc, argv))
         return SK_COLLECTION_BYTES_MAX; // it may find that much
@@ -277,6 +313,9 @@ uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command
     bool found = sk_tree_get(&keyspace_of_const(machine)->keys, argv[command->keys[0].first], &value);
     uint64_t weight = weight_of_sources(keyspace_of_const(machine), command, argc, argv);
     if (found && value.bytes.size > weight) weight = value.bytes.size;
+    if (found) weight += weight_of_elements(&value, command, argc, argv);
+    if (ahead && (copies_string(command) || copies_fields(command) || sk_command_reads_sources(command, argc, argv)))
+        weight += ahead;
     uint64_t made = weight_of_offsets(command, argc, argv);
     return made > weight ? made : weight;
 }

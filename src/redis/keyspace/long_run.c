@@ -277,6 +277,8 @@ static size_t find_reply(sk_listing *listing, sk_reply *body, size_t budget)
 {
     sk_rehearsal *running = SK_CONTAINER(listing, long_read, listing)->running;
     listing->found_all = !read_slice(SK_CONTAINER(listing, long_read, listing), budget);
+    const sk_keyspace *fork = running->run.fork;
+    listing->working = (size_t)fork->working + fork->scratch.size + running->reply.size;
     if (!listing->found_all) return 0;
     listing->machine->hits += running->run.fork->machine.hits;
     listing->machine->misses += running->run.fork->machine.misses;

@@ -360,6 +360,23 @@ void sk_mergespace_set_memory_max(sk_machine *machine, uint64_t bytes)
     sk_mergespace_of(machine)->options.memory_max = bytes;
 }
 
+// Whatever changes a key writes its head again, with the string in it. SET also visits all its parts, and those of
+// counters stay for the next one.
+uint64_t sk_mergespace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv,
+                              uint64_t ahead)
+{
+    enum { PART_WEIGHT = 256, PARTS_FEW = 64 };
+    const sk_mergeable *state = &mergespace_of_const(machine)->state;
+    bool replaces =
+        command->merge == sk_merge_set || command->merge == sk_merge_setex || command->merge == sk_merge_psetex;
+    bool times = command->merge == sk_merge_expire || command->merge == sk_merge_pexpire ||
+                 command->merge == sk_merge_expireat || command->merge == sk_merge_pexpireat ||
+                 command->merge == sk_merge_persist;
+    if (!times && (!replaces || state->parts_max <= PARTS_FEW)) return 0;
+    sk_head_extent extent = sk_mergeable_extent(state, argv[1]);
+    return times ? extent.bytes + ahead : extent.parts * PART_WEIGHT;
+}
+
 sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine)
 {
     const sk_mergeable *state = &mergespace_of_const(machine)->state;

@@ -51,6 +51,11 @@ sk_machine *sk_mergespace_open(const sk_mergespace_options *options);
 void sk_mergespace_set_options(sk_machine *machine, const sk_mergespace_options *options);
 void sk_mergespace_set_memory_max(sk_machine *machine, uint64_t bytes); // logical bytes; 0: no bound
 
+// As sk_keyspace_weight.
+struct sk_command;
+uint64_t sk_mergespace_weight(const sk_machine *machine, const struct sk_command *command, size_t argc,
+                              const sk_slice *argv, uint64_t ahead);
+
 typedef struct sk_mergespace_facts {
     uint64_t keys;       // live keys
     uint64_t expires;    // with a deadline
