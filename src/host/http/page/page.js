@@ -269,8 +269,9 @@ $("#account").addEventListener("click", () => {
 $("#login").addEventListener("submit", (event) => {
   event.preventDefault();
   const { user, password } = event.target;
-  const encoded = btoa(String.fromCharCode(...new TextEncoder().encode(`${user.value}:${password.value}`)));
-  setLogin({ user: user.value, header: `Basic ${encoded}` });
+  const name = user.value || "default";
+  const encoded = btoa(String.fromCharCode(...new TextEncoder().encode(`${name}:${password.value}`)));
+  setLogin({ user: name, header: `Basic ${encoded}` });
   password.value = "";
   event.target.hidden = true;
   watch();
