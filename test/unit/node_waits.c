@@ -180,6 +180,7 @@ static void what_found_no_room_follows_the_next_answer(void **state)
     connection c;
     world_prepare(&config);
     config.limits.pending_max = 4;
+    config.gather_from = SK_NEVER; // gathering writers is a wait by the clock, on purpose
     world_open(&w, &config);
     connect_client(&w, &c, "10.0.0.9:50000");
     assert_string_equal(ask(&w, &c, "SPACE CREATE counts PREFIX c/ PROTOCOL crdt"), "+OK\r\n");
