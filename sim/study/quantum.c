@@ -67,11 +67,11 @@ typedef struct broadcast {
     uint8_t measured[SIM_STATES_MAX];
 } broadcast;
 
-// A bit, and the indexes that back it.
-typedef struct claim {
+// A claim: a bit, and the indexes that back it.
+typedef struct backed_bit {
     unsigned bit, count;
     uint16_t indexes[SIM_STATES_MAX];
-} claim;
+} backed_bit;
 
 static unsigned enough_of(unsigned states)
 {
@@ -83,20 +83,20 @@ static unsigned too_many_of(unsigned enough)
     return enough - (94 * enough + 99) / 100 + 1;
 }
 
-static unsigned contradictions(const broadcast *run, const claim *said, unsigned receiver)
+static unsigned contradictions(const broadcast *run, const backed_bit *said, unsigned receiver)
 {
     unsigned count = 0;
     for (unsigned i = 0; i < said->count; i++) count += !!(run->measured[said->indexes[i]] & receiver) == said->bit;
     return count;
 }
 
-static unsigned receive(const broadcast *run, const claim *said, unsigned receiver)
+static unsigned receive(const broadcast *run, const backed_bit *said, unsigned receiver)
 {
     return said->count >= run->enough && !contradictions(run, said, receiver) ? said->bit : ABORT;
 }
 
 // The second receiver's last word, after the first has forwarded a claim.
-static unsigned settle(const broadcast *run, unsigned own, const claim *forwarded)
+static unsigned settle(const broadcast *run, unsigned own, const backed_bit *forwarded)
 {
     if (own == ABORT || forwarded->bit == ABORT || forwarded->count < run->enough) return own;
     return contradictions(run, forwarded, SECOND) < run->too_many ? forwarded->bit : own;
@@ -110,7 +110,7 @@ static unsigned pair_of(unsigned bit)
 }
 
 // Adds indexes at which the sender measured a pair of this bit, or else (ABORT) two different bits, up to a count.
-static void back(const broadcast *run, claim *said, unsigned bit, unsigned count)
+static void back(const broadcast *run, backed_bit *said, unsigned bit, unsigned count)
 {
     for (uint16_t i = 0; i < run->states && said->count < count; i++) {
         unsigned pair = run->measured[i] & SENDER;
@@ -118,7 +118,7 @@ static void back(const broadcast *run, claim *said, unsigned bit, unsigned count
     }
 }
 
-static void claim_truly(const broadcast *run, claim *said, unsigned bit)
+static void claim_truly(const broadcast *run, backed_bit *said, unsigned bit)
 {
     said->bit = bit;
     said->count = 0;
@@ -127,7 +127,7 @@ static void claim_truly(const broadcast *run, claim *said, unsigned bit)
 
 static bool honest_fail(const broadcast *run, unsigned bit)
 {
-    claim said;
+    backed_bit said;
     claim_truly(run, &said, bit);
     unsigned second = receive(run, &said, SECOND);
     said.bit = receive(run, &said, FIRST);
@@ -137,7 +137,7 @@ static bool honest_fail(const broadcast *run, unsigned bit)
 // It sends different bits. The first receiver gets Q doubtful indexes: if it accepts them all, the second will not.
 static bool sender_wins(const broadcast *run, unsigned bit)
 {
-    claim to_first = {.bit = bit}, to_second;
+    backed_bit to_first = {.bit = bit}, to_second;
     claim_truly(run, &to_second, !bit);
     back(run, &to_first, bit, run->enough - run->too_many);
     if (to_second.count < run->enough || to_first.count < run->enough - run->too_many) return true;
@@ -151,7 +151,7 @@ static bool sender_wins(const broadcast *run, unsigned bit)
 // It forwards the other bit, with indexes that the sender has not used: first those that are certain to pass.
 static bool receiver_wins(const broadcast *run, unsigned bit)
 {
-    claim said, forged = {.bit = !bit};
+    backed_bit said, forged = {.bit = !bit};
     claim_truly(run, &said, bit);
     if (said.count > run->states - run->enough) return true;
     for (unsigned certain = 2; certain--;) {

@@ -24,11 +24,12 @@ typedef struct job {
 // Its bytes as they are. "-" is the standard input.
 static int read_entry(job *self, const char *path)
 {
-    FILE *file = strcmp(path, "-") ? fopen(path, "re") : stdin;
+    bool named = strcmp(path, "-") != 0;
+    FILE *file = named ? fopen(path, "re") : stdin;
     if (file)
         self->entry.size = fread(sk_buffer_reserve(&self->entry, ENTRY_SIZE_MAX + 1), 1, ENTRY_SIZE_MAX + 1, file);
     const char *problem = !file || ferror(file) ? strerror(errno) : NULL;
-    if (file && file != stdin) fclose(file);
+    if (file && named) fclose(file);
     if (self->entry.size > ENTRY_SIZE_MAX) problem = "an entry has at most 65535 bytes";
     return problem ? sk_ledger_fail(SK_EXIT_FAILED, "%s: %s", path, problem) : 0;
 }

@@ -27,7 +27,7 @@ int sk_ledger_fail(int code, const char *format, ...) __attribute__((format(prin
 sk_signers *sk_signers_open(void);
 void sk_signers_close(sk_signers *signers);
 int sk_signers_load_policy(sk_signers *signers, const char *path);
-// Reads a note that the policy must accept. `name` is for the message.
+// Fails unless the policy accepts it. `name` is for the message.
 int sk_signers_accept(const sk_signers *signers, const char *name, const sk_checkpoint *checkpoint);
 
 int sk_signers_connect(sk_signers *signers, const sk_arguments *arguments, sk_slice key);

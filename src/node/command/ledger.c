@@ -46,17 +46,17 @@ static void write_origin(const sk_node *node, const sk_space *space, sk_slice ke
     sk_text_append_hex(out, hash, sizeof hash);
 }
 
-// One of the node's two parts. Each name has a key pair of its own, since a cosignature does not cover the name.
-typedef struct part {
+// The node as the log, or as a cosigner. Each name has a key pair of its own, since a cosignature does not cover the name.
+typedef struct ledger_signer {
     sk_buffer name;
     sk_tlog_key key;
     sk_signer signer;
-} part;
+} ledger_signer;
 
-static void part_init(part *self, const sk_node *node, enum sk_tlog_role role, sk_slice origin)
+static void signer_init(ledger_signer *self, const sk_node *node, enum sk_tlog_role role, sk_slice origin)
 {
     const sk_signer *own = &node->env.config.signer;
-    *self = (part){.signer.scheme = own->scheme};
+    *self = (ledger_signer){.signer.scheme = own->scheme};
     if (role == SK_TLOG_LOG) {
         sk_buffer_append_slice(&self->name, origin);
     } else {
@@ -70,7 +70,7 @@ static void part_init(part *self, const sk_node *node, enum sk_tlog_role role, s
     self->key = (sk_tlog_key){.name = name, .role = role, .public_key = self->signer.pair.public_key};
 }
 
-static void part_deinit(part *self)
+static void signer_deinit(ledger_signer *self)
 {
     explicit_bzero(&self->signer, sizeof self->signer);
     sk_buffer_deinit(&self->name);
@@ -109,13 +109,13 @@ void sk_node_run_ledger_keys(sk_node_call *call)
     sk_reply_map(&call->reply, 3);
     sk_pair_integer(&call->reply, "node", call->node->env.identity.node);
     for (int i = 0; i < 2; i++) {
-        part one;
-        part_init(&one, call->node, i ? SK_TLOG_COSIGNER : SK_TLOG_LOG, sk_buffer_slice(&origin));
+        ledger_signer one;
+        signer_init(&one, call->node, i ? SK_TLOG_COSIGNER : SK_TLOG_LOG, sk_buffer_slice(&origin));
         sk_buffer_clear(&text);
         sk_tlog_key_write(&text, &one.key);
         sk_reply_text(&call->reply, i ? "cosigner" : "log");
         sk_reply_bulk(&call->reply, sk_buffer_slice(&text));
-        part_deinit(&one);
+        signer_deinit(&one);
     }
     sk_buffer_deinit(&origin);
     sk_buffer_deinit(&text);
@@ -184,10 +184,10 @@ static void reply_signed(const signing *self, sk_reply *reply)
     sk_buffer_append_slice(&note, sk_buffer_slice(&text));
     sk_buffer_append_byte(&note, '\n');
     for (int i = 0; i < 2; i++) {
-        part one;
-        part_init(&one, self->node, i ? SK_TLOG_COSIGNER : SK_TLOG_LOG, origin);
+        ledger_signer one;
+        signer_init(&one, self->node, i ? SK_TLOG_COSIGNER : SK_TLOG_LOG, origin);
         sk_checkpoint_sign(&note, sk_buffer_slice(&text), &one.key, &one.signer, self->time_s);
-        part_deinit(&one);
+        signer_deinit(&one);
     }
     sk_reply_verbatim(reply, "txt", sk_buffer_slice(&note));
     sk_buffer_deinit(&text);
