@@ -1,8 +1,10 @@
 # all: cuts a node off and restarts it
 """Topics of crdt and causal spaces: they are delivered once in a whole cluster, go on at a gateway that is cut off, also after its restart,
 and merge afterwards. Links append to the gateway's own space meanwhile."""
+import itertools
+
 from harness import check, expect, Playground, RespError, run, wait_for
-from mqtt import Client, Closed, KEEP_RETAIN, NO_LOCAL
+from mqtt import Client, Closed, DISCONNECT, KEEP_RETAIN, NO_LOCAL, PUBACK
 
 STORED = {"clean": False, "session": 3600}
 
@@ -163,6 +165,35 @@ def cut_off(site):
     expect(site.call(1, "MQTT", "UNLINK", "+/meter", "STREAM", "own/log"), 1)
 
 
+def many_under_way(site, count=1500):
+    """More than a window, and more than one move of the spool. Topics of the default space are answered in between."""
+    reader = site.connect(2, "reader", **STORED)
+    reader.subscribe("site/many")
+    reader.goodbye()
+    writer = site.connect(1, "writer")
+    writer.send(b"".join(writer.publication("site/many", number, 1, number % 100 < 50) + writer.publication("plain", number, 1)
+                         for number in range(count)))
+    expect([int.from_bytes(writer.wait(PUBACK)[:2], "big") for _ in range(2 * count)], list(range(1, 2 * count + 1)))
+    expect(site.connect(2, "reader", **STORED).payloads(count), list(map(str, range(count))))
+
+
+def a_space_fills_and_goes(site):
+    site.call(1, "SPACE", "ALTER", "hall", "OPTION", "memory-max", "1mb")
+    writer = site.connect(1, "writer")
+    numbers = itertools.count()
+
+    def answer():
+        writer.send(writer.publication(f"hall/full/{next(numbers)}", "x" * 100_000, 1, True))
+        kind, _, body = writer.read()
+        return kind == DISCONNECT and body[0]
+    expect(wait_for("the space is full", answer, 60), 0x97)
+    check(site.retained(1, "hall/full/0"), "what was acknowledged is missing")
+    site.call(1, "SPACE", "DROP", "hall", "FORCE")
+    site.wait_retained("hall/#", {})
+    site.connect(1, "writer").publish("hall/plain", "again", retain=True)
+    site.wait_retained("hall/#", {"hall/plain": "again"})
+
+
 def main():
     with Playground(cuts=True) as ground:
         site = Site(ground)
@@ -177,6 +208,8 @@ def main():
         a_will_hides_the_key_until_the_next_message(site)
         links(site)
         cut_off(site)
+        many_under_way(site)
+        a_space_fills_and_goes(site)
 
 
 run(main)

@@ -25,9 +25,11 @@ static size_t space_count(const sk_broker *broker)
     return broker->merged.spaces.size / sizeof(uint32_t);
 }
 
+// Topics that begin with $ are the broker's own.
 static bool takes_topics(const sk_space *space)
 {
-    return space && !space->closing && space->prefix.size && sk_mergespace_takes_topics(space->machine);
+    return space && !space->closing && space->prefix.size && space->prefix.data[0] != '$' &&
+           sk_mergespace_takes_topics(space->machine);
 }
 
 sk_space *sk_mqtt_merged_find(const sk_broker *broker, sk_slice topic)
@@ -250,9 +252,8 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
     if (message.expires_ms) sent.expires_ms = wall_ms + (message.expires_ms > now_ms ? message.expires_ms - now_ms : 0);
     sk_buffer bytes = {0};
     sk_mqtt_message_write(&bytes, &sent);
-    // Since its start it has not heard which of its log's entries are committed, so its table may be old.
-    bool outdated = !broker->life && broker->home->applied < broker->home->recovered;
-    bool wanted = outdated ? follow_copied_links(broker, from, space, &message) : follow_routes(broker, from, &message);
+    bool wanted = sk_mqtt_is_outdated(broker) ? follow_copied_links(broker, from, space, &message)
+                                              : follow_routes(broker, from, &message);
     bool hidden =
         message.retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message.topic), &(sk_value){0});
     if (wanted || hidden) sk_mqtt_spool_add(broker, order, sk_buffer_slice(&bytes));

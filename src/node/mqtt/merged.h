@@ -23,6 +23,12 @@ static inline sk_space *sk_mqtt_merged_space(const sk_broker *broker, sk_slice t
     return broker->merged.spaces.size ? sk_mqtt_merged_find(broker, topic) : NULL;
 }
 
+// It has not heard since its start which of its log's entries are committed, so it knows less than it once did.
+static inline bool sk_mqtt_is_outdated(const sk_broker *broker)
+{
+    return !broker->life && broker->home->applied < broker->home->recovered;
+}
+
 // `from` may be NULL. Its answers wait for what this writes.
 void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_space *space, sk_mqtt_message message);
 
