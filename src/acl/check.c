@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/glob.h"
 #include "base/words.h"
+#include "redis/device/table.h"
 #include "redis/keyspace/feed.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -249,12 +250,41 @@ static sk_denial check_fenced(sk_selector *selector, const sk_key_scope *scope, 
     return denial.what || !inner.command ? denial : check_command(selector, scope, &inner);
 }
 
+static bool has_all_topics(const sk_user *user)
+{
+    return sk_topics_all(user) || sk_slice_equal_nocase(sk_buffer_slice(&user->topics), "alltopics");
+}
+
+// A twin needs the rights that it would need over MQTT.
+static sk_denial check_device(const sk_user *user, const sk_request *request)
+{
+    if (is_named(request, "device|find"))
+        return has_all_topics(user) ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 1);
+    bool reads = is_named(request, "device|get");
+    const char *leaf = reads                                ? "/reported"
+                       : is_named(request, "device|desire") ? "/desire"
+                       : is_named(request, "device|report") ? "/report"
+                                                            : NULL;
+    if (!leaf || request->argc <= 2 || has_all_topics(user)) return allowed;
+    sk_buffer topic = {0};
+    sk_buffer_append_text(&topic, SK_DEVICE_TOPICS);
+    sk_buffer_append_slice(&topic, request->argv[2]);
+    sk_buffer_append_text(&topic, leaf);
+    bool allows = sk_device_is_word(request->argv[2]) &&
+                  sk_topics_allow(&(sk_topic_caller){.user = user, .name = sk_slice_text(user->name)},
+                                  reads ? SK_TOPIC_READ : SK_TOPIC_WRITE, sk_buffer_slice(&topic));
+    sk_buffer_deinit(&topic);
+    return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
+}
+
 // The reply of MQTT GET is not filtered, so a wildcard needs the right to every topic.
 static sk_denial check_topics(const sk_user *user, const sk_request *request)
 {
+    if (!strncmp(request->command->name, "device|", 7)) return check_device(user, request);
+    if (request->argc <= 2) return allowed;
     bool writes = is_named(request, "mqtt|publish");
     if (!writes && !is_named(request, "mqtt|get")) return allowed;
-    if (sk_topics_all(user) || sk_slice_equal_nocase(sk_buffer_slice(&user->topics), "alltopics")) return allowed;
+    if (has_all_topics(user)) return allowed;
     sk_topic_caller caller = {.user = user, .name = sk_slice_text(user->name)};
     bool allows = sk_mqtt_topic_valid(request->argv[2]) &&
                   sk_topics_allow(&caller, writes ? SK_TOPIC_WRITE : SK_TOPIC_READ, request->argv[2]);
@@ -263,7 +293,7 @@ static sk_denial check_topics(const sk_user *user, const sk_request *request)
 
 sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
 {
-    if (user && request->command->family[0] == 'm' && request->argc > 2) {
+    if (user && request->command->family[0] == 'm') {
         sk_denial denial = check_topics(user, request);
         if (denial.what) return denial;
     }

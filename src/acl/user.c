@@ -71,6 +71,8 @@ void sk_user_table_deinit(sk_user_table *table)
 
 sk_user *sk_user_by_id(const sk_user_table *table, uint32_t id)
 {
+    static const sk_user device = {.id = SK_USER_DEVICE, .name = "(device)", .on = true};
+    if (id == SK_USER_DEVICE) return (sk_user *)&device;
     if (id == SK_USER_ANONYMOUS) return table->users->on && table->users->nopass ? table->users : NULL;
     size_t low = 0, high = table->count;
     while (low < high) {

@@ -28,6 +28,8 @@ enum {
     SK_USER_DEFAULT = 2,
 };
 
+#define SK_USER_DEVICE UINT32_MAX // a registered device: it is in no table, and has no rights as a user
+
 // Who a request runs for, and the version of the table by which it was last checked.
 typedef struct sk_caller {
     uint32_t user;

@@ -103,29 +103,29 @@ void sk_json_normalize(sk_buffer *out, sk_slice value)
 
 // ---- Two objects, side by side ----
 
-typedef struct pair {
+typedef struct two_objects {
     sk_slice rest[2];
     member next[2];
     sk_slice name, value[2]; // a value is none where the name is missing
-} pair;
+} two_objects;
 
-static void advance(pair *both, int side)
+static void advance(two_objects *both, int side)
 {
     member *next = &both->next[side];
     if (!sk_json_next(&both->rest[side], &next->name, &next->value)) *next = (member){0};
 }
 
 // What is no object counts as an empty one.
-static pair pair_of(sk_slice first, sk_slice second)
+static two_objects side_by_side(sk_slice first, sk_slice second)
 {
-    pair both = {.rest = {first, second}};
+    two_objects both = {.rest = {first, second}};
     for (int side = 0; side < 2; side++) {
         if (sk_json_type_of(both.rest[side]) == SK_JSON_OBJECT) advance(&both, side);
     }
     return both;
 }
 
-static bool next_name(pair *both)
+static bool next_name(two_objects *both)
 {
     sk_slice first = both->next[0].name, second = both->next[1].name;
     both->name = !second.size || (first.size && sk_slice_compare(first, second) < 0) ? first : second;
@@ -145,7 +145,7 @@ void sk_json_merge(sk_buffer *out, sk_slice target, sk_slice patch)
         return;
     }
     sk_buffer_append_byte(out, '{');
-    for (pair both = pair_of(target, patch); next_name(&both);) {
+    for (two_objects both = side_by_side(target, patch); next_name(&both);) {
         if (sk_json_type_of(both.value[1]) == SK_JSON_NULL) continue;
         begin_member(out, both.name);
         sk_json_merge(out, both.value[0], both.value[1]);
@@ -156,7 +156,7 @@ void sk_json_merge(sk_buffer *out, sk_slice target, sk_slice patch)
 void sk_json_lacking(sk_buffer *out, sk_slice wanted, sk_slice have)
 {
     sk_buffer_append_byte(out, '{');
-    for (pair both = pair_of(wanted, have); next_name(&both);) {
+    for (two_objects both = side_by_side(wanted, have); next_name(&both);) {
         if (!both.value[0].size || sk_slice_equal(both.value[0], both.value[1])) continue;
         size_t before = out->size;
         begin_member(out, both.name);

@@ -67,6 +67,7 @@ extern const sk_verb sk_verb_pub;
 extern const sk_verb sk_verb_sub;
 extern const sk_verb sk_verb_bridge;
 extern const sk_verb sk_verb_float;
+extern const sk_verb sk_verb_device;
 extern const sk_verb sk_verb_lock;
 extern const sk_verb sk_verb_agent;
 extern const sk_verb sk_verb_service;

@@ -61,6 +61,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_access_init(&node->access, &node->engines, &node->clients);
     node->access.is_command = is_command;
     sk_broker_init(&node->broker, &node->engines, &node->access, &node->notifier.subscribers);
+    sk_devices_init(&node->devices, &node->broker);
     sk_clients_speak(&node->clients, &sk_mqtt_dialect, &node->broker);
     sk_cluster_init(&node->cluster, &node->engines, &node->clients);
     sk_lead_init(&node->lead, &node->health, &node->cluster);
@@ -82,6 +83,7 @@ void sk_node_close(sk_node *node)
     node->env.config.audit = NULL;     // it may be closed already, and ending a login would write to it
     sk_clients_deinit(&node->clients); // first, because their waits may use the spaces
     sk_broker_deinit(&node->broker);
+    sk_devices_deinit(&node->devices);
     sk_lead_deinit(&node->lead);
     sk_cluster_deinit(&node->cluster);
     sk_access_deinit(&node->access);
@@ -243,6 +245,7 @@ sk_ns sk_node_turn(sk_node *node)
     if (node->backup.spaces && node->env.now >= node->backup.expires) sk_export_end(&node->backup);
 
     // Replication comes first, so that the disk and the peers work while we do the rest.
+    sk_devices_turn(&node->devices);
     sk_broker_turn(&node->broker);
     sk_engines_turn(&node->engines);
     sk_broker_end_turn(&node->broker);
@@ -265,6 +268,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_databases_deadline(&node->router.databases));
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_broker_deadline(&node->broker));
+    at = sk_earlier(at, sk_devices_deadline(&node->devices));
     at = sk_earlier(at, sk_health_deadline(&node->health));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_access_deadline(&node->access));

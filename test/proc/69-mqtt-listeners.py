@@ -43,7 +43,7 @@ def logins(site, ports, admin):
     check(not publishes(ports["rsa"], *sensor), "a listener with TLS served plain text")
 
 
-def own_certificates(site, ports, authority, server):
+def own_certificates(site, ports, admin, authority, server):
     def handshake(port):
         """As Tasmota: TLS 1.2, with RSA, P-256 and records of 1 KiB."""
         return call("openssl", "s_client", "-connect", f"127.0.0.1:{port}", "-tls1_2", "-cipher", "ECDHE-RSA-AES128-GCM-SHA256", "-curves", "P-256",
@@ -56,6 +56,10 @@ def own_certificates(site, ports, authority, server):
     device, stranger = certificate(site.path(""), "lamp", authority), site.user("sensor")
     shown = [*trust, "--cert", f"{device}.crt", "--key", f"{device}.key"]
     check(publishes(ports["devices"], *shown, topic="by/lamp") and not publishes(ports["devices"], *shown, topic="by/sensor"), "%u of a certificate")
+    admin.call("DEVICE", "ADD", "lamp", "CERTIFICATE", "yes")
+    check(publishes(ports["devices"], *shown, topic="devices/lamp/a") and not publishes(ports["devices"], *shown, topic="by/lamp"), "a device's own")
+    admin.call("DEVICE", "SET", "lamp", "DISABLED", "yes")
+    check(not publishes(ports["devices"], *shown, topic="devices/lamp/a"), "a disabled device")
     check(not publishes(ports["devices"], *trust, topic="public/a"), "no certificate")
     check(not publishes(ports["devices"], *trust, "--cert", f"{stranger}.crt", "--key", f"{stranger}.key"), "another authority's certificate")
     for ending in (".crt", ".key"):
@@ -162,7 +166,7 @@ def main():
                        f"ws://:{ports['ws']} anonymous=guest origin=https://panel.example/, wss://:{ports['wss']} anonymous=guest")
         with Resp(site.port(1), 60) as admin:
             logins(site, ports, admin)
-        own_certificates(site, ports, authority, server)
+            own_certificates(site, ports, admin, authority, server)
         websocket(site, ports)
         pub_and_sub(site, ports["main"])
         bridge(site, ports["main"])

@@ -103,7 +103,7 @@ def in_paxos(command: Command, syntax: str) -> bool:
 
 
 def spaces(command: Command, syntax: str) -> str:
-    if len(command.functions) < 2 or command.name == "MQTT HELP":
+    if len(command.functions) < 2 or command.name in ("MQTT HELP", "DEVICE HELP"):
         return "–"
     if command.family == "mqtt":
         return "default space only"

@@ -169,6 +169,14 @@ static void write_file(exporting *job, const char *path, const char *space)
     check_io(job, sk_new_file_close(job->file, path, !job->skein.code));
 }
 
+static void mention_devices(sk_server *skein)
+{
+    sk_server_send(skein, "DEVICE STATS");
+    if (sk_resp_field(sk_server_reply(skein), "devices")->integer > 0)
+        fputs("an RDB file cannot hold the registered devices: save them with skein device export\n", stderr);
+    skein->code = 0; // the file is complete, whatever became of this question
+}
+
 static int run(const sk_arguments *arguments)
 {
     exporting job = {
@@ -185,6 +193,7 @@ static int run(const sk_arguments *arguments)
     if (!sk_server_open(&job.skein)) write_file(&job, arguments->list[0], sk_cli_value(arguments, "--space"));
     if (job.skein.code) fprintf(stderr, "skein export: %s\n", job.skein.problem);
     else printf("%" PRIu64 " keys written, RDB version %" PRIu32 "\n", job.count, job.version);
+    if (!job.skein.code) mention_devices(&job.skein);
     if (!job.skein.code && job.version == SK_RDB_REDIS_7_4)
         fputs("hash fields have deadlines, so this file is for Redis 7.4 or later; Valkey 9 needs --valkey\n", stderr);
     tdestroy(job.written, keep_name);

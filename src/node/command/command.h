@@ -16,6 +16,7 @@
 #include "node/cluster/cluster.h"
 #include "node/commit/recovery.h"
 #include "node/lead/lead.h"
+#include "node/devices/devices.h"
 #include "node/mqtt/state.h"
 #include "node/notify/notify.h"
 #include "node/observe/reports.h"
@@ -85,6 +86,7 @@ struct sk_node {
     sk_notifier notifier;
     sk_access access;
     sk_broker broker;
+    sk_devices devices;
     sk_cluster cluster;
     sk_lead lead;
 

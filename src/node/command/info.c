@@ -326,6 +326,7 @@ static void section_skein(sk_node *node, sk_buffer *out)
 static void section_mqtt(sk_node *node, sk_buffer *out)
 {
     sk_broker_append_info(&node->broker, out);
+    sk_devices_append_info(&node->devices, out);
 }
 
 static const struct section {

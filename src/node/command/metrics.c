@@ -269,6 +269,7 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_elections(node, &text);
     write_peers(node, &text);
     sk_broker_append_metrics(&node->broker, &text);
+    sk_devices_append_metrics(&node->devices, &text);
     if (node->env.host->ops->metrics) node->env.host->ops->metrics(node->env.host, &text);
     sk_reply_verbatim(&call->reply, "txt", sk_buffer_slice(&text));
     sk_buffer_deinit(&text);

@@ -157,6 +157,9 @@ static void on_event(sk_broker *broker, const sk_mqtt_record *event)
     case SK_MQTT_EVENT_SAVED:
         if ((peer = sk_mqtt_peer_find(broker, event->first))) peer->greeted = true;
         break;
+    case SK_MQTT_EVENT_DEVICE:
+        if (broker->hooks.record) broker->hooks.record(broker->hooks.owner, event);
+        break;
     default: on_session(broker, event);
     }
 }

@@ -205,7 +205,7 @@ static void claim(sk_mqtt_connection *connection)
     sk_broker *broker = connection->broker;
     connection->claim = sk_broker_stamp(broker);
     wait_as(connection, SK_MQTT_CLAIMING);
-    if (connection->assigned || sk_broker_is_alone(broker)) {
+    if ((connection->assigned && !connection->credential) || sk_broker_is_alone(broker)) {
         sk_mqtt_connect_claimed(connection);
         return;
     }
@@ -271,8 +271,13 @@ static bool find_user(sk_mqtt_connection *connection, const sk_mqtt_connect *con
 {
     sk_broker *broker = connection->broker;
     const sk_client *client = connection->client;
+    enum sk_mqtt_verdict verdict =
+        broker->hooks.log_in ? broker->hooks.log_in(broker->hooks.owner, connection, connect, user) : SK_MQTT_NOT_MINE;
+    if (verdict != SK_MQTT_NOT_MINE) {
+        end_login(connection);
+        return verdict == SK_MQTT_DECIDED;
+    }
     if (!connection->login) {
-        if (broker->hooks.log_in && broker->hooks.log_in(broker->hooks.owner, client, connect, user)) return true;
         if (!sk_admission_checks_password(client, connect->user)) {
             *user = sk_admission_user(client, SK_USER_ANONYMOUS);
             return true;

@@ -121,7 +121,7 @@ void sk_mqtt_request_end(sk_mqtt_connection *connection)
 sk_topic_caller sk_mqtt_caller(const sk_mqtt_connection *connection)
 {
     return (sk_topic_caller){.user = sk_client_user(connection->client),
-                             .name = sk_admission_name(connection->client),
+                             .name = connection->credential ? connection->id : sk_admission_name(connection->client),
                              .client_id = connection->id};
 }
 
@@ -129,6 +129,8 @@ bool sk_mqtt_check_rights(sk_mqtt_connection *connection, enum sk_topic_access a
 {
     sk_topic_caller caller = sk_mqtt_caller(connection);
     connection->rights_for = connection->broker->access->users->table.version + 1;
-    connection->may_all = sk_topics_all(caller.user);
+    connection->may_all = !connection->credential && sk_topics_all(caller.user);
+    const sk_mqtt_hooks *hooks = &connection->broker->hooks;
+    if (connection->credential && hooks->owns(hooks->owner, connection, access == SK_TOPIC_WRITE, topic)) return true;
     return connection->may_all || sk_topics_allow(&caller, access, topic);
 }

@@ -79,6 +79,8 @@ static void deliver(sk_broker *broker, sk_mqtt_peer *peer, uint64_t number, sk_s
     for (sk_mqtt_record record; sk_mqtt_record_next(&reader, &record);) {
         if (record.second > broker->tick) broker->tick = record.second;
         if (record.kind == SK_MQTT_DIRECT_CLAIM) on_claim(broker, &record);
+        if (record.kind == SK_MQTT_DIRECT_HEARD && broker->hooks.record)
+            broker->hooks.record(broker->hooks.owner, &record);
         if (record.kind == SK_MQTT_DIRECT_SHARE)
             sk_mqtt_deliver_share(broker, record.name, record.first, 0, record.bytes);
         if (record.kind != SK_MQTT_DIRECT_MESSAGE || !sk_mqtt_message_read(record.bytes, &message)) continue;

@@ -8,6 +8,7 @@
 #include "node/mqtt/merged.h"
 #include "node/mqtt/subscriptions.h"
 #include "node/mqtt/writes.h"
+#include "redis/device/table.h"
 
 enum {
     UNRELEASED_BYTES = (UINT16_MAX + 1) / 8,
@@ -94,7 +95,8 @@ bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic)
     if (topic.data[0] == '$') {
         if (sk_mqtt_is_status(topic))
             return sk_mqtt_matches(sk_slice_text("$SYS/broker/connection/+/state"), topic) &&
-                   sk_mqtt_caller(connection).user;
+                   sk_mqtt_caller(connection).user && !connection->credential;
+        if (sk_device_topic_of(topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED) return false;
         if (sk_mqtt_matches(sk_slice_text("$share/#"), topic)) return false;
     }
     return sk_mqtt_may(connection, SK_TOPIC_WRITE, topic);
@@ -106,6 +108,9 @@ bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic)
 static bool needs_entry(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes *routes)
 {
     *routes = (sk_mqtt_routes){0};
+    if (sk_device_table(broker->keyspace)->count && broker->hooks.wants &&
+        broker->hooks.wants(broker->hooks.owner, message))
+        return true;
     if (message->retain && (message->qos || !message->payload.size ||
                             !sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0})))
         return true;
@@ -288,7 +293,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     sk_mqtt_routes routes = {0};
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
     sk_mqtt_lane *current = sk_mqtt_lane_of(connection);
-    bool logged = remembered || needs_entry(broker, &message, &routes) ||
+    bool logged = needs_entry(broker, &message, &routes) || remembered ||
                   (current == &broker->log && may_ride(connection, &message));
     sk_mqtt_lane *lane = logged ? &broker->log : &broker->direct;
     if (current && current != lane) return sk_mqtt_hold_input(connection, current);

@@ -85,6 +85,7 @@ typedef struct sk_mqtt_connection {
     bool cut_off;  // see cut_off.h
     bool holding;  // input waits for a lane
     bool may_all;  // topics
+    bool enrolled; // it has asked to be registered as a device
     uint16_t keep_alive_s;
     uint32_t expiry_s;
     uint64_t publisher;  // sk_mqtt_publisher of its id
@@ -107,6 +108,7 @@ typedef struct sk_mqtt_connection {
     sk_slice id;         // owned
     uint64_t token;      // its client's id
     uint64_t generation; // of its session's row; 0: it has none
+    uint64_t credential; // with which it has logged in as a device; 0: it has not
     uint64_t contended;  // the generation that it waits to end
     sk_mqtt_stamp claim;
     sk_ns since;       // in this phase
@@ -183,12 +185,18 @@ typedef struct sk_mqtt_loads {
     double per_minute[SK_MQTT_LOADS][SK_MQTT_LOAD_SPANS];
 } sk_mqtt_loads;
 
-// For a room above, such as a registry of devices. Each may be NULL.
+enum sk_mqtt_verdict { SK_MQTT_NOT_MINE, SK_MQTT_UNDECIDED, SK_MQTT_DECIDED };
+
+// The device registry's part (node/devices/devices.h). Each may be NULL.
 typedef struct sk_mqtt_hooks {
     void *owner;
-    // Asked before the users. True: it has decided, and `*user` has the rights of the client; 0: it is refused.
-    bool (*log_in)(void *owner, const sk_client *client, const sk_mqtt_connect *connect, uint32_t *user);
+    // Asked before the users, and again while it is undecided. Then `*user` has the rights of the client; 0: it is refused.
+    enum sk_mqtt_verdict (*log_in)(void *owner, sk_mqtt_connection *connection, const sk_mqtt_connect *connect,
+                                   uint32_t *user);
     void (*presence)(void *owner, const sk_mqtt_connection *connection, bool connected);
+    bool (*owns)(void *owner, const sk_mqtt_connection *device, bool writes, sk_slice topic);
+    bool (*wants)(void *owner, const sk_mqtt_message *message); // in the log
+    void (*record)(void *owner, const sk_mqtt_record *record);  // SK_MQTT_EVENT_DEVICE, SK_MQTT_DIRECT_HEARD
 } sk_mqtt_hooks;
 
 struct sk_broker {

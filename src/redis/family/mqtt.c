@@ -4,6 +4,7 @@
 #include "base/glob.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
+#include "redis/device/table.h"
 #include "redis/mqtt/apply.h"
 #include "redis/mqtt/restore.h"
 #include "redis/table.h"
@@ -43,6 +44,8 @@ static bool read_publish(sk_command_call *call, sk_mqtt_message *out)
     if (!sk_mqtt_topic_valid(out->topic))
         return sk_call_fail(call, "ERR invalid topic: it must be text without + and #");
     if (sk_mqtt_matches(sk_slice_text("$SYS/#"), out->topic)) return sk_call_fail(call, "ERR $SYS is the broker's own");
+    if (sk_device_topic_of(out->topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED)
+        return sk_call_fail(call, "ERR below $skein/device/ID only desire and report take messages");
     if (out->payload.size > PAYLOAD_MAX) return sk_call_fail(call, "ERR a message has 8 MiB at most");
     for (size_t i = 4; i < call->argc; i++) {
         int64_t number;

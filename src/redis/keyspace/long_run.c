@@ -120,6 +120,8 @@ bool sk_keyspace_is_long(const sk_keyspace *keyspace, const sk_request *request)
     if (inner.command->run == sk_run_ts_ingest) return sk_batches_samples(inner.argc, inner.argv) > SK_INGEST_SAMPLES;
     if (inner.command->flags & SK_COMMAND_COUNTED) return has_large_count(&inner);
     if (!(inner.command->flags & SK_COMMAND_WALKS)) return false;
+    if (!strncmp(inner.command->name, "device|", 7))
+        return keyspace->metadata.tables[SK_TABLE_DEVICES].count > SK_COLLECTION_STEPS_MAX;
     if (sk_request_size(&inner) > COMMAND_SIZE_LONG) return true;
     if (sk_command_has_key_patterns(inner.command, inner.argc, inner.argv)) return true;
     extent sum = {0};

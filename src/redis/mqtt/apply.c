@@ -2,6 +2,8 @@
 
 #include "base/assert.h"
 #include "base/level.h"
+#include "redis/device/adopt.h"
+#include "redis/device/apply.h"
 #include "redis/transaction.h"
 
 enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
@@ -35,6 +37,8 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
     case SK_MQTT_TASK_LIFE: return end_owners(change, number, loaded, budget);
     case SK_MQTT_TASK_DEAL: return sk_mqtt_deal(change, number, budget);
     case SK_MQTT_TASK_TRIM: return sk_mqtt_trim(change, number, budget);
+    case SK_MQTT_TASK_ABSENCE: return sk_devices_mark_absent(change, name, budget);
+    case SK_MQTT_TASK_ADOPT: return sk_adoption_walk(change, name, budget);
     case SK_MQTT_TASK_RETAINED: sk_mqtt_retained_remove(change, name); return true;
     default:
         *budget -= ENDING_COST;
@@ -60,6 +64,7 @@ static void do_due(sk_mqtt_change *change, int64_t budget)
     }
     sk_buffer_deinit(&name);
     sk_buffer_deinit(&loaded.bytes);
+    sk_devices_take_messages(change);
     sk_mqtt_make_room(change);
 }
 
@@ -93,6 +98,7 @@ static void expel(sk_mqtt_change *change, uint64_t life)
     change->totals.sequence++;
     sk_mqtt_remove(change, SK_MQTT_KEY1(LIFE, life));
     sk_mqtt_plan_now(change, SK_MQTT_TASK_LIFE, life);
+    sk_devices_plan_absence(change, life);
     sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_EXPELLED, .first = life});
 }
 
@@ -196,6 +202,8 @@ static void take_step(run *in, const sk_mqtt_record *step)
             step->first && (!sk_mqtt_session_load(change->keyspace, step->name, &in->actor) ||
                             in->actor.session.generation != step->first || in->actor.session.life != in->life);
         break;
+    case SK_MQTT_STEP_PRESENCE:
+    case SK_MQTT_STEP_ENROL: sk_devices_take_step(change, in->life, step); break;
     case SK_MQTT_STEP_RELAY: relay(in, step); break;
     case SK_MQTT_STEP_MERGED: sk_mqtt_publish_merged(change, step->bytes, step->first); break;
     case SK_MQTT_STEP_SAVE:
@@ -250,6 +258,7 @@ static void check_messages(const sk_keyspace *keyspace)
 void sk_mqtt_check(const sk_keyspace *keyspace)
 {
     check_messages(keyspace);
+    sk_devices_check(keyspace);
     uint64_t owned = 0, sessions = 0;
     sk_mqtt_scan scan;
     sk_mqtt_session session;

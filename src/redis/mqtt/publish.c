@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "mqtt/topic.h"
+#include "redis/device/table.h"
 #include "resp/number.h"
 
 // ---- Retained messages ----
@@ -155,6 +156,10 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool r
     if (retains && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, relayed, .bytes = bytes});
+    if (!relayed && sk_devices_want(change->keyspace, message.topic)) {
+        sk_write_sized(&change->for_devices, message.topic);
+        sk_write_sized(&change->for_devices, message.payload);
+    }
     if (!(message.qos ? change->totals.routes : change->totals.greedy_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);

@@ -19,7 +19,8 @@ struct sk_mqtt_local {
     sk_tree overlay;
     // Retained messages of mergeable spaces: topic -> message, perhaps an empty one. A row hides it.
     sk_tree merged;
-    sk_tree ids; // client id -> its connection to this node, in `meta`
+    sk_tree ids;         // client id -> its connection to this node, in `meta`
+    const sk_tree *seen; // device -> the space's clock at its last sign of life, in `meta`
     // Appends that connection to MQTT CLIENTS. False: it is not open.
     bool (*reply_client)(uint64_t connection, sk_reply *reply);
 };

@@ -46,12 +46,15 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_RELAY = 12,      // batch                           its records
     SK_MQTT_STEP_SAVE = 13,       // a stamp                         message    retained at QoS 0
     SK_MQTT_STEP_SAVED = 14,      //                                            ends a run of those
+    SK_MQTT_STEP_PRESENCE = 15,   // notice                 device              device/apply.h
+    SK_MQTT_STEP_ENROL = 16,      //                        device   two hashes
     SK_MQTT_STEP_MERGED = 20,     // sequence heard                  message    of a mergeable space's topic
 
     // In direct batches.
     SK_MQTT_DIRECT_MESSAGE = 32,  // a stamp, if retained            message
     SK_MQTT_DIRECT_SHARE = 33,    // options                id       message    for one member of a group
     SK_MQTT_DIRECT_CLAIM = 34,    // a stamp                id       address    a connection without a session
+    SK_MQTT_DIRECT_HEARD = 40,    //                        device              a sleeper's sign of life
 
     // Events, for this node's broker. They are not stored.
     SK_MQTT_EVENT_ATTACHED = 64,  // life         token
@@ -66,6 +69,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_EVENT_RELAYED,        // life         batch              its records
     SK_MQTT_EVENT_SAVE,           // a stamp                         message
     SK_MQTT_EVENT_SAVED,          // life
+    SK_MQTT_EVENT_DEVICE,         //                        device              it has changed, or its presence
 };
 // clang-format on
 

@@ -156,6 +156,7 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
     sk_buffer_deinit(&change->routes.found);
     sk_buffer_deinit(&change->value);
     sk_buffer_deinit(&change->key);
+    sk_buffer_deinit(&change->for_devices);
 }
 
 void sk_mqtt_put(sk_mqtt_change *change, const sk_mqtt_key *key, sk_slice bytes, uint64_t number)

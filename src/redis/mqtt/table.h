@@ -52,7 +52,9 @@ enum sk_mqtt_task {
     SK_MQTT_TASK_TRIM,
     SK_MQTT_TASK_WILL,
     SK_MQTT_TASK_SESSION,
-    SK_MQTT_TASK_RETAINED
+    SK_MQTT_TASK_RETAINED,
+    SK_MQTT_TASK_ABSENCE, // device/apply.h
+    SK_MQTT_TASK_ADOPT,   // device/adopt.h
 };
 
 typedef struct sk_mqtt_totals {
@@ -131,7 +133,8 @@ typedef struct sk_mqtt_change {
     sk_keyspace *keyspace;
     sk_mqtt_totals totals;
     sk_mqtt_last_routes routes;
-    sk_buffer value, key; // scratch
+    sk_buffer value, key;  // scratch
+    sk_buffer for_devices; // topics and payloads that the registry has yet to see
 } sk_mqtt_change;
 
 void sk_mqtt_change_begin(sk_mqtt_change *change, sk_keyspace *keyspace);

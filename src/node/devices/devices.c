@@ -1,0 +1,160 @@
+#include "node/devices/devices.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include "base/hash.h"
+#include "node/devices/login.h"
+#include "node/devices/presence.h"
+#include "node/mqtt/lanes.h"
+#include "node/observe/metric.h"
+#include "redis/device/adopt.h"
+#include "redis/device/twin.h"
+
+// ---- The broker's hooks ----
+
+// NULL: this node is not attached.
+static sk_devices *attached(void *owner)
+{
+    sk_devices *devices = owner;
+    sk_presence_follow_life(devices);
+    return devices->life ? devices : NULL;
+}
+
+static enum sk_mqtt_verdict log_in(void *owner, sk_mqtt_connection *connection, const sk_mqtt_connect *connect,
+                                   uint32_t *user)
+{
+    return sk_devices_exist(owner) ? sk_device_log_in(owner, connection, connect, user) : SK_MQTT_NOT_MINE;
+}
+
+static void on_presence(void *owner, const sk_mqtt_connection *connection, bool connected)
+{
+    if (sk_devices_exist(owner) && attached(owner)) sk_presence_connection(owner, connection, connected);
+}
+
+static bool owns(void *owner, const sk_mqtt_connection *connection, bool writes, sk_slice topic)
+{
+    sk_slice whose;
+    if (!sk_device_owns(connection, writes, topic, &whose)) return false;
+    if (writes && connection->phase == SK_MQTT_OPEN && !sk_slice_equal(whose, connection->id) && attached(owner))
+        sk_presence_heard(owner, whose, true);
+    return true;
+}
+
+static void on_record(void *owner, const sk_mqtt_record *record)
+{
+    if (!attached(owner)) return;
+    if (record->kind == SK_MQTT_DIRECT_HEARD) {
+        sk_presence_heard(owner, record->name, false);
+        return;
+    }
+    sk_device_check_login(owner, record->name);
+    sk_presence_changed(owner, record->name);
+}
+
+static bool adopts(sk_devices *devices)
+{
+    const sk_keyspace *keyspace = devices->broker->keyspace;
+    if (devices->content != keyspace->metadata.content[SK_TABLE_DEVICES])
+        devices->adopts = sk_device_row_from(keyspace, SK_DEVICE_ROWS(ADOPTION), &(sk_slice){0}, NULL) ||
+                          sk_device_row_from(keyspace, SK_DEVICE_ROWS(WATCHED), &(sk_slice){0}, NULL);
+    devices->content = keyspace->metadata.content[SK_TABLE_DEVICES];
+    return devices->adopts;
+}
+
+static bool changes_nothing(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    sk_slice id;
+    sk_value watched;
+    if (sk_device_topic_of(message->topic, &id) == SK_DEVICE_TOPIC_REPORT)
+        return sk_twin_has(keyspace, id, SK_TWIN_REPORTED, message->payload);
+    return sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, message->topic), &watched) &&
+           watched.meta == sk_watched_hash(message->payload) && !sk_convention_of(keyspace, message->topic, &id);
+}
+
+// A repeated report or "online" needs no entry, unless a different one may be under way before it.
+static bool wants(void *owner, const sk_mqtt_message *message)
+{
+    sk_devices *devices = owner;
+    const sk_broker *broker = devices->broker;
+    if ((message->topic.data[0] != '$' && !adopts(devices)) || !sk_devices_want(broker->keyspace, message->topic))
+        return false;
+    sk_presence_follow_life(devices);
+    uint64_t *last = &devices->under_way[sk_hash64(0, message->topic.data, message->topic.size) % SK_DEVICES_UNDER_WAY];
+    if (changes_nothing(broker->keyspace, message)) return *last > broker->log.completed;
+    *last = broker->log.last + !sk_mqtt_lane_open(&broker->log);
+    return true;
+}
+
+void sk_devices_init(sk_devices *devices, sk_broker *broker)
+{
+    *devices = (sk_devices){.broker = broker};
+    sk_tree_init(&devices->notes, &devices->garbage);
+    sk_tree_init(&devices->due, &devices->garbage);
+    broker->local.seen = &devices->notes;
+    broker->hooks = (sk_mqtt_hooks){
+        .owner = devices, .log_in = log_in, .presence = on_presence, .owns = owns, .wants = wants, .record = on_record};
+}
+
+void sk_devices_deinit(sk_devices *devices)
+{
+    sk_tree_drop(&devices->notes);
+    sk_tree_drop(&devices->due);
+    sk_tree_garbage_deinit(&devices->garbage);
+    sk_buffer_deinit(&devices->cursor);
+}
+
+void sk_devices_turn(sk_devices *devices)
+{
+    sk_presence_follow_life(devices);
+    sk_presence_turn(devices);
+}
+
+sk_ns sk_devices_deadline(const sk_devices *devices)
+{
+    return sk_presence_deadline(devices);
+}
+
+// ---- Figures ----
+
+static void append_figures(const sk_devices *devices, sk_buffer *out, bool as_metrics)
+{
+    if (!sk_devices_exist(devices)) return;
+    const sk_keyspace *keyspace = devices->broker->keyspace;
+    uint64_t in[SK_PRESENCE_STATES];
+    for (enum sk_presence_state state = 0; state < SK_PRESENCE_STATES; state++)
+        in[state] = sk_device_row_count(keyspace, SK_DEVICE_GROUP(INDEX, sk_presence_term(state)));
+    const struct {
+        const char *name;
+        uint64_t value;
+        const char *help;
+    } list[] = {
+        {"registered", sk_device_row_count(keyspace, SK_DEVICE_ROWS(RECORD)), "Devices in the registry."},
+        {"online", in[SK_PRESENCE_ONLINE], "Devices that are connected."},
+        {"sleeping", in[SK_PRESENCE_SLEEPING], "Devices that are away and not overdue."},
+        {"offline", in[SK_PRESENCE_OFFLINE], "Devices that have said goodbye."},
+        {"lost", in[SK_PRESENCE_LOST], "Devices that have gone without a goodbye, or are overdue."},
+        {"unknown", in[SK_PRESENCE_UNKNOWN], "Devices that have never been heard of."},
+        {"bytes", sk_devices_bytes(keyspace), "The registry's size."},
+        {"limit_bytes", sk_mqtt_bytes_max(keyspace), "The bound on that."},
+        {"logins_total", devices->logins, "Logins of devices at this node."},
+        {"logins_refused_total", devices->refusals, "Those that were refused."},
+        {"revocations_total", devices->revocations, "Connections closed because a device's login changed."},
+        {"presence_logged_total", devices->notices, "Changes of presence that this node put in the log."},
+    };
+    for (size_t i = 0; i < sizeof list / sizeof *list; i++) {
+        char name[64];
+        snprintf(name, sizeof name, "%sdevices_%s", as_metrics ? "skein_" : "", list[i].name);
+        if (as_metrics) sk_metric_single(out, name, list[i].value, list[i].help);
+        else sk_buffer_printf(out, "%s:%" PRIu64 "\r\n", name, list[i].value);
+    }
+}
+
+void sk_devices_append_info(const sk_devices *devices, sk_buffer *out)
+{
+    append_figures(devices, out, false);
+}
+
+void sk_devices_append_metrics(const sk_devices *devices, sk_buffer *out)
+{
+    append_figures(devices, out, true);
+}

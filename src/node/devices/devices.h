@@ -1,0 +1,21 @@
+// The device registry's part on a node (docs/internals/mqtt.md). What is replicated lies in redis/device. This room stands
+// above the broker, whose hooks it fills.
+//
+//   devices.c    the hooks; which messages need an entry; INFO and metrics
+//   login.h      who a device is, and which topics are its own
+//   presence.h   which changes of presence to log, and when
+//   state.h      what those share
+#ifndef SK_NODE_DEVICES_DEVICES_H
+#define SK_NODE_DEVICES_DEVICES_H
+
+#include "node/devices/state.h"
+
+void sk_devices_init(sk_devices *devices, sk_broker *broker);
+void sk_devices_deinit(sk_devices *devices); // after the broker
+void sk_devices_turn(sk_devices *devices);   // before the broker's
+sk_ns sk_devices_deadline(const sk_devices *devices);
+
+void sk_devices_append_info(const sk_devices *devices, sk_buffer *out);
+void sk_devices_append_metrics(const sk_devices *devices, sk_buffer *out);
+
+#endif

@@ -1,0 +1,141 @@
+#include "node/devices/login.h"
+
+#include "base/alloc.h"
+#include "base/hash.h"
+#include "base/words.h"
+#include "crypto/sha256.h"
+#include "mqtt/topic.h"
+#include "node/client/admission.h"
+#include "node/mqtt/connection.h"
+#include "node/mqtt/lanes.h"
+#include "redis/device/apply.h"
+
+#define OWN_TOPICS "devices/"
+
+// Changes with anything that a login depends on. Never 0.
+static uint64_t credential_of(const sk_device *device)
+{
+    const enum sk_device_field fields[] = {SK_DEVICE_USER, SK_DEVICE_SHA256, SK_DEVICE_CERTIFICATE, SK_DEVICE_DISABLED};
+    uint64_t hash = 0;
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        hash = sk_hash64(hash + i, device->fields[fields[i]].data, device->fields[fields[i]].size);
+    return hash | 1;
+}
+
+static void append_hash(sk_buffer *out, sk_slice secret)
+{
+    uint8_t digest[SK_SHA256_SIZE];
+    sk_sha256(secret, digest);
+    sk_text_append_hex(out, digest, sizeof digest);
+}
+
+// The time that comparing takes tells about the hash at most, which does not help to find the secret.
+static bool knows_secret(const sk_device *device, sk_slice password)
+{
+    sk_buffer hash = {0};
+    append_hash(&hash, password);
+    bool knows = sk_slice_equal(sk_buffer_slice(&hash), device->fields[SK_DEVICE_SHA256]);
+    sk_buffer_deinit(&hash);
+    return knows;
+}
+
+static enum sk_mqtt_verdict refuse(sk_devices *devices, const sk_mqtt_connection *connection, sk_slice id,
+                                   const char *why)
+{
+    char shown[SK_DEVICE_WORD_MAX + 1];
+    devices->refusals++;
+    sk_log(devices->broker->env->sink, SK_LOG_INFO, "msg=\"device refused\" id=\"%s\" from=%s why=\"%s\"",
+           sk_log_escape(shown, sizeof shown, id), connection->client->address, why);
+    return SK_MQTT_DECIDED;
+}
+
+static enum sk_mqtt_verdict accept_device(sk_devices *devices, sk_mqtt_connection *connection, sk_slice id,
+                                          const sk_device *device, uint32_t *user)
+{
+    sk_slice name = device->fields[SK_DEVICE_USER];
+    const sk_user *lender = name.size ? sk_user_by_name(&devices->broker->access->users->table, name) : NULL;
+    if (device->fields[SK_DEVICE_DISABLED].size) return refuse(devices, connection, id, "it is disabled");
+    if (name.size && !(lender && lender->on)) return refuse(devices, connection, id, "its USER is missing or off");
+    sk_free((void *)(uintptr_t)connection->id.data); // NOLINT(performance-no-int-to-ptr)
+    connection->id = sk_slice_make(memcpy(sk_alloc(id.size), id.data, id.size), id.size);
+    connection->publisher = sk_mqtt_publisher(id);
+    connection->credential = credential_of(device);
+    *user = lender ? lender->id : SK_USER_DEVICE;
+    devices->logins++;
+    return SK_MQTT_DECIDED;
+}
+
+// False: the password has no token of an invitation.
+static bool enrol(sk_broker *broker, sk_mqtt_connection *connection, const sk_mqtt_connect *connect)
+{
+    sk_slice own = connect->password, token;
+    sk_invitation invitation;
+    if (!own.size || !sk_text_next(&own, ':', &token) || token.size < SK_DEVICE_SECRET_MIN ||
+        own.size < SK_DEVICE_SECRET_MIN || !sk_device_is_word(connect->user) || !broker->life)
+        return false;
+    sk_buffer hashes = {0};
+    append_hash(&hashes, token);
+    bool invited = sk_invitation_get(broker->keyspace, sk_buffer_slice(&hashes), &invitation);
+    if (invited) {
+        append_hash(&hashes, connect->password);
+        sk_mqtt_log_add(
+            broker, &(sk_mqtt_record){SK_MQTT_STEP_ENROL, .name = connect->user, .bytes = sk_buffer_slice(&hashes)});
+        sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_RESUME});
+        connection->enrolled = true;
+    }
+    sk_buffer_deinit(&hashes);
+    return invited;
+}
+
+enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *connection,
+                                      const sk_mqtt_connect *connect, uint32_t *user)
+{
+    sk_broker *broker = devices->broker;
+    const sk_client *client = connection->client;
+    sk_device device;
+    *user = 0;
+    if (connection->references > 1) return SK_MQTT_UNDECIDED; // it waits for its entry
+    sk_slice certified = sk_slice_text(client->certified ? client->certified : "");
+    if (sk_device_get(broker->keyspace, certified, &device) && device.fields[SK_DEVICE_CERTIFICATE].size)
+        return accept_device(devices, connection, certified, &device, user);
+    bool named = sk_device_get(broker->keyspace, connect->user, &device);
+    if (named && knows_secret(&device, connect->password)) {
+        if (connect->password.size >= SK_DEVICE_SECRET_MIN)
+            return accept_device(devices, connection, connect->user, &device, user);
+        return refuse(devices, connection, connect->user, "a secret needs 20 characters or more");
+    }
+    if (connection->enrolled)
+        return refuse(devices, connection, connect->user, "the invitation is used up, or the registry is full");
+    if (!named && enrol(broker, connection, connect)) return SK_MQTT_UNDECIDED;
+    if (named && sk_device_has_login(&device) && !sk_user_by_name(&broker->access->users->table, connect->user))
+        return refuse(devices, connection, connect->user, "wrong secret");
+    if (sk_device_get(broker->keyspace, connection->id, &device) && sk_device_has_login(&device))
+        return refuse(devices, connection, connection->id, "only the device itself may use this client id");
+    return SK_MQTT_NOT_MINE;
+}
+
+void sk_device_check_login(sk_devices *devices, sk_slice id)
+{
+    sk_mqtt_connection *connection = sk_mqtt_find(devices->broker, id);
+    sk_device device;
+    if (!connection) return;
+    sk_device_get(devices->broker->keyspace, id, &device);
+    if (connection->credential == (sk_device_has_login(&device) ? credential_of(&device) : 0)) return;
+    devices->revocations++;
+    sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, "the device's login has changed");
+}
+
+bool sk_device_owns(const sk_mqtt_connection *connection, bool writes, sk_slice topic, sk_slice *owner)
+{
+    enum sk_device_topic kind = sk_device_topic_of(topic, owner);
+    if (kind && writes && kind != SK_DEVICE_TOPIC_REPORT) return false;
+    if (!kind) {
+        if (!sk_text_begins(topic, sk_slice_text(OWN_TOPICS))) return false;
+        topic = sk_text_after(topic, sizeof OWN_TOPICS - 1);
+        sk_mqtt_level_take(&topic, owner);
+    }
+    sk_device other;
+    return sk_slice_equal(*owner, connection->id) ||
+           (sk_device_get(connection->broker->keyspace, *owner, &other) && !other.fields[SK_DEVICE_DISABLED].size &&
+            sk_slice_equal(other.fields[SK_DEVICE_VIA], connection->id));
+}

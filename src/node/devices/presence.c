@@ -1,0 +1,204 @@
+#include "node/devices/presence.h"
+
+#include "base/words.h"
+#include "node/mqtt/connection.h"
+#include "node/mqtt/lanes.h"
+#include "redis/device/apply.h"
+
+enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };
+
+static const sk_ns grace = SK_PRESENCE_GRACE_MS * SK_MS;
+static const sk_ns awake_max = 10 * SK_S; // a sleeper that talks for longer is online
+
+// Times are the node's; 0: never.
+typedef struct note {
+    sk_ns due;
+    sk_ns left;      // its connection here has ended, and that is not logged yet
+    sk_ns heard;     // of a sleeper
+    sk_ns listening; // since it has known it to be asleep
+    uint64_t goodbye;
+    uint64_t seen_ms;
+} note;
+
+// ---- Notes ----
+
+static note note_of(const sk_devices *devices, sk_slice id)
+{
+    note found = {0};
+    sk_value value;
+    if (sk_tree_get(&devices->notes, id, &value)) memcpy(&found, value.bytes.data, sizeof found);
+    return found;
+}
+
+static void set_due(sk_devices *devices, sk_slice id, sk_ns at, bool listed)
+{
+    uint8_t key[8 + SK_DEVICE_WORD_MAX];
+    SK_ASSERT(id.size <= SK_DEVICE_WORD_MAX);
+    if (!at) return;
+    for (int i = 0; i < 8; i++) key[i] = (uint8_t)(at >> (56 - 8 * i));
+    memcpy(key + 8, id.data, id.size);
+    if (listed) sk_tree_put(&devices->due, sk_slice_make(key, 8 + id.size), (sk_value){.meta = at});
+    else sk_tree_remove(&devices->due, sk_slice_make(key, 8 + id.size));
+}
+
+// `due` 0: there is no need to look again.
+static void keep(sk_devices *devices, sk_slice id, note *kept, sk_ns due)
+{
+    if (due != kept->due) set_due(devices, id, kept->due, false);
+    if (due != kept->due) set_due(devices, id, due, true);
+    kept->due = due;
+    if (!due && !kept->heard) sk_tree_remove(&devices->notes, id);
+    else
+        sk_tree_put(&devices->notes, id, (sk_value){.bytes = sk_slice_make(kept, sizeof *kept), .meta = kept->seen_ms});
+}
+
+static void look_soon(sk_devices *devices, sk_slice id, note *kept)
+{
+    keep(devices, id, kept, 1);
+}
+
+void sk_presence_follow_life(sk_devices *devices)
+{
+    if (devices->life == devices->broker->life) return;
+    devices->life = devices->broker->life;
+    sk_tree_drop(&devices->notes);
+    sk_tree_drop(&devices->due);
+    sk_buffer_deinit(&devices->cursor);
+    devices->scanning = devices->life && sk_devices_exist(devices);
+    memset(devices->under_way, 0, sizeof devices->under_way);
+}
+
+// ---- What happens ----
+
+void sk_presence_heard(sk_devices *devices, sk_slice id, bool here)
+{
+    sk_broker *broker = devices->broker;
+    sk_device device;
+    if (!sk_device_get(broker->keyspace, id, &device) || !sk_device_every_s(&device)) return;
+    note kept = note_of(devices, id);
+    if (here && kept.heard == broker->env->now) return;
+    kept.heard = broker->env->now;
+    kept.seen_ms = sk_broker_now_ms(broker);
+    keep(devices, id, &kept, here ? 1 : kept.due);
+    if (here && broker->peer_count)
+        sk_mqtt_direct_add(broker, &(sk_mqtt_record){.kind = SK_MQTT_DIRECT_HEARD, .name = id});
+}
+
+void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *connection, bool connected)
+{
+    sk_broker *broker = devices->broker;
+    if (!sk_device_get(broker->keyspace, connection->id, &(sk_device){0})) return;
+    // A keep-alive that runs out is no sign of life.
+    if (connected || connection->goodbye) sk_presence_heard(devices, connection->id, true);
+    note kept = note_of(devices, connection->id);
+    kept.left = connected ? 0 : broker->env->now;
+    kept.goodbye = connection->goodbye;
+    look_soon(devices, connection->id, &kept);
+}
+
+void sk_presence_changed(sk_devices *devices, sk_slice id)
+{
+    note kept = note_of(devices, id);
+    if (sk_presence_of(devices->broker->keyspace, id).state != SK_PRESENCE_SLEEPING) kept.listening = 0;
+    look_soon(devices, id, &kept);
+}
+
+// ---- Comparing. Each function returns when to look again, or SK_NEVER ----
+
+static void log_notice(sk_devices *devices, sk_slice id, enum sk_device_notice notice)
+{
+    devices->notices++;
+    sk_mqtt_log_add(devices->broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_PRESENCE, .first = notice, .name = id});
+}
+
+static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept)
+{
+    sk_ns now = devices->broker->env->now, awake = sk_earlier(every, awake_max);
+    const sk_mqtt_connection *connection = sk_mqtt_find(devices->broker, id);
+    bool here = presence.life == devices->life;
+    if (connection && connection->phase == SK_MQTT_OPEN) {
+        if (!here && every && connection->client->active < connection->since + awake) return now + awake;
+        if (!here) log_notice(devices, id, SK_DEVICE_CONNECTED);
+        return SK_NEVER;
+    }
+    if (kept->left && now < kept->left + grace && (here || !every)) return kept->left + grace;
+    if (here && connection) return now + grace; // it is on its way in
+    // Its CONNECTED may still be under way.
+    bool under_way = kept->left && !every && !presence.life;
+    if (here || under_way) log_notice(devices, id, kept->goodbye ? SK_DEVICE_LEFT : SK_DEVICE_BROKEN);
+    kept->left = 0;
+    return SK_NEVER;
+}
+
+static bool is_oldest(const sk_devices *devices)
+{
+    sk_mqtt_scan first;
+    return sk_mqtt_first(&first, devices->broker->keyspace, SK_MQTT_KEY(LIFE), 0) && first.number == devices->life;
+}
+
+static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept)
+{
+    sk_ns now = devices->broker->env->now;
+    if (presence.state != SK_PRESENCE_SLEEPING) return SK_NEVER;
+    if (!kept->listening) kept->listening = now;
+    sk_ns overdue = (kept->heard > kept->listening ? kept->heard : kept->listening) + every * 5 / 2;
+    if (now < overdue) return overdue;
+    if (is_oldest(devices)) log_notice(devices, id, SK_DEVICE_OVERDUE);
+    return now + grace;
+}
+
+static void look(sk_devices *devices, sk_slice id)
+{
+    const sk_keyspace *keyspace = devices->broker->keyspace;
+    note kept = note_of(devices, id);
+    sk_device device;
+    bool exists = sk_device_get(keyspace, id, &device), told = device.fields[SK_DEVICE_TOLD].size > 0;
+    sk_presence presence = sk_presence_of(keyspace, id);
+    sk_ns every = (sk_ns)sk_device_every_s(&device) * SK_S, due = SK_NEVER;
+    if (exists && !told) due = look_at_connection(devices, id, presence, every, &kept);
+    bool lately = kept.heard && devices->broker->env->now < kept.heard + 2 * every;
+    if (lately && !told && !presence.life && presence.state != SK_PRESENCE_SLEEPING)
+        log_notice(devices, id, SK_DEVICE_HEARD);
+    if (every) due = sk_earlier(due, look_at_sleeper(devices, id, presence, every, &kept));
+    else kept.heard = 0;
+    keep(devices, id, &kept, due == SK_NEVER ? 0 : due);
+}
+
+// ---- A turn ----
+
+static void scan(sk_devices *devices)
+{
+    sk_slice id = sk_buffer_slice(&devices->cursor);
+    for (size_t i = 0; i < LOOKS_A_TURN && devices->scanning; i++) {
+        devices->scanning = sk_device_row_after(
+            devices->broker->keyspace, SK_DEVICE_IN(INDEX, sk_presence_term(SK_PRESENCE_SLEEPING), id), &id, NULL);
+        if (devices->scanning) look(devices, id);
+    }
+    sk_buffer_deinit(&devices->cursor);
+    if (devices->scanning) sk_buffer_append_slice(&devices->cursor, id);
+}
+
+void sk_presence_turn(sk_devices *devices)
+{
+    sk_tree_collect(&devices->garbage, GARBAGE_A_TURN);
+    for (size_t i = 0; i < LOOKS_A_TURN && sk_presence_deadline(devices) <= devices->broker->env->now; i++) {
+        if (devices->scanning && i == 0) scan(devices);
+        sk_slice key;
+        sk_value first;
+        uint8_t id[SK_DEVICE_WORD_MAX];
+        if (!sk_tree_at(&devices->due, 0, &key, &first) || first.meta > devices->broker->env->now) break;
+        memcpy(id, key.data + 8, key.size - 8);
+        look(devices, sk_slice_make(id, key.size - 8));
+    }
+}
+
+sk_ns sk_presence_deadline(const sk_devices *devices)
+{
+    const sk_broker *broker = devices->broker;
+    sk_slice key;
+    sk_value first;
+    if (devices->life != broker->life) return 0;
+    if (!devices->life || sk_mqtt_lane_is_full(broker, &broker->log)) return SK_NEVER;
+    if (devices->scanning) return 0;
+    return sk_tree_at(&devices->due, 0, &key, &first) ? first.meta : SK_NEVER;
+}

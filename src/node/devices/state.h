@@ -1,0 +1,32 @@
+// The registry's state on one node. devices.h has the map of this room.
+#ifndef SK_NODE_DEVICES_STATE_H
+#define SK_NODE_DEVICES_STATE_H
+
+#include "node/mqtt/state.h"
+#include "redis/device/table.h"
+
+enum { SK_DEVICES_UNDER_WAY = 64 };
+
+typedef struct sk_devices {
+    sk_broker *broker;
+    uint64_t life; // of the broker, to which all below belongs
+
+    sk_tree_garbage garbage;
+    sk_tree notes;    // id -> what presence.c remembers; in `meta` the space's clock at its last sign of life
+    sk_tree due;      // time, id: when to look at it again
+    bool scanning;    // for devices that were asleep when this life began,
+    sk_buffer cursor; // behind this id
+
+    uint64_t under_way[SK_DEVICES_UNDER_WAY]; // by a topic's hash: the last entry with a message for the registry
+    uint64_t content;                         // the hash of the table when it last looked
+    bool adopts;                              // whether topics outside $skein/ mattered then
+
+    uint64_t logins, refusals, revocations, notices; // since the start
+} sk_devices;
+
+static inline bool sk_devices_exist(const sk_devices *devices)
+{
+    return devices->broker->keyspace && sk_device_table(devices->broker->keyspace)->count;
+}
+
+#endif

@@ -1,0 +1,222 @@
+#include "redis/device/adopt.h"
+
+#include "base/hash.h"
+#include "base/words.h"
+#include "mqtt/topic.h"
+#include "redis/device/announcement.h"
+#include "redis/mqtt/publish.h"
+
+// They decide outcomes. The first two bound what one message can cost.
+enum { ANNOUNCEMENTS_MAX = 512, WATCHERS_MAX = 1024, MESSAGE_COST = 64, BYTES_PER_UNIT = 16 };
+
+static sk_slice copy(sk_buffer *into, sk_slice bytes)
+{
+    sk_buffer_clear(into);
+    sk_buffer_append_slice(into, bytes);
+    return sk_buffer_slice(into);
+}
+
+// ---- Presence ----
+
+uint64_t sk_watched_hash(sk_slice payload)
+{
+    return sk_hash64(0, payload.data, payload.size) | 1;
+}
+
+static sk_slice retained_payload(const sk_keyspace *keyspace, sk_slice topic)
+{
+    sk_mqtt_retained retained;
+    return sk_mqtt_retained_get(keyspace, NULL, topic, &retained) ? retained.message.payload : (sk_slice){0};
+}
+
+static void tell_watcher(sk_mqtt_change *change, sk_slice id, sk_slice how, sk_slice payload)
+{
+    sk_availability availability = sk_availability_read(how);
+    enum sk_presence_state state = SK_PRESENCE_LOST;
+    if (availability.up.size) state = sk_availability_says(&availability, payload);
+    else if (sk_homie_state(payload) != SK_PRESENCE_LOST)
+        state = sk_homie_state(retained_payload(change->keyspace, availability.member));
+    if (state) sk_presence_set(change, id, state, 0);
+}
+
+static void tell_watchers(sk_mqtt_change *change, sk_slice topic, sk_slice payload)
+{
+    sk_value row;
+    if (!sk_device_row_get(change->keyspace, SK_DEVICE_KEY(WATCHED, topic), &row)) return;
+    sk_device_row_put(change->keyspace, SK_DEVICE_KEY(WATCHED, topic), (sk_slice){0}, sk_watched_hash(payload));
+    sk_buffer kept = {0};
+    for (sk_slice id = {0}; sk_device_row_after(change->keyspace, SK_DEVICE_IN(WATCHER, topic, id), &id, &row);) {
+        id = copy(&kept, id);
+        tell_watcher(change, id, row.bytes, payload);
+        change->keyspace->machine.work++;
+    }
+    sk_buffer_deinit(&kept);
+}
+
+// ---- Descriptions ----
+
+// Sets the capabilities and the kind by all its announcements, and returns how many there are.
+static size_t sum_up(sk_keyspace *keyspace, sk_slice id, sk_device_draft *draft)
+{
+    size_t count = 0;
+    bool takes_commands = false;
+    sk_value row;
+    sk_buffer_clear(&draft->fields[SK_DEVICE_ANNOUNCED]);
+    for (sk_slice topic = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic), &topic, &row);
+         count++) {
+        bool fits = true;
+        takes_commands |= row.meta != 0;
+        for (sk_slice item; fits && row.bytes.size && sk_text_next(&row.bytes, '\n', &item); keyspace->machine.work++)
+            fits = sk_device_list_put(&draft->fields[SK_DEVICE_ANNOUNCED], item);
+    }
+    sk_slice kind = sk_buffer_slice(&draft->fields[SK_DEVICE_KIND]);
+    if (!kind.size || !draft->fields[SK_DEVICE_KEPT].size)
+        sk_device_draft_put(draft, SK_DEVICE_KIND, sk_slice_text(takes_commands ? "actuator" : "sensor"));
+    return count;
+}
+
+static void load(const sk_keyspace *keyspace, sk_slice id, sk_device_draft *draft)
+{
+    sk_device device;
+    sk_device_get(keyspace, id, &device);
+    sk_device_draft_init(draft, &device);
+}
+
+static void forget_announcement(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
+{
+    sk_device_row_remove(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic));
+    sk_device_row_remove(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic));
+}
+
+// `whole`: all its other announcements go too.
+static void withdraw(sk_mqtt_change *change, sk_slice topic, bool whole)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_value row;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &row)) return;
+    sk_buffer kept = {0}, other = {0};
+    sk_slice id = copy(&kept, row.bytes);
+    forget_announcement(keyspace, id, topic);
+    while (whole && sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL))
+        forget_announcement(keyspace, id, copy(&other, topic));
+    sk_device_draft draft;
+    load(keyspace, id, &draft);
+    bool gone = !sum_up(keyspace, id, &draft);
+    if (gone) {
+        sk_device_unwatch(keyspace, id, sk_buffer_slice(&draft.fields[SK_DEVICE_WATCHED]));
+        if (draft.fields[SK_DEVICE_TOLD].size) sk_presence_set(change, id, SK_PRESENCE_OFFLINE, 0);
+        for (enum sk_device_field field = SK_DEVICE_ADOPTED; field <= SK_DEVICE_TOLD; field++)
+            sk_buffer_clear(&draft.fields[field]);
+    }
+    if (gone && !draft.fields[SK_DEVICE_KEPT].size) sk_device_remove(change, id);
+    else sk_device_save(change, id, &draft);
+    sk_device_draft_deinit(&draft);
+    sk_buffer_deinit(&kept);
+    sk_buffer_deinit(&other);
+}
+
+// Returns whether it is a new one.
+static bool start_watching(sk_keyspace *keyspace, const sk_announcement *said, sk_device_draft *draft)
+{
+    sk_slice id = sk_buffer_slice(&said->id), topic = sk_buffer_slice(&said->says.fields[SK_DEVICE_WATCHED]);
+    sk_slice how = sk_buffer_slice(&said->availability);
+    sk_value row;
+    bool had = sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row);
+    if (!topic.size || (had ? sk_slice_equal(row.bytes, how)
+                            : sk_device_row_count(keyspace, SK_DEVICE_GROUP(WATCHER, topic)) >= WATCHERS_MAX))
+        return false;
+    sk_device_unwatch(keyspace, id, sk_buffer_slice(&draft->fields[SK_DEVICE_WATCHED]));
+    sk_device_row_put(keyspace, SK_DEVICE_IN(WATCHER, topic, id), how, 0);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), (sk_slice){0}, 0);
+    sk_device_draft_put(draft, SK_DEVICE_WATCHED, topic);
+    return true;
+}
+
+static void take(sk_mqtt_change *change, enum sk_convention convention, sk_slice topic, const sk_announcement *said)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_slice id = sk_buffer_slice(&said->id);
+    sk_value row;
+    bool known = sk_device_row_get(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &row);
+    bool same = known && sk_slice_equal(row.bytes, id);
+    if (known && !same) withdraw(change, topic, false);
+    if (same && said->presence) sk_presence_set(change, id, said->presence, 0);
+    if ((same && said->presence) || sk_devices_are_full(keyspace) ||
+        (!same && sk_device_row_count(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id)) >= ANNOUNCEMENTS_MAX))
+        return;
+    sk_device_draft draft;
+    load(keyspace, id, &draft);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), id, 0);
+    sk_device_row_put(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic),
+                      sk_buffer_slice(&said->says.fields[SK_DEVICE_ANNOUNCED]), said->takes_commands);
+    sum_up(keyspace, id, &draft);
+    for (enum sk_device_field field = SK_DEVICE_NAME; field <= SK_DEVICE_PLACE; field++) {
+        // What an operator has set stays, except for the firmware, which the device knows better.
+        bool stays = draft.fields[SK_DEVICE_KEPT].size && draft.fields[field].size && field != SK_DEVICE_FIRMWARE;
+        if (said->says.fields[field].size && !stays)
+            sk_device_draft_put(&draft, field, sk_buffer_slice(&said->says.fields[field]));
+    }
+    sk_device_draft_put(&draft, SK_DEVICE_ADOPTED, sk_slice_text(sk_convention_name(convention)));
+    bool watches = start_watching(keyspace, said, &draft);
+    if (watches || said->presence) sk_device_draft_put(&draft, SK_DEVICE_TOLD, sk_slice_text("yes"));
+    sk_device_save(change, id, &draft);
+    if (said->presence) sk_presence_set(change, id, said->presence, 0);
+    if (watches)
+        tell_watcher(change, id, sk_buffer_slice(&said->availability),
+                     retained_payload(keyspace, sk_buffer_slice(&draft.fields[SK_DEVICE_WATCHED])));
+    sk_device_draft_deinit(&draft);
+}
+
+void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload)
+{
+    sk_slice rest;
+    enum sk_convention convention = sk_convention_of(change->keyspace, topic, &rest);
+    if (convention && payload.size) {
+        sk_announcement said;
+        if (sk_announcement_read(convention, topic, rest, payload, &said)) take(change, convention, topic, &said);
+        sk_announcement_deinit(&said);
+        change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
+    } else if (convention) { // a Homie device ends with its state
+        withdraw(change, topic,
+                 sk_mqtt_matches(sk_slice_text("+/$state"), rest) ||
+                     sk_mqtt_matches(sk_slice_text("5/+/$state"), rest));
+    }
+    tell_watchers(change, topic, payload);
+}
+
+// ---- What was retained before ----
+
+void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention convention)
+{
+    if (!convention) {
+        sk_device_row_remove(change->keyspace, SK_DEVICE_KEY(ADOPTION, prefix));
+        return;
+    }
+    sk_device_row_put(change->keyspace, SK_DEVICE_KEY(ADOPTION, prefix), (sk_slice){0}, convention);
+    sk_mqtt_plan(change, SK_MQTT_TASK_ADOPT, prefix, 0, 1);
+}
+
+bool sk_adoption_walk(sk_mqtt_change *change, sk_slice prefix, int64_t *budget)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_value row;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(ADOPTION, prefix), &row)) return true;
+    sk_buffer filter = {0}, from = {0}, topic = {0}, payload = {0};
+    copy(&from, row.bytes);
+    copy(&filter, prefix);
+    sk_buffer_append_text(&filter, "/#");
+    enum sk_mqtt_walked walked = SK_MQTT_WALK_PASSED;
+    for (; *budget > 0 && walked != SK_MQTT_WALK_ENDED; --*budget) {
+        sk_mqtt_retained found;
+        walked = sk_mqtt_retained_next(keyspace, NULL, sk_buffer_slice(&filter), &from, &found);
+        if (walked != SK_MQTT_WALK_FOUND || !sk_convention_of(keyspace, found.message.topic, &(sk_slice){0})) continue;
+        uint64_t before = keyspace->machine.work;
+        sk_adoption_hear(change, copy(&topic, found.message.topic), copy(&payload, found.message.payload));
+        *budget -= MESSAGE_COST + (int64_t)(keyspace->machine.work - before);
+    }
+    if (walked == SK_MQTT_WALK_ENDED) sk_buffer_clear(&from);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(ADOPTION, prefix), sk_buffer_slice(&from), row.meta);
+    sk_buffer *buffers[] = {&filter, &from, &topic, &payload};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+    return walked == SK_MQTT_WALK_ENDED;
+}

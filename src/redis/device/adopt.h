@@ -1,0 +1,14 @@
+// Keeps devices in step with their announcements. Those change a description and a presence, never a login or a right.
+#ifndef SK_REDIS_DEVICE_ADOPT_H
+#define SK_REDIS_DEVICE_ADOPT_H
+
+#include "redis/device/store.h"
+
+// Starts or, with SK_CONVENTION_NONE, stops adopting below a prefix. What is retained there is taken in later steps.
+void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention convention);
+bool sk_adoption_walk(sk_mqtt_change *change, sk_slice prefix, int64_t *budget); // false: it is unfinished
+// Neither may be borrowed from a table.
+void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload);
+uint64_t sk_watched_hash(sk_slice payload); // see SK_DEVICE_ROW_WATCHED
+
+#endif

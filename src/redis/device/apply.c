@@ -1,0 +1,96 @@
+#include "redis/device/apply.h"
+
+#include "base/words.h"
+#include "redis/device/adopt.h"
+#include "redis/device/twin.h"
+
+enum { ABSENCE_COST = 16 }; // it decides outcomes
+
+static void notice(sk_mqtt_change *change, uint64_t life, sk_slice id, uint64_t what)
+{
+    sk_device device;
+    if (!sk_device_get(change->keyspace, id, &device)) return;
+    sk_presence presence = sk_presence_of(change->keyspace, id);
+    bool sleeps = sk_device_every_s(&device) > 0, told = device.fields[SK_DEVICE_TOLD].size > 0;
+    enum sk_presence_state away = sleeps                   ? SK_PRESENCE_SLEEPING
+                                  : what == SK_DEVICE_LEFT ? SK_PRESENCE_OFFLINE
+                                                           : SK_PRESENCE_LOST;
+    if (what == SK_DEVICE_CONNECTED && !told) sk_presence_set(change, id, SK_PRESENCE_ONLINE, life);
+    else if ((what == SK_DEVICE_LEFT || what == SK_DEVICE_BROKEN) && presence.life == life)
+        sk_presence_set(change, id, away, 0);
+    else if (what == SK_DEVICE_HEARD && sleeps && !told && !presence.life)
+        sk_presence_set(change, id, SK_PRESENCE_SLEEPING, 0);
+    else if (what == SK_DEVICE_OVERDUE && sleeps && presence.state == SK_PRESENCE_SLEEPING)
+        sk_presence_set(change, id, SK_PRESENCE_LOST, 0);
+}
+
+static void enrol(sk_mqtt_change *change, sk_slice id, sk_slice hashes)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_invitation invitation;
+    sk_device device;
+    sk_slice token = sk_slice_make(hashes.data, SK_DEVICE_HASH_SIZE);
+    if (hashes.size != (size_t)2 * SK_DEVICE_HASH_SIZE || !sk_device_is_word(id) ||
+        sk_device_get(keyspace, id, &device) || !sk_invitation_get(keyspace, token, &invitation) ||
+        sk_devices_are_full(keyspace))
+        return;
+    sk_device_draft draft;
+    device = sk_device_read(invitation.device);
+    sk_device_draft_init(&draft, &device);
+    sk_device_draft_put(&draft, SK_DEVICE_SHA256, sk_text_after(hashes, SK_DEVICE_HASH_SIZE));
+    invitation.left--;
+    sk_invitation_put(keyspace, token, &invitation);
+    sk_device_save(change, id, &draft);
+    sk_device_draft_deinit(&draft);
+}
+
+void sk_devices_take_step(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step)
+{
+    if (step->kind == SK_MQTT_STEP_ENROL) enrol(change, step->name, step->bytes);
+    else notice(change, life, step->name, step->first);
+}
+
+static void take_message(sk_mqtt_change *change, sk_slice topic, sk_slice payload)
+{
+    sk_slice id;
+    enum sk_device_topic kind = sk_device_topic_of(topic, &id);
+    if (!kind) sk_adoption_hear(change, topic, payload);
+    if (!kind || !payload.size) return; // an empty one clears what was retained by mistake
+    const char *error =
+        sk_twin_patch(change, id, kind == SK_DEVICE_TOPIC_DESIRE ? SK_TWIN_DESIRED : SK_TWIN_REPORTED, payload);
+    if (error && sk_device_is_word(id)) sk_device_publish(change, id, "error", sk_slice_text(error), false);
+}
+
+// The registry does not want its own messages, so none is added meanwhile.
+void sk_devices_take_messages(sk_mqtt_change *change)
+{
+    sk_buffer messages = change->for_devices;
+    change->for_devices = (sk_buffer){0};
+    for (sk_reader reader = sk_reader_make(sk_buffer_slice(&messages)); sk_reader_left(&reader);) {
+        sk_slice topic = sk_read_sized(&reader);
+        take_message(change, topic, sk_read_sized(&reader));
+    }
+    sk_buffer_deinit(&messages);
+}
+
+void sk_devices_plan_absence(sk_mqtt_change *change, uint64_t life)
+{
+    char digits[SK_DEVICE_DIGITS];
+    sk_slice name = sk_device_digits(digits, life);
+    if (sk_device_row_count(change->keyspace, SK_DEVICE_GROUP(CONNECTED, name)))
+        sk_mqtt_plan(change, SK_MQTT_TASK_ABSENCE, name, 0, change->keyspace->clock_ms + SK_PRESENCE_GRACE_MS);
+}
+
+bool sk_devices_mark_absent(sk_mqtt_change *change, sk_slice life, int64_t *budget)
+{
+    sk_buffer kept = {0};
+    for (sk_slice id; *budget > 0 && sk_device_row_from(change->keyspace, SK_DEVICE_GROUP(CONNECTED, life), &id, NULL);
+         *budget -= ABSENCE_COST) {
+        sk_buffer_clear(&kept);
+        sk_buffer_append_slice(&kept, id);
+        id = sk_buffer_slice(&kept);
+        notice(change, sk_presence_of(change->keyspace, id).life, id, SK_DEVICE_BROKEN);
+    }
+    sk_buffer_deinit(&kept);
+    return *budget > 0;
+}

@@ -1,0 +1,177 @@
+#include "redis/device/record.h"
+
+#include "base/text.h"
+#include "mqtt/topic.h"
+#include "resp/number.h"
+
+const char *sk_device_field_name(enum sk_device_field field)
+{
+    static const char names[][13] = {"kind",      "name",     "manufacturer", "model",   "firmware", "place",
+                                     "longitude", "latitude", "via",          "user",    "every",    "capabilities",
+                                     "label",     "sha256",   "certificate",  "disabled"};
+    _Static_assert(sizeof names / sizeof *names == SK_DEVICE_ANNOUNCED, "each option has a name");
+    return names[field];
+}
+
+sk_device sk_device_read(sk_slice bytes)
+{
+    sk_device device = {0};
+    sk_reader reader = sk_reader_make(bytes);
+    for (size_t i = 0; i < SK_DEVICE_FIELDS && sk_reader_left(&reader); i++) device.fields[i] = sk_read_sized(&reader);
+    return device;
+}
+
+bool sk_device_is_word(sk_slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i], lower = byte | 0x20;
+        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') && !(byte && strchr("_-.:@", byte)))
+            return false;
+    }
+    return text.size && text.size <= SK_DEVICE_WORD_MAX;
+}
+
+static bool read_point(sk_slice longitude, sk_slice latitude, sk_geo_point *out)
+{
+    return longitude.size && latitude.size && sk_double_parse(longitude, &out->longitude) &&
+           sk_double_parse(latitude, &out->latitude) && sk_geo_valid(*out);
+}
+
+bool sk_device_point(const sk_device *device, sk_geo_point *out)
+{
+    return read_point(device->fields[SK_DEVICE_LONGITUDE], device->fields[SK_DEVICE_LATITUDE], out);
+}
+
+uint32_t sk_device_every_s(const sk_device *device)
+{
+    int64_t seconds;
+    sk_slice text = device->fields[SK_DEVICE_EVERY];
+    return text.size && sk_number_parse(text, &seconds) ? (uint32_t)seconds : 0;
+}
+
+// ---- Changing ----
+
+void sk_device_draft_init(sk_device_draft *draft, const sk_device *from)
+{
+    *draft = (sk_device_draft){0};
+    for (size_t i = 0; i < SK_DEVICE_FIELDS; i++) sk_buffer_append_slice(&draft->fields[i], from->fields[i]);
+}
+
+void sk_device_draft_deinit(sk_device_draft *draft)
+{
+    for (size_t i = 0; i < SK_DEVICE_FIELDS; i++) sk_buffer_deinit(&draft->fields[i]);
+}
+
+void sk_device_draft_put(sk_device_draft *draft, enum sk_device_field field, sk_slice text)
+{
+    sk_buffer_clear(&draft->fields[field]);
+    sk_buffer_append_slice(&draft->fields[field], text);
+}
+
+void sk_device_draft_write(const sk_device_draft *draft, sk_buffer *out)
+{
+    for (size_t i = 0; i < SK_DEVICE_FIELDS; i++) sk_write_sized(out, sk_buffer_slice(&draft->fields[i]));
+}
+
+static sk_slice name_of(sk_slice item)
+{
+    sk_slice name = {0};
+    sk_text_next(&item, '=', &name);
+    return name;
+}
+
+// `name=` only removes.
+bool sk_device_list_put(sk_buffer *list, sk_slice item)
+{
+    sk_slice name = name_of(item), rest = sk_buffer_slice(list);
+    size_t at = 0, replaced = 0, others = 0;
+    for (sk_slice other; rest.size && sk_text_next(&rest, '\n', &other);) {
+        int order = sk_slice_compare(name_of(other), name);
+        if (order < 0) at += other.size + 1;
+        if (order == 0) replaced = other.size + 1;
+        else others++;
+    }
+    size_t added = item.size == name.size + 1 ? 0 : item.size + 1;
+    if (!added && !replaced) return true;
+    if (added && others >= SK_DEVICE_LIST_MAX) return false;
+    sk_buffer_reserve(list, added);
+    memmove(list->data + at + added, list->data + at + replaced, list->size - at - replaced);
+    if (added) memcpy(list->data + at, item.data, item.size);
+    if (added) list->data[at + item.size] = '\n';
+    list->size = list->size + added - replaced;
+    return true;
+}
+
+#define NOT_A_WORD "takes up to 128 letters, digits and _-.:@"
+
+static const char *set_capabilities(sk_buffer *list, sk_slice text)
+{
+    sk_buffer_clear(list);
+    for (sk_slice one; text.size && sk_text_next(&text, ',', &one);) {
+        if (!sk_device_is_word(sk_text_trim(one))) return NOT_A_WORD ", between commas";
+        if (!sk_device_list_put(list, sk_text_trim(one))) return "takes 256 at most";
+    }
+    return NULL;
+}
+
+static const char *set_hash(sk_buffer *field, sk_slice text)
+{
+    uint8_t hash[32];
+    sk_buffer_clear(field);
+    if (!text.size) return NULL;
+    if (!sk_text_read_pasted_hex(text, hash, sizeof hash)) return "takes 64 hexadecimal digits";
+    sk_text_append_hex(field, hash, sizeof hash);
+    return NULL;
+}
+
+static const char *set_field(sk_device_draft *draft, enum sk_device_field field, sk_slice text)
+{
+    int64_t seconds = 0;
+    if (field == SK_DEVICE_CAPABILITIES) return set_capabilities(&draft->fields[field], text);
+    if (field == SK_DEVICE_SHA256) return set_hash(&draft->fields[field], text);
+    if (text.size > SK_DEVICE_TEXT_MAX || !sk_mqtt_string_valid(text))
+        return "takes up to 256 bytes of UTF-8, without control characters";
+    switch (field) {
+    case SK_DEVICE_LABELS:
+        if (name_of(text).size == text.size || !sk_device_is_word(name_of(text)))
+            return "takes name=value; the name " NOT_A_WORD;
+        return sk_device_list_put(&draft->fields[field], text) ? NULL : "is one too many: a device has 256 at most";
+    case SK_DEVICE_KIND:
+    case SK_DEVICE_VIA:
+        if (text.size && !sk_device_is_word(text)) return NOT_A_WORD;
+        break;
+    case SK_DEVICE_EVERY:
+        if (text.size && (!sk_number_parse(text, &seconds) || seconds < 0 || seconds > SK_DEVICE_EVERY_MAX))
+            return "takes whole seconds, up to a year";
+        if (!seconds) text.size = 0;
+        break;
+    case SK_DEVICE_CERTIFICATE:
+    case SK_DEVICE_DISABLED:
+        if (!sk_slice_equal_nocase(text, "yes") && !sk_slice_equal_nocase(text, "no")) return "takes yes or no";
+        text = sk_slice_text(sk_slice_equal_nocase(text, "yes") ? "yes" : "");
+        break;
+    default: break;
+    }
+    sk_device_draft_put(draft, field, text);
+    return NULL;
+}
+
+const char *sk_device_draft_edit(sk_device_draft *draft, const sk_slice *options, size_t count, size_t *wrong)
+{
+    size_t located = 0;
+    for (*wrong = 0; *wrong < count; *wrong += 2) {
+        enum sk_device_field field = 0;
+        while (field < SK_DEVICE_ANNOUNCED && !sk_slice_equal_nocase(options[*wrong], sk_device_field_name(field)))
+            field++;
+        if (field == SK_DEVICE_ANNOUNCED) return "is no option of a device: see DEVICE HELP";
+        const char *problem = *wrong + 1 < count ? set_field(draft, field, options[*wrong + 1]) : "needs a value";
+        if (problem) return problem;
+        if (field == SK_DEVICE_LONGITUDE || field == SK_DEVICE_LATITUDE) located = *wrong;
+    }
+    *wrong = located;
+    sk_slice longitude = sk_buffer_slice(&draft->fields[SK_DEVICE_LONGITUDE]);
+    sk_slice latitude = sk_buffer_slice(&draft->fields[SK_DEVICE_LATITUDE]);
+    if (!count || (!longitude.size && !latitude.size) || read_point(longitude, latitude, &(sk_geo_point){0}))
+        return NULL;
+    return "needs both LONGITUDE, from -180 to 180, and LATITUDE, from -85.05 to 85.05";
+}

@@ -1,0 +1,70 @@
+// What the registry knows about one device, apart from its twin and its presence. Every field is text; empty: not set.
+#ifndef SK_REDIS_DEVICE_RECORD_H
+#define SK_REDIS_DEVICE_RECORD_H
+
+#include "redis/family/geohash.h"
+#include "wire/codec.h"
+
+// These decide outcomes.
+enum { SK_DEVICE_WORD_MAX = 128, SK_DEVICE_TEXT_MAX = 256, SK_DEVICE_LIST_MAX = 256, SK_DEVICE_EVERY_MAX = 31622400 };
+
+// The order is stored: only add at the end. A list is sorted, and each item ends in a newline.
+enum sk_device_field {
+    SK_DEVICE_KIND,
+    SK_DEVICE_NAME,
+    SK_DEVICE_MANUFACTURER,
+    SK_DEVICE_MODEL,
+    SK_DEVICE_FIRMWARE,
+    SK_DEVICE_PLACE,
+    SK_DEVICE_LONGITUDE,
+    SK_DEVICE_LATITUDE,
+    SK_DEVICE_VIA,          // the id of the gateway that may speak for it
+    SK_DEVICE_USER,         // whose topic rules it has besides its own topics
+    SK_DEVICE_EVERY,        // seconds between its signs of life, if it sleeps
+    SK_DEVICE_CAPABILITIES, // a list
+    SK_DEVICE_LABELS,       // a list of name=value
+    SK_DEVICE_SHA256,       // of its secret, in hexadecimal
+    SK_DEVICE_CERTIFICATE,  // "yes": a certificate with its id is a login
+    SK_DEVICE_DISABLED,     // "yes"
+    // No option sets these.
+    SK_DEVICE_ANNOUNCED, // a list: capabilities from its announcements
+    SK_DEVICE_ADOPTED,   // the convention of those
+    SK_DEVICE_WATCHED,   // a topic that tells its presence
+    SK_DEVICE_TOLD,      // "yes": its presence comes from topics, not from connections
+    SK_DEVICE_KEPT,      // "yes": it outlasts its announcements
+    SK_DEVICE_FIELDS
+};
+
+typedef struct sk_device {
+    sk_slice fields[SK_DEVICE_FIELDS];
+} sk_device;
+
+const char *sk_device_field_name(enum sk_device_field field); // of its option, in lower case
+sk_device sk_device_read(sk_slice bytes);                     // borrows from them
+bool sk_device_is_word(sk_slice text);                        // an id, kind, capability or label's name
+bool sk_device_point(const sk_device *device, sk_geo_point *out);
+uint32_t sk_device_every_s(const sk_device *device); // 0: it does not sleep
+
+// Only the device itself may use its id as a client id.
+static inline bool sk_device_has_login(const sk_device *device)
+{
+    const sk_slice *fields = device->fields;
+    return fields[SK_DEVICE_SHA256].size || fields[SK_DEVICE_CERTIFICATE].size || fields[SK_DEVICE_DISABLED].size;
+}
+
+// ---- Changing ----
+
+typedef struct sk_device_draft {
+    sk_buffer fields[SK_DEVICE_FIELDS];
+} sk_device_draft;
+
+void sk_device_draft_init(sk_device_draft *draft, const sk_device *from);
+void sk_device_draft_deinit(sk_device_draft *draft);
+void sk_device_draft_put(sk_device_draft *draft, enum sk_device_field field, sk_slice text); // unchecked
+// Options as pairs of a name and a value. Returns NULL, or an error reply's text and the index of the option it means.
+const char *sk_device_draft_edit(sk_device_draft *draft, const sk_slice *options, size_t count, size_t *wrong);
+void sk_device_draft_write(const sk_device_draft *draft, sk_buffer *out);
+// Puts an item in its place, instead of one with the same name before `=`. False: the list is full.
+bool sk_device_list_put(sk_buffer *list, sk_slice item);
+
+#endif

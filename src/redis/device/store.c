@@ -1,0 +1,266 @@
+#include "redis/device/store.h"
+
+#include "base/assert.h"
+#include "base/words.h"
+#include "redis/mqtt/session.h"
+
+// ---- The index ----
+
+typedef void row_visitor(void *context, const sk_device_key *key, uint64_t number);
+
+typedef struct listing {
+    row_visitor *visit;
+    void *context;
+    sk_slice id;
+} listing;
+
+static void visit_term(const listing *in, enum sk_device_term letter, sk_slice text)
+{
+    uint8_t term[1 + SK_DEVICE_TEXT_MAX] = {(uint8_t)letter};
+    if (!text.size || text.size > SK_DEVICE_TEXT_MAX) return;
+    memcpy(term + 1, text.data, text.size);
+    in->visit(in->context, SK_DEVICE_IN(INDEX, sk_slice_make(term, 1 + text.size), in->id), 0);
+}
+
+// Each row that lists the device, but for its presence. A capability may come twice.
+static void visit_rows(const listing *in, const sk_device *device)
+{
+    const sk_slice *fields = device->fields;
+    sk_slice item, name, place = fields[SK_DEVICE_PLACE];
+    visit_term(in, SK_TERM_KIND, fields[SK_DEVICE_KIND]);
+    visit_term(in, SK_TERM_VIA, fields[SK_DEVICE_VIA]);
+    for (size_t size = 1; size <= place.size; size++) {
+        if (size == place.size || place.data[size] == '/')
+            visit_term(in, SK_TERM_PLACE, sk_slice_make(place.data, size));
+    }
+    for (sk_slice list = fields[SK_DEVICE_CAPABILITIES]; list.size && sk_text_next(&list, '\n', &item);)
+        visit_term(in, SK_TERM_CAPABILITY, item);
+    for (sk_slice list = fields[SK_DEVICE_ANNOUNCED]; list.size && sk_text_next(&list, '\n', &item);)
+        visit_term(in, SK_TERM_CAPABILITY, item);
+    for (sk_slice list = fields[SK_DEVICE_LABELS]; list.size && sk_text_next(&list, '\n', &item);) {
+        visit_term(in, SK_TERM_LABEL, item);
+        if (sk_text_next(&item, '=', &name)) visit_term(in, SK_TERM_LABEL, name);
+    }
+    sk_geo_point point;
+    char digits[SK_DEVICE_DIGITS];
+    if (!sk_device_point(device, &point)) return;
+    uint64_t geohash = (uint64_t)sk_geo_score(point);
+    in->visit(in->context, SK_DEVICE_IN(LOCATED, sk_device_digits(digits, geohash), in->id), geohash);
+}
+
+static void put_row(void *keyspace, const sk_device_key *key, uint64_t number)
+{
+    sk_device_row_put(keyspace, key, (sk_slice){0}, number);
+}
+
+static void remove_row(void *keyspace, const sk_device_key *key, uint64_t number)
+{
+    sk_device_row_remove(keyspace, key);
+}
+
+// ---- Messages and presence ----
+
+void sk_device_publish(sk_mqtt_change *change, sk_slice id, const char *leaf, sk_slice payload, bool retain)
+{
+    sk_buffer topic = {0}, bytes = {0};
+    sk_buffer_printf(&topic, SK_DEVICE_TOPICS "%.*s/%s", (int)id.size, (const char *)id.data, leaf);
+    sk_mqtt_message message = {.topic = sk_buffer_slice(&topic), .payload = payload, .qos = 1, .retain = retain};
+    sk_mqtt_message_write(&bytes, &message);
+    if (payload.size || sk_mqtt_get(change->keyspace, SK_MQTT_NAME(RETAINED, message.topic), &(sk_value){0}))
+        sk_mqtt_publish_logged(change, sk_buffer_slice(&bytes), false);
+    sk_buffer_deinit(&topic);
+    sk_buffer_deinit(&bytes);
+}
+
+static void tell_nodes(sk_mqtt_change *change, sk_slice id)
+{
+    sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_DEVICE, .name = id});
+}
+
+static void visit_presence(const listing *in, sk_presence presence)
+{
+    char digits[SK_DEVICE_DIGITS];
+    in->visit(in->context, SK_DEVICE_IN(INDEX, sk_presence_term(presence.state), in->id), 0);
+    if (presence.life)
+        in->visit(in->context, SK_DEVICE_IN(CONNECTED, sk_device_digits(digits, presence.life), in->id), 0);
+}
+
+static void put_presence(sk_mqtt_change *change, sk_slice id, sk_presence presence)
+{
+    uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
+    if (!presence.since_ms) presence.since_ms = change->keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
+    uint8_t *end = sk_put_varint(sk_put_varint(sk_put_varint(bytes, presence.state), presence.since_ms), presence.life);
+    sk_device_row_put(change->keyspace, SK_DEVICE_KEY(PRESENCE, id), sk_slice_make(bytes, (size_t)(end - bytes)), 0);
+    visit_presence(&(listing){put_row, change->keyspace, id}, presence);
+}
+
+void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t life)
+{
+    sk_presence old = sk_presence_of(change->keyspace, id);
+    if (old.state == state && old.life == life) return;
+    visit_presence(&(listing){remove_row, change->keyspace, id}, old);
+    put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, life});
+    if (old.state != state) sk_device_publish(change, id, "presence", sk_slice_text(sk_presence_name(state)), true);
+    tell_nodes(change, id);
+}
+
+// ---- Devices ----
+
+uint64_t sk_devices_bytes(const sk_keyspace *keyspace)
+{
+    enum { ROW_BYTES = 8 }; // it decides outcomes
+    return sk_device_table(keyspace)->bytes + sk_device_table(keyspace)->count * ROW_BYTES;
+}
+
+bool sk_devices_are_full(const sk_keyspace *keyspace)
+{
+    return sk_devices_bytes(keyspace) >= sk_mqtt_bytes_max(keyspace);
+}
+
+// Copies the record's bytes.
+static bool load(const sk_keyspace *keyspace, sk_slice id, sk_buffer *bytes)
+{
+    sk_value row;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(RECORD, id), &row)) return false;
+    sk_buffer_append_slice(bytes, row.bytes);
+    return true;
+}
+
+static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_slice bytes)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_device old = sk_device_read(old_bytes), device = sk_device_read(bytes);
+    visit_rows(&(listing){remove_row, keyspace, id}, &old);
+    visit_rows(&(listing){put_row, keyspace, id}, &device);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(RECORD, id), bytes, 0);
+    if (!old_bytes.size) put_presence(change, id, (sk_presence){0});
+    // Nothing would ever end this sleep.
+    if (!sk_device_every_s(&device) && !device.fields[SK_DEVICE_TOLD].size &&
+        sk_presence_of(keyspace, id).state == SK_PRESENCE_SLEEPING)
+        sk_presence_set(change, id, SK_PRESENCE_OFFLINE, 0);
+    tell_nodes(change, id);
+}
+
+void sk_device_save(sk_mqtt_change *change, sk_slice id, const sk_device_draft *draft)
+{
+    sk_buffer old = {0}, bytes = {0};
+    load(change->keyspace, id, &old);
+    sk_device_draft_write(draft, &bytes);
+    if (!sk_slice_equal(sk_buffer_slice(&old), sk_buffer_slice(&bytes)))
+        replace(change, id, sk_buffer_slice(&old), sk_buffer_slice(&bytes));
+    sk_buffer_deinit(&old);
+    sk_buffer_deinit(&bytes);
+}
+
+void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
+{
+    if (!topic.size) return;
+    sk_device_row_remove(keyspace, SK_DEVICE_IN(WATCHER, topic, id));
+    if (!sk_device_row_count(keyspace, SK_DEVICE_GROUP(WATCHER, topic)))
+        sk_device_row_remove(keyspace, SK_DEVICE_KEY(WATCHED, topic));
+}
+
+// A later device with this id must not inherit the queue. The will is not published: it would outlast the device.
+static void end_session(sk_mqtt_change *change, sk_slice id)
+{
+    sk_mqtt_loaded loaded = {0};
+    if (sk_mqtt_session_load(change->keyspace, id, &loaded) && loaded.session.life)
+        sk_mqtt_session_end(change, &loaded, SK_MQTT_ENDING_GOODBYE);
+    if (sk_mqtt_session_load(change->keyspace, id, &loaded)) {
+        loaded.session.will = (sk_slice){0};
+        sk_mqtt_session_remove(change, &loaded);
+    }
+    sk_buffer_deinit(&loaded.bytes);
+}
+
+bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_buffer bytes = {0};
+    if (!load(keyspace, id, &bytes)) return false;
+    sk_device old = sk_device_read(sk_buffer_slice(&bytes));
+    visit_rows(&(listing){remove_row, keyspace, id}, &old);
+    visit_presence(&(listing){remove_row, keyspace, id}, sk_presence_of(keyspace, id));
+    sk_device_unwatch(keyspace, id, old.fields[SK_DEVICE_WATCHED]);
+    for (sk_slice topic; sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL);) {
+        sk_buffer_clear(&change->key);
+        sk_buffer_append_slice(&change->key, topic);
+        sk_device_row_remove(keyspace, SK_DEVICE_IN(ANNOUNCED, id, sk_buffer_slice(&change->key)));
+        sk_device_row_remove(keyspace, SK_DEVICE_KEY(ANNOUNCER, sk_buffer_slice(&change->key)));
+    }
+    sk_device_row_remove(keyspace, SK_DEVICE_KEY(RECORD, id));
+    sk_device_row_remove(keyspace, SK_DEVICE_KEY(PRESENCE, id));
+    sk_device_row_remove(keyspace, SK_DEVICE_KEY(DESIRED, id));
+    sk_device_row_remove(keyspace, SK_DEVICE_KEY(REPORTED, id));
+    tell_nodes(change, id);
+    if (sk_device_has_login(&old)) end_session(change, id);
+    const char *const leaves[] = {"desired", "delta", "presence"};
+    for (size_t i = 0; i < sizeof leaves / sizeof *leaves; i++)
+        sk_device_publish(change, id, leaves[i], (sk_slice){0}, true);
+    sk_buffer_deinit(&bytes);
+    return true;
+}
+
+// ---- Invitations ----
+
+bool sk_invitation_get(const sk_keyspace *keyspace, sk_slice hash, sk_invitation *out)
+{
+    sk_value row;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(INVITATION, hash), &row)) return false;
+    sk_reader reader = sk_reader_make(row.bytes);
+    *out = (sk_invitation){.left = sk_read_varint(&reader), .ends_ms = row.meta};
+    out->device = sk_read_bytes(&reader, sk_reader_left(&reader));
+    return out->ends_ms > keyspace->clock_ms;
+}
+
+void sk_invitation_put(sk_keyspace *keyspace, sk_slice hash, const sk_invitation *invitation)
+{
+    sk_buffer bytes = {0};
+    sk_write_varint(&bytes, invitation->left);
+    sk_buffer_append_slice(&bytes, invitation->device);
+    if (!invitation->left) sk_device_row_remove(keyspace, SK_DEVICE_KEY(INVITATION, hash));
+    else sk_device_row_put(keyspace, SK_DEVICE_KEY(INVITATION, hash), sk_buffer_slice(&bytes), invitation->ends_ms);
+    sk_buffer_deinit(&bytes);
+}
+
+// ---- Invariants ----
+
+typedef struct tally {
+    const sk_keyspace *keyspace;
+    sk_tree rows; // by their place in the table
+} tally;
+
+static void expect_row(void *context, const sk_device_key *key, uint64_t number)
+{
+    tally *found = context;
+    sk_value row;
+    SK_ASSERT(sk_device_row_get(found->keyspace, key, &row) && row.meta == number);
+    uint64_t rank = sk_device_row_rank(found->keyspace, key);
+    sk_tree_put(&found->rows, sk_slice_make(&rank, sizeof rank), (sk_value){0});
+}
+
+static uint64_t rows_with(const sk_keyspace *keyspace, enum sk_device_row letter)
+{
+    return sk_device_row_rank(keyspace, &(sk_device_key){.row = letter + 1}) -
+           sk_device_row_rank(keyspace, &(sk_device_key){.row = letter});
+}
+
+void sk_devices_check(const sk_keyspace *keyspace)
+{
+    sk_tree_garbage garbage = {0};
+    tally found = {.keyspace = keyspace};
+    sk_tree_init(&found.rows, &garbage);
+    sk_value row;
+    for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, id), &id, &row);) {
+        sk_device device = sk_device_read(row.bytes);
+        visit_rows(&(listing){expect_row, &found, id}, &device);
+        visit_presence(&(listing){expect_row, &found, id}, sk_presence_of(keyspace, id));
+    }
+    SK_ASSERT(found.rows.count == rows_with(keyspace, SK_DEVICE_ROW_INDEX) +
+                                      rows_with(keyspace, SK_DEVICE_ROW_LOCATED) +
+                                      rows_with(keyspace, SK_DEVICE_ROW_CONNECTED));
+    SK_ASSERT(rows_with(keyspace, SK_DEVICE_ROW_RECORD) == rows_with(keyspace, SK_DEVICE_ROW_PRESENCE));
+    SK_ASSERT(rows_with(keyspace, SK_DEVICE_ROW_ANNOUNCER) == rows_with(keyspace, SK_DEVICE_ROW_ANNOUNCED));
+    sk_tree_drop(&found.rows);
+    sk_tree_garbage_deinit(&garbage);
+}

@@ -1,0 +1,31 @@
+// Changes devices, and keeps the index and their retained topics in step. No id here may be borrowed from the table.
+#ifndef SK_REDIS_DEVICE_STORE_H
+#define SK_REDIS_DEVICE_STORE_H
+
+#include "redis/device/table.h"
+#include "redis/mqtt/table.h"
+
+#define SK_ERR_DEVICES_FULL "OOM the device registry takes a quarter of the default space's memory-max"
+
+uint64_t sk_devices_bytes(const sk_keyspace *keyspace);
+bool sk_devices_are_full(const sk_keyspace *keyspace);
+void sk_device_save(sk_mqtt_change *change, sk_slice id, const sk_device_draft *draft); // adds or replaces it
+bool sk_device_remove(sk_mqtt_change *change, sk_slice id);                             // false: there is none
+void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic);
+void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t life);
+// To $skein/device/ID/LEAF, at QoS 1.
+void sk_device_publish(sk_mqtt_change *change, sk_slice id, const char *leaf, sk_slice payload, bool retain);
+
+// An invitation lets devices add themselves. It is known by its token's SHA-256, in hexadecimal.
+typedef struct sk_invitation {
+    uint64_t left, ends_ms; // by the space's clock
+    sk_slice device;        // what they start with
+} sk_invitation;
+
+// False: there is none, or it is over.
+bool sk_invitation_get(const sk_keyspace *keyspace, sk_slice hash, sk_invitation *out);
+void sk_invitation_put(sk_keyspace *keyspace, sk_slice hash, const sk_invitation *invitation); // none left: removes it
+
+void sk_devices_check(const sk_keyspace *keyspace); // aborts if an invariant of table.h does not hold
+
+#endif

@@ -1,0 +1,193 @@
+#include "redis/device/table.h"
+
+#include "base/assert.h"
+#include "base/words.h"
+#include "mqtt/topic.h"
+
+// ---- Rows ----
+
+// Longer names and groups are never stored, so one that is cut finds nothing.
+enum { PART_MAX = SK_DEVICE_TOPIC_MAX + 1 };
+
+typedef struct key_bytes {
+    size_t size, group_end;
+    uint8_t bytes[2 * PART_MAX + 3];
+} key_bytes;
+
+static void add_part(key_bytes *out, sk_slice part)
+{
+    size_t size = part.size < PART_MAX ? part.size : PART_MAX;
+    if (size) memcpy(out->bytes + out->size, part.data, size);
+    out->size += size;
+    out->bytes[out->size] = 0;
+}
+
+static sk_slice spell(key_bytes *out, const sk_device_key *key)
+{
+    out->bytes[0] = (uint8_t)key->row;
+    out->size = 1;
+    add_part(out, key->group);
+    out->group_end = ++out->size;
+    add_part(out, key->name);
+    return sk_slice_make(out->bytes, out->size);
+}
+
+sk_slice sk_device_digits(char out[SK_DEVICE_DIGITS], uint64_t number)
+{
+    for (int i = SK_DEVICE_DIGITS; i-- > 0; number >>= 4) out[i] = "0123456789abcdef"[number & 15];
+    return sk_slice_make(out, SK_DEVICE_DIGITS);
+}
+
+bool sk_device_row_get(const sk_keyspace *keyspace, const sk_device_key *key, sk_value *out)
+{
+    key_bytes text;
+    return sk_tree_get(sk_device_table(keyspace), spell(&text, key), out);
+}
+
+static bool seek(const sk_keyspace *keyspace, const sk_device_key *key, bool after, sk_slice *name, sk_value *value)
+{
+    key_bytes text;
+    sk_tree_cursor cursor;
+    sk_slice found, from = spell(&text, key);
+    from.size += after;
+    sk_tree_seek(&cursor, sk_device_table(keyspace), from);
+    if (!sk_tree_next(&cursor, &found, value) || !sk_text_begins(found, sk_slice_make(text.bytes, text.group_end)))
+        return false;
+    *name = sk_text_after(found, text.group_end);
+    return true;
+}
+
+bool sk_device_row_from(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value)
+{
+    return seek(keyspace, key, false, name, value);
+}
+
+bool sk_device_row_after(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value)
+{
+    return seek(keyspace, key, true, name, value);
+}
+
+uint64_t sk_device_row_rank(const sk_keyspace *keyspace, const sk_device_key *key)
+{
+    key_bytes text;
+    return sk_tree_rank(sk_device_table(keyspace), spell(&text, key));
+}
+
+uint64_t sk_device_row_count(const sk_keyspace *keyspace, const sk_device_key *key)
+{
+    key_bytes text;
+    sk_slice group = spell(&text, key);
+    group.size = text.group_end;
+    uint64_t before = sk_tree_rank(sk_device_table(keyspace), group);
+    text.bytes[group.size - 1] = 1;
+    return sk_tree_rank(sk_device_table(keyspace), group) - before;
+}
+
+void sk_device_row_put(sk_keyspace *keyspace, const sk_device_key *key, sk_slice bytes, uint64_t number)
+{
+    key_bytes text;
+    SK_ASSERT(key->group.size < PART_MAX && key->name.size < PART_MAX);
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_DEVICES, spell(&text, key), bytes, number);
+    keyspace->machine.work += 1 + bytes.size / SK_WORK_BYTES;
+}
+
+void sk_device_row_remove(sk_keyspace *keyspace, const sk_device_key *key)
+{
+    key_bytes text;
+    sk_metadata_remove(&keyspace->metadata, SK_TABLE_DEVICES, spell(&text, key));
+    keyspace->machine.work++;
+}
+
+bool sk_device_get(const sk_keyspace *keyspace, sk_slice id, sk_device *out)
+{
+    sk_value row;
+    bool found = sk_device_row_get(keyspace, SK_DEVICE_KEY(RECORD, id), &row);
+    *out = sk_device_read(found ? row.bytes : (sk_slice){0});
+    return found;
+}
+
+// ---- Presence ----
+
+static const char presence_terms[SK_PRESENCE_STATES][10] = {"sunknown", "sonline", "ssleeping", "soffline", "slost"};
+
+const char *sk_presence_name(enum sk_presence_state state)
+{
+    return presence_terms[state] + 1;
+}
+
+sk_slice sk_presence_term(enum sk_presence_state state)
+{
+    return sk_slice_text(presence_terms[state]);
+}
+
+sk_presence sk_presence_of(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_value row;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(PRESENCE, id), &row)) return (sk_presence){0};
+    sk_reader reader = sk_reader_make(row.bytes);
+    sk_presence presence = {.state = (enum sk_presence_state)(sk_read_varint(&reader) % SK_PRESENCE_STATES)};
+    presence.since_ms = sk_read_varint(&reader);
+    presence.life = sk_read_varint(&reader);
+    return presence;
+}
+
+// ---- Topics ----
+
+enum sk_device_topic sk_device_topic_of(sk_slice topic, sk_slice *id)
+{
+    if (!sk_text_begins(topic, sk_slice_text(SK_DEVICE_TOPICS))) return SK_DEVICE_TOPIC_OTHER;
+    sk_slice rest = sk_text_after(topic, sizeof SK_DEVICE_TOPICS - 1);
+    sk_mqtt_level_take(&rest, id);
+    if (sk_slice_equal(rest, sk_slice_text("report"))) return SK_DEVICE_TOPIC_REPORT;
+    return sk_slice_equal(rest, sk_slice_text("desire")) ? SK_DEVICE_TOPIC_DESIRE : SK_DEVICE_TOPIC_RESERVED;
+}
+
+const char *sk_convention_name(enum sk_convention convention)
+{
+    return convention == SK_CONVENTION_HOMIE ? "homie" : "homeassistant";
+}
+
+static bool announces(uint64_t convention, sk_slice rest)
+{
+    static const struct {
+        enum sk_convention convention;
+        char filter[20];
+    } forms[] = {
+        {SK_CONVENTION_HOME_ASSISTANT, "+/+/config"},
+        {SK_CONVENTION_HOME_ASSISTANT, "+/+/+/config"},
+        {SK_CONVENTION_HOMIE, "5/+/$state"},
+        {SK_CONVENTION_HOMIE, "5/+/$description"},
+        {SK_CONVENTION_HOMIE, "+/$state"},
+        {SK_CONVENTION_HOMIE, "+/$name"},
+        {SK_CONVENTION_HOMIE, "+/$fw/version"},
+        {SK_CONVENTION_HOMIE, "+/+/$properties"},
+        {SK_CONVENTION_HOMIE, "+/+/+/$settable"},
+    };
+    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
+        if (forms[i].convention == convention && sk_mqtt_matches(sk_slice_text(forms[i].filter), rest)) return true;
+    }
+    return false;
+}
+
+enum sk_convention sk_convention_of(const sk_keyspace *keyspace, sk_slice topic, sk_slice *rest)
+{
+    sk_value row;
+    for (sk_slice prefix = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(ADOPTION, prefix), &prefix, &row);) {
+        if (topic.size > SK_DEVICE_TOPIC_MAX || topic.size < prefix.size + 2 || !sk_text_begins(topic, prefix) ||
+            topic.data[prefix.size] != '/')
+            continue;
+        *rest = sk_text_after(topic, prefix.size + 1);
+        if (announces(row.meta, *rest)) return (enum sk_convention)row.meta;
+    }
+    return SK_CONVENTION_NONE;
+}
+
+bool sk_devices_want(const sk_keyspace *keyspace, sk_slice topic)
+{
+    sk_slice part;
+    if (!sk_device_table(keyspace)->count) return false;
+    enum sk_device_topic kind = sk_device_topic_of(topic, &part);
+    if (kind) return kind != SK_DEVICE_TOPIC_RESERVED;
+    return sk_convention_of(keyspace, topic, &part) ||
+           sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, topic), &(sk_value){0});
+}

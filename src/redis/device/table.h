@@ -1,0 +1,124 @@
+// The device registry's replicated state: rows in one table of the default space, beside the broker's (mqtt/table.h). It
+// changes within the broker's changes, so a change and the messages that tell of it are one entry.
+//
+//   record.h        a device's description and login, and the options that set them
+//   table.h         the rows, and which topics concern them
+//   store.h         adding, changing and removing devices; the index; presence; invitations
+//   twin.h          desired and reported state
+//   find.h          searching the index
+//   announcement.h  what Home Assistant's and Homie's messages say
+//   adopt.h         making devices of those
+//   apply.h         what the broker's entries do here
+//
+// Invariants (sk_devices_check): the index lists exactly the terms of each device, its presence among them; a device has
+// a CONNECTED row exactly while its presence names a life.
+#ifndef SK_REDIS_DEVICE_TABLE_H
+#define SK_REDIS_DEVICE_TABLE_H
+
+#include "redis/device/record.h"
+#include "redis/keyspace/data.h"
+
+// A key is the row's letter, a group and a zero byte, and a name. A group of digits has them in hexadecimal.
+// clang-format off
+enum sk_device_row {
+    //                                   group      name      number            bytes
+    SK_DEVICE_ROW_RECORD = 'D',       //            id                          sk_device
+    SK_DEVICE_ROW_PRESENCE = 'P',     //            id                          sk_presence
+    SK_DEVICE_ROW_DESIRED = 'T',      //            id        version           JSON in normal form
+    SK_DEVICE_ROW_REPORTED = 'R',     //            id        version           likewise
+    SK_DEVICE_ROW_INDEX = 'I',        // term       id
+    SK_DEVICE_ROW_LOCATED = 'G',      // geohash    id        geohash
+    SK_DEVICE_ROW_CONNECTED = 'O',    // life       id
+    SK_DEVICE_ROW_INVITATION = 'K',   //            SHA-256   its end           varint: how many more; sk_device
+    SK_DEVICE_ROW_ADOPTION = 'A',     //            prefix    sk_convention     where the walk over retained topics is
+    SK_DEVICE_ROW_ANNOUNCER = 'E',    //            topic                       id
+    SK_DEVICE_ROW_ANNOUNCED = 'N',    // id         topic     it takes commands a list of capabilities
+    SK_DEVICE_ROW_WATCHED = 'H',      //            topic     last payload's hash
+    SK_DEVICE_ROW_WATCHER = 'W',      // topic      id                          sk_availability
+};
+// clang-format on
+
+// The letter with which a term of the index begins.
+enum sk_device_term {
+    SK_TERM_KIND = 'k',
+    SK_TERM_CAPABILITY = 'c',
+    SK_TERM_LABEL = 'l', // its name, or name=value
+    SK_TERM_PLACE = 'p', // and each place around it
+    SK_TERM_VIA = 'v',
+    SK_TERM_PRESENCE = 's',
+};
+
+typedef struct sk_device_key {
+    enum sk_device_row row;
+    sk_slice name, group;
+} sk_device_key;
+
+#define SK_DEVICE_ROWS(row_)              (&(sk_device_key){.row = SK_DEVICE_ROW_##row_})
+#define SK_DEVICE_KEY(row_, name_)        (&(sk_device_key){.row = SK_DEVICE_ROW_##row_, .name = (name_)})
+#define SK_DEVICE_IN(row_, group_, name_) (&(sk_device_key){SK_DEVICE_ROW_##row_, (name_), (group_)})
+#define SK_DEVICE_GROUP(row_, group_)     (&(sk_device_key){.row = SK_DEVICE_ROW_##row_, .group = (group_)})
+
+enum { SK_DEVICE_DIGITS = 16, SK_DEVICE_TOPIC_MAX = 512 }; // a longer topic announces nothing
+sk_slice sk_device_digits(char out[SK_DEVICE_DIGITS], uint64_t number);
+
+static inline const sk_tree *sk_device_table(const sk_keyspace *keyspace)
+{
+    return &keyspace->metadata.tables[SK_TABLE_DEVICES];
+}
+
+// Results are borrowed until the table changes. A key may be borrowed from the table; `bytes` may not.
+bool sk_device_row_get(const sk_keyspace *keyspace, const sk_device_key *key, sk_value *out);
+// The first row of the key's group whose name is not less than the key's, or is greater. `value` may be NULL.
+bool sk_device_row_from(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value);
+bool sk_device_row_after(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value);
+uint64_t sk_device_row_rank(const sk_keyspace *keyspace, const sk_device_key *key);  // rows before it
+uint64_t sk_device_row_count(const sk_keyspace *keyspace, const sk_device_key *key); // in its group
+void sk_device_row_put(sk_keyspace *keyspace, const sk_device_key *key, sk_slice bytes, uint64_t number);
+void sk_device_row_remove(sk_keyspace *keyspace, const sk_device_key *key);
+
+bool sk_device_get(const sk_keyspace *keyspace, sk_slice id, sk_device *out); // zeroed if there is none
+
+// ---- Presence ----
+
+enum sk_presence_state {
+    SK_PRESENCE_UNKNOWN,
+    SK_PRESENCE_ONLINE,
+    SK_PRESENCE_SLEEPING,
+    SK_PRESENCE_OFFLINE,
+    SK_PRESENCE_LOST,
+    SK_PRESENCE_STATES
+};
+
+typedef struct sk_presence {
+    enum sk_presence_state state;
+    uint64_t since_ms; // wall time
+    uint64_t life;     // of the node to which it is connected, or 0
+} sk_presence;
+
+enum { SK_PRESENCE_GRACE_MS = 3000 }; // to come back after a connection has ended
+
+const char *sk_presence_name(enum sk_presence_state state);
+sk_slice sk_presence_term(enum sk_presence_state state);
+sk_presence sk_presence_of(const sk_keyspace *keyspace, sk_slice id);
+
+// ---- Topics ----
+
+#define SK_DEVICE_TOPICS "$skein/device/"
+
+enum sk_device_topic {
+    SK_DEVICE_TOPIC_OTHER,
+    SK_DEVICE_TOPIC_REPORT,
+    SK_DEVICE_TOPIC_DESIRE,
+    SK_DEVICE_TOPIC_RESERVED, // only the registry publishes there
+};
+
+enum sk_device_topic sk_device_topic_of(sk_slice topic, sk_slice *id);
+
+enum sk_convention { SK_CONVENTION_NONE, SK_CONVENTION_HOME_ASSISTANT, SK_CONVENTION_HOMIE };
+
+const char *sk_convention_name(enum sk_convention convention);
+// The adopted convention by which this topic announces something. `rest` is the topic behind that one's prefix.
+enum sk_convention sk_convention_of(const sk_keyspace *keyspace, sk_slice topic, sk_slice *rest);
+bool sk_devices_want(const sk_keyspace *keyspace, sk_slice topic); // whether a message there may change something
+
+#endif

@@ -1,0 +1,90 @@
+#include "redis/device/twin.h"
+
+#include <inttypes.h>
+#include "base/json_patch.h"
+
+static sk_device_key key_of(sk_slice id, enum sk_twin_side side)
+{
+    return (sk_device_key){.row = side == SK_TWIN_DESIRED ? SK_DEVICE_ROW_DESIRED : SK_DEVICE_ROW_REPORTED, .name = id};
+}
+
+sk_twin sk_twin_of(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_twin twin = {0};
+    for (enum sk_twin_side side = SK_TWIN_DESIRED; side <= SK_TWIN_REPORTED; side++) {
+        sk_device_key key = key_of(id, side);
+        sk_value row;
+        bool found = sk_device_row_get(keyspace, &key, &row);
+        twin.state[side] = found ? row.bytes : sk_slice_text("{}");
+        twin.version[side] = found ? row.meta : 0;
+    }
+    return twin;
+}
+
+static const char *merge(const sk_keyspace *keyspace, sk_slice id, sk_slice state, sk_slice patch, sk_buffer *out)
+{
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(RECORD, id), &(sk_value){0})) return "ERR no such device";
+    if (patch.size > SK_TWIN_SIZE_MAX) return "ERR a patch has 32 KiB at most";
+    if (!sk_json_read(patch, &patch)) return "ERR the patch is not JSON, or is nested more than 32 deep";
+    if (sk_json_type_of(patch) != SK_JSON_OBJECT) return "ERR the patch must be a JSON object";
+    sk_buffer normal = {0};
+    sk_json_normalize(&normal, patch);
+    sk_json_merge(out, state, sk_buffer_slice(&normal));
+    sk_buffer_deinit(&normal);
+    return out->size > SK_TWIN_SIZE_MAX ? "ERR desired and reported state have 32 KiB each at most" : NULL;
+}
+
+bool sk_twin_has(const sk_keyspace *keyspace, sk_slice id, enum sk_twin_side side, sk_slice patch)
+{
+    sk_buffer merged = {0};
+    sk_slice state = sk_twin_of(keyspace, id).state[side];
+    bool has = !merge(keyspace, id, state, patch, &merged) && sk_slice_equal(state, sk_buffer_slice(&merged));
+    sk_buffer_deinit(&merged);
+    return has;
+}
+
+static void publish(sk_mqtt_change *change, sk_slice id, const char *leaf, uint64_t version, sk_slice state,
+                    bool retain)
+{
+    sk_buffer payload = {0};
+    sk_buffer_printf(&payload, "{\"version\":%" PRIu64 ",\"state\":", version);
+    sk_buffer_append_slice(&payload, state);
+    sk_buffer_append_byte(&payload, '}');
+    sk_device_publish(change, id, leaf, sk_buffer_slice(&payload), retain);
+    sk_buffer_deinit(&payload);
+}
+
+static void replace(sk_mqtt_change *change, sk_slice id, sk_twin twin, enum sk_twin_side side, sk_slice state)
+{
+    bool desires = side == SK_TWIN_DESIRED;
+    sk_buffer old_delta = {0}, delta = {0};
+    sk_json_lacking(&old_delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED]);
+    twin.state[side] = state;
+    sk_json_lacking(&delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED]);
+    sk_device_key key = key_of(id, side);
+    sk_device_row_put(change->keyspace, &key, state, ++twin.version[side]);
+    publish(change, id, desires ? "desired" : "reported", twin.version[side], state, desires);
+    if (!sk_slice_equal(sk_buffer_slice(&old_delta), sk_buffer_slice(&delta)))
+        publish(change, id, "delta", twin.version[SK_TWIN_DESIRED], sk_buffer_slice(&delta), true);
+    sk_buffer_deinit(&old_delta);
+    sk_buffer_deinit(&delta);
+}
+
+const char *sk_twin_patch(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch)
+{
+    enum { BYTES_PER_UNIT = 32 };
+    sk_keyspace *keyspace = change->keyspace;
+    sk_twin twin = sk_twin_of(keyspace, id);
+    sk_buffer merged = {0};
+    const char *error = merge(keyspace, id, twin.state[side], patch, &merged);
+    keyspace->machine.work += (merged.size + twin.state[0].size + twin.state[1].size) / BYTES_PER_UNIT;
+    if (!error && merged.size > twin.state[side].size) {
+        if (sk_devices_are_full(keyspace)) error = SK_ERR_DEVICES_FULL;
+        else if (side == SK_TWIN_DESIRED && change->totals.retained_bytes >= sk_mqtt_bytes_max(keyspace))
+            error = "OOM retained messages take a quarter of the default space's memory-max";
+    }
+    if (!error && !sk_slice_equal(twin.state[side], sk_buffer_slice(&merged)))
+        replace(change, id, twin, side, sk_buffer_slice(&merged));
+    sk_buffer_deinit(&merged);
+    return error;
+}

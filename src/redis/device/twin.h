@@ -1,0 +1,23 @@
+// A device's twin: two JSON objects, each with a version that counts its changes. The *delta* is what is desired and not
+// reported.
+#ifndef SK_REDIS_DEVICE_TWIN_H
+#define SK_REDIS_DEVICE_TWIN_H
+
+#include "redis/device/store.h"
+
+enum { SK_TWIN_SIZE_MAX = 32 * 1024 }; // of a patch, and of each side in normal form; it decides outcomes
+
+enum sk_twin_side { SK_TWIN_DESIRED, SK_TWIN_REPORTED };
+
+typedef struct sk_twin {
+    sk_slice state[2]; // by side; borrowed from the table
+    uint64_t version[2];
+} sk_twin;
+
+sk_twin sk_twin_of(const sk_keyspace *keyspace, sk_slice id);
+// Whether the merge patch is valid and would change nothing.
+bool sk_twin_has(const sk_keyspace *keyspace, sk_slice id, enum sk_twin_side side, sk_slice patch);
+// Applies a merge patch and publishes what has changed. Returns NULL, or an error reply's text; then nothing has.
+const char *sk_twin_patch(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch);
+
+#endif

@@ -1,0 +1,500 @@
+// DEVICE (docs/using/devices.md). These commands run on the registry's replicated state: redis/device/table.h.
+#include "base/json_patch.h"
+#include "base/text.h"
+#include "mqtt/topic.h"
+#include "redis/arguments.h"
+#include "redis/device/adopt.h"
+#include "redis/device/find.h"
+#include "redis/device/twin.h"
+#include "redis/mqtt/apply.h"
+#include "redis/table.h"
+#include "resp/number.h"
+
+// They decide outcomes.
+enum { COUNT_DEFAULT = 1000, COUNT_MAX = 10000, OPTIONS_MAX = 1024, INVITATIONS_MAX = 1024, ADOPTIONS_MAX = 8 };
+
+#define NO_DEVICE "ERR no such device"
+
+static bool check_home(sk_command_call *call)
+{
+    return call->keyspace->is_default || sk_call_fail(call, "ERR devices belong to the default space: SELECT 0");
+}
+
+static bool read_number(sk_command_call *call, size_t index, int64_t least, int64_t most, int64_t *out)
+{
+    if (!sk_call_integer(call, index, out)) return false;
+    return (*out >= least && *out <= most) || sk_call_fail(call, SK_ERR_NOT_INTEGER);
+}
+
+static void begin_change(sk_command_call *call, sk_mqtt_change *change)
+{
+    sk_mqtt_change_begin(change, call->keyspace);
+    change->totals.wall_offset_ms = call->context->wall_offset_ms;
+}
+
+// ---- Changing ----
+
+static bool read_options(sk_command_call *call, size_t at, sk_device_draft *draft)
+{
+    size_t wrong;
+    if (call->argc > OPTIONS_MAX) return sk_call_fail(call, "ERR too many options");
+    const char *problem = sk_device_draft_edit(draft, call->argv + at, call->argc - at, &wrong);
+    if (problem) sk_reply_errorf(&call->reply, "ERR '%.*s' %s", SK_QUOTED(call->argv[at + wrong]), problem);
+    sk_device_draft_put(draft, SK_DEVICE_KEPT, sk_slice_text("yes"));
+    return !problem;
+}
+
+// A login can be changed or revoked even in a full registry.
+static bool describes_more(const sk_device *old, const sk_device_draft *draft)
+{
+    for (enum sk_device_field field = 0; field < SK_DEVICE_SHA256; field++) {
+        if (draft->fields[field].size > old->fields[field].size) return true;
+    }
+    return false;
+}
+
+static void edit(sk_command_call *call, bool adds)
+{
+    sk_slice id = call->argv[2];
+    sk_device old;
+    if (!check_home(call)) return;
+    if (adds && !sk_device_is_word(id)) {
+        sk_reply_error(&call->reply, "ERR a device's id has up to 128 letters, digits and _-.:@");
+        return;
+    }
+    if (sk_device_get(call->keyspace, id, &old) == adds) {
+        sk_reply_error(&call->reply,
+                       adds ? "EXISTS there is a device with this id: change it with DEVICE SET" : NO_DEVICE);
+        return;
+    }
+    sk_device_draft draft;
+    sk_device_draft_init(&draft, &old);
+    if (read_options(call, 3, &draft) &&
+        (!(adds || describes_more(&old, &draft)) || !sk_devices_are_full(call->keyspace) ||
+         sk_call_fail(call, SK_ERR_DEVICES_FULL))) {
+        sk_mqtt_change change;
+        begin_change(call, &change);
+        sk_device_save(&change, id, &draft);
+        sk_mqtt_finish(&change);
+        sk_reply_simple(&call->reply, "OK");
+    }
+    sk_device_draft_deinit(&draft);
+}
+
+// DEVICE ADD id [option value ...]
+void sk_run_device_add(sk_command_call *call)
+{
+    edit(call, true);
+}
+
+// DEVICE SET id option value [option value ...]
+void sk_run_device_set(sk_command_call *call)
+{
+    edit(call, false);
+}
+
+// DEVICE DEL id
+void sk_run_device_del(sk_command_call *call)
+{
+    if (!check_home(call)) return;
+    sk_mqtt_change change;
+    begin_change(call, &change);
+    sk_reply_integer(&call->reply, sk_device_remove(&change, call->argv[2]));
+    sk_mqtt_finish(&change);
+}
+
+static void patch(sk_command_call *call, enum sk_twin_side side)
+{
+    sk_slice id = call->argv[2];
+    int64_t expected = -1;
+    if (!check_home(call)) return;
+    if (call->argc > 4 &&
+        !(((call->argc == 6 && sk_call_is(call, 4, "ifversion")) || sk_call_fail(call, SK_ERR_SYNTAX)) &&
+          read_number(call, 5, 0, INT64_MAX, &expected)))
+        return;
+    int64_t version = (int64_t)sk_twin_of(call->keyspace, id).version[side];
+    if (expected >= 0 && expected != version && sk_device_get(call->keyspace, id, &(sk_device){0})) {
+        sk_reply_errorf(&call->reply, "CONFLICT the version is %lld", (long long)version);
+        return;
+    }
+    sk_mqtt_change change;
+    begin_change(call, &change);
+    const char *error = sk_twin_patch(&change, id, side, call->argv[3]);
+    if (error) { // it holds nothing, and ending it would write
+        sk_reply_error(&call->reply, error);
+        return;
+    }
+    sk_reply_integer(&call->reply, (int64_t)sk_twin_of(call->keyspace, id).version[side]);
+    sk_mqtt_finish(&change);
+}
+
+// DEVICE DESIRE id patch [IFVERSION n]
+void sk_run_device_desire(sk_command_call *call)
+{
+    patch(call, SK_TWIN_DESIRED);
+}
+
+// DEVICE REPORT id patch [IFVERSION n]
+void sk_run_device_report(sk_command_call *call)
+{
+    patch(call, SK_TWIN_REPORTED);
+}
+
+// ---- Reading ----
+
+enum detail { DESCRIPTION, WITH_DISTANCE, WITH_TWIN, WITH_HASH };
+
+static void reply_text(sk_reply *reply, const char *name, sk_slice text)
+{
+    sk_reply_text(reply, name);
+    sk_reply_bulk(reply, text);
+}
+
+static void reply_number(sk_reply *reply, const char *name, uint64_t number)
+{
+    sk_reply_text(reply, name);
+    sk_reply_integer(reply, (int64_t)number);
+}
+
+static size_t item_count(sk_slice list)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < list.size; i++) count += list.data[i] == '\n';
+    return count;
+}
+
+static void reply_lists(sk_reply *reply, const sk_device *device)
+{
+    sk_slice lists[2] = {device->fields[SK_DEVICE_CAPABILITIES], device->fields[SK_DEVICE_ANNOUNCED]}, item, name;
+    sk_reply_text(reply, "capabilities");
+    size_t begin = reply->out->size, count = 0;
+    for (; lists[0].size || lists[1].size; count++) { // their union
+        sk_slice rest[2] = {lists[0], lists[1]}, next[2] = {0};
+        for (int i = 0; i < 2; i++) sk_text_next(&rest[i], '\n', &next[i]);
+        int order = !lists[0].size ? 1 : !lists[1].size ? -1 : sk_slice_compare(next[0], next[1]);
+        sk_reply_bulk(reply, next[order > 0]);
+        if (order <= 0) lists[0] = rest[0];
+        if (order >= 0) lists[1] = rest[1];
+    }
+    sk_reply_insert_head(reply, begin, sk_reply_array, count);
+    sk_reply_text(reply, "labels");
+    sk_reply_map(reply, item_count(device->fields[SK_DEVICE_LABELS]));
+    for (sk_slice list = device->fields[SK_DEVICE_LABELS]; list.size && sk_text_next(&list, '\n', &item);) {
+        sk_text_next(&item, '=', &name);
+        sk_reply_bulk(reply, name);
+        sk_reply_bulk(reply, item);
+    }
+}
+
+// A sleeper's signs of life are only in the nodes' memory. 0: not known.
+static uint64_t seen_ms(const sk_command_call *call, sk_slice id, sk_presence presence)
+{
+    const sk_mqtt_local *local = call->keyspace->querying ? call->keyspace->mqtt_local : NULL;
+    sk_value note;
+    if (presence.state == SK_PRESENCE_ONLINE) return (uint64_t)sk_call_wall_of(call, call->context->clock_ms);
+    if (!local || !local->seen || !sk_tree_get(local->seen, id, &note) || !note.meta) return 0;
+    return (uint64_t)sk_call_wall_of(call, note.meta);
+}
+
+static void reply_device(sk_command_call *call, sk_device_hit hit, enum detail detail)
+{
+    enum { PAIRS = 1 + SK_DEVICE_EVERY + 13 };
+    static const size_t more[] = {[WITH_DISTANCE] = 1, [WITH_TWIN] = 3, [WITH_HASH] = 4};
+    sk_reply *reply = &call->reply;
+    sk_device device;
+    sk_device_get(call->keyspace, hit.id, &device);
+    const sk_slice *fields = device.fields;
+    sk_presence presence = sk_presence_of(call->keyspace, hit.id);
+    sk_twin twin = sk_twin_of(call->keyspace, hit.id);
+    sk_buffer delta = {0};
+    sk_json_lacking(&delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED]);
+    sk_reply_map(reply, PAIRS + more[detail]);
+    reply_text(reply, "id", hit.id);
+    for (enum sk_device_field field = 0; field < SK_DEVICE_EVERY; field++)
+        reply_text(reply, sk_device_field_name(field), fields[field]);
+    reply_number(reply, "every", sk_device_every_s(&device));
+    reply_lists(reply, &device);
+    reply_number(reply, "secret", fields[SK_DEVICE_SHA256].size > 0);
+    reply_number(reply, "certificate", fields[SK_DEVICE_CERTIFICATE].size > 0);
+    reply_number(reply, "disabled", fields[SK_DEVICE_DISABLED].size > 0);
+    reply_text(reply, "adopted", fields[SK_DEVICE_ADOPTED]);
+    reply_text(reply, "presence", sk_slice_text(sk_presence_name(presence.state)));
+    reply_number(reply, "since", presence.since_ms);
+    reply_number(reply, "seen", seen_ms(call, hit.id, presence));
+    reply_number(reply, "desired-version", twin.version[SK_TWIN_DESIRED]);
+    reply_number(reply, "reported-version", twin.version[SK_TWIN_REPORTED]);
+    reply_number(reply, "synced", delta.size == 2);
+    if (detail == WITH_DISTANCE) reply_number(reply, "distance", (uint64_t)(hit.distance_m + 0.5));
+    if (detail >= WITH_TWIN) {
+        reply_text(reply, "desired", twin.state[SK_TWIN_DESIRED]);
+        reply_text(reply, "reported", twin.state[SK_TWIN_REPORTED]);
+        reply_text(reply, "delta", sk_buffer_slice(&delta));
+    }
+    if (detail == WITH_HASH) reply_text(reply, "sha256", fields[SK_DEVICE_SHA256]);
+    size_t units = 4 + (twin.state[0].size + twin.state[1].size) / 128;
+    call->steps += units * SK_WORK_STEPS;
+    sk_keyspace_pace(call->keyspace, units);
+    sk_buffer_deinit(&delta);
+}
+
+// DEVICE GET id
+void sk_run_device_get(sk_command_call *call)
+{
+    if (!check_home(call)) return;
+    if (sk_device_get(call->keyspace, call->argv[2], &(sk_device){0}))
+        reply_device(call, (sk_device_hit){.id = call->argv[2]}, WITH_TWIN);
+    else sk_reply_null(&call->reply);
+}
+
+typedef struct query {
+    sk_device_search search;
+    sk_buffer terms[SK_SEARCH_TERMS_MAX];
+    bool full;
+} query;
+
+static bool read_near(sk_command_call *call, size_t at, sk_device_search *out)
+{
+    static const char error[] = "ERR NEAR takes a longitude, a latitude and a radius in metres";
+    if (!sk_call_double(call, at, error, &out->centre.longitude) ||
+        !sk_call_double(call, at + 1, error, &out->centre.latitude) ||
+        !sk_call_double(call, at + 2, error, &out->radius_m))
+        return false;
+    if (out->radius_m > 1e8) out->radius_m = 1e8; // beyond the far side of the earth
+    out->near = true;
+    return (sk_geo_valid(out->centre) && out->radius_m >= 0) || sk_call_fail(call, error);
+}
+
+static bool read_term(sk_command_call *call, size_t at, query *out)
+{
+    static const struct {
+        char word[12];
+        enum sk_device_term letter;
+    } words[] = {{"kind", SK_TERM_KIND},   {"capability", SK_TERM_CAPABILITY},
+                 {"label", SK_TERM_LABEL}, {"place", SK_TERM_PLACE},
+                 {"via", SK_TERM_VIA},     {"presence", SK_TERM_PRESENCE}};
+    size_t i = 0;
+    while (i < sizeof words / sizeof *words && !sk_call_option(call, at, words[i].word, 1)) i++;
+    if (i == sizeof words / sizeof *words) return sk_call_fail(call, SK_ERR_SYNTAX);
+    if (out->search.term_count == SK_SEARCH_TERMS_MAX)
+        return sk_call_fail(call, "ERR a search has 16 conditions at most");
+    sk_slice text = call->argv[at + 1];
+    if (words[i].letter == SK_TERM_PRESENCE) {
+        enum sk_presence_state state = 0;
+        while (state < SK_PRESENCE_STATES && !sk_call_is(call, at + 1, sk_presence_name(state))) state++;
+        if (state == SK_PRESENCE_STATES)
+            return sk_call_fail(call, "ERR PRESENCE takes online, sleeping, offline, lost or unknown");
+        text = sk_slice_text(sk_presence_name(state));
+    }
+    if (!sk_mqtt_string_valid(text))
+        return sk_call_fail(call, "ERR a condition takes UTF-8 without control characters");
+    sk_buffer *term = &out->terms[out->search.term_count];
+    sk_buffer_append_byte(term, (uint8_t)words[i].letter);
+    sk_buffer_append_slice(term, text);
+    out->search.terms[out->search.term_count++] = sk_buffer_slice(term);
+    return true;
+}
+
+static bool read_query(sk_command_call *call, query *out)
+{
+    int64_t count = COUNT_DEFAULT;
+    for (size_t at = 2; at < call->argc; at++) {
+        bool valid = true;
+        if (sk_call_is(call, at, "full")) {
+            out->full = true;
+        } else if (sk_call_option(call, at, "after", 1)) {
+            out->search.after = call->argv[++at];
+        } else if (sk_call_option(call, at, "count", 1)) {
+            valid = read_number(call, ++at, 1, COUNT_MAX, &count);
+        } else if (sk_call_option(call, at, "near", 3)) {
+            valid = read_near(call, at + 1, &out->search);
+            at += 3;
+        } else {
+            valid = read_term(call, at++, out);
+        }
+        if (!valid) return false;
+    }
+    out->search.count = (size_t)count;
+    return !(out->search.near && out->search.after.size) ||
+           sk_call_fail(call, "ERR NEAR sorts by distance, so it takes no AFTER");
+}
+
+static void find(sk_command_call *call, bool exports)
+{
+    query asked = {0};
+    sk_buffer found = {0};
+    if (check_home(call) && read_query(call, &asked)) {
+        call->steps += (size_t)sk_devices_find(call->keyspace, &asked.search, &found) * SK_WORK_STEPS;
+        const sk_device_hit *hits = (const sk_device_hit *)(const void *)found.data;
+        size_t count = found.size / sizeof *hits;
+        sk_reply_array(&call->reply, count);
+        for (size_t i = 0; i < count && !call->reply.over; i++) {
+            if (exports) reply_device(call, hits[i], WITH_HASH);
+            else if (asked.full) reply_device(call, hits[i], asked.search.near ? WITH_DISTANCE : DESCRIPTION);
+            else sk_reply_bulk(&call->reply, hits[i].id);
+        }
+    }
+    for (size_t i = 0; i < SK_SEARCH_TERMS_MAX; i++) sk_buffer_deinit(&asked.terms[i]);
+    sk_buffer_deinit(&found);
+}
+
+// DEVICE FIND [condition value ...] [NEAR longitude latitude metres] [AFTER id] [COUNT n] [FULL]
+void sk_run_device_find(sk_command_call *call)
+{
+    find(call, false);
+}
+
+// DEVICE EXPORT, with the same arguments
+void sk_run_device_export(sk_command_call *call)
+{
+    find(call, true);
+}
+
+void sk_run_device_stats(sk_command_call *call)
+{
+    if (!check_home(call)) return;
+    sk_reply_map(&call->reply, 1 + SK_PRESENCE_STATES);
+    reply_number(&call->reply, "devices", sk_device_row_count(call->keyspace, SK_DEVICE_ROWS(RECORD)));
+    for (enum sk_presence_state state = 0; state < SK_PRESENCE_STATES; state++)
+        reply_number(&call->reply, sk_presence_name(state),
+                     sk_device_row_count(call->keyspace, SK_DEVICE_GROUP(INDEX, sk_presence_term(state))));
+}
+
+// ---- Invitations and adoption ----
+
+static void drop_ended_invitations(sk_keyspace *keyspace)
+{
+    sk_value row;
+    for (sk_slice hash = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(INVITATION, hash), &hash, &row);) {
+        keyspace->machine.work++;
+        if (row.meta > keyspace->clock_ms) continue;
+        sk_device_row_remove(keyspace, SK_DEVICE_KEY(INVITATION, hash));
+        return; // one makes room for the next
+    }
+}
+
+static size_t reply_invitations(const sk_command_call *call, sk_reply *reply)
+{
+    size_t count = 0;
+    sk_invitation one;
+    for (sk_slice hash = {0}; sk_device_row_after(call->keyspace, SK_DEVICE_KEY(INVITATION, hash), &hash, NULL);) {
+        if (!sk_invitation_get(call->keyspace, hash, &one)) continue;
+        count++;
+        if (!reply) continue;
+        sk_reply_map(reply, 3);
+        reply_text(reply, "sha256", hash);
+        reply_number(reply, "left", one.left);
+        reply_number(reply, "ends", (uint64_t)sk_call_wall_of(call, one.ends_ms));
+    }
+    return count;
+}
+
+// DEVICE INVITE sha256 count seconds [option value ...]
+void sk_run_device_invite(sk_command_call *call)
+{
+    int64_t count, seconds;
+    uint8_t digest[32];
+    if (!check_home(call) || !read_number(call, 3, 0, INT32_MAX, &count) ||
+        !read_number(call, 4, 0, UINT32_MAX, &seconds))
+        return;
+    if (!sk_text_read_pasted_hex(call->argv[2], digest, sizeof digest)) {
+        sk_reply_error(&call->reply, "ERR an invitation is named by its token's SHA-256: 64 hexadecimal digits");
+        return;
+    }
+    sk_keyspace *keyspace = call->keyspace;
+    sk_device_draft draft = {0};
+    sk_buffer hash = {0}, device = {0};
+    sk_text_append_hex(&hash, digest, sizeof digest);
+    bool adds = count && !sk_invitation_get(keyspace, sk_buffer_slice(&hash), &(sk_invitation){0});
+    if (adds && sk_devices_are_full(keyspace)) {
+        sk_reply_error(&call->reply, SK_ERR_DEVICES_FULL);
+    } else if (adds && reply_invitations(call, NULL) >= INVITATIONS_MAX) {
+        sk_reply_errorf(&call->reply, "ERR there are %d invitations already", INVITATIONS_MAX);
+    } else if (read_options(call, 5, &draft)) {
+        drop_ended_invitations(keyspace);
+        sk_device_draft_write(&draft, &device);
+        sk_invitation_put(
+            keyspace, sk_buffer_slice(&hash),
+            &(sk_invitation){(uint64_t)count, keyspace->clock_ms + (uint64_t)seconds * 1000, sk_buffer_slice(&device)});
+        sk_reply_simple(&call->reply, "OK");
+    }
+    sk_device_draft_deinit(&draft);
+    sk_buffer_deinit(&hash);
+    sk_buffer_deinit(&device);
+}
+
+void sk_run_device_invitations(sk_command_call *call)
+{
+    if (!check_home(call)) return;
+    sk_reply_array(&call->reply, reply_invitations(call, NULL));
+    call->steps += reply_invitations(call, &call->reply) * SK_WORK_STEPS;
+}
+
+// DEVICE ADOPT HOMEASSISTANT|HOMIE [PREFIX prefix] [OFF]
+void sk_run_device_adopt(sk_command_call *call)
+{
+    enum sk_convention convention = sk_call_is(call, 2, "homie") ? SK_CONVENTION_HOMIE : SK_CONVENTION_HOME_ASSISTANT;
+    bool prefixed = sk_call_option(call, 3, "prefix", 1), off = sk_call_is(call, prefixed ? 5 : 3, "off");
+    sk_slice prefix = prefixed ? call->argv[4] : sk_slice_text(sk_convention_name(convention));
+    if (!check_home(call)) return;
+    if (!sk_call_is(call, 2, sk_convention_name(convention)) || call->argc != (prefixed ? 5U : 3U) + off) {
+        sk_reply_error(&call->reply, SK_ERR_SYNTAX);
+    } else if (prefix.size > SK_DEVICE_WORD_MAX || !sk_mqtt_topic_valid(prefix) || prefix.data[0] == '$' ||
+               prefix.data[prefix.size - 1] == '/') {
+        sk_reply_error(&call->reply,
+                       "ERR a prefix is a topic of up to 128 bytes, without $ at its start or / at its end");
+    } else if (!off && !sk_device_row_get(call->keyspace, SK_DEVICE_KEY(ADOPTION, prefix), &(sk_value){0}) &&
+               sk_device_row_count(call->keyspace, SK_DEVICE_ROWS(ADOPTION)) >= ADOPTIONS_MAX) {
+        sk_reply_errorf(&call->reply, "ERR %d prefixes are adopted already", ADOPTIONS_MAX);
+    } else {
+        sk_mqtt_change change;
+        begin_change(call, &change);
+        sk_adoption_set(&change, prefix, off ? SK_CONVENTION_NONE : convention);
+        sk_mqtt_finish(&change);
+        sk_reply_simple(&call->reply, "OK");
+    }
+}
+
+// Prefixes and their conventions.
+void sk_run_device_adoptions(sk_command_call *call)
+{
+    sk_value row;
+    if (!check_home(call)) return;
+    sk_reply_map(&call->reply, (size_t)sk_device_row_count(call->keyspace, SK_DEVICE_ROWS(ADOPTION)));
+    for (sk_slice prefix = {0}; sk_device_row_after(call->keyspace, SK_DEVICE_KEY(ADOPTION, prefix), &prefix, &row);) {
+        sk_reply_bulk(&call->reply, prefix);
+        sk_reply_text(&call->reply, sk_convention_name((enum sk_convention)row.meta));
+    }
+}
+
+void sk_run_device_help(sk_command_call *call)
+{
+    static const char *const lines[] = {
+        "DEVICE <subcommand> [<arg> ...]. Subcommands are:",
+        "ADD <id> [<option> <value> ...]",
+        "    Registers a device. Options: KIND, NAME, MANUFACTURER, MODEL, FIRMWARE, PLACE, LONGITUDE, LATITUDE,",
+        "    CAPABILITIES a,b, LABEL name=value, EVERY seconds, VIA gateway, USER name, SHA256 of its secret,",
+        "    CERTIFICATE yes|no, DISABLED yes|no.",
+        "SET <id> <option> <value> [<option> <value> ...]",
+        "    Changes it. An empty value clears an option.",
+        "DEL <id>",
+        "    Removes it, and disconnects it.",
+        "GET <id>",
+        "    Returns its description, presence and twin.",
+        "DESIRE|REPORT <id> <patch> [IFVERSION <n>]",
+        "    Applies a JSON merge patch to its desired or reported state, and returns the version.",
+        "FIND [KIND|CAPABILITY|LABEL|PLACE|VIA|PRESENCE <value> ...] [NEAR <longitude> <latitude> <metres>]",
+        "     [AFTER <id>] [COUNT <n>] [FULL]",
+        "    Returns the ids of devices that meet all conditions, or with FULL their descriptions.",
+        "EXPORT [<as for FIND>]",
+        "    Returns them with their twins and the hashes of their secrets.",
+        "STATS",
+        "    Counts devices by presence.",
+        "INVITE <sha256> <count> <seconds> [<option> <value> ...]",
+        "    Lets so many devices that know a token register themselves. A count of 0 ends that.",
+        "ADOPT HOMEASSISTANT|HOMIE [PREFIX <topic>] [OFF]",
+        "    Registers the devices that announce themselves.",
+        "INVITATIONS, ADOPTIONS",
+        "    List those two.",
+    };
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+}
