@@ -43,6 +43,7 @@
     X(MQTT_RELAYED, "mqtt-batch-relayed")                           \
     X(MQTT_LIFE_LOST, "mqtt-node-closed-its-clients")               \
     X(MQTT_DROPPED, "mqtt-queue-overflowed")                        \
+    X(MQTT_CUT_OFF, "mqtt-acknowledged-while-cut-off")              \
     X(WINDOW_CUT, "ended-within-its-window")
 
 enum sim_sometimes {

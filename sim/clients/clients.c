@@ -338,7 +338,8 @@ static void found(sim_clients *clients, client *one)
         (sim_operation){.kind = SIM_OPERATION_FOUND,
                         .key = clients->keys.spaces,
                         .amount = sim_swarm_window(swarm),
-                        .expect = swarm->weights[SIM_WORKLOADS_RULE] != 0});
+                        .expect = swarm->weights[SIM_WORKLOADS_RULE] != 0,
+                        .value = swarm->mqtt.on});
 }
 
 static void audit(sim_clients *clients, client *one)

@@ -59,6 +59,12 @@ static uint32_t draw(sim_devices *devices, uint64_t bound)
     return (uint32_t)sk_prng_below(&devices->prng, bound);
 }
 
+// Wills and groups need the log.
+static bool has_wills(const sim_devices *devices)
+{
+    return !devices->world->swarm.mqtt.plain && !devices->world->swarm.mergeable;
+}
+
 static void wake_within(sim_devices *devices, device *one, sk_ns time)
 {
     sim_world_push(devices->world, devices->world->now + 1 + sk_prng_below(&devices->prng, time), SIM_WORLD_CLIENT,
@@ -68,7 +74,7 @@ static void wake_within(sim_devices *devices, device *one, sk_ns time)
 sim_devices *sim_devices_open(sim_connections *connections, uint32_t client)
 {
     sim_world *world = connections->world;
-    if (!world->swarm.weights[SIM_WORKLOADS_MQTT]) return NULL;
+    if (!world->swarm.mqtt.on) return NULL;
     sim_devices *devices = sk_alloc(sizeof *devices);
     *devices = (sim_devices){.connections = connections, .world = world, .client = client, .missing = "devices work"};
     sk_prng_init(&devices->prng, ~world->swarm.seed ^ world->swarm.vary << 32);
@@ -76,7 +82,8 @@ sim_devices *sim_devices_open(sim_connections *connections, uint32_t client)
     for (uint32_t i = 0; i < SIM_DEVICES; i++) {
         static const uint32_t restless[] = {0, 5, 15, 40};
         kinds[i] = i == WATCHER ? SIM_DEVICE_STORED : (enum sim_device_kind)(draw(devices, 5) % 3);
-        if (world->swarm.mqtt.plain) kinds[i] = SIM_DEVICE_CLEAN;
+        if (world->swarm.mqtt.plain || (world->swarm.mergeable && kinds[i] == SIM_DEVICE_FICKLE))
+            kinds[i] = SIM_DEVICE_CLEAN;
         device *one = &devices->list[i];
         *one = (device){.number = i, .kind = kinds[i], .restless = restless[draw(devices, 4)], .hint = NO_TOPIC};
         one->lazy = !draw(devices, 3);
@@ -236,8 +243,7 @@ static void come(sim_devices *devices, device *one)
                                                                              .version = connect.version,
                                                                              .window = connect.receive_max,
                                                                              .stored = connect.session_expiry_s > 0});
-    if (!clearing && !world->swarm.mqtt.plain && draw(devices, 2))
-        add_will(devices, one->link, &connect, text, sizeof text);
+    if (!clearing && has_wills(devices) && draw(devices, 2)) add_will(devices, one->link, &connect, text, sizeof text);
     sk_mqtt_put_connect(&devices->bytes, &connect);
     flush(devices, one->link, false);
 }
@@ -291,7 +297,7 @@ void sim_devices_closed(sim_devices *devices, sim_connection *connection)
 static bool publish(sim_devices *devices, device *one, enum sim_mqtt_topic topic, uint8_t qos)
 {
     // It could not know which ids a session that it resumes still holds.
-    if (one->kind == SIM_DEVICE_FICKLE && qos == 2) qos = 1;
+    if ((one->kind == SIM_DEVICE_FICKLE || devices->world->swarm.mergeable) && qos == 2) qos = 1;
     uint16_t slot = 0;
     while (qos && slot < FLIGHTS && one->flights[slot].message) slot++;
     sim_message *message = slot < FLIGHTS ? sim_mqtt_message(devices->mqtt, one->link, topic, qos) : NULL;
@@ -307,6 +313,7 @@ static bool publish(sim_devices *devices, device *one, enum sim_mqtt_topic topic
 static void publish_some(sim_devices *devices, device *one)
 {
     unsigned topics = devices->world->swarm.mqtt.plain ? SIM_MQTT_TOPIC_RETAINED : SIM_MQTT_TOPIC_WILL;
+    if (devices->world->swarm.mergeable) topics = SIM_MQTT_TOPIC_SHARED;
     unsigned topic = one->hint == NO_TOPIC ? draw(devices, topics) : one->hint;
     for (uint32_t left = draw(devices, 2) ? 1 : 2 + draw(devices, 3); left && devices->published < WORK_MESSAGES;
          left--) {
@@ -318,6 +325,7 @@ static void publish_some(sim_devices *devices, device *one)
 static void change(sim_devices *devices, device *one, enum sim_filter filter)
 {
     bool lasting = filter == SIM_FILTER_SHARED || filter == SIM_FILTER_WILL;
+    if (one->kind == SIM_DEVICE_STORED && !one->link->life) return; // it would not last
     bool has = sim_mqtt_is_subscribed(devices->mqtt, one->number, filter);
     if (one->changing || (has && lasting) || (filter <= SIM_FILTER_PLAIN_A && one->kind != SIM_DEVICE_CLEAN)) return;
     sk_mqtt_subscription wanted = {.text = sk_slice_text(sim_filter_names[filter]),
@@ -335,9 +343,21 @@ static void change(sim_devices *devices, device *one, enum sim_filter filter)
                           &wanted, 1);
 }
 
-static bool lacks(const sim_devices *devices, const device *one, enum sim_filter filter)
+// SIM_FILTERS: it changes none now. A clean device wants to hear both lanes.
+static enum sim_filter choose_filter(sim_devices *devices, const device *one)
 {
-    return !sim_mqtt_is_subscribed(devices->mqtt, one->number, filter);
+    static const enum sim_filter usual[] = {SIM_FILTER_PLAIN, SIM_FILTER_QUEUED, SIM_FILTER_WILL};
+    unsigned filters = devices->world->swarm.mqtt.plain ? SIM_FILTER_RETAINED : SIM_FILTER_SHARED;
+    if (has_wills(devices)) filters = SIM_FILTERS;
+    if (one->hint != NO_TOPIC) return one->hint == SIM_MQTT_TOPIC_RETAINED ? SIM_FILTER_RETAINED : SIM_FILTERS;
+    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++) {
+        bool wanted =
+            one->kind == SIM_DEVICE_CLEAN ? draw(devices, 3) : one->number == WATCHER && usual[i] == SIM_FILTER_WILL;
+        if (wanted && usual[i] < filters && !sim_mqtt_is_subscribed(devices->mqtt, one->number, usual[i]))
+            return usual[i];
+    }
+    if (draw(devices, 3)) return SIM_FILTERS;
+    return draw(devices, 4) ? (enum sim_filter)draw(devices, filters) : one->filter;
 }
 
 // Returns the longest time until it acts again.
@@ -345,19 +365,13 @@ static sk_ns work(sim_devices *devices, device *one)
 {
     const sim_swarm_mqtt *shape = &devices->world->swarm.mqtt;
     if (!one->link->accepted) {
-        if (!draw(devices, 4)) go(devices, one, (enum parting)draw(devices, PARTINGS));
+        if (!draw(devices, devices->world->swarm.mergeable ? 12 : 4))
+            go(devices, one, (enum parting)draw(devices, PARTINGS));
         return one->link ? 2 * shape->think : SK_MS;
     }
     if (draw(devices, 4)) put_answers(devices, one);
-    if (one->hint == SIM_MQTT_TOPIC_RETAINED) change(devices, one, SIM_FILTER_RETAINED);
-    else if (one->number == WATCHER && !shape->plain && lacks(devices, one, SIM_FILTER_WILL))
-        change(devices, one, SIM_FILTER_WILL);
-    else if (one->kind == SIM_DEVICE_CLEAN && lacks(devices, one, SIM_FILTER_PLAIN) && draw(devices, 2))
-        change(devices, one, SIM_FILTER_PLAIN);
-    else if (one->kind == SIM_DEVICE_CLEAN && !shape->plain && lacks(devices, one, SIM_FILTER_WILL) && draw(devices, 2))
-        change(devices, one, SIM_FILTER_WILL);
-    else if (one->hint == NO_TOPIC && !draw(devices, 3))
-        change(devices, one, (enum sim_filter)draw(devices, shape->plain ? SIM_FILTER_RETAINED : SIM_FILTERS));
+    enum sim_filter filter = choose_filter(devices, one);
+    if (filter < SIM_FILTERS) change(devices, one, filter);
     bool soon = one->changing && draw(devices, 2); // devices subscribe to several filters when they come
     if (!one->changing || !draw(devices, 4)) publish_some(devices, one);
     one->hint = NO_TOPIC;
@@ -382,7 +396,7 @@ static bool is_busy(const device *one)
     for (size_t i = 0; i < FLIGHTS; i++) {
         if (one->flights[i].message) return true;
     }
-    return !one->link || !one->link->accepted || one->changing;
+    return !one->link || !one->link->life || one->changing;
 }
 
 static bool has_stray_link(sim_devices *devices)
@@ -435,7 +449,7 @@ static void advance(sim_devices *devices)
 // Nobody gives up any more, so a packet that is never answered makes the run stuck.
 static void finish(sim_devices *devices, device *one)
 {
-    if (!one->link->accepted) return;
+    if (!one->link->life) return;
     put_answers(devices, one);
     if (one->finished) return;
     one->finished = devices->stage == STAGE_CLEAR || publish(devices, one, SIM_MQTT_TOPIC_PLAIN_A, 1);
@@ -505,7 +519,7 @@ static bool on_packet(sim_devices *devices, sim_link *link, const sk_mqtt_packet
     if ((packet->type == SK_MQTT_CONNACK) == (link->accepted != 0)) return false;
     switch (packet->type) {
     case SK_MQTT_CONNACK:
-        if (packet->reason) return true;
+        if (packet->reason) return sim_mqtt_may_refuse(devices->mqtt, link);
         sim_mqtt_on_connack(devices->mqtt, link, packet->session_present);
         if (link->left) return true;
         put_flights_again(devices, one);

@@ -394,14 +394,15 @@ static void shape_rivals(sim_swarm *swarm)
 static void shape_mqtt(sim_swarm *swarm, sk_prng prng)
 {
     sim_swarm_mqtt *mqtt = &swarm->mqtt;
-    mqtt->plain = sk_prng_chance(&prng, 1, 5);
-    mqtt->early = sk_prng_chance(&prng, 3, 4);
+    mqtt->on = true;
+    mqtt->plain = sk_prng_chance(&prng, 1, 5) && !swarm->mergeable;
+    mqtt->early = sk_prng_chance(&prng, 3, 4) || swarm->mergeable;
     mqtt->id_range = (uint16_t)PICK(2, 4, 4, 8, 32768);
     mqtt->window = (uint16_t)PICK(4, 16);
     mqtt->think = PICK_US(200000, 300000, 500000);
     mqtt->progress_interval = PICK_US(100000, 500000, 2000000);
-    mqtt->save_interval = PICK_US(300000, 2000000);
-    swarm->space_memory_max = sk_prng_chance(&prng, 1, 8) ? 24000 : 0;
+    mqtt->save_interval = PICK_US(2000, 300000, 2000000);
+    swarm->space_memory_max = sk_prng_chance(&prng, 1, 8) && !swarm->mergeable ? 24000 : 0;
     swarm->client_count = 1;
     swarm->pipeline_max = 1;
     swarm->think_mean = SK_S;
@@ -469,7 +470,8 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     if (swarm->preset.failure == SIM_FAILURE_SHORT || swarm->preset.failure == SIM_FAILURE_BYZANTINE)
         shape_short(swarm, sk_prng_split(&prng), given);
     if (swarm->weights[SIM_WORKLOADS_RIVALS]) shape_rivals(swarm);
-    if (swarm->weights[SIM_WORKLOADS_MQTT]) shape_mqtt(swarm, sk_prng_split(&prng));
+    if (swarm->weights[SIM_WORKLOADS_MQTT] || swarm->weights[SIM_WORKLOADS_MERGE_MQTT])
+        shape_mqtt(swarm, sk_prng_split(&prng));
     sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);
     uint32_t block = given->block ? given->block : (uint32_t)PICK(1, 256); // as small as the segments are
     swarm->block_size = block > 1 ? block : 0;

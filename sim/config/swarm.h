@@ -32,6 +32,7 @@ enum {
     SIM_WORKLOADS_RIVALS = 27,
     SIM_WORKLOADS_ACKS = 28,
     SIM_WORKLOADS_MQTT = 30,
+    SIM_WORKLOADS_MERGE_MQTT = 31,
 };
 
 typedef struct sim_swarm_phase {
@@ -69,8 +70,9 @@ typedef struct sim_swarm_copies {
     char alters[SIM_SWARM_ALTERS][64]; // options that the workload `space` sets, in place of creating spaces
 } sim_swarm_copies;
 
-// The workload `mqtt`.
+// The workloads `mqtt` and `merge-mqtt`.
 typedef struct sim_swarm_mqtt {
+    bool on;
     bool plain; // no device has a session, a will or a retained message
     bool early; // nodes attach before their first client
     uint16_t id_range, window;

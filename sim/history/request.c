@@ -158,7 +158,7 @@ bool sim_request_merges(enum sim_operation_kind kind)
 
 // For `window` see sim_swarm_window. The rule picks one of the siblings, as the check requires, but not the last
 // writer's.
-static void write_found(sk_buffer *out, const char *protocol, int64_t window, bool rule)
+static void write_found(sk_buffer *out, const char *protocol, int64_t window, bool rule, bool topics)
 {
     char ms[24];
     snprintf(ms, sizeof ms, "%" PRId64, window);
@@ -168,6 +168,8 @@ static void write_found(sk_buffer *out, const char *protocol, int64_t window, bo
     for (int i = 0; i < (window < 0 ? 2 : window > 0 ? 4 : 0); i++) words[count++] = durability[i];
     const char *conflict[] = {"OPTION", "conflict", "custom", "rule", "return function(s) return s[1] end"};
     for (int i = 0; i < (rule ? 5 : 0); i++) words[count++] = conflict[i];
+    const char *mqtt[] = {"OPTION", "mqtt", "yes"};
+    for (int i = 0; i < (topics ? 3 : 0); i++) words[count++] = mqtt[i];
     write_header(out, '*', count);
     for (int i = 0; i < count; i++) write_argument(out, words[i], 0);
 }
@@ -250,7 +252,7 @@ void sim_request_write(const sim_operation *op, const char *key, const sim_reque
         return;
     }
     if (op->kind == SIM_OPERATION_FOUND) {
-        write_found(out, key, op->amount, op->expect != 0);
+        write_found(out, key, op->amount, op->expect != 0, op->value != 0);
         return;
     }
     if (sim_request_moves(op->kind)) {

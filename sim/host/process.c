@@ -342,7 +342,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     // Some stages of other presets demand that the leader stays.
     config->leadership.dwell = swarm->voters_min ? SK_S : 0;
     if (swarm->voters_min) config->leadership.voters_min = swarm->voters_min;
-    if (swarm->weights[SIM_WORKLOADS_MQTT]) {
+    if (swarm->mqtt.on) {
         config->mqtt.on = swarm->mqtt.early;
         config->mqtt.id_range = swarm->mqtt.id_range;
         config->mqtt.window = swarm->mqtt.window;

@@ -6,13 +6,15 @@
 #include "node/mqtt/lanes.h"
 #include "redis/mqtt/apply.h"
 #include "resp/number.h"
+#include "sim/invariants/merging.h"
 
 #define BIT(filter) (1u << SIM_FILTER_##filter)
 
 enum { HELD_MAX = 64 };
 
-const char *const sim_topic_names[] = {"p/a", "p/b", "q/a", "q/b", "r/a", "r/b", "job", "will"};
-const char *const sim_filter_names[] = {"p/#", "p/a", "q/a", "q/b", "q/+", "r/#", "$share/g/job", "will"};
+// A mergeable space has the prefix "m".
+const char *const sim_topic_names[] = {"mp/a", "mp/b", "mq/a", "mq/b", "mr/a", "mr/b", "job", "will"};
+const char *const sim_filter_names[] = {"mp/#", "mp/a", "mq/a", "mq/b", "mq/+", "mr/#", "$share/g/job", "will"};
 
 unsigned sim_filters_of(enum sim_mqtt_topic topic)
 {
@@ -44,8 +46,10 @@ typedef struct subscriber {
     sim_moment granted[SIM_FILTERS]; // when that QoS was; 0: it is not known to be
     bool has_session;
     bool awaits_retained;
-    sim_moment forced;      // when a node last forced its way to this id
-    held_id held[HELD_MAX]; // QoS 2 that it has received, and the broker has not released
+    const sim_link *link;             // its last that was accepted
+    const sim_message *last_retained; // heard on that since it subscribed, of SIM_MQTT_TOPIC_RETAINED
+    sim_moment forced;                // when a node last forced its way to this id
+    held_id held[HELD_MAX];           // QoS 2 that it has received, and the broker has not released
     size_t held_count;
 } subscriber;
 
@@ -53,6 +57,8 @@ struct sim_mqtt {
     sim_world *world;
     sim_moment now;
     bool sessions_end;
+    bool merged;
+    sim_moment knows[SK_NODES_MAX + 1]; // the node has applied what was acknowledged before
     subscriber subscribers[SIM_DEVICES];
     sk_ring links; // pointers
     uint32_t count;
@@ -63,6 +69,7 @@ sim_mqtt *sim_mqtt_open(sim_world *world, const enum sim_device_kind *kinds)
 {
     sim_mqtt *mqtt = sk_alloc_zeroed(sizeof *mqtt);
     mqtt->world = world;
+    mqtt->merged = world->swarm.mergeable;
     sk_ring_init(&mqtt->links, sizeof(sim_link *));
     for (size_t i = 0; i < SIM_DEVICES; i++) mqtt->subscribers[i].kind = kinds[i];
     return mqtt;
@@ -95,6 +102,22 @@ static void fail(const sim_mqtt *mqtt, const sim_link *link, const sim_message *
                    link->number, link->node, message ? message->number : 0, what, tail);
 }
 
+static bool is_retained(const sim_message *message)
+{
+    return message->topic == SIM_MQTT_TOPIC_RETAINED || message->topic == SIM_MQTT_TOPIC_REMOVED;
+}
+
+// Not 0 while the node should serve without a life. It changes if the node has had one meanwhile.
+static uint64_t time_alone(const sim_mqtt *mqtt, sk_node_id id)
+{
+    const sim_computer *computer = &mqtt->world->computers[id];
+    const sk_broker *broker = broker_of(mqtt, id);
+    if (!mqtt->merged || !broker || broker->life || broker->leaving || computer->stopping || computer->replaced ||
+        computer->damaged_boot || !sim_merging_is_seated(computer))
+        return 0;
+    return computer->boots << 32 | broker->counts.lives_lost;
+}
+
 // ---- What devices do ----
 
 sim_link *sim_mqtt_link(sim_mqtt *mqtt, sim_link link)
@@ -104,13 +127,17 @@ sim_link *sim_mqtt_link(sim_mqtt *mqtt, sim_link link)
     *(sim_link **)sk_ring_push(&mqtt->links) = made;
     made->number = (uint32_t)mqtt->links.count;
     made->opened = ++mqtt->now;
+    made->waited_in = time_alone(mqtt, link.node);
     return made;
 }
 
 static void release_from(sim_mqtt *mqtt, uint32_t device, unsigned filters)
 {
     mqtt->subscribers[device].sure &= ~filters;
-    if (filters & BIT(RETAINED)) mqtt->subscribers[device].awaits_retained = false;
+    if (filters & BIT(RETAINED)) {
+        mqtt->subscribers[device].awaits_retained = false;
+        mqtt->subscribers[device].last_retained = NULL;
+    }
     for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
         one->receipts[device].owed &= (uint8_t)~filters;
 }
@@ -154,6 +181,16 @@ static unsigned owed_to(const subscriber *one, bool stored)
     return one->kind == SIM_DEVICE_STORED ? filters : filters & ~BIT(SHARED);
 }
 
+// The filters whose subscriptions count for a message of a mergeable space that is sent now to this node.
+static unsigned known_at(const sim_mqtt *mqtt, const subscriber *one, sk_node_id node)
+{
+    if (one->kind == SIM_DEVICE_CLEAN) return one->link && one->link->node == node ? ~BIT(RETAINED) : 0;
+    unsigned filters = 0;
+    for (unsigned i = 0; i < SIM_FILTERS; i++)
+        filters |= one->granted[i] && one->granted[i] < mqtt->knows[node] ? 1u << i : 0;
+    return filters;
+}
+
 sim_message *sim_mqtt_message(sim_mqtt *mqtt, sim_link *link, enum sim_mqtt_topic topic, uint8_t qos)
 {
     if (mqtt->count == SIM_MQTT_MESSAGES_MAX) return NULL;
@@ -165,6 +202,7 @@ sim_message *sim_mqtt_message(sim_mqtt *mqtt, sim_link *link, enum sim_mqtt_topi
         made->receipts[i].allowed = (uint8_t)(one->maybe & sim_filters_of(topic));
         if (qos)
             made->receipts[i].owed = (uint8_t)(owed_to(one, one->kind != SIM_DEVICE_CLEAN) & sim_filters_of(topic));
+        if (mqtt->merged) made->receipts[i].owed &= (uint8_t)known_at(mqtt, one, link->node);
     }
     return made;
 }
@@ -180,6 +218,7 @@ void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, 
         one->receipts[link->device].allowed |= (uint8_t)(1u << filter & sim_filters_of(one->topic));
     if (filter != SIM_FILTER_RETAINED || link->asked_retained) return;
     link->asked_retained = ++mqtt->now;
+    if (mqtt->merged) return;
     for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
         own->awaits_retained |= own->kind == SIM_DEVICE_CLEAN && one->topic == SIM_MQTT_TOPIC_RETAINED && one->visible;
 }
@@ -203,13 +242,20 @@ void sim_mqtt_finish(sim_link *link, uint16_t id)
 
 // ---- Answers ----
 
+bool sim_mqtt_may_refuse(const sim_mqtt *mqtt, const sim_link *link)
+{
+    return link->left || !link->waited_in || link->waited_in != time_alone(mqtt, link->node);
+}
+
 void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
 {
     subscriber *own = &mqtt->subscribers[link->device];
     link->accepted = ++mqtt->now;
     link->life = broker_of(mqtt, link->node)->life;
     if (link->left && (!link->will_delay_s || !link->stored)) will_is_due(mqtt, link);
-    if (link->left || mqtt->sessions_end) return;
+    if (link->life) mqtt->knows[link->node] = link->opened;
+    if (!link->left) own->link = link;
+    if (link->left || mqtt->sessions_end || !link->life) return;
     if (own->kind == SIM_DEVICE_CLEAN ? present : own->kind == SIM_DEVICE_STORED && own->has_session && !present)
         sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "device %" PRIu32 " %s", link->device,
                        present ? "finds a session after Clean Start" : "has lost its session");
@@ -224,11 +270,6 @@ void sim_mqtt_on_suback(sim_mqtt *mqtt, const sim_link *link, enum sim_filter fi
     else if (own->kind != SIM_DEVICE_FICKLE) own->maybe &= ~(1u << filter);
 }
 
-static bool is_retained(const sim_message *message)
-{
-    return message->topic == SIM_MQTT_TOPIC_RETAINED || message->topic == SIM_MQTT_TOPIC_REMOVED;
-}
-
 static void note_visible(sim_mqtt *mqtt, sim_message *message)
 {
     if (is_retained(message) && message->qos && !message->visible) message->visible = ++mqtt->now;
@@ -239,6 +280,9 @@ void sim_mqtt_on_acknowledged(sim_mqtt *mqtt, const sim_link *link, sim_message 
     message->acknowledged = ++mqtt->now;
     message->expired_ms = sk_broker_now_ms(broker_of(mqtt, link->node)) + 1000 * SIM_MQTT_SOON_S + 1;
     note_visible(mqtt, message);
+    if (!link->life) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_CUT_OFF);
+    // The node that has taken it may know less than the one that was asked first.
+    for (size_t i = 0; mqtt->merged && link != message->link && i < SIM_DEVICES; i++) message->receipts[i].owed = 0;
 }
 
 void sim_mqtt_on_release(sim_mqtt *mqtt, sim_link *link, uint16_t id)
@@ -264,15 +308,16 @@ static bool replaces(const sim_link *later, const sim_link *earlier)
     return later->device == earlier->device && earlier->accepted && earlier->accepted < later->opened;
 }
 
-// Whether a subscriber at the node `at` that gets both must get them in this order.
-static bool precedes(const sim_mqtt *mqtt, const sim_message *first, const sim_message *second, sk_node_id at)
+// Whether a subscriber that gets both must get them in this order.
+static bool precedes(const sim_mqtt *mqtt, const sim_message *first, const sim_message *second)
 {
     if (first->link->device != second->link->device || first->sends > 1 || first == second) return false;
     if (first->topic == SIM_MQTT_TOPIC_SHARED || second->topic == SIM_MQTT_TOPIC_SHARED) return false;
+    if (mqtt->merged && (first->link != second->link || is_retained(first) || is_retained(second))) return false;
     if (first->topic == SIM_MQTT_TOPIC_WILL) return replaces(second->link, first->link);
     if (first->link != second->link) return first->acknowledged && first->acknowledged < second->link->opened;
     if (second->topic != SIM_MQTT_TOPIC_WILL) return first->number < second->number && second->sends == 1;
-    return ended_in_order(mqtt, second->link, at);
+    return second->in_order;
 }
 
 static bool may_repeat(const sim_mqtt *mqtt, const sim_message *message)
@@ -294,13 +339,13 @@ static bool may_have_lost(const sim_mqtt *mqtt, const sim_link *link)
 
 static void check_order(sim_mqtt *mqtt, sim_link *link, const sim_message *message, uint8_t qos)
 {
+    if (mqtt->merged && mqtt->subscribers[link->device].kind == SIM_DEVICE_STORED) return; // a move may be repeated
     const delivery *list = (const delivery *)(const void *)link->deliveries.data;
     for (size_t i = 0; i < link->deliveries.size / sizeof *list; i++) {
         if (!travel_together(mqtt, link, qos, list[i].qos)) continue;
         if (list[i].message == message && !may_repeat(mqtt, message) && message->topic != SIM_MQTT_TOPIC_SHARED)
             fail(mqtt, link, message, "comes twice on one connection", NULL);
-        if (precedes(mqtt, message, list[i].message, link->node))
-            fail(mqtt, link, message, "comes after message", list[i].message);
+        if (precedes(mqtt, message, list[i].message)) fail(mqtt, link, message, "comes after message", list[i].message);
     }
     sk_buffer_append(&link->deliveries, &(delivery){message, qos}, sizeof(delivery));
     if (link->left || !travel_together(mqtt, link, qos, 1) || may_have_lost(mqtt, link)) return;
@@ -308,14 +353,15 @@ static void check_order(sim_mqtt *mqtt, sim_link *link, const sim_message *messa
         const sim_receipt *receipt = &one->receipts[link->device];
         if (!receipt->owed || receipt->heard || one->expires || one->removes) continue;
         bool taken = one->acknowledged || (one->topic != SIM_MQTT_TOPIC_WILL && message->topic != SIM_MQTT_TOPIC_WILL);
-        if (taken && precedes(mqtt, one, message, link->node)) fail(mqtt, link, message, "comes before message", one);
+        if (taken && precedes(mqtt, one, message)) fail(mqtt, link, message, "comes before message", one);
     }
 }
 
-static void check_will(const sim_mqtt *mqtt, const sim_link *link, const sim_message *will)
+static void check_will(const sim_mqtt *mqtt, const sim_link *link, sim_message *will)
 {
     const sim_link *owner = will->link;
-    if (owner->goodbye && owner->bytes_read == owner->bytes_sent && ended_in_order(mqtt, owner, link->node))
+    will->in_order |= ended_in_order(mqtt, owner, link->node);
+    if (owner->goodbye && owner->bytes_read == owner->bytes_sent && will->in_order)
         fail(mqtt, link, will, "is the will of a connection that said goodbye", NULL);
     if (mqtt->subscribers[owner->device].kind == SIM_DEVICE_STORED && owner->will_delay_s == SIM_MQTT_NEVER_S &&
         !mqtt->sessions_end)
@@ -326,6 +372,7 @@ static void check_will(const sim_mqtt *mqtt, const sim_link *link, const sim_mes
 static const sim_message *hidden_by(const sim_mqtt *mqtt, enum sim_mqtt_topic topic, const sim_message *value,
                                     sim_moment asked)
 {
+    if (mqtt->merged) return NULL;
     for (const sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++) {
         if (one->topic != topic || !one->visible || one->visible > asked) continue;
         if (!value) return one;
@@ -377,7 +424,7 @@ static bool take_id(sim_mqtt *mqtt, const sim_link *link, const sim_message *mes
 static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message,
                          const sk_mqtt_publish *publish)
 {
-    if (may_repeat(mqtt, message)) return;
+    if (may_repeat(mqtt, message) || mqtt->merged) return;
     for (size_t i = 0; message->topic == SIM_MQTT_TOPIC_SHARED && i < SIM_DEVICES; i++) {
         const sim_receipt *other = &message->receipts[i];
         if (other->heard && other->qos == 2) fail(mqtt, link, message, "comes again after QoS 2 in its group", NULL);
@@ -421,19 +468,26 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
     link->holds |= publish->qos == 2;
     bool fresh = !link->left && (!publish->qos || take_id(mqtt, link, message, publish));
     if (!message) return;
-    if (replaces(message->link, link) && message->link->accepted)
+    if (replaces(message->link, link) && message->link->accepted && !mqtt->merged)
         fail(mqtt, link, message, "is from the connection that has replaced this one", NULL);
     if (message->topic == SIM_MQTT_TOPIC_WILL) check_will(mqtt, link, message);
-    if (message->expires && message->expired_ms && message->sends == 1 && !publish->dup && !link->holds &&
-        sk_broker_now_ms(broker_of(mqtt, link->node)) > message->expired_ms)
+    if (message->expires && !mqtt->merged && message->expired_ms && message->sends == 1 && !publish->dup &&
+        !link->holds && sk_broker_now_ms(broker_of(mqtt, link->node)) > message->expired_ms)
         fail(mqtt, link, message, "has expired", NULL);
+    if (publish->retain && !publish->dup && !link->left && !link->holds && link->life &&
+        !(mqtt->subscribers[link->device].maybe & BIT(RETAINED)))
+        fail(mqtt, link, message, "comes as retained after UNSUBACK", NULL);
     if (publish->retain) check_retained(mqtt, link, message);
     else check_order(mqtt, link, message, publish->qos);
     note_visible(mqtt, message);
     if (!fresh) return;
-    if (message->topic == SIM_MQTT_TOPIC_RETAINED) mqtt->subscribers[link->device].awaits_retained = false;
+    if (message->topic == SIM_MQTT_TOPIC_RETAINED) {
+        mqtt->subscribers[link->device].awaits_retained = false;
+        mqtt->subscribers[link->device].last_retained = message;
+    }
     sim_receipt *receipt = &message->receipts[link->device];
-    if (!receipt->allowed && !is_renewed(publish)) fail(mqtt, link, message, "comes without a subscription", NULL);
+    if (!receipt->allowed && !is_renewed(publish) && link->life)
+        fail(mqtt, link, message, "comes without a subscription", NULL);
     if (publish->retain) return;
     check_repeat(mqtt, link, message, publish);
     check_qos(mqtt, link, message, publish->qos);
@@ -461,6 +515,9 @@ void sim_mqtt_turned(sim_mqtt *mqtt, const sim_computer *computer)
     if (broker->counts.logged && mqtt->world->swarm.mqtt.plain)
         sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "node %" PRIu32 " logs a message that nobody stores",
                        computer->id);
+    if (broker->life && !broker->events.size && broker->snapshots == sk_engine_of(broker->home)->snapshots_installed &&
+        !sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LIFE, broker->life), &(sk_value){0}))
+        sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "node %" PRIu32 " serves after its expulsion", computer->id);
     if (broker->counts.relayed) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_RELAYED);
     if (broker->counts.lives_lost) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_LIFE_LOST);
     if (broker->totals.dropped) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_DROPPED);
@@ -480,9 +537,20 @@ static uint32_t awaited_by(const sim_message *message)
     return waiting;
 }
 
+// Whether a mergeable space may have lost what a node had acknowledged.
+static bool may_have_forgotten(const sim_world *world)
+{
+    for (int i = 0; i < SIM_FAULT_END; i++) {
+        enum sim_fault_class class = sim_fault_class_of((enum sim_fault)i);
+        if (world->faults[i] && (class == SIM_CLASS_STORAGE || class == SIM_CLASS_LOSS || class == SIM_CLASS_OPERATOR))
+            return true;
+    }
+    return world->swarm.durability != SK_DURABILITY_ALWAYS;
+}
+
 bool sim_mqtt_is_delivered(const sim_mqtt *mqtt, char *why, size_t size)
 {
-    uint64_t dropped = 0;
+    uint64_t dropped = mqtt->merged && may_have_forgotten(mqtt->world) ? UINT64_MAX : 0;
     for (sk_node_id id = 1; id <= mqtt->world->computer_count; id++) {
         const sk_broker *broker = broker_of(mqtt, id);
         if (broker && broker->totals.dropped > dropped) dropped = broker->totals.dropped;
@@ -503,10 +571,11 @@ bool sim_mqtt_is_delivered(const sim_mqtt *mqtt, char *why, size_t size)
 }
 
 // Its number; 0: there is none.
-static int64_t retained_at(const sk_broker *broker, enum sim_mqtt_topic topic)
+static int64_t retained_at(const sk_broker *broker, enum sim_mqtt_topic topic, bool logged)
 {
     sk_mqtt_retained found;
-    if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, sk_slice_text(sim_topic_names[topic]), &found))
+    if (!sk_mqtt_retained_get(broker->keyspace, logged ? NULL : &broker->local, sk_slice_text(sim_topic_names[topic]),
+                              &found))
         return 0;
     sk_slice digits = found.message.payload;
     while (digits.size && digits.data[digits.size - 1] == ' ') digits.size--;
@@ -532,13 +601,31 @@ bool sim_mqtt_is_settled(const sim_mqtt *mqtt, char *why, size_t size)
         if (!broker) continue;
         snprintf(why, size, "node %" PRIu32 " still stores messages", id);
         if (sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(MESSAGE))) return false;
+        snprintf(why, size, "node %" PRIu32 " keeps messages in its spool", id);
+        if (broker->merged.spool.count) return false;
         for (enum sim_mqtt_topic topic = SIM_MQTT_TOPIC_RETAINED; topic <= SIM_MQTT_TOPIC_REMOVED; topic++) {
-            int64_t number = retained_at(broker, topic);
+            int64_t number = retained_at(broker, topic, false);
             snprintf(why, size, "node %" PRIu32 " retains message %" PRId64 " for %s", id, number,
                      sim_topic_names[topic]);
-            if (!may_be_last(mqtt, topic, number) || (other && number != retained_at(other, topic))) return false;
+            if (!may_be_last(mqtt, topic, number) ||
+                number != retained_at(other ? other : broker, topic, !mqtt->merged))
+                return false;
         }
         other = broker;
+    }
+    if (!mqtt->merged || !other || may_have_forgotten(mqtt->world)) return true;
+    int64_t number = retained_at(other, SIM_MQTT_TOPIC_RETAINED, false);
+    for (const sim_message *one = mqtt->messages; !number && one < mqtt->messages + mqtt->count; one++) {
+        snprintf(why, size, "no node retains message %" PRIu32 " or another", one->number);
+        if (one->topic == SIM_MQTT_TOPIC_RETAINED && one->acknowledged) return false;
+    }
+    for (uint32_t i = 0; i < SIM_DEVICES; i++) {
+        const subscriber *one = &mqtt->subscribers[i];
+        snprintf(why, size, "device %" PRIu32 " has not heard last of message %" PRId64 ", which is retained", i,
+                 number);
+        if (one->kind == SIM_DEVICE_CLEAN && (one->sure & BIT(RETAINED)) &&
+            (one->last_retained ? one->last_retained->number : 0) != number)
+            return false;
     }
     return true;
 }

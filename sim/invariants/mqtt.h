@@ -12,6 +12,10 @@
 //  8. Windows hold, an id is not reused while it is open, and nothing stays stored in the end.
 //  9. Traffic that nobody stores is not logged as such.
 //
+// The topics of a mergeable space are promised less: 1 for subscriptions that the publisher's node knew, while no disk
+// loses anything; 2 on that node; 4 within a connection, for what is not retained. A node that is cut off refuses
+// nobody. In the end all nodes retain the same, and a clean subscriber has heard that last.
+//
 // It looks into the nodes only for their clocks, lives, forced takeovers and the final state.
 #ifndef SIM_INVARIANTS_MQTT_H
 #define SIM_INVARIANTS_MQTT_H
@@ -69,7 +73,8 @@ typedef struct sim_link {
     bool goodbye;
     bool holds; // the node may have held packets back for a commit
     uint64_t bytes_sent, bytes_read;
-    uint64_t life; // of its node
+    uint64_t life;      // of its node; 0: that was cut off
+    uint64_t waited_in; // the node's history of lives when it was opened, if that should serve it alone; else 0
     sim_moment opened, accepted, asked_retained;
     struct sim_message *will;
     uint32_t will_delay_s;
@@ -91,6 +96,7 @@ typedef struct sim_message {
     enum sim_mqtt_topic topic;
     uint8_t qos;
     bool expires, removes;
+    bool in_order; // a will: its connection's own node has logged the end
     uint32_t sends;
     sim_moment sent, acknowledged;
     sim_moment visible;  // retained: from then on it is known to have been applied
@@ -116,6 +122,7 @@ void sim_mqtt_end_sessions(sim_mqtt *mqtt);
 
 // ---- What a node sends ----
 
+bool sim_mqtt_may_refuse(const sim_mqtt *mqtt, const sim_link *link);
 void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present);
 void sim_mqtt_on_suback(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter, bool subscribed);
 void sim_mqtt_on_acknowledged(sim_mqtt *mqtt, const sim_link *link, sim_message *message);

@@ -37,6 +37,7 @@ static const sim_workload table[] = {
     {"acks", "WAIT after writes that a failover may lose", sim_workload_append},
     {"edges", "fenced flushes and blocked pops that meet transactions across spaces", sim_workload_register},
     {"mqtt", "devices that publish, subscribe and move between nodes", sim_workload_register},
+    {"merge-mqtt", "the same with topics of a mergeable space", sim_workload_merge_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");
