@@ -305,7 +305,8 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     if (!sk_list_empty(&broker->closed)) return 0;
     if (!broker->home) return at;
     if (broker->events.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->urgent)) return 0;
-    if (!sk_list_empty(&broker->written) || sk_mqtt_spool_is_due(broker)) return 0;
+    if (!sk_list_empty(&broker->written)) return 0;
+    at = sk_earlier(at, sk_mqtt_spool_deadline(broker));
     if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
     if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
     if (!sk_list_empty(&broker->progressed)) at = sk_earlier(at, broker->progress_at);

@@ -133,8 +133,8 @@ static void end_move(sk_broker *broker)
         argv[argc++] = sk_slice_make(list[i].key, KEY_SIZE);
         sk_tree_remove(&broker->merged.spool, argv[argc - 1]);
         if (i + 1 < count && list[i + 1].space == list[i].space) continue;
-        sk_mqtt_write(broker, (sk_mqtt_order){.space = sk_spaces_find(broker->engines->spaces, list[i].space)}, argc,
-                      argv);
+        sk_space *space = sk_spaces_find(broker->engines->spaces, list[i].space);
+        if (space) sk_mqtt_write(broker, (sk_mqtt_order){.space = space, .removes = true}, argc, argv);
         argc = 1;
     }
     sk_buffer_deinit(&words);
@@ -151,20 +151,28 @@ static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
            !sk_mqtt_lane_is_full(broker, &broker->log) && seek_ours(broker, cursor);
 }
 
+// A key that stayed would be moved again after a restart, however much later.
 void sk_mqtt_spool_turn(sk_broker *broker)
 {
-    if (broker->merged.moving.size) {
-        if (!move_is_over(broker)) return;
-        if (broker->merged.moving_life == broker->life) end_move(broker);
-        sk_buffer_deinit(&broker->merged.moving);
+    sk_mqtt_merged *merged = &broker->merged;
+    if (merged->moving.size && !merged->remove_at && move_is_over(broker))
+        merged->remove_at = merged->moving_life == broker->life ? 1 : SK_NEVER;
+    if (merged->remove_at && broker->env->now >= merged->remove_at && !merged->removing) {
+        merged->remove_at = SK_NEVER;
+        end_move(broker);
     }
+    if (merged->moving.size && (merged->remove_at != SK_NEVER || merged->removing)) return;
+    sk_buffer_deinit(&merged->moving);
+    merged->remove_at = 0;
     sk_tree_cursor cursor;
     if (may_begin(broker, &cursor)) begin_move(broker, &cursor);
 }
 
-bool sk_mqtt_spool_is_due(const sk_broker *broker)
+sk_ns sk_mqtt_spool_deadline(const sk_broker *broker)
 {
+    const sk_mqtt_merged *merged = &broker->merged;
     sk_tree_cursor cursor;
-    if (!broker->merged.spaces.size) return false;
-    return broker->merged.moving.size ? move_is_over(broker) : may_begin(broker, &cursor);
+    if (!merged->spaces.size || merged->removing) return SK_NEVER;
+    if (merged->remove_at) return merged->remove_at == SK_NEVER ? 0 : merged->remove_at;
+    return (merged->moving.size ? move_is_over(broker) : may_begin(broker, &cursor)) ? 0 : SK_NEVER;
 }

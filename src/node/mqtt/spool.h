@@ -11,7 +11,7 @@
 void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_order order, sk_slice message);
 void sk_mqtt_spool_note(sk_broker *broker, const sk_space *space, sk_slice key, bool exists); // any key that changed
 void sk_mqtt_spool_turn(sk_broker *broker);
-bool sk_mqtt_spool_is_due(const sk_broker *broker);
+sk_ns sk_mqtt_spool_deadline(const sk_broker *broker);
 
 bool sk_mqtt_is_eldest(const sk_broker *broker); // of the attached nodes
 // From wall time to the default space's clock. 0 stays 0.

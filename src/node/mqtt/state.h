@@ -55,7 +55,7 @@ typedef struct sk_mqtt_write_state {
     struct sk_mqtt_write_state *before, *after; // of that connection
     sk_buffer answers;                          // that wait for it, and for those before it
     size_t size;
-    bool owed, retains;
+    bool owed, retains, removes;
 } sk_mqtt_write_state;
 
 // Topics of mergeable spaces (merged.h).
@@ -67,6 +67,8 @@ typedef struct sk_mqtt_merged {
     uint64_t spooled;   // the number in this node's last key
     sk_buffer moving;   // keys that are in this batch of this life's log lane
     uint64_t moving_life, moving_batch;
+    sk_ns remove_at;   // when to remove them. 0: the batch is not complete; SK_NEVER: no (more) need
+    uint32_t removing; // writes that do so
 } sk_mqtt_merged;
 
 // It outlives its client until no lane refers to it.

@@ -14,7 +14,9 @@ void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk
                                    .from = from,
                                    .size = sizeof *write + command.size,
                                    .owed = order.owed,
-                                   .retains = order.retains};
+                                   .retains = order.retains,
+                                   .removes = order.removes};
+    broker->merged.removing += order.removes;
     sk_list_push_back(&broker->writes, &write->link);
     broker->write_bytes += write->size;
     if (from) {
@@ -75,7 +77,8 @@ static void judge(sk_broker *broker, const sk_mqtt_write_state *write)
     bool hopeless =
         sk_prefix_begins(sk_slice_text("-WRONGTYPE"), text) || sk_prefix_begins(sk_slice_text("-ERR"), text);
     bool full = sk_prefix_begins(sk_slice_text("-OOM"), text);
-    if (write->owed && write->from && !hopeless)
+    if (write->removes) broker->merged.remove_at = broker->env->now + broker->env->config.request_timeout;
+    else if (write->owed && write->from && !hopeless)
         sk_mqtt_close(write->from, full ? SK_MQTT_QUOTA_EXCEEDED : SK_MQTT_SERVER_BUSY,
                       full ? "a space that its message goes to is full"
                            : "a space that its message goes to takes no writes");
@@ -103,6 +106,7 @@ sk_mqtt_connection *sk_mqtt_writes_next(sk_broker *broker)
         sk_list_remove(&write->future.link);
         sk_list_remove(&write->link);
         broker->write_bytes -= write->size;
+        broker->merged.removing -= write->removes;
         judge(broker, write);
         from = write->from;
         if (from) pass_answers_on(write);

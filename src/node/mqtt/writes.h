@@ -10,6 +10,7 @@ typedef struct sk_mqtt_order {
     sk_space *space;          // NULL: it is not open, so the write fails
     bool owed;                // its message is to be acknowledged
     bool retains;             // subscribers hear of its message through this write
+    bool removes;             // keys of the spool, which tries again if it fails
 } sk_mqtt_order;
 
 void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk_slice *argv);
