@@ -12,13 +12,13 @@ enum {
     NO_TOPIC = SIM_MQTT_TOPICS,
 };
 
-enum stage { STAGE_WORK, STAGE_SETTLE, STAGE_AWAY, STAGE_CLEAR, STAGE_DONE };
+enum devices_stage { STAGE_WORK, STAGE_SETTLE, STAGE_AWAY, STAGE_CLEAR, STAGE_DONE };
 
 // Its packet id is its index plus 1.
-typedef struct flight {
+typedef struct publication {
     sim_message *message; // NULL: free
     bool released;
-} flight;
+} publication;
 
 typedef struct answer {
     sk_mqtt_type type;
@@ -31,7 +31,7 @@ typedef struct device {
     uint32_t restless; // percent of its actions
     bool lazy;         // it answers only when it wakes
     sim_link *link;    // NULL: none
-    flight flights[FLIGHTS];
+    publication flights[FLIGHTS];
     sk_buffer answers;
     bool changing, subscribing;
     enum sim_filter filter; // that is being changed
@@ -47,7 +47,8 @@ struct sim_devices {
     sim_mqtt *mqtt;
     sk_prng prng;
     uint32_t client, published;
-    enum stage stage;
+    enum devices_stage stage;
+    bool hurry;       // what is sent now arrives at once
     sk_ns good_since; // all that the stage waits for has held since then; 0: it does not
     char missing[160];
     sk_buffer bytes; // to be sent
@@ -149,7 +150,7 @@ static void flush(sim_devices *devices, sim_link *link, bool end)
     for (sk_mqtt_packet packet; devices->world->trace.lines && next_packet(&rest, link, SK_MQTT_FROM_CLIENT, &packet);)
         trace(devices, link, SK_MQTT_FROM_CLIENT, &packet);
     bool slow = devices->stage == STAGE_WORK && !draw(devices, 30);
-    sk_ns delay = sk_prng_below(&devices->prng, slow ? 300 * SK_MS : SK_MS);
+    sk_ns delay = sk_prng_below(&devices->prng, devices->hurry ? SK_US : slow ? 300 * SK_MS : SK_MS);
     size_t part = bytes.size && !draw(devices, 20) ? draw(devices, bytes.size) : 0;
     sim_connection *connection = connection_of(devices, link);
     if (part) sim_connection_send(devices->connections, connection, true, sk_slice_make(bytes.data, part), false, 0);
@@ -195,8 +196,8 @@ static void put_answers(sim_devices *devices, device *one)
 static void put_flights_again(sim_devices *devices, device *one)
 {
     for (uint32_t after = 0;;) {
-        flight *next = NULL;
-        for (flight *at = one->flights; at < one->flights + FLIGHTS; at++) {
+        publication *next = NULL;
+        for (publication *at = one->flights; at < one->flights + FLIGHTS; at++) {
             if (at->message && at->message->number > after && (!next || at->message->number < next->message->number))
                 next = at;
         }
@@ -305,7 +306,7 @@ static bool publish(sim_devices *devices, device *one, enum sim_mqtt_topic topic
     devices->published++;
     message->removes = topic == SIM_MQTT_TOPIC_REMOVED && !draw(devices, 3);
     message->expires = topic == SIM_MQTT_TOPIC_QUEUED_B && one->link->version == SK_MQTT_5 && !draw(devices, 3);
-    if (qos) one->flights[slot] = (flight){.message = message};
+    if (qos) one->flights[slot] = (publication){.message = message};
     put_message(devices, one->link, message, qos ? slot + 1 : 0);
     return true;
 }
@@ -357,6 +358,7 @@ static enum sim_filter choose_filter(sim_devices *devices, const device *one)
             return usual[i];
     }
     if (draw(devices, 3)) return SIM_FILTERS;
+    if (one->kind == SIM_DEVICE_STORED && !draw(devices, 3)) return SIM_FILTER_QUEUED_A; // its route comes and goes
     return draw(devices, 4) ? (enum sim_filter)draw(devices, filters) : one->filter;
 }
 
@@ -374,7 +376,6 @@ static sk_ns work(sim_devices *devices, device *one)
     if (filter < SIM_FILTERS) change(devices, one, filter);
     bool soon = one->changing && draw(devices, 2); // devices subscribe to several filters when they come
     if (!one->changing || !draw(devices, 4)) publish_some(devices, one);
-    one->hint = NO_TOPIC;
     if (draw(devices, 100) >= one->restless) return soon ? 30 * SK_MS : 2 * shape->think;
     go(devices, one, (enum parting)draw(devices, PARTINGS));
     return draw(devices, 2) ? SK_MS : draw(devices, 4) ? shape->think : 3 * SK_S;
@@ -386,7 +387,7 @@ static void tell_another(sim_devices *devices, unsigned topic)
     device *other = &devices->list[draw(devices, SIM_DEVICES)];
     if (devices->stage != STAGE_WORK || !other->link || !other->link->accepted || draw(devices, 2)) return;
     other->hint = topic;
-    wake_within(devices, other, 100 * SK_US);
+    wake_within(devices, other, SK_US);
 }
 
 // ---- The end ----
@@ -463,10 +464,13 @@ void sim_devices_wake(sim_devices *devices, const sim_event *event, bool founded
     if (one->number == WATCHER) advance(devices);
     bool stays = devices->stage <= STAGE_SETTLE || (devices->stage == STAGE_AWAY && one->number == WATCHER);
     sk_ns pause = 150 * SK_MS;
+    devices->hurry = one->hint != NO_TOPIC;
     if (!one->link && founded && !one->asleep && (stays || !one->finished)) come(devices, one);
     else if (one->link && devices->stage == STAGE_WORK) pause = work(devices, one);
     else if (one->link) finish(devices, one);
     if (one->link) flush(devices, one->link, false);
+    devices->hurry = false;
+    one->hint = NO_TOPIC;
     wake_within(devices, one, pause);
 }
 
@@ -485,7 +489,7 @@ static void owe(device *one, sk_mqtt_type type, uint16_t id)
 // False: nothing of the device's waits for it.
 static bool on_answer(sim_devices *devices, device *one, const sk_mqtt_packet *packet)
 {
-    flight *found = packet->id <= FLIGHTS ? &one->flights[packet->id - 1] : NULL;
+    publication *found = packet->id <= FLIGHTS ? &one->flights[packet->id - 1] : NULL;
     if (!found || !found->message) return false;
     sim_message *message = found->message;
     if (packet->type != (message->qos == 1 ? SK_MQTT_PUBACK : found->released ? SK_MQTT_PUBCOMP : SK_MQTT_PUBREC))

@@ -417,6 +417,7 @@ static void shape_mqtt(sim_swarm *swarm, sk_prng prng)
         swarm->fault[telling[i]] |= sk_prng_chance(&prng, 2, 5) && sim_preset_allows(&swarm->preset, telling[i]);
     if (swarm->fault[SIM_FAULT_NET_LOSS]) swarm->loss = (uint32_t)PICK(30000, 100000, 200000);
     if (swarm->fault[SIM_FAULT_NET_REORDER]) swarm->reorder = (uint32_t)PICK(50000, 300000);
+    if (swarm->fault[SIM_FAULT_NET_REORDER]) mqtt->late_batches = (uint32_t)PICK(100000, 300000);
     swarm->hostile_frames = sk_prng_chance(&prng, 2, 3);
     swarm->fault_hold = PICK_US(100000, 500000, 1000000);
     swarm->request_timeout = PICK_US(300000, 300000, 1000000);

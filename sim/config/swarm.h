@@ -76,6 +76,7 @@ typedef struct sim_swarm_mqtt {
     bool plain; // no device has a session, a will or a retained message
     bool early; // nodes attach before their first client
     uint16_t id_range, window;
+    uint32_t late_batches; // of a million frames of the direct lane
     sk_ns think, progress_interval, save_interval;
 } sim_swarm_mqtt;
 

@@ -166,6 +166,14 @@ static void damage(sim_network *network, message *sent)
     sim_world_count(network->world, SIM_FAULT_NET_CORRUPT);
 }
 
+static void post_late(sim_network *network, message *sent, sk_ns delay)
+{
+    direction *way = towards(network, sent->from, sent->to);
+    way->way.extra += delay;
+    post(network, sent, false);
+    way->way.extra -= delay;
+}
+
 static bool draw(sim_network *network, uint32_t of_a_million, enum sim_fault fault)
 {
     if (!of_a_million || !sk_prng_chance(&network->prng, of_a_million, 1000000)) return false;
@@ -231,7 +239,11 @@ static void send_honest(sim_network *network, const connection *pair, sk_node_id
         if (may_suffer && draw(network, swarm->reorder, SIM_FAULT_NET_REORDER)) ordered = false;
         if (swarm->corrupt && sk_prng_chance(&network->prng, swarm->corrupt, 1000000)) damage(network, sent);
     }
-    post(network, sent, ordered);
+    // Otherwise the broker's direct lane would hardly ever be slower than its log.
+    bool overtaken = frame->kind == SK_FRAME_MQTT_BATCH && !network->calm &&
+                     draw(network, swarm->mqtt.late_batches, SIM_FAULT_NET_REORDER);
+    if (overtaken) post_late(network, sent, sk_prng_below(&network->prng, 4 * swarm->request_timeout));
+    else post(network, sent, ordered);
 }
 
 static void send_frame(sim_network *network, const connection *pair, sk_node_id from, sk_node_id to,

@@ -29,17 +29,17 @@ unsigned sim_filters_of(enum sim_mqtt_topic topic)
     return filters[topic];
 }
 
-typedef struct delivery {
+typedef struct arrival {
     const sim_message *message;
     uint8_t qos;
-} delivery;
+} arrival;
 
 typedef struct held_id {
     const sim_message *message; // NULL: it has no payload
     uint16_t id;
 } held_id;
 
-typedef struct subscriber {
+typedef struct device_view {
     enum sim_device_kind kind;
     unsigned sure, maybe; // filters that it has; that it may have
     uint8_t qos[SIM_FILTERS];
@@ -51,7 +51,7 @@ typedef struct subscriber {
     sim_moment forced;                // when a node last forced its way to this id
     held_id held[HELD_MAX];           // QoS 2 that it has received, and the broker has not released
     size_t held_count;
-} subscriber;
+} device_view;
 
 struct sim_mqtt {
     sim_world *world;
@@ -59,7 +59,7 @@ struct sim_mqtt {
     bool sessions_end;
     bool merged;
     sim_moment knows[SK_NODES_MAX + 1]; // the node has applied what was acknowledged before
-    subscriber subscribers[SIM_DEVICES];
+    device_view subscribers[SIM_DEVICES];
     sk_ring links; // pointers
     uint32_t count;
     sim_message messages[SIM_MQTT_MESSAGES_MAX];
@@ -149,7 +149,7 @@ static void will_is_due(sim_mqtt *mqtt, const sim_link *link)
 
 void sim_mqtt_leave(sim_mqtt *mqtt, sim_link *link)
 {
-    subscriber *own = &mqtt->subscribers[link->device];
+    device_view *own = &mqtt->subscribers[link->device];
     link->left = true;
     if (!link->will_delay_s || !link->stored) will_is_due(mqtt, link);
     if (own->kind == SIM_DEVICE_STORED) return;
@@ -174,7 +174,7 @@ void sim_mqtt_end_sessions(sim_mqtt *mqtt)
 }
 
 // The filters that must get what is sent now.
-static unsigned owed_to(const subscriber *one, bool stored)
+static unsigned owed_to(const device_view *one, bool stored)
 {
     unsigned filters = one->sure;
     for (unsigned i = 0; stored && i < SIM_FILTERS; i++) filters &= one->qos[i] ? ~0u : ~(1u << i);
@@ -182,7 +182,7 @@ static unsigned owed_to(const subscriber *one, bool stored)
 }
 
 // The filters whose subscriptions count for a message of a mergeable space that is sent now to this node.
-static unsigned known_at(const sim_mqtt *mqtt, const subscriber *one, sk_node_id node)
+static unsigned known_at(const sim_mqtt *mqtt, const device_view *one, sk_node_id node)
 {
     if (one->kind == SIM_DEVICE_CLEAN) return one->link && one->link->node == node ? ~BIT(RETAINED) : 0;
     unsigned filters = 0;
@@ -198,7 +198,7 @@ sim_message *sim_mqtt_message(sim_mqtt *mqtt, sim_link *link, enum sim_mqtt_topi
     *made = (sim_message){.number = mqtt->count, .link = link, .topic = topic, .qos = qos, .sent = ++mqtt->now};
     made->sends = topic == SIM_MQTT_TOPIC_WILL;
     for (size_t i = 0; i < SIM_DEVICES; i++) {
-        const subscriber *one = &mqtt->subscribers[i];
+        const device_view *one = &mqtt->subscribers[i];
         made->receipts[i].allowed = (uint8_t)(one->maybe & sim_filters_of(topic));
         if (qos)
             made->receipts[i].owed = (uint8_t)(owed_to(one, one->kind != SIM_DEVICE_CLEAN) & sim_filters_of(topic));
@@ -209,7 +209,7 @@ sim_message *sim_mqtt_message(sim_mqtt *mqtt, sim_link *link, enum sim_mqtt_topi
 
 void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, uint8_t qos)
 {
-    subscriber *own = &mqtt->subscribers[link->device];
+    device_view *own = &mqtt->subscribers[link->device];
     if (!qos || !own->qos[filter]) release_from(mqtt, link->device, 1u << filter);
     own->qos[filter] = qos;
     own->granted[filter] = 0;
@@ -249,7 +249,7 @@ bool sim_mqtt_may_refuse(const sim_mqtt *mqtt, const sim_link *link)
 
 void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
 {
-    subscriber *own = &mqtt->subscribers[link->device];
+    device_view *own = &mqtt->subscribers[link->device];
     link->accepted = ++mqtt->now;
     link->life = broker_of(mqtt, link->node)->life;
     if (link->left && (!link->will_delay_s || !link->stored)) will_is_due(mqtt, link);
@@ -264,7 +264,7 @@ void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
 
 void sim_mqtt_on_suback(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter, bool subscribed)
 {
-    subscriber *own = &mqtt->subscribers[link->device];
+    device_view *own = &mqtt->subscribers[link->device];
     own->granted[filter] = ++mqtt->now;
     if (subscribed) own->sure |= 1u << filter;
     else if (own->kind != SIM_DEVICE_FICKLE) own->maybe &= ~(1u << filter);
@@ -287,7 +287,7 @@ void sim_mqtt_on_acknowledged(sim_mqtt *mqtt, const sim_link *link, sim_message 
 
 void sim_mqtt_on_release(sim_mqtt *mqtt, sim_link *link, uint16_t id)
 {
-    subscriber *own = &mqtt->subscribers[link->device];
+    device_view *own = &mqtt->subscribers[link->device];
     link->holds = true;
     for (size_t i = 0; !link->left && i < own->held_count; i++) {
         if (own->held[i].id == id) own->held[i] = own->held[--own->held_count];
@@ -340,14 +340,14 @@ static bool may_have_lost(const sim_mqtt *mqtt, const sim_link *link)
 static void check_order(sim_mqtt *mqtt, sim_link *link, const sim_message *message, uint8_t qos)
 {
     if (mqtt->merged && mqtt->subscribers[link->device].kind == SIM_DEVICE_STORED) return; // a move may be repeated
-    const delivery *list = (const delivery *)(const void *)link->deliveries.data;
+    const arrival *list = (const arrival *)(const void *)link->deliveries.data;
     for (size_t i = 0; i < link->deliveries.size / sizeof *list; i++) {
         if (!travel_together(mqtt, link, qos, list[i].qos)) continue;
         if (list[i].message == message && !may_repeat(mqtt, message) && message->topic != SIM_MQTT_TOPIC_SHARED)
             fail(mqtt, link, message, "comes twice on one connection", NULL);
         if (precedes(mqtt, message, list[i].message)) fail(mqtt, link, message, "comes after message", list[i].message);
     }
-    sk_buffer_append(&link->deliveries, &(delivery){message, qos}, sizeof(delivery));
+    sk_buffer_append(&link->deliveries, &(arrival){message, qos}, sizeof(arrival));
     if (link->left || !travel_together(mqtt, link, qos, 1) || may_have_lost(mqtt, link)) return;
     for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++) {
         const sim_receipt *receipt = &one->receipts[link->device];
@@ -409,7 +409,7 @@ static bool is_renewed(const sk_mqtt_publish *publish)
 // False: the device takes it for a repeat of QoS 2, and drops it.
 static bool take_id(sim_mqtt *mqtt, const sim_link *link, const sim_message *message, const sk_mqtt_publish *publish)
 {
-    subscriber *own = &mqtt->subscribers[link->device];
+    device_view *own = &mqtt->subscribers[link->device];
     for (size_t i = 0; i < own->held_count; i++) {
         if (own->held[i].id != publish->id) continue;
         if (publish->qos != 2 || (own->held[i].message != message && !is_renewed(publish)))
@@ -441,7 +441,7 @@ static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_m
 
 static void check_qos(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message, uint8_t qos)
 {
-    const subscriber *own = &mqtt->subscribers[link->device];
+    const device_view *own = &mqtt->subscribers[link->device];
     for (size_t i = 0; qos < message->qos && !may_have_lost(mqtt, link) && i < SIM_FILTERS; i++) {
         bool owed = message->receipts[link->device].owed >> i & 1;
         if (owed && own->granted[i] && own->granted[i] < message->sent && qos < own->qos[i])
@@ -620,7 +620,7 @@ bool sim_mqtt_is_settled(const sim_mqtt *mqtt, char *why, size_t size)
         if (one->topic == SIM_MQTT_TOPIC_RETAINED && one->acknowledged) return false;
     }
     for (uint32_t i = 0; i < SIM_DEVICES; i++) {
-        const subscriber *one = &mqtt->subscribers[i];
+        const device_view *one = &mqtt->subscribers[i];
         snprintf(why, size, "device %" PRIu32 " has not heard last of message %" PRId64 ", which is retained", i,
                  number);
         if (one->kind == SIM_DEVICE_CLEAN && (one->sure & BIT(RETAINED)) &&
