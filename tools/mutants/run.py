@@ -180,5 +180,5 @@ def quick_kill(overlay, mutant, entry):
         for name in sorted(wanted & set(test_names(overlay.base.tree, test))):
             if run_tests(overlay, test, name, 60)[0]:
                 return True
-    median = sim_median(entry["sim"])
-    return median not in (None, float("inf")) and run_range(overlay, mutant.world(), RANGES[0], 0, int(median) * 3, time.monotonic() + 1800)[0] != ">"
+    median = sim_median(entry["sim"])  # of three tries, and every change of the code draws other schedules
+    return median not in (None, float("inf")) and run_range(overlay, mutant.world(), RANGES[0], 0, max(int(median) * 3, 200), time.monotonic() + 1800)[0] != ">"
