@@ -93,6 +93,7 @@ def simulations(protocol):
     for workload in {"raft": ("queue", "pubsub", "feed"), "crdt": ("merge-pubsub",), "causal": ("merge-pubsub",)}.get(protocol, ()):
         yield run(f"-{workload}", "debug", "--workload", workload, "--seeds", f"1..{10 * times}", quick=False)
     if protocol in ("crdt", "causal"):  # the default workloads have no conflict rules
+        yield run("-mqtt", "verify", "--preset", "short", "--workload", "merge-mqtt", "--seeds", f"1..{40 * times}")
         yield run("-rule", "verify", "--workload", "merge-rule", "--seeds", f"1..{50 * times}")
 
 
