@@ -164,11 +164,14 @@ def presence(site):
     hub.publish("devices/child/t", 1)
     for name, state in (("polite", "offline"), ("known-by-id", "lost"), ("hourly", "sleeping"), ("child", "sleeping"), ("brief", "lost"), ("hub", "online")):
         site.becomes(name, state)
-    expect(site.call(2, "MQTT", "GET", "$skein/device/brief/presence")[1], b"lost")
+    expect(site.call(2, "MQTT", "GET", "$skein/device/known-by-id/presence")[1], b"lost")
     watcher = site.connect(1, "presence")
     watcher.subscribe("$skein/device/brief/presence", 32)
     site.connect(2, "", login=brief).goodbye()
-    expect(watcher.payloads(2), ["sleeping", "lost"])
+    for state in ("sleeping", "lost"):  # a node that hears of it late objects, so they may repeat
+        wait_for(f"it is {state}", lambda: watcher.receive().payload == state, 60)
+    site.device("DEL", "brief")
+    site.settle()
     seen = site.get("hourly")["seen"]
     wait_for("earlier devices have settled", lambda: site.find("PRESENCE", "online") == ["hub"], 60)
     logged = site.counted("devices_presence_logged_total")

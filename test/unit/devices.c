@@ -16,6 +16,7 @@ enum { WORDS_MAX = 32 };
 typedef struct site {
     sk_machine *machine;
     sk_buffer reply;
+    bool may_fail;
 } site;
 
 // Returns its work.
@@ -37,7 +38,7 @@ __attribute__((format(printf, 2, 3))) static uint64_t run(site *in, const char *
     if (sk_slice_equal_nocase(argv[1], "find") || sk_slice_equal_nocase(argv[1], "get"))
         assert_null(in->machine->ops->query(in->machine, &context, sk_buffer_slice(&command), &in->reply));
     else in->machine->ops->apply(in->machine, &context, sk_buffer_slice(&command), &in->reply);
-    assert_int_not_equal(in->reply.data[0], '-');
+    assert_true(in->may_fail || in->reply.data[0] != '-');
     sk_buffer_append_byte(&in->reply, 0);
     sk_buffer_deinit(&command);
     return in->machine->work - before;
@@ -128,11 +129,27 @@ static void nearest_as_by_measuring_all(void **state)
     close_site(&made);
 }
 
+static void a_full_registry_can_still_revoke(void **state)
+{
+    site made = {.machine = sk_keyspace_open(&(sk_keyspace_limits){.memory_max = 40000}), .may_fail = true};
+    sk_keyspace_set_default(made.machine);
+    for (unsigned i = 0; i < 1000; i++) run(&made, "DEVICE ADD d%u KIND sensor", i);
+    assert_memory_equal(made.reply.data, "-OOM", 4);
+    run(&made, "DEVICE DESIRE d1 {\"a\":1}");
+    assert_memory_equal(made.reply.data, "-OOM", 4);
+    made.may_fail = false;
+    run(&made, "DEVICE SET d1 DISABLED yes");
+    for (unsigned i = 0; i < 1000; i++) run(&made, "DEVICE DEL d%u", i);
+    assert_int_equal(sk_device_table(sk_keyspace_of(made.machine))->count, 0);
+    close_site(&made);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(work_follows_the_answer),
         cmocka_unit_test(nearest_as_by_measuring_all),
+        cmocka_unit_test(a_full_registry_can_still_revoke),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

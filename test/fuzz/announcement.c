@@ -1,0 +1,41 @@
+// Announcements of devices. An input is a topic below a/ or h/, a newline, and a payload. Whatever is taken from it
+// fits the registry.
+#include "base/assert.h"
+#include "base/list.h"
+#include "base/words.h"
+#include "mqtt/topic.h"
+#include "redis/device/announcement.h"
+#include "redis/keyspace/keyspace.h"
+#include "test/support/fuzz.h"
+
+static void check(const sk_announcement *said, sk_slice payload)
+{
+    SK_ASSERT(sk_device_is_word(sk_buffer_slice(&said->id)));
+    for (enum sk_device_field field = 0; field < SK_DEVICE_ANNOUNCED; field++) {
+        sk_slice text = sk_buffer_slice(&said->says.fields[field]);
+        SK_ASSERT(text.size <= (field <= SK_DEVICE_PLACE ? SK_DEVICE_TEXT_MAX : 0U) && sk_mqtt_string_valid(text));
+    }
+    for (sk_slice list = sk_buffer_slice(&said->says.fields[SK_DEVICE_ANNOUNCED]), one;
+         sk_text_next(&list, '\n', &one);)
+        SK_ASSERT(sk_device_is_word(one));
+    SK_ASSERT(said->says.fields[SK_DEVICE_WATCHED].size <= SK_DEVICE_TOPIC_MAX);
+    sk_availability availability = sk_availability_read(sk_buffer_slice(&said->availability));
+    SK_ASSERT(sk_availability_says(&availability, payload) < SK_PRESENCE_STATES);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    sk_slice payload = sk_slice_make(data, size), topic, rest;
+    if (!sk_text_next(&payload, '\n', &topic) || !sk_mqtt_topic_valid(topic)) return 0;
+    sk_machine *machine = sk_keyspace_open(&(sk_keyspace_limits){0});
+    sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(ADOPTION, sk_slice_text("a")), (sk_slice){0},
+                      SK_CONVENTION_HOME_ASSISTANT);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(ADOPTION, sk_slice_text("h")), (sk_slice){0}, SK_CONVENTION_HOMIE);
+    enum sk_convention convention = sk_convention_of(keyspace, topic, &rest);
+    sk_announcement said = {0};
+    if (convention && sk_announcement_read(convention, topic, rest, payload, &said)) check(&said, payload);
+    sk_announcement_deinit(&said);
+    machine->ops->close(machine);
+    return 0;
+}
