@@ -36,6 +36,19 @@ static bool is_eligible(const sk_primary_replica *replica)
     return sk_primary_view_copy(&replica->view, replica->self) == replica->copy;
 }
 
+// V6: nobody but us has a copy, or takes over unless the operator says so.
+static bool is_own(const sk_primary_replica *replica, const sk_primary_view *view)
+{
+    const sk_primary_settings *settings = &replica->settings;
+    return settings->manual && settings->node_count == 1 && settings->nodes[0] == replica->self && view->count == 1;
+}
+
+static bool names_us(const sk_primary_replica *replica, const sk_primary_view *view)
+{
+    if (view->primary != replica->self || !is_eligible(replica)) return false;
+    return view->life == SK_PRIMARY_ANY_LIFE ? is_own(replica, view) : view->life == replica->life;
+}
+
 static void stand(sk_primary_replica *replica)
 {
     replica->role = SK_ROLE_CANDIDATE;
@@ -69,9 +82,10 @@ void sk_primary_take_options(sk_primary_replica *replica, sk_space_options optio
     replica->proposed = false;
     replica->propose_at = 0;
     if (first || other_timeout) sk_primary_wait_for_primary(replica);
+    if (first) replica->resume_at = replica->now + replica->timing.election_max;
     if (view.epoch > replica->epoch) {
         sk_primary_follow(replica, view.epoch);
-        if (view.primary == replica->self && view.life == replica->life && is_eligible(replica)) stand(replica);
+        if (names_us(replica, &view)) stand(replica);
     } else if (newer) {
         sk_primary_save_state(replica);
     }
@@ -124,8 +138,16 @@ static void claim(sk_primary_replica *replica)
     if (replica->snapshot_ahead || replica->record_durable < replica->record_last) return;
     view.epoch = replica->epoch + 1;
     view.primary = replica->self;
-    view.life = replica->life;
+    view.life = is_own(replica, &view) ? SK_PRIMARY_ANY_LIFE : replica->life;
     sk_primary_propose(replica, &view, forced);
+}
+
+// The claim has a head start: where the system space answers, we learn first whether we have been replaced.
+static bool may_resume(sk_primary_replica *replica)
+{
+    const sk_primary_view *view = &replica->view;
+    return view->epoch == replica->epoch && view->life == SK_PRIMARY_ANY_LIFE && names_us(replica, view) &&
+           !replica->settings.forced && sk_primary_due(replica, replica->resume_at);
 }
 
 // ---- Elections ----
@@ -238,6 +260,13 @@ void sk_primary_failover_tick(sk_primary_replica *replica)
     if (!sk_primary_holds(replica, replica->self)) return;
     if (replica->role != SK_ROLE_FOLLOWER && (replica->settings.forced == replica->self || is_disk_stuck(replica)))
         sk_primary_follow(replica, replica->epoch);
+    // V6: a space that becomes our own, or ceases to be, needs another epoch.
+    if (replica->role != SK_ROLE_FOLLOWER &&
+        (replica->view.life == SK_PRIMARY_ANY_LIFE) != is_own(replica, &replica->view)) {
+        sk_primary_follow(replica, replica->epoch);
+        replica->invited = true;
+    }
+    if (replica->role == SK_ROLE_FOLLOWER && may_resume(replica)) stand(replica);
     if (replica->role == SK_ROLE_FOLLOWER) claim(replica);
     else if (replica->role == SK_ROLE_CANDIDATE) elect(replica);
     else tend_handover(replica);

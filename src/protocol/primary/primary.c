@@ -269,6 +269,7 @@ static sk_replica *open_replica(const sk_setup *setup)
                                     .timing = setup->timing,
                                     .now = setup->now,
                                     .role = SK_ROLE_FOLLOWER};
+    if (replica->life == SK_PRIMARY_ANY_LIFE) replica->life++;
     sk_raft_position base = {setup->recovery.snapshot_position, setup->recovery.snapshot_epoch};
     sk_prng_init(&replica->prng, setup->seed ^ replica->life);
     sk_raft_log_init(&replica->log, base, setup->limits.window_bytes_max);

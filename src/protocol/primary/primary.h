@@ -10,13 +10,17 @@
 //   read.c       linearizable reads
 //
 // Invariants
-//   V1  One process leads an epoch: the one that the view names.
+//   V1  One process leads an epoch: the one that the view names. But see V6.
 //   V2  The primary commits by the rule of the stored view, and of any view that it has proposed. It proposes only
 //       views whose rule already holds.
 //   V3  A candidate is in the in-sync set. It leads once slack + 1 members have stored its epoch and none of them has a
 //       better log. So it lacks at most `lag` committed entries, and the old primary can commit no more than those.
 //   V4  A copy that may have lost records takes a new id, and so is no longer the one in the set.
 //   V5  What is applied is never truncated. A backup that has applied lost entries is replaced by a snapshot.
+//   V6  A node's own space (one copy, manual failover) has epochs that any process with that copy may lead, so it works
+//       after a restart without the system space. Nothing is sent in such an epoch. Otherwise: (1) entry 7 reaches a
+//       new backup but not our disk; (2) we restart with the old options, and write another entry 7 in the same
+//       epoch; (3) the backup takes its entry for ours.
 #ifndef SK_PROTOCOL_PRIMARY_PRIMARY_H
 #define SK_PROTOCOL_PRIMARY_PRIMARY_H
 
@@ -119,7 +123,7 @@ typedef struct sk_primary_replica {
     sk_node_id primary; // the sender of this epoch's messages; 0: none heard
     uint64_t verified;
     bool report_due, invited;
-    sk_ns suspect_at;
+    sk_ns suspect_at, resume_at;
 
     // Candidate and primary.
     uint64_t start; // the epoch's first entry

@@ -21,11 +21,13 @@ typedef struct sk_primary_settings {
     sk_ns timeout; // 0: timing.election_max
 } sk_primary_settings;
 
+enum { SK_PRIMARY_ANY_LIFE = 0 }; // V6 in primary.h
+
 // At most `slack` members of the in-sync set are more than `lag` entries behind what is committed.
 typedef struct sk_primary_view {
     uint64_t epoch; // 0: the space has not begun
     uint64_t primary;
-    uint64_t life; // of the primary's process
+    uint64_t life; // of the primary's process, or SK_PRIMARY_ANY_LIFE
     uint64_t slack, lag;
     size_t count;
     uint64_t nodes[SK_PRIMARY_VIEW_MAX];
