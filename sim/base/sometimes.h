@@ -40,6 +40,8 @@
     X(MEMBER_RESTED, "member-rested")                               \
     X(SESSION_MOVED, "session-moved-with-its-token")                \
     X(FAILOVER_LOST, "failover-lost-acknowledged-writes")           \
+    X(OWN_RESUMED, "own-space-resumed-its-epoch")                   \
+    X(UPLINK_LOST, "uplink-counted-a-loss")                         \
     X(MQTT_RELAYED, "mqtt-batch-relayed")                           \
     X(MQTT_LIFE_LOST, "mqtt-node-closed-its-clients")               \
     X(MQTT_DROPPED, "mqtt-queue-overflowed")                        \

@@ -39,9 +39,11 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
     uint32_t usable = swarm->node_count - sim_swarm_is_witness(swarm, swarm->node_count),
              most = usable < 5 ? usable : 5;
     uint32_t count = most < 2 || sk_prng_chance(&prng, 1, 12) ? 1 : (uint32_t)sk_prng_between(&prng, 2, most);
+    bool own = swarm->weights[SIM_WORKLOADS_OWN] || (swarm->weights[SIM_WORKLOADS_UPLINK] && swarm->seed % 4 < 2);
     bool acks = swarm->weights[SIM_WORKLOADS_ACKS], queue = swarm->weights[SIM_WORKLOADS_QUEUE];
     // Only the workload `append`, which `acks` runs too, can be judged after a loss.
-    bool may_lose = !given->workload || given->workload - 1 == SIM_WORKLOADS_APPEND || acks;
+    bool may_lose =
+        !given->workload || given->workload - 1 == SIM_WORKLOADS_APPEND || acks || swarm->weights[SIM_WORKLOADS_OWN];
     bool async = sk_prng_chance(&prng, 1, 3) && may_lose, semi = !async && sk_prng_chance(&prng, 1, 2);
     bool alters = sk_prng_chance(&prng, 1, 3) && swarm->preset.timing != SIM_TIMING_SYNCHRONOUS;
     alters |= queue && swarm->preset.timing != SIM_TIMING_SYNCHRONOUS;
@@ -49,11 +51,19 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
     copies->min_copies = async || count == 1 || (!semi && sk_prng_chance(&prng, 1, 2)) ? 1 : 2;
     copies->manual = sk_prng_chance(&prng, 1, 6);
     copies->forces = alters && may_lose && sk_prng_chance(&prng, 1, 5);
+    if (own) {
+        count = copies->min_copies = 1;
+        copies->manual = true;
+        async = false;
+        alters &= may_lose;
+        copies->forces = alters && sk_prng_chance(&prng, 1, 2);
+    }
     if (swarm->preset.failure == SIM_FAILURE_CRASH_STOP) { // the copies must outlast any minority
         count = most;
         copies->min_copies = most / 2 + 1;
         async = alters = copies->manual = copies->forces = false;
     }
+    copies->own = count == 1 && copies->manual && !alters;
     char nodes[16], mode[48];
     (void)draw_nodes(swarm, &prng, usable, count, nodes);
     if (async) copies->max_lag = sk_prng_chance(&prng, 1, 3) ? 1000 : sk_prng_between(&prng, 1, 8);
@@ -77,5 +87,5 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
     }
     swarm->second_protocol = "paxos"; // so that transfers span three protocols
     if (alters) draw_alters(swarm, &prng, usable, most);
-    if (alters && (!given->workload || acks || queue)) swarm->weights[SIM_WORKLOADS_SPACE] = 1;
+    if (alters && (!given->workload || acks || queue || own)) swarm->weights[SIM_WORKLOADS_SPACE] = 1;
 }

@@ -33,6 +33,8 @@ enum {
     SIM_WORKLOADS_ACKS = 28,
     SIM_WORKLOADS_MQTT = 30,
     SIM_WORKLOADS_MERGE_MQTT = 31,
+    SIM_WORKLOADS_UPLINK = 32,
+    SIM_WORKLOADS_OWN = 33,
 };
 
 typedef struct sim_swarm_phase {
@@ -67,6 +69,7 @@ typedef struct sim_swarm_copies {
     uint32_t min_copies; // on so many disks is every acknowledged write
     uint64_t max_lag;    // entries that a failover may lose
     bool manual, forces;
+    bool own;                          // one node's own space, from beginning to end
     char alters[SIM_SWARM_ALTERS][64]; // options that the workload `space` sets, in place of creating spaces
 } sim_swarm_copies;
 

@@ -17,6 +17,7 @@ typedef struct office { // who leads a space in an epoch
     sk_node_id leader;
     uint64_t boot;
     uint32_t amnesia; // of its computer then
+    bool shared;
 } office;
 
 typedef struct mark { // the digest at a position
@@ -111,12 +112,15 @@ static void check_office(sim_checks *checks, const sim_computer *computer, uint3
         // excuses one more life for each such loss.
         if (swarm->protocol->byzantine && space == swarm->data_space && held->leader == computer->id &&
             held->boot != computer->boots && held->amnesia != computer->amnesia && !computer->replaced)
-            *held = (office){status->epoch, computer->id, computer->boots, computer->amnesia};
+            *held = (office){status->epoch, computer->id, computer->boots, computer->amnesia,
+                             !sim_copies_alone(computer, space)};
+        // An epoch may outlast a process if no other node ever gets its entries (V6 in protocol/primary/primary.h).
+        held->shared |= !sim_copies_alone(computer, space);
         if (held->leader != computer->id)
             sim_world_fail(checks->world, SIM_VERDICT_WRONG,
                            "space %" PRIu32 ": nodes %" PRIu32 " and %" PRIu32 " both led epoch %" PRIu64, space,
                            held->leader, computer->id, status->epoch);
-        else if (held->boot != computer->boots)
+        else if (held->boot != computer->boots && held->shared)
             sim_world_fail(checks->world, SIM_VERDICT_WRONG,
                            "space %" PRIu32 ": node %" PRIu32 " led epoch %" PRIu64 " in two lives", space,
                            computer->id, status->epoch);
@@ -127,8 +131,11 @@ static void check_office(sim_checks *checks, const sim_computer *computer, uint3
         memory->office_capacity = memory->office_capacity ? memory->office_capacity * 2 : 16;
         memory->offices = sk_realloc(memory->offices, memory->office_capacity * sizeof *memory->offices);
     }
-    memory->offices[memory->office_count++] =
-        (office){.epoch = status->epoch, .leader = computer->id, .boot = computer->boots, .amnesia = computer->amnesia};
+    memory->offices[memory->office_count++] = (office){.epoch = status->epoch,
+                                                       .leader = computer->id,
+                                                       .boot = computer->boots,
+                                                       .amnesia = computer->amnesia,
+                                                       .shared = !sim_copies_alone(computer, space)};
     SIM_TRACE(&checks->world->trace, "node %" PRIu32 " leads space %" PRIu32 " in epoch %" PRIu64, computer->id, space,
               status->epoch);
     if (status->epoch > memory->committed_epoch && status->last < memory->committed)

@@ -19,6 +19,12 @@ struct sim_copies {
         uint64_t durable; // the most that it has had on disk in `epoch`
         uint64_t epoch, applied;
     } nodes[SK_NODES_MAX + 1];
+    // Of the node whose own space it is.
+    struct {
+        uint64_t epoch, boot; // in which it last led, with the catalogue on its disk; 0: it has not
+        uint64_t seen_boot;
+        sk_ns seen_at; // when this life opened the space, on its own clock
+    } owner;
 };
 
 sim_copies *sim_copies_open(sim_world *world)
@@ -119,6 +125,25 @@ static void check_digest(sim_copies *copies, const sim_computer *computer, const
     *known = digest;
 }
 
+static void look_at_owner(sim_copies *copies, const sim_computer *computer, const sk_status *status)
+{
+    const sk_env *env = &computer->node->env;
+    if (copies->owner.seen_boot != env->identity.boot) copies->owner.seen_at = env->now;
+    copies->owner.seen_boot = env->identity.boot;
+    if (!sk_catalogue_cache_current(&computer->node->spaces.cache) || computer->amnesia || computer->damaged_boot) {
+        copies->owner.epoch = 0;
+    } else if (status->role == SK_ROLE_LEADER) {
+        if (copies->owner.epoch == status->epoch && copies->owner.boot != env->identity.boot)
+            sim_world_reach(copies->world, SIM_SOMETIMES_OWN_RESUMED);
+        copies->owner.epoch = status->epoch;
+        copies->owner.boot = env->identity.boot;
+    }
+    if (copies->owner.epoch && status->role == SK_ROLE_FOLLOWER &&
+        env->now > copies->owner.seen_at + env->config.timing.election_max + 100 * SK_MS)
+        sim_world_fail(copies->world, SIM_VERDICT_STUCK, "node %" PRIu32 " does not take up its own space",
+                       computer->id);
+}
+
 void sim_copies_look(sim_copies *copies, const sim_computer *computer, size_t index)
 {
     const sk_space *space = computer->node->spaces.list[index];
@@ -136,6 +161,8 @@ void sim_copies_look(sim_copies *copies, const sim_computer *computer, size_t in
         copies->nodes[id].durable = detail.durable;
     if (status.epoch > copies->nodes[id].epoch) copies->nodes[id].epoch = status.epoch;
     if (status.role == SK_ROLE_LEADER) look_at_primary(copies, computer, &status, detail.epoch_start);
+    if (copies->world->swarm.copies.own && copies->world->swarm.copies.holders >> id & 1)
+        look_at_owner(copies, computer, &status);
     if (space->applied != copies->nodes[id].applied) check_digest(copies, computer, space);
     copies->nodes[id].applied = space->applied;
 }
@@ -152,6 +179,15 @@ bool sim_copies_counted(const sim_world *world, const sim_computer *computer, ui
     if (space == primary || peer.remote) return space->status.remote == peer.remote;
     return !peer.recovering && !space->status.remote && space->applied == primary->applied &&
            space->applied_epoch == primary->applied_epoch;
+}
+
+bool sim_copies_alone(const sim_computer *computer, uint32_t id)
+{
+    const sk_space *space = space_of(computer, id);
+    for (size_t i = 0; i < space->members->peer_count; i++) {
+        if (!space->protocol->peer_status(space->replica, space->members->peers[i].id).remote) return false;
+    }
+    return space->protocol->primary_backup;
 }
 
 bool sim_copies_can_spare(const sim_world *world, const sim_computer *computer, bool noticed)

@@ -38,6 +38,12 @@ static const sim_workload table[] = {
     {"edges", "fenced flushes and blocked pops that meet transactions across spaces", sim_workload_register},
     {"mqtt", "devices that publish, subscribe and move between nodes", sim_workload_register},
     {"merge-mqtt", "the same with topics of a mergeable space", sim_workload_merge_register},
+    [SIM_WORKLOADS_UPLINK] =
+        {"uplink", "uplinks of a stream and of series, to a receiver that hangs, refuses and loses confirmations",
+         sim_workload_register},
+    [SIM_WORKLOADS_OWN] =
+        {"own", "APPEND and GET in a node's own space, which must work without the others; for --protocol primary",
+         sim_workload_append},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

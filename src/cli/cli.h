@@ -71,6 +71,7 @@ extern const sk_verb sk_verb_device;
 extern const sk_verb sk_verb_lock;
 extern const sk_verb sk_verb_agent;
 extern const sk_verb sk_verb_service;
+extern const sk_verb sk_verb_uplink;
 extern const sk_verb sk_verb_import;
 extern const sk_verb sk_verb_export;
 extern const sk_verb sk_verb_backup;

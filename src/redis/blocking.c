@@ -93,6 +93,17 @@ static bool parse_lock(size_t argc, const sk_slice *argv, sk_blocking *out)
     return false;
 }
 
+// NEXT name [option value]...
+static bool parse_uplink_next(size_t argc, const sk_slice *argv, sk_blocking *out)
+{
+    out->keys = 2;
+    out->key_count = 1;
+    for (size_t at = 3; at + 1 < argc; at += 2) {
+        if (sk_slice_equal_nocase(argv[at], "block")) return parse_natural(argv[at + 1], &out->timeout_ms);
+    }
+    return false;
+}
+
 static const struct blocking_form {
     const char *name;
     bool (*parse)(size_t argc, const sk_slice *argv, sk_blocking *out);
@@ -107,6 +118,7 @@ static const struct blocking_form {
     {"bzpopmax", parse_pop, {.kind = SK_BLOCKING_ZSET}},
     {"bzmpop", parse_many_pop, {.kind = SK_BLOCKING_ZSET}},
     {"lock", parse_lock, {.kind = SK_BLOCKING_LOCK}},
+    {"uplink|next", parse_uplink_next, {.kind = SK_BLOCKING_READ, .names_no_key = true}},
     {"xread", parse_stream_read, {.kind = SK_BLOCKING_READ}},
     {"xreadgroup", parse_stream_read, {.kind = SK_BLOCKING_GROUP}},
 };

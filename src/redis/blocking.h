@@ -23,6 +23,7 @@ typedef struct sk_blocking {
     size_t group;           // GROUP: the argument with its name
     uint64_t wanted;        // how many it takes at most
     bool moves;             // to another list: the reply is the element alone
+    bool names_no_key;      // in its reply
     bool last;              // LIST: from the tail
 } sk_blocking;
 

@@ -83,6 +83,10 @@ static size_t first_key(const sk_key_range *range, size_t argc, const sk_slice *
 {
     size_t first = (size_t)range->first;
     *count = range->counted ? counted(range, argc, argv) : 0;
+    if (range->word == SK_KEY_WORD_STREAM) {
+        *count = first + 1 < argc && sk_slice_equal_nocase(argv[first], "stream");
+        return first + 1;
+    }
     for (size_t at = first; range->word && at + 1 < argc; at++) {
         if (range->word == SK_KEY_WORD_STREAMS && sk_slice_equal_nocase(argv[at], "streams")) {
             *count = (uint32_t)((argc - at - 1) / 2);

@@ -22,7 +22,8 @@ NOT_QUEUED = {"multi", "exec", "discard", "quit", "reset"}
 USES = {"set": [{"W"}], "bitfield": [{"R"}], "xclaim": [{"R", "W"}], "xautoclaim": [{"R", "W"}]}
 # Redis has more specs for options and shard channels, lets PFCOUNT write its cache, and takes XREADGROUP for a read.
 OTHER_KEY_SPECS = {"georadius", "georadiusbymember", "sort", "sort_ro", "spublish", "ssubscribe", "sunsubscribe", "pfcount", "xreadgroup"}
-WORDS = {"xread": "xread STREAMS key x", "xreadgroup": "xreadgroup GROUP x x STREAMS key x", "hello": "hello 9",
+WORDS = {"uplink|create": "uplink create key STREAM key",
+         "xread": "xread STREAMS key x", "xreadgroup": "xreadgroup GROUP x x STREAMS key x", "hello": "hello 9",
          "command|info": "command info x", "command|docs": "command docs x", "node|transfer": "node transfer x x x x"}
 
 

@@ -47,11 +47,11 @@ def running(config, port):
         process.wait(60)
 
 
-def certificate(folder, name, issuer=None):
+def certificate(folder, name, issuer=None, host="IP:127.0.0.1"):
     """NAME.crt and NAME.key with RSA 2048, for 127.0.0.1. Without an issuer it is an authority. Returns the path without an ending."""
     path = os.path.join(folder, name)
     signing = ["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key", "-addext", "basicConstraints=CA:FALSE",
-               "-addext", "subjectAltName=IP:127.0.0.1"] if issuer else ["-addext", "keyUsage=keyCertSign"]
+               "-addext", f"subjectAltName={host}"] if issuer else ["-addext", "keyUsage=keyCertSign"]
     call("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", 2, "-subj", f"/CN={name}", "-keyout", f"{path}.key",
          "-out", f"{path}.crt", *signing)
     return path

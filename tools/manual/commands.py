@@ -15,7 +15,7 @@ TITLES = {
     "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLog", "geo": "Geo", "timeseries": "Series", "ledger": "Ledgers",
     "transactions": "Transactions",
     "scripting": "Scripts", "pubsub": "Publish and subscribe", "lock": "Locks", "connection": "Connections", "server": "Server",
-    "cluster": "Redis Cluster", "skein": "Skein", "mqtt": "MQTT",
+    "cluster": "Redis Cluster", "skein": "Skein", "mqtt": "MQTT", "uplink": "Uplinks",
 }
 
 HEAD = f"""# Commands
@@ -99,7 +99,7 @@ def in_paxos(command: Command, syntax: str) -> bool:
         return lists or command.family == "pubsub" or command.name.endswith(" HELP")
     words = required(syntax)
     keys = sum(word in ("key", "newkey", "source", "destination") for word in words)
-    return command.family != "scripting" and keys < 2 and "timeout" not in words
+    return command.family not in ("scripting", "uplink") and keys < 2 and "timeout" not in words
 
 
 def spaces(command: Command, syntax: str) -> str:

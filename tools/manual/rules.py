@@ -24,6 +24,7 @@ CAPABILITIES = {
     "docs/using/from-mosquitto.md",
     "docs/using/ledgers.md",
     "docs/using/mqtt.md",
+    "docs/using/uplinks.md",
 }
 
 # Where an upgrade step may name the commit of a release.

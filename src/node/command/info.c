@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include "base/version.h"
 #include "node/command/trouble.h"
+#include "node/command/uplinks.h"
 #include "node/env/audit.h"
 #include "node/members/wall.h"
 #include "node/mqtt/status.h"
@@ -350,6 +351,7 @@ static const struct section {
     {"keyspace", "Keyspace", section_keyspace, false},
     {"skein", "Skein", section_skein, false},
     {"mqtt", "MQTT", section_mqtt, true},
+    {"uplinks", "Uplinks", sk_uplinks_append_info, true},
 };
 
 static bool section_wanted(const sk_node_call *call, const struct section *section)

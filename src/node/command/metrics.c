@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "node/command/memory_use.h"
 #include "node/command/trouble.h"
+#include "node/command/uplinks.h"
 #include "node/env/audit.h"
 #include "node/members/wall.h"
 #include "node/mqtt/status.h"
@@ -266,6 +267,7 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_disk(node, &text);
     write_scrub(&node->scrub.counts, &text);
     write_spaces(node, &text);
+    sk_uplinks_append_metrics(node, &text);
     write_elections(node, &text);
     write_peers(node, &text);
     sk_broker_append_metrics(&node->broker, &text);

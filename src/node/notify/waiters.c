@@ -242,6 +242,7 @@ static void write_reply(const waiter *one, sk_slice reply, sk_buffer *out)
 {
     const sk_space *space = space_of(one);
     sk_slice prefix = space && !one->wait.client->bound ? sk_buffer_slice(&space->prefix) : (sk_slice){0};
+    if (one->blocking.names_no_key) prefix.size = 0;
     sk_reply_with_prefix(out, reply, prefix);
 }
 

@@ -1,6 +1,7 @@
 // Streams: adding, trimming, deleting and ranges.
 #include "redis/family/stream_call.h"
 #include "redis/table.h"
+#include "redis/uplink/watch.h"
 #include "redis/values.h"
 
 // ---- Trimming ----
@@ -90,12 +91,14 @@ static bool trim_stream(sk_command_call *call, sk_branch *stream, const trimming
     uint64_t count = excess_of(stream, trim);
     if (count && trim->roughly) count = rough_count(stream, trim, count);
     *removed = count;
-    if (should_rebuild(stream, count)) {
+    bool rebuild = should_rebuild(stream, count);
+    if (!rebuild && !sk_collection_allows_range(call, entries, 0, count)) return false;
+    sk_uplinks_entries_leave(call->keyspace, call->argv[1], stream, (sk_stream_span){SK_STREAM_ENTRIES, 0, count});
+    if (rebuild) {
         sk_stream_keep_newest(stream, entries->count - count);
         sk_collection_charge(call, entries->count + stream->tree[SK_STREAM_PENDING].count, entries->bytes);
         return true;
     }
-    if (!sk_collection_allows_range(call, entries, 0, count)) return false;
     for (uint64_t part; count; count -= part) {
         part = count < SK_VALUES_AT_ONCE ? count : SK_VALUES_AT_ONCE;
         sk_stream_remove_oldest(stream, part);
@@ -222,6 +225,8 @@ void sk_run_xdel(sk_command_call *call)
         if (!sk_stream_id_parse(call->argv[i], 0, &id) || !sk_stream_get(stream, id, &fields)) continue;
         if (!removed++) stream = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_STREAM);
         sk_collection_charge(call, 0, fields.size);
+        if (sk_has_uplinks(call->keyspace))
+            sk_uplinks_entries_leave(call->keyspace, call->argv[1], stream, sk_stream_entries(stream, id, id));
         sk_stream_remove(stream, id);
         if (sk_stream_id_less(head.deleted_max, id)) head.deleted_max = id;
     }
@@ -278,6 +283,7 @@ void sk_run_xsetid(sk_command_call *call)
     sk_stream_head old = sk_stream_get_head(stream);
     if (head.added == UINT64_MAX) head.added = old.added;
     if (sk_stream_id_equal(head.deleted_max, SK_STREAM_ID_MIN)) head.deleted_max = old.deleted_max;
+    if (sk_stream_id_less(head.last, old.last)) sk_uplinks_stream_rewinds(call->keyspace, call->argv[1], head.last);
     sk_stream_put_head(sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_STREAM), &head);
     sk_collection_end(call->keyspace);
     sk_reply_simple(&call->reply, "OK");

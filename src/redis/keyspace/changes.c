@@ -62,6 +62,7 @@ static const struct alias {
     {"ts.incrby", "ts.incrby", "ts.add:dest"},
     {"ts.ingest", "ts.add", NULL},
     {"ts.madd", "ts.add", NULL},
+    {"uplink|ack", "uplink-ack", NULL},
     {"xgroup|create", "xgroup-create", NULL},
     {"xgroup|createconsumer", "xgroup-createconsumer", NULL},
     {"xgroup|delconsumer", "xgroup-delconsumer", NULL},

@@ -9,6 +9,7 @@
 #include "redis/keyspace/watch.h"
 #include "redis/series/events.h"
 #include "redis/series/record.h"
+#include "redis/uplink/watch.h"
 
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.
 enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32 };
@@ -106,6 +107,7 @@ static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *va
     if (sk_is_ledger(value)) return false;
     sk_keyspace_touch(keyspace, key);
     bool live = is_live(keyspace, value);
+    if (sk_has_uplinks(keyspace)) sk_uplinks_key_leaves(keyspace, key, value);
     keyspace->machine.work += work_bytes(value) / SK_WORK_BYTES;
     if (keyspace->series.postings.count) sk_series_leave(keyspace, key, value);
     count_out(keyspace, key, value);
@@ -130,6 +132,7 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     if (had && sk_is_ledger(&old)) return;
     uint64_t deadline = had ? old.meta : 0;
     keyspace->machine.work += (work_bytes(&value) + (had ? work_bytes(&old) : 0)) / SK_WORK_BYTES;
+    if (sk_has_uplinks(keyspace)) sk_uplinks_key_replaced(keyspace, key, had ? &old : NULL, &value);
     if (had) count_out(keyspace, key, &old);
     if (had && keyspace->series.postings.count) sk_series_leave(keyspace, key, &old);
     if ((value.tag & SK_TYPE_MASK) == SK_TYPE_SERIES) sk_series_enter(keyspace, key, &value);
@@ -164,6 +167,7 @@ void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_ty
     sk_value value = sk_branch_value(branch);
     value.tag = (uint8_t)type;
     count_in(keyspace, key, &value);
+    if (type == SK_TYPE_STREAM && sk_has_uplinks(keyspace)) sk_uplinks_stream_changed(keyspace, key);
     // A list's hash does not see every reordering.
     if (type == SK_TYPE_LIST || keyspace->content != keyspace->content_before) note_write(keyspace, key);
 }
@@ -197,6 +201,7 @@ void sk_keyspace_remove_all(sk_keyspace *keyspace)
     sk_keyspace_touch_all(keyspace);
     if (keyspace->series.postings.count) sk_series_tell(keyspace, &(sk_series_event){.kind = SK_SERIES_FLUSHING});
     sk_series_index_drop(&keyspace->series);
+    sk_uplinks_all_keys_leave(keyspace);
     keyspace->changes += keyspace->keys.count;
     keyspace->content = 0;
     keyspace->collected = 0;
@@ -256,7 +261,7 @@ uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
 {
     return keyspace->keys.bytes + keyspace->collected + keyspace->keys.count * KEY_OVERHEAD + keyspace->expiries.bytes +
            keyspace->expiries.count * EXPIRY_OVERHEAD + sk_series_index_bytes(&keyspace->series) +
-           sk_eviction_bytes(keyspace);
+           keyspace->metadata.tables[SK_TABLE_UPLINKS].bytes + sk_eviction_bytes(keyspace);
 }
 
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more)

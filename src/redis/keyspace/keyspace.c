@@ -21,6 +21,7 @@
 #include "redis/series/write.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
+#include "redis/uplink/table.h"
 
 // Expired entries removed by one ordered command, and by one advance, which has nothing else to do.
 enum { EXPIRED_PER_APPLY = 32, EXPIRED_PER_ADVANCE = 1024 };
@@ -469,7 +470,7 @@ bool sk_keyspace_has_prefix(const sk_machine *machine, sk_slice prefix)
 {
     enum { EXPIRED_MAX = 1000 };
     const sk_keyspace *keyspace = keyspace_of_const(machine);
-    if (sk_prepared_has_prefix(keyspace, prefix)) return true;
+    if (sk_prepared_has_prefix(keyspace, prefix) || sk_uplinks_have_prefix(keyspace, prefix)) return true;
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, prefix);
     sk_slice key;

@@ -118,6 +118,8 @@ bool sk_keyspace_is_long(const sk_keyspace *keyspace, const sk_request *request)
     if (!inner.command) return false;
     if (inner.command->run == sk_run_ts_madd) return inner.argc / 3 > SK_INGEST_SAMPLES;
     if (inner.command->run == sk_run_ts_ingest) return sk_batches_samples(inner.argc, inner.argv) > SK_INGEST_SAMPLES;
+    if (inner.command->run == sk_run_uplink_create || inner.command->run == sk_run_uplink_drop)
+        return keyspace->series.postings.count > SK_COLLECTION_STEPS_MAX / 4;
     if (inner.command->flags & SK_COMMAND_COUNTED) return has_large_count(&inner);
     if (!(inner.command->flags & SK_COMMAND_WALKS)) return false;
     if (!strncmp(inner.command->name, "device|", 7))

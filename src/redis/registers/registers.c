@@ -63,6 +63,7 @@ const char *sk_registers_unsupported(const sk_request *request)
     const sk_command *command = request->command;
     if (sk_request_uses_series(request)) return "series";
     if (!sk_registers_is_keyed(command)) return keyless_unsupported(request);
+    if (!strcmp(command->family, "uplink")) return "one order of all keys";
     if (!strcmp(command->family, "mqtt")) return "the broker's state";
     if (sk_command_fences_whole_space(command, request->argc, request->argv)) return "one order of all keys";
     if (!strcmp(command->family, "scripting")) return "a leader to run it";

@@ -2,11 +2,11 @@
 
 #include "redis/keyspace/data.h"
 #include "redis/series/record.h"
+#include "redis/uplink/series.h"
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    (void)keyspace;
-    (void)event;
+    if (sk_has_uplinks(keyspace)) sk_uplinks_series_event(keyspace, event);
 }
 
 static void tell_whole(sk_keyspace *keyspace, enum sk_series_event_kind kind, sk_slice key, const sk_value *value)

@@ -1,0 +1,194 @@
+#include "cli/uplink/batch.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "crypto/base64.h"
+
+enum { NUMBER_TEXT_MAX = 40 };
+
+const char *sk_uplink_batch_keep(sk_uplink_batch *batch, sk_slice text)
+{
+    char *copy = sk_arena_take(&batch->arena, text.size + 1);
+    if (text.size) memcpy(copy, text.data, text.size);
+    copy[text.size] = 0;
+    return copy;
+}
+
+void sk_uplink_batch_deinit(sk_uplink_batch *batch)
+{
+    sk_arena_deinit(&batch->arena);
+}
+
+// ---- Reading ----
+
+typedef struct batch_reading {
+    sk_uplink_batch *batch;
+    const char *name;
+    size_t prefix_size;
+    int64_t epoch;
+    sk_buffer text;
+} batch_reading;
+
+static sk_slice whole_key(batch_reading *reading, sk_slice key)
+{
+    sk_buffer_clear(&reading->text);
+    sk_buffer_append(&reading->text, reading->name, reading->prefix_size);
+    sk_buffer_append_slice(&reading->text, key);
+    return sk_slice_make(sk_uplink_batch_keep(reading->batch, sk_buffer_slice(&reading->text)), reading->text.size);
+}
+
+static bool is_plain(sk_slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] <= ' ' || text.data[i] > '~') return false;
+    }
+    return text.size && text.size <= 2 * NUMBER_TEXT_MAX;
+}
+
+static bool add_record(batch_reading *reading, sk_uplink_record record)
+{
+    sk_uplink_batch *batch = reading->batch;
+    sk_buffer *id = &reading->text;
+    if (!is_plain(record.text) || record.fields->count % 2) return false;
+    sk_buffer_clear(id);
+    sk_buffer_printf(id, "%s/%" PRIx64 "/", reading->name, (uint64_t)reading->epoch);
+    if (batch->series) {
+        sk_buffer_printf(id, "%016" PRIx64 "@%" PRId64 "=", sk_hash64(0, record.key.data, record.key.size),
+                         record.time_ms);
+        record.value = strtod(sk_uplink_batch_keep(batch, record.text), NULL);
+    }
+    sk_buffer_append_slice(id, record.text);
+    record.id = sk_uplink_batch_keep(batch, sk_buffer_slice(id));
+    batch->records[batch->count++] = record;
+    return true;
+}
+
+// [key, [label, value, ...], [[time, value], ...]]
+static bool add_series(batch_reading *reading, const sk_resp_value *series)
+{
+    sk_uplink_record record = {.key = whole_key(reading, sk_resp_item(series, 0)->text),
+                               .fields = sk_resp_item(series, 1)};
+    const sk_resp_value *samples = sk_resp_item(series, 2);
+    for (size_t i = 0; i < samples->count; i++) {
+        record.time_ms = sk_resp_item(&samples->items[i], 0)->integer;
+        record.text = sk_resp_item(&samples->items[i], 1)->text;
+        if (!add_record(reading, record)) return false;
+    }
+    return true;
+}
+
+bool sk_uplink_batch_read(sk_uplink_batch *batch, const char *name, const sk_resp_value *reply)
+{
+    const sk_resp_value *list = sk_resp_field(reply, "records");
+    size_t short_size = sk_resp_field(reply, "name")->text.size, count = 0;
+    sk_arena_reset(&batch->arena);
+    batch->series = sk_slice_equal(sk_resp_field(reply, "type")->text, sk_slice_text("series"));
+    batch->cursor = sk_resp_field(reply, "cursor")->text;
+    batch->count = 0;
+    if (!batch->cursor.size || list->type != SK_RESP_ARRAY || short_size > strlen(name)) return false;
+    batch->cursor = sk_arena_copy(&batch->arena, batch->cursor);
+    for (size_t i = 0; i < list->count; i++) count += batch->series ? sk_resp_item(&list->items[i], 2)->count : 1;
+    batch->records = sk_arena_take(&batch->arena, (count + 1) * sizeof *batch->records);
+    batch_reading reading = {batch, name, strlen(name) - short_size, sk_resp_field(reply, "epoch")->integer, {0}};
+    sk_slice stream = whole_key(&reading, sk_resp_field(reply, "source")->text);
+    bool good = true;
+    for (size_t i = 0; good && i < list->count; i++) {
+        const sk_resp_value *item = &list->items[i];
+        good = batch->series ? add_series(&reading, item)
+                             : add_record(&reading, (sk_uplink_record){.key = stream,
+                                                                       .fields = sk_resp_item(item, 1),
+                                                                       .text = sk_resp_item(item, 0)->text});
+    }
+    sk_buffer_deinit(&reading.text);
+    return good;
+}
+
+// ---- Acknowledging ----
+
+const sk_slice *sk_uplink_batch_ack(sk_uplink_batch *batch, const char *name, size_t *argc)
+{
+    sk_slice *argv = sk_arena_take(&batch->arena, (4 + 3 * batch->count) * sizeof *argv), *at = argv;
+    *at++ = sk_slice_text("UPLINK");
+    *at++ = sk_slice_text("ACK");
+    *at++ = sk_slice_text(name);
+    *at++ = batch->cursor;
+    sk_buffer id = {0};
+    for (const sk_uplink_record *record = batch->records; record < batch->records + batch->count; record++) {
+        if (!record->refusal) continue;
+        sk_buffer_clear(&id);
+        if (batch->series) {
+            sk_buffer_append_slice(&id, record->key);
+            sk_buffer_printf(&id, "@%" PRId64 "=", record->time_ms);
+        }
+        sk_buffer_append_slice(&id, record->text);
+        *at++ = sk_slice_text("REJECTED");
+        *at++ = sk_arena_copy(&batch->arena, sk_buffer_slice(&id));
+        *at++ = sk_slice_text(record->refusal);
+    }
+    sk_buffer_deinit(&id);
+    *argc = (size_t)(at - argv);
+    return argv;
+}
+
+// ---- JSON ----
+
+static bool is_utf8(sk_slice text)
+{
+    uint32_t point;
+    for (size_t size; text.size; text = sk_slice_make(text.data + size, text.size - size)) {
+        if (!(size = sk_text_read_character(text, &point))) return false;
+    }
+    return true;
+}
+
+// Bytes that are no UTF-8 are taken for Latin-1.
+static void put_string(sk_buffer *out, sk_slice text)
+{
+    bool utf8 = is_utf8(text);
+    sk_buffer_append_byte(out, '"');
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i];
+        if (byte == '"' || byte == '\\') sk_buffer_append_byte(out, '\\');
+        if (byte < ' ' || (byte > 127 && !utf8)) sk_buffer_printf(out, "\\u%04x", byte);
+        else sk_buffer_append_byte(out, byte);
+    }
+    sk_buffer_append_byte(out, '"');
+}
+
+static void put_fields(sk_buffer *out, const sk_resp_value *fields)
+{
+    sk_buffer_append_byte(out, '{');
+    for (size_t i = 0; i + 1 < fields->count; i += 2) {
+        sk_slice value = fields->items[i + 1].text;
+        if (i) sk_buffer_append_byte(out, ',');
+        put_string(out, fields->items[i].text);
+        sk_buffer_append_byte(out, ':');
+        if (is_utf8(value)) {
+            put_string(out, value);
+            continue;
+        }
+        sk_buffer_append_text(out, "{\"base64\":\"");
+        sk_base64_encode(out, value);
+        sk_buffer_append_text(out, "\"}");
+    }
+    sk_buffer_append_byte(out, '}');
+}
+
+void sk_uplink_record_json(const sk_uplink_record *record, bool series, sk_buffer *out)
+{
+    sk_buffer_append_text(out, "{\"id\":");
+    put_string(out, sk_slice_text(record->id));
+    sk_buffer_append_text(out, series ? ",\"series\":" : ",\"stream\":");
+    put_string(out, record->key);
+    if (series) sk_buffer_printf(out, ",\"time\":%" PRId64 ",\"value\":", record->time_ms);
+    else sk_buffer_append_text(out, ",\"entry\":");
+    if (series && isfinite(record->value)) sk_buffer_append_slice(out, record->text);
+    else put_string(out, record->text);
+    sk_buffer_append_text(out, series ? ",\"labels\":" : ",\"fields\":");
+    put_fields(out, record->fields);
+    sk_buffer_append_byte(out, '}');
+}

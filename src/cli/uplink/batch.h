@@ -1,0 +1,37 @@
+// A reply of UPLINK NEXT as a list of records, and their forms as JSON.
+#ifndef SK_CLI_UPLINK_BATCH_H
+#define SK_CLI_UPLINK_BATCH_H
+
+#include "base/arena.h"
+#include "resp/resp.h"
+
+typedef struct sk_uplink_record {
+    sk_slice key;                // with its space's prefix
+    const sk_resp_value *fields; // names and values: an entry's fields, or a series' labels
+    sk_slice text;               // an entry's ID, or a sample's value
+    int64_t time_ms;             // of a sample
+    double value;
+    const char *id;      // the same whenever the record is sent; printable ASCII
+    const char *refusal; // NULL, or why the receiver will never take it
+} sk_uplink_record;
+
+// It borrows from the reply.
+typedef struct sk_uplink_batch {
+    bool series;
+    sk_slice cursor;
+    sk_uplink_record *records;
+    size_t count;
+    sk_arena arena;
+} sk_uplink_batch;
+
+// `name`: as it was asked for. Replaces what the batch had. False: the reply has another form.
+bool sk_uplink_batch_read(sk_uplink_batch *batch, const char *name, const sk_resp_value *reply);
+void sk_uplink_batch_deinit(sk_uplink_batch *batch);
+const char *sk_uplink_batch_keep(sk_uplink_batch *batch,
+                                 sk_slice text); // a terminated copy that lasts as the batch does
+// The arguments of the request that acknowledges it; they last as the batch does.
+const sk_slice *sk_uplink_batch_ack(sk_uplink_batch *batch, const char *name, size_t *argc);
+
+void sk_uplink_record_json(const sk_uplink_record *record, bool series, sk_buffer *out);
+
+#endif

@@ -1,0 +1,82 @@
+#include "node/command/uplinks.h"
+
+#include <inttypes.h>
+
+#include "node/members/wall.h"
+#include "node/observe/metric.h"
+#include "redis/uplink/source.h"
+
+enum { STALLED_MS = 60000 };
+
+typedef struct uplink_walk {
+    size_t space_index, index;
+    const sk_space *space;
+    sk_uplink uplink;
+    sk_uplink_backlog backlog;
+    uint64_t now_ms, age_ms;
+} uplink_walk;
+
+// From a zeroed walk on.
+static bool next_uplink(sk_node *node, uplink_walk *walk)
+{
+    for (; walk->space_index < node->spaces.count; walk->space_index++, walk->index = 0) {
+        const sk_space *space = walk->space = node->spaces.list[walk->space_index];
+        const sk_keyspace *keyspace = space->closing || space->status.remote ? NULL : sk_keyspace_of(space->machine);
+        if (!keyspace || !sk_uplink_at(keyspace, walk->index++, &walk->uplink)) continue;
+        walk->backlog = sk_uplink_source_of(&walk->uplink)->backlog(keyspace, &walk->uplink);
+        walk->now_ms = sk_wall_look(&node->members).now_ms;
+        walk->age_ms = sk_uplink_age_ms(&walk->backlog, walk->now_ms);
+        return true;
+    }
+    return false;
+}
+
+void sk_uplinks_append_info(sk_node *node, sk_buffer *out)
+{
+    size_t count = 0;
+    for (uplink_walk walk = {0}; next_uplink(node, &walk);) {
+        const sk_uplink *uplink = &walk.uplink;
+        sk_buffer_printf(out,
+                         "uplink%zu:name=%s,space=%s,depth=%" PRIu64 ",age_ms=%" PRIu64 ",sent=%" PRIu64
+                         ",rejected=%" PRIu64 ",lost=%" PRIu64 ",last_success_ms=%" PRIu64 "\r\n",
+                         count++, uplink->name, walk.space->name, walk.backlog.depth, walk.age_ms, uplink->sent,
+                         uplink->rejected, uplink->lost, uplink->acknowledged_ms);
+    }
+}
+
+// Name, value for `walk`, help.
+#define UPLINK_METRICS(X)                                                                                     \
+    X("depth", walk.backlog.depth, "Records that the receiver has not confirmed.")                            \
+    X("oldest_seconds", walk.age_ms *SK_MS, "The age of the oldest such record.")                             \
+    X("sent_total", walk.uplink.sent, "Records that the receiver has confirmed.")                             \
+    X("rejected_total", walk.uplink.rejected, "Records that the receiver has refused for good.")              \
+    X("lost_records", walk.uplink.lost, "Records that were removed, or too old, before they were confirmed.") \
+    X("last_success_seconds", walk.uplink.acknowledged_ms *SK_MS, "When a batch was last confirmed, since 1970.")
+
+void sk_uplinks_append_metrics(sk_node *node, sk_buffer *out)
+{
+    if (!next_uplink(node, &(uplink_walk){0})) return;
+    sk_metric metric;
+#define X(suffix, value, help)                                   \
+    metric = sk_metric_begin(out, "skein_uplink_" suffix, help); \
+    for (uplink_walk walk = {0}; next_uplink(node, &walk);)      \
+        sk_metric_sample(&metric, (value), "space=\"%s\",uplink=\"%s\"", walk.space->name, walk.uplink.name);
+    UPLINK_METRICS(X)
+#undef X
+}
+
+bool sk_uplinks_are_stalled(sk_node *node)
+{
+    for (uplink_walk walk = {0}; next_uplink(node, &walk);) {
+        if (walk.age_ms >= STALLED_MS && walk.now_ms >= walk.uplink.acknowledged_ms + STALLED_MS) return true;
+    }
+    return false;
+}
+
+bool sk_uplinks_are_losing(sk_node *node)
+{
+    for (uplink_walk walk = {0}; next_uplink(node, &walk);) {
+        if (walk.uplink.losing) return true;
+    }
+    return false;
+}

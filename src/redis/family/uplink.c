@@ -1,0 +1,351 @@
+// UPLINK (docs/using/uplinks.md). An uplink's name counts as a key, so it chooses the space and is subject to rights.
+#include <inttypes.h>
+
+#include "base/hash.h"
+#include "redis/family/stream_call.h"
+#include "redis/keyspace/feed.h"
+#include "redis/series/labels.h"
+#include "redis/table.h"
+#include "redis/uplink/series.h"
+#include "redis/uplink/source.h"
+#include "redis/uplink/watch.h"
+
+enum { COUNT_DEFAULT = 500 };
+enum { REJECTED_KEPT = 1000, REJECTED_SIZE_MAX = 4096 }; // decide outcomes
+
+static bool find(sk_command_call *call, sk_uplink *out)
+{
+    if (sk_uplink_get(call->keyspace, call->argv[2], out)) return true;
+    sk_reply_errorf(&call->reply, "ERR there is no uplink '%.*s'", SK_QUOTED(call->argv[2]));
+    return false;
+}
+
+static uint64_t now_ms(const sk_command_call *call)
+{
+    int64_t wall_ms = sk_call_wall_ms(call);
+    return wall_ms > 0 ? (uint64_t)wall_ms : 0;
+}
+
+// ---- CREATE, DROP ----
+
+static bool set_source(sk_command_call *call, sk_uplink *uplink, sk_slice source)
+{
+    if (source.size > SK_UPLINK_SOURCE_MAX) return sk_call_fail(call, "ERR an uplink's source has at most 1024 bytes");
+    uplink->source_size = source.size;
+    if (source.size) memcpy(uplink->source, source.data, source.size);
+    return true;
+}
+
+// SERIES [FILTER condition...]. Each condition has an equals sign, and no option has.
+static bool parse_filter(sk_command_call *call, sk_uplink *uplink, size_t *at)
+{
+    size_t first = *at = sk_call_is(call, 4, "filter") ? 5 : 4;
+    while (first == 5 && *at < call->argc && call->argv[*at].size &&
+           memchr(call->argv[*at].data, '=', call->argv[*at].size))
+        ++*at;
+    if (*at == 5) return sk_call_fail(call, "ERR FILTER needs conditions such as site=north");
+    sk_buffer *encoded = &call->keyspace->scratch;
+    sk_buffer_clear(encoded);
+    sk_command_encode(encoded, *at - first, call->argv + first);
+    uplink->kind = SK_UPLINK_SERIES;
+    if (!set_source(call, uplink, sk_buffer_slice(encoded))) return false;
+    const char *error = sk_uplink_filter_error(uplink);
+    return !error || sk_call_fail(call, error);
+}
+
+// Leaves *at behind it.
+static bool parse_source(sk_command_call *call, sk_uplink *uplink, size_t *at)
+{
+    sk_branch *stream;
+    if (sk_call_is(call, 3, "series")) return parse_filter(call, uplink, at);
+    if (!sk_call_option(call, 3, "stream", 1)) return sk_call_fail(call, SK_ERR_SYNTAX);
+    if (sk_feed_is_name(call->argv[4])) return sk_call_fail(call, "ERR the change feed cannot have an uplink");
+    *at = 5;
+    return sk_call_collection(call, call->argv[4], SK_TYPE_STREAM, &stream) != SK_WRONG &&
+           set_source(call, uplink, call->argv[4]);
+}
+
+static bool parse_uplink(sk_command_call *call, sk_uplink *uplink)
+{
+    size_t at;
+    if (!sk_uplink_name_valid(call->argv[2]))
+        return sk_call_fail(call, "ERR an uplink's name has 1 to 64 letters, digits and - . / : _");
+    uplink->name_size = call->argv[2].size;
+    memcpy(uplink->name, call->argv[2].data, uplink->name_size);
+    if (!parse_source(call, uplink, &at)) return false;
+    for (int64_t age_ms; at < call->argc; at++) {
+        if (uplink->kind == SK_UPLINK_STREAM && sk_call_is(call, at, "trim")) {
+            uplink->trim = true;
+            continue;
+        }
+        if (!sk_call_option(call, at, "maxage", 1)) return sk_call_fail(call, SK_ERR_SYNTAX);
+        if (!sk_call_at_least(call, ++at, 1, "ERR MAXAGE is a positive number of milliseconds", &age_ms)) return false;
+        uplink->age_max_ms = (uint64_t)age_ms;
+    }
+    return true;
+}
+
+// Said again for the same source, it changes the options and keeps the progress.
+static void alter(sk_command_call *call, sk_uplink *old, const sk_uplink *wanted)
+{
+    if (old->kind != wanted->kind || !sk_slice_equal(sk_uplink_source(old), sk_uplink_source(wanted))) {
+        sk_reply_errorf(&call->reply, "ERR uplink '%s' already exists, with another source", old->name);
+        return;
+    }
+    old->trim = wanted->trim;
+    old->age_max_ms = wanted->age_max_ms;
+    sk_uplink_put(call->keyspace, old);
+    sk_reply_simple(&call->reply, "OK");
+}
+
+void sk_run_uplink_create(sk_command_call *call)
+{
+    sk_uplink uplink = {0}, other;
+    if (!parse_uplink(call, &uplink)) return;
+    if (sk_uplink_get(call->keyspace, call->argv[2], &other)) {
+        alter(call, &other, &uplink);
+        return;
+    }
+    if (sk_uplink_at(call->keyspace, SK_UPLINKS_MAX - 1, &other)) {
+        sk_reply_errorf(&call->reply, "ERR a space has at most %d uplinks", SK_UPLINKS_MAX);
+        return;
+    }
+    // Unlike that of any earlier uplink, or of another site's.
+    uint64_t count = sk_metadata_next(&call->keyspace->metadata, "uplink", now_ms(call));
+    uplink.epoch = uplink.serial = sk_hash_mix(sk_hash_mix(0x0b11, call->context->seed), count) >> 20;
+    if (sk_uplink_source_of(&uplink)->begin) sk_uplink_source_of(&uplink)->begin(call, &uplink);
+    sk_uplink_put(call->keyspace, &uplink);
+    sk_reply_simple(&call->reply, "OK");
+}
+
+void sk_run_uplink_drop(sk_command_call *call)
+{
+    sk_uplink uplink;
+    if (!find(call, &uplink)) return;
+    uint64_t depth = sk_uplink_source_of(&uplink)->backlog(call->keyspace, &uplink).depth;
+    if (sk_uplink_source_of(&uplink)->end) sk_uplink_source_of(&uplink)->end(call, &uplink);
+    sk_uplink_remove(call->keyspace, &uplink);
+    sk_uplink_announce(call->keyspace, &uplink);
+    sk_reply_integer(&call->reply, (int64_t)depth);
+}
+
+// ---- NEXT ----
+
+static bool parse_next(sk_command_call *call, int64_t *count)
+{
+    for (size_t at = 3; at < call->argc; at += 2) {
+        int64_t block_ms;
+        if (sk_call_option(call, at, "count", 1)) {
+            if (!sk_call_at_least(call, at + 1, 1, "ERR COUNT must be positive", count)) return false;
+        } else if (!sk_call_option(call, at, "block", 1)) {
+            return sk_call_fail(call, SK_ERR_SYNTAX);
+        } else if (!sk_call_at_least(call, at + 1, 0, "ERR BLOCK is a number of milliseconds", &block_ms)) {
+            return false;
+        }
+    }
+    if (*count > SK_UPLINK_COUNT_MAX) *count = SK_UPLINK_COUNT_MAX;
+    return true;
+}
+
+static void reply_number(sk_reply *reply, const char *name, uint64_t number)
+{
+    sk_reply_text(reply, name);
+    sk_reply_integer(reply, (int64_t)number);
+}
+
+// Three pairs.
+static void reply_head(sk_reply *reply, const sk_uplink *uplink)
+{
+    sk_reply_text(reply, "name");
+    sk_reply_bulk(reply, sk_uplink_name(uplink));
+    sk_reply_text(reply, "type");
+    sk_reply_text(reply, sk_uplink_source_of(uplink)->name);
+    sk_reply_text(reply, "source");
+    if (uplink->kind == SK_UPLINK_STREAM) {
+        sk_reply_bulk(reply, sk_uplink_source(uplink));
+        return;
+    }
+    sk_slice conditions[SK_MATCHERS_MAX];
+    size_t count = sk_command_peek(sk_uplink_source(uplink), conditions, SK_MATCHERS_MAX);
+    sk_reply_array(reply, count);
+    for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, conditions[i]);
+}
+
+void sk_run_uplink_next(sk_command_call *call)
+{
+    sk_reply *reply = &call->reply;
+    sk_uplink uplink;
+    int64_t wanted = COUNT_DEFAULT;
+    if (!parse_next(call, &wanted) || !find(call, &uplink)) return;
+    uint64_t since_ms = uplink.age_max_ms && uplink.age_max_ms < now_ms(call) ? now_ms(call) - uplink.age_max_ms : 0;
+    size_t begin = reply->out->size;
+    sk_buffer rest = {0}, cursor = {0};
+    sk_reply_map(reply, 6);
+    reply_head(reply, &uplink);
+    reply_number(reply, "epoch", uplink.epoch);
+    sk_reply_text(reply, "records");
+    uint64_t count = sk_uplink_source_of(&uplink)->next(call, &uplink, (uint64_t)wanted, since_ms, &rest);
+    if (rest.size) {
+        sk_buffer_printf(&cursor, "%" PRIu64 ".%" PRIu64, uplink.serial, count);
+        sk_buffer_append_slice(&cursor, sk_buffer_slice(&rest));
+        sk_reply_text(reply, "cursor");
+        sk_reply_bulk(reply, sk_buffer_slice(&cursor));
+    } else {
+        reply->out->size = begin;
+        sk_reply_null_array(reply);
+    }
+    sk_buffer_deinit(&rest);
+    sk_buffer_deinit(&cursor);
+}
+
+// ---- ACK ----
+
+static sk_slice cut(sk_slice text)
+{
+    return sk_slice_make(text.data, text.size < REJECTED_SIZE_MAX ? text.size : REJECTED_SIZE_MAX);
+}
+
+// id, why, and a stream's entry if it is small.
+static void encode_rejected(const sk_keyspace *keyspace, const sk_uplink *uplink, const sk_slice *id_and_why,
+                            sk_buffer *out)
+{
+    enum { FIELDS_MAX = 128 };
+    sk_slice words[4 + FIELDS_MAX] = {sk_slice_text("id"), cut(id_and_why[0]), sk_slice_text("why"),
+                                      cut(id_and_why[1])};
+    sk_stream_id id;
+    sk_slice fields;
+    int count = 0;
+    if (sk_stream_id_parse(id_and_why[0], 0, &id) &&
+        sk_stream_get(sk_uplink_stream_of(keyspace, uplink), id, &fields) && fields.size <= REJECTED_SIZE_MAX)
+        count = sk_command_decode(fields, words + 4, FIELDS_MAX);
+    sk_buffer_clear(out);
+    sk_command_encode(out, 4 + (count > 0 ? (size_t)count : 0), words);
+}
+
+// Also in a full space: the stream is bounded, and the ACK may be what makes room.
+static void keep_rejected(sk_command_call *call, sk_slice key, sk_slice fields)
+{
+    sk_branch *stream = sk_collection_begin(call->keyspace, key, SK_TYPE_STREAM);
+    sk_stream_head head = sk_stream_get_head(stream);
+    if (sk_stream_id_next(&head.last)) {
+        if (now_ms(call) > head.last.ms) head.last = (sk_stream_id){now_ms(call), 0};
+        head.added++;
+        sk_stream_put(stream, head.last, fields);
+        sk_stream_put_head(stream, &head);
+    }
+    if (sk_collection_count(stream) > REJECTED_KEPT) {
+        sk_uplinks_entries_leave(call->keyspace, key, stream, (sk_stream_span){SK_STREAM_ENTRIES, 0, 1});
+        sk_stream_remove_oldest(stream, 1);
+    }
+    sk_collection_end(call->keyspace);
+}
+
+// They are counted even if the key is not free for them.
+static void keep_all_rejected(sk_command_call *call, const sk_uplink *uplink)
+{
+    sk_buffer name = {0}, fields = {0};
+    sk_buffer_printf(&name, "uplink:%s:rejected", uplink->name);
+    sk_slice key = sk_buffer_slice(&name);
+    sk_value value;
+    bool taken = sk_keyspace_look(call->keyspace, key, &value) && (value.tag & SK_TYPE_MASK) != SK_TYPE_STREAM;
+    taken |= sk_keyspace_is_locked(call->keyspace, key) || sk_slice_equal(key, sk_uplink_source(uplink));
+    for (size_t at = 4; !taken && at < call->argc; at += 3) {
+        encode_rejected(call->keyspace, uplink, call->argv + at + 1, &fields);
+        keep_rejected(call, key, sk_buffer_slice(&fields));
+    }
+    sk_buffer_deinit(&name);
+    sk_buffer_deinit(&fields);
+}
+
+// UPLINK ACK name cursor [REJECTED id why]...
+void sk_run_uplink_ack(sk_command_call *call)
+{
+    sk_uplink uplink;
+    sk_slice cursor = call->argv[3];
+    uint64_t serial, count, rejected = 0;
+    for (size_t at = 4; at < call->argc; at += 3, rejected++) {
+        if (!sk_call_option(call, at, "rejected", 2) && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
+    }
+    if (!find(call, &uplink)) return;
+    bool good = sk_uplink_cursor_take(&cursor, &serial) && sk_uplink_cursor_take(&cursor, &count) &&
+                count <= SK_UPLINK_COUNT_MAX;
+    if (good && rejected > count && !sk_call_fail(call, "ERR more records are REJECTED than the batch had")) return;
+    if (good && serial != uplink.serial) {
+        sk_reply_integer(&call->reply, 0);
+        return;
+    }
+    if (good && count > rejected) uplink.losing = false;
+    if (!good || !sk_uplink_source_of(&uplink)->pass(call, &uplink, cursor, count)) {
+        sk_reply_error(&call->reply, "ERR this is no cursor of UPLINK NEXT");
+        return;
+    }
+    uplink.serial++;
+    uplink.sent += count - rejected;
+    uplink.rejected += rejected;
+    uplink.losing |= rejected > 0;
+    if (count) uplink.acknowledged_ms = now_ms(call);
+    sk_uplink_put(call->keyspace, &uplink);
+    if (rejected) keep_all_rejected(call, &uplink);
+    sk_uplink_trim(call, &uplink);
+    sk_reply_integer(&call->reply, 1);
+}
+
+// ---- INFO, LIST ----
+
+static void reply_info(sk_command_call *call, const sk_uplink *uplink)
+{
+    sk_reply *reply = &call->reply;
+    sk_uplink_backlog backlog = sk_uplink_source_of(uplink)->backlog(call->keyspace, uplink);
+    sk_reply_map(reply, 11);
+    reply_head(reply, uplink);
+    reply_number(reply, "trim", uplink->trim);
+    reply_number(reply, "maxage", uplink->age_max_ms);
+    reply_number(reply, "depth", backlog.depth);
+    reply_number(reply, "age", sk_uplink_age_ms(&backlog, now_ms(call)));
+    reply_number(reply, "sent", uplink->sent);
+    reply_number(reply, "rejected", uplink->rejected);
+    reply_number(reply, "lost", uplink->lost);
+    reply_number(reply, "last-success", uplink->acknowledged_ms);
+}
+
+void sk_run_uplink_info(sk_command_call *call)
+{
+    sk_uplink uplink;
+    if (find(call, &uplink)) reply_info(call, &uplink);
+}
+
+// UPLINK LIST [prefix]
+void sk_run_uplink_list(sk_command_call *call)
+{
+    if (call->argc > 3 && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
+    sk_slice prefix = call->argc > 2 ? call->argv[2] : sk_slice_text("");
+    size_t begin = call->reply.out->size, count = 0;
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(call->keyspace, i, &uplink); i++) {
+        if (!sk_uplink_has_prefix(&uplink, prefix)) continue;
+        reply_info(call, &uplink);
+        count++;
+    }
+    sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);
+}
+
+void sk_run_uplink_help(sk_command_call *call)
+{
+    static const char *const lines[] = {
+        "UPLINK <subcommand> [<arg> ...]. Subcommands are:",
+        "CREATE <name> STREAM <key> [TRIM] [MAXAGE <ms>]",
+        "CREATE <name> SERIES [FILTER <condition> ...] [MAXAGE <ms>]",
+        "    Makes these records a queue for another system. `skein uplink run` sends them.",
+        "NEXT <name> [COUNT <count>] [BLOCK <ms>]",
+        "    Returns the oldest records that are not acknowledged, and a cursor.",
+        "ACK <name> <cursor> [REJECTED <id> <why> ...]",
+        "    Says that the receiver has these records. Returns 0 if the cursor is out of date.",
+        "INFO <name>",
+        "    Returns depth, age, and how many records were sent, rejected and lost.",
+        "LIST [<prefix>]",
+        "    The same for all uplinks of one space.",
+        "DROP <name>",
+        "    Removes the uplink, and returns how many records were still waiting.",
+    };
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+}

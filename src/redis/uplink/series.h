@@ -1,0 +1,11 @@
+// Uplinks of series.
+#ifndef SK_REDIS_UPLINK_SERIES_H
+#define SK_REDIS_UPLINK_SERIES_H
+
+#include "redis/series/events.h"
+#include "redis/uplink/table.h"
+
+const char *sk_uplink_filter_error(const sk_uplink *uplink); // NULL: its source is a good filter
+void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event);
+
+#endif

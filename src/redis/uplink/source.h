@@ -1,0 +1,54 @@
+// What differs between an uplink of a stream and one of series.
+#ifndef SK_REDIS_UPLINK_SOURCE_H
+#define SK_REDIS_UPLINK_SOURCE_H
+
+#include "redis/uplink/table.h"
+
+enum { SK_UPLINK_COUNT_MAX = 10000, SK_UPLINK_BATCH_BYTES = 1024 * 1024 }; // a single record may be larger
+
+typedef struct sk_uplink_backlog {
+    uint64_t depth;
+    uint64_t oldest_ms; // wall time; only if there is a depth
+} sk_uplink_backlog;
+
+static inline uint64_t sk_uplink_age_ms(const sk_uplink_backlog *backlog, uint64_t now_ms)
+{
+    return backlog->depth && now_ms > backlog->oldest_ms ? now_ms - backlog->oldest_ms : 0;
+}
+
+typedef struct sk_uplink_source_ops {
+    const char *name;
+    sk_uplink_backlog (*backlog)(const sk_keyspace *keyspace, const sk_uplink *uplink);
+    // Replies an array of at most `count` records from `since_ms` on, and appends to `cursor` what `pass` needs. Returns
+    // how many. Older records are passed over. It leaves `cursor` alone if an ACK would have nothing to do.
+    uint64_t (*next)(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
+                     sk_buffer *cursor);
+    // Moves the uplink behind a batch of `count` records, and corrects `lost`. False: the cursor is malformed, and
+    // nothing has changed. The caller puts the uplink.
+    bool (*pass)(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count);
+    // It is about to be put for the first time, or removed. Both may be NULL.
+    void (*begin)(sk_command_call *call, sk_uplink *uplink);
+    void (*end)(sk_command_call *call, sk_uplink *uplink);
+} sk_uplink_source_ops;
+
+extern const sk_uplink_source_ops sk_uplink_stream, sk_uplink_series;
+
+static inline const sk_uplink_source_ops *sk_uplink_source_of(const sk_uplink *uplink)
+{
+    return uplink->kind == SK_UPLINK_STREAM ? &sk_uplink_stream : &sk_uplink_series;
+}
+
+// A cursor is decimal numbers with dots between them.
+void sk_uplink_cursor_add(sk_buffer *cursor, uint64_t number);
+bool sk_uplink_cursor_take(sk_slice *cursor, uint64_t *number);
+// An ACK found `present` of a batch's `count` records. The others were removed on their way, counted as lost, and have
+// arrived after all.
+void sk_uplink_recount(sk_uplink *uplink, uint64_t present, uint64_t count);
+
+// ---- stream.c ----
+
+const sk_branch *sk_uplink_stream_of(const sk_keyspace *keyspace, const sk_uplink *uplink); // NULL: there is none
+// Removes what all of the stream's uplinks have passed, if one of them says TRIM: as much as one command may.
+void sk_uplink_trim(sk_command_call *call, const sk_uplink *uplink);
+
+#endif

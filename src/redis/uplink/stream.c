@@ -1,0 +1,143 @@
+// An uplink of a stream: everything after `last` is waiting. A cursor ends with the ID of its batch's last entry.
+#include "redis/family/stream_call.h"
+#include "redis/uplink/source.h"
+#include "redis/uplink/watch.h"
+
+static bool reads(const sk_uplink *uplink, sk_slice key)
+{
+    return uplink->kind == SK_UPLINK_STREAM && sk_slice_equal(sk_uplink_source(uplink), key);
+}
+
+// An expired stream counts until it is removed, which is when its entries are lost.
+const sk_branch *sk_uplink_stream_of(const sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    sk_value value;
+    if (uplink->kind != SK_UPLINK_STREAM || !sk_tree_get(&keyspace->keys, sk_uplink_source(uplink), &value))
+        return NULL;
+    return (value.tag & SK_TYPE_MASK) == SK_TYPE_STREAM ? sk_value_branch(&value) : NULL;
+}
+
+// How many entries have an ID up to this one.
+static uint64_t count_to(const sk_branch *stream, sk_stream_id id)
+{
+    return stream ? sk_stream_entries(stream, SK_STREAM_ID_MIN, id).count : 0;
+}
+
+static sk_stream_span waiting(const sk_branch *stream, const sk_uplink *uplink)
+{
+    uint64_t passed = count_to(stream, uplink->last);
+    return (sk_stream_span){SK_STREAM_ENTRIES, passed, stream ? sk_collection_count(stream) - passed : 0};
+}
+
+static sk_uplink_backlog backlog(const sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    const sk_branch *stream = sk_uplink_stream_of(keyspace, uplink);
+    sk_stream_span span = waiting(stream, uplink);
+    return (sk_uplink_backlog){span.count, span.count ? sk_stream_id_at(stream, span, 0).ms : 0};
+}
+
+// ---- Trimming ----
+
+static uint64_t trimmable(const sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    sk_stream_id least = uplink->last;
+    bool trim = false;
+    sk_uplink other;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &other); i++) {
+        if (!reads(&other, sk_uplink_source(uplink))) continue;
+        trim |= other.trim;
+        if (sk_stream_id_less(other.last, least)) least = other.last;
+    }
+    if (!trim || !sk_keyspace_look(keyspace, sk_uplink_source(uplink), &(sk_value){0})) return 0;
+    return count_to(sk_uplink_stream_of(keyspace, uplink), least);
+}
+
+void sk_uplink_trim(sk_command_call *call, const sk_uplink *uplink)
+{
+    uint64_t count = uplink->kind == SK_UPLINK_STREAM ? trimmable(call->keyspace, uplink) : 0;
+    if (!count || sk_keyspace_is_locked(call->keyspace, sk_uplink_source(uplink))) return;
+    sk_branch *stream = sk_collection_begin(call->keyspace, sk_uplink_source(uplink), SK_TYPE_STREAM);
+    count = sk_collection_fit(&stream->tree[SK_STREAM_ENTRIES], 0, count);
+    sk_stream_remove_oldest(stream, count);
+    sk_collection_end(call->keyspace);
+    sk_collection_charge(call, count, 0);
+}
+
+// ---- Batches ----
+
+static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
+                     sk_buffer *cursor)
+{
+    const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
+    sk_stream_span span = waiting(stream, uplink);
+    uint64_t end = span.from + span.count,
+             old = since_ms ? count_to(stream, (sk_stream_id){since_ms - 1, UINT64_MAX}) : 0;
+    sk_stream_span batch = {SK_STREAM_ENTRIES, old > span.from ? old : span.from, 0};
+    size_t bytes = 0;
+    for (; batch.count < count && batch.from + batch.count < end; batch.count++) {
+        sk_slice key;
+        sk_value entry;
+        sk_tree_at(&stream->tree[SK_STREAM_ENTRIES], batch.from + batch.count, &key, &entry);
+        if (batch.count && bytes + entry.bytes.size > SK_UPLINK_BATCH_BYTES) break;
+        bytes += entry.bytes.size;
+    }
+    sk_collection_charge(call, batch.count, bytes);
+    sk_reply_array(&call->reply, (size_t)batch.count);
+    if (batch.count) sk_reply_stream_entries(&call->reply, stream, batch);
+    if (!span.count && !trimmable(call->keyspace, uplink)) return 0;
+    sk_stream_id last =
+        span.count ? sk_stream_id_at(stream, span, batch.from + batch.count - 1 - span.from) : uplink->last;
+    sk_uplink_cursor_add(cursor, last.ms);
+    sk_uplink_cursor_add(cursor, last.sequence);
+    return batch.count;
+}
+
+static bool pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count)
+{
+    const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
+    sk_stream_id last;
+    if (!sk_uplink_cursor_take(&cursor, &last.ms) || !sk_uplink_cursor_take(&cursor, &last.sequence) || cursor.size ||
+        sk_stream_id_less(last, uplink->last) || sk_stream_id_less(sk_stream_get_head(stream).last, last))
+        return false;
+    uint64_t present = count_to(stream, last) - count_to(stream, uplink->last);
+    sk_uplink_recount(uplink, present, count);
+    if (present > count) sk_uplink_lose(uplink, present - count); // too old
+    uplink->last = last;
+    return true;
+}
+
+const sk_uplink_source_ops sk_uplink_stream = {"stream", backlog, next, pass, NULL, NULL};
+
+// ---- Changes of the stream ----
+
+void sk_uplinks_stream_changed(const sk_keyspace *keyspace, sk_slice key)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; keyspace->machine.notices && sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (reads(&uplink, key)) sk_uplink_announce(keyspace, &uplink);
+    }
+}
+
+void sk_uplinks_entries_leave(sk_keyspace *keyspace, sk_slice key, const sk_branch *stream, sk_stream_span span)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; span.count && sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (!reads(&uplink, key)) continue;
+        uint64_t passed = count_to(stream, uplink.last), end = span.from + span.count;
+        if (passed >= end) continue;
+        sk_uplink_lose(&uplink, passed > span.from ? end - passed : span.count);
+        sk_uplink_put(keyspace, &uplink);
+    }
+}
+
+void sk_uplinks_stream_rewinds(sk_keyspace *keyspace, sk_slice key, sk_stream_id last)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (!reads(&uplink, key)) continue;
+        if (sk_stream_id_less(last, uplink.last)) uplink.last = last;
+        uplink.epoch++;
+        uplink.serial++;
+        sk_uplink_put(keyspace, &uplink);
+    }
+}

@@ -1,0 +1,114 @@
+#include "redis/uplink/table.h"
+
+#include "base/assert.h"
+#include "redis/notice.h"
+#include "wire/codec.h"
+
+enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2 };
+
+#define NUMBERS(X)     \
+    X(epoch)           \
+    X(serial)          \
+    X(sent)            \
+    X(rejected)        \
+    X(lost)            \
+    X(acknowledged_ms) \
+    X(last.ms)         \
+    X(last.sequence)   \
+    X(depth)           \
+    X(rows)
+
+static const sk_tree *table_of(const sk_keyspace *keyspace)
+{
+    return &keyspace->metadata.tables[SK_TABLE_UPLINKS];
+}
+
+static sk_slice key_of(sk_slice name, uint8_t bytes[static 1 + SK_UPLINK_NAME_MAX])
+{
+    SK_ASSERT(name.size <= SK_UPLINK_NAME_MAX);
+    bytes[0] = HEAD;
+    if (name.size) memcpy(bytes + 1, name.data, name.size);
+    return sk_slice_make(bytes, 1 + name.size);
+}
+
+// Names stand in metrics, in INFO and in other systems' headers without escapes.
+bool sk_uplink_name_valid(sk_slice name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        uint8_t byte = name.data[i], lower = byte | 0x20;
+        if ((lower < 'a' || lower > 'z') && (byte < '-' || byte > ':') && byte != '_') return false;
+    }
+    return name.size && name.size <= SK_UPLINK_NAME_MAX;
+}
+
+static bool decode(sk_slice name, sk_slice bytes, sk_uplink *out)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    uint8_t kind = sk_read_u8(&reader), flags = sk_read_u8(&reader);
+#define X(field) out->field = sk_read_varint(&reader);
+    NUMBERS(X)
+#undef X
+    sk_slice source = sk_read_sized(&reader);
+    if (reader.bad || kind >= SK_UPLINK_KINDS || source.size > SK_UPLINK_SOURCE_MAX) return false;
+    if (name.size > SK_UPLINK_NAME_MAX) return false;
+    out->kind = kind;
+    out->trim = flags & FLAG_TRIM;
+    out->losing = flags & FLAG_LOSING;
+    out->name_size = name.size;
+    out->source_size = source.size;
+    memcpy(out->name, name.data, name.size);
+    out->name[name.size] = 0;
+    memcpy(out->source, source.data, source.size);
+    return true;
+}
+
+bool sk_uplink_get(const sk_keyspace *keyspace, sk_slice name, sk_uplink *out)
+{
+    uint8_t key[1 + SK_UPLINK_NAME_MAX];
+    sk_value value;
+    return sk_uplink_name_valid(name) && sk_tree_get(table_of(keyspace), key_of(name, key), &value) &&
+           decode(name, value.bytes, out);
+}
+
+bool sk_uplink_at(const sk_keyspace *keyspace, size_t index, sk_uplink *out)
+{
+    sk_slice key;
+    sk_value value;
+    return sk_tree_at(table_of(keyspace), index, &key, &value) && key.size && key.data[0] == HEAD &&
+           decode(sk_slice_make(key.data + 1, key.size - 1), value.bytes, out);
+}
+
+void sk_uplink_put(sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    uint8_t key[1 + SK_UPLINK_NAME_MAX], bytes[16 * SK_VARINT_SIZE_MAX + SK_UPLINK_SOURCE_MAX], *at = bytes;
+    *at++ = (uint8_t)uplink->kind;
+    *at++ = (uint8_t)((uplink->trim ? FLAG_TRIM : 0) | (uplink->losing ? FLAG_LOSING : 0));
+#define X(field) at = sk_put_varint(at, uplink->field);
+    NUMBERS(X)
+#undef X
+    at = sk_put_varint(at, uplink->source_size);
+    memcpy(at, uplink->source, uplink->source_size);
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_UPLINKS, key_of(sk_uplink_name(uplink), key),
+                    sk_slice_make(bytes, (size_t)(at - bytes) + uplink->source_size), 0);
+}
+
+void sk_uplink_remove(sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    uint8_t key[1 + SK_UPLINK_NAME_MAX];
+    sk_metadata_remove(&keyspace->metadata, SK_TABLE_UPLINKS, key_of(sk_uplink_name(uplink), key));
+}
+
+bool sk_uplinks_have_prefix(const sk_keyspace *keyspace, sk_slice prefix)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (sk_uplink_has_prefix(&uplink, prefix)) return true;
+    }
+    return false;
+}
+
+void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    sk_notice_add(keyspace->machine.notices,
+                  &(sk_notice){.kind = SK_NOTICE_KEY, .name = sk_uplink_name(uplink), .text = sk_slice_text("uplink")});
+}

@@ -1,0 +1,73 @@
+// The uplinks of a key space (docs/using/uplinks.md), in a metadata table. An uplink keeps no records, only how far the
+// receiver has confirmed those of its source.
+//
+//     'a', name -> sk_uplink        first in the table; series.c has the rest
+//
+// Invariants
+//   U1  Every record that the source has accepted is sent, rejected, lost or waiting.
+//   U2  A cursor is good for one ACK. It begins with `serial`, which changes whenever a cursor that was given out could
+//       pass over a record that its holder has not seen.
+//   U3  Within one `epoch`, a record's id is never used again.
+#ifndef SK_REDIS_UPLINK_TABLE_H
+#define SK_REDIS_UPLINK_TABLE_H
+
+#include "redis/keyspace/data.h"
+#include "redis/keyspace/stream.h"
+
+enum { SK_UPLINKS_MAX = 16, SK_UPLINK_NAME_MAX = 64, SK_UPLINK_SOURCE_MAX = 1024 };
+
+enum sk_uplink_kind { SK_UPLINK_STREAM, SK_UPLINK_SERIES, SK_UPLINK_KINDS };
+
+// A copy: it stays good when the table is written.
+typedef struct sk_uplink {
+    enum sk_uplink_kind kind;
+    bool trim;
+    bool losing;         // it has lost or rejected a record since the last batch that arrived whole
+    uint64_t age_max_ms; // 0: none
+    uint64_t epoch, serial;
+    uint64_t sent, rejected, lost;
+    uint64_t acknowledged_ms; // wall time of the last ACK with records; 0: never
+    sk_stream_id last;        // STREAM: that was acknowledged
+    uint64_t depth, rows;     // SERIES: see series.c
+    size_t name_size, source_size;
+    char name[SK_UPLINK_NAME_MAX + 1];
+    uint8_t source[SK_UPLINK_SOURCE_MAX]; // a key, or filters encoded as a command's arguments
+} sk_uplink;
+
+static inline bool sk_has_uplinks(const sk_keyspace *keyspace)
+{
+    return keyspace->metadata.tables[SK_TABLE_UPLINKS].count > 0;
+}
+
+static inline sk_slice sk_uplink_name(const sk_uplink *uplink)
+{
+    return sk_slice_make(uplink->name, uplink->name_size);
+}
+
+static inline sk_slice sk_uplink_source(const sk_uplink *uplink)
+{
+    return sk_slice_make(uplink->source, uplink->source_size);
+}
+
+static inline bool sk_uplink_has_prefix(const sk_uplink *uplink, sk_slice prefix)
+{
+    return uplink->name_size >= prefix.size && sk_slice_equal(sk_slice_make(uplink->name, prefix.size), prefix);
+}
+
+static inline void sk_uplink_lose(sk_uplink *uplink, uint64_t count)
+{
+    uplink->lost += count;
+    uplink->losing |= count > 0;
+}
+
+bool sk_uplink_name_valid(sk_slice name);
+bool sk_uplink_get(const sk_keyspace *keyspace, sk_slice name, sk_uplink *out);
+// By name, from index 0 on. False: there are no more.
+bool sk_uplink_at(const sk_keyspace *keyspace, size_t index, sk_uplink *out);
+void sk_uplink_put(sk_keyspace *keyspace, const sk_uplink *uplink);
+void sk_uplink_remove(sk_keyspace *keyspace, const sk_uplink *uplink);
+bool sk_uplinks_have_prefix(const sk_keyspace *keyspace, sk_slice prefix); // in a name
+// Wakes those who wait in UPLINK NEXT.
+void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink);
+
+#endif

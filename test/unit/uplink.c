@@ -1,0 +1,290 @@
+// Uplinks: the commands on three nodes, and U1 of redis/uplink/table.h under random commands.
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "redis/uplink/table.h"
+#include "test/support/driver.h"
+#include "test/support/talk.h"
+
+// ---- On nodes ----
+
+#define FIGURES(who, name, words) assert_non_null(strstr(talk_ask(t, who, "UPLINK INFO " name), words))
+
+// Of the reply of NEXT.
+static const char *acknowledge(talk *t, int who, const char *batch, const char *more)
+{
+    char line[256];
+    assert_non_null(strstr(batch, "cursor "));
+    snprintf(line, sizeof line, "UPLINK ACK up %s%s", strstr(batch, "cursor ") + strlen("cursor "), more);
+    return talk_ask(t, who, line);
+}
+
+static void a_cursor_is_good_once(void **state)
+{
+    talk *t = *state;
+    char batch[256];
+    ASK(AT1, "XADD in 1-1 a 1\r\nXADD in 2-1 a 2\r\nUPLINK CREATE up STREAM in", "1-1 2-1 OK");
+    snprintf(batch, sizeof batch, "%s", talk_ask(t, AT2, "UPLINK NEXT up COUNT 1"));
+    assert_non_null(strstr(batch, "records 1-1 a 1 cursor"));
+    assert_string_equal(talk_ask(t, AT3, "UPLINK NEXT up COUNT 1"), batch);
+    assert_string_equal(acknowledge(t, AT2, batch, ""), "1");
+    assert_string_equal(acknowledge(t, AT3, batch, ""), "0");
+    snprintf(batch, sizeof batch, "%s", talk_ask(t, AT2, "UPLINK NEXT up"));
+    talk_begins(acknowledge(t, AT2, batch, " REJECTED a b REJECTED c d"), "-ERR more records");
+    talk_begins(acknowledge(t, AT2, batch, "9"), "-ERR this is no cursor");
+    ASK(AT1, "UPLINK DROP up\r\nUPLINK CREATE up STREAM in", "1 OK");
+    assert_string_equal(acknowledge(t, AT2, batch, ""), "0");
+    assert_string_equal(acknowledge(t, AT2, talk_ask(t, AT2, "UPLINK NEXT up"), " REJECTED 2-1 why"), "1");
+    FIGURES(AT3, "up", "depth 0 age 0 sent 1 rejected 1 lost 0");
+    assert_non_null(strstr(talk_ask(t, AT1, "XRANGE uplink:up:rejected - +"), " id 2-1 why why a 2"));
+}
+
+static void next_waits_for_records(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "UPLINK CREATE up STREAM in\r\nUPLINK CREATE all SERIES\r\nUPLINK NEXT up BLOCK 10", "OK OK nil");
+    BLOCKS(AT2, "UPLINK NEXT up BLOCK 0");
+    BLOCKS(AT3, "UPLINK NEXT all BLOCK 0");
+    ASK(AT1, "XADD other 1-1 a 1\r\nRENAME other in", "1-1 OK");
+    assert_non_null(strstr(talk_answer(t, AT2), "records 1-1 a 1 cursor"));
+    HEARS(AT3, "");
+    ASK(AT1, "TS.ADD s 5 1.5 LABELS a b", "5");
+    assert_non_null(strstr(talk_answer(t, AT3), "records s a b 5 1.5 cursor"));
+    ASK(AT1, "DEL in", "1");
+    BLOCKS(AT2, "UPLINK NEXT up BLOCK 0");
+    ASK(AT1, "UPLINK DROP up", "0");
+    HEARS(AT2, "-ERR there is no uplink 'up'");
+}
+
+static void trim_waits_for_every_uplink(void **state)
+{
+    talk *t = *state;
+    talk_ask(t, AT1, "UPLINK CREATE up STREAM in TRIM\r\nUPLINK CREATE slow STREAM in\r\nXADD in 1-1 a 1");
+    acknowledge(t, AT1, talk_ask(t, AT1, "UPLINK NEXT up"), "");
+    ASK(AT1, "XLEN in\r\nUPLINK NEXT up\r\nUPLINK DROP slow", "1 nil 1");
+    acknowledge(t, AT1, talk_ask(t, AT1, "UPLINK NEXT up"), "");
+    ASK(AT1, "XLEN in\r\nUPLINK NEXT up", "0 nil");
+}
+
+static void old_records_are_counted(void **state)
+{
+    talk *t = *state;
+    const char *const sources[] = {"UPLINK CREATE up STREAM in MAXAGE 60000\r\nXADD in 1-1 a 1\r\nXADD in * a 2",
+                                   "UPLINK CREATE up SERIES MAXAGE 60000\r\nTS.ADD s 1 1\r\nTS.ADD s * 2"};
+    for (size_t i = 0; i < 2; i++) {
+        talk_ask(t, AT1, sources[i]);
+        acknowledge(t, AT1, talk_ask(t, AT1, "UPLINK NEXT up"), "");
+        FIGURES(AT2, "up", "depth 0 age 0 sent 1 rejected 0 lost 1");
+        ASK(AT1, "UPLINK DROP up", "0");
+    }
+}
+
+static void wrong_definitions_are_refused(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SET text 1\r\nUPLINK CREATE a/up STREAM in\r\nUPLINK CREATE a/up STREAM in TRIM", "OK OK OK");
+    const char *const wrong[] = {"a/up STREAM other", "a=b STREAM in",     "b STREAM text",
+                                 "b STREAM",          "b STREAM __feed__", "b STREAM in MAXAGE 0",
+                                 "b SERIES TRIM",     "b SERIES FILTER",   "b SERIES FILTER a!=b",
+                                 "b LIST l"};
+    char line[64];
+    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
+        snprintf(line, sizeof line, "UPLINK CREATE %s", wrong[i]);
+        talk_begins(talk_ask(t, AT1, line), "-");
+    }
+    talk_begins(talk_ask(t, AT1, "UPLINK LIST a/"), "name a/up type stream source in trim 1 maxage 0 depth 0");
+    talk_begins(talk_ask(t, AT1, "SPACE CREATE a PREFIX a/ PROTOCOL raft"), "-"); // it would hide the uplink
+    for (int i = 1; i <= SK_UPLINKS_MAX; i++) {
+        snprintf(line, sizeof line, "UPLINK CREATE u%d SERIES", i);
+        talk_begins(talk_ask(t, AT1, line), i < SK_UPLINKS_MAX ? "OK" : "-ERR a space has at most");
+    }
+}
+
+// More series than one step may visit.
+static void many_series(void **state)
+{
+    talk *t = *state;
+    sk_buffer lines = {0};
+    for (int i = 0; i < 3000; i++) {
+        sk_buffer_printf(&lines, "TS.ADD s%d %d 1 LABELS a b\r\n", i, 3000 - i);
+        if (i % 500 < 499) continue;
+        sk_buffer_append(&lines, "PING", 5);
+        talk_ask(t, AT1, (const char *)lines.data);
+        sk_buffer_clear(&lines);
+    }
+    sk_buffer_deinit(&lines);
+    ASK(AT2, "UPLINK CREATE up SERIES FILTER a=b", "OK");
+    assert_non_null(strstr(talk_ask(t, AT3, "UPLINK NEXT up COUNT 2"), "records s2999 a b 1 1 s2998 a b 2 1 cursor"));
+    ASK(AT1, "UPLINK DROP up", "3000");
+}
+
+// ---- Random commands ----
+
+enum { KEYS = 3, TIMES = 600, STEPS = 400, CURSOR_MAX = 512, SENDERS = 2 };
+
+typedef struct trial {
+    driver d;
+    sk_prng prng;
+    sk_resp_value reply;
+    char cursors[SENDERS][CURSOR_MAX];
+    int64_t accepted, numbers;
+    bool arrived[STEPS + 1];       // a stream's entries, by their number
+    int64_t received[KEYS][TIMES]; // the last value; 0: none
+    bool written[KEYS][TIMES];
+} trial;
+
+static const sk_resp_value *__attribute__((format(printf, 2, 3))) say(trial *run, const char *format, ...)
+{
+    char line[CURSOR_MAX + 64];
+    size_t used;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    sk_resp_value_deinit(&run->reply);
+    assert_int_equal(sk_resp_value_parse(sk_slice_text(driver_ask(&run->d, line)), &run->reply, &used), 1);
+    return &run->reply;
+}
+
+static int below(trial *run, int bound)
+{
+    return (int)sk_prng_below(&run->prng, (uint64_t)bound);
+}
+
+static int64_t number_of(const sk_resp_value *text)
+{
+    return strtoll((const char *)text->text.data, NULL, 10);
+}
+
+static int64_t figure(trial *run, const char *name)
+{
+    return sk_resp_field(say(run, "UPLINK INFO up"), name)->integer;
+}
+
+// False: nothing is waiting.
+static bool take_batch(trial *run, char *cursor)
+{
+    const sk_resp_value *batch = say(run, "UPLINK NEXT up COUNT %d", 1 + below(run, 12));
+    const sk_resp_value *list = sk_resp_field(batch, "records");
+    sk_slice text = sk_resp_field(batch, "cursor")->text;
+    snprintf(cursor, CURSOR_MAX, "%.*s", (int)text.size, text.size ? (const char *)text.data : "");
+    for (size_t i = 0; i < list->count; i++) {
+        const sk_resp_value *item = list->items[i].items, *samples = sk_resp_item(&list->items[i], 2);
+        if (list->items[i].count == 2) run->arrived[number_of(&item[1].items[1])] = true;
+        for (size_t k = 0; k < samples->count; k++)
+            run->received[item->text.data[1] - '0'][samples->items[k].items->integer] =
+                number_of(&samples->items[k].items[1]);
+    }
+    return text.size;
+}
+
+static void send_step(trial *run)
+{
+    char *cursor = run->cursors[below(run, SENDERS)];
+    if (!cursor[0] || !below(run, 4)) {
+        take_batch(run, cursor);
+        return;
+    }
+    assert_int_equal(say(run, "UPLINK ACK up %s", cursor)->type, SK_RESP_INTEGER);
+    cursor[0] = 0;
+}
+
+static void drain(trial *run)
+{
+    assert_true(driver_reload(&run->d));
+    for (int left = 10 * TIMES; take_batch(run, run->cursors[0]); left--) {
+        assert_true(left > 0);
+        assert_int_equal(say(run, "UPLINK ACK up %s", run->cursors[0])->type, SK_RESP_INTEGER);
+    }
+    assert_int_equal(figure(run, "depth"), 0);
+    assert_int_equal(sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].count, 1);
+}
+
+static void change_stream(trial *run, bool removes)
+{
+    int what = removes ? below(run, 40) : 39, id = below(run, 60);
+    if (what == 0) say(run, below(run, 2) ? "DEL in" : "FLUSHDB");
+    else if (what == 1) say(run, "PEXPIRE in 3");
+    else if (what == 2) say(run, below(run, 2) ? "RENAME in away" : "RENAME in in");
+    else if (what == 3) say(run, "XTRIM in MAXLEN %d", below(run, 3));
+    else if (what == 4) say(run, "XSETID in 1-%d", id);
+    else if (what < 10) say(run, "XDEL in 1-%d 1-%d", id, id + 2);
+    else
+        run->accepted +=
+            say(run, "XADD in MAXLEN %d 1-* n %d", what < 12 ? below(run, 4) : STEPS, (int)++run->numbers)->type ==
+            SK_RESP_BULK;
+}
+
+static void play_stream(trial *run, bool removes)
+{
+    say(run, "UPLINK CREATE up STREAM in %s", below(run, 2) ? "TRIM" : "");
+    for (int step = 0; step < STEPS; step++, run->d.context.clock_ms++) {
+        if (below(run, 2)) change_stream(run, removes);
+        else send_step(run);
+        assert_int_equal(figure(run, "depth") + figure(run, "sent") + figure(run, "lost"), run->accepted);
+    }
+    drain(run);
+    int64_t missing = 0;
+    for (int64_t number = 1; number <= run->numbers; number++) missing += !run->arrived[number];
+    assert_in_range(figure(run, "lost"), missing, removes ? STEPS : 0);
+}
+
+static void change_series(trial *run, int step, bool removes)
+{
+    int what = removes ? below(run, 60) : 59, key = below(run, KEYS);
+    int time = 100 + step - (below(run, 3) ? 0 : below(run, below(run, 4) ? 8 : 100));
+    if (what == 0) say(run, below(run, 4) ? "DEL s%d" : "PEXPIRE s%d 3", key);
+    else if (what == 1 && !below(run, 4)) say(run, "FLUSHDB");
+    else if (what == 2) say(run, "TS.ALTER s%d RETENTION %d", key, 5 + below(run, 50));
+    else if (what == 3) say(run, "TS.ALTER s%d LABELS up %d", key, 1 + below(run, 2));
+    else if (what < 10) say(run, "TS.DEL s%d %d %d", key, time - 4, time + below(run, 6));
+    else
+        run->written[key][time] |=
+            say(run, "TS.ADD s%d %d %d ON_DUPLICATE LAST LABELS up 1", key, time, step + 1)->type == SK_RESP_INTEGER;
+}
+
+static void play_series(trial *run, bool removes)
+{
+    for (int step = 0; step < STEPS; step++, run->d.context.clock_ms++) {
+        if (step == 20) say(run, "UPLINK CREATE up SERIES FILTER up=(1,2)");
+        if (step <= 20 || below(run, step < 150 ? 10 : 2)) change_series(run, step, removes && step > 20);
+        else send_step(run);
+    }
+    drain(run);
+    int64_t missing = 0;
+    for (int key = 0; key < KEYS; key++) {
+        const sk_resp_value *samples = say(run, "TS.RANGE s%d - +", key);
+        for (size_t i = 0; i < samples->count; i++)
+            assert_int_equal(run->received[key][samples->items[i].items->integer],
+                             number_of(&samples->items[i].items[1]));
+        for (int time = 0; time < TIMES; time++) missing += run->written[key][time] && !run->received[key][time];
+    }
+    assert_in_range(figure(run, "lost"), missing, removes ? 10 * STEPS : 0);
+}
+
+static void every_record_arrives_or_is_counted(void **state)
+{
+    for (uint64_t seed = 0; seed < (getenv("SKEIN_LONG") ? 20000 : 300); seed++) {
+        trial *run = sk_alloc_zeroed(sizeof *run);
+        driver_open(&run->d, (sk_keyspace_limits){0});
+        sk_prng_init(&run->prng, seed);
+        (seed % 3 ? play_series : play_stream)(run, seed % 4);
+        sk_resp_value_deinit(&run->reply);
+        driver_close(&run->d);
+        sk_free(run);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TALK_TEST(a_cursor_is_good_once),
+        TALK_TEST(next_waits_for_records),
+        TALK_TEST(trim_waits_for_every_uplink),
+        TALK_TEST(old_records_are_counted),
+        TALK_TEST(wrong_definitions_are_refused),
+        TALK_TEST(many_series),
+        cmocka_unit_test(every_record_arrives_or_is_counted),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
