@@ -206,7 +206,8 @@ def to_nats(nodes, base):
     with running(nodes, "nats", *server, port=port) as process:
         fails(nodes, "nats", url + "/up.a", "no stream of JetStream", *token)
         for name in "ab":
-            nats_request(port, f"$JS.API.STREAM.CREATE.{name}", {"name": name, "subjects": [f"up.{name}"], "max_msg_size": 10000, "duplicate_window": 3600 * 10**9})
+            config = {"name": name, "subjects": [f"up.{name}"], "max_msg_size": 10000, "duplicate_window": 3600 * 10**9}
+            nats_request(port, f"$JS.API.STREAM.CREATE.{name}", config)
         fails(nodes, "nats", url + "/up.a", "Authentication")
         with sender(nodes, 1, "nats", url + "/up.a", "--timeout", 1, *token):
             drained(nodes, "nats")

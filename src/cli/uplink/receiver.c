@@ -106,15 +106,15 @@ static const char **secret_of(sk_receiver *receiver, sk_slice word, const char *
 // Messages name no text of the file: it may be a password.
 static bool parse_credentials(sk_receiver *receiver, const char *path, sk_slice text)
 {
+    const char *known = receiver->kind->secrets;
     size_t number = 0;
     for (sk_slice line; sk_text_next_line(&text, &line, &number);) {
         if (!line.size || line.data[0] == '#') continue;
         const uint8_t *sign = memchr(line.data, '=', line.size);
         size_t at = sign ? (size_t)(sign - line.data) : 0;
         const char *name, **secret = secret_of(receiver, sk_text_trim(sk_slice_make(line.data, at)), &name);
-        if (!secret || !lists(receiver->kind->secrets, name))
-            return REFUSE(receiver, "%s, line %zu: not NAME=VALUE with one of these names:%s", path, number,
-                          receiver->kind->secrets);
+        if (!secret || !lists(known, name))
+            return REFUSE(receiver, "%s, line %zu: not NAME=VALUE with one of these names:%s", path, number, known);
         *secret = keep(receiver, sk_text_unquote(sk_text_trim(sk_slice_make(sign + 1, line.size - at - 1))));
     }
     if (!receiver->cert != !receiver->key) return REFUSE(receiver, "%s: cert and key go together", path);

@@ -31,7 +31,7 @@
     F(int, natsMsg_GetDataLength, (const void *))                                         \
     F(const char *, natsStatus_GetText, (int))
 
-enum { STATUS_MAX_PAYLOAD = 21, STATUS_NO_RESPONDERS = 34 }; // nats/status.h
+enum { STATUS_MAX_PAYLOAD = 21, STATUS_NO_RESPONDERS = 34 }; // of natsStatus
 enum { JETSTREAM_TOO_LARGE = 10054 };
 
 typedef struct to_nats {

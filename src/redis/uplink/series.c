@@ -37,6 +37,7 @@ typedef struct series_row {
 } series_row;
 
 #define ROW_NUMBERS(X)   \
+    X(queued)            \
     X(count)             \
     X(version)           \
     X(spans[AGAIN].from) \

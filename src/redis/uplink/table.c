@@ -7,6 +7,7 @@
 enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2 };
 
 #define NUMBERS(X)     \
+    X(age_max_ms)      \
     X(epoch)           \
     X(serial)          \
     X(sent)            \
