@@ -234,7 +234,10 @@ static sk_denial check_command(sk_selector *selector, const sk_key_scope *scope,
         sk_denial denial = check_key(selector, scope, request, &key);
         if (denial.what) return denial;
     }
-    if (has_keys) return allowed;
+    bool finds = request->command->run == sk_run_ts_mrange;
+    if (has_keys || (finds && scope->checks_found)) return allowed;
+    if (finds && !allows_all_below(selector, NEED_READ, scope->prefix, (sk_slice){0}))
+        return (sk_denial){.what = SK_DENIED_KEY, .object = sk_slice_text("*")};
     if (!allows_keyless(selector, scope, request)) return deny_command(SK_DENIED_SPACE, request);
     return check_channels(selector, request);
 }
@@ -306,6 +309,18 @@ sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_
         if (denial.what > closest.what || (denial.what == closest.what && denial.at > closest.at)) closest = denial;
     }
     return closest;
+}
+
+bool sk_acl_allows_found(const sk_user *user, const sk_key_scope *scope, const sk_command *command, sk_slice key)
+{
+    if (user && user->unrestricted) return true;
+    for (size_t i = 0; user && i < user->selector_count; i++) {
+        sk_selector *selector = &user->selectors[i];
+        if (allows_command(selector, &(sk_request){.command = command}) &&
+            allows_space(selector, scope, scope->number) && allows_key(selector, NEED_READ, scope->prefix, key))
+            return true;
+    }
+    return false;
 }
 
 // ---- Errors ----

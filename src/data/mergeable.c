@@ -18,6 +18,8 @@ void sk_mergeable_init(sk_mergeable *state, uint32_t node, uint64_t drift_max_ms
     sk_tree_init(&state->parts, &state->garbage);
     sk_tree_init(&state->index, &state->garbage);
     sk_tree_init(&state->expiries, &state->garbage);
+    sk_tree_init(&state->derived[0], &state->garbage);
+    sk_tree_init(&state->derived[1], &state->garbage);
 }
 
 void sk_head_deinit(sk_head *head)
@@ -29,7 +31,8 @@ void sk_head_deinit(sk_head *head)
 
 void sk_mergeable_deinit(sk_mergeable *state)
 {
-    sk_tree *const trees[] = {&state->keys, &state->parts, &state->index, &state->expiries};
+    sk_tree *const trees[] = {&state->keys,     &state->parts,      &state->index,
+                              &state->expiries, &state->derived[0], &state->derived[1]};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_drop(trees[i]);
     sk_tree_garbage_deinit(&state->garbage);
     sk_vector_deinit(&state->seen);
@@ -220,6 +223,20 @@ sk_head_extent sk_mergeable_extent(const sk_mergeable *state, sk_slice key)
     return extent;
 }
 
+bool sk_keys_get(const sk_tree *keys, sk_slice key, sk_value *entry)
+{
+    sk_buffer name = {0};
+    bool found = sk_tree_get(keys, sk_key_entry(&name, key), entry);
+    sk_buffer_deinit(&name);
+    return found;
+}
+
+void sk_head_of(const sk_value *entry, sk_head *out)
+{
+    int status = sk_head_read(out, entry->bytes);
+    SK_ASSERT(status == 0);
+}
+
 void sk_mergeable_prefetch(sk_mergeable *state, const sk_slice *keys, size_t count)
 {
     sk_slice entries[SK_TREE_TOGETHER];
@@ -391,6 +408,14 @@ static void drop_dead_parts(sk_mergeable *state, sk_slice key, sk_head *head)
     sk_tree_drop(&before);
 }
 
+static void note_marked(sk_mergeable *state, sk_slice key, const sk_value *entry, bool expires, bool add)
+{
+    uint64_t change = !(entry->tag & SK_TAG_HIDDEN) ? 0 : add ? 1 : UINT64_MAX;
+    state->hidden += change;
+    state->hidden_expiring += expires ? change : 0;
+    if (state->derive) state->derive(state, key, entry, add);
+}
+
 void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
 {
     sk_slice content;
@@ -412,6 +437,8 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
     if (difference && state->changed) state->changed(state->watcher, key, head);
     if (head->parts > state->parts_max) state->parts_max = head->parts;
     uint8_t tag = tag_of(head);
+    if ((tag & SK_SLOT_REGISTER) && sk_is_marked(sk_register_winner(&head->scalar.reg)->value))
+        tag |= sk_is_marked(key) ? SK_TAG_MARKED | SK_TAG_HIDDEN : SK_TAG_MARKED;
     store_index(state, key, &state->loaded.vector, &head->context.vector, sk_head_plain(head, tag));
     uint64_t deadline = sk_head_deadline(head);
     state->live += (uint64_t)(tag != 0) - (uint64_t)(state->loaded.tag != 0);
@@ -419,11 +446,14 @@ void sk_head_store(sk_mergeable *state, sk_slice key, sk_head *head)
     sk_slice entry = sk_buffer_slice(&state->loaded.entry);
     SK_ASSERT(state->loaded.fresh);
     state->loaded.fresh = false;
+    sk_value old = {.bytes = state->loaded.value, .tag = state->loaded.tag};
+    if (old.tag & SK_TAG_MARKED) note_marked(state, key, &old, state->loaded.due != 0, false);
     if (!tag && !deadline && sk_context_empty(&head->context)) {
         if (state->loaded.place.found) sk_tree_remove(&state->keys, entry);
         return;
     }
     sk_value value = {.bytes = sk_buffer_slice(&state->encoded), .meta = deadline, .tag = tag};
+    if (tag & SK_TAG_MARKED) note_marked(state, key, &value, deadline != 0, true);
     sk_tree_put_at(&state->keys, &state->loaded.place, entry, value);
 }
 
@@ -584,5 +614,6 @@ uint64_t sk_mergeable_bytes(const sk_mergeable *state)
 {
     return state->keys.bytes + state->keys.count * KEY_OVERHEAD + state->parts.bytes +
            state->parts.count * PART_OVERHEAD + state->index.bytes + state->index.count * INDEX_OVERHEAD +
-           state->expiries.bytes + state->expiries.count * INDEX_OVERHEAD;
+           state->expiries.bytes + state->expiries.count * INDEX_OVERHEAD + state->derived[0].bytes +
+           state->derived[1].bytes;
 }

@@ -39,6 +39,16 @@
 #define SK_BEGAN       ((uint64_t)1 << 63)
 enum sk_slot { SK_SLOT_REGISTER = 1, SK_SLOT_COUNTER = 2, SK_SLOT_SET = 4, SK_SLOT_MAP = 8 };
 
+// The state's user may build a type of its own from registers. A key is *marked* if the value that its register shows
+// begins with SK_MARK, and *hidden* if its name does too. Both are further bits of its tag.
+#define SK_MARK "\377\0SKts\1\376"
+enum { SK_MARK_SIZE = 8, SK_TAG_MARKED = 16, SK_TAG_HIDDEN = 32 };
+
+static inline bool sk_is_marked(sk_slice bytes)
+{
+    return bytes.size >= SK_MARK_SIZE && !memcmp(bytes.data, SK_MARK, SK_MARK_SIZE);
+}
+
 typedef struct sk_head {
     sk_context context;
     sk_scalar scalar;
@@ -62,6 +72,10 @@ typedef struct sk_piece {
 typedef struct sk_mergeable {
     sk_tree_garbage garbage;
     sk_tree keys, parts, index, expiries;
+    // The user's, made from marked keys: `derive`, if set, is told when such an entry of `keys` comes or goes.
+    sk_tree derived[2];
+    void (*derive)(struct sk_mergeable *state, sk_slice key, const sk_value *entry, bool add);
+    uint64_t hidden, hidden_expiring; // of the live keys
     sk_vector seen, base;
     uint32_t node;
     sk_actor self; // 0: not identified yet
@@ -113,6 +127,9 @@ typedef struct sk_head_extent {
     uint64_t bytes, parts;
 } sk_head_extent;
 sk_head_extent sk_mergeable_extent(const sk_mergeable *state, sk_slice key); // live or not
+// The same in two steps, which also work on a snapshot of `keys`.
+bool sk_keys_get(const sk_tree *keys, sk_slice key, sk_value *entry);
+void sk_head_of(const sk_value *entry, sk_head *out);
 // The key's expiry in wall time; 0: never. The latest write wins, whether it set or removed a deadline.
 uint64_t sk_head_deadline(const sk_head *head);
 // Whether the key is live now. The value's tag gives its type.

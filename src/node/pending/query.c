@@ -118,6 +118,7 @@ void sk_query_leave(sk_parking *parking, const sk_space *space, sk_clients *clie
             else sk_quota_queue(&read, read.space);
             sk_task_free(&read);
         }
-        if (client->space == space->id && client->wait && client->wait->when == SK_WAIT_SLICES) sk_client_close(client);
+        bool holds = client->space == space->id || client->space == SK_SPACE_EVERY;
+        if (holds && client->wait && client->wait->when == SK_WAIT_SLICES) sk_client_close(client);
     }
 }

@@ -6,6 +6,7 @@
 #include "node/pending/parking.h"
 
 #define SK_REPLY_LOADING "-LOADING this node is taking over the state of another: try again\r\n"
+#define SK_SPACE_EVERY   (UINT32_MAX - 1) // as sk_client.space: its sliced reply holds snapshots of several spaces
 
 // Now, or in a later round if the client has used its quota. The client's later writes wait for it.
 void sk_query_run(sk_parking *parking, sk_space *space, const sk_task *read);

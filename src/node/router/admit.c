@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "node/members/level.h"
 #include "node/client/rights.h"
+#include "node/router/series.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
 
@@ -131,6 +132,10 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     size_t argc = request->argc;
     const sk_slice *argv = request->argv;
     if (sk_databases_concern(client, command) && sk_databases_start(&router->databases, client, request)) return true;
+    if (command->run == sk_run_ts_mrange) {
+        if (!sk_client_idle(client)) return false;
+        if (sk_series_errand_start(&router->databases.errands, router->spaces, client, request)) return true;
+    }
     sk_buffer *refusal = &router->env->scratch;
     sk_buffer_clear(refusal);
     sk_route route;

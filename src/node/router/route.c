@@ -206,6 +206,11 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     if (sk_catalogue_cache_lost(&router->spaces->cache)) return SK_ROUTE_WAIT;
     const sk_catalogue *known = &router->spaces->cache.known;
     if (whole_refused(known, command, refusal)) return SK_ROUTE_REFUSED;
+    if (command->run == sk_run_ts_mrange && !client->bound && sk_catalogue_created(known)) { // see series.h
+        sk_reply_errorf(refusal, "ERR in a transaction '%s' reads one space: SELECT it, or send the command alone",
+                        command->name);
+        return SK_ROUTE_REFUSED;
+    }
     if (client->bound ? sk_databases_share(&router->databases, client, command) : !sk_catalogue_created(known))
         return SK_ROUTE_GO;
     if (copies_out(client, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;

@@ -72,6 +72,7 @@ void sk_run_ts_alter(sk_command_call *call)
         sk_series_begin(&writes, call->keyspace, call->context);
         sk_series_open(&writes, call->argv[1]);
         writes.writer.series.settings = options.settings;
+        writes.altered = true;
         if (options.has_labels) sk_series_writer_set_labels(&writes.writer, sk_buffer_slice(&options.labels));
         sk_series_close(&writes);
     }

@@ -1,4 +1,4 @@
-// The commands that read one series. Those that read many are the node's (node/command/series.c).
+// The commands that read series in an ordered space.
 #include <ctype.h>
 
 #include "base/alloc.h"
@@ -74,6 +74,13 @@ void sk_run_ts_range(sk_command_call *call)
 {
     sk_series_store store = sk_series_store_of(call->keyspace);
     if (find(call)) sk_call_reply_series(call, &call->keyspace->machine, &store);
+}
+
+// TS.MGET, TS.MRANGE, TS.MREVRANGE and TS.QUERYINDEX, within one space. See also node/router/series.h.
+void sk_run_ts_mrange(sk_command_call *call)
+{
+    sk_series_store store = sk_series_store_of(call->keyspace);
+    sk_call_reply_series(call, &call->keyspace->machine, &store);
 }
 
 // ---- TS.INFO ----

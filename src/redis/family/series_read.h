@@ -1,4 +1,4 @@
-// Replies about the series at a call's key, which must exist, in any kind of space.
+// Replies about the series that a call asks for, in any kind of space.
 #ifndef SK_REDIS_FAMILY_SERIES_READ_H
 #define SK_REDIS_FAMILY_SERIES_READ_H
 

@@ -26,6 +26,7 @@
 #include "base/alloc.h"
 #include "base/glob.h"
 #include "base/list.h"
+#include "data/mergeable.h"
 #include "redis/keyspace/data.h"
 #include "redis/listing.h"
 #include "resp/number.h"
@@ -217,7 +218,7 @@ static size_t keys_find(sk_listing *listing, sk_reply *body, size_t budget)
             break;
         }
         if (value.meta && value.meta <= job->clock_ms) continue;
-        if (job->tagged && !value.tag) continue;
+        if (job->tagged && (!value.tag || (value.tag & SK_TAG_HIDDEN))) continue;
         key = sk_slice_make(key.data + job->skip, key.size - job->skip);
         if (!job->all) {
             steps += match_cost(pattern, key);

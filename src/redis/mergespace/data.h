@@ -51,7 +51,7 @@ static inline void sk_merge_charge(sk_mergespace *space, uint64_t bytes)
 }
 
 // What is shown at a key: 0 (nothing) or one of these.
-enum sk_shown { SK_SHOWN_NOTHING, SK_SHOWN_STRING, SK_SHOWN_SET, SK_SHOWN_MAP };
+enum sk_shown { SK_SHOWN_NOTHING, SK_SHOWN_STRING, SK_SHOWN_SET, SK_SHOWN_MAP, SK_SHOWN_SERIES };
 enum sk_shown sk_merge_shown(uint8_t tag);
 enum sk_shown sk_merge_find(sk_command_call *call, sk_slice key, sk_value *value);
 
@@ -70,6 +70,13 @@ void sk_merge_format_total(sk_total total, sk_buffer *out);
 // What `shown` (empty: 0) and `more` add up to, and `more` as an amount.
 enum sk_values_sum sk_merge_sum(sk_mergespace *space, sk_slice shown, sk_slice more, bool whole, sk_buffer *sum,
                                 sk_total *amount);
+
+// ---- mergespace/series.c ----
+
+// False: the command names a slice, or would change a series as if it were none. The error has been replied.
+bool sk_merge_guard_series(sk_command_call *call);
+void sk_merge_clear_slices(sk_command_call *call, sk_slice key);
+uint64_t sk_merge_slices_bytes(sk_command_call *call, sk_slice key);
 
 // Refuses a command that needs a total order.
 void sk_merge_refuse(sk_command_call *call, const char *what);

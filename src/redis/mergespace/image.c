@@ -100,6 +100,7 @@ sk_machine_restore *sk_merge_restore_open(sk_machine *machine)
     sk_machine_restore *restore = sk_alloc_zeroed(sizeof *restore);
     restore->space = sk_mergespace_of(machine);
     sk_mergeable_init(&restore->state, restore->space->options.node, restore->space->options.drift_max_ms);
+    restore->state.derive = restore->space->state.derive;
     return restore;
 }
 
@@ -179,7 +180,8 @@ void sk_merge_restore_abort(sk_machine_restore *restore)
 // Trees know where their garbage goes: the state is moved as a whole, and the old one goes with the restore.
 static void move_trees(sk_mergeable *state)
 {
-    sk_tree *const trees[] = {&state->keys, &state->parts, &state->index, &state->expiries};
+    sk_tree *const trees[] = {&state->keys,     &state->parts,      &state->index,
+                              &state->expiries, &state->derived[0], &state->derived[1]};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) trees[i]->garbage = &state->garbage;
 }
 

@@ -4,10 +4,11 @@
 #include "resp/number.h"
 #include "redis/scan.h"
 
-static const char *const shown_names[] = {"none", "string", "set", "hash"};
+static const char *const shown_names[] = {"none", "string", "set", "hash", "TSDB-TYPE"};
 
 enum sk_shown sk_merge_shown(uint8_t tag)
 {
+    if (tag & SK_TAG_MARKED) return tag & SK_TAG_HIDDEN ? SK_SHOWN_NOTHING : SK_SHOWN_SERIES;
     if (tag & (SK_SLOT_REGISTER | SK_SLOT_COUNTER)) return SK_SHOWN_STRING;
     if (tag & SK_SLOT_SET) return SK_SHOWN_SET;
     return tag & SK_SLOT_MAP ? SK_SHOWN_MAP : SK_SHOWN_NOTHING;
@@ -29,6 +30,7 @@ void sk_merge_del(sk_command_call *call)
         bool there = sk_merge_find(call, call->argv[i], &value) != SK_SHOWN_NOTHING;
         // else it is nothing, or its deadline's to clear
         if (there) sk_change_clear(&call->mergespace->writer, call->argv[i]);
+        sk_merge_clear_slices(call, call->argv[i]);
         count += there;
     }
     sk_reply_integer(&call->reply, count);
@@ -50,7 +52,7 @@ void sk_merge_type(sk_command_call *call)
 
 void sk_merge_dbsize(sk_command_call *call)
 {
-    sk_reply_integer(&call->reply, (int64_t)call->mergespace->state.live);
+    sk_reply_integer(&call->reply, (int64_t)(call->mergespace->state.live - call->mergespace->state.hidden));
 }
 
 void sk_merge_flush(sk_command_call *call)
@@ -89,14 +91,14 @@ void sk_merge_randomkey(sk_command_call *call)
     sk_slice key;
     sk_value value;
     sk_key_seek(&cursor, state, sk_prng_next(&prng) >> (64 - SK_PLACE_BITS));
-    for (int i = 0, turns = 0; i < WALK_MAX && state->live; i++) {
+    for (int i = 0, turns = 0; i < WALK_MAX && state->live > state->hidden; i++) {
         if (!sk_key_next(&cursor, &key, &value)) {
             if (turns++) break;
             sk_key_seek(&cursor, state, 0);
             continue;
         }
         call->steps += SK_WORK_STEPS / SK_SCAN_UNIT;
-        if (!value.tag || (value.meta && value.meta <= sk_merge_wall_ms(call))) continue;
+        if (!sk_merge_shown(value.tag) || (value.meta && value.meta <= sk_merge_wall_ms(call))) continue;
         sk_reply_bulk(&call->reply, key);
         return;
     }
@@ -105,7 +107,7 @@ void sk_merge_randomkey(sk_command_call *call)
 
 static bool wanted(const sk_command_call *call, const sk_scan *scan, sk_slice key, const sk_value *value, size_t *steps)
 {
-    if (!value->tag || (value->meta && value->meta <= sk_merge_wall_ms(call))) return false;
+    if (!sk_merge_shown(value->tag) || (value->meta && value->meta <= sk_merge_wall_ms(call))) return false;
     if (scan->has_type && !sk_slice_equal_nocase(scan->type, shown_names[sk_merge_shown(value->tag)])) return false;
     return sk_scan_matches(scan, key, steps);
 }

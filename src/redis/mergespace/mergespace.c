@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
+#include "redis/mergespace/slices.h"
 #include "redis/request.h"
 
 enum { SCRATCH_KEPT_MAX = 64 * 1024, CLEARED_PER_CALL = 256, SLICE_BUDGET = 4096 };
@@ -72,6 +73,7 @@ static sk_machine_job *run_request(sk_mergespace *space, const sk_command_contex
         sk_reply_error(&call.reply, SK_ERR_OOM);
         return NULL;
     }
+    if (!sk_merge_guard_series(&call)) return NULL;
     size_t before = out->size;
     sk_call_run(&call, &space->machine, call.command->merge);
     if (space->failure.size) reply_failure(space, &call.reply, before);
@@ -186,10 +188,10 @@ static void clear_due(sk_machine *machine, uint64_t wall_ms, sk_due until, sk_bu
 {
     sk_mergeable *state = &sk_mergespace_of(machine)->state;
     sk_writer writer = {.state = state, .wall_ms = wall_ms, .out = operations};
-    uint64_t before = state->expiries.count;
+    uint64_t before = state->expiries.count - state->hidden_expiring;
     sk_change_clear_due(&writer, true, until.own_ms, CLEARED_PER_CALL);
     sk_change_clear_due(&writer, false, until.others_ms, CLEARED_PER_CALL);
-    machine->expired += before - state->expiries.count;
+    machine->expired += before - (state->expiries.count - state->hidden_expiring);
 }
 
 static sk_due next_due(const sk_machine *machine)
@@ -340,6 +342,7 @@ sk_machine *sk_mergespace_open(const sk_mergespace_options *options)
     space->options = *options;
     sk_mergespace_set_options(&space->machine, options);
     sk_mergeable_init(&space->state, options->node, options->drift_max_ms);
+    space->state.derive = sk_slices_derive;
     return &space->machine;
 }
 
@@ -380,8 +383,8 @@ uint64_t sk_mergespace_weight(const sk_machine *machine, const sk_command *comma
 sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine)
 {
     const sk_mergeable *state = &mergespace_of_const(machine)->state;
-    return (sk_mergespace_facts){.keys = state->live,
-                                 .expires = state->expiries.count,
+    return (sk_mergespace_facts){.keys = state->live - state->hidden,
+                                 .expires = state->expiries.count - state->hidden_expiring,
                                  .tombstones = state->keys.count - state->live,
                                  .bytes = sk_mergeable_bytes(state),
                                  .index = state->index.count};

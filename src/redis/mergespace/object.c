@@ -46,7 +46,7 @@ void sk_merge_object_encoding(sk_command_call *call)
     enum sk_shown shown = find_object(call);
     if (shown == SK_SHOWN_NOTHING) return;
     if (shown == SK_SHOWN_STRING) sk_merge_string(call, call->argv[2], &text);
-    if (call->mergespace->failure.size) { // the rule failed, but this command can do without the value
+    if (shown == SK_SHOWN_SERIES || call->mergespace->failure.size) { // this command can do without the value
         sk_buffer_clear(&call->mergespace->failure);
         sk_reply_text(&call->reply, "raw");
         return;
@@ -107,7 +107,7 @@ void sk_merge_memory_usage(sk_command_call *call)
         return;
     }
     sk_mergespace *space = call->mergespace;
-    uint64_t bytes = call->argv[2].size + value.bytes.size + KEY_OVERHEAD;
+    uint64_t bytes = call->argv[2].size + value.bytes.size + KEY_OVERHEAD + sk_merge_slices_bytes(call, call->argv[2]);
     sk_mergeable_head(&space->state, call->argv[2], &space->head, &tag);
     uint64_t members = space->head.members, fields = space->head.fields;
     if (members) bytes += parts_bytes(call, SK_SLOT_SET, members, samples);

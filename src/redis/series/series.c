@@ -13,19 +13,24 @@ static bool get_ordered(const sk_series_store *store, sk_slice key, sk_series *o
 
 sk_series_store sk_series_store_of(const sk_keyspace *keyspace)
 {
-    return (sk_series_store){get_ordered, keyspace->keys, keyspace->series.postings, keyspace->clock_ms};
+    return (sk_series_store){.get = get_ordered,
+                             .keys = keyspace->keys,
+                             .postings = keyspace->series.postings,
+                             .clock_ms = keyspace->clock_ms};
 }
 
 void sk_series_store_hold(sk_series_store *store)
 {
     store->keys = sk_tree_snapshot(&store->keys);
     store->postings = sk_tree_snapshot(&store->postings);
+    store->slices = sk_tree_snapshot(&store->slices);
 }
 
 void sk_series_store_release(sk_series_store *store)
 {
     sk_tree_drop(&store->keys);
     sk_tree_drop(&store->postings);
+    sk_tree_drop(&store->slices);
 }
 
 void sk_series_reader_init(sk_series_reader *reader, const sk_series *series)

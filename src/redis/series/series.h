@@ -36,6 +36,7 @@ typedef struct sk_series_settings {
 
 // A view of one series, borrowed from its store.
 typedef struct sk_series sk_series;
+typedef struct sk_series_store sk_series_store;
 struct sk_series {
     sk_series_settings settings;
     sk_slice labels; // see labels.h
@@ -50,19 +51,20 @@ struct sk_series {
     uint64_t stored;     // samples, those before the horizon too
     uint64_t sealed_end; // chunks are before this time, the tail is not
     sk_slice tail, rules, source;
+    const sk_series_store *store; // in a mergeable space, which also borrows the key
+    sk_slice key;
 };
 
-// The series of one space, borrowed until the space is written.
-typedef struct sk_series_store sk_series_store;
+// The series of one space, borrowed until the space is written. For mergeable spaces see mergespace/slices.h.
 struct sk_series_store {
     bool (*get)(const sk_series_store *store, sk_slice key, sk_series *out);
-    sk_tree keys, postings;
+    sk_tree keys, postings, slices;
     uint64_t clock_ms;
 };
 
 typedef struct sk_keyspace sk_keyspace;
 sk_series_store sk_series_store_of(const sk_keyspace *keyspace);
-// Makes it a snapshot, in O(1), that outlasts writes. Views that it gave stay valid. Release it before its space closes.
+// Makes it a snapshot, in O(1), that outlasts writes. Views that it gave stay valid if it is not moved. Release it before its space closes.
 void sk_series_store_hold(sk_series_store *store);
 void sk_series_store_release(sk_series_store *store);
 

@@ -168,14 +168,18 @@ enum sk_found sk_series_open(sk_series_writes *writes, sk_slice key)
     writes->keyspace->machine.work += 2;
     sk_keyspace_pace(writes->keyspace, 4);
     writes->is_open = true;
+    writes->altered = false;
     return SK_FOUND;
 }
 
+// A command that fails must change nothing (eval/run.c), not even the horizon.
 void sk_series_close(sk_series_writes *writes)
 {
-    if (writes->is_open && sk_series_writer_close(&writes->writer) && writes->budget)
-        catch_up(writes, writes->writer.key);
+    sk_series_writer *writer = &writes->writer;
+    if (!writes->is_open) return;
     writes->is_open = false;
+    if (!writes->altered && !writer->added.count && !writer->late.count) sk_series_writer_leave(writer);
+    else if (sk_series_writer_close(writer) && writes->budget) catch_up(writes, writer->key);
 }
 
 const char *sk_series_add(sk_keyspace *keyspace, const sk_command_context *context, sk_slice key, sk_slice labels,

@@ -24,6 +24,7 @@ typedef struct sk_series_writes {
     uint64_t wall_ms;
     uint64_t budget; // samples that downsampling may still read
     bool is_open;
+    bool altered; // set by who changes the open series otherwise than by a sample
     sk_series_writer writer;
 } sk_series_writes;
 

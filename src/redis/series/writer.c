@@ -422,3 +422,9 @@ bool sk_series_writer_close(sk_series_writer *writer)
     sk_collection_end(writer->keyspace);
     return due;
 }
+
+void sk_series_writer_leave(sk_series_writer *writer)
+{
+    sk_buffer_deinit(&writer->rules_read);
+    sk_collection_end(writer->keyspace);
+}

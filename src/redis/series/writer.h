@@ -33,6 +33,7 @@ uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64
 void sk_series_writer_set_labels(sk_series_writer *writer, sk_slice labels);
 // Applies retention. True: there are stale buckets, or more chunks to free; the series is then marked as due.
 bool sk_series_writer_close(sk_series_writer *writer);
+void sk_series_writer_leave(sk_series_writer *writer); // in its place, if nothing was changed
 
 // An empty part is removed. `bytes` may be borrowed from the branch.
 void sk_series_put_part(sk_branch *branch, enum sk_series_part part, sk_slice bytes);
