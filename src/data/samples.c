@@ -4,7 +4,7 @@
 #include "wire/codec.h"
 
 enum { EXPONENT_MAX = 12, FORM_DOUBLES = 14, FORM_PLAIN = 15 };
-enum { WIDTH_BITS = 6, WIDTH_ZEROS = 63, WIDTH_MAX = 56, QUOTIENT_ESCAPE = 16 };
+enum { WIDTH_BITS = 6, WIDTH_ZEROS = 63, WIDTH_SPARSE = 62, INDEX_BITS = 8, WIDTH_MAX = 56, QUOTIENT_ESCAPE = 16 };
 enum { PROBES = 32 }; // values that choose the exponent
 
 static const double powers[EXPONENT_MAX + 1] = {1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12};
@@ -109,7 +109,7 @@ static unsigned choose_width(const uint64_t *codes, size_t count)
 }
 
 // A quotient is so many zeros and a one. QUOTIENT_ESCAPE zeros announce a length and the whole code.
-static void put_column(bit_writer *writer, const uint64_t *codes, size_t count)
+static void put_codes(bit_writer *writer, const uint64_t *codes, size_t count)
 {
     bit_writer out = *writer;
     unsigned width = choose_width(codes, count);
@@ -125,6 +125,26 @@ static void put_column(bit_writer *writer, const uint64_t *codes, size_t count)
         }
     }
     *writer = out;
+}
+
+// Where few codes are not zero, their indexes cost less than a bit for each of the others.
+static void put_column(bit_writer *out, const uint64_t *codes, size_t count)
+{
+    uint64_t kept[SK_CHUNK_SAMPLES_MAX / INDEX_BITS];
+    size_t filled = 0;
+    for (size_t i = 0; i < count; i++) filled += codes[i] != 0;
+    if (!filled || (filled + 2) * INDEX_BITS >= count) {
+        put_codes(out, codes, count);
+        return;
+    }
+    put_bits(out, filled << WIDTH_BITS | WIDTH_SPARSE, WIDTH_BITS + INDEX_BITS);
+    filled = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (!codes[i]) continue;
+        put_bits(out, i, INDEX_BITS);
+        kept[filled++] = codes[i] - 1;
+    }
+    put_codes(out, kept, filled);
 }
 
 static inline int64_t scaled(double value, unsigned exponent)
@@ -258,28 +278,54 @@ static inline uint64_t take_wide(bit_reader *in, unsigned count)
     return count > 32 ? bits | take_bits(in, count - 32) << 32 : bits;
 }
 
-static bool take_column(bit_reader *reader, uint64_t *numbers, size_t count)
+static uint64_t take_code(bit_reader *in, unsigned width)
 {
-    bit_reader in = *reader;
-    unsigned width = (unsigned)take_bits(&in, WIDTH_BITS);
-    if (width > WIDTH_MAX) memset(numbers, 0, count * sizeof *numbers);
-    for (size_t i = 0; width <= WIDTH_MAX && i < count; i++) {
-        uint64_t word = peek(&in), code;
-        unsigned quotient = (unsigned)__builtin_ctzll(word | UINT64_C(1) << QUOTIENT_ESCAPE);
-        if (quotient == QUOTIENT_ESCAPE) {
-            in.at += QUOTIENT_ESCAPE;
-            code = take_wide(&in, (unsigned)take_bits(&in, WIDTH_BITS) + 1);
-        } else if (width <= WIDTH_MAX - QUOTIENT_ESCAPE) {
-            code = (uint64_t)quotient << width | low_bits(word >> (quotient + 1), width);
-            in.at += quotient + 1 + width;
-        } else {
-            in.at += quotient + 1;
-            code = (uint64_t)quotient << width | take_bits(&in, width);
-        }
-        numbers[i] = sk_unzigzag(code);
+    unsigned quotient = (unsigned)__builtin_ctzll(peek(in) | UINT64_C(1) << QUOTIENT_ESCAPE);
+    in->at += quotient + (quotient < QUOTIENT_ESCAPE);
+    if (quotient == QUOTIENT_ESCAPE) return take_wide(in, (unsigned)take_bits(in, WIDTH_BITS) + 1);
+    return (uint64_t)quotient << width | take_bits(in, width);
+}
+
+static bool take_codes(bit_reader *in, unsigned width, uint64_t *codes, size_t count)
+{
+    if (width > WIDTH_MAX) {
+        memset(codes, 0, count * sizeof *codes);
+        return width == WIDTH_ZEROS;
     }
-    *reader = in;
-    return width <= WIDTH_MAX || width == WIDTH_ZEROS;
+    uint64_t mask = low_bits(UINT64_MAX, width);
+    for (size_t i = 0; i < count;) {
+        // As many as one word holds. Escapes and very wide codes are taken one by one.
+        uint64_t word = peek(in);
+        unsigned left = WIDTH_MAX;
+        while (i < count) {
+            unsigned quotient = (unsigned)__builtin_ctzll(word | UINT64_C(1) << QUOTIENT_ESCAPE),
+                     size = quotient + 1 + width;
+            if (quotient == QUOTIENT_ESCAPE || size > left) break;
+            codes[i++] = (uint64_t)quotient << width | (word >> (quotient + 1) & mask);
+            word >>= size;
+            left -= size;
+        }
+        in->at += WIDTH_MAX - left;
+        if (left == WIDTH_MAX) codes[i++] = take_code(in, width);
+    }
+    return true;
+}
+
+static bool take_column(bit_reader *in, uint64_t *codes, size_t count)
+{
+    unsigned width = (unsigned)take_bits(in, WIDTH_BITS);
+    if (width != WIDTH_SPARSE) return take_codes(in, width, codes, count);
+    uint8_t indexes[SK_CHUNK_SAMPLES_MAX];
+    uint64_t kept[SK_CHUNK_SAMPLES_MAX];
+    size_t filled = (size_t)take_bits(in, INDEX_BITS);
+    for (size_t i = 0; i < filled; i++) indexes[i] = (uint8_t)take_bits(in, INDEX_BITS);
+    if (!take_codes(in, (unsigned)take_bits(in, WIDTH_BITS), kept, filled)) return false;
+    memset(codes, 0, count * sizeof *codes);
+    for (size_t i = 0; i < filled; i++) {
+        if (indexes[i] >= count) return false;
+        codes[indexes[i]] = kept[i] + 1;
+    }
+    return true;
 }
 
 static sk_chunk_head read_head(sk_reader *in, unsigned *form)
@@ -307,15 +353,19 @@ static bool take_columns(sk_reader *in, sk_chunk_head head, unsigned form, sk_sa
     numbers[0] = 0;
     if (!take_column(&bits, numbers + 1, head.count - 1)) return false;
     out[0].time = time;
-    for (size_t i = 1; i < head.count; i++) out[i].time = time += (numbers[i] + usual) * unit;
+    for (size_t i = 1; i < head.count; i++) {
+        out[i].time = time + (sk_unzigzag(numbers[i]) + usual) * unit;
+        if (out[i].time <= time) return false;
+        time = out[i].time;
+    }
     if (form == FORM_DOUBLES) {
         for (size_t i = 0; i < head.count; i++) out[i].value = sk_double_of(take_wide(&bits, 64));
     } else {
         if (form > EXPONENT_MAX || !take_column(&bits, numbers + 1, head.count - 1)) return false;
         if (!take_column(&bits, corrections, head.count)) return false;
         for (size_t i = 0; i < head.count; i++) {
-            integer += numbers[i];
-            out[i].value = sk_double_of(decimal_bits((int64_t)integer, form) + corrections[i]);
+            integer += sk_unzigzag(numbers[i]);
+            out[i].value = sk_double_of(decimal_bits((int64_t)integer, form) + sk_unzigzag(corrections[i]));
         }
     }
     return (bits.at + 7) / 8 == bits.size;
@@ -329,11 +379,12 @@ size_t sk_chunk_decode(sk_slice chunk, sk_sample out[SK_CHUNK_SAMPLES_MAX])
     if (!head.count) return 0;
     if (form == FORM_PLAIN) {
         if (sk_reader_left(&in) != head.count * SK_SAMPLE_SIZE) return 0;
-        for (size_t i = 0; i < head.count; i++) out[i] = sk_sample_get(in.at + i * SK_SAMPLE_SIZE);
+        for (size_t i = 0; i < head.count; i++) {
+            out[i] = sk_sample_get(in.at + i * SK_SAMPLE_SIZE);
+            if (i && out[i].time <= out[i - 1].time) return 0;
+        }
     } else if (!take_columns(&in, head, form, out)) {
         return 0;
     }
-    bool ascending = out[0].time == head.first && out[head.count - 1].time == head.last;
-    for (size_t i = 1; i < head.count; i++) ascending &= out[i].time > out[i - 1].time;
-    return ascending ? head.count : 0;
+    return out[0].time == head.first && out[head.count - 1].time == head.last ? head.count : 0;
 }

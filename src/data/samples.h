@@ -11,7 +11,8 @@
 //       differences of round(value * 10^e)          DOUBLES: in place of these two, 64 bits for each value
 //       bits of the value - bits of that / 10^e
 //
-// A column is zigzagged and Rice-coded, with an escape for outliers; one of zeros takes six bits.
+// A column is zigzagged and Rice-coded, with an escape for outliers; one of zeros takes six bits. One of mostly
+// zeros lists the indexes of the others, and codes only those.
 //
 // A chunk's size counts towards its space's bound, so the encoder's choices decide outcomes: they never change.
 #ifndef SK_DATA_SAMPLES_H

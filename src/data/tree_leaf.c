@@ -1,6 +1,7 @@
 // Leaves: slotted blocks of cells.
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "data/tree_fit.h"
 #include "data/tree_node.h"
 
 _Static_assert(sizeof(sk_leaf) == 16, "the header of a leaf is 16 bytes");
@@ -138,6 +139,13 @@ static sk_leaf *move(sk_leaf *leaf, size_t bytes)
 static size_t room(const sk_leaf *leaf)
 {
     return leaf->heap - sizeof *leaf - (size_t)leaf->node.count * SK_SLOT_SIZE;
+}
+
+void sk_tree_fit_last(sk_tree *tree)
+{
+    sk_tree_node **last = &tree->root;
+    while (*last && (*last)->references == 1 && (*last)->level) last = &sk_inner_of(*last)->child[(*last)->count - 1];
+    if (*last && (*last)->references == 1) *last = &move(sk_leaf_of(*last), sk_leaf_bytes(sk_leaf_of(*last)))->node;
 }
 
 // The key joins the leaf: the common prefix gets shorter, and hints are made anew, if the key does not have

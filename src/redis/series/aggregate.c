@@ -2,6 +2,8 @@
 
 #include <math.h>
 
+enum { NANS_PASSED_MAX = 16 }; // in search of the number before a window
+
 static const char names[SK_AGGREGATORS][9] = {"avg",   "sum",   "min",  "max",      "range",
                                               "count", "first", "last", "std.p",    "std.s",
                                               "var.p", "var.s", "twa",  "countnan", "countall"};
@@ -19,30 +21,36 @@ const char *sk_aggregator_name(enum sk_aggregator aggregator)
     return names[aggregator];
 }
 
-void sk_aggregate_add(sk_aggregate *aggregate, const sk_sample *samples, size_t count)
+void sk_aggregate_add(sk_aggregate *all, const sk_sample *samples, size_t count)
 {
-    sk_aggregate all = *aggregate;
-    for (size_t i = 0; i < count; i++) {
-        double value = samples[i].value;
+    const sk_sample *at = samples, *end = samples + count;
+    while (!all->count && at < end && isnan(at->value)) at++;
+    uint64_t nans = (uint64_t)(at - samples);
+    if (!all->count && at < end) {
+        all->first = all->last = *at++;
+        all->sum = all->min = all->max = all->first.value;
+    }
+    // In variables of their own, so that they stay in registers.
+    double sum = all->sum, min = all->min, max = all->max, shifted = all->shifted, squares = all->squares;
+    double area = all->area, origin = all->first.value, before = all->last.value;
+    uint64_t time = all->last.time;
+    for (; at < end; at++) {
+        double value = at->value, distance = value - origin;
         if (isnan(value)) {
-            all.nans++;
+            nans++;
             continue;
         }
-        if (all.count++) {
-            all.area += (all.last.value + value) * (double)(int64_t)(samples[i].time - all.last.time);
-        } else {
-            all.first = samples[i];
-            all.min = all.max = value;
-        }
-        double shifted = value - all.first.value;
-        all.sum += value;
-        all.shifted += shifted;
-        all.squares += shifted * shifted;
-        all.min = value < all.min ? value : all.min;
-        all.max = value > all.max ? value : all.max;
-        all.last = samples[i];
+        area += (before + value) * (double)(int64_t)(at->time - time);
+        sum += value;
+        shifted += distance;
+        squares += distance * distance;
+        min = min < value ? min : value;
+        max = max > value ? max : value;
+        before = value;
+        time = at->time;
     }
-    *aggregate = all;
+    *all = (sk_aggregate){
+        all->count + count - nans, all->nans + nans, all->first, {time, before}, sum, min, max, shifted, squares, area};
 }
 
 bool sk_aggregate_is_filled(const sk_aggregate *aggregate, enum sk_aggregator aggregator)
@@ -128,7 +136,9 @@ double sk_series_window_value(sk_series_reader *reader, sk_window window, const 
     bool looks_back = aggregator == SK_AGGREGATE_TWA || (aggregator == SK_AGGREGATE_LAST && !aggregate->count);
     if (!looks_back) return sk_aggregate_value(aggregate, aggregator);
     sk_sample before, after;
-    bool has_before = window.from && sk_series_last_until(reader, window.from - 1, &before) && !isnan(before.value);
+    bool has_before = window.from && sk_series_last_until(reader, window.from - 1, &before);
+    for (int i = 0; has_before && isnan(before.value); i++)
+        has_before = i < NANS_PASSED_MAX && before.time && sk_series_last_until(reader, before.time - 1, &before);
     if (aggregator == SK_AGGREGATE_LAST) return has_before ? before.value : sk_settled(NAN);
     uint64_t end = aggregate->count && aggregate->last.time == window.end ? window.end + 1 : window.end;
     bool has_after = sk_series_first_from(reader, end, &after) && !isnan(after.value);

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "base/assert.h"
+#include "data/tree_fit.h"
 #include "redis/keyspace/collection.h"
 #include "redis/series/options.h"
 
@@ -117,10 +118,10 @@ static void open_chunk_for(sk_series_writer *writer, uint64_t time)
 static void split_chunk(sk_series_writer *writer, uint64_t time)
 {
     enum { HALF = SK_CHUNK_SAMPLES_MAX / 2 };
-    put_chunk(writer, writer->chunk + HALF, HALF);
     writer->chunk_count = HALF;
     writer->chunk_changed = true;
-    close_chunk(writer);
+    close_chunk(writer); // first: its old key may be that of the upper half
+    put_chunk(writer, writer->chunk + HALF, HALF);
     open_chunk_for(writer, time);
 }
 
@@ -152,6 +153,7 @@ static void seal(sk_series_writer *writer)
     gather(writer);
     size_t count = writer->tail_count < SK_CHUNK_SAMPLES_MAX ? writer->tail_count : SK_CHUNK_SAMPLES_MAX;
     put_chunk(writer, writer->tail, count);
+    sk_tree_fit_last(chunks_of(writer));
     writer->series.sealed_end = writer->tail[count - 1].time + 1;
     writer->tail_count -= count;
     memmove(writer->tail, writer->tail + count, writer->tail_count * sizeof(sk_sample));

@@ -1,0 +1,80 @@
+// What series read from outside: chunks, batches, labels in keys, filters, values and DUMP's payload. The same bytes are
+// also taken as samples, which must come back from their chunk bit for bit.
+#include "base/assert.h"
+#include "redis/keyspace/data.h"
+#include "redis/series/batch.h"
+#include "redis/series/payload.h"
+#include "redis/series/text.h"
+#include "test/support/fuzz.h"
+
+static size_t round_trip(const sk_sample *samples, size_t count, uint8_t chunk[SK_CHUNK_SIZE_MAX])
+{
+    sk_sample again[SK_CHUNK_SAMPLES_MAX];
+    size_t size = sk_chunk_encode(samples, count, true, chunk);
+    SK_ASSERT(sk_chunk_decode(sk_slice_make(chunk, size), again) == count);
+    for (size_t i = 0; i < count; i++)
+        SK_ASSERT(again[i].time == samples[i].time && sk_bits_of(again[i].value) == sk_bits_of(samples[i].value));
+    return size;
+}
+
+static void as_chunk(sk_slice input)
+{
+    sk_sample samples[SK_CHUNK_SAMPLES_MAX];
+    uint8_t chunk[SK_CHUNK_SIZE_MAX];
+    size_t count = sk_chunk_decode(input, samples);
+    if (!count) return;
+    sk_chunk_head head = sk_chunk_peek(input);
+    SK_ASSERT(head.count == count && head.first == samples[0].time && head.last == samples[count - 1].time);
+    round_trip(samples, count, chunk);
+}
+
+// The chunk is then damaged, which reaches deeper into the decoder than random bytes do.
+static void as_samples(sk_slice input)
+{
+    sk_sample samples[SK_CHUNK_SAMPLES_MAX];
+    uint8_t chunk[SK_CHUNK_SIZE_MAX];
+    size_t count = 0;
+    sk_reader in = sk_reader_make(input);
+    for (uint64_t time = 0; count < SK_CHUNK_SAMPLES_MAX && sk_reader_left(&in); count++) {
+        uint8_t kind = sk_read_u8(&in);
+        time += 1 + (kind & 1 ? sk_read_u64(&in) >> 10 : kind >> 4);
+        samples[count] = (sk_sample){time, kind & 2 ? sk_double_of(sk_read_u64(&in)) : sk_read_u16(&in) / 100.0};
+    }
+    if (!count) return;
+    size_t size = round_trip(samples, count, chunk);
+    chunk[(input.size * 31 + input.data[0]) % size] ^= input.data[input.size - 1];
+    as_chunk(sk_slice_make(chunk, size));
+}
+
+static void as_text(sk_slice input)
+{
+    char text[SK_SAMPLE_TEXT_MAX];
+    double value, again;
+    sk_buffer labels = {0};
+    sk_filter filter;
+    if (!sk_sample_parse(input, &value)) value = input.size < 8 ? 0 : sk_settled(sk_double_of(sk_get_u64(input.data)));
+    size_t size = sk_sample_format(text, value);
+    SK_ASSERT(sk_sample_parse(sk_slice_make(text, size), &again) && sk_bits_of(again) == sk_bits_of(value));
+    if (sk_labels_of_key(input, &labels)) sk_labels_check(sk_buffer_slice(&labels));
+    if (!sk_filter_parse(&filter, 1, &input)) sk_filter_matches(&filter, sk_buffer_slice(&labels));
+    sk_buffer_deinit(&labels);
+}
+
+static void as_payload(sk_slice input)
+{
+    sk_machine *machine = sk_keyspace_open(&(sk_keyspace_limits){0});
+    sk_branch *series = sk_series_undump((sk_keyspace *)(void *)machine, input);
+    if (series) sk_branch_release(series);
+    machine->ops->close(machine);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    sk_slice input = sk_slice_make(data, size);
+    as_chunk(input);
+    as_samples(input);
+    as_text(input);
+    as_payload(input);
+    sk_batch_open(&(sk_batch){0}, input);
+    return 0;
+}
