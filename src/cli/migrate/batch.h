@@ -29,7 +29,9 @@ void sk_key_batch_fail(sk_key_batch *batch, sk_dumped_key *key, const char *prob
 void sk_key_batch_scan(sk_key_batch *batch, sk_server *server, const char *pattern, uint64_t *cursor);
 // Reads value and deadline for each name, with DUMP.
 void sk_key_batch_dump(sk_key_batch *batch, sk_server *server);
-// The same from Skein: what DUMP refuses (large values, crdt and causal spaces) is read with ordinary commands.
+// Afterwards: gives the series among them the form of series.h.
+void sk_key_batch_read_series(sk_key_batch *batch, sk_server *server);
+// Both, from Skein: what DUMP refuses (large values, crdt and causal spaces) is read with ordinary commands.
 void sk_key_batch_read(sk_key_batch *batch, sk_server *skein);
 // Replaces the keys in Skein: with RESTORE, or with ordinary commands where that is refused. Passes over keys without a
 // payload.

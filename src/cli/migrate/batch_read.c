@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "cli/migrate/batch.h"
+#include "cli/migrate/series.h"
 #include "rdb/write.h"
+#include "redis/series/payload.h"
 
 enum { PAGE_COUNT = 1000, ID_TEXT_SIZE = 48 };
 
@@ -16,6 +18,7 @@ typedef struct paging {
     sk_rdb_writer writer;
     sk_arena page, groups;
     bool failed;
+    bool is_series;
 } paging;
 
 static const sk_resp_value *reply_to(paging *job)
@@ -216,6 +219,7 @@ static void read_value(paging *job)
     else if (sk_slice_equal_nocase(type, "zset")) scan(job, "ZSCAN", add_scored);
     else if (sk_slice_equal_nocase(type, "hash")) scan(job, "HSCAN", add_fields);
     else if (sk_slice_equal_nocase(type, "stream")) read_stream(job);
+    else if (sk_slice_equal_nocase(type, "tsdb-type")) job->is_series = true;
     else if (!sk_slice_equal_nocase(type, "none")) job->failed = true;
 }
 
@@ -230,14 +234,23 @@ static void read_in_pages(sk_key_batch *batch, sk_dumped_key *key, sk_server *sk
     else if (job.writer.items) sk_rdb_writer_finish(&job.writer, &payload);
     sk_rdb_writer_deinit(&job.writer);
     key->payload = sk_arena_copy(&batch->arena, sk_buffer_slice(&payload));
+    if (job.is_series) sk_series_export(batch, key, skein);
     sk_buffer_deinit(&payload);
     sk_arena_deinit(&job.page);
     sk_arena_deinit(&job.groups);
 }
 
+void sk_key_batch_read_series(sk_key_batch *batch, sk_server *server)
+{
+    for (sk_dumped_key *key = batch->keys; key < batch->keys + batch->count && !server->code; key++) {
+        if (sk_is_series_payload(key->payload)) sk_series_export(batch, key, server);
+    }
+}
+
 void sk_key_batch_read(sk_key_batch *batch, sk_server *skein)
 {
     sk_key_batch_dump(batch, skein);
+    sk_key_batch_read_series(batch, skein);
     for (sk_dumped_key *key = batch->keys; key < batch->keys + batch->count; key++) {
         // A page of large elements may be more than a reply can hold: try smaller pages.
         for (uint64_t count = PAGE_COUNT; count && key->problem && !skein->code; count /= 10)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "cli/migrate/batch.h"
+#include "cli/migrate/series.h"
 #include "rdb/read.h"
 #include "rdb/write.h"
 
@@ -209,13 +210,18 @@ void sk_key_batch_write(sk_key_batch *batch, sk_server *skein)
     batch_writer job = {.batch = batch, .server = skein};
     const sk_dumped_key *end = batch->keys + batch->count;
     for (job.key = batch->keys; job.key < end; job.key++) {
-        if (!job.key->payload.size) continue;
+        if (!job.key->payload.size || sk_is_portable_series(job.key->payload)) continue;
         job.key->problem = job.key->payload.size > PART_SIZE ? "too large for one request" : NULL;
         if (!job.key->problem) restore(&job, job.key->payload, time_to_live(&job));
     }
     take_replies(&job);
     for (job.key = batch->keys; job.key < end && !skein->code; job.key++) {
-        if (job.key->payload.size && job.key->problem) write_in_parts(&job);
+        if (sk_is_portable_series(job.key->payload)) {
+            take_replies(&job);
+            sk_series_import(batch, job.key, skein);
+        } else if (job.key->payload.size && job.key->problem) {
+            write_in_parts(&job);
+        }
     }
     take_replies(&job);
     sk_buffer_deinit(&job.words);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "cli/migrate/series.h"
 #include "rdb/read.h"
 
 enum { SLACK_MS = 5000 };
@@ -49,6 +50,11 @@ static bool take(sk_rdb_sink *sink, const sk_rdb_item *item)
 static const char *take_key(fingerprint *print, const sk_dumped_key *key)
 {
     if (!key->payload.size) return key->problem;
+    if (sk_is_portable_series(key->payload)) {
+        print->sum = sk_series_fingerprint(key->payload);
+        print->items = 1;
+        return NULL;
+    }
     enum sk_rdb_result result = sk_rdb_read_payload(&(sk_rdb_reader){.sink = &print->sink}, key->payload);
     return result ? sk_rdb_result_text(result) : NULL;
 }

@@ -9,6 +9,7 @@
 
 #include "base/glob.h"
 #include "cli/migrate/batch.h"
+#include "cli/migrate/series.h"
 #include "cli/new_file.h"
 #include "rdb/file.h"
 #include "rdb/write.h"
@@ -18,6 +19,7 @@ enum { DEFAULT_SPACE = 1 }; // its id
 typedef struct exporting {
     sk_server skein;
     const char *pattern;
+    bool has_series;
     bool for_valkey;
     FILE *file;
     uint32_t version; // the newest that a value needed
@@ -69,6 +71,13 @@ static bool is_new(exporting *job, sk_slice name)
 // Into job->payload, checked, and in a form that Redis 7.0 reads if there is one. NULL, or what is wrong.
 static const char *convert(exporting *job, sk_slice payload)
 {
+    if (sk_is_portable_series(payload)) {
+        if (!job->has_series) fprintf(stderr, "skein export: the file holds series, so Redis cannot load it\n");
+        job->has_series = true;
+        sk_buffer_clear(&job->payload);
+        sk_buffer_append_slice(&job->payload, payload);
+        return NULL;
+    }
     sk_rdb_writer writer;
     sk_rdb_writer_init(&writer);
     writer.for_7_0 = true;

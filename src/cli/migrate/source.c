@@ -139,6 +139,7 @@ static int next_of_server(sk_import_source *source, sk_import_position *position
     }
     sk_key_batch_scan(batch, server, source->pattern, &position->at);
     (server->scratch ? sk_key_batch_read : sk_key_batch_dump)(batch, server);
+    sk_key_batch_read_series(batch, server);
     for (sk_dumped_key *key = batch->keys; server->scratch && key < batch->keys + batch->count; key++) {
         if (key->deadline_ms && key->deadline_ms <= sk_migrate_wall_ms()) *key = (sk_dumped_key){.name = key->name};
     }

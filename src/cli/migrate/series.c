@@ -1,0 +1,268 @@
+#include "cli/migrate/series.h"
+
+#include <inttypes.h>
+
+#include "base/hash.h"
+#include "rdb/read.h"
+#include "rdb/write.h"
+#include "redis/command.h"
+#include "redis/series/batch.h"
+#include "redis/series/labels.h"
+#include "redis/series/text.h"
+
+enum part { PART_OPTIONS, PART_SAMPLES, PART_FEEDS, PART_FED };
+enum { MODULE_END = 0, MODULE_STRING = 5, FOOTER_VERSION = 9 };
+enum { PAGE_SAMPLES = 16 * SK_CHUNK_SAMPLES_MAX, OPTIONS_MAX = 16 + 2 * SK_LABELS_MAX };
+
+// The type, and as a 64-bit length the module's name in nine times six bits and its version in ten.
+static const uint8_t beginning[] = {SK_RDB_TYPE_MODULE, 0x81, 0xb2, 0x47, 0xa2, 0x9f, 0xeb, 0x6c, 0xac, 0x01};
+
+bool sk_is_portable_series(sk_slice payload)
+{
+    return payload.size >= sizeof beginning + SK_RDB_FOOTER_SIZE && !memcmp(payload.data, beginning, sizeof beginning);
+}
+
+typedef struct transfer {
+    sk_key_batch *batch;
+    sk_dumped_key *key;
+    sk_server *skein;
+    sk_buffer payload, part;
+    sk_arena arena;
+} transfer;
+
+static const sk_resp_value *take_reply(transfer *job)
+{
+    const sk_resp_value *reply = sk_server_reply(job->skein);
+    if (reply->type == SK_RESP_FAILURE) sk_key_batch_fail(job->batch, job->key, job->skein->problem);
+    return reply;
+}
+
+static void end_transfer(transfer *job)
+{
+    sk_buffer_deinit(&job->payload);
+    sk_buffer_deinit(&job->part);
+    sk_arena_deinit(&job->arena);
+}
+
+// ---- Export ----
+
+static void end_part(transfer *job)
+{
+    sk_write_u8(&job->payload, MODULE_STRING);
+    sk_rdb_write_string(&job->payload, sk_buffer_slice(&job->part));
+    sk_buffer_clear(&job->part);
+}
+
+static sk_slice text_of(transfer *job, const sk_resp_value *value)
+{
+    char text[24];
+    if (value->type != SK_RESP_INTEGER) return value->text;
+    snprintf(text, sizeof text, "%" PRId64, value->integer);
+    return sk_arena_copy(&job->arena, sk_slice_text(text));
+}
+
+// The default policy is left out, so that a mergeable space takes the series too.
+static void write_options(transfer *job, const sk_resp_value *info)
+{
+    static const char *const options[][2] = {{"RETENTION", "retentionTime"},  {"ENCODING", "chunkType"},
+                                             {"CHUNK_SIZE", "chunkSize"},     {"DUPLICATE_POLICY", "duplicatePolicy"},
+                                             {"IGNORE", "ignoreMaxTimeDiff"}, {NULL, "ignoreMaxValDiff"}};
+    sk_slice argv[OPTIONS_MAX];
+    size_t argc = 0;
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
+        sk_slice value = text_of(job, sk_resp_field(info, options[i][1]));
+        if (sk_slice_equal_nocase(value, "block")) continue;
+        if (options[i][0]) argv[argc++] = sk_slice_text(options[i][0]);
+        argv[argc++] = value;
+    }
+    const sk_resp_value *labels = sk_resp_field(info, "labels");
+    argv[argc++] = sk_slice_text("LABELS");
+    for (size_t i = 0; i < 2 * labels->count && argc < OPTIONS_MAX; i++)
+        argv[argc++] = sk_resp_item(&labels->items[i / 2], i % 2)->text;
+    sk_write_u8(&job->part, PART_OPTIONS);
+    sk_command_encode(&job->part, argc, argv);
+    end_part(job);
+}
+
+static void write_samples(transfer *job)
+{
+    const sk_resp_value *page;
+    uint64_t from = 0;
+    do {
+        sk_server_send(job->skein, "TS.RANGE %s %u + COUNT %u", job->key->name, from, (uint64_t)PAGE_SAMPLES);
+        page = take_reply(job);
+        sk_sample block[SK_CHUNK_SAMPLES_MAX];
+        for (size_t i = 0, count = 0; i < page->count; i++) {
+            sk_sample *sample = &block[count++];
+            sample->time = (uint64_t)sk_resp_item(&page->items[i], 0)->integer;
+            if (sample->time < from || sample->time > SK_TIME_MAX ||
+                !sk_sample_parse(sk_resp_item(&page->items[i], 1)->text, &sample->value)) {
+                sk_key_batch_fail(job->batch, job->key, "TS.RANGE gave something else than samples in order");
+                return;
+            }
+            from = sample->time + 1;
+            if (count < SK_CHUNK_SAMPLES_MAX && i + 1 < page->count) continue;
+            sk_write_u8(&job->part, PART_SAMPLES);
+            job->part.size += sk_chunk_encode(block, count, true, sk_buffer_reserve(&job->part, SK_CHUNK_SIZE_MAX));
+            end_part(job);
+            count = 0;
+        }
+    } while (page->count == PAGE_SAMPLES && from <= SK_TIME_MAX);
+}
+
+static void write_rule(transfer *job, enum part kind, sk_slice other, const sk_resp_value *rule)
+{
+    sk_slice own = job->key->name;
+    size_t same = 0;
+    while (same < own.size && same < other.size && own.data[same] == other.data[same]) same++;
+    sk_write_u8(&job->part, (uint8_t)kind);
+    sk_write_varint(&job->part, own.size - same);
+    sk_write_sized(&job->part, sk_slice_make(other.data + same, other.size - same));
+    sk_write_sized(&job->part, sk_resp_item(rule, 2)->text);
+    sk_write_varint(&job->part, (uint64_t)sk_resp_item(rule, 1)->integer);
+    sk_write_varint(&job->part, (uint64_t)sk_resp_item(rule, 3)->integer);
+    end_part(job);
+}
+
+// Both ends carry a rule, and the one that is imported later makes it.
+static void write_rules(transfer *job, const sk_resp_value *info)
+{
+    const sk_resp_value *rules = sk_resp_field(info, "rules"), *source = sk_resp_field(info, "sourceKey");
+    for (size_t i = 0; i < rules->count; i++)
+        write_rule(job, PART_FEEDS, sk_resp_item(&rules->items[i], 0)->text, &rules->items[i]);
+    if (source->type != SK_RESP_BULK) return;
+    sk_server_send(job->skein, "TS.INFO %s", source->text);
+    rules = sk_resp_field(take_reply(job), "rules");
+    for (size_t i = 0; i < rules->count; i++) {
+        if (sk_slice_equal(sk_resp_item(&rules->items[i], 0)->text, job->key->name))
+            write_rule(job, PART_FED, source->text, &rules->items[i]);
+    }
+}
+
+void sk_series_export(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein)
+{
+    transfer job = {.batch = batch, .key = key, .skein = skein};
+    key->problem = NULL;
+    sk_server_send(skein, "TS.INFO %s", key->name);
+    sk_resp_value info = sk_resp_copy(&job.arena, take_reply(&job));
+    sk_buffer_append(&job.payload, beginning, sizeof beginning);
+    write_options(&job, &info);
+    write_samples(&job);
+    write_rules(&job, &info);
+    sk_write_u8(&job.payload, MODULE_END);
+    sk_rdb_write_footer(&job.payload, FOOTER_VERSION);
+    key->payload = key->problem ? (sk_slice){0} : sk_arena_copy(&batch->arena, sk_buffer_slice(&job.payload));
+    if (key->problem && strstr(key->problem, "the key does not exist")) key->problem = NULL; // it has just been deleted
+    end_transfer(&job);
+}
+
+// ---- Import ----
+
+static sk_rdb_reader open_parts(sk_slice payload)
+{
+    size_t size = payload.size - sizeof beginning - SK_RDB_FOOTER_SIZE;
+    return (sk_rdb_reader){.in = sk_reader_make(sk_slice_make(payload.data + sizeof beginning, size))};
+}
+
+// False: the end, or a failure of the reader.
+static bool next_part(sk_rdb_reader *parts, sk_buffer *room, uint8_t *kind, sk_slice *body)
+{
+    uint64_t tag = sk_rdb_read_length(parts);
+    if (tag == MODULE_END || !sk_rdb_require(parts, tag == MODULE_STRING)) return false;
+    sk_slice part = sk_rdb_read_string(parts, room);
+    if (!sk_rdb_require(parts, part.size > 1)) return false;
+    *kind = part.data[0];
+    *body = sk_slice_make(part.data + 1, part.size - 1);
+    return true;
+}
+
+static bool create(transfer *job, sk_slice options)
+{
+    sk_slice argv[2 + OPTIONS_MAX] = {sk_slice_text("TS.CREATE"), job->key->name};
+    int count = sk_command_decode(options, argv + 2, OPTIONS_MAX);
+    if (count < 0) return false;
+    sk_server_send(job->skein, "DEL %s", job->key->name);
+    sk_server_request(job->skein, 2 + (size_t)count, argv);
+    take_reply(job);
+    take_reply(job);
+    return true;
+}
+
+static void send_samples(transfer *job)
+{
+    if (!job->payload.size) return;
+    sk_server_send(job->skein, "TS.INGEST %s %s", job->key->name, sk_buffer_slice(&job->payload));
+    if (take_reply(job)->count > 1) sk_key_batch_fail(job->batch, job->key, "some of its samples were refused");
+    sk_buffer_clear(&job->payload);
+}
+
+static bool add_samples(transfer *job, sk_slice chunk, uint64_t *before)
+{
+    sk_sample block[SK_CHUNK_SAMPLES_MAX];
+    size_t count = sk_chunk_decode(chunk, block);
+    if (!job->payload.size) {
+        sk_batch_begin(&job->payload, &(sk_batch_head){0});
+        *before = 0;
+    }
+    for (size_t i = 0; i < count; *before = block[i++].time) sk_batch_add(&job->payload, *before, block[i]);
+    if (job->payload.size >= (size_t)PAGE_SAMPLES * 8) send_samples(job);
+    return count > 0;
+}
+
+static bool add_rule(transfer *job, bool feeds, sk_slice rule)
+{
+    sk_reader in = sk_reader_make(rule);
+    sk_slice own = job->key->name;
+    uint64_t replaced = sk_read_varint(&in);
+    sk_slice end = sk_read_sized(&in), aggregator = sk_read_sized(&in);
+    uint64_t duration = sk_read_varint(&in), alignment = sk_read_varint(&in);
+    if (!sk_reader_done(&in) || replaced > own.size) return false;
+    send_samples(job);
+    sk_buffer other = {0};
+    sk_buffer_append(&other, own.data, own.size - (size_t)replaced);
+    sk_buffer_append_slice(&other, end);
+    sk_server_send(job->skein, "TS.CREATERULE %s %s AGGREGATION %s %u %u", feeds ? own : sk_buffer_slice(&other),
+                   feeds ? sk_buffer_slice(&other) : own, aggregator, duration, alignment);
+    if (sk_server_reply(job->skein)->type == SK_RESP_FAILURE && !strstr(job->skein->problem, "the key does not exist"))
+        sk_key_batch_fail(job->batch, job->key, job->skein->problem);
+    sk_buffer_deinit(&other);
+    return true;
+}
+
+void sk_series_import(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein)
+{
+    transfer job = {.batch = batch, .key = key, .skein = skein};
+    sk_rdb_reader parts = open_parts(key->payload);
+    uint64_t before = 0;
+    uint8_t kind;
+    key->problem = NULL;
+    for (sk_slice body; !key->problem && next_part(&parts, &job.part, &kind, &body);) {
+        if (kind == PART_OPTIONS) sk_rdb_require(&parts, create(&job, body));
+        else if (kind == PART_SAMPLES) sk_rdb_require(&parts, add_samples(&job, body, &before));
+        else sk_rdb_require(&parts, kind <= PART_FED && add_rule(&job, kind == PART_FEEDS, body));
+    }
+    if (!key->problem) send_samples(&job);
+    if (!key->problem && !sk_reader_done(&parts.in)) sk_key_batch_fail(batch, key, "the series is malformed");
+    if (!key->problem && key->deadline_ms) {
+        int64_t left = key->deadline_ms - sk_server_now_ms(skein);
+        sk_server_send(skein, "PEXPIRE %s %u", key->name, (uint64_t)(left > 0 ? left : 1));
+        take_reply(&job);
+    }
+    end_transfer(&job);
+}
+
+uint64_t sk_series_fingerprint(sk_slice payload)
+{
+    sk_rdb_reader parts = open_parts(payload);
+    sk_buffer room = {0};
+    uint64_t hash = 0;
+    uint8_t kind;
+    for (sk_slice body, argv[OPTIONS_MAX]; next_part(&parts, &room, &kind, &body);) {
+        if (kind == PART_SAMPLES) hash = sk_hash64(hash, body.data, body.size);
+        int count = kind == PART_OPTIONS ? sk_command_decode(body, argv, OPTIONS_MAX) : 0, at = 0;
+        while (at < count && !sk_slice_equal_nocase(argv[at], "labels")) at++;
+        for (; at < count; at++) hash = sk_hash64(hash, argv[at].data, argv[at].size);
+    }
+    sk_buffer_deinit(&room);
+    return hash;
+}

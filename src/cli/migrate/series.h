@@ -1,0 +1,19 @@
+// A series on its way, in a form that any kind of space can give and take, and that an RDB file can hold: the value of a
+// module called skein-tsr, which Redis cannot load. It is a list of strings, each with a first byte that says what it is:
+//
+//     OPTIONS   the arguments of TS.CREATE behind the key, encoded as a command
+//     SAMPLES   a chunk (data/samples.h)
+//     FEEDS     a downsampling rule to another series; FED: one from another. How many bytes of this key's end to
+//               replace, and by what, so that the rule follows a changed prefix; then aggregator, duration, alignment
+#ifndef SK_CLI_MIGRATE_SERIES_H
+#define SK_CLI_MIGRATE_SERIES_H
+
+#include "cli/migrate/batch.h"
+
+bool sk_is_portable_series(sk_slice payload);
+// These set the key's payload, or its problem. No replies may be outstanding.
+void sk_series_export(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein);
+void sk_series_import(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein); // replaces the key
+uint64_t sk_series_fingerprint(sk_slice payload);                                 // of its labels and samples
+
+#endif
