@@ -92,6 +92,9 @@ def simulations(protocol):
         yield run("-types-verify", "verify", "--workload", "types", "--seeds", f"1..{100 * times}")
     for workload in {"raft": ("queue", "pubsub", "feed"), "crdt": ("merge-pubsub",), "causal": ("merge-pubsub",)}.get(protocol, ()):
         yield run(f"-{workload}", "debug", "--workload", workload, "--seeds", f"1..{10 * times}", quick=False)
+    if protocol in ("raft", "crdt", "causal"):
+        workload = "series" if protocol == "raft" else "merge-series"
+        yield run("-series", "verify", "--preset", "brief", "--workload", workload, "--seeds", f"1..{15 * times}")
     if protocol in ("crdt", "causal"):  # the default workloads have no conflict rules
         yield run("-mqtt", "verify", "--preset", "short", "--workload", "merge-mqtt", "--seeds", f"1..{40 * times}")
         yield run("-rule", "verify", "--workload", "merge-rule", "--seeds", f"1..{50 * times}")

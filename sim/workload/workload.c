@@ -44,6 +44,8 @@ static const sim_workload table[] = {
     [SIM_WORKLOADS_OWN] =
         {"own", "APPEND and GET in a node's own space, which must work without the others; for --protocol primary",
          sim_workload_append},
+    {"series", "samples in order, late and again; ranges and downsampling", sim_workload_register},
+    {"merge-series", "the same in a mergeable space, without downsampling", sim_workload_merge_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

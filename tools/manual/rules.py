@@ -25,6 +25,7 @@ CAPABILITIES = {
     "docs/using/ledgers.md",
     "docs/using/mqtt.md",
     "docs/using/uplinks.md",
+    "docs/using/series.md",
 }
 
 # Where an upgrade step may name the commit of a release.
