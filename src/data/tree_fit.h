@@ -4,6 +4,6 @@
 
 #include "data/tree.h"
 
-void sk_tree_fit_last(sk_tree *tree); // gives back the last leaf's spare room, unless a snapshot shares it
+void sk_tree_fit_last(sk_tree *tree); // gives back the spare room of the last two leaves, unless they are shared
 
 #endif

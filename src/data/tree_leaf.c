@@ -144,8 +144,16 @@ static size_t room(const sk_leaf *leaf)
 void sk_tree_fit_last(sk_tree *tree)
 {
     sk_tree_node **last = &tree->root;
-    while (*last && (*last)->references == 1 && (*last)->level) last = &sk_inner_of(*last)->child[(*last)->count - 1];
-    if (*last && (*last)->references == 1) *last = &move(sk_leaf_of(*last), sk_leaf_bytes(sk_leaf_of(*last)))->node;
+    size_t leaves = tree->root != NULL;
+    for (; leaves && (*last)->level; leaves = 2) {
+        if ((*last)->references > 1) return;
+        last = &sk_inner_of(*last)->child[(*last)->count - 1];
+    }
+    for (size_t i = 0; i < leaves; i++) {
+        sk_leaf *leaf = sk_leaf_of(*(last - i));
+        if (leaf->node.references == 1 && room(leaf) + leaf->dead >= sk_block_size(0))
+            *(last - i) = &move(leaf, sk_leaf_bytes(leaf))->node;
+    }
 }
 
 // The key joins the leaf: the common prefix gets shorter, and hints are made anew, if the key does not have

@@ -69,8 +69,10 @@ def a_transaction_across_spaces_downsamples(site):
         expect(client.pipeline([("MULTI",), ("TS.ADD", "r:hall", 5, 50), ("TS.ADD", "home", 5, 50), ("EXEC",)])[-1], [5, 5])
         expect(client.call("TS.RANGE", "r:hall:max", 0, 0), [[0, "50"]])
         expect(client.call("TS.ADD", "r:hall:max", 10**6, 1), 10**6)  # its lock is gone
-        events = {(message[2].split(b":", 1)[1], message[3]) for message in (listener.read() for _ in range(3))}
-        check({(b"ts.add", b"home"), (b"ts.add:dest", b"r:hall:max")} <= events, events)
+        events = {(b"ts.add", b"home"), (b"ts.add:dest", b"r:hall:max")}
+        while events:
+            _, _, channel, key = listener.read()
+            events.discard((channel.split(b":", 1)[1], key))
 
 
 def a_lone_gateway_writes(site):
