@@ -18,6 +18,8 @@ CHANNELS = {"publish", "spublish", "subscribe", "psubscribe", "ssubscribe"}
 # These change the connection. In this order each still gets one reply.
 LAST = ["watch", "subscribe", "psubscribe", "ssubscribe", "multi", "monitor", "reset", "quit"]
 NOT_QUEUED = {"multi", "exec", "discard", "quit", "reset"}
+# Sent alone, these check key and space of each series that they find (62-series.py). Else they need the right to all keys.
+FINDERS = {"ts.mget", "ts.mrange", "ts.mrevrange", "ts.queryindex"}
 # Where the arguments decide, or where we ask for more than the flags say.
 USES = {"set": [{"W"}], "bitfield": [{"R"}], "xclaim": [{"R", "W"}], "xautoclaim": [{"R", "W"}]}
 # Redis has more specs for options and shard channels, lets PFCOUNT write its cache, and takes XREADGROUP for a read.
@@ -127,6 +129,8 @@ def main():
     def judge(transport, rules, allows, replies):
         for command, reply in replies:
             allowed = "no_auth" in command.flags or allows(command)
+            if command.name in FINDERS and rules != "no login":
+                allowed = allowed and "~*" in rules if transport in ("MULTI", "script") else allowed or "db=7" in rules
             cells[allowed] += 1
             if allowed == is_denied(reply):
                 wrong.append(f"{transport}, {rules[:40]}: {command.words} -> {reply!r:.80}")

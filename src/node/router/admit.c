@@ -117,7 +117,7 @@ static void start(sk_client *client, uint64_t slot, const sk_request *request, c
     sk_buffer_clear(prefix);
     sk_buffer_append_slice(prefix, route->reply_prefix);
     client->space = space->id;
-    if (space->protocol->mergeable || space->protocol->primary_backup) sk_used_spaces_add(&client->used, space->id);
+    if (sk_space_needs_token(space)) sk_used_spaces_add(&client->used, space->id);
     else if (request->command->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&client->written, space->id);
     if (space->protocol->failover_may_lose && (request->command->flags & SK_COMMAND_WRITE))
         sk_client_may_lose_write(client);

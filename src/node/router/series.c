@@ -11,12 +11,12 @@
 enum { BUDGET = 1000 };
 static const sk_ns look_again = 5 * SK_MS;
 
-typedef struct search {
+typedef struct series_search {
     sk_errand errand; // first
-    sk_answer_rights rights;
+    sk_series_answer_rights rights;
     sk_spaces *spaces;
     const sk_command *command;
-    sk_answer *answer;
+    sk_series_answer *answer;
     sk_ns give_up_at;
     uint32_t id;    // of the space that is being brought up to date; 0: none yet
     uint64_t needs; // of its session reads
@@ -24,7 +24,7 @@ typedef struct search {
     uint32_t held[SK_SPACES_MAX];
     size_t held_count, told;
     bool found_all;
-} search;
+} series_search;
 
 static bool covers(const sk_client *client, const sk_space *space)
 {
@@ -33,7 +33,7 @@ static bool covers(const sk_client *client, const sk_space *space)
     return client->bound ? space->id == client->bound : space->id == SK_SPACE_DEFAULT || space->prefix.size;
 }
 
-static sk_space *next_space(const search *self, uint32_t after)
+static sk_space *next_space(const series_search *self, uint32_t after)
 {
     for (size_t i = SK_SPACE_DEFAULT; i < self->spaces->count; i++) {
         sk_space *space = self->spaces->list[i];
@@ -42,9 +42,9 @@ static sk_space *next_space(const search *self, uint32_t after)
     return NULL;
 }
 
-static bool may_read(const sk_answer_rights *rights, size_t store, sk_slice key)
+static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
 {
-    const search *self = SK_CONTAINER(rights, search, rights);
+    const series_search *self = SK_CONTAINER(rights, series_search, rights);
     const sk_client *client = self->errand.wait.client;
     sk_key_scope scope = sk_users_scope(client->all->users, self->held[store]);
     return sk_acl_allows_found(sk_client_user(client), &scope, self->command, key);
@@ -52,7 +52,7 @@ static bool may_read(const sk_answer_rights *rights, size_t store, sk_slice key)
 
 // ---- Catching up ----
 
-static void begin_space(search *self, sk_space *space)
+static void begin_space(series_search *self, sk_space *space)
 {
     const sk_client *client = self->errand.wait.client;
     enum sk_reads_mode mode = client->read_mode == SK_READS_DEFAULT ? space->read_mode : client->read_mode;
@@ -64,7 +64,7 @@ static void begin_space(search *self, sk_space *space)
 }
 
 // A transaction across spaces may have been acknowledged while its part here is only prepared.
-static bool is_ready(search *self, const sk_space *space)
+static bool is_ready(series_search *self, const sk_space *space)
 {
     const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
     if (!sk_local_reads_ready(space, self->needs)) return false;
@@ -78,7 +78,7 @@ static bool is_ready(search *self, const sk_space *space)
 }
 
 // False: a space cannot be read now, and the error has been replied.
-static bool hold_spaces(search *self, sk_reply *reply)
+static bool hold_spaces(series_search *self, sk_reply *reply)
 {
     sk_client *client = self->errand.wait.client;
     for (const sk_space *space = next_space(self, 0); space; space = next_space(self, space->id)) {
@@ -90,15 +90,16 @@ static bool hold_spaces(search *self, sk_reply *reply)
         }
         sk_space_context(space, client->resp, &context);
         if (!sk_machine_series(space->machine, &context, &store) || !store.postings.count) continue;
-        if (space->protocol->mergeable || space->protocol->primary_backup) sk_used_spaces_add(&client->used, space->id);
-        sk_answer_add_store(self->answer, &store, client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));
+        if (sk_space_needs_token(space)) sk_used_spaces_add(&client->used, space->id);
+        sk_series_answer_add_store(self->answer, &store,
+                                   client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));
         self->held[self->held_count++] = space->id;
     }
     client->space = SK_SPACE_EVERY;
     return true;
 }
 
-static enum sk_wait_result poll_spaces(search *self, sk_reply *reply)
+static enum sk_wait_result poll_spaces(series_search *self, sk_reply *reply)
 {
     sk_wait *wait = &self->errand.wait;
     sk_ns now = wait->client->env->now;
@@ -127,20 +128,20 @@ static enum sk_wait_result poll_spaces(search *self, sk_reply *reply)
 
 // ---- Replying ----
 
-static enum sk_wait_result poll_answer(search *self, sk_reply *reply)
+static enum sk_wait_result poll_answer(series_search *self, sk_reply *reply)
 {
     sk_client *client = self->errand.wait.client;
     uint64_t work = 0;
     bool finds = !self->found_all;
-    if (finds) self->found_all = !sk_answer_step(self->answer, &self->rights, BUDGET, &work);
+    if (finds) self->found_all = !sk_series_answer_step(self->answer, &self->rights, BUDGET, &work);
     sk_quota_take(client, work);
     if (!self->found_all) return SK_WAIT_ON;
-    const sk_buffer *body = sk_answer_body(self->answer);
+    const sk_buffer *body = sk_series_answer_body(self->answer);
     if (!body) {
         sk_client_reply_too_large(client, reply->out);
         return SK_WAIT_DONE;
     }
-    if (finds) sk_answer_head(self->answer, reply);
+    if (finds) sk_series_answer_head(self->answer, reply);
     size_t left = body->size - self->told, part = left / SK_WORK_BYTES < BUDGET ? left : (size_t)BUDGET * SK_WORK_BYTES;
     sk_buffer_append_slice(reply->out, sk_buffer_part(body, self->told, part));
     sk_quota_take(client, part / SK_WORK_BYTES);
@@ -151,15 +152,15 @@ static enum sk_wait_result poll_answer(search *self, sk_reply *reply)
 static enum sk_wait_result poll(sk_wait *wait, sk_reply *reply, bool late)
 {
     (void)late;
-    search *self = SK_CONTAINER(wait, search, errand.wait);
+    series_search *self = SK_CONTAINER(wait, series_search, errand.wait);
     enum sk_wait_result result = wait->when == SK_WAIT_SLICES ? SK_WAIT_ON : poll_spaces(self, reply);
     return wait->when == SK_WAIT_SLICES ? poll_answer(self, reply) : result;
 }
 
 static void close_search(sk_wait *wait)
 {
-    search *self = SK_CONTAINER(wait, search, errand.wait);
-    sk_answer_close(self->answer);
+    series_search *self = SK_CONTAINER(wait, series_search, errand.wait);
+    sk_series_answer_close(self->answer);
     for (size_t i = 0; i < self->held_count; i++) {
         sk_space *space = sk_spaces_find(self->spaces, self->held[i]);
         if (space) sk_space_touch(space); // it has memory to give back
@@ -186,11 +187,12 @@ bool sk_series_errand_start(sk_errands *errands, sk_spaces *spaces, sk_client *c
     sk_env *env = client->env;
     sk_reply refusal = {.out = &env->scratch, .resp = client->resp};
     sk_buffer_clear(refusal.out);
-    sk_answer *answer = cannot_search(spaces, client, request, &refusal)
-                            ? NULL
-                            : sk_answer_open(request->argc, request->argv, env->config.reply_size_max, &refusal);
+    sk_series_answer *answer =
+        cannot_search(spaces, client, request, &refusal)
+            ? NULL
+            : sk_series_answer_open(request->argc, request->argv, env->config.reply_size_max, &refusal);
     if (!answer) return refusal.out->size && sk_client_refuse(client, request->command, refusal.out);
-    search *self = sk_alloc_zeroed(sizeof *self);
+    series_search *self = sk_alloc_zeroed(sizeof *self);
     self->rights.may_read = may_read;
     self->spaces = spaces;
     self->command = client->last_command = request->command;

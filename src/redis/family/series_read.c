@@ -15,15 +15,15 @@ enum { UNITS_AT_ONCE = 64, CHUNK_SIZE_SHOWN = 4096 };
 
 typedef struct answer_job {
     sk_listing listing; // first
-    sk_answer *answer;
+    sk_series_answer *answer;
 } answer_job;
 
 static size_t find_rows(sk_listing *listing, sk_reply *body, size_t budget)
 {
-    sk_answer *answer = SK_CONTAINER(listing, answer_job, listing)->answer;
+    sk_series_answer *answer = SK_CONTAINER(listing, answer_job, listing)->answer;
     uint64_t work = 0;
-    listing->found_all = !sk_answer_step(answer, NULL, budget, &work);
-    sk_buffer *rows = sk_answer_body(answer);
+    listing->found_all = !sk_series_answer_step(answer, NULL, budget, &work);
+    sk_buffer *rows = sk_series_answer_body(answer);
     body->over = !rows;
     if (rows && listing->found_all) {
         *body->out = *rows;
@@ -34,30 +34,30 @@ static size_t find_rows(sk_listing *listing, sk_reply *body, size_t budget)
 
 static void reply_head(const sk_listing *listing, sk_reply *reply)
 {
-    sk_answer_head(SK_CONTAINER(listing, answer_job, listing)->answer, reply);
+    sk_series_answer_head(SK_CONTAINER(listing, answer_job, listing)->answer, reply);
 }
 
 static void close_job(sk_listing *listing)
 {
-    sk_answer_close(SK_CONTAINER(listing, answer_job, listing)->answer);
+    sk_series_answer_close(SK_CONTAINER(listing, answer_job, listing)->answer);
 }
 
 void sk_call_reply_series(sk_command_call *call, sk_machine *machine, const sk_series_store *store)
 {
     static const sk_listing_ops ops = {.find = find_rows, .head = reply_head, .close = close_job};
-    sk_answer *answer = sk_answer_open(call->argc, call->argv, call->context->reply_max, &call->reply);
+    sk_series_answer *answer = sk_series_answer_open(call->argc, call->argv, call->context->reply_max, &call->reply);
     if (!answer) return;
-    sk_answer_add_store(answer, store, (sk_slice){0});
-    if (sk_answer_step(answer, NULL, UNITS_AT_ONCE, &machine->work)) {
+    sk_series_answer_add_store(answer, store, (sk_slice){0});
+    if (sk_series_answer_step(answer, NULL, UNITS_AT_ONCE, &machine->work)) {
         answer_job *job = sk_alloc_zeroed(sizeof *job);
         job->answer = answer;
         call->job = sk_listing_begin(&job->listing, &ops, call, machine);
         return;
     }
-    sk_answer_head(answer, &call->reply);
-    if (sk_answer_body(answer)) sk_reply_ready(&call->reply, sk_buffer_slice(sk_answer_body(answer)));
+    sk_series_answer_head(answer, &call->reply);
+    if (sk_series_answer_body(answer)) sk_reply_ready(&call->reply, sk_buffer_slice(sk_series_answer_body(answer)));
     else call->reply.over = true;
-    sk_answer_close(answer);
+    sk_series_answer_close(answer);
 }
 
 // NULL: the error has been replied.

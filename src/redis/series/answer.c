@@ -7,17 +7,17 @@
 #include "redis/series/index.h"
 #include "redis/series/text.h"
 
-typedef struct source {
+typedef struct space_store {
     sk_series_store store;
     sk_buffer prefix;
-} source;
+} space_store;
 
 enum stage { STAGE_SEARCH, STAGE_NEXT_SERIES, STAGE_ROWS, STAGE_GROUP, STAGE_DONE };
 
-struct sk_answer {
+struct sk_series_answer {
     sk_series_query query;
     sk_slice *argv; // with the bytes behind it
-    source **sources;
+    space_store **sources;
     size_t source_count, searched;
     enum stage stage;
     bool searching, forbidden;
@@ -51,9 +51,9 @@ static sk_slice *copy_arguments(size_t argc, const sk_slice *argv)
     return copy;
 }
 
-sk_answer *sk_answer_open(size_t argc, const sk_slice *argv, size_t size_max, sk_reply *reply)
+sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, size_t size_max, sk_reply *reply)
 {
-    sk_answer *answer = sk_alloc_zeroed(sizeof *answer);
+    sk_series_answer *answer = sk_alloc_zeroed(sizeof *answer);
     answer->argv = copy_arguments(argc, argv);
     answer->reply = (sk_reply){.out = &answer->body, .resp = reply->resp, .end = size_max};
     answer->rows_reply = (sk_reply){.out = &answer->rows_body, .resp = reply->resp, .end = size_max};
@@ -62,21 +62,21 @@ sk_answer *sk_answer_open(size_t argc, const sk_slice *argv, size_t size_max, sk
     const char *error = sk_series_query_parse(&answer->query, argc, answer->argv);
     if (!error) return answer;
     sk_reply_error(reply, error);
-    sk_answer_close(answer);
+    sk_series_answer_close(answer);
     return NULL;
 }
 
-void sk_answer_add_store(sk_answer *answer, const sk_series_store *store, sk_slice prefix)
+void sk_series_answer_add_store(sk_series_answer *answer, const sk_series_store *store, sk_slice prefix)
 {
-    source *added = sk_alloc_zeroed(sizeof *added);
+    space_store *added = sk_alloc_zeroed(sizeof *added);
     added->store = *store;
     sk_series_store_hold(&added->store);
     sk_buffer_append_slice(&added->prefix, prefix);
-    answer->sources = sk_realloc(answer->sources, (answer->source_count + 1) * sizeof(source *));
+    answer->sources = sk_realloc(answer->sources, (answer->source_count + 1) * sizeof(space_store *));
     answer->sources[answer->source_count++] = added;
 }
 
-void sk_answer_close(sk_answer *answer)
+void sk_series_answer_close(sk_series_answer *answer)
 {
     for (size_t i = 0; i < answer->source_count; i++) {
         sk_series_store_release(&answer->sources[i]->store);
@@ -108,7 +108,7 @@ static void reply_value(sk_reply *reply, double value)
     sk_reply_ready(reply, sk_slice_make(line, size));
 }
 
-static void add_row(sk_answer *answer, const sk_row *row)
+static void add_row(sk_series_answer *answer, const sk_row *row)
 {
     if (answer->query.kind == SK_QUERY_RANGE) sk_reply_array(&answer->rows_reply, 1 + row->count);
     sk_reply_integer(&answer->rows_reply, (int64_t)row->time);
@@ -116,7 +116,7 @@ static void add_row(sk_answer *answer, const sk_row *row)
     answer->row_count += answer->query.kind == SK_QUERY_RANGE ? 1 : 2;
 }
 
-static void reply_rows(sk_answer *answer)
+static void reply_rows(sk_series_answer *answer)
 {
     sk_reply_array(&answer->reply, answer->row_count);
     sk_reply_ready(&answer->reply, sk_buffer_slice(&answer->rows_body));
@@ -144,7 +144,7 @@ void sk_reply_labels(sk_reply *reply, sk_slice labels)
 }
 
 // Up to the labels. In RESP3 `more` elements follow them; in RESP2 only the rows.
-static void begin_entry(sk_answer *answer, sk_slice name, sk_slice labels, size_t more)
+static void begin_entry(sk_series_answer *answer, sk_slice name, sk_slice labels, size_t more)
 {
     const sk_series_query *query = &answer->query;
     sk_reply *reply = &answer->reply;
@@ -170,7 +170,7 @@ static void reply_aggregators(sk_reply *reply, const char *title, const enum sk_
 
 // ---- Finding the series ----
 
-static void note_found(sk_answer *answer, sk_slice key, sk_slice labels)
+static void note_found(sk_series_answer *answer, sk_slice key, sk_slice labels)
 {
     sk_buffer *order = &answer->scratch;
     sk_slice value = {0};
@@ -189,7 +189,7 @@ static void note_found(sk_answer *answer, sk_slice key, sk_slice labels)
     answer->reply.over |= answer->reply.end && answer->found.bytes / 2 > answer->reply.end;
 }
 
-static uint64_t search(sk_answer *answer, const sk_answer_rights *rights)
+static uint64_t search(sk_series_answer *answer, const sk_series_answer_rights *rights)
 {
     sk_series_search *found = &answer->search;
     if (answer->searched == answer->source_count) {
@@ -211,7 +211,7 @@ static uint64_t search(sk_answer *answer, const sk_answer_rights *rights)
     return 1 + found->work - before;
 }
 
-static void begin_rows(sk_answer *answer, const source *from, sk_slice key)
+static void begin_rows(sk_series_answer *answer, const space_store *from, sk_slice key)
 {
     sk_series series;
     bool there = sk_series_get(&from->store, key, &series);
@@ -220,7 +220,7 @@ static void begin_rows(sk_answer *answer, const source *from, sk_slice key)
     answer->stage = STAGE_ROWS;
 }
 
-static void join_group(sk_answer *answer)
+static void join_group(sk_series_answer *answer)
 {
     sk_slice value;
     sk_labels_get(answer->rows.plain.labels, answer->query.group, &value);
@@ -235,7 +235,7 @@ static void join_group(sk_answer *answer)
     sk_reply_bulk(&(sk_reply){.out = &answer->members, .resp = 3}, answer->name);
 }
 
-static void next_series(sk_answer *answer)
+static void next_series(sk_series_answer *answer)
 {
     sk_value entry;
     if (!sk_tree_at(&answer->found, answer->taken, &(sk_slice){0}, &entry)) {
@@ -249,14 +249,14 @@ static void next_series(sk_answer *answer)
         answer->entries++;
         return;
     }
-    const source *from = answer->sources[entry.meta];
+    const space_store *from = answer->sources[entry.meta];
     begin_rows(answer, from, sk_slice_make(entry.bytes.data + from->prefix.size, entry.bytes.size - from->prefix.size));
     if (answer->query.group.size) join_group(answer);
 }
 
 // ---- Rows ----
 
-static void reduce(sk_answer *answer, const sk_row *row)
+static void reduce(sk_series_answer *answer, const sk_row *row)
 {
     uint8_t room[8];
     sk_slice key = sk_time_key(room, answer->query.back ? SK_TIME_MAX - row->time : row->time);
@@ -269,7 +269,7 @@ static void reduce(sk_answer *answer, const sk_row *row)
     answer->reply.over |= answer->reply.end && answer->reduced.bytes / 2 > answer->reply.end;
 }
 
-static void end_series(sk_answer *answer)
+static void end_series(sk_series_answer *answer)
 {
     const sk_series_query *query = &answer->query;
     answer->stage = query->many ? STAGE_NEXT_SERIES : STAGE_DONE;
@@ -280,7 +280,7 @@ static void end_series(sk_answer *answer)
     reply_rows(answer);
 }
 
-static uint64_t take_rows(sk_answer *answer, uint64_t budget)
+static uint64_t take_rows(sk_series_answer *answer, uint64_t budget)
 {
     sk_rows *rows = &answer->rows;
     uint64_t before = rows->reader.work, work_max = before + budget * SK_SERIES_WORK_SAMPLES;
@@ -294,7 +294,7 @@ static uint64_t take_rows(sk_answer *answer, uint64_t budget)
     return 1 + (rows->reader.work - before) / SK_SERIES_WORK_SAMPLES;
 }
 
-static void end_group(sk_answer *answer)
+static void end_group(sk_series_answer *answer)
 {
     const sk_series_query *query = &answer->query;
     sk_reply *reply = &answer->reply;
@@ -325,7 +325,7 @@ static void end_group(sk_answer *answer)
     answer->stage = STAGE_NEXT_SERIES;
 }
 
-static void next_reduced(sk_answer *answer)
+static void next_reduced(sk_series_answer *answer)
 {
     sk_slice key;
     sk_value value;
@@ -342,11 +342,12 @@ static void next_reduced(sk_answer *answer)
     add_row(answer, &row);
 }
 
-bool sk_answer_step(sk_answer *answer, const sk_answer_rights *rights, size_t budget, uint64_t *work)
+bool sk_series_answer_step(sk_series_answer *answer, const sk_series_answer_rights *rights, size_t budget,
+                           uint64_t *work)
 {
     uint64_t used = 0;
     if (!answer->query.many && answer->stage == STAGE_SEARCH) begin_rows(answer, answer->sources[0], answer->argv[1]);
-    for (; used < budget && answer->stage != STAGE_DONE && sk_answer_body(answer); used++) {
+    for (; used < budget && answer->stage != STAGE_DONE && sk_series_answer_body(answer); used++) {
         switch (answer->stage) {
         case STAGE_SEARCH: used += search(answer, rights); break;
         case STAGE_NEXT_SERIES: next_series(answer); break;
@@ -356,16 +357,16 @@ bool sk_answer_step(sk_answer *answer, const sk_answer_rights *rights, size_t bu
     }
     sk_tree_collect(&answer->garbage, budget);
     *work += used;
-    return answer->stage != STAGE_DONE && sk_answer_body(answer);
+    return answer->stage != STAGE_DONE && sk_series_answer_body(answer);
 }
 
-sk_buffer *sk_answer_body(sk_answer *answer)
+sk_buffer *sk_series_answer_body(sk_series_answer *answer)
 {
     if (answer->reply.over || answer->rows_reply.over) return NULL;
     return answer->query.many ? &answer->body : &answer->rows_body;
 }
 
-void sk_answer_head(const sk_answer *answer, sk_reply *reply)
+void sk_series_answer_head(const sk_series_answer *answer, sk_reply *reply)
 {
     if (answer->forbidden)
         sk_reply_error(reply, "NOPERM TSDB: current user doesn't have read permission to one or more keys that match "
