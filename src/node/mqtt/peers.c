@@ -69,6 +69,14 @@ static void on_claim(sk_broker *broker, const sk_mqtt_record *claim)
         sk_mqtt_displace(ours, claim->bytes);
 }
 
+// Since the origin chose it, it may have left, or another session may have taken its id.
+static bool is_member(const sk_broker *broker, sk_slice id, uint64_t group)
+{
+    sk_mqtt_session session;
+    return sk_mqtt_session_get(broker->keyspace, id, &session) &&
+           sk_mqtt_get(broker->keyspace, SK_MQTT_KEY2(MEMBER, group, session.number), &(sk_value){0});
+}
+
 static void deliver(sk_broker *broker, sk_mqtt_peer *peer, uint64_t number, sk_slice records)
 {
     peer->owed = true;
@@ -81,7 +89,7 @@ static void deliver(sk_broker *broker, sk_mqtt_peer *peer, uint64_t number, sk_s
         if (record.kind == SK_MQTT_DIRECT_CLAIM) on_claim(broker, &record);
         if (record.kind == SK_MQTT_DIRECT_HEARD && broker->hooks.record)
             broker->hooks.record(broker->hooks.owner, &record);
-        if (record.kind == SK_MQTT_DIRECT_SHARE)
+        if (record.kind == SK_MQTT_DIRECT_SHARE && is_member(broker, record.name, record.second))
             sk_mqtt_deliver_share(broker, record.name, record.first, 0, record.bytes);
         if (record.kind != SK_MQTT_DIRECT_MESSAGE || !sk_mqtt_message_read(record.bytes, &message)) continue;
         if (message.retain)

@@ -155,8 +155,8 @@ static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice mes
             continue;
         if (sk_mqtt_find(broker, member.bytes)) sk_mqtt_deliver_share(broker, member.bytes, member.meta, 0, message);
         else
-            batch = sk_mqtt_direct_add(broker,
-                                       &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, member.meta, 0, member.bytes, message})
+            batch = sk_mqtt_direct_add(
+                        broker, &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, member.meta, group, member.bytes, message})
                         ->number;
     }
     return batch;

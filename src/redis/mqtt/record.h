@@ -52,7 +52,7 @@ enum sk_mqtt_record_kind {
 
     // In direct batches.
     SK_MQTT_DIRECT_MESSAGE = 32,  // a stamp, if retained            message
-    SK_MQTT_DIRECT_SHARE = 33,    // options                id       message    for one member of a group
+    SK_MQTT_DIRECT_SHARE = 33,    // options      group     id       message    for one member
     SK_MQTT_DIRECT_CLAIM = 34,    // a stamp                id       address    a connection without a session
     SK_MQTT_DIRECT_HEARD = 40,    //                        device              a sleeper's sign of life
 
