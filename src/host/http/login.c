@@ -23,14 +23,38 @@ bool sk_http_host_allowed(const char *host, const char *names)
     return false;
 }
 
-bool sk_http_basic(const char *authorization, sk_buffer *text, sk_slice *user, sk_slice *password)
+static bool split_login(const sk_buffer *text, sk_slice *user, sk_slice *password)
 {
-    static const char scheme[] = "Basic ";
-    if (strncasecmp(authorization, scheme, sizeof scheme - 1) != 0) return false;
-    if (!sk_base64_decode(text, sk_slice_text(authorization + sizeof scheme - 1))) return false;
     const uint8_t *colon = text->size ? memchr(text->data, ':', text->size) : NULL;
     if (!colon) return false;
     *user = sk_slice_make(text->data, (size_t)(colon - text->data));
     *password = sk_slice_make(colon + 1, text->size - user->size - 1);
     return true;
+}
+
+bool sk_http_basic(const char *authorization, sk_buffer *text, sk_slice *user, sk_slice *password)
+{
+    static const char scheme[] = "Basic ";
+    if (strncasecmp(authorization, scheme, sizeof scheme - 1) != 0) return false;
+    if (!sk_base64_decode(text, sk_slice_text(authorization + sizeof scheme - 1))) return false;
+    return split_login(text, user, password);
+}
+
+bool sk_http_series_login(const sk_http_message *request, sk_buffer *text, sk_slice *user, sk_slice *password)
+{
+    static const char scheme[] = "Token ";
+    const char *authorization = sk_http_header(request, "Authorization");
+    if (authorization && strncasecmp(authorization, scheme, sizeof scheme - 1) != 0)
+        return sk_http_basic(authorization, text, user, password);
+    if (authorization) {
+        sk_buffer_append_text(text, authorization + sizeof scheme - 1);
+        return split_login(text, user, password);
+    }
+    if (!sk_http_parameter(request, "u", text) || !text->size) return false;
+    sk_buffer secret = {0};
+    sk_http_parameter(request, "p", &secret);
+    sk_buffer_append_byte(text, ':');
+    sk_buffer_append_slice(text, sk_buffer_slice(&secret));
+    sk_buffer_deinit(&secret);
+    return split_login(text, user, password);
 }

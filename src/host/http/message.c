@@ -63,15 +63,37 @@ static bool repeats(const sk_http_message *message, const char *name)
 
 // ---- The target ----
 
+// Of "%XX" at this place.
+static bool read_escape(sk_slice text, size_t at, uint8_t *byte)
+{
+    if (at + 2 >= text.size) return false;
+    uint8_t digits[] = {(uint8_t)tolower(text.data[at + 1]), (uint8_t)tolower(text.data[at + 2])};
+    return sk_text_read_hex(sk_slice_make(digits, 2), byte, 1);
+}
+
+bool sk_http_parameter(const sk_http_message *request, const char *name, sk_buffer *value)
+{
+    const char *query = strchr((const char *)request->parser->target.data, '?');
+    sk_buffer_clear(value);
+    for (sk_slice rest = sk_slice_text(query ? query + 1 : ""), pair, key; sk_text_next(&rest, '&', &pair);) {
+        if (!sk_text_next(&pair, '=', &key) || !sk_slice_equal(key, sk_slice_text(name))) continue;
+        for (size_t i = 0; i < pair.size; i++) {
+            uint8_t byte = pair.data[i] == '+' ? ' ' : pair.data[i], escaped;
+            if (byte == '%' && read_escape(pair, i, &escaped)) byte = escaped, i += 2;
+            sk_buffer_append_byte(value, byte);
+        }
+        return true;
+    }
+    return false;
+}
+
 // An escaped slash or zero would mean another path here than in a proxy.
 static bool decode_path(sk_slice text, sk_buffer *path)
 {
     for (size_t i = 0; i < text.size && text.data[i] != '?'; i++) {
         uint8_t byte = text.data[i];
         if (byte == '%') {
-            if (i + 2 >= text.size) return false;
-            uint8_t digits[] = {(uint8_t)tolower(text.data[i + 1]), (uint8_t)tolower(text.data[i + 2])};
-            if (!sk_text_read_hex(sk_slice_make(digits, 2), &byte, 1) || !byte || byte == '/') return false;
+            if (!read_escape(text, i, &byte) || !byte || byte == '/') return false;
             i += 2;
         }
         sk_buffer_append_byte(path, byte);
@@ -159,6 +181,7 @@ static int on_head_end(llhttp_t *library)
     message->upgrade = library->upgrade && library->method != HTTP_CONNECT;
     if (!library->http_major || repeats(message, "Host") || repeats(message, "Authorization") || !read_target(message))
         return refuse(message, 400, MALFORMED);
+    if (message->body_size_max_of) message->body_size_max = message->body_size_max_of(message);
     bool coded = sk_http_header(message, "Transfer-Encoding");
     return library->content_length > message->body_size_max || (coded && !message->body_size_max) ? refuse_body(message)
                                                                                                   : 0;
@@ -258,6 +281,7 @@ static const char *reason_of(unsigned status)
     case 101: return "Switching Protocols";
     case 200: return "OK";
     case 202: return "Accepted";
+    case 204: return "No Content";
     case 400: return "Bad Request";
     case 401: return "Unauthorized";
     case 403: return "Forbidden";
@@ -265,6 +289,7 @@ static const char *reason_of(unsigned status)
     case 405: return "Method Not Allowed";
     case 409: return "Conflict";
     case 413: return "Content Too Large";
+    case 415: return "Unsupported Media Type";
     case 426: return "Upgrade Required";
     case 431: return "Request Header Fields Too Large";
     case 503: return "Service Unavailable";

@@ -20,8 +20,9 @@ typedef struct sk_http_message {
     // Set before the first read. Zeroes: a request without a body.
     bool is_response;
     size_t body_size_max;
+    size_t (*body_size_max_of)(const struct sk_http_message *request); // sets that, once the head is read
 
-    // Once it is WHOLE; valid until deinit.
+    // Once it is WHOLE, and but for the body once `path` is set; valid until deinit.
     const char *method;
     const char *path; // with its escapes decoded, without the query
     const char *host; // from an absolute target, else from the header; NULL only with HTTP/1.0
@@ -40,6 +41,8 @@ void sk_http_message_deinit(sk_http_message *message);
 
 // The value of the first header with this name, or NULL. Case does not matter. Valid until the next read, or deinit.
 const char *sk_http_header(const sk_http_message *message, const char *name);
+// Replaces `value` by that of the query's first parameter with this name, decoded. False, and empty: there is none.
+bool sk_http_parameter(const sk_http_message *request, const char *name, sk_buffer *value);
 // Whether any header with this name has `item` in its list, in any case.
 bool sk_http_header_lists(const sk_http_message *message, const char *name, const char *item);
 

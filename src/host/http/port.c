@@ -2,14 +2,15 @@
 
 #include <unistd.h>
 #include "base/alloc.h"
+#include "host/clock.h"
 #include "host/handle.h"
 #include "host/http/routes.h"
 #include "host/state.h"
 #include "resp/resp.h"
 
-enum { EVENT_INTERVAL_MS = 2000 };
+enum { EVENT_INTERVAL_MS = 2000, JOB_MEMORY_MAX = 4 * SK_HTTP_BODY_MAX };
 
-static const sk_ns head_time_max = 5 * SK_S, response_time_max = 30 * SK_S;
+static const sk_ns head_time_max = 5 * SK_S, body_time_max = 120 * SK_S, response_time_max = 30 * SK_S;
 
 typedef struct http_connection {
     sk_handle handle;
@@ -18,7 +19,8 @@ typedef struct http_connection {
     sk_list link;
     char address[SK_ADDRESS_TEXT_MAX];
     const sk_budget_source *source;
-    enum { READING, LOGGING_IN, ASKING, PAUSED, SENDING, FINISHED } stage; // PAUSED: until the next event
+    // RECEIVING: a job's body. PAUSED: until the next event.
+    enum { READING, LOGGING_IN, ASKING, RECEIVING, WORKING, PAUSED, SENDING, FINISHED } stage;
     bool due, streaming;
     sk_buffer out;
     sk_http_message request;
@@ -27,7 +29,10 @@ typedef struct http_connection {
     sk_client *client;
     sk_slice unsent; // of the command, to the node
     sk_buffer reply;
+    size_t job_memory; // its part of the port's
 } http_connection;
+
+static const sk_stream_ops body_ops;
 
 static http_connection *connection_of(const sk_stream *stream)
 {
@@ -47,6 +52,8 @@ static void release(http_connection *one)
     one->client = NULL;
     if (one->streaming && --one->port->event_streams == 0) uv_timer_stop(&one->port->tick);
     one->streaming = false;
+    one->port->job_memory -= one->job_memory;
+    one->job_memory = 0;
     sk_http_message_deinit(&one->request);
     sk_http_route_deinit(&one->route);
     sk_buffer_deinit(&one->reply);
@@ -121,6 +128,67 @@ static void send_event(http_connection *one, sk_slice data)
     sk_stream_send(&one->stream, &one->out);
 }
 
+// ---- Jobs ----
+
+static void begin_body(http_connection *one)
+{
+    one->stage = RECEIVING;
+    schedule(one);
+    sk_host_input(one->port->host);
+    if (one->progress != SK_HTTP_MORE) return;
+    one->stream.ops = &body_ops;
+    sk_stream_expire(&one->stream, body_time_max, "its body took too long");
+    sk_stream_offer(&one->stream);
+    if (one->request.http_1_0 || !sk_http_header_lists(&one->request, "Expect", "100-continue")) return;
+    sk_buffer_append_text(&one->out, "HTTP/1.1 100 Continue\r\n\r\n");
+    sk_stream_send(&one->stream, &one->out);
+}
+
+// A job that has grown beyond the bound gives way to the others. Alone it has only its own limits.
+static bool job_fits(http_connection *one)
+{
+    sk_http_port *port = one->port;
+    size_t before = one->job_memory;
+    one->job_memory = one->request.body.size + one->reply.size + sk_http_job_memory(one->route.job);
+    port->job_memory += one->job_memory - before;
+    return one->job_memory <= before || port->job_memory <= JOB_MEMORY_MAX || port->job_memory == one->job_memory;
+}
+
+static void step_job(http_connection *one)
+{
+    sk_http_route *route = &one->route;
+    sk_job_io io = {sk_buffer_slice(&one->request.body), sk_clock_wall_us() / 1000, &route->command, &one->reply,
+                    &route->response};
+    sk_buffer_clear(&route->command);
+    enum sk_job_result result = sk_http_job_step(route->job, &io);
+    if (result == SK_JOB_DONE) {
+        respond(one, &route->response);
+    } else if (result == SK_JOB_ASKS) {
+        one->unsent = sk_buffer_slice(&route->command);
+        sk_stream_expire(&one->stream, response_time_max, "its response took too long");
+    } else if (result == SK_JOB_GOES_ON) {
+        schedule(one);
+        sk_host_input(one->port->host);
+    } else if (!one->client) {
+        fail(one, 503, sk_slice_text("the node closed this client\n"));
+    }
+}
+
+static void work_on_job(http_connection *one)
+{
+    if (one->progress == SK_HTTP_WHOLE) one->stage = WORKING;
+    if (one->progress == SK_HTTP_REFUSED) {
+        refuse(one, one->request.status, one->request.why);
+    } else if (one->reply.size > 2 && one->reply.data[0] == '-') {
+        sk_slice error = sk_buffer_part(&one->reply, 1, one->reply.size - 3);
+        fail(one, sk_http_status_of(error), error);
+    } else if (!job_fits(one)) {
+        fail(one, 503, sk_slice_text("too many large requests at once: try again\n"));
+    } else if (one->stage == WORKING && (!one->unsent.size || !one->client)) {
+        step_job(one);
+    }
+}
+
 // ---- Requests ----
 
 static void take_reply(http_connection *one)
@@ -133,13 +201,27 @@ static void take_reply(http_connection *one)
         return;
     }
     one->route.response.body = reply.text;
-    if (one->reply.data[0] == '-') fail(one, sk_http_status_of(reply.text), reply.text);
-    else if (one->stage == LOGGING_IN) ask(one, false);
+    unsigned status = one->reply.data[0] == '-' ? sk_http_status_of(reply.text) : 0;
+    if (status == 400 && one->route.job && one->stage == ASKING)
+        fail(one, 404, sk_slice_text("there is no such space: SPACE LIST has their names, and one is 'default'\n"));
+    else if (status) fail(one, status, reply.text);
+    else if (one->stage == LOGGING_IN && one->route.command.size) ask(one, false);
+    else if (one->route.job) begin_body(one);
     else if (one->route.if_zero && !reply.integer) fail(one, 409, sk_slice_text(one->route.if_zero));
     else if (one->route.response.endless) send_event(one, reply.text);
     else respond(one, &one->route.response);
     sk_resp_value_deinit(&reply);
     sk_buffer_deinit(&one->reply);
+}
+
+static void begin(http_connection *one)
+{
+    sk_http_route *route = &one->route;
+    // So that a stranger is refused before its body is read.
+    if (!route->login.size && !route->command.size && !sk_node_client_logged_in(one->client))
+        sk_buffer_append_text(&route->login, "PING\r\n");
+    if (route->login.size || route->command.size) ask(one, route->login.size);
+    else begin_body(one);
 }
 
 static void route(http_connection *one)
@@ -150,9 +232,8 @@ static void route(http_connection *one)
     // With TLS, the browser has checked the name against our certificate.
     sk_http_route_find(&one->route, &one->request, host->node, one->stream.tls ? NULL : one->port->hosts);
     if (host->stopping) fail(one, 503, sk_slice_text("this node is stopping\n"));
-    else if (!one->route.command.size) respond(one, &one->route.response);
-    else if ((one->client = sk_node_client_open(host->node, &one->handle, one->address)))
-        ask(one, one->route.login.size);
+    else if (!one->route.command.size && !one->route.job) respond(one, &one->route.response);
+    else if ((one->client = sk_node_client_open(host->node, &one->handle, one->address))) begin(one);
     else fail(one, 503, sk_slice_text("this node has reached clients-max\n"));
 }
 
@@ -160,7 +241,7 @@ static void take_head(http_connection *one)
 {
     sk_http_port *port = one->port;
     if (one->progress == SK_HTTP_REFUSED) refuse(one, one->request.status, one->request.why);
-    if (one->progress != SK_HTTP_WHOLE) return;
+    if (one->progress == SK_HTTP_REFUSED || (one->progress == SK_HTTP_MORE && !one->request.body_size_max)) return;
     sk_stream_trust(&one->stream); // from here on, this file's limits apply
     const char *why =
         sk_security_denies(&port->host->security, &one->stream, SK_PORT_HTTP, sk_node_has_users(port->host->node));
@@ -173,8 +254,10 @@ static void work(http_connection *one)
     sk_host *host = one->port->host;
     if (one->stage == READING) take_head(one);
     else if (one->stage == LOGGING_IN || one->stage == ASKING || one->stage == PAUSED) take_reply(one);
+    else if (one->stage == RECEIVING || one->stage == WORKING) work_on_job(one);
     else if (one->stage == SENDING && !one->out.size) conclude(one);
-    if (one->stream.ended && (one->stage == READING || one->streaming)) sk_stream_cut(&one->stream, "it has gone");
+    bool cut_short = one->stage == READING || (one->stage == RECEIVING && one->progress == SK_HTTP_MORE);
+    if (one->stream.ended && (cut_short || one->streaming)) sk_stream_cut(&one->stream, "it has gone");
     if (!one->client || !one->unsent.size) return;
     sk_host_input(host);
     size_t used = sk_node_client_receive(host->node, one->client, one->unsent);
@@ -194,15 +277,22 @@ void sk_http_port_turn(sk_http_port *port)
 
 // ---- Stream callbacks ----
 
-// What follows the head is never looked at.
+// What follows the request is never looked at.
 static size_t on_receive(sk_stream *stream, sk_slice input)
 {
     http_connection *one = connection_of(stream);
     size_t used;
-    if (one->stage == READING) one->progress = sk_http_read(&one->request, input, &used);
+    if (one->stage == READING || one->route.job) one->progress = sk_http_read(&one->request, input, &used);
     else if (one->streaming) sk_stream_cut(stream, "it sent more than one request");
     schedule(one);
     return input.size;
+}
+
+// A body waits for the login.
+static bool on_full(const sk_stream *stream)
+{
+    const http_connection *one = connection_of(stream);
+    return one->request.body_size_max && one->progress == SK_HTTP_MORE;
 }
 
 static void on_drained(sk_stream *stream)
@@ -230,6 +320,15 @@ static void on_closed(sk_stream *stream, const char *why)
 
 static const sk_stream_ops stream_ops = {
     .first_read = SK_HTTP_HEAD_MAX,
+    .receive = on_receive,
+    .full = on_full,
+    .drained = on_drained,
+    .ended = on_ended,
+    .closed = on_closed,
+};
+
+static const sk_stream_ops body_ops = {
+    .first_read = SK_STREAM_READ_MAX,
     .receive = on_receive,
     .drained = on_drained,
     .ended = on_ended,
@@ -270,7 +369,9 @@ static bool make_room(sk_http_port *port)
     http_connection *victim = NULL;
     for (sk_list *at = port->connections.previous; at != &port->connections; at = at->previous) {
         http_connection *one = SK_CONTAINER(at, http_connection, link);
-        if (one->stream.state == SK_STREAM_BROKEN || one->stage == ASKING || one->stage == PAUSED) continue;
+        if (one->stream.state == SK_STREAM_BROKEN || one->stage == ASKING || one->stage == WORKING ||
+            one->stage == PAUSED)
+            continue;
         uint32_t count = ++counts[one->source - sources];
         if (count < most) continue;
         most = count;
@@ -291,6 +392,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     http_connection *one = sk_alloc_zeroed(sizeof *one);
     one->handle.ops = &handle_ops;
     one->port = port;
+    one->request.body_size_max_of = sk_http_job_body_max;
     one->source = sk_budget_source_of(&port->host->security.budgets[SK_PORT_HTTP], from);
     sk_address_format(from, one->address);
     if (!sk_stream_accept(&one->stream, &port->host->streams, &stream_ops, fd)) {

@@ -1,4 +1,5 @@
-// The HTTP port. A connection carries one request, without a body.
+// The HTTP port. A connection carries one request. Only those of series/job.h have a body, which is read
+// after the login.
 //
 //     stream --> message.h --> routes.h --> a client of the node: AUTH, then the route's command
 //
@@ -22,6 +23,7 @@ typedef struct sk_http_port {
     uint32_t count, event_streams;
     bool due; // some connection has work
     uint64_t requests;
+    size_t job_memory;
 } sk_http_port;
 
 // Takes over the listening socket. `hosts` (the setting http-hosts) must outlive the port.

@@ -7,7 +7,8 @@
 typedef struct sk_http_response {
     unsigned status;
     const char *type;
-    const char *allow; // for 405
+    const char *allow;   // for 405
+    const char *headers; // further lines, or NULL
     sk_slice body;
     bool endless; // the body follows as events
 } sk_http_response;

@@ -99,6 +99,9 @@ static void route_get(sk_http_route *route, const sk_http_message *request, sk_n
     }
     const char *space = after(request->path, "/ready/");
     if (space || strcmp(request->path, "/ready") == 0) route_ready(route, node, space);
+    else if (!strcmp(request->path, "/ping"))
+        route->response =
+            (sk_http_response){.status = 204, .type = SK_HTTP_TEXT, .headers = "X-Influxdb-Version: 1.8.0-skein\r\n"};
     else answer(route, 404, "not found: try /, /metrics, /live or /ready");
 }
 
@@ -121,23 +124,45 @@ static void route_handover(sk_http_route *route, const sk_http_message *request,
     }
 }
 
+// Clients of InfluxDB cannot add a header as above, but every browser names the page that posts.
+static void route_job(sk_http_route *route, const sk_http_message *request, const sk_node *node)
+{
+    sk_buffer text = {0}, space = {0};
+    sk_slice login[3] = {sk_slice_text("AUTH")};
+    bool has_login = sk_http_series_login(request, &text, &login[1], &login[2]);
+    if (sk_http_header(request, "Origin")) answer(route, 403, "web pages may not use this path");
+    else if (!has_login && sk_http_header(request, "Authorization") && sk_node_has_users(node))
+        answer(route, 401, "log in with Basic, or with Token USER:PASSWORD");
+    else route->job = sk_http_job_open(request, &space, &route->response);
+    if (route->job && has_login) encode(&route->login, 3, login);
+    if (route->job && space.size)
+        encode(&route->command, 2, (sk_slice[]){sk_slice_text("SELECT"), sk_buffer_slice(&space)});
+    sk_buffer_deinit(&text);
+    sk_buffer_deinit(&space);
+}
+
 void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk_node *node, const char *hosts)
 {
     const char *handover = after(request->path, "/leader/");
+    bool job = sk_http_job_body_max(request) > 0;
     if (hosts && request->host && !sk_http_host_allowed(request->host, hosts)) {
         answer(route, 403, "this host name is not allowed: use the node's address, or add the name to http-hosts");
     } else if (handover && !strcmp(request->method, "POST")) {
         route_handover(route, request, handover);
-    } else if (!handover && (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD"))) {
+    } else if (job && !strcmp(request->method, "POST")) {
+        route_job(route, request, node);
+    } else if (!handover && !job && (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD"))) {
         route_get(route, request, node);
     } else {
         answer(route, 405, "method not allowed");
-        route->response.allow = handover ? "POST" : "GET, HEAD";
+        route->response.allow = handover || job ? "POST" : "GET, HEAD";
     }
 }
 
 void sk_http_route_deinit(sk_http_route *route)
 {
+    sk_http_job_close(route->job);
+    route->job = NULL;
     sk_buffer_deinit(&route->text);
     sk_buffer_deinit(&route->login);
     sk_buffer_deinit(&route->command);
@@ -148,7 +173,7 @@ unsigned sk_http_status_of(sk_slice error)
     static const struct {
         const char *code;
         unsigned status;
-    } rows[] = {{"NOAUTH", 401}, {"WRONGPASS", 401}, {"NOPERM", 403}, {"ERR", 400}};
+    } rows[] = {{"NOAUTH", 401}, {"WRONGPASS", 401}, {"NOPERM", 403}, {"ERR", 400}, {"CROSSSPACE", 400}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         size_t size = strlen(rows[i].code);
         if (error.size >= size && memcmp(error.data, rows[i].code, size) == 0) return rows[i].status;

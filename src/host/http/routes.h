@@ -3,7 +3,7 @@
 #ifndef SK_HOST_HTTP_ROUTES_H
 #define SK_HOST_HTTP_ROUTES_H
 
-#include "host/http/response.h"
+#include "host/http/series/job.h"
 #include "node/node.h"
 
 typedef struct sk_http_route {
@@ -11,6 +11,7 @@ typedef struct sk_http_route {
     sk_buffer text;            // owns the body, unless that is static
     sk_buffer login, command;  // in RESP; empty: none
     const char *if_zero;       // the text of a 409, if the command replies 0
+    sk_http_job *job;          // takes the body, after the login and `command` (SELECT) have passed
 } sk_http_route;
 
 // `route` must be zeroed. `hosts` is the setting http-hosts; NULL: any name will do.

@@ -1,0 +1,21 @@
+// InfluxDB's line protocol. Each field is a sample of the series `measurement_field{tag=value,...}`.
+//
+//     measurement[,tag=value...] field=value[,field=value...] [time]
+//
+// A malformed line is left out whole. A field that no double can hold is left out alone.
+#ifndef SK_HOST_HTTP_SERIES_LINES_H
+#define SK_HOST_HTTP_SERIES_LINES_H
+
+#include "host/http/series/intake.h"
+
+typedef struct sk_lines {
+    sk_slice rest;
+    uint64_t times, per; // a time's unit is times / per milliseconds
+    uint64_t now_ms;     // for lines without a time
+} sk_lines;
+
+bool sk_lines_set_precision(sk_lines *lines, sk_slice name); // empty: nanoseconds. False: it is unknown
+// Reads one slice, or until the batcher is full. False: the text is used up.
+bool sk_lines_read(sk_lines *lines, sk_intake *intake);
+
+#endif
