@@ -207,11 +207,11 @@ static bool follow_copied_links(sk_broker *broker, sk_mqtt_connection *from, sk_
     sk_buffer copy = {0}; // appending may run a command in this space
     sk_buffer_append_slice(&copy, sk_mergespace_register(space->machine, sk_slice_text(LINKS)).value);
     for (sk_reader links = sk_reader_make(sk_buffer_slice(&copy)); !links.bad && sk_reader_left(&links);) {
-        uint64_t length_max = sk_read_varint(&links);
+        uint64_t number = sk_read_varint(&links);
         sk_mqtt_route_name link = sk_mqtt_route_parse(sk_read_sized(&links));
         if (!sk_mqtt_filter_valid(link.filter) || !sk_mqtt_matches(link.filter, message->topic)) continue;
-        wanted |= link.kind == SK_MQTT_ROUTE_STREAM;
-        if (link.kind == SK_MQTT_ROUTE_FOREIGN) sk_mqtt_append(broker, from, message, link.name, length_max);
+        wanted |= link.kind == SK_MQTT_ROUTE_STREAM || link.kind == SK_MQTT_ROUTE_SERIES;
+        sk_mqtt_append(broker, from, message, link, number);
     }
     sk_buffer_deinit(&copy);
     return wanted;

@@ -174,6 +174,7 @@ typedef struct sk_mqtt_counts {
     uint64_t logged, relayed;
     uint64_t dropped;         // for subscribers that read too slowly, or took no packet so large
     uint64_t batches_dropped; // direct ones, for a node that is far behind
+    uint64_t unread;          // as sk_mqtt_totals has it, for links to other spaces
     uint64_t denied, retained_refused;
     uint64_t lives_lost;
 } sk_mqtt_counts;

@@ -1,7 +1,10 @@
 #include "node/mqtt/writes.h"
 
 #include "base/alloc.h"
+#include "base/words.h"
+#include "node/members/wall.h"
 #include "node/mqtt/connection.h"
+#include "redis/mqtt/readings.h"
 #include "resp/number.h"
 
 void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk_slice *argv)
@@ -32,20 +35,37 @@ void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk
     sk_buffer_deinit(&command);
 }
 
-void sk_mqtt_append(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message, sk_slice key,
-                    uint64_t length_max)
+static void append_to_stream(sk_broker *broker, sk_mqtt_order order, const sk_mqtt_message *message, sk_slice key,
+                             uint64_t length_max)
 {
-    const sk_spaces *spaces = broker->engines->spaces;
-    const sk_space_record *owner = sk_catalogue_owner(&spaces->cache.known, key);
-    size_t cut = owner ? owner->prefix.size : 0;
     uint8_t length[SK_NUMBER_SIZE_MAX];
-    const sk_slice argv[] = {sk_slice_text("xadd"),   {key.data + cut, key.size - cut},
+    const sk_slice argv[] = {sk_slice_text("xadd"),   key,
                              sk_slice_text("maxlen"), {length, sk_number_format(length, (int64_t)length_max)},
                              sk_slice_text("*"),      sk_slice_text("topic"),
                              message->topic,          sk_slice_text("payload"),
                              message->payload};
-    sk_space *space = owner ? sk_spaces_find(spaces, owner->id) : broker->home;
-    sk_mqtt_write(broker, (sk_mqtt_order){from, space, .owed = message->qos > 0}, sizeof argv / sizeof *argv, argv);
+    sk_mqtt_write(broker, order, sizeof argv / sizeof *argv, argv);
+}
+
+static void add_to_series(sk_broker *broker, sk_mqtt_order order, const sk_mqtt_message *message, sk_readings_link link)
+{
+    sk_readings readings;
+    if (sk_readings_init(&readings, &link, message, sk_wall_look(broker->members).now_ms))
+        sk_mqtt_write(broker, order, readings.argc, readings.argv);
+    broker->counts.unread += !readings.is_whole;
+    sk_readings_deinit(&readings);
+}
+
+void sk_mqtt_append(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message,
+                    sk_mqtt_route_name link, uint64_t number)
+{
+    if (link.kind != SK_MQTT_ROUTE_FOREIGN && link.kind != SK_MQTT_ROUTE_FOREIGN_SERIES) return;
+    const sk_spaces *spaces = broker->engines->spaces;
+    const sk_space_record *owner = sk_catalogue_owner(&spaces->cache.known, link.name);
+    sk_mqtt_order order = {from, owner ? sk_spaces_find(spaces, owner->id) : broker->home, .owed = message->qos > 0};
+    link.name = sk_text_after(link.name, owner ? owner->prefix.size : 0);
+    if (link.kind == SK_MQTT_ROUTE_FOREIGN) append_to_stream(broker, order, message, link.name, number);
+    else add_to_series(broker, order, message, sk_readings_link_of(link, number));
 }
 
 void sk_mqtt_append_linked(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message,
@@ -53,9 +73,10 @@ void sk_mqtt_append_linked(sk_broker *broker, sk_mqtt_connection *from, const sk
 {
     sk_value row;
     for (size_t i = 0; i < routes.count; i++) {
-        if (routes.list[i].kind == SK_MQTT_ROUTE_FOREIGN &&
-            sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LINK, routes.list[i].number), &row))
-            sk_mqtt_append(broker, from, message, sk_mqtt_route_parse(row.bytes).name, row.meta);
+        const sk_mqtt_route *route = &routes.list[i];
+        if ((route->kind == SK_MQTT_ROUTE_FOREIGN || route->kind == SK_MQTT_ROUTE_FOREIGN_SERIES) &&
+            sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LINK, route->number), &row))
+            sk_mqtt_append(broker, from, message, sk_mqtt_route_parse(row.bytes), row.meta);
     }
 }
 
@@ -74,8 +95,9 @@ static void judge(sk_broker *broker, const sk_mqtt_write_state *write)
     const sk_buffer *reply = &write->future.reply;
     if (reply->size && (reply->data[0] == '+' || reply->data[0] == '$' || reply->data[0] == ':')) return;
     sk_slice text = sk_buffer_slice(reply);
-    bool hopeless =
-        sk_prefix_begins(sk_slice_text("-WRONGTYPE"), text) || sk_prefix_begins(sk_slice_text("-ERR"), text);
+    if (sk_readings_were_stored(text)) return;
+    bool hopeless = sk_prefix_begins(sk_slice_text("*"), text) || sk_prefix_begins(sk_slice_text("-WRONGTYPE"), text) ||
+                    sk_prefix_begins(sk_slice_text("-ERR"), text);
     bool full = sk_prefix_begins(sk_slice_text("-OOM"), text);
     if (write->removes) broker->merged.remove_at = broker->env->now + broker->env->config.request_timeout;
     else if (write->owed && write->from && !hopeless)

@@ -14,9 +14,9 @@ typedef struct sk_mqtt_order {
 } sk_mqtt_order;
 
 void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk_slice *argv);
-// Appends to the stream `key`, in whichever space has it.
-void sk_mqtt_append(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message, sk_slice key,
-                    uint64_t length_max);
+// Follows a link to a stream or to series of another space; nothing for other kinds. `number` is that of its row.
+void sk_mqtt_append(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message,
+                    sk_mqtt_route_name link, uint64_t number);
 void sk_mqtt_append_linked(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message,
                            sk_mqtt_routes routes);
 bool sk_mqtt_writes_are_full(const sk_mqtt_connection *connection); // its input resumes when one is done

@@ -150,13 +150,16 @@ static enum sk_route_result link_elsewhere(sk_router *router, const sk_space_rec
 {
     const sk_space *space = sk_spaces_find(router->spaces, owner->id);
     if (!space || space->closing) return SK_ROUTE_WAIT;
-    if (space->protocol->kind != SK_KIND_KEYS || !sk_protocol_trusts_leader(space->protocol)) {
-        sk_reply_errorf(refusal, "ERR space '%s' takes no linked stream: use one of PROTOCOL raft or primary",
-                        owner->name);
+    bool series = sk_slice_equal_nocase(argv[3], "series");
+    bool merges = series && space->protocol->kind == SK_KIND_MERGEABLE;
+    if (!merges && (space->protocol->kind != SK_KIND_KEYS || !sk_protocol_trusts_leader(space->protocol))) {
+        sk_reply_errorf(refusal, "ERR space '%s' takes no linked %s: use one of PROTOCOL raft%s or primary",
+                        owner->name, series ? "series" : "stream", series ? ", crdt, causal" : "");
         return SK_ROUTE_REFUSED;
     }
     out->argv = cut(router, command, argc, argv, 0);
     if (sk_slice_equal_nocase(argv[3], "stream")) router->argv[3] = sk_slice_text("routed-stream");
+    if (series) router->argv[3] = sk_slice_text("routed-series");
     return SK_ROUTE_GO;
 }
 

@@ -2,10 +2,12 @@
 #include "redis/family/mqtt.h"
 
 #include "base/glob.h"
+#include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
 #include "redis/device/table.h"
 #include "redis/mqtt/apply.h"
+#include "redis/mqtt/readings.h"
 #include "redis/mqtt/restore.h"
 #include "redis/table.h"
 
@@ -233,13 +235,19 @@ void sk_run_mqtt_kick(sk_command_call *call)
     sk_reply_simple(&call->reply, "OK");
 }
 
-// filter CHANNELS, or filter STREAM key and `more` arguments.
+// filter CHANNELS, filter STREAM key and `more` arguments, or filter SERIES name and, if `more`, any.
 static bool read_link(sk_command_call *call, size_t more, sk_mqtt_route_name *out)
 {
     *out = (sk_mqtt_route_name){.kind = SK_MQTT_ROUTE_CHANNELS, .filter = call->argv[2]};
     if (!check_filter(call, out->filter)) return false;
     if (call->argc == 4 && sk_call_is(call, 3, "channels")) return true;
-    bool foreign = sk_call_is(call, 3, "routed-stream"); // node/router/route.c
+    bool foreign = sk_call_is(call, 3, "routed-series"); // node/router/route.c
+    if ((foreign || sk_call_is(call, 3, "series")) && (more ? call->argc >= 5 : call->argc == 5)) {
+        out->kind = foreign ? SK_MQTT_ROUTE_FOREIGN_SERIES : SK_MQTT_ROUTE_SERIES;
+        out->name = call->argv[4];
+        return true;
+    }
+    foreign = sk_call_is(call, 3, "routed-stream");
     if (call->argc != 5 + more || !(foreign || sk_call_is(call, 3, "stream"))) return sk_call_fail(call, SK_ERR_SYNTAX);
     out->kind = foreign ? SK_MQTT_ROUTE_FOREIGN : SK_MQTT_ROUTE_STREAM;
     out->name = call->argv[4];
@@ -251,20 +259,45 @@ static bool unlink_route(sk_mqtt_change *change, sk_mqtt_route_name route)
 {
     uint64_t link = sk_mqtt_route_remove(change, &route);
     if (!link && route.kind != SK_MQTT_ROUTE_CHANNELS) {
-        route.kind = route.kind == SK_MQTT_ROUTE_STREAM ? SK_MQTT_ROUTE_FOREIGN : SK_MQTT_ROUTE_STREAM;
+        route.kind = route.kind == SK_MQTT_ROUTE_STREAM    ? SK_MQTT_ROUTE_FOREIGN
+                     : route.kind == SK_MQTT_ROUTE_FOREIGN ? SK_MQTT_ROUTE_STREAM
+                     : route.kind == SK_MQTT_ROUTE_SERIES  ? SK_MQTT_ROUTE_FOREIGN_SERIES
+                                                           : SK_MQTT_ROUTE_SERIES;
         link = sk_mqtt_route_remove(change, &route);
     }
     sk_mqtt_remove(change, SK_MQTT_KEY1(LINK, link));
     return link != 0;
 }
 
-// MQTT LINK filter CHANNELS | STREAM key MAXLEN n
+static bool is_to_series(const sk_mqtt_route_name *route)
+{
+    return route->kind == SK_MQTT_ROUTE_SERIES || route->kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
+}
+
+// [RETENTION ms] [TIME field] [LABELS name ...]
+static bool read_series_options(sk_command_call *call, int64_t *retention_ms, sk_buffer *options)
+{
+    sk_slice time = {0};
+    size_t at = 5;
+    for (; at + 1 < call->argc && !sk_call_is(call, at, "labels"); at += 2) {
+        if (sk_call_is(call, at, "time") && call->argv[at + 1].size) time = call->argv[at + 1];
+        else if (!sk_call_is(call, at, "retention")) return sk_call_fail(call, SK_ERR_SYNTAX);
+        else if (!read_number(call, at + 1, 0, INT64_MAX, retention_ms)) return false;
+    }
+    if (at + 1 == call->argc) return sk_call_fail(call, SK_ERR_SYNTAX);
+    at += at < call->argc;
+    const char *error =
+        sk_readings_link_spell(options, call->argv[2], call->argv[4], time, call->argc - at, call->argv + at);
+    return !error || sk_call_fail(call, error);
+}
+
+// MQTT LINK filter CHANNELS | STREAM key MAXLEN n | SERIES name ...
 void sk_run_mqtt_link(sk_command_call *call)
 {
     sk_mqtt_route_name route;
     int64_t length = 0;
     if (!read_link(call, 2, &route)) return;
-    if (route.kind != SK_MQTT_ROUTE_CHANNELS &&
+    if (route.kind != SK_MQTT_ROUTE_CHANNELS && !is_to_series(&route) &&
         !((sk_call_is(call, 5, "maxlen") || sk_call_fail(call, SK_ERR_SYNTAX)) &&
           read_number(call, 6, 1, INT64_MAX, &length)))
         return;
@@ -272,16 +305,20 @@ void sk_run_mqtt_link(sk_command_call *call)
         sk_reply_errorf(&call->reply, "ERR there are %d links already", LINKS_MAX);
         return;
     }
+    sk_buffer options = {0};
+    if (is_to_series(&route) && !read_series_options(call, &length, &options)) return;
     sk_mqtt_change change;
     begin_change(call, &change);
     unlink_route(&change, route);
     uint64_t link = sk_mqtt_route_add(&change, &route);
+    if (options.size) route.name = sk_buffer_slice(&options);
     sk_mqtt_put(&change, SK_MQTT_KEY1(LINK, link), sk_mqtt_route_spell(&change.value, &route), (uint64_t)length);
+    sk_buffer_deinit(&options);
     sk_mqtt_change_end(&change);
     sk_reply_simple(&call->reply, "OK");
 }
 
-// MQTT UNLINK filter CHANNELS | STREAM key
+// MQTT UNLINK filter CHANNELS | STREAM key | SERIES name
 void sk_run_mqtt_unlink(sk_command_call *call)
 {
     sk_mqtt_route_name route;
@@ -293,6 +330,22 @@ void sk_run_mqtt_unlink(sk_command_call *call)
     sk_reply_integer(&call->reply, existed);
 }
 
+static void reply_series_link(sk_reply *reply, sk_readings_link link)
+{
+    size_t labels = 0;
+    for (sk_slice rest = link.labels, name; sk_text_next(&rest, 0, &name);) labels++;
+    sk_reply_array(reply, (link.time.size ? 7 : 5) + (labels ? 1 + labels : 0));
+    sk_reply_bulk(reply, link.filter);
+    sk_reply_text(reply, "SERIES");
+    sk_reply_bulk(reply, link.name);
+    sk_reply_text(reply, "RETENTION");
+    sk_reply_integer(reply, (int64_t)link.retention_ms);
+    if (link.time.size) sk_reply_text(reply, "TIME");
+    if (link.time.size) sk_reply_bulk(reply, link.time);
+    if (labels) sk_reply_text(reply, "LABELS");
+    for (sk_slice name; sk_text_next(&link.labels, 0, &name);) sk_reply_bulk(reply, name);
+}
+
 // Each as the arguments of MQTT LINK.
 void sk_run_mqtt_links(sk_command_call *call)
 {
@@ -302,6 +355,10 @@ void sk_run_mqtt_links(sk_command_call *call)
     sk_mqtt_scan scan;
     for (sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name route = sk_mqtt_route_parse(scan.value.bytes);
+        if (is_to_series(&route)) {
+            reply_series_link(reply, sk_readings_link_of(route, scan.value.meta));
+            continue;
+        }
         bool stream = route.kind == SK_MQTT_ROUTE_STREAM || route.kind == SK_MQTT_ROUTE_FOREIGN;
         sk_reply_array(reply, stream ? 5 : 2);
         sk_reply_bulk(reply, route.filter);
@@ -327,7 +384,9 @@ void sk_run_mqtt_help(sk_command_call *call)
         "    Closes a client's connection on whichever node. FORGET also ends its session.",
         "LINK <filter> CHANNELS | STREAM <key> MAXLEN <n>",
         "    Makes these topics channels too, or appends their messages to a stream.",
-        "UNLINK <filter> CHANNELS | STREAM <key>",
+        "LINK <filter> SERIES <name> [RETENTION <ms>] [TIME <field>] [LABELS <name> ...]",
+        "    Makes series of the numbers in their messages. The labels name the filter's wildcards.",
+        "UNLINK <filter> CHANNELS | STREAM <key> | SERIES <name>",
         "    Removes a link.",
         "LINKS",
         "    Returns the links.",

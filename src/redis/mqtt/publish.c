@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "mqtt/topic.h"
 #include "redis/device/table.h"
+#include "redis/mqtt/readings.h"
 #include "resp/number.h"
 
 // ---- Retained messages ----
@@ -120,6 +121,40 @@ void sk_mqtt_retained_remove(sk_mqtt_change *change, sk_slice topic)
 
 // ---- Publishing ----
 
+// Leaves the reply in change->key.
+static void apply_linked(sk_mqtt_change *change, sk_slice command)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_command_context context = {.clock_ms = keyspace->clock_ms,
+                                  .wall_offset_ms = change->totals.wall_offset_ms,
+                                  .level = SK_LEVEL_3,
+                                  .resp = 2,
+                                  .is_part = true};
+    sk_buffer_clear(&change->key);
+    keyspace->machine.ops->apply(&keyspace->machine, &context, command, &change->key);
+}
+
+static void add_to_series(sk_mqtt_change *change, uint64_t number, const sk_mqtt_message *message)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_value row;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, number), &row)) return;
+    sk_readings_link link = sk_readings_link_of(sk_mqtt_route_parse(row.bytes), row.meta);
+    int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
+    sk_readings readings;
+    bool any = sk_readings_init(&readings, &link, message, now_ms > 0 ? (uint64_t)now_ms : 0), locked = false;
+    for (size_t i = 1; any && i < readings.argc; i += 2) locked |= sk_keyspace_is_locked(keyspace, readings.argv[i]);
+    keyspace->machine.work += 1 + readings.work;
+    change->totals.unread += !readings.is_whole;
+    if (any && !locked) {
+        sk_buffer_clear(&change->value);
+        sk_command_encode(&change->value, readings.argc, readings.argv);
+        apply_linked(change, sk_buffer_slice(&change->value));
+    }
+    change->totals.dropped += any && (locked || !sk_readings_were_stored(sk_buffer_slice(&change->key)));
+    sk_readings_deinit(&readings);
+}
+
 static void append_to_stream(sk_mqtt_change *change, uint64_t link, const sk_mqtt_message *message)
 {
     sk_keyspace *keyspace = change->keyspace;
@@ -136,15 +171,9 @@ static void append_to_stream(sk_mqtt_change *change, uint64_t link, const sk_mqt
                              sk_slice_text("*"),      sk_slice_text("topic"),
                              message->topic,          sk_slice_text("payload"),
                              message->payload};
-    sk_command_context context = {.clock_ms = keyspace->clock_ms,
-                                  .wall_offset_ms = change->totals.wall_offset_ms,
-                                  .level = SK_LEVEL_3,
-                                  .resp = 2,
-                                  .is_part = true};
     sk_buffer_clear(&change->value);
-    sk_buffer_clear(&change->key);
     sk_command_encode(&change->value, sizeof argv / sizeof *argv, argv);
-    keyspace->machine.ops->apply(&keyspace->machine, &context, sk_buffer_slice(&change->value), &change->key);
+    apply_linked(change, sk_buffer_slice(&change->value));
     change->totals.dropped += !change->key.size || change->key.data[0] == '-';
 }
 
@@ -167,6 +196,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool r
         const sk_mqtt_route *route = &routes.list[i];
         if (route->kind == SK_MQTT_ROUTE_GROUP) sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
         if (route->kind == SK_MQTT_ROUTE_STREAM) append_to_stream(change, route->number, &message);
+        if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, &message);
     }
 }
 

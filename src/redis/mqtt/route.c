@@ -87,8 +87,9 @@ bool sk_mqtt_routes_store(sk_mqtt_routes routes, uint8_t qos)
 {
     for (size_t i = 0; i < routes.count; i++) {
         enum sk_mqtt_route_kind kind = routes.list[i].kind;
-        if (kind == SK_MQTT_ROUTE_FOREIGN) continue;
-        if (kind == SK_MQTT_ROUTE_STREAM || (qos && kind != SK_MQTT_ROUTE_CHANNELS)) return true;
+        if (kind == SK_MQTT_ROUTE_FOREIGN || kind == SK_MQTT_ROUTE_FOREIGN_SERIES) continue;
+        if (kind == SK_MQTT_ROUTE_STREAM || kind == SK_MQTT_ROUTE_SERIES || (qos && kind != SK_MQTT_ROUTE_CHANNELS))
+            return true;
     }
     return false;
 }

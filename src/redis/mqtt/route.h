@@ -11,6 +11,8 @@ enum sk_mqtt_route_kind {
     SK_MQTT_ROUTE_STREAM = 's',   // MQTT LINK
     SK_MQTT_ROUTE_CHANNELS = 'c', //
     SK_MQTT_ROUTE_FOREIGN = 'f',  // a stream of another space, to which a message's origin appends
+    SK_MQTT_ROUTE_SERIES = 't',   // readings.h
+    SK_MQTT_ROUTE_FOREIGN_SERIES = 'u',
 };
 
 typedef struct sk_mqtt_route {

@@ -115,6 +115,7 @@ sk_mqtt_totals sk_mqtt_totals_of(const sk_keyspace *keyspace)
     totals.retained_bytes = sk_read_varint(&reader);
     totals.dropped = sk_read_varint(&reader);
     totals.wall_offset_ms = (int64_t)sk_read_varint(&reader);
+    totals.unread = sk_read_varint(&reader);
     return totals;
 }
 
@@ -148,7 +149,8 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
     const sk_mqtt_totals *totals = &change->totals;
     const uint64_t numbers[] = {
         totals->sequence,     totals->routes_version, totals->routes,  totals->greedy_routes,
-        totals->queued_bytes, totals->retained_bytes, totals->dropped, (uint64_t)totals->wall_offset_ms};
+        totals->queued_bytes, totals->retained_bytes, totals->dropped, (uint64_t)totals->wall_offset_ms,
+        totals->unread};
     uint8_t bytes[sizeof numbers / sizeof *numbers * SK_VARINT_SIZE_MAX], *at = bytes;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) at = sk_put_varint(at, numbers[i]);
     sk_mqtt_put(change, SK_MQTT_KEY(TOTALS), sk_slice_make(bytes, (size_t)(at - bytes)), 0);

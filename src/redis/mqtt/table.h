@@ -40,7 +40,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_MESSAGE = 'M',      // sequence                                   message
     SK_MQTT_ROW_REFERENCES = 'K',   // sequence             how many, if above 1
     SK_MQTT_ROW_RETAINED = 'R',     // topic                stamp's sequence      its tick in 8 bytes, message
-    SK_MQTT_ROW_LINK = 'L',         // link                 MAXLEN                its route's name
+    SK_MQTT_ROW_LINK = 'L',         // link                 MAXLEN, RETENTION     its route's name; readings.h
     SK_MQTT_ROW_AGENDA = 'A',       // time, task, name
 };
 // clang-format on
@@ -64,6 +64,7 @@ typedef struct sk_mqtt_totals {
     uint64_t greedy_routes; // those that want QoS 0 too: groups and links
     uint64_t queued_bytes, retained_bytes;
     uint64_t dropped;       // from queues, for want of room, and by links whose stream refused them
+    uint64_t unread;        // messages that gave a link to series no sample
     int64_t wall_offset_ms; // of the last entry, for what falls due without one
 } sk_mqtt_totals;
 
