@@ -79,6 +79,7 @@ extern const sk_verb sk_verb_restore;
 extern const sk_verb sk_verb_recover;
 extern const sk_verb sk_verb_space;
 extern const sk_verb sk_verb_member;
+extern const sk_verb sk_verb_series;
 extern const sk_verb sk_verb_bench;
 extern const sk_verb sk_verb_doctor;
 

@@ -1,0 +1,130 @@
+#include "cli/series/series.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "cli/series/dates.h"
+#include "redis/series/text.h"
+
+enum { CALL_TIMEOUT_S = 60 };
+
+static const sk_flag flags[] = {
+    {"--from", NULL, "TIME", "export, plot: a date, milliseconds since 1970, or an age such as 90m, 12h, 7d"},
+    {"--to", NULL, "TIME", "likewise"},
+    {"--tz", NULL, "ZONE", "of dates that name none, such as Europe/Berlin or +01:00 (default UTC)"},
+    {"--time-column", NULL, "C", "import: its name or number (default: the first with dates)"},
+    {"--time-unit", NULL, "UNIT", "import: times are numbers of s, ms, us or ns since 1970, or a spreadsheet's days"},
+    {"--dates", NULL, "ORDER", "import: dmy, mdy or ymd, if the file does not show it"},
+    {"--decimal", NULL, "MARK", "import: point or comma, if the file does not show it"},
+    {"--width", NULL, "COLUMNS", "plot: default: the terminal's"},
+    SK_FLAGS_SERVER,
+};
+
+int sk_series_call(sk_series_session *session, size_t argc, const sk_slice *argv, const sk_resp_value **reply)
+{
+    sk_remote *remote = &session->remote;
+    sk_ns deadline = sk_client_now() + CALL_TIMEOUT_S * SK_S;
+    sk_endpoint endpoint;
+    int error = 0;
+    if (remote->state == SK_REMOTE_CLOSED) {
+        int code = sk_cli_endpoint(session->arguments, &endpoint);
+        if (code) return code;
+        error = sk_remote_open(remote, &endpoint, deadline);
+    }
+    if (error || sk_remote_call(remote, argc, argv, deadline, reply)) {
+        fprintf(stderr, "skein series: %s\n", remote->problem);
+        return SK_EXIT_UNAVAILABLE;
+    }
+    if ((*reply)->type != SK_RESP_FAILURE) return 0;
+    fprintf(stderr, "skein series: %.*s: %.*s\n", (int)argv[1].size, (const char *)argv[1].data,
+            (int)(*reply)->text.size, (const char *)(*reply)->text.data);
+    return sk_cli_exit_code((*reply)->text);
+}
+
+sk_sample sk_series_row(const sk_resp_value *row, size_t column)
+{
+    sk_sample sample = {(uint64_t)sk_resp_item(row, 0)->integer, NAN};
+    sk_sample_parse(sk_resp_item(row, column)->text, &sample.value);
+    return sample;
+}
+
+sk_slice sk_series_number(char text[SK_TIME_TEXT_MAX], uint64_t number)
+{
+    snprintf(text, SK_TIME_TEXT_MAX, "%" PRIu64, number);
+    return sk_slice_text(text);
+}
+
+sk_slice sk_series_time(char text[SK_TIME_TEXT_MAX], uint64_t ms)
+{
+    struct tm parts;
+    time_t seconds = (time_t)(ms / 1000);
+    if ((uint64_t)seconds != ms / 1000 || !gmtime_r(&seconds, &parts) || parts.tm_year > 9999 - 1900)
+        return sk_series_number(text, ms);
+    size_t size = strftime(text, SK_TIME_TEXT_MAX, "%Y-%m-%dT%H:%M:%SZ", &parts);
+    if (ms % 1000) snprintf(text + size - 1, SK_TIME_TEXT_MAX - size, ".%03uZ", (unsigned)(ms % 1000));
+    return sk_slice_text(text);
+}
+
+static bool read_bound(const char *text, uint64_t *out)
+{
+    static const char units[] = "smhd";
+    static const uint64_t unit_s[] = {1, 60, 3600, 86400};
+    char *end;
+    uint64_t number = strtoull(text, &end, 10), now_s = (uint64_t)time(NULL);
+    const char *unit = end != text && *end && !end[1] ? strchr(units, *end) : NULL;
+    sk_written_date written;
+    if (end != text && (unit || !*end)) {
+        *out = !unit                                   ? number
+               : number > now_s / unit_s[unit - units] ? 0
+                                                       : (now_s - number * unit_s[unit - units]) * 1000;
+        return number <= SK_TIME_MAX;
+    }
+    if (!sk_written_date_read(sk_slice_text(text), &written) || !written.is_certain) return false;
+    sk_date date = sk_written_date_as(&written, (enum sk_date_order)written.orders);
+    int64_t ms = 0;
+    bool exists = written.has_zone ? sk_date_to_ms(&date, &ms) : sk_zone_to_ms(&date, 0, &ms);
+    *out = ms < 0 ? 0 : (uint64_t)ms;
+    return exists;
+}
+
+static int run(const sk_arguments *arguments)
+{
+    const char *part = arguments->count ? arguments->list[0] : "", *zone = sk_cli_value(arguments, "--tz");
+    const char *from = sk_cli_value(arguments, "--from"), *to = sk_cli_value(arguments, "--to");
+    sk_series_session session = {.arguments = arguments, .to = SK_TIME_MAX};
+    if (!sk_zone_set(zone ? zone : "UTC"))
+        return sk_cli_usage(arguments->verb, "'%s' is neither an offset nor in /usr/share/zoneinfo (package tzdata)",
+                            zone);
+    if ((from && !read_bound(from, &session.from)) || (to && !read_bound(to, &session.to)))
+        return sk_cli_usage(arguments->verb,
+                            "--from and --to take a date with the year first, milliseconds, or an age");
+    int (*act)(sk_series_session *) = NULL;
+    if (!strcmp(part, "import") && arguments->count == 3) act = sk_series_import;
+    if (!strcmp(part, "export") && arguments->count >= 2) act = sk_series_export;
+    if (!strcmp(part, "plot") && arguments->count == 2) act = sk_series_plot;
+    if (!act) return sk_cli_usage(arguments->verb, "import takes a key and a file, export keys, plot one key");
+    sk_remote_init(&session.remote);
+    int code = act(&session);
+    sk_remote_deinit(&session.remote);
+    if (!fflush(stdout) && !ferror(stdout)) return code;
+    perror("skein series: the output is incomplete");
+    return SK_EXIT_FAILED;
+}
+
+const sk_verb sk_verb_series = {
+    .name = "series",
+    .usage = "import KEY FILE | export KEY... | plot KEY",
+    .summary = "reads series from CSV, writes them as CSV, or draws one",
+    .help = "import reads CSV as loggers and spreadsheets save it; - is standard input. One column of numbers goes to "
+            "KEY,\n"
+            "several to KEY_COLUMN. A key such as 'air{room=hall}' gives labels. Bad lines are named, the others are "
+            "stored,\n"
+            "and the exit code is then 1. An ambiguous file stores nothing. Importing a file again changes nothing.\n"
+            "export prints a column of times in UTC, and one for each key.\n",
+    .flags = flags,
+    .flag_count = sizeof flags / sizeof flags[0],
+    .run = run,
+};

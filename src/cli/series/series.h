@@ -1,0 +1,27 @@
+// skein series: what its three parts share.
+#ifndef SK_CLI_SERIES_SERIES_H
+#define SK_CLI_SERIES_SERIES_H
+
+#include "cli/cli.h"
+#include "data/samples.h"
+
+typedef struct sk_series_session {
+    const sk_arguments *arguments;
+    sk_remote remote;
+    uint64_t from, to; // of --from and --to
+} sk_series_session;
+
+// These return an exit code, and have printed the reason.
+int sk_series_call(sk_series_session *session, size_t argc, const sk_slice *argv, const sk_resp_value **reply);
+int sk_series_import(sk_series_session *session);
+int sk_series_export(sk_series_session *session);
+int sk_series_plot(sk_series_session *session);
+
+sk_sample sk_series_row(const sk_resp_value *row, size_t column); // of TS.RANGE; columns count from 1
+
+enum { SK_TIME_TEXT_MAX = 32 };
+sk_slice sk_series_number(char text[SK_TIME_TEXT_MAX], uint64_t number);
+// RFC 3339 in UTC, with milliseconds if there are any. Beyond the year 9999 the number itself.
+sk_slice sk_series_time(char text[SK_TIME_TEXT_MAX], uint64_t ms);
+
+#endif

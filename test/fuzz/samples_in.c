@@ -1,0 +1,121 @@
+// Every reader of samples from outside. The first byte chooses one; whatever it yields must be fit for TS.INGEST.
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "base/words.h"
+#include "cli/series/sheet.h"
+#include "host/http/series/lines.h"
+#include "host/http/series/pattern.h"
+#include "host/http/series/remote_read.h"
+#include "host/http/series/remote_write.h"
+#include "redis/mqtt/readings.h"
+#include "resp/resp.h"
+#include "test/support/fuzz.h"
+#include "wire/packing.h"
+
+static size_t check_batch(sk_slice key, sk_slice bytes)
+{
+    sk_batch batch;
+    sk_buffer labels = {0};
+    SK_ASSERT(sk_batch_open(&batch, bytes) && batch.count && sk_labels_of_key(key, &labels));
+    sk_buffer_deinit(&labels);
+    return batch.count;
+}
+
+static void drain(sk_intake *intake)
+{
+    sk_buffer command = {0};
+    for (; sk_batcher_command(&intake->batcher, &command); sk_buffer_clear(&command)) {
+        sk_resp_value words;
+        size_t used, samples = 0;
+        SK_ASSERT(sk_resp_value_parse(sk_buffer_slice(&command), &words, &used) == 1 && used == command.size);
+        for (size_t i = 1; i < words.count; i += 2)
+            samples += check_batch(words.items[i].text, words.items[i + 1].text);
+        SK_ASSERT(samples <= SK_INGEST_SAMPLES);
+        sk_resp_value_deinit(&words);
+    }
+    sk_buffer_deinit(&command);
+}
+
+static void read_samples(sk_slice input, bool as_lines)
+{
+    sk_intake intake = {.unit = "part"};
+    sk_lines lines = {.rest = input, .times = 1, .per = 1};
+    sk_remote_write write = {.request = sk_reader_make(input)};
+    for (bool more = true; more; drain(&intake))
+        more = as_lines ? sk_lines_read(&lines, &intake) : sk_remote_write_read(&write, &intake);
+    sk_intake_deinit(&intake);
+}
+
+// The reply comes a byte at a time.
+static void read_queries(sk_slice input)
+{
+    static const char reply[] =
+        "*1\r\n*3\r\n$1\r\nk\r\n*2\r\n*2\r\n$8\r\n__name__\r\n$3\r\n1.a\r\n*2\r\n$1\r\nb\r\n$2\r\nä\r\n"
+        "*2\r\n*2\r\n:1\r\n+2.5\r\n*2\r\n:2\r\n+nan\r\n";
+    sk_remote_read read = {.request = sk_reader_make(input)};
+    sk_buffer command = {0};
+    while (sk_remote_read_command(&read, &command)) {
+        sk_slice rest = sk_slice_make(reply, 0);
+        for (enum sk_remote_taken taken; (taken = sk_remote_read_take(&read, &rest)) != SK_TAKEN_ALL;)
+            rest.size += taken == SK_TAKEN_TOO_LITTLE;
+        SK_ASSERT(rest.data == (const uint8_t *)strchr(reply, 0));
+    }
+    sk_buffer_deinit(&command);
+    sk_remote_read_deinit(&read);
+}
+
+static void match(sk_slice input)
+{
+    sk_slice pattern = {0};
+    sk_text_next(&input, '\n', &pattern);
+    if (sk_pattern_read(&pattern) != SK_PATTERN_UNSUPPORTED) sk_pattern_matches(pattern, input, &(size_t){0});
+}
+
+static void read_message(sk_slice input, const char *time)
+{
+    sk_readings readings;
+    sk_readings_link link = {sk_slice_text("a/+/#"), sk_slice_text("n"), sk_slice_text(time), sk_slice_make("x\0y", 4),
+                             0};
+    sk_readings_init(&readings, &link, &(sk_mqtt_message){.topic = sk_slice_text("a/{,/\\"), .payload = input}, 1);
+    for (size_t i = 1; i < readings.argc; i += 2) check_batch(readings.argv[i], readings.argv[i + 1]);
+    sk_readings_deinit(&readings);
+}
+
+static void read_sheet(sk_slice input)
+{
+    sk_sheet *sheet = sk_alloc_zeroed(sizeof *sheet);
+    sk_buffer why = {0};
+    bool clear = sk_sheet_survey(sheet, input, &why);
+    SK_ASSERT(clear != (why.size > 0));
+    for (sk_csv csv = sheet->data; clear && sk_csv_next(&csv, &sheet->row);) {
+        int64_t ms = 0;
+        SK_ASSERT(sk_sheet_skips(sheet, &sheet->row) || sk_sheet_time(sheet, &sheet->row, 0, &ms) || ms >= 0);
+    }
+    sk_buffer_deinit(&why);
+    sk_free(sheet);
+}
+
+static void unpack(sk_slice input)
+{
+    sk_buffer out = {0};
+    sk_gunzip *gunzip = sk_gunzip_open(input, NULL);
+    while (gunzip && sk_gunzip_step(gunzip, &out, 1 << 20) == SK_PACKING_MORE) continue;
+    sk_gunzip_close(gunzip);
+    sk_buffer_deinit(&out);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    sk_slice input = sk_text_after(sk_slice_make(data, size), size > 0);
+    switch (size ? data[0] : 0) {
+    case 'l': read_samples(input, true); break;
+    case 'w': read_samples(input, false); break;
+    case 'r': read_queries(input); break;
+    case 'p': match(input); break;
+    case 'm': read_message(input, ""); break;
+    case 't': read_message(input, "at"); break;
+    case 'z': unpack(input); break;
+    default: read_sheet(input);
+    }
+    return 0;
+}
