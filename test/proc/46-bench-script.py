@@ -43,6 +43,9 @@ def main():
         check(raw["alone"]["bytes"] < 2 * 4096, raw)
         check(raw["alone"]["bytes"] > 2048 > raw["whole"]["bytes"] > 256 and raw["whole"]["snapshots"] >= 3, raw)
 
+        text, raw = part(folder, "series", "--rounds", "1", "--samples", "20000", "--series", "80", "--messages", "1000")
+        check(raw["runs"]["Skein, three nodes"][0]["samples"] == 20000 and "MQTT messages a second" in text, raw)
+
         text, raw = part(folder, "slow", "--rounds", "1", "--seconds", "1")
         check(raw["rounds"][0]["1"]["ms"] >= 5 and raw["rounds"][0]["64"]["syncs"] > 0 and "| 64 |" in text, raw)
 
