@@ -26,6 +26,7 @@ CAPABILITIES = {
     "docs/using/mqtt.md",
     "docs/using/uplinks.md",
     "docs/using/series.md",
+    "docs/using/series-io.md",
 }
 
 # Where an upgrade step may name the commit of a release.
