@@ -39,7 +39,7 @@ static void drain(sk_intake *intake)
 static void read_samples(sk_slice input, bool as_lines)
 {
     sk_intake intake = {.unit = "part"};
-    sk_lines lines = {.rest = input, .times = 1, .per = 1};
+    sk_line_reader lines = {.rest = input, .times = 1, .per = 1};
     sk_remote_write write = {.request = sk_reader_make(input)};
     for (bool more = true; more; drain(&intake))
         more = as_lines ? sk_lines_read(&lines, &intake) : sk_remote_write_read(&write, &intake);

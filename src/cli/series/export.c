@@ -9,15 +9,15 @@
 
 enum { PAGE_SAMPLES = 5000 };
 
-typedef struct source {
+typedef struct pager {
     sk_slice key;
     uint64_t from; // of the next page
     bool is_last;
     size_t at, count;
     sk_sample page[PAGE_SAMPLES];
-} source;
+} pager;
 
-static int fill(sk_series_session *session, source *one)
+static int fill(sk_series_session *session, pager *one)
 {
     if (one->at < one->count || one->is_last) return 0;
     char texts[3][SK_TIME_TEXT_MAX];
@@ -38,11 +38,11 @@ static int fill(sk_series_session *session, source *one)
     return 0;
 }
 
-static void append_row(sk_buffer *out, source *sources, size_t count, uint64_t time)
+static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t time)
 {
     char text[SK_TIME_TEXT_MAX], value[SK_SAMPLE_TEXT_MAX];
     sk_buffer_append_slice(out, sk_series_time(text, time));
-    for (source *one = sources; one < sources + count; one++) {
+    for (pager *one = pagers; one < pagers + count; one++) {
         sk_buffer_append_byte(out, ',');
         if (one->at == one->count || one->page[one->at].time != time) continue;
         double number = one->page[one->at++].value;
@@ -52,30 +52,30 @@ static void append_row(sk_buffer *out, source *sources, size_t count, uint64_t t
     sk_buffer_append_byte(out, '\n');
 }
 
-int sk_series_export(sk_series_session *session)
+int sk_series_export_csv(sk_series_session *session)
 {
     size_t count = (size_t)session->arguments->count - 1;
-    source *sources = sk_alloc_zeroed(count * sizeof *sources);
+    pager *pagers = sk_alloc_zeroed(count * sizeof *pagers);
     sk_buffer out = {0};
     int code = 0;
     sk_buffer_append_text(&out, "time");
     for (size_t i = 0; i < count; i++) {
-        sources[i].key = sk_slice_text(session->arguments->list[i + 1]);
-        sources[i].from = session->from;
+        pagers[i].key = sk_slice_text(session->arguments->list[i + 1]);
+        pagers[i].from = session->from;
         sk_buffer_append_byte(&out, ',');
-        sk_csv_append_text(&out, sources[i].key);
+        sk_csv_append_text(&out, pagers[i].key);
     }
     sk_buffer_append_byte(&out, '\n');
     for (uint64_t time = 0; !code && time != UINT64_MAX && !ferror(stdout); sk_buffer_clear(&out)) {
         time = UINT64_MAX;
-        for (source *one = sources; !code && one < sources + count; one++) {
+        for (pager *one = pagers; !code && one < pagers + count; one++) {
             code = fill(session, one);
             if (one->at < one->count && one->page[one->at].time < time) time = one->page[one->at].time;
         }
-        if (time != UINT64_MAX) append_row(&out, sources, count, time);
+        if (time != UINT64_MAX) append_row(&out, pagers, count, time);
         if (!code) fwrite(out.data, 1, out.size, stdout);
     }
     sk_buffer_deinit(&out);
-    sk_free(sources);
+    sk_free(pagers);
     return code;
 }

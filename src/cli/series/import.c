@@ -235,7 +235,7 @@ static int import_file(import *job, sk_buffer *text, sk_buffer *why)
     return name_targets(job, arguments->list[1]) ? take_rows(job) : SK_EXIT_FAILED;
 }
 
-int sk_series_import(sk_series_session *session)
+int sk_series_import_csv(sk_series_session *session)
 {
     sk_buffer text = {0}, why = {0};
     import *job = sk_alloc_zeroed(sizeof *job);

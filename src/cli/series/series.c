@@ -102,8 +102,8 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(arguments->verb,
                             "--from and --to take a date with the year first, milliseconds, or an age");
     int (*act)(sk_series_session *) = NULL;
-    if (!strcmp(part, "import") && arguments->count == 3) act = sk_series_import;
-    if (!strcmp(part, "export") && arguments->count >= 2) act = sk_series_export;
+    if (!strcmp(part, "import") && arguments->count == 3) act = sk_series_import_csv;
+    if (!strcmp(part, "export") && arguments->count >= 2) act = sk_series_export_csv;
     if (!strcmp(part, "plot") && arguments->count == 2) act = sk_series_plot;
     if (!act) return sk_cli_usage(arguments->verb, "import takes a key and a file, export keys, plot one key");
     sk_remote_init(&session.remote);

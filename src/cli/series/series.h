@@ -13,8 +13,8 @@ typedef struct sk_series_session {
 
 // These return an exit code, and have printed the reason.
 int sk_series_call(sk_series_session *session, size_t argc, const sk_slice *argv, const sk_resp_value **reply);
-int sk_series_import(sk_series_session *session);
-int sk_series_export(sk_series_session *session);
+int sk_series_import_csv(sk_series_session *session);
+int sk_series_export_csv(sk_series_session *session);
 int sk_series_plot(sk_series_session *session);
 
 sk_sample sk_series_row(const sk_resp_value *row, size_t column); // of TS.RANGE; columns count from 1

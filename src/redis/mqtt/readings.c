@@ -58,14 +58,14 @@ sk_readings_link sk_readings_link_of(sk_mqtt_route_name row, uint64_t retention_
 
 // ---- Messages ----
 
-typedef struct walk {
+typedef struct payload_walk {
     sk_readings *out;
     const sk_readings_link *link;
     sk_buffer name, labels, scratch;
     sk_slice time_value; // in the payload
     uint64_t time_ms;
     size_t count;
-} walk;
+} payload_walk;
 
 // An empty level gives no label.
 static void spell_labels(const sk_readings_link *link, sk_slice topic, sk_buffer *out)
@@ -85,7 +85,7 @@ static void spell_labels(const sk_readings_link *link, sk_slice topic, sk_buffer
     if (out->size) sk_buffer_append_byte(out, '}');
 }
 
-static void add(walk *all, double value)
+static void add(payload_walk *all, double value)
 {
     sk_slice name = all->name.size ? sk_buffer_slice(&all->name) : sk_slice_text("value");
     if (all->count == SK_READINGS_MAX || name.size + all->labels.size > KEY_SIZE_MAX) {
@@ -112,7 +112,7 @@ static bool read_number(sk_slice text, double *out)
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX deep
-static void visit(walk *all, sk_slice value, unsigned depth)
+static void visit(payload_walk *all, sk_slice value, unsigned depth)
 {
     enum sk_json_type type = sk_json_type_of(value);
     double number;
@@ -134,7 +134,7 @@ static void visit(walk *all, sk_slice value, unsigned depth)
     }
 }
 
-static bool read_time(walk *all, sk_slice json)
+static bool read_time(payload_walk *all, sk_slice json)
 {
     sk_slice text = all->time_value = sk_json_member(json, all->link->time);
     sk_date date;
@@ -148,7 +148,7 @@ static bool read_time(walk *all, sk_slice json)
 bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const sk_mqtt_message *message,
                       uint64_t now_ms)
 {
-    walk all = {readings, link, .time_ms = now_ms};
+    payload_walk all = {readings, link, .time_ms = now_ms};
     sk_slice payload = message->payload.size <= SK_READINGS_PAYLOAD_MAX ? message->payload : (sk_slice){0}, json;
     double number;
     readings->words = (sk_buffer){0};

@@ -11,11 +11,11 @@
 #include "resp/resp.h"
 #include "wire/packing.h"
 
-enum kind { LINES, REMOTE_WRITE, REMOTE_READ };
+enum job_kind { LINES, REMOTE_WRITE, REMOTE_READ };
 
 static const struct route {
     char path[16], space[8]; // the parameter that names it
-    enum kind kind;
+    enum job_kind kind;
 } routes[] = {
     {"/write", "db", LINES},
     {"/api/v2/write", "bucket", LINES},
@@ -24,7 +24,7 @@ static const struct route {
 };
 
 struct sk_http_job {
-    enum kind kind;
+    enum job_kind kind;
     enum { UNPACKING, PARSING, STORING, STORED, QUERYING, ANSWERED, PACKING } stage;
     bool gzipped, more; // more: of the body is to be parsed
     sk_gunzip *gunzip;
@@ -33,7 +33,7 @@ struct sk_http_job {
     size_t taken; // of the reply, or of what is being packed
     uint64_t stored;
     sk_intake intake;
-    sk_lines lines;
+    sk_line_reader lines;
     sk_remote_write write;
     sk_remote_read read;
 };

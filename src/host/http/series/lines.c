@@ -12,16 +12,16 @@ enum { COMMA = 1, EQUALS = 2, SPACE = 4, END = 8, SPECIAL = 16 };
 static const uint8_t kinds[256] = {
     [','] = COMMA, ['='] = EQUALS, [' '] = SPACE, ['\n'] = END, ['\\'] = SPECIAL, ['{'] = SPECIAL, ['}'] = SPECIAL};
 
-typedef struct line {
+typedef struct split_line {
     const uint8_t *at, *end;
     bool plain; // no word so far needs other escapes in a key than it has here
     sk_slice measurement, tag_text;
     size_t tag_count, field_count;
     uint64_t time_ms;
     sk_label tags[TAGS_MAX], fields[FIELDS_MAX];
-} line;
+} split_line;
 
-bool sk_lines_set_precision(sk_lines *lines, sk_slice name)
+bool sk_lines_set_precision(sk_line_reader *lines, sk_slice name)
 {
     static const struct {
         char name[3];
@@ -44,7 +44,7 @@ static bool is_escape(const uint8_t *at, const uint8_t *end)
     return *at == '\\' && at + 1 < end && (kinds[at[1]] & (COMMA | EQUALS | SPACE));
 }
 
-static inline sk_slice take_word(line *in, uint8_t stops)
+static inline sk_slice take_word(split_line *in, uint8_t stops)
 {
     const uint8_t *first = in->at, *at = first, *end = in->end;
     for (; at < end; at++) {
@@ -58,20 +58,20 @@ static inline sk_slice take_word(line *in, uint8_t stops)
     return sk_slice_make(first, (size_t)(at - first));
 }
 
-static bool take_byte(line *in, uint8_t byte)
+static bool take_byte(split_line *in, uint8_t byte)
 {
     if (in->at == in->end || *in->at != byte) return false;
     in->at++;
     return true;
 }
 
-static void skip_blanks(line *in)
+static void skip_blanks(split_line *in)
 {
     while (in->at < in->end && (*in->at == ' ' || *in->at == '\t' || *in->at == '\r')) in->at++;
 }
 
 // A string may span lines. One without its closing quote is empty, and takes nothing.
-static sk_slice take_value(line *in)
+static sk_slice take_value(split_line *in)
 {
     const uint8_t *first = in->at;
     if (!take_byte(in, '"')) {
@@ -88,7 +88,7 @@ static sk_slice take_value(line *in)
     return (sk_slice){0};
 }
 
-static const char *take_time(line *in, const sk_lines *lines)
+static const char *take_time(split_line *in, const sk_line_reader *lines)
 {
     skip_blanks(in);
     const uint8_t *first = in->at, *at = first, *end = in->end - first > 19 ? first + 19 : in->end;
@@ -105,7 +105,7 @@ static const char *take_time(line *in, const sk_lines *lines)
 }
 
 // NULL, or what is wrong.
-static const char *split(line *in, const sk_lines *lines)
+static const char *split(split_line *in, const sk_line_reader *lines)
 {
     in->plain = true;
     in->measurement = take_word(in, COMMA | SPACE);
@@ -173,7 +173,7 @@ static sk_slice unescape(sk_slice word, uint8_t **room)
     return sk_slice_make(first, (size_t)(*room - first));
 }
 
-static void append_name(sk_buffer *key, const line *in, sk_slice word)
+static void append_name(sk_buffer *key, const split_line *in, sk_slice word)
 {
     if (in->plain) {
         sk_buffer_append_slice(key, word);
@@ -186,7 +186,7 @@ static void append_name(sk_buffer *key, const line *in, sk_slice word)
 }
 
 // Makes tag_text what stands between a key's braces. False: a tag is there twice.
-static bool respell_tags(line *in, sk_intake *intake)
+static bool respell_tags(split_line *in, sk_intake *intake)
 {
     sk_buffer_clear(&intake->key);
     sk_buffer_clear(&intake->labels);
@@ -207,7 +207,7 @@ static bool respell_tags(line *in, sk_intake *intake)
 }
 
 // Returns the size of the keys that it made.
-static size_t store(const line *in, sk_intake *intake)
+static size_t store(const split_line *in, sk_intake *intake)
 {
     sk_buffer *key = &intake->key;
     sk_buffer_clear(key);
@@ -239,7 +239,7 @@ static size_t store(const line *in, sk_intake *intake)
 }
 
 // Returns the work, in bytes.
-static size_t read_line(sk_lines *lines, sk_intake *intake, line *in)
+static size_t read_line(sk_line_reader *lines, sk_intake *intake, split_line *in)
 {
     const uint8_t *first = lines->rest.data, *end = first + lines->rest.size;
     size_t work = 0;
@@ -261,9 +261,9 @@ static size_t read_line(sk_lines *lines, sk_intake *intake, line *in)
     return size + work / 4;
 }
 
-bool sk_lines_read(sk_lines *lines, sk_intake *intake)
+bool sk_lines_read(sk_line_reader *lines, sk_intake *intake)
 {
-    line in;
+    split_line in;
     if (!intake->origin && sk_text_begins(lines->rest, sk_slice_text("\xef\xbb\xbf")))
         lines->rest = sk_text_after(lines->rest, 3);
     for (size_t work = 0; lines->rest.size && work < SK_INTAKE_SLICE && !sk_batcher_is_full(&intake->batcher);)

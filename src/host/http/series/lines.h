@@ -8,14 +8,14 @@
 
 #include "host/http/series/intake.h"
 
-typedef struct sk_lines {
+typedef struct sk_line_reader {
     sk_slice rest;
     uint64_t times, per; // a time's unit is times / per milliseconds
     uint64_t now_ms;     // for lines without a time
-} sk_lines;
+} sk_line_reader;
 
-bool sk_lines_set_precision(sk_lines *lines, sk_slice name); // empty: nanoseconds. False: it is unknown
+bool sk_lines_set_precision(sk_line_reader *lines, sk_slice name); // empty: nanoseconds. False: it is unknown
 // Reads one slice, or until the batcher is full. False: the text is used up.
-bool sk_lines_read(sk_lines *lines, sk_intake *intake);
+bool sk_lines_read(sk_line_reader *lines, sk_intake *intake);
 
 #endif
