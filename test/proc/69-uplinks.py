@@ -376,6 +376,7 @@ def own_space(nodes, base):
     add(nodes, "gw:events", range(1, 11), 3)
     with Nodes(1) as cloud:
         url = f"redis://127.0.0.1:{cloud.port(1)}"
+        cloud.call(1, "SPACE", "CREATE", "merged", "PREFIX", "gw:te", "PROTOCOL", "crdt")  # it knows only ON_DUPLICATE MAX
         with sender(nodes, 1, "gw:cloud", url):  # node 1 has no copy, and cannot block
             drained(nodes, "gw:cloud")
         nodes.end(1)
