@@ -14,12 +14,12 @@
 
 enum { TIMES = 900, STEP_MS = 1000, VERSIONS = 4, RUN_MAX = 24, BUCKET_TIMES = 7, SETUP_STEPS = 3 };
 
-typedef struct request {
+typedef struct series_request {
     enum { SETS_UP, ADDS, READS } kind;
     uint32_t step, first, count;
     uint8_t version;
     uint8_t least[TIMES]; // the versions that had been acknowledged when it was sent
-} request;
+} series_request;
 
 typedef struct series_state {
     uint32_t step; // of the setup
@@ -28,7 +28,7 @@ typedef struct series_state {
     uint8_t taken_by[TIMES];                  // the node that acknowledged it
     bool at_risk[TIMES];                      // that node stopped, and may not have had it on disk
     bool added, read;                         // after all was healed
-    request requests[SIM_AGENTS];
+    series_request requests[SIM_AGENTS];
 } series_state;
 
 static bool merges(const sim_role_call *call)
@@ -55,7 +55,7 @@ static uint8_t version_of(uint32_t index, double value)
     return version;
 }
 
-static void ask_to_add(const sim_role_call *call, request *own, sk_buffer *out)
+static void ask_to_add(const sim_role_call *call, series_request *own, sk_buffer *out)
 {
     series_state *state = call->state;
     bool late = state->front + RUN_MAX + 8 >= TIMES || (state->front && sk_prng_chance(call->prng, 1, 3));
@@ -78,7 +78,7 @@ static void ask_to_add(const sim_role_call *call, request *own, sk_buffer *out)
 static void ask(const sim_role_call *call, sk_buffer *out)
 {
     series_state *state = call->state;
-    request *own = &state->requests[call->agent];
+    series_request *own = &state->requests[call->agent];
     own->step = state->step;
     own->kind = state->step < (merges(call) ? 1 : SETUP_STEPS) ? SETS_UP
                 : sk_prng_chance(call->prng, 3, 4)             ? ADDS
@@ -102,7 +102,7 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     }
 }
 
-static void judge_range(const sim_role_call *call, const request *own, const sk_resp_value *rows)
+static void judge_range(const sim_role_call *call, const series_request *own, const sk_resp_value *rows)
 {
     const series_state *state = call->state;
     size_t at = 0;
@@ -156,7 +156,7 @@ static void judge_buckets(const sim_role_call *call, sk_node_id id)
 static bool hear(const sim_role_call *call, const sk_resp_value *value)
 {
     series_state *state = call->state;
-    const request *own = &state->requests[call->agent];
+    const series_request *own = &state->requests[call->agent];
     if (call->left) return true;
     if (call->world->healed && sim_is_error(value, "OOM")) state->added = state->read = true;
     if (own->kind == SETS_UP) {

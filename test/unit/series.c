@@ -221,9 +221,10 @@ static void the_encoder_does_not_change(void **state)
     uint8_t chunk[SK_CHUNK_SIZE_MAX];
     uint64_t hash = 0;
     for (uint64_t divisor = 1; divisor < 100000; divisor *= divisor % 3 ? 10 : 7) {
-        for (uint64_t i = 0; i < SK_CHUNK_SAMPLES_MAX; i++)
-            samples[i] =
-                (sk_sample){i * 60000 + i / 100 * 1000, (double)(i * i % 97) / (double)(divisor + i / 250 * 2)};
+        for (uint64_t i = 0; i < SK_CHUNK_SAMPLES_MAX; i++) {
+            uint64_t own = divisor + i / 250 * 2;
+            samples[i] = (sk_sample){i * 60000 + i / 100 * 1000, (double)(i * i % 97) / (double)own};
+        }
         hash = sk_hash64(hash, chunk, sk_chunk_encode(samples, SK_CHUNK_SAMPLES_MAX, true, chunk));
     }
     assert_int_equal(hash, 0x703efe822b160149);

@@ -10,7 +10,7 @@
 #include "redis/series/labels.h"
 #include "redis/series/text.h"
 
-enum part { PART_OPTIONS, PART_SAMPLES, PART_FEEDS, PART_FED };
+enum series_part { PART_OPTIONS, PART_SAMPLES, PART_FEEDS, PART_FED };
 enum { MODULE_END = 0, MODULE_STRING = 5, FOOTER_VERSION = 9 };
 enum { PAGE_SAMPLES = 16 * SK_CHUNK_SAMPLES_MAX, OPTIONS_MAX = 16 + 2 * SK_LABELS_MAX };
 
@@ -22,22 +22,22 @@ bool sk_is_portable_series(sk_slice payload)
     return payload.size >= sizeof beginning + SK_RDB_FOOTER_SIZE && !memcmp(payload.data, beginning, sizeof beginning);
 }
 
-typedef struct transfer {
+typedef struct series_transfer {
     sk_key_batch *batch;
     sk_dumped_key *key;
     sk_server *skein;
     sk_buffer payload, part;
     sk_arena arena;
-} transfer;
+} series_transfer;
 
-static const sk_resp_value *take_reply(transfer *job)
+static const sk_resp_value *take_reply(series_transfer *job)
 {
     const sk_resp_value *reply = sk_server_reply(job->skein);
     if (reply->type == SK_RESP_FAILURE) sk_key_batch_fail(job->batch, job->key, job->skein->problem);
     return reply;
 }
 
-static void end_transfer(transfer *job)
+static void end_transfer(series_transfer *job)
 {
     sk_buffer_deinit(&job->payload);
     sk_buffer_deinit(&job->part);
@@ -46,14 +46,14 @@ static void end_transfer(transfer *job)
 
 // ---- Export ----
 
-static void end_part(transfer *job)
+static void end_part(series_transfer *job)
 {
     sk_write_u8(&job->payload, MODULE_STRING);
     sk_rdb_write_string(&job->payload, sk_buffer_slice(&job->part));
     sk_buffer_clear(&job->part);
 }
 
-static sk_slice text_of(transfer *job, const sk_resp_value *value)
+static sk_slice text_of(series_transfer *job, const sk_resp_value *value)
 {
     char text[24];
     if (value->type != SK_RESP_INTEGER) return value->text;
@@ -62,7 +62,7 @@ static sk_slice text_of(transfer *job, const sk_resp_value *value)
 }
 
 // The default policy is left out, so that a mergeable space takes the series too.
-static void write_options(transfer *job, const sk_resp_value *info)
+static void write_options(series_transfer *job, const sk_resp_value *info)
 {
     static const char *const options[][2] = {{"RETENTION", "retentionTime"},  {"ENCODING", "chunkType"},
                                              {"CHUNK_SIZE", "chunkSize"},     {"DUPLICATE_POLICY", "duplicatePolicy"},
@@ -84,7 +84,7 @@ static void write_options(transfer *job, const sk_resp_value *info)
     end_part(job);
 }
 
-static void write_samples(transfer *job)
+static void write_samples(series_transfer *job)
 {
     const sk_resp_value *page;
     uint64_t from = 0;
@@ -110,7 +110,7 @@ static void write_samples(transfer *job)
     } while (page->count == PAGE_SAMPLES && from <= SK_TIME_MAX);
 }
 
-static void write_rule(transfer *job, enum part kind, sk_slice other, const sk_resp_value *rule)
+static void write_rule(series_transfer *job, enum series_part kind, sk_slice other, const sk_resp_value *rule)
 {
     sk_slice own = job->key->name;
     size_t same = 0;
@@ -125,7 +125,7 @@ static void write_rule(transfer *job, enum part kind, sk_slice other, const sk_r
 }
 
 // Both ends carry a rule, and the one that is imported later makes it.
-static void write_rules(transfer *job, const sk_resp_value *info)
+static void write_rules(series_transfer *job, const sk_resp_value *info)
 {
     const sk_resp_value *rules = sk_resp_field(info, "rules"), *source = sk_resp_field(info, "sourceKey");
     for (size_t i = 0; i < rules->count; i++)
@@ -141,7 +141,7 @@ static void write_rules(transfer *job, const sk_resp_value *info)
 
 void sk_series_export(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein)
 {
-    transfer job = {.batch = batch, .key = key, .skein = skein};
+    series_transfer job = {.batch = batch, .key = key, .skein = skein};
     key->problem = NULL;
     sk_server_send(skein, "TS.INFO %s", key->name);
     sk_resp_value info = sk_resp_copy(&job.arena, take_reply(&job));
@@ -176,7 +176,7 @@ static bool next_part(sk_rdb_reader *parts, sk_buffer *room, uint8_t *kind, sk_s
     return true;
 }
 
-static bool create(transfer *job, sk_slice options)
+static bool create(series_transfer *job, sk_slice options)
 {
     sk_slice argv[2 + OPTIONS_MAX] = {sk_slice_text("TS.CREATE"), job->key->name};
     int count = sk_command_decode(options, argv + 2, OPTIONS_MAX);
@@ -188,7 +188,7 @@ static bool create(transfer *job, sk_slice options)
     return true;
 }
 
-static void send_samples(transfer *job)
+static void send_samples(series_transfer *job)
 {
     if (!job->payload.size) return;
     sk_server_send(job->skein, "TS.INGEST %s %s", job->key->name, sk_buffer_slice(&job->payload));
@@ -196,7 +196,7 @@ static void send_samples(transfer *job)
     sk_buffer_clear(&job->payload);
 }
 
-static bool add_samples(transfer *job, sk_slice chunk, uint64_t *before)
+static bool add_samples(series_transfer *job, sk_slice chunk, uint64_t *before)
 {
     sk_sample block[SK_CHUNK_SAMPLES_MAX];
     size_t count = sk_chunk_decode(chunk, block);
@@ -209,7 +209,7 @@ static bool add_samples(transfer *job, sk_slice chunk, uint64_t *before)
     return count > 0;
 }
 
-static bool add_rule(transfer *job, bool feeds, sk_slice rule)
+static bool add_rule(series_transfer *job, bool feeds, sk_slice rule)
 {
     sk_reader in = sk_reader_make(rule);
     sk_slice own = job->key->name;
@@ -231,7 +231,7 @@ static bool add_rule(transfer *job, bool feeds, sk_slice rule)
 
 void sk_series_import(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein)
 {
-    transfer job = {.batch = batch, .key = key, .skein = skein};
+    series_transfer job = {.batch = batch, .key = key, .skein = skein};
     sk_rdb_reader parts = open_parts(key->payload);
     uint64_t before = 0;
     uint8_t kind;

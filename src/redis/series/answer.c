@@ -331,10 +331,11 @@ static void next_reduced(sk_series_answer *answer)
     sk_value value;
     sk_aggregate all;
     if (answer->reduced_taken == answer->query.rows_max ||
-        !sk_tree_at(&answer->reduced, answer->reduced_taken++, &key, &value)) {
+        !sk_tree_at(&answer->reduced, answer->reduced_taken, &key, &value)) {
         end_group(answer);
         return;
     }
+    answer->reduced_taken++;
     uint64_t time = sk_time_of_key(key.data);
     memcpy(&all, value.bytes.data, sizeof all);
     sk_row row = {answer->query.back ? SK_TIME_MAX - time : time, 1, {sk_aggregate_value(&all, answer->query.reducer)}};
