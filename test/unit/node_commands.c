@@ -54,7 +54,7 @@ static void table_is_whole(void **state)
         char *bar = strchr(name, '|');
         if (!bar) {
             assert_ptr_equal(sk_node_command_find(&sk_node_commands, sk_slice_text(name)), &rows[i]);
-            for (char *at = name; *at; at++) *at = (char)(*at - ('a' - 'A'));
+            for (char *at = name; *at; at++) *at = *at == '.' ? '.' : (char)(*at - ('a' - 'A'));
             assert_ptr_equal(sk_node_command_find(&sk_node_commands, sk_slice_text(name)), &rows[i]);
             continue;
         }
