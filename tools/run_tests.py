@@ -88,6 +88,7 @@ def simulations(protocol):
     yield run("-debug", "debug", "--seeds", f"1..{20 * times}", quick=False)
     if protocol == "raft":
         yield run("-mqtt", "verify", "--preset", "operator", "--workload", "mqtt", "--seeds", f"1..{100 * times}")
+        yield run("-queries", "verify", "--preset", "brief", "--workload", "queries", "--seeds", f"1..{15 * times}")
         yield run("-types", "release", "--workload", "types", "--seeds", "1..10")
         yield run("-types-verify", "verify", "--workload", "types", "--seeds", f"1..{100 * times}")
     for workload in {"raft": ("queue", "pubsub", "feed"), "crdt": ("merge-pubsub",), "causal": ("merge-pubsub",)}.get(protocol, ()):

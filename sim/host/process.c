@@ -14,6 +14,7 @@
 #include "sim/invariants/merging.h"
 #include "sim/invariants/mqtt.h"
 #include "sim/invariants/trace_tla.h"
+#include "sim/workload/workload.h"
 #include "sim/world/recorder.h"
 
 // ---- Turns ----
@@ -351,6 +352,9 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     }
     config->seed = seed;
     config->signer = sim_stub_signer(computer->id);
+    config->process_id = computer->id;
+    snprintf(config->labels, sizeof config->labels, "%s",
+             computer->id % 2 && computer->world->swarm.weights[sim_workload_find("queries")] ? "odd" : "");
     snprintf(config->client_address, sizeof config->client_address, "10.0.0.%" PRIu32 ":6379", computer->id);
     memcpy(config->peer_address, computer->address, sizeof config->peer_address);
     config->resp_port = 6379;

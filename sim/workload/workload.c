@@ -46,6 +46,7 @@ static const sim_workload table[] = {
          sim_workload_append},
     {"series", "samples in order, late and again; ranges and downsampling", sim_workload_register},
     {"merge-series", "the same in a mergeable space, without downsampling", sim_workload_merge_register},
+    {"queries", "NODE QUERY accounts for every target", sim_workload_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

@@ -63,6 +63,7 @@ extern const sk_verb sk_verb_put;
 extern const sk_verb sk_verb_del;
 extern const sk_verb sk_verb_keys;
 extern const sk_verb sk_verb_watch;
+extern const sk_verb sk_verb_query;
 extern const sk_verb sk_verb_pub;
 extern const sk_verb sk_verb_sub;
 extern const sk_verb sk_verb_bridge;

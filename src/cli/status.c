@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/words.h"
 #include "cli/ask.h"
 #include "cli/poller.h"
 #include "cli/cli.h"
@@ -210,6 +211,10 @@ static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *nod
     const sk_space_view *space = sk_view_default_space(node);
     json_t *object = json_pack("{s:i,s:s,s:s,s:b}", "id", (int)node->id, "peer_address", node->peer_address,
                                "client_address", node->client_address, "reachable", node->answered);
+    json_t *labels = json_array();
+    for (sk_slice rest = sk_slice_text(node->labels), label; rest.size && sk_text_next(&rest, ',', &label);)
+        json_array_append_new(labels, json_stringn((const char *)label.data, label.size));
+    json_object_set_new(object, "labels", labels);
     if (!node->answered) {
         json_object_set_new(object, "why", json_string(node->why));
         return object;

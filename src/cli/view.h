@@ -8,6 +8,7 @@
 #define SK_CLI_VIEW_H
 
 #include <stdbool.h>
+#include "base/labels.h"
 #include "resp/resp.h"
 
 enum { SK_VIEW_NODES_MAX = 32, SK_VIEW_SPACES_MAX = 256, SK_VIEW_TEXT_MAX = 96, SK_VIEW_TROUBLES_MAX = 16 };
@@ -41,6 +42,7 @@ typedef struct sk_node_view {
     uint32_t id;
     char peer_address[SK_VIEW_TEXT_MAX];
     char client_address[SK_VIEW_TEXT_MAX];
+    char labels[SK_LABELS_SIZE];
     bool self;     // it gave the list
     bool linked;   // to the node that gave the list
     bool changing; // it is joining or leaving

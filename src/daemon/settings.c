@@ -136,6 +136,8 @@ static const sk_setting rows[] = {
      "(Valkey GLIDE); all nodes still take writes"},
     {"sentinel-name", SK_SETTING_TEXT, FIELD(sentinel_name), "mymaster", 0, 0, NULL,
      "the master's name in SENTINEL MASTERS, for clients that look for theirs in that list (redis-py)"},
+    {"labels", SK_SETTING_TEXT, FIELD(labels), "", 0, 0, NULL,
+     "what this node is and has, such as modbus,zone=north; queries choose nodes by them"},
     {"detector", SK_SETTING_TEXT, FIELD(detector), "swim", 0, 0, NULL,
      "the failure detector: swim, phi or timeout; it probes every second heartbeat-idle"},
     {"power-supply", SK_SETTING_TEXT, FIELD(power_supply), "/sys/class/power_supply", 0, 0, NULL,

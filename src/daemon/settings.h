@@ -73,6 +73,7 @@ typedef struct sk_settings {
     sk_ns leader_dwell, drain_timeout, lazy_interval;
     bool one_master;
     char sentinel_name[64];
+    char labels[512];
     char detector[16];
     char power_supply[240];
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/labels.h"
 #include "base/error.h"
 #include "daemon/listeners.h"
 #include "daemon/security_config.h"
@@ -240,6 +241,8 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (settings->heartbeat_active > settings->heartbeat_idle) {
         return refuse(problem, size, "heartbeat-active: is greater than heartbeat-idle");
     }
+    if (!sk_labels_read(sk_slice_text(settings->labels), (char[SK_LABELS_SIZE]){0}))
+        return refuse(problem, size, "labels: are " SK_LABELS_HELP);
     if (!sk_detect_method_named(settings->detector))
         return refuse(problem, size, "detector: '%s' is none of swim, phi, timeout", settings->detector);
     if (settings->battery_critical > settings->battery_low)

@@ -18,6 +18,8 @@
 #include "node/mqtt/broker.h"
 #include "node/mqtt/mqtt.h"
 #include "node/mqtt/peers.h"
+#include "node/query/ask.h"
+#include "node/query/serve.h"
 
 // A cluster that is being founded starts at the level of its programs.
 static void find_level(sk_node *node)
@@ -56,6 +58,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_coordinator_init(&node->coordinator, &node->env, &node->spaces);
     node->commit_recovery = (sk_commit_recovery){.coordinator = &node->coordinator, .sweep_at = SK_NEVER};
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);
+    sk_queries_init(&node->queries, &node->members, &node->router, &sk_resp_dialect);
     sk_notifier_init(&node->notifier, &node->router, &node->engines);
     node->notifier.subscribers.audience.describe = sk_pubsub_describe;
     sk_access_init(&node->access, &node->engines, &node->clients);
@@ -88,6 +91,7 @@ void sk_node_close(sk_node *node)
     sk_cluster_deinit(&node->cluster);
     sk_access_deinit(&node->access);
     sk_notifier_deinit(&node->notifier);
+    sk_queries_deinit(&node->queries);
     sk_router_deinit(&node->router);
     sk_coordinator_deinit(&node->coordinator);
     sk_signed_heads_close(node->signed_heads);
@@ -241,6 +245,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_cluster_answer_waiters(&node->cluster);
     sk_coordinator_turn(&node->coordinator);
     sk_locked_turn(&node->parking, &node->spaces);
+    sk_queries_turn(&node->queries);
     sk_scrub_turn(&node->scrub);
     if (node->backup.spaces && node->env.now >= node->backup.expires) sk_export_end(&node->backup);
 
@@ -266,6 +271,7 @@ sk_ns sk_node_turn(sk_node *node)
     if (more || sk_members_are_behind(&node->members, sk_cluster_member_table(&node->cluster))) return 0;
     at = sk_earlier(at, sk_clients_deadline(&node->clients));
     at = sk_earlier(at, sk_databases_deadline(&node->router.databases));
+    at = sk_earlier(at, sk_queries_deadline(&node->queries));
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_broker_deadline(&node->broker));
     at = sk_earlier(at, sk_devices_deadline(&node->devices));
@@ -321,6 +327,7 @@ void sk_node_peer_down(sk_node *node, sk_node_id id)
     sk_peer *peer = sk_members_peer(&node->members, id);
     if (!peer || !peer->linked) return;
     sk_peer_down(&node->members, peer);
+    sk_query_lose(&node->queries, id);
     sk_health_link_changed(&node->health, peer);
     sk_adverts_link(&node->notifier.adverts, peer);
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_link_down(sk_engine_of(node->spaces.list[i]), id);
@@ -347,6 +354,8 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
     else if (frame->kind == SK_FRAME_HEALTH) sk_health_receive(&node->health, peer, frame->payload);
     else if (frame->kind == SK_FRAME_MQTT_BATCH || frame->kind == SK_FRAME_MQTT_CONFIRM)
         sk_mqtt_peers_receive(&node->broker, peer->id, frame);
+    else if (frame->kind == SK_FRAME_ASK) sk_query_on_ask(&node->queries, peer->id, frame->payload);
+    else if (frame->kind == SK_FRAME_TELL) sk_query_on_tell(&node->queries, peer->id, frame->payload);
     else if (frame->kind == SK_FRAME_LEVEL) sk_level_receive(&node->members, peer, frame->payload);
     else if (frame->kind == SK_FRAME_USERS) sk_spread_receive(&node->access, peer, frame->payload);
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);

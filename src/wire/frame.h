@@ -44,6 +44,8 @@ enum sk_frame_kind {
     SK_FRAME_USERS = 31, // node/access/spread.h
     SK_FRAME_QUERY = 34, // node/pending/remote_reads.h
     SK_FRAME_RESULT = 35,
+    SK_FRAME_ASK = 36, // node/query/query.h
+    SK_FRAME_TELL = 37,
     SK_FRAME_CERTIFICATES = 47, // between hosts: host/renewal.h
     SK_FRAME_MQTT_BATCH = 52,   // node/mqtt/peers.h
     SK_FRAME_MQTT_CONFIRM = 53,

@@ -117,6 +117,8 @@ def refused_while_mixed(site, old_number):
             return not reply.startswith("TRYAGAIN") and reply  # until its links are up
         said = wait_for(f"node {number} decides", refusal, 60, 0.1)
         check(said.startswith("ERR") and f"node {old_number} runs an older program" in said, said)
+        said = str(site.once(number, "NODE", "QUERY", old_number, "DBSIZE"))
+        check(f"node {old_number} runs a program that is too old" in said, said)
         token = site.call(number, "LOCK", f"lock{number}", 600000)
         said = str(site.once(number, "IFTOKEN", f"lock{number}", token, "MQTT", "PUBLISH", "door", "open"))
         refused = "IFTOKEN takes one plain write" in said or "unknown command 'MQTT'" in said  # an old leader's answer may come first

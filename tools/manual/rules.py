@@ -23,6 +23,7 @@ CAPABILITIES = {
     "docs/using/devices.md",
     "docs/using/from-mosquitto.md",
     "docs/using/ledgers.md",
+    "docs/using/queries.md",
     "docs/using/mqtt.md",
     "docs/using/uplinks.md",
     "docs/using/series.md",

@@ -189,7 +189,8 @@ struct sk_client {
     sk_env *env;
     sk_clients *all;
     const sk_dialect *dialect;
-    void *handle; // the host's; NULL: gone
+    sk_node_host *host; // takes its output: the node's, unless a room has opened it for itself
+    void *handle;       // the host's; NULL: gone
     uint64_t id;
     sk_ns opened, active;
     sk_caller caller;

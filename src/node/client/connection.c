@@ -62,6 +62,7 @@ sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *
     client->dialect = dialect;
     client->env = clients->env;
     client->all = clients;
+    client->host = clients->env->host;
     client->handle = handle;
     client->id = clients->next_id++;
     snprintf(client->address, sizeof client->address, "%s", address);

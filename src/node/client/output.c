@@ -78,7 +78,7 @@ void sk_clients_release(sk_clients *clients)
 
 static void hang_up(sk_client *client)
 {
-    client->env->host->ops->client_close(client->env->host, client->handle, &client->out);
+    client->host->ops->client_close(client->host, client->handle, &client->out);
     client->out = (sk_buffer){0};
     sk_client_gone(client);
 }
@@ -131,7 +131,7 @@ void sk_clients_shed(sk_clients *clients)
 static void flush(sk_client *client)
 {
     if (client->out.size && !client->draining && !client->flooded) {
-        client->env->host->ops->client_output(client->env->host, client->handle, &client->out);
+        client->host->ops->client_output(client->host, client->handle, &client->out);
         client->draining = client->out.size > 0;
         if (!client->draining) sk_buffer_reset(&client->out, SK_CLIENT_OUTPUT_KEPT);
     }
@@ -151,7 +151,7 @@ static void flush(sk_client *client)
     if (client->stalled && !client->draining) sk_client_reconsider(client);
     if (client->resume) {
         client->resume = false;
-        client->env->host->ops->client_resume(client->env->host, client->handle);
+        client->host->ops->client_resume(client->host, client->handle);
     }
 }
 

@@ -21,6 +21,7 @@
 #include "node/notify/notify.h"
 #include "node/observe/reports.h"
 #include "node/observe/wear.h"
+#include "node/query/query.h"
 #include "node/scrub/scrub.h"
 #include "node/space/facts.h"
 
@@ -83,6 +84,7 @@ struct sk_node {
     sk_coordinator coordinator;
     sk_commit_recovery commit_recovery;
     sk_router router;
+    sk_queries queries;
     sk_notifier notifier;
     sk_access access;
     sk_broker broker;

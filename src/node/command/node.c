@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "node/cluster/voters.h"
 #include "node/command/trouble.h"
+#include "node/query/targets.h"
 
 // A flat array of names and values for each node, the same in RESP2 and RESP3.
 void sk_node_run_node_list(sk_node_call *call)
@@ -16,7 +17,7 @@ void sk_node_run_node_list(sk_node_call *call)
         const sk_member_record *member = &node->members.list[i];
         bool self = member->id == node->env.identity.node;
         const sk_peer *peer = self ? NULL : sk_members_peer(&call->node->members, member->id);
-        sk_reply_array(reply, 16);
+        sk_reply_array(reply, 18);
         sk_reply_text(reply, "id");
         sk_reply_integer(reply, member->id);
         sk_reply_text(reply, "peer_address");
@@ -31,6 +32,10 @@ void sk_node_run_node_list(sk_node_call *call)
         bool waits = member->state == SK_STATE_ACTIVE && sk_voter_awaits_seat(&node->health, &node->spaces, member->id);
         sk_pair_text(reply, "state", sk_member_state_name(waits ? SK_STATE_JOINING : member->state));
         sk_pair_text(reply, "seen_at", member->seen);
+        sk_slice labels;
+        (void)sk_query_labels(&node->queries, member->id, &labels);
+        sk_reply_text(reply, "labels");
+        sk_reply_bulk(reply, labels);
     }
 }
 

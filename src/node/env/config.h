@@ -2,6 +2,7 @@
 #ifndef SK_NODE_ENV_CONFIG_H
 #define SK_NODE_ENV_CONFIG_H
 
+#include "base/labels.h"
 #include "base/log_history.h"
 #include "crypto/sign.h"
 #include "detect/methods.h"
@@ -43,6 +44,7 @@ typedef struct sk_node_config {
     sk_mqtt_config mqtt;
     bool one_master; // only the leader of the default space calls itself a master
     char sentinel_name[64];
+    char labels[SK_LABELS_SIZE];
     sk_wal_config wal;
     sk_ns request_timeout;
     sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it
