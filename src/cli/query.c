@@ -144,7 +144,7 @@ typedef struct followed_node {
     char cursors[STREAMS_MAX][ID_SIZE];
 } followed_node;
 
-typedef struct follower {
+typedef struct stream_follower {
     asker *asker;
     char **keys, **from;
     size_t key_count, count;
@@ -152,10 +152,10 @@ typedef struct follower {
     bool away;  // the node that we talk to
     bool more;  // a batch was full
     followed_node nodes[NODES_MAX];
-} follower;
+} stream_follower;
 
 // `$` stands for the newest entry only where the first round finds it. Elsewhere nothing may be skipped.
-static followed_node *node_of(follower *self, int64_t id)
+static followed_node *node_of(stream_follower *self, int64_t id)
 {
     for (size_t i = 0; i < self->count; i++) {
         if (self->nodes[i].id == id) return &self->nodes[i];
@@ -182,7 +182,7 @@ static int on_error(followed_node *node, sk_slice error)
     return 0;
 }
 
-static int read_on(follower *self, followed_node *node, size_t stream)
+static int read_on(stream_follower *self, followed_node *node, size_t stream)
 {
     char id[24], batch[16];
     (void)snprintf(id, sizeof id, "%lld", (long long)node->id);
@@ -211,7 +211,7 @@ static int read_on(follower *self, followed_node *node, size_t stream)
     return fflush(stdout) ? SK_EXIT_FAILED : 0;
 }
 
-static int follow_stream(follower *self, size_t stream)
+static int follow_stream(stream_follower *self, size_t stream)
 {
     const char *command[] = {"XREVRANGE", self->keys[stream], "+", "-", "COUNT", "1"};
     const sk_resp_value *reply = ask(self->asker, self->asker->targets, sizeof command / sizeof *command, command);
@@ -263,7 +263,7 @@ static int follow(asker *asking)
     for (size_t i = 0; good && i < keys; i++) good = is_start(words[2 + keys + i]);
     if (!good)
         return sk_cli_usage(arguments->verb, "--follow takes XREAD STREAMS, up to 16 keys, and an id or $ for each");
-    follower *self = sk_alloc_zeroed(sizeof *self);
+    stream_follower *self = sk_alloc_zeroed(sizeof *self);
     self->asker = asking;
     self->keys = words + 2;
     self->from = words + 2 + keys;
