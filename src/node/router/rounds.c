@@ -40,9 +40,11 @@ bool sk_router_work(sk_router *router)
         sk_client *client = SK_CONTAINER(asked.next, sk_client, working);
         sk_list_remove(&client->working);
         bool late = sk_quota_all_taken(router->clients);
-        if (client->wait && client->wait->when != SK_WAIT_SLICES) sk_wait_poll(client);
+        bool polls = client->wait && client->wait->when != SK_WAIT_SLICES;
+        if (polls) sk_wait_poll(client);
         else more |= work_for(router, client);
-        if (!sk_list_empty(&client->working)) continue; // its topic changed meanwhile
+        more |= polls && client->wait && client->wait->when == SK_WAIT_SLICES; // it has begun its slices
+        if (!sk_list_empty(&client->working)) continue;                        // its topic changed meanwhile
         if (client->wait && client->wait->when == SK_WAIT_TOLD) {
             sk_list_push_back(&router->clients->idle, &client->working);
             if (client->wait->deadline < router->clients->idle_until)
