@@ -140,7 +140,7 @@ def messages(directory: str, count: int, settings: str) -> Run:
 
 def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="script/bench series", description=__doc__)
-    parser.add_argument("--samples", type=int, default=4_000_000)
+    parser.add_argument("--samples", type=int, default=3_000_000)
     parser.add_argument("--series", type=int, default=1000)
     parser.add_argument("--messages", type=int, default=200_000)
     parser.add_argument("--rounds", type=int, default=3)

@@ -42,7 +42,7 @@ uint32_t sk_read_u32(sk_reader *reader)
 uint64_t sk_read_u64(sk_reader *reader)
 {
     const uint8_t *at = take(reader, 8);
-    return at ? get(at, 8) : 0;
+    return at ? sk_get_u64(at) : 0;
 }
 
 static __attribute__((noinline)) uint64_t read_varint_by_bytes(sk_reader *reader)
@@ -110,7 +110,8 @@ uint8_t *sk_put_u32(uint8_t *at, uint32_t value)
 
 uint8_t *sk_put_u64(uint8_t *at, uint64_t value)
 {
-    for (int i = 0; i < 8; i++) at[i] = (uint8_t)(value >> (8 * i));
+    value = htole64(value);
+    memcpy(at, &value, 8);
     return at + 8;
 }
 
@@ -131,7 +132,9 @@ uint32_t sk_get_u32(const uint8_t *at)
 
 uint64_t sk_get_u64(const uint8_t *at)
 {
-    return get(at, 8);
+    uint64_t value;
+    memcpy(&value, at, 8);
+    return le64toh(value);
 }
 
 size_t sk_varint_size(uint64_t value)

@@ -21,7 +21,8 @@ static size_t find_quoted(sk_csv *csv, sk_slice *cell)
     sk_slice text = csv->rest;
     size_t first = after_spaces(text, 0), lines = 0;
     first += first < text.size && text.data[first] == '='; // ="007" keeps a spreadsheet from changing it
-    if (first == text.size || text.data[first++] != '"') return 0;
+    if (first == text.size || text.data[first] != '"') return 0;
+    first++;
     for (size_t at = first; at < text.size && at < QUOTED_SIZE_MAX; at++) {
         lines += text.data[at] == '\n';
         if (text.data[at] != '"') continue;
@@ -66,12 +67,17 @@ bool sk_csv_next(sk_csv *csv, sk_csv_row *row)
     return row->count > 0;
 }
 
+static bool is_one_of(uint8_t byte, const char *bytes)
+{
+    return byte && strchr(bytes, byte);
+}
+
 // Does a guard belong before this place? An apostrophe counts, so that a guard can be told from the text's own.
 static bool is_risky(sk_slice text, size_t at)
 {
-    if (at && !memchr(";\t\r\n", text.data[at - 1], 4)) return false;
+    if (at && !is_one_of(text.data[at - 1], ";\t\r\n")) return false;
     at = after_spaces(text, at);
-    return at < text.size && memchr("=+-@'\"\t\r", text.data[at], 8);
+    return at < text.size && is_one_of(text.data[at], "=+-@'\"\t\r");
 }
 
 void sk_csv_append_text(sk_buffer *out, sk_slice text)

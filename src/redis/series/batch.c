@@ -22,9 +22,12 @@ bool sk_batch_open(sk_batch *batch, sk_slice bytes)
     batch->head.labels_in_key = flags & FLAG_LABELS_IN_KEY;
     batch->head.retention_ms = sk_read_varint(&batch->rest);
     batch->head.labels = sk_read_sized(&batch->rest);
-    sk_batch all = *batch;
-    for (sk_sample sample; sk_batch_next(&all, &sample);) batch->count++;
-    return sk_reader_done(&all.rest) && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
+    sk_reader all = batch->rest;
+    for (uint64_t time = 0; sk_reader_left(&all); all.at += 8, batch->count++) {
+        time += sk_unzigzag(sk_read_varint(&all));
+        if (time > SK_TIME_MAX || sk_reader_left(&all) < 8) return false;
+    }
+    return sk_reader_done(&all) && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
 }
 
 bool sk_batch_next(sk_batch *batch, sk_sample *out)

@@ -254,9 +254,10 @@ static size_t read_line(sk_line_reader *lines, sk_intake *intake, split_line *in
         if (why) sk_intake_complain(intake, intake->origin, (sk_slice){0}, sk_slice_text(why));
         else work = store(in, intake);
     }
-    const uint8_t *next = first;
-    while ((next = memchr(next, '\n', (size_t)(end - next))) && next++ < in->at) intake->origin++;
-    size_t size = next ? (size_t)(next - first) : lines->rest.size;
+    const uint8_t *last = memchr(first, '\n', lines->rest.size);
+    for (; last && last < in->at; intake->origin++)
+        last = memchr(last + 1, '\n', (size_t)(end - last - 1)); // in strings
+    size_t size = last ? (size_t)(last + 1 - first) : lines->rest.size;
     lines->rest = sk_text_after(lines->rest, size);
     return size + work / 4;
 }
