@@ -104,10 +104,31 @@ static void unpack(sk_slice input)
     sk_buffer_deinit(&out);
 }
 
+// Any bits, and the decimals that they suggest, come back from a batch unchanged.
+static void round_trip(sk_slice input)
+{
+    for (sk_reader in = sk_reader_make(input); sk_reader_left(&in) >= 8;) {
+        uint64_t bits = sk_read_u64(&in);
+        const double values[] = {sk_double_of(bits), (int32_t)bits / 1e3, (int16_t)bits / 1e6, (int8_t)bits, -0.0};
+        for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+            sk_buffer bytes = {0};
+            sk_batch batch;
+            sk_sample back;
+            sk_batch_begin(&bytes, &(sk_batch_head){0});
+            sk_batch_add(&bytes, 0, (sk_sample){bits >> 1, values[i]});
+            SK_ASSERT(sk_batch_open(&batch, sk_buffer_slice(&bytes)) && batch.count == 1 &&
+                      sk_batch_next(&batch, &back));
+            SK_ASSERT(back.time == bits >> 1 && sk_bits_of(back.value) == sk_bits_of(values[i]));
+            sk_buffer_deinit(&bytes);
+        }
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     sk_slice input = sk_text_after(sk_slice_make(data, size), size > 0);
     switch (size ? data[0] : 0) {
+    case 'b': round_trip(input); break;
     case 'l': read_samples(input, true); break;
     case 'w': read_samples(input, false); break;
     case 'r': read_queries(input); break;

@@ -1,6 +1,24 @@
 #include "redis/series/batch.h"
 
-enum { FLAG_LABELS_IN_KEY = 1 };
+enum { FLAG_LABELS_IN_KEY = 1, PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
+
+// The quotient of two exact doubles is rounded alike on every processor.
+static double decimal_of(uint64_t code)
+{
+    static const double powers[] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7};
+    return (double)(int64_t)sk_unzigzag(code >> 3) / powers[code & 7];
+}
+
+// Batches fill the log, in memory and on flash, and most sensors give short decimals.
+static uint64_t code_of(double value)
+{
+    if (!(value > -1e9 && value < 1e9)) return NO_DECIMAL;
+    int64_t digits = (int64_t)(value * 1e6 + (value < 0 ? -0.5 : 0.5));
+    uint64_t places = PLACES_MAX;
+    for (; places && digits % 10 == 0; places--) digits /= 10;
+    uint64_t code = sk_zigzag((uint64_t)digits) << 3 | places;
+    return sk_bits_of(decimal_of(code)) == sk_bits_of(value) ? code : NO_DECIMAL;
+}
 
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 {
@@ -11,8 +29,11 @@ void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 
 void sk_batch_add(sk_buffer *out, uint64_t before, sk_sample sample)
 {
-    sk_write_varint(out, sk_zigzag(sample.time - before));
-    sk_write_u64(out, sk_bits_of(sample.value));
+    uint64_t code = code_of(sample.value);
+    uint8_t *at = sk_buffer_reserve(out, SAMPLE_SIZE_MAX);
+    at = sk_put_varint(sk_put_varint(at, sk_zigzag(sample.time - before)), code);
+    if (code == NO_DECIMAL) at = sk_put_u64(at, sk_bits_of(sample.value));
+    out->size = (size_t)(at - out->data);
 }
 
 bool sk_batch_open(sk_batch *batch, sk_slice bytes)
@@ -23,9 +44,10 @@ bool sk_batch_open(sk_batch *batch, sk_slice bytes)
     batch->head.retention_ms = sk_read_varint(&batch->rest);
     batch->head.labels = sk_read_sized(&batch->rest);
     sk_reader all = batch->rest;
-    for (uint64_t time = 0; sk_reader_left(&all); all.at += 8, batch->count++) {
+    for (uint64_t time = 0; sk_reader_left(&all); batch->count++) {
         time += sk_unzigzag(sk_read_varint(&all));
-        if (time > SK_TIME_MAX || sk_reader_left(&all) < 8) return false;
+        if (sk_read_varint(&all) == NO_DECIMAL) sk_read_u64(&all);
+        if (time > SK_TIME_MAX || all.bad) return false;
     }
     return sk_reader_done(&all) && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
 }
@@ -34,14 +56,14 @@ bool sk_batch_next(sk_batch *batch, sk_sample *out)
 {
     if (!sk_reader_left(&batch->rest)) return false;
     out->time = batch->time += sk_unzigzag(sk_read_varint(&batch->rest));
-    out->value = sk_double_of(sk_read_u64(&batch->rest));
+    uint64_t code = sk_read_varint(&batch->rest);
+    out->value = code == NO_DECIMAL ? sk_double_of(sk_read_u64(&batch->rest)) : decimal_of(code);
     if (out->time > SK_TIME_MAX) batch->rest.bad = true;
     return !batch->rest.bad;
 }
 
 size_t sk_batches_samples(size_t argc, const sk_slice *argv)
 {
-    enum { SAMPLE_SIZE_MAX = SK_VARINT_SIZE_MAX + 8 };
     size_t count = 0;
     for (size_t i = 2; i < argc && count <= SK_INGEST_SAMPLES; i += 2) {
         sk_batch batch = {.count = argv[i].size / SAMPLE_SIZE_MAX};

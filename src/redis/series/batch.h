@@ -2,7 +2,8 @@
 // series in one entry and parses no text. Absent series are created. A sample overwrites one with the same time.
 //
 //     flags; retention in a varint; the labels with their size; then for each sample:
-//     its time less the one before, zigzagged in a varint; its value in eight bytes
+//     its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
+//     A value that is no such decimal has 7 there, and then its eight bytes
 //
 // The reply is an array: the number of samples that were stored, then for each batch that was not stored whole its
 // index, how many of its samples were refused, and the first error as a string.
