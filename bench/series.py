@@ -1,4 +1,4 @@
-"""script/bench series: line protocol into Skein, VictoriaMetrics and InfluxDB, their memory, aggregation, and messages into series."""
+"""script/bench series: line protocol into Skein, VictoriaMetrics and InfluxDB, their memory, aggregation, and messages through a rule."""
 import argparse
 import contextlib
 import http.client
@@ -119,23 +119,27 @@ def publication(at: int, first_ms: int) -> bytes:
 
 
 def messages(directory: str, count: int, settings: str) -> Run:
-    """Of 100 devices, through MQTT LINK."""
+    """Of 100 devices, through MQTT LINK and a rule that compares every sample with a threshold."""
     first_ms = int(time.time()) * 1000 - count * 10
     packets = b"".join(publication(at, first_ms) for at in range(count))
     with Directory(directory) as home, clusters.Ground(home, 1, settings) as ground, ground.client(1, 120) as client:
         client.call("MQTT", "LINK", "air/+", "SERIES", "air", "TIME", "at", "LABELS", "device")
+        ruled = client.pipeline([("RULE", "CREATE", "hot", "SERIES", "FILTER", "__name__=air_temp", "ABOVE", 30, "CLEAR", 20)]) == ["OK"]
         wait_for("it serves MQTT", lambda: ground.info(1)["mqtt_attached"] == "1")
 
-        def stored() -> float:
-            found = client.call("TS.MRANGE", "-", "+", "AGGREGATION", "count", 10**10, "FILTER", "__name__=air_temp")
-            return sum(float(value) for _, _, rows in found for _, value in rows)
+        def taken() -> Any:
+            if not ruled:
+                found = client.call("TS.MRANGE", "-", "+", "AGGREGATION", "count", 10**10, "FILTER", "__name__=air_temp")
+                return sum(float(value) for _, _, rows in found for _, value in rows)
+            found = client.call("RULE", "INFO", "hot")
+            return found[found.index(b"inputs") + 1]
         with socket.create_connection(("127.0.0.1", int(ground.wait_line(r"mqtt 127\.0\.0\.1:")[1].split(":")[-1])), 120) as device:
             device.sendall(b"\x10\x0d\x00\x04MQTT\x04\x02\x00\x00\x00\x01b")
             check(device.recv(4) == b"\x20\x02\x00\x00", "the broker refuses")
             began = time.monotonic()
             device.sendall(packets)
-            wait_for("all are stored", lambda: stored() == count, 120, 0.02)
-            return {"linked": count / (time.monotonic() - began)}
+            wait_for("all are taken", lambda: taken() == count, 120, 0.02)
+            return {"per_second": count / (time.monotonic() - began), "ruled": ruled}
 
 
 def main(words: list[str]) -> int:
@@ -170,5 +174,6 @@ def main(words: list[str]) -> int:
     text = (f"{machine_text(raw['machine'])}. {count:,} samples of {series:,} series as line protocol, from {WRITERS} writers, {BODY_LINES:,} lines a "
             f"request; medians of {arguments.rounds}. Skein and InfluxDB sync before they answer. VictoriaMetrics does not, and is timed until it has "
             "flushed.\n\n" + table(["system", "samples/s", "processor ns a sample", "peak MiB a node", "samples/s averaged"], rows) +
-            f"\n\nOne node makes samples of {short(middle(raw['messages'], 'linked'))} MQTT messages a second.")
+            f"\n\nOne node takes {short(middle(raw['messages'], 'per_second'))} MQTT messages a second through a link to series" +
+            (" and a rule." if middle(raw["messages"], "ruled") else "; this build has no rules."))
     return int(finish(arguments, "series", text, raw))

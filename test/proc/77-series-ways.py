@@ -90,6 +90,20 @@ def export_and_plot(series):
     series("plot", "long", "--from", "1h", code=1)
 
 
+def alarms(series):
+    site = series.site
+    for at, value in enumerate((20, 95, 88, 80, 20)):
+        for key in ("oven", "another oven"):
+            site.call(1, "TS.ADD", key, T0 + at * 60000, value, "LABELS", "kind", "oven")
+            if event := {95: "firing", 80: "resolved"}.get(value):
+                site.call(1, "XADD", "alarms", "*", "rule", "hot", "event", event, "series", key, "time", T0 + at * 60000, "value", value)
+    lines = series("plot", "oven", "--width", "64")[0].splitlines()
+    expect(lines[12], "    alarms  " + " " * 12 + "▲" + "━" * 25 + "▽")
+    expect([line.split() for line in lines[14:]], [["2024-03-14T09:31:00Z", "hot", "firing", "95"], ["2024-03-14T09:33:00Z", "hot", "resolved", "80"]])
+    check(series("plot", "oven", "--from", str(T0 + 120000))[0].splitlines()[12].startswith("    alarms  ━"), "it began earlier")
+    series("plot", "oven", "--alarms", "oven", code=1)
+
+
 def topics(site, series):
     site.create_space("own", "raft")
     site.call(1, "MQTT", "LINK", "site/+/#", "SERIES", "air", "RETENTION", 3600000, "LABELS", "room", "sensor")
@@ -128,7 +142,7 @@ def main():
     with Brokers(1) as site:
         site.wait_all_serve()
         series = Tool(site)
-        for part in (saved_forms, unclear_files, export_and_plot):
+        for part in (saved_forms, unclear_files, export_and_plot, alarms):
             part(series)
         topics(site, series)
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "cli/series/series.h"
+#include "cli/series/alarms.h"
 
 enum { ROWS = 12, DOTS_HIGH = 4 * ROWS, MARGIN = 12, WIDTH_MIN = 64, WIDTH_MAX = 500, GAP_FACTOR = 4 };
 
@@ -97,7 +97,7 @@ static void draw(plot *chart)
     }
 }
 
-static void print(const plot *chart)
+static void print(const plot *chart, const sk_alarms *alarms)
 {
     sk_buffer out = {0};
     char from[SK_TIME_TEXT_MAX], to[SK_TIME_TEXT_MAX];
@@ -112,9 +112,11 @@ static void print(const plot *chart)
         sk_buffer_append_byte(&out, '\n');
     }
     fwrite(out.data, 1, out.size, stdout);
+    sk_alarms_print_marks(alarms, MARGIN, chart->from, 2 * chart->step, chart->columns);
     size_t size = sk_series_time(from, chart->from).size;
     sk_series_time(to, chart->to);
     printf("%*s%s%*s\n", MARGIN, "", from, (int)(chart->columns - size), to);
+    sk_alarms_print_list(alarms);
     sk_buffer_deinit(&out);
 }
 
@@ -148,7 +150,10 @@ int sk_series_plot(sk_series_session *session)
         fputs("skein series: there is no number to draw in this span of time\n", stderr);
         return SK_EXIT_FAILED;
     }
+    sk_alarms alarms = {0};
+    code = sk_alarms_read(&alarms, session, chart.key);
     draw(&chart);
-    print(&chart);
-    return 0;
+    if (!code) print(&chart, &alarms);
+    sk_alarms_deinit(&alarms);
+    return code;
 }

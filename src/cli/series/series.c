@@ -19,6 +19,7 @@ static const sk_flag flags[] = {
     {"--time-unit", NULL, "UNIT", "import: times are numbers of s, ms, us or ns since 1970, or a spreadsheet's days"},
     {"--dates", NULL, "ORDER", "import: dmy, mdy or ymd, if the file does not show it"},
     {"--decimal", NULL, "MARK", "import: point or comma, if the file does not show it"},
+    {"--alarms", NULL, "STREAM", "plot: where rules append their events (default: alarms, if it exists)"},
     {"--width", NULL, "COLUMNS", "plot: default: the terminal's"},
     SK_FLAGS_SERVER,
 };
@@ -38,7 +39,7 @@ int sk_series_call(sk_series_session *session, size_t argc, const sk_slice *argv
         fprintf(stderr, "skein series: %s\n", remote->problem);
         return SK_EXIT_UNAVAILABLE;
     }
-    if ((*reply)->type != SK_RESP_FAILURE) return 0;
+    if ((*reply)->type != SK_RESP_FAILURE || session->is_optional) return 0;
     fprintf(stderr, "skein series: %.*s: %.*s\n", (int)argv[1].size, (const char *)argv[1].data,
             (int)(*reply)->text.size, (const char *)(*reply)->text.data);
     return sk_cli_exit_code((*reply)->text);

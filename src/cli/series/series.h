@@ -9,6 +9,7 @@ typedef struct sk_series_session {
     const sk_arguments *arguments;
     sk_remote remote;
     uint64_t from, to; // of --from and --to
+    bool is_optional;  // a refusal of the next calls is no failure
 } sk_series_session;
 
 // These return an exit code, and have printed the reason.
