@@ -74,6 +74,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     int error = sk_cluster_recover(&node->cluster, problem, problem_size);
     if (!error) find_level(node);
     if (!error) sk_broker_start(&node->broker);
+    if (!error) sk_devices_start(&node->devices);
     if (!error) error = sk_config_start(node, problem, problem_size);
     if (!error) error = sk_access_start(&node->access, problem, problem_size);
     if (error) sk_node_close(node);
@@ -128,7 +129,7 @@ bool sk_node_stopping(sk_node *node)
     if (!sk_engines_are_idle(&node->engines) || !sk_cluster_is_idle(&node->cluster)) return false;
     if (!sk_list_empty(&node->clients.dirty)) return false;
     if (!sk_coordinator_is_idle(&node->coordinator) || !sk_list_empty(&node->parking.locked)) return false;
-    if (!sk_scrub_is_idle(&node->scrub)) return false;
+    if (!sk_scrub_is_idle(&node->scrub) || !sk_devices_are_idle(&node->devices)) return false;
     sk_wal_conclude(node->engines.wal);
     return !sk_wal_busy(node->engines.wal);
 }

@@ -1,7 +1,9 @@
 # all: cuts a node off and restarts it
 """Topics of crdt and causal spaces: they are delivered once in a whole cluster, go on at a gateway that is cut off, also after its restart,
-and merge afterwards. Links append to the gateway's own space meanwhile."""
+and merge afterwards. Links append to the gateway's own space meanwhile, and registered devices log in."""
+import hashlib
 import itertools
+import os
 
 from harness import check, expect, Playground, RespError, run, wait_for
 from mqtt import Client, Closed, DISCONNECT, KEEP_RETAIN, NO_LOCAL, PUBACK
@@ -99,6 +101,39 @@ def payloads(site, number, key):
     return [entry[1][3].decode() for entry in site.call(number, "XRANGE", key, "-", "+")]
 
 
+def login(name):
+    return name, name * 20
+
+
+def register(site):
+    """No snapshot has these."""
+    site.call(1, "SPACE", "CREATE", "devices", "PREFIX", "devices/", "PROTOCOL", "crdt", "OPTION", "mqtt", "yes")
+    for name in "gate", "stolen", "banned":
+        site.call(1, "DEVICE", "ADD", name, "SHA256", hashlib.sha256(login(name)[1].encode()).hexdigest())
+    site.call(1, "DEVICE", "SET", "stolen", "SHA256", "0" * 64)
+    site.call(1, "DEVICE", "SET", "banned", "DISABLED", "yes")
+    site.call(1, "DEVICE", "ADD", "leaf", "VIA", "gate")
+
+    def kept():
+        path = os.path.join(site.ground.folder, "3", "logins")
+        if not os.path.exists(path):
+            return False
+        with open(path, "rb") as file:
+            return b"leaf" in file.read()
+    wait_for("the gateway has kept the logins", kept, 60)
+
+
+def devices_are_served(site):
+    gate = site.connect(3, "any", login=login("gate"))
+    gate.subscribe("devices/leaf/#", 0)
+    expect([gate.publish(f"devices/{name}/a", 1) for name in ("gate", "stolen")], [0, 0x87])
+    gate.send(gate.publication("devices/leaf/a", "its own"))
+    expect(gate.payloads(1), ["its own"])
+    gate.goodbye()
+    for name, secret in ("x", login("stolen")), ("x", login("banned")), ("gate", ()):
+        expect(Client(site.ports[3], name, login=secret).code, 0x87)
+
+
 def cut_off(site):
     logger = site.connect(1, "logger", **STORED)
     logger.subscribe("site/data")
@@ -131,12 +166,14 @@ def cut_off(site):
     expect(panel.receive().payload, "gateway")
     sensor.drop()
     expect(panel.receive().payload, "lost")
+    devices_are_served(site)
 
     site.ground.act("kill", 3)
     site.ground.act("start", 3)
     site.connect(1, "switch").publish("site/lamp", "centre", retain=True)
     panel, sensor = site.connect(3, "panel"), site.connect(3, "sensor", version=4)
     check(not site.attached(3), "the gateway is not cut off any more")
+    devices_are_served(site)
     panel.subscribe("site/+")
     expect({one.topic: one.payload for one in (panel.receive(), panel.receive())}, {"site/lamp": "gateway", "site/valve": "open"})
     for number in range(5, 10):
@@ -207,6 +244,7 @@ def main():
         in_a_whole_cluster(site, "hall")
         a_will_hides_the_key_until_the_next_message(site)
         links(site)
+        register(site)
         cut_off(site)
         many_under_way(site)
         a_space_fills_and_goes(site)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include "base/hash.h"
+#include "node/devices/kept.h"
 #include "node/devices/login.h"
 #include "node/devices/presence.h"
 #include "node/mqtt/lanes.h"
@@ -23,7 +24,9 @@ static sk_devices *attached(void *owner)
 static enum sk_mqtt_verdict log_in(void *owner, sk_mqtt_connection *connection, const sk_mqtt_connect *connect,
                                    uint32_t *user)
 {
-    return sk_devices_exist(owner) ? sk_device_log_in(owner, connection, connect, user) : SK_MQTT_NOT_MINE;
+    sk_devices *devices = owner;
+    if (!sk_devices_exist(devices) && !devices->kept.rows.count) return SK_MQTT_NOT_MINE;
+    return sk_device_log_in(devices, connection, connect, user);
 }
 
 static void on_presence(void *owner, const sk_mqtt_connection *connection, bool connected)
@@ -34,7 +37,7 @@ static void on_presence(void *owner, const sk_mqtt_connection *connection, bool 
 static bool owns(void *owner, const sk_mqtt_connection *connection, bool writes, sk_slice topic)
 {
     sk_slice whose;
-    if (!sk_device_owns(connection, writes, topic, &whose)) return false;
+    if (!sk_device_owns(owner, connection, writes, topic, &whose)) return false;
     if (writes && connection->phase == SK_MQTT_OPEN && !sk_slice_equal(whose, connection->id) && attached(owner))
         sk_presence_heard(owner, whose, true);
     return true;
@@ -90,13 +93,21 @@ void sk_devices_init(sk_devices *devices, sk_broker *broker)
     *devices = (sk_devices){.broker = broker};
     sk_tree_init(&devices->notes, &devices->garbage);
     sk_tree_init(&devices->due, &devices->garbage);
+    sk_tree_init(&devices->kept.rows, &devices->garbage);
     broker->local.seen = &devices->notes;
     broker->hooks = (sk_mqtt_hooks){
         .owner = devices, .log_in = log_in, .presence = on_presence, .owns = owns, .wants = wants, .record = on_record};
 }
 
+void sk_devices_start(sk_devices *devices)
+{
+    sk_kept_logins_load(devices);
+}
+
 void sk_devices_deinit(sk_devices *devices)
 {
+    sk_tree_drop(&devices->kept.rows);
+    sk_buffer_deinit(&devices->kept.file.bytes);
     sk_tree_drop(&devices->notes);
     sk_tree_drop(&devices->due);
     sk_tree_garbage_deinit(&devices->garbage);
@@ -106,12 +117,18 @@ void sk_devices_deinit(sk_devices *devices)
 void sk_devices_turn(sk_devices *devices)
 {
     sk_presence_follow_life(devices);
+    sk_kept_logins_turn(devices);
     sk_presence_turn(devices);
 }
 
 sk_ns sk_devices_deadline(const sk_devices *devices)
 {
-    return sk_presence_deadline(devices);
+    return sk_earlier(sk_presence_deadline(devices), sk_kept_logins_deadline(devices));
+}
+
+bool sk_devices_are_idle(const sk_devices *devices)
+{
+    return !devices->kept.writing;
 }
 
 // ---- Figures ----

@@ -3,6 +3,7 @@
 //
 //   devices.c    the hooks; which messages need an entry; INFO and metrics
 //   login.h      who a device is, and which topics are its own
+//   kept.h       logins for a node that restarts while it is cut off
 //   presence.h   which changes of presence to log, and when
 //   state.h      what those share
 #ifndef SK_NODE_DEVICES_DEVICES_H
@@ -11,9 +12,11 @@
 #include "node/devices/state.h"
 
 void sk_devices_init(sk_devices *devices, sk_broker *broker);
+void sk_devices_start(sk_devices *devices);  // after the broker
 void sk_devices_deinit(sk_devices *devices); // after the broker
 void sk_devices_turn(sk_devices *devices);   // before the broker's
 sk_ns sk_devices_deadline(const sk_devices *devices);
+bool sk_devices_are_idle(const sk_devices *devices); // nothing is on its way to the disk
 
 void sk_devices_append_info(const sk_devices *devices, sk_buffer *out);
 void sk_devices_append_metrics(const sk_devices *devices, sk_buffer *out);

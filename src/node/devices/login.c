@@ -6,6 +6,7 @@
 #include "crypto/sha256.h"
 #include "mqtt/topic.h"
 #include "node/client/admission.h"
+#include "node/devices/kept.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/lanes.h"
 #include "redis/device/apply.h"
@@ -96,9 +97,9 @@ enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *c
     *user = 0;
     if (connection->references > 1) return SK_MQTT_UNDECIDED; // it waits for its entry
     sk_slice certified = sk_slice_text(client->certified ? client->certified : "");
-    if (sk_device_get(broker->keyspace, certified, &device) && device.fields[SK_DEVICE_CERTIFICATE].size)
+    if (sk_device_last_known(devices, certified, &device) && device.fields[SK_DEVICE_CERTIFICATE].size)
         return accept_device(devices, connection, certified, &device, user);
-    bool named = sk_device_get(broker->keyspace, connect->user, &device);
+    bool named = sk_device_last_known(devices, connect->user, &device);
     if (named && knows_secret(&device, connect->password)) {
         if (connect->password.size >= SK_DEVICE_SECRET_MIN)
             return accept_device(devices, connection, connect->user, &device, user);
@@ -109,7 +110,7 @@ enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *c
     if (!named && enrol(broker, connection, connect)) return SK_MQTT_UNDECIDED;
     if (named && sk_device_has_login(&device) && !sk_user_by_name(&broker->access->users->table, connect->user))
         return refuse(devices, connection, connect->user, "wrong secret");
-    if (sk_device_get(broker->keyspace, connection->id, &device) && sk_device_has_login(&device))
+    if (sk_device_last_known(devices, connection->id, &device) && sk_device_has_login(&device))
         return refuse(devices, connection, connection->id, "only the device itself may use this client id");
     return SK_MQTT_NOT_MINE;
 }
@@ -125,7 +126,8 @@ void sk_device_check_login(sk_devices *devices, sk_slice id)
     sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, "the device's login has changed");
 }
 
-bool sk_device_owns(const sk_mqtt_connection *connection, bool writes, sk_slice topic, sk_slice *owner)
+bool sk_device_owns(const sk_devices *devices, const sk_mqtt_connection *connection, bool writes, sk_slice topic,
+                    sk_slice *owner)
 {
     enum sk_device_topic kind = sk_device_topic_of(topic, owner);
     if (kind && writes && kind != SK_DEVICE_TOPIC_REPORT) return false;
@@ -136,6 +138,6 @@ bool sk_device_owns(const sk_mqtt_connection *connection, bool writes, sk_slice 
     }
     sk_device other;
     return sk_slice_equal(*owner, connection->id) ||
-           (sk_device_get(connection->broker->keyspace, *owner, &other) && !other.fields[SK_DEVICE_DISABLED].size &&
+           (sk_device_last_known(devices, *owner, &other) && !other.fields[SK_DEVICE_DISABLED].size &&
             sk_slice_equal(other.fields[SK_DEVICE_VIA], connection->id));
 }

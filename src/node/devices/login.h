@@ -15,6 +15,7 @@ enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *c
 // Closes the connection with this id if it could not log in now.
 void sk_device_check_login(sk_devices *devices, sk_slice id);
 // Whether the topic is the device's own, or that of one for which it is the gateway. `owner` says whose.
-bool sk_device_owns(const sk_mqtt_connection *connection, bool writes, sk_slice topic, sk_slice *owner);
+bool sk_device_owns(const sk_devices *devices, const sk_mqtt_connection *connection, bool writes, sk_slice topic,
+                    sk_slice *owner);
 
 #endif

@@ -4,11 +4,25 @@
 
 #include "node/mqtt/state.h"
 #include "redis/device/table.h"
+#include "store/replace.h"
 
 enum { SK_DEVICES_UNDER_WAY = 64 };
 
+// See kept.h.
+typedef struct sk_kept_logins {
+    sk_tree rows;           // id -> fields, from the file as it was at the start,
+    uint64_t position;      // until the space has got this far; then 0
+    uint64_t hash, writing; // of the rows in the file, and of those on their way there; 0: none
+    uint64_t content;       // the hash of the table,
+    bool looked;            // if the file has been compared with that
+    bool looked_last;       // since the node was told to stop
+    sk_ns look_at;
+    sk_replacement file;
+} sk_kept_logins;
+
 typedef struct sk_devices {
     sk_broker *broker;
+    sk_kept_logins kept;
     uint64_t life; // of the broker, to which all below belongs
 
     sk_tree_garbage garbage;

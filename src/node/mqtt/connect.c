@@ -9,7 +9,6 @@
 #include "node/mqtt/connection.h"
 #include "node/mqtt/cut_off.h"
 #include "node/mqtt/lanes.h"
-#include "node/mqtt/merged.h"
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/publish.h"
 #include "node/mqtt/subscribe.h"
@@ -340,16 +339,6 @@ static void admit(sk_mqtt_connection *connection)
     }
 }
 
-// An outdated copy of the default space may have logins that were revoked long ago. The users are kept apart from it.
-static void admit_cut_off(sk_mqtt_connection *connection)
-{
-    sk_broker *broker = connection->broker;
-    sk_mqtt_hooks hooks = broker->hooks;
-    if (sk_mqtt_is_outdated(broker)) broker->hooks.log_in = NULL;
-    admit(connection);
-    broker->hooks = hooks;
-}
-
 // There is no way back from a raised level, so no stranger may ask for it.
 static void ask_for_level(sk_mqtt_connection *connection)
 {
@@ -377,7 +366,7 @@ void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
         sk_ns give_up_at = connection->since + 3 * broker->env->config.request_timeout / 2;
         bool alone = (refusal || broker->env->now >= give_up_at) && sk_mqtt_serves_cut_off(broker);
         if (connection->phase == SK_MQTT_CONTENDING) contend(connection);
-        else if (alone) admit_cut_off(connection);
+        else if (alone) admit(connection);
         else if (ready && (!connection->login || connection->login->done)) admit(connection);
         else if (!refusal && broker->env->level < SK_LEVEL_3 && !broker->level_wanted) ask_for_level(connection);
         else if (!ready && (refusal || broker->env->now >= give_up_at))

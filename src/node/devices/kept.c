@@ -1,0 +1,159 @@
+#include "node/devices/kept.h"
+
+#include "base/crc.h"
+#include "base/error.h"
+#include "base/hash.h"
+#include "node/mqtt/merged.h"
+#include "redis/mergespace/mergespace.h"
+
+#define FILE_NAME "logins"
+#define MAGIC     "SKEINLG\n"
+
+enum { VERSION = 1, OWNER_SIZE = 8 + 4 + SK_CLUSTER_ID_SIZE, HEAD_SIZE = OWNER_SIZE + 8, CRC_SIZE = 4 };
+enum { FILE_SIZE_MAX = 1 << 30, BYTES_A_SECOND = 256 * 1024 };
+
+static void write_owner(const sk_devices *devices, sk_buffer *out)
+{
+    sk_buffer_append_text(out, MAGIC);
+    sk_write_u32(out, VERSION);
+    sk_buffer_append(out, devices->broker->env->identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
+}
+
+static uint64_t hash_of_rows(const uint8_t *rows, size_t size) // never 0
+{
+    return sk_hash64(0, rows, size) | 1;
+}
+
+static bool file_is_ahead(const sk_devices *devices)
+{
+    const sk_broker *broker = devices->broker;
+    return !broker->life && broker->home->applied < devices->kept.position;
+}
+
+bool sk_device_last_known(const sk_devices *devices, sk_slice id, sk_device *out)
+{
+    sk_value row;
+    bool ahead = file_is_ahead(devices);
+    if (!ahead && (devices->kept.hash || !sk_mqtt_is_outdated(devices->broker)))
+        return sk_device_get(devices->broker->keyspace, id, out);
+    bool found = ahead && sk_tree_get(&devices->kept.rows, id, &row);
+    *out = sk_device_read(found ? row.bytes : (sk_slice){0});
+    return found;
+}
+
+// ---- Reading ----
+
+static bool read_file(sk_disk *disk, sk_buffer *into) // false: there is none
+{
+    sk_disk_request request = {.op = SK_DISK_OPEN, .name = FILE_NAME};
+    int64_t result = sk_disk_run(disk, &request);
+    if (result < 0) return result != SK_ENOENT;
+    if (request.size && request.size <= FILE_SIZE_MAX) {
+        request.op = SK_DISK_READ;
+        request.into_size = (size_t)request.size;
+        request.into = sk_buffer_reserve(into, request.into_size);
+        result = sk_disk_run(disk, &request);
+        if (result > 0) into->size = (size_t)result;
+    }
+    request.op = SK_DISK_CLOSE;
+    (void)sk_disk_run(disk, &request);
+    return true;
+}
+
+static bool decode(sk_devices *devices, sk_slice file)
+{
+    sk_buffer owner = {0};
+    write_owner(devices, &owner);
+    bool whole = file.size >= HEAD_SIZE + CRC_SIZE && memcmp(file.data, owner.data, OWNER_SIZE) == 0 &&
+                 sk_get_u32(file.data + file.size - CRC_SIZE) == sk_crc32c(0, file.data, file.size - CRC_SIZE);
+    sk_buffer_deinit(&owner);
+    if (!whole) return false;
+    sk_slice rows = sk_slice_make(file.data + HEAD_SIZE, file.size - HEAD_SIZE - CRC_SIZE);
+    devices->kept.position = sk_get_u64(file.data + OWNER_SIZE);
+    devices->kept.hash = hash_of_rows(rows.data, rows.size);
+    for (sk_reader reader = sk_reader_make(rows); !reader.bad && sk_reader_left(&reader);) {
+        sk_slice id = sk_read_sized(&reader), fields = sk_read_sized(&reader);
+        if (!reader.bad && sk_device_is_word(id)) sk_tree_put(&devices->kept.rows, id, (sk_value){.bytes = fields});
+    }
+    return true;
+}
+
+void sk_kept_logins_load(sk_devices *devices)
+{
+    const sk_broker *broker = devices->broker;
+    const sk_spaces *spaces = broker->engines->spaces;
+    bool needed = false;
+    for (size_t i = 0; i < spaces->count; i++) needed |= sk_mergespace_takes_topics(spaces->list[i]->machine);
+    sk_buffer file = {0};
+    if (needed && broker->home && read_file(broker->env->disk, &file) && !decode(devices, sk_buffer_slice(&file)))
+        sk_log(broker->env->sink, SK_LOG_WARN,
+               "msg=\"a file is damaged; devices can log in once this node has a leader\" file=" FILE_NAME);
+    sk_buffer_deinit(&file);
+}
+
+// ---- Writing ----
+
+static void write_rows(const sk_keyspace *keyspace, sk_buffer *out)
+{
+    sk_buffer fields = {0};
+    sk_value row;
+    for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, id), &id, &row);) {
+        sk_device device = sk_device_read(row.bytes);
+        if (!sk_device_has_login(&device) && !device.fields[SK_DEVICE_VIA].size) continue;
+        sk_buffer_clear(&fields);
+        for (enum sk_device_field field = 0; field <= SK_DEVICE_DISABLED; field++) {
+            bool matters = field == SK_DEVICE_VIA || field == SK_DEVICE_USER || field >= SK_DEVICE_SHA256;
+            sk_write_sized(&fields, matters ? device.fields[field] : (sk_slice){0});
+        }
+        sk_write_sized(out, id);
+        sk_write_sized(out, sk_buffer_slice(&fields));
+    }
+    sk_buffer_deinit(&fields);
+}
+
+static void on_written(sk_replacement *file, int error)
+{
+    sk_kept_logins *kept = SK_CONTAINER(file, sk_kept_logins, file);
+    if (error) kept->looked = false;
+    else kept->hash = kept->writing;
+    kept->writing = 0;
+    sk_buffer_deinit(&file->bytes);
+}
+
+sk_ns sk_kept_logins_deadline(const sk_devices *devices)
+{
+    const sk_broker *broker = devices->broker;
+    const sk_kept_logins *kept = &devices->kept;
+    if (!broker->merged.spaces.size || kept->writing || (!kept->hash && !sk_devices_exist(devices))) return SK_NEVER;
+    if (sk_mqtt_is_outdated(broker) || file_is_ahead(devices) || broker->env->stopping) return SK_NEVER;
+    if (kept->looked && kept->content == broker->keyspace->metadata.content[SK_TABLE_DEVICES]) return SK_NEVER;
+    return broker->stopping && !kept->looked_last ? 0 : kept->look_at;
+}
+
+void sk_kept_logins_turn(sk_devices *devices)
+{
+    const sk_broker *broker = devices->broker;
+    sk_kept_logins *kept = &devices->kept;
+    if (kept->position && !file_is_ahead(devices)) {
+        kept->position = 0;
+        sk_tree_drop(&kept->rows);
+    }
+    if (broker->env->now < sk_kept_logins_deadline(devices)) return;
+    sk_buffer bytes = {0};
+    write_owner(devices, &bytes);
+    sk_write_u64(&bytes, broker->home->applied);
+    write_rows(broker->keyspace, &bytes);
+    kept->looked = true;
+    kept->looked_last = broker->stopping;
+    kept->content = broker->keyspace->metadata.content[SK_TABLE_DEVICES];
+    kept->look_at = broker->env->now + (1 + bytes.size / BYTES_A_SECOND) * SK_S;
+    uint64_t hash = hash_of_rows(bytes.data + HEAD_SIZE, bytes.size - HEAD_SIZE);
+    if (hash == kept->hash) {
+        sk_buffer_deinit(&bytes);
+        return;
+    }
+    sk_write_u32(&bytes, sk_crc32c(0, bytes.data, bytes.size));
+    kept->writing = hash;
+    kept->file = (sk_replacement){.disk = broker->env->disk, .name = FILE_NAME, .bytes = bytes, .done = on_written};
+    sk_replacement_begin(&kept->file);
+}
