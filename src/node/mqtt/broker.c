@@ -130,7 +130,7 @@ static void on_session(sk_broker *broker, const sk_mqtt_record *event)
             sk_mqtt_displace(ours, event->bytes);
         break;
     case SK_MQTT_EVENT_ASKED:
-        if (named) sk_mqtt_displace(ours, event->bytes);
+        if (named) sk_mqtt_on_asked(ours, event->bytes);
         break;
     case SK_MQTT_EVENT_ENDED:
         if (named) sk_mqtt_close(ours, SK_MQTT_SESSION_TAKEN_OVER, NULL);

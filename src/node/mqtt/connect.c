@@ -48,6 +48,43 @@ static void wait_as(sk_mqtt_connection *connection, enum sk_mqtt_phase phase)
         sk_list_push_back(&connection->broker->waiting, &connection->waiting);
 }
 
+// ---- Takeovers ----
+
+// A device that says goodbye and connects again may overtake its own DISCONNECT, if that lies behind stalled input. So
+// its successor waits a little, though not so long that it would force its way.
+static const sk_ns reading_time = 10 * SK_MS; // for what the host has left in the socket during a stall
+
+static sk_ns takeover_patience(const sk_broker *broker)
+{
+    return broker->env->config.request_timeout / 16;
+}
+
+// True: it is looked at again soon.
+static bool awaits_input(sk_broker *broker, const sk_mqtt_connection *earlier, sk_ns until)
+{
+    sk_ns now = broker->env->now;
+    if (!earlier || earlier->phase != SK_MQTT_OPEN || now >= until) return false;
+    if (!earlier->client->stalled && (!earlier->resumed_at || now >= earlier->resumed_at + reading_time)) return false;
+    broker->waiting_at = sk_earlier(broker->waiting_at, now + reading_time / 2);
+    return true;
+}
+
+static void yield(sk_mqtt_connection *connection)
+{
+    if (!awaits_input(connection->broker, connection, connection->yield_by))
+        sk_mqtt_close(connection, SK_MQTT_SESSION_TAKEN_OVER, NULL);
+}
+
+void sk_mqtt_on_asked(sk_mqtt_connection *connection, sk_slice by_address)
+{
+    sk_broker *broker = connection->broker;
+    if (connection->yield_by) return;
+    sk_mqtt_note_takeover(connection, by_address);
+    connection->yield_by = broker->env->now + takeover_patience(broker);
+    sk_list_push_back(&broker->waiting, &connection->waiting);
+    yield(connection);
+}
+
 // ---- CONNECT ----
 
 enum { CONNACK_SIZE = 18, ASSIGNED_ID_SIZE = 40 }; // of what accept_connection sends
@@ -309,7 +346,12 @@ static void admit(sk_mqtt_connection *connection)
     sk_mqtt_request(connection, &packet);
     const sk_mqtt_connect *connect = &packet.connect;
     uint32_t user = 0;
-    if (!find_user(connection, connect, &user)) return;
+    sk_ns until = connection->since + takeover_patience(broker);
+    // A device's user name will be its id.
+    if (awaits_input(broker, sk_mqtt_find(broker, connection->id), until) ||
+        (connect->user.size && awaits_input(broker, sk_mqtt_find(broker, connect->user), until)) ||
+        !find_user(connection, connect, &user))
+        return;
     if (!user) {
         refuse_login(connection, connect->user);
         return;
@@ -365,7 +407,8 @@ void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
         sk_list_push_back(&broker->waiting, &connection->waiting);
         sk_ns give_up_at = connection->since + 3 * broker->env->config.request_timeout / 2;
         bool alone = (refusal || broker->env->now >= give_up_at) && sk_mqtt_serves_cut_off(broker);
-        if (connection->phase == SK_MQTT_CONTENDING) contend(connection);
+        if (connection->phase == SK_MQTT_OPEN) yield(connection);
+        else if (connection->phase == SK_MQTT_CONTENDING) contend(connection);
         else if (alone) admit(connection);
         else if (ready && (!connection->login || connection->login->done)) admit(connection);
         else if (!refusal && broker->env->level < SK_LEVEL_3 && !broker->level_wanted) ask_for_level(connection);

@@ -19,6 +19,7 @@ void sk_mqtt_on_disconnect(sk_mqtt_connection *connection, const sk_mqtt_packet 
 // When the lane has completed what it waited for.
 void sk_mqtt_connect_claimed(sk_mqtt_connection *connection);
 void sk_mqtt_connect_logged(sk_mqtt_connection *connection);
+void sk_mqtt_on_asked(sk_mqtt_connection *connection, sk_slice by_address); // for its session, by another node
 void sk_mqtt_connect_end(sk_mqtt_connection *connection);
 
 // `ready`: this node can serve. `refusal`: why it will not soon, or NULL.

@@ -70,13 +70,18 @@ void sk_mqtt_close(sk_mqtt_connection *connection, sk_mqtt_reason reason, const 
 }
 
 // Two devices with one id are a common mistake, so the log has both addresses.
-void sk_mqtt_displace(sk_mqtt_connection *connection, sk_slice by_address)
+void sk_mqtt_note_takeover(sk_mqtt_connection *connection, sk_slice by_address)
 {
     char id[SHOWN_MAX], by[SHOWN_MAX];
     sk_log(connection->broker->env->sink, SK_LOG_INFO, "msg=\"MQTT client id taken over\" id=\"%s\" from=%s by=%s",
            sk_log_escape(id, sizeof id, connection->id), connection->client->address,
            sk_log_escape(by, sizeof by, by_address));
     connection->broker->counts.taken_over++;
+}
+
+void sk_mqtt_displace(sk_mqtt_connection *connection, sk_slice by_address)
+{
+    if (!connection->yield_by) sk_mqtt_note_takeover(connection, by_address);
     // CONNACK has no such reason.
     sk_mqtt_close(connection, connection->phase == SK_MQTT_OPEN ? SK_MQTT_SESSION_TAKEN_OVER : SK_MQTT_SERVER_BUSY,
                   NULL);

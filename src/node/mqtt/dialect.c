@@ -97,6 +97,7 @@ static bool on_frame(sk_mqtt_connection *connection, const sk_mqtt_frame *frame,
 static size_t receive(sk_client *client, sk_slice input)
 {
     size_t used = 0;
+    if (client->stalled && connection_of(client)) connection_of(client)->resumed_at = client->env->now;
     client->stalled = false;
     if (connection_of(client)) sk_mqtt_loads_sample(connection_of(client)->broker);
     for (sk_mqtt_connection *connection;

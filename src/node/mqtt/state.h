@@ -114,6 +114,8 @@ typedef struct sk_mqtt_connection {
     uint64_t contended;  // the generation that it waits to end
     sk_mqtt_stamp claim;
     sk_ns since;       // in this phase
+    sk_ns resumed_at;  // when its input last went on after a stall
+    sk_ns yield_by;    // another node has asked for its session; 0: none has
     sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
     sk_buffer will;    // only if it is cut off
     sk_login *login;
@@ -240,7 +242,7 @@ struct sk_broker {
     size_t frame_bytes;
 
     sk_list connections;
-    sk_list waiting;    // ADMITTING or CONTENDING
+    sk_list waiting;    // ADMITTING, CONTENDING, or about to yield
     sk_list closed;     // to be reaped
     sk_list sending;    // their queue can go on, or waits only for the client to read
     sk_list progressed; // have progress to log at `progress_at`
