@@ -108,6 +108,12 @@ def invitations(site):
     token = skein("device", "invite", 2, 3600, "kind", "meter", "--addr", site.address(1)).strip()
     site.settle()
     one, two, three = ((f"meter{i}", f"{token}:{secrets.token_hex(16)}") for i in (1, 2, 3))
+    site.device("ADD", "orphan", "VIA", "absent")
+    site.settle()
+    for name in "absent", "plugs":  # it would get the topics of that gateway, or of that user
+        Client(site.mqtt_port(2), "x", login=(name, one[1]))
+        expect(site.get(name), None)
+    site.device("DEL", "orphan")
     site.connect(2, "", login=one).goodbye()
     site.settle()
     expect(site.connect(3, "", login=one).publish("devices/meter2/a", 1), NOT_AUTHORIZED)

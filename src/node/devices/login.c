@@ -66,13 +66,23 @@ static enum sk_mqtt_verdict accept_device(sk_devices *devices, sk_mqtt_connectio
     return SK_MQTT_DECIDED;
 }
 
+// An id brings rights: a gateway's to the topics of its devices, and a user's name those of rules with %u.
+static bool is_reserved(const sk_broker *broker, sk_slice id)
+{
+    uint8_t term[1 + SK_DEVICE_WORD_MAX] = {SK_TERM_VIA};
+    memcpy(term + 1, id.data, id.size);
+    return sk_user_by_name(&broker->access->users->table, id) ||
+           sk_device_row_count(broker->keyspace, SK_DEVICE_GROUP(INDEX, sk_slice_make(term, 1 + id.size)));
+}
+
 // False: the password has no token of an invitation.
 static bool enrol(sk_broker *broker, sk_mqtt_connection *connection, const sk_mqtt_connect *connect)
 {
     sk_slice own = connect->password, token;
     sk_invitation invitation;
     if (!own.size || !sk_text_next(&own, ':', &token) || token.size < SK_DEVICE_SECRET_MIN ||
-        own.size < SK_DEVICE_SECRET_MIN || !sk_device_is_word(connect->user) || !broker->life)
+        own.size < SK_DEVICE_SECRET_MIN || !sk_device_is_word(connect->user) || !broker->life ||
+        is_reserved(broker, connect->user))
         return false;
     sk_buffer hashes = {0};
     append_hash(&hashes, token);
