@@ -115,7 +115,7 @@ def register(site):
     site.call(1, "DEVICE", "ADD", "leaf", "VIA", "gate")
 
     def kept():
-        path = os.path.join(site.ground.folder, "3", "logins")
+        path = os.path.join(site.ground.directory, "node-3", "logins")
         if not os.path.exists(path):
             return False
         with open(path, "rb") as file:
@@ -202,6 +202,15 @@ def cut_off(site):
     expect(site.call(1, "MQTT", "UNLINK", "+/meter", "STREAM", "own/log"), 1)
 
 
+def announcements_are_adopted(site):
+    site.call(1, "DEVICE", "ADOPT", "HOMIE", "PREFIX", "site/homie")
+    site.call(2, "DEVICE", "STATS")
+    client = site.connect(2, "announcer")
+    for state, presence in ("ready", "online"), ("lost", "lost"):
+        client.publish("site/homie/pump/$state", state, 0, True)
+        wait_for(f"it is {presence}", lambda: b"pump" in site.call(1, "DEVICE", "FIND", "PRESENCE", presence), 60)
+
+
 def many_under_way(site, count=1500):
     """More than a window, and more than one move of the spool. Topics of the default space are answered in between."""
     reader = site.connect(2, "reader", **STORED)
@@ -246,6 +255,7 @@ def main():
         links(site)
         register(site)
         cut_off(site)
+        announcements_are_adopted(site)
         many_under_way(site)
         a_space_fills_and_goes(site)
 

@@ -4,6 +4,7 @@
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/spool.h"
 #include "node/mqtt/writes.h"
+#include "redis/device/table.h"
 #include "redis/mergespace/mergespace.h"
 #include "resp/number.h"
 
@@ -256,7 +257,8 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
                                               : follow_routes(broker, from, &message);
     bool hidden =
         message.retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message.topic), &(sk_value){0});
-    if (wanted || hidden) sk_mqtt_spool_add(broker, order, sk_buffer_slice(&bytes));
+    if (wanted || hidden || sk_devices_want(broker->keyspace, message.topic))
+        sk_mqtt_spool_add(broker, order, sk_buffer_slice(&bytes));
     if (message.retain) {
         retain(broker, order, sk_buffer_slice(&bytes), message.topic,
                message.payload.size ? sent.expires_ms : wall_ms + REMOVAL_KEPT_MS);

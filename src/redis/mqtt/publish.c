@@ -177,15 +177,15 @@ static void append_to_stream(sk_mqtt_change *change, uint64_t link, const sk_mqt
     change->totals.dropped += !change->key.size || change->key.data[0] == '-';
 }
 
-static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool retains)
+static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool merged)
 {
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     uint64_t sequence = ++change->totals.sequence;
-    if (retains && message.retain && sk_mqtt_topic_valid(message.topic))
+    if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, relayed, .bytes = bytes});
-    if (!relayed && sk_devices_want(change->keyspace, message.topic)) {
+    if ((merged || !relayed) && sk_devices_want(change->keyspace, message.topic)) {
         sk_write_sized(&change->for_devices, message.topic);
         sk_write_sized(&change->for_devices, message.payload);
     }
@@ -202,7 +202,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool r
 
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed)
 {
-    publish(change, bytes, relayed, true);
+    publish(change, bytes, relayed, false);
 }
 
 void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard)
@@ -213,5 +213,5 @@ void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t hea
     bool replaces = message.retain && sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) &&
                     old.stamp.sequence <= heard;
     if (replaces) sk_mqtt_retained_remove(change, message.topic);
-    publish(change, bytes, !replaces, false);
+    publish(change, bytes, !replaces, true);
 }
