@@ -1,8 +1,9 @@
 """Mistakes of other MQTT brokers that show on one node, and that 67-mqtt and the simulator do not look for."""
+import resource
 import socket
 import struct
 
-from harness import check, expect, run, wait_for
+from harness import check, expect, figure, memory_kib, run, wait_for
 from mqtt import Brokers, Client, CONNACK, CONNECT, DISCONNECT, packet, PINGREQ, PUBACK, PUBCOMP, PUBREC, PUBREL, sized, SUBACK, SUBSCRIBE
 
 STORED = {"clean": False, "session": 3600}
@@ -13,6 +14,21 @@ def answer_to(site, data):
     with socket.create_connection(("127.0.0.1", site.mqtt_port(1)), 60) as raw, raw.makefile("rb") as answer:
         raw.sendall(data)
         return answer.read()
+
+
+def an_idle_connection_is_small(site, count=1500):
+    pid = site.processes[1].pid
+    with open(f"/proc/{pid}/maps") as maps:
+        if "asan" in maps.read():  # it holds on to freed memory
+            return
+    clients = [site.connect(1, f"first{number}") for number in range(100)]  # what is only needed once
+    before = memory_kib(pid)
+    clients += [site.connect(1, f"idle{number}", keep_alive=600) for number in range(count)]
+    each = (memory_kib(pid) - before) * 1024 // count
+    figure("bytes of an idle connection", each)
+    check(each <= 2048, f"an idle connection takes {each} bytes")
+    for client in clients:
+        client.drop()
 
 
 def a_retained_topic_has_one_row(site):
@@ -151,9 +167,10 @@ def announced_limits_are_possible(site):
 
 
 def main():
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with Brokers(1, ("--password-rounds", 1000)) as site:
         site.wait_all_serve()
-        for case in (a_retained_topic_has_one_row, a_takeover_ends_a_session_and_so_the_delay, long_keep_alives_do_not_wrap,
+        for case in (an_idle_connection_is_small, a_retained_topic_has_one_row, a_takeover_ends_a_session_and_so_the_delay, long_keep_alives_do_not_wrap,
                      unreleased_ids_are_bounded, what_has_begun_outlives_its_expiry, the_lesser_qos_decides,
                      only_subscribe_sends_retained_messages, unsubscribe_ends_the_retained_messages, rights_count_at_delivery,
                      strangers_get_nothing, announced_limits_are_possible):
