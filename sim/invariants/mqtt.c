@@ -44,6 +44,8 @@ typedef struct device_view {
     unsigned sure, maybe; // filters that it has; that it may have
     uint8_t qos[SIM_FILTERS];
     sim_moment granted[SIM_FILTERS]; // when that QoS was; 0: it is not known to be
+    sim_moment changed[SIM_FILTERS]; // the last SUBSCRIBE or UNSUBSCRIBE, or its answer
+    unsigned changing;               // filters whose answer it has not had
     bool has_session;
     bool awaits_retained;
     const sim_link *link;             // its last that was accepted
@@ -207,12 +209,29 @@ sim_message *sim_mqtt_message(sim_mqtt *mqtt, sim_link *link, enum sim_mqtt_topi
     return made;
 }
 
+static void note_change(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter, bool begins)
+{
+    device_view *own = &mqtt->subscribers[link->device];
+    own->changed[filter] = ++mqtt->now;
+    own->changing = begins ? own->changing | 1u << filter : own->changing & ~(1u << filter);
+}
+
+// Whether one of the device's subscriptions to its topic may have changed since it was first sent.
+static bool met_a_change(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message)
+{
+    const device_view *own = &mqtt->subscribers[link->device];
+    unsigned changed = own->changing;
+    for (unsigned i = 0; i < SIM_FILTERS; i++) changed |= (unsigned)(own->changed[i] > message->sent) << i;
+    return changed & sim_filters_of(message->topic);
+}
+
 void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, uint8_t qos)
 {
     device_view *own = &mqtt->subscribers[link->device];
     if (!qos || !own->qos[filter]) release_from(mqtt, link->device, 1u << filter);
     own->qos[filter] = qos;
     own->granted[filter] = 0;
+    note_change(mqtt, link, filter, true);
     own->maybe |= 1u << filter;
     for (sim_message *one = mqtt->messages; one < mqtt->messages + mqtt->count; one++)
         one->receipts[link->device].allowed |= (uint8_t)(1u << filter & sim_filters_of(one->topic));
@@ -225,6 +244,7 @@ void sim_mqtt_subscribe(sim_mqtt *mqtt, sim_link *link, enum sim_filter filter, 
 
 void sim_mqtt_unsubscribe(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter)
 {
+    note_change(mqtt, link, filter, true);
     release_from(mqtt, link->device, 1u << filter);
 }
 
@@ -264,6 +284,7 @@ void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
 
 void sim_mqtt_on_suback(sim_mqtt *mqtt, const sim_link *link, enum sim_filter filter, bool subscribed)
 {
+    if (!link->left) note_change(mqtt, link, filter, false);
     device_view *own = &mqtt->subscribers[link->device];
     own->granted[filter] = ++mqtt->now;
     if (subscribed) own->sure |= 1u << filter;
@@ -435,7 +456,9 @@ static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_m
         return;
     if (first->qos == 2) fail(mqtt, link, message, "comes twice at QoS 2", NULL);
     // A subscription that has changed meanwhile may repeat it at QoS 2.
-    if (first->id != publish->id || (!publish->dup && publish->qos == 1))
+    bool raised = publish->qos == 2 && met_a_change(mqtt, link, message);
+    if (publish->qos == 2 && !raised) fail(mqtt, link, message, "repeats at a higher QoS", NULL);
+    if (first->id != publish->id || (!publish->dup && !raised))
         fail(mqtt, link, message, "repeats without DUP or its id", NULL);
 }
 
