@@ -13,7 +13,7 @@ void sk_mqtt_enter(sk_mqtt_connection *connection);                     // under
 void sk_mqtt_close(sk_mqtt_connection *connection, sk_mqtt_reason reason, const char *why);
 void sk_mqtt_displace(sk_mqtt_connection *connection, sk_slice by_address);
 void sk_mqtt_note_takeover(sk_mqtt_connection *connection, sk_slice by_address); // only logs and counts it
-void sk_mqtt_lost(sk_mqtt_connection *connection); // its client is being freed
+void sk_mqtt_lost(sk_mqtt_connection *connection);                               // its client is being freed
 
 void sk_mqtt_resume(sk_mqtt_connection *connection); // its input, if that waits
 void sk_mqtt_acknowledge(sk_mqtt_connection *connection, sk_mqtt_type type, uint16_t id, sk_mqtt_reason reason);
