@@ -320,7 +320,7 @@ static bool watch_readiness(void *context)
     sk_log(daemon->log, SK_LOG_INFO, "msg=\"ready\" spaces=%zu after_ms=%" PRIu64, count,
            (sk_clock_boot() - daemon->started) / SK_MS);
     sk_notify("STATUS=ready: all spaces serve\n");
-    if (daemon->identity.witness) sk_host_release_code();
+    sk_host_release_code(); // much of it ran only for the start
     return false;
 }
 

@@ -30,7 +30,8 @@ def measure(ground):
             woken[number] += sleeps != last[number] and not awake[number]
             awake[number], last[number] = sleeps != last[number], sleeps
     seconds = time.monotonic() - started
-    return {number: (woken[number] / seconds, (last[number] - first[number]) / seconds, memory_kib(pid)) for number, pid in pids.items()}
+    return {number: (woken[number] / seconds, (last[number] - first[number]) / seconds, memory_kib(pid, "RssAnon"))
+            for number, pid in pids.items()}
 
 
 def main():

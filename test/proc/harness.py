@@ -67,10 +67,10 @@ def quantile(values, part):
     return values[min(len(values) - 1, int(len(values) * part))]
 
 
-def memory_kib(pid):
-    """What a process has resident."""
+def memory_kib(pid, field="VmRSS"):
+    """What a process has resident; with RssAnon, without its code."""
     with open(f"/proc/{pid}/status") as file:
-        return next(int(line.split()[1]) for line in file if line.startswith("VmRSS"))
+        return next(int(line.split()[1]) for line in file if line.startswith(field))
 
 
 def cpu_seconds(pid):
