@@ -188,6 +188,10 @@ static sk_denial check_key(const sk_selector *selector, const sk_key_scope *scop
         allows = allows_key(selector, needs_of(request, key), home.prefix, name);
     }
     if (!allows) return deny_argument(SK_DENIED_KEY, request, key->at);
+    // Whoever may read the uplink's name gets every series that its filter selects.
+    if (request->command->run == sk_run_uplink_create && sk_slice_equal_nocase(request->argv[3], "series") &&
+        !allows_all_below(selector, NEED_READ, home.prefix, (sk_slice){0}))
+        return (sk_denial){.what = SK_DENIED_KEY, .object = sk_slice_text("*"), .at = key->at};
     return request->command->run == sk_run_sort ? check_sort(selector, home.prefix, request) : allowed;
 }
 

@@ -19,7 +19,7 @@ static const char *acknowledge(talk *t, int who, const char *batch, const char *
     return talk_ask(t, who, line);
 }
 
-static void a_cursor_is_good_once(void **state)
+static void U02_a_cursor_is_good_once(void **state)
 {
     talk *t = *state;
     char batch[256];
@@ -98,6 +98,15 @@ static void wrong_definitions_are_refused(void **state)
         snprintf(line, sizeof line, "UPLINK CREATE u%d SERIES", i);
         talk_begins(talk_ask(t, AT1, line), i < SK_UPLINKS_MAX ? "OK" : "-ERR a space has at most");
     }
+}
+
+static void series_need_the_right_to_their_space(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "TS.ADD secret 1 1\r\nACL SETUSER app on >word ~app:* +@read +@write", "1 OK");
+    ASK(AT1, "AUTH app word\r\nUPLINK CREATE app:up STREAM app:in", "OK OK");
+    talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:all SERIES"), "-NOPERM");
+    talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:other STREAM secret"), "-NOPERM");
 }
 
 // More series than one step may visit.
@@ -262,7 +271,7 @@ static void play_series(trial *run, bool removes)
     assert_in_range(figure(run, "lost"), missing, removes ? 10 * STEPS : 0);
 }
 
-static void every_record_arrives_or_is_counted(void **state)
+static void U01_every_record_arrives_or_is_counted(void **state)
 {
     for (uint64_t seed = 0; seed < (getenv("SKEIN_LONG") ? 20000 : 300); seed++) {
         trial *run = sk_alloc_zeroed(sizeof *run);
@@ -278,13 +287,14 @@ static void every_record_arrives_or_is_counted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TALK_TEST(a_cursor_is_good_once),
+        TALK_TEST(U02_a_cursor_is_good_once),
         TALK_TEST(next_waits_for_records),
         TALK_TEST(trim_waits_for_every_uplink),
         TALK_TEST(old_records_are_counted),
         TALK_TEST(wrong_definitions_are_refused),
+        TALK_TEST(series_need_the_right_to_their_space),
         TALK_TEST(many_series),
-        cmocka_unit_test(every_record_arrives_or_is_counted),
+        cmocka_unit_test(U01_every_record_arrives_or_is_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
