@@ -256,6 +256,20 @@ static void T09_a_read_that_lost_a_lock_fails(void **state)
     talk_begins(resume(t), "-TRYAGAIN");
 }
 
+// Its sender would acknowledge empty batches as fast as it can.
+static void an_uplink_does_not_offer_to_trim_a_locked_stream(void **state)
+{
+    talk *t = *state;
+    char line[128];
+    ASK(AT1, "UPLINK CREATE up STREAM s TRIM\r\nXADD s 1 f v", "OK 1-0");
+    snprintf(line, sizeof line, "UPLINK ACK up %s", strstr(talk_ask(t, AT1, "UPLINK NEXT up"), "cursor ") + 7);
+    stall_undecided(t, "MULTI\r\nXADD s 2 f v\r\nINCR a:n\r\nEXEC");
+    ASK(AT1, line, "1");
+    ASK(AT1, "UPLINK NEXT up", "nil");
+    resume(t);
+    assert_non_null(strstr(talk_ask(t, AT1, "UPLINK NEXT up BLOCK 0"), "records 2-0 f v"));
+}
+
 static void blocked_commands_wait_for_locks(void **state)
 {
     talk *t = *state;
@@ -568,6 +582,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(T17_a_sick_space_holds_up_only_its_own, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T09_a_read_that_lost_a_lock_fails, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(blocked_commands_wait_for_locks, open_bank, talk_close),
+        cmocka_unit_test_setup_teardown(an_uplink_does_not_offer_to_trim_a_locked_stream, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T14_a_pipeline_keeps_its_order, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T13_a_vote_outlasts_expiry_and_a_full_space, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(rights_are_checked_again, open_bank, talk_close),

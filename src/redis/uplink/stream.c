@@ -49,13 +49,15 @@ static uint64_t trimmable(const sk_keyspace *keyspace, const sk_uplink *uplink)
         if (sk_stream_id_less(other.last, least)) least = other.last;
     }
     if (!trim || !sk_keyspace_look(keyspace, sk_uplink_source(uplink), &(sk_value){0})) return 0;
+    // A transaction in doubt can hold its lock for long. NEXT must not offer an ACK that does nothing meanwhile.
+    if (sk_keyspace_is_locked(keyspace, sk_uplink_source(uplink))) return 0;
     return count_to(sk_uplink_stream_of(keyspace, uplink), least);
 }
 
 void sk_uplink_trim(sk_command_call *call, const sk_uplink *uplink)
 {
     uint64_t count = uplink->kind == SK_UPLINK_STREAM ? trimmable(call->keyspace, uplink) : 0;
-    if (!count || sk_keyspace_is_locked(call->keyspace, sk_uplink_source(uplink))) return;
+    if (!count) return;
     sk_branch *stream = sk_collection_begin(call->keyspace, sk_uplink_source(uplink), SK_TYPE_STREAM);
     count = sk_collection_fit(&stream->tree[SK_STREAM_ENTRIES], 0, count);
     sk_stream_remove_oldest(stream, count);
