@@ -4,12 +4,15 @@ import base64
 import contextlib
 import ctypes
 import gzip
+import http.server
 import json
 import os
 import shutil
 import signal
+import socketserver
 import subprocess
 import sys
+import threading
 import time
 import urllib.parse
 import urllib.request
@@ -129,6 +132,7 @@ def wrong_usage(nodes):
             (["--to", "redis://127.0.0.1/key"], 1, "prefix"),
             (["--to", "redis://127.0.0.1", "--compression", "gzip"], 64, "none"),
             (["--to", "mqtt://127.0.0.1/t", *trusting(nodes)], 64, "mqtt+tls://"),
+            (["--to", "mqtts://127.0.0.1/t", "--credentials", saved(nodes, "gone", "cacert=secret.crt")], 64, "cacert: No such file"),
             (["--to", "mqtt://127.0.0.1/t", "--credentials", saved(nodes, "bare", "secret\n")], 64, "line 1")]:
         said = skein("uplink", "run", "usage", "-p", nodes.port(1), *words, code=code)
         check(text in said and "secret" not in said, f"{words}: {said}")
@@ -326,6 +330,69 @@ def to_prometheus(nodes, base):
     expect(counts(nodes, "prom"), [0, 602, 0, 0])
 
 
+# ---- Stand-ins, for what Debian has no server for, or a real one does only by chance ----
+
+@contextlib.contextmanager
+def serving(handler):
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server.server_address[1]
+        server.shutdown()
+
+
+def to_influx_2(nodes, base):
+    """It refuses an empty body. Later a proxy before it refuses everything."""
+    stored, broken = [], threading.Event()
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            known = (self.path, self.headers["Authorization"]) == ("/api/v2/write?org=o&bucket=b&precision=ms", "Token t0k")
+            status = 401 if not known else 400 if broken.is_set() or not body or b"value=13" in body else 204
+            stored.extend(line for line in body.splitlines() if status == 204 and not line.startswith(b"#"))
+            self.send_response_only(status)
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+
+    def write(*values):
+        nodes.call(1, "TS.MADD", *[word for value in values for word in ("two", value, value)])
+    nodes.call(1, "TS.CREATE", "two", "DUPLICATE_POLICY", "LAST", "LABELS", "to", "two")
+    nodes.call(1, "UPLINK", "CREATE", "two", "SERIES", "FILTER", "to=two")
+    write(13, 14)
+    with serving(Handler) as port, sender(nodes, 1, "two", f"influx://127.0.0.1:{port}/api/v2/write?org=o&bucket=b",
+                                          "--credentials", saved(nodes, "token", "token=t0k")):
+        drained(nodes, "two")
+        broken.set()
+        write(15, 16)
+        complains(nodes, "still trying")
+        expect(counts(nodes, "two"), [2, 1, 1, 0])
+        broken.clear()
+        drained(nodes, "two")
+    expect(stored, [b"two,to=two value=%d %d" % (n, n) for n in (14, 15, 16)])
+
+
+def keeps_labels(nodes, base):
+    """The receiver's leader changes just as the series would be created."""
+    requests = []
+
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self):
+            with contextlib.suppress(OSError):
+                for head in self.rfile:
+                    words = [self.rfile.read(int(self.rfile.readline()[1:]) + 2)[:-2] for _ in range(int(head[1:]))]
+                    requests.extend([words] if words[0] == b"TS.ADD" else [])
+                    self.wfile.write(b"-CLUSTERDOWN no leader\r\n" if requests == [words] else b":1\r\n")
+    nodes.call(1, "TS.CREATE", "labelled", "DUPLICATE_POLICY", "LAST", "LABELS", "to", "labelled")
+    nodes.call(1, "TS.MADD", "labelled", 1, 1, "labelled", 2, 2)
+    nodes.call(1, "UPLINK", "CREATE", "labelled", "SERIES", "FILTER", "to=labelled")
+    with serving(Handler) as port:
+        drain(nodes, "labelled", f"redis://127.0.0.1:{port}")
+    expect([(words[2], words[6:]) for words in requests[1:]], [(b"1", [b"LABELS", b"to", b"labelled"]), (b"2", [])])
+
+
 # ---- Redis, with everything going wrong ----
 
 def through_failures(nodes, base):
@@ -415,7 +482,7 @@ def main():
         certificate(nodes.folder, "server", authority)
         certificate(nodes.folder, "named", authority, "DNS:localhost")
         wrong_usage(nodes)
-        for part in to_mosquitto, to_nats, to_kafka, to_influx, to_prometheus, through_failures, own_space:
+        for part in to_mosquitto, to_nats, to_kafka, to_influx, to_prometheus, to_influx_2, keeps_labels, through_failures, own_space:
             if part.__name__ in sys.argv[1:] or not sys.argv[1:]:
                 part(nodes, base)
 

@@ -1,8 +1,10 @@
 #include "cli/uplink/receiver.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/hash.h"
@@ -116,6 +118,9 @@ static bool parse_credentials(sk_receiver *receiver, const char *path, sk_slice 
         if (!secret || !lists(known, name))
             return REFUSE(receiver, "%s, line %zu: not NAME=VALUE with one of these names:%s", path, number, known);
         *secret = keep(receiver, sk_text_unquote(sk_text_trim(sk_slice_make(sign + 1, line.size - at - 1))));
+        // The libraries would find out at each connection, and some do not say what is wrong.
+        if (lists(" cacert cert key creds ", name) && access(*secret, R_OK))
+            return REFUSE(receiver, "%s, line %zu: the file of %s: %s", path, number, name, strerror(errno));
     }
     if (!receiver->cert != !receiver->key) return REFUSE(receiver, "%s: cert and key go together", path);
     if (!receiver->tls && (receiver->cacert || receiver->cert))

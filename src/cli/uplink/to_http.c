@@ -42,7 +42,8 @@ typedef struct to_http {
     void (*format)(sk_uplink_record *records, size_t count, sk_buffer *out);
     void *handle, *headers;
     sk_buffer url;
-    bool takes_requests; // it has accepted one since the last failure
+    const char *no_records; // a body
+    bool takes_requests;    // it has accepted one of this batch
     char error[ERROR_SIZE], answer[300];
 } to_http;
 
@@ -80,6 +81,7 @@ static bool open_prometheus(sk_receiver *receiver)
     add_header(receiver, "X-Prometheus-Remote-Write-Version: ", "0.1.0");
     sk_buffer_printf(&to->url, "%s%s%c", !path[0] || path[0] == '?' ? "api/v1/write" : "", path, 0);
     to->format = sk_format_prometheus;
+    to->no_records = "";
     return true;
 }
 
@@ -96,6 +98,7 @@ static bool open_influx(sk_receiver *receiver)
     if (!open_http(receiver, "text/plain; charset=utf-8", "Authorization: Token ")) return false;
     sk_buffer_printf(&to->url, "%s%s&precision=ms%c", strchr(path, '?') ? "" : "write?db=", path, 0);
     to->format = sk_format_influx;
+    to->no_records = "# no records\n"; // InfluxDB 2 answers 400 to an empty body
     return true;
 }
 
@@ -104,7 +107,6 @@ static void disconnect_http(sk_receiver *receiver)
     to_http *to = receiver->state;
     if (to->handle) to->library.curl_easy_cleanup(to->handle);
     to->handle = NULL;
-    to->takes_requests = false;
 }
 
 static void close_http(sk_receiver *receiver)
@@ -178,6 +180,7 @@ static enum sk_delivery post(sk_receiver *receiver)
 static enum sk_delivery send_http(sk_receiver *receiver, sk_uplink_record *records, size_t count)
 {
     to_http *to = receiver->state;
+    if (count == receiver->batch->count) to->takes_requests = false;
     sk_buffer_clear(&receiver->plain);
     to->format(records, count, &receiver->plain);
     if (!receiver->plain.size) return SK_DELIVERY_CONFIRMED;
@@ -185,6 +188,7 @@ static enum sk_delivery send_http(sk_receiver *receiver, sk_uplink_record *recor
     if (delivery != SK_DELIVERY_REFUSED || to->takes_requests) return delivery;
     // A wrong path, or a port that wants TLS, can get 400 too. The records are to blame only if no records are fine.
     sk_buffer_clear(&receiver->plain);
+    sk_buffer_append_text(&receiver->plain, to->no_records);
     if (post(receiver) == SK_DELIVERY_CONFIRMED) return SK_DELIVERY_REFUSED;
     return SK_DELIVERY_FAILED;
 }

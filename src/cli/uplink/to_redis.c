@@ -151,22 +151,29 @@ static bool add_entries(sk_receiver *receiver, sk_uplink_record *records, size_t
 
 // ---- Series ----
 
-static bool add_samples(sk_receiver *receiver, sk_uplink_record *records, size_t count)
+static bool is_first_of_series(const sk_uplink_record *records, size_t at)
+{
+    return !at || records[at].fields != records[at - 1].fields;
+}
+
+// Either the first sample of each series, or all the others. Labels count only when a series is created, so no sample
+// goes without them until one has been taken.
+static bool add_samples(sk_receiver *receiver, sk_uplink_record *records, size_t count, bool firsts)
 {
     to_redis *to = receiver->state;
-    const sk_resp_value *labelled = NULL;
-    for (sk_uplink_record *record = records; record < records + count; record++) {
-        if (record->refusal) continue;
+    bool exists = false;
+    for (size_t i = 0; i < count; i++) {
+        if (is_first_of_series(records, i)) exists = !firsts && !records[i].refusal;
+        if (records[i].refusal || is_first_of_series(records, i) != firsts) continue;
         char time[24];
-        snprintf(time, sizeof time, "%" PRId64, record->time_ms);
-        size_t labels = record->fields == labelled ? 0 : record->fields->count;
-        const sk_slice words[] = {sk_slice_text(time), record->text, sk_slice_text("ON_DUPLICATE"),
+        snprintf(time, sizeof time, "%" PRId64, records[i].time_ms);
+        size_t labels = exists ? 0 : records[i].fields->count;
+        const sk_slice words[] = {sk_slice_text(time), records[i].text, sk_slice_text("ON_DUPLICATE"),
                                   sk_slice_text(to->merges ? "MAX" : "LAST"), sk_slice_text("LABELS")};
-        request(receiver, "TS.ADD", record, words, labels ? 5 : 4, labels);
-        labelled = record->fields;
+        request(receiver, "TS.ADD", &records[i], words, labels ? 5 : 4, labels);
     }
-    for (sk_uplink_record *record = records; record < records + count; record++) {
-        if (record->refusal) continue;
+    for (size_t i = 0; i < count; i++) {
+        if (records[i].refusal || is_first_of_series(records, i) != firsts) continue;
         const sk_resp_value *reply = next_reply(receiver);
         if (!is_error(receiver, reply)) continue;
         if (reply && !to->merges && says(reply, "DUPLICATE_POLICY is MAX")) {
@@ -174,7 +181,7 @@ static bool add_samples(sk_receiver *receiver, sk_uplink_record *records, size_t
             return false;
         }
         if (!reply || !(says(reply, "WRONGTYPE") || says(reply, "TSDB:"))) return false;
-        sk_receiver_refuse(receiver, record, 1);
+        sk_receiver_refuse(receiver, &records[i], 1);
     }
     return true;
 }
@@ -183,8 +190,9 @@ static enum sk_delivery send_redis(sk_receiver *receiver, sk_uplink_record *reco
 {
     to_redis *to = receiver->state;
     if (to->remote.state == SK_REMOTE_CLOSED && !connect_redis(receiver)) return SK_DELIVERY_FAILED;
-    bool added =
-        receiver->batch->series ? add_samples(receiver, records, count) : add_entries(receiver, records, count);
+    bool added = receiver->batch->series
+                     ? add_samples(receiver, records, count, true) && add_samples(receiver, records, count, false)
+                     : add_entries(receiver, records, count);
     return added ? SK_DELIVERY_CONFIRMED : SK_DELIVERY_FAILED;
 }
 
