@@ -327,6 +327,33 @@ static void K10_a_restarted_copy_asks_another_before_it_leads(void **state)
     close_cluster(c);
 }
 
+static void K12_an_own_space_resumes_alone(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1 failover manual");
+    assert_int_equal(submit(c, 1, 2), 2);
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    sk_space_options filed = sk_space_options_decode(sk_arena_copy(&c->arena, c->catalogue.records->options), words);
+    filed.version = c->catalogue.records->version;
+    isolate(c, 1, true);
+    crash(c, 1, 0);
+    boot(c, 1, false);
+    step(c, 1, (sk_event){.kind = SK_EVENT_OPTIONS, .options = filed});
+    pass(c, 4 * TIMEOUT);
+    assert_true(leads(c, 1));
+    close_cluster(c);
+}
+
+static void K12_a_backup_comes_with_a_new_epoch(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1 failover manual");
+    uint64_t own = status(c, 1).epoch;
+    alter(c, "nodes 1,2");
+    pass(c, 4 * TIMEOUT);
+    assert_int_equal(submit(c, 1, 1), 1);
+    assert_true(status(c, 1).epoch > own);
+    close_cluster(c);
+}
+
 static void a_forced_primary_takes_over_once(void **state)
 {
     test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
@@ -441,6 +468,8 @@ int main(void)
         cmocka_unit_test(K08_a_slow_backup_is_sent_a_bounded_amount),
         cmocka_unit_test(K09_a_backup_reads_only_when_it_has_caught_up),
         cmocka_unit_test(K10_a_restarted_copy_asks_another_before_it_leads),
+        cmocka_unit_test(K12_an_own_space_resumes_alone),
+        cmocka_unit_test(K12_a_backup_comes_with_a_new_epoch),
         cmocka_unit_test(a_forced_primary_takes_over_once),
         cmocka_unit_test(a_primary_whose_disk_hangs_gives_way),
         cmocka_unit_test(a_working_primary_withdraws_the_force_of_an_absent_node),
