@@ -176,7 +176,7 @@ static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_sess
                          &(sk_mqtt_client_facts){id, session->address, connected ? sk_mqtt_value_number(&life) : 0,
                                                  session->expiry_s, subscriptions,
                                                  sk_mqtt_backlog(call->keyspace, session->number), session->will.size});
-    call->steps += (subscriptions + 2) * SK_WORK_STEPS;
+    call->steps += (size_t)(subscriptions + 2) * SK_WORK_STEPS;
 }
 
 // MQTT CLIENTS [pattern [AFTER id] [COUNT n]]

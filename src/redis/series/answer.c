@@ -321,7 +321,8 @@ static void end_group(sk_series_answer *answer)
     sk_buffer_clear(&answer->members);
     sk_buffer_clear(&answer->member_list);
     sk_tree_drop(&answer->reduced);
-    answer->member_count = answer->reduced_taken = 0;
+    answer->member_count = 0;
+    answer->reduced_taken = 0;
     answer->stage = STAGE_NEXT_SERIES;
 }
 
