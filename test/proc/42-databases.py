@@ -39,6 +39,8 @@ def they_share_no_keys(site):
     expect(ask(site, 3, "GET k", "SELECT 1", "GET k", "SELECT db15", "GET k", "SELECT default", "GET k"),
            [b"0", "OK", b"1", "OK", b"15", "OK", b"0"])
     expect(site.call(3, "INFO", "keyspace").count(b":keys=1,"), 3)
+    expect(ask(site, 2, "SELECT 1", "COPY k c DB 15", "COPY k c DB 1", "MULTI", "COPY c d REPLACE db 1", "EXEC", "GET d"),
+           ["OK", "ERR", 1, "OK", "QUEUED", [1], b"1"])
     expect(ask(site, 2, "SELECT 1", "COPY k c DB 0", "FLUSHDB", "DBSIZE", "SELECT 0", "GET k"), ["OK", "ERR", "OK", 0, "OK", b"0"])
     check("database 15" in skein("status", "--addr", site.address(1)), "status does not name the database")
 

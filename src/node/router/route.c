@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
+#include "resp/number.h"
 
 void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking)
 {
@@ -75,19 +76,6 @@ static enum sk_route_result bound_space(sk_router *router, const sk_client *clie
     return SK_ROUTE_GO;
 }
 
-// A key space takes DB 0 for itself.
-static bool copies_out(const sk_client *client, const sk_command *command, size_t argc, const sk_slice *argv,
-                       sk_reply *refusal)
-{
-    if (client->bound < SK_SPACE_FIRST_ID || command->run != sk_run_copy) return false;
-    for (size_t i = 3; i + 1 < argc; i++) {
-        if (!sk_slice_equal_nocase(argv[i], "db")) continue;
-        sk_reply_error(refusal, "ERR COPY stays within its database: leave out DB, or use DUMP and RESTORE");
-        return true;
-    }
-    return false;
-}
-
 // Even after SELECT default, the default space takes no keys of other spaces.
 static bool own_keys(const sk_router *router, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
@@ -119,6 +107,20 @@ static const sk_slice *cut(sk_router *router, const sk_command *command, size_t 
         router->argv[key.at] = sk_slice_make(whole.data + prefix_size, whole.size - prefix_size);
     }
     return router->argv;
+}
+
+// Some clients always name the database in COPY. A key space takes 0 for its own number. False: it is another.
+static bool copy_stays(sk_router *router, const sk_client *client, const sk_command *command, size_t argc,
+                       const sk_slice *argv, sk_route *out)
+{
+    out->argv = cut(router, command, argc, argv, 0);
+    for (size_t i = 3; i + 1 < argc; i++) {
+        int64_t number;
+        if (!sk_slice_equal_nocase(argv[i], "db")) continue;
+        if (!sk_number_parse(argv[++i], &number) || !number || number != client->selected) return false;
+        router->argv[i] = sk_slice_text("0");
+    }
+    return true;
 }
 
 static bool whole_refused(const sk_catalogue *known, const sk_command *command, sk_reply *refusal)
@@ -216,7 +218,11 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     }
     if (client->bound ? sk_databases_share(&router->databases, client, command) : !sk_catalogue_created(known))
         return SK_ROUTE_GO;
-    if (copies_out(client, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;
+    if (command->run == sk_run_copy && client->bound >= SK_SPACE_FIRST_ID &&
+        !copy_stays(router, client, command, argc, argv, out)) {
+        sk_reply_error(refusal, "ERR COPY stays within its database: leave out DB, or use DUMP and RESTORE");
+        return SK_ROUTE_REFUSED;
+    }
     enum sk_route_result result = client->bound ? bound_space(router, client, out, refusal)
                                                 : routed_space(router, command, argc, argv, out, refusal);
     if (result != SK_ROUTE_GO) return result;
