@@ -54,6 +54,13 @@ def used_keys_stay(site, policy):
     wait_alike(site, "db1")
 
 
+def settings_are_read_back(site):
+    for node in (1, 2, 3):
+        with Resp(site.port(node), 60) as client:
+            for bound in (b"0", b"5000000"):
+                expect(client.pipeline([("CONFIG", "SET", "maxmemory", bound), ("CONFIG", "GET", "maxmemory")]), ["OK", [b"maxmemory", bound]])
+
+
 def other_policies(site):
     with Resp(site.port(3), 60) as client, Resp(site.port(2), 60) as listener:
         expect(client.pipeline([("FLUSHALL",), ("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")]), ["OK"] * 2)
@@ -157,6 +164,7 @@ def a_node_that_is_cut_off_says_so(site):
 def main():
     with Nodes(settings=["--request-timeout", "60s"]) as site:
         site.call(1, "DBSIZE")
+        settings_are_read_back(site)
         used_keys_stay(site, "allkeys-lru")
         used_keys_stay(site, "allkeys-lfu")
         for part in (other_policies, restarts_keep_it, tracking, pauses, a_node_that_is_cut_off_says_so):

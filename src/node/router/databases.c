@@ -178,17 +178,25 @@ static bool alters_unknown(const sk_catalogue *known, const sk_request *request)
            !sk_catalogue_by_id(known, SK_SPACE_DEFAULT);
 }
 
+// Whether the request has to find the bound or policy that its client has set.
+static bool meets_altered(const sk_client *client, const sk_request *request)
+{
+    if (!client->altered) return false;
+    if (!(request->command->flags & SK_COMMAND_NODE)) return request->command->flags & SK_COMMAND_WRITE;
+    return is_named(request->command, "config") && request->argc > 2 && sk_slice_equal_nocase(request->argv[1], "get");
+}
+
 static enum sk_hold check(sk_databases *databases, sk_client *client, const sk_request *request, sk_reply *refusal)
 {
     const sk_command *command = request->command;
     if (is_named(command, "select")) return check_select(databases, client, request->argv[1], refusal);
     if (alters_unknown(known_by(databases), request))
         return sk_catalogue_by_id(known_by(databases), SK_SPACE_DEFAULT) ? confirm(databases, client) : SK_HOLD_WAIT;
-    if ((command->flags & SK_COMMAND_NODE) && !is_named(command, "watch")) return SK_HOLD_PASS;
-    if (client->altered && (command->flags & SK_COMMAND_WRITE)) {
+    if (meets_altered(client, request)) {
         if (!is_confirmed(databases, client) || !limits_are_told(databases)) return SK_HOLD_WAIT;
         client->altered = false;
     }
+    if ((command->flags & SK_COMMAND_NODE) && !is_named(command, "watch")) return SK_HOLD_PASS;
     if (is_named(command, "flushall")) return confirm(databases, client);
     if (sk_databases_share(databases, client, command)) return SK_HOLD_PASS;
     if (client->bound == SK_SPACE_UNMADE && !client->selected) {
@@ -227,8 +235,8 @@ enum sk_hold sk_databases_hold(sk_databases *databases, sk_client *client, const
     const sk_env *env = client->env;
     if (env->identity.witness) return SK_HOLD_PASS;
     // A confirmation serves one run of the request, so nothing may hold that up afterwards.
-    bool plain =
-        !(request->command->flags & SK_COMMAND_WRITE) && client->bound != SK_SPACE_UNMADE && !client->unsettled;
+    bool plain = !(request->command->flags & SK_COMMAND_WRITE) && client->bound != SK_SPACE_UNMADE &&
+                 !client->unsettled && !meets_altered(client, request);
     if (!plain && !sk_client_idle(client)) return SK_HOLD_WAIT;
     enum sk_hold hold = check(databases, client, request, refusal);
     if (hold == SK_HOLD_WAIT) {
