@@ -102,10 +102,10 @@ static void draw_node(sk_buffer *page, const json_t *node, const json_t *earlier
         sk_buffer_printf(page, "      ! %s\n", json_string_value(one));
 }
 
-static void draw_space_notes(sk_buffer *notes, const json_t *node, const json_t *view)
+static void draw_space_notes(sk_buffer *notes, const json_t *node, const json_t *view, bool brief)
 {
     const json_t *lag;
-    if (*text(view, "why_leader"))
+    if (!brief && *text(view, "why_leader"))
         sk_buffer_printf(notes, "      node %lld leads: %s\n", number(node, "id"), text(view, "why_leader"));
     if (*text(view, "why_not"))
         sk_buffer_printf(notes, "      ! on node %lld: %s\n", number(node, "id"), text(view, "why_not"));
@@ -117,7 +117,7 @@ static void draw_space_notes(sk_buffer *notes, const json_t *node, const json_t 
     }
 }
 
-static void draw_space(sk_buffer *page, const json_t *cluster, const json_t *space)
+static void draw_space(sk_buffer *page, const json_t *cluster, const json_t *space, bool brief)
 {
     sk_buffer_printf(page, "%-16s %-8s ", text(space, "name"), text(space, "protocol"));
     if (number(space, "leader")) sk_buffer_printf(page, "%6lld", number(space, "leader"));
@@ -135,7 +135,7 @@ static void draw_space(sk_buffer *page, const json_t *cluster, const json_t *spa
                          : writable ? "rw"
                          : readable ? "r-"
                                     : "--");
-        draw_space_notes(&notes, node, view);
+        draw_space_notes(&notes, node, view, brief);
     }
     sk_buffer_append_byte(page, '\n');
     sk_buffer_append_slice(page, sk_buffer_slice(&notes));
@@ -169,7 +169,8 @@ static void draw_newest(sk_buffer *page, const json_t *cluster, const char *list
     sk_free(taken);
 }
 
-static void draw(sk_buffer *page, const json_t *cluster, const json_t *earlier)
+// A brief page does not say why each leader leads.
+static void draw(sk_buffer *page, const json_t *cluster, const json_t *earlier, bool brief)
 {
     const json_t *one, *self = find(cluster, "nodes", "id", json_object_get(cluster, "self"));
     sk_buffer_printf(page, "Skein, as node %lld (%s) sees it\n\n", number(self, "id"), text(self, "address"));
@@ -177,17 +178,30 @@ static void draw(sk_buffer *page, const json_t *cluster, const json_t *earlier)
     for (size_t i = 0; (one = item(cluster, "nodes", i)); i++)
         draw_node(page, one, report_of(find(earlier, "nodes", "id", json_object_get(one, "id"))));
     sk_buffer_append_text(page, "\nSPACE            PROTOCOL LEADER      KEYS      SIZE  ACCESS\n");
-    for (size_t i = 0; (one = item(report_of(self), "spaces", i)); i++) draw_space(page, cluster, one);
+    for (size_t i = 0; (one = item(report_of(self), "spaces", i)); i++) draw_space(page, cluster, one, brief);
     draw_newest(page, cluster, "slow", "SLOW COMMAND", SLOW_SHOWN);
     draw_newest(page, cluster, "events", "EVENT", EVENTS_SHOWN);
+}
+
+static struct winsize window_size(void)
+{
+    struct winsize window = {0};
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) || !window.ws_row)
+        window = (struct winsize){.ws_row = 24, .ws_col = 80};
+    return window;
+}
+
+static bool fits(const sk_buffer *page)
+{
+    size_t lines = 0;
+    for (size_t i = 0; i < page->size; i++) lines += page->data[i] == '\n';
+    return lines < window_size().ws_row;
 }
 
 // On a screen, the page replaces the last one. Long lines are folded; what is below the window is left out.
 static void show(const sk_buffer *page, bool screen)
 {
-    struct winsize window = {0};
-    if (screen && (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) || !window.ws_row))
-        window = (struct winsize){.ws_row = 24, .ws_col = 80};
+    struct winsize window = window_size();
     if (screen) fputs("\x1b[H", stdout);
     for (size_t i = 0, row = 1, column = 1; i < page->size && (!screen || row < window.ws_row); i++) {
         uint8_t byte = page->data[i];
@@ -273,7 +287,11 @@ static int run(const sk_arguments *arguments)
         code = ask(&remote, &endpoint, &cluster, &page);
         if (code && !earlier) break; // a node that has answered before is asked again
         if (cluster) {
-            draw(&page, cluster, earlier);
+            draw(&page, cluster, earlier, false);
+            if (screen && !fits(&page)) {
+                sk_buffer_clear(&page);
+                draw(&page, cluster, earlier, true);
+            }
             json_decref(earlier);
             earlier = cluster;
         }

@@ -216,10 +216,15 @@ def small_tools():
             watch.terminate()
         expect((first, second), ("zu\n", "(none)\n"))
 
+        site.pipeline(1, [words for number in range(1, 9) for words in (("SELECT", number), ("SET", "k", 1))])
         pid, terminal = pty.fork()
         if not pid:
             os.execv(SKEIN, [SKEIN, "top", "--addr", site.address(1)])
-        check(select.select([terminal], [], [], 60)[0] and os.read(terminal, 1 << 16), "top shows nothing")
+        shown = b""
+        while b"\x1b[J" not in shown:
+            check(select.select([terminal], [], [], 60)[0], "top shows nothing")
+            shown += os.read(terminal, 1 << 16)
+        check(b"db8" in shown and b"EVENT" in shown, f"24 rows do not show ten spaces and an event: {shown.decode()}")
         os.write(terminal, b"q")
         expect(wait_for("q ends top", lambda: (ended := os.waitpid(pid, os.WNOHANG))[0] and ended), (pid, 0))
 
