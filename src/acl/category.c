@@ -45,8 +45,9 @@ uint32_t sk_categories_of(const sk_command *row)
         if (lines[i].family ? !strcmp(lines[i].family, row->family) : !strcmp(lines[i].command, row->name))
             found = lines[i].categories;
     }
-    if ((row->flags & SK_COMMAND_READ) && touches_data(row)) found |= IN(READ);
-    if ((row->flags & SK_COMMAND_WRITE) && touches_data(row)) found |= IN(WRITE);
+    bool is_data = touches_data(row) && !(found & IN(ADMIN)); // +@write must not let anybody give a device a login
+    if ((row->flags & SK_COMMAND_READ) && is_data) found |= IN(READ);
+    if ((row->flags & SK_COMMAND_WRITE) && is_data) found |= IN(WRITE);
     if (row->flags & SK_COMMAND_ADMIN) found |= IN(ADMIN) | IN(DANGEROUS);
     if (row->flags & SK_COMMAND_BLOCKING) found |= IN(BLOCKING);
     return found | (row->flags & SK_COMMAND_FAST ? IN(FAST) : IN(SLOW));
