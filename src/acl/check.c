@@ -288,6 +288,8 @@ static sk_denial check_device(const sk_user *user, const sk_request *request)
 static sk_denial check_topics(const sk_user *user, const sk_request *request)
 {
     if (!strncmp(request->command->name, "device|", 7)) return check_device(user, request);
+    if (is_named(request, "mqtt|topics"))
+        return has_all_topics(user) ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 1);
     if (request->argc <= 2) return allowed;
     bool writes = is_named(request, "mqtt|publish");
     if (!writes && !is_named(request, "mqtt|get")) return allowed;

@@ -70,7 +70,7 @@ def rights_of(commands, categories):
               ("+@all %W~key &*", lambda c: all(use <= {"W"} for use in c.uses)),
               ("(+@all %R~key &*) (+@all %W~key)", lambda c: len(set().union(*c.uses)) < 2),
               (everything + " db=7", lambda c: not c.uses and (not is_data(c) or c.name in CHANNELS)),
-              (everything + " topic-deny=x", lambda c: c.name not in ("mqtt|get", "mqtt|publish", "device|find")),
+              (everything + " topic-deny=x", lambda c: c.name not in ("mqtt|get", "mqtt|publish", "mqtt|topics", "device|find")),
               (everything + " -@dangerous", lambda c: "@dangerous" not in c.categories)]
     rights += [(f"~* &* +@{name}", lambda c, name=name: f"@{name}" in c.categories) for name in categories]
     # By name. For any two commands, one of these users has just one of them.

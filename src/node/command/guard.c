@@ -81,7 +81,8 @@ void sk_guard_monitor(const sk_node *node, const sk_client *client, const sk_req
 static const char *const unaudited[] = {
     "acl|dryrun",  "acl|users",    "backup|next",    "backup|sync",       "client|list",     "client|no-evict",
     "config|get",  "debug",        "latency|doctor", "latency|histogram", "latency|history", "latency|latest",
-    "module|list", "scrub|status", "service|list",   "slowlog|get",       "slowlog|len",     NULL};
+    "module|list", "mqtt|clients", "scrub|status",   "service|list",      "slowlog|get",     "slowlog|len",
+    NULL};
 // Only these are recorded with their arguments.
 static const char *const with_arguments[] = {"acl|deluser",
                                              "acl|getuser",

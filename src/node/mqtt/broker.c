@@ -8,6 +8,7 @@
 #include "node/mqtt/lives.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/peers.h"
+#include "node/mqtt/recent.h"
 #include "node/mqtt/spool.h"
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscribe.h"
@@ -33,7 +34,11 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
                           .save_at = SK_NEVER,
                           .status_at = SK_NEVER,
                           .waiting_at = SK_NEVER,
-                          .local.reply_client = sk_mqtt_reply_connection};
+                          .recent_until = SK_NEVER,
+                          .local = {.watch = sk_mqtt_recent_watch,
+                                    .broker = broker,
+                                    .reply_client = sk_mqtt_reply_connection,
+                                    .dropped = sk_mqtt_dropped_for}};
     sk_list *lists[] = {&broker->resolved,    &broker->orphans,    &broker->frames,
                         &broker->connections, &broker->waiting,    &broker->closed,
                         &broker->sending,     &broker->progressed, &broker->urgent};
@@ -44,6 +49,7 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
     sk_tree_init(&broker->merged.spool, &broker->garbage);
     sk_mqtt_lane_init(&broker->log);
     sk_mqtt_lane_init(&broker->direct);
+    sk_tree_init(&broker->local.recent, &broker->garbage);
     sk_tree_init(&broker->local.ids, &broker->garbage);
     sk_tree_init(&broker->local.overlay, &broker->garbage);
     sk_mqtt_trie_init(&broker->trie,
@@ -83,6 +89,7 @@ void sk_broker_deinit(sk_broker *broker)
     while (!sk_list_empty(&broker->orphans)) sk_mqtt_batch_free(sk_mqtt_batch_of(broker->orphans.next));
     if (broker->keyspace) broker->keyspace->mqtt_events = NULL;
     sk_mqtt_trie_deinit(&broker->trie, NULL, NULL);
+    sk_tree_drop(&broker->local.recent);
     sk_tree_drop(&broker->local.ids);
     sk_tree_drop(&broker->local.overlay);
     sk_tree_garbage_deinit(&broker->garbage);
@@ -276,6 +283,7 @@ void sk_broker_turn(sk_broker *broker)
     sk_mqtt_connects_turn(broker, sk_mqtt_is_ready(broker), refusal);
     sk_mqtt_reap(broker);
     sk_mqtt_status_turn(broker);
+    sk_mqtt_recent_turn(broker);
     sk_mqtt_outboxes_turn(broker);
     sk_mqtt_progress_turn(broker);
     if (now >= broker->save_at) sk_mqtt_overlay_save(broker, false);
@@ -306,7 +314,7 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     if (!broker->home) return at;
     if (broker->events.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->urgent)) return 0;
     if (!sk_list_empty(&broker->written)) return 0;
-    at = sk_earlier(at, sk_mqtt_spool_deadline(broker));
+    at = sk_earlier(at, sk_earlier(sk_mqtt_spool_deadline(broker), broker->recent_until));
     if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
     if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
     if (!sk_list_empty(&broker->progressed)) at = sk_earlier(at, broker->progress_at);

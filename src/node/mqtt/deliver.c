@@ -3,6 +3,7 @@
 #include "mqtt/topic.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/recent.h"
 #include "node/mqtt/subscriptions.h"
 
 typedef struct match {
@@ -64,6 +65,7 @@ static bool is_linked(sk_broker *broker, sk_slice topic)
 
 void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, unsigned receivers)
 {
+    if (broker->recent_until != SK_NEVER && (receivers & SK_MQTT_TO_CHANNELS)) sk_mqtt_recent_note(broker, message);
     if (broker->links && (receivers & SK_MQTT_TO_CHANNELS) && is_linked(broker, message->topic))
         sk_subscribers_deliver(broker->channels,
                                &(sk_notice){SK_NOTICE_MESSAGE, .name = message->topic, .text = message->payload});

@@ -274,6 +274,7 @@ static bool may_send(sk_mqtt_connection *connection, const sk_mqtt_message *mess
     uint32_t size_max = connection->outbox.packet_size_max;
     if (!size_max || sk_mqtt_publish_size(connection->version, packet) <= size_max) return true;
     broker->counts.dropped++;
+    connection->outbox.dropped++;
     return false;
 }
 
@@ -438,6 +439,7 @@ void sk_mqtt_offer(sk_mqtt_connection *connection, sk_mqtt_post *post, const sk_
     size_t waiting = unread(connection);
     if (!packet.qos && !sequence &&
         waiting + outbox->queued_bytes > connection->broker->env->config.client_output_max / 8) {
+        outbox->dropped++;
         connection->broker->counts.dropped++;
     } else if (outbox->queue.count || (packet.qos && waiting > PACE_BYTES)) {
         enqueue(connection, post, sequence, options, count);

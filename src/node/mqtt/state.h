@@ -41,6 +41,7 @@ typedef struct sk_mqtt_outbox {
     bool logged_loose;          // the logged progress lists one of them
     bool needs_commit;          // `held` has a step of QoS 2 that no logged progress shows yet
     uint8_t alias_max;          // of the topic aliases that it is sent
+    uint32_t dropped;           // its part of sk_mqtt_counts'
     uint32_t commits;           // progress entries that `held` waits for
     size_t promised;            // the bytes of it that they release
     sk_buffer held;             // packets that must not leave yet
@@ -252,6 +253,8 @@ struct sk_broker {
     sk_mqtt_trie trie;
     size_t open_count, subscription_count, status_filters;
     sk_mqtt_local local;
+    sk_ns recent_until; // recent.h
+    size_t recent_bytes;
     sk_mqtt_merged merged;
     sk_list writes, written; // all; the futures of those that are resolved
     size_t write_bytes;

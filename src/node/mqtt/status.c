@@ -217,16 +217,26 @@ void sk_mqtt_status_turn(sk_broker *broker)
 
 // ---- MQTT CLIENTS ----
 
+static const sk_mqtt_connection *connection_at(uint64_t address)
+{
+    return (const sk_mqtt_connection *)(uintptr_t)address; // NOLINT(performance-no-int-to-ptr)
+}
+
+uint64_t sk_mqtt_dropped_for(uint64_t connection)
+{
+    return connection_at(connection)->outbox.dropped;
+}
+
 bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply)
 {
-    const sk_mqtt_connection *one =
-        (const sk_mqtt_connection *)(uintptr_t)connection; // NOLINT(performance-no-int-to-ptr)
+    const sk_mqtt_connection *one = connection_at(connection);
     if (one->phase != SK_MQTT_OPEN) return false;
-    sk_mqtt_reply_client(reply,
-                         &(sk_mqtt_client_facts){.id = one->id,
-                                                 .address = sk_slice_text(one->client->address),
-                                                 .node = one->broker->env->identity.node,
-                                                 .subscriptions = sk_mqtt_subscriber_count(one),
-                                                 .backlog = one->outbox.queue.count + one->outbox.flights.count});
+    sk_mqtt_reply_client(reply, &(sk_mqtt_client_facts){.id = one->id,
+                                                        .address = sk_slice_text(one->client->address),
+                                                        .node = one->broker->env->identity.node,
+                                                        .subscriptions = sk_mqtt_subscriber_count(one),
+                                                        .backlog = one->outbox.queue.count + one->outbox.flights.count,
+                                                        .is_here = true,
+                                                        .dropped = one->outbox.dropped});
     return true;
 }

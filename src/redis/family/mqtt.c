@@ -1,4 +1,4 @@
-// MQTT PUBLISH, GET, CLIENTS, KICK and the links (docs/using/mqtt.md). They run on the broker's replicated state.
+// MQTT PUBLISH, GET, TOPICS, CLIENTS, KICK and the links (docs/using/mqtt.md). They run on the broker's replicated state.
 #include "redis/family/mqtt.h"
 
 #include "base/glob.h"
@@ -12,6 +12,7 @@
 #include "redis/table.h"
 
 enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COUNT_MAX = 10000 }; // decide outcomes
+enum { MATCHING_STEPS_MAX = 8 * 1024 * 1024, STEPS_FOR_AN_ID = 16 }; // likewise; *word* can search 100,000 clients
 
 static bool check_home(sk_command_call *call)
 {
@@ -151,9 +152,101 @@ void sk_run_mqtt_get(sk_command_call *call)
     sk_buffer_deinit(&pairs);
 }
 
+// The least topic from `from` on that has a retained or a recent message.
+static bool next_topic(const sk_command_call *call, sk_slice from, sk_slice *out)
+{
+    const sk_mqtt_local *local = local_of(call);
+    sk_mqtt_scan scan;
+    bool found = sk_mqtt_first(&scan, call->keyspace, SK_MQTT_NAME(RETAINED, from), 0);
+    if (found) *out = scan.name;
+    for (int i = 0; local && i < 2; i++) {
+        sk_tree_cursor cursor;
+        sk_slice topic;
+        sk_tree_seek(&cursor, i ? &local->merged : &local->recent, from);
+        if (!sk_tree_next(&cursor, &topic, NULL) || (found && sk_slice_compare(topic, *out) >= 0)) continue;
+        *out = topic;
+        found = true;
+    }
+    return found;
+}
+
+// False: its retained message is gone, and it has had no other.
+static bool reply_topic(const sk_command_call *call, sk_slice topic, sk_reply *reply)
+{
+    const sk_mqtt_local *local = local_of(call);
+    uint64_t now_ms = call->context->clock_ms;
+    sk_mqtt_retained kept = {0};
+    sk_value recent = {0};
+    bool retained = sk_mqtt_retained_get(call->keyspace, local, topic, &kept) &&
+                    (!kept.message.expires_ms || kept.message.expires_ms > now_ms);
+    bool heard = local && sk_tree_get(&local->recent, topic, &recent);
+    if (!retained && !heard) return false;
+    const uint8_t *at = recent.bytes.data;
+    const char *const names[] = {"retained", "messages", "age", "size"};
+    const uint64_t values[] = {retained, recent.meta, heard && now_ms > sk_get_u64(at) ? now_ms - sk_get_u64(at) : 0,
+                               heard ? sk_get_u64(at + 8) : kept.message.payload.size};
+    sk_reply_map(reply, 6);
+    sk_reply_text(reply, "name");
+    sk_reply_bulk(reply, topic);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        sk_reply_text(reply, names[i]);
+        sk_reply_integer(reply, (int64_t)values[i]);
+    }
+    sk_reply_text(reply, "payload");
+    sk_reply_bulk(reply, heard ? sk_slice_make(at + SK_MQTT_RECENT_HEAD, recent.bytes.size - SK_MQTT_RECENT_HEAD)
+                               : sk_mqtt_payload_shown(kept.message.payload));
+    return true;
+}
+
+// Cuts `name` to the branch that it lies in, if there is one below the first `depth` bytes, and sets `from` behind all
+// that it then stands for.
+static bool pass_name(sk_slice *name, size_t depth, sk_buffer *from)
+{
+    const uint8_t *slash = name->size > depth ? memchr(name->data + depth, '/', name->size - depth) : NULL;
+    if (slash) name->size = (size_t)(slash - name->data) + 1;
+    sk_buffer_clear(from);
+    sk_buffer_append_slice(from, *name);
+    sk_buffer_append_byte(from, slash ? 0xff : 0); // no UTF-8 has the former
+    return slash;
+}
+
+// MQTT TOPICS [branch [AFTER name] [COUNT n]]: one level of the tree. It seeks past the branches.
+void sk_run_mqtt_topics(sk_command_call *call)
+{
+    sk_slice branch = call->argc > 2 ? call->argv[2] : sk_slice_text("");
+    sk_buffer after = {0}, from = {0}, list = {0};
+    int64_t count_max, count = 0;
+    if (branch.size && branch.data[branch.size - 1] != '/' && !sk_call_fail(call, "ERR a branch ends with /")) return;
+    if (!check_home(call) || !read_page(call, 3, &after, &count_max)) return;
+    sk_slice name = sk_slice_make(after.data, after.size ? after.size - 1 : 0);
+    if (after.size && sk_slice_compare(name, branch) >= 0) pass_name(&name, branch.size, &from);
+    else sk_buffer_append_slice(&from, branch);
+    const sk_mqtt_local *local = local_of(call);
+    if (local) local->watch(local->broker);
+    sk_reply body = {.out = &list, .resp = call->reply.resp, .end = call->context->reply_max};
+    while (count < count_max && !body.over && next_topic(call, sk_buffer_slice(&from), &name) &&
+           sk_text_begins(name, branch)) {
+        call->steps += (size_t)2 * SK_WORK_STEPS;
+        if (!pass_name(&name, branch.size, &from)) {
+            count += reply_topic(call, name, &body);
+            continue;
+        }
+        sk_reply_map(&body, 1);
+        sk_reply_text(&body, "name");
+        sk_reply_bulk(&body, name);
+        count++;
+    }
+    sk_reply_array(&call->reply, (size_t)count);
+    sk_reply_ready(&call->reply, sk_buffer_slice(&list));
+    call->reply.over |= body.over;
+    sk_buffer_deinit(&after);
+    sk_buffer_deinit(&from);
+    sk_buffer_deinit(&list);
+}
+
 void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
 {
-    sk_reply_map(reply, 7);
+    sk_reply_map(reply, 8);
     sk_reply_text(reply, "id");
     sk_reply_bulk(reply, client->id);
     sk_reply_text(reply, "address");
@@ -165,18 +258,31 @@ void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
         sk_reply_text(reply, names[i]);
         sk_reply_integer(reply, (int64_t)values[i]);
     }
+    sk_reply_text(reply, "dropped");
+    if (client->is_here) sk_reply_integer(reply, (int64_t)client->dropped);
+    else sk_reply_null(reply);
 }
 
 static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_session *session, sk_reply *reply)
 {
-    sk_value life;
+    sk_value life, here;
+    const sk_mqtt_local *local = local_of(call);
+    bool is_here = local && sk_tree_get(&local->ids, id, &here);
     bool connected = sk_mqtt_get(call->keyspace, SK_MQTT_KEY1(LIFE, session->life), &life);
     uint64_t subscriptions = sk_mqtt_count(call->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session->number));
-    sk_mqtt_reply_client(reply,
-                         &(sk_mqtt_client_facts){id, session->address, connected ? sk_mqtt_value_number(&life) : 0,
-                                                 session->expiry_s, subscriptions,
-                                                 sk_mqtt_backlog(call->keyspace, session->number), session->will.size});
+    sk_mqtt_reply_client(reply, &(sk_mqtt_client_facts){
+                                    id, session->address, connected ? sk_mqtt_value_number(&life) : 0,
+                                    session->expiry_s, subscriptions, sk_mqtt_backlog(call->keyspace, session->number),
+                                    session->will.size, is_here, is_here ? local->dropped(here.meta) : 0});
     call->steps += (size_t)(subscriptions + 2) * SK_WORK_STEPS;
+}
+
+// What every match begins with.
+static sk_slice literal_part(sk_slice pattern)
+{
+    size_t size = 0;
+    while (size < pattern.size && !strchr("*?[\\", pattern.data[size])) size++;
+    return sk_slice_make(pattern.data, size);
 }
 
 // MQTT CLIENTS [pattern [AFTER id] [COUNT n]]
@@ -186,21 +292,28 @@ void sk_run_mqtt_clients(sk_command_call *call)
     int64_t count_max;
     if (!check_home(call) || !read_page(call, 3, &from, &count_max)) return;
     sk_slice pattern = call->argc > 2 ? call->argv[2] : sk_slice_text("*");
+    sk_slice prefix = literal_part(pattern);
+    sk_slice first = sk_slice_compare(prefix, sk_buffer_slice(&from)) > 0 ? prefix : sk_buffer_slice(&from);
     const sk_mqtt_local *local = local_of(call);
     sk_reply body = {.out = &list, .resp = call->reply.resp};
     sk_mqtt_scan scan;
-    sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_NAME(SESSION, sk_buffer_slice(&from)), 0);
+    sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_NAME(SESSION, first), 0);
     sk_tree_cursor others;
     sk_slice other_id = {0};
     sk_value other = {0};
-    if (local) sk_tree_seek(&others, &local->ids, sk_buffer_slice(&from));
+    if (local) sk_tree_seek(&others, &local->ids, first);
     bool has_row = sk_mqtt_scan_next(&scan), has_other = local && sk_tree_next(&others, &other_id, &other);
     size_t count = 0;
-    while (count < (size_t)count_max && (has_row || has_other)) {
+    uint64_t steps = 0;
+    while (count < (size_t)count_max && (has_row || has_other) && steps <= MATCHING_STEPS_MAX) {
         int order = !has_other ? -1 : !has_row ? 1 : sk_slice_compare(scan.name, other_id);
         sk_mqtt_session session;
-        call->steps += SK_WORK_STEPS / 4;
-        if (sk_glob_match(pattern, order <= 0 ? scan.name : other_id, false)) {
+        sk_slice id = order <= 0 ? scan.name : other_id;
+        if (!sk_text_begins(id, prefix)) break;
+        steps += STEPS_FOR_AN_ID;
+        enum sk_glob_result result = sk_glob_match_within(pattern, id, MATCHING_STEPS_MAX, &steps);
+        if (result == SK_GLOB_GAVE_UP) steps += MATCHING_STEPS_MAX;
+        if (result == SK_GLOB_MATCHES) {
             if (order > 0) {
                 count += local->reply_client(other.meta, &body);
             } else if (sk_mqtt_session_read(scan.value.bytes, &session)) {
@@ -211,8 +324,14 @@ void sk_run_mqtt_clients(sk_command_call *call)
         if (order <= 0) has_row = sk_mqtt_scan_next(&scan);
         if (order >= 0) has_other = sk_tree_next(&others, &other_id, &other);
     }
-    sk_reply_array(&call->reply, count);
-    sk_reply_ready(&call->reply, sk_buffer_slice(&list));
+    call->steps += (size_t)steps;
+    if (steps > MATCHING_STEPS_MAX) {
+        sk_reply_error(&call->reply,
+                       "ERR this pattern takes too long for so many clients: begin it without a wildcard");
+    } else {
+        sk_reply_array(&call->reply, count);
+        sk_reply_ready(&call->reply, sk_buffer_slice(&list));
+    }
     sk_buffer_deinit(&from);
     sk_buffer_deinit(&list);
 }
@@ -378,6 +497,8 @@ void sk_run_mqtt_help(sk_command_call *call)
         "    Publishes a message; in MULTI or a script together with the other writes.",
         "GET <filter> [AFTER <topic>] [COUNT <n>]",
         "    Returns the topics and payloads of retained messages, in order; 1000 unless COUNT says otherwise.",
+        "TOPICS [<branch> [AFTER <name>] [COUNT <n>]]",
+        "    Returns one level of the tree of retained topics, and of those with messages since you began to ask.",
         "CLIENTS [<pattern> [AFTER <id>] [COUNT <n>]]",
         "    Returns the cluster's sessions, and this node's connections that have none.",
         "KICK <id> [FORGET]",

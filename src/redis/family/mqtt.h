@@ -9,6 +9,8 @@ typedef struct sk_mqtt_client_facts {
     uint64_t node; // 0: it is not connected
     uint64_t expiry_s, subscriptions, backlog;
     bool has_will;
+    bool is_here; // connected to this node, which alone knows `dropped`
+    uint64_t dropped;
 } sk_mqtt_client_facts;
 
 void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client);

@@ -19,13 +19,24 @@ struct sk_mqtt_local {
     sk_tree overlay;
     // Retained messages of mergeable spaces: topic -> message, perhaps an empty one. A row hides it.
     sk_tree merged;
+    // Topics that have had messages: topic -> the space's clock at the last and its size, in 8 bytes each, and
+    // sk_mqtt_payload_shown. `meta` counts them. It fills only for a while after `watch`.
+    sk_tree recent;
+    void (*watch)(void *broker);
+    void *broker;
     sk_tree ids;         // client id -> its connection to this node, in `meta`
     const sk_tree *seen; // device -> the space's clock at its last sign of life, in `meta`
     // Appends that connection to MQTT CLIENTS. False: it is not open.
     bool (*reply_client)(uint64_t connection, sk_reply *reply);
+    uint64_t (*dropped)(uint64_t connection); // messages that it was not sent
 };
 
-enum { SK_MQTT_OVERLAY_HEAD = 4 * 8 };
+enum { SK_MQTT_OVERLAY_HEAD = 4 * 8, SK_MQTT_RECENT_HEAD = 2 * 8, SK_MQTT_PAYLOAD_SHOWN = 256 };
+
+static inline sk_slice sk_mqtt_payload_shown(sk_slice payload)
+{
+    return sk_slice_make(payload.data, payload.size < SK_MQTT_PAYLOAD_SHOWN ? payload.size : SK_MQTT_PAYLOAD_SHOWN);
+}
 
 typedef struct sk_mqtt_retained {
     sk_mqtt_message message;
