@@ -173,6 +173,8 @@ def A07_old_versions_and_weak_suites(site, hello):
     for ciphers in ("ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-AES256-SHA384", "eNULL", "aNULL"):
         must_refuse(ciphers, answer(site.port(1), limited(site, pair, versions.TLSv1_2, ciphers), b"QUIT\r\n"))
     must_refuse("no client certificate", answer(site.port(1), context(site.authorities), b"QUIT\r\n"))
+    browse = b"GET /browse?commands=TYPE+a%0A HTTP/1.0\r\nX-Requested-With: test\r\n\r\n"
+    check(b"needs a client certificate" in answer(site.http_port(1), context(site.authorities), browse), "nor is data read by HTTP without one")
     check(answer(site.port(1), None, b"QUIT\r\n").startswith(b"-DENIED this port needs TLS"), "plain text is refused")
     openssl = ["openssl", "s_client", "-connect", f"127.0.0.1:{site.port(1)}", "-cert", pair + ".crt", "-key", pair + ".key"]
     for words, text in ((["-tls1_2"], "no renegotiation"), (["-tls1_3", "-groups", "ffdhe8192"], "handshake failure")):

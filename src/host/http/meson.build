@@ -1,6 +1,7 @@
-# The dashboard's files as lists of bytes, for routes.c.
-page = []
-foreach name : ['index.html', 'page.css', 'page.js', 'model.js', 'icon.svg']
-    page += custom_target(name + '.inc', input: 'page' / name, output: name + '.inc', capture: true,
-                          command: ['sh', '-c', 'od -An -v -tu1 "$0" | sed "s/[0-9][0-9]*/&,/g"', '@INPUT@'])
+# The dashboard's files as rows of a table, for routes.c: a path, and its bytes.
+page_files = []
+foreach name : ['index.html', 'page.css', 'icon.svg', 'page.js', 'model.js', 'elements.js', 'client.js', 'views.js', 'broker.js',
+                'devices.js', 'keys.js', 'series.js', 'uplinks.js']
+    page_files += files('page' / name)
 endforeach
+page = custom_target('page.inc', input: page_files, output: 'page.inc', capture: true, command: ['sh', files('embed.sh'), '@INPUT@'])

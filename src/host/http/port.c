@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "host/clock.h"
 #include "host/handle.h"
+#include "host/http/browse.h"
 #include "host/http/routes.h"
 #include "host/state.h"
 #include "resp/resp.h"
@@ -29,6 +30,7 @@ typedef struct http_connection {
     sk_client *client;
     sk_slice unsent; // of the command, to the node
     sk_buffer reply;
+    size_t counted;    // bytes of it that are whole replies
     size_t job_memory; // its part of the port's
 } http_connection;
 
@@ -214,11 +216,30 @@ static void take_reply(http_connection *one)
     sk_buffer_deinit(&one->reply);
 }
 
+static void take_replies(http_connection *one)
+{
+    while (one->route.replies && one->reply.size > one->counted && one->reply.size <= SK_BROWSE_REPLIES_SIZE_MAX) {
+        sk_resp_value reply = {0};
+        size_t used;
+        int whole = sk_resp_value_parse(sk_buffer_part(&one->reply, one->counted, one->reply.size - one->counted),
+                                        &reply, &used);
+        sk_resp_value_deinit(&reply);
+        if (whole != 1) break;
+        one->counted += used;
+        one->route.replies--;
+    }
+    one->route.response.body = sk_buffer_slice(&one->reply);
+    if (!one->route.replies) respond(one, &one->route.response);
+    else if (one->reply.size > SK_BROWSE_REPLIES_SIZE_MAX)
+        fail(one, 413, sk_slice_text("this is more than the 1 MiB that the page reads at once: use redis-cli\n"));
+    else if (!one->client) fail(one, 503, sk_slice_text("the node closed this client\n"));
+}
+
 static void begin(http_connection *one)
 {
     sk_http_route *route = &one->route;
-    // So that a stranger is refused before its body is read.
-    if (!route->login.size && !route->command.size && !sk_node_client_logged_in(one->client))
+    // So that a stranger is refused before its body is read, and with a status.
+    if (!route->login.size && (!route->command.size || route->replies) && !sk_node_client_logged_in(one->client))
         sk_buffer_append_text(&route->login, "PING\r\n");
     if (route->login.size || route->command.size) ask(one, route->login.size);
     else begin_body(one);
@@ -232,6 +253,8 @@ static void route(http_connection *one)
     // With TLS, the browser has checked the name against our certificate.
     sk_http_route_find(&one->route, &one->request, host->node, one->stream.tls ? NULL : one->port->hosts);
     if (host->stopping) fail(one, 503, sk_slice_text("this node is stopping\n"));
+    else if (one->route.replies && host->security.config.client_certificates)
+        fail(one, 403, sk_slice_text("data needs a client certificate here, which this port does not ask for\n"));
     else if (!one->route.command.size && !one->route.job) respond(one, &one->route.response);
     else if ((one->client = sk_node_client_open(host->node, &one->handle, one->address))) begin(one);
     else fail(one, 503, sk_slice_text("this node has reached clients-max\n"));
@@ -253,6 +276,7 @@ static void work(http_connection *one)
 {
     sk_host *host = one->port->host;
     if (one->stage == READING) take_head(one);
+    else if (one->stage == ASKING && one->route.replies) take_replies(one);
     else if (one->stage == LOGGING_IN || one->stage == ASKING || one->stage == PAUSED) take_reply(one);
     else if (one->stage == RECEIVING || one->stage == WORKING) work_on_job(one);
     else if (one->stage == SENDING && !one->out.size) conclude(one);

@@ -1,23 +1,19 @@
 #include "host/http/routes.h"
 
+#include "host/http/browse.h"
 #include "host/http/login.h"
 #include "resp/resp.h"
 
-// The build makes these lists of bytes from the files in page/.
-static const uint8_t page_html[] = {
-#include "host/http/index.html.inc"
-};
-static const uint8_t page_css[] = {
-#include "host/http/page.css.inc"
-};
-static const uint8_t page_js[] = {
-#include "host/http/page.js.inc"
-};
-static const uint8_t model_js[] = {
-#include "host/http/model.js.inc"
-};
-static const uint8_t icon_svg[] = {
-#include "host/http/icon.svg.inc"
+// The build makes this from the files in page/.
+#include "host/http/page.inc"
+
+static const struct {
+    const char *path;
+    sk_slice body;
+} page_files[] = {
+#define X(path, bytes) {path, {bytes, sizeof(bytes)}},
+    PAGE_FILES(X)
+#undef X
 };
 
 static const struct fixed_route {
@@ -26,11 +22,6 @@ static const struct fixed_route {
     const char *subcommand; // of NODE
     bool endless;
 } fixed_routes[] = {
-    {"/", "text/html; charset=utf-8", .body = {page_html, sizeof page_html}},
-    {"/page.css", "text/css; charset=utf-8", .body = {page_css, sizeof page_css}},
-    {"/page.js", "text/javascript; charset=utf-8", .body = {page_js, sizeof page_js}},
-    {"/model.js", "text/javascript; charset=utf-8", .body = {model_js, sizeof model_js}},
-    {"/icon.svg", "image/svg+xml", .body = {icon_svg, sizeof icon_svg}},
     {"/live", SK_HTTP_TEXT, .body = {(const uint8_t *)"live\n", 5}},
     {"/metrics", "text/plain; version=0.0.4; charset=utf-8", .subcommand = "METRICS"},
     {"/report", "application/json", .subcommand = "REPORT"},
@@ -50,18 +41,46 @@ static void encode(sk_buffer *out, size_t argc, const sk_slice *argv)
     for (size_t i = 0; i < argc; i++) sk_reply_bulk(&writer, argv[i]);
 }
 
-static void set_command(sk_http_route *route, const sk_http_message *request, size_t argc, const sk_slice *argv)
+static bool set_login(sk_http_route *route, const sk_http_message *request)
 {
     sk_buffer text = {0};
     sk_slice login[3] = {sk_slice_text("AUTH")};
     const char *authorization = sk_http_header(request, "Authorization");
-    if (authorization && !sk_http_basic(authorization, &text, &login[1], &login[2])) {
-        answer(route, 401, "only Basic authorization is supported");
-    } else {
-        if (authorization) encode(&route->login, 3, login);
-        encode(&route->command, argc, argv);
-    }
+    bool valid = !authorization || sk_http_basic(authorization, &text, &login[1], &login[2]);
+    if (!valid) answer(route, 401, "only Basic authorization is supported");
+    else if (authorization) encode(&route->login, 3, login);
     sk_buffer_deinit(&text);
+    return valid;
+}
+
+static void set_command(sk_http_route *route, const sk_http_message *request, size_t argc, const sk_slice *argv)
+{
+    if (set_login(route, request)) encode(&route->command, argc, argv);
+}
+
+static const char *type_of(const char *path)
+{
+    const char *dot = strrchr(path, '.');
+    return !dot                   ? "text/html; charset=utf-8"
+           : !strcmp(dot, ".css") ? "text/css; charset=utf-8"
+           : !strcmp(dot, ".svg") ? "image/svg+xml"
+                                  : "text/javascript; charset=utf-8";
+}
+
+// The header keeps other sites' pages from making a node work, though they could not read the answer.
+static void route_browse(sk_http_route *route, const sk_http_message *request)
+{
+    sk_buffer lines = {0};
+    sk_http_parameter(request, "commands", &lines);
+    if (!sk_http_header(request, "X-Requested-With")) {
+        answer(route, 403, "this path needs the header X-Requested-With, with any value");
+    } else if (set_login(route, request)) {
+        route->response = (sk_http_response){.status = 200, .type = "application/octet-stream"};
+        route->replies = sk_http_browse_commands(sk_buffer_slice(&lines), &route->command);
+        if (!route->replies) sk_buffer_clear(&route->command);
+        if (!route->replies) answer(route, 400, "this path takes up to 64 lines, each one of the dashboard's reads");
+    }
+    sk_buffer_deinit(&lines);
 }
 
 // Of one space or, if `name` is NULL, of all whose data this node holds. The answer needs no login, so it names no
@@ -88,6 +107,11 @@ static const char *after(const char *path, const char *prefix)
 
 static void route_get(sk_http_route *route, const sk_http_message *request, sk_node *node)
 {
+    for (size_t i = 0; i < sizeof page_files / sizeof page_files[0]; i++) {
+        if (strcmp(request->path, page_files[i].path) != 0) continue;
+        route->response = (sk_http_response){.status = 200, .type = type_of(request->path), .body = page_files[i].body};
+        return;
+    }
     for (size_t i = 0; i < sizeof fixed_routes / sizeof fixed_routes[0]; i++) {
         const struct fixed_route *row = &fixed_routes[i];
         if (strcmp(request->path, row->path) != 0) continue;
@@ -99,6 +123,7 @@ static void route_get(sk_http_route *route, const sk_http_message *request, sk_n
     }
     const char *space = after(request->path, "/ready/");
     if (space || strcmp(request->path, "/ready") == 0) route_ready(route, node, space);
+    else if (!strcmp(request->path, "/browse")) route_browse(route, request);
     else if (!strcmp(request->path, "/ping"))
         route->response =
             (sk_http_response){.status = 204, .type = SK_HTTP_TEXT, .headers = "X-Influxdb-Version: 1.8.0-skein\r\n"};

@@ -11,6 +11,7 @@ typedef struct sk_http_route {
     sk_buffer text;            // owns the body, unless that is static
     sk_buffer login, command;  // in RESP; empty: none
     const char *if_zero;       // the text of a 409, if the command replies 0
+    size_t replies;            // browse.h: `command` has this many, and the body is their replies as they come
     sk_http_job *job;          // takes the body, after the login and `command` (SELECT) have passed
 } sk_http_route;
 

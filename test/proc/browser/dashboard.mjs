@@ -1,9 +1,9 @@
-// Watches a playground of three nodes through the dashboard while it breaks. Started by 79-dashboard.py.
+// Goes through the dashboard's views, and watches a playground of three nodes while it breaks. Started by 79-dashboard.py.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { chromium } from "playwright-core";
 
-const { browser: executablePath, skein, directory, ports, httpPorts, leader, screenshots } = JSON.parse(process.argv[2]);
+const { browser: executablePath, skein, directory, ports, httpPorts, leader, screenshots, many } = JSON.parse(process.argv[2]);
 const [first, second] = [1, 2, 3].filter((node) => node !== leader);
 
 const browser = await chromium.launch({ executablePath, args: ["--disable-gpu"] });
@@ -28,10 +28,10 @@ async function photograph(name, desktop = "light", phone = "dark") {
     await page.screenshot({ path: `${screenshots}/${name}-${device}.png`, fullPage: true });
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide for a ${device}`);
   }
+  assert.equal(await page.locator("main img").count(), 0);
 }
 
 async function healthy() {
-  await open(first);
   await shows("h1", "All is well");
   await shows("#spaces", `Node ${leader} has led`);
   await shows("#spaces code", '<img src="x">');
@@ -42,6 +42,113 @@ async function healthy() {
   await shows("dd", "charging · 82 %");
   await photograph("healthy");
   load.kill();
+}
+
+const MARKUP = '<img src="x">', ODD = String.raw`${MARKUP}é\xe2\x80\xae\x00\x1b\x0d\x0a\xff"` + "\\";
+const go = (name, scope = "nav") => page.locator(scope).getByRole("link", { name }).first().click();
+const rows = (selector, wanted) => page.waitForFunction(([all, count]) => document.querySelectorAll(all).length === count, [selector, wanted]);
+const last = String(many - 1).padStart(6, "0");
+
+async function search(words, by) {
+  if (by) await page.getByLabel("Search by").selectOption(by);
+  await page.getByRole("searchbox").fill(words);
+  await page.keyboard.press("Enter");
+}
+
+async function devices() {
+  await open(first);
+  await go("Devices");
+  await shows("#headline", `${(many + 1).toLocaleString("en")} devices`);
+  await rows("tbody tr", 50);
+  await go("Next page", "#content");
+  await shows("td", "meter000049");
+  await search(`meter${last.slice(0, -1)}`);
+  await rows("tbody tr", 10);
+  await search("plant", "place");
+  await shows("tbody tr", /^boiler <img src="x">online.*differs$/);
+  await go("boiler", "#content");
+  await shows(".detail", /zonenorth.*Reported version 1{"target":80}Desired and not reported{"note":"<img/);
+  await search("", "id");
+  await go("boiler", "#content");
+  await shows(".detail", "Desired");
+  await photograph("devices");
+}
+
+async function clients() {
+  await go("Clients");
+  await shows("tbody tr", new RegExp(`^${MARKUP}awaystored117–$`));
+  await photograph("clients", "dark", "light");
+  await search("nobody");
+  await shows("#content", "No client found");
+}
+
+async function topics() {
+  await go("Topics");
+  await go("plant/", "#content");
+  await shows(".topic", `${MARKUP}${ODD}`);
+  await go("hall2/", "#content");
+  call(second, "MQTT", "PUBLISH", "plant/hall2/door", "open");
+  await shows(".topic", /^dooropen1 message/);
+  await photograph("topics");
+  await go("power/", "#content");
+  await go("More", "#content");
+  await shows(".topic", /^000050/);
+  await rows(".topic", 50);
+}
+
+async function series() {
+  await go("Series");
+  await shows(".detail", new RegExp(`^boiler.*Samples2,000 .*note${MARKUP}`));
+  assert.deepEqual(await page.locator(".levels span").allTextContents(), ["100", "90", "80", "70", "60"]);
+  const points = (await page.locator(".mean").getAttribute("d")).split("L").length;
+  assert.ok(points > 300 && points <= 401, `${points} points`);
+  await photograph("series");
+  await go("single", "#content");
+  await shows(".detail", /^single.*Newest-1.7e\+308/);
+  assert.doesNotMatch(await page.locator(".plot").innerHTML(), /NaN|Infinity/);
+  await go("void", "#content");
+  await shows(".detail", "no samples");
+}
+
+async function uplinks() {
+  await go("Uplinks");
+  await shows("#headline", "1 record waiting, 1 lost, 0 rejected");
+  await shows("tbody tr", /^cloud.*stream doors1.*010never$/);
+  await photograph("uplinks");
+  call(first, "UPLINK", "DROP", "cloud");
+}
+
+async function keys() {
+  await go("Keys");
+  await go(MARKUP, "#content");
+  await shows(".block", ODD);
+  for (const type of ["set", "zset", "stream", "ledger", "hash", "list"]) {
+    await go(`a-${type}`, "#content");
+    await shows(".detail", `Type${type}`);
+    await shows(".detail td", ODD);
+  }
+  await shows(".detail", "100, of which 50 are shown");
+  await go("a-hash", "#content");
+  await shows(".detail", "Typehash");
+  await photograph("keys");
+  await search(`*${last}`);
+  await shows(".names", new RegExp(`^order:${last}$`));
+  await search("");
+  await page.getByLabel("Space", { exact: true }).selectOption("meters");
+  await go("count", "#content");
+  await shows(".block", /^7$/);
+  await go("Cluster");
+}
+
+// Whatever the page shows in a warning colour, the first line says too.
+async function verdicts() {
+  const titles = await page.evaluate(async () => {
+    const { verdictOf } = await import("./model.js");
+    const cluster = { self: 1, nodes: [{ id: 1, report: { troubles: [] } }] }, views = new Map([[1, { writable: true }]]);
+    return [[[], false], [[[2, 5]], false], [[], true]].map(([lags, flapping]) =>
+      verdictOf(cluster, [{ views, lags: new Map(lags) }], [{ up: true, flapping }]).title);
+  });
+  assert.deepEqual(titles, ["All is well", "Node 2 is behind", "A link is unsteady"]);
 }
 
 async function deadLeader() {
@@ -76,7 +183,7 @@ async function logIn(password) {
 }
 
 async function handover() {
-  assert.equal(await page.locator("select").count(), 0);
+  assert.equal(await page.locator("#spaces select").count(), 0);
   const leads = Number(await page.locator("#links .leads").textContent()), next = (leads % 3) + 1;
   call(leads, "ACL", "SETUSER", "default", ">sésame");
   await open(leads);
@@ -86,15 +193,34 @@ async function handover() {
   await page.screenshot({ path: `${screenshots}/login.png` });
   await logIn("sésame");
   await shows("h1", "All is well");
+  await page.reload();
   await page.getByLabel("Hand over default").selectOption(String(next));
   await shows("#spaces", new RegExp(`Node ${next} has led[^.]*\\. Handed over by node ${leads}`));
   await page.screenshot({ path: `${screenshots}/handover.png`, fullPage: true });
   await page.getByText("Log out").click();
   await shows("h1", "Log in");
+  await page.reload();
+  await shows("h1", "Log in");
+  call(leads, "-a", "sésame", "--no-auth-warning", "ACL", "SETUSER", "clerk", "on", ">word", "+@read", "+@connection", "+space|list", "~*");
+}
+
+async function narrowUser() {
+  await page.getByLabel("User").fill("clerk");
+  await logIn("word");
+  await shows("h1", "This user may not see the nodes");
+  await go("Topics");
+  await shows("#headline", /no permissions/i);
+  await go("Keys");
+  await go("a-hash", "#content");
+  await shows(".detail td", ODD);
+  await page.getByText("Log out").click();
+  await shows("h1", "Log in");
+  assert.equal(await page.locator("#content *").count(), 0);
 }
 
 try {
-  for (const scene of [healthy, deadLeader, minority, ownNodeRestarts, handover]) await scene();
+  const views = [devices, clients, topics, series, uplinks, keys];
+  for (const scene of [...views, verdicts, healthy, deadLeader, minority, ownNodeRestarts, handover, narrowUser]) await scene();
   assert.deepEqual(problems, []);
 } catch (error) {
   console.log(await page.innerText("body"), problems);

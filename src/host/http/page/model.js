@@ -86,7 +86,7 @@ export function verdictOf(cluster, spaces, links) {
   const troubled = idsOf(reporting(cluster).filter((node) => node.report.troubles.length));
   const drained = idsOf(reporting(cluster).filter((node) => (node.report.energy ?? "normal") !== "normal"));
   const stuck = spaces.filter((space) => ![...space.views.values()].some((view) => view.writable));
-  const hindered = spaces.some((space) => [...space.views.values()].some((view) => !view.writable));
+  const hindered = spaces.some((space) => [...space.views.values()].some((view) => !view.writable || view.why_not));
   const present = `${reporting(cluster).length} of ${counted(cluster.nodes.length, "node")} in reach.`;
   if (stuck.length) {
     const title = stuck.length === spaces.length ? "No space takes writes" : `${counted(stuck.length, "space")} cannot be written`;
@@ -99,6 +99,9 @@ export function verdictOf(cluster, spaces, links) {
   if (drained.length) return warning(`${named(drained)} ${drained.length > 1 ? "are" : "is"} low on battery`);
   if (links.some((link) => !link.up)) return warning("a link is down");
   if (hindered) return warning("not every node takes writes");
+  const behind = [...new Set(spaces.flatMap((space) => [...space.lags.keys()]))].sort((a, b) => a - b);
+  if (behind.length) return warning(`${named(behind)} ${behind.length > 1 ? "are" : "is"} behind`);
+  if (links.some((link) => link.flapping)) return warning("a link is unsteady");
   return { tone: "good", title: "All is well", detail: `${present} Every space can be read and written.` };
 }
 

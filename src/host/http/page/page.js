@@ -1,7 +1,10 @@
-// Follows /events and draws each report. Text from the cluster only ever becomes text nodes.
+// Follows /events and draws each report, and shows the other views in its place.
+import { request, session, setSession } from "./client.js";
+import { ago, make, place, quiet, update } from "./elements.js";
 import {
   bytes, capital, causes, counted, duration, eventsOf, gathered, latency, linksOf, named, number, sidesOf, spacesOf, verdictOf,
 } from "./model.js";
+import { showView } from "./views.js";
 
 const SAMPLES = 45; // in a node's graph
 const SILENCE_MS = 10000;
@@ -9,34 +12,7 @@ const RETRY_MS = 2000;
 
 const $ = (selector) => document.querySelector(selector);
 const trends = new Map(); // by node: its previous report, and rates
-let login = null; // only in memory, so that no other page can make the browser send it
 let watching = new AbortController();
-
-// ---- Elements ----
-
-const shapes = new Set(["svg", "g", "line", "polyline", "circle", "rect", "text"]);
-
-// `attributes` may be just the class. Children that are false, null or undefined are left out.
-function make(tag, attributes, ...children) {
-  const element = shapes.has(tag) ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag);
-  for (const pair of Object.entries(typeof attributes === "string" ? { class: attributes } : attributes)) element.setAttribute(...pair);
-  element.append(...children.flat(2).filter((child) => child || child === 0));
-  return element;
-}
-
-// Replaces only what differs, so that selections, focus and scrolling survive.
-function update(parent, children) {
-  children.forEach((child, index) => {
-    const old = parent.childNodes[index];
-    if (!old) parent.append(child);
-    else if (old.cloneNode().isEqualNode(child.cloneNode())) update(old, [...child.childNodes]);
-    else old.replaceWith(child);
-  });
-  while (parent.childNodes.length > children.length) parent.lastChild.remove();
-}
-
-const quiet = (text) => make("span", "quiet", text);
-const ago = (ms) => `${duration(ms)} ago`;
 
 // ---- Nodes ----
 
@@ -122,7 +98,7 @@ function drawSpace(space, { nodes, self }) {
   return make("div", "space",
     make("div", "", make("b", "", space.name), quiet(` ${facts.protocol} `), facts.prefix && make("code", "", `${facts.prefix}*`),
       make("p", "quiet", `${counted(facts.keys, "key")} · ${bytes(facts.bytes)}`, facts.bytes_max > 0 && ` of ${bytes(facts.bytes_max)}`),
-      login && space.lead?.leader === self && drawHandover(space, nodes)),
+      session && space.lead?.leader === self && drawHandover(space, nodes)),
     make("div", "",
       make("div", "access", nodes.filter((node) => node.role !== "witness").map(({ id }) => drawAccess(id, views.get(id)))),
       drawLeader(space),
@@ -183,6 +159,7 @@ function drawSlow({ command, took_us, id, ageMs }) {
 
 function showVerdict({ tone, title, detail }) {
   update($("#verdict"), [make("h1", tone, title), make("p", "quiet", detail)]);
+  $("#health").className = tone;
   document.title = `${title} · Skein`;
 }
 
@@ -196,16 +173,11 @@ function show(cluster) {
   update($("#links"), drawLinks(cluster, links, spaces[0].lead?.leader));
   update($("#events"), orNothing(eventsOf(cluster).map(drawEvent)));
   update($("#slow"), orNothing(gathered(cluster, "slow").slice(0, 10).map(drawSlow)));
-  $("main").hidden = false;
-  $("main").classList.remove("stale");
+  $("#cluster").hidden = false;
+  $("#cluster").classList.remove("stale");
 }
 
 // ---- The connection ----
-
-function request(path, options) {
-  const headers = { "X-Requested-With": "skein", ...(login && { Authorization: login.header }) };
-  return fetch(path, { ...options, headers, credentials: "omit" });
-}
 
 // EventSource cannot send a login, so we read the stream ourselves.
 async function* eventsIn(response) {
@@ -218,18 +190,23 @@ async function* eventsIn(response) {
 }
 
 function setLogin(value) {
-  login = value;
-  $("#account").textContent = login ? `Log out ${login.user}` : "Log in";
-  $("#outcome").textContent = login ? "A space can be handed over on the page of the node that leads it." : "";
+  setSession(value);
+  $("#account").textContent = session ? `Log out ${session.user}` : "Log in";
+  $("#outcome").textContent = session ? "A space can be handed over on the page of the node that leads it." : "";
 }
 
-function askForLogin(refusal) {
-  const detail = login ? capital(refusal.replace(/^[A-Z]+ /, "")) : "Any user who may run NODE REPORT will do.";
-  showVerdict({ tone: login ? "warn" : "none", title: "Log in to see this cluster", detail });
-  setLogin(null);
+// A user who may not see the cluster stays logged in, for the other views.
+function askForLogin(status, refusal) {
+  const detail = session ? capital(refusal.replace(/^[A-Z]+ /, "")) : "Any user who may run NODE REPORT will do.";
+  const known = session && status === 403;
+  showVerdict({ tone: session && !known ? "warn" : "none", title: known ? "This user may not see the nodes" : "Log in to see this cluster", detail });
   $("#source").textContent = "";
-  $("main").hidden = true;
+  $("#cluster").hidden = true;
+  if (known) return;
+  setLogin(null);
   $("#login").hidden = false;
+  document.body.classList.toggle("locked", status === 401);
+  if (status === 401) showView(null);
 }
 
 async function watch() {
@@ -239,7 +216,7 @@ async function watch() {
   let silence = arm(), problem = "It does not answer";
   try {
     const response = await request("events", { signal: mine.signal });
-    if (response.status === 401 || response.status === 403) return askForLogin(await response.text());
+    if (response.status === 401 || response.status === 403) return askForLogin(response.status, await response.text());
     if (!response.ok) problem = capital((await response.text()).trim());
     for await (const cluster of response.ok ? eventsIn(response) : []) {
       clearTimeout(silence);
@@ -252,16 +229,31 @@ async function watch() {
   if (watching !== mine) return;
   showVerdict({ tone: "none", title: "No contact with this node", detail: `${problem}. Trying again; the other nodes have this page too.` });
   $("#source").textContent = "Not live";
-  $("main").classList.add("stale");
+  $("#cluster").classList.add("stale");
   setTimeout(() => watching === mine && watch(), RETRY_MS);
 }
 
+function navigate() {
+  const here = place(), shown = showView(here);
+  document.body.classList.toggle("elsewhere", shown);
+  for (const tab of $("nav").children) tab.setAttribute("aria-current", tab.hash === `#${shown ? here.view : "cluster"}`);
+}
+
+function begin() {
+  document.body.classList.remove("locked");
+  showView(null); // nothing stays that another user has read
+  navigate();
+  watch();
+}
+
+addEventListener("hashchange", navigate);
+
 $("#account").addEventListener("click", () => {
-  if (login) {
+  if (session) {
     setLogin(null);
-    watch();
+    begin();
   } else {
-    $("#login").hidden = !$("#login").hidden && !$("main").hidden;
+    $("#login").hidden = !$("#login").hidden && !$("#cluster").hidden;
     $("#login").password.focus();
   }
 });
@@ -274,7 +266,7 @@ $("#login").addEventListener("submit", (event) => {
   setLogin({ user: name, header: `Basic ${encoded}` });
   password.value = "";
   event.target.hidden = true;
-  watch();
+  begin();
 });
 
 $("#spaces").addEventListener("change", async ({ target }) => {
@@ -292,4 +284,5 @@ document.addEventListener("visibilitychange", () => {
   if (!document.hidden) watch();
 });
 
-watch();
+setLogin(session);
+begin();

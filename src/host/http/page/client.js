@@ -1,0 +1,102 @@
+// Requests to the node, as the user who has logged in.
+import { escaped } from "./elements.js";
+
+const COMMANDS_MAX = 64, QUERY_MAX = 6000; // of one request
+const SPACES_AT_ONCE = 16; // whose commands fit in one
+const PATIENCE_MS = 15000;
+
+// The login lasts as long as the tab. It is no cookie, so no other page can make the browser send it.
+export let session = null;
+try {
+  session = JSON.parse(sessionStorage.getItem("login"));
+} catch { /* storage is turned off */ }
+
+export function setSession(value) {
+  session = value;
+  try {
+    if (value) sessionStorage.setItem("login", JSON.stringify(value));
+    else sessionStorage.removeItem("login");
+  } catch { /* then it lasts until a reload */ }
+}
+
+export function request(path, options) {
+  const headers = { "X-Requested-With": "skein", ...(session && { Authorization: session.header }) };
+  return fetch(path, { ...options, headers, credentials: "omit" });
+}
+
+// RESP2. An error becomes an Error, which is not thrown.
+function parse(bytes) {
+  let at = 0;
+  function value() {
+    const end = bytes.indexOf("\r\n", at), kind = bytes[at], line = bytes.slice(at + 1, end), size = Number(line);
+    at = end + 2;
+    if (kind === "+") return line;
+    if (kind === "-") return new Error(line);
+    if (kind === ":") return size;
+    if (size < 0) return null;
+    if (kind === "*") return Array.from({ length: size }, value);
+    at += size + 2;
+    return bytes.slice(end + 2, at - 2);
+  }
+  const values = [];
+  while (at < bytes.length) values.push(value());
+  return values;
+}
+
+const lineOf = (command) => encodeURIComponent(`${command.map((word) => `"${String(word).replace(/[^ !#-[\]-~]/g, escaped)}"`).join(" ")}\n`);
+
+async function send(query) {
+  if (query.length > QUERY_MAX) throw new Error("This name is too long for the page: use redis-cli.");
+  const response = await request(`browse?commands=${query}`, { signal: AbortSignal.timeout(PATIENCE_MS) })
+    .catch(() => Promise.reject(new Error("No contact with this node.")));
+  if (!response.ok) throw new Error((await response.text()).trim());
+  const body = new Uint8Array(await response.arrayBuffer());
+  let bytes = "";
+  for (let at = 0; at < body.length; at += 8192) bytes += String.fromCharCode(...body.subarray(at, at + 8192));
+  return parse(bytes);
+}
+
+export function sure(reply) {
+  if (reply instanceof Error) throw reply;
+  return reply;
+}
+
+// The replies to commands, each a list of words. With a space, its keys lack their prefix.
+export async function askAll(commands, space) {
+  const select = space && space !== "default" ? lineOf(["SELECT", space]) : "", lines = commands.map(lineOf), replies = [];
+  while (lines.length) {
+    let query = select + lines.shift();
+    for (let count = 2; lines.length && count < COMMANDS_MAX && query.length + lines[0].length <= QUERY_MAX; count++) query += lines.shift();
+    const some = await send(query);
+    if (select) sure(some.shift());
+    replies.push(...some);
+  }
+  return replies;
+}
+
+export const ask = async (command, space) => sure((await askAll([command], space))[0]);
+export const pairsOf = (list) => list.flatMap((name, index) => (index % 2 ? [] : [[name, list[index + 1]]]));
+export const fieldsOf = (list) => Object.fromEntries(pairsOf(list));
+
+// One more than a page is asked for, to know whether there is a next.
+export const PAGE = 50;
+export const paging = (after) => [...(after ? ["AFTER", after] : []), "COUNT", PAGE + 1];
+export const nextOf = (list, name) => list.length > PAGE && list[PAGE - 1][name];
+export const spaces = async () => (await ask(["SPACE", "LIST"])).map(fieldsOf);
+
+// A list from every space that can have rules and uplinks. One that is out of reach here is named, and not asked.
+export async function fromSpaces(command) {
+  const able = (await spaces()).filter(({ protocol }) => ["raft", "primary", "pbft"].includes(protocol));
+  const items = [], failures = [];
+  for (let at = 0; at < able.length; at += SPACES_AT_ONCE) {
+    const some = able.slice(at, at + SPACES_AT_ONCE);
+    const replies = await askAll(some.flatMap(({ name, readable }) => (readable ? [["SELECT", name], command] : [])));
+    for (const space of some) {
+      const [selected, reply] = space.readable ? replies.splice(0, 2) : [new Error(space.why || "it cannot be read here")];
+      const error = [selected, reply].find((one) => one instanceof Error);
+      if (error) failures.push(new Error(`Space ${space.name}: ${error.message.replace(/^[A-Z]+ /, "")}`));
+      else items.push(...reply.map((item) => ({ ...fieldsOf(item), space })));
+    }
+  }
+  return { items, failures };
+}

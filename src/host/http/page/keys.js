@@ -1,0 +1,89 @@
+// A browser for the keys of one space.
+import { patternOf } from "./broker.js";
+import { ask, askAll, fieldsOf, PAGE, pairsOf, session, spaces, sure } from "./client.js";
+import { address, card, choice, code, count, facts, make, nothing, pager, problem, table, text } from "./elements.js";
+import { bytes, counted, duration } from "./model.js";
+
+const STRING_SHOWN = 16384, NAMES_MAX = 4 * PAGE, SCANS_MAX = 24, SCAN_COUNT_MAX = 8192, REST_MS = 1000;
+
+// ---- Names ----
+
+// Takes longer steps while it finds little, and gives up for this page after so many.
+async function scan(space, pattern, type, cursor) {
+  const names = new Set();
+  let scans = 0;
+  for (let step = PAGE; names.size < PAGE && scans < SCANS_MAX && (cursor !== "0" || !scans);) {
+    const [next, found] = await ask(["SCAN", cursor, "MATCH", pattern, "COUNT", step, ...(type ? ["TYPE", type] : [])], space);
+    scans++;
+    if (found.length > NAMES_MAX && step > PAGE) {
+      step = Math.max(PAGE, step >> 3);
+      continue;
+    }
+    for (const name of found) names.add(name);
+    cursor = next;
+    step = Math.min(SCAN_COUNT_MAX, step * (found.length ? 1 : 4));
+  }
+  return { names: [...names].sort(), next: cursor !== "0" && cursor, until: Date.now() + scans * REST_MS };
+}
+
+let last = null; // a search that took many scans is repeated less often
+
+// What this view shares with that of series: the choice of a space, and a page of its keys.
+export async function browse({ space = "default", match, after = "0" }, type) {
+  const all = await spaces(), search = JSON.stringify([session, space, match, after, type]);
+  const known = last?.search === search && Date.now() < last.until;
+  const found = known ? last : await scan(space, patternOf(match), type, after).catch((error) => error);
+  if (!(found instanceof Error)) last = { ...found, search };
+  const { names = [], next } = found;
+  return {
+    space: all.find(({ name }) => name === space),
+    names,
+    fields: [{ name: "space", label: "Space", options: all.map(({ name }) => name) }, { name: "match", label: "Key or *part*" }],
+    list: (chosen) => card("", null, found instanceof Error ? problem(found) : [
+      make("div", "names", names.slice(0, 5 * NAMES_MAX).map((key) => choice(key === chosen, { key }, code(key, 120)))),
+      !names.length && nothing(next ? "None so far: the next page searches on." : "None found."), pager(next),
+    ]),
+  };
+}
+
+// ---- Values ----
+
+const single = (list) => list.map((item) => [item]);
+const types = new Map(Object.entries({
+  hash: { size: "HLEN", read: (key) => ["HSCAN", key, 0, "COUNT", PAGE], headings: ["Field", "Value"], rows: (reply) => pairsOf(reply[1]) },
+  set: { size: "SCARD", read: (key) => ["SSCAN", key, 0, "COUNT", PAGE], headings: ["Member"], rows: (reply) => single(reply[1]) },
+  list: { size: "LLEN", read: (key) => ["LRANGE", key, 0, PAGE - 1], headings: ["Element"], rows: single },
+  zset: { size: "ZCARD", read: (key) => ["ZRANGE", key, 0, PAGE - 1, "WITHSCORES"], headings: ["Member", "#Score"], rows: pairsOf },
+  ledger: { size: "LEDGER.INFO", read: (key) => ["LEDGER.RANGE", key, -PAGE, -1], headings: ["Newest entries"], rows: (reply) => single(reply.reverse()) },
+  stream: {
+    size: "XLEN", read: (key) => ["XREVRANGE", key, "+", "-", "COUNT", PAGE], headings: ["Newest entries", "Fields"],
+    rows: (reply) => reply.map(([id, fields]) => [id, pairsOf(fields).map((pair) => pair.join("=")).join("  ")]),
+  },
+}));
+
+async function drawValue(key, space) {
+  const [type, ms] = await askAll([["TYPE", key], ["PTTL", key]], space);
+  const about = (size) => facts([["Type", type === "TSDB-TYPE" ? "series" : type], ["Size", size], ["Expires in", ms > 0 && duration(ms)]]);
+  if (sure(type) === "none") return nothing("There is no such key.");
+  if (type === "TSDB-TYPE") return [about(), make("a", { href: address({ space, key }, "series") }, "Plot it")];
+  if (type === "string") {
+    const [size, value] = (await askAll([["STRLEN", key], ["GETRANGE", key, 0, STRING_SHOWN]], space)).map(sure);
+    return [about(bytes(size)), make("div", "block", code(value, STRING_SHOWN))];
+  }
+  const how = types.get(type);
+  if (!how) return about();
+  const [sized, reply] = (await askAll([[how.size, key], how.read(key)], space)).map(sure);
+  const size = Array.isArray(sized) ? fieldsOf(sized).size : sized, rows = how.rows(reply).slice(0, PAGE);
+  return [about(`${count(size)}${size > rows.length ? `, of which ${rows.length} are shown` : ""}`),
+    table(how.headings, rows.map((row) => row.map((cell) => code(cell, 1000))))];
+}
+
+export async function keys(state) {
+  const { space, fields, list } = await browse(state), { key, space: name = "default" } = state;
+  return {
+    title: space ? `${counted(space.keys, "key")} in ${name}` : "Keys",
+    detail: space && [`${space.protocol}, ${bytes(space.bytes)}. `, space.prefix && ["They are shown without their prefix ", code(space.prefix), "."]],
+    fields,
+    cards: [list(key), key !== undefined && card("wide detail", text(key), await drawValue(key, name).catch(problem))],
+  };
+}

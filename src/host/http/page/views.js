@@ -1,0 +1,69 @@
+// Keeps the view that the address names up to date. A view is a function from the address's state to a headline, the
+// fields of its search, and cards.
+import { clients, topics } from "./broker.js";
+import { devices } from "./devices.js";
+import { address, decode, encode, make, problem, update } from "./elements.js";
+import { keys } from "./keys.js";
+import { series } from "./series.js";
+import { uplinks } from "./uplinks.js";
+
+const INTERVAL_MS = 2000;
+
+const views = new Map(Object.entries({ devices, clients, topics, series, uplinks, keys }));
+const [headline, search, content] = ["headline", "search", "content"].map((id) => document.getElementById(id));
+const settled = new WeakMap(); // what the address has for a field; what is typed over that stays
+let shown = null; // a place
+let timer;
+
+function drawField({ name, label, options }) {
+  if (!options) return make("input", { name, type: "search", placeholder: label, "aria-label": label, autocapitalize: "none" });
+  return make("select", { name, "aria-label": label }, options.map((option) => make("option", "", option)));
+}
+
+function draw({ tone = "none", title, detail, fields = [], cards }, state) {
+  update(headline, [make("h1", tone, title), make("p", "quiet", detail)]);
+  update(search, fields.length ? [...fields.map(drawField), make("button", "", "Search")] : []);
+  for (const { name, options } of fields) {
+    const field = search.elements[name], value = decode(state[name] ?? options?.[0] ?? "");
+    if (settled.get(field) !== value) field.value = value;
+    settled.set(field, value);
+  }
+  update(content, cards.filter(Boolean));
+}
+
+// The next request waits for this one, and the longer for a node that is slow.
+async function refresh(mine, first) {
+  const began = performance.now();
+  if (first || !document.hidden) {
+    const view = await views.get(mine.view)(mine.state).catch((error) => error);
+    if (shown !== mine) return;
+    const failed = view instanceof Error;
+    if (failed) update(headline, [make("h1", "warn", "This cannot be shown"), problem(view)]);
+    else draw(view, mine.state);
+    if (failed && (first || /^NO(PERM|AUTH)/.test(view.message))) content.replaceChildren();
+    content.classList.toggle("stale", failed);
+  }
+  timer = setTimeout(refresh, Math.max(INTERVAL_MS, Math.min(4 * (performance.now() - began), 5 * INTERVAL_MS)), mine, false);
+}
+
+// False: the place names no view, or is null.
+export function showView(here) {
+  clearTimeout(timer);
+  if (here?.view !== shown?.view) for (const part of [headline, search, content]) part.replaceChildren();
+  shown = views.has(here?.view) ? here : null;
+  if (shown) refresh(shown, true);
+  return Boolean(shown);
+}
+
+function submit(event) {
+  event.preventDefault();
+  const values = Object.fromEntries([...new FormData(search)].map(([name, value]) => [name, value ? encode(value) : null]));
+  for (const field of search) settled.set(field, field.value);
+  location.hash = address({ ...values, after: null, key: null, id: null });
+}
+
+search.addEventListener("submit", submit);
+search.addEventListener("change", (event) => event.target.matches("select") && submit(event));
+
+// On a phone the details are above the list.
+content.addEventListener("click", ({ target }) => target.closest(".names a, td a") && content.getBoundingClientRect().top < 0 && scrollTo(0, 0));
