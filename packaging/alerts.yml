@@ -30,3 +30,14 @@ groups:
         expr: skein_flash_life_seconds < 2 * 365 * 86400
         for: 6h
         annotations: {summary: "At this rate the flash of {{ $labels.instance }} lasts less than two years."}
+      - alert: SkeinMqttQueuesFilling
+        expr: max by (job) (skein_mqtt_queued_bytes / skein_mqtt_limit_bytes) > 0.8
+        for: 5m
+        annotations: {summary: "Stored MQTT sessions will soon lose messages; MQTT CLIENTS shows whose backlog it is."}
+      - alert: SkeinMqttDropping
+        expr: increase(skein_mqtt_messages_dropped_total[15m]) > 0
+        annotations: {summary: "{{ $labels.instance }} drops MQTT messages; the dashboard's clients show for whom."}
+      - alert: SkeinDevicesLost
+        expr: max by (job) (skein_devices_lost) > 0
+        for: 15m
+        annotations: {summary: "{{ $value }} devices are lost: skein device find presence lost."}

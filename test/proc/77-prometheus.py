@@ -59,6 +59,7 @@ def main():
     with Playground() as ground, tempfile.TemporaryDirectory() as folder, ground.client(1, 30) as client:
         ground.create_space("meters", "crdt", 2)
         client.pipeline([("SET", "a", "x", "EX", 1000), ("GET", "a"), ("INCR", "a"), ("INCR", "meters:a"), ("NODE", "PROFILE", "battery", 0.9)])
+        client.pipeline([("DEVICE", "ADD", "lamp"), ("UPLINK", "CREATE", "cloud", "STREAM", "events")])
         ports = [http_port(ground, number) for number in ground.numbers]
         promtool("metrics", text=get(ports[0], "/metrics"))
         promtool("rules", ALERTS)
