@@ -1,7 +1,9 @@
 #include "eval/run.h"
 
+#include "base/alloc.h"
 #include "base/version.h"
 #include "redis/commit/prepared.h"
+#include "redis/family/generic.h"
 #include "redis/notice.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -215,6 +217,19 @@ static int on_check(void *context, size_t argc, const sk_slice *argv)
     return row ? allows(run, &(sk_request){row, argc, argv}, NULL) : -1;
 }
 
+// Into run->scratch. False: it is a COPY to another database.
+static bool encode_call(sk_eval_run *run, const sk_command *row, size_t argc, const sk_slice *argv)
+{
+    sk_slice *own = NULL;
+    if (row->run == sk_run_copy && run->setup->shared)
+        own = memcpy(sk_alloc(argc * sizeof *own), argv, argc * sizeof *own);
+    bool stays = !own || sk_copy_stays(run->setup->database, argc, own);
+    sk_buffer_clear(&run->scratch);
+    sk_command_encode(&run->scratch, argc, own ? own : argv);
+    sk_free(own);
+    return stays;
+}
+
 static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *out)
 {
     sk_eval_run *run = context;
@@ -239,10 +254,10 @@ static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *ar
         sk_eval_check_limits(run, 0);
         return;
     }
-    sk_buffer_clear(&run->scratch);
-    sk_command_encode(&run->scratch, argc, argv);
+    bool stays = encode_call(run, row, argc, argv);
     if (pace(run, 0)) return;
-    if (run->setup->is_foreign(run->setup->owner, sk_buffer_slice(&run->scratch)))
+    if (!stays) sk_reply_error(&reply, SK_ERR_COPY_LEAVES);
+    else if (run->setup->is_foreign(run->setup->owner, sk_buffer_slice(&run->scratch)))
         sk_reply_error(&reply, "ERR the script calls for a key that belongs to another space");
     else if (run->read_only && !(row->flags & SK_COMMAND_READ))
         sk_reply_error(&reply, "ERR Write commands are not allowed from read-only scripts.");

@@ -41,6 +41,8 @@ def they_share_no_keys(site):
     expect(site.call(3, "INFO", "keyspace").count(b":keys=1,"), 3)
     expect(ask(site, 2, "SELECT 1", "COPY k c DB 15", "COPY k c DB 1", "MULTI", "COPY c d REPLACE db 1", "EXEC", "GET d"),
            ["OK", "ERR", 1, "OK", "QUEUED", [1], b"1"])
+    copy = "return redis.call('COPY', 'k', 'e', 'DB', ARGV[1])"
+    expect(ask(site, 3, "SELECT 1", ("EVAL", copy, 0, 0), "EXISTS e", ("EVAL", copy, 0, 1), "GET e"), ["OK", "ERR", 0, 1, b"1"])
     expect(ask(site, 2, "SELECT 1", "COPY k c DB 0", "FLUSHDB", "DBSIZE", "SELECT 0", "GET k"), ["OK", "ERR", "OK", 0, "OK", b"0"])
     check("database 15" in skein("status", "--addr", site.address(1)), "status does not name the database")
 

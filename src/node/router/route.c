@@ -2,9 +2,9 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "redis/family/generic.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
-#include "resp/number.h"
 
 void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking)
 {
@@ -109,20 +109,6 @@ static const sk_slice *cut(sk_router *router, const sk_command *command, size_t 
     return router->argv;
 }
 
-// Some clients always name the database in COPY. A key space takes 0 for its own number. False: it is another.
-static bool copy_stays(sk_router *router, const sk_client *client, const sk_command *command, size_t argc,
-                       const sk_slice *argv, sk_route *out)
-{
-    out->argv = cut(router, command, argc, argv, 0);
-    for (size_t i = 3; i + 1 < argc; i++) {
-        int64_t number;
-        if (!sk_slice_equal_nocase(argv[i], "db")) continue;
-        if (!sk_number_parse(argv[++i], &number) || !number || number != client->selected) return false;
-        router->argv[i] = sk_slice_text("0");
-    }
-    return true;
-}
-
 static bool whole_refused(const sk_catalogue *known, const sk_command *command, sk_reply *refusal)
 {
     if (!(command->flags & SK_COMMAND_WHOLE_SPACE) || strcmp(command->name, "flushall") != 0) return false;
@@ -218,10 +204,12 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     }
     if (client->bound ? sk_databases_share(&router->databases, client, command) : !sk_catalogue_created(known))
         return SK_ROUTE_GO;
-    if (command->run == sk_run_copy && client->bound >= SK_SPACE_FIRST_ID &&
-        !copy_stays(router, client, command, argc, argv, out)) {
-        sk_reply_error(refusal, "ERR COPY stays within its database: leave out DB, or use DUMP and RESTORE");
-        return SK_ROUTE_REFUSED;
+    if (command->run == sk_run_copy && client->bound >= SK_SPACE_FIRST_ID) {
+        out->argv = cut(router, command, argc, argv, 0);
+        if (!sk_copy_stays(client->selected, argc, router->argv)) {
+            sk_reply_error(refusal, SK_ERR_COPY_LEAVES);
+            return SK_ROUTE_REFUSED;
+        }
     }
     enum sk_route_result result = client->bound ? bound_space(router, client, out, refusal)
                                                 : routed_space(router, command, argc, argv, out, refusal);

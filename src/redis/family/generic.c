@@ -1,4 +1,6 @@
 // Keys, whatever their type. KEYS and SCAN are in keyspace/scan.c.
+#include "redis/family/generic.h"
+
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/packed.h"
@@ -105,6 +107,17 @@ void sk_run_rename(sk_command_call *call)
 void sk_run_renamenx(sk_command_call *call)
 {
     rename_key(call, true);
+}
+
+bool sk_copy_stays(uint32_t database, size_t argc, sk_slice *argv)
+{
+    for (size_t i = 3; i + 1 < argc; i++) {
+        int64_t number;
+        if (!sk_slice_equal_nocase(argv[i], "db")) continue;
+        if (!sk_number_parse(argv[++i], &number) || !number || number != database) return false;
+        argv[i] = sk_slice_text("0");
+    }
+    return true;
 }
 
 // A key space does not know other ones: DB may only be 0.
