@@ -46,6 +46,7 @@ static const sim_role *role_of(const sim_swarm *swarm)
     if (swarm->weights[sim_workload_find("uplink")]) return &sim_role_uplink;
     if (swarm->weights[sim_workload_find(swarm->mergeable ? "merge-series" : "series")]) return &sim_role_series;
     if (swarm->weights[sim_workload_find("queries")]) return &sim_role_queries;
+    if (swarm->weights[sim_workload_find("alarms")]) return &sim_role_rules;
     if (swarm->weights[sim_workload_find("feed")]) return &sim_role_feed;
     return swarm->weights[sim_workload_find(swarm->mergeable ? "merge-pubsub" : "pubsub")] ? &sim_role_pubsub : NULL;
 }

@@ -39,7 +39,8 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
     uint32_t usable = swarm->node_count - sim_swarm_is_witness(swarm, swarm->node_count),
              most = usable < 5 ? usable : 5;
     uint32_t count = most < 2 || sk_prng_chance(&prng, 1, 12) ? 1 : (uint32_t)sk_prng_between(&prng, 2, most);
-    bool own = swarm->weights[SIM_WORKLOADS_OWN] || (swarm->weights[SIM_WORKLOADS_UPLINK] && swarm->seed % 4 < 2);
+    bool of_gateway = swarm->weights[SIM_WORKLOADS_UPLINK] || swarm->weights[SIM_WORKLOADS_ALARMS];
+    bool own = swarm->weights[SIM_WORKLOADS_OWN] || (of_gateway && swarm->seed % 4 < 2);
     bool acks = swarm->weights[SIM_WORKLOADS_ACKS], queue = swarm->weights[SIM_WORKLOADS_QUEUE];
     // Only the workload `append`, which `acks` runs too, can be judged after a loss.
     bool may_lose =

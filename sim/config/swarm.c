@@ -471,6 +471,7 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     if (swarm->preset.failure == SIM_FAILURE_SHORT || swarm->preset.failure == SIM_FAILURE_BYZANTINE)
         shape_short(swarm, sk_prng_split(&prng), given);
     if (swarm->weights[SIM_WORKLOADS_RIVALS]) shape_rivals(swarm);
+    if (swarm->weights[SIM_WORKLOADS_ALARMS]) swarm->space_memory_max = 0; // it keeps all input and output
     if (swarm->weights[SIM_WORKLOADS_MQTT] || swarm->weights[SIM_WORKLOADS_MERGE_MQTT])
         shape_mqtt(swarm, sk_prng_split(&prng));
     sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);

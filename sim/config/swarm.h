@@ -35,6 +35,7 @@ enum {
     SIM_WORKLOADS_MERGE_MQTT = 31,
     SIM_WORKLOADS_UPLINK = 32,
     SIM_WORKLOADS_OWN = 33,
+    SIM_WORKLOADS_ALARMS = 37,
 };
 
 typedef struct sim_swarm_phase {

@@ -47,6 +47,8 @@ static const sim_workload table[] = {
     {"series", "samples in order, late and again; ranges and downsampling", sim_workload_register},
     {"merge-series", "the same in a mergeable space, without downsampling", sim_workload_merge_register},
     {"queries", "NODE QUERY accounts for every target", sim_workload_register},
+    [SIM_WORKLOADS_ALARMS] = {"alarms", "rules on a stream and on a series, whose every effect must happen once",
+                              sim_workload_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

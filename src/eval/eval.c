@@ -34,6 +34,11 @@ static const struct {
     {"function|list", sk_eval_function_list},
     {"function|dump", sk_eval_function_dump},
     {"function|restore", sk_eval_function_restore},
+    {"rule|create", sk_eval_rule_create},
+    {"rule|drop", sk_eval_rule_drop},
+    {"rule|pause", sk_eval_rule_pause},
+    {"rule|resume", sk_eval_rule_pause},
+    {"rule|test", sk_eval_rule_try},
 };
 
 // ---- Which requests ----
@@ -46,7 +51,8 @@ static const sk_command *row_of(sk_slice command)
 
 bool sk_eval_is_scripting(const sk_command *row)
 {
-    return row->run == sk_run_eval || ((row->flags & SK_COMMAND_PARENT) && !strcmp(row->family, "scripting"));
+    return row->run == sk_run_eval ||
+           ((row->flags & SK_COMMAND_PARENT) && (!strcmp(row->family, "scripting") || !strcmp(row->family, "rule")));
 }
 
 bool sk_eval_is_needed(sk_slice request)
@@ -83,9 +89,9 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
     sk_request_read read;
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
-    if (!row) sk_reply_error(reply, "ERR malformed command");
-    else if (row->run == sk_run_eval) handler_of(row)(run, &read.request, reply);
-    else sk_eval_command(run, row, command, reply);
+    if (row && row->run == sk_run_eval) handler_of(row)(run, &read.request, reply);
+    else if (row) sk_eval_command(run, row, command, reply);
+    else if (!sk_eval_rule_order(run, &read.request, reply)) sk_reply_error(reply, "ERR malformed command");
     sk_request_read_end(&read);
     sk_eval_check_limits(run, reply->out->size);
 }

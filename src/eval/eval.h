@@ -32,6 +32,7 @@ typedef struct sk_eval_setup {
     sk_machine *fork;          // of a key space, with everything that was ordered before
     const sk_keyspace *shared; // if that is a database: the default space, whose scripts and functions it can call
     uint32_t database;
+    uint32_t user;              // whom a new rule belongs to
     sk_command_context context; // of the entry that it will be
     sk_eval_limits limits;      // zeros: those above
     const bool *abandoned;      // stops it, and from then on `owner` is not used. May be NULL

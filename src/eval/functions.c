@@ -77,6 +77,15 @@ static bool find_function(const sk_keyspace *keyspace, const char *key, sk_value
     return !out->functions.bad;
 }
 
+bool sk_eval_has_function(const sk_eval_run *run, sk_slice name)
+{
+    char key[SK_SCRIPT_NAME_MAX + 1];
+    sk_value function;
+    library found;
+    return sk_script_name_key(name, key) && (find_function(run->setup->shared, key, &function, &found) ||
+                                             find_function(run->keyspace, key, &function, &found));
+}
+
 void sk_eval_fcall(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {
     char key[SK_SCRIPT_NAME_MAX + 1];

@@ -53,5 +53,10 @@ typedef void sk_eval_handler(sk_eval_run *run, const sk_request *request, sk_rep
 sk_eval_handler sk_eval_text, sk_eval_sha, sk_eval_script_load;
 sk_eval_handler sk_eval_fcall, sk_eval_function_load, sk_eval_function_delete, sk_eval_function_list;
 sk_eval_handler sk_eval_function_dump, sk_eval_function_restore;
+bool sk_eval_has_function(const sk_eval_run *run, sk_slice name);
+
+// In rules/commands.c.
+sk_eval_handler sk_eval_rule_create, sk_eval_rule_pause, sk_eval_rule_drop, sk_eval_rule_try;
+bool sk_eval_rule_order(sk_eval_run *run, const sk_request *request, sk_reply *reply); // false: it is none
 
 #endif

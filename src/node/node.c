@@ -65,6 +65,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     node->access.is_command = is_command;
     sk_broker_init(&node->broker, &node->engines, &node->access, &node->notifier.subscribers);
     sk_devices_init(&node->devices, &node->broker);
+    sk_rules_init(&node->rules, &node->engines);
     sk_clients_speak(&node->clients, &sk_mqtt_dialect, &node->broker);
     sk_cluster_init(&node->cluster, &node->engines, &node->clients);
     sk_lead_init(&node->lead, &node->health, &node->cluster);
@@ -99,6 +100,7 @@ void sk_node_close(sk_node *node)
     sk_export_end(&node->backup);
     sk_scrub_deinit(&node->scrub);
     sk_engines_deinit(&node->engines);
+    sk_rules_deinit(&node->rules);
     sk_parking_deinit(&node->parking);
     sk_catalogue_cache_deinit(&node->spaces.cache);
     sk_reports_deinit(&node->reports);
@@ -262,6 +264,7 @@ sk_ns sk_node_turn(sk_node *node)
     bool more = sk_router_work(&node->router);
     more |= sk_engines_work(&node->engines);
     sk_commit_recovery_turn(&node->commit_recovery, &node->engines);
+    sk_rules_turn(&node->rules);
 
     sk_router_unblock(&node->router);
     sk_clients_flush(&node->clients);
@@ -276,6 +279,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_notifier_deadline(&node->notifier));
     at = sk_earlier(at, sk_broker_deadline(&node->broker));
     at = sk_earlier(at, sk_devices_deadline(&node->devices));
+    at = sk_earlier(at, sk_rules_deadline(&node->rules));
     at = sk_earlier(at, sk_health_deadline(&node->health));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_access_deadline(&node->access));

@@ -83,8 +83,10 @@ static size_t first_key(const sk_key_range *range, size_t argc, const sk_slice *
 {
     size_t first = (size_t)range->first;
     *count = range->counted ? counted(range, argc, argv) : 0;
-    if (range->word == SK_KEY_WORD_STREAM) {
+    if (range->word == SK_KEY_WORD_STREAM || range->word == SK_KEY_WORD_TO) {
         *count = first + 1 < argc && sk_slice_equal_nocase(argv[first], "stream");
+        while (range->word == SK_KEY_WORD_TO && !*count && ++first + 1 < argc)
+            *count = sk_slice_equal_nocase(argv[first], "to");
         return first + 1;
     }
     for (size_t at = first; range->word && at + 1 < argc; at++) {
@@ -108,7 +110,8 @@ const sk_command *sk_command_fenced(size_t argc, const sk_slice *argv, sk_reply 
     const sk_command *command = sk_command_select(argc - SK_FENCED_AT, argv + SK_FENCED_AT, reply);
     if (!command) return NULL;
     if ((command->flags & SK_COMMAND_WRITE) && strcmp(command->family, "scripting") != 0 &&
-        strcmp(command->family, "mqtt") != 0 && command->run != sk_run_ledger_append && command->run != sk_run_iftoken)
+        strcmp(command->family, "mqtt") != 0 && command->run != sk_run_eval && command->run != sk_run_ledger_append &&
+        command->run != sk_run_iftoken)
         return command;
     sk_reply_errorf(reply, "ERR IFTOKEN takes one plain write: put IFTOKEN and '%s' between MULTI and EXEC",
                     command->name);

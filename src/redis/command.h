@@ -58,6 +58,7 @@ enum sk_key_word {
     SK_KEY_WORD_NONE,
     SK_KEY_WORD_STREAMS, // the first half of what follows STREAMS
     SK_KEY_WORD_STREAM,  // the one after STREAM, if the options begin with that
+    SK_KEY_WORD_TO,      // the same, or else the one after the first TO
     SK_KEY_WORD_STORE,   // the one after the last STORE or STOREDIST
 };
 

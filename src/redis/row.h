@@ -56,6 +56,9 @@
 #define NAME_AND_STREAM                                                \
     BRACES({.first = 2, .last = 2, .step = 1, .use = CHANGE | INSERT}, \
            {.first = 3, .last = 3, .step = 1, .use = CHANGE | ACCESS | DELETE, .word = SK_KEY_WORD_STREAM})
+#define RULE_KEYS                                                      \
+    BRACES({.first = 2, .last = 2, .step = 1, .use = CHANGE | INSERT}, \
+           {.first = 3, .last = 3, .step = 1, .use = LOOK, .word = SK_KEY_WORD_TO})
 #define TWO_KEYS(first_, second_) \
     BRACES({.first = 1, .last = 1, .step = 1, .use = first_}, {.first = 2, .last = 2, .step = 1, .use = second_})
 

@@ -24,7 +24,8 @@ FINDERS = {"ts.mget", "ts.mrange", "ts.mrevrange", "ts.queryindex"}
 USES = {"set": [{"W"}], "bitfield": [{"R"}], "xclaim": [{"R", "W"}], "xautoclaim": [{"R", "W"}]}
 # Redis has more specs for options and shard channels, lets PFCOUNT write its cache, and takes XREADGROUP for a read.
 OTHER_KEY_SPECS = {"georadius", "georadiusbymember", "sort", "sort_ro", "spublish", "ssubscribe", "sunsubscribe", "pfcount", "xreadgroup"}
-WORDS = {"uplink|create": "uplink create key STREAM key",
+WORDS = {"rule|create": "rule create key STREAM key",
+         "uplink|create": "uplink create key STREAM key",
          "xread": "xread STREAMS key x", "xreadgroup": "xreadgroup GROUP x x STREAMS key x", "hello": "hello 9",
          "command|info": "command info x", "command|docs": "command docs x", "node|transfer": "node transfer x x x x"}
 

@@ -24,6 +24,7 @@ ELSEWHERE |= {"certificate_expiring", "certificate_refused"}  # 57-tls
 ELSEWHERE |= {"replicas_differ", "voter_absent"}  # 73-repair, 74-witness
 ELSEWHERE |= {"log_pinned"}  # 74-missing-spaces
 ELSEWHERE |= {"mqtt_dropping"}  # 67-mqtt
+ELSEWHERE |= {"rule_failing"}  # 69-rules
 ELSEWHERE |= {"uplink_stalled", "uplink_losing"}  # 69-uplinks
 ELSEWHERE |= {"file_damaged"}  # test/unit/damaged_files.c
 ELSEWHERE |= {"snapshot_failing"}  # test/unit/passing_troubles.c

@@ -15,7 +15,7 @@ TITLES = {
     "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLog", "geo": "Geo", "timeseries": "Series", "ledger": "Ledgers",
     "transactions": "Transactions",
     "scripting": "Scripts", "pubsub": "Publish and subscribe", "lock": "Locks", "connection": "Connections", "server": "Server",
-    "cluster": "Redis Cluster", "skein": "Skein", "mqtt": "MQTT", "uplink": "Uplinks",
+    "cluster": "Redis Cluster", "skein": "Skein", "mqtt": "MQTT", "rule": "Rules", "uplink": "Uplinks",
 }
 
 HEAD = f"""# Commands
@@ -107,6 +107,8 @@ def spaces(command: Command, syntax: str) -> str:
         return "–"
     if command.family == "mqtt":
         return "default space only"
+    if command.family == "rule":
+        return "none"
     if command.family == "ledger":
         return "pbft"
     if command.name == "SIBLINGS":

@@ -25,6 +25,7 @@ CAPABILITIES = {
     "docs/using/ledgers.md",
     "docs/using/queries.md",
     "docs/using/mqtt.md",
+    "docs/using/rules.md",
     "docs/using/uplinks.md",
     "docs/using/series.md",
     "docs/using/series-io.md",

@@ -17,6 +17,7 @@
 #include "node/commit/recovery.h"
 #include "node/lead/lead.h"
 #include "node/devices/devices.h"
+#include "node/rules/rules.h"
 #include "node/mqtt/state.h"
 #include "node/notify/notify.h"
 #include "node/observe/reports.h"
@@ -89,6 +90,7 @@ struct sk_node {
     sk_access access;
     sk_broker broker;
     sk_devices devices;
+    sk_rules rules;
     sk_cluster cluster;
     sk_lead lead;
 

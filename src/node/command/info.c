@@ -330,6 +330,11 @@ static void section_mqtt(sk_node *node, sk_buffer *out)
     sk_devices_append_info(&node->devices, out);
 }
 
+static void section_rules(sk_node *node, sk_buffer *out)
+{
+    sk_rules_append_info(&node->rules, out);
+}
+
 static const struct section {
     const char *name;  // as asked for
     const char *title; // as shown
@@ -351,6 +356,7 @@ static const struct section {
     {"keyspace", "Keyspace", section_keyspace, false},
     {"skein", "Skein", section_skein, false},
     {"mqtt", "MQTT", section_mqtt, true},
+    {"rules", "Rules", section_rules, true},
     {"uplinks", "Uplinks", sk_uplinks_append_info, true},
 };
 

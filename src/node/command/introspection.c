@@ -133,8 +133,10 @@ static void reply_key_specs(sk_reply *reply, const sk_command *row)
         sk_reply_map(reply, range->word ? 2 : 1);
         if (range->word) {
             sk_reply_text(reply, "keyword");
-            static const char *const keywords[] = {
-                [SK_KEY_WORD_STREAMS] = "STREAMS", [SK_KEY_WORD_STREAM] = "STREAM", [SK_KEY_WORD_STORE] = "STORE"};
+            static const char *const keywords[] = {[SK_KEY_WORD_STREAMS] = "STREAMS",
+                                                   [SK_KEY_WORD_STREAM] = "STREAM",
+                                                   [SK_KEY_WORD_TO] = "TO",
+                                                   [SK_KEY_WORD_STORE] = "STORE"};
             sk_reply_text(reply, keywords[range->word]);
         }
         sk_reply_text(reply, range->word ? "startfrom" : "index");

@@ -267,6 +267,7 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_disk(node, &text);
     write_scrub(&node->scrub.counts, &text);
     write_spaces(node, &text);
+    sk_rules_append_metrics(&node->rules, &text);
     sk_uplinks_append_metrics(node, &text);
     write_elections(node, &text);
     write_peers(node, &text);

@@ -39,6 +39,7 @@
       "it cannot write its audit log, so records are lost: make room, or repair the folder 'audit' in its directory")  \
     X(space_full, "a space has reached its memory limit: delete keys, or SPACE ALTER name OPTION memory-max size")     \
     X(mqtt_dropping, "stored MQTT sessions lose messages for want of room: see MQTT CLIENTS, and KICK id FORGET")      \
+    X(rule_failing, "a rule fails or cannot go on: see INFO rules, and RULE INFO name for its error")                  \
     X(uplink_stalled, "an uplink has delivered nothing for a minute: see INFO uplinks, and its sender's log")          \
     X(uplink_losing, "an uplink has lost records, or its receiver has rejected some: see INFO uplinks")                \
     X(log_pinned, "its log cannot be shortened while a space is unavailable, and will fill the disk: repair that "     \

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "redis/registers/registers.h"
 #include "redis/transaction.h"
+#include "redis/table.h"
 
 void sk_plan_deinit(sk_plan *plan)
 {
@@ -58,6 +59,7 @@ static const char *why_no_vote(const sk_space *space)
 static bool names_its_keys(const sk_request *request)
 {
     return sk_request_next_key(request, &(sk_key){0}) && strcmp(request->command->family, "scripting") != 0 &&
+           request->command->run != sk_run_eval &&
            !sk_command_has_key_patterns(request->command, request->argc, request->argv) &&
            !sk_command_fences_whole_space(request->command, request->argc, request->argv);
 }

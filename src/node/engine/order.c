@@ -115,6 +115,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
                            .cpu_ms = cpu_ms,
                            .is_foreign = is_foreign};
     setup.may_lose = space->status.may_lose;
+    setup.user = envelope->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : envelope->caller.user;
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;
     if (space->id >= SK_SPACE_FIRST_ID && !space->prefix.size)
         setup.shared = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);

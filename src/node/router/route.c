@@ -41,10 +41,22 @@ static bool suits_ledger(const sk_space *space, const sk_command *command, sk_re
     return false;
 }
 
+static bool suits_rules(const sk_space *space, sk_reply *refusal)
+{
+    if (space->protocol->kind == SK_KIND_KEYS && sk_protocol_trusts_leader(space->protocol)) return true;
+    sk_reply_errorf(
+        refusal,
+        "ERR a rule runs once, at a leader that the other nodes trust, which space '%s' (%s) does not have: "
+        "use a " SK_PROTOCOL_DEFAULT " or primary space",
+        space->name, space->protocol->name);
+    return false;
+}
+
 static bool honoured(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {
     if (command->family[0] == 'l' && !strcmp(command->family, "ledger")) return suits_ledger(space, command, refusal);
+    if (command->family[0] == 'r' && !strcmp(command->family, "rule")) return suits_rules(space, refusal);
     if (space->protocol->kind != SK_KIND_REGISTERS) return true; // a mergeable machine decides for itself
     const char *need = sk_command_has_key_patterns(command, argc, argv)
                            ? "several keys in one step"

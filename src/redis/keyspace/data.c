@@ -7,6 +7,7 @@
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
+#include "redis/ruleset/watch.h"
 #include "redis/series/events.h"
 #include "redis/series/record.h"
 #include "redis/uplink/watch.h"
@@ -108,6 +109,7 @@ static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *va
     sk_keyspace_touch(keyspace, key);
     bool live = is_live(keyspace, value);
     if (sk_has_uplinks(keyspace)) sk_uplinks_key_leaves(keyspace, key, value);
+    if (sk_rule_table(keyspace)->count) sk_rules_key_leaves(keyspace, key, value);
     keyspace->machine.work += work_bytes(value) / SK_WORK_BYTES;
     if (keyspace->series.postings.count) sk_series_leave(keyspace, key, value);
     count_out(keyspace, key, value);
@@ -133,6 +135,7 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     uint64_t deadline = had ? old.meta : 0;
     keyspace->machine.work += (work_bytes(&value) + (had ? work_bytes(&old) : 0)) / SK_WORK_BYTES;
     if (sk_has_uplinks(keyspace)) sk_uplinks_key_replaced(keyspace, key, had ? &old : NULL, &value);
+    if (had && sk_rule_table(keyspace)->count) sk_rules_key_leaves(keyspace, key, &old);
     if (had) count_out(keyspace, key, &old);
     if (had && keyspace->series.postings.count) sk_series_leave(keyspace, key, &old);
     if ((value.tag & SK_TYPE_MASK) == SK_TYPE_SERIES) sk_series_enter(keyspace, key, &value);
@@ -202,6 +205,7 @@ void sk_keyspace_remove_all(sk_keyspace *keyspace)
     if (keyspace->series.postings.count) sk_series_tell(keyspace, &(sk_series_event){.kind = SK_SERIES_FLUSHING});
     sk_series_index_drop(&keyspace->series);
     sk_uplinks_all_keys_leave(keyspace);
+    sk_rules_all_keys_leave(keyspace);
     keyspace->changes += keyspace->keys.count;
     keyspace->content = 0;
     keyspace->collected = 0;
@@ -261,7 +265,8 @@ uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
 {
     return keyspace->keys.bytes + keyspace->collected + keyspace->keys.count * KEY_OVERHEAD + keyspace->expiries.bytes +
            keyspace->expiries.count * EXPIRY_OVERHEAD + sk_series_index_bytes(&keyspace->series) +
-           keyspace->metadata.tables[SK_TABLE_UPLINKS].bytes + sk_eviction_bytes(keyspace);
+           keyspace->metadata.tables[SK_TABLE_UPLINKS].bytes + sk_rule_table(keyspace)->bytes +
+           sk_eviction_bytes(keyspace);
 }
 
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more)

@@ -18,6 +18,7 @@
 #include "redis/mqtt/apply.h"
 #include "resp/number.h"
 #include "redis/request.h"
+#include "redis/ruleset/definition.h"
 #include "redis/series/write.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
@@ -471,6 +472,7 @@ bool sk_keyspace_has_prefix(const sk_machine *machine, sk_slice prefix)
     enum { EXPIRED_MAX = 1000 };
     const sk_keyspace *keyspace = keyspace_of_const(machine);
     if (sk_prepared_has_prefix(keyspace, prefix) || sk_uplinks_have_prefix(keyspace, prefix)) return true;
+    if (sk_rules_have_prefix(keyspace, prefix)) return true;
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, prefix);
     sk_slice key;

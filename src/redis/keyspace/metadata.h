@@ -24,6 +24,7 @@ enum sk_table {
     SK_TABLE_USES = 13,          // see eviction.h
     SK_TABLE_MQTT = 14,          // see mqtt/table.h
     SK_TABLE_DEVICES = 15,       // see device/table.h
+    SK_TABLE_RULES = 16,         // see ruleset/table.h
     SK_TABLE_UPLINKS = 17,       // see uplink/table.h
     SK_TABLES
 };

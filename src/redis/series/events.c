@@ -1,12 +1,14 @@
 #include "redis/series/events.h"
 
 #include "redis/keyspace/data.h"
+#include "redis/ruleset/watch.h"
 #include "redis/series/record.h"
 #include "redis/uplink/series.h"
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
 {
     if (sk_has_uplinks(keyspace)) sk_uplinks_series_event(keyspace, event);
+    if (sk_rule_table(keyspace)->count) sk_rules_series_event(keyspace, event);
 }
 
 static void tell_whole(sk_keyspace *keyspace, enum sk_series_event_kind kind, sk_slice key, const sk_value *value)

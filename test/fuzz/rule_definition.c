@@ -1,0 +1,32 @@
+// The words of RULE CREATE, between blanks. A rule that is taken comes back the same from its row.
+#include "base/assert.h"
+#include "base/list.h"
+#include "base/words.h"
+#include "redis/ruleset/track.h"
+#include "test/support/fuzz.h"
+
+enum { WORDS_MAX = 100 };
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    sk_slice argv[WORDS_MAX] = {sk_slice_text("rule"), sk_slice_text("create")};
+    sk_request request = {.argc = 2, .argv = argv};
+    for (sk_slice rest = sk_slice_make(data, size);
+         request.argc < WORDS_MAX && sk_text_next(&rest, ' ', &argv[request.argc]);)
+        request.argc++;
+    sk_buffer ignored = {0};
+    request.command = sk_command_select(request.argc, argv, &(sk_reply){.out = &ignored, .resp = 2});
+    sk_buffer_deinit(&ignored);
+    sk_rule rule, stored;
+    if (!request.command || sk_rule_parse(&rule, &request)) return 0;
+    sk_machine *machine = sk_keyspace_open(&(sk_keyspace_limits){0});
+    sk_rule_editor editor = {.keyspace = SK_CONTAINER(machine, sk_keyspace, machine)};
+    rule.id = 1;
+    sk_rule_put(&editor, &rule);
+    SK_ASSERT(sk_rule_at(editor.keyspace, 0, &stored) && sk_rule_same_definition(&rule, &stored));
+    SK_ASSERT(stored.of_stream || !sk_rule_matches(&stored, (sk_slice){0}));
+    sk_window last = sk_rule_window(&stored, sk_rule_first_end(&stored, SK_TIME_MAX));
+    SK_ASSERT(last.from <= SK_TIME_MAX && last.end > SK_TIME_MAX);
+    machine->ops->close(machine);
+    return 0;
+}
