@@ -65,6 +65,7 @@ for device in $devices; do
     secrets[$device]=$(build/skein device add "$device" kind sensor place "plant/$device" every 10 -p $((base + 1))) || fail "device add"
 done
 must OK 1 MQTT LINK 'devices/+/temp' SERIES temp TIME at LABELS device
+must OK 1 RULE CREATE hot SERIES FILTER device=boiler ABOVE 90 CLEAR 85
 must OK 1 SPACE CREATE site PREFIX site/ PROTOCOL crdt OPTION mqtt yes
 subscribed() { logger_has 1 0 devices/ && cli 1 MQTT CLIENTS logger | grep -A 1 -x subscriptions | grep -qx 2; }
 until_ok 30 subscribed || fail "the logger has no session"
@@ -91,12 +92,15 @@ good "the logger comes back, to node $alive, and gets all $((rounds * 3)) readin
 act start "$dead"
 until_ok 30 accepts "$dead" || fail "node $dead did not come back"
 
-say "4. The boiler's series, on the node that was dead"
+say "4. The boiler has overheated: its series and its alarm, on the node that was dead"
 boiler='temp_c{device=boiler}'
+events() { cli "$dead" XRANGE alarms - + | grep -x 'firing\|resolved' | xargs; }
+alarmed_once() { [ "$(events)" = "firing resolved" ]; }
+until_ok 30 alarmed_once || fail "the alarm's events are '$(events)'"
 shown series plot "$boiler" -p $((base + dead))
 samples=$(cli "$dead" TS.INFO "$boiler" | grep -A 1 -x totalSamples | tail -n 1)
 [ "$samples" = $rounds ] || fail "the series has $samples of $rounds samples"
-good "all $rounds samples are there. The dashboard plots them too: $dashboard#series"
+good "all $rounds samples are there; the alarm fired once, and is resolved. On the dashboard: $dashboard#series"
 
 say "5. Node 3 is a gateway, and its cable is pulled"
 printf '  $ skein playground cut 3\n'

@@ -11,7 +11,7 @@ static const struct {
     {"llen", ""},        {"lrange", ""},      {"scard", ""},      {"sscan", ""},       {"zcard", ""},
     {"zrange", ""},      {"xlen", ""},        {"xrevrange", ""},  {"ledger.info", ""}, {"ledger.range", ""},
     {"ts.info", ""},     {"ts.get", ""},      {"ts.range", ""},   {"device", "find"},  {"device", "get"},
-    {"device", "stats"}, {"mqtt", "clients"}, {"mqtt", "topics"}, {"uplink", "list"},
+    {"device", "stats"}, {"mqtt", "clients"}, {"mqtt", "topics"}, {"uplink", "list"},  {"rule", "list"},
 };
 
 static bool is_allowed(size_t argc, const sk_slice *argv)

@@ -110,6 +110,23 @@ async function series() {
   await shows(".detail", "no samples");
 }
 
+async function rules() {
+  await go("Rules");
+  await shows("#headline", "No alarms");
+  await shows("tbody tr", /^hotrunningkind=tempabove 90, clear at 85/);
+  const add = (value) => call(first, "TS.ADD", "oven", "*", value, "ON_DUPLICATE", "last", "LABELS", "kind", "temp");
+  add(70);
+  add(95);
+  await shows("#headline", "1 alarm");
+  await photograph("rules");
+  await go("oven", "#content");
+  await shows(".detail tbody tr", /^hotfiring/);
+  add(80);
+  await shows(".detail tbody tr", /^hotwas firing/);
+  await rows(".plot rect, .plot line.bad", 2);
+  await photograph("alarm");
+}
+
 async function uplinks() {
   await go("Uplinks");
   await shows("#headline", "1 record waiting, 1 lost, 0 rejected");
@@ -219,7 +236,7 @@ async function narrowUser() {
 }
 
 try {
-  const views = [devices, clients, topics, series, uplinks, keys];
+  const views = [devices, clients, topics, series, rules, uplinks, keys];
   for (const scene of [...views, verdicts, healthy, deadLeader, minority, ownNodeRestarts, handover, narrowUser]) await scene();
   assert.deepEqual(problems, []);
 } catch (error) {

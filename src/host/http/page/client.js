@@ -84,9 +84,9 @@ export const paging = (after) => [...(after ? ["AFTER", after] : []), "COUNT", P
 export const nextOf = (list, name) => list.length > PAGE && list[PAGE - 1][name];
 export const spaces = async () => (await ask(["SPACE", "LIST"])).map(fieldsOf);
 
-// A list from every space that can have rules and uplinks. One that is out of reach here is named, and not asked.
-export async function fromSpaces(command) {
-  const able = (await spaces()).filter(({ protocol }) => ["raft", "primary", "pbft"].includes(protocol));
+// A list from every space of these protocols. One that is out of reach here is named, and not asked.
+export async function fromSpaces(command, protocols) {
+  const able = (await spaces()).filter(({ protocol }) => protocols.includes(protocol));
   const items = [], failures = [];
   for (let at = 0; at < able.length; at += SPACES_AT_ONCE) {
     const some = able.slice(at, at + SPACES_AT_ONCE);

@@ -1,10 +1,11 @@
 // Any series as a plot. The node sums it up, so the page gets as much for a billion samples as for a thousand.
 import { ask, askAll, fieldsOf, sure } from "./client.js";
-import { card, choice, count, facts, make, nothing, problem, text } from "./elements.js";
+import { card, choice, count, facts, make, nothing, problem, table, tag, text } from "./elements.js";
 import { browse } from "./keys.js";
 import { bytes, duration } from "./model.js";
+import { alarmsOf } from "./rules.js";
 
-const BUCKETS = 400, WIDTH = 1000, HEIGHT = 100, LEVELS = 5;
+const BUCKETS = 400, WIDTH = 1000, HEIGHT = 100, LEVELS = 5, ALARMS_LISTED = 10;
 const spans = new Map([["5 min", 3e5], ["1 h", 36e5], ["1 day", 864e5], ["30 days", 2592e6], ["All", Infinity]]);
 
 const valueOf = (value) => String(Number.isFinite(+value) ? +(+value).toPrecision(10) : value);
@@ -26,8 +27,8 @@ function levelsOf(least, most) {
 }
 
 // The line joins the buckets' means, but not across a gap; behind it is each bucket's spread, so no spike is lost.
-function drawPlot({ from, to, means, lows, highs }) {
-  const values = [...means, ...lows, ...highs].map(([, value]) => value);
+function drawPlot({ from, to, means, lows, highs, limits, periods }) {
+  const values = [...means, ...lows, ...highs].map(([, value]) => value).concat(limits);
   const levels = levelsOf(Math.min(...values), Math.max(...values)), top = levels[0] / 2, range = top - levels.at(-1) / 2 || 1;
   const x = (time) => +Math.min(WIDTH, Math.max(0, to > from ? (WIDTH * (time - from)) / (to - from) : WIDTH / 2)).toFixed(1);
   const y = (value) => +((HEIGHT * (top - value / 2)) / range).toFixed(2);
@@ -38,9 +39,18 @@ function drawPlot({ from, to, means, lows, highs }) {
   const spread = lows.filter(([time, low]) => highest.get(time) > low).map(([time, low]) => `M${x(time)} ${y(low)}V${y(highest.get(time))}`).join("");
   return make("div", "plot", make("div", "levels", levels.map((level) => make("span", "", valueOf(level)))),
     make("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img", "aria-label": "Plot" },
+      periods.map((period) => [x(period.from ?? from), x(period.to ?? to)]).filter(([left, right]) => right > 0 && left < WIDTH)
+        .map(([left, right]) => make("rect", { x: left, width: Math.max(2, right - left), height: HEIGHT })),
       levels.map((level) => make("line", { x2: WIDTH, y1: y(level), y2: y(level) })),
+      limits.map((limit) => make("line", { class: "bad", x2: WIDTH, y1: y(limit), y2: y(limit) })),
       make("path", { class: "spread", d: spread }), make("path", { class: "mean", d: line })),
     make("div", "row", [from, (from + to) / 2, to].map((time) => make("time", "", timeOf(time, to - from + 1)))));
+}
+
+function drawAlarms({ periods, failure }) {
+  const rows = periods.slice(-ALARMS_LISTED).reverse().map(({ rule, kind, from, to }) =>
+    [text(rule), tag(to === null ? "bad" : "none", to === null ? kind : `was ${kind}`), from === null ? "earlier" : timeOf(from), to !== null && timeOf(to)]);
+  return [rows.length > 0 && table(["Rule", "Alarm", "From", "Until"], rows), failure && problem(failure)];
 }
 
 // A span ends with the newest sample, which may be old.
@@ -49,17 +59,19 @@ async function drawSeries(key, space, span) {
   if (!info.totalSamples) return nothing("It has no samples yet.");
   const to = info.lastTimestamp, from = Math.max(info.firstTimestamp, to - (spans.get(span) ?? Infinity));
   const range = (how) => ["TS.RANGE", key, from, "+", "COUNT", BUCKETS + 1, "ALIGN", "start", "AGGREGATION", how, Math.ceil((to - from + 1) / BUCKETS)];
-  const [newest, ...ranges] = (await askAll([["TS.GET", key], ...["avg", "min", "max"].map(range)], space)).map(sure);
+  const [rules, ...replies] = await askAll([["RULE", "LIST"], ["TS.GET", key], ...["avg", "min", "max"].map(range)], space);
+  const [newest, ...ranges] = replies.map(sure), alarms = await alarmsOf(rules, key, info.labels, space);
   const [means, lows, highs] = ranges.map((rows) => rows.map(([time, value]) => [time, Number(value)]).filter(([, value]) => Number.isFinite(value)));
   return [
     make("div", "choices", [...spans.keys()].map((name) => choice(name === span, { span: name }, name))),
-    means.length + lows.length ? drawPlot({ from, to, means, lows, highs }) : nothing("No finite values in this time."),
+    means.length + lows.length ? drawPlot({ from, to, means, lows, highs, ...alarms }) : nothing("No finite values in this time."),
     facts([
       ["Newest", `${valueOf(newest[1])}, ${timeOf(newest[0])}`],
       ["Samples", `${count(info.totalSamples)} in ${bytes(info.memoryUsage)}`],
       ["Kept for", info.retentionTime > 0 && duration(info.retentionTime)],
       ...info.labels.map(([name, value]) => [text(name), text(value)]),
     ]),
+    drawAlarms(alarms),
   ];
 }
 

@@ -18,7 +18,7 @@ function rowOf(uplink) {
 }
 
 export async function uplinks() {
-  const { items, failures } = await fromSpaces(["UPLINK", "LIST"]);
+  const { items, failures } = await fromSpaces(["UPLINK", "LIST"], ["raft", "primary", "pbft"]);
   const sum = (name) => items.reduce((total, uplink) => total + uplink[name], 0), stalled = items.filter(isStalled).length;
   const headings = ["Uplink", "State", "Source", "#Depth", "#Age", "#Sent", "#Lost", "#Rejected", "#Last success"];
   return {

@@ -1,0 +1,99 @@
+// The rules of all spaces, and the alarms of one series.
+import { askAll, fieldsOf, fromSpaces } from "./client.js";
+import { address, card, code, count, make, nothing, problem, quiet, table, tag, text } from "./elements.js";
+import { counted, duration } from "./model.js";
+
+const NAMED_MAX = 5; // series in a rule's row
+const EVENTS_MAX = 1000, STREAMS_MAX = 4; // that are searched for a series' alarms
+
+const interval = (ms) => (ms % 1000 ? `${ms} ms` : duration(ms));
+const limitOf = (rule) => rule.above ?? rule.below;
+
+// ---- A series' alarms ----
+
+// Conditions as in FILTER. A missing label counts as empty.
+function matches(rule, labels) {
+  return rule.type === "series" && rule.source.every((condition) => {
+    const [, name, not, wanted = ""] = condition.match(/^(.*?)(!?)=(.*)$/s) ?? [];
+    const values = /^\(.*\)$/s.test(wanted) ? wanted.slice(1, -1).split(",") : [wanted];
+    return values.map((value) => value.replace(/^(["'])(.*)\1$/s, "$2")).includes(labels.get(name) ?? "") !== Boolean(not);
+  });
+}
+
+// Pairs each beginning with its end. `from` is null if the beginning is older than the events; `to` while it lasts.
+function periodsOf(events, rules, key) {
+  const periods = [], ends = { resolved: ["firing"], present: ["absent"], dropped: ["firing", "absent"] };
+  const lasting = (rule, kind) => periods.find((period) => period.rule === rule && period.kind === kind && period.to === null);
+  for (const { rule, event, time } of events) {
+    if (event === "firing" || event === "absent") periods.push({ rule, kind: event, from: Number(time), to: null });
+    for (const kind of Object.hasOwn(ends, event) ? ends[event] : []) {
+      if (lasting(rule, kind)) lasting(rule, kind).to = Number(time);
+      else if (event !== "dropped") periods.push({ rule, kind, from: null, to: Number(time) });
+    }
+  }
+  for (const rule of rules) {
+    for (const kind of ["firing", "absent"]) {
+      if (rule[`${kind}_series`].includes(key) && !lasting(rule.name, kind)) periods.push({ rule: rule.name, kind, from: null, to: null });
+    }
+  }
+  return periods;
+}
+
+// `listed` is the reply to RULE LIST. The plot is drawn even if this fails, as it does in a space without rules.
+export async function alarmsOf(listed, key, labels, space) {
+  if (listed instanceof Error) return { limits: [], periods: [], failure: listed.message.startsWith("NOPERM") && listed };
+  const rules = listed.map(fieldsOf).filter((rule) => matches(rule, new Map(labels)) && (limitOf(rule) !== null || rule.idle));
+  const streams = [...new Set(rules.map((rule) => rule.to).filter(Boolean))].slice(0, STREAMS_MAX);
+  const replies = await askAll(streams.map((stream) => ["XREVRANGE", stream, "+", "-", "COUNT", EVENTS_MAX]), space).catch((error) => [error]);
+  const events = replies.filter(Array.isArray).flatMap((entries) => entries.reverse().map(([, fields]) => fieldsOf(fields)))
+    .filter((event) => event.series === key && rules.some((rule) => rule.name === event.rule) && Number.isFinite(Number(event.time)));
+  // A limit on a count or a sum is not in the unit of the samples.
+  const comparable = rules.filter((rule) => limitOf(rule) !== null && [null, "avg", "twa", "min", "max", "first", "last"].includes(rule.aggregation));
+  return {
+    limits: comparable.map((rule) => Number(limitOf(rule))).filter(Number.isFinite),
+    periods: periodsOf(events, rules, key),
+    failure: replies.find((reply) => reply instanceof Error)
+      ?? (replies.some((entries) => entries.length === EVENTS_MAX) && new Error(`Only the newest ${count(EVENTS_MAX)} events are searched for alarms.`)),
+  };
+}
+
+// ---- The view ----
+
+function conditionOf(rule) {
+  const source = code([rule.source].flat().join(" "), 120);
+  if (rule.type === "stream") return ["each entry of ", source, " calls ", code(rule.call)];
+  const words = [
+    rule.window > 0 && `${rule.aggregation} of ${interval(rule.window)}`,
+    limitOf(rule) !== null && `${rule.above === null ? "below" : "above"} ${limitOf(rule)}`,
+    rule.clear !== limitOf(rule) && `clear at ${rule.clear}`,
+    rule.idle > 0 && `absent after ${interval(rule.idle)}`,
+  ];
+  return [source, make("div", "quiet", words.filter(Boolean).join(", "))];
+}
+
+function alarmsIn(rule) {
+  return ["firing", "absent"].filter((kind) => rule[kind]).map((kind) => make("div", "", tag("bad", `${count(rule[kind])} ${kind}`),
+    rule[`${kind}_series`].slice(0, NAMED_MAX).map((key) => [" ", make("a", { href: address({ space: rule.space.name, key }, "series") }, code(key, 80))]),
+    rule[kind] > NAMED_MAX && quiet(" …")));
+}
+
+function rowOf(rule) {
+  const state = tag({ running: "good", failing: "bad" }[rule.state] ?? "none", rule.state);
+  return [
+    text(rule.space.prefix + rule.name), [state, rule.state === "failing" && rule.error && make("div", "toned bad", text(rule.error))],
+    conditionOf(rule), alarmsIn(rule), count(rule.series), count(rule.events), make("span", rule.failed ? "toned bad" : "", count(rule.failed)),
+  ];
+}
+
+export async function rules() {
+  const { items, failures } = await fromSpaces(["RULE", "LIST"], ["raft", "primary"]);
+  const alarms = items.reduce((sum, rule) => sum + rule.firing + rule.absent, 0), failing = items.filter((rule) => rule.state === "failing").length;
+  const headings = ["Rule", "State", "Watches", "Alarms", "#Series", "#Events", "#Failed"];
+  return {
+    tone: alarms ? "bad" : failing || failures.length ? "warn" : "none",
+    title: alarms ? counted(alarms, "alarm") : failing ? `${counted(failing, "rule")} ${failing > 1 ? "are" : "is"} failing`
+      : failures.length ? "Not all rules can be read" : "No alarms",
+    detail: `${counted(items.length, "rule")}.`,
+    cards: [card("full", null, items.length ? table(headings, items.map(rowOf)) : nothing("RULE CREATE makes one."), failures.map(problem))],
+  };
+}
