@@ -94,6 +94,8 @@ static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace 
 {
     sk_ns first = SK_NEVER;
     sk_rule rule;
+    rule.name = (sk_slice){0};
+    rule.user = SK_USER_NODE;
     uint64_t count = sk_rule_row_count(keyspace, SK_RULE_ROW(RULE, .id = 0));
     for (size_t i = 1; i <= JOBS; i++) {
         size_t job = (runner->job + i) % JOBS;
