@@ -1,14 +1,17 @@
 # all: four daemons, restarts, a restore, and Go's compiler
 """Ledgers through real daemons with real signatures: proofs, tiles and checkpoints as Go's sumdb packages read them, what is
-refused, a node that is given another history, a backup, and the audit log's anchors."""
+refused, a node that lies, one that is given another history, a backup, and the audit log's anchors."""
 import base64
+import contextlib
 import glob
 import os
 import shutil
 import signal
+import socket
 import subprocess
+import threading
 
-from harness import ROOT, cannot_run, check, expect, run, wait_for
+from harness import ROOT, ConnectionLost, Resp, RespError, cannot_run, check, expect, run, wait_for
 from nodes import Nodes, fields, skein
 from owners import MEMBERS, Owners
 
@@ -88,22 +91,85 @@ def evidence(nodes, key, name):
     return [policy, entry, proof, export, old, *(digits.decode() for digits in nodes.call(2, "LEDGER.CONSISTENCY", key, 300, SIZE))]
 
 
+class Liar:
+    """Stands in for a node, and passes each of its replies through `lie(words, reply)`."""
+
+    def __init__(self, port):
+        self.port, self.lie, self.listener = port, None, socket.create_server(("127.0.0.1", 0))
+        self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    @staticmethod
+    def encode(value):
+        if isinstance(value, list):
+            return b"*%d\r\n" % len(value) + b"".join(map(Liar.encode, value))
+        if isinstance(value, bytes):
+            return b"$%d\r\n%s\r\n" % (len(value), value)
+        kind = "-" if isinstance(value, RespError) else ":" if isinstance(value, int) else "+"
+        return b"$-1\r\n" if value is None else f"{kind}{value}\r\n".encode()
+
+    def serve(self):
+        while True:
+            caller, _ = self.listener.accept()
+            with contextlib.suppress(ConnectionLost, OSError), caller, caller.makefile("rb") as lines, Resp(self.port, 60) as node:
+                for head in lines:
+                    words = [lines.read(int(lines.readline()[1:]) + 2)[:-2] for _ in range(int(head[1:]))]
+                    caller.sendall(self.encode(self.lie(words, node.pipeline([words])[0])))
+
+    def answer(self, command, change):
+        self.lie = lambda words, reply: change(reply) if words[0] == b"LEDGER." + command.encode() else reply
+
+
+def liars(nodes):
+    """One liar among four, who is asked first, changes no result. Where it is alone, it is not believed."""
+    key, entry, liar = "books:lies", nodes.path("entry"), Liar(nodes.port(1))
+    policy, state = write(nodes, "lies.policy", ledger(nodes, "policy", key)), nodes.path("lies.state")
+    everybody = "--nodes", ",".join([liar.address, *map(nodes.address, MEMBERS[1:])])
+    append(nodes, key, 0, 300)
+    ledger(nodes, "watch", policy, "--state", state)
+    append(nodes, "books:else", 400, 410)
+    elsewhere = nodes.call(1, "LEDGER.CHECKPOINT", "books:else")
+    for command, change in (("INFO", lambda _: [b"size", 1 << 62]), ("INFO", lambda _: [b"size", 6]), ("CHECKPOINT", lambda _: elsewhere),
+                            ("CHECKPOINT", lambda note: note[:-9] + b"AAAAAAA=\n"), ("CHECKPOINT", lambda _: [1]), ("FIND", lambda _: None),
+                            ("FIND", lambda index: index + 1), ("INCLUSION", lambda path: path[::-1]), ("INCLUSION", lambda path: path * 9)):
+        liar.answer(command, change)
+        proof = ledger(nodes, "prove", key, entry, "--policy", policy, *everybody).split("skein ledger: ")[0]
+        check("entry 5 of 300" in skein("ledger", "verify", policy, entry, write(nodes, "lies.tlog-proof", proof)), command)
+    for size, change in (310, lambda path: path[::-1]), (320, lambda _: RespError("ERR no")):
+        append(nodes, key, size - 10, size)
+        liar.answer("CONSISTENCY", change)
+        check(f"{size} entries, 10 of them new" in ledger(nodes, "watch", policy, "--state", state, *everybody), "a false alarm")
+    liar.answer("RANGE", lambda entries: entries[::-1])
+    ledger(nodes, "export", key, nodes.path("lies"), "--policy", policy, *everybody)
+    check(read(nodes.path("lies", "tile", "entries", "000")).startswith(b"\0\x09reading 0"), "a false tile has stayed")
+    check("do not lead to the signed root" in ledger(nodes, "export", key, nodes.path("alone"), "--nodes", liar.address, code=1), "false entries")
+    check(not os.path.exists(nodes.path("alone", "checkpoint")), "a checkpoint over false entries")
+    liar.answer("INCLUSION", lambda path: path[::-1])
+    check("its proof is false" in ledger(nodes, "prove", key, entry, "--nodes", liar.address, code=1), "a false proof")
+    keys = nodes.call(1, "LEDGER.KEYS", "books:else")
+    liar.answer("KEYS", lambda _: keys)
+    check("different ledgers" in ledger(nodes, "policy", key, *everybody, code=1), "a policy that accepts another ledger's proofs")
+
+
 def refusals(nodes, key):
     before, payload = nodes.call(1, "LEDGER.INFO", key), nodes.call(1, "DUMP", key)
-    token = nodes.call(1, "LOCK", "lock", 600000)
-    for words in (("DEL", "other", key), ("RENAME", key, "other"), ("RENAME", "lock", key), ("EXPIRE", key, 1), ("SET", key, 1),
-                  ("RESTORE", key, 0, payload, "REPLACE"), ("SUNIONSTORE", key, "none"), ("IFTOKEN", "lock", token, "UNLINK", key),
-                  ("EVAL", "return redis.call('DEL', ARGV[1])", 0, key)):
-        refused(nodes, "names a ledger", words)
-    refused(nodes, "names a ledger", ("MULTI",), ("SET", "other", 1), ("DEL", key), ("EXEC",))
-    refused(nodes, "cannot be emptied", ("FLUSHDB",))
-    refused(nodes, "cannot be emptied", ("IFTOKEN", "lock", token, "FLUSHDB"))
+    token, select, name = nodes.call(1, "LOCK", "books:lock", 600000), ("SELECT", "books"), key.removeprefix("books:")
+    for words in (("DEL", "other", name), ("RENAME", name, "other"), ("RENAME", "lock", name), ("EXPIRE", name, 1), ("SET", name, 1),
+                  ("RESTORE", name, 0, payload, "REPLACE"), ("SUNIONSTORE", name, "none"), ("IFTOKEN", "lock", token, "UNLINK", name),
+                  ("EVAL", "return redis.call('DEL', ARGV[1])", 0, name)):
+        refused(nodes, "names a ledger", select, words)
+    refused(nodes, "names a ledger", ("MULTI",), ("SET", "books:other", 1), ("DEL", key), ("EXEC",))
+    refused(nodes, "cannot be emptied", select, ("FLUSHDB",))
+    refused(nodes, "cannot be emptied", select, ("IFTOKEN", "lock", token, "FLUSHDB"))
     expect(nodes.call(1, "LEDGER.INFO", key), before)
     nodes.call(1, "RESTORE", "list", 0, payload)
     expect(nodes.call(1, "LRANGE", "list", 0, -1), nodes.call(1, "LEDGER.RANGE", key, 0, -1))
 
 
 def spaces(nodes):
+    for commands in ([("LEDGER.APPEND", "book:l", "a")], [("EVAL", "return redis.call('LEDGER.APPEND', 'book:l', 'a')", 0)],
+                     [("MULTI",), ("SET", "books:other", 1), ("LEDGER.APPEND", "book:l", "a"), ("EXEC",)]):
+        refused(nodes, "is in the default space", *commands)
     for name, *words in (("crdt", "crdt"), ("paxos", "paxos"), ("lagging", "primary", "OPTION", "nodes", "1,2", "replication", "async")):
         nodes.create_space(name, *words)
         refused(nodes, "a ledger needs a space", ("LEDGER.APPEND", name + ":l", "a"))
@@ -118,9 +184,10 @@ def spaces(nodes):
 
 def cluster():
     with Owners(4, SETTINGS) as nodes:
-        nodes.call(1, "DBSIZE")
-        found = [evidence(nodes, "meters + é", "raft")]
-        refusals(nodes, "meters + é")
+        nodes.create_space("books", "raft")
+        found = [evidence(nodes, "books:meters + é", "raft")]
+        refusals(nodes, "books:meters + é")
+        liars(nodes)
         nodes.create()
         found.append(evidence(nodes, "l:trade", "pbft"))
         spaces(nodes)
@@ -143,7 +210,7 @@ def cluster():
 
 def anchors(nodes):
     def anchor(action, code=0):
-        return skein("audit", action, nodes.path(1), "--ledger", "audit", "--addr", nodes.address(1), code=code)
+        return skein("audit", action, nodes.path(1), "--ledger", "b:audit", "--addr", nodes.address(1), code=code)
 
     def add_record(name):
         nodes.call(1, "ACL", "SETUSER", name)
@@ -159,7 +226,7 @@ def anchors(nodes):
     nodes.end(1, signal.SIGTERM)
     write(nodes, path, early)
     nodes.start(1, "--signing-key", nodes.path("key"))
-    nodes.call(1, "DBSIZE")
+    nodes.call(1, "EXISTS", "b:audit")
     check("was anchored, and is missing" in anchor("verify", 1), "a log that was cut short")
     for name in "other", "more", "most":
         add_record(name)
@@ -170,7 +237,7 @@ def alone():
     with Nodes(0, SETTINGS) as nodes:
         def start():
             nodes.start(1, "--signing-key", nodes.path("key"))
-            nodes.call(1, "DBSIZE")
+            nodes.call(1, "EXISTS", "b:l")
 
         def restore():
             nodes.end(1)
@@ -179,16 +246,17 @@ def alone():
             start()
         skein("trust", "key", nodes.path("key"))
         start()
-        append(nodes, "l", 0, 10)
-        policy, state, signed = write(nodes, "policy", ledger(nodes, "policy", "l")), nodes.path("state"), nodes.path(1, "ledgers")
+        nodes.create_space("b", "raft")
+        append(nodes, "b:l", 0, 10)
+        policy, state, signed = write(nodes, "policy", ledger(nodes, "policy", "b:l")), nodes.path("state"), nodes.path(1, "ledgers")
         skein("backup", "--addr", nodes.address(1), nodes.path("backup"))
-        info = fields(nodes.call(1, "LEDGER.INFO", "l"))
+        info = fields(nodes.call(1, "LEDGER.INFO", "b:l"))
         nodes.end(1, signal.SIGTERM)
         shutil.copytree(nodes.path(1), nodes.path("earlier"))
         start()
-        append(nodes, "l", 10, 20)
+        append(nodes, "b:l", 10, 20)
         ledger(nodes, "watch", policy, "--state", state)
-        ledger(nodes, "export", "l", nodes.path("export"))
+        ledger(nodes, "export", "b:l", nodes.path("export"))
         nodes.end(1)
 
         for name in "ledgers", "identity", "boot":  # only the data goes back, as by a lying leader's snapshot
@@ -196,28 +264,28 @@ def alone():
         shutil.rmtree(nodes.path(1))
         os.rename(nodes.path("earlier"), nodes.path(1))
         start()
-        refused(nodes, "now has fewer", ("LEDGER.CHECKPOINT", "l"))
-        append(nodes, "l", 50, 70)
+        refused(nodes, "now has fewer", ("LEDGER.CHECKPOINT", "b:l"))
+        append(nodes, "b:l", 50, 70)
         for size in 5, 30:
-            refused(nodes, "now has other ones", ("LEDGER.CHECKPOINT", "l", "SIZE", size))
+            refused(nodes, "now has other ones", ("LEDGER.CHECKPOINT", "b:l", "SIZE", size))
         nodes.end(1)
         write(nodes, signed, read(signed)[:-1])
         start()
-        refused(nodes, "cannot tell what it has signed", ("LEDGER.CHECKPOINT", "l"))
+        refused(nodes, "cannot tell what it has signed", ("LEDGER.CHECKPOINT", "b:l"))
         nodes.end(1)
         os.remove(signed)  # an owner who cheats
         os.mkdir(signed + ".part")
         start()
-        refused(nodes, "cannot write down", ("LEDGER.CHECKPOINT", "l"))
+        refused(nodes, "cannot write down", ("LEDGER.CHECKPOINT", "b:l"))
         os.rmdir(signed + ".part")
         kept = read(state)
         check("the history has changed" in ledger(nodes, "watch", policy, "--state", state, code=1), "a second history")
         check(read(state) == kept and b"\n30\n" in read(state + ".conflict"), "both checkpoints are kept")
-        check("does not extend" in ledger(nodes, "export", "l", nodes.path("export"), code=1), "an export is overwritten")
+        check("does not extend" in ledger(nodes, "export", "b:l", nodes.path("export"), code=1), "an export is overwritten")
 
         restore()
-        expect(fields(nodes.call(1, "LEDGER.INFO", "l")), info)
-        check(nodes.call(1, "LEDGER.CHECKPOINT", "l").split()[0] != kept.split()[0], "a restored cluster has the old origin")
+        expect(fields(nodes.call(1, "LEDGER.INFO", "b:l")), info)
+        check(nodes.call(1, "LEDGER.CHECKPOINT", "b:l").split()[0] != kept.split()[0], "a restored cluster has the old origin")
         anchors(nodes)
 
 

@@ -113,6 +113,17 @@ static bool find_entry(job *self, sk_merkle_hash *leaf, uint64_t *index)
     return reply->type == SK_RESP_INTEGER && *index < self->signers->checkpoint.head.size;
 }
 
+static int ask_inclusion(sk_signers *signers, const sk_merkle_hash *leaf, sk_tlog_proof *proof)
+{
+    const sk_merkle_head *head = &proof->checkpoint.head;
+    sk_server_send(signers->source, "LEDGER.INCLUSION %s %u %u", signers->key, proof->index, head->size);
+    int code = sk_signers_read_path(signers, &proof->path);
+    const char *problem = code ? NULL : sk_merkle_check_inclusion(leaf, proof->index, &proof->path, head);
+    if (!problem) return code;
+    return sk_ledger_fail(SK_EXIT_FAILED, "%s:%s: its proof is false: %s", signers->source->endpoint.host,
+                          signers->source->endpoint.port, problem);
+}
+
 static int run_prove(job *self, char **words)
 {
     sk_signers *signers = self->signers;
@@ -120,19 +131,21 @@ static int run_prove(job *self, char **words)
     if (code || (code = sign(self, words[0]))) return code;
     sk_tlog_proof proof = {.checkpoint = signers->checkpoint};
     sk_merkle_hash leaf;
-    if (!find_entry(self, &leaf, &proof.index)) {
-        bool near = false;
-        while (!near && strip_entry(self)) near = find_entry(self, &leaf, &proof.index);
-        if ((code = sk_signers_source_failed(signers))) return code;
-        return sk_ledger_fail(SK_EXIT_FAILED, "%s is no entry of the ledger%s", words[1], near ? stripped_hint : "");
-    }
-    sk_server_send(signers->source, "LEDGER.INCLUSION %s %u %u", signers->key, proof.index, proof.checkpoint.head.size);
-    if ((code = sk_signers_read_path(signers, &proof.path))) return code;
-    const char *problem = sk_merkle_check_inclusion(&leaf, proof.index, &proof.path, &proof.checkpoint.head);
-    if (problem) return sk_ledger_fail(SK_EXIT_FAILED, "the node's proof is false: %s", problem);
-    sk_buffer_clear(&self->text);
-    sk_tlog_proof_write(&self->text, &proof);
-    return print(&self->text);
+    sk_server *denier = NULL;
+    do {
+        if (!find_entry(self, &leaf, &proof.index)) {
+            if (!(code = sk_signers_source_failed(signers))) denier = signers->source;
+        } else if (!(code = ask_inclusion(signers, &leaf, &proof))) {
+            sk_buffer_clear(&self->text);
+            sk_tlog_proof_write(&self->text, &proof);
+            return print(&self->text);
+        }
+    } while (sk_signers_next_source(signers));
+    if (!denier) return code;
+    signers->source = denier;
+    bool near = false;
+    while (!near && strip_entry(self)) near = find_entry(self, &leaf, &proof.index);
+    return sk_ledger_fail(SK_EXIT_FAILED, "%s is no entry of the ledger%s", words[1], near ? stripped_hint : "");
 }
 
 static const char *check_entry(const job *self, const sk_tlog_proof *proof)
@@ -172,13 +185,17 @@ static int check_growth(job *self, const sk_checkpoint *old, const char **proble
         *problem = "they are of different logs";
         return 0;
     }
-    if (old->head.size < head->size) {
-        sk_server_send(signers->source, "LEDGER.CONSISTENCY %s %u %u", signers->key, old->head.size, head->size);
-        int code = sk_signers_read_path(signers, &path);
-        if (code) return code;
+    if (old->head.size >= head->size) {
+        *problem = sk_merkle_check_consistency(&old->head, &path, head);
+        return 0;
     }
-    *problem = sk_merkle_check_consistency(&old->head, &path, head);
-    return 0;
+    int code;
+    do {
+        sk_server_send(signers->source, "LEDGER.CONSISTENCY %s %u %u", signers->key, old->head.size, head->size);
+        code = sk_signers_read_path(signers, &path);
+        if (!code) *problem = sk_merkle_check_consistency(&old->head, &path, head);
+    } while ((code || *problem) && sk_signers_next_source(signers));
+    return *problem ? 0 : code;
 }
 
 static int run_watch(job *self, char **words)
@@ -219,8 +236,9 @@ static int run_export(job *self, char **words)
     int code = read_old_checkpoint(self, path, &old);
     if (code || (code = sign(self, words[0])) || (code = check_growth(self, &old, &problem))) return code;
     if (problem) return sk_ledger_fail(SK_EXIT_FAILED, "the ledger does not extend %s: %s", path, problem);
-    if ((code = sk_tiles_write(self->signers, words[1], &old.head)) || (code = write_checkpoint(self, path)))
-        return code;
+    do code = sk_tiles_write(self->signers, words[1], &old.head);
+    while (code && code != SK_EXIT_CANNOT_CREATE && sk_signers_next_source(self->signers));
+    if (code || (code = write_checkpoint(self, path))) return code;
     printf("%" PRIu64 " entries exported\n", self->signers->checkpoint.head.size);
     return 0;
 }

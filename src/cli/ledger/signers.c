@@ -103,6 +103,19 @@ static void ask_keys(sk_signers *signers, size_t index, sk_buffer *group)
     sk_buffer_printf(group, " node-%" PRId64, id);
 }
 
+// A node cosigns all its ledgers with one key. So a single log line with another name would let that ledger's proofs pass.
+static int check_one_log(const sk_tlog_policy *policy)
+{
+    sk_slice first = policy->keys[0].name;
+    for (const sk_tlog_key *key = policy->keys; key < policy->keys + policy->key_count; key++) {
+        if (key->role != SK_TLOG_LOG || sk_slice_equal(key->name, first)) continue;
+        return sk_ledger_fail(SK_EXIT_FAILED, "the nodes give keys for different ledgers: %.*s and %.*s",
+                              (int)first.size, (const char *)first.data, (int)key->name.size,
+                              (const char *)key->name.data);
+    }
+    return 0;
+}
+
 int sk_signers_ask_policy(sk_signers *signers, bool all)
 {
     sk_buffer group = {0};
@@ -124,7 +137,8 @@ int sk_signers_ask_policy(sk_signers *signers, bool all)
     if (all && silent)
         return sk_ledger_fail(code, "a policy needs the keys of all nodes, or --nodes with those to trust");
     if (answered < quorum) return sk_ledger_fail(code, "%u nodes must sign, and only %u can", quorum, answered);
-    return read_policy(signers, "the nodes' keys");
+    code = read_policy(signers, "the nodes' keys");
+    return code ? code : check_one_log(&signers->policy);
 }
 
 // ---- Connecting ----
@@ -222,7 +236,8 @@ static bool join(sk_signers *signers, const sk_checkpoint *notes, size_t chosen,
     sk_buffer_append_slice(&signers->note, text);
     sk_buffer_append_byte(&signers->note, '\n');
     for (size_t i = 0; i < signers->count; i++) {
-        if (sk_slice_equal(notes[i].text, text)) take_signatures(signers, &notes[i], taken);
+        signers->agrees[i] = sk_slice_equal(notes[i].text, text);
+        if (signers->agrees[i]) take_signatures(signers, &notes[i], taken);
     }
     signers->source = &signers->nodes[chosen];
     signers->checkpoint = notes[chosen];
@@ -283,6 +298,16 @@ int sk_signers_sign(sk_signers *signers)
 int sk_signers_source_failed(const sk_signers *signers)
 {
     return signers->source->code ? complain(signers->source) : 0;
+}
+
+bool sk_signers_next_source(sk_signers *signers)
+{
+    for (size_t i = (size_t)(signers->source - signers->nodes) + 1; i < signers->count; i++) {
+        if (!signers->agrees[i] || signers->nodes[i].code) continue;
+        signers->source = &signers->nodes[i];
+        return true;
+    }
+    return false;
 }
 
 int sk_signers_read_path(sk_signers *signers, sk_merkle_path *out)

@@ -18,7 +18,8 @@ typedef struct sk_signers {
     // What they have signed.
     sk_buffer note;
     sk_checkpoint checkpoint;
-    sk_server *source; // one of those that have
+    bool agrees[SK_SIGNERS_MAX]; // it has sent that checkpoint's text
+    sk_server *source;           // one of those
 } sk_signers;
 
 // All that return an int print what went wrong, and return an exit code.
@@ -39,5 +40,8 @@ int sk_signers_sign(sk_signers *signers);
 // The reply to a request that has been sent to `source`, as a proof.
 int sk_signers_read_path(sk_signers *signers, sk_merkle_path *out);
 int sk_signers_source_failed(const sk_signers *signers); // 0 if it has not
+// One that signs the truth may still give false proofs or entries, so no failure counts until all have been asked.
+// False: there is no other.
+bool sk_signers_next_source(sk_signers *signers);
 
 #endif

@@ -30,6 +30,11 @@ void sk_run_ledger_append(sk_command_call *call)
         sk_reply_error(&call->reply, "ERR 'ledger.append' needs cluster level 3: see NODE LEVEL RAISE");
         return;
     }
+    if (call->keyspace->is_default) { // where a mistyped prefix leads, and where the broker needs the memory
+        sk_reply_error(&call->reply, "ERR a ledger needs a space that can be dropped, and this key is in the default "
+                                     "space: SPACE CREATE one, and use its prefix");
+        return;
+    }
     if (!find(call, &ledger, &size)) return;
     for (size_t i = 2; i < call->argc; i++) {
         bytes += call->argv[i].size;
