@@ -79,6 +79,9 @@ def rights_are_the_callers(site):
     with site.client(1, 60) as ann:
         ann.call("AUTH", "ann", "secret")
         expect(query(ann, "2", "EXISTS", "gw2:temp"), {2: 1})
+        says(query(ann, "2", "OWN", "KEYS", "*")[2], "'select'")
+        site.call(1, "ACL", "SETUSER", "ann", "+select")
+        expect(query(ann, "2", "OWN", "EXISTS", "temp"), {2: 1})
         for words in ("GET", "gw3:serial"), ("OWN", "GET", "serial"), ("INFO",):
             says(query(ann, "3", *words)[3], "NOPERM")
         check("gw3" not in str(query(ann, "3", "TS.MGET", "FILTER", "kind=temp")), "a series is shown without the right")

@@ -74,6 +74,7 @@ void sk_node_run_node_query(sk_node_call *call)
 {
     uint64_t timeout_ms = call->node->env.config.request_timeout / SK_MS;
     sk_query query = {.timeout_ms = timeout_ms < SK_QUERY_TIMEOUT_MS_MAX ? timeout_ms : SK_QUERY_TIMEOUT_MS_MAX};
+    query.select = sk_row_find(call->node->commands, sk_slice_text("select"));
     if (!read_targets(call, call->argv[2], &query)) return;
     const char *error = read_options(call, &query);
     if (error) sk_reply_error(&call->reply, error);

@@ -6,6 +6,7 @@
 #include "node/client/wait.h"
 #include "node/query/serve.h"
 #include "node/query/targets.h"
+#include "node/space/rights.h"
 
 enum target_state { ASKED, ANSWERED, NO_TARGET, NO_LINK, CROWDED, LATE, TOO_OLD };
 
@@ -109,7 +110,7 @@ static void close_query(sk_wait *wait)
 
 // ---- Asking ----
 
-// False: the node has not exactly one own space, and that is its answer.
+// False: the node has not exactly one own space, or the caller may not SELECT it, and that is its answer.
 static bool choose_space(const sk_queries *queries, const sk_query *query, const sk_client *client,
                          query_target *target, char out[16])
 {
@@ -122,7 +123,9 @@ static bool choose_space(const sk_queries *queries, const sk_query *query, const
     }
     if (!own && !client->selected && client->bound == SK_SPACE_DEFAULT) (void)snprintf(out, 16, "default");
     else (void)snprintf(out, 16, "%u", own ? own->number : client->selected);
-    return true;
+    sk_request select = {query->select, 2, (sk_slice[]){sk_slice_text("select"), sk_slice_text(out)}};
+    return !own || sk_space_allows_request(queries->router->spaces->list[SK_SPACE_DEFAULT], client->caller, &select,
+                                           &(sk_reply){.out = &target->reply, .resp = client->resp});
 }
 
 static enum target_state ask(sk_queries *queries, const sk_query *query, const sk_client *client, query_target *target,

@@ -42,7 +42,8 @@ typedef struct sk_query {
     char labels[SK_LABELS_SIZE];
     bool any, own, partial;
     uint64_t timeout_ms;
-    sk_request request; // without a row for INFO
+    sk_request request;       // without a row for INFO
+    const sk_command *select; // that row, for the rights of OWN
 } sk_query;
 
 #endif
