@@ -41,7 +41,7 @@ def variants(directory, only):
         for variant in map(fields, row["variants"]):
             words, nodes = variant["words"].decode(), variant["nodes"]
             name = re.sub(r" option \S+", "", f"{protocol} {words}").strip() + (f", up to {nodes} copies" if nodes else "")
-            if not only or protocol in only.split(","):
+            if protocol != "chain" and (not only or protocol in only.split(",")):  # its genesis sets its pace
                 yield Variant(name, protocol, words.split(), nodes, row["mergeable"], row["byzantine"])
 
 

@@ -114,6 +114,9 @@ def discover():
         yield program_test(name + "-more", "debug", target, "-m", "1000000" if LONG else "10000", corpus, quick=False)
     for name in names("sim/seeds/*"):
         yield from simulations(os.path.basename(name))
+    for suffix, *words in (("", "--seeds", "1..5000" if LONG else "1..60"), ("-cheat", "--seeds", "1..40", "--cheat"), ("-race", "--races", "10000")):
+        yield program_test("sim/chain" + suffix, "release", "skein-sim", "chain", *words)
+    yield program_test("sim/chain-debug", "debug", "skein-sim", "chain", "--seeds", "1..4", quick=False)
     for name in names("sim/*.py"):
         yield python_test(name, "verify", "skein-sim")
     for name in names("check/[0-9][0-9]-*.py"):

@@ -77,7 +77,7 @@ def main():
             bench(nodes, leader, mix)
         train(nodes, "default")
     for row in rows:
-        if row["name"] != default:
+        if row["name"] not in (default, b"chain"):  # that one waits for blocks, not for the processor
             train_protocol(row)
 
 

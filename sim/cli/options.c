@@ -15,6 +15,7 @@ static const char usage[] =
     "       skein-sim advise [--help]      compares the protocols on given links and disks\n"
     "       skein-sim detectors [--help]   compares the failure detectors\n"
     "       skein-sim energy [--help]      a day of three solar gateways, with and without care for their batteries\n"
+    "       skein-sim chain [--help]       schedules of chain spaces, and the race of a private fork\n"
     "       skein-sim quantum [--help]     a study of agreement with entangled qubits\n"
     "\n"
     "Runs simulated clusters: the node's own code over simulated time, network and disks. One seed is one run, the\n"
@@ -112,10 +113,13 @@ static uint32_t block_of(const char *text)
 static const char *protocol_of(const char *name)
 {
     if (!strcmp(name, "help")) {
-        for (size_t i = 0; i < sk_protocol_count(); i++) puts(sk_protocol_at(i)->name);
+        for (size_t i = 0; i < sk_protocol_count(); i++) {
+            if (!sk_protocol_at(i)->mining) puts(sk_protocol_at(i)->name);
+        }
         exit(0);
     }
     if (!sk_protocol_find(name)) sim_options_fail("no such protocol: ", name);
+    if (sk_protocol_find(name)->mining) sim_options_fail("mining has schedules of its own: skein-sim ", name);
     return name;
 }
 

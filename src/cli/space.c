@@ -110,7 +110,13 @@ static void print_pairs(const sk_resp_value *reply)
         const sk_resp_value *value = &reply->items[i + 1];
         if (value->type == SK_RESP_BULK && !value->text.size) continue;
         print_text(&reply->items[i], 18);
-        for (size_t k = 0; value->type == SK_RESP_ARRAY && k < value->count; k++) print_text(&value->items[k], 1);
+        for (size_t k = 0; value->type == SK_RESP_ARRAY && k < value->count; k++) {
+            const sk_resp_value *item = &value->items[k];
+            if (item->type != SK_RESP_ARRAY) print_text(item, 1);
+            else fputs("\n  ", stdout); // a map gets a line of its own
+            for (size_t field = 0; item->type == SK_RESP_ARRAY && field < item->count; field++)
+                print_text(&item->items[field], 1);
+        }
         if (value->type != SK_RESP_ARRAY) print_text(value, 1);
         putchar('\n');
     }
@@ -170,6 +176,7 @@ const sk_verb sk_verb_space = {
     .help = "  list                 all spaces, and whether each can be written and read at this node, now\n"
             "  info NAME            its guarantees, size and progress, and why it is unavailable if it is\n"
             "  route KEY            which space a key belongs to, and why\n"
+            "  chain NAME           tip, forks and pool of a chain space\n"
             "  trust NAME           what skein trust call needs to check a pbft space's replies\n"
             "  protocols            what each protocol promises\n"
             "  separate             makes database 1 an empty one, where it is a name of the default space\n"
@@ -177,7 +184,7 @@ const sk_verb sk_verb_space = {
             "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
             "                       [option memory-max 64mb] [option memory-policy allkeys-lru]\n"
             "  create NAME prefix P protocol paxos [option memory-max 64mb]\n"
-            "  create NAME prefix P protocol pbft option members LIST signatures LIST    (see skein help trust)\n"
+            "  create NAME prefix P protocol pbft|chain option members LIST signatures LIST    (see skein help trust)\n"
             "  create NAME prefix P protocol primary option nodes 1,2 [replication sync|semi-sync|async]\n"
             "                       [min-copies N] [max-lag N] [failover automatic|manual] [primary NODE]\n"
             "  create NAME prefix P protocol crdt|causal [durability always|volatile|group ms N] [reads "

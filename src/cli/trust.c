@@ -1,4 +1,4 @@
-// skein trust: keys and the genesis of a pbft space, and commands whose replies are signed.
+// skein trust: keys and the genesis of a pbft or chain space, and commands whose replies are signed.
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -10,6 +10,11 @@
 
 static const sk_flag flags[] = {
     {"--memory-mb", NULL, "N", "sign: the space's OPTION memory-max in megabytes (default 256)"},
+    {"--chain", NULL, NULL, "sign: for PROTOCOL chain. The next four are its options"},
+    {"--power", NULL, "N,N,...", "of each member, 1 to 16 (default 1)"},
+    {"--confirmations", NULL, "N", "blocks until one is final (default 6)"},
+    {"--block-ms", NULL, "N", "the mean time between blocks (default 1000)"},
+    {"--power-min", NULL, "PERCENT", "of the power that mining needs (default 51)"},
     SK_FLAGS_SERVER,
 };
 
@@ -37,6 +42,12 @@ static int run_key(const char *path, bool create)
     return problem ? fail(path, problem) : print_hex(signer.pair.public_key.bytes, SK_PUBLIC_KEY_SIZE);
 }
 
+static sk_slice term(const sk_arguments *arguments, const char *flag)
+{
+    const char *value = sk_cli_value(arguments, flag);
+    return value ? sk_slice_text(value) : (sk_slice){0};
+}
+
 static int run_sign(const sk_arguments *arguments)
 {
     char **words = arguments->list;
@@ -44,12 +55,20 @@ static int run_sign(const sk_arguments *arguments)
     unsigned long megabytes = SK_GENESIS_MEMORY_DEFAULT >> 20;
     if (given && sk_cli_number(given, 0, 1ul << 30, &megabytes))
         return sk_cli_usage(arguments->verb, "--memory-mb takes a whole number");
-    sk_buffer members = {0};
-    sk_text_append_pasted(&members, sk_slice_text(words[4]));
     sk_genesis genesis = {.name = sk_slice_text(words[2]),
                           .prefix = sk_slice_text(words[3]),
-                          .members = sk_buffer_slice(&members),
-                          .memory_max = (uint64_t)megabytes << 20};
+                          .memory_max = (uint64_t)megabytes << 20,
+                          .mined = sk_cli_value(arguments, "--chain") != NULL,
+                          .power = term(arguments, "--power"),
+                          .confirmations = term(arguments, "--confirmations"),
+                          .block_ms = term(arguments, "--block-ms"),
+                          .power_min = term(arguments, "--power-min")};
+    if (!genesis.mined &&
+        (genesis.power.data || genesis.confirmations.data || genesis.block_ms.data || genesis.power_min.data))
+        return sk_cli_usage(arguments->verb, "--power, --confirmations, --block-ms and --power-min need --chain");
+    sk_buffer members = {0};
+    sk_text_append_pasted(&members, sk_slice_text(words[4]));
+    genesis.members = sk_buffer_slice(&members);
     sk_signer signer;
     sk_signature signature;
     const char *problem = sk_key_file_load(words[1], &signer);
@@ -124,11 +143,12 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_trust = {
     .name = "trust",
     .usage = "key FILE | public FILE | sign FILE NAME PREFIX MEMBERS | call ANCHOR ADDRESSES COMMAND...",
-    .summary = "makes keys and signatures for pbft spaces, and checks their signed replies",
+    .summary = "makes keys and signatures for pbft and chain spaces, and checks signed replies",
     .help = "  key     makes a node's signing key (skeind --signing-key FILE), and prints the public key\n"
             "  public  prints the public key again\n"
             "  sign    prints this owner's signature of a new space. MEMBERS is 1:PUBLIC-KEY,2:PUBLIC-KEY,... Then:\n"
             "          SPACE CREATE NAME PREFIX PREFIX PROTOCOL pbft OPTION members MEMBERS signatures S1,S2,...\n"
+            "          With --chain it is for PROTOCOL chain, which then needs the same options as were signed\n"
             "  call    sends a command to all members (HOST:PORT,...), and prints the reply once two have signed it\n"
             "          (three of seven members). Keys are given without the prefix.\n"
             "          ANCHOR is a file with the output of skein space trust NAME, from a node that you trust\n",

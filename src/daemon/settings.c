@@ -159,7 +159,7 @@ static const sk_setting rows[] = {
     {"aclfile", SK_SETTING_TEXT, FIELD(aclfile), "", 0, 0, NULL,
      "the file of ACL LOAD and ACL SAVE; loaded at start if the cluster has no users yet"},
     {"signing-key", SK_SETTING_TEXT, FIELD(signing_key), "", 0, 0, NULL,
-     "the file with this node's key for pbft spaces and ledgers, made by skein trust key"},
+     "the file with this node's key for pbft and chain spaces and ledgers, made by skein trust key"},
     {"password-rounds", SK_SETTING_NUMBER, FIELD(password_rounds), "100000", 1000, 10000000, NULL,
      "rounds of PBKDF2 for passwords that are set through this node"},
     {"acllog-max-len", SK_SETTING_NUMBER, FIELD(acllog_max_len), "128", 0, INT64_MAX, NULL,

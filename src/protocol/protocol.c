@@ -28,6 +28,15 @@ void sk_effects_deinit(sk_effects *out)
     *out = (sk_effects){0};
 }
 
+bool sk_setup_is_replacement(const sk_setup *setup)
+{
+    for (size_t i = 0; i < setup->member_count; i++) {
+        const sk_member *member = &setup->members[i];
+        if (member->id == setup->self && member->mark) return member->mark != setup->mark;
+    }
+    return setup->times > 0;
+}
+
 sk_slice sk_space_option(sk_space_options options, const char *name)
 {
     for (size_t i = 0; i + 1 < options.count; i += 2) {

@@ -402,6 +402,9 @@ typedef struct sk_setup {
     const struct sk_trust *trust; // byzantine only. It outlives the replica, and its `problem` may end later
 } sk_setup;
 
+// Has another directory stood for this node since the space was created?
+bool sk_setup_is_replacement(const sk_setup *setup);
+
 // ---- The protocol ----
 
 typedef struct sk_replica sk_replica;
@@ -467,6 +470,7 @@ typedef struct sk_refusals {
 typedef struct sk_protocol {
     const char *name;    // as in SPACE CREATE ... PROTOCOL name
     uint8_t number;      // in its records and snapshots on disk: 1 to 15, never reused
+    uint8_t level;       // that a cluster needs for its spaces; 0: any
     const char *promise; // one line for SPACE INFO
     // Ends with NULL words. NULL: only the default options are compared.
     const sk_protocol_variant *variants;
@@ -492,8 +496,9 @@ typedef struct sk_protocol {
     bool per_key;
     // Not mergeable, and yet unable to carry the system and default spaces: its spaces come from SPACE CREATE.
     bool created_only;
-    bool byzantine;       // its members may lie, and the node believes none of them: see byzantine.h
-    const char *writable; // what a write needs, for SPACE INFO; NULL: a majority of the nodes
+    bool byzantine;                     // its members may lie, and the node believes none of them: see byzantine.h
+    const struct sk_mining_ops *mining; // it orders by mining (mining.h); else NULL
+    const char *writable;               // what a write needs, for SPACE INFO; NULL: a majority of the nodes
 
     // Its own options for SPACE CREATE and SPACE ALTER. All three are NULL if it has none.
     const char *const *options; // names in lower case, then NULL

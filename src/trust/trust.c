@@ -63,31 +63,74 @@ static unsigned index_of_key(const sk_trust *trust, const sk_public_key *key)
     return index;
 }
 
-// 0: not a number of up to three digits.
-static uint32_t read_node(sk_slice text)
+// 0: not a number of up to so many digits.
+static uint32_t read_number(sk_slice text, size_t digits)
 {
-    uint32_t node = 0;
+    uint32_t number = 0;
     for (size_t i = 0; i < text.size; i++) {
-        if (i == 3 || text.data[i] < '0' || text.data[i] > '9') return 0;
-        node = node * 10 + (uint32_t)(text.data[i] - '0');
+        if (i == digits || text.data[i] < '0' || text.data[i] > '9') return 0;
+        number = number * 10 + (uint32_t)(text.data[i] - '0');
     }
-    return node;
+    return number;
 }
 
-const char *sk_trust_read_members(sk_trust *trust, sk_slice members)
+static const char *read_members(sk_trust *trust, sk_slice members, unsigned least, unsigned most, const char *form)
 {
-    static const char form[] = "members are 4 to 7 of NODE:PUBLIC-KEY, in ascending order and separated by commas";
     trust->count = 0;
     for (sk_slice member, number; sk_text_next(&members, ',', &member);) {
         sk_public_key key;
-        if (trust->count == SK_TRUST_MEMBERS_MAX || !sk_text_next(&member, ':', &number)) return form;
-        uint32_t node = read_node(number), before = trust->count ? trust->nodes[trust->count - 1] : 0;
+        if (trust->count == most || !sk_text_next(&member, ':', &number)) return form;
+        uint32_t node = read_number(number, 3), before = trust->count ? trust->nodes[trust->count - 1] : 0;
         if (node <= before || node > UINT8_MAX || !sk_text_read_hex(member, key.bytes, sizeof key)) return form;
         if (index_of_key(trust, &key) < trust->count) return "two members have the same key";
         trust->nodes[trust->count] = node;
         trust->keys[trust->count++] = key;
     }
-    return trust->count < SK_TRUST_MEMBERS_MIN ? form : NULL;
+    return trust->count < least ? form : NULL;
+}
+
+const char *sk_trust_read_members(sk_trust *trust, sk_slice members)
+{
+    return read_members(trust, members, SK_TRUST_MEMBERS_MIN, SK_TRUST_MEMBERS_MAX,
+                        "members are 4 to 7 of NODE:PUBLIC-KEY, in ascending order and separated by commas");
+}
+
+const char *sk_trust_read_miners(sk_trust *trust, sk_slice members)
+{
+    return read_members(trust, members, 2, SK_GENESIS_MEMBERS_MAX,
+                        "members are 2 to 9 of NODE:PUBLIC-KEY, in ascending order and separated by commas");
+}
+
+static bool read_term(sk_slice text, uint32_t usual, uint32_t least, uint32_t most, uint32_t *out)
+{
+    *out = text.data ? read_number(text, 5) : usual;
+    return *out >= least && *out <= most;
+}
+
+static const char *read_terms(const sk_genesis *genesis, unsigned count, sk_terms *out)
+{
+    static const char form[] = "power is a number from 1 to 16 for each member, in their order and separated by commas";
+    sk_slice powers = genesis->power;
+    for (unsigned i = 0; i < count; i++) {
+        sk_slice one = {0};
+        if (genesis->power.data && !sk_text_next(&powers, ',', &one)) return form;
+        if (!read_term(one, 1, 1, 16, &out->power[i])) return form;
+        out->power_total += out->power[i];
+    }
+    if (powers.size) return form;
+    if (!read_term(genesis->confirmations, 6, 4, 64, &out->confirmations)) return "confirmations is 4 to 64";
+    if (!read_term(genesis->block_ms, 1000, 50, 60000, &out->block_ms)) return "block-ms is 50 to 60000";
+    return read_term(genesis->power_min, 51, 51, 100, &out->power_min) ? NULL : "power-min is 51 to 100 (percent)";
+}
+
+// Their values are signed, so it does not matter whether a default is spelled out.
+static void bind_terms(sk_trust *trust)
+{
+    const sk_terms *terms = &trust->terms;
+    uint8_t bytes[4 * (3 + SK_GENESIS_MEMBERS_MAX)];
+    uint8_t *at = sk_put_u32(sk_put_u32(sk_put_u32(bytes, terms->confirmations), terms->block_ms), terms->power_min);
+    for (unsigned i = 0; i < SK_GENESIS_MEMBERS_MAX; i++) at = sk_put_u32(at, terms->power[i]);
+    sk_digest_extend(&trust->domain, sk_slice_make(bytes, sizeof bytes));
 }
 
 static const char *read_genesis(const sk_genesis *genesis, const sk_signer *signer, sk_trust *out)
@@ -100,7 +143,11 @@ static const char *read_genesis(const sk_genesis *genesis, const sk_signer *sign
     sk_digest_extend(&out->domain, genesis->prefix);
     sk_digest_extend(&out->domain, sk_slice_make(limit, sizeof limit));
     sk_digest_extend(&out->domain, genesis->members);
-    return sk_trust_read_members(out, genesis->members);
+    if (!genesis->mined) return sk_trust_read_members(out, genesis->members);
+    const char *problem = sk_trust_read_miners(out, genesis->members);
+    if (!problem) problem = read_terms(genesis, out->count, &out->terms);
+    bind_terms(out);
+    return problem;
 }
 
 const char *sk_genesis_sign(const sk_genesis *genesis, const sk_signer *signer, sk_signature *out)
@@ -125,7 +172,11 @@ static const char *check_genesis(const sk_trust *trust, uint32_t node, sk_slice 
         sk_signature signature;
         if (!sk_text_next(&signatures, ',', &text) || !sk_text_read_hex(text, signature.bytes, sizeof signature) ||
             !sk_trust_verify(trust, i, SK_PURPOSE_GENESIS, (sk_slice){0}, &signature))
-            return "the genesis needs each member's signature of this name, prefix, memory-max and members, in order";
+            return trust->terms.power_total ? "the genesis needs each member's signature of this name, prefix and all "
+                                              "these options, in order "
+                                              "(skein trust sign --chain)"
+                                            : "the genesis needs each member's signature of this name, prefix, "
+                                              "memory-max and members, in order";
     }
     return signatures.size ? "the genesis has more signatures than members" : NULL;
 }

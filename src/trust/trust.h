@@ -1,7 +1,8 @@
 // The members of a space whose owners do not trust each other, their keys, and signatures within that space.
 //
 //   members      "1:KEY,2:KEY,...": 4 to 7 node numbers in ascending order, each with a public key in hexadecimal
-//   genesis      the space's name, its prefix, its memory limit and its members. Every owner signs it
+//                (2 to 9 if they mine)
+//   genesis      the space's name, prefix, memory limit and members, and the terms of mining. Every owner signs it
 //   signatures   "SIGNATURE,SIGNATURE,...", in the order of the members
 //   domain       a hash of the genesis, the cluster's id and the space's id. Every later signature covers it and a
 //                purpose, so none is valid in another space or for another purpose (B16)
@@ -13,6 +14,8 @@
 
 enum { SK_TRUST_MEMBERS_MIN = 4, SK_TRUST_MEMBERS_MAX = 7, SK_TRUST_STATEMENT_MAX = 96 };
 
+enum { SK_GENESIS_MEMBERS_MAX = 9 }; // in any genesis; the bounds above are for members that vote
+
 enum { SK_GENESIS_MEMORY_DEFAULT = 256 << 20 };
 
 enum sk_purpose {
@@ -23,24 +26,35 @@ enum sk_purpose {
     SK_PURPOSE_TIMEOUT = 5,
     SK_PURPOSE_CHECKPOINT = 6,
     SK_PURPOSE_REPLY = 7,
+    SK_PURPOSE_BLOCK = 8,
 };
 
 typedef struct sk_digest {
     uint8_t bytes[SK_SHA256_SIZE];
 } sk_digest;
 
+// The terms of a space that orders by mining. All zeros in any other.
+typedef struct sk_terms {
+    uint32_t power[SK_GENESIS_MEMBERS_MAX], power_total;
+    uint32_t confirmations, block_ms;
+    uint32_t power_min; // percent
+} sk_terms;
+
 typedef struct sk_trust {
     const sk_signer *signer; // borrowed; one that only verifies needs no key pair
     sk_digest domain;
     unsigned count;
-    uint32_t nodes[SK_TRUST_MEMBERS_MAX];
-    sk_public_key keys[SK_TRUST_MEMBERS_MAX];
+    uint32_t nodes[SK_GENESIS_MEMBERS_MAX];
+    sk_public_key keys[SK_GENESIS_MEMBERS_MAX];
+    sk_terms terms;
     const char *problem; // why this node cannot take part; NULL: it can
 } sk_trust;
 
 typedef struct sk_genesis {
     sk_slice name, prefix, members, signatures;
     uint64_t memory_max;
+    bool mined;
+    sk_slice power, confirmations, block_ms, power_min; // as text; data is NULL for the default
 } sk_genesis;
 
 sk_digest sk_digest_of(sk_slice bytes);
@@ -68,8 +82,9 @@ void sk_trust_sign(const sk_trust *trust, enum sk_purpose purpose, sk_slice stat
 bool sk_trust_verify(const sk_trust *trust, unsigned member, enum sk_purpose purpose, sk_slice statement,
                      const sk_signature *signature);
 
-// These three return NULL, or static text that says what is wrong.
+// These four return NULL, or static text that says what is wrong.
 const char *sk_trust_read_members(sk_trust *trust, sk_slice members);
+const char *sk_trust_read_miners(sk_trust *trust, sk_slice members);
 const char *sk_genesis_sign(const sk_genesis *genesis, const sk_signer *signer, sk_signature *out);
 // Checks all signatures, and that the genesis gives `node` the signer's key. Also sets out->problem.
 const char *sk_genesis_open(const sk_genesis *genesis, const sk_signer *signer, uint32_t node, sk_trust *out);

@@ -26,7 +26,7 @@ Commands that Redis has work as there, with [some differences]({DIFFERENCES}). A
 connection stays open. Capitals are typed as they stand, `[ ]` is optional, `( | )` is a choice, and `...` repeats.
 
 Raft and primary spaces take every command on data but `SIBLINGS`. The column *also in* names the other
-[spaces]({SPACES}) that take it; *crdt* stands for causal spaces too. A paxos space takes one key at a
+[spaces]({SPACES}) that take it; *crdt* stands for causal spaces too, and *pbft* for chain. A paxos space takes one key at a
 time and does not wait. Crdt and causal spaces refuse options that depend on the current value, such as `NX`. A dash marks a
 command about the node or the connection.
 """

@@ -20,6 +20,7 @@ CAPABILITIES = {
     "docs/internals/mqtt.md",
     "docs/operating/bridges.md",
     "docs/internals/quantum.md",
+    "docs/using/chain.md",
     "docs/using/devices.md",
     "docs/using/from-mosquitto.md",
     "docs/using/ledgers.md",

@@ -198,6 +198,7 @@ sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPA
 
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol)
 {
+    if (protocol->mining) return SK_READS_LOCAL; // a linearizable read takes as long as a write
     if (!protocol->refuses.linearizable_reads) return SK_READS_LINEARIZABLE;
     return protocol->causal_order ? SK_READS_SESSION : SK_READS_LOCAL;
 }
@@ -226,7 +227,7 @@ const char *sk_durability_loss(enum sk_durability durability, uint32_t group_ms,
     return out;
 }
 
-static const char *const reads_names[] = {"default", "linearizable", "session", "local"};
+static const char *const reads_names[] = {"default", "linearizable", "session", "local", "tentative"};
 
 const char *sk_reads_mode_name(enum sk_reads_mode mode)
 {

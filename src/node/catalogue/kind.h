@@ -11,7 +11,8 @@
 enum sk_durability { SK_DURABILITY_ALWAYS, SK_DURABILITY_GROUP, SK_DURABILITY_VOLATILE };
 enum { SK_SPACE_OPTION_WORDS_MAX = 128 }; // names plus values
 enum { SK_VOLATILE_WRITTEN_MS = 1000 };
-enum sk_reads_mode { SK_READS_DEFAULT, SK_READS_LINEARIZABLE, SK_READS_SESSION, SK_READS_LOCAL };
+// Only a connection can choose the last.
+enum sk_reads_mode { SK_READS_DEFAULT, SK_READS_LINEARIZABLE, SK_READS_SESSION, SK_READS_LOCAL, SK_READS_TENTATIVE };
 
 typedef struct sk_space_kind {
     // An empty machine. Closed through its ops. `options` as the catalogue keeps them (sk_command_encode of names and
@@ -48,6 +49,6 @@ uint32_t sk_durability_window_ms(enum sk_durability durability, uint32_t group_m
 // "none", "50 ms", ...: what a power cut may take of what was answered, for people. Returns `out`.
 const char *sk_durability_loss(enum sk_durability durability, uint32_t group_ms, char *out, size_t size);
 const char *sk_reads_mode_name(enum sk_reads_mode mode);
-bool sk_reads_mode_parse(sk_slice text, enum sk_reads_mode *out); // never SK_READS_DEFAULT
+bool sk_reads_mode_parse(sk_slice text, enum sk_reads_mode *out); // only those that a space can have
 
 #endif

@@ -124,6 +124,7 @@ typedef struct sk_task {
     sk_slice command; // as sk_command_encode writes it. A queue that keeps a task owns a copy
     sk_caller caller;
     uint8_t resp;
+    bool tentative;    // a read that also sees blocks that are not final
     sk_future *future; // gets the reply in place of a client (client/future.h), or NULL
     uint32_t space;    // only set while it is in its client's queue, or waits for a lock
 } sk_task;

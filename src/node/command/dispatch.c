@@ -74,6 +74,17 @@ static bool needs_data(const sk_command *row)
     return !strcmp(row->family, "pubsub") || !strcmp(row->family, "transactions") || !strcmp(row->family, "generic");
 }
 
+// Old programs would not know the new space's protocol.
+static bool creates_newer_space(const sk_command *row, const sk_request *request)
+{
+    for (size_t i = 3; row->name[0] == 's' && !strcmp(row->name, "space|create") && i + 1 < request->argc; i++) {
+        const sk_protocol *protocol = sk_protocol_named(request->argv[i + 1]);
+        if (protocol && protocol->level >= SK_LEVEL_3 && sk_slice_equal_nocase(request->argv[i], "protocol"))
+            return true;
+    }
+    return false;
+}
+
 // False: the request waits while the cluster's level rises. One that it cannot reach loses its command, and gets an
 // error in `refusal`.
 static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, sk_reply *refusal)
@@ -81,7 +92,9 @@ static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, sk_
     const sk_command *row = asked->command ? sk_row_of_request(node->commands, asked->argc, asked->argv) : NULL;
     bool series =
         row && !(row->flags & SK_COMMAND_READ) && !(row->flags & SK_COMMAND_NODE) && sk_request_uses_series(asked);
-    if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked) || series)) return true;
+    if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked) ||
+                  creates_newer_space(row, asked) || series))
+        return true;
     char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
     enum sk_level_answer answer = sk_level_need(&node->members, SK_LEVEL_3, why, sizeof why);
     if (answer == SK_LEVEL_REACHED) return true;

@@ -253,5 +253,8 @@ void sk_node_run_ledger_checkpoint(sk_node_call *call)
     sk_buffer_append_slice(&self->key, route.argv[1]);
     write_origin(node, route.space, route.argv[1], &self->origin);
     sk_errand_begin(&node->router.databases.errands, &self->errand, &ops, call->client, call->slot);
-    if (call->client->read_mode != SK_READS_LOCAL) sk_errand_catch_up(&self->errand, route.space);
+    // Mining for each signature would take seconds, so there it must be asked for.
+    enum sk_reads_mode mode = call->client->read_mode;
+    if (route.space->protocol->mining ? mode == SK_READS_LINEARIZABLE : mode < SK_READS_LOCAL)
+        sk_errand_catch_up(&self->errand, route.space);
 }

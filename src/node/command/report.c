@@ -8,6 +8,7 @@
 #include "node/command/memory_use.h"
 #include "node/command/trouble.h"
 #include "node/observe/json.h"
+#include "protocol/mining.h"
 
 enum { SLOW_SHOWN = 6, PREFIX_SHOWN = 64 };
 
@@ -35,6 +36,16 @@ static void write_leader(const sk_node *node, const sk_space *space, sk_buffer *
     write_age(node, out, "elected_ms", tenure->since);
 }
 
+static void write_mining(const sk_space *space, sk_buffer *out)
+{
+    sk_mining_facts facts;
+    space->protocol->mining->facts(space->replica, &facts);
+    sk_json_number(out, "tip", facts.tip);
+    sk_json_number(out, "final", facts.final);
+    sk_json_number(out, "side_blocks", facts.side_blocks);
+    sk_json_number(out, "pool_bundles", facts.pool_bundles);
+}
+
 static void write_space(sk_node *node, size_t index, sk_buffer *out)
 {
     const sk_space *space = node->spaces.list[index];
@@ -51,7 +62,8 @@ static void write_space(sk_node *node, size_t index, sk_buffer *out)
     sk_json_number(out, "keys", facts.keys);
     sk_json_number(out, "bytes", facts.bytes);
     sk_json_number(out, "bytes_max", sk_memory_limit_of(space));
-    if (!space->protocol->leaderless) write_leader(node, space, out);
+    if (space->protocol->mining) write_mining(space, out);
+    else if (!space->protocol->leaderless) write_leader(node, space, out);
     sk_json_number(out, "unsent_ms", sk_meter_unsent(meter, space).age / SK_MS);
     sk_json_open(out, "lags", '['); // in the order of "links"
     for (size_t i = 0; i < node->members.peer_count; i++)

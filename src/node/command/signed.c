@@ -16,6 +16,11 @@ static sk_engine *named_engine(sk_node_call *call)
                         SK_CALL_TEXT(call->argv[2]));
         return NULL;
     }
+    if (space->protocol->mining) {
+        sk_reply_errorf(&call->reply, "ERR a %s space signs no replies: keep a ledger in it for evidence",
+                        space->protocol->name);
+        return NULL;
+    }
     if (space->status.leader) return sk_engine_of(space);
     sk_reply_errorf(&call->reply, "ERR %s", space->status.why);
     return NULL;

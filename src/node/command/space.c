@@ -284,6 +284,10 @@ void sk_node_run_space_create(sk_node_call *call)
         return;
     }
     const sk_protocol *protocol = sk_protocol_find(args.record.protocol);
+    if (protocol->level > call->node->env.level) { // dispatch.c has raised it, unless this command came another way
+        sk_reply_errorf(&call->reply, "ERR a %s space needs a higher level: see NODE LEVEL", protocol->name);
+        return;
+    }
     args.record.memory_max = protocol->byzantine ? SK_GENESIS_MEMORY_DEFAULT : call->node->env.config.space_memory_max;
     if (!(args.what & SK_ALTER_READS)) args.record.reads = sk_reads_mode_default(protocol);
     sk_buffer given = {0}, options = {0}, request = {0};

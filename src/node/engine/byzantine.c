@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "node/members/wall.h"
+#include "node/space/tentative.h"
 #include "node/space/untrusted.h"
 
 enum { BACKLOG_BATCHES_MAX = 16 };
@@ -15,6 +16,7 @@ void sk_byzantine_open(sk_engine *engine)
 
 void sk_byzantine_close(sk_engine *engine)
 {
+    sk_tentative_drop(&engine->space);
     sk_calls_deinit(&engine->byzantine->calls);
     sk_buffer_deinit(&engine->byzantine->state);
     sk_buffer_deinit(&engine->byzantine->batch.bytes);
@@ -25,11 +27,17 @@ const char *sk_byzantine_read_genesis(const sk_env *env, const sk_space_record *
 {
     sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
     sk_space_options options = sk_space_options_decode(record->options, words);
+    const sk_protocol *protocol = sk_protocol_find(record->protocol);
     sk_genesis genesis = {.name = sk_slice_text(record->name),
                           .prefix = record->prefix,
                           .memory_max = record->memory_max,
                           .members = sk_space_option(options, "members"),
-                          .signatures = sk_space_option(options, "signatures")};
+                          .signatures = sk_space_option(options, "signatures"),
+                          .mined = protocol && protocol->mining,
+                          .power = sk_space_option(options, "power"),
+                          .confirmations = sk_space_option(options, "confirmations"),
+                          .block_ms = sk_space_option(options, "block-ms"),
+                          .power_min = sk_space_option(options, "power-min")};
     return sk_genesis_open(&genesis, &env->config.signer, env->identity.node, out);
 }
 
@@ -38,6 +46,8 @@ bool sk_byzantine_learn_genesis(sk_engine *engine)
     sk_space *space = &engine->space;
     sk_trust *trust = &engine->byzantine->trust;
     const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
+    // A false catalogue must not give a replica the genesis of another protocol.
+    if (record && strcmp(record->protocol, space->protocol->name) != 0) return false;
     if (!trust->problem || !record || sk_byzantine_read_genesis(engine->env, record, trust)) return false;
     sk_trust_bind(trust, sk_slice_make(engine->env->identity.cluster.bytes, SK_CLUSTER_ID_SIZE), space->id);
     space->controls.memory_max = record->memory_max;
@@ -72,22 +82,11 @@ static void apply_request(sk_engine *engine, uint64_t origin, uint64_t index, sk
     engine->all->ordered_work += space->machine->work - work;
 }
 
-static bool find_request(sk_batch_cursor *batch)
-{
-    while (batch->index == SK_BUNDLE_COUNT_MAX || !sk_reader_left(&batch->requests)) {
-        if (!sk_reader_left(&batch->bundles)) return false;
-        batch->origin = sk_read_varint(&batch->bundles);
-        batch->requests = sk_reader_make(sk_read_sized(&batch->bundles));
-        batch->index = 0;
-    }
-    return true;
-}
-
 void sk_byzantine_resume(sk_engine *engine)
 {
     sk_batch_cursor *batch = &engine->byzantine->batch;
     sk_space_choose_notices(&engine->space);
-    while ((engine->backlog.partial = find_request(batch))) {
+    while ((engine->space.partly_applied = engine->backlog.partial = sk_batch_find_request(batch))) {
         if (!sk_engines_have_time(engine->all)) return;
         apply_request(engine, batch->origin, batch->index++, sk_read_sized(&batch->requests));
     }
@@ -103,19 +102,17 @@ void sk_byzantine_apply(sk_engine *engine, const sk_effect *effect)
     sk_batch_cursor *batch = &byzantine->batch;
     sk_buffer_clear(&batch->bytes);
     sk_buffer_append_slice(&batch->bytes, effect->apply.payload);
-    sk_reader reader = sk_reader_make(sk_buffer_slice(&batch->bytes));
+    uint64_t clock_ms;
     sk_buffer_clear(&byzantine->state);
-    sk_buffer_append_slice(&byzantine->state, sk_read_sized(&reader));
+    sk_buffer_append_slice(&byzantine->state, sk_batch_open(batch, &clock_ms));
+    sk_tentative_drop(space);
     byzantine->proof = effect->apply.after;
     byzantine->advance_again = sk_earlier(byzantine->advance_again, engine->env->now + 5 * SK_MS);
     // The batch itself is an entry that only moves the clock.
-    sk_space_apply(space, effect, &(sk_envelope){.clock_ms = sk_read_varint(&reader)}, &(sk_applied){0});
+    sk_space_apply(space, effect, &(sk_envelope){.clock_ms = clock_ms}, &(sk_applied){0});
     sk_space_clock_restored(&space->clock, space->applied, space->applied); // counts on from here
     sk_calls_expire(&byzantine->calls, space->clock.applied_ms);
     engine->all->ordered_work += space->machine->work - work;
-    batch->checkpoint = sk_read_u8(&reader);
-    batch->bundles = reader;
-    batch->index = SK_BUNDLE_COUNT_MAX;
     sk_byzantine_resume(engine);
 }
 
@@ -145,7 +142,7 @@ void sk_byzantine_restored(sk_engine *engine)
     sk_reader reader = sk_reader_make(sk_buffer_slice(&engine->seats));
     sk_buffer_clear(&byzantine->state);
     sk_buffer_append_slice(&byzantine->state, sk_read_sized(&reader));
-    engine->backlog.partial = false;
+    engine->space.partly_applied = engine->backlog.partial = false;
     sk_calls_read(&byzantine->calls, &reader);
     sk_buffer_reset(&engine->seats, 0);
     sk_buffer_append_slice(&engine->seats, sk_buffer_slice(&byzantine->state));

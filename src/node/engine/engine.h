@@ -17,6 +17,7 @@
 #include "node/engine/gather.h"
 #include "node/engine/meter.h"
 #include "node/pending/pending.h"
+#include "node/space/batch.h"
 #include "node/space/calls.h"
 #include "store/snapshot.h"
 
@@ -80,14 +81,6 @@ typedef struct sk_transfers {
     uint32_t failures;  // received snapshots in a row that could not be written or restored
     sk_ns refuse_until; // backoff after those
 } sk_transfers;
-
-// How far a batch has been applied.
-typedef struct sk_batch_cursor {
-    sk_buffer bytes;
-    sk_reader bundles, requests; // what is left of the batch, and of the current bundle
-    uint64_t origin, index;      // of the next request
-    bool checkpoint;
-} sk_batch_cursor;
 
 typedef struct sk_byzantine {
     sk_trust trust;

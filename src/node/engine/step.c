@@ -172,6 +172,8 @@ static void on_status(sk_engine *engine)
                status.leader, (unsigned long long)status.epoch, status.why ? " why=" : "",
                status.why ? status.why : "");
     }
+    if (space->protocol->mining && status.role == SK_ROLE_HALTED && sk_space_leads(space))
+        sk_log(engine->env->sink, SK_LOG_ERROR, "msg=\"space halted\" space=%s why=\"%s\"", space->name, status.why);
     if (status.copies != space->status.copies && status.role == SK_ROLE_LEADER)
         sk_log(engine->env->sink, status.copies < space->status.copies ? SK_LOG_WARN : SK_LOG_INFO,
                "msg=\"copies in sync\" space=%s count=%u", space->name, status.copies);
@@ -380,7 +382,7 @@ void sk_engine_start(sk_engine *engine, bool damaged)
     carry_out_all(engine);
     engine->all->stepping = false;
     space->status = space->protocol->status(space->replica);
-    space->recovered = space->status.last;
+    space->recovered = space->protocol->mining ? space->status.committed : space->status.last;
     space->recovered_epoch = space->status.epoch;
 }
 

@@ -5,6 +5,7 @@
 #include "node/engine/byzantine.h"
 #include "node/engine/offer.h"
 #include "node/engine/snapshot_job.h"
+#include "node/space/tentative.h"
 
 // With more than RECEIVED_PENDING_MAX waiting for the disk, we delay our ACCEPT. Beyond RECEIVED_HELD_MAX the sender is
 // ignoring that, and its pieces are dropped.
@@ -276,6 +277,7 @@ static void install(sk_incoming *in)
         }
         return;
     }
+    sk_tentative_drop(&engine->space);
     error = engine->space.machine->ops->restore_finish(in->restore);
     in->restore = NULL;
     if (error) {

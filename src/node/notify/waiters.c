@@ -299,7 +299,8 @@ static enum sk_wait_result on_timeout(waiter *one, sk_space *space, sk_reply *re
     } else if (!one->late) {
         one->late = true;
         if (one->locked) unlock(one, SK_REPLY_LOCKED);
-        one->wait.deadline = one->all->env->now + one->all->env->config.request_timeout;
+        one->wait.deadline =
+            one->all->env->now + one->all->env->config.request_timeout + (space ? sk_space_patience(space) : 0);
         return SK_WAIT_ON;
     } else if (one->state == TAKING) {
         sk_reply_error(reply, "UNKNOWN no answer within request-timeout: what a pop has taken is put back, a move or a "

@@ -73,7 +73,8 @@ void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *cl
                     .resp = client->resp};
     if (mode == SK_READS_DEFAULT) mode = space->read_mode;
     // A watch only sees later changes, so what is read under it must be at least as new as its entry.
-    if (mode == SK_READS_LOCAL && client->gates[SK_GATE_TRANSACTION]) mode = SK_READS_SESSION;
+    if (mode >= SK_READS_LOCAL && client->gates[SK_GATE_TRANSACTION]) mode = SK_READS_SESSION;
+    read.tentative = mode == SK_READS_TENTATIVE && space->protocol->mining;
     // A leaderless space has applied whatever it has answered.
     bool session = mode == SK_READS_SESSION && !space->protocol->leaderless;
     if (space->status.remote) sk_remote_reads_add(&pending->remote_reads, &read);

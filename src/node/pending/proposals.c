@@ -155,6 +155,7 @@ size_t sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal, co
 bool sk_proposals_can_hurry(const sk_proposals *proposals)
 {
     const sk_space *space = proposals->space;
+    if (space->status.why && !reachable_leader(proposals)) return false;
     return proposals->leader == proposals->env->identity.node && proposals->epoch == space->status.epoch &&
            sk_space_leads(space) && proposals->waiting.count == 1 && proposals->sent_count == proposals->sent.count;
 }
@@ -184,7 +185,9 @@ void sk_proposals_leave(sk_proposals *proposals)
 
 void sk_proposals_number(sk_proposals *proposals)
 {
+    sk_ns patience = sk_space_patience(proposals->space);
     for (size_t i = 0; i < proposals->waiting.count; i++) {
+        item_at(&proposals->waiting, i)->task.deadline += patience;
         *(sk_proposal *)sk_ring_push(&proposals->sent) = *item_at(&proposals->waiting, i);
     }
     sk_ring_pop_front(&proposals->waiting, proposals->waiting.count);

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "node/client/wait.h"
 #include "node/space/rights.h"
+#include "node/space/tentative.h"
 #include "redis/commit/prepared.h"
 
 enum { BUDGET = 1000 };
@@ -78,7 +79,9 @@ void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
         context.may_be_long = client->slots.count == 1; // else it could not wait for a job
         size_t size = reply->size;
         uint64_t work = space->machine->work;
-        sk_machine_job *job = space->machine->ops->query(space->machine, &context, read->command, reply);
+        sk_machine_job *job = NULL;
+        if (read->tentative) sk_tentative_query(space, &context, read->command, reply);
+        else job = space->machine->ops->query(space->machine, &context, read->command, reply);
         sk_quota_take(client, space->machine->work - work);
         sk_client_learn_cost(client, space->machine->work - work);
         if (job) {

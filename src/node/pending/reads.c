@@ -66,6 +66,7 @@ static sk_read_group *gather(sk_reads *reads)
     }
     group->id = reads->next_id++;
     group->deadline = reads->env->now + reads->env->config.request_timeout;
+    if (!reads->space->status.why) group->deadline += sk_space_patience(reads->space);
     group->retry_at = 0;
     group->asked = false;
     group->first = group->last = NULL;

@@ -60,6 +60,7 @@ void sk_errand_catch_up(sk_errand *errand, sk_space *space)
 {
     SK_ASSERT(!errand->asking);
     errand->asking = true;
+    if (!space->status.why) errand->wait.deadline += sk_space_patience(space);
     sk_reads_add(&sk_engine_of(space)->pending.reads,
                  &(sk_task){.future = &errand->future, .command = sk_slice_text("")});
 }

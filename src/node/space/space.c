@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "protocol/mining.h"
 #include "redis/keyspace/keyspace.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/members/wall.h"
@@ -96,6 +97,11 @@ void sk_space_rename(sk_space *space, const char *name)
 bool sk_space_leads(const sk_space *space)
 {
     return space->status.role == SK_ROLE_LEADER;
+}
+
+sk_ns sk_space_patience(const sk_space *space)
+{
+    return space->protocol->mining ? space->protocol->mining->patience(space->replica) : 0;
 }
 
 void sk_space_context(const sk_space *space, uint8_t resp, sk_command_context *out)

@@ -52,6 +52,8 @@ typedef struct sk_space {
     sk_rehearsal *rehearsal; // of the entry at `rehearsed`, which is long; else NULL
     uint64_t rehearsed;
     sk_scripts scripts;
+    struct sk_tentative *tentative; // tentative.h; NULL: none
+    bool partly_applied;            // the batch at `applied` has requests left
 
     uint64_t checkpoint, checkpoint_epoch, checkpoint_digest; // the last checkpoint entry, and the digest there
 
@@ -98,6 +100,7 @@ void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_p
 void sk_space_deinit(sk_space *space);
 void sk_space_rename(sk_space *space, const char *name); // copies it
 bool sk_space_leads(const sk_space *space);
+sk_ns sk_space_patience(const sk_space *space); // what ordering a request may take here, beyond request-timeout
 // Should the next entry be rehearsed before it is applied (redis/keyspace/long_run.h)? `envelope` may be NULL.
 bool sk_space_is_long(const sk_space *space, const sk_envelope *envelope);
 bool sk_space_rehearse(sk_space *space, const sk_effect *effect, const sk_envelope *envelope); // a slice; false: done

@@ -131,3 +131,19 @@ bool sk_untrusted_execute(sk_space *space, sk_calls *calls, const sk_trust *trus
     if (call && envelope->origin == space->env->identity.node) out->reply = signed_reply(space, trust, call);
     return true;
 }
+
+void sk_untrusted_try(sk_space *space, sk_machine *fork, const sk_envelope *envelope, uint64_t clock_ms, uint64_t seed)
+{
+    if ((envelope->flags & SK_ENVELOPE_CONTROL) || !envelope->command.size || request_refused(envelope->command))
+        return;
+    sk_command_context context = {.clock_ms = clock_ms,
+                                  .wall_offset_ms = space->clock.offset.ms,
+                                  .seed = seed,
+                                  .resp = 2,
+                                  .level = (uint8_t)envelope->level,
+                                  .grown_max = SK_GROWN_MAX,
+                                  .reply_max = SK_DEDUP_REPLY_MAX};
+    sk_buffer reply = {0};
+    fork->ops->apply(fork, &context, envelope->command, &reply);
+    sk_buffer_deinit(&reply);
+}

@@ -3,6 +3,7 @@
 #ifndef SK_NODE_SPACE_UNTRUSTED_H
 #define SK_NODE_SPACE_UNTRUSTED_H
 
+#include "node/space/batch.h"
 #include "node/space/calls.h"
 #include "node/space/space.h"
 
@@ -12,5 +13,7 @@ enum { SK_ORDER_CALL = 64 };
 // `envelope` has a proven origin. `effect` only gives the random seed. Returns as sk_space_apply does.
 bool sk_untrusted_execute(sk_space *space, sk_calls *calls, const sk_trust *trust, const sk_effect *effect,
                           sk_envelope *envelope, sk_applied *out);
+// Runs it on a fork of the space's machine instead, if it may run, and drops the reply.
+void sk_untrusted_try(sk_space *space, sk_machine *fork, const sk_envelope *envelope, uint64_t clock_ms, uint64_t seed);
 
 #endif

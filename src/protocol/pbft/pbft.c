@@ -8,16 +8,6 @@ static sk_pbft_replica *pbft_of(const sk_replica *replica)
     return (sk_pbft_replica *)(uintptr_t)replica;
 }
 
-// Has another directory stood for this node since the space was created?
-static bool is_replacement(const sk_setup *setup)
-{
-    for (size_t i = 0; i < setup->member_count; i++) {
-        const sk_member *member = &setup->members[i];
-        if (member->id == setup->self && member->mark) return member->mark != setup->mark;
-    }
-    return setup->times > 0;
-}
-
 static sk_replica *open_replica(const sk_setup *setup)
 {
     sk_pbft_replica *r = sk_alloc_zeroed(sizeof *r);
@@ -31,7 +21,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     r->view = 1;
     r->status_at = r->postponed_until = SK_NEVER;
     r->snapshot = setup->recovery.snapshot_position;
-    r->recovering = r->snapshot || is_replacement(setup); // unless a STATE record says otherwise
+    r->recovering = r->snapshot || sk_setup_is_replacement(setup); // unless a STATE record says otherwise
     sk_ring_init(&r->log.entries, sizeof(sk_pbft_entry));
     sk_ring_init(&r->fetch.entries, sizeof(sk_pbft_entry));
     sk_ring_init(&r->outbox.reads, sizeof(uint64_t));

@@ -78,6 +78,9 @@ function drawAccess(id, view) {
 }
 
 function drawLeader({ facts, lead }) {
+  if ("tip" in facts)
+    return make("p", "", `Block ${facts.tip} is the tip, and ${facts.final} is final. `,
+      quiet(`${counted(facts.side_blocks, "block")} on forks, ${counted(facts.pool_bundles, "bundle")} in the pool.`));
   if (!("leader" in facts)) return make("p", "quiet", "Needs no leader: changes merge.");
   if (!lead) return null; // the nodes say why
   const why = lead.why_leader.replace(/^elected/, `elected ${causes[lead.cause]}`);
