@@ -10,7 +10,7 @@
 // A transaction of at most so many commands, each with its own bound, may be ordered without being tried first.
 enum { UNTRIED_COMMANDS_MAX = 32 };
 // A request that is stopped after reading so much was working on data, and not only looping.
-enum { READ_SIZE_LARGE = 256 * 1024 };
+enum { READ_SIZE_LARGE = 256 * 1024, CHANGE_LARGE = 64 * 1024 };
 
 static const sk_eval_limits short_limits = {
     .work_max = SK_EVAL_WORK_MAX,
@@ -142,6 +142,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
                        .entry_size_max = request.size + limits.script.reply_max,
                        .timed_work = fork->work,
                        .work_max = fork->work + limits.work_max};
+    size_t before = fork->ops->memory(fork);
     sk_buffer answer = {0};
     sk_reply reply = {.out = &answer, .resp = setup->context.resp};
     sk_transaction transaction;
@@ -155,7 +156,8 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
         else if (several) run_each(&run, &transaction, &reply);
         else run_one(&run, request, &reply);
     }
-    bool large = run.keyspace->outgrew || run.read_size > READ_SIZE_LARGE;
+    size_t after = fork->ops->memory(fork), change = after > before ? after - before : before - after;
+    bool large = run.keyspace->outgrew || run.read_size > READ_SIZE_LARGE || (!several && change > CHANGE_LARGE);
     if (setup->too_large)
         *setup->too_large =
             run.cancelled && large && !sk_is_locked_reply(sk_buffer_slice(&run.error)) && sk_eval_is_needed(request);

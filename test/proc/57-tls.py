@@ -175,6 +175,9 @@ def A07_old_versions_and_weak_suites(site, hello):
     must_refuse("no client certificate", answer(site.port(1), context(site.authorities), b"QUIT\r\n"))
     browse = b"GET /browse?commands=TYPE+a%0A HTTP/1.0\r\nX-Requested-With: test\r\n\r\n"
     check(b"needs a client certificate" in answer(site.http_port(1), context(site.authorities), browse), "nor is data read by HTTP without one")
+    for path in b"/write", b"/api/v2/write", b"/api/v1/write", b"/api/v1/read":
+        post = b"POST " + path + b" HTTP/1.0\r\nContent-Encoding: " + (b"snappy" if b"v1" in path else b"identity") + b"\r\nContent-Length: 0\r\n\r\n"
+        check(b"needs a client certificate" in answer(site.http_port(1), context(site.authorities), post), f"nor through {path}")
     check(answer(site.port(1), None, b"QUIT\r\n").startswith(b"-DENIED this port needs TLS"), "plain text is refused")
     openssl = ["openssl", "s_client", "-connect", f"127.0.0.1:{site.port(1)}", "-cert", pair + ".crt", "-key", pair + ".key"]
     for words, text in ((["-tls1_2"], "no renegotiation"), (["-tls1_3", "-groups", "ffdhe8192"], "handshake failure")):

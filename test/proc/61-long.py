@@ -95,6 +95,8 @@ def main():
         check(two.call("EVAL", INVALIDATE, 2, "tag", "absent") == 1, "a long script")
         took = time.monotonic() - began
         check(one.call("DBSIZE") == 3, "it has removed every key")
+        fill_set = "for i = 1, ARGV[1] do redis.call('sadd', KEYS[1], i) end return redis.call('del', KEYS[1])"
+        check(two.call("EVAL", fill_set, 1, "made", COUNT) == 1, "a long script that only writes")
         check("stopped" in refusal(one, "EVAL", "while true do end", 0), "a script that only loops gets no second attempt")
         for watcher in watchers:
             watcher.stop()

@@ -253,7 +253,7 @@ static void route(http_connection *one)
     // With TLS, the browser has checked the name against our certificate.
     sk_http_route_find(&one->route, &one->request, host->node, one->stream.tls ? NULL : one->port->hosts);
     if (host->stopping) fail(one, 503, sk_slice_text("this node is stopping\n"));
-    else if (one->route.replies && host->security.config.client_certificates)
+    else if ((one->route.replies || one->route.job) && host->security.config.client_certificates)
         fail(one, 403, sk_slice_text("data needs a client certificate here, which this port does not ask for\n"));
     else if (!one->route.command.size && !one->route.job) respond(one, &one->route.response);
     else if ((one->client = sk_node_client_open(host->node, &one->handle, one->address))) begin(one);
