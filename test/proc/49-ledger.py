@@ -69,6 +69,7 @@ def changes(nodes, policy, entry, proof):
     check("line end" in skein("ledger", "verify", policy, write(nodes, "wrong", "reading 5\r\n"), proof, code=1), "the cause is not named")
     saved = [write(nodes, f"saved-{i}", "\ufeff" + read(path).decode().rstrip().replace("\n", "\r\n")) for i, path in enumerate((policy, proof))]
     skein("ledger", "verify", saved[0], entry, saved[1])
+    skein("ledger", "verify", policy, entry, write(nodes, "pasted", ("\n" + text).replace("\n", " \n    ")))
 
 
 def evidence(nodes, key, name):

@@ -45,10 +45,18 @@ static bool strip_entry(job *self)
 
 static const char stripped_hint[] = "; it would fit without its last line end, its CRs or its byte order mark";
 
-// A proof that was pasted may have lost its last line end, or gained empty lines.
+// A proof that was pasted may have lost its last line end, or gained blanks around its lines and empty lines around itself.
 static int read_note_file(job *self, const char *path)
 {
-    const char *problem = sk_text_file_read(path, TEXT_SIZE_MAX, &self->text);
+    sk_buffer file = {0};
+    size_t number = 0;
+    const char *problem = sk_text_file_read(path, TEXT_SIZE_MAX, &file);
+    sk_buffer_clear(&self->text);
+    for (sk_slice rest = sk_buffer_slice(&file), line; !problem && sk_text_next_line(&rest, &line, &number);) {
+        sk_buffer_append_slice(&self->text, line);
+        if (self->text.size) sk_buffer_append_byte(&self->text, '\n');
+    }
+    sk_buffer_deinit(&file);
     if (problem) return sk_ledger_fail(SK_EXIT_FAILED, "%s: %s", path, problem);
     while (self->text.size && self->text.data[self->text.size - 1] == '\n') self->text.size--;
     sk_buffer_append_byte(&self->text, '\n');
