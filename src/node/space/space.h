@@ -11,6 +11,7 @@
 #define SK_NODE_SPACE_SPACE_H
 
 #include "node/catalogue/catalogue_cache.h"
+#include "node/space/batch.h"
 #include "node/space/controls.h"
 #include "node/space/scripts.h"
 #include "redis/keyspace/long_run.h"
@@ -21,6 +22,14 @@
 enum { SK_SPACES_MAX = 256, SK_SPACE_SCRATCH_KEPT = 64 * 1024 };
 
 typedef struct sk_spaces sk_spaces;
+
+// For tentative.h.
+typedef struct sk_tentative {
+    sk_machine *fork;
+    uint64_t fingerprint; // of the replica
+    uint64_t position, clock_ms;
+    sk_batch_cursor batch; // the one at `position`
+} sk_tentative;
 
 typedef struct sk_space {
     sk_env *env;
@@ -52,8 +61,8 @@ typedef struct sk_space {
     sk_rehearsal *rehearsal; // of the entry at `rehearsed`, which is long; else NULL
     uint64_t rehearsed;
     sk_scripts scripts;
-    struct sk_tentative *tentative; // tentative.h; NULL: none
-    bool partly_applied;            // the batch at `applied` has requests left
+    sk_tentative *tentative; // tentative.h; NULL: none
+    bool partly_applied;     // the batch at `applied` has requests left
 
     uint64_t checkpoint, checkpoint_epoch, checkpoint_digest; // the last checkpoint entry, and the digest there
 

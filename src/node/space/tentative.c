@@ -7,13 +7,6 @@
 
 enum { TURNS_OF_WORK_MAX = 8, SLICE = 1000 };
 
-typedef struct sk_tentative {
-    sk_machine *fork;
-    uint64_t fingerprint; // of the replica
-    uint64_t position, clock_ms;
-    sk_batch_cursor batch; // the one at `position`
-} sk_tentative;
-
 void sk_tentative_drop(sk_space *space)
 {
     sk_tentative *self = space->tentative;
