@@ -69,6 +69,22 @@ def unclear_files(series):
     expect(series.samples("bad"), [(T0, 4), (T0 + 180000, 5)])
 
 
+def long_form(series):
+    for header, names, apart in (("time,Sensor,value", "abab", 0), ("time,what,value", "abab", 1), ("time,device_id,value", "1212", 1),
+                                 ("", "aabb", 1), ("", "1212", 0)):
+        text = header + "".join(f"\n{T0 + (i if apart else i // 2)},{name},{i}.5" for i, name in enumerate(names))
+        check("--label-column 2" in series("import", "mixed", "-", text=text, code=1)[1], text)
+        expect(series.site.call(1, "KEYS", "mixed*"), [])
+    series("import", "mixed", "-", "--label-column", "none", text=text)
+    series("import", "mixed", "-", "--label-column", "time", text=text, code=1)
+    text = f'time,Sensor,value\n{T0},a,1\n{T0},"b,c",2\n\n{T0 + 1},a,3\n{T0 + 1},,4\n{T0},a,5\n'
+    out, said = series("import", "lf{room=hall,zone=1}", "-", "--label-column", "sensor", text=text, code=1)
+    check("in 2 series" in out and "line 6:" in said and "line 7: has the time of line 2" in said, (out, said))
+    expect(series.samples("lf{room=hall,sensor=a,zone=1}"), [(T0, 5), (T0 + 1, 3)])
+    expect(series.site.call(1, "TS.MGET", "FILTER", "__name__=lf", "sensor!=a"), [[b"lf{room=hall,sensor=b\\,c,zone=1}", [], [T0, "2"]]])
+    series("import", "status", "-", text="t,v,state\n" + "".join(f"{T0 + i},{i % 2},{state}\n" for i, state in enumerate(("ok", "low", "ok"))))
+
+
 def export_and_plot(series):
     long = [(T0 + 1001 * i, (i % 100) / 7) for i in range(12000)]
     series("import", "long", "-", text="".join(f"{at},{value!r}\n" for at, value in long))
@@ -142,7 +158,7 @@ def main():
     with Brokers(1) as site:
         site.wait_all_serve()
         series = Tool(site)
-        for part in (saved_forms, unclear_files, export_and_plot, alarms):
+        for part in (saved_forms, unclear_files, long_form, export_and_plot, alarms):
             part(series)
         topics(site, series)
 

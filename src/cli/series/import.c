@@ -6,14 +6,14 @@
 #include "cli/series/series.h"
 #include "cli/series/sheet.h"
 #include "client/text_file.h"
-#include "redis/series/batch.h"
+#include "redis/series/batcher.h"
 #include "redis/series/labels.h"
 
 enum { FILE_SIZE_MAX = 1 << 30, PROBLEMS_SHOWN = 100, CELL_SHOWN = 60, PENDING_MAX = 256 * 1024 };
 
 typedef struct target {
-    sk_buffer key, batch;
-    size_t count; // in the batch
+    sk_buffer name, key, batch; // the key is the name, and then the labels
+    size_t count;               // in the batch
     uint64_t before;
 } target;
 
@@ -22,13 +22,20 @@ typedef struct stamp {
     size_t line;
 } stamp;
 
+// A row of a file in the long form.
+typedef struct labelled {
+    sk_slice label;
+    sk_csv place;
+} labelled;
+
 typedef struct import {
     sk_series_session *session;
     const char *path;
     bool labels_in_key;
-    size_t problems, series, pending;
+    size_t problems, series, pending, repeats;
     uint64_t stored;
-    sk_buffer stamps;
+    int64_t last_ms;
+    sk_buffer stamps; // of the series under way
     sk_sheet sheet;
     target targets[SK_CSV_CELLS_MAX];
 } import;
@@ -68,8 +75,12 @@ static int read_hints(const sk_arguments *arguments, sk_sheet_hints *hints)
     if (order < 0) return sk_cli_usage(arguments->verb, "--dates takes dmy, mdy or ymd");
     if (mark < 0) return sk_cli_usage(arguments->verb, "--decimal takes point or comma");
     if (unit < 0) return sk_cli_usage(arguments->verb, "--time-unit takes s, ms, us, ns or days");
-    *hints = (sk_sheet_hints){sk_cli_value(arguments, "--time-column"), (enum sk_date_order)(1 << order >> 1),
-                              (enum sk_decimal_mark)mark, units_ms[unit], unit == 5};
+    *hints = (sk_sheet_hints){sk_cli_value(arguments, "--time-column"),
+                              sk_cli_value(arguments, "--label-column"),
+                              (enum sk_date_order)(1 << order >> 1),
+                              (enum sk_decimal_mark)mark,
+                              units_ms[unit],
+                              unit == 5};
     return 0;
 }
 
@@ -99,12 +110,9 @@ static bool name_targets(import *job, const char *key)
 {
     const sk_sheet *sheet = &job->sheet;
     size_t named = 0, stem = strcspn(key, "{");
-    sk_buffer labels = {0};
-    job->labels_in_key = sk_labels_of_key(sk_slice_text(key), &labels) && !sk_labels_check(sk_buffer_slice(&labels));
-    sk_buffer_deinit(&labels);
     for (size_t i = 0; i < sheet->width; i++) {
         const sk_column *column = &sheet->columns[i];
-        job->series += column->mark != 0;
+        if (i == sheet->label_column) continue;
         // An empty column counts, so that a day on which a sensor was silent does not rename the others.
         named += column->mark || (!column->others && sk_csv_cell(&sheet->header, i).size && i != sheet->time_column &&
                                   !(sheet->clock_follows && i == sheet->time_column + 1));
@@ -114,19 +122,69 @@ static bool name_targets(import *job, const char *key)
         fputs(" has no numbers, and is left out\n", stderr);
     }
     for (size_t i = 0; i < sheet->width; i++) {
-        sk_buffer *made = &job->targets[i].key;
+        sk_buffer *made = &job->targets[i].name;
         if (!sheet->columns[i].mark) continue;
         sk_buffer_append(made, key, stem);
         if (named > 1) append_column_name(job, i, made);
-        sk_buffer_append_text(made, key + stem);
         for (size_t other = 0; other < i; other++) {
-            if (!made->size || !sk_slice_equal(sk_buffer_slice(made), sk_buffer_slice(&job->targets[other].key)))
+            if (!made->size || !sk_slice_equal(sk_buffer_slice(made), sk_buffer_slice(&job->targets[other].name)))
                 continue;
             fprintf(stderr, "%s: columns %zu and %zu have the same name: rename one\n", job->path, other + 1, i + 1);
             return false;
         }
     }
     return true;
+}
+
+// Appends `{...}` with the pairs of the user's key and the label column's, sorted as the other ways in sort them.
+static void append_labels_with(const import *job, sk_slice pairs, sk_slice cell, sk_buffer *out)
+{
+    sk_buffer title = {0}, own = {0};
+    append_column_name(job, job->sheet.label_column, &title);
+    sk_csv_append_plain(&own, cell);
+    bool is_titled = sk_csv_cell(&job->sheet.header, job->sheet.label_column).size;
+    sk_slice own_name = is_titled ? sk_text_after(sk_buffer_slice(&title), 1) : sk_slice_text("sensor"), name, value;
+    bool placed = false;
+    for (uint8_t before = '{'; pairs.size || !placed; before = ',') {
+        sk_slice rest = pairs;
+        if (sk_labels_next(&rest, &name, &value) && (placed || sk_slice_compare(name, own_name) < 0)) {
+            pairs = rest;
+        } else {
+            name = own_name;
+            value = sk_buffer_slice(&own);
+            placed = true;
+        }
+        sk_buffer_append_byte(out, before);
+        sk_key_append_word(out, name);
+        sk_buffer_append_byte(out, '=');
+        sk_key_append_word(out, value);
+    }
+    sk_buffer_append_byte(out, '}');
+    sk_buffer_deinit(&title);
+    sk_buffer_deinit(&own);
+}
+
+// `cell`: of the label column; empty if there is none.
+static void begin_series(import *job, sk_slice cell)
+{
+    const char *key = job->session->arguments->list[1];
+    sk_buffer labels = {0}, end = {0};
+    job->labels_in_key = sk_labels_of_key(sk_slice_text(key), &labels) && !sk_labels_check(sk_buffer_slice(&labels));
+    sk_slice pairs = job->labels_in_key ? sk_buffer_slice(&labels) : (sk_slice){0};
+    sk_labels_next(&pairs, &(sk_slice){0}, &(sk_slice){0}); // __name__
+    if (!cell.size || !job->labels_in_key) sk_buffer_append_text(&end, key + strcspn(key, "{"));
+    if (cell.size) append_labels_with(job, pairs, cell, &end);
+    for (size_t i = 0; i < job->sheet.width; i++) {
+        target *to = &job->targets[i];
+        if (!job->sheet.columns[i].mark) continue;
+        sk_buffer_clear(&to->key);
+        sk_buffer_append_slice(&to->key, sk_buffer_slice(&to->name));
+        sk_buffer_append_slice(&to->key, sk_buffer_slice(&end));
+        job->series++;
+    }
+    job->last_ms = -1;
+    sk_buffer_deinit(&labels);
+    sk_buffer_deinit(&end);
 }
 
 // ---- Samples ----
@@ -180,42 +238,88 @@ static int compare_stamps(const void *left, const void *right)
     return a->ms != b->ms ? (a->ms > b->ms) - (a->ms < b->ms) : (a->line > b->line) - (a->line < b->line);
 }
 
-static size_t report_repeats(import *job)
+static int end_series(import *job, int code)
 {
+    for (size_t i = 0; !code && i < job->sheet.width; i++) code = send_batch(job, &job->targets[i]);
     stamp *stamps = (stamp *)(void *)job->stamps.data;
-    size_t count = job->stamps.size / sizeof *stamps, repeats = 0;
+    size_t count = job->stamps.size / sizeof *stamps;
     if (count) qsort(stamps, count, sizeof *stamps, compare_stamps);
     for (size_t i = 1; i < count; i++) {
-        if (stamps[i].ms == stamps[i - 1].ms && ++repeats <= PROBLEMS_SHOWN)
+        if (stamps[i].ms == stamps[i - 1].ms && ++job->repeats <= PROBLEMS_SHOWN)
             fprintf(stderr, "%s: line %zu: has the time of line %zu, and replaces it\n", job->path, stamps[i].line,
                     stamps[i - 1].line);
     }
-    return repeats;
+    sk_buffer_clear(&job->stamps);
+    return code;
+}
+
+static int take_row(import *job, const sk_csv_row *row)
+{
+    const sk_sheet *sheet = &job->sheet;
+    int64_t ms = 0;
+    const char *why = sk_sheet_time(sheet, row, job->last_ms, &ms);
+    if (!why && row->count > sheet->width) why = "is in a row with more cells than there are columns";
+    if (why) {
+        complain(job, row->line, sk_csv_cell(row, sheet->time_column), why);
+        return 0;
+    }
+    job->last_ms = ms;
+    sk_buffer_append(&job->stamps, &(stamp){ms, row->line}, sizeof(stamp));
+    return take_values(job, row, (uint64_t)ms);
+}
+
+static int take_wide_form(import *job)
+{
+    sk_sheet *sheet = &job->sheet;
+    int code = 0;
+    begin_series(job, (sk_slice){0});
+    for (sk_csv csv = sheet->data; !code && sk_csv_next(&csv, &sheet->row);) {
+        if (!sk_sheet_skips(sheet, &sheet->row)) code = take_row(job, &sheet->row);
+    }
+    return end_series(job, code);
+}
+
+static int compare_labelled(const void *left, const void *right)
+{
+    const labelled *a = left, *b = right;
+    int order = sk_slice_compare(a->label, b->label);
+    return order ? order : (a->place.lines > b->place.lines) - (a->place.lines < b->place.lines);
+}
+
+// One sensor after another, so that batches are large.
+static int take_long_form(import *job)
+{
+    sk_sheet *sheet = &job->sheet;
+    sk_csv_row *row = &sheet->row;
+    sk_buffer all = {0};
+    for (sk_csv csv = sheet->data, place = csv; sk_csv_next(&csv, row); place = csv) {
+        labelled one = {sk_csv_cell(row, sheet->label_column), place};
+        if (sk_sheet_skips(sheet, row)) continue;
+        if (one.label.size) sk_buffer_append(&all, &one, sizeof one);
+        else complain(job, row->line, sk_csv_cell(row, sheet->time_column), "is in a row that names no sensor");
+    }
+    labelled *rows = (labelled *)(void *)all.data;
+    size_t count = all.size / sizeof *rows;
+    int code = 0;
+    if (count) qsort(rows, count, sizeof *rows, compare_labelled);
+    for (size_t i = 0; !code && i < count;) {
+        sk_slice label = rows[i].label;
+        begin_series(job, label);
+        for (; !code && i < count && sk_slice_equal(rows[i].label, label); i++) {
+            sk_csv_next(&rows[i].place, row);
+            code = take_row(job, row);
+        }
+        code = end_series(job, code);
+    }
+    sk_buffer_deinit(&all);
+    return code;
 }
 
 static int take_rows(import *job)
 {
-    sk_sheet *sheet = &job->sheet;
-    sk_csv_row *row = &sheet->row;
-    stamp last = {-1, 0};
-    int code = 0;
-    for (sk_csv csv = sheet->data; !code && sk_csv_next(&csv, row);) {
-        int64_t ms = 0;
-        if (sk_sheet_skips(sheet, row)) continue;
-        const char *why = sk_sheet_time(sheet, row, last.ms, &ms);
-        if (!why && row->count > sheet->width) why = "is in a row with more cells than there are columns";
-        if (why) {
-            complain(job, row->line, sk_csv_cell(row, sheet->time_column), why);
-            continue;
-        }
-        last = (stamp){ms, row->line};
-        sk_buffer_append(&job->stamps, &last, sizeof last);
-        code = take_values(job, row, (uint64_t)ms);
-    }
-    for (size_t i = 0; !code && i < sheet->width; i++) code = send_batch(job, &job->targets[i]);
-    size_t repeats = report_repeats(job);
+    int code = job->sheet.label_column == SIZE_MAX ? take_wide_form(job) : take_long_form(job);
     printf("%llu samples stored in %zu series; %zu problems, %zu repeated times\n", (unsigned long long)job->stored,
-           job->series, job->problems, repeats);
+           job->series, job->problems, job->repeats);
     if (code) fputs("skein series: the import is incomplete; it is safe to repeat it\n", stderr);
     return code ? code : job->problems ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
@@ -243,6 +347,7 @@ int sk_series_import_csv(sk_series_session *session)
     job->path = session->arguments->list[2];
     int code = import_file(job, &text, &why);
     for (size_t i = 0; i < SK_CSV_CELLS_MAX; i++) {
+        sk_buffer_deinit(&job->targets[i].name);
         sk_buffer_deinit(&job->targets[i].key);
         sk_buffer_deinit(&job->targets[i].batch);
     }

@@ -16,6 +16,7 @@ static const sk_flag flags[] = {
     {"--to", NULL, "TIME", "likewise"},
     {"--tz", NULL, "ZONE", "of dates that name none, such as Europe/Berlin or +01:00 (default UTC)"},
     {"--time-column", NULL, "C", "import: its name or number (default: the first with dates)"},
+    {"--label-column", NULL, "C", "import: the column that says which sensor a row is from, or none"},
     {"--time-unit", NULL, "UNIT", "import: times are numbers of s, ms, us or ns since 1970, or a spreadsheet's days"},
     {"--dates", NULL, "ORDER", "import: dmy, mdy or ymd, if the file does not show it"},
     {"--decimal", NULL, "MARK", "import: point or comma, if the file does not show it"},

@@ -2,6 +2,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/text.h"
 
@@ -225,12 +226,17 @@ static bool choose_order(sk_sheet *sheet, const date_votes *votes, sk_buffer *wh
     return false;
 }
 
+static bool holds_times(const sk_sheet *sheet, size_t column)
+{
+    return column == sheet->time_column || (sheet->clock_follows && column == sheet->time_column + 1);
+}
+
 static void note_numbers(sk_sheet *sheet, const sk_csv_row *row)
 {
     for (size_t i = 0; i < row->count && i < sheet->width; i++) {
         sk_column *column = &sheet->columns[i];
         bool differs;
-        if (i == sheet->time_column || (sheet->clock_follows && i == sheet->time_column + 1)) continue;
+        if (holds_times(sheet, i) || i == sheet->label_column) continue;
         unsigned marks = sk_decimal_marks(row->cells[i], &differs);
         column->numbers += marks != 0;
         column->others += !marks && !sk_is_missing(row->cells[i]);
@@ -276,6 +282,77 @@ static bool choose_marks(sk_sheet *sheet, sk_buffer *why)
     return valued > 0;
 }
 
+// ---- The long form: time, sensor, value ----
+
+static bool find_label_column(sk_sheet *sheet, sk_buffer *why)
+{
+    const char *wanted = sheet->hints.label_column;
+    size_t *found = &sheet->label_column;
+    char *end = NULL;
+    *found = SIZE_MAX;
+    if (!wanted || !strcmp(wanted, "none")) return true;
+    for (size_t i = sheet->header.count; i--;) {
+        if (sk_slice_equal_nocase(sk_csv_cell(&sheet->header, i), wanted)) *found = i;
+    }
+    if (*found == SIZE_MAX) *found = strtoul(wanted, &end, 10) - 1;
+    if (*found < sheet->width && !(end && *end) && !holds_times(sheet, *found)) return true;
+    sk_buffer_printf(why, "there is no column '%s' beside the times", wanted);
+    return false;
+}
+
+static void note_names(sk_sheet *sheet, const sk_csv_row *row, bool same_time)
+{
+    for (size_t i = 0; i < row->count; i++) {
+        sk_column *column = &sheet->columns[i];
+        sk_slice cell = row->cells[i];
+        if (!cell.size) continue;
+        bool is_first = sk_slice_equal(cell, column->first), is_last = sk_slice_equal(cell, column->last);
+        if (!column->first.size) column->first = cell;
+        else column->differs |= !is_first;
+        column->recurs |= is_first || is_last;
+        column->splits += same_time && !is_last;
+        column->last = cell;
+    }
+}
+
+// By its last word: "Sensor ID" is one, "Sensor temperature" is not.
+static bool is_title_of_names(sk_slice title)
+{
+    static const char words[] = "id name sensor device channel metric measurement field variable parameter topic tag "
+                                "key series station site location room host node sensorid deviceid";
+    size_t start = title.size;
+    while (start && (uint8_t)((title.data[start - 1] | 32) - 'a') < 26) start--;
+    sk_slice last = sk_text_after(title, start);
+    for (sk_slice rest = sk_slice_text(words), word; sk_text_next(&rest, ' ', &word);) {
+        if (word.size == last.size && !strncasecmp((const char *)word.data, (const char *)last.data, word.size))
+            return true;
+    }
+    return false;
+}
+
+// Read as one series, the rows of several sensors would be mixed, or replace each other.
+static bool is_of_one_source(const sk_sheet *sheet, size_t rows, sk_buffer *why)
+{
+    size_t valued = 0, before = 0;
+    for (size_t i = 0; i < sheet->width; i++) valued += sheet->columns[i].mark != 0;
+    for (size_t i = 0; !sheet->hints.label_column && i < sheet->width; i++) {
+        const sk_column *column = &sheet->columns[i];
+        if (holds_times(sheet, i)) continue;
+        bool titled = is_title_of_names(sk_csv_cell(&sheet->header, i)), splits = column->splits * 4 >= rows;
+        bool numbered = valued > 1 && column->recurs && !column->votes[SK_POINT] && !column->votes[SK_COMMA];
+        bool names = column->mark ? numbered && (titled || (splits && !before))
+                                  : column->others && (titled || splits || (column->recurs && !before));
+        before += column->mark != 0;
+        if (!names || !column->differs) continue;
+        sk_buffer_printf(why,
+                         "column %zu seems to say which sensor a row is from: say --label-column %zu for a series "
+                         "each, or --label-column none if all rows are from one",
+                         i + 1, i + 1);
+        return false;
+    }
+    return true;
+}
+
 bool sk_sheet_survey(sk_sheet *sheet, sk_slice text, sk_buffer *why)
 {
     if (!find_separator(sheet, text)) {
@@ -293,11 +370,20 @@ bool sk_sheet_survey(sk_sheet *sheet, sk_slice text, sk_buffer *why)
         sk_buffer_printf(why, "it has more than %d columns", SK_CSV_CELLS_MAX);
         return false;
     }
+    if (!find_label_column(sheet, why)) return false;
     date_votes votes = {0};
+    sk_slice day = {0}, clock = {0};
+    size_t rows = 0;
     for (sk_csv csv = sheet->data; sk_csv_next(&csv, &sheet->row);) {
         if (sheet->row.count > sheet->width || !likeness_to_time(sheet, &sheet->row, sheet->time_column)) continue;
         note_date(sheet, &sheet->row, &votes);
         note_numbers(sheet, &sheet->row);
+        sk_slice own_day = sk_csv_cell(&sheet->row, sheet->time_column);
+        sk_slice own_clock = sk_csv_cell(&sheet->row, sheet->time_column + sheet->clock_follows);
+        note_names(sheet, &sheet->row, sk_slice_equal(own_day, day) && sk_slice_equal(own_clock, clock));
+        day = own_day;
+        clock = own_clock;
+        rows++;
     }
-    return choose_order(sheet, &votes, why) && choose_marks(sheet, why);
+    return choose_order(sheet, &votes, why) && choose_marks(sheet, why) && is_of_one_source(sheet, rows, why);
 }

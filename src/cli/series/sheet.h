@@ -9,7 +9,8 @@
 
 // What the user has said. Zeroes: nothing.
 typedef struct sk_sheet_hints {
-    const char *time_column; // a name, or a number from 1
+    const char *time_column;  // a name, or a number from 1
+    const char *label_column; // likewise, or "none"
     enum sk_date_order order;
     enum sk_decimal_mark mark;
     double unit_ms;   // of times that are numbers
@@ -22,6 +23,9 @@ typedef struct sk_column {
     size_t unclear_line;        // of the first that is two numbers
     sk_slice unclear;
     enum sk_decimal_mark mark; // 0: the column holds no values
+    sk_slice first, last;      // of the cells that are not empty
+    bool differs, recurs;      // one is not the first; one is the first or the last again
+    size_t splits;             // rows with the time of the row before, and another cell here
 } sk_column;
 
 typedef struct sk_sheet {
@@ -29,7 +33,8 @@ typedef struct sk_sheet {
     sk_csv data;       // behind the header
     sk_csv_row header; // without cells if there is none
     size_t width, time_column;
-    bool clock_follows; // in a column of its own
+    size_t label_column; // in a file of the long form it says which series a row belongs to; else SIZE_MAX
+    bool clock_follows;  // in a column of its own
     sk_column columns[SK_CSV_CELLS_MAX];
     sk_csv_row row; // scratch
 } sk_sheet;
