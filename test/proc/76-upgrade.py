@@ -123,6 +123,14 @@ def refused_while_mixed(site, old_number):
         said = str(site.once(number, "IFTOKEN", f"lock{number}", token, "MQTT", "PUBLISH", "door", "open"))
         refused = "IFTOKEN takes one plain write" in said or "unknown command 'MQTT'" in said  # an old leader's answer may come first
         check(refused, f"a wrapped command passes the level: {said}")
+        said = str(site.once(number, "SPACE", "CALL", "ledger", "nonce", 1, "TS.ADD", "t", 1, 1))
+        check("needs cluster level 3" in said, f"a signed call passes the level: {said}")
+
+
+def pbft_spaces_hold_series(site):
+    site.pipeline(1, [("TS.ADD", "l:t", at, at / 10, "ON_DUPLICATE", "LAST") for at in range(300, 0, -1)])
+    for number in MEMBERS:
+        expect(site.call(number, "TS.RANGE", "l:t", "-", "+", "AGGREGATION", "count", 1000), [[0, "300"]])
 
 
 def old_program_stays_out(site, old):
@@ -178,6 +186,7 @@ def main():
         site.call(1, *NEWER)
         cluster.write()
         cluster.stop()
+        pbft_spaces_hold_series(site)
         for protocol, writer in cluster.writers.items():
             figure(f"{protocol}:", f"{len(writer.acknowledged)} writes, the longest pause {writer.pause:.2f} s (goal: 2 s)")
         old_program_stays_out(site, old)

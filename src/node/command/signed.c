@@ -52,6 +52,10 @@ void sk_node_run_space_call(sk_node_call *call)
     request.command = sk_command_select(request.argc, request.argv, &call->reply);
     if (!request.command || !sk_space_allows_request(&engine->space, call->client->caller, &request, &call->reply))
         return;
+    if ((request.command->flags & SK_COMMAND_LEVEL_3) && engine->space.env->level < SK_LEVEL_3) {
+        sk_reply_errorf(&call->reply, "ERR '%s' needs cluster level 3: see NODE LEVEL RAISE", request.command->name);
+        return;
+    }
     if (sk_proposals_full(&engine->pending.proposals)) {
         sk_reply_error(&call->reply, "BUSY too many requests wait for this space");
         return;

@@ -12,13 +12,15 @@ enum { TRANSACTION_COMMANDS_MAX = 32 }; // never changes
 
 // ---- What may run. These return an error reply, or NULL ----
 
-static const char *command_refused(sk_slice command)
+static const char *command_refused(sk_slice command, unsigned level)
 {
     sk_request_read read;
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
     sk_request_read_end(&read);
-    if (!row) return "-ERR unknown command, or wrong number of arguments\r\n";
+    bool is_new = row && ((row->flags & SK_COMMAND_LEVEL_3) || !strcmp(row->family, "timeseries"));
+    if (!row || (is_new && level < SK_LEVEL_3)) // word for word as a member of level 2 answers
+        return "-ERR unknown command, or wrong number of arguments\r\n";
     if (sk_eval_is_scripting(row))
         return "-ERR scripts run on one node, and this space trusts no single node: use WATCH and MULTI\r\n";
     if (row->flags & (SK_COMMAND_WRITE | SK_COMMAND_FAST)) return NULL;
@@ -26,13 +28,13 @@ static const char *command_refused(sk_slice command)
 }
 
 // A given answer without commands is how a node orders a refusal of its own client.
-static const char *request_refused(sk_slice request)
+static const char *request_refused(sk_slice request, unsigned level)
 {
     static const char foreign[] = "-ERR this space takes no part in that kind of transaction\r\n";
     sk_transaction transaction;
     sk_slice command;
     if (!request.size) return NULL;
-    if (!sk_is_transaction(request)) return command_refused(request);
+    if (!sk_is_transaction(request)) return command_refused(request, level);
     if (sk_transaction_read(request, &transaction) < 0) return foreign;
     if (transaction.answer == SK_ANSWER_GIVEN && !transaction.count) return NULL;
     if (transaction.answer != SK_ANSWER_EACH && transaction.answer != SK_ANSWER_TICKET) return foreign;
@@ -40,7 +42,7 @@ static const char *request_refused(sk_slice request)
     if (transaction.count > TRANSACTION_COMMANDS_MAX)
         return "-ERR a transaction in this space has 32 commands at most\r\n";
     const char *why = NULL;
-    while (!why && sk_transaction_next(&transaction, &command)) why = command_refused(command);
+    while (!why && sk_transaction_next(&transaction, &command)) why = command_refused(command, level);
     return why;
 }
 
@@ -57,7 +59,7 @@ static void run_call(sk_space *space, const sk_effect *effect, unsigned level, s
                                   .level = (uint8_t)level,
                                   .grown_max = SK_GROWN_MAX,
                                   .reply_max = SK_CALL_REPLY_MAX};
-    const char *why = command_refused(sk_buffer_slice(&command));
+    const char *why = command_refused(sk_buffer_slice(&command), level);
     if (why) sk_buffer_append_text(reply, why);
     else space->machine->ops->apply(space->machine, &context, sk_buffer_slice(&command), reply);
     sk_buffer_deinit(&command);
@@ -107,7 +109,7 @@ bool sk_untrusted_execute(sk_space *space, sk_calls *calls, const sk_trust *trus
 {
     bool control = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size;
     const char *why = NULL;
-    if (!control) why = request_refused(envelope->command);
+    if (!control) why = request_refused(envelope->command, envelope->level);
     else if (!sk_slice_equal(envelope->command, sk_controls_checkpoint())) why = "-ERR the genesis decides that\r\n";
     else if (space->checkpoint == space->applied) why = "-ERR this batch has had its checkpoint\r\n";
     // A liar reports nothing as answered. Nothing is sent twice here, so one bundle's replies are enough to keep.
