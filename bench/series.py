@@ -61,7 +61,8 @@ def ingest(port: int, pids: list[int], shares: list[list[bytes]]) -> Run:
 
 
 def aggregate(client: Resp, samples: float) -> float:
-    query = ("TS.MRANGE", "-", "+", "AGGREGATION", "{}", 10**10, "FILTER", "__name__=(air_temp,air_humidity)")
+    """Grouped, since a reply for each series would measure this client's parser."""
+    query = ("TS.MRANGE", "-", "+", "AGGREGATION", "{}", 10**10, "FILTER", "__name__=(air_temp,air_humidity)", "GROUPBY", "__name__", "REDUCE", "sum")
     counts = client.call(*(str(word).format("count") for word in query))
     check(sum(float(value) for _, _, rows in counts for _, value in rows) == samples, "not every sample is stored")
     began = time.monotonic()
