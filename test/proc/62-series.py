@@ -75,6 +75,23 @@ def a_transaction_across_spaces_downsamples(site):
             events.discard((channel.split(b":", 1)[1], key))
 
 
+def a_huge_range_is_bounded():
+    with Nodes(1, ("--request-timeout", "120s")) as site:
+        site.pipeline(1, [("TS.ADD", "wide", 0, 1), ("TS.ADD", "wide", 10**15, 1)])
+        huge = ("TS.RANGE", "wide", "-", "+", "AGGREGATION", "avg", 1, "EMPTY")
+        with site.client(1, 120) as client:
+            said = error_of(client, ("MULTI",), ("SET", "half", 1), huge, ("EXEC",))
+        check(said.startswith("EXECABORT"), said)
+        expect(site.call(1, "EXISTS", "half"), 0)
+
+
+def primary_spaces_hold_series(site):
+    site.create_space("y", "primary", "OPTION", "nodes", "1,2,3")
+    site.pipeline(1, [("TS.ADD", "y:t", at, at / 10, "ON_DUPLICATE", "LAST") for at in range(600, 0, -1)])
+    for number in 1, 2, 3:
+        expect(site.call(number, "TS.RANGE", "y:t", "-", "+", "AGGREGATION", "count", 1000), [[0, "600"]])
+
+
 def a_lone_gateway_writes(site):
     site.end(1)
     site.end(2)
@@ -110,8 +127,10 @@ def main():
         rights_hold_for_each_series(site)
         a_transaction_across_spaces_downsamples(site)
         subprocess.run(["node", "series.js", str(site.port(2))], cwd=folder, check=True, timeout=120)
+        primary_spaces_hold_series(site)
         a_lone_gateway_writes(site)
         exports_and_backups_hold_series(site)
+    a_huge_range_is_bounded()
 
 
 run(main)

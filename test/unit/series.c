@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "base/prng.h"
+#include "redis/mergespace/data.h"
 #include "redis/mergespace/slices.h"
 #include "redis/series/batch.h"
 #include "redis/series/write.h"
@@ -145,7 +146,11 @@ static void Y02_a_large_bucket_is_deferred_work(void **state)
     EXPECT(OK, "TS.CREATE counts");
     EXPECT(OK, "TS.CREATERULE raw counts AGGREGATION count 100000");
     ingest(&batch, 0, 99000, false, 1);
+    ingest_into(&d, "raw", &batch); // as in a pbft space
+    EXPECT("*0\r\n", "TS.GET raw");
+    d.context.may_be_long = true;
     ingest_into(&d, "raw", &batch);
+    d.context.may_be_long = false;
     EXPECT("*2\r\n:0\r\n+99000\r\n", "TS.GET counts LATEST"); // those beyond retention too
     EXPECT(":100000\r\n", "TS.ADD raw 100000 1");
     EXPECT("*0\r\n", "TS.GET counts");
@@ -296,6 +301,73 @@ static void settings_and_retention_merge(void **state)
     merge_node_close(&b);
 }
 
+static void merge_ingest(merge_node *node, const char *key, const sk_buffer *batch)
+{
+    sk_buffer_clear(&node->reply);
+    merge_execute(node, 3, (sk_slice[]){sk_slice_text("TS.INGEST"), sk_slice_text(key), sk_buffer_slice(batch)});
+}
+
+static void expect_two_parts(merge_node *node, const char *command, const char *reply)
+{
+    assert_memory_equal(merge_ask(node, command), "-ERR TSDB: partly done", 22);
+    node->context.clock_ms += 1000;
+    assert_string_equal(merge_ask(node, command), reply);
+}
+
+static void a_large_mergeable_series_changes_in_parts(void **state)
+{
+    merge_node a, b;
+    sk_buffer batch = {0};
+    merge_node_open(&a, 1, (sk_mergespace_options){0});
+    merge_node_open(&b, 2, (sk_mergespace_options){0});
+    const sk_mergeable *own = &sk_mergespace_of(a.machine)->state;
+    ingest(&batch, 0, 16385, false, 1);
+    merge_ingest(&a, "t", &batch);
+    assert_memory_equal(a.reply.data, "-ERR 'ts.ingest' would look at 16385", 36);
+    assert_string_equal(merge_ask(&a, "TS.CREATE t"), OK);
+    // Slices of one sample, as so many lives would leave them.
+    sk_writer writer = {
+        .state = &sk_mergespace_of(a.machine)->state, .wall_ms = merge_wall_ms(&a), .out = &a.operations};
+    for (uint64_t time = 0; time < 16400; time++) {
+        uint8_t id[SK_SLICE_ID_SIZE] = {0}, value[SK_MARK_SIZE + SK_CHUNK_SIZE_MAX] = SK_MARK;
+        memcpy(id, &time, sizeof time);
+        size_t size = sk_chunk_encode(&(sk_sample){time, 1}, 1, false, value + SK_MARK_SIZE);
+        sk_slice key = sk_slice_key(&batch, sk_slice_text("t"), id);
+        sk_change_begin(&writer, key);
+        sk_change_set(&writer, key, sk_slice_make(value, SK_MARK_SIZE + size), 0);
+    }
+    expect_two_parts(&a, "TS.ALTER t RETENTION 100000", OK);
+    assert_int_equal(own->hidden_expiring, 16400);
+    expect_two_parts(&a, "DEL t", ":1\r\n");
+    assert_int_equal(own->live, 0);
+    assert_int_equal(merge_carry(&a, &b), 0);
+    assert_int_equal(sk_mergespace_of(b.machine)->state.live, 0);
+    sk_buffer_deinit(&batch);
+    merge_node_close(&a);
+    merge_node_close(&b);
+}
+
+// Else a step of a read would take as many times longer as slices overlap.
+static void overlapping_slices_count_as_work(void **state)
+{
+    merge_node a;
+    sk_buffer batch = {0};
+    sk_series_store store;
+    sk_series series;
+    sk_series_reader reader;
+    merge_node_open(&a, 1, (sk_mergespace_options){0});
+    sk_batch_begin(&batch, &(sk_batch_head){0});
+    for (uint64_t i = 0; i < 10000; i++)
+        sk_batch_add(&batch, i ? (i - 1) * 101 % 10007 : 0, (sk_sample){i * 101 % 10007, 1});
+    merge_ingest(&a, "t", &batch);
+    assert_true(sk_machine_series(a.machine, &a.context, &store) && sk_series_get(&store, sk_slice_text("t"), &series));
+    sk_series_reader_init(&reader, &series);
+    assert_true(sk_series_first_from(&reader, 5000, &(sk_sample){0}));
+    assert_true(reader.work > 9000);
+    sk_buffer_deinit(&batch);
+    merge_node_close(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,6 +379,8 @@ int main(void)
         cmocka_unit_test(the_encoder_does_not_change),
         cmocka_unit_test(Y03_writers_apart_lose_nothing),
         cmocka_unit_test(settings_and_retention_merge),
+        cmocka_unit_test(a_large_mergeable_series_changes_in_parts),
+        cmocka_unit_test(overlapping_slices_count_as_work),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

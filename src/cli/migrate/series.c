@@ -205,7 +205,7 @@ static bool add_samples(series_transfer *job, sk_slice chunk, uint64_t *before)
         *before = 0;
     }
     for (size_t i = 0; i < count; *before = block[i++].time) sk_batch_add(&job->payload, *before, block[i]);
-    if (job->payload.size >= (size_t)PAGE_SAMPLES * 8) send_samples(job);
+    if (job->payload.size >= (size_t)PAGE_SAMPLES * 6) send_samples(job); // fewer than one step may take
     return count > 0;
 }
 

@@ -75,7 +75,7 @@ enum sk_values_sum sk_merge_sum(sk_mergespace *space, sk_slice shown, sk_slice m
 
 // False: the command names a slice, or would change a series as if it were none. The error has been replied.
 bool sk_merge_guard_series(sk_command_call *call);
-void sk_merge_clear_slices(sk_command_call *call, sk_slice key);
+bool sk_merge_clear_slices(sk_command_call *call); // of a DEL's keys. False: some are left; the error has been replied
 uint64_t sk_merge_slices_bytes(sk_command_call *call, sk_slice key);
 
 // Refuses a command that needs a total order.

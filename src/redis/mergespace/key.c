@@ -25,12 +25,12 @@ enum sk_shown sk_merge_find(sk_command_call *call, sk_slice key, sk_value *value
 void sk_merge_del(sk_command_call *call)
 {
     int64_t count = 0;
+    if (!sk_merge_clear_slices(call)) return;
     for (size_t i = 1; i < call->argc; i++) {
         sk_value value;
         bool there = sk_merge_find(call, call->argv[i], &value) != SK_SHOWN_NOTHING;
         // else it is nothing, or its deadline's to clear
         if (there) sk_change_clear(&call->mergespace->writer, call->argv[i]);
-        sk_merge_clear_slices(call, call->argv[i]);
         count += there;
     }
     sk_reply_integer(&call->reply, count);

@@ -9,6 +9,7 @@
 // Versions of cards: settings that were asked for beat those that a first sample brings.
 enum { VERSION_PLAIN = 0, VERSION_WITH_SAMPLE = 1 };
 enum { COUNTED_EXACTLY_MAX = 256 * 1024, SLICE_OVERHEAD = 256, SLICE_WORK = 8 };
+enum { SLICES_CHANGED_MAX = 16384, DEADLINE_GRAIN_MS = 10 * 60 * 1000 };
 
 static sk_series_store store_of(const sk_command_call *call)
 {
@@ -237,26 +238,56 @@ void sk_merge_ts_ingest(sk_command_call *call)
 
 // ---- Settings, and the end of a series ----
 
-// Gives all slices the deadlines of these settings. NULL: clears them.
-static void change_slices(sk_command_call *call, sk_slice series, const sk_series_settings *settings)
+static bool is_large(sk_command_call *call, sk_slice series)
+{
+    sk_slices_cursor cursor;
+    size_t count = 0;
+    sk_slices_begin(&cursor, &call->mergespace->state.derived[SK_DERIVED_SLICES], series);
+    for (sk_slice_entry entry; count <= SLICES_CHANGED_MAX && sk_slices_next(&cursor, &entry);) count++;
+    sk_slices_end(&cursor);
+    return count > SLICES_CHANGED_MAX;
+}
+
+// Gives slices the deadlines of these settings; NULL: clears them. False: the budget is used up, the error has been
+// replied, and the same command will go on from there. So that it knows the slices that are done, the deadlines of a
+// large series are rounded up.
+static bool change_slices(sk_command_call *call, sk_slice series, const sk_series_settings *settings, size_t *budget)
 {
     sk_mergespace *space = call->mergespace;
+    uint64_t grain = settings && is_large(call, series) ? DEADLINE_GRAIN_MS : 1;
     sk_tree before = sk_tree_snapshot(&space->state.derived[SK_DERIVED_SLICES]);
     sk_slices_cursor cursor;
+    bool whole = true;
     sk_slices_begin(&cursor, &before, series);
-    for (sk_slice_entry entry; sk_slices_next(&cursor, &entry); space->machine.work += SLICE_WORK) {
+    for (sk_slice_entry entry; sk_slices_next(&cursor, &entry); space->machine.work++) {
+        uint64_t deadline = settings ? (deadline_of(call, settings, entry.head.last) + grain - 1) / grain * grain : 0;
+        if (deadline > SK_TIME_MAX) deadline = 0;
+        if (sk_expired(entry.deadline, sk_merge_wall_ms(call)) || (grain > 1 && deadline == entry.deadline)) continue;
+        whole = *budget > 0;
+        if (!whole) break;
+        --*budget;
         sk_slice key = sk_slice_key(&space->more, series, entry.id);
-        if (sk_expired(entry.deadline, sk_merge_wall_ms(call))) continue;
-        if (settings) sk_change_expire(&space->writer, key, deadline_of(call, settings, entry.head.last));
+        if (settings) sk_change_expire(&space->writer, key, deadline);
         else sk_change_clear(&space->writer, key);
+        space->machine.work += SLICE_WORK;
     }
     sk_slices_end(&cursor);
     sk_tree_drop(&before);
+    if (!whole)
+        sk_reply_errorf(&call->reply,
+                        "ERR TSDB: partly done: in a mergeable space a command changes at most %d chunks of samples. "
+                        "Repeat it until it succeeds",
+                        SLICES_CHANGED_MAX);
+    return whole;
 }
 
-void sk_merge_clear_slices(sk_command_call *call, sk_slice key)
+bool sk_merge_clear_slices(sk_command_call *call)
 {
-    if (call->mergespace->state.hidden) change_slices(call, key, NULL);
+    size_t budget = SLICES_CHANGED_MAX;
+    for (size_t i = 1; i < call->argc && call->mergespace->state.hidden; i++) {
+        if (!change_slices(call, call->argv[i], NULL, &budget)) return false;
+    }
+    return true;
 }
 
 // TS.CREATE and TS.ALTER.
@@ -278,9 +309,10 @@ void sk_merge_ts_create(sk_command_call *call)
         card.series.horizon = old.series.horizon;
         if (!options.has_labels) card.series.labels = old.series.labels;
         put_card(call, key, &card);
-        if (options.settings.retention_ms != old.series.settings.retention_ms)
-            change_slices(call, key, &options.settings);
-        sk_reply_simple(&call->reply, "OK");
+        bool retimes = options.settings.retention_ms != old.series.settings.retention_ms ||
+                       (options.has_retention && is_large(call, key));
+        if (!retimes || change_slices(call, key, &options.settings, &(size_t){SLICES_CHANGED_MAX}))
+            sk_reply_simple(&call->reply, "OK");
     }
     sk_buffer_deinit(&options.labels);
 }

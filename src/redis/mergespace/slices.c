@@ -252,7 +252,7 @@ static void narrow(sk_slices_cursor *cursor, uint64_t wall_ms, bool back, uint64
     }
 }
 
-static size_t load(const sk_series *series, uint64_t time, bool back, sk_sample *block)
+static size_t load(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work)
 {
     const sk_series_store *store = series->store;
     uint64_t from = back ? 0 : time, to = back && time < SK_TIME_MAX ? time : SK_TIME_MAX;
@@ -267,6 +267,7 @@ static size_t load(const sk_series *series, uint64_t time, bool back, sk_sample 
             sk_sample own[SK_CHUNK_SAMPLES_MAX], merged[2 * SK_CHUNK_SAMPLES_MAX];
             size_t all = sk_slice_read(store, sk_slice_key(&key, series->key, entry.id), own);
             size_t first = sk_samples_find(own, all, from), end = sk_samples_find(own, all, to + 1);
+            *work += count ? all + count : 0;
             all = sk_samples_merge(block, count, own + first, end - first, merged);
             count = all < SK_CHUNK_SAMPLES_MAX ? all : SK_CHUNK_SAMPLES_MAX;
             memcpy(block, merged + (back ? all - count : 0), count * sizeof *block);
@@ -297,7 +298,7 @@ static bool get(const sk_series_store *store, sk_slice key, sk_series *out)
     out->load = load;
     out->store = store;
     out->key = key;
-    size_t count = load(out, SK_TIME_MAX, true, block);
+    size_t count = load(out, SK_TIME_MAX, true, block, &(uint64_t){0});
     if (count) out->newest = block[count - 1];
     out->horizon = sk_slices_horizon(out, out->newest.time, store->clock_ms);
     out->filled = count && out->newest.time >= out->horizon;

@@ -1,6 +1,7 @@
 #include "redis/series/options.h"
 
 #include "redis/arguments.h"
+#include "redis/keyspace/collection.h"
 #include "redis/series/query.h"
 #include "redis/series/text.h"
 
@@ -34,8 +35,10 @@ static const char *parse_pair(const sk_command_call *call, size_t at, sk_series_
     sk_slice value = at + 1 < call->argc ? call->argv[at + 1] : sk_slice_text("");
     bool adds = sk_call_is(call, 0, "ts.add"),
          counts = sk_call_is(call, 0, "ts.incrby") || sk_call_is(call, 0, "ts.decrby");
-    if (sk_call_is(call, at, "retention"))
+    if (sk_call_is(call, at, "retention")) {
+        options->has_retention = true;
         return sk_time_parse(value, &settings->retention_ms) ? NULL : "ERR TSDB: Couldn't parse RETENTION";
+    }
     if (sk_call_is(call, at, "duplicate_policy")) return parse_duplicates(value, &settings->duplicates);
     if (sk_call_is(call, at, "chunk_size")) {
         uint64_t *size = &settings->chunk_size;
@@ -103,6 +106,7 @@ bool sk_call_has_triples(sk_command_call *call)
 bool sk_call_has_batches(sk_command_call *call)
 {
     sk_batch batch;
+    uint64_t samples = 0;
     if (call->argc % 2 != 1) {
         sk_command_reply_arity(&call->reply, call->command);
         return false;
@@ -110,8 +114,10 @@ bool sk_call_has_batches(sk_command_call *call)
     for (size_t i = 2; i < call->argc; i += 2) {
         if (!sk_batch_open(&batch, call->argv[i])) return sk_call_fail(call, "ERR TSDB: malformed batch");
         sk_keyspace_pace(call->keyspace, 1 + batch.count / SK_SERIES_WORK_SAMPLES);
+        samples += batch.count;
     }
-    return true;
+    // Two bytes of a batch can have a chunk coded anew, so the size of the request is no bound.
+    return samples <= sk_call_steps_max(call) || sk_collection_allows(call, samples);
 }
 
 void sk_ingested_note(sk_ingested *all, size_t index, size_t count, size_t refused, const char *error)

@@ -12,7 +12,7 @@
 
 typedef struct sk_series_options {
     sk_series_settings settings; // the caller's, changed by what was given
-    bool has_labels, has_on_duplicate;
+    bool has_labels, has_on_duplicate, has_retention;
     sk_buffer labels; // the caller frees it
     enum sk_duplicates on_duplicate;
     sk_slice time; // of TIMESTAMP
@@ -26,7 +26,7 @@ const char *sk_batch_labels(const sk_batch_head *head, sk_slice key, sk_buffer *
 
 const char *sk_duplicates_name(enum sk_duplicates duplicates);
 
-// TS.MADD and TS.INGEST. False: the arguments are malformed, and the error has been replied.
+// TS.MADD and TS.INGEST. False: the arguments are malformed or too many, and the error has been replied.
 bool sk_call_has_triples(sk_command_call *call);
 bool sk_call_has_batches(sk_command_call *call);
 

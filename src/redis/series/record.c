@@ -71,7 +71,7 @@ bool sk_chunks_seek(sk_tree_cursor *cursor, const sk_tree *chunks, uint64_t time
     return sk_tree_previous(cursor, NULL, NULL);
 }
 
-static size_t load(const sk_series *series, uint64_t time, bool back, sk_sample *block)
+static size_t load(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work)
 {
     sk_tree_cursor cursor;
     sk_value chunk;

@@ -5,10 +5,10 @@ enum { ROW_WORK = 8 }; // in samples
 
 // ---- LATEST: the source's open bucket counts as the destination's newest sample ----
 
-static size_t load_with_latest(const sk_series *series, uint64_t time, bool back, sk_sample *block)
+static size_t load_with_latest(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work)
 {
     const sk_series *plain = &SK_CONTAINER(series, sk_rows, series)->plain;
-    size_t count = time < series->newest.time ? plain->load(plain, time, back, block) : 0;
+    size_t count = time < series->newest.time ? plain->load(plain, time, back, block, work) : 0;
     count = sk_samples_find(block, count, series->newest.time);
     if (back ? time < series->newest.time : count && block[count - 1].time >= time) return count;
     block[0] = series->newest;

@@ -44,7 +44,7 @@ static bool seek(sk_series_reader *reader, uint64_t time, bool back)
 {
     const sk_sample *block = reader->block;
     if (!reader->count || time < block[0].time || time > block[reader->count - 1].time) {
-        reader->count = reader->series->load(reader->series, time, back, reader->block);
+        reader->count = reader->series->load(reader->series, time, back, reader->block, &reader->work);
         reader->work += reader->count + SK_SERIES_WORK_SAMPLES;
         reader->at = 0;
     }

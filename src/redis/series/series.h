@@ -46,7 +46,8 @@ struct sk_series {
 
     // The rest is for this folder.
     // Consecutive samples among which is the first at or after `time` (`back`: the last at or before it). 0: none.
-    size_t (*load)(const sk_series *series, uint64_t time, bool back, sk_sample *block);
+    // Adds to `work` the samples that it decoded besides.
+    size_t (*load)(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work);
     const sk_branch *branch;
     uint64_t stored;     // samples, those before the horizon too
     uint64_t sealed_end; // chunks are before this time, the tail is not
