@@ -2,7 +2,6 @@
 
 #include <math.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "base/text.h"
 
@@ -318,14 +317,15 @@ static void note_names(sk_sheet *sheet, const sk_csv_row *row, bool same_time)
 // By its last word: "Sensor ID" is one, "Sensor temperature" is not.
 static bool is_title_of_names(sk_slice title)
 {
-    static const char words[] = "id name sensor device channel metric measurement field variable parameter topic tag "
-                                "key series station site location room host node sensorid deviceid";
+    static const char words[][12] = {"id",          "name",   "sensor",   "device",    "channel",  "metric",
+                                     "measurement", "field",  "variable", "parameter", "topic",    "tag",
+                                     "key",         "series", "station",  "site",      "location", "room",
+                                     "host",        "node",   "sensorid", "deviceid"};
     size_t start = title.size;
     while (start && (uint8_t)((title.data[start - 1] | 32) - 'a') < 26) start--;
     sk_slice last = sk_text_after(title, start);
-    for (sk_slice rest = sk_slice_text(words), word; sk_text_next(&rest, ' ', &word);) {
-        if (word.size == last.size && !strncasecmp((const char *)word.data, (const char *)last.data, word.size))
-            return true;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (sk_slice_equal_nocase(last, words[i])) return true;
     }
     return false;
 }
