@@ -136,7 +136,8 @@ bool sk_untrusted_execute(sk_space *space, sk_calls *calls, const sk_trust *trus
 
 void sk_untrusted_try(sk_space *space, sk_machine *fork, const sk_envelope *envelope, uint64_t clock_ms, uint64_t seed)
 {
-    if ((envelope->flags & SK_ENVELOPE_CONTROL) || !envelope->command.size || request_refused(envelope->command))
+    if ((envelope->flags & SK_ENVELOPE_CONTROL) || !envelope->command.size ||
+        request_refused(envelope->command, envelope->level))
         return;
     sk_command_context context = {.clock_ms = clock_ms,
                                   .wall_offset_ms = space->clock.offset.ms,
