@@ -86,7 +86,7 @@ void sk_byzantine_resume(sk_engine *engine)
 {
     sk_batch_cursor *batch = &engine->byzantine->batch;
     sk_space_choose_notices(&engine->space);
-    while ((engine->space.partly_applied = engine->backlog.partial = sk_batch_find_request(batch))) {
+    while ((engine->space.partly_applied = engine->backlog.partial = sk_batch_cursor_find(batch))) {
         if (!sk_engines_have_time(engine->all)) return;
         apply_request(engine, batch->origin, batch->index++, sk_read_sized(&batch->requests));
     }
@@ -104,7 +104,7 @@ void sk_byzantine_apply(sk_engine *engine, const sk_effect *effect)
     sk_buffer_append_slice(&batch->bytes, effect->apply.payload);
     uint64_t clock_ms;
     sk_buffer_clear(&byzantine->state);
-    sk_buffer_append_slice(&byzantine->state, sk_batch_open(batch, &clock_ms));
+    sk_buffer_append_slice(&byzantine->state, sk_batch_cursor_open(batch, &clock_ms));
     sk_tentative_drop(space);
     byzantine->proof = effect->apply.after;
     byzantine->advance_again = sk_earlier(byzantine->advance_again, engine->env->now + 5 * SK_MS);

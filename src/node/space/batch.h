@@ -14,7 +14,7 @@ typedef struct sk_batch_cursor {
 } sk_batch_cursor;
 
 // Begins the batch in `bytes`. Returns the protocol's state in it.
-static inline sk_slice sk_batch_open(sk_batch_cursor *batch, uint64_t *clock_ms)
+static inline sk_slice sk_batch_cursor_open(sk_batch_cursor *batch, uint64_t *clock_ms)
 {
     batch->bundles = sk_reader_make(sk_buffer_slice(&batch->bytes));
     sk_slice state = sk_read_sized(&batch->bundles);
@@ -25,7 +25,7 @@ static inline sk_slice sk_batch_open(sk_batch_cursor *batch, uint64_t *clock_ms)
 }
 
 // True: the next request is in `requests`.
-static inline bool sk_batch_find_request(sk_batch_cursor *batch)
+static inline bool sk_batch_cursor_find(sk_batch_cursor *batch)
 {
     while (batch->index == SK_BUNDLE_COUNT_MAX || !sk_reader_left(&batch->requests)) {
         if (!sk_reader_left(&batch->bundles)) return false;

@@ -35,7 +35,7 @@ static bool next_batch(sk_tentative *self, const sk_space *space)
     sk_buffer_clear(&self->batch.bytes);
     if (!space->protocol->mining->batch(space->replica, self->position + 1, &self->batch.bytes)) return false;
     self->position++;
-    sk_batch_open(&self->batch, &self->clock_ms);
+    sk_batch_cursor_open(&self->batch, &self->clock_ms);
     self->fork->ops->advance(self->fork, self->clock_ms);
     self->fork->work += 1 + self->batch.bytes.size / 1024;
     return true;
@@ -47,7 +47,7 @@ static bool replay(sk_tentative *self, sk_space *space, uint64_t until)
     sk_batch_cursor *batch = &self->batch;
     while (self->fork->work < until) {
         sk_envelope envelope;
-        if (!sk_batch_find_request(batch)) {
+        if (!sk_batch_cursor_find(batch)) {
             if (!next_batch(self, space)) return true;
             continue;
         }
