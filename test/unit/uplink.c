@@ -103,7 +103,7 @@ static void wrong_definitions_are_refused(void **state)
 static void series_need_the_right_to_their_space(void **state)
 {
     talk *t = *state;
-    ASK(AT1, "TS.ADD secret 1 1\r\nACL SETUSER app on >word ~app:* +@read +@write", "1 OK");
+    ASK(AT1, "TS.ADD secret 1 1\r\nACL SETUSER app on >word ~app:* +@read +@write +uplink", "1 OK");
     ASK(AT1, "AUTH app word\r\nUPLINK CREATE app:up STREAM app:in", "OK OK");
     talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:all SERIES"), "-NOPERM");
     talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:other STREAM secret"), "-NOPERM");
