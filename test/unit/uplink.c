@@ -31,7 +31,7 @@ static void U02_a_cursor_is_good_once(void **state)
     assert_string_equal(acknowledge(t, AT3, batch, ""), "0");
     snprintf(batch, sizeof batch, "%s", talk_ask(t, AT2, "UPLINK NEXT up"));
     talk_begins(acknowledge(t, AT2, batch, " REJECTED a b REJECTED c d"), "-ERR more records");
-    talk_begins(acknowledge(t, AT2, batch, "9"), "-ERR this is no cursor");
+    talk_begins(acknowledge(t, AT2, batch, ".9"), "-ERR this is no cursor");
     ASK(AT1, "UPLINK DROP up\r\nUPLINK CREATE up STREAM in", "1 OK");
     assert_string_equal(acknowledge(t, AT2, batch, ""), "0");
     assert_string_equal(acknowledge(t, AT2, talk_ask(t, AT2, "UPLINK NEXT up"), " REJECTED 2-1 why"), "1");
@@ -107,6 +107,8 @@ static void series_need_the_right_to_their_space(void **state)
     ASK(AT1, "AUTH app word\r\nUPLINK CREATE app:up STREAM app:in", "OK OK");
     talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:all SERIES"), "-NOPERM");
     talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:other STREAM secret"), "-NOPERM");
+    talk_begins(talk_ask(t, AT1, "UPLINK LIST"), "-NOPERM");
+    talk_begins(talk_ask(t, AT1, "UPLINK LIST app:"), "name app:up");
 }
 
 // More series than one step may visit.
@@ -284,6 +286,59 @@ static void U01_every_record_arrives_or_is_counted(void **state)
     }
 }
 
+// Two machines with one past stand for the old primary and the new.
+static void U02_a_cursor_of_a_lost_history_is_out_of_date(void **state)
+{
+    static const char *const cases[][3] = {
+        // shared, lost, written instead
+        {"UPLINK CREATE up STREAM in", "XADD in 5-1 n 1", "EXISTS in"},
+        {"UPLINK CREATE up STREAM in", "XADD in 5-1 n 1", "XADD in 4-1 n 2\r\nXADD in 6-1 n 3"},
+        {"UPLINK CREATE up STREAM in", "XADD in 1 n 1\r\nXADD in 2 n 2", "XADD in 1 n 3\r\nXADD in 2 n 2"},
+        {"UPLINK CREATE up SERIES", "TS.ADD s0 5 1", "EXISTS s0"},
+        {"UPLINK CREATE up SERIES", "TS.ADD s0 5 1", "TS.ADD s1 5 1"},
+        {"UPLINK CREATE up SERIES", "TS.ADD s0 5 1", "TS.ADD s0 5 2"},
+        {"UPLINK CREATE up SERIES\r\nTS.ADD s0 1 1", "TS.ADD s0 5 1", "TS.ADD s0 4 1\r\nTS.ADD s0 6 1"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        trial *runs = sk_alloc_zeroed(2 * sizeof *runs);
+        for (int k = 0; k < 2; k++) {
+            driver_open(&runs[k].d, (sk_keyspace_limits){0});
+            driver_ask(&runs[k].d, cases[i][0]);
+            driver_ask(&runs[k].d, cases[i][1 + k]);
+        }
+        sk_slice cursor = sk_resp_field(say(runs, "UPLINK NEXT up"), "cursor")->text;
+        char line[CURSOR_MAX];
+        snprintf(line, sizeof line, "UPLINK ACK up %.*s", (int)cursor.size, (const char *)cursor.data);
+        assert_int_equal(sk_resp_field(say(runs + 1, "UPLINK INFO up"), "lost")->integer, 0);
+        assert_string_equal(driver_ask(&runs[1].d, line), ":0\r\n");
+        assert_string_equal(driver_ask(&runs[0].d, line), ":1\r\n");
+        for (int k = 0; k < 2; k++) {
+            sk_resp_value_deinit(&runs[k].reply);
+            driver_close(&runs[k].d);
+        }
+        sk_free(runs);
+    }
+}
+
+// Else a sender would never catch up with a source that is at its bound.
+static void a_batch_that_changes_on_its_way_is_confirmed(void **state)
+{
+    talk *t = *state;
+    static const char *const cases[][2] = {
+        {"UPLINK CREATE up STREAM in\r\nXADD in 1 n 1\r\nXADD in 2 n 2", "XADD in MAXLEN 2 3 n 3"},
+        {"UPLINK CREATE up SERIES\r\nTS.ADD s 1 1 RETENTION 10\r\nTS.ADD s 9 1", "TS.ADD s 15 1"},
+        {"UPLINK CREATE up SERIES", "TS.ADD s 15 2 ON_DUPLICATE SUM"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char batch[256];
+        talk_ask(t, AT1, cases[i][0]);
+        snprintf(batch, sizeof batch, "%s", talk_ask(t, AT1, "UPLINK NEXT up"));
+        talk_ask(t, AT1, cases[i][1]);
+        assert_string_equal(acknowledge(t, AT1, batch, ""), "1");
+        talk_ask(t, AT1, "UPLINK DROP up");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +349,8 @@ int main(void)
         TALK_TEST(wrong_definitions_are_refused),
         TALK_TEST(series_need_the_right_to_their_space),
         TALK_TEST(many_series),
+        TALK_TEST(a_batch_that_changes_on_its_way_is_confirmed),
+        cmocka_unit_test(U02_a_cursor_of_a_lost_history_is_out_of_date),
         cmocka_unit_test(U01_every_record_arrives_or_is_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -186,7 +186,7 @@ void sk_run_uplink_next(sk_command_call *call)
     sk_reply_text(reply, "records");
     uint64_t count = sk_uplink_source_of(&uplink)->next(call, &uplink, (uint64_t)wanted, since_ms, &rest);
     if (rest.size) {
-        sk_buffer_printf(&cursor, "%" PRIu64 ".%" PRIu64, uplink.serial, count);
+        sk_buffer_printf(&cursor, "%" PRIu64 ".%" PRIu64 ".%" PRIu64, uplink.serial, count, uplink.lost);
         sk_buffer_append_slice(&cursor, sk_buffer_slice(&rest));
         sk_reply_text(reply, "cursor");
         sk_reply_bulk(reply, sk_buffer_slice(&cursor));
@@ -262,21 +262,21 @@ void sk_run_uplink_ack(sk_command_call *call)
 {
     sk_uplink uplink;
     sk_slice cursor = call->argv[3];
-    uint64_t serial, count, rejected = 0;
+    uint64_t serial, count, lost, rejected = 0;
     for (size_t at = 4; at < call->argc; at += 3, rejected++) {
         if (!sk_call_option(call, at, "rejected", 2) && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
     }
     if (!find(call, &uplink)) return;
     bool good = sk_uplink_cursor_take(&cursor, &serial) && sk_uplink_cursor_take(&cursor, &count) &&
-                count <= SK_UPLINK_COUNT_MAX;
+                count <= SK_UPLINK_COUNT_MAX && sk_uplink_cursor_take(&cursor, &lost);
     if (good && rejected > count && !sk_call_fail(call, "ERR more records are REJECTED than the batch had")) return;
-    if (good && serial != uplink.serial) {
-        sk_reply_integer(&call->reply, 0);
-        return;
-    }
     if (good && count > rejected) uplink.losing = false;
-    if (!good || !sk_uplink_source_of(&uplink)->pass(call, &uplink, cursor, count)) {
-        sk_reply_error(&call->reply, "ERR this is no cursor of UPLINK NEXT");
+    enum sk_uplink_passed passed = good ? SK_UPLINK_STALE : SK_UPLINK_MALFORMED;
+    if (good && serial == uplink.serial)
+        passed = sk_uplink_source_of(&uplink)->pass(call, &uplink, cursor, count, uplink.lost > lost);
+    if (passed != SK_UPLINK_PASSED) {
+        if (passed == SK_UPLINK_STALE) sk_reply_integer(&call->reply, 0);
+        else sk_reply_error(&call->reply, "ERR this is no cursor of UPLINK NEXT");
         return;
     }
     uplink.serial++;

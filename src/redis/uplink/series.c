@@ -6,11 +6,13 @@
 //     'k', epoch, key -> the row's number          'r', epoch, number -> series_row, key
 //     'q', epoch, oldest waiting time, number -> nothing                 the order in which rows are served
 //
-// A cursor has the oldest time that MAXAGE allowed, and for each row its number, its version and how far each span was
-// read. A sample that lands in a span after NEXT has read there changes the version and widens `touched`; ACK then makes
+// A cursor has the oldest time that MAXAGE allowed, and for each row its number, its version, how far each span was
+// read, and the digests.
+// A sample that lands in a span after NEXT has read there changes the version and widens `touched`; ACK then makes
 // that part wait again. `depth` is the sum of the rows' counts. They count an overwritten sample twice until the row ends.
 #include "redis/uplink/series.h"
 
+#include "base/hash.h"
 #include "redis/arguments.h"
 #include "redis/series/index.h"
 #include "redis/series/text.h"
@@ -357,6 +359,36 @@ static sk_uplink_backlog backlog(const sk_keyspace *keyspace, const sk_uplink *u
     return backlog;
 }
 
+typedef struct row_mark {
+    uint64_t number, version, ends[SPANS], whole, tail;
+} row_mark;
+
+typedef struct row_digests {
+    uint32_t whole, tail;
+    uint64_t count; // of samples
+} row_digests;
+
+// Of what the row has before `ends`, but of at most *left samples.
+static row_digests digest(const row_visit *visit, sk_series_reader *reader, const uint64_t *ends, uint64_t since_ms,
+                          uint64_t *left)
+{
+    uint64_t named = sk_hash64(0, visit->key.data, visit->key.size), whole = named, tail = named, wanted = *left;
+    for (int i = 0; i < SPANS; i++) {
+        time_span part = overlap(overlap(visit->row.spans[i], before(ends[i])), (time_span){since_ms, SK_TIME_MAX});
+        const sk_sample *run;
+        for (size_t count; *left && !is_empty(part) && (count = sk_series_read(reader, part.from, part.to, &run));) {
+            for (size_t k = 0; k < count && *left; k++, --*left) {
+                uint64_t bits;
+                memcpy(&bits, &run[k].value, sizeof bits);
+                tail = sk_hash_mix(sk_hash_mix(named, run[k].time), bits);
+                whole = sk_hash_mix(whole, tail);
+                part.from = run[k].time + 1;
+            }
+        }
+    }
+    return (row_digests){(uint32_t)whole, (uint32_t)tail, wanted - *left};
+}
+
 // Replies at most *left samples. Returns the time behind what it has passed, or 0 for nothing.
 static uint64_t reply_span(sk_reply *reply, sk_series_reader *reader, time_span span, uint64_t since_ms, uint64_t *left)
 {
@@ -393,8 +425,14 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     uint64_t wanted = *left;
     sk_uplink_cursor_add(cursor, visit->row.number);
     sk_uplink_cursor_add(cursor, visit->row.version);
-    for (int i = 0; i < SPANS; i++)
-        sk_uplink_cursor_add(cursor, reply_span(reply, &reader, visit->row.spans[i], since_ms, left));
+    uint64_t ends[SPANS];
+    for (int i = 0; i < SPANS; i++) {
+        ends[i] = reply_span(reply, &reader, visit->row.spans[i], since_ms, left);
+        sk_uplink_cursor_add(cursor, ends[i]);
+    }
+    row_digests digests = digest(visit, &reader, ends, since_ms, &(uint64_t){wanted});
+    sk_uplink_cursor_add(cursor, digests.whole);
+    sk_uplink_cursor_add(cursor, digests.tail);
     sk_reply_insert_head(reply, start, sk_reply_array, (size_t)(wanted - *left));
     sk_collection_charge(call, 1 + wanted - *left + reader.work / SK_SERIES_WORK_SAMPLES, 0);
 }
@@ -420,14 +458,26 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
     return count - left;
 }
 
-typedef struct row_mark {
-    uint64_t number, version, ends[SPANS];
-} row_mark;
-
 static bool take_mark(sk_slice *cursor, row_mark *out)
 {
     return sk_uplink_cursor_take(cursor, &out->number) && sk_uplink_cursor_take(cursor, &out->version) &&
-           sk_uplink_cursor_take(cursor, &out->ends[AGAIN]) && sk_uplink_cursor_take(cursor, &out->ends[FRESH]);
+           sk_uplink_cursor_take(cursor, &out->ends[AGAIN]) && sk_uplink_cursor_take(cursor, &out->ends[FRESH]) &&
+           sk_uplink_cursor_take(cursor, &out->whole) && sk_uplink_cursor_take(cursor, &out->tail);
+}
+
+// Is this the row that NEXT has read, or what has become of it since?
+static bool is_marked(sk_command_call *call, const row_visit *visit, const sk_series *series, const row_mark *mark,
+                      uint64_t since_ms, bool thinned, uint64_t *left)
+{
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, series);
+    row_digests found = digest(visit, &reader, mark->ends, since_ms, left);
+    sk_collection_charge(call, found.count + reader.work / SK_SERIES_WORK_SAMPLES, 0);
+    if (found.whole == mark->whole) return true;
+    bool touched = visit->row.version != mark->version && !is_empty(visit->row.touched);
+    if (!*left || (!touched && !thinned)) return false;
+    uint64_t end = mark->ends[FRESH] ? mark->ends[FRESH] : mark->ends[AGAIN];
+    return !found.count || found.tail == mark->tail || (touched && visit->row.touched.to + 1 >= end);
 }
 
 // Returns how many of the batch's samples are still there.
@@ -451,28 +501,35 @@ static uint64_t pass_row(sk_uplink *uplink, series_row *row, const sk_series *se
     return present;
 }
 
-static bool pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count)
+static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
+                                  bool thinned)
 {
     row_mark mark;
     uint64_t since_ms, present = 0, rows = 0;
-    if (!sk_uplink_cursor_take(&cursor, &since_ms)) return false;
+    if (!sk_uplink_cursor_take(&cursor, &since_ms)) return SK_UPLINK_MALFORMED;
     for (sk_slice rest = cursor; rest.size;) {
-        if (!take_mark(&rest, &mark) || ++rows > SK_UPLINK_COUNT_MAX) return false;
+        if (!take_mark(&rest, &mark) || ++rows > SK_UPLINK_COUNT_MAX) return SK_UPLINK_MALFORMED;
     }
     sk_series_store store = sk_series_store_of(call->keyspace);
     store.clock_ms = 0;
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
-    while (take_mark(&cursor, &mark)) {
-        sk_series series;
+    sk_series series;
+    bool same = true;
+    uint64_t left = 2 * (uint64_t)SK_UPLINK_COUNT_MAX; // with room for late samples
+    for (sk_slice rest = cursor; same && take_mark(&rest, &mark);) {
+        bool found = visit_number(&visit, mark.number) && sk_series_get(&store, sk_buffer_slice(&visit.key), &series);
+        same = found ? is_marked(call, &visit, &series, &mark, since_ms, thinned, &left) : thinned;
+    }
+    while (same && take_mark(&cursor, &mark)) {
         if (!visit_number(&visit, mark.number) || !sk_series_get(&store, sk_buffer_slice(&visit.key), &series))
             continue;
         present += pass_row(uplink, &visit.row, &series, &mark, since_ms);
         store_row(call->keyspace, uplink, &visit);
     }
-    sk_uplink_recount(uplink, present, count);
+    if (same) sk_uplink_recount(uplink, present, count);
     sk_collection_charge(call, 8 * rows, 0);
     end_visit(&visit);
-    return true;
+    return same ? SK_UPLINK_PASSED : SK_UPLINK_STALE;
 }
 
 const sk_uplink_source_ops sk_uplink_series = {"series", backlog, next, pass, begin, end};

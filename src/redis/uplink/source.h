@@ -16,6 +16,11 @@ static inline uint64_t sk_uplink_age_ms(const sk_uplink_backlog *backlog, uint64
     return backlog->depth && now_ms > backlog->oldest_ms ? now_ms - backlog->oldest_ms : 0;
 }
 
+// A failover that loses writes takes the uplink back with its source, so `serial` cannot tell that a batch came from the
+// history that was lost. Its cursor therefore has digests of all its records and of the last. What an ACK would pass must
+// have the first; or the second, if this history has itself changed the batch on its way.
+enum sk_uplink_passed { SK_UPLINK_PASSED, SK_UPLINK_STALE, SK_UPLINK_MALFORMED };
+
 typedef struct sk_uplink_source_ops {
     const char *name;
     sk_uplink_backlog (*backlog)(const sk_keyspace *keyspace, const sk_uplink *uplink);
@@ -23,9 +28,10 @@ typedef struct sk_uplink_source_ops {
     // how many. Older records are passed over. It leaves `cursor` alone if an ACK would have nothing to do.
     uint64_t (*next)(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
                      sk_buffer *cursor);
-    // Moves the uplink behind a batch of `count` records, and corrects `lost`. False: the cursor is malformed, and
-    // nothing has changed. The caller puts the uplink.
-    bool (*pass)(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count);
+    // Moves the uplink behind a batch of `count` records, and corrects `lost`; or changes nothing. `thinned`: records
+    // were lost since NEXT. The caller puts the uplink.
+    enum sk_uplink_passed (*pass)(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
+                                  bool thinned);
     // It is about to be put for the first time, or removed. Both may be NULL.
     void (*begin)(sk_command_call *call, sk_uplink *uplink);
     void (*end)(sk_command_call *call, sk_uplink *uplink);

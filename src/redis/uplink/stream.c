@@ -1,4 +1,6 @@
-// An uplink of a stream: everything after `last` is waiting. A cursor ends with the ID of its batch's last entry.
+// An uplink of a stream: everything after `last` is waiting. A cursor ends with the ID of its batch's last entry, and
+// the digests.
+#include "base/hash.h"
 #include "redis/family/stream_call.h"
 #include "redis/uplink/source.h"
 #include "redis/uplink/watch.h"
@@ -67,6 +69,22 @@ void sk_uplink_trim(sk_command_call *call, const sk_uplink *uplink)
 
 // ---- Batches ----
 
+// Of the last `count` entries up to `last`, but no more than a batch can have.
+static uint32_t digest(sk_command_call *call, const sk_branch *stream, sk_stream_id last, uint64_t count)
+{
+    uint64_t end = count_to(stream, last), hash = 0, done = 0;
+    size_t bytes = 0;
+    for (; done < count && done < end && bytes <= SK_UPLINK_BATCH_BYTES; done++) {
+        sk_slice key;
+        sk_value entry;
+        sk_tree_at(&stream->tree[SK_STREAM_ENTRIES], end - 1 - done, &key, &entry);
+        hash = sk_hash64(sk_hash64(hash, key.data, key.size), entry.bytes.data, entry.bytes.size);
+        bytes += entry.bytes.size;
+    }
+    sk_collection_charge(call, done, bytes);
+    return (uint32_t)hash;
+}
+
 static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
                      sk_buffer *cursor)
 {
@@ -91,21 +109,29 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
         span.count ? sk_stream_id_at(stream, span, batch.from + batch.count - 1 - span.from) : uplink->last;
     sk_uplink_cursor_add(cursor, last.ms);
     sk_uplink_cursor_add(cursor, last.sequence);
+    sk_uplink_cursor_add(cursor, digest(call, stream, last, batch.count));
+    sk_uplink_cursor_add(cursor, digest(call, stream, last, batch.count > 0));
     return batch.count;
 }
 
-static bool pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count)
+static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
+                                  bool thinned)
 {
     const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
     sk_stream_id last;
-    if (!sk_uplink_cursor_take(&cursor, &last.ms) || !sk_uplink_cursor_take(&cursor, &last.sequence) || cursor.size ||
-        sk_stream_id_less(last, uplink->last) || sk_stream_id_less(sk_stream_get_head(stream).last, last))
-        return false;
+    uint64_t whole, tail;
+    if (!sk_uplink_cursor_take(&cursor, &last.ms) || !sk_uplink_cursor_take(&cursor, &last.sequence) ||
+        !sk_uplink_cursor_take(&cursor, &whole) || !sk_uplink_cursor_take(&cursor, &tail) || cursor.size)
+        return SK_UPLINK_MALFORMED;
+    if (sk_stream_id_less(last, uplink->last) || sk_stream_id_less(sk_stream_get_head(stream).last, last))
+        return SK_UPLINK_STALE;
     uint64_t present = count_to(stream, last) - count_to(stream, uplink->last);
+    bool same = present >= count && digest(call, stream, last, count) == whole;
+    if (!same && !(thinned && (!present || digest(call, stream, last, 1) == tail))) return SK_UPLINK_STALE;
     sk_uplink_recount(uplink, present, count);
     if (present > count) sk_uplink_lose(uplink, present - count); // too old
     uplink->last = last;
-    return true;
+    return SK_UPLINK_PASSED;
 }
 
 const sk_uplink_source_ops sk_uplink_stream = {"stream", backlog, next, pass, NULL, NULL};
