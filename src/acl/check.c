@@ -173,6 +173,12 @@ static sk_denial check_sort(const sk_selector *selector, sk_slice prefix, const 
     return allowed;
 }
 
+// These show all whose names begin with their argument.
+static bool lists_names(const sk_request *request)
+{
+    return request->command->run == sk_run_rule_list || request->command->run == sk_run_uplink_list;
+}
+
 static sk_denial check_key(const sk_selector *selector, const sk_key_scope *scope, const sk_request *request,
                            const sk_key *key)
 {
@@ -184,6 +190,8 @@ static sk_denial check_key(const sk_selector *selector, const sk_key_scope *scop
     if (sk_feed_is_name(name) && is_named(request, "xread")) { // it shows the values of all keys that it selects
         sk_text_next(&name, ':', &(sk_slice){0});
         allows = allows_all_below(selector, NEED_READ, home.prefix, name);
+    } else if (lists_names(request)) {
+        allows = allows_all_below(selector, needs_of(request, key), home.prefix, name);
     } else {
         allows = allows_key(selector, needs_of(request, key), home.prefix, name);
     }
@@ -240,7 +248,8 @@ static sk_denial check_command(sk_selector *selector, const sk_key_scope *scope,
     }
     bool finds = request->command->run == sk_run_ts_mrange;
     if (has_keys || (finds && scope->checks_found)) return allowed;
-    if (finds && !allows_all_below(selector, NEED_READ, scope->prefix, (sk_slice){0}))
+    if ((finds || lists_names(request)) &&
+        !allows_all_below(selector, finds ? NEED_READ : 0, scope->prefix, (sk_slice){0}))
         return (sk_denial){.what = SK_DENIED_KEY, .object = sk_slice_text("*")};
     if (!allows_keyless(selector, scope, request)) return deny_command(SK_DENIED_SPACE, request);
     return check_channels(selector, request);

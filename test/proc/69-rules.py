@@ -17,6 +17,7 @@ redis.register_function('count', function(keys, args)
     return redis.call('RPUSH', 'seen', args[3])
 end)
 redis.register_function('again', function(keys) return redis.call('XADD', keys[1], '*', 'n', 1) end)
+redis.register_function('swarm', function(keys) for n = 1, 101 do redis.call('XADD', keys[1], '*', 'n', n) end end)
 redis.register_function('breed', function(keys) return redis.call('TS.ADD', keys[1] .. '+', 1, 1, 'LABELS', 'kind', 'rabbit') end)
 redis.register_function('tally', function() return redis.call('INCR', 'tally') end)
 redis.register_function('note', function(keys, args) return redis.call('RPUSH', 'notes', keys[1] .. ' ' .. table.concat(args, ' ')) end)
@@ -151,6 +152,9 @@ def loops(nodes):
     create(nodes, "again STREAM loop CALL again")
     nodes.call(1, "XADD", "loop", "*", "n", 1)
     reaches(nodes, "again", inputs=10, failed=1, waiting=0)
+    create(nodes, "swarm STREAM hive CALL swarm")
+    nodes.call(1, "XADD", "hive", "*", "n", 1)
+    reaches(nodes, "swarm", inputs=1 + 101 + 101 ** 2, failed=101 ** 2, waiting=0)
     create(nodes, "breed SERIES FILTER kind=rabbit CALL breed")
     add(nodes, "rabbit", "kind=rabbit", (1, 1))
     reaches(nodes, "breed", series=10, failed=1)
@@ -170,11 +174,17 @@ def loops(nodes):
 
 
 def rights(nodes):
-    nodes.call(1, "ACL", "SETUSER", "ann", "on", ">a-long-secret", "+@all", "~ann-*")
+    nodes.call(1, "ACL", "SETUSER", "ann", "on", ">a-long-secret", "+@all", "~ann-*", "topic=ann/#", "topic=$skein/device/lamp/#")
     with nodes.client(1, 60) as ann:
         ann.call("AUTH", "ann", "a-long-secret")
         expect(ann.call("RULE", "CREATE", "ann-count", "STREAM", "ann-in", "CALL", "count"), "OK")
         expect(ann.call("RULE", "CREATE", "ann-spy", "SERIES", "FILTER", "kind=secret", "TO", "ann-out"), "OK")
+        new = "RULE CREATE ann-tell SERIES FILTER kind=none ABOVE 1 "
+        for words in new + "PUBLISH bob/x", new + "PUBLISH {room}/x", new + "DESIRE fan {} {}", "RULE LIST":
+            reply, = ann.pipeline([words.split()])
+            check(isinstance(reply, RespError) and "NOPERM" in str(reply), (words, reply))
+        expect(ann.call(*(new + "PUBLISH ann/{room} DESIRE lamp {} {}").split()), "OK")
+        expect(len(ann.call("RULE", "LIST", "ann-")), 3)
     add(nodes, "private", "kind=secret", (1, 1))
     add(nodes, "ann-own", "kind=secret", (1, 2))
     nodes.call(1, "XADD", "ann-in", "*", "n", 5)

@@ -31,6 +31,29 @@ static bool is_no_stream(const sk_keyspace *keyspace, sk_slice key)
            (value.tag & SK_TYPE_MASK) != SK_TYPE_STREAM;
 }
 
+// A label may have any value, so {label} is tried as a name that only a wildcard is likely to allow.
+static bool may_tell(const sk_rule_step *step, const char *command, const char *verb, sk_slice target)
+{
+    if (!target.size) return true;
+    sk_buffer name = {0};
+    for (size_t i = 0; i < target.size; i++)
+        sk_buffer_append_byte(&name, target.data[i] == '{' || target.data[i] == '}' ? '_' : target.data[i]);
+    const sk_slice argv[] = {sk_slice_text(command), sk_slice_text(verb), sk_buffer_slice(&name), sk_slice_text("{}")};
+    bool may = sk_rule_step_may(step, sizeof argv / sizeof *argv, argv);
+    sk_buffer_deinit(&name);
+    return may;
+}
+
+static const char *check_rights(const sk_rule_step *step, const sk_rule *rule)
+{
+    if (!may_call(step, rule)) return "NOPERM a rule has its creator's rights, and this user may not run FCALL";
+    if (!may_tell(step, "mqtt", "publish", rule->texts[SK_RULE_TOPIC]))
+        return "NOPERM a rule has its creator's rights, and this user may not MQTT PUBLISH to that topic";
+    if (!may_tell(step, "device", "desire", rule->texts[SK_RULE_DEVICE]))
+        return "NOPERM a rule has its creator's rights, and this user may not DEVICE DESIRE for that device";
+    return NULL;
+}
+
 static const char *check_new(const sk_rule_step *step, const sk_rule *rule)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -42,7 +65,7 @@ static const char *check_new(const sk_rule_step *step, const sk_rule *rule)
     if (sk_feed_is_name(stream) && !sk_feed_is_on(keyspace)) return "ERR the change feed is off: FEED START first";
     if (function.size && !sk_eval_has_function(step->run, function))
         return "ERR Function not found: FUNCTION LOAD it in the rule's space first";
-    return may_call(step, rule) ? NULL : "NOPERM a rule has its creator's rights, and this user may not run FCALL";
+    return NULL;
 }
 
 // Said again with the same words, it only gives the rule to the caller.
@@ -55,6 +78,7 @@ void sk_eval_rule_create(sk_eval_run *run, const sk_request *request, sk_reply *
     bool exists = !error && sk_rule_get(run->keyspace, rule.name, &old);
     if (exists && !sk_rule_same_definition(&rule, &old)) error = "ERR another rule has this name: RULE DROP it first";
     if (!error && !exists) error = check_new(&step, &rule);
+    if (!error) error = check_rights(&step, &rule);
     if (error) {
         sk_reply_error(reply, error);
         return;

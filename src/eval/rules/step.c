@@ -78,24 +78,54 @@ static void renew_limits(sk_eval_run *run)
 
 // ---- Depth ----
 
+static uint64_t generation_of(uint64_t depth)
+{
+    return depth & 0xff;
+}
+
+static uint64_t breadth_of(uint64_t depth)
+{
+    return depth >> 8 ? depth >> 8 : 1;
+}
+
+// step->depth, with its breadth multiplied by the entries that each input has on average given rules to read.
+static uint64_t broadened(const sk_rule_step *step)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    uint64_t added = 0;
+    sk_rule rule;
+    for (size_t i = 0; step->inputs && sk_rule_at(keyspace, i, &rule); i++) {
+        uint64_t read = rule.of_stream ? sk_rule_source_end(keyspace, &rule).read : 0;
+        uint64_t before = step->sources[i].id == rule.id ? step->sources[i].read : 0;
+        if (read > before) added += read - before < UINT32_MAX ? read - before : UINT32_MAX;
+    }
+    if (added <= step->inputs) return step->depth;
+    uint64_t breadth = breadth_of(step->depth) * added / step->inputs;
+    return (breadth > SK_RULE_BREADTH_MAX ? SK_RULE_BREADTH_MAX + 1 : breadth) << 8 | generation_of(step->depth);
+}
+
 // Entries that rules will read and that were added since the last call have step->depth. Series learn it from a row.
 static void set_depth(sk_rule_step *step, uint64_t depth)
 {
     sk_keyspace *keyspace = step->run->keyspace;
     if (depth == step->depth || step->trial) return;
+    uint64_t derived = broadened(step);
+    step->inputs = 0;
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         if (!rule.of_stream) continue;
-        sk_stream_id last = sk_rule_source_end(keyspace, &rule).last;
+        sk_rule_cursor end = sk_rule_source_end(keyspace, &rule);
+        sk_stream_id last = end.last;
         sk_stream_id before = step->sources[i].id == rule.id ? step->sources[i].last : SK_STREAM_ID_MIN;
         step->sources[i].id = rule.id;
         step->sources[i].last = last;
+        step->sources[i].read = end.read;
         if (!step->depth || !sk_stream_id_less(before, last)) continue;
         uint8_t bytes[16];
         sk_put_u64(sk_put_u64(bytes, before.ms), before.sequence);
         sk_rule_row_put(&step->editor,
                         SK_RULE_ROW(DERIVED, .id = rule.id, .count = 2, .numbers = {last.ms, last.sequence}),
-                        sk_slice_make(bytes, sizeof bytes), step->depth);
+                        sk_slice_make(bytes, sizeof bytes), derived);
     }
     if (depth) sk_rule_row_put(&step->editor, SK_RULE_ROW(DEPTH, .id = 0), (sk_slice){0}, depth);
     else sk_rule_row_remove(&step->editor, SK_RULE_ROW(DEPTH, .id = 0));
@@ -184,14 +214,17 @@ void sk_rule_input_refuse(sk_rule_step *step, const char *error)
 bool sk_rule_input_begin(sk_rule_step *step, uint64_t depth)
 {
     set_depth(step, depth + 1);
+    step->inputs++;
     step->input_at = mark_now(step->run);
     step->tally_before = step->tally;
     step->tally.failing = false;
     step->tally.recovered = true;
     renew_limits(step->run);
-    if (depth <= SK_RULE_DEPTH_MAX) return true;
-    sk_rule_input_refuse(step, "ERR rules have triggered each other more than 8 times in a row");
-    return false;
+    bool deep = generation_of(depth) > SK_RULE_DEPTH_MAX;
+    bool broad = generation_of(depth) > 1 && breadth_of(depth) > SK_RULE_BREADTH_MAX;
+    if (deep) sk_rule_input_refuse(step, "ERR rules have triggered each other more than 8 times in a row");
+    else if (broad) sk_rule_input_refuse(step, "ERR rules in a row have made more than 10,000 inputs of one");
+    return !deep && !broad;
 }
 
 // Errors that are not the input's fault, and pass.
@@ -239,7 +272,7 @@ void sk_rule_input_failed(sk_rule_step *step, size_t count, const sk_slice *fiel
     step->tally.counts[SK_RULE_FAILED]++;
     step->tally.failing = true;
     replace(&step->error, error_text(&step->reply));
-    if (step->depth > SK_RULE_DEPTH_MAX + 2) return; // this input may be such a report itself
+    if (generation_of(step->depth) > SK_RULE_DEPTH_MAX + 2) return; // this input may be such a report itself
     sk_buffer key = {0}, command = {0};
     sk_buffer_printf(&key, "rule:%.*s:errors", (int)step->rule->name.size, (const char *)step->rule->name.data);
     const sk_slice head[] = {sk_slice_text("xadd"),        sk_buffer_slice(&key), sk_slice_text("maxlen"),

@@ -13,7 +13,9 @@
 #include "eval/run.h"
 #include "redis/ruleset/track.h"
 
-enum { SK_RULE_DEPTH_MAX = 8, SK_RULE_ERROR_MAX = 256 };
+// The lowest byte of a depth counts how often in a row rules have made the input. The rest is its breadth: to how many
+// inputs the first one has grown.
+enum { SK_RULE_DEPTH_MAX = 8, SK_RULE_BREADTH_MAX = 10000, SK_RULE_ERROR_MAX = 256 };
 
 // A place in the entry, and what is not in the fork's state of that moment.
 typedef struct sk_rule_mark {
@@ -43,9 +45,10 @@ typedef struct sk_rule_step {
     sk_keyspace *saved; // the state at `saved_at`
     sk_rule_mark saved_at, input_at;
 
-    uint64_t depth; // of what it writes now; 0: nothing yet
+    uint64_t depth;  // of what it writes now; 0: nothing yet
+    uint64_t inputs; // since that depth began
     struct {
-        uint64_t id;
+        uint64_t id, read;
         sk_stream_id last;
     } sources[SK_RULES_MAX]; // of rules on streams, when that depth began
 } sk_rule_step;
@@ -62,7 +65,7 @@ bool sk_rule_step_may(const sk_rule_step *step, size_t argc, const sk_slice *arg
 
 // ---- One input. Functions that return false leave the error in step->reply ----
 
-// False: it is too deep to be processed.
+// False: it is too deep or too broad to be processed.
 bool sk_rule_input_begin(sk_rule_step *step, uint64_t depth);
 // Before any other effect. If it fails, it has written nothing.
 bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk_slice *arguments);
