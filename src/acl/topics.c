@@ -102,6 +102,17 @@ bool sk_topics_deny_filter(const sk_topic_caller *caller, sk_slice filter)
     return false;
 }
 
+bool sk_topics_allow_some(const sk_topic_caller *caller, enum sk_topic_access access, sk_slice filter)
+{
+    if (!caller->user) return false;
+    rule last;
+    for (sk_slice list = sk_buffer_slice(&caller->user->topics); take_last(&list, &last);) {
+        if (last.kind->access == DENY && applies(caller, last, filter, true)) return false;
+        if ((last.kind->access & access) && applies(caller, last, filter, false)) return true;
+    }
+    return caller->user->unrestricted;
+}
+
 // ---- Changing ----
 
 bool sk_topics_is_rule(sk_slice word)

@@ -30,6 +30,9 @@ bool sk_topics_allow(const sk_topic_caller *caller, enum sk_topic_access access,
 // each delivery is checked.
 bool sk_topics_deny_filter(const sk_topic_caller *caller, sk_slice filter);
 
+// False: there is certainly no topic of this filter to which the user has this access.
+bool sk_topics_allow_some(const sk_topic_caller *caller, enum sk_topic_access access, sk_slice filter);
+
 // For rules.c. Besides the above there is `resettopics`, which empties the list.
 bool sk_topics_is_rule(sk_slice rule);
 const char *sk_topics_apply(sk_user *user, sk_slice rule); // NULL, or what is wrong with the rule

@@ -32,6 +32,18 @@ def bad_files(site):
         check(said in found, found)
 
 
+def lacking_rights(site):
+    site.call(1, "ACL", "SETUSER", "weak", "on", ">w", *"+get +set +publish +subscribe +readmode ~bridge:* &bridge:* topic=fine/a topic-write=up/#".split())
+    conf = write(site.path("weak.conf"), f"connection weak\naddress 127.0.0.1:{site.base + 15}\ntopic fine/# both\ntopic up/# both\ntopic down/# in\n")
+    with subprocess.Popen([SKEIN, "bridge", conf, "--addr", site.address(1), "--user", "weak", "--pass", "w", "--mqtt-port", str(site.mqtt_port(1))],
+                          stderr=subprocess.PIPE, text=True) as bridge:
+        try:
+            said = (line.split()[-1] for line in bridge.stderr if "has the right" in line)
+            expect([next(said), next(said)], ["topic-read=up/#", "topic-write=down/#"])
+        finally:
+            bridge.terminate()
+
+
 def configure(site, plain, secure):
     authority = certificate(site.folder, "authority")
     server = certificate(site.folder, "server", authority)
@@ -108,6 +120,7 @@ def main():
         site.wait_all_serve()
         plain, secure = site.base + 15, site.base + 16
         bad_files(site)
+        lacking_rights(site)
         far = configure(site, plain, secure)
         site.call(1, "ACL", "SETUSER", "bridges", "on", ">b", *"+get +set +publish +subscribe +readmode ~bridge:* &bridge:* alltopics".split())
         bridges = {}

@@ -117,6 +117,34 @@ static bool subscribe(relay *job, int side, uint8_t qos_max, bool with_retained)
     return count > 0;
 }
 
+static int await_suback(relay *job, sk_ns deadline, sk_mqtt_packet *packet)
+{
+    int error = 0;
+    for (*packet = (sk_mqtt_packet){0}; !error && packet->type != SK_MQTT_SUBACK;)
+        error = sk_mqtt_remote_wait(&job->ends[LOCAL], deadline, packet);
+    return error;
+}
+
+// Says so if the local user's rights let nothing of this line cross from that side. See node/mqtt/subscribe.c.
+static int check_rights(relay *job, const sk_bridge_topic *one, int from, sk_ns deadline)
+{
+    if (!one->from[from]) return 0;
+    sk_mqtt_subscription question = {.text = sk_bridge_filter(one, SK_BRIDGE_LOCAL, &job->topic)};
+    sk_buffer_clear(&job->properties);
+    sk_mqtt_property_put_user(&job->properties, sk_slice_text("skein-may"),
+                              sk_slice_text(from == LOCAL ? "read" : "write"));
+    sk_mqtt_put_subscribe(&job->ends[LOCAL].out, SK_MQTT_5, SK_MQTT_SUBSCRIBE, SUBSCRIBE_ID,
+                          sk_buffer_slice(&job->properties), &question, 1);
+    sk_mqtt_packet packet;
+    int error = await_suback(job, deadline, &packet);
+    if (!error && packet.codes.size > 0 && packet.codes.data[0] == SK_MQTT_NOT_AUTHORIZED)
+        say(job,
+            from == LOCAL ? "nothing goes out until the local user has the right topic-read="
+                          : "nothing comes in until the local user has the right topic-write=",
+            question.text);
+    return error;
+}
+
 // The cluster queues from now on, even if the other broker has never been reached.
 static bool begin_session(relay *job)
 {
@@ -126,9 +154,10 @@ static bool begin_session(relay *job)
     job->local_is_new |= !end->session_present;
     int error = 0;
     tell(job, LOCAL, "0");
-    if (subscribe(job, LOCAL, 2, false)) {
-        for (sk_mqtt_packet packet = {0}; !error && packet.type != SK_MQTT_SUBACK;)
-            error = sk_mqtt_remote_wait(end, deadline, &packet);
+    if (subscribe(job, LOCAL, 2, false)) error = await_suback(job, deadline, &(sk_mqtt_packet){0});
+    for (size_t i = 0; i < job->bridge->topics.count; i++) {
+        for (int from = 0; !error && from < 2; from++)
+            error = check_rights(job, sk_ring_at(&job->bridge->topics, i), from, deadline);
     }
     if (error) fail(job, end->problem);
     else sk_mqtt_remote_leave(end, deadline);

@@ -18,6 +18,20 @@ static sk_mqtt_options options_of(const sk_mqtt_connection *connection, const sk
     return options;
 }
 
+// MQTT does not tell a client that its deliveries, or its messages of QoS 0, are denied. So `skein bridge` asks, with a
+// SUBSCRIBE whose first user property is skein-may: read or write. That subscribes to nothing. 0: it is no such question.
+static uint8_t answer_question(sk_mqtt_connection *connection, const sk_mqtt_packet *packet, sk_slice filter)
+{
+    sk_mqtt_property asked;
+    if (!sk_mqtt_property_find(packet->properties, SK_MQTT_USER_PROPERTY, &asked) ||
+        !sk_slice_equal_nocase(asked.name, "skein-may"))
+        return 0;
+    sk_topic_caller caller = sk_mqtt_caller(connection);
+    enum sk_topic_access access = sk_slice_equal_nocase(asked.bytes, "write") ? SK_TOPIC_WRITE : SK_TOPIC_READ;
+    bool may = connection->credential || sk_topics_allow_some(&caller, access, filter);
+    return may ? SK_MQTT_IMPLEMENTATION_SPECIFIC : SK_MQTT_NOT_AUTHORIZED;
+}
+
 // `room`: how many more subscriptions the session may have.
 static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_mqtt_packet *packet,
                      const sk_mqtt_subscription *one, int64_t *room)
@@ -32,6 +46,8 @@ static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_
                            sk_mqtt_get(broker->keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session, one->text), &row));
     bool replicated = connection->stored || one->group.size;
     if (packet->type == SK_MQTT_UNSUBSCRIBE) return existed ? (replicated ? EXISTED | LOGGED : EXISTED) : 0;
+    uint8_t answer = answer_question(connection, packet, one->filter);
+    if (answer) return answer;
     sk_topic_caller caller = sk_mqtt_caller(connection);
     if (!sk_topics_all(caller.user) && sk_topics_deny_filter(&caller, one->filter)) return SK_MQTT_NOT_AUTHORIZED;
     if (!existed && (--*room < 0 || (replicated && sk_mqtt_sessions_are_full(broker->keyspace, &broker->totals))))
