@@ -20,7 +20,7 @@ until_ok 10 has_leader 1 || fail "no leader"
 dead=$lead
 alive=$((dead % 3 + 1))
 pid=$(cat "$directory/node-$dead/pid")
-printf '  $ kill -9 %s   (node %s, the leader)\n' "$pid" "$dead"
+printf '  $ kill -9 %s   # node %s, the leader\n' "$pid" "$dead"
 started=$(now_ms)
 kill -9 "$pid"
 until_ok 20 accepts $alive || fail "no write was acknowledged within 20 seconds"
@@ -99,8 +99,7 @@ all_see on HGET shadows/lamp power
 good "prefixes choose the space; one log, one link between each pair of nodes carries all"
 
 say "7. A cable is pulled: node 3 is cut off from the others"
-printf '  $ skein playground cut 3\n'
-act cut 3
+show_act cut 3
 until_ok 20 refuses 3 || fail "the raft space took a write on the minority side" # once node 3 knows that nobody leads it
 show 3 SET config/limit 90
 case "$answer" in CLUSTERDOWN*) ;; *) fail "the raft space took a write on the minority side" ;; esac
@@ -132,8 +131,7 @@ build/skein status -p $((base + 1)) | grep -A 1 '^space' | grep -v '^--' | sed '
 good "meters (crdt) and shadows (causal) took every write on both sides"
 
 say "8. The cable is plugged in again"
-printf '  $ skein playground heal\n'
-act heal
+show_act heal
 started=$(now_ms)
 all_see 22 GET meters/doors
 all_see "ann bob carl" SMEMBERS meters/staff
@@ -186,7 +184,7 @@ for space in $spaces; do
 done
 config_leader=$(space_leader $alive config) images_primary=$(space_leader $alive images)
 pid=$(cat "$directory/node-$dead/pid")
-printf '  $ kill -9 %s   (node %s), and at once a write to each space through node %s\n' "$pid" "$dead" $alive
+printf '  $ kill -9 %s   # node %s, and at once a write to each space through node %s\n' "$pid" "$dead" $alive
 killed_us=${EPOCHREALTIME/[.,]/}
 kill -9 "$pid"
 writers=

@@ -11,7 +11,7 @@ must() { # answer node command...
     [ "$answer" = "$1" ] || fail "${*:3}"
 }
 shown() { # prints a command of skein's, and runs it
-    printf '  $ skein %s\n' "$*"
+    typed build/skein "$@"
     build/skein "$@" | sed 's/^/    /'
     [ "${PIPESTATUS[0]}" = 0 ] || fail "skein $*"
 }
@@ -61,7 +61,7 @@ logger_has() { # node count topic
 
 say "2. Three devices publish by MQTT, and their readings become series"
 for device in $devices; do
-    printf '  $ skein device add %s kind sensor place plant/%s every 10\n' "$device" "$device"
+    typed build/skein device add "$device" kind sensor place "plant/$device" every 10 -p $((base + 1))
     secrets[$device]=$(build/skein device add "$device" kind sensor place "plant/$device" every 10 -p $((base + 1))) || fail "device add"
 done
 must OK 1 MQTT LINK 'devices/+/temp' SERIES temp TIME at LABELS device
@@ -72,7 +72,8 @@ until_ok 30 subscribed || fail "the logger has no session"
 good "a logger has subscribed with a stored session, and is away now"
 until_ok 10 has_leader 1 || fail "no leader"
 first=$lead
-printf '  $ skein pub -p %s --user boiler devices/boiler/temp %s   and so on\n' "${mqtt[first]}" "'{\"at\":$(now_ms),\"c\":70.0}'"
+typed build/skein pub -p "${mqtt[first]}" --user boiler --pass "${secrets[boiler]}" devices/boiler/temp "{\"at\":$(now_ms),\"c\":70.0}"
+echo "    and so on"
 report 0 $((rounds / 2 - 1))
 good "node $first has acknowledged $((rounds * 3 / 2)) readings"
 
@@ -80,7 +81,7 @@ say "3. That node is killed, and nothing is lost"
 dead=$first
 alive=$((dead % 3 + 1))
 pid=$(cat "$directory/node-$dead/pid")
-printf '  $ kill -9 %s   (node %s, the leader)\n' "$pid" "$dead"
+printf '  $ kill -9 %s   # node %s, the leader\n' "$pid" "$dead"
 started=$(now_ms)
 kill -9 "$pid"
 report $((rounds / 2)) $((rounds / 2))
@@ -103,19 +104,17 @@ samples=$(cli "$dead" TS.INFO "$boiler" | grep -A 1 -x totalSamples | tail -n 1)
 good "all $rounds samples are there; the alarm fired once, and is resolved. On the dashboard: $dashboard#series"
 
 say "5. Node 3 is a gateway, and its cable is pulled"
-printf '  $ skein playground cut 3\n'
-act cut 3
+show_act cut 3
 knows_it() { cli 3 INFO mqtt | grep -q '^mqtt_attached:0'; }
 until_ok 60 knows_it || fail "node 3 does not notice the cut"
 at_gateway() { build/skein pub -p "${mqtt[3]}" --retain "$@" 2>/dev/null; }
-printf '  $ skein pub -p %s --retain site/door open\n' "${mqtt[3]}"
+typed build/skein pub -p "${mqtt[3]}" --retain site/door open
 until_ok 30 at_gateway site/door open || fail "the gateway takes no message"
 shown sub -p "${mqtt[3]}" --count 1 --seconds 30 site/door
 good "topics below site/ go on working there, because their space merges"
 first=1
 report 0 0
 good "the other two go on with everything"
-printf '  $ skein playground heal\n'
-act heal
+show_act heal
 until_ok 60 logger_has 1 1 'site/door open' || fail "the gateway's message did not follow"
 good "the cable is back, and the logger on node 1 gets what the gateway took meanwhile"
