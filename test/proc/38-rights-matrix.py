@@ -20,6 +20,8 @@ LAST = ["watch", "subscribe", "psubscribe", "ssubscribe", "multi", "monitor", "r
 NOT_QUEUED = {"multi", "exec", "discard", "quit", "reset"}
 # Sent alone, these check key and space of each series that they find (62-series.py). Else they need the right to all keys.
 FINDERS = {"ts.mget", "ts.mrange", "ts.mrevrange", "ts.queryindex"}
+# These need the right to all names that begin with their argument.
+LISTERS = {"rule|list", "uplink|list"}
 # Where the arguments decide, or where we ask for more than the flags say.
 USES = {"set": [{"W"}], "bitfield": [{"R"}], "xclaim": [{"R", "W"}], "xautoclaim": [{"R", "W"}]}
 # Redis has more specs for options and shard channels, lets PFCOUNT write its cache, and takes XREADGROUP for a read.
@@ -132,6 +134,7 @@ def main():
             allowed = "no_auth" in command.flags or allows(command)
             if command.name in FINDERS and rules != "no login":
                 allowed = allowed and "~*" in rules if transport in ("MULTI", "script") else allowed or "db=7" in rules
+            allowed = allowed and (command.name not in LISTERS or "~*" in rules)
             cells[allowed] += 1
             if allowed == is_denied(reply):
                 wrong.append(f"{transport}, {rules[:40]}: {command.words} -> {reply!r:.80}")
