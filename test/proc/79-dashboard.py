@@ -24,7 +24,7 @@ def fill(client):
         ("DEVICE", "DESIRE", "boiler", json.dumps({"target": 80, "note": MARKUP})), ("DEVICE", "REPORT", "boiler", '{"target":80}'),
         ("MQTT", "PUBLISH", f"plant/{MARKUP}", ODD, "RETAIN", "QOS", 1), ("MQTT", "PUBLISH", "plant/hall2/temp", 21.5, "RETAIN", "QOS", 1),
         ("SET", b"0" + ODD, ODD), ("HSET", "a-hash", ODD, ODD), ("RPUSH", "a-list", ODD, *range(99)), ("SADD", "a-set", ODD), ("ZADD", "a-zset", 1, ODD),
-        ("XADD", "a-stream", "*", "field", ODD), ("LEDGER.APPEND", "a-ledger", ODD), ("SET", "meters:count", 7),
+        ("XADD", "a-stream", "*", "field", ODD), ("LEDGER.APPEND", '<img src="x">a-ledger', ODD), ("SET", "meters:count", 7),
         ("TS.CREATE", "boiler", "LABELS", "note", MARKUP, "kind", "temp"), ("TS.ADD", "single", 5, "-1.7e308"), ("TS.CREATE", "void"),
         *(("TS.ADD", "boiler", now - (2000 - i) * 1000, round(70 + 3 * math.sin(i / 70) + max(0, 25 - abs(i - 1400) / 8), 1)) for i in range(2000)),
         ("RULE", "CREATE", "hot", "SERIES", "FILTER", "kind=temp", "ABOVE", 90, "CLEAR", 85),

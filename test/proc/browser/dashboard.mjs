@@ -139,7 +139,7 @@ async function keys() {
   await go("Keys");
   await go(MARKUP, "#content");
   await shows(".block", ODD);
-  for (const type of ["set", "zset", "stream", "ledger", "hash", "list"]) {
+  for (const type of ["set", "zset", "stream", "hash", "list"]) {
     await go(`a-${type}`, "#content");
     await shows(".detail", `Type${type}`);
     await shows(".detail td", ODD);
@@ -151,6 +151,10 @@ async function keys() {
   await search(`*${last}`);
   await shows(".names", new RegExp(`^order:${last}$`));
   await search("");
+  await page.getByLabel("Space", { exact: true }).selectOption("markup");
+  await go("a-ledger", "#content");
+  await shows(".detail", "Typeledger");
+  await shows(".detail td", ODD);
   await page.getByLabel("Space", { exact: true }).selectOption("meters");
   await go("count", "#content");
   await shows(".block", /^7$/);
