@@ -19,7 +19,7 @@ typedef struct machine {
     uint64_t position, digest;
     uint32_t life[NODES_MAX], number[NODES_MAX];
     uint8_t seen[LIVES_MAX / 8];
-    uint8_t state[768];
+    uint8_t state[768 + 5 * 1026];
     uint64_t state_size;
 } machine;
 
@@ -51,7 +51,7 @@ typedef struct world {
     sk_prng prng;
     sim_chain_totals *totals;
     const char *broken;
-    bool cheat, conflict, cut;
+    bool cheat, conflict, cut, short_log, healed;
     unsigned members, count, loss; // loss: percent
     uint32_t lives;
     sk_limits limits;
@@ -124,6 +124,7 @@ static void note_applied(world *w, miner_node *p)
 {
     uint64_t position = p->machine.position;
     require(w, position < HEIGHT_MAX, "mining never ends");
+    if (position > p->applied_max) p->applied_max = position;
     if (w->broken || !is_honest(w, p)) return;
     const sk_terms *terms = &p->trust.terms;
     uint32_t power = 0;
@@ -133,7 +134,6 @@ static void note_applied(world *w, miner_node *p)
     if (!w->digests[position]) w->digests[position] = p->machine.digest;
     w->conflict |= w->digests[position] != p->machine.digest;
     require(w, w->cheat || !w->conflict, "honest members made conflicting blocks final");
-    if (position > p->applied_max) p->applied_max = position;
     if (position > w->applied_top) w->applied_top = position;
 }
 
@@ -152,7 +152,7 @@ static void transmit(world *w, miner_node *p, parcel one)
         sk_buffer_deinit(&one.bytes);
         return;
     }
-    if (!is_honest(w, p) && chance(w, 30))
+    if (!is_honest(w, p) && !w->healed && chance(w, 30))
         one.bytes.data[sk_prng_below(&w->prng, one.bytes.size)] ^= (uint8_t)draw(w, 255);
     one.at = w->now + draw(w, w->delay) + (one.is_snapshot ? draw(w, block_time) : 0);
     *(parcel *)sk_ring_push(&to->in[p - w->list]) = one;
@@ -194,8 +194,11 @@ static void carry_out(world *w, miner_node *p, const sk_effect *effect)
     } else if (effect->kind == SK_EFFECT_SNAPSHOT_WANTED) {
         p->taking = p->machine;
         p->wants_snapshot = true;
-    } else if (effect->kind == SK_EFFECT_QUERY) { // its request is the height that it must see, plus one
-        require(w, w->cheat || p->machine.position + 1 >= effect->query.request, "a read was stale");
+    } else if (effect->kind ==
+               SK_EFFECT_QUERY) { // its request names a height plus one, and a write of this node, to see
+        require(w, w->cheat || p->machine.position + 1 >= (uint32_t)effect->query.request, "a read was stale");
+        uint32_t own = p->machine.life[p->member] == p->life ? p->machine.number[p->member] : 0;
+        require(w, own >= effect->query.request >> 32, "a read overtook a write");
         p->reads_open--;
     }
 }
@@ -387,7 +390,8 @@ static void act(world *w, miner_node *p)
     w->totals->requests++;
     if (chance(w, 5)) {
         p->reads_open++;
-        step(w, p, (sk_event){.kind = SK_EVENT_READ, .read.request = w->applied_top + 1});
+        step(w, p,
+             (sk_event){.kind = SK_EVENT_READ, .read.request = (uint64_t)p->submitted << 32 | (w->applied_top + 1)});
         machine fork = p->machine;
         sk_buffer batch = {0};
         for (; !w->broken && w->protocol->mining->batch(p->replica, fork.position + 1, &batch); sk_buffer_clear(&batch))
@@ -458,11 +462,11 @@ static void populate(world *w)
         sk_ring_init(&p->held, sizeof(parcel));
         for (unsigned k = 0; k < NODES_MAX; k++) sk_ring_init(&p->in[k], sizeof(parcel));
     }
-    bool short_log = !w->cheat && chance(w, 2);
+    w->short_log = chance(w, 2);
     w->limits = (sk_limits){.window_bytes_max = 8192,
                             .message_bytes_max = chance(w, 2) ? 512 : 1 << 20,
                             .pending_max = 1 << 16,
-                            .log_entries_max = short_log ? 10 : HEIGHT_MAX,
+                            .log_entries_max = w->short_log ? 10 : HEIGHT_MAX,
                             .log_bytes_max = 1 << 30};
     w->delay = draw(w, block_time / 2);
     w->loss = chance(w, 3) ? (unsigned)draw(w, 10) : 0;
@@ -475,25 +479,38 @@ static void heal_and_judge(world *w)
         if (!is_honest(w, p) && p->replica) crash(w, p);
         if (!p->replica) p->start_at = is_honest(w, p) ? w->now : SK_NEVER;
     }
+    // A snapshot needs the signatures of both others. So one half of the cheat comes back: if all are to go on, the one
+    // that has the blocks.
+    if (w->cheat && w->short_log) {
+        miner_node *one = &w->list[0], *other = &w->list[w->members];
+        bool first = w->conflict ? chance(w, 2) : one->applied_max > other->applied_max;
+        (first ? one : other)->start_at = w->now;
+    }
+    w->healed = true;
     partition(w, false);
     w->loss = 0;
     bool silent = run_until(w, w->now + 5000 * block_time);
     require(w, silent, "after healing it does not fall silent");
-    unsigned halted = 0;
+    unsigned halted = 0, disputes = 0;
     for (miner_node *p = w->list; p < w->list + w->count && !w->broken; p++) {
         if (!is_honest(w, p)) continue;
         sk_status status = w->protocol->status(p->replica);
         halted += status.role == SK_ROLE_HALTED;
-        require(w, !w->conflict || (status.role == SK_ROLE_HALTED && status.why), "a conflict was not reported");
-        if (status.role == SK_ROLE_HALTED) continue;
+        sk_mining_facts facts;
+        w->protocol->mining->facts(p->replica, &facts);
+        bool disputed = w->short_log && facts.disputed_by;
+        disputes += disputed;
+        if ((status.role == SK_ROLE_HALTED && status.why) || disputed) continue;
+        require(w, !w->conflict, "a conflict was not reported");
         bool ended =
             !p->submitted || (p->machine.life[p->member] == p->life && p->machine.number[p->member] == p->submitted);
         require(w, ended && !p->reads_open && !status.why, "after healing a request does not end");
         require(w, p->machine.position == w->applied_top, "after healing a node stays behind");
     }
-    require(w, w->cheat || !halted, "honest members halted");
+    require(w, w->cheat || !(halted + disputes), "honest members halted");
     w->totals->conflicts += w->conflict;
     w->totals->halts += halted > 0;
+    w->totals->disputes += disputes && !halted;
 }
 
 const char *sim_chain_schedule(uint64_t seed, bool cheat, sim_chain_totals *totals)
@@ -507,7 +524,7 @@ const char *sim_chain_schedule(uint64_t seed, bool cheat, sim_chain_totals *tota
     populate(w);
     partition(w, cheat);
     bool may_lose_disk = !cheat && chance(w, 2);
-    sk_ns end = w->now + (cheat ? draw(w, 40) : 200) * block_time, think = draw(w, 4) * block_time;
+    sk_ns end = w->now + (cheat ? draw(w, w->short_log ? 120 : 40) : 200) * block_time, think = draw(w, 4) * block_time;
     for (sk_ns fault_at = w->now + draw(w, 20 * block_time); w->now < end && !w->broken;) {
         run_until(w, sk_earlier(w->now + draw(w, think), fault_at));
         act(w, &w->list[sk_prng_below(&w->prng, w->count)]);

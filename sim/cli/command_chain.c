@@ -24,9 +24,9 @@ static int run_schedules(uint64_t first, uint64_t last, bool cheat)
     }
     printf("schedules %" PRIu64 " failed %" PRIu64 " conflicts %" PRIu64 " halts %" PRIu64 " requests %" PRIu64
            " blocks %" PRIu64 " reorganisations %" PRIu64 " partitions %" PRIu64 " crashes %" PRIu64
-           " lost-disks %" PRIu64 " snapshots %" PRIu64 " refused %" PRIu64 "\n",
+           " lost-disks %" PRIu64 " snapshots %" PRIu64 " refused %" PRIu64 " disputes %" PRIu64 "\n",
            last - first + 1, failed, all.conflicts, all.halts, all.requests, all.blocks, all.reorganisations,
-           all.partitions, all.crashes, all.lost_disks, all.snapshots, all.refused);
+           all.partitions, all.crashes, all.lost_disks, all.snapshots, all.refused, all.disputes);
     return failed > 0;
 }
 

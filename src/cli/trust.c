@@ -13,7 +13,7 @@ static const sk_flag flags[] = {
     {"--chain", NULL, NULL, "sign: for PROTOCOL chain. The next four are its options"},
     {"--power", NULL, "N,N,...", "of each member, 1 to 16 (default 1)"},
     {"--confirmations", NULL, "N", "blocks until one is final (default 6)"},
-    {"--block-ms", NULL, "N", "the mean time between blocks (default 1000)"},
+    {"--block-ms", NULL, "N", "the mean time between blocks (default 500)"},
     {"--power-min", NULL, "PERCENT", "of the power that mining needs (default 51)"},
     SK_FLAGS_SERVER,
 };

@@ -26,7 +26,10 @@ typedef struct sk_mining_facts {
     uint64_t mined, reorganisations, deepest_reorganisation, refused;
     const char *refused_why; // what did not fit in the last refused block; NULL: there was none
     sk_node_id refused_from;
-    sk_slice evidence[2]; // after a halt: the signed headers that make two different blocks final. Borrowed
+    sk_node_id disputed_by; // a member that has another final history, or says so
+    uint64_t unchecked;     // a final height to which a later snapshot could not be traced back
+    bool compare;           // its data came from a snapshot, and all members are there to compare it with
+    sk_slice evidence[2];   // after a halt: the signed headers that make two different blocks final. Borrowed
     // The newest of the best chain, highest first; then side blocks.
     sk_block_facts blocks[SK_MINING_BLOCKS_SHOWN];
     size_t block_count;

@@ -119,7 +119,7 @@ static const char *read_terms(const sk_genesis *genesis, unsigned count, sk_term
     }
     if (powers.size) return form;
     if (!read_term(genesis->confirmations, 6, 4, 64, &out->confirmations)) return "confirmations is 4 to 64";
-    if (!read_term(genesis->block_ms, 1000, 50, 60000, &out->block_ms)) return "block-ms is 50 to 60000";
+    if (!read_term(genesis->block_ms, 500, 50, 60000, &out->block_ms)) return "block-ms is 50 to 60000";
     return read_term(genesis->power_min, 51, 51, 100, &out->power_min) ? NULL : "power-min is 51 to 100 (percent)";
 }
 

@@ -80,7 +80,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     chain->close(replica);
 
     sk_chain_state state;
-    sk_chain_state_read(input, &state);
+    sk_chain_state_read(input, &state, &(sk_slice){0});
     replica = chain->open(&setup);
     chain->recover(replica, &(sk_record){.kind = SK_RECORD_ENTRY, .number = 1, .payload = input});
     chain->recover(replica, &(sk_record){.kind = SK_RECORD_STATE, .number = 2, .payload = input});

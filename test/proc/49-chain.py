@@ -1,6 +1,6 @@
 # all: three daemons that mine, with restarts
 """A chain space through real daemons with real signatures: its genesis, finality, tentative reads, a ledger, a side without
-enough power, a restart, and a node that has lost its disk."""
+enough power, a restart, a node that has lost its disk, and a restored backup."""
 import shutil
 import signal
 
@@ -108,11 +108,31 @@ def lost_disk(nodes):
     expect(nodes.once(3, ("INCR", "t:count")), 6)
     check('msg="snapshot installed" space=trade' in nodes.log(3), "it needed no snapshot")
     expect(nodes.call(3, "STRLEN", "t:large"), 100_000)
+    wait_for("it compares the snapshot's data with the others'", lambda: 'msg="scrub finished"' in nodes.log(3), 120, 0.1)
+    view = nodes.chain(3)
+    check("different data" not in nodes.log(3) and not view["disputed_by"] and not view["unchecked"], view)
+
+
+def restore(nodes):
+    skein("backup", "--addr", nodes.address(3), nodes.path("backup"))
+    for number in MEMBERS:
+        nodes.end(number)
+    shutil.rmtree(nodes.path(3))
+    skein("restore", nodes.path("backup"), "--dir", nodes.path(3))
+    nodes.start(3)
+    expect(nodes.pipeline(3, [("READMODE", "local"), ("GET", "t:count")])[1], b"6")
+    check(b"restored without its other members" in nodes.chain(3)["why"], nodes.chain(3))
+    check("restored without" in str(nodes.once(3, ("INCR", "t:count"))), "a restored copy takes a write")
+    nodes.call(3, "DBSIZE")
+    skein("export", nodes.path("trade.rdb"), "--stale", "--space", "trade", "--addr", nodes.address(3))
+    with open(nodes.path("trade.rdb"), "rb") as file:
+        check(b"count" in file.read(), "its keys were not saved")
+    expect(nodes.once(3, ("SPACE", "DROP", "trade", "FORCE")), "OK")
 
 
 def main():
     with Miners(3, ("--snapshot-bytes", "64kb", "--request-timeout", "5s")) as nodes:
-        for part in genesis, writes, evidence, alone, lost_disk:
+        for part in genesis, writes, evidence, alone, lost_disk, restore:
             part(nodes)
 
 

@@ -125,6 +125,8 @@ def refused_while_mixed(site, old_number):
         check(refused, f"a wrapped command passes the level: {said}")
         said = str(site.once(number, "SPACE", "CALL", "ledger", "nonce", 1, "TS.ADD", "t", 1, 1))
         check("needs cluster level 3" in said, f"a signed call passes the level: {said}")
+        said = str(site.once(number, "SPACE", "CREATE", "trade", "PREFIX", "t:", "PROTOCOL", "chain"))
+        check(f"node {old_number} runs an older program" in said, f"a chain space passes the level: {said}")
 
 
 def pbft_spaces_hold_series(site):

@@ -39,7 +39,7 @@ void sk_node_run_space_chain(sk_node_call *call)
     sk_mining_facts facts;
     space->protocol->mining->facts(space->replica, &facts);
     const char *why = space->protocol->status(space->replica).why;
-    sk_reply_map(reply, 21);
+    sk_reply_map(reply, 23);
     sk_pair_integer(reply, "tip", facts.tip);
     pair_hex(reply, "tip_hash", &facts.tip_hash, sizeof facts.tip_hash);
     sk_pair_integer(reply, "final", facts.final);
@@ -58,6 +58,8 @@ void sk_node_run_space_chain(sk_node_call *call)
     sk_pair_integer(reply, "refused", facts.refused);
     sk_pair_integer(reply, "refused_from", facts.refused_from);
     sk_pair_text(reply, "refused_why", facts.refused_why ? facts.refused_why : "");
+    sk_pair_integer(reply, "disputed_by", facts.disputed_by);
+    sk_pair_integer(reply, "unchecked", facts.unchecked);
     pair_hex(reply, "evidence", facts.evidence[0].data, facts.evidence[0].size);
     pair_hex(reply, "counter_evidence", facts.evidence[1].data, facts.evidence[1].size);
     reply_blocks(reply, &facts);

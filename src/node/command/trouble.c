@@ -7,6 +7,7 @@
 #include "node/engine/transfer.h"
 #include "node/env/audit_sink.h"
 #include "node/members/wall.h"
+#include "protocol/mining.h"
 
 static const sk_ns look_pause = 1 * SK_S, disk_patience = 2 * SK_S, descriptors_shown = 60 * SK_S;
 static const sk_ns start_patience = 5 * SK_S; // for nodes that start together
@@ -35,6 +36,14 @@ static bool any_space(const sk_node *node, bool (*is)(const sk_space *space))
 static bool is_recovering(const sk_space *space)
 {
     return space->status.recovering;
+}
+
+static bool is_disputed(const sk_space *space)
+{
+    sk_mining_facts facts;
+    if (!space->protocol->mining) return false;
+    space->protocol->mining->facts(space->replica, &facts);
+    return facts.disputed_by != 0;
 }
 
 static bool lacks_snapshot(const sk_space *space)
@@ -119,7 +128,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_disk_hanging: return disk_hangs(node);
     case SK_TROUBLE_snapshot_failing: return sk_troubles_snapshot_fails(node);
     case SK_TROUBLE_file_damaged: return sk_scrub_is_repairing(&node->scrub);
-    case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ;
+    case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ || any_space(node, is_disputed);
     case SK_TROUBLE_refilling:
         return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
     case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;

@@ -9,6 +9,7 @@
 #include "node/engine/offer.h"
 #include "node/members/wall.h"
 #include "redis/notice.h"
+#include "protocol/mining.h"
 
 typedef struct held_send {
     uint64_t after;
@@ -158,6 +159,21 @@ void sk_engine_refuse_waiting(sk_engine *engine, int why)
     }
 }
 
+static void note_doubts(sk_engine *engine)
+{
+    const sk_space *space = &engine->space;
+    sk_mining_facts facts;
+    space->protocol->mining->facts(space->replica, &facts);
+    engine->all->damage_suspected |= facts.compare; // the scrub compares the replicas
+    if (facts.disputed_by)
+        sk_log(engine->env->sink, SK_LOG_ERROR, "msg=\"a member disputes what is final\" space=%s member=%u",
+               space->name, facts.disputed_by);
+    if (facts.unchecked)
+        sk_log(engine->env->sink, SK_LOG_WARN,
+               "msg=\"a snapshot could not be traced back to what was final here\" space=%s height=%llu", space->name,
+               (unsigned long long)facts.unchecked);
+}
+
 static void on_status(sk_engine *engine)
 {
     sk_space *space = &engine->space;
@@ -172,6 +188,7 @@ static void on_status(sk_engine *engine)
                status.leader, (unsigned long long)status.epoch, status.why ? " why=" : "",
                status.why ? status.why : "");
     }
+    if (space->protocol->mining) note_doubts(engine);
     if (space->protocol->mining && status.role == SK_ROLE_HALTED && sk_space_leads(space))
         sk_log(engine->env->sink, SK_LOG_ERROR, "msg=\"space halted\" space=%s why=\"%s\"", space->name, status.why);
     if (status.copies != space->status.copies && status.role == SK_ROLE_LEADER)

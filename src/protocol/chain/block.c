@@ -167,7 +167,7 @@ void sk_chain_state_write(sk_buffer *out, const sk_chain_state *state)
     }
 }
 
-bool sk_chain_state_read(sk_slice bytes, sk_chain_state *out)
+bool sk_chain_state_read(sk_slice bytes, sk_chain_state *out, sk_slice *trails)
 {
     sk_reader reader = sk_reader_make(bytes);
     *out = (sk_chain_state){0};
@@ -181,7 +181,8 @@ bool sk_chain_state_read(sk_slice bytes, sk_chain_state *out)
         out->last[i].life = sk_read_u64(&reader);
         read_into(&reader, &out->last[i].digest, sizeof out->last[i].digest);
     }
-    return sk_reader_done(&reader);
+    *trails = sk_read_bytes(&reader, sk_reader_left(&reader));
+    return !reader.bad;
 }
 
 const char *sk_chain_state_advance(sk_chain_state *state, const sk_chain_header *header, sk_slice body)

@@ -89,7 +89,7 @@ bool sk_chain_header_read(sk_reader *reader, sk_chain_header *out);             
 void sk_chain_bundle_write(sk_buffer *out, const sk_trust *trust, const sk_chain_bundle *bundle); // signs it
 bool sk_chain_bundle_read(sk_reader *reader, sk_chain_bundle *out);
 void sk_chain_state_write(sk_buffer *out, const sk_chain_state *state);
-bool sk_chain_state_read(sk_slice bytes, sk_chain_state *out);
+bool sk_chain_state_read(sk_slice bytes, sk_chain_state *out, sk_slice *trails); // which follow it (trail.c)
 
 // ---- Work ----
 

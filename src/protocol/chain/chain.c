@@ -25,8 +25,10 @@ static sk_replica *open_replica(const sk_setup *setup)
     sk_ring_init(&r->orphans, sizeof(sk_chain_block *));
     sk_ring_init(&r->outbox.reads, sizeof(uint64_t));
     for (unsigned i = 0; i < SK_GENESIS_MEMBERS_MAX; i++) sk_ring_init(&r->members[i].pool, sizeof(sk_chain_pooled));
-    if (r->snapshot && !sk_chain_state_read(setup->recovery.snapshot_seats, &r->base))
+    sk_slice trails = {0};
+    if (r->snapshot && !sk_chain_state_read(setup->recovery.snapshot_seats, &r->base, &trails))
         r->halted = "it was restored without its other members: copy its keys with READMODE local";
+    sk_buffer_append_slice(&r->trails, trails);
     if (setup->witness) r->halted = "this node is a witness";
     r->base.point.height = r->snapshot;
     return (sk_replica *)r;
@@ -48,6 +50,7 @@ static void close_replica(sk_replica *replica)
     sk_buffer_deinit(&r->outbox.requests);
     sk_buffer_deinit(&r->miner.body);
     sk_buffer_deinit(&r->proof);
+    sk_buffer_deinit(&r->trails);
     sk_buffer_deinit(&r->evidence[0]);
     sk_buffer_deinit(&r->evidence[1]);
     sk_buffer_deinit(&r->snapshot_state);
@@ -219,7 +222,7 @@ static void on_receive(sk_chain_replica *r, const sk_event *event)
     case SK_CHAIN_BLOCKS: sk_chain_on_blocks(r, from, &message); break;
     case SK_CHAIN_STATUS: sk_chain_on_status(r, from, &message, event->receive.arrived); break;
     case SK_CHAIN_ASK: sk_chain_on_ask(r, from, &message, event->receive.arrived); break;
-    case SK_CHAIN_PROOF: sk_chain_on_proof(r, &message); break;
+    case SK_CHAIN_PROOF: sk_chain_on_proof(r, from, &message); break;
     case SK_CHAIN_NEED_STATE: sk_chain_on_need_state(r, from, &message); break;
     case SK_CHAIN_CHECKPOINT: sk_chain_on_checkpoint(r, from, &message); break;
     case SK_CHAIN_SEND_STATE: sk_chain_on_send_state(r, from, &message); break;
@@ -340,8 +343,11 @@ static void facts(const sk_replica *replica, sk_mining_facts *out)
                              .refused = r->counts.refused,
                              .refused_why = r->counts.refused_why,
                              .refused_from = r->counts.refused_from,
+                             .unchecked = r->unchecked,
+                             .compare = r->data == SK_CHAIN_COMPARABLE,
                              .evidence = {sk_buffer_slice(&r->evidence[0]), sk_buffer_slice(&r->evidence[1])}};
     for (unsigned i = 0; i < r->trust->count; i++) {
+        if (r->members[i].disputes) out->disputed_by = r->trust->nodes[i];
         out->pool_bundles += r->members[i].pool.count;
         out->pool_bytes += r->members[i].pool_size;
     }

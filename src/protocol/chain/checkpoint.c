@@ -27,11 +27,11 @@ void sk_chain_on_snapshot_taken(sk_chain_replica *r, const sk_event *event)
     r->snapshot = event->snapshot.position;
     sk_buffer_clear(&r->snapshot_state);
     sk_chain_state_write(&r->snapshot_state, sk_chain_state_at(r, r->snapshot));
+    sk_chain_trails_write(r, sk_chain_state_at(r, r->snapshot), &r->snapshot_state);
     r->members[r->self].checkpoint = (sk_chain_checkpoint){.point = {r->snapshot, *event->snapshot.digest},
                                                            .size = event->snapshot.size,
                                                            .state = sk_digest_of(sk_buffer_slice(&r->snapshot_state))};
-    while (r->base.point.height < r->snapshot && r->log_size > r->limits.window_bytes_max / 2)
-        sk_chain_tree_drop_first(r);
+    sk_chain_tree_shorten(r, r->snapshot, r->limits.window_bytes_max / 2);
 }
 
 // ---- Serving ----
@@ -81,6 +81,7 @@ static unsigned signers_of(const sk_chain_replica *r, const sk_chain_checkpoint 
 
 // These count as if they had signed. They may have been part of the only majority that has the state, and then the
 // others would wait for ever. So a member that has lost its disk is as bad as a cheat, until it has caught up.
+// The node compares its data with all members then (sync.c).
 static unsigned without_records(const sk_chain_replica *r)
 {
     unsigned members = 0;
@@ -88,19 +89,6 @@ static unsigned without_records(const sk_chain_replica *r)
         if (r->members[i].reported && r->members[i].recovering) members |= 1u << i;
     }
     return members;
-}
-
-// Without the blocks between, this is all that can be told: it must not lack a block or bundle that is final here.
-static bool could_follow(const sk_chain_replica *r, const sk_chain_state *later)
-{
-    const sk_chain_state *final = sk_chain_state_at(r, r->final.height);
-    for (unsigned i = 0; i < r->trust->count; i++) {
-        const sk_chain_last *ours = &final->last[i], *theirs = &later->last[i];
-        if (later->mined[i] < final->mined[i] || theirs->number < ours->number) return false;
-        if (later->mined[i] <= final->point.height && later->mined[i] != final->mined[i]) return false;
-        if (theirs->number == ours->number && !sk_digest_equal(&theirs->digest, &ours->digest)) return false;
-    }
-    return true;
 }
 
 static bool has_source(const sk_chain_replica *r)
@@ -132,9 +120,10 @@ static void choose_source(sk_chain_replica *r, const sk_chain_checkpoint *checkp
 void sk_chain_on_checkpoint(sk_chain_replica *r, unsigned from, const sk_chain_message *message)
 {
     sk_chain_state state;
+    sk_slice trails;
     sk_signature signature;
     if (!r->transfer.needed || has_source(r) || message->point.height <= r->final.height) return;
-    if (!sk_chain_state_read(message->bytes, &state) || state.point.height != message->point.height) return;
+    if (!sk_chain_state_read(message->bytes, &state, &trails) || state.point.height != message->point.height) return;
     if (message->more.size != sizeof signature) return;
     memcpy(&signature, message->more.data, sizeof signature);
     sk_chain_checkpoint checkpoint = {message->point, message->number, sk_digest_of(message->bytes)};
@@ -142,9 +131,10 @@ void sk_chain_on_checkpoint(sk_chain_replica *r, unsigned from, const sk_chain_m
     if (!sk_trust_verify(r->trust, from, SK_PURPOSE_CHECKPOINT, statement_of(&checkpoint, room), &signature)) return;
     r->members[from].checkpoint = checkpoint;
     unsigned signers = signers_of(r, &checkpoint);
-    if (!sk_chain_are_enough(r, signers | without_records(r))) return;
-    if (could_follow(r, &state)) choose_source(r, &checkpoint, signers);
-    else sk_chain_halt(r, SK_CHAIN_CONFLICT);
+    bool contradicts = sk_chain_descent_of(r, &state, trails) == SK_CHAIN_CONTRADICTS;
+    if (contradicts && sk_chain_are_enough(r, signers)) sk_chain_halt(r, SK_CHAIN_CONFLICT);
+    else if (contradicts) sk_chain_dispute(r, from);
+    else if (sk_chain_are_enough(r, signers | without_records(r))) choose_source(r, &checkpoint, signers);
 }
 
 void sk_chain_transfer_tick(sk_chain_replica *r)
@@ -164,13 +154,19 @@ void sk_chain_transfer_tick(sk_chain_replica *r)
 void sk_chain_on_snapshot_received(sk_chain_replica *r, sk_slice bytes)
 {
     sk_chain_state state;
-    if (!sk_chain_state_read(bytes, &state) || state.point.height <= r->applied) {
+    sk_slice trails;
+    if (!sk_chain_state_read(bytes, &state, &trails) || state.point.height <= r->applied) {
         sk_chain_halt(r, "members with half of the power have signed a malformed snapshot");
         return;
     }
     bool held = sk_chain_holds(r, &state.point);
-    bool conflict = !held && state.point.height <= r->final.height;
-    if (!held) sk_chain_tree_reset(r, &state);
+    enum sk_chain_descent descent = held ? SK_CHAIN_CONTINUES : sk_chain_descent_of(r, &state, trails);
+    bool conflict = descent == SK_CHAIN_CONTRADICTS || (!held && state.point.height <= r->final.height);
+    if (descent == SK_CHAIN_UNCHECKED) {
+        r->unchecked = r->final.height;
+        sk_effects_add(r->out, SK_EFFECT_STATUS);
+    }
+    if (!held) sk_chain_tree_reset(r, &state, trails);
     if (!held || state.point.height > r->final.height) {
         r->final = state.point;
         sk_buffer_clear(&r->proof);
@@ -181,6 +177,7 @@ void sk_chain_on_snapshot_received(sk_chain_replica *r, sk_slice bytes)
     r->transfer.needed = r->miner.fresh = false;
     r->waiting_since = r->now;
     r->doublings = 0;
+    r->data = SK_CHAIN_TAKEN;
     r->news = true;
     if (conflict) {
         sk_chain_halt(r, SK_CHAIN_CONFLICT);

@@ -38,11 +38,13 @@ void sk_chain_finalise_under(sk_chain_replica *r, const sk_chain_state *tip)
 
 // ---- Conflicts ----
 
+// Also without any, so that the receiver learns of the conflict.
 void sk_chain_send_evidence(sk_chain_replica *r, unsigned to)
 {
-    if (!r->evidence[0].size) return;
+    if (!r->running && (!r->halted || strcmp(r->halted, SK_CHAIN_CONFLICT) != 0)) return;
     sk_chain_send(r, to,
                   &(sk_chain_message){.kind = SK_CHAIN_PROOF,
+                                      .flags = SK_CHAIN_DISPUTES,
                                       .bytes = sk_buffer_slice(&r->evidence[0]),
                                       .more = sk_buffer_slice(&r->evidence[1])});
 }
@@ -55,9 +57,22 @@ void sk_chain_halt(sk_chain_replica *r, const char *why)
     sk_chain_send_evidence(r, SK_CHAIN_ALL);
 }
 
+// Rule 10. Once blocks are dropped, only one side may be able to see a conflict, and cannot prove it. If a member's word
+// were enough for a halt, a cheat would need no more than that.
+void sk_chain_dispute(sk_chain_replica *r, unsigned member)
+{
+    if (r->members[member].disputes) return;
+    r->members[member].disputes = true;
+    r->members[member].reported = false;
+    sk_chain_send_evidence(r, 1u << member);
+    if (!(r->disputes_told >> member & 1)) sk_effects_add(r->out, SK_EFFECT_STATUS);
+    r->disputes_told |= 1u << member;
+}
+
 // The proof of one of our final blocks. Nothing if a snapshot has replaced its headers.
 static void prove(const sk_chain_replica *r, uint64_t height, sk_buffer *out)
 {
+    if (height < r->base.point.height) return;
     if (height == r->base.point.height && height < r->final.height) height++; // which names its parent
     // Any block was final before its chain had grown by this much.
     uint64_t end = height + SK_CHAIN_WINDOW + r->trust->terms.confirmations + SK_GENESIS_MEMBERS_MAX;
@@ -72,19 +87,13 @@ static bool differ(const sk_chain_point *a, const sk_chain_point *b)
     return a->height == b->height && !sk_chain_same(a, b);
 }
 
-static bool is_ruled_out(const sk_chain_replica *r, const sk_chain_point *point)
-{
-    return point->height && point->height >= r->base.point.height && point->height <= r->final.height &&
-           !sk_chain_holds(r, point);
-}
-
 static void take_proof(sk_chain_replica *r, sk_slice proof)
 {
     sk_chain_header header;
     if (!r->running || !first_header(proof, &header)) return;
-    const sk_chain_point *lost = is_ruled_out(r, &header.point)    ? &header.point
-                                 : is_ruled_out(r, &header.parent) ? &header.parent
-                                                                   : NULL;
+    const sk_chain_point *lost = sk_chain_is_ruled_out(r, &header.point)    ? &header.point
+                                 : sk_chain_is_ruled_out(r, &header.parent) ? &header.parent
+                                                                            : NULL;
     bool is_news = header.point.height > r->final.height && sk_chain_find(r, &header.point);
     if ((!lost && !is_news) || !(proof.size = sk_chain_proof_size(r->trust, proof))) return;
     if (lost) {
@@ -111,10 +120,11 @@ static void take_evidence(sk_chain_replica *r, sk_slice one, sk_slice other)
     sk_chain_halt(r, SK_CHAIN_CONFLICT);
 }
 
-void sk_chain_on_proof(sk_chain_replica *r, const sk_chain_message *message)
+void sk_chain_on_proof(sk_chain_replica *r, unsigned from, const sk_chain_message *message)
 {
     take_evidence(r, message->bytes, message->more);
     take_proof(r, message->bytes);
+    if (r->running && (message->flags & SK_CHAIN_DISPUTES)) sk_chain_dispute(r, from);
 }
 
 // ---- Applying ----

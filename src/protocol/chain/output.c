@@ -89,6 +89,7 @@ void sk_chain_write_batch(const sk_chain_replica *r, const sk_chain_block *block
 {
     sk_buffer state = {0};
     sk_chain_state_write(&state, &block->state);
+    sk_chain_trails_write(r, &block->state, &state);
     sk_write_sized(out, sk_buffer_slice(&state));
     sk_buffer_deinit(&state);
     sk_write_varint(out, block->header.time_ms);

@@ -9,6 +9,7 @@
 //    7  a bundle names its predecessor, and leaves the pool when it is applied                 pool.c
 //    8  after losing records, mine only once level with half of the power                      sync.c
 //    9  take a snapshot only if half of the power has signed it, and it contradicts nothing    checkpoint.c
+//   10  a conflict that only one member vouches for is reported, and we do without that member finality.c
 //
 // Rule 2 makes a conflict among honest members improbable, not impossible: one of them would have to go back and forth
 // between two branches. Rule 5 means that each branch needs a majority's attention for nearly every block.
@@ -54,6 +55,7 @@ typedef struct sk_chain_member {
 
     // Unproven. These decide what is sent and when we mine, never what is final.
     bool linked, reported, recovering; // reported: it has sent a STATUS over this link
+    bool disputes;                     // rule 10; until its link changes
     sk_chain_point tip, final;
     uint64_t has;           // the number of our last bundle that it has,
     uint64_t should_have;   // and of our last when we asked
@@ -103,7 +105,8 @@ typedef struct sk_chain_replica {
     sk_buffer proof;       // of the final block; empty after a snapshot
     sk_buffer evidence[2]; // rule 4
     sk_chain_state base;
-    sk_ring log; // sk_chain_block *
+    sk_buffer trails; // of the base
+    sk_ring log;      // sk_chain_block *
     size_t log_size;
     uint64_t records, durable; // record numbers
 
@@ -124,6 +127,13 @@ typedef struct sk_chain_replica {
     sk_ns repair_at;
     sk_ns waiting_since; // the last progress, or the last moment without work that could be done
     enum sk_role told;
+    enum {
+        SK_CHAIN_OWN,
+        SK_CHAIN_TAKEN,
+        SK_CHAIN_COMPARABLE
+    } data;                 // TAKEN: from a snapshot, while some member is away
+    unsigned disputes_told; // members
+    uint64_t unchecked;     // our final height when we last took a snapshot that could not be traced back to it
     struct {
         uint64_t mined, reorganisations, deepest, refused;
         const char *refused_why;
@@ -217,14 +227,22 @@ const sk_chain_state *sk_chain_find(const sk_chain_replica *r, const sk_chain_po
 void sk_chain_tree_add(sk_chain_replica *r, sk_chain_block *block); // takes it; its parent is final or above
 void sk_chain_tree_headers(const sk_chain_replica *r, uint64_t from, const sk_chain_point *to, sk_buffer *out);
 void sk_chain_tree_choose(sk_chain_replica *r); // rule 1, after blocks were added or the final block has moved
-void sk_chain_tree_drop_first(sk_chain_replica *r);
-void sk_chain_tree_reset(sk_chain_replica *r, const sk_chain_state *base);
+void sk_chain_tree_shorten(sk_chain_replica *r, uint64_t height_max, size_t size_max);
+void sk_chain_tree_reset(sk_chain_replica *r, const sk_chain_state *base, sk_slice trails);
 void sk_chain_recover_block(sk_chain_replica *r, sk_slice payload);
+
+// ---- trail.c: hashes that outlive their blocks ----
+
+enum sk_chain_descent { SK_CHAIN_CONTINUES, SK_CHAIN_CONTRADICTS, SK_CHAIN_UNCHECKED }; // our final block
+enum sk_chain_descent sk_chain_descent_of(const sk_chain_replica *r, const sk_chain_state *later, sk_slice trails);
+void sk_chain_trails_write(const sk_chain_replica *r, const sk_chain_state *state, sk_buffer *out); // of the best chain
+bool sk_chain_is_ruled_out(const sk_chain_replica *r, const sk_chain_point *point); // another is final at its height
 
 // ---- finality.c ----
 
 void sk_chain_finalise_under(sk_chain_replica *r, const sk_chain_state *tip); // what this branch makes final
-void sk_chain_on_proof(sk_chain_replica *r, const sk_chain_message *message);
+void sk_chain_dispute(sk_chain_replica *r, unsigned member);
+void sk_chain_on_proof(sk_chain_replica *r, unsigned from, const sk_chain_message *message);
 void sk_chain_halt(sk_chain_replica *r, const char *why);
 void sk_chain_send_evidence(sk_chain_replica *r, unsigned to);
 void sk_chain_apply(sk_chain_replica *r);

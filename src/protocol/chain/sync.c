@@ -22,7 +22,7 @@ void sk_chain_on_link(sk_chain_replica *r, unsigned member, bool up)
 {
     if (r->members[member].linked == up) return;
     r->members[member].linked = up;
-    r->members[member].reported = false;
+    r->members[member].reported = r->members[member].disputes = false;
     r->members[member].helped_at = 0;
     if (up && r->running) send_status(r, member, SK_CHAIN_ASKS);
     else if (up) sk_chain_send_evidence(r, 1u << member);
@@ -46,6 +46,10 @@ static void note_help(const sk_chain_replica *r, sk_chain_member *member, size_t
 void sk_chain_on_status(sk_chain_replica *r, unsigned from, const sk_chain_message *message, sk_ns arrived)
 {
     sk_chain_member *member = &r->members[from];
+    if (member->disputes) {
+        sk_chain_send_evidence(r, 1u << from);
+        return;
+    }
     if (!sk_chain_same(&member->tip, &message->point)) r->doublings = 0;
     member->reported = member->linked;
     member->recovering = message->flags & SK_CHAIN_RECOVERING;
@@ -158,10 +162,14 @@ static void repair(sk_chain_replica *r, unsigned different)
 void sk_chain_sync_advance(sk_chain_replica *r)
 {
     if (r->recovering) rejoin(r);
+    if (r->data == SK_CHAIN_TAKEN && sk_chain_reachable(r) == (sk_chain_others(r) | 1u << r->self)) {
+        r->data = SK_CHAIN_COMPARABLE;
+        sk_effects_add(r->out, SK_EFFECT_STATUS);
+    }
     unsigned different = 0;
     bool behind = false;
     for (unsigned i = 0; i < r->trust->count; i++) {
-        if (!r->members[i].linked) continue;
+        if (!r->members[i].linked || r->members[i].disputes) continue;
         if (r->news) send_status(r, i, 0);
         if (!is_level(r, &r->members[i])) different |= 1u << i;
         behind |= is_ahead(r, &r->members[i]);

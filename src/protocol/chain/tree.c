@@ -66,20 +66,30 @@ static sk_chain_block *log_pop(sk_chain_replica *r)
     return block;
 }
 
-void sk_chain_tree_drop_first(sk_chain_replica *r)
+void sk_chain_tree_shorten(sk_chain_replica *r, uint64_t height_max, size_t size_max)
 {
-    sk_chain_block *block = sk_chain_blocks_take(&r->log, 0);
-    r->log_size -= sizeof *block + block->size;
-    r->base = block->state;
-    sk_free(block);
+    uint64_t height = r->base.point.height;
+    while (height < height_max && r->log_size > size_max)
+        r->log_size -= sizeof(sk_chain_block) + sk_chain_logged(r, ++height)->size;
+    sk_buffer trails = {0};
+    sk_chain_trails_write(r, sk_chain_state_at(r, height), &trails);
+    sk_buffer_deinit(&r->trails);
+    r->trails = trails;
+    while (r->base.point.height < height) {
+        sk_chain_block *block = sk_chain_blocks_take(&r->log, 0);
+        r->base = block->state;
+        sk_free(block);
+    }
 }
 
-void sk_chain_tree_reset(sk_chain_replica *r, const sk_chain_state *base)
+void sk_chain_tree_reset(sk_chain_replica *r, const sk_chain_state *base, sk_slice trails)
 {
     sk_chain_blocks_clear(&r->log);
     sk_chain_blocks_clear(&r->side);
     r->log_size = 0;
     r->base = *base;
+    sk_buffer_clear(&r->trails);
+    sk_buffer_append_slice(&r->trails, trails);
 }
 
 // TRUNCATE needs no handling: a block at its height follows it. One that does not continue the log belongs to a chain
