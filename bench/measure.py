@@ -131,6 +131,16 @@ class Directory:
             shutil.rmtree(self.path, ignore_errors=True)
 
 
+def busy_processors(seconds=1.0):
+    """Right now: the load average would still show the build, or the part that ran before."""
+    def idle():
+        with open("/proc/stat") as file:
+            return int(file.readline().split()[4]) / os.sysconf("SC_CLK_TCK")
+    before, began = idle(), time.monotonic()
+    time.sleep(seconds)
+    return max(0.0, os.cpu_count() - (idle() - before) / (time.monotonic() - began))
+
+
 def machine(directory):
     """Facts that a figure needs to be worth anything."""
     model = "unknown processor"
@@ -143,7 +153,7 @@ def machine(directory):
         memory_gib = int(file.readline().split()[1]) / (1 << 20)
     kind, _ = filesystem(os.path.realpath(directory))
     return {"processors": os.cpu_count(), "model": model, "memory_gib": round(memory_gib, 1), "kernel": platform.release(),
-            "filesystem": kind, "date": time.strftime("%Y-%m-%d"), "load_at_start": os.getloadavg()[0]}
+            "filesystem": kind, "date": time.strftime("%Y-%m-%d"), "load_at_start": busy_processors()}
 
 
 NOT_QUIET = "**the machine was not quiet**"
@@ -152,7 +162,7 @@ NOT_QUIET = "**the machine was not quiet**"
 def machine_text(facts):
     text = (f"{facts['processors']} × {facts['model']}, {facts['memory_gib']} GiB, Linux {facts['kernel'].split('-')[0]}, "
             f"{facts['filesystem']}")
-    if facts["load_at_start"] > 0.5:
+    if facts["load_at_start"] > 0.2:
         text += f"; {NOT_QUIET} (load {facts['load_at_start']:.1f} at the start)"
     return text
 
@@ -213,7 +223,7 @@ def finish(arguments, name, text, raw):
     if arguments.dry:
         return 0
     if NOT_QUIET in text:
-        say("not written: the machine was busy; run it again when the load has fallen to 0.5")
+        say("not written: the machine was busy; run it again when nothing else runs")
         return 1
     write_section(name, text)
     return 0
