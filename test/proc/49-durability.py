@@ -129,8 +129,12 @@ def alter_and_stop(ground):
     with ground.client(1) as client:
         check(client.call("SPACE", "ALTER", "g", "DURABILITY", "ALWAYS") == "OK", "ALTER")
         wait_for("it is known", lambda: info(client, "g")[b"loss_window"] == b"none")
+        ground.act("cut", 1)  # so that only its own disk can bring the write back
+        ground.act("cut", 2)
         client.call("SET", "g/safe", "1")
-        check(info(client, "g")[b"not_synced"] == 0, "on disk before the answer")
+    again(ground, 1, "kill")
+    with ground.client(1) as client:
+        check(client.call("GET", "g/safe") == b"1", "on disk before the answer")
 
 
 def main():
