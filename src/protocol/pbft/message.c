@@ -21,6 +21,7 @@ static const struct {
     [SK_PBFT_NEED_STATE] = {"need-state", PROGRESS, SK_MESSAGE_DATA},
     [SK_PBFT_CHECKPOINT] = {"checkpoint", POINT | NUMBER | SIGNATURE, SK_MESSAGE_DATA},
     [SK_PBFT_SEND_STATE] = {"send-state", POINT, SK_MESSAGE_DATA},
+    [SK_PBFT_ABSTAIN] = {"abstain", NUMBER, SK_MESSAGE_HEARTBEAT},
 };
 
 // Views, positions and times stay far from overflow.

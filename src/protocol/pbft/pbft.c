@@ -186,6 +186,7 @@ static void on_receive(sk_pbft_replica *r, const sk_event *event)
     case SK_PBFT_NEED_STATE: sk_pbft_on_need_state(r, from, &message); break;
     case SK_PBFT_CHECKPOINT: sk_pbft_on_checkpoint(r, from, &message); break;
     case SK_PBFT_SEND_STATE: sk_pbft_on_send_state(r, from, &message); break;
+    case SK_PBFT_ABSTAIN: r->members[from].abstains = message.number; break;
     case SK_PBFT_KIND_END: SK_UNREACHABLE();
     }
 }

@@ -60,6 +60,7 @@ typedef struct sk_pbft_member {
     // Unproven. These only decide what is sent.
     bool linked, reported; // reported: it has sent a STATUS over this link
     uint64_t view, committed;
+    uint64_t abstains; // a view that it will not lead; shortens the wait for it
     sk_ns heard, round_trip, bulk_at, help_at;
     sk_pbft_point asked; // its newest ASK,
     uint64_t asked_above;

@@ -11,10 +11,17 @@ static void restart_timers(sk_pbft_replica *r)
     }
 }
 
+// Only such a primary is given ever more time.
+static bool primary_may_be_slow(const sk_pbft_replica *r)
+{
+    const sk_pbft_member *primary = &r->members[sk_pbft_primary_of(r, r->view)];
+    return primary->linked && primary->abstains != r->view;
+}
+
 void sk_pbft_enter(sk_pbft_replica *r, uint64_t view)
 {
     SK_ASSERT(view > r->view);
-    bool was_slow = r->members[sk_pbft_primary_of(r, r->view)].linked;
+    bool was_slow = primary_may_be_slow(r);
     if (was_slow && r->doublings < SK_PBFT_DOUBLINGS_MAX) r->doublings++;
     r->view = view;
     r->left = r->mute = r->has_base = r->outbox.sent = false;
@@ -144,7 +151,6 @@ sk_ns sk_pbft_view_deadline(const sk_pbft_replica *r)
     for (unsigned i = 0; i < r->trust->count; i++) {
         if (sk_pbft_is_due(r, i) && r->members[i].slot.since < since) since = r->members[i].slot.since;
     }
-    if (r->members[sk_pbft_primary_of(r, r->view)].linked)
-        return since == SK_NEVER ? SK_NEVER : since + sk_pbft_timeout(r);
+    if (primary_may_be_slow(r)) return since == SK_NEVER ? SK_NEVER : since + sk_pbft_timeout(r);
     return since == SK_NEVER ? r->stalled_since + r->timing.election_max : since + r->timing.election_min / 4;
 }
