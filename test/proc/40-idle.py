@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import time
 
-from harness import bytes_written, check, cpu_seconds, figure, LONG, memory_kib, Playground, run, SKEIND, wakeups
+from harness import bytes_written, check, cpu_seconds, figure, LONG, memory_kib, Playground, run, SKEIND, wait_for, wake_rates
 
 SECONDS = 60 if LONG else 10
 
@@ -21,39 +21,52 @@ def stripped_size():
     return size
 
 
-def leads_any_space(ground, number):
-    """The system space may have another leader than the default space."""
+def leads(ground, number):
     with ground.client(number) as client:
-        return b"role=leader" in client.call("INFO", "skein")
+        return client.call("INFO", "skein").count(b"role=leader")
+
+
+def settle(ground, leaders):
+    """Left to itself, a cluster gives its two spaces one leader or two, and their follower hears one heartbeat or two."""
+    def placed():
+        for space, leader in leaders.items():
+            for number in set(ground.numbers) - {leader}:
+                with ground.client(number) as client:
+                    client.pipeline([("NODE", "TRANSFER", leader, space)])
+        time.sleep(0.3)
+        return all(leads(ground, number) == list(leaders.values()).count(number) for number in ground.numbers)
+    ground.leader()
+    with ground.client(1) as client:
+        for i in range(100):
+            client.call("SET", f"idle:{i}", "x")
+    wait_for("the leaders are where they were sent", placed, 60)
 
 
 def main():
     size = stripped_size()
     figure("skeind, stripped:", f"{size / 1024:.0f} KiB")
     check(size <= 3 << 20, "the binary is over 3 MiB")
-    with Playground(interval=0) as ground:
-        leader = ground.leader()
-        with ground.client(1) as client:
-            for i in range(100):
-                client.call("SET", f"idle:{i}", "x")
+    with Playground(interval=0) as one, Playground(interval=0) as two:
+        settle(one, {"default": 1, "system": 1})
+        settle(two, {"default": 1, "system": 2})
+        nodes = {"leader": (one, 1), "follower": (one, 2), "other follower": (one, 3),
+                 "leader of default": (two, 1), "leader of system": (two, 2), "follower of two leaders": (two, 3)}
+        pids = {name: ground.pid(number) for name, (ground, number) in nodes.items()}
         time.sleep(5)  # lets it become quiet: that is what is measured
-        nodes = {number: ground.pid(number) for number in ground.numbers}
-        before = {number: (wakeups(pid), bytes_written(pid), cpu_seconds(pid)) for number, pid in nodes.items()}
-        started = time.monotonic()
-        time.sleep(SECONDS)
-        seconds = time.monotonic() - started
-        for number, pid in nodes.items():
-            woken = (wakeups(pid) - before[number][0]) / seconds
-            written = bytes_written(pid) - before[number][1]
-            busy_ms = (cpu_seconds(pid) - before[number][2]) * 1000
-            role = "leader" if leads_any_space(ground, number) else "follower"
-            figure(f"idle {role} (node {number}), {seconds:.0f} s:",
-                   f"{woken:.1f} wake-ups/s (goal: 3), {written} bytes written, {memory_kib(pid) / 1024:.1f} MiB resident, "
-                   f"{busy_ms / seconds:.1f} ms processor a second")
-            check(written == 0, f"node {number} writes while idle")
-            check(woken <= (3 if role == "follower" else 10), f"node {number} wakes {woken:.1f} times a second")
-            check(memory_kib(pid) <= 5 * 1024, f"node {number} takes {memory_kib(pid)} KiB")
-        check(ground.leader() == leader, "the leader changed while nothing happened")
+        before = {name: (bytes_written(pid), cpu_seconds(pid)) for name, pid in pids.items()}
+        rates = wake_rates(pids.values(), SECONDS)
+        for name, pid in pids.items():
+            woken, sleeps = rates[pid]
+            written = bytes_written(pid) - before[name][0]
+            busy_ms = (cpu_seconds(pid) - before[name][1]) * 1000
+            figure(f"idle {name}, {SECONDS} s:",
+                   f"{woken:.1f} wake-ups/s (goal: 3), {sleeps:.1f} sleeps/s, {written} bytes written, "
+                   f"{memory_kib(pid) / 1024:.1f} MiB resident, {busy_ms / SECONDS:.1f} ms processor a second")
+            check(written == 0, f"the {name} writes while idle")
+            check(woken <= 3, f"the {name} wakes {woken:.1f} times a second")
+            check(sleeps <= (10 if "leader" in name else 3), f"the {name} goes to sleep {sleeps:.1f} times a second")
+            check(memory_kib(pid) <= 5 * 1024, f"the {name} takes {memory_kib(pid)} KiB")
+        check(one.leader() == two.leader() == 1, "the leader changed while nothing happened")
 
 
 run(main)

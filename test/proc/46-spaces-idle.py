@@ -3,35 +3,20 @@
 """What idle spaces cost: memory and wake-ups of a node with many, beside what it took with one."""
 import time
 
-from harness import check, figure, LONG, memory_kib, Playground, run, wakeups
+from harness import check, figure, LONG, memory_kib, Playground, run, wake_rates
 
 SPACES = 200 if LONG else 60
 SECONDS = 30 if LONG else 15
-TICK = 0.01
 KIB_A_SPACE = 3 * 1024 / 200
 WAKEUPS_MORE = 1.0
 SLEEPS_MAX = 10  # a second, as for one space in 40-idle.py
 
 
 def measure(ground):
-    """For each node: wake-ups a second, sleeps a second, and memory.
-
-    Whether a thread sleeps between a heartbeat and its reply, microseconds later, is up to the scheduler: the same work is
-    one to four sleeps. So sleeps without a quiet tick between them are one wake-up, as they are for a processor's idle states.
-    """
+    """For each node: wake-ups a second, sleeps a second, and memory."""
     pids = {number: ground.pid(number) for number in ground.numbers}
-    first = {number: wakeups(pid) for number, pid in pids.items()}
-    last, awake, woken = dict(first), dict.fromkeys(pids, False), dict.fromkeys(pids, 0)
-    started = time.monotonic()
-    while time.monotonic() - started < SECONDS:
-        time.sleep(TICK)
-        for number, pid in pids.items():
-            sleeps = wakeups(pid)
-            woken[number] += sleeps != last[number] and not awake[number]
-            awake[number], last[number] = sleeps != last[number], sleeps
-    seconds = time.monotonic() - started
-    return {number: (woken[number] / seconds, (last[number] - first[number]) / seconds, memory_kib(pid, "RssAnon"))
-            for number, pid in pids.items()}
+    rates = wake_rates(pids.values(), SECONDS)
+    return {number: (*rates[pid], memory_kib(pid, "RssAnon")) for number, pid in pids.items()}
 
 
 def main():

@@ -95,6 +95,25 @@ def wakeups(pid):
     return total
 
 
+def wake_rates(pids, seconds):
+    """For each process: its wake-ups and its sleeps, a second.
+
+    Whether a thread sleeps between a heartbeat and its reply, microseconds later, is up to the scheduler: the same work is
+    one to four sleeps. So sleeps without a quiet 10 ms between them are one wake-up, as they are for a processor's idle states.
+    """
+    first = {pid: wakeups(pid) for pid in pids}
+    last, awake, woken = dict(first), dict.fromkeys(pids, False), dict.fromkeys(pids, 0)
+    started = time.monotonic()
+    while time.monotonic() - started < seconds:
+        time.sleep(0.01)
+        for pid in pids:
+            sleeps = wakeups(pid)
+            woken[pid] += sleeps != last[pid] and not awake[pid]
+            awake[pid], last[pid] = sleeps != last[pid], sleeps
+    seconds = time.monotonic() - started
+    return {pid: (woken[pid] / seconds, (last[pid] - first[pid]) / seconds) for pid in pids}
+
+
 @contextlib.contextmanager
 def installing(folder):
     """Tests run side by side: only one at a time may check or install a folder's packages."""
