@@ -71,8 +71,8 @@ static sk_replica_detail detail(const sk_replica *replica)
     return INNER->detail(replica);
 }
 
-const sk_protocol sk_relay = {
-    .name = "relay",
+const sk_protocol sk_zzrelay = {
+    .name = "zzrelay",
     .number = 15,
     .promise = "as the default protocol",
     .refuses = {.group_durability = SK_MUST_SYNC, .no_durability = SK_MUST_KEEP_VOTES},

@@ -4,7 +4,7 @@ rule sees what the first one saw, and a restart changes nothing."""
 import random
 import time
 
-from harness import check, figure, Playground, RespError, run, wait_for
+from harness import check, figure, Playground, RespError, run, SEED, wait_for
 
 KEYS = 200
 SUM = """return function(s)
@@ -163,9 +163,8 @@ def failing_rule(ground):
 
 
 def main():
-    seed = random.randrange(1 << 30)
-    print(f"seed {seed}")
-    draw = random.Random(seed)
+    print(f"seed {SEED}")
+    draw = random.Random(SEED)
     with Playground(interval=0, cuts=True) as ground:
         ground.wait_all_serve()
         with ground.client(1) as client:

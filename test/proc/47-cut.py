@@ -12,7 +12,7 @@ import time
 
 import redis
 
-from harness import check, figure, node_clients, Playground, Resp, run, wait_for
+from harness import check, figure, node_clients, Playground, Resp, run, SEED, wait_for
 
 WRITES = 10000  # a node
 PIPELINE = 500
@@ -187,9 +187,8 @@ def apart(ground, space, write, counts, before, draw):
 
 
 def main():
-    seed = random.randrange(1 << 30)
-    print(f"seed {seed}")
-    draw = random.Random(seed)
+    print(f"seed {SEED}")
+    draw = random.Random(SEED)
     with Playground(interval=0, cuts=True) as ground:
         ground.wait_all_serve()
         with ground.client(1) as client:

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import ROOT, check, figure, run
+from harness import ROOT, SEED, check, figure, run
 
 sys.path.insert(0, os.path.join(ROOT, "test", "nemesis"))
 import cluster
@@ -74,7 +74,7 @@ def power_loses_what_no_sync_covered():
 
 
 def cells_hold():
-    done = subprocess.run([os.path.join(ROOT, "script", "nemesis"), "--cells", "smoke", "--seed", str(random.randrange(1 << 30))],
+    done = subprocess.run([os.path.join(ROOT, "script", "nemesis"), "--cells", "smoke", "--seed", str(SEED)],
                           capture_output=True, text=True)
     print(done.stdout, done.stderr)
     check(done.returncode == 0, f"script/nemesis ended with {done.returncode}")

@@ -2,10 +2,9 @@
 """A node whose k-th allocation or disk call fails: a sample of all k, evenly spread (test/nemesis/every_call.py; the long form, and
 `script/proof --only calls`, take every k)."""
 import os
-import random
 import sys
 
-from harness import LONG, ROOT, check, figure, run
+from harness import LONG, ROOT, SEED, check, figure, run
 
 sys.path.insert(0, os.path.join(ROOT, "test", "nemesis"))
 import every_call
@@ -17,7 +16,7 @@ def main():
     for kind, step in STEPS.items():
         if LONG:
             step = 1
-        found = every_call.run(kind, random.randrange(step), step)
+        found = every_call.run(kind, SEED % step, step)
         outcomes = ", ".join(f"{name} {count}" for name, count in sorted(found["outcomes"].items()))
         figure(f"every {kind} call fails:", f"{found['done']} of {found['cases']} cases ({found['calls']['first']} + "
                                             f"{found['calls']['second']} calls): {outcomes}")

@@ -19,7 +19,7 @@ from harness import BUILD, ROOT, SKEIN, Playground, RespError, check, run, wait_
 sys.path.insert(0, ROOT)
 from tools.mutants.build import Base, shell
 
-RELAY = "src/protocol/relay/relay.c"
+RELAY = "src/protocol/zzrelay/relay.c"
 TIDY = runpy.run_path(f"{ROOT}/script/tidy")
 
 
@@ -87,7 +87,7 @@ def use_in_daemon(copy):
         waiter.send(waiter.encode("ZZAWAIT", "new", 600000) + waiter.encode("DBSIZE"))
         with cluster.client(3) as gone:
             gone.send(gone.encode("ZZAWAIT", "new", 600000))
-        one.call("SPACE", "CREATE", "new", "PREFIX", "n/", "PROTOCOL", "relay")
+        one.call("SPACE", "CREATE", "new", "PREFIX", "n/", "PROTOCOL", "zzrelay")
         check([waiter.read(), waiter.read()] == [1, 0], "the wait ends when its condition holds, ahead of later replies")
         check("as the default protocol" in str(one.call("SPACE", "INFO", "new")), "SPACE INFO shows the row's promise")
         one.call("SET", "n/key", "abc")
@@ -120,12 +120,12 @@ def simulate(simulator, *options):
 
 
 def use_in_simulator(copy):
-    done = simulate(copy.link("skein-sim"), "--protocol", "relay")
+    done = simulate(copy.link("skein-sim"), "--protocol", "zzrelay")
     check(done.returncode == 0, f"the new protocol passes the simulator: {done.stdout[-300:]}")
     (copy.folder / RELAY).write_text(fixture("protocol.c").replace("ABORTS 0", "ABORTS 1"))
     copy.compile(RELAY)
     simulator = copy.link("skein-sim")
-    done = simulate(simulator, "--protocol", "relay")
+    done = simulate(simulator, "--protocol", "zzrelay")
     check(done.returncode == 3 and "relay.c" in done.stderr, "a protocol that aborts fails the simulator")
     check(simulate(simulator).returncode == 0, "the default protocol is not affected")
 
@@ -133,7 +133,7 @@ def use_in_simulator(copy):
 def main():
     with tempfile.TemporaryDirectory(prefix="skein-test.") as folder:
         copy = Copy(folder)
-        add(copy, RELAY, "protocol.c", "src/protocol/protocols.def", "PROTOCOL(relay)")
+        add(copy, RELAY, "protocol.c", "src/protocol/protocols.def", "PROTOCOL(zzrelay)")
         add(copy, "src/protocol/zzflood/flood.c", "leaderless.c", "src/protocol/protocols.def", "PROTOCOL(zzflood)")
         add(copy, "src/redis/family/string.c", "command.c", "src/redis/commands.def",
             'COMMAND("zzbits", 2, READ | FAST, KEY(LOOK), "string", sk_run_zzbits, sk_merge_none, "0.1.0", "Counts bits")')

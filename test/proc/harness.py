@@ -25,6 +25,7 @@ BUILD = os.path.join(ROOT, os.environ.get("SKEIN_BUILD", "build"))
 SKEIN = os.path.join(BUILD, "skein")
 SKEIND = os.path.join(BUILD, "skeind")
 LONG = os.environ.get("SKEIN_LONG") == "1"
+SEED = int(os.environ.get("SKEIN_SEED", random.randrange(1 << 30) if LONG else 1))  # of workloads and faults
 os.environ.setdefault("SKEIN_SECCOMP", "kill")  # a system call that the filter lacks must not go unnoticed
 
 
