@@ -5,6 +5,7 @@
 #include "eval/run.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"
+#include "redis/keyspace/once.h"
 #include "redis/table.h"
 
 // A transaction of at most so many commands, each with its own bound, may be ordered without being tried first.
@@ -62,7 +63,7 @@ bool sk_eval_is_needed(sk_slice request)
         const sk_command *row = row_of(request);
         return row && sk_eval_is_scripting(row);
     }
-    if (sk_transaction_read(request, &transaction) < 0 || transaction.answer != SK_ANSWER_EACH) return false;
+    if (sk_transaction_read(request, &transaction) < 0 || !sk_transaction_is_request(&transaction)) return false;
     sk_slice command;
     for (uint64_t ticket; sk_transaction_next_watch(&transaction, &command, &ticket);) continue;
     if (transaction.count > UNTRIED_COMMANDS_MAX) return true;
@@ -101,6 +102,19 @@ static void run_each(sk_eval_run *run, sk_transaction *transaction, sk_reply *re
     if (!sk_keyspace_admit(run->keyspace, transaction, reply)) return;
     sk_reply_array(reply, transaction->count);
     for (sk_slice command; !run->cancelled && sk_transaction_next(transaction, &command);) run_one(run, command, reply);
+}
+
+static void edit(void *run, sk_metadata_edit change)
+{
+    sk_eval_edit(run, change);
+}
+
+static void run_once(sk_eval_run *run, sk_transaction *entry, sk_reply *reply)
+{
+    sk_once_run once = {.keyspace = run->keyspace, .edit = edit, .owner = run};
+    if (!sk_once_begin(&once, &run->setup->context, entry, reply->out)) return;
+    run_one(run, once.command, reply);
+    if (!run->cancelled) sk_once_end(&once, reply->out);
 }
 
 // An entry without writes, which only says why.
@@ -146,7 +160,8 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
     sk_buffer answer = {0};
     sk_reply reply = {.out = &answer, .resp = setup->context.resp};
     sk_transaction transaction;
-    bool several = sk_transaction_read(request, &transaction) == 0;
+    bool wrapped = sk_transaction_read(request, &transaction) == 0;
+    bool several = wrapped && transaction.answer != SK_ANSWER_ONCE;
     bool verbatim = several && transaction.answer != SK_ANSWER_EACH && transaction.answer != SK_ANSWER_GIVEN;
     if (verbatim) {
         fork->ops->apply(fork, &setup->context, request, &answer);
@@ -154,6 +169,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
         begin_entry(setup, entry, &answer);
         if (sk_prepared_blocks(run.keyspace, request)) sk_buffer_append_text(&answer, SK_REPLY_LOCKED);
         else if (several) run_each(&run, &transaction, &reply);
+        else if (wrapped) run_once(&run, &transaction, &reply);
         else run_one(&run, request, &reply);
     }
     size_t after = fork->ops->memory(fork), change = after > before ? after - before : before - after;

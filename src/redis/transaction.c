@@ -2,8 +2,8 @@
 
 #include "base/error.h"
 #include "base/hash.h"
-#include "redis/command.h"
 #include "redis/pack.h"
+#include "redis/request.h"
 
 void sk_transaction_begin(sk_buffer *out)
 {
@@ -18,10 +18,11 @@ void sk_transaction_add_encoded(sk_buffer *out, sk_slice command)
 
 void sk_transaction_add(sk_buffer *out, size_t argc, const sk_slice *argv)
 {
-    sk_buffer command = {0};
-    sk_command_encode(&command, argc, argv);
-    sk_transaction_add_encoded(out, sk_buffer_slice(&command));
-    sk_buffer_deinit(&command);
+    sk_request request = {.argc = argc, .argv = argv};
+    size_t size = sk_request_size(&request);
+    sk_pack_append(out, size);
+    sk_request_put(sk_buffer_reserve(out, size), &request);
+    out->size += size;
 }
 
 void sk_transaction_end(sk_buffer *out)
@@ -97,7 +98,7 @@ int sk_transaction_read(sk_slice bytes, sk_transaction *out)
         found.count += command.size > 0;
     } while (command.size);
     found.commands = sk_slice_make(begin, (size_t)(rest.data - begin));
-    if (!rest.size || rest.data[0] > SK_ANSWER_MQTT) return SK_EPROTOCOL;
+    if (!rest.size || rest.data[0] > SK_ANSWER_ONCE) return SK_EPROTOCOL;
     found.answer = (enum sk_transaction_answer)rest.data[0];
     rest = sk_slice_make(rest.data + 1, rest.size - 1);
     if (found.answer == SK_ANSWER_EACH && !are_tickets(rest, found.count)) return SK_EPROTOCOL;
@@ -106,8 +107,9 @@ int sk_transaction_read(sk_slice bytes, sk_transaction *out)
     if (found.answer == SK_ANSWER_TICKET && (rest.size || found.count != 1)) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN && (sk_unpack(&rest, &found.seed) != 1 || !rest.size)) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_MQTT && found.count) return SK_EPROTOCOL;
+    if (found.answer == SK_ANSWER_ONCE && found.count != 1) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN) found.reply = rest;
-    else if (found.answer == SK_ANSWER_MQTT) found.step = rest;
+    else if (found.answer == SK_ANSWER_MQTT || found.answer == SK_ANSWER_ONCE) found.step = rest;
     else found.tickets = rest;
     *out = found;
     return 0;

@@ -9,6 +9,7 @@
 //                                    Edits of keyspace/metadata.h may stand among the commands
 //                   SK_ANSWER_STEP: a sized header of commit/step.h, then tickets as for EACH
 //                   SK_ANSWER_MQTT: there are no commands, and the rest is the broker's (mqtt/record.h)
+//                   SK_ANSWER_ONCE: there is one command, and the rest names its call (keyspace/once.h)
 //
 // A watch (keyspace/watch.h) is written as EXISTS of its keys, so whatever looks at an entry's keys finds them.
 //
@@ -18,7 +19,14 @@
 
 #include "protocol/machine.h"
 
-enum sk_transaction_answer { SK_ANSWER_EACH, SK_ANSWER_GIVEN, SK_ANSWER_TICKET, SK_ANSWER_STEP, SK_ANSWER_MQTT };
+enum sk_transaction_answer {
+    SK_ANSWER_EACH,
+    SK_ANSWER_GIVEN,
+    SK_ANSWER_TICKET,
+    SK_ANSWER_STEP,
+    SK_ANSWER_MQTT,
+    SK_ANSWER_ONCE,
+};
 
 // The bound on an EACH reply. A command that would exceed it gets an error instead. Every replica builds the reply, so
 // this must never change.
@@ -32,12 +40,18 @@ typedef struct sk_transaction {
     sk_slice commands; // sk_transaction_next takes them off
     sk_slice reply;    // GIVEN
     sk_slice tickets;  // EACH, STEP
-    sk_slice step;     // STEP: its header. MQTT: the rest
+    sk_slice step;     // STEP: its header. MQTT, ONCE: the rest
 } sk_transaction;
 
 static inline bool sk_is_transaction(sk_slice command)
 {
     return command.size && !command.data[0];
+}
+
+// Is it as a client asked for it? Other kinds have been checked or run by whoever made them.
+static inline bool sk_transaction_is_request(const sk_transaction *transaction)
+{
+    return transaction->answer == SK_ANSWER_EACH || transaction->answer == SK_ANSWER_ONCE;
 }
 
 // Writing: begin, any number of adds, one of the ends.

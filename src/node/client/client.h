@@ -109,6 +109,7 @@ typedef struct sk_reply_slot {
     bool done, silent;
     bool placed;        // a read that is ordered behind writes
     bool locked;        // it waits for a lock (commit/locked.h)
+    bool once;          // the command's own reply comes second in the answer (redis/keyspace/once.h)
     uint32_t receivers; // of a PUBLISH: its reply, in place of SK_REPLY_PUBLISHED
 } sk_reply_slot;
 

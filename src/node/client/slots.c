@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "node/env/audit.h"
+#include "redis/keyspace/once.h"
 #include "redis/reply_prefix.h"
 #include "data/mergeable.h"
 
@@ -131,10 +132,20 @@ void sk_client_reconsider(sk_client *client)
     sk_client_touch(client);
 }
 
+// What follows is treated as the command's reply.
+static void skip_once_head(sk_client *client)
+{
+    const sk_buffer *in = client->reply_in;
+    size_t size = sk_once_head_size(sk_buffer_part(in, client->reply_from, in->size - client->reply_from));
+    client->reply_from += size;
+    if (in != &client->all->silent) client->all->statistics.total.output_bytes += size;
+}
+
 void sk_client_complete(sk_client *client, uint64_t number)
 {
     sk_reply_slot *at = sk_client_slot(client, number);
     at->done = true;
+    if (at->once) skip_once_head(client);
     if (at->key_prefix.data) {
         sk_reply_add_prefix(client->reply_in, client->reply_from, sk_buffer_slice(&at->key_prefix));
         sk_buffer_deinit(&at->key_prefix);

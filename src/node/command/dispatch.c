@@ -8,6 +8,7 @@
 #include "node/client/prefetch.h"
 #include "node/command/family.h"
 #include "node/command/guard.h"
+#include "node/command/once.h"
 #include "node/members/level.h"
 #include "redis/series/payload.h"
 #include "resp/too_large.h"
@@ -87,13 +88,13 @@ static bool creates_newer_space(const sk_command *row, const sk_request *request
 
 // False: the request waits while the cluster's level rises. One that it cannot reach loses its command, and gets an
 // error in `refusal`.
-static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, sk_reply *refusal)
+static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, bool once, sk_reply *refusal)
 {
     const sk_command *row = asked->command ? sk_row_of_request(node->commands, asked->argc, asked->argv) : NULL;
     bool series =
         row && !(row->flags & SK_COMMAND_READ) && !(row->flags & SK_COMMAND_NODE) && sk_request_uses_series(asked);
     if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked) ||
-                  creates_newer_space(row, asked) || series))
+                  creates_newer_space(row, asked) || series || once))
         return true;
     char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
     enum sk_level_answer answer = sk_level_need(&node->members, SK_LEVEL_3, why, sizeof why);
@@ -114,8 +115,8 @@ static bool has_database(sk_node *node, sk_client *client, sk_request *asked, sk
     return true;
 }
 
-// False: the request must wait for earlier ones.
-static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv)
+// False: the request must wait for earlier ones. `once`: the ONCE that it came in, or NULL.
+static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv, const sk_once *once)
 {
     if (client->exclusive || client->slots.count >= node->env.config.client_pending_max) return false;
     const sk_command *row = sk_command_find(argv[0]);
@@ -131,7 +132,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     if (client->selected) sk_databases_follow(&node->router.databases, client);
     enum sk_guard_verdict verdict = sk_guard_is_needed(client) ? sk_guard(node, client, &asked, &reply) : SK_GUARD_PASS;
     if (verdict != SK_GUARD_PASS) return verdict == SK_GUARD_REFUSED;
-    if (node->env.level < SK_LEVEL && !meets_level(node, client, &asked, &reply)) return false;
+    if (once && asked.command && !sk_once_takes(&asked, &reply)) asked.command = NULL;
+    if (node->env.level < SK_LEVEL && !meets_level(node, client, &asked, once != NULL, &reply)) return false;
     if (node->clients.pause_until && asked.command && sk_client_is_paused(client, asked.command)) return false;
     if (asked.command && sk_databases_concern(client, asked.command) && !has_database(node, client, &asked, &reply))
         return false;
@@ -151,11 +153,22 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     } else if (sk_members_is_leaving(&node->members)) {
         sk_reply_error(&reply, SK_ERR_NODE_LEAVING);
         return sk_client_refuse(client, asked.command, refusal);
-    } else if (!sk_notifier_admit(&node->notifier, client, &asked)) {
+    } else if (once ? !sk_router_admit_once(&node->router, client, &asked, once)
+                    : !sk_notifier_admit(&node->notifier, client, &asked)) {
         return false;
     }
     if (asked.command && !sk_list_empty(&node->clients.monitors)) sk_guard_monitor(node, client, &asked);
     return true;
+}
+
+// Between MULTI and EXEC a ONCE stays whole, and is refused.
+static bool unwrap(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv)
+{
+    sk_once once;
+    if (argc > SK_ONCE_AT && sk_slice_equal_nocase(argv[0], "once") && sk_client_queued(client) < 0 &&
+        sk_once_parse(client, argc, argv, &once))
+        return request(node, client, argc - SK_ONCE_AT, argv + SK_ONCE_AT, &once);
+    return request(node, client, argc, argv, NULL);
 }
 
 static size_t receive(sk_client *client, sk_slice input)
@@ -202,7 +215,7 @@ static size_t receive(sk_client *client, sk_slice input)
             sk_client_close(client);
             break;
         }
-        if (parser->argc && !request(node, client, parser->argc, parser->argv)) {
+        if (parser->argc && !unwrap(node, client, parser->argc, parser->argv)) {
             client->stalled = true;
             client->stalled_at = client->slots.count;
             break;

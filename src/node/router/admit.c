@@ -107,8 +107,34 @@ static enum sk_reads_mode read_mode(const sk_client *client, const sk_space *spa
     return continues ? SK_READS_LOCAL : client->read_mode;
 }
 
+static void submit_once(sk_engine *engine, sk_client *client, uint64_t slot, const sk_request *write,
+                        const sk_once *once)
+{
+    sk_buffer *entry = &client->env->scratch;
+    sk_buffer_clear(entry);
+    sk_once_write(entry, once, write->argc, write->argv);
+    sk_client_slot(client, slot)->once = true;
+    sk_engine_submit_encoded(engine, client, slot, client->resp, sk_buffer_slice(entry));
+}
+
+// It is not parked, since it would lose its ONCE. Its client repeats it anyway.
+static enum sk_route_result route_once(enum sk_route_result result, const sk_space *space, sk_buffer *refusal)
+{
+    const char *why = NULL;
+    if (result == SK_ROUTE_WAIT) sk_buffer_append_text(refusal, SK_REPLY_SPACES_CHANGING);
+    if (result != SK_ROUTE_GO) return SK_ROUTE_REFUSED;
+    if (space->protocol->kind != SK_KIND_KEYS) why = "does not put all writes in one order";
+    else if (!sk_protocol_trusts_leader(space->protocol)) why = "has signed calls in its place";
+    else if (space->status.may_lose) why = "replicates asynchronously, so a failover could forget the call";
+    if (!why) return SK_ROUTE_GO;
+    sk_buffer_printf(refusal, "-NOONCE space '%s' (%s) %s: send the command without ONCE\r\n", space->name,
+                     space->protocol->name, why);
+    return SK_ROUTE_REFUSED;
+}
+
 // Hands a routed request to its space.
-static void start(sk_client *client, uint64_t slot, const sk_request *request, const sk_route *route, bool ordered)
+static void start(sk_client *client, uint64_t slot, const sk_request *request, const sk_route *route, bool ordered,
+                  const sk_once *once)
 {
     sk_space *space = route->space;
     sk_engine *engine = sk_engine_of(space);
@@ -122,25 +148,33 @@ static void start(sk_client *client, uint64_t slot, const sk_request *request, c
     if (space->protocol->failover_may_lose && (request->command->flags & SK_COMMAND_WRITE))
         sk_client_may_lose_write(client);
     if (space->protocol->per_key) ordered = is_submitted(space, request->command); // it may have been parked
-    if (ordered) sk_engine_submit_request(engine, client, slot, &routed);
+    if (once) submit_once(engine, client, slot, &routed, once);
+    else if (ordered) sk_engine_submit_request(engine, client, slot, &routed);
     else sk_pending_read(&engine->pending, read_mode(client, space, request), client, slot, routed.argc, routed.argv);
 }
 
 bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *request)
 {
     const sk_command *command = request->command;
-    size_t argc = request->argc;
-    const sk_slice *argv = request->argv;
     if (sk_databases_concern(client, command) && sk_databases_start(&router->databases, client, request)) return true;
     if (command->run == sk_run_ts_mrange) {
         if (!sk_client_idle(client)) return false;
         if (sk_series_errand_start(&router->databases.errands, router->spaces, client, request)) return true;
     }
+    return sk_router_admit_once(router, client, request, NULL);
+}
+
+bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request *request, const sk_once *once)
+{
+    const sk_command *command = request->command;
+    size_t argc = request->argc;
+    const sk_slice *argv = request->argv;
     sk_buffer *refusal = &router->env->scratch;
     sk_buffer_clear(refusal);
     sk_route route;
-    switch (
-        sk_route_find(router, client, command, argc, argv, &route, &(sk_reply){.out = refusal, .resp = client->resp})) {
+    enum sk_route_result result =
+        sk_route_find(router, client, command, argc, argv, &route, &(sk_reply){.out = refusal, .resp = client->resp});
+    switch (once ? route_once(result, route.space, refusal) : result) {
     case SK_ROUTE_GO: break;
     case SK_ROUTE_WAIT: return park(router, client, command, argc, argv);
     case SK_ROUTE_REFUSED: return sk_client_refuse(client, command, refusal);
@@ -174,7 +208,7 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     uint64_t number = sk_client_open_slot(client, command);
     sk_client_slot(client, number)->placed = placed;
     client->placed += placed;
-    start(client, number, request, &route, ordered);
+    start(client, number, request, &route, ordered, once);
     return true;
 }
 
@@ -208,7 +242,7 @@ static void retry(sk_router *router, sk_parked *one)
     router->parking->look |= full;
     if (!stays) {
         if (result == SK_ROUTE_REFUSED) sk_client_answer(one->task.client, one->task.slot, sk_buffer_slice(&refusal));
-        else start(one->task.client, one->task.slot, request, &route, one->ordered);
+        else start(one->task.client, one->task.slot, request, &route, one->ordered, NULL);
         sk_parked_free(one);
     }
     sk_buffer_deinit(&refusal);

@@ -11,6 +11,7 @@
 #define SK_NODE_ROUTER_ROUTER_H
 
 #include "node/router/databases.h"
+#include "redis/keyspace/once.h"
 
 typedef struct sk_router {
     sk_env *env;
@@ -44,6 +45,8 @@ void sk_route_reply_dropped(const sk_client *client, sk_reply *reply);
 
 // Opens a slot for a data command and starts it. False: not now; the client's input must wait.
 bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *request);
+// The same for the write inside a ONCE.
+bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request *request, const sk_once *once);
 
 // Once a turn each.
 void sk_router_retry(sk_router *router);   // routes parked requests again, or times them out

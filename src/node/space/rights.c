@@ -32,10 +32,11 @@ static bool allows_each(const sk_space *space, uint32_t user, sk_node_id origin,
                         sk_reply *refusal)
 {
     sk_slice command;
+    const char *context = transaction->answer == SK_ANSWER_ONCE ? "toplevel" : "multi";
     if (transaction->answer == SK_ANSWER_TICKET) return true;
     for (uint64_t ticket; sk_transaction_next_watch(transaction, &command, &ticket);) continue;
     while (sk_transaction_next(transaction, &command)) {
-        if (!allows_encoded(space, user, origin, command, "multi", refusal)) return false;
+        if (!allows_encoded(space, user, origin, command, context, refusal)) return false;
     }
     return true;
 }

@@ -232,7 +232,7 @@ void sk_prepared_mirror(sk_keyspace *to, sk_slice key, const sk_keyspace *from)
 bool sk_prepared_conflicts(const sk_keyspace *keyspace, sk_slice request, unsigned level)
 {
     sk_transaction transaction;
-    if (sk_transaction_read(request, &transaction) == 0 && transaction.answer != SK_ANSWER_EACH) return false;
+    if (sk_transaction_read(request, &transaction) == 0 && !sk_transaction_is_request(&transaction)) return false;
     return overlaps(keyspace, table_of(keyspace, SK_TABLE_LOCKED), request, level);
 }
 

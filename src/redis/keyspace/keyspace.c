@@ -13,6 +13,7 @@
 #include "redis/keyspace/image.h"
 #include "redis/keyspace/ledger.h"
 #include "redis/keyspace/long_run.h"
+#include "redis/keyspace/once.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
 #include "redis/mqtt/apply.h"
@@ -113,6 +114,14 @@ static void apply_watch(sk_keyspace *keyspace, sk_transaction *transaction, sk_r
     sk_request_read_end(&read);
 }
 
+static void apply_once(sk_keyspace *keyspace, const sk_command_context *context, sk_transaction *entry, sk_buffer *out)
+{
+    sk_once_run once = {.keyspace = keyspace};
+    if (!sk_once_begin(&once, context, entry, out)) return;
+    apply_one(keyspace, context, once.command, out);
+    sk_once_end(&once, out);
+}
+
 static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, sk_buffer *out)
 {
     sk_transaction transaction;
@@ -123,6 +132,10 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
     }
     if (transaction.answer == SK_ANSWER_TICKET) {
         apply_watch(keyspace, &transaction, &reply);
+        return;
+    }
+    if (transaction.answer == SK_ANSWER_ONCE) {
+        apply_once(keyspace, context, &transaction, out);
         return;
     }
     if (transaction.answer == SK_ANSWER_MQTT) {

@@ -26,6 +26,7 @@ enum sk_table {
     SK_TABLE_DEVICES = 15,       // see device/table.h
     SK_TABLE_RULES = 16,         // see ruleset/table.h
     SK_TABLE_UPLINKS = 17,       // see uplink/table.h
+    SK_TABLE_ONCE = 18,          // see once.h
     SK_TABLES
 };
 
