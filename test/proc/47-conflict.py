@@ -159,7 +159,7 @@ def failing_rule(ground):
             check(client.call("EXISTS", "sums/word") == 1, "EXISTS")
     with ground.client(2) as client:
         check(client.call("SET", "sums/word", "decided") == "OK", "SET")
-    everywhere(ground, "the decision", lambda client: client.call("GET", "sums/word") == b"decided")
+    everywhere(ground, "the decision", lambda client: client.pipeline([("GET", "sums/word")]) == [b"decided"])  # an error until then
 
 
 def main():

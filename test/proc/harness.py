@@ -272,11 +272,19 @@ def port_range():
     raise Failure("no free range of ports")
 
 
+given_ports = set()
+
+
 def free_base(nodes):
-    """A base below the ports that the kernel hands out by itself, with room for nodes' clients and peers."""
-    for _ in range(1000):
+    """A base below the ports that the kernel hands out by itself, with room for nodes' clients and peers.
+
+    Ports that were given out before come last: their node may only be down, or not yet up.
+    """
+    for attempt in range(2000):
         base = port_range()[0] + random.randrange(900 - nodes)
-        if all(can_bind(base + i) and can_bind(base + 100 + i) for i in range(1, nodes + 1)):
+        ports = [base + distance + i for distance in (0, 100) for i in range(1, nodes + 1)]
+        if (attempt >= 1000 or given_ports.isdisjoint(ports)) and all(map(can_bind, ports)):
+            given_ports.update(ports)
             return base
     raise Failure("no free ports")
 
