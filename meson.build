@@ -156,6 +156,7 @@ if not get_option('fuzz')
     executable('bench-peers', 'bench/peers.c', 'bench/load_etcd.c', 'bench/load_nats.c', 'bench/load_zookeeper.c',
                build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
     executable('bench-mqtt', 'bench/mqtt.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
+    executable('bench-forecast', 'bench/forecast.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
 endif
 # Installed because `skein space advise` runs it.
 executable('skein-sim', sim_main, install: true, include_directories: include, dependencies: [world_dep, core_dep])

@@ -215,6 +215,10 @@ static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *nod
     for (sk_slice rest = sk_slice_text(node->labels), label; rest.size && sk_text_next(&rest, ',', &label);)
         json_array_append_new(labels, json_stringn((const char *)label.data, label.size));
     json_object_set_new(object, "labels", labels);
+    sk_slice type = sk_node_type_in(sk_slice_text(node->labels));
+    json_object_update_new(object, json_pack("{s:s%,s:s,s:I,s:I}", "type", (const char *)type.data, type.size,
+                                             "location", node->location, "cores", (json_int_t)node->cores,
+                                             "memory_bytes", (json_int_t)node->memory_bytes));
     if (!node->answered) {
         json_object_set_new(object, "why", json_string(node->why));
         return object;
@@ -320,6 +324,18 @@ static void print_troubles(const sk_cluster_view *cluster, const json_t *report)
     }
 }
 
+// Only for nodes that have been told what or where they are.
+static void print_traits(const sk_cluster_view *cluster)
+{
+    for (const sk_node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        char memory[16];
+        if (!node->cores || (!*node->labels && !*node->location)) continue;
+        printf("node %" PRIu32 " has %" PRIu64 " core%s, %s%s%s%s%s\n", node->id, node->cores,
+               node->cores > 1 ? "s" : "", sk_view_bytes(memory, sizeof memory, node->memory_bytes),
+               *node->labels ? "; labels " : "", node->labels, *node->location ? "; at " : "", node->location);
+    }
+}
+
 // Prints why links are down. Unreachable nodes are already listed.
 static void print_links(const sk_cluster_view *cluster)
 {
@@ -407,6 +423,7 @@ static void print_table(const sk_cluster_view *cluster, const json_t *report, co
     print_troubles(cluster, report);
     print_links(cluster);
     print_partitions(partitions);
+    print_traits(cluster);
     print_energy(cluster);
     print_clients_memory(cluster);
     print_spaces(cluster, report);

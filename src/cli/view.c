@@ -69,6 +69,9 @@ static int read_list(const sk_resp_value *reply, sk_cluster_view *found)
         node->changing = !strcmp(state, "joining") || !strcmp(state, "leaving");
         node->self = number_of(row, "self") != 0;
         text_of(row, "labels", node->labels, sizeof node->labels);
+        text_of(row, "location", node->location, sizeof node->location);
+        node->cores = number_of(row, "cores");
+        node->memory_bytes = number_of(row, "memory_bytes");
         text_of(row, "peer_address", node->peer_address, sizeof node->peer_address);
         text_of(row, "client_address", node->client_address, sizeof node->client_address);
     }

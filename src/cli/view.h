@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include "base/labels.h"
+#include "base/traits.h"
 #include "resp/resp.h"
 
 enum { SK_VIEW_NODES_MAX = 32, SK_VIEW_SPACES_MAX = 256, SK_VIEW_TEXT_MAX = 96, SK_VIEW_TROUBLES_MAX = 16 };
@@ -42,10 +43,11 @@ typedef struct sk_node_view {
     uint32_t id;
     char peer_address[SK_VIEW_TEXT_MAX];
     char client_address[SK_VIEW_TEXT_MAX];
-    char labels[SK_LABELS_SIZE];
-    bool self;     // it gave the list
-    bool linked;   // to the node that gave the list
-    bool changing; // it is joining or leaving
+    char labels[SK_LABELS_SIZE], location[SK_LOCATION_SIZE];
+    uint64_t cores, memory_bytes; // of its machine; 0: unknown
+    bool self;                    // it gave the list
+    bool linked;                  // to the node that gave the list
+    bool changing;                // it is joining or leaving
     bool answered;
     char why[160]; // when it did not answer
     char version[32];

@@ -34,7 +34,10 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
     out->one_master = settings->one_master;
     _Static_assert(sizeof settings->sentinel_name <= sizeof out->sentinel_name, "it fits");
     memcpy(out->sentinel_name, settings->sentinel_name, sizeof settings->sentinel_name);
-    (void)sk_labels_read(sk_slice_text(settings->labels), out->labels); // checked with the settings
+    (void)sk_settings_labels(settings, out->labels); // both are checked with the settings
+    sk_location location;
+    (void)sk_location_read(sk_slice_text(settings->location), &location);
+    sk_location_write(location, out->location);
     out->tie_break = settings->two_node_tie_break;
     out->password_rounds = (uint32_t)settings->password_rounds;
     out->commit_delay = settings->commit_delay;

@@ -73,7 +73,7 @@ typedef struct sk_settings {
     sk_ns leader_dwell, drain_timeout, lazy_interval;
     bool one_master;
     char sentinel_name[64];
-    char labels[512];
+    char labels[512], node_type[32], location[64];
     char detector[16];
     char power_supply[240];
 
@@ -133,5 +133,7 @@ int sk_settings_founders(const char *peers, sk_founder founders[SK_FOUNDERS_MAX]
 bool sk_settings_http(const sk_settings *settings, uint16_t *port, const char **bind);
 // 32 hexadecimal digits. False: something else.
 bool sk_settings_cluster_id(const char *text, sk_cluster_id *out);
+// Writes the node's labels, with its type, to SK_LABELS_SIZE bytes. Returns NULL, or what is wrong with them.
+const char *sk_settings_labels(const sk_settings *settings, char *out);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/labels.h"
+#include "base/traits.h"
 #include "base/error.h"
 #include "daemon/listeners.h"
 #include "daemon/security_config.h"
@@ -241,8 +242,10 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (settings->heartbeat_active > settings->heartbeat_idle) {
         return refuse(problem, size, "heartbeat-active: is greater than heartbeat-idle");
     }
-    if (!sk_labels_read(sk_slice_text(settings->labels), (char[SK_LABELS_SIZE]){0}))
-        return refuse(problem, size, "labels: are " SK_LABELS_HELP);
+    const char *wrong = sk_settings_labels(settings, (char[SK_LABELS_SIZE]){0});
+    if (wrong) return refuse(problem, size, "%s", wrong);
+    if (!sk_location_read(sk_slice_text(settings->location), &(sk_location){0}))
+        return refuse(problem, size, "location: is " SK_LOCATION_HELP);
     if (!sk_detect_method_named(settings->detector))
         return refuse(problem, size, "detector: '%s' is none of swim, phi, timeout", settings->detector);
     if (settings->battery_critical > settings->battery_low)
@@ -285,4 +288,16 @@ void sk_settings_fit_memory(sk_settings *settings, uint64_t memory)
     if (!settings->clients_memory_max) settings->clients_memory_max = memory / 4;
     lower(settings, "request-size-max", &settings->request_size_max, settings->clients_memory_max / 8);
     lower(settings, "client-output-max", &settings->client_output_max, settings->clients_memory_max / 2);
+}
+
+const char *sk_settings_labels(const sk_settings *settings, char *out)
+{
+    if (!sk_labels_read(sk_slice_text(settings->labels), out)) return "labels: are " SK_LABELS_HELP;
+    if (!settings->node_type[0]) return NULL;
+    const char *type = sk_node_type_named(sk_slice_text(settings->node_type));
+    if (!type) return "node-type: is " SK_NODE_TYPES_HELP;
+    if (sk_node_type_in(sk_slice_text(out)).size) return "labels: has a type, and so has node-type: give only one";
+    size_t size = strlen(out), room = SK_LABELS_SIZE - size;
+    bool fits = (size_t)snprintf(out + size, room, "%stype=%s", size ? "," : "", type) < room;
+    return fits ? NULL : "labels: have more than 255 bytes with the label of node-type";
 }

@@ -24,6 +24,7 @@ CAPABILITIES = {
     "docs/using/devices.md",
     "docs/using/from-mosquitto.md",
     "docs/using/ledgers.md",
+    "docs/using/placement.md",
     "docs/using/queries.md",
     "docs/using/mqtt.md",
     "docs/using/rules.md",

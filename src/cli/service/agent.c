@@ -1,24 +1,33 @@
 // skein agent: follows the list of services, and keeps a supervisor process for each that this machine can run.
+// For a placed service it does so only while a copy belongs here (placement/placer.h).
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
+#include "base/assert.h"
 #include "base/hash.h"
+#include "cli/service/board.h"
+#include "cli/service/machine.h"
 #include "cli/service/supervisor.h"
 
 enum { SUPERVISORS_MAX = 256 };
 
-static const sk_ns list_pause = 1 * SK_S, call_timeout = 3 * SK_S;
+static const sk_ns list_pause = 1 * SK_S, pause_min = 50 * SK_MS, call_timeout = 3 * SK_S;
+// From its first offer until it takes a placed service: the other agents may be making theirs just now.
+static const sk_ns settling = 2500 * SK_MS;
 
 typedef struct supervisor_process {
     pid_t pid;
     uint64_t name, definition; // hashes; definition 0: it runs alone
     bool wanted, stopping;
+    sk_shift *shift;
 } supervisor_process;
 
 typedef struct service_agent {
@@ -31,6 +40,13 @@ typedef struct service_agent {
     sk_child signals;                  // it runs no program itself
     uint64_t said[SK_LEASE_NODES_MAX]; // the hash of the problem last logged about each node; 0: none
     bool failing;
+    sk_shift *shifts; // SUPERVISORS_MAX, shared
+    sk_own_machine machine;
+    sk_survey survey;
+    sk_placer placer;
+    sk_board board;
+    uint64_t reserved_cpu;
+    sk_ns places_from; // 0: it offers nothing
 } service_agent;
 
 static uint64_t hash_of(sk_slice bytes)
@@ -46,25 +62,50 @@ static supervisor_process *find(service_agent *agent, const char *name)
     return NULL;
 }
 
+static char verdict_on(service_agent *agent, const sk_service *service)
+{
+    return sk_service_verdict(service, agent->setup.programs, (const char *)agent->machine.labels.data, &agent->arena);
+}
+
+// A placed service finds its count of failures again, so that its back-off grows.
+static sk_shift *free_shift(service_agent *agent, const sk_service *service)
+{
+    bool used[SUPERVISORS_MAX] = {0};
+    for (size_t i = 0; i < agent->count; i++) used[agent->list[i].shift - agent->shifts] = true;
+    sk_shift *found = NULL;
+    for (sk_shift *one = agent->shifts; one < agent->shifts + SUPERVISORS_MAX; one++) {
+        if (used[one - agent->shifts]) continue;
+        if (service->placed && one->revision == service->demand.revision) return one;
+        if (!found || one->revision < found->revision) found = one;
+    }
+    SK_ASSERT(found);
+    found->revision = service->demand.revision;
+    found->failures = 0;
+    return found;
+}
+
 // A supervisor with another definition is left unwanted, and its successor starts once it has gone.
 static void want(service_agent *agent, const sk_service *service, bool alone)
 {
-    if (*service->failed || !sk_service_suits(service, agent->setup.programs, agent->setup.labels, &agent->arena))
-        return;
+    if (*service->failed || *service->done || verdict_on(agent, service) != SK_VERDICT_ABLE) return;
     uint64_t definition = alone ? 0 : hash_of(service->encoded);
     supervisor_process *known = find(agent, service->name);
     if (known) known->wanted = known->definition == definition;
     if (known || agent->count == SUPERVISORS_MAX) return;
+    sk_shift *shift = free_shift(agent, service);
+    shift->rests = false;
     pid_t parent = getpid(), pid = fork();
     if (pid == 0) {
         if (agent->link.remote.socket >= 0) close(agent->link.remote.socket);
-        if (!prctl(PR_SET_PDEATHSIG, SIGTERM) && getppid() == parent) sk_supervise(&agent->setup, service, alone);
+        if (agent->machine.node.remote.socket >= 0) close(agent->machine.node.remote.socket);
+        if (!prctl(PR_SET_PDEATHSIG, SIGTERM) && getppid() == parent)
+            sk_supervise(&agent->setup, service, alone, shift);
         _exit(SK_EXIT_OK);
     }
     if (pid < 0) perror("skein agent: fork");
     else
-        agent->list[agent->count++] =
-            (supervisor_process){pid, hash_of(sk_slice_text(service->name)), definition, .wanted = true};
+        agent->list[agent->count++] = (supervisor_process){pid, hash_of(sk_slice_text(service->name)), definition,
+                                                           .wanted = true, .shift = shift};
 }
 
 static void stop_unwanted(service_agent *agent)
@@ -116,15 +157,88 @@ static void visit_saved(service_agent *agent, bool alone)
     }
 }
 
-static void follow(service_agent *agent, const sk_resp_value *services)
+// Completes the site with what only this agent knows. A supervisor counts as a copy from before it asks for the lock,
+// so this machine is never promised twice. `self` is SK_NO_MACHINE if the site has not been read.
+static void judge(service_agent *agent, int self)
 {
+    sk_site *site = &agent->survey.site;
+    sk_offer *offer = &agent->machine.offer;
+    memset(offer->verdicts, 0, sizeof offer->verdicts);
+    offer->list = site->list;
+    agent->reserved_cpu = 0;
+    for (int i = 0; i < site->service_count; i++) {
+        const sk_service *service = &agent->survey.services[i];
+        offer->verdicts[i] = verdict_on(agent, service);
+        if (offer->verdicts[i] != SK_VERDICT_ABLE || !service->demand.replicas || self == SK_NO_MACHINE) continue;
+        const supervisor_process *known = find(agent, service->name);
+        bool ours = known && known->wanted && !known->stopping, rests = ours && known->shift->rests;
+        int verdict = ours && sk_site_has(site->services[i].on, self) ? SK_VERDICT_RUNS : SK_VERDICT_ABLE;
+        verdict += (int)sk_own_machine_reach(&agent->machine, service->data);
+        offer->verdicts[i] = (char)(rests                               ? SK_VERDICT_RESTS
+                                    : site->services[i].demand.replicas ? verdict
+                                                                        : SK_VERDICT_NO_LOCK);
+        if (ours && !rests) sk_site_add_copy(site, i, self);
+        if (ours && !rests) agent->reserved_cpu += service->demand.needs.cpu;
+    }
+    if (self != SK_NO_MACHINE) site->machines[self].offer = *offer;
+}
+
+static void place(service_agent *agent, int self)
+{
+    sk_survey *survey = &agent->survey;
+    sk_move move = sk_placer_step(&agent->placer, &survey->site, self, sk_client_now());
+    for (int i = 0; i < survey->site.service_count; i++) {
+        if (sk_site_has(survey->site.services[i].planned, self)) want(agent, &survey->services[i], false);
+    }
+    if (move.service == SK_NO_SERVICE || !sk_board_claim_move(&agent->link, survey, &agent->placer, move, self)) return;
+    const char *name = survey->services[move.service].name;
+    fprintf(stderr, "skein agent: %s: moves to %s\n", name, survey->site.machines[move.to].offer.name);
+    supervisor_process *leaving = find(agent, name);
+    SK_ASSERT(leaving);
+    leaving->wanted = false;
+    agent->machine.offer.verdicts[move.service] -= SK_DATA_REACHES; // or the others would take us for dead
+}
+
+// An agent without services writes nothing. Returns when to look again.
+static sk_ns offer_and_place(service_agent *agent)
+{
+    sk_survey *survey = &agent->survey;
+    sk_ns lease = SK_NEVER;
+    bool any_placed = false;
+    for (const sk_service *one = survey->services; one < survey->services + survey->site.service_count; one++) {
+        any_placed |= one->demand.replicas > 0;
+        if (!*one->failed && !*one->done && one->lease_ms * SK_MS < lease) lease = one->lease_ms * SK_MS;
+    }
+    if (lease == SK_NEVER) {
+        sk_board_withdraw(&agent->board, &agent->link);
+        agent->places_from = agent->reserved_cpu = 0;
+        return list_pause;
+    }
+    if (any_placed && !sk_survey_read(survey, &agent->link.remote, &agent->machine.offer)) return list_pause;
+    int self = sk_site_find(&survey->site, agent->machine.offer.name);
+    judge(agent, self);
+    if (!agent->places_from) agent->places_from = sk_client_now() + settling;
+    if (any_placed && sk_client_now() >= agent->places_from) place(agent, self);
+    sk_board_post(&agent->board, &agent->link, &agent->machine.offer, lease);
+    if (!any_placed) return list_pause;
+    sk_own_machine_keep_forecast(&agent->machine);
+    return survey->soonest < list_pause ? survey->soonest + pause_min : list_pause;
+}
+
+static sk_ns follow(service_agent *agent, const sk_resp_value *services)
+{
+    sk_survey *survey = &agent->survey;
+    sk_survey_list(survey, services, &agent->arena);
+    sk_own_machine_look(&agent->machine, &agent->setup.nodes, agent->reserved_cpu);
     want_none(agent);
-    for (size_t i = 0; i < services->count; i++) {
-        sk_service service;
-        if (sk_service_read(&services->items[i], &agent->arena, &service)) want(agent, &service, false);
+    for (const sk_service *one = survey->services; one < survey->services + survey->site.service_count; one++) {
+        if (!one->placed || find(agent, one->name)) want(agent, one, false);
     }
     stop_unwanted(agent);
     visit_saved(agent, false);
+    sk_ns pause = offer_and_place(agent);
+    stop_unwanted(agent);
+    return pause;
 }
 
 static void log_answer(service_agent *agent, size_t node, bool answered)
@@ -142,12 +256,13 @@ static void log_answer(service_agent *agent, size_t node, bool answered)
 }
 
 // False: it is time to end. Away from a terminal SIGHUP means "reload", and each new connection does that anyway.
-static bool rest(service_agent *agent)
+static bool rest(service_agent *agent, sk_ns pause)
 {
-    sk_child_wait(&agent->signals, sk_client_now() + list_pause);
+    sk_child_wait(&agent->signals, sk_client_now() + pause);
     if (agent->signals.interrupted == SIGHUP && !isatty(STDIN_FILENO)) {
         agent->signals.interrupted = 0;
         sk_remote_close(&agent->link.remote);
+        sk_remote_close(&agent->machine.node.remote);
     }
     return !agent->signals.interrupted;
 }
@@ -155,7 +270,9 @@ static bool rest(service_agent *agent)
 static void serve(service_agent *agent, sk_ns alone_at)
 {
     sk_child_init(&agent->signals);
+    sk_ns pause;
     do {
+        pause = list_pause;
         const char *words[] = {"SERVICE", "LIST", NULL};
         size_t node = agent->link.node_index;
         enum sk_answer answer = sk_lease_ask(&agent->link, words, sk_client_now() + call_timeout);
@@ -164,22 +281,23 @@ static void serve(service_agent *agent, sk_ns alone_at)
         reap(agent, WNOHANG);
         if (answered) {
             alone_at = SK_NEVER;
-            follow(agent, agent->link.reply);
+            pause = follow(agent, agent->link.reply);
         } else if (answer == SK_ANSWER_NONE && sk_client_now() >= alone_at) {
             visit_saved(agent, true);
         }
         sk_arena_reset(&agent->arena);
-    } while (rest(agent));
+    } while (rest(agent, pause));
     want_none(agent);
     stop_unwanted(agent);
+    sk_board_withdraw(&agent->board, &agent->link);
     reap(agent, 0);
 }
 
-static int run(const sk_arguments *arguments)
+static int run_agent(service_agent *agent, const sk_arguments *arguments)
 {
-    const char *labels = sk_cli_value(arguments, "--labels"), *state = sk_cli_value(arguments, "--state");
+    const char *state = sk_cli_value(arguments, "--state");
     const char *programs = sk_cli_value(arguments, "--programs"), *alone = sk_cli_value(arguments, "--alone-after");
-    service_agent agent = {.setup = {sk_cli_value(arguments, "--name"), programs, labels ? labels : "", .state = -1}};
+    agent->setup = (sk_agent_setup){sk_cli_value(arguments, "--name"), programs, .state = -1};
     unsigned long alone_s = 30;
     struct stat facts;
     if (arguments->count || !programs) return sk_cli_usage(arguments->verb, "--programs is wanted, and no other words");
@@ -187,25 +305,46 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(arguments->verb, "%s must be a directory that not everybody may write to", programs);
     if (alone && sk_cli_number(alone, 0, 86400, &alone_s))
         return sk_cli_usage(arguments->verb, "--alone-after takes 0 to 86400");
-    int code = sk_lease_read_nodes(arguments, &agent.setup.nodes);
+    int code = sk_lease_read_nodes(arguments, &agent->setup.nodes);
     if (code) return code;
-    if (state && !(agent.state = opendir(state)))
+    if (state && !(agent->state = opendir(state)))
         return sk_cli_usage(arguments->verb, "%s: %s", state, strerror(errno));
-    if (state) agent.setup.state = dirfd(agent.state);
-    sk_remote_init(&agent.setup.nodes.remote);
-    agent.link = agent.setup.nodes;
-    serve(&agent, sk_client_now() + alone_s * SK_S);
-    sk_remote_deinit(&agent.link.remote);
-    sk_arena_deinit(&agent.arena);
-    if (state) closedir(agent.state);
+    if (state) agent->setup.state = dirfd(agent->state);
+    code = sk_own_machine_init(&agent->machine, arguments, agent->setup.state);
+    if (code) return code;
+    sk_remote_init(&agent->setup.nodes.remote);
+    agent->link = agent->setup.nodes;
+    serve(agent, sk_client_now() + alone_s * SK_S);
+    sk_remote_deinit(&agent->link.remote);
+    sk_own_machine_deinit(&agent->machine);
     return SK_EXIT_OK;
+}
+
+static int run(const sk_arguments *arguments)
+{
+    const size_t size = SUPERVISORS_MAX * sizeof(sk_shift);
+    sk_shift *shifts = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shifts == MAP_FAILED) {
+        perror("skein agent: mmap");
+        return SK_EXIT_FAILED;
+    }
+    service_agent *agent = sk_alloc_zeroed(sizeof *agent);
+    agent->shifts = shifts;
+    int code = run_agent(agent, arguments);
+    sk_arena_deinit(&agent->arena);
+    if (agent->state) closedir(agent->state);
+    sk_free(agent);
+    munmap(shifts, size);
+    return code;
 }
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--programs", NULL, "DIR", "the only programs that it will start"},
-    {"--labels", NULL, "A,B", "what this machine has, or where it is"},
-    {"--name", NULL, "NAME", "shown by skein service list (default: the host's name)"},
+    {"--labels", NULL, "A,B", "what this machine has, besides the labels and type of a node on it"},
+    {"--resources", NULL, "cpu=N,memory=SIZE", "what services may reserve (default: all cores and memory)"},
+    {"--location", NULL, "LAT,LON", "where it is (default: where a node on it says)"},
+    {"--name", NULL, "NAME", "unique; shown by skein service list (default: the host's name)"},
     {"--state", NULL, "DIR", "a directory of its own, to remember services with ALONE yes over a reboot"},
     {"--alone-after", NULL, "SECONDS", "start those if the cluster has not answered for so long (default 30)"},
 };

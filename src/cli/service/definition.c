@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,6 +22,30 @@ void sk_service_key(const sk_service *service, const char *suffix, char out[SK_S
     snprintf(out, SK_SERVICE_KEY_MAX, "service:%s%s", service->name, suffix);
 }
 
+bool sk_service_has_own_lock(const sk_service *service)
+{
+    char key[SK_SERVICE_KEY_MAX];
+    sk_service_key(service, "", key);
+    return strcmp(service->lock, key) != 0;
+}
+
+static bool read_demand(const sk_resp_value *item, sk_arena *arena, sk_service *out)
+{
+    sk_demand *demand = &out->demand;
+    demand->revision = strtoull(out->revision, NULL, 10);
+    out->placed = sk_resp_field(item, "replicas")->text.size > 0;
+    if (!out->placed) return true;
+    unsigned long replicas, dwell_ms;
+    if (sk_cli_number(field(item, "replicas", arena), 1, SK_SITE_MACHINES_MAX, &replicas) ||
+        sk_cli_number(field(item, "dwell", arena), 1, INT32_MAX, &dwell_ms))
+        return false;
+    demand->replicas = *out->failed || *out->done ? 0 : (uint32_t)replicas;
+    demand->dwell = dwell_ms * SK_MS;
+    demand->moves = !strcmp(field(item, "move", arena), "yes");
+    return sk_resources_read(sk_resp_field(item, "needs")->text, &demand->needs) &&
+           sk_location_read(sk_resp_field(item, "near")->text, &demand->near);
+}
+
 bool sk_service_read(const sk_resp_value *item, sk_arena *arena, sk_service *out)
 {
     sk_buffer bytes = {0};
@@ -35,13 +60,15 @@ bool sk_service_read(const sk_resp_value *item, sk_arena *arena, sk_service *out
                         .lock = field(item, "lock", arena),
                         .restore = field(item, "restore", arena),
                         .failed = field(item, "failed", arena),
+                        .done = field(item, "done", arena),
+                        .data = field(item, "data", arena),
                         .alone = !strcmp(field(item, "alone", arena), "yes"),
                         .encoded = sk_arena_copy(arena, sk_buffer_slice(&bytes))};
     sk_buffer_deinit(&bytes);
     return *out->name && !strpbrk(out->name, "./") &&
            !sk_cli_number(field(item, "attempts", arena), 0, INT32_MAX, &out->attempts) &&
            !sk_cli_number(field(item, "backoff", arena), 1, INT32_MAX, &out->backoff_ms) &&
-           !sk_cli_number(field(item, "lease", arena), 1, INT32_MAX, &out->lease_ms);
+           !sk_cli_number(field(item, "lease", arena), 1, INT32_MAX, &out->lease_ms) && read_demand(item, arena, out);
 }
 
 bool sk_service_load(int directory, const char *name, sk_arena *arena, sk_service *out)
@@ -59,15 +86,19 @@ bool sk_service_load(int directory, const char *name, sk_arena *arena, sk_servic
     return good;
 }
 
+bool sk_state_save(int directory, const char *name, sk_slice bytes)
+{
+    int file = openat(directory, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (file < 0) return false;
+    bool good = write(file, bytes.data, bytes.size) == (ssize_t)bytes.size && !fsync(file) && !fsync(directory);
+    close(file);
+    return good;
+}
+
 // A torn file does not parse, and then the service waits for the cluster.
 bool sk_service_save(int directory, const sk_service *service)
 {
-    int file = openat(directory, service->name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (file < 0) return false;
-    bool good = write(file, service->encoded.data, service->encoded.size) == (ssize_t)service->encoded.size &&
-                !fsync(file) && !fsync(directory);
-    close(file);
-    return good;
+    return sk_state_save(directory, service->name, service->encoded);
 }
 
 void sk_service_forget(int directory, const char *name)
@@ -106,11 +137,21 @@ static bool has_label(const char *labels, sk_slice wanted)
     return !wanted.size;
 }
 
-bool sk_service_suits(const sk_service *service, const char *programs, const char *labels, sk_arena *arena)
+char sk_service_verdict(const sk_service *service, const char *programs, const char *labels, sk_arena *arena)
 {
-    for (const char *wanted = service->on; *wanted;) {
-        if (!has_label(labels, take_label(&wanted))) return false;
+    char lacking = SK_VERDICT_NO_LABEL;
+    for (const char *wanted = service->on; *wanted; lacking = (char)(lacking + (lacking < 'Z'))) {
+        if (!has_label(labels, take_label(&wanted))) return lacking;
     }
-    return sk_service_command(programs, service->command, arena) &&
-           (!*service->restore || sk_service_command(programs, service->restore, arena));
+    bool has_programs = sk_service_command(programs, service->command, arena) &&
+                        (!*service->restore || sk_service_command(programs, service->restore, arena));
+    return has_programs ? SK_VERDICT_ABLE : SK_VERDICT_NO_PROGRAM;
+}
+
+sk_slice sk_service_label(const sk_service *service, char verdict)
+{
+    const char *wanted = service->on;
+    if (verdict < SK_VERDICT_NO_LABEL || verdict >= 'Z') return sk_slice_text("");
+    for (int i = SK_VERDICT_NO_LABEL; i < verdict; i++) (void)take_label(&wanted);
+    return take_label(&wanted);
 }

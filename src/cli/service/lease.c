@@ -68,11 +68,17 @@ void sk_lease_release(sk_lock_lease *held)
     unlock(held, held->name, held->token);
 }
 
+bool sk_lease_met_other_limit(const sk_lock_lease *held)
+{
+    return strstr(held->problem, "is held with LIMIT") != NULL;
+}
+
 // A user who may not use that key makes do with the first lock.
 static enum sk_answer lock_second(sk_lock_lease *held)
 {
-    const char *words[] = {"LOCK", held->second, held->ttl_ms, "OWNER", held->owner, NULL};
+    const char *words[] = {"LOCK", held->second, held->ttl_ms, "OWNER", held->owner, "LIMIT", held->limit, NULL};
     enum sk_answer answer = sk_lease_ask(held, words, sk_client_now() + call_timeout);
+    if (answer == SK_ANSWER_REFUSED && sk_lease_met_other_limit(held)) answer = SK_ANSWER_NO;
     *held->second_token = 0;
     if (answer == SK_ANSWER_YES)
         snprintf(held->second_token, sizeof held->second_token, "%lld", (long long)held->reply->integer);

@@ -33,6 +33,7 @@ enum sk_answer sk_lease_ask(sk_lock_lease *held, const char *const *words, sk_ns
 enum sk_answer sk_lease_try_lock(sk_lock_lease *held);
 enum sk_answer sk_lease_renew(sk_lock_lease *held, sk_ns deadline);
 void sk_lease_release(sk_lock_lease *held);
+bool sk_lease_met_other_limit(const sk_lock_lease *held); // after REFUSED: the lock is held, with another LIMIT
 
 static inline sk_ns sk_lease_at(const sk_lock_lease *held, unsigned percent)
 {

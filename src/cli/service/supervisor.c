@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cli/service/machine.h"
+
 // A program that has run for `healthy_after` begins again with its first attempt.
 static const sk_ns healthy_after = 60 * SK_S, backoff_max = 60 * SK_S, notice_ttl = 300 * SK_S;
 static const sk_ns look_pause = 1 * SK_S, call_timeout = 3 * SK_S, handicap_step = 100 * SK_MS;
@@ -15,11 +17,11 @@ typedef struct supervisor {
     bool alone;
     sk_lock_lease lease;
     sk_child child;
-    unsigned long failures; // in a row
-    char notice[24];        // the token of ours on the service's notice board; empty: none
+    sk_shift *shift;
+    char notice[24]; // the token of ours on the service's notice board; empty: none
 } supervisor;
 
-enum tenure_end { TENURE_OVER, TENURE_HAND_OVER, TENURE_RETIRE, TENURE_FAIL };
+enum tenure_end { TENURE_OVER, TENURE_HAND_OVER, TENURE_RETIRE, TENURE_FAIL, TENURE_DONE };
 
 #define SAY(self, format, ...) fprintf(stderr, "skein agent: %s: " format "\n", (self)->service->name, __VA_ARGS__)
 
@@ -36,7 +38,7 @@ static void pause_for(supervisor *self, sk_ns time)
 static sk_ns backoff(const supervisor *self)
 {
     sk_ns time = self->service->backoff_ms * SK_MS;
-    for (unsigned long i = 1; i < self->failures && time < backoff_max; i++) time *= 2;
+    for (unsigned long i = 1; i < self->shift->failures && time < backoff_max; i++) time *= 2;
     return time;
 }
 
@@ -119,13 +121,14 @@ static enum tenure_end run_tenure(supervisor *self)
     for (bool restored = false;;) {
         sk_ns began = sk_client_now();
         if (!run_once(self, self->service->command)) return TENURE_OVER;
-        if (sk_client_now() - began >= healthy_after) {
-            self->failures = 0;
+        if (has_strategy(self, "once") && !self->child.code) return TENURE_DONE;
+        if (sk_client_now() - began >= healthy_after && !has_strategy(self, "once")) {
+            self->shift->failures = 0;
             restored = false;
         }
-        self->failures++;
+        self->shift->failures++;
         if (has_strategy(self, "failover")) return TENURE_HAND_OVER;
-        if (self->failures <= self->service->attempts) {
+        if (self->shift->failures <= self->service->attempts) {
             if (!keep(self, sk_client_now() + backoff(self))) return TENURE_OVER;
             continue;
         }
@@ -134,20 +137,20 @@ static enum tenure_end run_tenure(supervisor *self)
         if (!run_once(self, self->service->restore)) return TENURE_OVER;
         if (self->child.code) return TENURE_FAIL;
         restored = true;
-        self->failures = 0;
+        self->shift->failures = 0;
     }
 }
 
 // ---- The lock ----
 
-// The least loaded machine asks first, and one whose node is low on energy only when all others have had their chance.
+// The least loaded machine asks first, and one whose node is low on energy or at risk only when all others have had their chance.
 static sk_ns handicap(supervisor *self)
 {
     const char *words[] = {"NODE", "PROFILE", NULL};
     if (sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout) == SK_ANSWER_NO) {
-        sk_slice level = sk_resp_field(self->lease.reply, "level")->text;
-        if (sk_slice_equal_nocase(level, "low")) return 3 * look_pause;
-        if (sk_slice_equal_nocase(level, "critical")) return 6 * look_pause;
+        enum sk_supply supply = sk_profile_supply(self->lease.reply);
+        if (supply == SK_SUPPLY_CRITICAL || sk_profile_is_at_risk(self->lease.reply)) return 6 * look_pause;
+        if (supply == SK_SUPPLY_LOW) return 3 * look_pause;
     }
     double load = 0;
     (void)getloadavg(&load, 1);
@@ -162,7 +165,7 @@ static bool is_wanted(supervisor *self)
     for (size_t i = 0; i < self->lease.reply->count; i++) {
         const sk_resp_value *item = &self->lease.reply->items[i];
         if (sk_slice_equal(sk_resp_field(item, "revision")->text, sk_slice_text(self->service->revision)))
-            return !sk_resp_field(item, "failed")->text.size;
+            return !sk_resp_field(item, "failed")->text.size && !sk_resp_field(item, "done")->text.size;
     }
     return false;
 }
@@ -203,15 +206,37 @@ static sk_ns try_to_take(supervisor *self)
     return look_pause;
 }
 
-// Before the lock is released, so that the next holder sees it.
-static void report_failure(supervisor *self)
+// The plan has put a copy here. False: another was quicker, or it cannot be.
+static bool take_planned(supervisor *self)
+{
+    sk_lock_lease *lease = &self->lease;
+    enum sk_answer answer;
+    while ((answer = sk_lease_try_lock(lease)) == SK_ANSWER_NONE && !self->child.interrupted) // it may be ours
+        pause_for(self, SK_LEASE_RETRY);
+    if (answer == SK_ANSWER_REFUSED && !sk_lease_met_other_limit(lease)) {
+        SAY(self, "cannot use the lock %s: %s", lease->name, lease->problem);
+        self->shift->rests = true;
+        pause_for(self, 10 * look_pause);
+    }
+    if (answer != SK_ANSWER_YES) return false;
+    if (is_wanted(self)) return true;
+    sk_lease_release(lease);
+    return false;
+}
+
+// Before the lock is released, so that the next holder sees it. A task must not run again for a lost reply.
+static void report_end(supervisor *self)
 {
     char why[200];
     snprintf(why, sizeof why, "status %d on %.*s", self->child.code, (int)strcspn(self->lease.owner, ":"),
              self->lease.owner);
     const char *words[] = {"SERVICE", "FAIL", self->service->name, self->service->revision, why, NULL};
-    if (sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout) != SK_ANSWER_NO)
-        SAY(self, "could not mark it as failed: %s", self->lease.problem);
+    enum sk_answer answer;
+    while ((answer = sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout)) == SK_ANSWER_NONE &&
+           has_strategy(self, "once") && !self->child.interrupted)
+        pause_for(self, SK_LEASE_RETRY);
+    if (answer != SK_ANSWER_NO)
+        SAY(self, "could not mark it as %s: %s", self->child.code ? "failed" : "ended", self->lease.problem);
 }
 
 // Runs it here for as long as that goes. Returns how long to leave it to the others afterwards.
@@ -221,15 +246,17 @@ static sk_ns hold(supervisor *self)
     if (!self->alone && self->service->alone && state >= 0 && !sk_service_save(state, self->service))
         SAY(self, "cannot note that it runs here: %s", strerror(errno));
     enum tenure_end end = run_tenure(self);
+    self->shift->rests = end != TENURE_OVER;
     sk_ns rest = 2 * look_pause + backoff(self);
     if (!self->alone) {
         if (end != TENURE_OVER) sk_service_forget(state, self->service->name);
-        if (end == TENURE_FAIL) report_failure(self);
+        if (end == TENURE_FAIL || end == TENURE_DONE) report_end(self);
         if (end == TENURE_HAND_OVER) post_notice(self, "which will try again", rest + 10 * look_pause);
         sk_lease_release(&self->lease);
     }
     if (end == TENURE_OVER) return SK_LEASE_RETRY;
     if (end == TENURE_HAND_OVER) return rest;
+    if (end == TENURE_DONE) return SK_NEVER;
     SAY(self, "given up %s, until it is registered again", end == TENURE_FAIL ? "everywhere" : "here");
     while (end == TENURE_RETIRE && !self->alone && !self->child.interrupted) {
         post_notice(self, "which has given it up", notice_ttl);
@@ -238,24 +265,27 @@ static sk_ns hold(supervisor *self)
     return SK_NEVER;
 }
 
-void sk_supervise(const sk_agent_setup *setup, const sk_service *service, bool alone)
+void sk_supervise(const sk_agent_setup *setup, const sk_service *service, bool alone, sk_shift *shift)
 {
-    supervisor self = {.setup = setup, .service = service, .alone = alone, .lease = setup->nodes};
+    supervisor self = {.setup = setup, .service = service, .alone = alone, .lease = setup->nodes, .shift = shift};
     sk_lock_lease *lease = &self.lease;
     lease->name = service->lock;
-    char own_key[SK_SERVICE_KEY_MAX];
+    char own_key[SK_SERVICE_KEY_MAX], limit[12];
     sk_service_key(service, "", own_key);
-    lease->second = strcmp(service->lock, own_key) != 0 ? own_key : NULL;
-    lease->limit = "1";
+    lease->second = sk_service_has_own_lock(service) ? own_key : NULL;
+    snprintf(limit, sizeof limit, "%u", service->placed ? service->demand.replicas : 1);
+    lease->limit = limit;
     lease->ttl = service->lease_ms * SK_MS;
     snprintf(lease->ttl_ms, sizeof lease->ttl_ms, "%lu", service->lease_ms);
     strcpy(lease->token, "0");
     sk_lease_choose_owner(lease, setup->name);
     sk_child_init(&self.child);
-    while (!self.child.interrupted) {
+    bool planned = service->placed && !alone;
+    if (planned && take_planned(&self)) pause_for(&self, hold(&self));
+    while (!planned && !self.child.interrupted) {
         sk_ns pause = alone ? 0 : try_to_take(&self);
         pause_for(&self, pause ? pause : hold(&self));
     }
-    withdraw_notice(&self);
+    if (self.child.interrupted) withdraw_notice(&self);
     sk_remote_deinit(&lease->remote);
 }

@@ -1,6 +1,7 @@
 #include "node/catalogue/services.h"
 
 #include <stdio.h>
+#include "base/level.h"
 #include "node/catalogue/catalogue.h"
 #include "resp/number.h"
 
@@ -72,12 +73,21 @@ bool sk_services_apply(sk_keyspace *keyspace, const sk_command_context *context,
     sk_slice argv[SK_SERVICE_WORDS_MAX];
     size_t argc = decode(command, argv);
     if (argc < 3 || !sk_slice_equal_nocase(argv[0], SK_SERVICES_COMMAND)) return false;
+    if (argc > SK_SERVICE_WORDS_BEFORE_3 && context->level < SK_LEVEL_3) return false;
     keyspace->machine.ops->advance(&keyspace->machine, context->clock_ms);
     sk_reply reply = {.out = out, .resp = context->resp};
     const char *error = change(keyspace, argc, argv);
     if (error) sk_reply_error(&reply, error);
     else sk_reply_simple(&reply, "OK");
     return true;
+}
+
+static bool is_task(size_t count, const sk_slice *words)
+{
+    for (size_t i = 0; i + 1 < count; i += 2) {
+        if (sk_slice_equal_nocase(words[i], "strategy")) return sk_slice_equal_nocase(words[i + 1], "once");
+    }
+    return false;
 }
 
 static void reply_service(const sk_keyspace *keyspace, sk_slice name, sk_slice definition, sk_reply *reply)
@@ -87,12 +97,17 @@ static void reply_service(const sk_keyspace *keyspace, sk_slice name, sk_slice d
     size_t count = decode(definition, words);
     sk_value failure;
     bool failed = sk_keyspace_look(keyspace, key_of(room, failures, name), &failure);
-    sk_reply_array(reply, count + 4);
+    bool task = is_task(count, words);
+    bool done = task && failed && sk_prefix_begins(sk_slice_text("status 0 "), failure.bytes);
+    sk_reply_array(reply, count + (task ? 6 : 4));
     sk_reply_text(reply, "name");
     sk_reply_bulk(reply, name);
     for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, words[i]);
     sk_reply_text(reply, "failed");
-    sk_reply_bulk(reply, failed ? failure.bytes : sk_slice_text(""));
+    sk_reply_bulk(reply, failed && !done ? failure.bytes : sk_slice_text(""));
+    if (!task) return;
+    sk_reply_text(reply, "done");
+    sk_reply_bulk(reply, done ? failure.bytes : sk_slice_text(""));
 }
 
 bool sk_services_query(sk_keyspace *keyspace, sk_slice command, sk_buffer *out)

@@ -16,7 +16,7 @@ void sk_cluster_init(sk_cluster *cluster, sk_engines *engines, sk_clients *clien
     sk_list_init(&cluster->unlinking);
 }
 
-// Records this start in the system space: boot, feature level, client address and labels.
+// Records this start in the system space: boot, feature level, client address, and what the node is.
 static void announce(sk_cluster *cluster)
 {
     sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
@@ -26,11 +26,16 @@ static void announce(sk_cluster *cluster)
         !sk_peer_linked(cluster->members, system->status.leader))
         return;
     cluster->announced = true;
-    const char *labels = cluster->env->config.labels;
-    char key[32], value[SK_ADDRESS_SIZE_MAX + SK_LABELS_SIZE + 80];
+    const sk_node_config *config = &cluster->env->config;
+    const char *labels = config->labels;
+    char key[32], value[SK_ADDRESS_SIZE_MAX + SK_LABELS_SIZE + SK_LOCATION_SIZE + 140];
     snprintf(key, sizeof key, "node/%u", cluster->env->identity.node);
     snprintf(value, sizeof value, "boot=%llu level=%d address=%s%s%s", (unsigned long long)cluster->env->identity.boot,
              SK_LEVEL, cluster->env->config.client_address, labels[0] ? " labels=" : "", labels);
+    size_t size = strlen(value);
+    if (config->cores)
+        snprintf(value + size, sizeof value - size, " cores=%u memory=%llu location=%s", config->cores,
+                 (unsigned long long)config->memory_total, config->location);
     sk_slice argv[] = {sk_slice_text("SET"), sk_slice_text(key), sk_slice_text(value)};
     sk_engine_submit(sk_engine_of(system), NULL, 0, 2, false, 3, argv);
 }

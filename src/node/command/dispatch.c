@@ -94,7 +94,7 @@ static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, boo
     bool series =
         row && !(row->flags & SK_COMMAND_READ) && !(row->flags & SK_COMMAND_NODE) && sk_request_uses_series(asked);
     if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked) ||
-                  creates_newer_space(row, asked) || series || once))
+                  sk_request_places_service(row, asked) || creates_newer_space(row, asked) || series || once))
         return true;
     char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
     enum sk_level_answer answer = sk_level_need(&node->members, SK_LEVEL_3, why, sizeof why);

@@ -40,6 +40,10 @@ bool sk_client_name_ok(sk_node_call *call, sk_slice name);
 // True: CLIENT PAUSE holds the request back.
 bool sk_client_is_paused(sk_client *client, const sk_command *command);
 
+// ---- service.c ----
+
+bool sk_request_places_service(const sk_command *row, const sk_request *request); // which needs level 3
+
 // ---- space.c ----
 
 // SPACE ALTER, with more bits of enum sk_alter.

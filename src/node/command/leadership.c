@@ -160,13 +160,43 @@ static bool parse_field(sk_slice name, sk_slice value, sk_profile *profile)
     return !profile->has_battery || parse_thousandths(value, SK_PROFILE_FULL, &profile->battery);
 }
 
+static bool has_copy(const sk_space *space)
+{
+    return !space->closing && !space->status.remote && space->status.role != SK_ROLE_WITNESS;
+}
+
+static void pair_spaces(sk_reply *reply, const sk_spaces *spaces, bool led)
+{
+    sk_buffer names = {0};
+    for (size_t i = 0; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        if (has_copy(space) && (!led || space->protocol->leaderless || sk_space_leads(space)))
+            sk_buffer_printf(&names, "%s%s", names.size ? "," : "", space->name);
+    }
+    sk_reply_text(reply, led ? "writes" : "holds");
+    sk_reply_bulk(reply, sk_buffer_slice(&names));
+    sk_buffer_deinit(&names);
+}
+
+enum { PLACE_PAIRS = 4 };
+
+// What an agent on this machine takes over from its node.
+static void pairs_of_place(sk_reply *reply, const sk_node *node)
+{
+    sk_pair_text(reply, "labels", node->env.config.labels);
+    sk_pair_text(reply, "location", node->env.config.location);
+    pair_spaces(reply, &node->spaces, false);
+    pair_spaces(reply, &node->spaces, true);
+}
+
 void sk_node_run_node_profile(sk_node_call *call)
 {
     sk_health *health = &call->node->health;
     if (call->argc == 2) {
-        sk_reply_map(&call->reply, PROFILE_PAIRS + 1);
+        sk_reply_map(&call->reply, PROFILE_PAIRS + 1 + PLACE_PAIRS);
         pairs_of_profile(&call->reply, sk_health_own(health));
         sk_pair_text(&call->reply, "source", health->profile_given ? "command" : "system");
+        pairs_of_place(&call->reply, call->node);
         return;
     }
     bool automatic = call->argc == 3 && sk_slice_equal_nocase(call->argv[2], "auto");

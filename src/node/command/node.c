@@ -6,6 +6,31 @@
 #include "node/cluster/voters.h"
 #include "node/command/trouble.h"
 #include "node/query/targets.h"
+#include "resp/number.h"
+
+enum { TRAIT_PAIRS = 4 };
+
+static uint64_t recorded_number(const sk_node *node, sk_node_id id, const char *field)
+{
+    sk_slice text;
+    int64_t number;
+    (void)sk_query_recorded(&node->queries, id, field, &text);
+    return sk_number_parse(text, &number) && number > 0 ? (uint64_t)number : 0;
+}
+
+// What a member has not recorded is empty, or 0.
+static void pairs_of_traits(sk_reply *reply, const sk_node *node, sk_node_id id, sk_slice labels)
+{
+    const sk_node_config *own = id == node->env.identity.node ? &node->env.config : NULL;
+    sk_slice location = sk_slice_text(node->env.config.location);
+    if (!own) (void)sk_query_recorded(&node->queries, id, "location=", &location);
+    sk_reply_text(reply, "type");
+    sk_reply_bulk(reply, sk_node_type_in(labels));
+    sk_reply_text(reply, "location");
+    sk_reply_bulk(reply, location);
+    sk_pair_integer(reply, "cores", own ? own->cores : recorded_number(node, id, "cores="));
+    sk_pair_integer(reply, "memory_bytes", own ? own->memory_total : recorded_number(node, id, "memory="));
+}
 
 // A flat array of names and values for each node, the same in RESP2 and RESP3.
 void sk_node_run_node_list(sk_node_call *call)
@@ -17,7 +42,7 @@ void sk_node_run_node_list(sk_node_call *call)
         const sk_member_record *member = &node->members.list[i];
         bool self = member->id == node->env.identity.node;
         const sk_peer *peer = self ? NULL : sk_members_peer(&call->node->members, member->id);
-        sk_reply_array(reply, 18);
+        sk_reply_array(reply, 18 + 2 * TRAIT_PAIRS);
         sk_reply_text(reply, "id");
         sk_reply_integer(reply, member->id);
         sk_reply_text(reply, "peer_address");
@@ -36,6 +61,7 @@ void sk_node_run_node_list(sk_node_call *call)
         (void)sk_query_labels(&node->queries, member->id, &labels);
         sk_reply_text(reply, "labels");
         sk_reply_bulk(reply, labels);
+        pairs_of_traits(reply, node, member->id, labels);
     }
 }
 

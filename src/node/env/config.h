@@ -3,6 +3,7 @@
 #define SK_NODE_ENV_CONFIG_H
 
 #include "base/labels.h"
+#include "base/traits.h"
 #include "base/log_history.h"
 #include "crypto/sign.h"
 #include "detect/methods.h"
@@ -44,7 +45,9 @@ typedef struct sk_node_config {
     sk_mqtt_config mqtt;
     bool one_master; // only the leader of the default space calls itself a master
     char sentinel_name[64];
-    char labels[SK_LABELS_SIZE];
+    char labels[SK_LABELS_SIZE]; // with its type
+    char location[SK_LOCATION_SIZE];
+    uint32_t cores; // 0: unknown
     sk_wal_config wal;
     sk_ns request_timeout;
     sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it

@@ -31,17 +31,15 @@ bool sk_query_takes(sk_request *request, sk_reply *refusal)
 }
 
 // The record is written by cluster/turn.c.
-bool sk_query_labels(const sk_queries *queries, sk_node_id id, sk_slice *out)
+bool sk_query_recorded(const sk_queries *queries, sk_node_id id, const char *field, sk_slice *out)
 {
-    bool self = id == queries->env->identity.node;
-    *out = sk_slice_text(self ? queries->env->config.labels : "");
-    if (self) return true;
+    *out = sk_slice_text("");
     const sk_space *system = queries->router->spaces->list[SK_SPACE_SYSTEM];
     const sk_peer *peer = sk_members_peer(queries->members, id);
     char key[32], boot[32];
     (void)snprintf(key, sizeof key, "node/%u", id);
     (void)snprintf(boot, sizeof boot, "boot=%llu ", peer ? (unsigned long long)peer->boot : 0);
-    sk_slice record, name = sk_slice_text("labels=");
+    sk_slice record, name = sk_slice_text(field);
     if (!peer || sk_space_is_loading(system) ||
         !sk_catalogue_machine_find(system->machine, sk_slice_text(key), &record))
         return false;
@@ -50,6 +48,12 @@ bool sk_query_labels(const sk_queries *queries, sk_node_id id, sk_slice *out)
         if (sk_text_begins(word, name)) *out = sk_text_after(word, name.size);
     }
     return current;
+}
+
+bool sk_query_labels(const sk_queries *queries, sk_node_id id, sk_slice *out)
+{
+    *out = sk_slice_text(queries->env->config.labels);
+    return id == queries->env->identity.node || sk_query_recorded(queries, id, "labels=", out);
 }
 
 size_t sk_query_own_spaces(const sk_catalogue *known, sk_node_id id, const sk_space_record **out)
