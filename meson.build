@@ -111,6 +111,21 @@ client_sources = run_command(sources, 'src/client', check: true).stdout().split(
 client = static_library('client', client_sources, include_directories: include)
 client_dep = declare_dependency(link_with: client, include_directories: include, dependencies: net_dep)
 
+# libskein. It has the files of src/tls that it needs, and nothing else of ours: the rest exits when memory runs out.
+library_sources = run_command(sources, 'src/library', check: true).stdout().split()
+library_needs = [threads, cc.find_library('dl', required: false)]
+library_map = meson.project_source_root() / 'src/library/libskein.map'
+libskein = both_libraries('skein', library_sources, 'src/tls/blocking.c', 'src/tls/context.c', 'src/tls/openssl.c', 'src/tls/verify.c',
+                          'src/tls/x509.c', soversion: '0', install: true, include_directories: include,
+                          dependencies: library_needs + [openssl], c_args: ['-fasynchronous-unwind-tables', '-fno-semantic-interposition'],
+                          link_args: '-Wl,--version-script=' + library_map, link_depends: library_map,
+                          override_options: ['b_lto=false', 'b_pgo=off'])
+install_headers('include/skein/skein.h', subdir: 'skein')
+import('pkgconfig').generate(name: 'skein', description: 'Client library for Skein clusters', libraries: ['-L${libdir}', '-lskein'],
+                             libraries_private: ['-pthread', '-ldl'])
+library_dep = declare_dependency(link_with: static_library('library', library_sources, include_directories: include),
+                                 include_directories: include, dependencies: [net_dep, threads])
+
 sim_sources = run_command(sources, 'sim', check: true).stdout().split()
 sim_main = []
 sim_parts = []
@@ -149,7 +164,7 @@ foreach file : run_command(sources, 'src/cli', check: true).stdout().split()
     endif
 endforeach
 cli = static_library('cli', cli_parts, include_directories: include, dependencies: [jansson, zlib])
-cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [client_dep, check_dep, core_dep, jansson, zlib])
+cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [library_dep, client_dep, check_dep, core_dep, jansson, zlib])
 skein = executable('skein', cli_main, install: true, include_directories: include, dependencies: cli_dep)
 # The load generator over other systems' wires, for script/bench compare.
 if not get_option('fuzz')

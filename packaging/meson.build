@@ -4,9 +4,17 @@ manual = prefix / get_option('mandir')
 documents = get_option('datadir') / 'doc/skein'
 
 if meson.can_run_host_binaries()
-    custom_target('manual', output: ['skein.1', 'skeind.8'], depends: [skein, skeind],
+    pages = ['skein.1', 'skeind.8', 'libskein.3']
+    places = [manual / 'man1', manual / 'man8', manual / 'man3']
+    foreach word : import('fs').read(library_map).split()
+        if word.startswith('skein_')
+            pages += word.replace(';', '.3')
+            places += manual / 'man3'
+        endif
+    endforeach
+    custom_target('manual', output: pages, depends: [skein, skeind], depend_files: '../include/skein/skein.h',
                   command: [find_program('../script/manual'), meson.project_build_root(), '@OUTDIR@'],
-                  install: true, install_dir: [manual / 'man1', manual / 'man8'])
+                  install: true, install_dir: places)
 endif
 
 # These name the places that the Debian package has.
@@ -28,4 +36,5 @@ install_data('completion/skein.zsh', rename: '_skein', install_dir: get_option('
 install_data('../README.md', '../CHANGELOG.md', install_dir: documents)
 install_data('../LICENSE', rename: 'copyright', install_dir: documents)
 install_subdir('../docs', install_dir: documents)
+install_subdir('../examples', install_dir: documents)
 install_data('skein.conf', 'agent.env', 'grafana.json', 'alerts.yml', install_dir: documents / 'packaging')

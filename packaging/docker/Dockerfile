@@ -5,7 +5,7 @@ RUN /source/script/package --out /package
 
 FROM debian:13-slim
 COPY --from=build /package /package
-RUN apt-get update && apt-get install -y --no-install-recommends /package/*.deb && rm -rf /package /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends /package/skein_*.deb && rm -rf /package /var/lib/apt/lists/*
 USER skein
 VOLUME /var/lib/skein
 EXPOSE 7379 7380 7381

@@ -3,8 +3,11 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "skein/skein.h"
 
-static const sk_flag flags[] = {SK_FLAGS_SERVER};
+static const sk_flag flags[] = {
+    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR), or several with commas"},
+    SK_FLAGS_SERVER_REST};
 enum { FLAG_COUNT = sizeof flags / sizeof flags[0] };
 
 enum { CALL_TIMEOUT_S = 5 };
@@ -27,9 +30,53 @@ int sk_cli_exit_code(sk_slice error)
     return SK_EXIT_FAILED;
 }
 
+static int explain(const sk_verb *verb, skein_result result)
+{
+    const char *problem = skein_problem();
+    if (result == SKEIN_ABSENT) return SK_EXIT_FAILED;
+    if (result == SKEIN_INVALID) return sk_cli_usage(verb, "%s", problem);
+    fprintf(stderr, "skein: %s%s\n", problem,
+            result == SKEIN_UNKNOWN ? "; the write may or may not have been applied" : "");
+    if (result == SKEIN_REFUSED) return sk_cli_exit_code(sk_slice_text(problem));
+    return result == SKEIN_NOT_APPLIED ? SK_EXIT_TRY_LATER : SK_EXIT_UNAVAILABLE;
+}
+
+// Through whichever of several nodes answers. The words end with a NUL.
+static int call_any(const sk_arguments *arguments, const char *list, size_t argc, const sk_slice *argv, bool print)
+{
+    const sk_tls_config *files = &arguments->tls_files.config;
+    skein_options options = {.size = sizeof options,
+                             .user = arguments->credentials.user,
+                             .password = arguments->credentials.password,
+                             .authorities = files->authorities,
+                             .certificate = files->certificate,
+                             .key = files->key,
+                             .flags = SKEIN_FIXED_NODES};
+    const char *words[3];
+    for (size_t i = 0; i < argc; i++) words[i] = (const char *)argv[i].data;
+    sk_buffer nodes = {0};
+    sk_buffer_printf(&nodes, "%s://%s%c", arguments->credentials.tls ? "skeins" : "skein", list, 0);
+    skein *db;
+    skein_reply *reply = NULL;
+    skein_result result = skein_open((const char *)nodes.data, &options, &db);
+    if (!result) result = skein_command(db, &reply, argc, words, NULL);
+    int code = result ? explain(arguments->verb, result) : reply->type == SKEIN_INTEGER && !reply->integer;
+    if (!result && print) {
+        fwrite(reply->text, 1, reply->size, stdout);
+        fputc('\n', stdout);
+    }
+    skein_reply_free(reply);
+    skein_close(db);
+    sk_buffer_deinit(&nodes);
+    return code;
+}
+
 // One command, one answer. Prints the value of a get; a key that is not there is exit code 1 without a word.
 static int call(const sk_arguments *arguments, size_t argc, const sk_slice *argv, bool print)
 {
+    const char *list = sk_cli_value(arguments, "--addr");
+    if (list && strchr(list, ',') && !sk_cli_value(arguments, "--host") && !sk_cli_value(arguments, "--port"))
+        return call_any(arguments, list, argc, argv, print);
     sk_endpoint endpoint;
     int code = sk_cli_endpoint(arguments, &endpoint);
     if (code) return code;

@@ -1,6 +1,6 @@
 #include "tls/context.h"
 
-#include "base/alloc.h"
+#include <stdlib.h>
 #include "tls/verify.h"
 
 enum { CHAIN_SIZE_MAX = 16 * 1024 };
@@ -102,9 +102,9 @@ bool sk_tls_reload(sk_tls *tls, const sk_tls_config *config, sk_tls_problem *pro
 sk_tls *sk_tls_open(const sk_tls_config *config, sk_tls_problem *problem)
 {
     if (!sk_x509_ready(problem)) return NULL;
-    sk_tls *tls = sk_alloc_zeroed(sizeof *tls);
-    if (sk_tls_reload(tls, config, problem)) return tls;
-    sk_free(tls);
+    sk_tls *tls = calloc(1, sizeof *tls); // not sk_alloc, which exits: libskein uses this file
+    if (tls ? sk_tls_reload(tls, config, problem) : sk_tls_fail(problem, "out of memory")) return tls;
+    free(tls);
     return NULL;
 }
 
@@ -113,5 +113,5 @@ void sk_tls_close(sk_tls *tls)
     if (!tls) return;
     unload(tls);
     sk_ssl.BIO_meth_free(tls->transport);
-    sk_free(tls);
+    free(tls);
 }

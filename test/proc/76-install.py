@@ -1,7 +1,7 @@
 # all: configures the tree twice
-# needs: release skein-sim
+# needs: release skein-sim libskein.so.0 libskein.a
 """`meson setup` and `meson install` give programs, manual pages and units that work without the checkout, and build no tests.
-The Debian package has the same files.
+The Debian packages have the same files.
 
 The programs are those that are built already. With SKEIN_LONG=1 the last commit is cloned by its URL and compiled instead.
 """
@@ -33,7 +33,7 @@ def install(work, prefix):
         output("meson", "install", "-C", build)
         shutil.rmtree(source)
     else:
-        for program in "skeind", "skein", "skein-sim":
+        for program in "skeind", "skein", "skein-sim", "libskein.so.0", "libskein.a":
             shutil.copy(Path(BUILD, program), build)
         output(source / "script/manual", build, build / "packaging")
         output("meson", "install", "-C", build, "--no-rebuild")
@@ -46,7 +46,8 @@ def files(folder):
 
 def check_files(prefix, runs_from):
     expect(files(prefix / "bin"), {"skeind", "skein", "skein-sim"})
-    expect(files(prefix / "share/man"), {"man1/skein.1", "man8/skeind.8"})
+    functions = re.findall(r"\bskein_\w+", Path(ROOT, "src/library/libskein.map").read_text())
+    expect(files(prefix / "share/man"), {"man1/skein.1", "man8/skeind.8", *(f"man3/{name}.3" for name in ["libskein", *functions])})
     for unit, program in ("skein", "skeind"), ("skein-agent", "skein"), ("skein-bridge", "skein"), ("skein-float@", "skein"):
         check(f"\nExecStart={runs_from}/bin/{program} " in (prefix / f"lib/systemd/system/{unit}.service").read_text(), unit)
     check(os.access(prefix / "sbin/skein-setup", os.X_OK), "skein-setup cannot be run")
@@ -61,6 +62,10 @@ def use(prefix):
         expect(os.readlink(f"/proc/{cluster.pid(1)}/exe"), str(prefix / "bin/skeind"))
         output(prefix / "bin/skein", "put", "key", "value", "-p", str(cluster.port(1)))
         expect(output(prefix / "bin/skein", "get", "key", "-p", str(cluster.port(3))).strip(), "value")
+        description, = prefix.rglob("skein.pc")
+        flags = output("env", f"PKG_CONFIG_PATH={description.parent}", "pkg-config", "--cflags", "--libs", "skein").split()
+        output("cc", prefix / "share/doc/skein/examples/count.c", *flags, f"-Wl,-rpath,{description.parent.parent}", "-o", "count")
+        expect(output("./count", f"127.0.0.1:{cluster.port(2)}"), "opened 1 times\n")
 
 
 def main():
@@ -73,8 +78,11 @@ def main():
         if not shutil.which("dpkg-shlibdeps"):
             cannot_run("dpkg-dev is not installed")
         output("dpkg-deb", "--extract", output(f"{ROOT}/script/package", "--programs", BUILD, "--out", work).strip(), work / "root")
+        check(not list((work / "root").rglob("libskein*")), "the library is in the programs' package")
+        for name in "libskein0", "libskein-dev":
+            output("dpkg-deb", "--extract", *work.glob(f"{name}_*.deb"), work / "root")
         check_files(work / "root/usr", "/usr")
-        expect({name for name in files(work / "root/usr") if "/copyright-" not in name}, files(work / "prefix"))
+        expect({name for name in files(work / "root/usr") if not re.search("/copyright-|doc/libskein", name)}, files(work / "prefix"))
 
 
 run(main)

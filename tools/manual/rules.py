@@ -25,6 +25,7 @@ CAPABILITIES = {
     "docs/using/from-mosquitto.md",
     "docs/using/ledgers.md",
     "docs/using/placement.md",
+    "docs/using/library.md",
     "docs/using/queries.md",
     "docs/using/mqtt.md",
     "docs/using/rules.md",

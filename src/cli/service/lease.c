@@ -10,13 +10,14 @@ enum { WORDS_MAX = 10 };
 
 static const sk_ns call_timeout = 5 * SK_S;
 
-static bool may_pass(const char *error)
+// A holder must not wait for a breaker while its lease runs out, so it asks the best node even if all are open.
+static void report(sk_lock_lease *held, enum sk_service_given given)
 {
-    static const char *const words[] = {"CLUSTERDOWN ", "UNKNOWN ", "TRYAGAIN ", "LOADING "};
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (!strncmp(error, words[i], strlen(words[i]))) return true;
-    }
-    return false;
+    sk_ns now = sk_client_now();
+    held->failover.count = held->node_count;
+    sk_failover_report(&held->failover, held->node_index, given, now);
+    sk_failover_choose(&held->failover, now);
+    held->node_index = held->failover.current;
 }
 
 enum sk_answer sk_lease_ask(sk_lock_lease *held, const char *const *words, sk_ns deadline)
@@ -30,14 +31,16 @@ enum sk_answer sk_lease_ask(sk_lock_lease *held, const char *const *words, sk_ns
         remote->state == SK_REMOTE_CLOSED ? sk_remote_open(remote, &held->nodes[held->node_index], deadline) : 0;
     if (!error) error = sk_remote_call(remote, argc, argv, deadline, &reply);
     if (!error && reply->type != SK_RESP_FAILURE) {
+        report(held, SK_NODE_SERVED);
         held->reply = reply;
         return reply->type == SK_RESP_INTEGER && reply->integer > 0 ? SK_ANSWER_YES : SK_ANSWER_NO;
     }
     sk_slice why = error ? sk_slice_text(remote->problem) : reply->text;
     snprintf(held->problem, sizeof held->problem, "%.*s", (int)why.size, (const char *)why.data);
-    if (!error && !may_pass(held->problem)) return SK_ANSWER_REFUSED;
+    bool refused = !error && sk_failover_judge(held->problem) == SK_REFUSAL_FINAL;
+    report(held, error ? SK_NODE_SILENT : refused ? SK_NODE_SERVED : SK_NODE_DECLINED);
+    if (refused) return SK_ANSWER_REFUSED;
     sk_remote_close(remote);
-    held->node_index = (held->node_index + 1) % held->node_count;
     return SK_ANSWER_NONE;
 }
 

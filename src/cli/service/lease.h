@@ -6,6 +6,7 @@
 #define SK_CLI_SERVICE_LEASE_H
 
 #include "cli/cli.h"
+#include "library/failover.h"
 
 enum { SK_LEASE_NODES_MAX = 16, SK_LEASE_RENEW_PERCENT = 25, SK_LEASE_TERM_PERCENT = 75, SK_LEASE_KILL_PERCENT = 90 };
 #define SK_LEASE_RETRY (100 * SK_MS)
@@ -13,6 +14,7 @@ enum { SK_LEASE_NODES_MAX = 16, SK_LEASE_RENEW_PERCENT = 25, SK_LEASE_TERM_PERCE
 typedef struct sk_lock_lease {
     sk_endpoint nodes[SK_LEASE_NODES_MAX];
     size_t node_count, node_index;
+    sk_failover failover;
     sk_remote remote;
     const char *name, *limit;
     const char *second; // another lock, which is taken after the first and renewed with it; or NULL

@@ -1,0 +1,40 @@
+#include "library/failover.h"
+
+#include <string.h>
+
+enum sk_refusal_kind sk_failover_judge(const char *error)
+{
+    static const char *const later[] = {"CLUSTERDOWN ", "TRYAGAIN ", "LOADING ", "BUSY "};
+    for (size_t i = 0; i < sizeof later / sizeof *later; i++) {
+        if (!strncmp(error, later[i], strlen(later[i]))) return SK_REFUSAL_LATER;
+    }
+    return strncmp(error, "UNKNOWN ", strlen("UNKNOWN ")) ? SK_REFUSAL_FINAL : SK_REFUSAL_DOUBT;
+}
+
+sk_ns sk_failover_choose(sk_failover *failover, sk_ns now)
+{
+    size_t first = failover->current;
+    sk_ns soonest = SK_NEVER;
+    for (size_t i = 0; i < failover->count; i++) {
+        size_t node = (first + i) % failover->count;
+        sk_breaker *breaker = &failover->breakers[node];
+        sk_ns at = breaker->failures < SK_BREAKER_FAILURES ? now : breaker->trial_at;
+        if (at >= soonest) continue;
+        soonest = at;
+        failover->current = node;
+        if (at > now) continue;
+        breaker->trial_at = now + SK_BREAKER_PAUSE;
+        return now;
+    }
+    return soonest;
+}
+
+void sk_failover_report(sk_failover *failover, size_t node, enum sk_service_given given, sk_ns now)
+{
+    sk_breaker *breaker = &failover->breakers[node];
+    if (given != SK_NODE_SILENT) breaker->failures = 0;
+    else if (breaker->failures < SK_BREAKER_FAILURES) breaker->failures++;
+    breaker->trial_at = now + SK_BREAKER_PAUSE;
+    // Of several threads that have seen one node fail, only the first moves on.
+    if (given != SK_NODE_SERVED && node == failover->current) failover->current = (node + 1) % failover->count;
+}
