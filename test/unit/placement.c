@@ -520,6 +520,19 @@ static void test_L32_only_a_lasting_difference_or_trouble_moves(void **state)
     sk_free(site);
 }
 
+static void test_L32_a_service_does_not_flee_from_its_own_load(void **state)
+{
+    sk_site *site = small_site(2, 1, (sk_demand){.replicas = 1, .moves = true});
+    sk_site_add_copy(site, 0, 0);
+    site->machines[0].offer.load = 500;
+    assert_int_equal(sk_move_target(site, 0, 0), 1);
+    site->services[0].extra = 2 * SK_CORE;
+    assert_int_equal(sk_move_target(site, 0, 0), SK_NO_MACHINE);
+    site->machines[1].offer.has.cpu *= 2;
+    assert_int_equal(sk_move_target(site, 0, 0), 1);
+    sk_free(site);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -533,6 +546,7 @@ int main(void)
         cmocka_unit_test(test_L31_L32_L33_thirty_services_for_days),
         cmocka_unit_test(test_L31_L32_L33_and_with_other_work_that_swings),
         cmocka_unit_test(test_L32_only_a_lasting_difference_or_trouble_moves),
+        cmocka_unit_test(test_L32_a_service_does_not_flee_from_its_own_load),
         cmocka_unit_test(test_L33_a_dead_machine_delays_a_start_only_briefly),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,7 +27,7 @@ enum sk_agent_verdict {
 typedef struct sk_offer {
     uint32_t list; // a hash of the registrations that `verdicts` is about, below SK_OFFER_LISTS
     sk_resources has;
-    uint32_t load, error; // of the forecast, in thousandths: what is used beyond the reservations
+    uint32_t load, error; // in thousandths: the forecast of other work, plus what services use beyond their weights
     enum sk_predictor predictor;
     enum sk_supply supply;
     bool at_risk;

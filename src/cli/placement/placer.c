@@ -24,6 +24,9 @@ int sk_move_target(const sk_site *site, int service, int from)
     if (to == SK_NO_MACHINE || site->machines[to].offer.list != site->list) return SK_NO_MACHINE;
     sk_cost here = sk_site_cost(site, service, from), there = sk_site_cost(site, service, to);
     int64_t gain = here.total - there.total, gap = gain + (here.present - here.load) - (there.present - there.load);
+    // It takes its extra load along. The target stays the one that the plan will choose, which knows nothing of that.
+    int64_t extra = (int64_t)site->services[service].extra * 1000000;
+    gain -= extra / site->machines[from].offer.has.cpu / 4 + extra / site->machines[to].offer.has.cpu * 3 / 4;
     bool clearly = gain > SK_COST_POINT && gap > GAP_MIN && gap > here.present / GAP_PARTS;
     return !here.obstacle && !there.silence && clearly ? to : SK_NO_MACHINE;
 }

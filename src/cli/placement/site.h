@@ -22,6 +22,7 @@ typedef struct sk_demand {
 typedef struct sk_site_service {
     sk_demand demand;
     uint32_t copies;  // also those on machines without an offer
+    uint32_t extra;   // cpu that the copy on the agent's own machine uses beyond its weight; part of that offer's load
     uint64_t on;      // a bit for each machine with a copy
     uint64_t planned; // those of them that sk_site_plan has added
 } sk_site_service;

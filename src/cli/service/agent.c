@@ -28,6 +28,7 @@ typedef struct supervisor_process {
     uint64_t name, definition; // hashes; definition 0: it runs alone
     bool wanted, stopping;
     sk_shift *shift;
+    sk_copy_use use; // of a placed service
 } supervisor_process;
 
 typedef struct service_agent {
@@ -45,7 +46,6 @@ typedef struct service_agent {
     sk_survey survey;
     sk_placer placer;
     sk_board board;
-    uint64_t reserved_cpu;
     sk_ns places_from; // 0: it offers nothing
 } service_agent;
 
@@ -165,7 +165,6 @@ static void judge(service_agent *agent, int self)
     sk_offer *offer = &agent->machine.offer;
     memset(offer->verdicts, 0, sizeof offer->verdicts);
     offer->list = site->list;
-    agent->reserved_cpu = 0;
     for (int i = 0; i < site->service_count; i++) {
         const sk_service *service = &agent->survey.services[i];
         offer->verdicts[i] = verdict_on(agent, service);
@@ -178,7 +177,7 @@ static void judge(service_agent *agent, int self)
                                     : site->services[i].demand.replicas ? verdict
                                                                         : SK_VERDICT_NO_LOCK);
         if (ours && !rests) sk_site_add_copy(site, i, self);
-        if (ours && !rests) agent->reserved_cpu += service->demand.needs.cpu;
+        if (ours && !rests) site->services[i].extra = known->use.extra;
     }
     if (self != SK_NO_MACHINE) site->machines[self].offer = *offer;
 }
@@ -211,7 +210,7 @@ static sk_ns offer_and_place(service_agent *agent)
     }
     if (lease == SK_NEVER) {
         sk_board_withdraw(&agent->board, &agent->link);
-        agent->places_from = agent->reserved_cpu = 0;
+        agent->places_from = 0;
         return list_pause;
     }
     if (any_placed && !sk_survey_read(survey, &agent->link.remote, &agent->machine.offer)) return list_pause;
@@ -225,11 +224,26 @@ static sk_ns offer_and_place(service_agent *agent)
     return survey->soonest < list_pause ? survey->soonest + pause_min : list_pause;
 }
 
+static void look_at_machine(service_agent *agent)
+{
+    sk_copy_use *copies[SK_SITE_SERVICES_MAX];
+    size_t count = 0;
+    for (const sk_service *one = agent->survey.services;
+         one < agent->survey.services + agent->survey.site.service_count; one++) {
+        supervisor_process *known = one->placed ? find(agent, one->name) : NULL;
+        if (!known) continue;
+        known->use.supervisor = known->pid;
+        known->use.weight = sk_demand_weight(&one->demand);
+        copies[count++] = &known->use;
+    }
+    sk_own_machine_look(&agent->machine, &agent->setup.nodes, copies, count);
+}
+
 static sk_ns follow(service_agent *agent, const sk_resp_value *services)
 {
     sk_survey *survey = &agent->survey;
     sk_survey_list(survey, services, &agent->arena);
-    sk_own_machine_look(&agent->machine, &agent->setup.nodes, agent->reserved_cpu);
+    look_at_machine(agent);
     want_none(agent);
     for (const sk_service *one = survey->services; one < survey->services + survey->site.service_count; one++) {
         if (!one->placed || find(agent, one->name)) want(agent, one, false);

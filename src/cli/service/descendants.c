@@ -17,12 +17,14 @@ typedef struct process_facts {
     pid_t pid, parent, group;
     pid_t branch; // the child of ours that it is, or descends from
     bool dead;
+    uint64_t ticks; // of the processor, with those of the children that it has waited for
 } process_facts;
 
 // proc(5): "pid (name) state parent group ...", where the name may hold any character.
 static bool read_process(pid_t pid, process_facts *out)
 {
-    char text[128];
+    enum { FIELDS_BEFORE_TIMES = 8, TIMES = 4 };
+    char text[512];
     snprintf(text, sizeof text, "/proc/%d/stat", (int)pid);
     int file = open(text, O_RDONLY | O_CLOEXEC);
     if (file < 0) return false;
@@ -33,7 +35,11 @@ static bool read_process(pid_t pid, process_facts *out)
     if (!at || strlen(at) < 4) return false;
     *out = (process_facts){.pid = pid, .dead = at[2] == 'Z'};
     out->parent = (pid_t)strtol(at + 3, &at, 10);
-    out->group = (pid_t)strtol(at, NULL, 10);
+    out->group = (pid_t)strtol(at, &at, 10);
+    for (int i = 0; i < FIELDS_BEFORE_TIMES + TIMES; i++) {
+        uint64_t value = strtoull(at, &at, 10);
+        if (i >= FIELDS_BEFORE_TIMES) out->ticks += value;
+    }
     return true;
 }
 
@@ -83,6 +89,15 @@ void sk_descendants_signal(int number, pid_t group)
     if (group) kill(-group, number);
     for (DIR *proc = opendir("/proc"); next_descendant(proc, &one);) {
         if (one.group != group) kill(one.pid, number);
+    }
+}
+
+void sk_descendants_ticks(const pid_t *children, size_t count, uint64_t *out)
+{
+    memset(out, 0, count * sizeof *out);
+    process_facts one;
+    for (DIR *proc = count ? opendir("/proc") : NULL; next_descendant(proc, &one);) {
+        for (size_t i = 0; i < count; i++) out[i] += children[i] == one.branch ? one.ticks : 0;
     }
 }
 

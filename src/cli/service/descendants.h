@@ -4,6 +4,7 @@
 #define SK_CLI_SERVICE_DESCENDANTS_H
 
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 enum { SK_SPARED_MAX = 320 };
@@ -18,6 +19,8 @@ typedef struct sk_spared {
 void sk_descendants_adopt(sk_spared *out);
 // Signals each once. `group`, unless 0, is a process group of theirs, which is reached even without /proc.
 void sk_descendants_signal(int number, pid_t group);
+// The processor time of each of these children with all below it, in the ticks of /proc/stat.
+void sk_descendants_ticks(const pid_t *children, size_t count, uint64_t *out);
 // Returns when all have died of SIGKILL, but for those that we may not signal. The caller reaps them.
 void sk_descendants_kill(const sk_spared *spared);
 

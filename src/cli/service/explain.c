@@ -73,7 +73,7 @@ static void print_reasons(const sk_survey *survey, int service, int machine, sk_
     if (offer->list != site->list) fputs("; has not seen the last registration", stdout);
     int better = runs ? sk_move_target(site, service, machine) : SK_NO_MACHINE;
     if (better != SK_NO_MACHINE)
-        printf("; %s is better%s", site->machines[better].offer.name, demand->moves ? "" : ", but MOVE is no");
+        printf("; %s looks better%s", site->machines[better].offer.name, demand->moves ? "" : ", but MOVE is no");
 }
 
 static void print_machine(const sk_survey *survey, int service, int machine)

@@ -1,6 +1,7 @@
 #include "cli/service/machine.h"
 
 #include <fcntl.h>
+#include <math.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 
 #include "base/hash.h"
 #include "base/words.h"
+#include "cli/service/descendants.h"
 #include "resp/number.h"
 
 enum { LOAD_NEWS = 20 }; // a smaller change of the forecast is not worth a write
@@ -210,24 +212,50 @@ static double read_load(sk_own_machine *machine)
     return passed > 0 ? 1 - rested / passed : 0;
 }
 
-// The forecast is of the load beyond the reservations. Otherwise a service would count twice, and would still count
-// here for hours after it has left.
-static void measure(sk_own_machine *machine, uint64_t reserved_cpu)
+// Returns the share of the machine that all copies have used in the last `passed` ticks.
+static double measure_copies(sk_copy_use *const *copies, size_t count, double passed, uint32_t cpu)
+{
+    enum { READINGS_AVERAGED = 180 };
+    pid_t supervisors[SK_SITE_SERVICES_MAX] = {0};
+    uint64_t ticks[SK_SITE_SERVICES_MAX];
+    for (size_t i = 0; i < count; i++) supervisors[i] = copies[i]->supervisor;
+    sk_descendants_ticks(supervisors, count, ticks);
+    double all = 0;
+    for (size_t i = 0; passed > 0 && i < count; i++) {
+        sk_copy_use *copy = copies[i];
+        if (ticks[i] < copy->ticks) ticks[i] = copy->ticks; // a process has ended while we looked
+        double share = fmin(1, (double)(ticks[i] - copy->ticks) / passed);
+        copy->ticks = ticks[i];
+        copy->readings += copy->readings < READINGS_AVERAGED;
+        copy->share += (share - copy->share) / copy->readings;
+        copy->extra = (uint32_t)fmax(0, copy->share * cpu - (double)copy->weight);
+        all += share;
+    }
+    return all;
+}
+
+// The forecast leaves the placed services out. Otherwise one would count twice, would flee from its own load, and would
+// still count here for hours after it has left.
+static void measure(sk_own_machine *machine, sk_copy_use *const *copies, size_t count)
 {
     sk_load_forecast *forecast = &machine->memory.forecast;
     sk_offer *offer = &machine->offer;
+    uint64_t before = machine->ticks;
     double load = read_load(machine);
     if (machine->given_load >= 0) load = machine->given_load;
-    sk_load_forecast_add(forecast, time(NULL), load - (double)reserved_cpu / offer->has.cpu);
+    load -= measure_copies(copies, count, (double)machine->ticks - (double)before, offer->has.cpu);
+    sk_load_forecast_add(forecast, time(NULL), load);
     enum sk_predictor best = sk_load_forecast_best(forecast);
-    int expected = (int)(sk_load_forecast_by(forecast, best) * 1000), error = (int)(forecast->error[best] * 1000);
+    load = sk_load_forecast_by(forecast, best);
+    for (size_t i = 0; i < count; i++) load += (double)copies[i]->extra / offer->has.cpu;
+    int expected = (int)(fmin(load, 1) * 1000), error = (int)(forecast->error[best] * 1000);
     if (abs(expected - (int)offer->load) < LOAD_NEWS && abs(error - (int)offer->error) < LOAD_NEWS / 2) return;
     offer->load = (uint32_t)expected;
     offer->error = (uint32_t)error;
     offer->predictor = best;
 }
 
-void sk_own_machine_look(sk_own_machine *machine, const sk_lock_lease *nodes, uint64_t reserved_cpu)
+void sk_own_machine_look(sk_own_machine *machine, const sk_lock_lease *nodes, sk_copy_use *const *copies, size_t count)
 {
     if (sk_client_now() >= machine->ask_at) {
         sk_ns pause = ask_node(machine, nodes);
@@ -235,5 +263,5 @@ void sk_own_machine_look(sk_own_machine *machine, const sk_lock_lease *nodes, ui
     }
     if (sk_client_now() < machine->measure_at) return;
     machine->measure_at = sk_client_now() + measure_pause;
-    measure(machine, reserved_cpu);
+    measure(machine, copies, count);
 }

@@ -14,6 +14,16 @@ typedef struct sk_machine_memory {
     sk_load_forecast forecast;
 } sk_machine_memory;
 
+// What the copy of a placed service really uses.
+typedef struct sk_copy_use {
+    pid_t supervisor;
+    uint64_t weight; // sk_demand_weight
+    uint64_t ticks;
+    uint32_t readings;
+    double share;   // of the machine, over the last half hour
+    uint32_t extra; // beyond its weight, in the same unit
+} sk_copy_use;
+
 typedef struct sk_own_machine {
     sk_offer offer;   // but for its list and verdicts
     sk_buffer labels; // all of them, with a NUL
@@ -33,8 +43,8 @@ typedef struct sk_own_machine {
 // 0, or prints an error and returns an exit code. `state` is a directory, or -1.
 int sk_own_machine_init(sk_own_machine *machine, const sk_arguments *arguments, int state);
 void sk_own_machine_deinit(sk_own_machine *machine);
-// Asks and measures what is due. `reserved_cpu` is that of the services that run here.
-void sk_own_machine_look(sk_own_machine *machine, const sk_lock_lease *nodes, uint64_t reserved_cpu);
+// Asks and measures what is due. There are at most SK_SITE_SERVICES_MAX copies.
+void sk_own_machine_look(sk_own_machine *machine, const sk_lock_lease *nodes, sk_copy_use *const *copies, size_t count);
 void sk_own_machine_keep_forecast(sk_own_machine *machine); // saves it, once an hour
 enum sk_data_reach sk_own_machine_reach(const sk_own_machine *machine, const char *space);
 
