@@ -38,6 +38,7 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
     sk_location location;
     (void)sk_location_read(sk_slice_text(settings->location), &location);
     sk_location_write(location, out->location);
+    out->relay = settings->relay;
     out->tie_break = settings->two_node_tie_break;
     out->password_rounds = (uint32_t)settings->password_rounds;
     out->commit_delay = settings->commit_delay;

@@ -47,6 +47,8 @@ static const sk_setting rows[] = {
      "host:port at which clients reach this node, as told to the other nodes; empty: bind and port"},
     {"peer-advertise", SK_SETTING_TEXT, FIELD(peer_advertise), "", 0, 0, NULL,
      "host:port at which the other nodes reach this one; none: it can only dial out; empty: found by itself"},
+    {"relay", SK_SETTING_FLAG, FIELD(relay), "no", 0, 0, NULL,
+     "yes: members that cannot dial each other may link through this node"},
     {"allow-open", SK_SETTING_FLAG, FIELD(allow_open), "no", 0, 0, NULL,
      "yes: serve other machines even without TLS or users; only for a network that you trust entirely"},
     {"peers-fixed", SK_SETTING_FLAG, FIELD(peers_fixed), "no", 0, 0, NULL,

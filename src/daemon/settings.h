@@ -33,6 +33,7 @@ typedef struct sk_settings {
     char token[200];
     bool witness;
     bool two_node_tie_break;
+    bool relay;
     char cluster_name[64];
     char cluster_id[40];
 

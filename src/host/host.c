@@ -50,6 +50,26 @@ static void face_peer_measured(sk_node_host *interface, sk_node_id peer, sk_ns r
     sk_peers_measured(&host_of(interface)->peers, peer, round_trip);
 }
 
+static void face_circuit_open(sk_node_host *interface, sk_node_id peer, bool dials)
+{
+    sk_peers_circuit_open(&host_of(interface)->peers, peer, dials);
+}
+
+static bool face_circuit_input(sk_node_host *interface, sk_node_id peer, sk_slice bytes)
+{
+    return sk_peers_circuit_input(&host_of(interface)->peers, peer, bytes);
+}
+
+static void face_circuit_resume(sk_node_host *interface, sk_node_id peer)
+{
+    sk_peers_circuit_resume(&host_of(interface)->peers, peer);
+}
+
+static void face_circuit_close(sk_node_host *interface, sk_node_id peer)
+{
+    sk_peers_circuit_close(&host_of(interface)->peers, peer);
+}
+
 static void renewal_send(sk_renewal *renewal, sk_node_id peer, sk_slice frame)
 {
     sk_peers_send_secret(&SK_CONTAINER(renewal, sk_host, renewal)->peers, peer, frame);
@@ -144,6 +164,10 @@ static const sk_node_host_ops host_ops = {
     .peer_send = face_peer_send,
     .peer_cut = face_peer_cut,
     .peer_measured = face_peer_measured,
+    .circuit_open = face_circuit_open,
+    .circuit_input = face_circuit_input,
+    .circuit_resume = face_circuit_resume,
+    .circuit_close = face_circuit_close,
     .tls_facts = face_tls_facts,
     .certify = face_certify,
     .client_output = face_client_output,

@@ -167,7 +167,8 @@ static void on_opened(sk_stream *stream)
     sk_link *link = link_of(stream);
     if (!link->dialled) return;
     link->state = SK_LINK_GREETING;
-    sk_stream_expire(stream, link->setup->hello_timeout_ms * SK_MS, "it sent no hello in time");
+    // A long path takes longer, and the node ends a circuit that brings no link.
+    if (!link->relayed) sk_stream_expire(stream, link->setup->hello_timeout_ms * SK_MS, "it sent no hello in time");
     send_hello(link);
 }
 
@@ -209,5 +210,17 @@ sk_link *sk_link_accepted(const sk_link_setup *setup, int fd, const sk_socket_ad
         return NULL;
     }
     sk_stream_expire(&link->stream, setup->hello_timeout_ms * SK_MS, "it sent no hello in time");
+    return link;
+}
+
+sk_link *sk_link_relayed(const sk_link_setup *setup, int fd, bool dials, const sk_hello *own)
+{
+    sk_link *link = make_link(setup, &(sk_socket_address){0}, own, dials ? SK_LINK_CONNECTING : SK_LINK_GREETING);
+    link->relayed = true;
+    snprintf(link->address, sizeof link->address, "relayed");
+    if (!(dials ? sk_stream_adopt : sk_stream_accept)(&link->stream, setup->streams, &stream_ops, fd)) {
+        sk_free(link);
+        return NULL;
+    }
     return link;
 }

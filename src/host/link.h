@@ -42,6 +42,7 @@ struct sk_link {
     const sk_link_setup *setup;
     enum sk_link_state state;
     bool dialled;
+    bool relayed;
     bool held;   // set by `hello`: ask me again once the other side has accepted the link too
     bool proven; // it has, by sending a frame
     sk_hello own, other;
@@ -61,6 +62,8 @@ struct sk_link {
 sk_link *sk_link_dial(const sk_link_setup *setup, const sk_socket_address *to, const sk_hello *own);
 // Takes over `fd`, also when it fails.
 sk_link *sk_link_accepted(const sk_link_setup *setup, int fd, const sk_socket_address *from, const sk_hello *own);
+// Likewise, over a tunnel (tunnel.h).
+sk_link *sk_link_relayed(const sk_link_setup *setup, int fd, bool dials, const sk_hello *own);
 // Sends whole frames, copying as needed. Silently drops them unless the link is UP.
 void sk_link_send(sk_link *link, sk_slice frames);
 // Ends it; `closed` follows from the loop. Harmless if it is ended already.

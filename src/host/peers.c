@@ -33,6 +33,11 @@ static sk_host_peer *find(sk_peers *peers, sk_node_id id)
     return NULL;
 }
 
+static bool has_direct(const sk_host_peer *peer)
+{
+    return peer->link && !peer->link->relayed;
+}
+
 static uint32_t backoff_min_ms(const sk_host_peer *peer)
 {
     return peer->first ? BACKOFF_MIN_MS : SECOND_BACKOFF_MIN_MS;
@@ -40,7 +45,7 @@ static uint32_t backoff_min_ms(const sk_host_peer *peer)
 
 static uint32_t backoff_max_ms(const sk_host_peer *peer)
 {
-    return peer->first ? BACKOFF_MAX_MS : SECOND_BACKOFF_MAX_MS;
+    return peer->first && !peer->link ? BACKOFF_MAX_MS : SECOND_BACKOFF_MAX_MS;
 }
 
 // Entries never move, because the loop points to their handles. NULL: there is no room.
@@ -68,6 +73,7 @@ static sk_host_peer *find_or_add(sk_peers *peers, sk_node_id id)
 static void say_no_link(sk_host_peer *peer, const char *address, const char *why)
 {
     sk_ns now = sk_clock_boot();
+    if (peer->link) return;
     sk_node_peer_absent(peer->peers->host->node, peer->id, why);
     if (!strcmp(peer->said, why) && now < peer->said_at + SAID_AGAIN_AFTER) return;
     snprintf(peer->said, sizeof peer->said, "%s", why);
@@ -84,7 +90,7 @@ static bool crossed(const sk_host_peer *peer, const sk_link *link, uint64_t boot
     bool second = link->dialled != peer->first;
     if (!second) return false;
     if (peer->trying && peer->trying != link) return peer->trying->state == SK_LINK_GREETING;
-    return peer->link && peer->link->boot == boot && peer->link->dialled == peer->first &&
+    return has_direct(peer) && peer->link->boot == boot && peer->link->dialled == peer->first &&
            sk_clock_boot() - peer->link->since < PROVEN_AFTER;
 }
 
@@ -92,7 +98,7 @@ static bool crossed(const sk_host_peer *peer, const sk_link *link, uint64_t boot
 static void remember_address(sk_host_peer *peer, const sk_link *link, const sk_hello *hello)
 {
     sk_address from;
-    if (!hello->peer_port || !sk_address_parse(link->address, &from)) return;
+    if (link->relayed || !hello->peer_port || !sk_address_parse(link->address, &from)) return;
     sk_address_join(from.host, hello->peer_port, peer->seen);
     sk_node_peer_seen(peer->peers->host->node, peer->id, peer->seen);
 }
@@ -113,6 +119,7 @@ static const char *judge(sk_peers *peers, const sk_link *link, const sk_hello *h
     if (sk_node_peer_judge(peers->host->node, hello, peers->why, sizeof peers->why)) return peers->why;
     const sk_host_peer *peer = find_or_add(peers, hello->node);
     if (!peer) return "it is not a member of this cluster";
+    if (link->relayed) return has_direct(peer) ? quietly : NULL;
     return crossed(peer, link, hello->boot) ? quietly : NULL;
 }
 
@@ -137,17 +144,19 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
         return why;
     }
     // The peer may have meant another node, whose address we have now.
-    link->held = !link->dialled && !link->proven && peer->link && peer->link->boot == hello->boot;
+    link->held = !link->dialled && !link->proven && peer->link && peer->link->boot == hello->boot && !link->relayed;
     if (link->held) return NULL;
     if (peer->link) unlink_now(peer, "replaced by a newer connection");
-    if (peer->trying && peer->trying != link) {
+    if (peer->trying && peer->trying != link && !link->relayed) {
         sk_link *other = peer->trying;
         peer->trying = NULL;
         other->peer = 0;
         sk_link_cut(other, quietly);
     }
-    peer->trying = NULL;
-    uv_timer_stop(&peer->retry);
+    if (!link->relayed) {
+        peer->trying = NULL;
+        uv_timer_stop(&peer->retry);
+    }
     peer->link = link;
     link->peer = peer->id;
     link->boot = hello->boot;
@@ -156,7 +165,8 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
     remember_address(peer, link, hello);
     sk_log(peers->host->sink, SK_LOG_INFO, "msg=\"peer linked\" peer=%u address=%s boot=%llu dialled=%s", peer->id,
            link->address, (unsigned long long)hello->boot, link->dialled ? "yes" : "no");
-    sk_node_peer_up(peers->host->node, hello);
+    if (link->relayed) sk_node_peer_up_relayed(peers->host->node, hello);
+    else sk_node_peer_up(peers->host->node, hello);
     if (peers->host->security.tls && !link->stream.tls)
         sk_log(peers->host->sink, SK_LOG_WARN, "msg=\"this link has no TLS, as tls-optional allows\" peer=%u",
                peer->id);
@@ -176,6 +186,12 @@ static void on_frame(sk_link *link, const sk_frame *frame)
     else if (link->stream.tls) sk_renewal_receive(&peers->host->renewal, link->peer, frame->payload);
 }
 
+// While a cluster turns TLS on, the peer may not have it yet.
+static bool may_do_without_tls(const sk_peers *peers, const sk_link *failed)
+{
+    return peers->host->config.security.tls_optional && failed->tried_tls && !failed->other.node;
+}
+
 static void on_closed(sk_link *link, const char *why)
 {
     sk_peers *peers = link->setup->owner;
@@ -183,6 +199,7 @@ static void on_closed(sk_link *link, const char *why)
     sk_host_peer *peer = find(peers, link->peer);
     sk_list_remove(&link->siblings);
     bool told = !*why;
+    if (link->relayed && !*link->why && !link->stream.tls_failed) why = "its path through the relays has ended";
     if (peers->closing) {
         // nothing to report
     } else if (peer && peer->link == link) {
@@ -200,6 +217,9 @@ static void on_closed(sk_link *link, const char *why)
         if (!told && dial_without_tls(peer, link)) return;
         if (!told) say_no_link(peer, link->address, why);
         schedule(peer);
+    } else if (link->relayed) {
+        if (peer) peer->tunnel_plain = may_do_without_tls(peers, link);
+        if (peer && !told) say_no_link(peer, link->address, why);
     } else if (!link->dialled && link->since == 0 && !link->held) {
         if (!told)
             sk_log(sink, SK_LOG_WARN, "msg=\"connection to the peer port refused\" from=%s why=\"%s\"", link->address,
@@ -236,13 +256,12 @@ static void dial(sk_host_peer *peer, const sk_socket_address *to)
     dial_with(peer, to, peer->peers->host->security.tls);
 }
 
-// While a cluster turns TLS on, the peer may not have it yet.
 static bool dial_without_tls(sk_host_peer *peer, const sk_link *failed)
 {
     sk_address address;
     sk_socket_address to;
-    if (!peer->peers->host->config.security.tls_optional || !failed->tried_tls || failed->other.node ||
-        !sk_address_parse(failed->address, &address) || !sk_address_numeric(address.host, address.port, &to))
+    if (!may_do_without_tls(peer->peers, failed) || !sk_address_parse(failed->address, &address) ||
+        !sk_address_numeric(address.host, address.port, &to))
         return false;
     dial_with(peer, &to, NULL);
     return true;
@@ -254,7 +273,7 @@ static void on_lookup(void *owner, const struct addrinfo *list, const char *prob
     peer->lookup = NULL;
     uint32_t count = 0;
     for (const struct addrinfo *at = list; at; at = at->ai_next) count++;
-    if (peer->peers->closing || !peer->id || peer->link || peer->trying) {
+    if (peer->peers->closing || !peer->id || has_direct(peer) || peer->trying) {
         // nothing to do any more
     } else if (count == 0) {
         char why[SK_LINK_WHY_MAX];
@@ -287,7 +306,11 @@ static bool next_address(sk_host_peer *peer, sk_address *out)
 
 static void attempt(sk_host_peer *peer)
 {
-    if (peer->peers->closing || peer->link || peer->trying || peer->lookup) return;
+    if (peer->peers->closing || has_direct(peer) || peer->trying || peer->lookup) return;
+    if (peer->peers->host->node && sk_node_peer_shunned(peer->peers->host->node, peer->id)) {
+        schedule(peer);
+        return;
+    }
     sk_address address;
     if (!next_address(peer, &address)) return;
     sk_socket_address numeric;
@@ -307,7 +330,7 @@ static void on_retry(uv_timer_t *timer)
 
 static void schedule(sk_host_peer *peer)
 {
-    if (peer->peers->closing || peer->link || peer->trying) return;
+    if (peer->peers->closing || has_direct(peer) || peer->trying) return;
     uint64_t half = peer->backoff_ms / 2;
     uv_timer_start(&peer->retry, on_retry, half + sk_prng_below(&peer->peers->prng, half + 1), 0);
     uint32_t longest = backoff_max_ms(peer);
@@ -329,6 +352,45 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     if (!link) return;
     sk_list_push_back(&peers->links, &link->siblings);
     sk_security_admit(&peers->host->security, &link->stream, SK_PORT_PEER, from);
+}
+
+// ---- Relayed links ----
+
+// After a failure the circuit stays unused until the node gives it up.
+void sk_peers_circuit_open(sk_peers *peers, sk_node_id id, bool dials)
+{
+    sk_host_peer *peer = find(peers, id);
+    int fd = peer && !peers->closing ? sk_tunnel_open(&peer->tunnel, peers->host, id) : -1;
+    if (fd < 0) return;
+    sk_hello own;
+    own_hello(peers, &own);
+    sk_link *link = sk_link_relayed(&peers->setup, fd, dials, &own);
+    if (!link) return;
+    link->peer = id;
+    sk_list_push_back(&peers->links, &link->siblings);
+    sk_security *security = &peers->host->security;
+    link->tried_tls = dials && security->tls && !peer->tunnel_plain;
+    peer->tunnel_plain = false;
+    if (link->tried_tls) sk_stream_secure(&link->stream, sk_tls_session_open(security->tls, SK_TLS_PEER_DIALS, NULL));
+    if (!dials) sk_security_admit(security, &link->stream, SK_PORT_PEER, &(sk_socket_address){0});
+}
+
+bool sk_peers_circuit_input(sk_peers *peers, sk_node_id id, sk_slice bytes)
+{
+    const sk_host_peer *peer = find(peers, id);
+    return !peer || !peer->tunnel || sk_tunnel_input(peer->tunnel, bytes);
+}
+
+void sk_peers_circuit_resume(sk_peers *peers, sk_node_id id)
+{
+    const sk_host_peer *peer = find(peers, id);
+    if (peer && peer->tunnel) sk_stream_offer(&peer->tunnel->stream);
+}
+
+void sk_peers_circuit_close(sk_peers *peers, sk_node_id id)
+{
+    const sk_host_peer *peer = find(peers, id);
+    if (peer) sk_tunnel_close(peer->tunnel);
 }
 
 // ---- Life cycle ----
@@ -397,6 +459,7 @@ void sk_peers_remove(sk_peers *peers, sk_node_id id)
     if (!peer) return;
     if (peer->link) sk_link_cut(peer->link, quietly);
     if (peer->trying) sk_link_cut(peer->trying, quietly);
+    sk_tunnel_close(peer->tunnel);
     uv_timer_stop(&peer->retry);
     peer->link = peer->trying = NULL;
     peer->id = 0;
@@ -409,6 +472,7 @@ void sk_peers_close(sk_peers *peers)
     for (size_t i = 0; i < peers->count; i++) {
         sk_host_peer *peer = &peers->list[i];
         uv_close((uv_handle_t *)&peer->retry, NULL);
+        sk_tunnel_close(peer->tunnel);
         if (peer->lookup) sk_lookup_cancel(peer->lookup);
     }
     for (sk_list *at = peers->links.next; at != &peers->links; at = at->next) {
@@ -438,6 +502,6 @@ void sk_peers_cut(sk_peers *peers, sk_node_id id, const char *why)
 void sk_peers_measured(sk_peers *peers, sk_node_id id, sk_ns round_trip)
 {
     const sk_host_peer *peer = find(peers, id);
-    if (peer && peer->link && peer->link->state == SK_LINK_UP)
+    if (peer && has_direct(peer) && peer->link->state == SK_LINK_UP)
         sk_socket_fit_retransmission(peer->link->stream.fd, round_trip);
 }

@@ -10,6 +10,8 @@
 // Of two connections to one peer the newer wins, since the older is probably dead. There are two exceptions: one from
 // an earlier boot of the peer loses, and if both sides dialled at once, the lower number's wins. One that the same
 // boot has dialled wins only once the peer uses it.
+//
+// A relayed link (node/relay/relay.h) is a stand-in: dialling goes on every few seconds, and any direct link wins.
 #ifndef SK_HOST_PEERS_H
 #define SK_HOST_PEERS_H
 
@@ -17,6 +19,7 @@
 #include "host/link.h"
 #include "host/listener.h"
 #include "host/lookup.h"
+#include "host/tunnel.h"
 #include "node/node.h"
 
 typedef struct sk_host sk_host;
@@ -31,6 +34,8 @@ typedef struct sk_host_peer {
     bool first;                         // when both dial at once, ours stays
     sk_link *link;                      // UP
     sk_link *trying;                    // dialled, not UP yet
+    sk_tunnel *tunnel;                  // NULL: there is no circuit to it
+    bool tunnel_plain;                  // tls-optional: the next one does without
     uv_timer_t retry;
     uint32_t backoff_ms;
     uint32_t attempts;
@@ -64,5 +69,9 @@ void sk_peers_send_secret(sk_peers *peers, sk_node_id peer, sk_slice frames); //
 void sk_peers_cut(sk_peers *peers, sk_node_id peer, const char *why);
 // Fits the retransmission timeout of its link to the round trip.
 void sk_peers_measured(sk_peers *peers, sk_node_id id, sk_ns round_trip);
+void sk_peers_circuit_open(sk_peers *peers, sk_node_id peer, bool dials);
+bool sk_peers_circuit_input(sk_peers *peers, sk_node_id peer, sk_slice bytes);
+void sk_peers_circuit_resume(sk_peers *peers, sk_node_id peer);
+void sk_peers_circuit_close(sk_peers *peers, sk_node_id peer);
 
 #endif

@@ -159,7 +159,8 @@ void sk_security_notice(sk_security *security, int fd)
     sk_socket_address local = {.size = sizeof local.bytes};
     char text[SK_ADDRESS_TEXT_MAX];
     sk_address address = {0};
-    if (security->config.follows_address && !getsockname(fd, (struct sockaddr *)&local.bytes, &local.size)) {
+    if (security->config.follows_address && !getsockname(fd, (struct sockaddr *)&local.bytes, &local.size) &&
+        local.bytes.ss_family != AF_UNIX) { // a relayed link
         sk_address_format(&local, text);
         if (!sk_address_parse(text, &address)) *address.host = 0;
     }

@@ -673,6 +673,11 @@ bool sk_stream_accept(sk_stream *stream, sk_streams *streams, const sk_stream_op
     return begin(stream, streams, ops, fd, SK_STREAM_OPEN);
 }
 
+bool sk_stream_adopt(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, int fd)
+{
+    return begin(stream, streams, ops, fd, SK_STREAM_CONNECTING);
+}
+
 bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, const sk_socket_address *to)
 {
     int fd = sk_socket_connect(to);

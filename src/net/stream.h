@@ -102,6 +102,8 @@ bool sk_streams_wait(const sk_streams *streams); // whether a sk_stream_offer is
 
 // Takes over `fd`. False: it cannot be polled and is closed; nothing will be called.
 bool sk_stream_accept(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, int fd);
+// Likewise, for the side that would have dialled: `opened` is called, and TLS begins here.
+bool sk_stream_adopt(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, int fd);
 // False: errno says why, and nothing will be called.
 bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, const sk_socket_address *to);
 

@@ -48,6 +48,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
         return SK_ECORRUPT;
     }
     sk_health_init(&node->health, &node->members);
+    sk_relay_init(&node->relay, &node->health);
     sk_users_init(&node->users, &node->env, &node->spaces.cache.known);
     node->spaces.users = &node->users;
     sk_clients_init(&node->clients, &node->env, &node->users);
@@ -105,6 +106,7 @@ void sk_node_close(sk_node *node)
     sk_catalogue_cache_deinit(&node->spaces.cache);
     sk_reports_deinit(&node->reports);
     if (node->clients.tracer) sk_tracer_close(node->clients.tracer);
+    sk_relay_deinit(&node->relay);
     sk_health_deinit(&node->health);
     sk_users_deinit(&node->users);
     sk_members_deinit(&node->members);
@@ -237,6 +239,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_troubles_turn(node);
     sk_wear_turn(&node->wear, &node->env);
     sk_health_turn(&node->health);
+    sk_relay_turn(&node->relay);
     sk_lead_turn(&node->lead);
     sk_access_turn(&node->access);
     if (node->clients.latency.threshold) note_sync(node);
@@ -281,6 +284,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_devices_deadline(&node->devices));
     at = sk_earlier(at, sk_rules_deadline(&node->rules));
     at = sk_earlier(at, sk_health_deadline(&node->health));
+    at = sk_earlier(at, sk_relay_deadline(&node->relay));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_access_deadline(&node->access));
     at = sk_earlier(at, sk_level_deadline(&node->members));
@@ -312,19 +316,31 @@ int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t w
     return sk_handshake_judge(&node->members, founding(node), hello, why, why_size);
 }
 
-void sk_node_peer_up(sk_node *node, const sk_hello *hello)
+static void link_up(sk_node *node, const sk_hello *hello, bool relayed)
 {
     sk_peer *peer = sk_members_peer(&node->members, hello->node);
     SK_ASSERT(peer);
     sk_node_peer_down(node, peer->id);
+    peer->relayed = relayed;
     sk_peer_up(&node->members, peer, hello);
     sk_level_link(&node->members, peer);
     find_level(node);
     sk_health_link_changed(&node->health, peer);
+    sk_relay_link_changed(&node->relay, peer);
     peer->users = (sk_peer_users){0};
     sk_adverts_link(&node->notifier.adverts, peer);
     node->spaces.status_changed = true;
     for (size_t i = 0; i < node->spaces.count; i++) sk_engine_link_up(sk_engine_of(node->spaces.list[i]), peer);
+}
+
+void sk_node_peer_up(sk_node *node, const sk_hello *hello)
+{
+    link_up(node, hello, false);
+}
+
+void sk_node_peer_up_relayed(sk_node *node, const sk_hello *hello)
+{
+    link_up(node, hello, true);
 }
 
 void sk_node_peer_down(sk_node *node, sk_node_id id)
@@ -332,6 +348,7 @@ void sk_node_peer_down(sk_node *node, sk_node_id id)
     sk_peer *peer = sk_members_peer(&node->members, id);
     if (!peer || !peer->linked) return;
     sk_peer_down(&node->members, peer);
+    sk_relay_link_changed(&node->relay, peer);
     sk_query_lose(&node->queries, id);
     sk_health_link_changed(&node->health, peer);
     sk_adverts_link(&node->notifier.adverts, peer);
@@ -350,6 +367,21 @@ void sk_node_peer_seen(sk_node *node, sk_node_id id, const char *address)
     if (peer) (void)sk_member_address_set(peer->seen, sk_slice_text(address));
 }
 
+bool sk_node_peer_shunned(const sk_node *node, sk_node_id peer)
+{
+    return sk_relay_shuns(&node->relay, peer);
+}
+
+size_t sk_node_circuit_write(sk_node *node, sk_node_id peer, sk_slice bytes)
+{
+    return sk_relay_write(&node->relay, peer, bytes);
+}
+
+void sk_node_circuit_end(sk_node *node, sk_node_id peer)
+{
+    sk_relay_end(&node->relay, peer);
+}
+
 static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
 {
     sk_space *space = sk_spaces_find(&node->spaces, frame->space);
@@ -359,6 +391,8 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
     else if (frame->kind == SK_FRAME_HEALTH) sk_health_receive(&node->health, peer, frame->payload);
     else if (frame->kind == SK_FRAME_MQTT_BATCH || frame->kind == SK_FRAME_MQTT_CONFIRM)
         sk_mqtt_peers_receive(&node->broker, peer->id, frame);
+    else if (frame->kind == SK_FRAME_TOPOLOGY || frame->kind == SK_FRAME_CIRCUIT)
+        sk_relay_receive(&node->relay, peer, frame);
     else if (frame->kind == SK_FRAME_ASK) sk_query_on_ask(&node->queries, peer->id, frame->payload);
     else if (frame->kind == SK_FRAME_TELL) sk_query_on_tell(&node->queries, peer->id, frame->payload);
     else if (frame->kind == SK_FRAME_LEVEL) sk_level_receive(&node->members, peer, frame->payload);

@@ -67,10 +67,16 @@ sk_ns sk_node_turn(sk_node *node);
 int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t why_size);
 void sk_node_hello(const sk_node *node, sk_hello *out); // what this node says
 void sk_node_peer_up(sk_node *node, const sk_hello *hello);
+void sk_node_peer_up_relayed(sk_node *node, const sk_hello *hello); // over a circuit; never in place of a direct link
 void sk_node_peer_down(sk_node *node, sk_node_id peer);
 void sk_node_peer_absent(sk_node *node, sk_node_id peer, const char *why);   // for people: why there is no link
 void sk_node_peer_seen(sk_node *node, sk_node_id peer, const char *address); // its peer port, going by the link
 void sk_node_peer_receive(sk_node *node, sk_node_id peer, const sk_frame *frame);
+bool sk_node_peer_shunned(const sk_node *node, sk_node_id peer); // do not dial it now: that link keeps breaking
+
+// The link's side of a circuit (env/host.h). Returns how much it took; the rest waits for circuit_resume.
+size_t sk_node_circuit_write(sk_node *node, sk_node_id peer, sk_slice bytes);
+void sk_node_circuit_end(sk_node *node, sk_node_id peer); // circuit_close follows
 
 // ---- Clients ----
 

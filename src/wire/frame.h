@@ -36,7 +36,9 @@ enum sk_frame_kind {
     SK_FRAME_ADVERTS = 15, // node/notify/adverts.h
     // A program ignores kinds that it does not know. One that must be understood waits for its level.
     SK_FRAME_MEMBERS = 16,
-    SK_FRAME_LEVEL = 17, // node/members/level.h
+    SK_FRAME_LEVEL = 17,    // node/members/level.h
+    SK_FRAME_TOPOLOGY = 19, // node/relay/topology.h
+    SK_FRAME_CIRCUIT = 20,  // node/relay/circuits.h
     SK_FRAME_DIGEST = 23,
     SK_FRAME_HEALTH = 24,
     SK_FRAME_REPORT = 26,

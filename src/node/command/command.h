@@ -23,6 +23,7 @@
 #include "node/observe/reports.h"
 #include "node/observe/wear.h"
 #include "node/query/query.h"
+#include "node/relay/relay.h"
 #include "node/scrub/scrub.h"
 #include "node/space/facts.h"
 
@@ -75,6 +76,7 @@ struct sk_node {
     sk_env env;
     sk_members members;
     sk_health health;
+    sk_relay relay;
     sk_users users;
     sk_clients clients;
     sk_spaces spaces;

@@ -43,6 +43,7 @@ typedef struct sk_node_config {
     const sk_detect_method *detector;
     sk_leadership_config leadership;
     sk_mqtt_config mqtt;
+    bool relay;      // it carries links between other members (relay/relay.h)
     bool one_master; // only the leader of the default space calls itself a master
     char sentinel_name[64];
     char labels[SK_LABELS_SIZE]; // with its type

@@ -33,6 +33,12 @@ typedef struct sk_node_host_ops {
     void (*peer_cut)(sk_node_host *host, sk_node_id peer, const char *why);
     // The smoothed round trip to a linked peer, about once a second. May be NULL.
     void (*peer_measured)(sk_node_host *host, sk_node_id peer, sk_ns round_trip);
+    // A circuit to the peer has begun (relay/circuits.h): make a link over it, as the side that dials or accepts.
+    // There is one to a peer at most. None of these four may call the node.
+    void (*circuit_open)(sk_node_host *host, sk_node_id peer, bool dials);
+    bool (*circuit_input)(sk_node_host *host, sk_node_id peer, sk_slice bytes); // false: ask again in a later turn
+    void (*circuit_resume)(sk_node_host *host, sk_node_id peer);                // sk_node_circuit_write takes more
+    void (*circuit_close)(sk_node_host *host, sk_node_id peer);                 // its link must end too
     // Write as much of `out` as possible and consume it. If some is left, write it later and then call
     // sk_node_client_drained.
     void (*client_output)(sk_node_host *host, void *handle, sk_buffer *out);

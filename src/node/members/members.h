@@ -55,6 +55,7 @@ typedef struct sk_peer {
     bool founded;           // by its latest hello it has data of this cluster
     bool votes;             // sk_member_is_voting
     bool linked;
+    bool relayed;       // its latest link runs over a circuit (relay/relay.h)
     char why[200];      // why there is no link; empty: unknown
     sk_mark mark;       // identifies the data directory at the other end of the latest link
     uint64_t boot;      // that directory's latest boot number
