@@ -91,6 +91,8 @@ def simulations(protocol):
         yield run("-queries", "verify", "--preset", "brief", "--workload", "queries", "--seeds", f"1..{15 * times}")
         yield run("-types", "release", "--workload", "types", "--seeds", "1..10")
         yield run("-types-verify", "verify", "--workload", "types", "--seeds", f"1..{100 * times}")
+    if protocol in ("raft", "crdt"):
+        yield run("-relays", "verify", "--preset", "relays", "--seeds", f"1..{30 * times}")
     for workload in {"raft": ("queue", "pubsub", "feed"), "crdt": ("merge-pubsub",), "causal": ("merge-pubsub",)}.get(protocol, ()):
         yield run(f"-{workload}", "debug", "--workload", workload, "--seeds", f"1..{10 * times}", quick=False)
     if protocol in ("raft", "crdt", "causal"):

@@ -46,6 +46,8 @@
     X(MQTT_LIFE_LOST, "mqtt-node-closed-its-clients")               \
     X(MQTT_DROPPED, "mqtt-queue-overflowed")                        \
     X(MQTT_CUT_OFF, "mqtt-acknowledged-while-cut-off")              \
+    X(RELAYED, "link-relayed")                                      \
+    X(DIRECT_AGAIN, "relayed-link-went-direct")                     \
     X(WINDOW_CUT, "ended-within-its-window")
 
 enum sim_sometimes {

@@ -39,6 +39,7 @@ static const char usage[] =
     "                    byzantine              like short, and f members lie (pbft)\n"
     "                    witness, tie-break     crash-recovery with a witness, or of two nodes with the tie-break\n"
     "                    unrecoverable          the disks of a majority are destroyed: the cluster must halt safely\n"
+    "                    relays                 like brief, in stars, lines and rings whose wires and relays fail\n"
     "                    brief                  crash-recovery with one short, dense storm\n"
     "                    short                  a still shorter storm, with disk damage too\n"
     "  --workload W      one workload instead of a drawn mixture; help lists them\n"

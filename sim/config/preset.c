@@ -32,6 +32,7 @@ static const preset_row rows[] = {
     {"byzantine", false, SIM_FAILURE_BYZANTINE, CLASS(CRASH) | CLASS(STORAGE) | CLASS(OPERATOR)},
     {"unrecoverable", false, SIM_FAILURE_UNRECOVERABLE, CLASS(CRASH) | CLASS(STORAGE)},
     {"brief", false, SIM_FAILURE_BRIEF, CLASS(CRASH)},
+    {"relays", false, SIM_FAILURE_RELAYS, CLASS(CRASH)},
     {"short", false, SIM_FAILURE_SHORT, CLASS(CRASH) | CLASS(STORAGE) | CLASS(OPERATOR)},
 };
 

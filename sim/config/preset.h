@@ -17,6 +17,7 @@
 //             unrecoverable           the disks of a majority or of all are destroyed at once: the cluster must stop safely
 //             brief                   crash-recovery with one short, dense storm: many schedules of one workload
 //             short                   a still shorter storm, with every class of fault but changes of members
+//             relays                  like `brief`, where few computers can dial each other (sim/nemesis/wiring.h)
 //
 // A timing model alone means that no process fails; a failure model alone goes with partial synchrony.
 #ifndef SIM_CONFIG_PRESET_H
@@ -52,6 +53,7 @@ enum sim_preset_failure {
     SIM_FAILURE_TIE_BREAK, // crash-recovery of two nodes with the tie-break
     SIM_FAILURE_BRIEF,
     SIM_FAILURE_SHORT,
+    SIM_FAILURE_RELAYS,
 };
 
 typedef struct sim_preset {

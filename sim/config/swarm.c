@@ -188,6 +188,10 @@ static void set_bounds(sim_swarm *swarm)
     // Before that, connections that broke in the storm are noticed and dialled again.
     swarm->lead_max = 10 * slowest + 2 * (swarm->notice_max + swarm->redial_max);
     swarm->heal_max = 60 * SK_S;
+    if (swarm->preset.failure != SIM_FAILURE_RELAYS) return;
+    swarm->lead_max +=
+        30 * SK_S; // a lost frame of the topology is made up for, a circuit given up, and the next opened
+    swarm->heal_max = 240 * SK_S; // one stage has all changes of the wiring
 }
 
 // The chance, in percent, that a run of the preset `operator` has this kind of fault.
@@ -437,6 +441,18 @@ static void shape_sick_space(sim_swarm *swarm, sk_prng prng)
     swarm->phases[1].length = swarm->space_cut + 2 * SK_S;
 }
 
+// The preset `relays`. The first phase leaves time to make the links.
+static void shape_relays(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    shape_brief(swarm, sk_prng_split(&prng), given);
+    if (!given->nodes) swarm->node_count = (uint32_t)PICK(3, 4, 4, 5, 5, 6);
+    swarm->phases[0].length = 4 * SK_S;
+    swarm->phases[1].length = 5 * SK_S;
+    swarm->fault_mean *= 2;
+    swarm->think_mean *= 3;
+    swarm->timing.heartbeat_idle = SK_S;
+}
+
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given)
 {
     memset(swarm, 0, sizeof *swarm);
@@ -468,6 +484,7 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     if (two || swarm->preset.failure == SIM_FAILURE_WITNESS) shape_operator(swarm, sk_prng_split(&prng), given);
     if (two && !given->nodes) swarm->node_count = 2;
     if (swarm->preset.failure == SIM_FAILURE_BRIEF) shape_brief(swarm, sk_prng_split(&prng), given);
+    if (swarm->preset.failure == SIM_FAILURE_RELAYS) shape_relays(swarm, sk_prng_split(&prng), given);
     if (swarm->preset.failure == SIM_FAILURE_SHORT || swarm->preset.failure == SIM_FAILURE_BYZANTINE)
         shape_short(swarm, sk_prng_split(&prng), given);
     if (swarm->weights[SIM_WORKLOADS_RIVALS]) shape_rivals(swarm);

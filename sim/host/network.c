@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "sim/host/circuits.h"
 #include "sim/host/tamper.h"
 #include "sim/invariants/halt.h"
 #include "sim/world/computer.h"
@@ -389,10 +390,12 @@ static void on_dial(sim_network *network, sk_node_id a, sk_node_id b)
     connection *pair = pair_of(network, a, b);
     sim_world *world = network->world;
     pair->dialling = false;
-    if (pair->open) return;
+    if (pair->open || (world->unwired[a] >> b & 1)) return;
     if (!world->computers[a].node || !world->computers[b].node) return; // it dials when it starts
     bool possible = sim_computer_running(&world->computers[a]) && sim_computer_running(&world->computers[b]) &&
                     !pair->to[0].blocked && !pair->to[1].blocked && (can_dial(world, a, b) || can_dial(world, b, a));
+    if (sk_node_peer_shunned(world->computers[a].node, b) && sk_node_peer_shunned(world->computers[b].node, a))
+        possible = false;
     if (possible && pair->refused_until > world->now) {
         sim_world_count(world, SIM_FAULT_NET_REFUSED);
         possible = false;
@@ -444,6 +447,7 @@ static void on_hello(sim_network *network, const message *got)
     pair->up_generation[side] = pair->generation;
     SIM_TRACE(&world->trace, "link %" PRIu32 " sees %" PRIu32 " up", got->to, got->from);
     sim_computer_input(computer);
+    sim_circuits_replaced(world->circuits, got->to, got->from);
     sk_node_peer_up(computer->node, &hello);
 }
 

@@ -7,6 +7,7 @@
 #include "sim/base/stub_signer.h"
 #include "sim/clients/clients.h"
 #include "sim/clients/greedy.h"
+#include "sim/host/circuits.h"
 #include "sim/host/console.h"
 #include "sim/host/network.h"
 #include "sim/invariants/checks.h"
@@ -157,6 +158,7 @@ static void host_peer_send(sk_node_host *host, sk_node_id peer, sk_slice frames)
 {
     sim_computer *computer = computer_of(host);
     SK_ASSERT(computer->turning);
+    if (sim_circuits_send(computer->world->circuits, computer->id, peer, frames)) return;
     sim_network_send(computer->world->network, computer->id, peer, frames);
 }
 
@@ -165,6 +167,7 @@ static void host_peer_cut(sk_node_host *host, sk_node_id peer, const char *why)
     sim_computer *computer = computer_of(host);
     SK_ASSERT(computer->turning);
     SIM_TRACE(&computer->world->trace, "node %" PRIu32 " cuts %" PRIu32 ": %s", computer->id, peer, why);
+    sim_circuits_cut(computer->world->circuits, computer->id, peer);
     sim_network_break(computer->world->network, computer->id, peer, 10 * SK_MS);
 }
 
@@ -214,6 +217,10 @@ static const sk_node_host_ops host_ops = {
     .peer_removed = host_peer_removed,
     .peer_send = host_peer_send,
     .peer_cut = host_peer_cut,
+    .circuit_open = sim_circuit_open,
+    .circuit_input = sim_circuit_input,
+    .circuit_resume = sim_circuit_resume,
+    .circuit_close = sim_circuit_close,
     .client_output = host_client_output,
     .client_close = host_client_close,
     .client_resume = host_client_resume,
@@ -321,6 +328,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->password_rounds = 2;
     config->lease = swarm->lease;
     config->tie_break = swarm->preset.failure == SIM_FAILURE_TIE_BREAK;
+    config->relay = computer->world->relays >> computer->id & 1;
     config->limits = swarm->limits;
     config->wal.segment_size = swarm->segment_size;
     config->wal.size_max = swarm->wal_size_max;
@@ -465,6 +473,7 @@ void sim_computer_kill(sim_computer *computer, bool power)
     // a read that fails at start is damage (see sim/nemesis/damage.h), not an error
     sim_disk_rules_clear(computer->drive);
     sim_network_stopped(world->network, computer->id);
+    sim_circuits_stopped(world->circuits, computer->id);
     sim_clients_stopped(world->clients, computer->id);
     sim_checks_stopped(world->checks, computer->id);
     sk_node_close(computer->node);

@@ -7,6 +7,7 @@
 #include "node/command/command.h"
 #include "sim/clients/clients.h"
 #include "sim/clients/connection.h"
+#include "sim/host/circuits.h"
 #include "sim/host/network.h"
 #include "sim/host/process.h"
 #include "sim/invariants/checks.h"
@@ -17,6 +18,7 @@
 #include "sim/nemesis/disaster.h"
 #include "sim/nemesis/lies.h"
 #include "sim/nemesis/nemesis.h"
+#include "sim/nemesis/wiring.h"
 #include "sim/world/recorder.h"
 
 // The healed end of a run, stage by stage. Each must be over within the swarm's heal_max.
@@ -38,6 +40,7 @@ enum run_stage {
     STAGE_FORGOTTEN,  // one node is started on its directory of the old cluster
     STAGE_CROWD,      // some runs, before the work: machines join one after another
     STAGE_MOVED,      // some paxos runs, before the power fails: most directories are copied; then all are
+    STAGE_REWIRE,     // relays, before the power fails: wires and relays fail and come, and the links follow
     STAGE_END,
 };
 
@@ -64,6 +67,7 @@ static const char *const stage_names[] = {"work",
                                           "a directory of the old cluster is started",
                                           "machines join",
                                           "most directories are moved by copying",
+                                          "wires and relays fail and come",
                                           "the end"};
 
 typedef struct course {
@@ -109,6 +113,10 @@ sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t
     world->clients = sim_clients_open(world, sk_prng_split(&prng));
     world->nemesis = sim_nemesis_open(world, sk_prng_split(&prng));
     if (swarm->preset.failure == SIM_FAILURE_BYZANTINE) sim_lies_begin(world);
+    if (swarm->preset.failure == SIM_FAILURE_RELAYS) {
+        world->wiring = sim_wiring_open(world, sk_prng_split(&prng));
+        world->circuits = sim_circuits_open(world, sk_prng_split(&prng));
+    }
     return world;
 }
 
@@ -123,6 +131,8 @@ void sim_world_close(sim_world *world)
     sim_checks_close(world->checks);
     sim_copies_close(world->copies);
     sim_merging_close(world->merging);
+    sim_circuits_close(world->circuits);
+    sk_free(world->wiring);
     sim_network_close(world->network);
     sk_buffer_deinit(&world->overheard);
     sk_free(world);
@@ -203,6 +213,7 @@ static void enter(sim_world *world, course *at, enum run_stage stage)
         sim_nemesis_move(world->nemesis, world->computer_count / 2 + 1, false);
         break;
     case STAGE_FORGOTTEN: sim_nemesis_start_forgotten(world->nemesis); break;
+    case STAGE_REWIRE:
     case STAGE_IDLE: break;
     case STAGE_WORK:
         sim_clients_stage_set(world->clients, SIM_CLIENTS_WORK);
@@ -276,7 +287,8 @@ static enum run_stage next_stage(const sim_world *world, enum run_stage stage)
         return STAGE_AWAY;
     if (stage == STAGE_LAST_AUDIT && replicated && world->swarm.fault[SIM_FAULT_OPERATOR_REFOUND]) return STAGE_REFOUND;
     if (stage == STAGE_AUDIT && may_move(world)) return STAGE_MOVED;
-    if (stage == STAGE_MOVED) return STAGE_AFTER;
+    if (stage == STAGE_AUDIT && world->wiring) return STAGE_REWIRE;
+    if (stage == STAGE_MOVED || stage == STAGE_REWIRE) return STAGE_AFTER;
     if (stage == STAGE_AUDIT && may_hang(world)) return STAGE_HANG;
     if (stage == STAGE_AUDIT && may_narrow(world)) return STAGE_NARROW;
     if (stage == STAGE_DESPITE || stage == STAGE_NARROW || stage == STAGE_CATCH_UP) return STAGE_AFTER;
@@ -398,6 +410,7 @@ static bool stage_done(sim_world *world, const course *at, char *why, size_t siz
     case STAGE_DESPITE: return clients_done(world, at->hung, why, size);
     case STAGE_NARROW: return probe_narrow(world, at);
     case STAGE_CATCH_UP: return probe_catch_up(world, at, why, size);
+    case STAGE_REWIRE: return sim_wiring_probe(world->wiring, why, size);
     case STAGE_REFOUND: return sim_checks_converged(world->checks, why, size);
     case STAGE_MOVED:
     case STAGE_FORGOTTEN: return world->now - at->since >= FORGOTTEN_LENGTH;
@@ -453,6 +466,7 @@ static void dispatch(sim_world *world, course *at, const sim_event *event)
     case SIM_WORLD_DRAIN:
     case SIM_WORLD_DIAL:
     case SIM_WORLD_NOTICE: sim_network_event(world->network, event); break;
+    case SIM_WORLD_CIRCUIT: sim_circuits_event(world->circuits, event->a, event->b); break;
     case SIM_WORLD_CLIENT:
     case SIM_WORLD_REQUEST:
     case SIM_WORLD_REPLY:

@@ -43,6 +43,7 @@ enum sim_world_event {
     SIM_WORLD_MEND,      // a: fault, b: its argument; a lasting fault ends
     SIM_WORLD_PHASE,     // the next phase begins
     SIM_WORLD_PROBE,     // checks whether the current stage is done
+    SIM_WORLD_CIRCUIT,   // a's end of its circuit to b has work
     SIM_WORLD_EVENT_END,
 };
 
@@ -119,6 +120,8 @@ typedef struct sim_computer {
 } sim_computer;
 
 typedef struct sim_network sim_network;
+typedef struct sim_circuits sim_circuits;
+typedef struct sim_wiring sim_wiring;
 typedef struct sim_clients sim_clients;
 typedef struct sim_checks sim_checks;
 typedef struct sim_nemesis sim_nemesis;
@@ -145,12 +148,16 @@ struct sim_world {
     uint32_t computer_count, computer_max;    // the count grows when machines join
     sk_member_table members;                  // the newest that any node has had
     sk_identity founding;
+    uint32_t unwired[SK_NODES_MAX + 1]; // by id: a bit for each computer that it cannot dial
+    uint32_t relays;                    // a bit for each that has the setting
 
     sim_history *history; // what the clients asked and got; they own it
     sim_network *network;
     sim_clients *clients;
     sim_checks *checks;
     sim_nemesis *nemesis;
+    sim_circuits *circuits; // NULL without the preset `relays`,
+    sim_wiring *wiring;     // as is this
     sim_copies *copies;     // NULL unless the data's protocol is primary_backup. See sim/invariants/copies.h
     sim_merging *merging;   // NULL: the data's protocol is not mergeable. See sim/invariants/merging.h
     sim_mqtt *mqtt;         // NULL: there are no devices. See sim/invariants/mqtt.h

@@ -17,6 +17,7 @@ AREAS = (
     ("src/node/notify/", True, ("unit/blocking", "unit/pubsub")),
     ("src/node/pending/broadcast", True, ("unit/pubsub",)),
     ("src/redis/family/feed", True, ("unit/feed",)),
+    ("src/node/relay/", True, ("unit/relay",)),
     ("src/node/commit/", True, ("unit/commit",)),
     ("src/redis/commit/", True, ("unit/commit",)),
     ("src/trust/", True, ("paper/pbft",)),
