@@ -11,6 +11,7 @@
 #include "cli/cli.h"
 #include "cli/disk_probe.h"
 #include "cli/doctor.h"
+#include "cli/topology.h"
 #include "cli/view.h"
 #include "net/socket.h"
 
@@ -72,6 +73,14 @@ static int ask(sk_remote *remote, const sk_endpoint *endpoint, sk_node_view *vie
     return 0;
 }
 
+// Leaves it empty if NODE LIST is refused.
+static void ask_list(sk_remote *remote, sk_cluster_view *cluster)
+{
+    sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("LIST")};
+    const sk_resp_value *reply = NULL;
+    if (!sk_remote_call(remote, 2, argv, sk_client_now() + ANSWER_S * SK_S, &reply)) sk_view_read_list(reply, cluster);
+}
+
 static void sleep_until(sk_ns until)
 {
     sk_ns now = sk_client_now();
@@ -81,7 +90,8 @@ static void sleep_until(sk_ns until)
     }
 }
 
-static int watch_node(const sk_endpoint *endpoint, unsigned long seconds, sk_node_view *view, sk_forecast *forecast)
+static int watch_node(const sk_endpoint *endpoint, unsigned long seconds, sk_node_view *view, sk_forecast *forecast,
+                      sk_cluster_view *cluster)
 {
     sk_remote remote;
     sk_remote_init(&remote);
@@ -92,6 +102,7 @@ static int watch_node(const sk_endpoint *endpoint, unsigned long seconds, sk_nod
         sleep_until(began + seconds * SK_S);
         code = ask(&remote, endpoint, view);
         if (!code) sk_forecast_make(before, view, (double)(sk_client_now() - began) / 1e9, forecast);
+        if (!code) ask_list(&remote, cluster);
     }
     sk_free(before);
     sk_remote_deinit(&remote);
@@ -192,7 +203,7 @@ static json_t *node_json(const sk_node_view *view, const sk_forecast *forecast, 
 }
 
 static void print_json(const char *directory, const sk_probe *probe, const sk_node_view *view,
-                       const sk_forecast *forecast, double rated)
+                       const sk_forecast *forecast, double rated, const sk_cluster_view *cluster)
 {
     json_t *root = json_object();
     if (directory) {
@@ -202,6 +213,7 @@ static void print_json(const char *directory, const sk_probe *probe, const sk_no
                                       series_json(&probe->alone), "grouped", series_json(&probe->grouped)));
     }
     if (view->answered) json_object_set_new(root, "node", node_json(view, forecast, rated));
+    sk_cli_topology_json(cluster, root);
     json_dumpf(root, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER | JSON_REAL_PRECISION(6));
     putchar('\n');
     json_decref(root);
@@ -229,7 +241,7 @@ static void print_kernel(void)
     close(fd);
 }
 
-static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view *view)
+static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view *view, sk_cluster_view *cluster)
 {
     unsigned long seconds = 5;
     double rated = 0;
@@ -252,13 +264,14 @@ static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view
     bool json = sk_cli_value(arguments, "--json") != NULL;
     if (directory && !json) print_disk(directory, probe);
     if (asks_node(arguments)) {
-        code = watch_node(&endpoint, seconds, view, &forecast);
+        code = watch_node(&endpoint, seconds, view, &forecast, cluster);
         if (code && !directory)
             fputs("  to measure a disk without a node, name a directory on it: skein doctor DIRECTORY\n", stderr);
         if (!code && !json) print_node(&endpoint, view, &forecast, rated);
+        if (!code && !json) sk_cli_topology_print(cluster);
     }
     if (!json && !code) print_kernel();
-    if (json && (directory || !code)) print_json(directory, probe, view, &forecast, rated);
+    if (json && (directory || !code)) print_json(directory, probe, view, &forecast, rated, cluster);
     return code;
 }
 
@@ -266,7 +279,9 @@ static int run(const sk_arguments *arguments)
 {
     sk_probe *probe = sk_alloc_zeroed(sizeof *probe); // the histograms are large
     sk_node_view *view = sk_alloc_zeroed(sizeof *view);
-    int code = run_with(arguments, probe, view);
+    sk_cluster_view *cluster = sk_alloc_zeroed(sizeof *cluster);
+    int code = run_with(arguments, probe, view, cluster);
+    sk_free(cluster);
     sk_free(view);
     sk_free(probe);
     return code;
@@ -283,7 +298,7 @@ const sk_verb sk_verb_doctor = {
         "A node (--addr, or without a DIRECTORY): watches its counters for some seconds and forecasts the bytes it "
         "will have\n"
         "written to its disk after a day at this rate, in whole pages of 4 KiB, its snapshots included if one fell due "
-        "meanwhile.\n"
+        "meanwhile. Where members relay, it shows the topology and names the hubs.\n"
         "Exit code 1 if the directory cannot be written, 69 if the node does not answer.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],

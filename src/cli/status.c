@@ -12,6 +12,7 @@
 #include "cli/poller.h"
 #include "cli/cli.h"
 #include "cli/consumption.h"
+#include "cli/topology.h"
 
 enum { ANSWER_MS = 2000, DEFAULT_SPACE = 1 };
 
@@ -264,6 +265,7 @@ static int print_json(const sk_cluster_view *cluster, const json_t *report, json
                              "commands_per_joule_estimated", sk_view_per_joule(cluster));
     if (!root) return SK_EXIT_SOFTWARE;
     if (partitions) json_object_set(root, "partitions", partitions);
+    sk_cli_topology_json(cluster, root);
     int error = json_dumpf(root, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
     fputc('\n', stdout);
     json_decref(root);
@@ -422,6 +424,7 @@ static void print_table(const sk_cluster_view *cluster, const json_t *report, co
     printf("%zu of %zu nodes answer\n", answered, cluster->count);
     print_troubles(cluster, report);
     print_links(cluster);
+    sk_cli_topology_print(cluster);
     print_partitions(partitions);
     print_traits(cluster);
     print_energy(cluster);

@@ -68,6 +68,10 @@ static int read_list(const sk_resp_value *reply, sk_cluster_view *found)
         text_of(row, "state", state, sizeof state);
         node->changing = !strcmp(state, "joining") || !strcmp(state, "leaving");
         node->self = number_of(row, "self") != 0;
+        node->relay = number_of(row, "relay") != 0;
+        node->hub = number_of(row, "hub") != 0;
+        text_of(row, "via", node->via, sizeof node->via);
+        text_of(row, "direct", node->direct, sizeof node->direct);
         text_of(row, "labels", node->labels, sizeof node->labels);
         text_of(row, "location", node->location, sizeof node->location);
         node->cores = number_of(row, "cores");

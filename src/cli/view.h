@@ -43,6 +43,8 @@ typedef struct sk_node_view {
     uint32_t id;
     char peer_address[SK_VIEW_TEXT_MAX];
     char client_address[SK_VIEW_TEXT_MAX];
+    char via[SK_VIEW_TEXT_MAX], direct[SK_VIEW_TEXT_MAX]; // ids, with commas
+    bool relay, hub;
     char labels[SK_LABELS_SIZE], location[SK_LOCATION_SIZE];
     uint64_t cores, memory_bytes; // of its machine; 0: unknown
     bool self;                    // it gave the list

@@ -19,6 +19,7 @@ WORDS_FOR_A_CAPABILITY = 900
 CAPABILITIES = {
     "docs/internals/mqtt.md",
     "docs/operating/bridges.md",
+    "docs/operating/topology.md",
     "docs/internals/quantum.md",
     "docs/using/chain.md",
     "docs/using/devices.md",

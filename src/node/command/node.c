@@ -32,6 +32,14 @@ static void pairs_of_traits(sk_reply *reply, const sk_node *node, sk_node_id id,
     sk_pair_integer(reply, "memory_bytes", own ? own->memory_total : recorded_number(node, id, "memory="));
 }
 
+static void pair_ids(sk_reply *reply, const char *name, const sk_id_list *list)
+{
+    char text[4 * SK_NODES_MAX + 1] = "";
+    for (size_t i = 0, used = 0; i < list->count; i++)
+        used += (size_t)snprintf(text + used, sizeof text - used, "%s%u", i ? "," : "", list->ids[i]);
+    sk_pair_text(reply, name, text);
+}
+
 // A flat array of names and values for each node, the same in RESP2 and RESP3.
 void sk_node_run_node_list(sk_node_call *call)
 {
@@ -42,7 +50,7 @@ void sk_node_run_node_list(sk_node_call *call)
         const sk_member_record *member = &node->members.list[i];
         bool self = member->id == node->env.identity.node;
         const sk_peer *peer = self ? NULL : sk_members_peer(&call->node->members, member->id);
-        sk_reply_array(reply, 18 + 2 * TRAIT_PAIRS);
+        sk_reply_array(reply, 26 + 2 * TRAIT_PAIRS);
         sk_reply_text(reply, "id");
         sk_reply_integer(reply, member->id);
         sk_reply_text(reply, "peer_address");
@@ -62,6 +70,11 @@ void sk_node_run_node_list(sk_node_call *call)
         sk_reply_text(reply, "labels");
         sk_reply_bulk(reply, labels);
         pairs_of_traits(reply, node, member->id, labels);
+        sk_relay_facts place = sk_relay_facts_of(&node->relay, member->id);
+        pair_ids(reply, "via", &place.via);
+        pair_ids(reply, "direct", &place.direct);
+        sk_pair_integer(reply, "relay", place.relays);
+        sk_pair_integer(reply, "hub", place.hub);
     }
 }
 

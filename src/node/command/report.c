@@ -83,6 +83,7 @@ static void write_links(sk_node *node, sk_buffer *out)
         sk_json_flag(out, "up", link.heard);
         sk_json_flag(out, "flapping", link.flapping);
         sk_json_number(out, "round_trip_us", link.round_trip / SK_US);
+        if (peer->linked && peer->relayed) sk_json_flag(out, "relayed", true);
         sk_json_close(out, '}');
     }
     sk_json_close(out, ']');
@@ -232,6 +233,9 @@ static void write_cluster(sk_node *node, sk_buffer *out)
         sk_json_text(out, "role",
                      member->state == SK_STATE_ACTIVE ? sk_member_role_name(member->role)
                                                       : sk_member_state_name(member->state));
+        sk_relay_facts place = sk_relay_facts_of(&node->relay, id);
+        if (place.relays) sk_json_flag(out, "relay", true);
+        if (place.hub) sk_json_flag(out, "hub", true);
         if (peer) {
             write_peer(node, peer, out);
         } else {

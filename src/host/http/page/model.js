@@ -21,7 +21,7 @@ export function duration(ms) {
   return `${Math.floor(ms / size)}\u00a0${name}`;
 }
 
-const idsOf = (nodes) => nodes.map((node) => node.id);
+export const idsOf = (nodes) => nodes.map((node) => node.id);
 const reporting = (cluster) => cluster.nodes.filter((node) => node.report);
 
 export const causes = {
@@ -62,6 +62,7 @@ export function linksOf(cluster) {
       b: b.id,
       up: ends.length ? ends.every((link) => link.up) : undefined,
       flapping: ends.some((link) => link.flapping),
+      relayed: ends.some((link) => link.relayed),
       roundTripUs: Math.max(0, ...ends.map((link) => link.round_trip_us)),
     };
   }));

@@ -2,7 +2,7 @@
 import { request, session, setSession } from "./client.js";
 import { ago, make, place, quiet, update } from "./elements.js";
 import {
-  bytes, capital, causes, counted, duration, eventsOf, gathered, latency, linksOf, named, number, sidesOf, spacesOf, verdictOf,
+  bytes, capital, causes, counted, duration, eventsOf, gathered, idsOf, latency, linksOf, named, number, sidesOf, spacesOf, verdictOf,
 } from "./model.js";
 import { showView } from "./views.js";
 
@@ -119,6 +119,10 @@ function describeLinks(cluster, links) {
     ...within.filter((link) => link.up && link.flapping).map(({ a, b }) => `The link between ${named([a, b])} is unsteady.`),
   ];
   if (far.length) lines.unshift(`This side: ${named(near)}, ${majority ? "a" : "no"} majority.`, `Down or cut off: ${named(far)}.`);
+  const relays = idsOf(cluster.nodes.filter((node) => node.relay)), hubs = idsOf(cluster.nodes.filter((node) => node.hub));
+  const relayed = links.filter((link) => link.relayed).length;
+  if (relayed) lines.push(`Not drawn: ${counted(relayed, "link")} through relays${relays.length ? ` (${named(relays)})` : ""}.`);
+  if (hubs.length) lines.push(`The loss of ${hubs.length > 1 ? "any of " : ""}${named(hubs)} would split the cluster.`);
   return lines.length ? lines : [links.length ? "Every node reaches every other." : "A cluster of one."];
 }
 
@@ -128,7 +132,7 @@ function drawLinks(cluster, links, leader) {
     const angle = (2 * Math.PI * (index - (count % 2 ? 0 : 0.5))) / count;
     return [id, { x: Math.round(110 * Math.sin(angle)), y: Math.round(-110 * Math.cos(angle)) }];
   }));
-  const edges = links.map((link) => {
+  const edges = links.filter((link) => !link.relayed).map((link) => {
     const a = places.get(link.a), b = places.get(link.b), x = (a.x + b.x) / 2, y = (a.y + b.y) / 2;
     const tone = link.up ? (link.flapping ? "warn" : "good") : link.up === false ? "bad" : "none";
     const labelled = link.up && link.roundTripUs > 0 && (count <= 3 || (count <= 6 && [link.a, link.b].includes(cluster.self)));
@@ -137,9 +141,10 @@ function drawLinks(cluster, links, leader) {
       label: labelled && [make("rect", { x: x - 24, y: y - 9, width: 48, height: 18 }), make("text", { x, y }, latency(link.roundTripUs))],
     };
   });
-  const dots = cluster.nodes.map(({ id, report }) => {
+  const dots = cluster.nodes.map(({ id, report, hub }) => {
     const { x, y } = places.get(id);
-    return make("g", !report ? "bad" : id === leader ? "good leads" : "good", make("circle", { cx: x, cy: y, r: 20 }), make("text", { x, y }, id));
+    return make("g", !report ? "bad" : id === leader ? "good leads" : "good",
+      hub && make("circle", { class: "hub", cx: x, cy: y, r: 25 }), make("circle", { cx: x, cy: y, r: 20 }), make("text", { x, y }, id));
   });
   const heights = [...places.values()].map(({ y }) => y), top = Math.min(...heights) - 34;
   const box = { viewBox: `-150 ${top} 300 ${Math.max(...heights) + 34 - top}`, "aria-hidden": true };
