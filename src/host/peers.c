@@ -162,6 +162,7 @@ static const char *on_hello(sk_link *link, const sk_hello *hello)
     link->boot = hello->boot;
     link->since = sk_clock_boot();
     peer->said[0] = 0;
+    peer->tunnels_failed = 0;
     remember_address(peer, link, hello);
     sk_log(peers->host->sink, SK_LOG_INFO, "msg=\"peer linked\" peer=%u address=%s boot=%llu dialled=%s", peer->id,
            link->address, (unsigned long long)hello->boot, link->dialled ? "yes" : "no");
@@ -218,7 +219,7 @@ static void on_closed(sk_link *link, const char *why)
         if (!told) say_no_link(peer, link->address, why);
         schedule(peer);
     } else if (link->relayed) {
-        if (peer) peer->tunnel_plain = may_do_without_tls(peers, link);
+        if (peer) peer->tunnels_failed = may_do_without_tls(peers, link) ? peer->tunnels_failed + 1 : 0;
         if (peer && !told) say_no_link(peer, link->address, why);
     } else if (!link->dialled && link->since == 0 && !link->held) {
         if (!told)
@@ -369,8 +370,7 @@ void sk_peers_circuit_open(sk_peers *peers, sk_node_id id, bool dials)
     link->peer = id;
     sk_list_push_back(&peers->links, &link->siblings);
     sk_security *security = &peers->host->security;
-    link->tried_tls = dials && security->tls && !peer->tunnel_plain;
-    peer->tunnel_plain = false;
+    link->tried_tls = dials && security->tls && peer->tunnels_failed < 2; // one failure may be the path's
     if (link->tried_tls) sk_stream_secure(&link->stream, sk_tls_session_open(security->tls, SK_TLS_PEER_DIALS, NULL));
     if (!dials) sk_security_admit(security, &link->stream, SK_PORT_PEER, &(sk_socket_address){0});
 }

@@ -35,7 +35,7 @@ typedef struct sk_host_peer {
     sk_link *link;                      // UP
     sk_link *trying;                    // dialled, not UP yet
     sk_tunnel *tunnel;                  // NULL: there is no circuit to it
-    bool tunnel_plain;                  // tls-optional: the next one does without
+    uint32_t tunnels_failed;            // in a row, with TLS although it is optional
     uv_timer_t retry;
     uint32_t backoff_ms;
     uint32_t attempts;

@@ -114,7 +114,7 @@ static void X16_without_a_relay_the_room_sleeps(void **state)
     // It relayed before its restart, and takes that back.
     tell(node, 2, (sk_topology_row){.id = SELF, .relays = true, .version = 9});
     turn(node, SK_S);
-    assert_int_equal(node->peers[2].topologies, 1);
+    assert_true(node->peers[2].topologies);
     assert_null(node->relay.state);
     assert_true(sk_relay_deadline(&node->relay) == SK_NEVER);
     relay_node_close(node);

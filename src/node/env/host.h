@@ -34,7 +34,7 @@ typedef struct sk_node_host_ops {
     // The smoothed round trip to a linked peer, about once a second. May be NULL.
     void (*peer_measured)(sk_node_host *host, sk_node_id peer, sk_ns round_trip);
     // A circuit to the peer has begun (relay/circuits.h): make a link over it, as the side that dials or accepts.
-    // There is one to a peer at most. None of these four may call the node.
+    // There is one to a peer at most. None of these four may give the node an input.
     void (*circuit_open)(sk_node_host *host, sk_node_id peer, bool dials);
     bool (*circuit_input)(sk_node_host *host, sk_node_id peer, sk_slice bytes); // false: ask again in a later turn
     void (*circuit_resume)(sk_node_host *host, sk_node_id peer);                // sk_node_circuit_write takes more

@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "node/relay/circuits.h"
 
-enum { STRIKES_FREE = 1, DOUBLINGS_MAX = 5 };
+enum { STRIKES_FREE = 1, DOUBLINGS_MAX = 5, SILENT_TICKS = 5 };
 
 static const sk_ns direct_patience = 3 * SK_S; // for a direct link, before a path is taken
 static const sk_ns detour_pause = 250 * SK_MS; // for the news of a broken path; doubles while circuits fail
@@ -12,6 +12,7 @@ static const sk_ns silence_max = 5 * SK_S;     // as the host's TCP connections 
 static const sk_ns hello_patience = 15 * SK_S; // of a circuit
 static const sk_ns steady_after = 30 * SK_S;   // a direct link, or a shorter path
 static const sk_ns shun_min = 10 * SK_S;       // doubles with each further strike
+static const sk_ns pulse_pause = 1500 * SK_MS; // at the next tick of the detector
 static const sk_ns tell_pause = 50 * SK_MS, tell_again_after = 10 * SK_S;
 
 // What this node does about one peer.
@@ -35,7 +36,7 @@ typedef struct sk_relay_state {
     bool stale;            // the routes must be looked at
     bool news;             // some peer is untold
     sk_ns told_at, all_at; // when any peer was last told, and when all were
-    sk_ns look_at;
+    sk_ns pulsed_at, look_at;
 } sk_relay_state;
 
 static peer_route *route_of(sk_relay_state *state, const sk_peer *peer)
@@ -74,9 +75,23 @@ void sk_relay_deinit(sk_relay *relay)
 
 // ---- The topology ----
 
+// The detector may probe a peer only every so many ticks, so a link that carries circuits has a pulse of its own.
 static bool is_silent(const sk_relay *relay, const sk_peer *peer)
 {
-    return relay->health->env->now >= peer->heard_at + silence_max && !sk_health_link(relay->health, peer->id).heard;
+    sk_ns ticks = SILENT_TICKS * relay->health->detector.period, up_at = route_of(relay->state, peer)->up_at;
+    sk_ns quiet = relay->health->env->now - (peer->heard_at > up_at ? peer->heard_at : up_at);
+    if (quiet < silence_max || quiet < ticks) return false;
+    return sk_link_carries_circuits(peer) || !sk_health_link(relay->health, peer->id).heard;
+}
+
+static void send_pulse(sk_relay *relay)
+{
+    sk_members *members = relay->health->members;
+    relay->state->pulsed_at = relay->health->ticked_at;
+    for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        if (sk_link_carries_circuits(peer))
+            sk_peer_queue(members, peer->id, SK_FRAME_TOPOLOGY, 0, sk_slice_text(""), true);
+    }
 }
 
 static void tell_all(sk_relay *relay)
@@ -223,11 +238,10 @@ static bool is_intact(const sk_topology *topology, const sk_id_list *path)
 
 static bool is_spent(sk_relay *relay, const sk_peer *peer, const sk_circuit *circuit, const sk_id_list *best)
 {
-    if (!peer->linked) {
-        bool misled = circuit->place == 0 && !is_intact(&relay->state->topology, &circuit->path);
-        return misled || relay->health->env->now >= circuit->since + hello_patience;
-    }
-    bool longer = circuit->place == 0 && best->count > 2 && best->count < circuit->path.count;
+    bool has_choice = circuit->place == 0 && best->count > 2;
+    if (has_choice && !is_intact(&relay->state->topology, &circuit->path)) return true;
+    if (!peer->linked) return relay->health->env->now >= circuit->since + hello_patience;
+    bool longer = has_choice && best->count < circuit->path.count;
     return is_silent(relay, peer) || has_waited(relay, route_of(relay->state, peer), longer, steady_after);
 }
 
@@ -271,6 +285,7 @@ void sk_relay_turn(sk_relay *relay)
     sk_ns now = relay->health->env->now;
     if (state->stale || relay->health->changed || now >= state->look_at) look(relay);
     if (state->news && now >= state->told_at + tell_pause) tell(relay);
+    if (relay->health->ticked_at >= state->pulsed_at + pulse_pause) send_pulse(relay);
     sk_circuits_turn(&state->circuits);
     if (!state->news && !sk_topology_has_relay(&state->topology) && sk_list_empty(&state->circuits.list))
         sk_relay_deinit(relay);

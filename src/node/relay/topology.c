@@ -185,7 +185,7 @@ bool sk_topology_is_hub(const sk_topology *topology, sk_node_id id)
     uint8_t before[SK_NODES_MAX];
     size_t hub = index_of(topology, id);
     uint32_t current = search(topology, 0, 0, before); // the rows of the others may be outdated
-    if (!(current >> hub & 1)) return false;
+    if (!(current >> hub & 1) || !topology->rows[hub].relays) return false;
     for (size_t i = 0; i < topology->count; i++) {
         if (i == hub || !(current >> i & 1)) continue;
         uint32_t with = search(topology, i, 0, before) & ~(1u << hub);

@@ -1,7 +1,7 @@
 // Which members have a direct link, and which of them relay: one row from each member, and the paths that follow.
 // It is advice, and never stored. No I/O.
 //
-// A TOPOLOGY frame holds all rows that its sender has, each of them sized:
+// A TOPOLOGY frame holds no rows, as a sign of life, or all that its sender has, each of them sized:
 //
 //   id u8, flags u8 (1: it relays), version u32, sized: the ids of its direct peers, ascending. Further bytes are ignored.
 //
