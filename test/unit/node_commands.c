@@ -606,11 +606,12 @@ static void node_list_and_status(void **state)
 {
     SETUP;
     EXPECT("SET a 1", "+OK\r\n");
-    EXPECT("NODE LIST", "*1\r\n*26\r\n$2\r\nid\r\n:1\r\n$12\r\npeer_address\r\n$13\r\n10.0.0.1:7380\r\n"
+    EXPECT("NODE LIST", "*1\r\n*34\r\n$2\r\nid\r\n:1\r\n$12\r\npeer_address\r\n$13\r\n10.0.0.1:7380\r\n"
                         "$14\r\nclient_address\r\n$13\r\n10.0.0.1:7379\r\n$6\r\nlinked\r\n:1\r\n$4\r\nself\r\n:1\r\n"
                         "$4\r\nrole\r\n$5\r\nvoter\r\n$5\r\nstate\r\n$6\r\nactive\r\n$7\r\nseen_at\r\n$0\r\n\r\n"
                         "$6\r\nlabels\r\n$0\r\n\r\n$4\r\ntype\r\n$0\r\n\r\n$8\r\nlocation\r\n$0\r\n\r\n"
-                        "$5\r\ncores\r\n:0\r\n$12\r\nmemory_bytes\r\n:0\r\n");
+                        "$5\r\ncores\r\n:0\r\n$12\r\nmemory_bytes\r\n:0\r\n"
+                        "$3\r\nvia\r\n$0\r\n\r\n$6\r\ndirect\r\n$0\r\n\r\n$5\r\nrelay\r\n:0\r\n$3\r\nhub\r\n:0\r\n");
     for (int resp = 2; resp <= 3; resp++) {
         ask(&w, &c, resp == 2 ? "HELLO 2" : "HELLO 3");
         sk_resp_value status = ask_value(&w, &c, "NODE STATUS");
