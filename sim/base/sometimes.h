@@ -48,6 +48,7 @@
     X(MQTT_CUT_OFF, "mqtt-acknowledged-while-cut-off")              \
     X(RELAYED, "link-relayed")                                      \
     X(DIRECT_AGAIN, "relayed-link-went-direct")                     \
+    X(BLOCK_PACKED, "block-packed")                                 \
     X(WINDOW_CUT, "ended-within-its-window")
 
 enum sim_sometimes {

@@ -29,6 +29,7 @@ static const char usage[] =
     "  --hours H         as many runs as that time allows (0.5 is half an hour), from the first seed on (--seed N, or\n"
     "                    --seeds A..B for no more than those); the summary says the last one, to go on from there\n"
     "  --preset X[,Y]    one timing and one failure model of the theory, in place of all faults:\n"
+    "                    (with ,packed after them, nodes compress their links)\n"
     "                    synchronous            bounds on delay and drift are known, nothing is lost\n"
     "                    partially-synchronous  no bound at first, an unknown one later\n"
     "                    asynchronous           no bound ever; what is sent arrives in the end\n"

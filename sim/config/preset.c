@@ -71,6 +71,10 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
     for (;;) {
         size_t length = strcspn(text, ",");
         const preset_row *one = find(text, length);
+        if (!one && (out->failure || out->timing) && !strcmp(text, "packed")) {
+            out->packed = true;
+            break;
+        }
         if (!one) {
             list_names(problem, size, text, length);
             return false;
@@ -146,6 +150,7 @@ static const char *name_of(bool timing, int value)
 void sim_preset_name(const sim_preset *preset, char *out, size_t size)
 {
     const char *timing = name_of(true, (int)preset->timing), *failure = name_of(false, (int)preset->failure);
-    snprintf(out, size, "%s%s%s", timing ? timing : "", timing && failure ? "," : "", failure ? failure : "");
+    snprintf(out, size, "%s%s%s%s", timing ? timing : "", timing && failure ? "," : "", failure ? failure : "",
+             preset->packed ? ",packed" : "");
     if (!timing && !failure) snprintf(out, size, "drawn");
 }

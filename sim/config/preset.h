@@ -20,6 +20,7 @@
 //             relays                  like `brief`, where few computers can dial each other (sim/nemesis/wiring.h)
 //
 // A timing model alone means that no process fails; a failure model alone goes with partial synchrony.
+// The word `packed` may follow them: nodes compress their links (sim/host/packing.h).
 #ifndef SIM_CONFIG_PRESET_H
 #define SIM_CONFIG_PRESET_H
 
@@ -59,6 +60,7 @@ enum sim_preset_failure {
 typedef struct sim_preset {
     enum sim_preset_timing timing;
     enum sim_preset_failure failure;
+    bool packed;
 } sim_preset;
 
 struct sim_world;

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "sim/host/circuits.h"
+#include "sim/host/packing.h"
 #include "sim/host/tamper.h"
 #include "sim/invariants/halt.h"
 #include "sim/world/computer.h"
@@ -476,7 +477,7 @@ static void receive(sim_network *network, const message *got)
         }
         bool omits = computer->omit_receive && sk_prng_chance(&network->prng, computer->omit_receive, 1000000);
         if (!omits && world->recorder) sim_recorder_receive(world->recorder, got->from, got->to, event, &frame);
-        if (!omits) sk_node_peer_receive(computer->node, got->from, &frame);
+        if (!omits) sim_packing_deliver(computer, got->from, &frame);
         left = sk_slice_make(left.data + used, left.size - used);
     }
 }

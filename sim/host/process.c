@@ -10,6 +10,7 @@
 #include "sim/host/circuits.h"
 #include "sim/host/console.h"
 #include "sim/host/network.h"
+#include "sim/host/packing.h"
 #include "sim/invariants/checks.h"
 #include "sim/invariants/loss.h"
 #include "sim/invariants/merging.h"
@@ -158,8 +159,14 @@ static void host_peer_send(sk_node_host *host, sk_node_id peer, sk_slice frames)
 {
     sim_computer *computer = computer_of(host);
     SK_ASSERT(computer->turning);
+    sim_packing_sent(computer, peer, frames);
     if (sim_circuits_send(computer->world->circuits, computer->id, peer, frames)) return;
     sim_network_send(computer->world->network, computer->id, peer, frames);
+}
+
+static sk_packer *host_open_packer(sk_node_host *host, enum sk_codec codec, sk_buffer *why)
+{
+    return sim_packing_open(computer_of(host), codec);
 }
 
 static void host_peer_cut(sk_node_host *host, sk_node_id peer, const char *why)
@@ -217,6 +224,7 @@ static const sk_node_host_ops host_ops = {
     .peer_removed = host_peer_removed,
     .peer_send = host_peer_send,
     .peer_cut = host_peer_cut,
+    .open_packer = host_open_packer,
     .circuit_open = sim_circuit_open,
     .circuit_input = sim_circuit_input,
     .circuit_resume = sim_circuit_resume,
@@ -382,6 +390,7 @@ void sim_computer_start(sim_computer *computer)
     char problem[240] = "";
     configure(computer, &config, sk_prng_next(&computer->prng));
     change_configuration(computer, &config);
+    sim_packing_configure(computer, &config);
     sim_disk_time(computer->drive, world->now);
     if (computer->halt_after) {
         sim_disk_halt_after(computer->drive, computer->halt_after);

@@ -61,6 +61,7 @@ enum sim_topic sim_frame_text(const sim_world *world, const sk_frame *frame, sk_
     case SK_FRAME_ADVERTS: sk_buffer_append_text(out, "ADVERTS"); return SIM_TOPIC_LINK;
     case SK_FRAME_MEMBERS: sk_buffer_append_text(out, "MEMBERS"); return SIM_TOPIC_LINK;
     case SK_FRAME_HEALTH: sk_buffer_append_text(out, "HEALTH"); return SIM_TOPIC_BEAT;
+    case SK_FRAME_PACKED: sk_buffer_append_text(out, "PACKED"); return SIM_TOPIC_LINK;
     case SK_FRAME_CLOCK: sk_buffer_append_text(out, "CLOCK"); return SIM_TOPIC_LINK;
     default: sk_buffer_printf(out, "frame of kind %d", (int)frame->kind); return SIM_TOPIC_LINK;
     }

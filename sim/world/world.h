@@ -66,6 +66,7 @@ typedef struct sim_computer {
     sim_disk *drive;
     uint64_t boots; // processes started here
     uint64_t input_bytes;
+    uint64_t packing_saved[SK_NODES_MAX + 1]; // bytes, by peer, as the blocks of this process show
     sk_prng prng;
 
     bool turning;

@@ -175,6 +175,20 @@ static void print_node(const sk_endpoint *endpoint, const sk_node_view *view, co
     else printf("  nothing is written now: at this rate a disk rated for %g TB lasts for ever\n", rated);
 }
 
+static void print_compression(const sk_node_view *view)
+{
+    char data[16], sent[16];
+    for (const sk_peer_view *peer = view->peers; peer < view->peers + view->peer_count; peer++) {
+        if (*peer->why_plain)
+            printf("  its link to node %" PRIu32 " is not compressed, because that node %s\n", peer->id,
+                   peer->why_plain);
+        else if (*peer->compression && strcmp(peer->compression, "off") != 0)
+            printf("  its link to node %" PRIu32 " uses %s: %s of data went as %s\n", peer->id, peer->compression,
+                   sk_view_bytes(data, sizeof data, peer->data_bytes),
+                   sk_view_bytes(sent, sizeof sent, peer->data_sent_bytes));
+    }
+}
+
 // ---- JSON ----
 
 static json_t *series_json(const sk_probe_series *series)
@@ -199,6 +213,13 @@ static json_t *node_json(const sk_node_view *view, const sk_forecast *forecast, 
                   forecast->mean_bytes_a_day, "syncs_a_second", forecast->syncs_a_second);
     double years = sk_forecast_years(forecast->bytes_a_day, rated);
     if (years > 0) json_object_set_new(object, "years", json_real(years));
+    json_t *links = json_array();
+    for (const sk_peer_view *peer = view->peers; peer < view->peers + view->peer_count; peer++)
+        json_array_append_new(links, json_pack("{s:i, s:s, s:s, s:I, s:I}", "peer", (int)peer->id, "compression",
+                                               *peer->compression ? peer->compression : "off", "why_plain",
+                                               peer->why_plain, "data_bytes", (json_int_t)peer->data_bytes,
+                                               "data_sent_bytes", (json_int_t)peer->data_sent_bytes));
+    json_object_set_new(object, "links", links);
     return object;
 }
 
@@ -268,6 +289,7 @@ static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view
         if (code && !directory)
             fputs("  to measure a disk without a node, name a directory on it: skein doctor DIRECTORY\n", stderr);
         if (!code && !json) print_node(&endpoint, view, &forecast, rated);
+        if (!code && !json) print_compression(view);
         if (!code && !json) sk_cli_topology_print(cluster);
     }
     if (!json && !code) print_kernel();
@@ -299,6 +321,7 @@ const sk_verb sk_verb_doctor = {
         "will have\n"
         "written to its disk after a day at this rate, in whole pages of 4 KiB, its snapshots included if one fell due "
         "meanwhile. Where members relay, it shows the topology and names the hubs.\n"
+        "With peer-compression, it says what each link saves, or why it is plain.\n"
         "Exit code 1 if the directory cannot be written, 69 if the node does not answer.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],

@@ -143,9 +143,13 @@ static int read_peers(const sk_resp_value *list, sk_node_view *out)
             .linked = number_of(row, "linked") != 0,
             .round_trip_us = number_of(row, "round_trip_us"),
             .matched = number_of(row, "matched"),
+            .data_bytes = number_of(row, "data_bytes"),
+            .data_sent_bytes = number_of(row, "data_sent_bytes"),
         };
         sk_peer_view *peer = &out->peers[out->peer_count - 1];
         text_of(row, "why", peer->why, sizeof peer->why);
+        text_of(row, "compression", peer->compression, sizeof peer->compression);
+        text_of(row, "why_plain", peer->why_plain, sizeof peer->why_plain);
     }
     return 0;
 }

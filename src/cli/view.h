@@ -36,7 +36,9 @@ typedef struct sk_peer_view {
     bool linked;
     uint64_t round_trip_us; // 0: not measured
     uint64_t matched;
-    char why[200]; // when not linked, as far as it is known
+    char why[200];                       // when not linked, as far as it is known
+    char compression[16], why_plain[80]; // of what is sent to it
+    uint64_t data_bytes, data_sent_bytes;
 } sk_peer_view;
 
 typedef struct sk_node_view {

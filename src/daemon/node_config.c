@@ -31,6 +31,8 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
         .lazy_interval = settings->lazy_interval,
         .drain_timeout = settings->drain_timeout < drain_max ? settings->drain_timeout : drain_max};
     out->detector = sk_detect_method_named(settings->detector);
+    out->compression = sk_codec_named(settings->peer_compression);
+    out->compression_threshold = sk_setting_size(settings->compression_threshold);
     out->one_master = settings->one_master;
     _Static_assert(sizeof settings->sentinel_name <= sizeof out->sentinel_name, "it fits");
     memcpy(out->sentinel_name, settings->sentinel_name, sizeof settings->sentinel_name);

@@ -21,7 +21,7 @@ _Static_assert((int)SK_SETTING_VALUE_MAX <= (int)SK_OPERATOR_TEXT_MAX, "every va
 static const char *const changeable[] = {
     // commit() passes these on.
     "log-level", "commit-delay", "space-memory-max", "clients-memory-max", "client-output-max", "client-pending-max",
-    "forward-pending-max", "forward-bytes-max", "password-rounds",
+    "forward-pending-max", "forward-bytes-max", "password-rounds", "peer-compression", "compression-threshold",
     // The node applies these itself.
     "acllog-max-len", "slowlog-log-slower-than", "slowlog-max-len", "latency-monitor-threshold",
     "notify-keyspace-events"};

@@ -53,6 +53,10 @@ static const sk_setting rows[] = {
      "yes: serve other machines even without TLS or users; only for a network that you trust entirely"},
     {"peers-fixed", SK_SETTING_FLAG, FIELD(peers_fixed), "no", 0, 0, NULL,
      "yes: other nodes dial this one only at its configured address, not at the one it last connected from"},
+    {"peer-compression", SK_SETTING_TEXT, FIELD(peer_compression), "off", 0, 0, NULL,
+     "how this node compresses what it sends to the other nodes: off, lz4, zstd, snappy or gzip"},
+    {"compression-threshold", SK_SETTING_SIZE, FIELD(compression_threshold), "256", 0, 4 * KB, NULL,
+     "a batch of fewer bytes is sent as it is"},
 
     {"mqtt-port", SK_SETTING_TEXT, FIELD(mqtt_port), "off", 0, 0, "MQTT",
      "the port for MQTT, with the client port's address and its rules for TLS and logins: a number, 0 for any free "
@@ -380,7 +384,7 @@ static void clean(const sk_settings *settings, const sk_setting *row, sk_slice t
 {
     const char *field = (const char *)settings + row->offset;
     bool keyword = field == settings->reads || field == settings->http_port || field == settings->seccomp ||
-                   field == settings->detector ||
+                   field == settings->detector || field == settings->peer_compression ||
                    (field == settings->peer_advertise && sk_slice_equal_nocase(text, "none"));
     while (text.size && (text.data[text.size - 1] == '\r' || text.data[text.size - 1] == '\n')) text.size--;
     if (field == settings->token || field == settings->join || field == settings->cluster_id)

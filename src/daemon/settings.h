@@ -76,6 +76,8 @@ typedef struct sk_settings {
     char sentinel_name[64];
     char labels[512], node_type[32], location[64];
     char detector[16];
+    char peer_compression[16];
+    uint64_t compression_threshold;
     char power_supply[240];
 
     char requirepass[260], aclfile[240];

@@ -220,6 +220,20 @@ static int check_cluster(const sk_settings *settings, char *problem, size_t size
     return 0;
 }
 
+static int check_compression(const sk_settings *settings, char *problem, size_t size)
+{
+    enum sk_codec codec = sk_codec_named(settings->peer_compression);
+    if (codec == SK_CODEC_END)
+        return refuse(problem, size, "peer-compression: '%s' is none of " SK_CODEC_NAMES, settings->peer_compression);
+    if (codec == SK_CODEC_OFF) return 0;
+    sk_buffer why = {0};
+    sk_packer *packer = sk_packer_open(codec, SK_EFFORT_LEAST, &why);
+    int error = packer ? 0 : refuse(problem, size, "peer-compression: %.*s", (int)why.size, (const char *)why.data);
+    sk_packer_close(packer);
+    sk_buffer_deinit(&why);
+    return error;
+}
+
 int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
 {
     if (!*settings->dir) return refuse(problem, size, "dir: is empty (name the directory for this node's data)");
@@ -227,6 +241,7 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (!error) error = check_security(settings, problem, size);
     if (!error) error = check_cluster(settings, problem, size);
     if (!error) error = check_monitoring(settings, problem, size);
+    if (!error) error = check_compression(settings, problem, size);
     if (!error) error = sk_listeners_read(settings, &(sk_listeners){0}, problem, size);
     if (error) return error;
     if (settings->reset_default_user && !*settings->requirepass)

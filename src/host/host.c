@@ -158,6 +158,11 @@ static void face_metrics(sk_node_host *interface, sk_buffer *out)
                      "Spans that found no room, never ended, or could not be sent.");
 }
 
+static sk_packer *face_open_packer(sk_node_host *face, enum sk_codec codec, sk_buffer *why)
+{
+    return sk_packer_open(codec, SK_EFFORT_LEAST, why);
+}
+
 static const sk_node_host_ops host_ops = {
     .peer_added = face_peer_added,
     .peer_removed = face_peer_removed,
@@ -179,6 +184,7 @@ static const sk_node_host_ops host_ops = {
     .memory_rss = face_memory_rss,
     .cpu_time = face_cpu_time,
     .metrics = face_metrics,
+    .open_packer = face_open_packer,
 };
 
 // ---- The deadline ----

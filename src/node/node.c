@@ -35,6 +35,14 @@ static bool is_command(const sk_access *access, sk_slice name)
     return sk_row_find(SK_CONTAINER(access, sk_node, access)->commands, name) != NULL;
 }
 
+// Not the system space, which has the users, and not the lane that queries of all spaces share.
+static bool allows_packing(const sk_packers *packers, uint32_t space)
+{
+    const sk_catalogue *known = &SK_CONTAINER(packers, sk_node, members.packers)->spaces.cache.known;
+    const sk_space_record *record = sk_catalogue_by_id(known, space);
+    return record && sk_space_options_compress(record->options);
+}
+
 int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity *identity, sk_node_host *host,
                  sk_disk *disk, sk_log_sink *sink, sk_ns now, char *problem, size_t problem_size)
 {
@@ -47,6 +55,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
         sk_free(node);
         return SK_ECORRUPT;
     }
+    node->members.packers.allows = allows_packing;
     sk_health_init(&node->health, &node->members);
     sk_relay_init(&node->relay, &node->health);
     sk_users_init(&node->users, &node->env, &node->spaces.cache.known);
@@ -151,6 +160,8 @@ void sk_node_reconfigure(sk_node *node, const sk_node_config *fresh)
     config->origin_pending_max = fresh->origin_pending_max;
     config->origin_bytes_max = fresh->origin_bytes_max;
     config->password_rounds = fresh->password_rounds;
+    config->compression = fresh->compression;
+    config->compression_threshold = fresh->compression_threshold;
 }
 
 uint64_t sk_node_last_batch(const sk_node *node)
@@ -400,21 +411,33 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
 }
 
-void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)
+static void receive_plain(sk_node *node, sk_peer *peer, const sk_frame *frame)
 {
-    sk_peer *peer = sk_members_peer(&node->members, id);
-    if (!peer || !peer->linked) return;
-    peer->heard_at = node->env.now;
-    if (sk_peer_flow_control(&node->members, peer, frame)) return;
     sk_frame whole;
-    if (frame->kind == SK_FRAME_MEMBERS) {
-        receive_members(node, frame->payload);
-    } else if (frame->kind != SK_FRAME_PART) {
+    if (frame->kind != SK_FRAME_PART) {
         receive(node, peer, frame);
     } else if (sk_unfinished_add(&peer->parts, frame, &whole)) {
         receive(node, peer, &whole);
         sk_unfinished_taken(&peer->parts, whole.space);
     }
+}
+
+static void receive_packed(sk_node *node, sk_peer *peer, const sk_frame *packed)
+{
+    sk_compression *link = &peer->queue.packing;
+    sk_slice frames = sk_compression_receive(&node->members.packers, link, peer->id, packed, &peer->queue.urgent);
+    for (sk_frame frame; sk_compression_next(link, packed->space, &frames, &frame);) receive_plain(node, peer, &frame);
+}
+
+void sk_node_peer_receive(sk_node *node, sk_node_id id, const sk_frame *frame)
+{
+    sk_peer *peer = sk_members_peer(&node->members, id);
+    if (!peer || !peer->linked || peer->queue.packing.broken) return;
+    peer->heard_at = node->env.now;
+    if (sk_peer_flow_control(&node->members, peer, frame)) return;
+    if (frame->kind == SK_FRAME_MEMBERS) receive_members(node, frame->payload);
+    else if (frame->kind == SK_FRAME_PACKED) receive_packed(node, peer, frame);
+    else receive_plain(node, peer, frame);
 }
 
 // ---- Clients ----

@@ -6,11 +6,16 @@
 
 static const uint8_t hello_magic[8] = {'S', 'K', 'E', 'I', 'N', 0, 'L', 'K'};
 
+size_t sk_frame_size(const sk_frame *frame)
+{
+    return SK_FRAME_CHECKED_SIZE + 2 + sk_varint_size(frame->space) + frame->trace.size + frame->payload.size;
+}
+
 void sk_frame_write(sk_buffer *out, const sk_frame *frame)
 {
     SK_ASSERT(frame->trace.size == 0 || frame->trace.size == SK_TRACE_CONTEXT_SIZE);
     SK_ASSERT(frame->payload.size <= SK_FRAME_SIZE_MAX - SK_FRAME_HEADER_SIZE_MAX - SK_TRACE_CONTEXT_SIZE);
-    size_t size = 2 + sk_varint_size(frame->space) + frame->trace.size + frame->payload.size;
+    size_t size = sk_frame_size(frame) - SK_FRAME_CHECKED_SIZE;
     uint8_t *start = sk_buffer_reserve(out, SK_FRAME_CHECKED_SIZE + size);
     uint8_t *at = start + SK_FRAME_CHECKED_SIZE;
     *at++ = (uint8_t)frame->kind;

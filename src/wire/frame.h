@@ -37,6 +37,7 @@ enum sk_frame_kind {
     // A program ignores kinds that it does not know. One that must be understood waits for its level.
     SK_FRAME_MEMBERS = 16,
     SK_FRAME_LEVEL = 17,    // node/members/level.h
+    SK_FRAME_PACKED = 18,   // node/members/compression.h
     SK_FRAME_TOPOLOGY = 19, // node/relay/topology.h
     SK_FRAME_CIRCUIT = 20,  // node/relay/circuits.h
     SK_FRAME_DIGEST = 23,
@@ -70,6 +71,7 @@ typedef struct sk_frame {
     sk_slice payload;
 } sk_frame;
 
+size_t sk_frame_size(const sk_frame *frame); // as it is written
 // Appends one whole frame.
 void sk_frame_write(sk_buffer *out, const sk_frame *frame);
 

@@ -94,7 +94,7 @@ class Cluster:
     def replace(self, number, program):
         expect(self.site.end(number, signal.SIGTERM), 0)
         self.write()
-        self.site.start(number, program=program)
+        self.site.start(number, *(("--peer-compression", "zstd") if program == SKEIND else ()), program=program)
         wait_for(f"node {number} serves", lambda: all(space["serving"] for name, space in self.site.spaces(number).items()
                                                       if name != "primary" or number != 4), 60, 0.05)
         self.write()
@@ -127,6 +127,10 @@ def refused_while_mixed(site, old_number):
         check("needs cluster level 3" in said, f"a signed call passes the level: {said}")
         said = str(site.once(number, "SPACE", "CREATE", "trade", "PREFIX", "t:", "PROTOCOL", "chain"))
         check(f"node {old_number} runs an older program" in said, f"a chain space passes the level: {said}")
+        said = str(site.once(number, "SPACE", "ALTER", "default", "OPTION", "compress", "no"))
+        check(f"node {old_number} runs an older program" in said, f"an option passes the level: {said}")
+        link, = (link for link in map(fields, fields(site.call(number, "NODE", "STATUS"))["peers"]) if link["id"] == old_number)
+        check(link["compression"] == b"off" and (b"older program" in link["why_plain"] or not link["linked"]), link)
 
 
 def pbft_spaces_hold_series(site):

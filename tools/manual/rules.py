@@ -20,6 +20,7 @@ CAPABILITIES = {
     "docs/internals/mqtt.md",
     "docs/operating/bridges.md",
     "docs/operating/topology.md",
+    "docs/operating/compression.md",
     "docs/internals/quantum.md",
     "docs/using/chain.md",
     "docs/using/devices.md",

@@ -146,7 +146,7 @@ bool sk_receiver_parse(sk_receiver *receiver, const char *url, const char *crede
     const sk_receiver_kind *kind = receiver->kind;
     if (compression && !lists(kind->compressions, compression))
         return REFUSE(receiver, "--compression for %s:// is one of:%s", kind->scheme, kind->compressions);
-    receiver->compressor.name = compression && strcmp(compression, "none") != 0 ? compression : NULL;
+    receiver->compression = compression && strcmp(compression, "none") != 0 ? compression : NULL;
     return true;
 }
 
@@ -161,6 +161,7 @@ void sk_receiver_close(sk_receiver *receiver)
     if (receiver->state) receiver->kind->disconnect(receiver);
     if (receiver->state && receiver->kind->close) receiver->kind->close(receiver);
     sk_free(receiver->state);
+    sk_packer_close(receiver->packer);
     sk_buffer_deinit(&receiver->why);
     sk_buffer_deinit(&receiver->plain);
     sk_buffer_deinit(&receiver->payload);
@@ -169,11 +170,24 @@ void sk_receiver_close(sk_receiver *receiver)
 
 // ---- Sending ----
 
+bool sk_receiver_load_packer(sk_receiver *receiver)
+{
+    if (!receiver->compression || receiver->packer) return true;
+    receiver->packer = sk_packer_open(sk_codec_named(receiver->compression), SK_EFFORT_USUAL, &receiver->why);
+    return receiver->packer != NULL;
+}
+
+void sk_receiver_pack(sk_receiver *receiver)
+{
+    sk_buffer_clear(&receiver->payload);
+    receiver->packer->ops->pack(receiver->packer, sk_buffer_slice(&receiver->plain), &receiver->payload);
+}
+
 sk_uplink_message sk_receiver_message(sk_receiver *receiver, const sk_uplink_record *records, size_t count)
 {
     sk_buffer *plain = &receiver->plain;
     sk_buffer_clear(plain);
-    if (!receiver->compressor.loaded) {
+    if (!receiver->packer) {
         sk_uplink_record_json(records, receiver->batch->series, plain);
         return (sk_uplink_message){1, records->id, sk_buffer_slice(plain)};
     }
@@ -182,7 +196,7 @@ sk_uplink_message sk_receiver_message(sk_receiver *receiver, const sk_uplink_rec
         sk_uplink_record_json(&records[i], receiver->batch->series, plain);
         sk_buffer_append_byte(plain, '\n');
     }
-    sk_compress(&receiver->compressor, sk_buffer_slice(plain), &receiver->payload);
+    sk_receiver_pack(receiver);
     uint64_t hash = sk_hash64(0, plain->data, plain->size);
     sk_buffer_clear(plain);
     sk_buffer_printf(plain, "%s+%016" PRIx64, records->id, hash);

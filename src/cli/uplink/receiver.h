@@ -2,9 +2,10 @@
 #ifndef SK_CLI_UPLINK_RECEIVER_H
 #define SK_CLI_UPLINK_RECEIVER_H
 
+#include "base/loader.h"
 #include "cli/uplink/batch.h"
-#include "cli/uplink/compress.h"
 #include "client/remote.h"
+#include "wire/packing.h"
 
 enum sk_delivery {
     SK_DELIVERY_CONFIRMED, // the receiver has every record, except those with a `refusal`
@@ -42,7 +43,8 @@ struct sk_receiver {
 #define X(name) const char *name;
     SK_RECEIVER_SECRETS(X)
 #undef X
-    sk_compressor compressor;
+    const char *compression; // NULL: none
+    sk_packer *packer;
     sk_ns timeout;
     sk_uplink_batch *batch; // that is being sent
     void *state;            // the kind's, zeroed at first
@@ -66,6 +68,8 @@ const char *sk_receiver_why(sk_receiver *receiver); // one printable line
 enum sk_delivery sk_receiver_fail(sk_receiver *receiver, const char *format, ...) __attribute__((format(printf, 2, 3)));
 int sk_receiver_timeout_ms(const sk_receiver *receiver);
 
+bool sk_receiver_load_packer(sk_receiver *receiver); // true also without compression
+void sk_receiver_pack(sk_receiver *receiver);        // `plain` into `payload`
 // What a broker gets: one record as JSON, or with compression all of them as lines of JSON.
 typedef struct sk_uplink_message {
     size_t count; // of records

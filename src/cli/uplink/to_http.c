@@ -62,12 +62,12 @@ static bool open_http(sk_receiver *receiver, const char *content_type, const cha
     static const sk_loadable library = {"libcurl.so.4 libcurl-gnutls.so.4", "libcurl4", CURL(SK_LOADER_NAME)};
     to_http *to = receiver->state;
     if (!sk_load_library(&library, &to->library, sizeof to->library, &receiver->why) ||
-        !sk_compressor_load(&receiver->compressor, &receiver->why))
+        !sk_receiver_load_packer(receiver))
         return false;
     sk_buffer_printf(&to->url, "%s://%s/", receiver->tls ? "https" : "http", receiver->address);
     add_header(receiver, "Expect:", "");
     add_header(receiver, "Content-Type: ", content_type);
-    if (receiver->compressor.name) add_header(receiver, "Content-Encoding: ", receiver->compressor.name);
+    if (receiver->compression) add_header(receiver, "Content-Encoding: ", receiver->compression);
     if (receiver->token) add_header(receiver, token_header, receiver->token);
     return true;
 }
@@ -76,7 +76,7 @@ static bool open_prometheus(sk_receiver *receiver)
 {
     to_http *to = receiver->state;
     const char *path = receiver->path;
-    receiver->compressor.name = "snappy";
+    receiver->compression = "snappy";
     if (!open_http(receiver, "application/x-protobuf", "Authorization: Bearer ")) return false;
     add_header(receiver, "X-Prometheus-Remote-Write-Version: ", "0.1.0");
     sk_buffer_printf(&to->url, "%s%s%c", !path[0] || path[0] == '?' ? "api/v1/write" : "", path, 0);
@@ -160,9 +160,9 @@ static bool prepare(sk_receiver *receiver)
 static enum sk_delivery post(sk_receiver *receiver)
 {
     to_http *to = receiver->state;
-    sk_buffer *body = receiver->compressor.name ? &receiver->payload : &receiver->plain;
+    sk_buffer *body = receiver->compression ? &receiver->payload : &receiver->plain;
     long status = 0;
-    if (receiver->compressor.name) sk_compress(&receiver->compressor, sk_buffer_slice(&receiver->plain), body);
+    if (receiver->compression) sk_receiver_pack(receiver);
     if (!to->handle && !prepare(receiver)) return sk_receiver_fail(receiver, "libcurl does not take our options");
     to->error[0] = to->answer[0] = 0;
     to->library.curl_easy_setopt(to->handle, OPTION_BODY_SIZE, (long)body->size);

@@ -86,7 +86,7 @@ static bool connect_kafka(sk_receiver *receiver)
         {"enable.idempotence", "true"},
         {"enable.gapless.guarantee", "true"},
         {"log_level", "0"},
-        {"compression.type", receiver->compressor.name},
+        {"compression.type", receiver->compression},
         {"security.protocol", security[receiver->user != NULL][receiver->tls]},
         {"ssl.endpoint.identification.algorithm", receiver->tls ? "https" : NULL},
         {"ssl.ca.location", receiver->cacert},

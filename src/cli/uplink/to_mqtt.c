@@ -56,7 +56,7 @@ static bool open_mqtt(sk_receiver *receiver)
     }
     if (!sk_load_library(&library, &to->library, sizeof to->library, &receiver->why)) return false;
     to->library.mosquitto_lib_init();
-    return sk_compressor_load(&receiver->compressor, &receiver->why);
+    return sk_receiver_load_packer(receiver);
 }
 
 static void disconnect_mqtt(sk_receiver *receiver)

@@ -52,7 +52,7 @@ static bool open_nats(sk_receiver *receiver)
         return false;
     }
     return sk_load_library(&library, &to->library, sizeof to->library, &receiver->why) &&
-           sk_compressor_load(&receiver->compressor, &receiver->why);
+           sk_receiver_load_packer(receiver);
 }
 
 static void disconnect_nats(sk_receiver *receiver)

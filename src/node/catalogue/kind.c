@@ -25,6 +25,12 @@ bool sk_space_options_policy(sk_slice encoded, enum sk_eviction_policy *out)
     return true;
 }
 
+bool sk_space_options_compress(sk_slice encoded)
+{
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    return !sk_slice_equal_nocase(sk_space_option(sk_space_options_decode(encoded, words), SK_OPTION_COMPRESS), "no");
+}
+
 static bool keyspace_options_ok(sk_slice options, sk_slice given, bool created, sk_buffer *why)
 {
     enum sk_eviction_policy policy;
@@ -82,6 +88,7 @@ static bool take_conflict(enum sk_conflict *out, sk_slice value)
 // One option's place in `out`. False: no such option or value.
 static bool take_option(sk_mergespace_options *out, sk_slice name, sk_slice value)
 {
+    if (sk_slice_equal_nocase(name, SK_OPTION_COMPRESS)) return true;
     if (sk_slice_equal_nocase(name, "conflict")) return take_conflict(&out->conflict, value);
     if (sk_slice_equal_nocase(name, "rule")) {
         out->rule = value;

@@ -39,7 +39,9 @@ const char *sk_durability_refused(const sk_protocol *protocol, enum sk_durabilit
 sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPACE_OPTION_WORDS_MAX]);
 #define SK_OPTION_POLICY "memory-policy"
 bool sk_space_options_policy(sk_slice encoded,
-                             enum sk_eviction_policy *out);            // false: they name one that does not exist
+                             enum sk_eviction_policy *out); // false: they name one that does not exist
+#define SK_OPTION_COMPRESS "compress"                       // every kind has it
+bool sk_space_options_compress(sk_slice encoded);
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol); // for a space created without READS
 
 const char *sk_durability_name(enum sk_durability durability);

@@ -225,6 +225,20 @@ static void write_elections(const sk_node *node, sk_buffer *out)
 
 // ---- Peers ----
 
+static void write_compression(const sk_members *members, sk_buffer *out)
+{
+    const sk_peer *end = members->peers + members->peer_count, *peer;
+    sk_metric metric = sk_metric_begin(out, "skein_peer_compressed", "1 if this node compresses for the peer.");
+    for (peer = members->peers; peer < end; peer++)
+        sk_metric_sample(&metric, peer->queue.packing.answer == SK_COMPRESSION_YES, "peer=\"%u\"", peer->id);
+    metric = sk_metric_begin(out, "skein_peer_data_bytes_total", "The spaces' data for the peer, before compression.");
+    for (peer = members->peers; peer < end; peer++)
+        sk_metric_sample(&metric, peer->queue.packing.sent.plain, "peer=\"%u\"", peer->id);
+    metric = sk_metric_begin(out, "skein_peer_data_sent_bytes_total", "That data as it was sent.");
+    for (peer = members->peers; peer < end; peer++)
+        sk_metric_sample(&metric, peer->queue.packing.sent.wire, "peer=\"%u\"", peer->id);
+}
+
 static void write_peers(sk_node *node, sk_buffer *out)
 {
     const sk_members *members = &node->members;
@@ -245,6 +259,7 @@ static void write_peers(sk_node *node, sk_buffer *out)
         sk_ns trip = sk_health_link(health, peer->id).round_trip;
         if (peer->linked && trip) sk_metric_sample(&metric, trip, "peer=\"%u\"", peer->id);
     }
+    write_compression(members, out);
     metric = sk_metric_begin(out, "skein_peer_lag_changes", "Changes from this node that the peer has not confirmed.");
     for (peer = members->peers; peer < end; peer++) {
         uint64_t lag = 0;

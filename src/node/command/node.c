@@ -109,6 +109,17 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
 }
 
 // What the default space's replica knows about each peer.
+enum { COMPRESSION_PAIRS = 4 };
+
+static void reply_compression(sk_reply *reply, const sk_peer *peer)
+{
+    const sk_compression *link = &peer->queue.packing;
+    sk_pair_text(reply, "compression", sk_codec_name(link->answer == SK_COMPRESSION_YES ? link->asked : SK_CODEC_OFF));
+    sk_pair_text(reply, "why_plain", sk_peer_why_plain(peer));
+    sk_pair_integer(reply, "data_bytes", link->sent.plain);
+    sk_pair_integer(reply, "data_sent_bytes", link->sent.wire);
+}
+
 static void reply_peers(sk_node_call *call)
 {
     const sk_node *node = call->node;
@@ -119,12 +130,13 @@ static void reply_peers(sk_node_call *call)
         if (id == node->env.identity.node) continue;
         sk_peer_status status = space->protocol->peer_status(space->replica, id);
         const sk_peer *peer = sk_members_peer(&call->node->members, id);
-        sk_reply_map(&call->reply, 5);
+        sk_reply_map(&call->reply, 5 + COMPRESSION_PAIRS);
         sk_pair_integer(&call->reply, "id", id);
         sk_pair_integer(&call->reply, "linked", sk_peer_linked(&node->members, id));
         sk_pair_integer(&call->reply, "round_trip_us", status.round_trip / SK_US);
         sk_pair_integer(&call->reply, "matched", status.matched);
         sk_pair_text(&call->reply, "why", peer && !peer->linked ? peer->why : "");
+        reply_compression(&call->reply, peer);
     }
 }
 

@@ -14,6 +14,7 @@ typedef struct arguments {
     bool prefix, protocol, number;
     sk_slice options[SK_SPACE_OPTION_WORDS_MAX]; // names and values in turn
     size_t option_count;                         // of both together
+    bool own_options;                            // some are the kind's or the protocol's
 } arguments;
 
 // "64mb", "1gb", "5000": bytes.
@@ -159,6 +160,11 @@ static bool read_arguments(sk_node_call *call, arguments *out)
     return true;
 }
 
+static bool is_yes_or_no(sk_slice word)
+{
+    return sk_slice_equal_nocase(word, "yes") || sk_slice_equal_nocase(word, "no");
+}
+
 // The kind's own word for an option's name; NULL (and answered): it has none of that name.
 static const char *option_name(sk_node_call *call, const sk_protocol *protocol, sk_slice name)
 {
@@ -171,7 +177,7 @@ static const char *option_name(sk_node_call *call, const sk_protocol *protocol, 
     return NULL;
 }
 
-// memory-max is every kind's; the others go to the kind. `bytes` gets those as they are kept.
+// memory-max and compress are every kind's; the others go to the kind. `bytes` gets those as they are kept.
 static bool read_options(sk_node_call *call, const sk_protocol *protocol, arguments *out, sk_buffer *bytes)
 {
     sk_slice kept[SK_SPACE_OPTION_WORDS_MAX];
@@ -184,8 +190,14 @@ static bool read_options(sk_node_call *call, const sk_protocol *protocol, argume
             sk_reply_error(&call->reply, "ERR OPTION memory-max is a size such as 64mb, or 0 for no bound");
             return false;
         }
-        const char *known = option_name(call, protocol, name);
+        bool compress = sk_slice_equal_nocase(name, SK_OPTION_COMPRESS);
+        if (compress && !is_yes_or_no(value)) {
+            sk_reply_error(&call->reply, "ERR OPTION " SK_OPTION_COMPRESS " is yes or no");
+            return false;
+        }
+        const char *known = compress ? SK_OPTION_COMPRESS : option_name(call, protocol, name);
         if (!known) return false;
+        out->own_options |= !compress;
         if (!strcmp(known, SK_OPTION_POLICY)) out->what |= SK_ALTER_POLICY;
         kept[count++] = sk_slice_text(known);
         kept[count++] = value;
@@ -224,6 +236,7 @@ static bool options_ok(sk_node_call *call, const sk_protocol *protocol, argument
                         (int)SK_SPACE_OPTIONS_MAX);
         return false;
     }
+    if (!args->own_options && (space || !protocol->options)) return true;
     if (protocol->options)
         return protocol_accepts(call, protocol, sk_buffer_slice(all), sk_buffer_slice(given), !space);
     sk_buffer why = {0};
@@ -349,9 +362,10 @@ bool sk_request_sets_policy(const sk_command *row, const sk_request *request)
     bool config = !strcmp(row->name, "config|set");
     if (!config && strcmp(row->name, "space|create") != 0 && strcmp(row->name, "space|alter") != 0) return false;
     for (size_t i = 2; i + 1 < request->argc; i++) {
-        // So does the broker's option, which an old member would not know.
-        if (!config && sk_slice_equal_nocase(request->argv[i], "mqtt") &&
-            (sk_slice_equal_nocase(request->argv[i + 1], "yes") || sk_slice_equal_nocase(request->argv[i + 1], "no")))
+        // So do the options that an old member would not know.
+        if (!config && is_yes_or_no(request->argv[i + 1]) &&
+            (sk_slice_equal_nocase(request->argv[i], "mqtt") ||
+             sk_slice_equal_nocase(request->argv[i], SK_OPTION_COMPRESS)))
             return true;
         enum sk_eviction_policy policy;
         if (sk_slice_equal_nocase(request->argv[i], config ? "maxmemory-policy" : SK_OPTION_POLICY) &&

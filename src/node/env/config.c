@@ -48,6 +48,7 @@ void sk_node_config_default(sk_node_config *config)
         .origin_bytes_max = 4 * 1024 * 1024,
         .snapshot_inflight_max = 512 * 1024,
         .peer_output_max = 64 * 1024 * 1024,
+        .compression_threshold = 256,
         .send_chunk = SK_SEND_CHUNK,
     };
 }

@@ -10,6 +10,7 @@
 #include "protocol/protocol.h"
 #include "store/identity.h"
 #include "store/wal.h"
+#include "wire/packing.h"
 
 enum { SK_SEND_CHUNK = 64 * 1024 }; // the default of send_chunk
 
@@ -68,6 +69,8 @@ typedef struct sk_node_config {
     size_t snapshot_inflight_max; // bytes of a snapshot sent to a peer and not yet accepted
     size_t peer_output_max;       // bytes that wait for a peer; beyond: its link is cut
     size_t send_chunk;            // bulk data goes to a peer in chunks of this size, with heartbeats between
+    enum sk_codec compression;    // of what this node sends to its peers
+    size_t compression_threshold; // fewer bytes go plain
     uint64_t seed;                // from the host's entropy
     char client_address[SK_ADDRESS_SIZE_MAX];  // told to peers and shown by NODE LIST
     char peer_address[SK_ADDRESS_SIZE_MAX];    // for the member table; empty: leave that as it is

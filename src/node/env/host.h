@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "node/env/profile.h"
 #include "protocol/protocol.h"
+#include "wire/packing.h"
 
 typedef struct sk_node_host sk_node_host;
 
@@ -29,6 +30,8 @@ typedef struct sk_node_host_ops {
     // not.
     bool (*certify)(sk_node_host *host, sk_node_id node, sk_slice public_key, sk_slice hosts, sk_buffer *certificate,
                     sk_buffer *authorities);
+    // As sk_packer_open; the node closes it. NULL in a host without compression.
+    sk_packer *(*open_packer)(sk_node_host *host, enum sk_codec codec, sk_buffer *why);
     // Cuts the link. `why` is static text.
     void (*peer_cut)(sk_node_host *host, sk_node_id peer, const char *why);
     // The smoothed round trip to a linked peer, about once a second. May be NULL.

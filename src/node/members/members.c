@@ -16,6 +16,7 @@ static void add_peer(sk_members *members, sk_node_id id)
     sk_peer *peer = &members->peers[members->peer_count++];
     *peer = (sk_peer){.id = id, .slot = slot};
     sk_send_queue_init(&peer->queue, members->env->config.send_chunk, members->env->config.timing.election_min / 3);
+    peer->queue.packers = &members->packers;
     sk_unfinished_init(&peer->parts);
 }
 
@@ -51,7 +52,7 @@ static void set_table(sk_members *members, const sk_member_table *table)
 
 bool sk_members_init(sk_members *members, sk_env *env)
 {
-    *members = (sk_members){.env = env, .slot_end = 1};
+    *members = (sk_members){.env = env, .slot_end = 1, .packers.env = env};
     env->level = SK_LEVEL_FIRST;
     members->pledge.level = env->identity.level ? env->identity.level : SK_LEVEL_FIRST;
     members->pledge.until = env->identity.level ? env->now + env->config.request_timeout : 0;
@@ -68,6 +69,7 @@ bool sk_members_init(sk_members *members, sk_env *env)
 void sk_members_deinit(sk_members *members)
 {
     sk_buffer_deinit(&members->pledge.file.bytes);
+    sk_packers_deinit(&members->packers);
     while (members->peer_count) remove_peer(members, &members->peers[members->peer_count - 1]);
 }
 
@@ -220,6 +222,14 @@ void sk_peer_down(sk_members *members, sk_peer *peer)
     sk_unfinished_clear(&peer->parts);
 }
 
+const char *sk_peer_why_plain(const sk_peer *peer)
+{
+    if (!peer->queue.packing.asked) return "";
+    if (peer->feature_level < SK_LEVEL_3) return "runs an older program: upgrade it";
+    return peer->queue.packing.answer == SK_COMPRESSION_NO ? "lacks the codec's library: its log names the package"
+                                                           : "";
+}
+
 bool sk_peer_linked(const sk_members *members, sk_node_id id)
 {
     for (size_t i = 0; i < members->peer_count; i++) {
@@ -278,6 +288,10 @@ sk_ns sk_peer_arrived(const sk_members *members, sk_node_id id)
 static void flush(sk_members *members, sk_peer *peer)
 {
     sk_buffer *frames = &members->env->scratch;
+    if (peer->queue.packing.broken) {
+        members->env->host->ops->peer_cut(members->env->host, peer->id, "a compressed frame cannot be unpacked");
+        return;
+    }
     sk_buffer_reset(frames, PEER_BUFFER_KEPT);
     sk_send_queue_take(&peer->queue, members->env->now, frames);
     if (frames->size) members->env->host->ops->peer_send(members->env->host, peer->id, sk_buffer_slice(frames));

@@ -5,6 +5,7 @@
 //   table.h        the members, as data
 //   members.c      the list, links coming and going, frames in and out
 //   send_queue.h   what waits to be sent to one peer
+//   compression.h  what of it goes packed
 //   handshake.h    whether to accept a new link
 //   level.h        what all members' programs understand
 //   wall.h         the time of day according to the members' clocks
@@ -83,6 +84,7 @@ typedef struct sk_members {
     size_t peer_count;
     sk_own_wall wall;
     sk_pledge pledge;
+    sk_packers packers;
 } sk_members;
 
 typedef struct sk_voter_count {
@@ -118,6 +120,8 @@ static inline bool sk_members_is_leaving(const sk_members *members)
 
 void sk_peer_up(sk_members *members, sk_peer *peer, const sk_hello *hello);
 void sk_peer_down(sk_members *members, sk_peer *peer); // drops what was queued
+// Why the link is plain in spite of peer-compression, to follow "node N"; empty: it is not, as far as is known.
+const char *sk_peer_why_plain(const sk_peer *peer);
 bool sk_peer_linked(const sk_members *members, sk_node_id id);
 
 // ---- Frames ----

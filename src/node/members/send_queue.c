@@ -6,6 +6,7 @@
 #include "wire/codec.h"
 
 enum { WINDOW_MAX_CHUNKS = 64, CHUNKS_A_WINDOW = 4, BYTES_KEPT = 256 * 1024, CHUNKS_A_SECOND = 100 };
+enum { PACKED_A_TURN = 256 * 1024 }; // plain bytes: some milliseconds of gzip
 static const sk_ns mark_patience = 1 * SK_S, measure_min = 100 * SK_MS, rest = 1 * SK_S;
 
 // A space's bulk.
@@ -58,7 +59,8 @@ void sk_send_queue_clear(sk_send_queue *queue)
     queue->rate = 0;
     queue->trip = queue->since = 0;
     queue->check_at = queue->arrived_at = 0;
-    queue->marked = false;
+    queue->marked = queue->shrinks = queue->paused = false;
+    sk_compression_reset(&queue->packing);
 }
 
 // ---- Adding ----
@@ -197,6 +199,25 @@ static size_t chunk_size(const sk_send_queue *queue)
     return share < most ? share : (size_t)most;
 }
 
+// Sends a chunk, packed if it may be. Returns the bytes that count in the window, and adds to `*packed` the work done.
+static size_t send_next(sk_send_queue *queue, stream *from, size_t chunk, size_t *packed, sk_buffer *out)
+{
+    bool packs = queue->packers && sk_compression_is_on(queue->packers, &queue->packing, from->space);
+    if (packs && queue->shrinks) chunk *= CHUNKS_A_WINDOW; // longer blocks pack better; at worst it fills the window
+    if (packs && chunk > SK_COMPRESSION_CHUNK_MAX) chunk = SK_COMPRESSION_CHUNK_MAX;
+    size_t start = out->size, taken = send_chunk(from, chunk, out), plain = out->size - start;
+    queue->waiting -= taken;
+    if (packs) {
+        sk_compression_pack(queue->packers, &queue->packing, from->space, out, start);
+        queue->shrinks = out->size - start < plain / CHUNKS_A_WINDOW;
+        *packed += plain;
+    }
+    size_t wire = out->size - start;
+    queue->packing.sent.plain += plain;
+    queue->packing.sent.wire += wire;
+    return wire < plain ? wire : taken;
+}
+
 static bool is_due(const sk_send_queue *queue, sk_ns now)
 {
     if (queue->marked) return now >= queue->mark_again_at;
@@ -219,6 +240,7 @@ void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
 {
     sk_buffer_append_slice(out, sk_buffer_slice(&queue->urgent));
     sk_buffer_reset(&queue->urgent, BYTES_KEPT);
+    if (queue->packers) sk_compression_ask(queue->packers, &queue->packing, out);
     if (is_due(queue, now)) send_mark(queue, now, out);
     if (queue->waiting && now - queue->sent_at > rest) {
         queue->window = window_min(queue);
@@ -229,12 +251,13 @@ void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
         queue->since = now;
     }
     if (queue->waiting) queue->sent_at = now;
-    size_t chunk = chunk_size(queue);
+    size_t chunk = chunk_size(queue), packed = 0;
+    queue->paused = false;
     while (queue->waiting && queue->sent - queue->arrived < queue->window) {
+        queue->paused = packed >= PACKED_A_TURN;
+        if (queue->paused) break;
         stream *first = SK_CONTAINER(queue->streams.next, stream, link);
-        size_t size = send_chunk(first, chunk, out);
-        queue->sent += size;
-        queue->waiting -= size;
+        queue->sent += send_next(queue, first, chunk, &packed, out);
         if (first->next == first->frames.size) {
             end_stream(queue, first);
         } else {
@@ -280,6 +303,7 @@ void sk_send_queue_marked(sk_send_queue *queue, sk_ns now, uint64_t mark)
 
 sk_ns sk_send_queue_deadline(const sk_send_queue *queue)
 {
+    if (queue->paused) return 0;
     return queue->marked ? queue->mark_again_at : SK_NEVER;
 }
 

@@ -10,6 +10,8 @@
 // The window is what the link carries in `delay` plus six round trips, between a quarter of a chunk and
 // WINDOW_MAX_CHUNKS. After an idle period it is measured afresh. On a fast link a chunk grows to 10 ms of it.
 //
+// A chunk may leave packed (compression.h). The window then counts its packed bytes.
+//
 // Invariants: arrived <= sent; one mark is in flight at most; the queue is empty while the link is down.
 #ifndef SK_NODE_SEND_QUEUE_H
 #define SK_NODE_SEND_QUEUE_H
@@ -17,6 +19,7 @@
 #include "base/bytes.h"
 #include "base/list.h"
 #include "base/time.h"
+#include "node/members/compression.h"
 #include "wire/frame.h"
 
 typedef struct sk_send_queue {
@@ -37,9 +40,13 @@ typedef struct sk_send_queue {
     sk_ns mark_at, mark_again_at;
     sk_ns check_at; // when the queue last ran empty, with `sent` at check_sent; 0: acknowledged
     uint64_t check_sent;
-    sk_ns arrived_at; // the last check_at that a mark has acknowledged
-    uint64_t base;    // `sent` at the start of the current measurement,
-    sk_ns since;      // and its time; 0: the link is idle
+    sk_ns arrived_at;    // the last check_at that a mark has acknowledged
+    uint64_t base;       // `sent` at the start of the current measurement,
+    sk_ns since;         // and its time; 0: the link is idle
+    sk_packers *packers; // NULL: all goes plain
+    sk_compression packing;
+    bool shrinks; // the last chunk was packed to less than a quarter
+    bool paused;  // it has packed enough for one turn
 } sk_send_queue;
 
 // `chunk`: the most that one space sends in its turn. `delay`: how long bulk may delay an urgent frame.
@@ -53,7 +60,7 @@ void sk_send_queue_forget(sk_send_queue *queue, enum sk_frame_kind kind, uint32_
 // Appends the frames that may leave now.
 void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out);
 void sk_send_queue_marked(sk_send_queue *queue, sk_ns now, uint64_t mark);
-// When to call take again, in case a mark was lost.
+// When to call take again: after a pause, or in case a mark was lost.
 sk_ns sk_send_queue_deadline(const sk_send_queue *queue);
 // Bulk added before this time has arrived or is lost, so it may be resent. Later bulk may still be on its way.
 static inline sk_ns sk_send_queue_arrived(const sk_send_queue *queue, sk_ns now)

@@ -28,7 +28,7 @@ struct sk_http_job {
     enum { UNPACKING, PARSING, STORING, STORED, QUERYING, ANSWERED, PACKING } stage;
     bool gzipped, more; // more: of the body is to be parsed
     sk_gunzip *gunzip;
-    sk_snappy *snappy;
+    sk_packer *snappy;
     sk_buffer plain, answer;
     size_t taken; // of the reply, or of what is being packed
     uint64_t stored;
@@ -96,7 +96,7 @@ void sk_http_job_close(sk_http_job *job)
 {
     if (!job) return;
     sk_gunzip_close(job->gunzip);
-    sk_free(job->snappy);
+    sk_packer_close(job->snappy);
     sk_buffer_deinit(&job->plain);
     sk_buffer_deinit(&job->answer);
     sk_intake_deinit(&job->intake);
@@ -162,7 +162,7 @@ static enum sk_job_result unpack(sk_http_job *job, const sk_job_io *io)
     sk_slice plain = io->body;
     if (job->gzipped || job->kind != LINES) {
         if (job->gzipped && !job->gunzip) job->gunzip = sk_gunzip_open(io->body, &job->answer);
-        if (!job->gzipped) job->snappy = sk_snappy_open(&job->answer);
+        if (!job->gzipped) job->snappy = sk_packer_open(SK_CODEC_SNAPPY, SK_EFFORT_LEAST, &job->answer);
         if (!job->gunzip && !job->snappy) return fail(job, io, 503, sk_buffer_slice(&job->answer));
         size_t size_max = job->kind == REMOTE_READ ? SK_REMOTE_READ_REQUEST_MAX : SK_HTTP_BODY_MAX;
         result = job->gzipped ? sk_gunzip_step(job->gunzip, &job->plain, size_max)
