@@ -18,10 +18,10 @@ static uint32_t crc_portable(uint32_t crc, const uint8_t *data, size_t size)
 }
 
 #if defined(__x86_64__)
-#include <nmmintrin.h>
-#include <wmmintrin.h>
+#include <immintrin.h>
 
 enum { ROUNDS = 16, FOLDED = 64 * ROUNDS, LANE = 16 * ROUNDS, BLOCK = FOLDED + 3 * LANE };
+enum { WIDE = 256, WIDE_MIN = 4096 };
 
 // Multiplying by x^(8n - 33) mod P moves a sum past the n bytes that follow it. This moves two, and adds them.
 __attribute__((target("pclmul"))) static inline __m128i move_sums(__m128i sums, long long low_by, long long high_by)
@@ -59,8 +59,34 @@ __attribute__((target("sse4.2,pclmul"))) static uint32_t crc_block(uint32_t crc,
     return (uint32_t)(_mm_crc32_u64(0, (uint64_t)moved[0]) ^ lanes[2]);
 }
 
+// Folds a multiple of WIDE bytes into WIDE. Reading in order, it is twice as fast as blocks on bytes that no cache has.
+__attribute__((target("sse4.2,avx2,vpclmulqdq"))) static uint32_t crc_wide(uint32_t crc, const uint8_t *data,
+                                                                           size_t size)
+{
+    const long long past_256 = 0xB9E02B86, past_264 = 0xDCB17AA4;
+    const __m256i by = _mm256_set_epi64x(past_256, past_264, past_256, past_264);
+    __m256i folded[WIDE / 32];
+    memcpy(folded, data, WIDE);
+    folded[0] ^= _mm256_set_epi64x(0, 0, 0, crc);
+    for (size_t at = WIDE; at < size; at += WIDE) {
+#pragma GCC unroll 8
+        for (size_t i = 0; i < WIDE / 32; i++)
+            folded[i] = _mm256_clmulepi64_epi128(folded[i], by, 0x00) ^ _mm256_clmulepi64_epi128(folded[i], by, 0x11) ^
+                        _mm256_loadu_si256((const void *)(data + at + 32 * i));
+    }
+    uint64_t words[WIDE / 8], sum = 0;
+    memcpy(words, folded, WIDE);
+    for (size_t i = 0; i < WIDE / 8; i++) sum = _mm_crc32_u64(sum, words[i]);
+    return (uint32_t)sum;
+}
+
 __attribute__((target("sse4.2"))) static uint32_t crc_hardware(uint32_t crc, const uint8_t *data, size_t size)
 {
+    if (size >= WIDE_MIN && __builtin_cpu_supports("avx2") && __builtin_cpu_supports("vpclmulqdq")) {
+        crc = crc_wide(crc, data, size - size % WIDE);
+        data += size - size % WIDE;
+        size %= WIDE;
+    }
     for (; size >= BLOCK && __builtin_cpu_supports("pclmul"); data += BLOCK, size -= BLOCK) crc = crc_block(crc, data);
     uint64_t wide = crc;
     while (size >= 8) {

@@ -1,4 +1,5 @@
 #include "base/hash.h"
+#include "base/hash_wide.h"
 
 #include <string.h>
 
@@ -53,6 +54,9 @@ uint64_t sk_siphash(sk_hash_key key, const void *data, size_t size)
 
 uint64_t sk_hash64(uint64_t seed, const void *data, size_t size)
 {
+#if SK_HASH_WIDE
+    if (size >= SK_HASH_WIDE_MIN && __builtin_cpu_supports("avx2")) return sk_hash64_wide(seed, data, size);
+#endif
     return XXH3_64bits_withSeed(data, size, seed);
 }
 

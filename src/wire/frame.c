@@ -11,11 +11,12 @@ size_t sk_frame_size(const sk_frame *frame)
     return SK_FRAME_CHECKED_SIZE + 2 + sk_varint_size(frame->space) + frame->trace.size + frame->payload.size;
 }
 
-void sk_frame_write(sk_buffer *out, const sk_frame *frame)
+// The payload is `front`, then the frame's own.
+static void write_frame(sk_buffer *out, const sk_frame *frame, sk_slice front)
 {
     SK_ASSERT(frame->trace.size == 0 || frame->trace.size == SK_TRACE_CONTEXT_SIZE);
     SK_ASSERT(frame->payload.size <= SK_FRAME_SIZE_MAX - SK_FRAME_HEADER_SIZE_MAX - SK_TRACE_CONTEXT_SIZE);
-    size_t size = sk_frame_size(frame) - SK_FRAME_CHECKED_SIZE;
+    size_t size = sk_frame_size(frame) + front.size - SK_FRAME_CHECKED_SIZE;
     uint8_t *start = sk_buffer_reserve(out, SK_FRAME_CHECKED_SIZE + size);
     uint8_t *at = start + SK_FRAME_CHECKED_SIZE;
     *at++ = (uint8_t)frame->kind;
@@ -23,6 +24,8 @@ void sk_frame_write(sk_buffer *out, const sk_frame *frame)
     at = sk_put_varint(at, frame->space);
     if (frame->trace.size) memcpy(at, frame->trace.data, frame->trace.size);
     at += frame->trace.size;
+    if (front.size) memcpy(at, front.data, front.size);
+    at += front.size;
     if (frame->payload.size) memcpy(at, frame->payload.data, frame->payload.size);
     at += frame->payload.size;
     SK_ASSERT((size_t)(at - start) == SK_FRAME_CHECKED_SIZE + size);
@@ -30,6 +33,18 @@ void sk_frame_write(sk_buffer *out, const sk_frame *frame)
     sk_put_u32(start + 4, sk_crc32c(0, start + SK_FRAME_CHECKED_SIZE, size));
     sk_put_u32(start + 8, sk_crc32c(0, start, 8));
     out->size += SK_FRAME_CHECKED_SIZE + size;
+}
+
+void sk_frame_write(sk_buffer *out, const sk_frame *frame)
+{
+    write_frame(out, frame, (sk_slice){0});
+}
+
+void sk_frame_write_part(sk_buffer *out, uint32_t space, size_t offset, sk_slice bytes)
+{
+    uint8_t front[SK_VARINT_SIZE_MAX];
+    write_frame(out, &(sk_frame){.kind = SK_FRAME_PART, .space = space, .payload = bytes},
+                sk_slice_make(front, (size_t)(sk_put_varint(front, offset) - front)));
 }
 
 int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used)

@@ -74,6 +74,7 @@ typedef struct sk_frame {
 size_t sk_frame_size(const sk_frame *frame); // as it is written
 // Appends one whole frame.
 void sk_frame_write(sk_buffer *out, const sk_frame *frame);
+void sk_frame_write_part(sk_buffer *out, uint32_t space, size_t offset, sk_slice bytes); // likewise, a PART
 
 // Parses the frame at the start of `input`, without allocating. 1: sets `*used`, and the payload is borrowed. 0: more
 // bytes are needed. SK_EPROTOCOL or SK_ECORRUPT: close the connection.

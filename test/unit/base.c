@@ -255,14 +255,23 @@ static void crc_known_answers(void **state)
     assert_int_equal(sk_crc32c(0, bytes, sizeof bytes), 0x113FDB5C);
 }
 
+// Digests are stored, and compared between machines.
+static void hash_of_long_inputs_is_xxh3(void **state)
+{
+    static uint8_t bytes[70000];
+    for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t)(i * i >> 3);
+    assert_int_equal(sk_hash64(0, bytes, 4096), 0x0E173826882FCE8Au);
+    assert_int_equal(sk_hash64(7, bytes + 1, sizeof bytes - 1), 0xE413929CD63D64AFu);
+}
+
 static void crc_portable_equals_hardware(void **state)
 {
     (void)state;
-    static uint8_t bytes[5600];
+    static uint8_t bytes[9100];
     sk_prng prng;
     sk_prng_init(&prng, 4);
     for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t)sk_prng_next(&prng);
-    for (size_t size = 0; size < 5500; size += size < 300 ? 1 : 61) { // up to three blocks
+    for (size_t size = 0; size < 9000; size += size < 300 ? 1 : 61) { // past two blocks, and the wide way
         for (size_t from = 0; from < 9; from++) {                     // every alignment
             uint32_t expected = crc_by_bits(bytes + from, size);
             assert_int_equal(~crc_portable(UINT32_MAX, bytes + from, size), expected);
@@ -387,6 +396,7 @@ int main(void)
         cmocka_unit_test(ring_against_numbers),
         cmocka_unit_test(list_keeps_order),
         cmocka_unit_test(crc_known_answers),
+        cmocka_unit_test(hash_of_long_inputs_is_xxh3),
         cmocka_unit_test(crc_portable_equals_hardware),
         cmocka_unit_test(siphash_known_answers),
         cmocka_unit_test(hash_known_answers),

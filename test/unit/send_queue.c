@@ -75,10 +75,10 @@ static void arrived(line *l, const sk_frame *frame)
     }
 }
 
-static void flush(line *l)
+static bool send_burst(line *l)
 {
     sk_buffer frames = {0};
-    sk_send_queue_take(&l->queue, l->now, &frames);
+    bool more = sk_send_queue_take(&l->queue, l->now, &frames);
     if (l->free_at < l->now) l->free_at = l->now;
     sk_frame frame;
     for (size_t at = 0, used; at < frames.size; at += used) {
@@ -89,6 +89,12 @@ static void flush(line *l)
         *(packet *)sk_ring_push(&l->packets) = p;
     }
     sk_buffer_deinit(&frames);
+    return more;
+}
+
+static void flush(line *l)
+{
+    while (send_burst(l)) continue;
 }
 
 static void run(line *l, sk_ns length)

@@ -292,9 +292,11 @@ static void flush(sk_members *members, sk_peer *peer)
         members->env->host->ops->peer_cut(members->env->host, peer->id, "a compressed frame cannot be unpacked");
         return;
     }
-    sk_buffer_reset(frames, PEER_BUFFER_KEPT);
-    sk_send_queue_take(&peer->queue, members->env->now, frames);
-    if (frames->size) members->env->host->ops->peer_send(members->env->host, peer->id, sk_buffer_slice(frames));
+    for (bool more = true; more;) {
+        sk_buffer_reset(frames, PEER_BUFFER_KEPT);
+        more = sk_send_queue_take(&peer->queue, members->env->now, frames);
+        if (frames->size) members->env->host->ops->peer_send(members->env->host, peer->id, sk_buffer_slice(frames));
+    }
     if (peer->queue.waiting <= members->env->config.peer_output_max) return;
     sk_send_queue_clear(&peer->queue);
     members->env->host->ops->peer_cut(members->env->host, peer->id, "more waits for it than peer-output-max");

@@ -126,9 +126,7 @@ void sk_send_queue_forget(sk_send_queue *queue, enum sk_frame_kind kind, uint32_
     uint8_t *frames = from->frames.data;
     // the receiver drops a partial frame when another begins
     if (from->part && frame_kind(frames + from->next) == kind) {
-        uint8_t nothing = 0;
-        sk_frame_write(&queue->urgent,
-                       &(sk_frame){.kind = SK_FRAME_PART, .space = space, .payload = sk_slice_make(&nothing, 1)});
+        sk_frame_write_part(&queue->urgent, space, 0, (sk_slice){0});
         queue->waiting += from->part;
         from->part = 0;
     }
@@ -155,16 +153,6 @@ static void write_number(sk_buffer *out, enum sk_frame_kind kind, uint64_t numbe
     sk_frame_write(out, &(sk_frame){.kind = kind, .payload = sk_slice_make(bytes, size)});
 }
 
-static void write_part(const stream *from, size_t size, sk_buffer *out)
-{
-    sk_buffer payload = {0};
-    sk_buffer_reserve(&payload, size + 10);
-    sk_write_varint(&payload, from->part);
-    sk_buffer_append(&payload, from->frames.data + from->next + from->part, size);
-    sk_frame_write(out, &(sk_frame){.kind = SK_FRAME_PART, .space = from->space, .payload = sk_buffer_slice(&payload)});
-    sk_buffer_deinit(&payload);
-}
-
 // Sends whole frames up to a chunk, or one part of a longer frame. Returns the bytes taken.
 static size_t send_chunk(stream *from, size_t chunk, sk_buffer *out)
 {
@@ -172,7 +160,8 @@ static size_t send_chunk(stream *from, size_t chunk, sk_buffer *out)
     size_t left = from->frames.size - from->next, size = frame_size(at);
     if (from->part || size > chunk) {
         size_t piece = size - from->part < chunk ? size - from->part : chunk;
-        write_part(from, piece, out);
+        if (piece > SK_SEND_BURST) piece = SK_SEND_BURST;
+        sk_frame_write_part(out, from->space, from->part, sk_slice_make(at + from->part, piece));
         from->part += piece;
         if (from->part == size) {
             from->next += size;
@@ -236,7 +225,7 @@ static void send_mark(sk_send_queue *queue, sk_ns now, sk_buffer *out)
     write_number(out, SK_FRAME_MARK, queue->mark);
 }
 
-void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
+bool sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
 {
     sk_buffer_append_slice(out, sk_buffer_slice(&queue->urgent));
     sk_buffer_reset(&queue->urgent, BYTES_KEPT);
@@ -254,8 +243,10 @@ void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
     size_t chunk = chunk_size(queue), packed = 0;
     queue->paused = false;
     while (queue->waiting && queue->sent - queue->arrived < queue->window) {
-        queue->paused = packed >= PACKED_A_TURN;
-        if (queue->paused) break;
+        if (packed >= PACKED_A_TURN || out->size >= SK_SEND_BURST) {
+            queue->paused = packed != 0;
+            return !queue->paused;
+        }
         stream *first = SK_CONTAINER(queue->streams.next, stream, link);
         queue->sent += send_next(queue, first, chunk, &packed, out);
         if (first->next == first->frames.size) {
@@ -267,9 +258,10 @@ void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
         if (!queue->marked && is_due(queue, now)) send_mark(queue, now, out);
     }
     SK_ASSERT(!queue->waiting == sk_list_empty(&queue->streams));
-    if (queue->waiting || queue->check_at) return;
+    if (queue->waiting || queue->check_at) return false;
     queue->check_at = now;
     queue->check_sent = queue->sent;
+    return false;
 }
 
 // Measures the rate between marks while the link is busy. Bursts are averaged.
@@ -308,6 +300,8 @@ sk_ns sk_send_queue_deadline(const sk_send_queue *queue)
 }
 
 // ---- Parts ----
+
+enum { RESERVED_MAX = 2 * 1024 * 1024 }; // on the word of a frame's first part
 
 typedef struct unfinished_frame {
     sk_list link;
@@ -356,6 +350,8 @@ bool sk_unfinished_add(sk_unfinished *parts, const sk_frame *part, sk_frame *fra
         one->space = part->space;
         sk_list_push_back(&parts->unfinished, &one->link);
     }
+    if (!offset && sk_reader_left(&reader) >= sizeof(uint32_t)) // growing would copy it again and again
+        sk_buffer_reserve(&one->bytes, sk_get_u32(reader.at) < RESERVED_MAX ? frame_size(reader.at) : RESERVED_MAX);
     sk_buffer_append(&one->bytes, reader.at, sk_reader_left(&reader));
     size_t used;
     int got = sk_frame_parse(sk_buffer_slice(&one->bytes), frame, &used);

@@ -22,6 +22,8 @@
 #include "node/members/compression.h"
 #include "wire/frame.h"
 
+enum { SK_SEND_BURST = 128 * 1024 }; // so that bytes are still in the processor's cache when the kernel copies them
+
 typedef struct sk_send_queue {
     size_t chunk;
     sk_ns delay;
@@ -57,8 +59,8 @@ void sk_send_queue_clear(sk_send_queue *queue);
 void sk_send_queue_add(sk_send_queue *queue, const sk_frame *frame, bool urgent);
 // Drops unsent bulk frames of this kind, including the rest of a partly sent one.
 void sk_send_queue_forget(sk_send_queue *queue, enum sk_frame_kind kind, uint32_t space);
-// Appends the frames that may leave now.
-void sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out);
+// Appends the frames that may leave now, until `out` has SK_SEND_BURST bytes. True: send those, and take again.
+bool sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out);
 void sk_send_queue_marked(sk_send_queue *queue, sk_ns now, uint64_t mark);
 // When to call take again: after a pause, or in case a mark was lost.
 sk_ns sk_send_queue_deadline(const sk_send_queue *queue);
