@@ -144,6 +144,26 @@ static void G01_every_codec_delivers_what_was_given(void **state)
     }
 }
 
+static void long_frames_keep_their_order_when_some_are_forgotten(void **state)
+{
+    line l;
+    sk_buffer given = {0};
+    line_open(&l, SK_CODEC_OFF);
+    for (size_t i = 0; i < 8; i++) {
+        give(&l, 1, 300000 + i, NULL, &given);
+        sk_send_queue_add(&l.queue, &(sk_frame){.kind = SK_FRAME_FORWARD, .space = 1}, false);
+        turn(&l);
+        if (i == 4) sk_send_queue_forget(&l.queue, SK_FRAME_FORWARD, 1);
+        if (i > 4) sk_frame_write(&given, &(sk_frame){.kind = SK_FRAME_FORWARD, .space = 1});
+    }
+    while (l.queue.waiting) turn(&l);
+    assert_true(sk_slice_equal(sk_buffer_slice(&l.came[1]), sk_buffer_slice(&given)));
+    give(&l, 1, 300000, NULL, NULL);
+    give(&l, 1, 300000, NULL, NULL);
+    sk_buffer_deinit(&given);
+    line_close(&l);
+}
+
 static void short_batches_and_noise_go_plain(void **state)
 {
     line l;
@@ -233,6 +253,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(G01_every_codec_delivers_what_was_given),
+        cmocka_unit_test(long_frames_keep_their_order_when_some_are_forgotten),
         cmocka_unit_test(short_batches_and_noise_go_plain),
         cmocka_unit_test(G02_a_peer_without_the_library_gets_plain_frames),
         cmocka_unit_test(the_window_counts_packed_bytes_and_a_turn_is_short),

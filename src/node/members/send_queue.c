@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/ring.h"
 #include "node/env/config.h"
 #include "wire/codec.h"
 
@@ -14,8 +15,9 @@ typedef struct stream {
     sk_list link;
     uint32_t space;
     sk_buffer frames;
-    size_t next; // offset of the first unsent frame
-    size_t part; // bytes of it that have
+    size_t next;   // offset of the first unsent frame
+    size_t part;   // bytes of it that have
+    sk_ring later; // of sk_buffer: the frames behind those. One long buffer would be copied each time that it grows
 } stream;
 
 static size_t window_min(const sk_send_queue *queue)
@@ -32,11 +34,23 @@ void sk_send_queue_init(sk_send_queue *queue, size_t chunk, sk_ns delay)
     sk_send_queue_clear(queue);
 }
 
+// Puts all its frames into `frames`.
+static void join_later(stream *one)
+{
+    for (; one->later.count; sk_ring_pop_front(&one->later, 1)) {
+        sk_buffer *more = sk_ring_at(&one->later, 0);
+        sk_buffer_append_slice(&one->frames, sk_buffer_slice(more));
+        sk_buffer_deinit(more);
+    }
+}
+
 static void free_streams(sk_list *list)
 {
     while (!sk_list_empty(list)) {
         stream *first = SK_CONTAINER(list->next, stream, link);
         sk_list_remove(&first->link);
+        for (size_t i = 0; i < first->later.count; i++) sk_buffer_deinit(sk_ring_at(&first->later, i));
+        sk_ring_deinit(&first->later);
         sk_buffer_deinit(&first->frames);
         sk_free(first);
     }
@@ -80,6 +94,7 @@ static stream *stream_of(sk_send_queue *queue, uint32_t space)
     if (made) return made;
     if (sk_list_empty(&queue->spare)) {
         made = sk_alloc_zeroed(sizeof *made);
+        sk_ring_init(&made->later, sizeof(sk_buffer));
     } else {
         made = SK_CONTAINER(queue->spare.next, stream, link);
         sk_list_remove(&made->link);
@@ -95,7 +110,12 @@ void sk_send_queue_add(sk_send_queue *queue, const sk_frame *frame, bool urgent)
         sk_frame_write(&queue->urgent, frame);
         return;
     }
-    sk_buffer *frames = &stream_of(queue, frame->space)->frames;
+    stream *to = stream_of(queue, frame->space);
+    sk_buffer *frames = to->later.count ? sk_ring_at(&to->later, to->later.count - 1) : &to->frames;
+    if (frames->size >= BYTES_KEPT && sk_frame_size(frame) > frames->capacity - frames->size) {
+        frames = sk_ring_push(&to->later);
+        *frames = (sk_buffer){0};
+    }
     size_t before = frames->size;
     sk_frame_write(frames, frame);
     queue->waiting += frames->size - before;
@@ -107,6 +127,18 @@ static void end_stream(sk_send_queue *queue, stream *one)
     sk_buffer_reset(&one->frames, BYTES_KEPT);
     sk_list_remove(&one->link);
     sk_list_push_back(&queue->spare, &one->link);
+}
+
+// False: it has sent everything.
+static bool has_more(stream *one)
+{
+    if (one->next < one->frames.size) return true;
+    if (!one->later.count) return false;
+    sk_buffer_deinit(&one->frames);
+    one->frames = *(sk_buffer *)sk_ring_at(&one->later, 0);
+    one->next = 0;
+    sk_ring_pop_front(&one->later, 1);
+    return true;
 }
 
 static size_t frame_size(const uint8_t *frame)
@@ -123,6 +155,7 @@ void sk_send_queue_forget(sk_send_queue *queue, enum sk_frame_kind kind, uint32_
 {
     stream *from = find_stream(queue, space);
     if (!from) return;
+    join_later(from);
     uint8_t *frames = from->frames.data;
     // the receiver drops a partial frame when another begins
     if (from->part && frame_kind(frames + from->next) == kind) {
@@ -249,7 +282,7 @@ bool sk_send_queue_take(sk_send_queue *queue, sk_ns now, sk_buffer *out)
         }
         stream *first = SK_CONTAINER(queue->streams.next, stream, link);
         queue->sent += send_next(queue, first, chunk, &packed, out);
-        if (first->next == first->frames.size) {
+        if (!has_more(first)) {
             end_stream(queue, first);
         } else {
             sk_list_remove(&first->link);
