@@ -112,7 +112,8 @@ static void turn(line *l)
 static void give(line *l, uint32_t space, size_t size, sk_prng *noise, sk_buffer *given)
 {
     sk_buffer bytes = {0};
-    while (bytes.size < size) sk_write_u64(&bytes, noise ? sk_prng_next(noise) : bytes.size / 512);
+    while (bytes.size < size)
+        sk_write_u64(&bytes, noise ? sk_prng_next(noise) : bytes.size / 4096 * 0x0101010101010101u);
     sk_frame frame = {.kind = SK_FRAME_PROTOCOL, .space = space, .payload = sk_buffer_part(&bytes, 0, size)};
     sk_send_queue_add(&l->queue, &frame, false);
     if (given) sk_frame_write(given, &frame);
