@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/command/command.h"
+#include "sim/host/packing.h"
 #include "sim/world/computer.h"
 
 enum { RECORD_HEADER_SIZE = 12 }; // the sender's serial, the record's number, its size
@@ -170,7 +171,7 @@ static bool read_records(sim_computer *computer, sk_node_id peer, end *side)
             sk_frame frame;
             size_t used;
             if (sk_frame_parse(left, &frame, &used) != 1) return false;
-            if (side->up) sk_node_peer_receive(computer->node, peer, &frame);
+            if (side->up) sim_packing_deliver(computer, peer, &frame);
             else on_hello(computer, peer, side, &frame);
             left = sk_slice_make(left.data + used, left.size - used);
         }

@@ -108,7 +108,6 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
     sk_pair_text(reply, "why", why && (!facts->serving || facts->status.recovering) ? why : "");
 }
 
-// What the default space's replica knows about each peer.
 enum { COMPRESSION_PAIRS = 4 };
 
 static void reply_compression(sk_reply *reply, const sk_peer *peer)
@@ -120,6 +119,7 @@ static void reply_compression(sk_reply *reply, const sk_peer *peer)
     sk_pair_integer(reply, "data_sent_bytes", link->sent.wire);
 }
 
+// What the default space's replica knows about each peer.
 static void reply_peers(sk_node_call *call)
 {
     const sk_node *node = call->node;
