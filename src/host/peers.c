@@ -45,7 +45,8 @@ static uint32_t backoff_min_ms(const sk_host_peer *peer)
 
 static uint32_t backoff_max_ms(const sk_host_peer *peer)
 {
-    return peer->first && !peer->link ? BACKOFF_MAX_MS : SECOND_BACKOFF_MAX_MS;
+    bool relayed = peer->link && peer->link->relayed;
+    return peer->first && !relayed ? BACKOFF_MAX_MS : SECOND_BACKOFF_MAX_MS;
 }
 
 // Entries never move, because the loop points to their handles. NULL: there is no room.
