@@ -10,8 +10,8 @@ import shutil
 import subprocess
 import sys
 
-from harness import cannot_run, check, ConnectionLost, expect, Resp, RespError, run, SKEIND, wait_for
-from nodes import fields, skein
+from harness import cannot_run, check, ConnectionLost, expect, Resp, RespError, run, SKEIN, SKEIND, wait_for
+from nodes import fields
 from secure import Site
 
 CLONE_NEWNET, PORT, MQTT_PORT, PATIENCE = 0x40000000, 7379, 1883, 120
@@ -79,12 +79,12 @@ class Machines(Site):
         wait_for(f"node {number} has {field} {wanted}", lambda: self.view(number, field) == wanted, PATIENCE, 0.2)
 
     def skein(self, number, *words):
-        self.enter(number)
-        return skein(*words, "--port", PORT)
+        """What it prints: nothing, if the node is slow to answer."""
+        return self.client(number, SKEIN, *words, "--port", PORT).communicate()[0]
 
-    def client(self, number, *words, **options):
+    def client(self, number, *words):
         self.enter(number)
-        return subprocess.Popen(list(map(str, words)), stdout=subprocess.PIPE, text=True, **options)
+        return subprocess.Popen(list(map(str, words)), stdout=subprocess.PIPE, text=True)
 
 
 def serves(site, a, b, word):
@@ -124,10 +124,9 @@ def star():
         found(site, 1, 5)
         site.wait_view(1, "direct", {1: "3", 2: "3", 3: "1,2,4,5", 4: "3", 5: "3"})
         for verb in ["status"], ["doctor", "-s", 1]:
-            wait_for(f"{verb} names the hub", lambda: all(
-                line in site.skein(1, *verb) for line in ("node 3 is a hub", "node 5: direct to 3; reached via 3")), PATIENCE)
-        wait_for("the topology as JSON", lambda: json.loads(site.skein(1, "status", "--json"))["topology"][2] == {
-            "id": 3, "relay": True, "hub": True, "direct": [1, 2, 4, 5], "via": []}, PATIENCE)
+            wait_for(f"{verb} names the hub", lambda: "node 5: direct to 3; reached via 3\nnode 3 is a hub" in site.skein(1, *verb), PATIENCE)
+        hub = {"id": 3, "relay": True, "hub": True, "direct": [1, 2, 4, 5], "via": []}
+        wait_for("the topology as JSON", lambda: hub in json.loads(site.skein(1, "status", "--json") or "{}").get("topology", ()), PATIENCE)
         check("no TLS" not in site.log(1), "a relayed link is plain")
 
         site.wire(1, 4)
