@@ -84,20 +84,30 @@ void sk_cell_write(uint8_t *cell, const sk_entry *entry)
     write_bytes(at, entry->value.bytes, entry->value_blob);
 }
 
-size_t sk_cell_read(const uint8_t *cell, sk_entry *entry)
+static inline const uint8_t *read_cell(const uint8_t *at, sk_slice *key, sk_blob **key_blob, sk_value *value)
 {
-    const uint8_t *at = cell;
     uint8_t flags = *at++;
-    entry->value.tag = flags & HAS_TAG_BYTE ? *at++ : flags & TAG_MASK;
-    at = read_bytes(at, flags & KEY_IN_BLOB, &entry->key, &entry->key_blob);
-    entry->value.meta = 0;
+    value->tag = flags & HAS_TAG_BYTE ? *at++ : flags & TAG_MASK;
+    at = read_bytes(at, flags & KEY_IN_BLOB, key, key_blob);
+    value->meta = 0;
     if (flags & HAS_META) {
-        memcpy(&entry->value.meta, at, 8);
+        memcpy(&value->meta, at, 8);
         at += 8;
     }
-    at = read_bytes(at, flags & VALUE_IN_BLOB, &entry->value.bytes, &entry->value_blob);
-    entry->value.shared = entry->value_blob;
-    return (size_t)(at - cell);
+    return read_bytes(at, flags & VALUE_IN_BLOB, &value->bytes, &value->shared);
+}
+
+size_t sk_cell_read(const uint8_t *cell, sk_entry *entry)
+{
+    const uint8_t *end = read_cell(cell, &entry->key, &entry->key_blob, &entry->value);
+    entry->value_blob = entry->value.shared;
+    return (size_t)(end - cell);
+}
+
+void sk_cell_get(const uint8_t *cell, sk_slice *key, sk_value *value)
+{
+    sk_blob *key_blob;
+    read_cell(cell, key, &key_blob, value);
 }
 
 sk_slice sk_cell_key(const uint8_t *cell)

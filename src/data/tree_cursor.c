@@ -47,10 +47,7 @@ void sk_tree_seek(sk_tree_cursor *cursor, const sk_tree *tree, sk_slice from)
 
 static void entry_at(const sk_tree_node *leaf, uint32_t index, sk_slice *key, sk_value *value)
 {
-    sk_entry entry;
-    sk_cell_read(sk_leaf_cell(sk_leaf_of(leaf), index), &entry);
-    if (key) *key = entry.key;
-    if (value) *value = entry.value;
+    sk_cell_get(sk_leaf_cell(sk_leaf_of(leaf), index), key ? key : &(sk_slice){0}, value ? value : &(sk_value){0});
 }
 
 bool sk_tree_next(sk_tree_cursor *cursor, sk_slice *key, sk_value *value)

@@ -159,6 +159,7 @@ size_t sk_cell_size(const sk_entry *entry);
 void sk_cell_write(uint8_t *cell,
                    const sk_entry *entry);                 // sk_cell_size bytes; takes over the blobs' references
 size_t sk_cell_read(const uint8_t *cell, sk_entry *entry); // the cell's size; borrowed
+void sk_cell_get(const uint8_t *cell, sk_slice *key, sk_value *value);
 sk_slice sk_cell_key(const uint8_t *cell);
 bool sk_cell_change_meta(uint8_t *cell, uint64_t meta); // in place; false: the cell's size would change
 // Moves a key or value that is too large for a cell into a blob.

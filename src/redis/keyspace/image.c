@@ -10,6 +10,7 @@
 #include "redis/keyspace/packed.h"
 #include "redis/pack.h"
 #include "redis/series/record.h"
+#include "wire/codec.h"
 
 static const uint8_t magic[7] = {'S', 'K', 'K', 'E', 'Y', 'S', 0};
 enum { VERSION_STRINGS = 1, VERSION = 2 };
@@ -98,8 +99,16 @@ static void begin_value(sk_machine_image *image, sk_buffer *out, const sk_value 
     sk_packed_seek(&image->packed, value);
 }
 
+static uint8_t *copy_to(uint8_t *at, sk_slice bytes)
+{
+    if (bytes.size) memcpy(at, bytes.data, bytes.size);
+    return at + bytes.size;
+}
+
+// A short value is written here, and a longer one in parts.
 static void next_element(sk_machine_image *image, sk_buffer *out)
 {
+    enum { SHORT_MAX = 256 };
     sk_slice key;
     sk_value value;
     if (!(image->branch ? sk_tree_next(&image->elements, &key, &value)
@@ -108,12 +117,13 @@ static void next_element(sk_machine_image *image, sk_buffer *out)
         else image->type = NULL;
         return;
     }
-    sk_pack_append(out, key.size);
-    sk_buffer_append_slice(out, key);
-    sk_pack_append(out, (uint64_t)value.tag * 2 + (value.meta != 0));
-    for (int i = 0; value.meta && i < 8; i++) sk_buffer_append_byte(out, (uint8_t)(value.meta >> (8 * i)));
-    sk_pack_append(out, value.bytes.size);
-    image->value = value.bytes;
+    uint8_t *at = sk_pack(sk_buffer_reserve(out, key.size + 3 * SK_PACK_SIZE_MAX + 8 + SHORT_MAX), key.size);
+    at = sk_pack(copy_to(at, key), (uint64_t)value.tag * 2 + (value.meta != 0));
+    if (value.meta) at = sk_put_u64(at, value.meta);
+    at = sk_pack(at, value.bytes.size);
+    if (value.bytes.size <= SHORT_MAX) at = copy_to(at, value.bytes);
+    else image->value = value.bytes;
+    out->size = (size_t)(at - out->data);
 }
 
 static void write_end(const sk_machine_image *image, sk_buffer *out)
