@@ -129,6 +129,7 @@ typedef struct sk_register_value {
     sk_buffer bytes;      // empty: nothing is left of the key
     uint64_t deadline_ms; // the first in it, by the context's clock; 0: none
     bool deadline_set;    // a command has set a deadline, perhaps the same again
+    bool behind;          // `bytes` and `deadline_ms` are outdated until a run without a reply, which must follow
 } sk_register_value;
 
 // The calls of a replica that orders each key by itself. Such a machine has no apply and no advance, and its queries

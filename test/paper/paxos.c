@@ -503,6 +503,66 @@ static void large_values_are_not_all_sent_at_once(void **state)
     paxos_close(c);
 }
 
+static size_t logged_since(const paxos_cluster *c, sk_node_id id, size_t from)
+{
+    size_t bytes = 0;
+    for (; from < c->nodes[id].log.count; from++)
+        bytes += ((const sk_record *)sk_ring_at(&c->nodes[id].log, from))->payload.size;
+    return bytes;
+}
+
+static void a_small_change_is_small_from_level_3(void **state)
+{
+    for (uint8_t level = SK_LEVEL_FIRST; level <= SK_LEVEL_3; level++) {
+        paxos_cluster *c = paxos_open(3, 0);
+        c->level = level;
+        EXPECT("123", "SETRANGE k 9999 x", ":10000");
+        size_t records = c->nodes[2].log.count;
+        paxos_submit(c, 1, "SETRANGE k 5000 y");
+        assert_int_equal(bytes_sent_to(c, 2) < 200, level == SK_LEVEL_3);
+        paxos_run(c, "123", 0);
+        EXPECT("321", "SETRANGE k 5001 z", ":10000"); // after a prepare
+        assert_int_equal(logged_since(c, 2, records) < 300, level == SK_LEVEL_3);
+        for (sk_node_id id = 1; id <= 3; id++) paxos_restart(c, id, false);
+        for (sk_node_id id = 1; id <= 3; id++) assert_false(paxos_at(c, id)->incomplete);
+        EXPECT("23", "GETRANGE k 5000 5001", "yz");
+        paxos_close(c);
+    }
+}
+
+static void a_node_that_cannot_apply_a_patch_gets_the_value(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    EXPECT("123", "SETRANGE k 9999 x", ":10000");
+    EXPECT("12", "SETRANGE k 100 a", ":10000");
+    paxos_lose_mail(c);
+    assert_int_equal(round_trips(c, "13", "SETRANGE k 101 b"), 2); // its vote is needed
+    assert_int_equal(round_trips(c, "13", "SETRANGE k 102 c"), 1);
+    paxos_lose_mail(c);
+    EXPECT("13", "SETRANGE k 103 d", ":10000");
+    paxos_run(c, "123", 0); // node 2 answers when the job has ended
+    assert_true(sk_slice_equal(register_at(c, 2).value.bytes, register_at(c, 1).value.bytes));
+    EXPECT("23", "GETRANGE k 100 103", "abcd");
+    paxos_close(c);
+}
+
+static void a_patch_is_not_replayed_on_another_value(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    EXPECT("123", "SETRANGE k 9999 x", ":10000");
+    sk_ballot first = register_at(c, 2).accepted;
+    EXPECT("123", "SETRANGE k 100 a", ":10000");
+    sk_record *lost = sk_ring_at(&c->nodes[2].log, c->nodes[2].log.count - 1);
+    lost->kind = SK_RECORD_STATE; // which is passed over
+    EXPECT("123", "SETRANGE k 101 b", ":10000");
+    paxos_restart(c, 2, false);
+    sk_paxos_register now = register_at(c, 2);
+    assert_true(sk_ballot_equal(&now.accepted, &first) && !paxos_at(c, 2)->own);
+    paxos_run(c, "123", 5 * SK_S);
+    EXPECT("23", "GETRANGE k 100 101", "ab");
+    paxos_close(c);
+}
+
 static void replies_leave_costly_work_to_later_ticks(void **state)
 {
     paxos_cluster *c = paxos_open(3, 0);
@@ -577,6 +637,9 @@ int main(void)
         cmocka_unit_test(P13_one_fast_clock_expires_nothing),
         cmocka_unit_test(P13_writes_and_restarts_do_not_postpone_expiry),
         cmocka_unit_test(large_values_are_not_all_sent_at_once),
+        cmocka_unit_test(a_small_change_is_small_from_level_3),
+        cmocka_unit_test(a_node_that_cannot_apply_a_patch_gets_the_value),
+        cmocka_unit_test(a_patch_is_not_replayed_on_another_value),
         cmocka_unit_test(replies_leave_costly_work_to_later_ticks),
         cmocka_unit_test(a_transaction_has_few_costly_commands),
     };

@@ -24,6 +24,7 @@ typedef struct schedule {
     sk_paxos_config configs[EPOCHS_MAX];
     sk_node_id slow; // its messages wait
     bool churns;
+    bool pads; // values are so long that they travel as patches
 } schedule;
 
 static sk_node_id any_node(schedule *s)
@@ -36,8 +37,8 @@ static void call(schedule *s)
     size_t number = s->c->call_count + 1, open = 0;
     for (size_t i = 1; i < number; i++) open += s->verbs[i] && !s->c->calls[i].ended && !s->c->calls[i].refused;
     if (number > CALLS_MAX) return;
-    char swap[40];
-    snprintf(swap, sizeof swap, "GETSET k %zu", number);
+    char swap[40 + SK_PATCHED_SIZE_MIN]; // only the last line of a reply counts
+    snprintf(swap, sizeof swap, "GETSET k %0*d\n%zu", s->pads ? SK_PATCHED_SIZE_MIN : 1, 0, number);
     const char *lines[] = {"GET k", swap, "GETDEL k"};
     s->verbs[number] = open < OPEN_MAX ? (enum call_verb)sk_prng_below(&s->prng, 3) : VERB_GET;
     paxos_submit(s->c, any_node(s), lines[s->verbs[number]]);
@@ -172,7 +173,7 @@ static void histories_are_linearizable(void **state)
 {
     uint64_t seeds = getenv("SKEIN_SEEDS") ? strtoull(getenv("SKEIN_SEEDS"), NULL, 10) : 300, answered = 0, forgot = 0;
     for (uint64_t seed = 1; seed <= seeds; seed++) {
-        schedule s = {.seed = seed, .churns = seed % 2};
+        schedule s = {.seed = seed, .churns = seed % 2, .pads = seed % 3};
         sk_prng_init(&s.prng, seed);
         s.c = seed % 5 > 1 ? paxos_open(3, 0) : seed % 5 ? paxos_open(3, 2) : paxos_open(5, 0);
         for (int i = 0; i < STEPS; i++) take_step(&s);
@@ -190,11 +191,12 @@ static void histories_are_linearizable(void **state)
 static void damaged_messages_abort_nothing(void **state)
 {
     static const char *const lines[] = {"INCR k", "DEL k", "HSET k f v", "LOCK k 100", "PEXPIRE k 50", "TYPE k"};
-    for (uint64_t seed = 1; seed <= 100; seed++) {
+    static const char *const patched[] = {"SETRANGE k 600 x", "APPEND k y", "SETRANGE k 9 z"};
+    for (uint64_t seed = 1; seed <= 130; seed++) {
         schedule s = {.c = paxos_open(3, 0)};
         sk_prng_init(&s.prng, seed);
         for (size_t i = 0; i < 600; i++, s.c->now += SK_MS) {
-            if (i % 20 == 0) paxos_submit(s.c, any_node(&s), lines[i / 20 % 6]);
+            if (i % 20 == 0) paxos_submit(s.c, any_node(&s), seed % 4 ? lines[i / 20 % 6] : patched[i / 20 % 3]);
             if (i == 400) paxos_want_voters(s.c, "12");
             paxos_letter *last = s.c->mail.count ? sk_ring_at(&s.c->mail, s.c->mail.count - 1) : NULL;
             if (last && last->from != last->to && i % 4 == 0) {

@@ -38,6 +38,7 @@ typedef struct paxos_cluster {
     paxos_node nodes[PAXOS_NODES + 1];
     sk_member members[PAXOS_NODES];
     uint64_t version, steps;
+    uint8_t level;
     sk_ns now;
     sk_ring mail;
     sk_arena arena; // all messages and records
@@ -251,6 +252,7 @@ static inline paxos_call *paxos_submit(paxos_cluster *c, sk_node_id id, const ch
                           .submit = {.request = c->call_count,
                                      .command = sk_buffer_slice(&command),
                                      .resp = 2,
+                                     .level = c->level,
                                      .deadline = c->now + c->nodes[id].ahead + 10 * SK_S}});
     sk_buffer_deinit(&command);
     return call;
@@ -279,6 +281,7 @@ static inline paxos_cluster *paxos_open(sk_node_id voters, sk_node_id learners)
     paxos_cluster *c = sk_alloc_zeroed(sizeof *c);
     c->protocol = sk_protocol_find("paxos");
     c->founders = voters;
+    c->level = SK_LEVEL;
     c->count = voters + learners;
     sk_ring_init(&c->mail, sizeof(paxos_letter));
     for (sk_node_id id = 1; id <= c->count; id++) {

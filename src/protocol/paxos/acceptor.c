@@ -25,18 +25,35 @@ static void on_prepare(sk_paxos_replica *paxos, const sk_paxos_item *request, sk
     tell_value(paxos, request, reg, reply);
 }
 
+// False: the accept has a patch to a value that we do not hold. Equal ballots mean equal values (I2).
+static bool take_value(sk_paxos_replica *paxos, const sk_paxos_item *request, sk_paxos_register *reg)
+{
+    sk_paxos_item whole = *request;
+    if (request->patch.size && !request->value.bytes.size) { // the proposer's own acceptor is given both
+        if (!sk_ballot_equal(&request->known, &reg->accepted)) return false;
+        if (!sk_patch_apply(reg->value.bytes, request->patch, &paxos->patched)) return false;
+        whole.value.bytes = sk_buffer_slice(&paxos->patched);
+    }
+    sk_paxos_save_value(paxos, reg, &whole);
+    return true;
+}
+
 static void on_accept(sk_paxos_replica *paxos, const sk_paxos_item *request, sk_paxos_register *reg,
                       sk_paxos_item *reply)
 {
     bool repeated = reg->voted && sk_ballot_equal(&request->ballot, &reg->accepted);
     if (!repeated && sk_ballot_less(&request->ballot, &reg->promised)) return; // P03
-    if (!repeated) sk_paxos_save_value(paxos, reg, request);
+    if (!repeated && !take_value(paxos, request, reg)) {
+        reply->verb = SK_PAXOS_LACKS;
+        reply->ballot = request->ballot;
+        return;
+    }
     sk_paxos_job *job = sk_paxos_job_find(&paxos->jobs, request->key);
     if (job && job->phase == SK_PAXOS_WAITING) sk_paxos_job_make_ready(&paxos->jobs, job); // it is our turn
     reply->verb = SK_PAXOS_ACCEPTED;
     reply->ballot = (sk_ballot){0};
     // An open batch still needs the tombstone's authors, to learn whether it took effect.
-    reply->signs = !request->value.bytes.size && !(job && job->batch);
+    reply->signs = !reg->value.bytes.size && !(job && job->batch);
 }
 
 static bool is_copying(const sk_paxos_replica *paxos)
@@ -72,7 +89,23 @@ void sk_paxos_serve(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos
     case SK_PAXOS_FORGET: on_forget(paxos, request, &reg); return;
     default: return;
     }
-    sk_paxos_queue_reply(paxos, peer, &reply, reply.verb == SK_PAXOS_REFUSED || first_promise ? 0 : reg.number);
+    bool says_nothing = reply.verb == SK_PAXOS_REFUSED || reply.verb == SK_PAXOS_LACKS;
+    sk_paxos_queue_reply(paxos, peer, &reply, says_nothing || first_promise ? 0 : reg.number);
+}
+
+// Sends our newest accept again, whole, even if its job has ended: else the peer could take no later patch either. Only
+// a vote for the ballot that the nonce was sent with may carry that nonce.
+void sk_paxos_on_lacks(sk_paxos_replica *paxos, sk_node_id from, const sk_paxos_item *reply)
+{
+    sk_paxos_register reg = sk_paxos_load(paxos, reply->key);
+    if (sk_ballot_less(&reg.accepted, &reply->ballot) || reg.accepted.epoch != paxos->state.config.epoch) return;
+    sk_paxos_send_request(paxos, from,
+                          &(sk_paxos_item){.verb = SK_PAXOS_ACCEPT,
+                                           .key = reply->key,
+                                           .nonce = sk_ballot_equal(&reg.accepted, &reply->ballot) ? reply->nonce : 0,
+                                           .ballot = reg.accepted,
+                                           .has_value = true,
+                                           .value = reg.value});
 }
 
 // A peer that missed our prepare, and whose floor is above it, would refuse all our accepts of this key while the

@@ -4,8 +4,8 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 
-// Each request may load and save the whole value, so a batch on a large value is short.
-enum { BATCH_MAX = 256, BATCH_VALUE_BYTES = 1024 * 1024, BATCH_WORK_MAX = 8 * 1024 };
+// Each request may load and save the whole value. That counts as work, so a batch on a large value is short.
+enum { BATCH_MAX = 256, BATCH_REQUEST_BYTES = 1024 * 1024, BATCH_WORK_MAX = 8 * 1024 };
 enum { BATCH_REPLY_BYTES = 1024 * 1024, REPLIES_KEPT = 64 * 1024 };
 enum { OFFSET_IGNORED_MS = 250 }; // so that EXPIRETIME returns what EXPIREAT was given
 
@@ -24,8 +24,8 @@ void sk_paxos_batch_take(sk_paxos_job *job)
     size_t bytes = 0;
     job->batch = 0;
     for (const sk_paxos_request *request = job->first; request; request = request->next) {
-        bytes += job->value.size + request->size;
-        if (++job->batch == BATCH_MAX || bytes >= BATCH_VALUE_BYTES) break;
+        bytes += request->size;
+        if (++job->batch == BATCH_MAX || bytes >= BATCH_REQUEST_BYTES) break;
     }
 }
 
@@ -113,6 +113,7 @@ void sk_paxos_batch_run(sk_paxos_replica *paxos, sk_paxos_job *job, uint64_t age
     if (value.timer.id && age_ms >= value.timer.due_ms)
         paxos->ops->run(paxos->machine, &context, job->key, (sk_slice){0}, working, NULL);
     if (job->batch) add_attempt(paxos, job, context);
+    if (working->behind) paxos->ops->run(paxos->machine, &context, job->key, (sk_slice){0}, working, NULL);
 
     // The timer runs on unless a deadline was set, so writes do not postpone expiry.
     if (working->deadline_set || !value.timer.id)

@@ -108,7 +108,7 @@ void sk_paxos_on_page(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_pax
     uint64_t number = sk_read_varint(&reader);
     sk_slice next = sk_read_sized(&reader);
     for (sk_paxos_item item; sk_paxos_item_read(&reader, &item);) {
-        if (item.verb != SK_PAXOS_ACCEPT || item.ballot.epoch > message->epoch) return;
+        if (item.verb != SK_PAXOS_ACCEPT || item.patch.size || item.ballot.epoch > message->epoch) return;
         sk_paxos_register reg = sk_paxos_load(paxos, item.key);
         if (sk_ballot_less(&reg.accepted, &item.ballot)) sk_paxos_save_value(paxos, &reg, &item);
     }

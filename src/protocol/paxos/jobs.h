@@ -63,6 +63,7 @@ typedef struct sk_paxos_job {
     sk_ns prepared;   // since then
     sk_ballot newest; // the highest that an acceptor holds, or the one being accepted
     sk_buffer value;  // its sk_paxos_value
+    sk_ballot before; // of the value that the one being accepted was made from
     sk_paxos_set heard, votes, refusals, signatures;
     sk_paxos_age *ages;
     size_t bytes, accept_bytes; // its share of the totals below

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-enum { VERB_MASK = 7, FLAG_VALUE = 8, FLAG_VOTED = 16, FLAG_SIGNS = 32, FLAG_TIMER = 64 };
+enum { VERB_MASK = 7, FLAG_VALUE = 8, FLAG_VOTED = 16, FLAG_SIGNS = 32, FLAG_TIMER = 64, FLAG_PATCH = 128 };
 
 sk_slice sk_paxos_message_write(sk_arena *arena, const sk_paxos_message *message)
 {
@@ -31,16 +31,19 @@ bool sk_paxos_message_read(sk_slice bytes, sk_paxos_message *out)
 void sk_paxos_item_write(sk_buffer *out, const sk_paxos_item *item)
 {
     int flags = item->has_value * FLAG_VALUE | item->voted * FLAG_VOTED | item->signs * FLAG_SIGNS;
+    if (item->patch.size) flags |= FLAG_PATCH;
     sk_write_u8(out, (uint8_t)((int)item->verb | flags | (item->timer ? FLAG_TIMER : 0)));
     sk_write_sized(out, item->key);
     sk_write_u64(out, item->nonce);
     sk_ballot_write(out, &item->ballot);
-    if (item->verb <= SK_PAXOS_PREPARE) sk_ballot_write(out, &item->known);
+    if (item->verb <= SK_PAXOS_PREPARE || item->patch.size) sk_ballot_write(out, &item->known);
     if (item->timer) {
         sk_write_u64(out, item->timer);
         sk_write_varint(out, item->age_ms);
     }
-    if (item->has_value) sk_paxos_value_write(out, &item->value);
+    sk_paxos_value value = item->value;
+    if (item->patch.size) value.bytes = item->patch;
+    if (item->has_value) sk_paxos_value_write(out, &value);
 }
 
 bool sk_paxos_item_read(sk_reader *reader, sk_paxos_item *out)
@@ -54,11 +57,17 @@ bool sk_paxos_item_read(sk_reader *reader, sk_paxos_item *out)
     out->key = sk_read_sized(reader);
     out->nonce = sk_read_u64(reader);
     out->ballot = sk_ballot_read(reader);
-    out->known = out->verb <= SK_PAXOS_PREPARE ? sk_ballot_read(reader) : (sk_ballot){0};
+    out->known = out->verb <= SK_PAXOS_PREPARE || first & FLAG_PATCH ? sk_ballot_read(reader) : (sk_ballot){0};
     out->timer = first & FLAG_TIMER ? sk_read_u64(reader) : 0;
     out->age_ms = first & FLAG_TIMER ? sk_read_varint(reader) : 0;
     out->value = out->has_value ? sk_paxos_value_read(reader) : (sk_paxos_value){0};
-    reader->bad |= out->verb > SK_PAXOS_REFUSED || (out->verb == SK_PAXOS_ACCEPT && !out->has_value);
+    reader->bad |= out->verb == SK_PAXOS_ACCEPT && !out->has_value;
+    out->patch = (sk_slice){0};
+    if (first & FLAG_PATCH) {
+        out->patch = out->value.bytes;
+        out->value.bytes = (sk_slice){0};
+        reader->bad |= out->verb != SK_PAXOS_ACCEPT || !out->patch.size;
+    }
     return !reader->bad;
 }
 
@@ -87,13 +96,14 @@ void sk_paxos_state_read(sk_reader *reader, sk_paxos_state *out)
 
 static void describe_item(const sk_paxos_item *item, sk_buffer *text)
 {
-    static const char *const verbs[] = {"read", "prepare", "accept", "forget", "holds", "accepted", "refused"};
+    static const char *const verbs[] = {"read", "prepare", "accept", "forget", "holds", "accepted", "refused", "lacks"};
     sk_buffer_printf(text, "%s ", verbs[item->verb]);
     for (size_t i = 0; i < item->key.size && i < 16; i++)
         sk_buffer_append_byte(text, item->key.data[i] > ' ' && item->key.data[i] <= '~' ? item->key.data[i] : '?');
     const sk_ballot *ballot = &item->ballot;
     if (ballot->epoch)
         sk_buffer_printf(text, " %" PRIu64 ".%" PRIu64 ".%" PRIu64, ballot->round, ballot->node, ballot->step);
+    if (item->patch.size) sk_buffer_append_text(text, " as a patch");
 }
 
 sk_message_facts sk_paxos_describe(sk_slice bytes, sk_buffer *text)

@@ -2,7 +2,7 @@
 //
 //   kind       stamp                     body
 //   REQUESTS   the sender's time in µs   items: READ, PREPARE, ACCEPT, FORGET
-//   REPLIES    that time, echoed         items: HOLDS, ACCEPTED, REFUSED
+//   REPLIES    that time, echoed         items: HOLDS, ACCEPTED, REFUSED, LACKS
 //   STATE      SK_PAXOS_ASKS, _FILLED    sk_paxos_state
 //   PULL       a nonce                   record number, u64 digest, first key
 //   PAGE       that nonce                record number, next key (empty: none); ACCEPT items
@@ -29,11 +29,12 @@ sk_message_facts sk_paxos_describe(sk_slice bytes, sk_buffer *text);
 enum sk_paxos_verb {
     SK_PAXOS_READ,     // known
     SK_PAXOS_PREPARE,  // ballot, known
-    SK_PAXOS_ACCEPT,   // ballot, value
+    SK_PAXOS_ACCEPT,   // ballot, value. From level 3 its bytes may come as a patch to those of `known`
     SK_PAXOS_FORGET,   // ballot: of a tombstone that everybody has signed
     SK_PAXOS_HOLDS,    // answers READ and PREPARE. ballot: the accepted one; voted, timer, age; the value if it is news
     SK_PAXOS_ACCEPTED, // signs
     SK_PAXOS_REFUSED,  // ballot: the promised one
+    SK_PAXOS_LACKS,    // the value that a patch applies to. ballot: the accept's
 };
 
 // A request or reply about one key.
@@ -47,6 +48,7 @@ typedef struct sk_paxos_item {
     sk_ballot known; // the sender has the value of this ballot
     uint64_t timer, age_ms;
     sk_paxos_value value;
+    sk_slice patch; // if not empty, it stands for value.bytes (patch.h)
 } sk_paxos_item;
 
 void sk_paxos_item_write(sk_buffer *out, const sk_paxos_item *item);

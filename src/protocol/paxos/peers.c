@@ -84,6 +84,13 @@ void sk_paxos_send(sk_paxos_replica *paxos, sk_node_id to, enum sk_paxos_kind ki
     emit(paxos, to, encode(paxos, kind, stamp, body), paxos->number);
 }
 
+void sk_paxos_send_request(sk_paxos_replica *paxos, sk_node_id to, const sk_paxos_item *item)
+{
+    sk_buffer_clear(&paxos->scratch);
+    sk_paxos_item_write(&paxos->scratch, item);
+    emit(paxos, to, encode(paxos, SK_PAXOS_REQUESTS, paxos->now / SK_US, sk_buffer_slice(&paxos->scratch)), 0);
+}
+
 static void flush_requests(sk_paxos_replica *paxos)
 {
     if (!paxos->requests.size) return;

@@ -58,6 +58,21 @@ static void broadcast(sk_paxos_replica *paxos, const sk_paxos_item *request)
     sk_paxos_queue_request(paxos, request);
 }
 
+// Only if our acceptor holds the value before, as the others then probably do. So an accept that is repeated is whole.
+static void add_patch(sk_paxos_replica *paxos, const sk_paxos_job *job, sk_paxos_item *accept)
+{
+    if (!job->first || job->first->level < SK_LEVEL_3 || accept->value.bytes.size < SK_PATCHED_SIZE_MIN) return;
+    sk_paxos_register own = sk_paxos_load(paxos, job->key);
+    if (!sk_ballot_equal(&own.accepted, &job->before)) return;
+    if (!sk_patch_make(own.value.bytes, accept->value.bytes, &paxos->patch)) return;
+#ifdef SK_VERIFY
+    bool applies = sk_patch_apply(own.value.bytes, sk_buffer_slice(&paxos->patch), &paxos->patched);
+    SK_ASSERT(applies && sk_slice_equal(sk_buffer_slice(&paxos->patched), accept->value.bytes));
+#endif
+    accept->known = job->before;
+    accept->patch = sk_buffer_slice(&paxos->patch);
+}
+
 static void send_request(sk_paxos_replica *paxos, sk_paxos_job *job)
 {
     SK_ASSERT(job->phase != SK_PAXOS_WAITING);
@@ -70,6 +85,7 @@ static void send_request(sk_paxos_replica *paxos, sk_paxos_job *job)
         request.ballot = job->newest;
         request.has_value = true;
         request.value = sk_paxos_job_value(job);
+        if (job->phase == SK_PAXOS_ACCEPTING) add_patch(paxos, job, &request);
     }
     sk_paxos_job_count_bytes(&paxos->jobs, job);
     broadcast(paxos, &request);
@@ -120,6 +136,7 @@ static void propose(sk_paxos_replica *paxos, sk_paxos_job *job, sk_ballot after,
         sk_paxos_batch_take(job);
     }
     if (!job->proposed) sk_paxos_batch_run(paxos, job, age_ms);
+    job->before = job->newest;
     job->newest = after;
     job->newest.step++;
     job->votes = 0;

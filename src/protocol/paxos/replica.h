@@ -9,6 +9,7 @@
 //     acceptor.c   promises, accepts, forgets
 //     peers.c      sending
 //     store.c      registers in the machine and in the log
+//     patch.c      a value as its differences from an older one
 //
 // Each file uses only those below it.
 //
@@ -26,6 +27,7 @@
 #include "base/ring.h"
 #include "protocol/paxos/jobs.h"
 #include "protocol/paxos/message.h"
+#include "protocol/paxos/patch.h"
 
 // Our copying of one peer's registers. Passes are numbered by `generation` at their start.
 typedef struct sk_paxos_pull {
@@ -116,7 +118,7 @@ typedef struct sk_paxos_replica {
     sk_buffer sweep_from;
 
     sk_register_value working;
-    sk_buffer record, scratch, replies;
+    sk_buffer record, scratch, replies, patch, patched;
 } sk_paxos_replica;
 
 static inline bool sk_paxos_is_ours(const sk_paxos_replica *paxos, const sk_ballot *ballot)
@@ -170,6 +172,7 @@ sk_paxos_set sk_paxos_reachable(const sk_paxos_replica *paxos); // the bits of a
 sk_ns sk_paxos_round_trip(const sk_paxos_replica *paxos);       // to the slowest linked peer
 // Sends once all records so far are durable.
 void sk_paxos_send(sk_paxos_replica *paxos, sk_node_id to, enum sk_paxos_kind kind, uint64_t stamp, sk_slice body);
+void sk_paxos_send_request(sk_paxos_replica *paxos, sk_node_id to, const sk_paxos_item *item); // at once
 // These queue an item until flush. A request goes to all other acceptors.
 void sk_paxos_queue_request(sk_paxos_replica *paxos, const sk_paxos_item *item);
 void sk_paxos_queue_reply(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos_item *item, uint64_t after);
@@ -178,6 +181,7 @@ void sk_paxos_flush(sk_paxos_replica *paxos);
 // ---- acceptor.c ----
 
 void sk_paxos_serve(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos_item *request);
+void sk_paxos_on_lacks(sk_paxos_replica *paxos, sk_node_id from, const sk_paxos_item *reply);
 void sk_paxos_adopt_floor(sk_paxos_replica *paxos, const sk_paxos_item *refusal);
 
 // ---- batch.c ----

@@ -4,11 +4,13 @@
 //     RECORD_PROMISE         key, ballot
 //     RECORD_VALUE           key, register
 //     RECORD_FORGET          key, floor
+//     RECORD_PATCH           key, the ballot accepted before, register with a patch for its bytes (from level 3)
 #include "protocol/paxos/replica.h"
 
 #include "base/assert.h"
 
-enum { RECORD_PROMISE = 4, RECORD_VALUE, RECORD_FORGET };
+enum { RECORD_PROMISE = 4, RECORD_VALUE, RECORD_FORGET, RECORD_PATCH };
+enum { PATCHED_BYTES_A_BYTE = 16 }; // replaying a patch copies the value, so that counts towards the next snapshot too
 enum { ROUNDS_RESERVED = 65536 };
 enum { WALL_MARGIN_MS = 1000 };           // readings of peers' wall clocks are late by a message's delay
 enum { SLEEP_MS_MAX = 24 * 3600 * 1000 }; // a far deadline would overflow in nanoseconds
@@ -167,6 +169,17 @@ static sk_ns left_over(const sk_paxos_replica *paxos, const sk_paxos_register *r
     return taken_ms > counted / SK_MS ? 0 : sk_paxos_earlier(counted - taken_ms * SK_MS, SK_MS - 1);
 }
 
+static void log_patch(sk_paxos_replica *paxos, const sk_paxos_register *reg, const sk_paxos_item *accept)
+{
+    sk_paxos_register logged = *reg;
+    logged.changed = paxos->now;
+    logged.value.bytes = accept->patch;
+    sk_ballot_write(begin_record(paxos, RECORD_PATCH, accept->key), &accept->known);
+    sk_paxos_register_write(&paxos->record, &logged);
+    paxos->log_bytes += reg->value.bytes.size / PATCHED_BYTES_A_BYTE;
+    end_record(paxos);
+}
+
 void sk_paxos_save_value(sk_paxos_replica *paxos, sk_paxos_register *reg, const sk_paxos_item *accept)
 {
     if (accept->value.timer.id != reg->value.timer.id) {
@@ -178,6 +191,11 @@ void sk_paxos_save_value(sk_paxos_replica *paxos, sk_paxos_register *reg, const 
     if (reg->voted) reg->promised = accept->ballot; // P02
     reg->accepted = accept->ballot;
     reg->value = accept->value;
+    if (accept->patch.size) {
+        log_patch(paxos, reg, accept);
+        put(paxos, accept->key, reg);
+        return;
+    }
     begin_record(paxos, RECORD_VALUE, accept->key);
     put(paxos, accept->key, reg);
     end_record(paxos);
@@ -234,6 +252,19 @@ static void recover_register(sk_paxos_replica *paxos, uint8_t kind, sk_slice key
     if (sk_reader_done(reader)) put(paxos, key, &reg);
 }
 
+static void recover_patch(sk_paxos_replica *paxos, sk_slice key, sk_reader *reader)
+{
+    sk_ballot before = sk_ballot_read(reader);
+    sk_paxos_register reg = sk_paxos_register_read(reader), old = sk_paxos_load(paxos, key);
+    reader->bad |= !sk_ballot_equal(&before, &old.accepted) || // only after a gap
+                   !sk_patch_apply(old.value.bytes, reg.value.bytes, &paxos->patched);
+    reg.value.bytes = sk_buffer_slice(&paxos->patched);
+    reg.since = paxos->now;
+    paxos->log_bytes += reg.value.bytes.size / PATCHED_BYTES_A_BYTE;
+    sk_buffer_clear(&paxos->record);
+    if (sk_reader_done(reader)) put(paxos, key, &reg);
+}
+
 void sk_paxos_recover(sk_paxos_replica *paxos, const sk_record *record)
 {
     if (record->kind != SK_RECORD_ENTRY || record->number <= paxos->number) return;
@@ -245,6 +276,8 @@ void sk_paxos_recover(sk_paxos_replica *paxos, const sk_record *record)
     sk_slice key = sk_read_sized(&reader);
     if (kind == RECORD_PROMISE || kind == RECORD_VALUE) {
         recover_register(paxos, kind, key, &reader);
+    } else if (kind == RECORD_PATCH) {
+        recover_patch(paxos, key, &reader);
     } else if (kind == RECORD_FORGET) {
         paxos->floor = sk_ballot_read(&reader);
         paxos->ops->remove(paxos->machine, key);

@@ -1,10 +1,12 @@
 #include "redis/registers/registers.h"
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "base/list.h"
 #include "redis/blocking.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/image.h"
+#include "redis/registers/unpacked.h"
 #include "redis/registers/value.h"
 #include "redis/series/payload.h"
 #include "redis/table.h"
@@ -16,12 +18,13 @@ static const enum sk_table hidden = SK_TABLE_COUNTERS;
 enum { REPLY_MAX = 1024 * 1024 };
 enum { COMMANDS_MAX = 1024, SLOW_COMMANDS_MAX = 32 }; // of a transaction, which runs in one step
 enum { LOCKED_TIMER_MS = 3600 * 1000 };
-enum { COLLECTION_BYTES_A_UNIT = 64 }; // of work: every command rebuilds the collection
+enum { COLLECTION_BYTES_A_UNIT = 64 }; // of work, to rebuild one
 enum { TOMBSTONE_BYTES_FREE = 256 * 1024 };
 
 typedef struct register_machine {
     sk_machine machine;
     sk_keyspace *stored, *scratch;
+    sk_list unpacked;
     uint64_t memory_max;
     sk_buffer packed;
 } register_machine;
@@ -142,14 +145,14 @@ static const char *pack(register_machine *registers, sk_keyspace *from, sk_slice
 }
 
 // A COMMIT must not fail, so the limits are checked before the vote, by committing on a fork.
-static const char *try_commit(register_machine *registers, const sk_command_context *context, sk_slice key,
-                              const sk_register_value *value)
+static const char *try_commit(register_machine *registers, sk_keyspace *scratch, const sk_command_context *context,
+                              sk_slice key, const sk_register_value *value)
 {
     sk_commit_step vote;
-    if (!sk_prepared_at(registers->scratch, 0, &vote)) return NULL;
+    if (!sk_prepared_at(scratch, 0, &vote)) return NULL;
     sk_buffer step = {0}, reply = {0};
     sk_commit_step_write(&step, &(sk_commit_step){.kind = SK_STEP_COMMIT, .id = vote.id, .part = vote.part});
-    sk_machine *fork = registers->scratch->machine.ops->fork(&registers->scratch->machine);
+    sk_machine *fork = scratch->machine.ops->fork(&scratch->machine);
     fork->ops->apply(fork, context, sk_buffer_slice(&step), &reply);
     const char *error = pack(registers, SK_CONTAINER(fork, sk_keyspace, machine), key, value);
     registers->machine.work += fork->work;
@@ -160,17 +163,17 @@ static const char *try_commit(register_machine *registers, const sk_command_cont
 }
 
 // Takes the scratch key space's contents as the new value, or returns an error and leaves the old one.
-static const char *keep(register_machine *registers, const sk_command_context *context, sk_slice key,
-                        sk_register_value *value)
+static const char *keep(register_machine *registers, sk_keyspace *scratch, const sk_command_context *context,
+                        sk_slice key, sk_register_value *value)
 {
-    sk_keyspace *scratch = registers->scratch;
     sk_buffer *packed = &registers->packed;
     bool was_locked = sk_register_is_locked(sk_buffer_slice(&value->bytes)), locked = sk_prepared_count(scratch) > 0;
     uint64_t deadline = sk_keyspace_next_deadline(scratch);
     // Only a value with a deadline has a clock of its own, and PREPARE and COMMIT must share one.
     if (locked && deadline == UINT64_MAX) deadline = context->clock_ms + LOCKED_TIMER_MS;
     if (!was_locked) {
-        const char *error = locked ? try_commit(registers, context, key, value) : pack(registers, scratch, key, value);
+        const char *error =
+            locked ? try_commit(registers, scratch, context, key, value) : pack(registers, scratch, key, value);
         if (error) return error;
     }
     if (was_locked || locked) {
@@ -182,25 +185,68 @@ static const char *keep(register_machine *registers, const sk_command_context *c
     value->bytes = *packed;
     *packed = old;
     value->deadline_ms = deadline == UINT64_MAX ? 0 : deadline;
-    value->deadline_set |= registers->scratch->deadline_set;
+    value->deadline_set |= scratch->deadline_set;
     return NULL;
+}
+
+static bool only_reads(sk_slice command)
+{
+    bool writes = false;
+    return !sk_is_transaction(command) && add_key(command, &(sk_slice){0}, &writes) && !writes;
+}
+
+// As keep. Packing waits for the last command of a batch if it cannot fail. `before` is what the commands so far have
+// left, if the bytes are behind.
+static const char *keep_later(register_machine *registers, sk_keyspace *scratch, sk_keyspace *before,
+                              const sk_command_context *context, sk_slice key, sk_register_value *value)
+{
+    value->behind = !is_full(registers) && sk_register_size_bound(scratch, key) <= SK_REGISTER_SIZE_MAX;
+    if (value->behind) value->deadline_set |= scratch->deadline_set;
+    const char *error = value->behind ? NULL : keep(registers, scratch, context, key, value);
+    if (error && before) {
+        const char *never = keep(registers, before, context, key, value);
+        SK_ASSERT(!never);
+    }
+    return error;
+}
+
+// Runs the command on a key space that holds the value. Returns an error if the value stays as it was.
+static const char *run_on(register_machine *registers, sk_keyspace *scratch, const sk_command_context *context,
+                          sk_slice key, sk_slice command, sk_register_value *value, sk_buffer *reply)
+{
+    bool lasts = scratch != registers->scratch && reply;
+    scratch->clock_ms = context->clock_ms;
+    scratch->deadline_given = scratch->deadline_set = false;
+    bool stays = lasts && sk_keyspace_next_deadline(scratch) > scratch->clock_ms && only_reads(command);
+    sk_keyspace *before = lasts && !stays && value->behind ? sk_keyspace_fork(scratch, scratch->garbage) : NULL;
+    sk_keyspace_remove_expired(scratch, SIZE_MAX);
+    sk_command_context bounded = *context;
+    bounded.reply_max = REPLY_MAX;
+    if (reply) scratch->machine.ops->apply(&scratch->machine, &bounded, command, reply);
+    if (stays) return NULL;
+    value->behind = false;
+    const char *error = lasts ? keep_later(registers, scratch, before, context, key, value)
+                              : keep(registers, scratch, context, key, value);
+    if (before) before->machine.ops->close(&before->machine);
+    return error;
 }
 
 static void run(sk_machine *machine, const sk_command_context *context, sk_slice key, sk_slice command,
                 sk_register_value *value, sk_buffer *reply)
 {
     register_machine *registers = registers_of(machine);
-    sk_keyspace *scratch = registers->scratch;
-    bool good = sk_register_unpack(scratch, key, sk_buffer_slice(&value->bytes));
-    scratch->clock_ms = context->clock_ms;
-    scratch->deadline_given = scratch->deadline_set = false;
-    scratch->machine.work = 0;
-    sk_keyspace_remove_expired(scratch, SIZE_MAX);
+    sk_slice bytes = sk_buffer_slice(&value->bytes);
+    sk_unpacked *kept =
+        sk_unpacked_is_worth(bytes) ? sk_unpacked_open(&registers->unpacked, key, &registers->scratch->limits) : NULL;
+    sk_keyspace *scratch = kept ? kept->keyspace : registers->scratch;
+    SK_ASSERT(!value->behind || (kept && kept->bytes.size));
+    bool rebuilds = !value->behind && !(kept && sk_slice_equal(sk_buffer_slice(&kept->bytes), bytes));
+    bool good = !rebuilds || sk_register_unpack(scratch, key, bytes);
+    if (kept && rebuilds) sk_unpacked_set(&registers->unpacked, kept, bytes);
+    scratch->machine.work = scratch->machine.hits = scratch->machine.misses = scratch->machine.expired = 0;
     size_t before = reply ? reply->size : 0;
-    sk_command_context bounded = *context;
-    bounded.reply_max = REPLY_MAX;
-    if (good && reply) scratch->machine.ops->apply(&scratch->machine, &bounded, command, reply);
-    const char *error = good ? keep(registers, context, key, value) : "ERR the value of this key is damaged";
+    const char *error =
+        good ? run_on(registers, scratch, context, key, command, value, reply) : "ERR the value of this key is damaged";
     if (reply && (error || reply->size == before)) {
         reply->size = before;
         sk_reply_error(&(sk_reply){.out = reply, .resp = context->resp},
@@ -208,10 +254,15 @@ static void run(sk_machine *machine, const sk_command_context *context, sk_slice
     }
     machine->work += 1 + scratch->machine.work +
                      (value->bytes.size + (reply ? reply->size - before : 0)) / SK_WORK_BYTES +
-                     scratch->collected / COLLECTION_BYTES_A_UNIT;
-    machine->hits = scratch->machine.hits;
-    machine->misses = scratch->machine.misses;
-    machine->expired = scratch->machine.expired;
+                     (rebuilds ? scratch->collected / COLLECTION_BYTES_A_UNIT : 0);
+    machine->hits += scratch->machine.hits;
+    machine->misses += scratch->machine.misses;
+    machine->expired += scratch->machine.expired;
+    if (!kept) return;
+    sk_tree_collect_since(scratch->garbage, 0);
+    if (error || !sk_unpacked_is_worth(sk_buffer_slice(&value->bytes))) sk_unpacked_close(kept);
+    else if (value->bytes.data != bytes.data) // keep() has exchanged the buffers
+        sk_unpacked_set(&registers->unpacked, kept, sk_buffer_slice(&value->bytes));
 }
 
 // ---- Storing ----
@@ -372,6 +423,7 @@ static void close_machine(sk_machine *machine)
     register_machine *registers = registers_of(machine);
     registers->stored->machine.ops->close(&registers->stored->machine);
     registers->scratch->machine.ops->close(&registers->scratch->machine);
+    sk_unpacked_close_all(&registers->unpacked);
     sk_buffer_deinit(&registers->packed);
     sk_free(registers);
 }
@@ -400,6 +452,7 @@ sk_machine *sk_registers_open(void)
     registers->machine = (sk_machine){.ops = &machine_ops, .registers = &register_ops};
     registers->stored = SK_CONTAINER(sk_keyspace_open(&limits), sk_keyspace, machine);
     registers->scratch = SK_CONTAINER(sk_keyspace_open(&limits), sk_keyspace, machine);
+    sk_list_init(&registers->unpacked);
     return &registers->machine;
 }
 

@@ -8,7 +8,7 @@
 #include "redis/keyspace/keyspace.h"
 #include "redis/request.h"
 
-// Every write sends and logs the whole value.
+// Every write copies the whole value, and may send and log it.
 enum { SK_REGISTER_SIZE_MAX = 64 * 1024, SK_REGISTER_KEY_MAX = 4096 };
 
 sk_machine *sk_registers_open(void); // closed through its ops

@@ -10,6 +10,11 @@ bool sk_register_has_key(sk_slice bytes)
     return bytes.size && (bytes.data[0] & ~FORM_LOCKED) != FORM_METADATA;
 }
 
+bool sk_register_is_image(sk_slice bytes)
+{
+    return bytes.size && bytes.data[0] == FORM_IMAGE;
+}
+
 bool sk_register_is_locked(sk_slice bytes)
 {
     return bytes.size && (bytes.data[0] & FORM_LOCKED);
@@ -37,6 +42,20 @@ bool sk_register_unpack(sk_keyspace *keyspace, sk_slice key, sk_slice bytes)
     sk_machine_restore *restore = sk_keyspace_restore_open(&keyspace->machine);
     (void)sk_keyspace_restore_add(restore, rest); // finish reports it
     return sk_keyspace_restore_finish(restore) == 0;
+}
+
+// An element has two sizes and a tag (image.h), and eight bytes more if it has a deadline or score. Exactly those are
+// in the second tree. A size takes another byte for no less than 128.
+size_t sk_register_size_bound(const sk_keyspace *keyspace, sk_slice key)
+{
+    enum { FRAME_MAX = 64 };
+    sk_value value;
+    if (sk_metadata_count(&keyspace->metadata) || !sk_tree_get(&keyspace->keys, key, &value)) return SIZE_MAX;
+    const sk_branch *branch = sk_collection_types[value.tag & SK_TYPE_MASK].packs ? sk_value_branch(&value) : NULL;
+    if (!branch) return SIZE_MAX;
+    const sk_tree *tree = branch->tree;
+    return (size_t)(FRAME_MAX + key.size + tree->bytes + tree->bytes / 128 + 3 * tree->count +
+                    (branch->count > 1 ? 8 * tree[1].count : 0));
 }
 
 bool sk_register_pack(sk_keyspace *keyspace, sk_slice key, size_t size_max, sk_buffer *out)

@@ -12,9 +12,12 @@
 #include "redis/keyspace/data.h"
 
 bool sk_register_has_key(sk_slice bytes);
+bool sk_register_is_image(sk_slice bytes); // with the key, and not locked
 bool sk_register_is_locked(sk_slice bytes);
 // Replaces the contents of `keyspace`, and sets its clock to 0. False: the bytes are malformed, and it is empty.
 bool sk_register_unpack(sk_keyspace *keyspace, sk_slice key, sk_slice bytes);
+// Packing takes no more than this, found in O(1). SIZE_MAX: unknown.
+size_t sk_register_size_bound(const sk_keyspace *keyspace, sk_slice key);
 // Appends the contents. False: they take more than `size_max` bytes.
 bool sk_register_pack(sk_keyspace *keyspace, sk_slice key, size_t size_max, sk_buffer *out);
 
