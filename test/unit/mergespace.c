@@ -159,6 +159,31 @@ static void sets_and_maps(void **state)
     merge_node_close(&n);
 }
 
+static void dump_gives_what_is_shown(void **state)
+{
+    static const char *const writes[][2] = {{"SET k hello", "\0\5hello"},
+                                            {"INCRBY k 42", "\0\00242"},
+                                            {"SADD k member", "\2\1\6member"},
+                                            {"HINCRBY k field 7", "\4\1\5field\0017"}};
+    merge_node node;
+    merge_node_open(&node, 1, plain);
+    for (size_t i = 0; i < sizeof writes / sizeof *writes; i++) {
+        ask(&node, "DUMP k", "$-1\r\n");
+        merge_ask(&node, writes[i][0]);
+        const char *payload = strchr(merge_ask(&node, "DUMP k"), '\n') + 1;
+        assert_memory_equal(payload, writes[i][1], 1 + strlen(writes[i][1] + 1));
+        merge_ask(&node, "DEL k");
+    }
+    for (int i = 0; i <= 16384; i++) {
+        char line[32];
+        if (i == 16384) assert_int_equal(merge_ask(&node, "DUMP k")[0], '$');
+        snprintf(line, sizeof line, "SADD k %d", i);
+        merge_ask(&node, line);
+    }
+    assert_non_null(strstr(merge_ask(&node, "DUMP k"), "'skein export' reads those in parts"));
+    merge_node_close(&node);
+}
+
 static void refused_with_a_reason(void **state)
 {
     static const char *const requests[] = {"setnx a 1",    "append a 1", "set a 1 nx",    "set a 1 get", "getdel a",
@@ -789,6 +814,7 @@ int main(void)
         cmocka_unit_test(strings_and_counters),
         cmocka_unit_test(objects),
         cmocka_unit_test(sets_and_maps),
+        cmocka_unit_test(dump_gives_what_is_shown),
         cmocka_unit_test(refused_with_a_reason),
         cmocka_unit_test(apart_and_together),
         cmocka_unit_test(siblings_show_what_is_hidden),

@@ -31,7 +31,7 @@ void sk_key_batch_scan(sk_key_batch *batch, sk_server *server, const char *patte
 void sk_key_batch_dump(sk_key_batch *batch, sk_server *server);
 // Afterwards: gives the series among them the form of series.h.
 void sk_key_batch_read_series(sk_key_batch *batch, sk_server *server);
-// Both, from Skein: what DUMP refuses (large values, crdt and causal spaces) is read with ordinary commands.
+// Both, from Skein: what DUMP refuses (large values; series in crdt and causal spaces) is read with ordinary commands.
 void sk_key_batch_read(sk_key_batch *batch, sk_server *skein);
 // Replaces the keys in Skein: with RESTORE, or with ordinary commands where that is refused. Passes over keys without a
 // payload.
