@@ -32,6 +32,8 @@ def page():
 def main():
     before = page()
     with tempfile.TemporaryDirectory(prefix="skein-test.", dir="/var/tmp") as folder:
+        text, raw = part(folder, "costs", "--rounds", "1", "--keys", "500", "--commands", "16", "--against", BUILD)
+        check(all(cost > 0 for cost in raw["there"][0].values()) and "| export, crdt |" in text, text)
         text, raw = part(folder, "failover", "--kills", "1", "--freezes", "1")
         check(len(raw["killed_ms"]) == 1 and len(raw["frozen_ms"]) == 1, raw)
         check("leader killed (-9), 1 times" in text, text)
