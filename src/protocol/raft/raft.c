@@ -545,7 +545,10 @@ const sk_protocol sk_raft = {
     .name = "raft",
     .number = 1,
     .promise = "linearizable: every read sees every write that was answered before it began",
-    .refuses = {.group_durability = SK_MUST_SYNC, .no_durability = SK_MUST_KEEP_VOTES},
+    .refuses = {.group_durability = "must sync before it answers, or a power cut could lose committed writes: a node "
+                                    "that restarts without them can elect a leader that replaces what another has "
+                                    "applied. Use DURABILITY always, and OPTION commit-delay to spare flash",
+                .no_durability = SK_MUST_KEEP_VOTES},
     .open = open_replica,
     .close = close_replica,
     .recover = recover,
