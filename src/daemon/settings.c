@@ -123,7 +123,8 @@ static const sk_setting rows[] = {
      "domain names by which HTTP clients may call this node, with commas between them; addresses, names without a dot "
      "and .local always work"},
     {"flash-endurance", SK_SETTING_SIZE, FIELD(flash_endurance), "0", 0, 1024 * 1024 * 1024 * GB, NULL,
-     "the bytes that the disk is rated to write in its life, such as 20tb, for a forecast; 0: unknown"},
+     "the bytes that the disk is rated to write in its life, such as 20tb, for a forecast and an advised commit-delay; "
+     "0: unknown"},
     {"trace-endpoint", SK_SETTING_TEXT, FIELD(trace_endpoint), "", 0, 0, NULL,
      "the OpenTelemetry collector that gets traces, such as http://127.0.0.1:4318; empty: no tracing"},
     {"trace-one-in", SK_SETTING_NUMBER, FIELD(trace_one_in), "1000", 0, UINT32_MAX, NULL,

@@ -248,7 +248,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_members_announce(&node->members);
     sk_clients_shed(&node->clients);
     sk_troubles_turn(node);
-    sk_wear_turn(&node->wear, &node->env);
+    sk_wear_turn(&node->engines.wear, &node->env);
     sk_health_turn(&node->health);
     sk_relay_turn(&node->relay);
     sk_lead_turn(&node->lead);

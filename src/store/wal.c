@@ -385,6 +385,7 @@ static void write_at_end(sk_wal *wal, sk_disk_request *request, sk_slice bytes, 
     wal->current->used += bytes.size;
     SK_ASSERT(wal->current->used <= wal->current->size);
     wal->stats.bytes_written += bytes.size;
+    wal->stats.batch_bytes += bytes.size;
     wal->stats.syncs += sync;
     wal->writes_left++;
     sk_wal_submit(wal, request, write_done, wal);

@@ -62,6 +62,7 @@ typedef struct sk_wal_found {
 
 typedef struct sk_wal_stats {
     uint64_t bytes_written; // batches, headers and preparation, as given to the disk
+    uint64_t batch_bytes;   // of those, the batches
     uint64_t syncs;
     uint64_t batches;
     uint64_t records;

@@ -131,6 +131,8 @@ def refused_while_mixed(site, old_number):
         check(f"node {old_number} runs an older program" in said, f"an option passes the level: {said}")
         link, = (link for link in map(fields, fields(site.call(number, "NODE", "STATUS"))["peers"]) if link["id"] == old_number)
         check(link["compression"] == b"off" and (b"older program" in link["why_plain"] or not link["linked"]), link)
+        said = str(site.once(number, "SPACE", "ALTER", "crdt", "OPTION", "commit-delay", "5ms"))
+        check(f"node {old_number} runs an older program" in said, f"a space's delay passes the level: {said}")
 
 
 def pbft_spaces_hold_series(site):

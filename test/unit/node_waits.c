@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 #include <cmocka.h>
 #include "node/command/command.h"
@@ -156,6 +157,121 @@ static void writes_wait_for_each_other(void **state)
     world_close(&w);
 }
 
+static sk_ns time_to_answer(world *w, connection *from, const char *line)
+{
+    run_by_deadlines(w, SK_S);
+    sk_buffer_clear(&from->output);
+    sk_ns began = w->now;
+    send_line(w, from, line);
+    while (!from->output.size && w->now < began + SK_S) run_by_deadlines(w, SK_MS);
+    assert_true(answered(from, "+OK"));
+    return (w->now - began) / SK_MS;
+}
+
+static void a_space_has_a_delay_of_its_own(void **state)
+{
+    static const char *const protocols[] = {"raft", "crdt", "causal", "paxos", "primary OPTION nodes 1"};
+    sk_node_config config;
+    world w;
+    connection a;
+    world_prepare(&config);
+    config.commit_delay = 20 * SK_MS;
+    world_open(&w, &config);
+    connect_client(&w, &a, "10.0.0.9:50000");
+    for (size_t i = 0; i < sizeof protocols / sizeof *protocols; i++) {
+        char line[128];
+        snprintf(line, sizeof line, "SPACE CREATE s PREFIX s/ PROTOCOL %s OPTION commit-delay 60ms", protocols[i]);
+        time_to_answer(&w, &a, line);
+        time_to_answer(&w, &a, "SET s/k first");
+        assert_in_range(time_to_answer(&w, &a, "SET s/k v"), 60, 69);
+        assert_in_range(time_to_answer(&w, &a, "SET k v"), 20, 29);
+        time_to_answer(&w, &a, "SPACE ALTER s OPTION COMMIT-DELAY 0");
+        assert_in_range(time_to_answer(&w, &a, "SET s/k v"), 0, 9);
+        time_to_answer(&w, &a, "SPACE ALTER s OPTION commit-delay default");
+        assert_in_range(time_to_answer(&w, &a, "SET s/k v"), 20, 29);
+        time_to_answer(&w, &a, "SPACE DROP s FORCE");
+    }
+    time_to_answer(&w, &a, "SPACE ALTER default OPTION commit-delay 100ms");
+    assert_in_range(time_to_answer(&w, &a, "SET k v"), 100, 109);
+    static const char *const bad[] = {"101ms", "20", "-1ms", "ms", "1s", "soon"};
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        char line[128];
+        snprintf(line, sizeof line, "SPACE ALTER default OPTION commit-delay %s", bad[i]);
+        assert_non_null(strstr(ask(&w, &a, line), "-ERR OPTION commit-delay is 0, 1ms to 100ms"));
+    }
+    disconnect(&w, &a);
+    world_close(&w);
+}
+
+// Sensors that do not wait for each other: a burst of `together` writes, 3 ms apart, every so often.
+typedef struct sensor_load {
+    int together;
+    sk_ns every;
+    uint64_t block_size, endurance;
+    const char *first; // a command
+    sk_ns advised_ms;
+} sensor_load;
+
+// Returns the forecast, and the bytes a day that the disk was really given; with a page for each sync at least.
+static sk_wear_forecast run_sensors(const sensor_load *load, sk_ns delay, double *daily)
+{
+    sk_node_config config;
+    world w;
+    connection a;
+    world_prepare(&config);
+    config.commit_delay = delay;
+    config.flash_endurance = load->endurance;
+    config.wal = (sk_wal_config){.segment_size = 16 << 20, .size_max = 96 << 20, .block_size = load->block_size};
+    world_open(&w, &config);
+    connect_client(&w, &a, "10.0.0.9:50000");
+    time_to_answer(&w, &a, load->first);
+    run_by_deadlines(&w, 10 * SK_S);
+    const sk_wear_counts *from = &w.node->engines.wear.before;
+    uint64_t written = w.node->env.disk->bytes_written, syncs = w.node->env.disk->syncs;
+    assert_int_equal(from->written, written);
+    while (w.now < from->at + 12 * SK_S) {
+        for (int i = 0; i < load->together; i++) {
+            send_line(&w, &a, "SET s/temperature 21.5");
+            run_by_deadlines(&w, 3 * SK_MS);
+        }
+        run_by_deadlines(&w, load->every);
+        sk_buffer_clear(&a.output);
+    }
+    run_by_deadlines(&w, 200 * SK_MS);
+    written = load->block_size ? w.node->env.disk->bytes_written - written : (w.node->env.disk->syncs - syncs) * 4096;
+    *daily = (double)written * 86400 * (double)SK_S / (double)(w.now - from->at);
+    sk_wear_forecast forecast = sk_wear_predict(&w.node->engines.wear, &w.node->env);
+    assert_int_equal(strstr(ask(&w, &a, "INFO skein"), "flash_advised_delay_ms:") != NULL, forecast.advised_delay != 0);
+    disconnect(&w, &a);
+    world_close(&w);
+    return forecast;
+}
+
+static void the_advised_delay_makes_the_flash_last(void **state)
+{
+    const uint64_t tb = (uint64_t)1 << 40;
+    const sensor_load loads[] = {
+        {1, 9 * SK_MS, 4096, 30 * tb, "SET k v", 50},  // steady
+        {1, 9 * SK_MS, 0, 30 * tb, "SET k v", 50},     // the same with a packed log
+        {6, 480 * SK_MS, 4096, 3 * tb, "SET k v", 20}, // bursts: by the mean rate no delay would help
+        {1, 9 * SK_MS, 4096, 1 * tb, "SET k v", 100},  // ten years are out of reach
+        {1, 9 * SK_MS, 4096, 200 * tb, "SET k v", 0},  // it lasts
+        {1, 300 * SK_MS, 4096, 1 * tb, "SET k v", 0},  // the writes are too far apart
+        {1, 9 * SK_MS, 4096, 30 * tb, "SPACE CREATE s PREFIX s/ PROTOCOL raft OPTION commit-delay 0", 0},
+    };
+    for (const sensor_load *load = loads; load < loads + sizeof loads / sizeof *loads; load++) {
+        double daily;
+        sk_wear_forecast before = run_sensors(load, 0, &daily);
+        assert_in_range(before.daily_bytes, (uint64_t)(daily * 0.99), (uint64_t)(daily * 1.01));
+        assert_int_equal(before.advised_delay, load->advised_ms * SK_MS);
+        if (!before.advised_delay) continue;
+        assert_int_equal(run_sensors(load, before.advised_delay, &daily).advised_delay, 0);
+        double days = (double)load->endurance / daily;
+        assert_in_range(before.advised_life / SK_S / 86400, (uint64_t)(days * 0.97), (uint64_t)(days * 1.03));
+        assert_int_equal(days >= SK_WEAR_GOAL_DAYS, load->advised_ms < 100);
+    }
+}
+
 // Every timer comes late: only the disk, and what is due by itself, move things on.
 static void run_by_disk(world *w, sk_ns length)
 {
@@ -204,6 +320,8 @@ int main(void)
         cmocka_unit_test(failed_snapshot_is_repeated),
         cmocka_unit_test(no_room_is_an_answer_too),
         cmocka_unit_test(writes_wait_for_each_other),
+        cmocka_unit_test(a_space_has_a_delay_of_its_own),
+        cmocka_unit_test(the_advised_delay_makes_the_flash_last),
         cmocka_unit_test(what_found_no_room_follows_the_next_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,6 +5,7 @@
 #include "redis/mergespace/mergespace.h"
 #include "redis/registers/registers.h"
 #include "redis/rule/rule.h"
+#include "resp/number.h"
 
 static sk_machine *open_keyspace(sk_node_id node, sk_slice options)
 {
@@ -46,7 +47,7 @@ static const sk_space_kind ordered_kind = {
     .weight = sk_keyspace_weight,
     .set_memory_max = sk_keyspace_set_memory_max,
     .options = keyspace_options,
-    .options_help = "has the options memory-max and " SK_OPTION_POLICY,
+    .options_help = "has the options memory-max, " SK_OPTION_POLICY " and " SK_OPTION_DELAY,
     .options_ok = keyspace_options_ok,
 };
 
@@ -62,7 +63,7 @@ static const sk_space_kind register_kind = {
     .facts = sk_registers_facts,
     .set_memory_max = sk_registers_set_memory_max,
     .options = no_options,
-    .options_help = "has one option, memory-max",
+    .options_help = "has the options memory-max and " SK_OPTION_DELAY,
 };
 
 // ---- Mergeable spaces ----
@@ -72,7 +73,7 @@ static const uint64_t drift_max_ms = 500; // of stamps; decides no outcome (cloc
 static const char *const mergespace_options[] = {"register", "counter", "conflict", "rule", "mqtt", NULL};
 static const char mergespace_options_help[] =
     "has the options register (lww or mv), counter (pn or g), conflict (last-writer, "
-    "merge or custom), rule, mqtt (yes or no) and memory-max";
+    "merge or custom), rule, mqtt (yes or no), memory-max and " SK_OPTION_DELAY;
 
 static bool take_conflict(enum sk_conflict *out, sk_slice value)
 {
@@ -102,7 +103,7 @@ static bool take_option(sk_mergespace_options *out, sk_slice name, sk_slice valu
         out->multi_value = sk_slice_equal_nocase(value, "mv");
         return out->multi_value || sk_slice_equal_nocase(value, "lww");
     }
-    if (!sk_slice_equal_nocase(name, "counter")) return false;
+    if (!sk_slice_equal_nocase(name, "counter")) return sk_slice_equal_nocase(name, SK_OPTION_DELAY);
     out->grow_only = sk_slice_equal_nocase(value, "g");
     return out->grow_only || sk_slice_equal_nocase(value, "pn");
 }
@@ -201,6 +202,25 @@ sk_space_options sk_space_options_decode(sk_slice encoded, sk_slice words[SK_SPA
 {
     int count = encoded.size ? sk_command_decode(encoded, words, SK_SPACE_OPTION_WORDS_MAX) : 0;
     return (sk_space_options){.words = words, .count = count > 0 ? (size_t)count : 0};
+}
+
+bool sk_space_delay_parse(sk_slice text, sk_ns *out)
+{
+    enum { MS_MAX = 100 }; // as the setting's: well below an election timeout
+    int64_t ms = 0;
+    *out = SK_NEVER;
+    if (sk_slice_equal_nocase(text, "default")) return true;
+    bool has_unit = text.size > 2 && sk_slice_equal_nocase(sk_slice_make(text.data + text.size - 2, 2), "ms");
+    if (has_unit) text.size -= 2;
+    if (!sk_number_parse(text, &ms) || ms < 0 || ms > (has_unit ? MS_MAX : 0)) return false;
+    *out = (sk_ns)ms * SK_MS;
+    return true;
+}
+
+sk_ns sk_space_options_delay(sk_space_options options)
+{
+    sk_ns delay;
+    return sk_space_delay_parse(sk_space_option(options, SK_OPTION_DELAY), &delay) ? delay : SK_NEVER;
 }
 
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol)

@@ -42,6 +42,10 @@ bool sk_space_options_policy(sk_slice encoded,
                              enum sk_eviction_policy *out); // false: they name one that does not exist
 #define SK_OPTION_COMPRESS "compress"                       // every kind has it
 bool sk_space_options_compress(sk_slice encoded);
+// Every space that is not byzantine has this one: "0", "1ms" to "100ms", or "default", which is SK_NEVER.
+#define SK_OPTION_DELAY "commit-delay"
+bool sk_space_delay_parse(sk_slice text, sk_ns *out);
+sk_ns sk_space_options_delay(sk_space_options options);
 enum sk_reads_mode sk_reads_mode_default(const sk_protocol *protocol); // for a space created without READS
 
 const char *sk_durability_name(enum sk_durability durability);

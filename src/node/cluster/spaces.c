@@ -157,6 +157,8 @@ static void learn(sk_cluster *cluster)
         if (!record) continue;
         space->read_mode = record->reads ? record->reads : sk_reads_mode_default(space->protocol);
         space->number = record->number;
+        sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+        sk_engine_of(space)->commit_delay = sk_space_options_delay(sk_space_options_decode(record->options, words));
         if (space->id < SK_SPACE_FIRST_ID) continue;
         sk_engine_set_durability(sk_engine_of(space), record->durability, record->durability_ms);
         take_limit(space, record);

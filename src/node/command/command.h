@@ -21,7 +21,6 @@
 #include "node/mqtt/state.h"
 #include "node/notify/notify.h"
 #include "node/observe/reports.h"
-#include "node/observe/wear.h"
 #include "node/query/query.h"
 #include "node/relay/relay.h"
 #include "node/scrub/scrub.h"
@@ -99,7 +98,6 @@ struct sk_node {
     const sk_command_table *commands;
     sk_troubles troubles;
     sk_reports reports;
-    sk_wear wear;
     sk_sentinel sentinel;
     struct sk_signed_heads *signed_heads; // NULL without a signing key
     uint64_t turns;                       // for INFO

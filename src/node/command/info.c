@@ -319,6 +319,12 @@ static void section_skein(sk_node *node, sk_buffer *out)
         "\r\nlog_size:%" PRIu64 "\r\nlog_sync_last_us:%" PRIu64 "\r\nlog_failed:%d\r\nlog_failures:%" PRIu64 "\r\n",
         node->env.disk->bytes_written, node->env.disk->syncs, wal.bytes_written, wal.syncs, wal.batches, wal.records,
         wal.segments, wal.size, wal.sync_last / SK_US, sk_wal_is_failing(node->engines.wal), wal.failures);
+    sk_wear_forecast flash = sk_wear_predict(&node->engines.wear, &node->env);
+    const sk_ns day = 86400 * SK_S;
+    if (flash.life) sk_buffer_printf(out, "flash_life_days:%" PRIu64 "\r\n", flash.life / day);
+    if (flash.advised_delay)
+        sk_buffer_printf(out, "flash_advised_delay_ms:%" PRIu64 "\r\nflash_advised_life_days:%" PRIu64 "\r\n",
+                         flash.advised_delay / SK_MS, flash.advised_life / day);
     for (size_t i = 0; i < node->spaces.count; i++) append_space(node->spaces.list[i], out);
 }
 

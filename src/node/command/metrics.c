@@ -145,13 +145,18 @@ static void write_disk(const sk_node *node, sk_buffer *out)
     sk_metric_single(out, "skein_flash_written_bytes_total", node->env.disk->bytes_written,
                      "Bytes written to the data directory.");
     sk_metric_single(out, "skein_flash_syncs_total", node->env.disk->syncs, "Syncs in the data directory.");
-    sk_wear_forecast forecast = sk_wear_predict(&node->wear, &node->env);
+    sk_wear_forecast forecast = sk_wear_predict(&node->engines.wear, &node->env);
     if (forecast.known)
         sk_metric_single(out, "skein_flash_daily_bytes", forecast.daily_bytes,
                          "Bytes written per day at the recent rate.");
     if (forecast.life)
         sk_metric_single(out, "skein_flash_life_seconds", forecast.life,
                          "How long flash-endurance lasts at the recent rate.");
+    if (!forecast.advised_delay) return;
+    sk_metric_single(out, "skein_flash_advised_delay_seconds", forecast.advised_delay,
+                     "The commit-delay with which it would last ten years, or as long as a delay can make it.");
+    sk_metric_single(out, "skein_flash_advised_life_seconds", forecast.advised_life,
+                     "How long it would last with that delay.");
 }
 
 static void write_scrub(const sk_scrub_counts *counts, sk_buffer *out)

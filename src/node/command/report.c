@@ -106,11 +106,14 @@ static void write_resources(sk_node *node, sk_buffer *out)
     sk_json_number(out, "data_bytes", use.data);
     sk_json_number(out, "buffer_bytes", use.clients + use.requests + use.peers);
 
-    sk_wear_forecast forecast = sk_wear_predict(&node->wear, env);
+    sk_wear_forecast forecast = sk_wear_predict(&node->engines.wear, env);
     sk_json_number(out, "fsync_us", sk_wal_stats_of(node->engines.wal).sync_last / SK_US);
     sk_json_number(out, "written_bytes", env->disk->bytes_written);
     if (forecast.known) sk_json_number(out, "daily_bytes", forecast.daily_bytes);
     if (forecast.life) sk_json_number(out, "flash_life_ms", forecast.life / SK_MS);
+    if (!forecast.advised_delay) return;
+    sk_json_number(out, "flash_advised_delay_ms", forecast.advised_delay / SK_MS);
+    sk_json_number(out, "flash_advised_life_ms", forecast.advised_life / SK_MS);
 }
 
 static void write_slow_commands(const sk_node *node, sk_buffer *out)

@@ -169,6 +169,7 @@ static bool is_yes_or_no(sk_slice word)
 static const char *option_name(sk_node_call *call, const sk_protocol *protocol, sk_slice name)
 {
     const sk_space_kind *kind = sk_space_kind_of(protocol);
+    if (!protocol->byzantine && sk_slice_equal_nocase(name, SK_OPTION_DELAY)) return SK_OPTION_DELAY;
     for (const char *const *known = protocol->options ? protocol->options : kind->options; *known; known++) {
         if (sk_slice_equal_nocase(name, *known)) return *known;
     }
@@ -198,6 +199,10 @@ static bool read_options(sk_node_call *call, const sk_protocol *protocol, argume
         const char *known = compress ? SK_OPTION_COMPRESS : option_name(call, protocol, name);
         if (!known) return false;
         out->own_options |= !compress;
+        if (!strcmp(known, SK_OPTION_DELAY) && !sk_space_delay_parse(value, &(sk_ns){0})) {
+            sk_reply_error(&call->reply, "ERR OPTION commit-delay is 0, 1ms to 100ms, or default for each node's own");
+            return false;
+        }
         if (!strcmp(known, SK_OPTION_POLICY)) out->what |= SK_ALTER_POLICY;
         kept[count++] = sk_slice_text(known);
         kept[count++] = value;
@@ -240,7 +245,8 @@ static bool options_ok(sk_node_call *call, const sk_protocol *protocol, argument
     if (protocol->options)
         return protocol_accepts(call, protocol, sk_buffer_slice(all), sk_buffer_slice(given), !space);
     sk_buffer why = {0};
-    bool good = sk_space_kind_of(protocol)->options_ok(sk_buffer_slice(all), sk_buffer_slice(given), !space, &why);
+    const sk_space_kind *kind = sk_space_kind_of(protocol);
+    bool good = !kind->options_ok || kind->options_ok(sk_buffer_slice(all), sk_buffer_slice(given), !space, &why);
     if (!good) sk_reply_errorf(&call->reply, "ERR %.*s", (int)why.size, (const char *)why.data);
     sk_buffer_deinit(&why);
     return good;
@@ -366,6 +372,9 @@ bool sk_request_sets_policy(const sk_command *row, const sk_request *request)
         if (!config && is_yes_or_no(request->argv[i + 1]) &&
             (sk_slice_equal_nocase(request->argv[i], "mqtt") ||
              sk_slice_equal_nocase(request->argv[i], SK_OPTION_COMPRESS)))
+            return true;
+        if (!config && sk_slice_equal_nocase(request->argv[i], SK_OPTION_DELAY) &&
+            sk_space_delay_parse(request->argv[i + 1], &(sk_ns){0}))
             return true;
         enum sk_eviction_policy policy;
         if (sk_slice_equal_nocase(request->argv[i], config ? "maxmemory-policy" : SK_OPTION_POLICY) &&

@@ -17,6 +17,7 @@ void sk_engine_durability_init(sk_engine *engine)
 {
     sk_ring_init(&engine->marks, sizeof(durability_mark));
     sk_list_init(&engine->marked);
+    engine->commit_delay = SK_NEVER;
 }
 
 static void log_grew(sk_engines *engines, size_t bytes, sk_ns within)
@@ -31,7 +32,17 @@ static void log_grew(sk_engines *engines, size_t bytes, sk_ns within)
 static sk_ns may_wait(const sk_engine *engine, enum sk_record_kind kind)
 {
     if (sk_engine_answers_early(engine)) return engine->sync_within;
-    return sk_record_is_entry(kind) ? engine->env->config.commit_delay : 0;
+    if (!sk_record_is_entry(kind)) return 0;
+    return engine->commit_delay == SK_NEVER ? engine->env->config.commit_delay : engine->commit_delay;
+}
+
+// `least`: how long it may wait whatever the delay.
+static void tell_wear(sk_engine *engine, enum sk_record_kind kind, size_t size, sk_ns least)
+{
+    if (!engine->env->config.flash_endurance) return;
+    bool follows = sk_record_is_entry(kind) && engine->commit_delay == SK_NEVER && !sk_engine_answers_early(engine);
+    sk_ns within = follows ? 0 : may_wait(engine, kind);
+    sk_wear_record(&engine->all->wear, engine->env, size, within > least ? within : least, follows);
 }
 
 void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
@@ -55,6 +66,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     // With a durability window, that decides.
     bool unhurried = engine->durability == SK_DURABILITY_ALWAYS && engine->all->unsynced < UNHURRIED_MAX;
     if (unhurried && within < effect->persist.within) within = effect->persist.within;
+    tell_wear(engine, record.kind, record.payload.size, unhurried ? effect->persist.within : 0);
     log_grew(engine->all, effect->persist.record.payload.size, within);
     if (!within && sk_record_is_entry(record.kind)) sk_gather_add(&engine->all->gather, engine->env->now);
     else if (!within) engine->all->gather.hurried = true;
@@ -87,7 +99,9 @@ void sk_engine_set_durability(sk_engine *engine, enum sk_durability durability, 
 
 void sk_engine_ask_sync(sk_engine *engine)
 {
-    if (engine->marks.count) log_grew(engine->all, 0, may_wait(engine, SK_RECORD_ENTRY));
+    if (!engine->marks.count) return;
+    tell_wear(engine, SK_RECORD_ENTRY, 0, 0);
+    log_grew(engine->all, 0, may_wait(engine, SK_RECORD_ENTRY));
 }
 
 // The oldest unsynced record is a window old, or too much is unsynced.

@@ -16,6 +16,7 @@
 #include "node/engine/backlog.h"
 #include "node/engine/gather.h"
 #include "node/engine/meter.h"
+#include "node/observe/wear.h"
 #include "node/pending/pending.h"
 #include "node/space/batch.h"
 #include "node/space/calls.h"
@@ -38,6 +39,7 @@ typedef struct sk_engines {
     sk_list spare_read_groups;
     sk_tracer *tracer;           // NULL: tracing is off
     sk_durations commits, syncs; // for metrics
+    sk_wear wear;
 
     // The write-ahead log.
     sk_wal *wal;
@@ -116,6 +118,7 @@ typedef struct sk_engine {
     // durability.h
     enum sk_durability durability;
     uint32_t durability_ms;
+    sk_ns commit_delay;        // SK_NEVER: the node's
     sk_ns window, sync_within; // 0: sync at once
     sk_ring marks;             // records that are not durable yet
     sk_list marked;            // in all->marked while there are any

@@ -22,6 +22,7 @@ static void on_durable(sk_wal_owner *owner, uint64_t sequence)
     sk_durations_add(&engines->syncs, sk_wal_stats_of(engines->wal).sync_last);
     if (engines->tracer) sk_tracer_durable(engines->tracer, sequence);
     time_sync(engines);
+    sk_wear_synced(&engines->wear, sk_wal_stats_of(engines->wal).batch_bytes);
     sk_gather_synced(&engines->gather, engines->env->now);
     sk_list some;
     sk_list_init(&some);

@@ -45,6 +45,7 @@ function factsOf(report, trend) {
     ["Last disk sync", latency(report.fsync_us)],
     ["Flash writes", flash],
     "flash_life_ms" in report && ["Flash life at that rate", duration(report.flash_life_ms).replace(/^100\sy/, "over $&")],
+    "flash_advised_delay_ms" in report && [`With commit-delay ${report.flash_advised_delay_ms}ms`, duration(report.flash_advised_life_ms)],
     "battery" in report && ["Battery", `${Math.round(report.battery / 10)} %`, report.charging ? "charging" : report.energy !== "normal" && report.energy],
   ].filter(Boolean);
 }
