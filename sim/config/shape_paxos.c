@@ -7,4 +7,5 @@ void sim_shape_paxos(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *gi
     // A tombstone rests for an idle heartbeat. Some must go while the storm lasts.
     if (sk_prng_chance(&prng, 1, 3)) swarm->timing.heartbeat_idle = swarm->timing.heartbeat_active;
     if (!given->nodes && sk_prng_chance(&prng, 1, 12)) swarm->node_count = (uint32_t)sk_prng_between(&prng, 4, 5);
+    if (sk_prng_chance(&prng, 1, 4)) swarm->value_size_max = 1500; // they differ little, and travel as patches
 }
