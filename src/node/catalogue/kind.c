@@ -12,8 +12,8 @@ static sk_machine *open_keyspace(sk_node_id node, sk_slice options)
     return sk_keyspace_open(&(sk_keyspace_limits){0});
 }
 
-static const char *const no_options[] = {NULL};
-static const char *const keyspace_options[] = {SK_OPTION_POLICY, NULL};
+static const char *const register_options[] = {SK_OPTION_DELAY, NULL};
+static const char *const keyspace_options[] = {SK_OPTION_POLICY, SK_OPTION_DELAY, NULL};
 
 bool sk_space_options_policy(sk_slice encoded, enum sk_eviction_policy *out)
 {
@@ -62,7 +62,7 @@ static const sk_space_kind register_kind = {
     .open = open_registers,
     .facts = sk_registers_facts,
     .set_memory_max = sk_registers_set_memory_max,
-    .options = no_options,
+    .options = register_options,
     .options_help = "has the options memory-max and " SK_OPTION_DELAY,
 };
 
@@ -70,7 +70,8 @@ static const sk_space_kind register_kind = {
 
 static const uint64_t drift_max_ms = 500; // of stamps; decides no outcome (clock/hlc.h)
 
-static const char *const mergespace_options[] = {"register", "counter", "conflict", "rule", "mqtt", NULL};
+static const char *const mergespace_options[] = {"register", "counter",       "conflict", "rule",
+                                                 "mqtt",     SK_OPTION_DELAY, NULL};
 static const char mergespace_options_help[] =
     "has the options register (lww or mv), counter (pn or g), conflict (last-writer, "
     "merge or custom), rule, mqtt (yes or no), memory-max and " SK_OPTION_DELAY;

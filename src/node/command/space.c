@@ -169,7 +169,6 @@ static bool is_yes_or_no(sk_slice word)
 static const char *option_name(sk_node_call *call, const sk_protocol *protocol, sk_slice name)
 {
     const sk_space_kind *kind = sk_space_kind_of(protocol);
-    if (!protocol->byzantine && sk_slice_equal_nocase(name, SK_OPTION_DELAY)) return SK_OPTION_DELAY;
     for (const char *const *known = protocol->options ? protocol->options : kind->options; *known; known++) {
         if (sk_slice_equal_nocase(name, *known)) return *known;
     }

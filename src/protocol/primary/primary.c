@@ -346,8 +346,8 @@ static sk_replica_detail detail(const sk_replica *base)
     return (sk_replica_detail){.durable = replica->log.durable, .epoch_start = replica->start};
 }
 
-static const char *const options[] = {"nodes",   "replication",   "min-copies", "max-lag", "failover",
-                                      "primary", "force-primary", "timeout-ms", NULL};
+static const char *const options[] = {"nodes",   "replication",   "min-copies", "max-lag",      "failover",
+                                      "primary", "force-primary", "timeout-ms", "commit-delay", NULL};
 
 static const sk_protocol_variant variants[] = {
     {.words = "option replication sync option nodes", .nodes = 2},
