@@ -80,7 +80,7 @@ static void unpacked_collections_mean_the_same(void **state)
                 run(fresh, clock_ms, "key", "", &simple, NULL);
                 fresh->ops->close(fresh);
                 assert_true(sk_slice_equal(sk_buffer_slice(&reply), sk_buffer_slice(&wanted)));
-                too_large += memmem(reply.data, reply.size, "at most 65536", 13) != NULL;
+                too_large += reply.size && memmem(reply.data, reply.size, "at most 65536", 13);
             }
             run(machine, clock_ms, "key", "", &value, NULL);
             assert_true(sk_slice_equal(sk_buffer_slice(&value.bytes), sk_buffer_slice(&simple.bytes)));
