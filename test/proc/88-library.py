@@ -189,6 +189,12 @@ def bad_servers():
         gives(db.call("INCR", "a"), NOT_APPLIED)
 
 
+def moving():
+    stopping = Proxy(None, lambda request: b"+OK\r\n" + b">4\r\n+MOVING\r\n:1\r\n:30\r\n_\r\n" * (b"PING" in request))
+    with connect(stopping.port, Proxy(None, lambda request: b"+other\r\n").port) as db:
+        wait_for("a node that says that it will stop is left", lambda: db.ask("PING") == b"other")
+
+
 def secure():
     with Site() as site:
         site.start_all("--tls-on-loopback", "yes")
@@ -217,6 +223,7 @@ def main():
         signals = {signal.SIGPIPE, signal.SIGCHLD}
         signal.pthread_sigmask(signal.SIG_BLOCK, signals)
         bad_servers()
+        moving()
         gives(start_node(installed.folder / "bad", "--port", "x")[0], REFUSED, "port")
         result, node = start_node(installed.folder / "node", "--port", 0, "--http-port", "off", "--log-level", "error")
         gives(result, OK)
