@@ -81,7 +81,7 @@ static size_t send_some(sk_channel *channel, const char *bytes, size_t size)
 {
     do {
         ssize_t sent = send(channel->socket, bytes, size, MSG_NOSIGNAL | MSG_DONTWAIT);
-        if (sent > 0) return (size_t)sent;
+        if (sent >= 0) return (size_t)sent;
         channel->error = errno;
     } while ((errno == EAGAIN || errno == EINTR) && wait_for(channel, POLLOUT));
     return 0;
