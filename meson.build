@@ -168,7 +168,7 @@ cli_dep = declare_dependency(link_with: cli, include_directories: include, depen
 skein = executable('skein', cli_main, install: true, include_directories: include, dependencies: cli_dep)
 # The load generator over other systems' wires, for script/bench compare.
 if not get_option('fuzz')
-    executable('bench-peers', 'bench/peers.c', 'bench/load_etcd.c', 'bench/load_nats.c', 'bench/load_zookeeper.c',
+    executable('bench-peers', 'bench/peers.c', 'bench/load_etcd.c', 'bench/load_memcached.c', 'bench/load_nats.c', 'bench/load_zookeeper.c',
                build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
     executable('bench-mqtt', 'bench/mqtt.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
     executable('bench-forecast', 'bench/forecast.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)

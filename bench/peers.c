@@ -1,4 +1,4 @@
-// Drives etcd, ZooKeeper or NATS JetStream as `skein bench` drives a RESP server: the same loop, flags and report.
+// Drives etcd, ZooKeeper, NATS JetStream or memcached as `skein bench` drives a RESP server: the same loop, flags and report.
 //
 //   build/bench-peers etcd --addr 127.0.0.1:2379 --connections 16 --pipeline 16 --fill --json
 #include <stdio.h>
@@ -11,7 +11,10 @@
 static const struct {
     const char *name;
     const sk_load_wire *wire;
-} peers[] = {{"etcd", &bench_wire_etcd}, {"zookeeper", &bench_wire_zookeeper}, {"nats", &bench_wire_nats}};
+} peers[] = {{"etcd", &bench_wire_etcd},
+             {"zookeeper", &bench_wire_zookeeper},
+             {"nats", &bench_wire_nats},
+             {"memcached", &bench_wire_memcached}};
 
 enum { PEER_COUNT = sizeof peers / sizeof *peers };
 
@@ -31,6 +34,6 @@ int main(int argc, char **argv)
     for (size_t i = 0; argc > 1 && i < PEER_COUNT; i++) {
         if (strcmp(argv[1], peers[i].name) == 0) return run(peers[i].wire, argc - 2, argv + 2);
     }
-    fputs("usage: bench-peers etcd|zookeeper|nats FLAG...   (the flags of skein bench)\n", stderr);
+    fputs("usage: bench-peers etcd|zookeeper|nats|memcached FLAG...   (the flags of skein bench)\n", stderr);
     return SK_EXIT_USAGE;
 }

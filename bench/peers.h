@@ -11,6 +11,8 @@ extern const sk_load_wire bench_wire_zookeeper;
 // JetStream: publishes to kv.KEY of the stream KV, each awaiting its acknowledgement; reads are direct gets of a
 // subject's last message.
 extern const sk_load_wire bench_wire_nats;
+// memcached's text protocol: set and get.
+extern const sk_load_wire bench_wire_memcached;
 // gRPC Put and Range (linearizable) over HTTP/2, `pipeline` calls under way on each connection. A call's bytes times
 // `pipeline` must stay below BENCH_ETCD_BYTES_MAX, so that the flow control of HTTP/2 (64 KiB a connection) never holds
 // one back.

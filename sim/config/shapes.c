@@ -9,6 +9,7 @@ static const struct {
     {"paxos", sim_shape_paxos},
     {"primary", sim_shape_primary},
     {"pbft", sim_shape_pbft},
+    {"cache", sim_shape_cache},
     {NULL, NULL},
 };
 

@@ -12,5 +12,6 @@ void sim_shape_for_protocol(sim_swarm *swarm, sk_prng prng, const sim_swarm_opti
 void sim_shape_paxos(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 void sim_shape_pbft(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
+void sim_shape_cache(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "check/linear.h"
+#include "sim/history/cached.h"
 #include "sim/history/request.h"
 #include "sim/history/transaction.h"
 
@@ -208,6 +209,7 @@ bool sim_judge(const sim_history *history, const sim_keys *keys, uint32_t index,
                sim_judge_counts *counted, char *problem, size_t size)
 {
     counted->keys++;
+    if (swarm->protocol->kind == SK_KIND_CACHE) return sim_history_check_cached(history, index, problem, size);
     return check_kind(history, keys, index, swarm, problem, size) &&
            sim_judge_search(history, keys, index, counted, problem, size);
 }

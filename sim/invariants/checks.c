@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "sim/invariants/cache.h"
 #include "sim/invariants/copies.h"
 #include "sim/invariants/merging.h"
 #include "sim/invariants/scrub.h"
@@ -289,6 +290,7 @@ void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
     size_t count = sk_node_space_count(computer->node);
     for (size_t i = 0; i < count; i++) look_at(checks, computer, i);
     sim_scrub_check(computer);
+    if (checks->world->swarm.protocol->kind == SK_KIND_CACHE) sim_cache_check(checks->world, computer);
     if (checks->world->merging) sim_merging_look(checks->world->merging, computer);
 #ifdef SK_VERIFY
     sk_node_check(computer->node);
@@ -492,6 +494,8 @@ bool sim_checks_led(const sim_checks *checks, char *why, size_t size)
         for (size_t i = 0; i < count; i++) {
             sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
             if (facts.id >= SPACES_MAX || facts.protocol->mergeable) continue;
+            if (facts.protocol->kind == SK_KIND_CACHE)
+                continue; // no leader and no log: its clients prove that it works
             any = true;
             if (!spaces[facts.id]) spaces[facts.id] = LEADERLESS;
             if (facts.status.role != SK_ROLE_LEADER) continue;

@@ -88,6 +88,8 @@ static void try_candidate(advice *all, const sk_protocol *protocol, sk_protocol_
     write_words(&one->words, all, protocol, variant, session, all->setup->numbers);
     if (protocol->byzantine)
         one->trial = (sim_trial){.problem = "choose it if, and only if, the nodes' owners distrust each other"};
+    else if (protocol->kind == SK_KIND_CACHE)
+        one->trial = (sim_trial){.problem = "choose it only for data that can be made again"};
     else one->trial = sim_trial_run(all->setup, sk_buffer_slice(&create));
     sk_buffer_deinit(&create);
     abbreviate(one);

@@ -18,7 +18,7 @@ static uint64_t some_protocol(const sim_workload_draw *draw)
     bool own = draw->swarm->protocol->per_key && sk_prng_chance(draw->prng, 3, 4);
     size_t found[16], count = 0;
     for (size_t i = 0; i < sk_protocol_count(); i++) {
-        if (own ? sk_protocol_at(i)->per_key : !sk_protocol_at(i)->created_only) found[count++] = i;
+        if (own ? sk_protocol_at(i)->kind == SK_KIND_REGISTERS : !sk_protocol_at(i)->created_only) found[count++] = i;
     }
     return found[sk_prng_below(draw->prng, count)];
 }

@@ -3,6 +3,8 @@
 sim_operation sim_workload_register(const sim_workload_draw *draw)
 {
     uint32_t key = draw->keys->current[SIM_KEY_REGISTER][draw->slot];
+    if (!draw->read && draw->swarm->protocol->kind == SK_KIND_CACHE && sk_prng_chance(draw->prng, 1, 4))
+        return (sim_operation){.kind = SIM_OPERATION_FORGET, .key = key};
     return (sim_operation){.kind = draw->read ? SIM_OPERATION_GET : SIM_OPERATION_SET, .key = key};
 }
 

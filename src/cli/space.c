@@ -184,6 +184,7 @@ const sk_verb sk_verb_space = {
             "  create NAME prefix P protocol raft [number N] [durability always] [reads linearizable|session|local]\n"
             "                       [option memory-max 64mb] [option memory-policy allkeys-lru]\n"
             "  create NAME prefix P protocol paxos [option memory-max 64mb]\n"
+            "  create NAME prefix P protocol cache [option replicas 2 memory-max 64mb]\n"
             "  create NAME prefix P protocol pbft|chain option members LIST signatures LIST    (see skein help trust)\n"
             "  create NAME prefix P protocol primary option nodes 1,2 [replication sync|semi-sync|async]\n"
             "                       [min-copies N] [max-lag N] [failover automatic|manual] [primary NODE]\n"

@@ -149,10 +149,41 @@ typedef struct sk_register_ops {
     void (*clear)(sk_machine *machine);
 } sk_register_ops;
 
+// What a command means to a cache.
+typedef struct sk_cache_command {
+    enum { SK_CACHE_ONE_KEY, SK_CACHE_SEVERAL_KEYS, SK_CACHE_ALL_KEYS } scope; // all: it empties the space
+    sk_slice key;                                                              // the one, borrowed from the command
+    bool writes;
+} sk_cache_command;
+
+// The calls of a replica that holds some of the keys, and may forget any. Such a machine has no apply, and its images
+// are empty. The context's clock is the node's own.
+typedef struct sk_cache_ops {
+    // Returns NULL, or the error reply that refuses the command.
+    const char *(*admit)(const sk_machine *machine, sk_slice command, sk_cache_command *out);
+    // Appends a command of several keys as varint-sized commands of one key each, and returns their number. join makes
+    // its reply of theirs.
+    size_t (*split)(sk_slice command, sk_buffer *parts);
+    void (*join)(sk_slice command, const sk_buffer *replies, sk_buffer *reply);
+
+    // Both append one reply. miss runs a read as if its key were absent.
+    void (*run)(sk_machine *machine, const sk_command_context *context, const sk_cache_command *what, sk_slice command,
+                sk_buffer *reply);
+    void (*miss)(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply);
+    bool (*has)(sk_machine *machine, const sk_command_context *context, sk_slice key);
+
+    // A key's value and time to live as bytes; none if it is absent. Whatever unpack cannot store removes the key.
+    void (*pack)(sk_machine *machine, const sk_command_context *context, sk_slice key, sk_buffer *out);
+    void (*unpack)(sk_machine *machine, const sk_command_context *context, sk_slice key, sk_slice bytes);
+    bool (*next)(const sk_machine *machine, sk_slice from, sk_slice *key); // the first key >= from, borrowed
+    void (*clear)(sk_machine *machine);
+} sk_cache_ops;
+
 struct sk_machine {
     const sk_machine_ops *ops;
     const sk_mergeable_ops *mergeable;
     const sk_register_ops *registers;
+    const sk_cache_ops *cache;
     sk_buffer *notices; // set by the owner: where apply and advance report changes and messages; NULL: nowhere
     // Statistics; not replicated.
     uint64_t work;         // units used by all commands and jobs

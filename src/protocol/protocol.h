@@ -131,6 +131,9 @@ enum sk_event_kind {
     SK_EVENT_TRANSFER, // hand leadership over; ignored unless this replica leads an ordered space
     SK_EVENT_POLICY,
     SK_EVENT_OPTIONS, // the catalogue has changed; only for a protocol whose row has options
+    // The end of SK_EFFECT_CONFIRM. If `confirmed`, this directory holds its seat, and the options last told are at
+    // least as new as any that were committed before the effect.
+    SK_EVENT_CONFIRMED,
 };
 
 typedef struct sk_event {
@@ -205,6 +208,7 @@ typedef struct sk_event {
         } transfer;
         sk_policy policy;
         sk_space_options options;
+        bool confirmed;
     };
 } sk_event;
 
@@ -222,6 +226,7 @@ enum sk_effect_kind {
     SK_EFFECT_ALTER,
     SK_EFFECT_STATUS,
     SK_EFFECT_ANSWER,
+    SK_EFFECT_CONFIRM, // asks whether the space's options are the newest; one at a time
 };
 
 enum sk_send_class {
@@ -428,6 +433,12 @@ typedef struct sk_replica_detail {
     uint64_t partial_merges; // pieces of peers' states that became readable before its version vector covered them
 } sk_replica_detail;
 
+// What a cache's replica would do with a key of its own accord.
+typedef struct sk_key_rights {
+    uint64_t epoch;
+    bool reads, writes;
+} sk_key_rights;
+
 // One way to set up a space, for `skein space advise` and `script/bench spaces` to compare.
 typedef struct sk_protocol_variant {
     const char *words; // for SPACE CREATE, after the protocol's name
@@ -441,6 +452,7 @@ enum sk_machine_kind {
     SK_KIND_KEYS,      // commands are applied in one order
     SK_KIND_MERGEABLE, // sk_mergeable_ops
     SK_KIND_REGISTERS, // sk_register_ops
+    SK_KIND_CACHE,     // sk_cache_ops
 };
 
 // Why a space of a protocol cannot do something, as parts of error replies. NULL: it can.
@@ -535,6 +547,7 @@ typedef struct sk_protocol {
     // Aborts if an invariant does not hold (verify builds run it after every step).
     void (*check)(const sk_replica *replica);
     sk_replica_detail (*detail)(const sk_replica *replica);
+    sk_key_rights (*rights)(const sk_replica *replica, sk_ns now, sk_slice key); // SK_KIND_CACHE, for checks
     // Appends a short description of a message, or nothing if it is malformed. May be NULL.
     sk_message_facts (*describe)(sk_slice message, sk_buffer *text);
 } sk_protocol;

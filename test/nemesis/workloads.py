@@ -664,6 +664,45 @@ class ByRow(Register):
         return [event for at, event in enumerate(history) if event["f"] != "read" or (self.settled and at >= self.settled)]
 
 
+class Cache(Register):
+    """SET, DEL and GET in a cache space. A read may miss, but never gives a value that was replaced before it began."""
+    model = None
+    width = 8
+    space = ("PROTOCOL", "cache", "OPTION", "lease-ms", "400")
+
+    def step(self, client):
+        key, lot = self.keys.choose(client.rng), client.rng.random()
+        if lot < 0.7:
+            return self.read(client, key)
+        value = self.unique()
+        return client.operate("write", key, value, ("SET", key, value) if lot < 0.93 else ("DEL", key))
+
+    def judge(self, directory):
+        began, writes = {}, {}  # positions in the history
+        replaced = {}  # by key: when the latest acknowledged write began. What had taken place before that is stale
+        hits = 0
+        for at, event in enumerate(self.history):
+            key, value = event["key"], event["value"]
+            if event["type"] == "invoke":
+                began[event["process"]] = at, replaced.get(key, -1)
+                if event["f"] == "write":
+                    writes[key, value] = len(self.history)
+            elif event["f"] == "write" and event["type"] == "ok":
+                writes[key, value] = min(writes[key, value], at)
+                replaced[key] = max(replaced.get(key, -1), began[event["process"]][0])
+            elif event["f"] == "write" and event["type"] == "fail":
+                if writes.pop((key, value)) < at:
+                    self.problem(f"{value} of {key} was read, and then its write was refused")
+            elif event["type"] == "ok" and value is not None:
+                hits += 1
+                if writes.get((key, value), -2) < began[event["process"]][1]:
+                    self.problem(f"event {at} read {value} of {key}, which is {'stale' if (key, value) in writes else 'not written'}")
+                else:
+                    writes[key, value] = min(writes[key, value], at)
+        self.write_history(directory)
+        return super().judge(directory) if hits or self.problems else ("unknown", "no read was a hit")
+
+
 def by_row():
     """A workload for each protocol, under its name."""
     with open(os.path.join(ROOT, "src", "protocol", "protocols.def")) as file:
@@ -672,7 +711,7 @@ def by_row():
             for name in names if name != "chain"}  # its writes take longer than a client here waits
 
 
-PROTOCOLS = by_row() | {"pbft": Pbft}  # its nodes need keys before they start
+PROTOCOLS = by_row() | {"pbft": Pbft, "cache": Cache}  # pbft's nodes need keys before they start
 ALL = {workload.__name__.lower(): workload for workload in (Register, Cas, Counter, Set, Append, Expiry, Multi, Lock, Order, Big)}
 ALL |= {"paxos-cas": PaxosCas, "paxos-counter": PaxosCounter, "paxos-expiry": PaxosExpiry}
 ALL |= {"primary-sync": PrimarySync, "primary-semi": PrimarySemi}

@@ -25,6 +25,7 @@ EXAMPLES = {  # by the first word of the row
     "blocking": ["BLPOP empty 0.01", "FEED START; XREAD STREAMS __feed__ 0"],
     "pub/sub": ["PUBLISH c m"],
 }
+EXCEPTIONS = {"streams": "XADD", "locks": "LOCK", "MSET": "MSET"}  # by the last word of a cell
 
 
 def accepts(nodes, space, example):
@@ -47,7 +48,8 @@ def table(nodes):
             for protocol in protocols:
                 for example in EXAMPLES[row[0][0]]:
                     found = accepts(nodes, "ledger" if protocol == "pbft" else protocol, example)
-                    check(found == cell[0], f"{example} in a {protocol} space: {found}, but the page says {cell[0]}")
+                    excepted = "except" in cell and example.startswith(EXCEPTIONS[cell[-1]])
+                    check((found == cell[0]) != excepted, f"{example} in a {protocol} space: {found}, but the page says {cell}")
 
 
 def shortest(command, syntax):
@@ -62,7 +64,7 @@ def reference(nodes):
     known = commands.commands()
     syntax = commands.syntaxes(known)
     wrong = []
-    for protocol in "pbft", "paxos", "crdt":
+    for protocol in "pbft", "paxos", "crdt", "cache":
         number = fields(nodes.call(1, "SPACE", "INFO", "ledger" if protocol == "pbft" else protocol))["number"]
         with Resp(nodes.port(1), 60) as client:
             client.call("SELECT", number)
@@ -117,7 +119,7 @@ def troubles(nodes):
 def main():
     with Owners(4) as nodes:
         nodes.create()
-        for protocol in "raft", "paxos", "crdt", "causal":
+        for protocol in "raft", "paxos", "crdt", "causal", "cache":
             nodes.create_space(protocol, protocol)
         nodes.create_space("primary", "primary", "OPTION", "nodes", "1,2")
         nodes.create_space("elsewhere", "primary", "OPTION", "nodes", "3,2", "min-copies", 1)

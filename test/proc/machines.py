@@ -15,6 +15,7 @@ class Machine:
     def __init__(self, site, index):
         self.directory = os.path.join(site.folder, f"machine-{index}")
         self.port, self.host, self.peer_port = site.base + index, f"127.0.0.{index}", site.base + 100 + index
+        self.settings = site.settings
         self.process = None
         self.id = None
 
@@ -23,7 +24,8 @@ class Machine:
         return f"{self.host}:{self.peer_port}"
 
     def start(self, *words):
-        words = [SKEIND, "--dir", self.directory, "--port", self.port, "--peer-bind", self.host, "--peer-port", self.peer_port, *words]
+        words = [SKEIND, "--dir", self.directory, "--port", self.port, "--peer-bind", self.host, "--peer-port", self.peer_port,
+                 *self.settings, *words]
         with open(self.directory + ".log", "a") as log:
             self.process = subprocess.Popen(list(map(str, words)), stdin=subprocess.DEVNULL, stderr=log)
         return self
@@ -66,7 +68,8 @@ class Machine:
 
 
 class Site:
-    def __init__(self):
+    def __init__(self, settings=()):
+        self.settings = settings
         self.folder = tempfile.mkdtemp(prefix="skein-test.")
         self.base = free_base(MACHINES_MAX)
         self.all = []

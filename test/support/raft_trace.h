@@ -99,6 +99,7 @@ static void trace_effect(FILE *out, sk_node_id id, const sk_effect *e)
         break;
     case SK_EFFECT_ALTER:
     case SK_EFFECT_ANSWER:
+    case SK_EFFECT_CONFIRM:
     case SK_EFFECT_STATUS: fprintf(out, "status"); break;
     }
     fprintf(out, "\n");

@@ -27,7 +27,7 @@ connection stays open. Capitals are typed as they stand, `[ ]` is optional, `( |
 
 Raft and primary spaces take every command on data but `SIBLINGS`. The column *also in* names the other
 [spaces]({SPACES}) that take it; *crdt* stands for causal spaces too, and *pbft* for chain. A paxos space takes one key at a
-time and does not wait. Crdt and causal spaces refuse options that depend on the current value, such as `NX`. A dash marks a
+time and does not wait; a cache space also splits a few commands by key. Crdt and causal spaces refuse options that depend on the current value, such as `NX`. A dash marks a
 command about the node or the connection.
 """
 
@@ -102,6 +102,14 @@ def in_paxos(command: Command, syntax: str) -> bool:
     return command.family not in ("scripting", "uplink") and keys < 2 and "timeout" not in words
 
 
+def in_cache(command: Command, syntax: str) -> bool:
+    """As src/redis/cachespace/commands.c decides it."""
+    if "WHOLE_SPACE" in command.flags:
+        return command.name == "FLUSHDB"
+    plain = "string", "generic", "hash", "list", "set", "sorted-set", "bitmap", "hyperloglog", "geo", "server"
+    return in_paxos(command, syntax) and (not command.keyed or command.family in plain and not command.name.startswith("RESTORE"))
+
+
 def spaces(command: Command, syntax: str) -> str:
     if len(command.functions) < 2 or command.name in ("MQTT HELP", "DEVICE HELP"):
         return "–"
@@ -114,7 +122,7 @@ def spaces(command: Command, syntax: str) -> str:
     if command.name == "SIBLINGS":
         return "crdt only"
     takes = {"pbft": command.family != "scripting", "paxos": command.family != "timeseries" and in_paxos(command, syntax),
-             "crdt": command.functions[1] != "sk_merge_none"}
+             "crdt": command.functions[1] != "sk_merge_none", "cache": command.family != "timeseries" and in_cache(command, syntax)}
     return ", ".join(name for name in takes if takes[name]) or "none"
 
 

@@ -22,6 +22,8 @@ CAPABILITIES = {
     "docs/operating/topology.md",
     "docs/operating/compression.md",
     "docs/internals/quantum.md",
+    "docs/internals/cache.md",
+    "docs/using/cache.md",
     "docs/using/chain.md",
     "docs/using/devices.md",
     "docs/using/from-mosquitto.md",

@@ -1,6 +1,7 @@
 #include "node/catalogue/kind.h"
 
 #include <stdio.h>
+#include "redis/cachespace/cachespace.h"
 #include "redis/command.h"
 #include "redis/mergespace/mergespace.h"
 #include "redis/registers/registers.h"
@@ -64,6 +65,31 @@ static const sk_space_kind register_kind = {
     .set_memory_max = sk_registers_set_memory_max,
     .options = register_options,
     .options_help = "has the options memory-max and " SK_OPTION_DELAY,
+};
+
+// ---- Caches. Their protocol checks the options ----
+
+static void set_cachespace_options(sk_machine *machine, sk_slice encoded)
+{
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    enum sk_eviction_policy policy;
+    (void)sk_space_options_policy(encoded, &policy);
+    sk_slice transactions = sk_space_option(sk_space_options_decode(encoded, words), "transactions");
+    sk_cachespace_set_options(machine, policy, sk_slice_equal_nocase(transactions, "split"));
+}
+
+static sk_machine *open_cachespace(sk_node_id node, sk_slice options)
+{
+    sk_machine *machine = sk_cachespace_open();
+    set_cachespace_options(machine, options);
+    return machine;
+}
+
+static const sk_space_kind cache_kind = {
+    .open = open_cachespace,
+    .facts = sk_cachespace_facts,
+    .set_memory_max = sk_cachespace_set_memory_max,
+    .set_options = set_cachespace_options,
 };
 
 // ---- Mergeable spaces ----
@@ -188,8 +214,10 @@ static const sk_space_kind mergeable_kind = {
 
 const sk_space_kind *sk_space_kind_of(const sk_protocol *protocol)
 {
-    static const sk_space_kind *const kinds[] = {
-        [SK_KIND_KEYS] = &ordered_kind, [SK_KIND_MERGEABLE] = &mergeable_kind, [SK_KIND_REGISTERS] = &register_kind};
+    static const sk_space_kind *const kinds[] = {[SK_KIND_KEYS] = &ordered_kind,
+                                                 [SK_KIND_MERGEABLE] = &mergeable_kind,
+                                                 [SK_KIND_REGISTERS] = &register_kind,
+                                                 [SK_KIND_CACHE] = &cache_kind};
     return kinds[protocol->kind];
 }
 

@@ -285,7 +285,7 @@ static bool add_request(entry *made, sk_space *space, const sk_request *request,
     if (made->plan) return sk_plan_add(made->plan, space, request, one->space ? &one->ticket : NULL, reply);
     sk_key key = {0};
     uint64_t key_hash = 0;
-    if (space->protocol->per_key && sk_request_next_key(request, &key))
+    if (space->protocol->kind == SK_KIND_REGISTERS && sk_request_next_key(request, &key))
         key_hash = sk_hash64(0, request->argv[key.at].data, request->argv[key.at].size);
     made->needs_plan = made->space && (space != made->space || key_hash != made->key_hash);
     made->key_hash = key_hash;

@@ -111,6 +111,11 @@ typedef struct sk_engine {
     sk_buffer envelope; // scratch
     uint64_t refused;   // the last submit that the replica refused
 
+    // confirm.h
+    sk_future confirmation;
+    sk_list confirmed; // holds it once it is resolved
+    bool confirming;
+
     // The version of the users that this node, as leader, has last put into the log (space/rights.h).
     uint32_t users_version;
     uint64_t users_epoch;

@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/engine/byzantine.h"
+#include "node/engine/confirm.h"
 #include "node/engine/durability.h"
 #include "node/engine/log.h"
 #include "node/engine/relog.h"
@@ -128,7 +129,8 @@ void sk_engine_open_replica(sk_engine *engine, bool first_choice)
                       .seed = sk_prng_next(&engine->env->prng),
                       .limits = engine->env->config.limits,
                       .timing = engine->env->config.timing,
-                      .lease = space->id == SK_SPACE_DEFAULT ? engine->env->config.lease : (sk_lease){0},
+                      .lease = {.length = space->id == SK_SPACE_DEFAULT ? engine->env->config.lease.length : 0,
+                                .drift_ppm = engine->env->config.lease.drift_ppm},
                       .options = known_options(engine, words),
                       .first_choice = first_choice,
                       .recovery = {.snapshot_position = engine->snapshot.position,
@@ -163,6 +165,7 @@ void sk_engine_abort(sk_engine *engine)
 
 bool sk_engine_is_quiet(const sk_engine *engine)
 {
+    if (sk_confirm_is_asking(engine)) return false;
     return !engine->job.writer && !engine->relog && sk_transfers_quiet(engine) && sk_list_empty(&engine->fetches);
 }
 
@@ -181,6 +184,7 @@ void sk_engine_close(sk_engine *engine)
     sk_ring_deinit(&engine->marks);
     sk_list_remove(&engine->marked);
     sk_buffer_deinit(&engine->envelope);
+    sk_buffer_deinit(&engine->confirmation.reply);
     sk_buffer_deinit(&engine->seats);
     sk_pending_deinit(&engine->pending);
     sk_space_deinit(space);

@@ -5,6 +5,7 @@
 #include "base/prefetch.h"
 #include "node/engine/answers.h"
 #include "node/engine/byzantine.h"
+#include "node/engine/confirm.h"
 #include "node/engine/durability.h"
 #include "node/engine/offer.h"
 #include "node/members/wall.h"
@@ -305,6 +306,7 @@ static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envel
     case SK_EFFECT_ALTER: on_alter(engine, effect); break;
     case SK_EFFECT_STATUS: on_status(engine); break;
     case SK_EFFECT_ANSWER: on_answer(engine, effect); break;
+    case SK_EFFECT_CONFIRM: sk_confirm_ask(engine); break;
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "node/engine/answers.h"
 #include "node/engine/byzantine.h"
+#include "node/engine/confirm.h"
 #include "node/engine/durability.h"
 #include "node/engine/log.h"
 #include "node/engine/relog.h"
@@ -52,6 +53,9 @@ static void turn(sk_engine *engine)
     if (space->closing) return;
     sk_engine_catch_up(engine);
     if (engine->byzantine) turn_byzantine(engine);
+    bool confirmed;
+    if (sk_confirm_take(engine, &confirmed))
+        sk_engine_step(engine, (sk_event){.kind = SK_EVENT_CONFIRMED, .confirmed = confirmed});
     // Expiry comes before this turn's reads. The entry has no origin, so its number cannot clash with a client's.
     if (sk_space_clock_turn(&space->clock)) sk_engine_order(engine, &(sk_envelope){.number = 1});
     if (sk_proposals_turn(&engine->pending.proposals)) sk_engine_deliver(engine);
@@ -77,6 +81,7 @@ static sk_ns deadline(sk_engine *engine)
     sk_space *space = &engine->space;
     if (space->closing) return SK_NEVER;
     if (sk_answers_ready(engine) || engine->backlog.waiting.count || engine->backlog.partial) return engine->env->now;
+    if (sk_confirm_is_ready(engine)) return engine->env->now;
     if (space->scripts.waiting.count && sk_engine_is_settled(engine)) return engine->env->now;
     sk_ns at = space->protocol->deadline(space->replica);
     at = sk_earlier(at, sk_pending_deadline(&engine->pending));
@@ -147,7 +152,7 @@ sk_ns sk_engines_end_turn(sk_engines *engines, bool again)
     for (size_t i = 0; i < engines->active_count; i++) {
         sk_engine *engine = sk_engine_of(engines->active[i]);
         spaces->wake[engine->space.index] = again ? 0 : deadline(engine);
-        spaces->watched[engine->space.index] = engine->job.writer || !sk_transfers_quiet(engine);
+        spaces->watched[engine->space.index] = engine->job.writer || !sk_transfers_quiet(engine) || engine->confirming;
     }
     sk_ns at = sk_earlier(sk_engines_log_deadline(engines), sk_earlier(engines->unmark_at, engines->log_again_at));
     for (size_t i = 0; i < spaces->count; i++) at = sk_earlier(at, spaces->wake[i]);

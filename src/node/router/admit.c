@@ -96,7 +96,7 @@ static size_t growth_of(const sk_request *write)
 // Does it take the path of a write? Where each key is ordered by itself, reads of a key do too.
 static bool is_submitted(const sk_space *space, const sk_command *command)
 {
-    return space->protocol->per_key ? sk_registers_is_keyed(command) : command->flags & SK_COMMAND_WRITE;
+    return (command->flags & SK_COMMAND_WRITE) || (space->protocol->per_key && sk_registers_is_keyed(command));
 }
 
 // There, a listing first fetches what a majority holds. Once is enough for a whole SCAN.
@@ -185,6 +185,7 @@ bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request
     if (router->env->level < SK_LEVEL_3 && waits_for_level(space, client, &routed)) return false;
     // These run alone.
     bool sliced = (command->flags & SK_COMMAND_SLICED) || (!write && (space->status.remote || is_long(space, &routed)));
+    sliced |= (command->flags & SK_COMMAND_WHOLE_SPACE) && space->protocol->kind == SK_KIND_CACHE;
     bool quick = (command->flags & SK_COMMAND_FAST) && argc <= QUICK_ARGUMENTS_MAX;
     bool busy = client->slots.count > 0;
     if (busy && (client->exclusive || space->id != client->space || sliced)) return false;

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "redis/cachespace/cachespace.h"
 #include "redis/family/generic.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
@@ -57,10 +58,11 @@ static bool honoured(const sk_space *space, const sk_command *command, size_t ar
 {
     if (command->family[0] == 'l' && !strcmp(command->family, "ledger")) return suits_ledger(space, command, refusal);
     if (command->family[0] == 'r' && !strcmp(command->family, "rule")) return suits_rules(space, refusal);
-    if (space->protocol->kind != SK_KIND_REGISTERS) return true; // a mergeable machine decides for itself
-    const char *need = sk_command_has_key_patterns(command, argc, argv)
-                           ? "several keys in one step"
-                           : sk_registers_unsupported(&(sk_request){command, argc, argv});
+    bool cache = space->protocol->kind == SK_KIND_CACHE;
+    if (!cache && space->protocol->kind != SK_KIND_REGISTERS) return true; // a mergeable machine decides for itself
+    const char *need = sk_command_has_key_patterns(command, argc, argv) ? "several keys in one step"
+                       : cache ? sk_cachespace_unsupported(&(sk_request){command, argc, argv})
+                               : sk_registers_unsupported(&(sk_request){command, argc, argv});
     if (need) refuse_need(command, need, space, refusal);
     return !need;
 }

@@ -180,6 +180,7 @@ static void on_event(sk_causal_replica *causal, const sk_event *event)
     case SK_EVENT_MEMBERS: on_members(causal, &event->members); break;
     case SK_EVENT_TRANSFER:
     case SK_EVENT_OPTIONS:
+    case SK_EVENT_CONFIRMED:
     case SK_EVENT_POLICY:
     case SK_EVENT_WAITING:
     case SK_EVENT_RECORDS:

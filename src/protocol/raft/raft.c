@@ -343,6 +343,7 @@ static void on_event(sk_raft_replica *raft, const sk_event *event)
         sk_raft_peers_prune(raft);
         break;
     case SK_EVENT_TRANSFER: sk_raft_transfer_begin(raft, event->transfer.to, event->transfer.within); break;
+    case SK_EVENT_CONFIRMED:
     case SK_EVENT_OPTIONS: break;
     case SK_EVENT_POLICY:
         raft->policy = event->policy;
