@@ -213,7 +213,8 @@ static void on_receive(sk_cache_replica *cache, const sk_event *event)
         peer->owed_since = SK_NEVER;
     uint32_t life = (uint32_t)(peer->channel.theirs >> 32);
     if (life && life != peer->life) {
-        peer->restarted = peer->life && cache->view.width > 1 && sk_cache_nodes_have(&cache->view.nodes, peer->id);
+        peer->restarted = peer->life && cache->view.width > 1 && sk_cache_nodes_have(&cache->view.nodes, peer->id) &&
+                          cache->ops->next(cache->machine, (sk_slice){0}, &(sk_slice){0});
         peer->life = life;
     }
     for (sk_slice item; sk_cache_channel_next(&peer->channel, &item);) sk_cache_on_item(cache, peer, item);

@@ -46,6 +46,8 @@ bool sk_cache_use_lease(sk_cache_replica *cache)
 void sk_cache_epoch_tick(sk_cache_replica *cache)
 {
     if (cache->trusted_at == SK_NEVER || cache->unleased_since != SK_NEVER) sk_cache_want_confirmation(cache);
+    if (cache->unleased_since != SK_NEVER)
+        (void)sk_cache_has_come(cache, cache->unleased_since + cache->lease); // status
     if (cache->announced == cache->view.epoch || !sk_cache_has_come(cache, cache->trusted_at)) return;
     cache->announced = cache->view.epoch;
     for (size_t i = 0; i < cache->peer_count; i++) cache->known[i]->channel.due |= cache->known[i]->channel.ours != 0;
