@@ -127,6 +127,7 @@ static void on_message(sk_broker *broker, const sk_mqtt_record *event)
 static void on_session(sk_broker *broker, const sk_mqtt_record *event)
 {
     sk_mqtt_connection *ours = sk_mqtt_find(broker, event->name);
+    broker->used = true;
     if (ours && event->kind == SK_MQTT_EVENT_CONNECTED)
         ours->won |= event->first == broker->life && event->second == ours->token;
     if (!ours || ours->phase != SK_MQTT_OPEN) return;
@@ -292,7 +293,8 @@ void sk_broker_turn(sk_broker *broker)
     if (sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
     sk_mqtt_watch_lives(broker);
     // Batches of other nodes wait here until this one has heard as much of the log as they have.
-    if (broker->life) broker->engines->eager_until = now + eager_time;
+    broker->used |= !sk_list_empty(&broker->connections);
+    if (broker->life && broker->used) broker->engines->eager_until = now + eager_time;
 }
 
 void sk_broker_end_turn(sk_broker *broker)

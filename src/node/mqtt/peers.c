@@ -121,6 +121,7 @@ static void on_batch(sk_broker *broker, sk_node_id from, sk_reader *reader)
     frame.after = sk_read_varint(reader);
     frame.records = sk_read_bytes(reader, sk_reader_left(reader));
     if (reader->bad || (!broker->life && !broker->controlling)) return;
+    broker->used = true;
     if (sk_list_empty(&broker->frames) && take(broker, &frame)) return;
     if (broker->frame_bytes > broker->env->config.peer_output_max / 2) { // what is reliable will be relayed
         broker->counts.batches_dropped++;

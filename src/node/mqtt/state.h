@@ -240,6 +240,7 @@ struct sk_broker {
     sk_mqtt_peer *peers;
     size_t peer_count;
     sk_list frames; // that wait for their turn
+    bool used;      // since this node started, some node has had an MQTT client
     size_t frame_bytes;
 
     sk_list connections;

@@ -44,15 +44,14 @@ uint8_t sk_raft_answer_flags(const sk_raft_replica *raft)
            (raft->witness ? SK_RAFT_WITNESS : 0);
 }
 
-// Repeats the current round to one peer. Its answer is still later than the round's start.
-void sk_raft_heartbeat_to(sk_raft_replica *raft, sk_raft_peer *peer)
+static void send_heartbeat(sk_raft_replica *raft, sk_raft_peer *peer, uint8_t flags)
 {
     SK_ASSERT(raft->role == SK_RAFT_LEADER && !sk_raft_is_self(raft, peer));
     if (peer->down || !sk_raft_is_fed(peer)) return;
-    if (!peer->asked) peer->asked = raft->now;
+    if (!peer->asked && !(flags & SK_RAFT_NEWS)) peer->asked = raft->now;
     peer->heartbeat_due = peer->id == raft->resting ? next_multiple(raft->now, raft->timing.heartbeat_idle) : 0;
     sk_raft_message message = {.kind = SK_RAFT_HEARTBEAT,
-                               .flags = peer->lost ? SK_RAFT_REFILL : 0,
+                               .flags = flags | (peer->lost ? SK_RAFT_REFILL : 0),
                                .term = raft->term,
                                .commit = raft->commit,
                                .promise_ms = sk_raft_promise_ms(raft, peer),
@@ -64,6 +63,12 @@ void sk_raft_heartbeat_to(sk_raft_replica *raft, sk_raft_peer *peer)
                                .boot = peer->boot};
     sk_raft_witness_tell(raft, peer, &message);
     sk_raft_send(raft, peer->id, &message, 0, SK_SEND_URGENT);
+}
+
+// Repeats the current round to one peer. Its answer is still later than the round's start.
+void sk_raft_heartbeat_to(sk_raft_replica *raft, sk_raft_peer *peer)
+{
+    send_heartbeat(raft, peer, 0);
 }
 
 static void broadcast(sk_raft_replica *raft)
@@ -106,7 +111,7 @@ static void tell_eager_peers(sk_raft_replica *raft)
         uint64_t commit = sk_raft_earlier(raft->commit, sk_raft_later(peer->matched, peer->received));
         if (!peer->eager || commit <= peer->commit_told) continue;
         peer->commit_told = commit;
-        sk_raft_heartbeat_to(raft, peer);
+        send_heartbeat(raft, peer, SK_RAFT_NEWS);
     }
 }
 
@@ -137,6 +142,7 @@ void sk_raft_on_heartbeat(sk_raft_replica *raft, sk_raft_peer *from, const sk_ra
         sk_raft_recovery_told(raft, message->flags & SK_RAFT_REFILL, message->heal);
     }
     sk_raft_commit_learn(raft, message->commit);
+    if (message->flags & SK_RAFT_NEWS) return;
     sk_raft_message answer = {.kind = SK_RAFT_HEARTBEAT_ANSWER,
                               .flags = sk_raft_answer_flags(raft),
                               .term = raft->term,

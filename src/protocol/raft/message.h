@@ -70,6 +70,7 @@ enum sk_raft_flag {
     SK_RAFT_EAGER = 64,    // an answer: tell me of each commit at once, not with the next append or heartbeat
     SK_RAFT_WITNESS = 128, // the fields for a witness follow; in an answer: the sender is one
     SK_RAFT_HANDED_OVER = SK_RAFT_REFILL, // in a VOTE: the previous term's leader has stepped down for the candidate
+    SK_RAFT_NEWS = SK_RAFT_EAGER,         // in a HEARTBEAT: it only tells of a commit, and needs no answer
     // In a READ_ANSWER: the index is announced, and may not be committed. In a READ: the sender understands that.
     SK_RAFT_ANNOUNCED = SK_RAFT_EVERYBODY,
 };
