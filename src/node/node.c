@@ -375,7 +375,9 @@ void sk_node_peer_absent(sk_node *node, sk_node_id id, const char *why)
 void sk_node_peer_seen(sk_node *node, sk_node_id id, const char *address)
 {
     sk_peer *peer = sk_members_peer(&node->members, id);
-    if (peer) (void)sk_member_address_set(peer->seen, sk_slice_text(address));
+    if (!peer) return;
+    (void)sk_member_address_set(peer->seen, sk_slice_text(address));
+    peer->place_coming = sk_hash64(0, address, strlen(address));
 }
 
 bool sk_node_peer_shunned(const sk_node *node, sk_node_id peer)

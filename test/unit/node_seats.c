@@ -74,11 +74,64 @@ static void no_request_is_ordered_for_a_vacant_seat(void **state)
     group_close(&g);
 }
 
+static void a_new_cluster_waits_for_no_timeout(void **state)
+{
+    group g;
+    group_prepare(&g, 3);
+    sk_ns began = g.now;
+    group_open(&g);
+    GROUP_UNTIL(&g, group_facts(&g, 1).applied);
+    assert_true(g.now - began < g.nodes[1].config.timing.election_min / 2);
+    group_close(&g);
+}
+
+static void link_3_from(group *g, const char *address)
+{
+    group_unlink(g, 1, 3);
+    sk_node_peer_seen(g->nodes[1].w.node, 3, address);
+    group_link(g, 1, 3);
+}
+
+// How long the holder of node 3's seat is protected from a new directory at this address.
+static sk_ns holder_keeps_seat_for(const char *address)
+{
+    group g;
+    group_prepare(&g, 3);
+    for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].config.seat_timeout = 2 * SK_S;
+    sk_identity fresh = g.nodes[3].identity;
+    group_open(&g);
+    group_run(&g, 100 * SK_MS);
+    link_3_from(&g, "10.0.0.3:7380");
+    sk_mark holder = seat_of_3(&g);
+    group_stop(&g, 3);
+    sim_disk_close(g.nodes[3].w.disk);
+    sk_prng prng;
+    sk_prng_init(&prng, 33);
+    g.nodes[3].w.disk = sim_disk_open(prng, NULL);
+    assert_int_equal(sk_identity_found(sim_disk_face(g.nodes[3].w.disk), &fresh), 0);
+    g.nodes[3].config.seed++;
+    sk_node_peer_seen(g.nodes[1].w.node, 3, address);
+    sk_ns began = g.now;
+    group_start(&g, 3);
+    GROUP_UNTIL(&g, seat_of_3(&g) != holder);
+    sk_ns took = g.now - began;
+    group_close(&g);
+    return took;
+}
+
+static void a_seat_moves_sooner_at_the_holders_own_address(void **state)
+{
+    assert_in_range(holder_keeps_seat_for("10.0.0.3:7380"), 200 * SK_MS, 400 * SK_MS);
+    assert_true(holder_keeps_seat_for("10.0.0.9:7380") >= 2 * SK_S);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_space_created_at_the_founding_needs_only_a_majority),
         cmocka_unit_test(no_request_is_ordered_for_a_vacant_seat),
+        cmocka_unit_test(a_new_cluster_waits_for_no_timeout),
+        cmocka_unit_test(a_seat_moves_sooner_at_the_holders_own_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,8 +63,9 @@ static int recover(sk_cluster *cluster, char *problem, size_t problem_size)
     }
     const sk_member_table *table = sk_cluster_member_table(cluster);
     if (sk_members_are_behind(cluster->members, table)) sk_members_take(cluster->members, table);
+    bool first_founder = !cluster->members->table.version && cluster->members->self == cluster->members->list;
     for (size_t i = 0; i < cluster->spaces->count; i++)
-        sk_engine_open_replica(sk_engine_of(cluster->spaces->list[i]), false);
+        sk_engine_open_replica(sk_engine_of(cluster->spaces->list[i]), first_founder && i < SK_SPACE_FIRST_ID);
     error = sk_wal_open(&cluster->engines->wal, cluster->env->disk, &cluster->env->identity, &cluster->env->config.wal,
                         &cluster->engines->wal_owner, cluster->env->sink, on_replay, cluster, &cluster->engines->found);
     if (error) {

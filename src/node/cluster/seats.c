@@ -3,7 +3,7 @@
 //     a new directory links, and the    the system space's log     the catalogue     other spaces' logs follow;
 //     old one has been silent 10 s   -> gives it the seat       -> records it     -> mergeable replicas begin a new life
 //
-// Only the system space's leader does this. It stores nothing: the next step follows from the links, the log and the
+// At the old one's own address 1 s is enough. Only the system space's leader does this. It stores nothing: the next step follows from the links, the log and the
 // catalogue.
 #include "node/cluster/cluster.h"
 
@@ -17,11 +17,13 @@ static sk_mark seat_of(const sk_cluster *cluster, sk_node_id id)
     return system->protocol->peer_status(system->replica, id).seat;
 }
 
-// When the linked directory may take over the seat; SK_NEVER: it holds it, or the seat is vacant.
+// When the linked directory may take over the seat; SK_NEVER: it holds it, or the seat is vacant. The wait protects a
+// holder that still runs somewhere, which is unlikely once another process listens at its address.
 static sk_ns due(const sk_cluster *cluster, const sk_peer *peer)
 {
     sk_mark seat = peer->linked ? seat_of(cluster, peer->id) : 0;
-    return seat && seat != peer->mark ? peer->others_until + cluster->env->config.seat_timeout : SK_NEVER;
+    if (!seat || seat == peer->mark) return SK_NEVER;
+    return peer->others_until + cluster->env->config.seat_timeout / (seat == peer->displaced ? 10 : 1);
 }
 
 // Proposes the log's seat holder to the catalogue. False: the catalogue already has it.

@@ -207,7 +207,12 @@ void sk_peer_up(sk_members *members, sk_peer *peer, const sk_hello *hello)
     peer->feature_level = hello->feature_level;
     peer->founded = hello->founding != 0;
     peer->pledged = 0;
-    if (hello->mark != peer->mark) peer->others_until = peer->mark ? peer->down_at : members->env->started;
+    if (hello->mark != peer->mark) {
+        peer->others_until = peer->mark ? peer->down_at : members->env->started;
+        peer->displaced = peer->place && peer->place == peer->place_coming ? peer->mark : 0;
+    }
+    peer->place = peer->place_coming;
+    peer->place_coming = 0;
     peer->mark = hello->mark;
     snprintf(peer->client_address, sizeof peer->client_address, "%s", hello->client_address);
     if (members->table.version) send_table(members, peer->id); // it may have changed since our hello

@@ -149,6 +149,17 @@ static bool is_asked(const sk_raft_replica *raft, const sk_raft_peer *peer)
     return peer->seat.votes || (peer->wanted.id && sk_raft_founding(raft));
 }
 
+// Nobody can be elected before all founders are linked, so there is no leader to wait for. Only one node hurries,
+// because a founding fails with any split vote.
+void sk_raft_election_link_up(sk_raft_replica *raft)
+{
+    if (!raft->first_choice || raft->term || !sk_raft_founding(raft)) return;
+    for (const sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
+        if (!sk_raft_is_self(raft, peer) && is_asked(raft, peer) && !peer->linked) return;
+    }
+    raft->election_at = raft->now;
+}
+
 static void ask_voters(sk_raft_replica *raft, sk_raft_message *ask, uint64_t after)
 {
     sk_raft_witness_ask(raft, ask);

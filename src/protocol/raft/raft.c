@@ -175,6 +175,7 @@ static void on_link(sk_raft_replica *raft, const sk_event *event)
         sk_raft_snapshot_sent(raft, peer, raft->log.base, false);
     }
     if (raft->resting || raft->witnessed || raft->tie_break) raft->flush = true; // it may change who is needed
+    if (event->link.up && !was_linked) sk_raft_election_link_up(raft);
     if (!event->link.up && raft->leader == peer->id) sk_raft_leader_link_down(raft);
 }
 

@@ -343,6 +343,7 @@ void sk_raft_become_follower(sk_raft_replica *raft, uint64_t term, sk_node_id le
 void sk_raft_leader_heard(sk_raft_replica *raft, sk_node_id leader, uint64_t promise_ms);
 // Leader: a peer needs an entry that we cannot read, and no snapshot can replace it because it is not committed.
 void sk_raft_give_way(sk_raft_replica *raft);
+void sk_raft_election_link_up(sk_raft_replica *raft);
 void sk_raft_election_tick(sk_raft_replica *raft);
 // Our own vote has become durable.
 void sk_raft_election_durable(sk_raft_replica *raft);

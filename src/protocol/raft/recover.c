@@ -135,7 +135,7 @@ void sk_raft_start(sk_raft_replica *raft, bool damaged)
         return; // else election_at stays at never until a leader is heard
     }
     sk_ns silence = sk_raft_election_timeout_random(raft);
-    if (raft->first_choice) silence = raft->timing.election_min / 2;
+    if (raft->first_choice && !raft->term) silence = raft->timing.election_min / 2;
     raft->election_at = alone ? raft->now : raft->now + silence;
 }
 
