@@ -92,14 +92,11 @@ static void check_disks(const sim_copies *copies, const sim_computer *primary, c
                        status->committed, disks);
 }
 
-static void look_at_primary(sim_copies *copies, const sim_computer *computer, const sk_status *status, uint64_t start)
+// A backup may commit before its primary knows.
+static void look_at_commit(sim_copies *copies, const sim_computer *computer, const sk_status *status)
 {
     reign *own = reign_at(copies, status->epoch);
-    if (!own->start) {
-        own->start = start;
-        for (uint64_t epoch = 1; epoch < status->epoch; epoch++) check_loss(copies, epoch);
-    }
-    if (status->committed < start || status->committed <= own->committed) return;
+    if (!own->start || status->committed < own->start || status->committed <= own->committed) return;
     own->committed = status->committed;
     check_loss(copies, status->epoch);
     check_disks(copies, computer, status);
@@ -108,6 +105,16 @@ static void look_at_primary(sim_copies *copies, const sim_computer *computer, co
         const sk_space *other = space_of(&copies->world->computers[id], copies->world->swarm.data_space);
         copies->overlapped |= other && sk_space_leads(other) && other->status.epoch < copies->newest;
     }
+}
+
+static void look_at_primary(sim_copies *copies, const sim_computer *computer, const sk_status *status, uint64_t start)
+{
+    reign *own = reign_at(copies, status->epoch);
+    if (!own->start) {
+        own->start = start;
+        for (uint64_t epoch = 1; epoch < status->epoch; epoch++) check_loss(copies, epoch);
+    }
+    look_at_commit(copies, computer, status);
 }
 
 static void check_digest(sim_copies *copies, const sim_computer *computer, const sk_space *space)
@@ -161,6 +168,7 @@ void sim_copies_look(sim_copies *copies, const sim_computer *computer, size_t in
         copies->nodes[id].durable = detail.durable;
     if (status.epoch > copies->nodes[id].epoch) copies->nodes[id].epoch = status.epoch;
     if (status.role == SK_ROLE_LEADER) look_at_primary(copies, computer, &status, detail.epoch_start);
+    else if (space->applied_epoch == status.epoch) look_at_commit(copies, computer, &status);
     if (copies->world->swarm.copies.own && copies->world->swarm.copies.holders >> id & 1)
         look_at_owner(copies, computer, &status);
     if (space->applied != copies->nodes[id].applied) check_digest(copies, computer, space);

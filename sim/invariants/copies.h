@@ -1,6 +1,6 @@
 // What a primary_backup space promises (docs/using/primary.md), judged by the options that the run gave it:
 //
-//   - whatever a primary commits is on its own disk, and on min-copies disks in all
+//   - whatever a primary or backup commits is on its own disk, and on min-copies disks in all
 //   - a new primary lacks at most max-lag committed entries: none, unless replication is asynchronous
 //   - copies that have applied the same entry have the same state
 //   - a node takes up its own space after a restart, whether it reaches the others or not

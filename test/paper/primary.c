@@ -49,6 +49,62 @@ static void K01_a_hand_over_loses_nothing(void **state)
     close_cluster(c);
 }
 
+// Submits a write of node 2's client at node 1. True: node 2 applies it, although nothing of its own reaches the others.
+static bool commits_at_2_unheard(test_cluster *c)
+{
+    uint64_t before = status(c, 2).applied;
+    c->cut[2][1] = c->cut[3][1] = true;
+    step(c, 1,
+         (sk_event){.kind = SK_EVENT_SUBMIT,
+                    .submit = {.request = ++c->requests, .command = sk_slice_text("write"), .origin = 2}});
+    pass(c, TIMEOUT / 10);
+    return status(c, 2).applied > before;
+}
+
+static void K01_a_backup_commits_what_two_disks_suffice_for(void **state)
+{
+    static const struct {
+        const char *options;
+        sk_node_id hangs;
+        bool commits;
+    } cases[] = {{"nodes 1,2", 0, true},    {"nodes 1,2,3 replication semi-sync", 3, true},
+                 {"nodes 1,2", 1, false},   {"nodes 1,2", 2, false},
+                 {"nodes 1,2,3", 0, false}, {"nodes 1,2,3 replication semi-sync min-copies 3", 0, false}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        test_cluster *c = open_cluster(cases[i].options);
+        c->nodes[cases[i].hangs].disk_hangs = true;
+        assert_int_equal(commits_at_2_unheard(c), cases[i].commits);
+        close_cluster(c);
+    }
+}
+
+static void K01_a_read_covers_what_a_backup_has_committed(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3 replication semi-sync");
+    c->nodes[3].disk_hangs = true;
+    assert_true(commits_at_2_unheard(c));
+    c->cut[3][1] = false; // node 3 confirms rounds, but no entry
+    assert_false(can_read(c, 1));
+    c->nodes[3].disk_hangs = false;
+    assert_true(can_read(c, 1));
+    close_cluster(c);
+}
+
+// With node 2 out of the set, nodes 1 and 3 must each have everything, for either may take over alone.
+static void K03_a_new_view_covers_what_a_backup_has_committed(void **state)
+{
+    test_cluster *c = open_cluster("nodes 1,2,3 replication semi-sync");
+    cut(c, 1, 3, true);
+    assert_true(commits_at_2_unheard(c));
+    alter(c, "nodes 1,3");
+    pass(c, TIMEOUT / 10);
+    assert_int_equal(status(c, 3).copies, 3);
+    cut(c, 1, 3, false);
+    pass(c, TIMEOUT);
+    assert_int_equal(status(c, 3).copies, 2);
+    close_cluster(c);
+}
+
 static void K02_a_replaced_primary_neither_commits_nor_reads(void **state)
 {
     test_cluster *c = open_cluster("nodes 1,2 min-copies 1");
@@ -449,6 +505,9 @@ int main(void)
         cmocka_unit_test(K01_semi_sync_waits_for_min_copies),
         cmocka_unit_test(K01_async_runs_ahead_by_max_lag),
         cmocka_unit_test(K01_a_hand_over_loses_nothing),
+        cmocka_unit_test(K01_a_backup_commits_what_two_disks_suffice_for),
+        cmocka_unit_test(K01_a_read_covers_what_a_backup_has_committed),
+        cmocka_unit_test(K03_a_new_view_covers_what_a_backup_has_committed),
         cmocka_unit_test(K02_a_replaced_primary_neither_commits_nor_reads),
         cmocka_unit_test(K02_a_backup_ignores_an_earlier_epoch),
         cmocka_unit_test(K02_an_isolated_async_primary_stops),

@@ -57,6 +57,10 @@ void sk_primary_on_primary(sk_primary_replica *replica, sk_node_id from, const s
 {
     replica->primary = from;
     sk_primary_wait_for_primary(replica);
+    if (message->kind == SK_PRIMARY_DURABLE) {
+        sk_primary_on_durable(replica, message);
+        return;
+    }
     if (message->kind == SK_PRIMARY_READ_AT) {
         sk_primary_on_read_at(replica, message);
     } else if (message->round > replica->round) {
@@ -72,6 +76,7 @@ void sk_primary_on_primary(sk_primary_replica *replica, sk_node_id from, const s
 
 void sk_primary_backup_tick(sk_primary_replica *replica)
 {
+    sk_primary_commit_announced(replica);
     if (replica->report_due) send_report(replica, 0, replica->log.last);
     bool in_sync = sk_primary_view_copy(&replica->view, replica->self) == replica->copy;
     if (replica->filling && in_sync && replica->applied == replica->commit) replica->filling = false;

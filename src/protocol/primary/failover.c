@@ -21,7 +21,7 @@ void sk_primary_follow(sk_primary_replica *replica, uint64_t epoch)
     sk_raft_log_keep(&replica->log, UINT64_MAX);
     replica->role = SK_ROLE_FOLLOWER;
     replica->primary = replica->successor = 0;
-    replica->verified = replica->round = replica->read_round = replica->start = 0;
+    replica->verified = replica->round = replica->read_round = replica->start = replica->announced = 0;
     replica->commit = replica->applied;
     replica->invited = false;
     sk_primary_wait_for_primary(replica);

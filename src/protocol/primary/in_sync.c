@@ -113,7 +113,7 @@ void sk_primary_in_sync_tick(sk_primary_replica *replica)
     if (!replica->proposed) {
         replica->wanted = best_view(replica);
         if (sk_primary_view_same_rule(&replica->wanted, &replica->view)) replica->wanted.count = 0;
-        else replica->proposed = reach(replica, &replica->wanted) >= sk_primary_max(replica->commit, replica->start);
+        else replica->proposed = reach(replica, &replica->wanted) >= sk_primary_answered(replica);
     }
     // A forced node that is away would erase our writes whenever it returns, so a working primary withdraws the order.
     const sk_primary_peer *forced = sk_primary_peer_of(replica, replica->settings.forced);

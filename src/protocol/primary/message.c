@@ -49,7 +49,8 @@ sk_message_facts sk_primary_describe(sk_slice bytes, sk_buffer *text)
         const char *name;
         enum sk_message_topic topic;
     } kinds[] = {{"HEARTBEAT", SK_MESSAGE_HEARTBEAT}, {"APPEND", SK_MESSAGE_DATA}, {"REPORT", SK_MESSAGE_DATA},
-                 {"TAKE_OVER", SK_MESSAGE_ELECTION},  {"READ", SK_MESSAGE_READ},   {"READ_AT", SK_MESSAGE_READ}};
+                 {"TAKE_OVER", SK_MESSAGE_ELECTION},  {"READ", SK_MESSAGE_READ},   {"READ_AT", SK_MESSAGE_READ},
+                 {"DURABLE", SK_MESSAGE_DATA}};
     sk_primary_message message;
     if (!sk_primary_decode(bytes, &message)) return (sk_message_facts){0};
     sk_buffer_append_text(text, kinds[message.kind - 1].name);

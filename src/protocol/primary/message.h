@@ -13,6 +13,7 @@ enum sk_primary_kind {
     SK_PRIMARY_TAKE_OVER,     // the receiver should claim the next epoch
     SK_PRIMARY_READ,          // round: the request; id: the sender's life
     SK_PRIMARY_READ_AT,       // the same, and commit: the position to wait for
+    SK_PRIMARY_DURABLE,       // commit: how far the primary's disk is; id: of the receiver's copy
     SK_PRIMARY_KIND_END,
 };
 

@@ -150,14 +150,17 @@ static sk_peer_status peer_status(const sk_replica *base, sk_node_id id)
 
 // ---- Events ----
 
-static void on_submit(sk_primary_replica *replica, uint64_t request, sk_slice command)
+static void on_submit(sk_primary_replica *replica, uint64_t request, sk_slice command, sk_node_id origin)
 {
+    uint64_t before = replica->log.last;
     if (replica->role != SK_ROLE_LEADER) sk_primary_refuse(replica, request, SK_ENOTLEADER);
     else if (lacks_copies(replica)) sk_primary_refuse(replica, request, SK_EAGAIN);
     else if (replica->successor || replica->submits >= replica->limits.pending_max ||
              !sk_raft_log_make_room(&replica->log, replica->applied, command.size))
         sk_primary_refuse(replica, request, SK_EBUSY);
     else sk_primary_append(replica, replica->epoch, request, command);
+    sk_primary_peer *waiting = replica->log.last > before ? sk_primary_peer_of(replica, origin) : NULL;
+    if (waiting) waiting->progress.awaited = replica->log.last;
 }
 
 static void on_link(sk_primary_replica *replica, sk_primary_peer *peer, bool up)
@@ -207,6 +210,7 @@ static void on_tick(sk_primary_replica *replica)
     if (replica->role == SK_ROLE_LEADER) {
         sk_primary_in_sync_tick(replica);
         sk_primary_commit(replica);
+        sk_primary_announce(replica);
     }
     if (replica->role == SK_ROLE_FOLLOWER) sk_primary_backup_tick(replica);
     else sk_primary_ship_tick(replica);
@@ -232,7 +236,9 @@ static void step(sk_replica *base, const sk_event *event, sk_effects *out)
     replica->snapshot_ahead = event->snapshot_ahead;
     replica->tick_at = 0;
     switch (event->kind) {
-    case SK_EVENT_SUBMIT: on_submit(replica, event->submit.request, event->submit.command); return;
+    case SK_EVENT_SUBMIT:
+        on_submit(replica, event->submit.request, event->submit.command, event->submit.origin);
+        return;
     case SK_EVENT_TICK: on_tick(replica); return;
     case SK_EVENT_LINK: on_link(replica, add_peer(replica, event->link.peer), event->link.up); break;
     case SK_EVENT_RECEIVE:

@@ -7,7 +7,7 @@
 //   primary.c    the protocol's row; events          storage.c    records, recovery, applying, snapshots
 //   failover.c   claims, elections, hand-overs       in_sync.c    the commit rule and the in-sync set
 //   ship.c       the primary sends its log           backup.c     a backup receives it
-//   read.c       linearizable reads
+//   read.c       linearizable reads                  announce.c   one round trip through a backup
 //
 // Invariants
 //   V1  One process leads an epoch: the one that the view names. But see V6.
@@ -21,6 +21,7 @@
 //       after a restart without the system space. Nothing is sent in such an epoch. Otherwise: (1) entry 7 reaches a
 //       new backup but not our disk; (2) we restart with the old options, and write another entry 7 in the same
 //       epoch; (3) the backup takes its entry for ours.
+//   V7  What the primary has announced may be committed at a backup. Reads and new views cover it as if it were.
 #ifndef SK_PROTOCOL_PRIMARY_PRIMARY_H
 #define SK_PROTOCOL_PRIMARY_PRIMARY_H
 
@@ -37,7 +38,8 @@ typedef struct sk_primary_progress {
     uint64_t next;
     uint64_t needs;  // a snapshot at this position or later; 0: none
     uint64_t pinned; // it was sent a snapshot, and needs the log from here; 0: no
-    uint64_t told_commit, told_round;
+    uint64_t told_commit, told_round, told_durable;
+    uint64_t awaited; // the last entry that its clients wait for; 0: none
     size_t inflight_bytes;
     bool streaming; // its log is known to match at next - 1; else we probe
     bool probed;
@@ -104,6 +106,7 @@ typedef struct sk_primary_replica {
 
     sk_raft_log log;
     uint64_t commit, applied;
+    uint64_t announced; // in this epoch: by us as the primary, or to us as a backup
     uint64_t record_last, record_durable;
     uint64_t barrier; // we report and release nothing until this record is durable
     uint64_t state_record, lost_record;
@@ -146,6 +149,12 @@ static inline uint64_t sk_primary_min(uint64_t a, uint64_t b)
 static inline uint64_t sk_primary_max(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
+}
+
+// On a primary: no client of any node has been answered for an entry beyond this (V7).
+static inline uint64_t sk_primary_answered(const sk_primary_replica *replica)
+{
+    return sk_primary_max(sk_primary_max(replica->commit, replica->announced), replica->start);
 }
 
 // ---- primary.c ----
@@ -203,6 +212,12 @@ void sk_primary_ship_tick(sk_primary_replica *replica);
 
 void sk_primary_on_primary(sk_primary_replica *replica, sk_node_id from, const sk_primary_message *message);
 void sk_primary_backup_tick(sk_primary_replica *replica);
+
+// ---- announce.c ----
+
+void sk_primary_announce(sk_primary_replica *replica);
+void sk_primary_on_durable(sk_primary_replica *replica, const sk_primary_message *message);
+void sk_primary_commit_announced(sk_primary_replica *replica);
 
 // ---- read.c ----
 

@@ -17,7 +17,7 @@ void sk_primary_read_begin(sk_primary_replica *replica, sk_node_id from, uint64_
                         (sk_primary_message){.kind = SK_PRIMARY_READ, .round = request, .id = life});
         return;
     }
-    read->position = sk_primary_max(replica->commit, replica->start);
+    read->position = sk_primary_answered(replica);
     read->round = ++replica->round;
     if (!sk_primary_round_confirmed(replica, read->round)) replica->read_round = read->round;
 }
