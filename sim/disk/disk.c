@@ -180,13 +180,26 @@ static int64_t do_list(sim_disk *disk, const sk_disk_request *request)
     return 0;
 }
 
+static int64_t write_whole(sim_disk *disk, const sk_disk_request *request)
+{
+    int64_t result = do_write(disk, request, request->bytes.size, false);
+    if (result < 0 || !request->zeros_after) return result;
+    uint8_t *zeros = sk_alloc_zeroed(request->zeros_after);
+    sk_disk_request ahead = *request;
+    ahead.offset += request->bytes.size;
+    ahead.bytes = sk_slice_make(zeros, request->zeros_after);
+    result = do_write(disk, &ahead, ahead.bytes.size, false);
+    sk_free(zeros);
+    return result;
+}
+
 static int64_t effect(sim_disk *disk, sk_disk_request *request)
 {
     switch (request->op) {
     case SK_DISK_CREATE: return do_create(disk, request);
     case SK_DISK_OPEN: return do_open(disk, request);
     case SK_DISK_CLOSE: return do_close(disk, request->file);
-    case SK_DISK_WRITE: return do_write(disk, request, request->bytes.size, false);
+    case SK_DISK_WRITE: return write_whole(disk, request);
     case SK_DISK_READ: return do_read(disk, request);
     case SK_DISK_SYNC: return file_of(disk, request->file) ? 0 : SK_EINVAL;
     case SK_DISK_TRUNCATE: return do_truncate(disk, request);

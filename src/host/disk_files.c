@@ -14,7 +14,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 
-enum { ZEROS_SIZE = 1 << 20, TRANSFER_MAX = 1 << 30 };
+enum { ZEROS_SIZE = 1 << 20, SMALL_PAGE = 4096, TRANSFER_MAX = 1 << 30 };
 
 int sk_host_disk_error(int system_error)
 {
@@ -104,13 +104,13 @@ static int resize(int fd, uint64_t size)
     return result < 0 ? last_error() : 0;
 }
 
-static int write_zeros(int fd, uint64_t size)
+static int write_zeros(int fd, uint64_t offset, uint64_t size, size_t piece)
 {
-    uint8_t *zeros = sk_alloc_zeroed(ZEROS_SIZE);
+    uint8_t *zeros = sk_alloc_zeroed(piece);
     int error = 0;
-    for (uint64_t at = 0; !error && at < size; at += ZEROS_SIZE) {
+    for (uint64_t at = 0; !error && at < size; at += piece) {
         uint64_t left = size - at;
-        error = write_all(fd, zeros, left < ZEROS_SIZE ? (size_t)left : ZEROS_SIZE, at);
+        error = write_all(fd, zeros, left < piece ? (size_t)left : piece, offset + at);
     }
     sk_free(zeros);
     return error;
@@ -124,7 +124,7 @@ static int allocate(int fd, uint64_t size)
     while (result < 0 && errno == EINTR);
     if (result == 0) return 0;
     if (errno != EOPNOTSUPP && errno != ENOSYS) return last_error();
-    return write_zeros(fd, size); // the file system has no fallocate
+    return write_zeros(fd, 0, size, ZEROS_SIZE); // the file system has no fallocate
 }
 
 // ---- Names ----
@@ -247,6 +247,9 @@ int64_t sk_host_disk_execute(int directory, sk_disk_request *request)
     case SK_DISK_WRITE:
         error = request->bytes.size == 0 && fcntl(fd, F_GETFD) < 0 ? last_error() : 0;
         if (!error) error = write_all(fd, request->bytes.data, request->bytes.size, request->offset);
+        // Page by page: the kernel would cache a longer write as one large page, and count all of it at each sync.
+        if (!error && request->zeros_after)
+            error = write_zeros(fd, request->offset + request->bytes.size, request->zeros_after, SMALL_PAGE);
         return !error && request->sync ? sync_data(fd) : error;
     case SK_DISK_READ:
         if (request->uncached) (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);

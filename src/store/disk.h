@@ -67,6 +67,9 @@ struct sk_disk_request {
     uint8_t *into;
     size_t into_size;
     bool sync;
+    // WRITE: the next so many bytes are as CREATE left them, and small writes will follow. The disk may write zeros
+    // there, which saves each of those syncs an update of the file's extents.
+    uint32_t zeros_after;
     bool uncached; // READ: first drop the file from the page cache, so that the device is read
     sk_buffer *listing;
 

@@ -376,6 +376,19 @@ static void erase_header_copy(sk_wal *wal)
     sk_wal_submit(wal, &wal->carry_request, write_done, wal);
 }
 
+// The first write to a preallocated block also changes the file's extents, which doubles the cost of a small sync. So
+// small batches prepare the blocks ahead, once a segment has proved busy. Recycled segments need none of that.
+static uint32_t zeros_ahead(sk_wal *wal, size_t written)
+{
+    enum { BLOCKS = 32, AHEAD_MAX = 128 * 1024, WRITES_MIN = 8 };
+    sk_wal_segment *segment = wal->current;
+    uint64_t ahead = wal->config.block_size < AHEAD_MAX / BLOCKS ? BLOCKS * wal->config.block_size : AHEAD_MAX;
+    if (segment->recycled || segment->header_copied || written > ahead / WRITES_MIN) return 0;
+    if (segment->used < ahead || segment->used < segment->zeroed || segment->used + ahead > segment->size) return 0;
+    segment->zeroed = segment->used + ahead;
+    return (uint32_t)ahead;
+}
+
 static void write_at_end(sk_wal *wal, sk_disk_request *request, sk_slice bytes, bool sync)
 {
     *request = (sk_disk_request){
@@ -384,6 +397,7 @@ static void write_at_end(sk_wal *wal, sk_disk_request *request, sk_slice bytes, 
     if (wal->current->header_copied && wal->current->durable) erase_header_copy(wal);
     wal->current->used += bytes.size;
     SK_ASSERT(wal->current->used <= wal->current->size);
+    if (sync) request->zeros_after = zeros_ahead(wal, bytes.size);
     wal->stats.bytes_written += bytes.size;
     wal->stats.batch_bytes += bytes.size;
     wal->stats.syncs += sync;

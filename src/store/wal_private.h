@@ -28,6 +28,7 @@ typedef struct sk_wal_segment {
     uint64_t size;    // of the file
     uint64_t used;    // bytes of it written, or submitted
     uint64_t durable; // the end of its last synced batch; 0: it has none
+    uint64_t zeroed;  // the disk has been asked to write zeros up to here
     int file;
     uint32_t seed;
     uint32_t readers;

@@ -243,6 +243,28 @@ static void D15_a_spoilt_block_takes_no_earlier_write(void **state)
     block_size = 0;
 }
 
+// Each fresh block is written twice at most, and a power cut among the zeros is a torn tail.
+static void zeros_go_ahead_of_small_batches(void **state)
+{
+    enum { BLOCK = 256, BATCHES = 100 };
+    rig rig;
+    model model;
+    model_init(&model);
+    block_size = BLOCK;
+    rig_init(&rig, disk_for(1), 64 * 1024);
+    assert_int_equal(rig_open(&rig, &model, NULL, NULL), 0);
+    for (uint64_t batch = 0; batch < BATCHES; batch++) {
+        append_entry(&model, &rig, 1, 50);
+        sk_wal_flush(rig.wal);
+        judge_image(rig.disk, &model, &rig, 1, batch, 0, 0);
+        rig_drain(&rig);
+    }
+    uint64_t zeros = sim_disk_face(rig.disk)->bytes_written - sk_wal_stats_of(rig.wal).bytes_written;
+    assert_in_range(zeros, BATCHES * BLOCK / 2, BATCHES * BLOCK);
+    end(&rig, &model);
+    block_size = 0;
+}
+
 static void D15_a_filler_ends_with_its_block(void **state)
 {
     static const uint64_t blocks[] = {512, 4096, 32768};
@@ -270,6 +292,7 @@ int main(void)
         cmocka_unit_test(a_roll_after_everything_was_released),
         cmocka_unit_test(lives_one_after_another),
         cmocka_unit_test(D15_a_spoilt_block_takes_no_earlier_write),
+        cmocka_unit_test(zeros_go_ahead_of_small_batches),
         cmocka_unit_test(D15_a_filler_ends_with_its_block),
     };
     return cmocka_run_group_tests_name("wal_crash", tests, NULL, NULL);
