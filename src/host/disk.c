@@ -7,6 +7,7 @@
 #include <semaphore.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -32,7 +33,9 @@ struct sk_host_disk {
     int directory;
     int lock_file;
     uv_loop_t *loop;
-    uv_async_t async;
+    // Not uv_async: before libuv 1.45 the loop spins until the sender has returned, which it has often just preempted.
+    int bell; // an eventfd
+    uv_poll_t poll;
     pthread_mutex_t lock;
     lane lanes[LANES];
     sk_list completed;
@@ -51,7 +54,8 @@ static sk_host_disk *disk_of(sk_disk *interface)
 
 static void count(sk_host_disk *disk, const sk_disk_request *request)
 {
-    if (request->op == SK_DISK_WRITE && request->result >= 0) disk->interface.bytes_written += request->bytes.size;
+    if (request->op == SK_DISK_WRITE && request->result >= 0)
+        disk->interface.bytes_written += request->bytes.size + request->zeros_after;
     if (request->op == SK_DISK_SYNC || request->op == SK_DISK_SYNC_FOLDER ||
         (request->op == SK_DISK_WRITE && request->sync))
         disk->interface.syncs++;
@@ -93,7 +97,7 @@ static void submit(sk_disk *interface, sk_disk_request *request)
     sk_host_disk *disk = disk_of(interface);
     SK_ASSERT(disk->loop != NULL && request->done != NULL);
     request->took = uv_hrtime(); // holds the start time until it completes
-    if (disk->under_way++ == 0) uv_ref((uv_handle_t *)&disk->async);
+    if (disk->under_way++ == 0) uv_ref((uv_handle_t *)&disk->poll);
     lane *lane = &disk->lanes[lane_for(disk, request)];
     pthread_mutex_lock(&disk->lock);
     sk_list_push_back(&lane->submitted, &request->link);
@@ -125,9 +129,10 @@ static void take_all(sk_list *from, sk_list *to)
     }
 }
 
-static void deliver(uv_async_t *async)
+static void deliver(uv_poll_t *poll, int status, int events)
 {
-    sk_host_disk *disk = async->data;
+    sk_host_disk *disk = poll->data;
+    (void)eventfd_read(disk->bell, &(eventfd_t){0}); // first, so that a later completion rings again
     sk_list list;
     pthread_mutex_lock(&disk->lock);
     take_all(&disk->completed, &list);
@@ -139,7 +144,7 @@ static void deliver(uv_async_t *async)
         count(disk, request);
         note_handle(disk, request);
         SK_ASSERT(disk->under_way > 0);
-        if (--disk->under_way == 0) uv_unref((uv_handle_t *)&disk->async);
+        if (--disk->under_way == 0) uv_unref((uv_handle_t *)&disk->poll);
         request->done(request);
     }
 }
@@ -163,7 +168,7 @@ static void *work(void *argument)
         bool first = sk_list_empty(&disk->completed);
         sk_list_push_back(&disk->completed, &request->link);
         pthread_mutex_unlock(&disk->lock); // the loop needs the lock as soon as it wakes
-        if (first) uv_async_send(&disk->async);
+        if (first) (void)eventfd_write(disk->bell, 1);
     }
     pthread_mutex_unlock(&disk->lock);
     return NULL;
@@ -250,7 +255,9 @@ static int take_lock(int directory, const char *path, int *lock_file, char *prob
 
 static void closed(uv_handle_t *handle)
 {
-    sk_free(handle->data);
+    sk_host_disk *disk = handle->data;
+    (void)close(disk->bell);
+    sk_free(disk);
 }
 
 int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory, char *problem, size_t problem_size)
@@ -268,21 +275,24 @@ int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory
     sk_list_init(&disk->completed);
     *out = disk;
     if (!loop) return 0;
-    error = uv_async_init(loop, &disk->async, deliver) ? SK_EIO : 0;
+    disk->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    error = disk->bell < 0 || uv_poll_init(loop, &disk->poll, disk->bell) ? SK_EIO : 0;
     if (error) goto err_after_disk;
-    disk->async.data = disk;
-    uv_unref((uv_handle_t *)&disk->async);
+    disk->poll.data = disk;
+    uv_poll_start(&disk->poll, UV_READABLE, deliver);
+    uv_unref((uv_handle_t *)&disk->poll);
     error = start_threads(disk);
     if (!error) return 0;
     (void)snprintf(problem, problem_size, "cannot start the disk threads");
     *out = NULL;
-    uv_close((uv_handle_t *)&disk->async, closed);
+    uv_close((uv_handle_t *)&disk->poll, closed);
     (void)close(lock_file);
     goto err_after_directory;
 
 err_after_disk:
     (void)snprintf(problem, problem_size, "cannot watch for disk completions");
     *out = NULL;
+    if (disk->bell >= 0) (void)close(disk->bell);
     sk_free(disk);
     (void)close(lock_file);
 err_after_directory:
@@ -297,7 +307,7 @@ void sk_host_disk_close(sk_host_disk *disk)
     sk_buffer_deinit(&disk->lane_of);
     (void)close(disk->lock_file);
     (void)close(disk->directory);
-    if (disk->loop) uv_close((uv_handle_t *)&disk->async, closed);
+    if (disk->loop) uv_close((uv_handle_t *)&disk->poll, closed);
     else sk_free(disk);
 }
 
