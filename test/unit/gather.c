@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
+#include "base/prng.h"
 #include "node/engine/gather.h"
 
 #define SYNC (5 * SK_MS)
@@ -92,6 +93,36 @@ static void distant_writers_lose_little(void **state)
     }
 }
 
+// Writers that come at random, one in two syncs, and never wait for an answer. Nobody can be gathered.
+static void strangers_seldom_wait(void **state)
+{
+    sk_gather gather = {0};
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    uint64_t writes = 0, delayed = 0, held = 0, queued = 0;
+    for (sk_ns now = SK_S, synced_at = 0; now < 20 * SK_S; now += STEP) {
+        if (synced_at && now >= synced_at) {
+            synced_at = 0;
+            sk_gather_synced(&gather, now);
+        }
+        if (sk_prng_chance(&prng, 1, 2 * SYNC / STEP)) {
+            sk_gather_add(&gather, now);
+            writes++;
+            held++;
+        }
+        if (now >= sk_gather_until(&gather, SYNC)) {
+            sk_gather_flushed(&gather, now);
+            queued += held;
+            held = 0;
+        }
+        if (synced_at) continue;
+        delayed += held;
+        if (queued) synced_at = now + SYNC;
+        queued = 0;
+    }
+    assert_in_range(delayed * STEP * 1000 / writes / SYNC, 0, 20); // thousandths of a sync, for each write
+}
+
 static void a_vote_does_not_wait(void **state)
 {
     sk_gather gather = {.expected = 5, .ended = SK_S};
@@ -104,9 +135,8 @@ static void a_vote_does_not_wait(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lone_writer_never_waits),
-        cmocka_unit_test(near_writers_share_one_sync),
-        cmocka_unit_test(distant_writers_lose_little),
+        cmocka_unit_test(a_lone_writer_never_waits),   cmocka_unit_test(near_writers_share_one_sync),
+        cmocka_unit_test(distant_writers_lose_little), cmocka_unit_test(strangers_seldom_wait),
         cmocka_unit_test(a_vote_does_not_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

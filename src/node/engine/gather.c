@@ -19,10 +19,10 @@ sk_ns sk_gather_until(const sk_gather *gather, sk_ns sync)
     return sk_earlier((gather->last > from ? gather->last : from) + sync / 4, from + sync / 2);
 }
 
-// A wait was worth it if half of those who were missing came.
+// A wait was worth it if half of those who were missing came. Where nobody was missing there is nothing to learn.
 static void judge(sk_gather *gather)
 {
-    if (gather->rest || gather->hurried) return;
+    if (gather->rest || gather->hurried || gather->expected <= 1) return;
     bool worth = 2 * gather->held >= gather->expected + gather->early;
     gather->rest = worth ? 0 : gather->pause;
     if (worth) gather->pause /= 2;
