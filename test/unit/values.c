@@ -141,11 +141,24 @@ static void most_small_collections_are_packed(void **state)
     driver d;
     char line[64];
     driver_open(&d, (sk_keyspace_limits){0});
-    for (int i = 0; i < 1000; i++) {
+    for (int i = 0; i < 4000; i++) {
         snprintf(line, sizeof line, "%s key%d 1 a 2 b", commands[i % 4], i);
         driver_ask(&d, line);
     }
-    assert_true(packed_count(&d) > 900);
+    assert_true(packed_count(&d) > 3600);
+    driver_close(&d);
+}
+
+static void a_few_hundred_busy_collections_stay_unpacked(void **state)
+{
+    driver d;
+    char line[64];
+    driver_open(&d, (sk_keyspace_limits){0});
+    for (int i = 0; i < 1000; i++) {
+        snprintf(line, sizeof line, "hincrby key%d field 1", i % 200);
+        driver_ask(&d, line);
+    }
+    assert_int_equal(packed_count(&d), 0);
     driver_close(&d);
 }
 
@@ -232,6 +245,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(packing_cannot_be_seen),
         cmocka_unit_test(most_small_collections_are_packed),
+        cmocka_unit_test(a_few_hundred_busy_collections_stay_unpacked),
         cmocka_unit_test(fields_expire_by_the_clock_of_the_space),
         cmocka_unit_test(expired_fields_are_absent_before_they_are_removed),
         cmocka_unit_test(strings_are_set_and_deleted_by_their_value),

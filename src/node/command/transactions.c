@@ -15,7 +15,7 @@
 #include "redis/reply_prefix.h"
 #include "redis/transaction.h"
 
-enum { WATCHED_MAX = 4096, QUEUED_MAX = 100 * 1000, QUEUED_LOCAL_MAX = 1024 };
+enum { WATCHED_MAX = 4096, QUEUED_MAX = 100 * 1000, QUEUED_LOCAL_MAX = 1024, BYTES_FIRST = 512 };
 
 // The state of a connection that routing depends on.
 typedef struct view {
@@ -242,6 +242,7 @@ static transaction *begin(sk_node *node, sk_client *client)
     multi->node = node;
     multi->gate.ops = &ops;
     sk_ring_init(&multi->items, sizeof(multi_item));
+    sk_buffer_reserve(&multi->bytes, BYTES_FIRST);
     sk_client_set_gate(client, SK_GATE_TRANSACTION, &multi->gate);
     return multi;
 }
@@ -398,6 +399,7 @@ static void execute_across(transaction *multi, sk_node_call *call)
 static void execute(transaction *multi, sk_node_call *call)
 {
     entry made = {0};
+    sk_buffer_reserve(&made.bytes, multi->bytes.size + multi->items.count * 2 + 32); // nearly always enough
     multi->state = EXEC_SENT;
     bool good = add_all(&made, multi, call) && (!made.space || accepts(made.space, &call->reply));
     if (made.needs_plan) {

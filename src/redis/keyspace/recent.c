@@ -3,7 +3,8 @@
 #include "base/assert.h"
 #include "redis/keyspace/packed.h"
 
-enum { KEYS_MAX = 64, COMMANDS_MAX = 256 }; // packing is due when either is reached
+// Packing is due when either is reached. With more busy keys than this, each write unpacks one and packs another.
+enum { KEYS_MAX = 256, COMMANDS_MAX = 4096 };
 
 sk_branch *sk_recent_branch(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
