@@ -5,27 +5,13 @@ generator. Each round starts fresh clusters and gives one ratio for each figure;
 """
 import argparse
 import contextlib
-import math
 import os
 import shlex
 import statistics
 
 from compare import figures, JOBS, KEYS, VALUE
 from harness import Playground, SKEIN
-from measure import common_flags, Directory, finish, load, machine, machine_text, median, number, say, short, table
-
-# Student's t for a two-sided interval of 95 %, by degrees of freedom. Between two rows the wider interval is taken.
-T_95 = {1: 12.71, 2: 4.30, 3: 3.18, 4: 2.78, 5: 2.57, 7: 2.36, 9: 2.26, 14: 2.14, 19: 2.09, 29: 2.05}
-
-
-def ratio_text(ratios):
-    """The geometric mean and its interval."""
-    logs = [math.log(ratio) for ratio in ratios]
-    mean = statistics.mean(logs)
-    if len(logs) == 1:
-        return f"{math.exp(mean):.3f}"
-    half = T_95[max(known for known in T_95 if known < len(logs))] * statistics.stdev(logs) / math.sqrt(len(logs))
-    return f"{math.exp(mean):.3f} ({math.exp(mean - half):.3f} to {math.exp(mean + half):.3f})"
+from measure import common_flags, Directory, finish, load, machine, machine_text, median, number, ratio_text, say, short, table
 
 
 def run_job(ground, writes, connections, pipeline, **flags):

@@ -9,7 +9,7 @@ import time
 
 import compare_types
 from harness import memory_kib
-from measure import common_flags, Directory, disk_alone, finish, machine, machine_text, median, number, say, short, table
+from measure import common_flags, Directory, disk_alone, finish, machine, machine_text, median, number, ratio_text, say, short, table
 import systems
 
 VALUE = 256
@@ -49,16 +49,16 @@ def measure(kind, directory, seconds, failovers):
         time.sleep(1.0)
         found["rss_mib"] = sum(memory_kib(pid) for pid in system.pids()) / 1024 / systems.NODES
         many = {"connections": 16, "pipeline": 16} if system.wire == "etcd" else {"connections": 64}
-        warm = 5 if system.wire == "zookeeper" else 1
-        system.load(True, fill=True, keys=KEYS, value=VALUE, seconds=1, warm_up=warm, **many)
+        warm = 5 if system.wire == "zookeeper" else min(1, seconds / 4)
+        system.load(True, fill=True, keys=KEYS, value=VALUE, seconds=min(1, seconds), warm_up=warm, **many)
         for name, (writes, connections, pipeline) in jobs_of(system).items():
             if only and name not in only:
                 continue
-            result = system.load(writes, connections=connections, pipeline=pipeline, keys=KEYS, value=VALUE, seconds=seconds, warm_up=1)
+            result = system.load(writes, connections=connections, pipeline=pipeline, keys=KEYS, value=VALUE, seconds=seconds)
             found[name] = figures(result, writes)
         if kind is systems.Skein:
             rate = FIXED_RATE
-            found["floor"] = figures(system.load(True, connections=64, rate=rate, keys=KEYS, value=VALUE, seconds=seconds, warm_up=1), True)
+            found["floor"] = figures(system.load(True, connections=64, rate=rate, keys=KEYS, value=VALUE, seconds=seconds), True)
         if failovers:
             system.before_failover()
             found["kill_ms"] = systems.time_failover(system, "kill") * 1000
@@ -118,7 +118,11 @@ def ratio_row(kind, ours, theirs):
     def cell(*path):
         value = ratio(ours, theirs, *path)
         return "-" if value is None else f"{value:.2f}"
-    return [kind.name, " / ".join(cell(job, "per_second") for job in ("w1", "w64", "w256")), cell("p16", "per_second"), cell("w1", "p50_ms"),
+
+    def rate(job):
+        pairs = [one[job]["per_second"] / other[job]["per_second"] for one, other in zip(ours, theirs) if job in other]
+        return ratio_text(pairs, 2) if pairs else "-"
+    return [kind.name, " / ".join(map(rate, ("w1", "w64", "w256"))), cell("p16", "per_second"), cell("w1", "p50_ms"),
             f"{cell('w64', 'p99_ms')} / {cell('w256', 'p99_ms')}", f"{cell('w64', 'cpu_us')} / {cell('w256', 'cpu_us')}",
             f"{cell('r64', 'per_second')}; p99 {cell('r64', 'p99_ms')}"]
 
@@ -126,7 +130,9 @@ def ratio_row(kind, ours, theirs):
 def section(kinds, rounds, facts, floors, arguments):
     heads = ["system", "writes/s, 1 / 64 / 256 connections", "writes/s, 64 × 16 under way", "p50 ms with 1; p99 ms with 64 / 256",
              "server CPU µs a write, 64 / 256", "reads/s, 64", "failover ms, killed / frozen leader", "RSS MiB idle, a node"]
-    lines = [f"{machine_text(facts)}. Medians of {len(rounds['Skein'])}; {VALUE}-byte values, {KEYS:,} keys, {arguments.seconds} s a figure.", "",
+    once = [kind.name for kind in kinds if len(rounds[kind.name]) < len(rounds["Skein"])]
+    fewer = f" (one round for failovers and for {'; '.join(once)})" if once else ""
+    lines = [f"{machine_text(facts)}. Medians of {len(rounds['Skein'])}{fewer}; {VALUE}-byte values, {KEYS:,} keys, {arguments.seconds:g} s a figure.", "",
              table(heads, [row(kind, rounds[kind.name]) for kind in kinds]), ""]
     etcd = rounds.get("etcd")
     if etcd:
@@ -134,7 +140,8 @@ def section(kinds, rounds, facts, floors, arguments):
                   f"(p99 {number(middle(etcd, 'm256', 'p99_ms'), 1)} ms, {number(middle(etcd, 'm256', 'cpu_us'))} µs), "
                   f"{short(middle(etcd, 'p16', 'per_second'))} with 1,024 on 64.", ""]
     lines += [f"One node's disk alone (4 KiB over preallocated bytes, then fdatasync): {median(floors) * 1000:.3f} ms.", "",
-              "Ratios Skein : system, each taken within one round, then the median. Rates: more is better; times and CPU: less is.", "",
+              "Ratios Skein : system, each taken within one round, then the median; for writes/s the geometric mean and its 95 % interval. "
+              "Rates: more is better; times and CPU: less is.", "",
               table(["against", "writes/s, 1 / 64 / 256", "64 × 16 under way", "p50 with 1", "p99, 64 / 256", "CPU a write, 64 / 256", "reads, 64"],
                     [ratio_row(kind, rounds["Skein"], rounds[kind.name]) for kind in kinds if kind.name != "Skein"])]
     if etcd:
@@ -194,7 +201,8 @@ def main(words):
     parser.add_argument("--types", nargs="*", choices=compare_types.WORKLOADS,
                         help="these workloads (default: all) instead of SET and GET, with Redis alone: about 2 minutes")
     parser.add_argument("--rounds", type=int)
-    parser.add_argument("--seconds", type=int, help="of each figure (default 4; quick: 2)")
+    parser.add_argument("--brief", action="store_true", help="only Skein and Redis go on after the first round, and without failovers")
+    parser.add_argument("--seconds", type=float, help="of each figure (default 4; quick: 2)")
     parser.add_argument("--variant", action="append", default=[], metavar="LABEL=SETTINGS", help="one more Skein, with these settings")
     common_flags(parser)
     arguments = parser.parse_args(words)
@@ -210,10 +218,13 @@ def main(words):
     with Directory(arguments.dir) as directory:
         facts = machine(directory)
         for at in range(count):
-            floors.append(disk_alone(directory))
-            for kind in kinds:
+            floors.append(disk_alone(directory, 0.3))
+            for kind in (systems.Skein, systems.Redis) if at and arguments.brief else kinds:
+                if kind not in kinds:
+                    continue
                 say(f"round {at + 1} of {count}: {kind.name}")
-                found = measure(kind, os.path.join(directory, f"{at}-{kinds.index(kind)}"), arguments.seconds, at == 0 or not arguments.quick)
+                found = measure(kind, os.path.join(directory, f"{at}-{kinds.index(kind)}"), arguments.seconds,
+                                at == 0 or not (arguments.quick or arguments.brief))
                 rounds[kind.name].append(found)
                 say("  " + ", ".join(f"{job} {found[job]['per_second']:.0f}/s" for job in JOBS if job in found))
     raw = {"machine": facts, "disk_alone_s": floors, "versions": {kind.name: kind.version() for kind in kinds}, "rounds": rounds}

@@ -1,7 +1,7 @@
 """script/bench compare --types: collections, scripts, transactions and publishing, on Skein and on Redis."""
 import os
 
-from measure import Directory, finish, load, machine, machine_text, median, number, say, short, table
+from measure import Directory, finish, load, machine, machine_text, median, number, ratio_text, say, short, table
 import systems
 
 CONNECTIONS, KEYS, VALUE = 64, 20000, 256
@@ -19,7 +19,7 @@ KINDS = (systems.Skein, systems.Redis)
 
 
 def measure(system, workload, seconds):
-    flags = {"workload": workload, "connections": CONNECTIONS, "keys": KEYS, "seconds": seconds, "warm_up": 1}
+    flags = {"workload": workload, "connections": CONNECTIONS, "keys": KEYS, "seconds": seconds}
     if workload == "publish":  # nothing is durable, so no WAIT; a message counts when all subscribers have it
         result = load([system.address(system.leader())], system.pids(), value=MESSAGE, subscribers=SUBSCRIBERS, **flags)
         rate = min(result["writes"]["per_second"], result["delivered_per_second"] / SUBSCRIBERS)
@@ -35,8 +35,8 @@ def row(workload, rounds):
     def cell(figure, show):
         return " / ".join(show(median([one[figure] for one in side])) for side in sides)
 
-    ratio = median([ours["per_second"] / theirs["per_second"] for ours, theirs in zip(*sides)])
-    return [WORKLOADS[workload], cell("per_second", short), f"{ratio:.2f}", cell("p99_ms", lambda ms: number(ms, 1)), cell("cpu_us", number)]
+    ratio = ratio_text([ours["per_second"] / theirs["per_second"] for ours, theirs in zip(*sides)], 2)
+    return [WORKLOADS[workload], cell("per_second", short), ratio, cell("p99_ms", lambda ms: number(ms, 1)), cell("cpu_us", number)]
 
 
 def run(arguments):
@@ -49,8 +49,8 @@ def run(arguments):
                 say(f"round {at + 1} of {count}: {kind.name}")
                 with kind(os.path.join(directory, f"{at}-{kind.name}")) as system:
                     rounds[kind.name].append({workload: measure(system, workload, seconds) for workload in workloads})
-    heads = ["operation", "a second, Skein / Redis", "ratio", "p99 ms", "server CPU µs, all nodes"]
+    heads = ["operation", f"a second, Skein / {systems.Redis.name}", "ratio (95 % interval)", "p99 ms", "server CPU µs, all nodes"]
     text = (f"{machine_text(facts)}. Medians of {count}; {CONNECTIONS} connections to the leader of three nodes, {VALUE}-byte values, "
-            f"{seconds} s a figure. Redis {systems.Redis.version()} has `appendfsync always`, and `WAIT 1` after every operation "
+            f"{seconds:g} s a figure. {systems.Redis.name} {systems.Redis.version()} has `appendfsync always`, and `WAIT 1` after every operation "
             f"but PUBLISH.\n\n{table(heads, [row(workload, rounds) for workload in workloads])}")
     return finish(arguments, "types", text, {"machine": facts, "rounds": rounds})

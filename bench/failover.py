@@ -3,10 +3,12 @@ full load while one follower's disk stalls.
 """
 import argparse
 import os
+import shutil
 import time
 
-from harness import Failure
+from harness import Failure, wait_for
 from measure import common_flags, Directory, finish, machine, machine_text, median, number, Running, say, table
+from nodes import Nodes
 import clusters
 import systems
 
@@ -40,6 +42,26 @@ def frozen(system, count):
         times.append(systems.time_failover(system, "stop") * 1000)
         say(f"freeze {at + 1} of {count}: {times[-1]:.0f} ms")
     return times
+
+
+def first_write_ms(nodes, node, began):
+    wait_for("a write", lambda: systems.resp_attempt(nodes.port(node), 15), 60, 0.002)
+    return (time.monotonic() - began) * 1000
+
+
+def starts(count):
+    """Of a new cluster, and of a node whose directory was emptied."""
+    founded, replaced = [], []
+    for at in range(count):
+        node, began = at % 3 + 1, time.monotonic()
+        with Nodes(3) as nodes:
+            founded.append(first_write_ms(nodes, node, began))
+            nodes.end(node)
+            shutil.rmtree(nodes.path(node))
+            began = time.monotonic()
+            nodes.start(node, "--node", node, "--peers", nodes.peers)
+            replaced.append(first_write_ms(nodes, node, began))
+    return founded, replaced
 
 
 def stalling(directory, seconds, settings):
@@ -78,7 +100,11 @@ def failovers(arguments, directory, raw):
             times = raw[name] = act(system, count)
             if times:
                 rows.append([f"leader {what}, {len(times)} times", number(median(times)), number(max(times))])
-    return finish(arguments, "failover", f"{machine_text(raw['machine'])}. From the signal to the first write that another node acknowledges; three "
+    raw["founded_ms"], raw["replaced_ms"] = starts(arguments.starts)
+    for name, what in ("founded_ms", "a new cluster"), ("replaced_ms", "through a node with an emptied directory"):
+        if raw[name]:
+            rows.append([f"{what}, {len(raw[name])} times", number(median(raw[name])), number(max(raw[name]))])
+    return finish(arguments, "failover", f"{machine_text(raw['machine'])}. From the signal, or the start, to the first acknowledged write; three "
                   f"nodes.\n\n" + table(["", "median ms", "worst ms"], rows), raw)
 
 
@@ -94,6 +120,7 @@ def main(words):
     parser = argparse.ArgumentParser(prog="script/bench failover", description=__doc__)
     parser.add_argument("--kills", type=int, default=50)
     parser.add_argument("--freezes", type=int, default=20)
+    parser.add_argument("--starts", type=int, default=6)
     parser.add_argument("--stall", action="store_true", help="only the full load over a stalling disk")
     parser.add_argument("--seconds", type=int, default=600, help="of that load")
     common_flags(parser)

@@ -69,7 +69,7 @@ def idle(ground, seconds):
 
 def main(words):
     parser = argparse.ArgumentParser(prog="script/bench flash", description=__doc__)
-    parser.add_argument("--seconds", type=int, default=10, help="of each load")
+    parser.add_argument("--seconds", type=float, default=10, help="of each load")
     parser.add_argument("--idle-seconds", type=int, default=60)
     parser.add_argument("--keys", type=int, default=100000, help="in the space: what a snapshot holds")
     common_flags(parser)
@@ -98,7 +98,8 @@ def main(words):
                                 (f"8 connections, {DELAYED[2:]}", "delayed"),
                                 ("256 connections, the log only", "log"),
                                 (f"256 connections, with {raw['whole']['snapshots']} snapshots of {arguments.keys:,} keys and fresh segments", "whole"))]
-    text = (f"{machine_text(raw['machine'])}. 256-byte values; bytes for each acknowledged write.\n\n"
+    text = (f"{machine_text(raw['machine'])}. 256-byte values; bytes for each acknowledged write. In a log's first 96 MiB, as here, "
+            "batches of up to 16 KiB are written twice, first as zeros; later they cost half.\n\n"
             + table(["", "bytes a write a node", "on the device, a node's share, the file system's journal included", "writes", "a second"], rows) + "\n\n"
             + f"Idle, {arguments.idle_seconds} s: "
             + "; ".join(f"{'leader' if node['leads'] else 'follower'} {node['bytes']} bytes, {node['wakeups_per_s']:.1f} wake-ups/s"

@@ -1,6 +1,7 @@
 """What all of script/bench's subcommands share: running the load generator, reading /proc, medians, the machine, the document."""
 import ctypes
 import json
+import math
 import os
 import platform
 import re
@@ -49,6 +50,7 @@ def end(processes):
 
 def load(addresses, pids=(), wire="resp", **flags):
     """Runs the generator against addresses (host:port) and returns its JSON; flags are its own, with _ for -; True: without a value."""
+    flags.setdefault("warm_up", min(1.0, flags.get("seconds", 10) / 4))
     command = [SKEIN, "bench"] if wire == "resp" else [PEERS, wire]
     command += ["--addr", ",".join(addresses), "--json"]
     if pids:
@@ -97,6 +99,20 @@ def median(values):
     return statistics.median(values) if values else None
 
 
+# Student's t for a two-sided interval of 95 %, by degrees of freedom. Between two rows the wider interval is taken.
+T_95 = {1: 12.71, 2: 4.30, 3: 3.18, 4: 2.78, 5: 2.57, 7: 2.36, 9: 2.26, 14: 2.14, 19: 2.09, 29: 2.05}
+
+
+def ratio_text(ratios, digits=3):
+    """The geometric mean and its interval."""
+    logs = [math.log(ratio) for ratio in ratios]
+    mean = statistics.mean(logs)
+    if len(logs) == 1:
+        return f"{math.exp(mean):.{digits}f}"
+    half = T_95[max(known for known in T_95 if known < len(logs))] * statistics.stdev(logs) / math.sqrt(len(logs))
+    return f"{math.exp(mean):.{digits}f} ({math.exp(mean - half):.{digits}f} to {math.exp(mean + half):.{digits}f})"
+
+
 # ---- Directories and the machine ----
 
 def filesystem(path):
@@ -131,7 +147,10 @@ class Directory:
             shutil.rmtree(self.path, ignore_errors=True)
 
 
-def busy_processors(seconds=1.0):
+QUIET = 0.2  # processors
+
+
+def busy_processors(seconds=0.5):
     """Right now: the load average would still show the build, or the part that ran before."""
     def idle():
         with open("/proc/stat") as file:
@@ -141,8 +160,17 @@ def busy_processors(seconds=1.0):
     return max(0.0, os.cpu_count() - (idle() - before) / (time.monotonic() - began))
 
 
-def machine(directory):
-    """Facts that a figure needs to be worth anything."""
+def load_once_settled():
+    """The disk may still be writing what the part before has left."""
+    for _ in range(6):
+        busy = busy_processors()
+        if not QUIET < busy < 1.2:
+            break
+    return busy
+
+
+def machine(directory, timed=True):
+    """Facts that a figure needs to be worth anything. Sizes and counts do not need a quiet machine."""
     model = "unknown processor"
     with open("/proc/cpuinfo") as file:
         for line in file:
@@ -153,7 +181,7 @@ def machine(directory):
         memory_gib = int(file.readline().split()[1]) / (1 << 20)
     kind, _ = filesystem(os.path.realpath(directory))
     return {"processors": os.cpu_count(), "model": model, "memory_gib": round(memory_gib, 1), "kernel": platform.release(),
-            "filesystem": kind, "date": time.strftime("%Y-%m-%d"), "load_at_start": busy_processors()}
+            "filesystem": kind, "date": time.strftime("%Y-%m-%d"), "load_at_start": load_once_settled() if timed else 0}
 
 
 NOT_QUIET = "**the machine was not quiet**"
@@ -162,7 +190,7 @@ NOT_QUIET = "**the machine was not quiet**"
 def machine_text(facts):
     text = (f"{facts['processors']} × {facts['model']}, {facts['memory_gib']} GiB, Linux {facts['kernel'].split('-')[0]}, "
             f"{facts['filesystem']}")
-    if facts["load_at_start"] > 0.2:
+    if facts["load_at_start"] > QUIET:
         text += f"; {NOT_QUIET} (load {facts['load_at_start']:.1f} at the start)"
     return text
 
@@ -191,15 +219,15 @@ def disk_alone(directory, seconds=1.0):
 
 # ---- The document ----
 
-def write_section(name, text):
-    """Puts text between the markers of docs/reference/performance.md that carry this name."""
-    with open(DOCUMENT, encoding="utf-8") as file:
+def write_section(name, text, path=DOCUMENT):
+    """Puts text between the markers that carry this name."""
+    with open(path, encoding="utf-8") as file:
         whole = file.read()
     pattern = re.compile(rf"(<!-- {name}: [^\n]*-->\n).*?(<!-- end of {name} -->)", re.S)
     if len(pattern.findall(whole)) != 1:
-        raise Failure(f"docs/reference/performance.md has no place for {name}")
+        raise Failure(f"{path} has no place for {name}")
     whole = pattern.sub(lambda match: match.group(1) + text.rstrip("\n") + "\n" + match.group(2), whole)
-    with open(DOCUMENT, "w", encoding="utf-8") as file:
+    with open(path, "w", encoding="utf-8") as file:
         file.write(whole)
 
 

@@ -83,7 +83,7 @@ def collections(arguments):
     raw = {}
     for kind, words in kinds.items():
         with Directory(arguments.dir) as directory:
-            raw.setdefault("machine", machine(directory))
+            raw.setdefault("machine", machine(directory, timed=False))
             with Ground(os.path.join(directory, "skein"), nodes=1, settings=arguments.settings) as ground:
                 ours = collection_size(ground.port(1), ground.pid(1), words, arguments.keys)
             with RedisServer(directory) as redis:
@@ -100,7 +100,7 @@ def main(words):
     parser.add_argument("--keys", type=int, default=1000000)
     parser.add_argument("--idle", type=int, default=10000, help="idle connections")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=int, default=4, help="of each load beside the idle connections")
+    parser.add_argument("--seconds", type=float, default=4, help="of each load beside the idle connections")
     parser.add_argument("--collections", action="store_true", help="measure small collections instead")
     parser.add_argument("--elements", type=int, default=10, help="of each collection")
     common_flags(parser)

@@ -60,7 +60,7 @@ def measure(directory, protocol, at, arguments):
 def main(words):
     parser = argparse.ArgumentParser(prog="script/bench paxos", description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=int, default=2, help="of each load")
+    parser.add_argument("--seconds", type=float, default=2, help="of each load")
     common_flags(parser)
     arguments = parser.parse_args(words)
     with Directory(arguments.dir) as directory:

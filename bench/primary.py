@@ -28,7 +28,7 @@ def in_sync(ground):
 def main(words):
     parser = argparse.ArgumentParser(prog="script/bench primary", description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=int, default=2, help="of each load")
+    parser.add_argument("--seconds", type=float, default=2, help="of each load")
     common_flags(parser)
     arguments = parser.parse_args(words)
     with Directory(arguments.dir) as directory, contextlib.ExitStack() as stack:

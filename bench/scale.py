@@ -34,7 +34,7 @@ def keys_part(directory, arguments):
         with Ground(os.path.join(directory, f"keys-{power}"), settings=arguments.settings) as ground:
             before = memory_kib(ground.pids[0])
             began = time.monotonic()
-            ground.load(connections=64, pipeline=64, fill=True, keys=count, value=16, seconds=1, warm_up=0)
+            ground.load(connections=64, pipeline=64, fill=True, keys=count, value=16, seconds=0.1, warm_up=0)
             filled = time.monotonic() - began
             ground.wait_even(600)
             found[count] = {"fill_s": filled, "writes": brief(ground.load(connections=64, keys=count, value=16, seconds=arguments.seconds)),
@@ -111,7 +111,7 @@ def section(raw):
 
 def main(words):
     parser = argparse.ArgumentParser(prog="script/bench scale", description=__doc__)
-    parser.add_argument("--seconds", type=int, default=5, help="of each figure")
+    parser.add_argument("--seconds", type=float, default=5, help="of each figure")
     parser.add_argument("--keys-power", type=int, default=7, help="up to 10 to the power of this (7 takes 6 GB of memory)")
     common_flags(parser)
     arguments = parser.parse_args(words)

@@ -4,14 +4,13 @@ import os
 from typing import Any
 
 import clusters
-from against import ratio_text
-from measure import common_flags, Directory, finish, load, machine, machine_text, median, number, say, table
+from measure import common_flags, Directory, finish, load, machine, machine_text, median, number, ratio_text, say, table
 
 CONNECTIONS = (1, 8, 64)
 Run = dict[str, float]
 
 
-def write(cluster: clusters.Shimmed, connections: int, seconds: int) -> Run:
+def write(cluster: clusters.Shimmed, connections: int, seconds: float) -> Run:
     leader = cluster.leads()[0]
     before = cluster.controls[leader].get("sync_delays")
     writes = load([f"127.0.0.1:{cluster.port(leader)}"], connections=connections, value=256, seconds=seconds, warm_up=0)["writes"]
@@ -24,7 +23,7 @@ def one_round(directory: str, arguments: argparse.Namespace) -> dict[int, Run]:
         cluster.leads()
         for control in cluster.controls.values():
             control.set("sync_delay_us", int(arguments.sync_ms * 1000))
-        write(cluster, 1, 1)
+        write(cluster, 1, 0.3)
         return {connections: write(cluster, connections, arguments.seconds) for connections in CONNECTIONS}
 
 
@@ -41,7 +40,7 @@ def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="script/bench slow", description=__doc__)
     parser.add_argument("--sync-ms", type=float, default=5, help="added to each sync")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=int, default=2)
+    parser.add_argument("--seconds", type=float, default=2)
     common_flags(parser)
     arguments = parser.parse_args(words)
     with Directory(arguments.dir) as directory:

@@ -75,7 +75,7 @@ def writer(ground):
 def one_load(ground, arguments):
     at = writer(ground)
     address, pid = [f"127.0.0.1:{ground.port(at)}"], [ground.pid(at)]
-    alone, many, most = (load(address, pid, connections=count, seconds=arguments.seconds, warm_up=int(not arguments.cold))["writes"]
+    alone, many, most = (load(address, pid, connections=count, seconds=arguments.seconds, warm_up=0 if arguments.cold else min(1, arguments.seconds / 4))["writes"]
                          for count in (1, 64, 256))
     return {"p50_us": alone["p50_ms"] * 1000, "many_p50_us": many["p50_ms"] * 1000, "per_second": many["per_second"],
             "most_per_second": most["per_second"]}
@@ -182,12 +182,12 @@ def main(words):
     parser.add_argument("--spaces", type=int, default=200, help="with --idle: how many")
     parser.add_argument("--cold", action="store_true", help="skip warming up and settling: quicker, but the figures are worse")
     parser.add_argument("--rounds", type=int, default=2)
-    parser.add_argument("--seconds", type=int, help="of each load (4), or look (16: a node wakes a few times a second, and not evenly)")
+    parser.add_argument("--seconds", type=float, help="of each load (4), or look (16: a node wakes a few times a second, and not evenly)")
     common_flags(parser)
     arguments = parser.parse_args(words)
     arguments.seconds = arguments.seconds or (16 if arguments.idle else 4)
     with Directory(arguments.dir) as directory:
-        raw = {"machine": machine(directory)}
+        raw = {"machine": machine(directory, timed=not arguments.idle)}
         arguments.variants = list(variants(directory, arguments.only))
         if not arguments.variants:
             parser.error(f"there is no protocol {arguments.only}")

@@ -57,6 +57,18 @@ static int number(const sk_arguments *arguments, const char *name, unsigned long
     return sk_cli_usage(arguments->verb, "%s wants a whole number from %lu to %lu", name, min, max);
 }
 
+static int duration(const sk_arguments *arguments, const char *name, double min, sk_ns *out)
+{
+    const char *text = sk_cli_value(arguments, name);
+    if (!text) return 0;
+    char *end;
+    double seconds = strtod(text, &end);
+    if (end == text || *end || !(seconds >= min && seconds <= 86400))
+        return sk_cli_usage(arguments->verb, "%s wants a number from %g to 86400", name, min);
+    *out = (sk_ns)(seconds * 1e9);
+    return 0;
+}
+
 static int read_endpoints(const sk_arguments *arguments, sk_load_plan *plan)
 {
     const char *list = sk_cli_value(arguments, "--addr");
@@ -111,8 +123,9 @@ static int read_workload(const sk_arguments *arguments, sk_load_plan *plan)
 static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, bench *bench)
 {
     sk_load_plan *plan = &bench->plan;
-    unsigned long connections = 64, pipeline = 1, value = 256, keys = 100000, seconds = 10, warm_up = 1, rate = 0,
-                  wait = 0, seed = 1;
+    unsigned long connections = 64, pipeline = 1, value = 256, keys = 100000, rate = 0, wait = 0, seed = 1;
+    plan->duration = 10 * SK_S;
+    plan->warm_up = SK_S;
     unsigned writes = 1, reads = 0;
     int code = read_endpoints(arguments, plan);
     if (!code) code = read_pids(arguments, bench);
@@ -120,8 +133,8 @@ static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, be
     if (!code) code = number(arguments, "--pipeline", 1, 100000, &pipeline);
     if (!code) code = number(arguments, "--value", 1, 64 * 1024 * 1024, &value);
     if (!code) code = number(arguments, "--keys", 1, UINT32_MAX, &keys);
-    if (!code) code = number(arguments, "--seconds", 1, 86400, &seconds);
-    if (!code) code = number(arguments, "--warm-up", 0, 86400, &warm_up);
+    if (!code) code = duration(arguments, "--seconds", 0.1, &plan->duration);
+    if (!code) code = duration(arguments, "--warm-up", 0, &plan->warm_up);
     if (!code) code = number(arguments, "--rate", 1, 100000000, &rate);
     if (!code) code = number(arguments, "--wait", 1, 9, &wait);
     if (!code) code = number(arguments, "--seed", 0, UINT32_MAX, &seed);
@@ -140,8 +153,6 @@ static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, be
     plan->reads = reads;
     plan->rate = rate;
     plan->wait_replicas = (int)wait;
-    plan->warm_up = warm_up * SK_S;
-    plan->duration = seconds * SK_S;
     plan->seed = seed;
     return read_workload(arguments, plan);
 }

@@ -34,15 +34,15 @@ def main():
     with tempfile.TemporaryDirectory(prefix="skein-test.", dir="/var/tmp") as folder:
         text, raw = part(folder, "costs", "--rounds", "1", "--keys", "500", "--commands", "16", "--against", BUILD)
         check(all(cost > 0 for cost in raw["there"][0].values()) and "| export, crdt |" in text, text)
-        text, raw = part(folder, "failover", "--kills", "1", "--freezes", "1")
-        check(len(raw["killed_ms"]) == 1 and len(raw["frozen_ms"]) == 1, raw)
+        text, raw = part(folder, "failover", "--kills", "1", "--freezes", "1", "--starts", "1")
+        check(len(raw["killed_ms"]) == 1 and len(raw["frozen_ms"]) == len(raw["replaced_ms"]) == 1, raw)
         check("leader killed (-9), 1 times" in text, text)
         text, raw = part(folder, "failover", "--stall", "--seconds", "3")
         check(raw["stalling"]["stalls"] >= 2 and "leader changes" in text, raw)
 
         text, raw = part(folder, "flash", "--seconds", "1", "--idle-seconds", "1", "--keys", "1000", "--settings", "--snapshot-entries 5000")
-        # A write of its own takes a page, sometimes two; twice that would mean that writes were made which are not counted.
-        check(raw["alone"]["bytes"] < 2 * 4096, raw)
+        # A write of its own takes a page, and a fresh segment one of zeros; more would mean that writes were made which are not counted.
+        check(raw["alone"]["bytes"] < 2.5 * 4096, raw)
         check(raw["alone"]["bytes"] > 2048 > raw["whole"]["bytes"] > 256 and raw["whole"]["snapshots"] >= 3, raw)
 
         text, raw = part(folder, "series", "--rounds", "1", "--samples", "20000", "--series", "80", "--messages", "1000")

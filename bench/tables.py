@@ -1,0 +1,72 @@
+"""script/bench tables [SECTION...]: every part in a short form, and then the README's figures from their tables."""
+import argparse
+import os
+import re
+import subprocess
+import sys
+import time
+
+from harness import ROOT
+from measure import DOCUMENT, say, table, write_section
+
+# The README's sources come first. The last two count bytes and wake-ups, and need no quiet machine.
+SECTIONS = {
+    "compare": "compare --brief --rounds 5 --seconds 0.8",
+    "failover": "failover --kills 20 --freezes 6 --starts 3",
+    "mqtt": "mqtt --rounds 2 --seconds 1 --warm-up 0",
+    "series": "series --rounds 1",
+    "memory": "memory --rounds 2 --seconds 0.8",
+    "types": "compare --types --rounds 4 --seconds 0.5",
+    "slow": "slow --rounds 5 --seconds 1",
+    "distant-spaces": "spaces --round-trip 50 --seconds 0.3",
+    "spaces": "spaces --rounds 1 --seconds 0.5",
+    "flash": "flash --seconds 1 --idle-seconds 10",
+    "primary": "primary --rounds 3 --seconds 0.6",
+    "paxos": "paxos --rounds 2 --seconds 0.6",
+    "scale": "scale --seconds 0.5 --keys-power 6",
+    "stall": "failover --stall --seconds 20",
+    "idle-spaces": "spaces --idle --seconds 8",
+    "collections": "memory --collections",
+}
+
+
+def cells(page: str, section: str, row: str) -> list[str]:
+    """Of the section's first row that begins with this text."""
+    text = re.findall(rf"<!-- {section}: written by.*?<!-- end of {section} -->", page, re.S)[0]
+    return next(line for line in text.splitlines() if line.startswith(f"| {row}")).strip("| ").split(" | ")
+
+
+def figures(page: str) -> str:
+    mqtt, writes = cells(page, "mqtt", "QoS 1, stored"), cells(page, "compare", "Skein |")[1].split(" / ")
+    kills = cells(page, "failover", "leader killed")
+    return str(table(["measure", "result"], [
+        ["MQTT messages a second at QoS 1, each on a majority's disks", f"{mqtt[2]}: {mqtt[-2]} times one Mosquitto that stores nothing"],
+        ["samples a second as line protocol, each on a majority's disks", cells(page, "series", "Skein, three nodes")[1]],
+        ["256-byte writes a second with 64 and 256 connections", "; ".join(writes[1:])],
+        ["from killing the leader to the next acknowledged write", f"median {kills[1]} ms, worst of {kills[0].split()[-2]}: {kills[2]} ms"],
+        ["an idle node without TLS", f"{cells(page, 'memory', 'a node at rest')[1]}, no disk writes"]]))
+
+
+def main(words: list[str]) -> int:
+    parser = argparse.ArgumentParser(prog="script/bench tables", description=__doc__)
+    parser.add_argument("sections", nargs="*", metavar="SECTION", help="of " + ", ".join(SECTIONS))
+    parser.add_argument("--timed", action="store_true", help="only those that need a quiet machine")
+    parser.add_argument("--dir", help="where the servers' directories go")
+    parser.add_argument("--dry", action="store_true", help="print, and write nothing")
+    arguments = parser.parse_args(words)
+    if not set(arguments.sections) <= set(SECTIONS):
+        parser.error("there is no such section")
+    flags = ["--dry"] * arguments.dry + (["--dir", arguments.dir] if arguments.dir else [])
+    failed = []
+    for name in arguments.sections or list(SECTIONS)[:-2 if arguments.timed else None]:
+        began = time.monotonic()
+        if subprocess.run([sys.executable, os.path.join(ROOT, "script", "bench"), *SECTIONS[name].split(), *flags]).returncode:
+            failed.append(name)
+        say(f"{name}: {time.monotonic() - began:.0f} s")
+        with open(DOCUMENT, encoding="utf-8") as file:
+            text = figures(file.read())
+        if not arguments.dry:
+            write_section("figures", text, os.path.join(ROOT, "README.md"))
+    if failed:
+        say("not written; to repeat: script/bench tables " + " ".join(failed))
+    return 1 if failed else 0
