@@ -200,6 +200,8 @@ struct sk_client {
     uint32_t selected; // the number that SELECT chose
     uint32_t bound;    // that space's id, or SK_SPACE_UNMADE; 0: the routed view
     bool unsettled;    // that space was not open yet, or is the default one as 1 by a catalogue that may be old
+    bool redirects;    // CLIENT CAPA redirect
+    bool reads_here;   // READONLY
     bool altered;      // it has set a bound or a policy, which its next write must meet
     sk_ns held_since;  // of its next request (router/databases.h); 0: it is not held
     enum sk_reads_mode read_mode;

@@ -212,7 +212,7 @@ void sk_node_run_reset(sk_node_call *call)
     sk_client *client = call->client;
     if (client->names) memset(client->names->name, 0, sizeof client->names->name);
     client->selected = client->bound = 0;
-    client->unsettled = false;
+    client->unsettled = client->reads_here = false;
     client->read_mode = SK_READS_DEFAULT;
     client->maintenance = SK_MAINTENANCE_OFF;
     client->used = (sk_used_spaces){0};

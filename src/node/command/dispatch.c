@@ -137,6 +137,10 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     if (node->clients.pause_until && asked.command && sk_client_is_paused(client, asked.command)) return false;
     if (asked.command && sk_databases_concern(client, asked.command) && !has_database(node, client, &asked, &reply))
         return false;
+    if (client->redirects && asked.command && sk_redirect(node, client, &asked, &reply)) {
+        sk_client_fail_transaction(node, client, asked.command);
+        return sk_client_refuse(client, asked.command, refusal);
+    }
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
         sk_buffer_consume(refusal, wrong);

@@ -54,6 +54,20 @@ bool sk_request_sets_policy(const sk_command *row, const sk_request *request); /
 
 int64_t sk_client_redirect(const sk_client *client); // as CLIENT GETREDIR
 
+// ---- sentinel.c ----
+
+typedef struct sk_client_address {
+    char host[SK_ADDRESS_SIZE_MAX], port[8];
+} sk_client_address;
+
+bool sk_client_address_split(const char *address, sk_client_address *out);
+bool sk_client_address_of(sk_node *node, sk_node_id id, sk_client_address *out); // where clients find that node
+
+// ---- redirect.c ----
+
+// True: the client should ask the leader, and `refusal` says so.
+bool sk_redirect(sk_node *node, const sk_client *client, const sk_request *request, sk_reply *refusal);
+
 // ---- role.c ----
 
 bool sk_role_is_master(const sk_node *node);

@@ -7,11 +7,7 @@
 
 #define SWITCH_CHANNEL "+switch-master"
 
-typedef struct client_port {
-    char host[SK_ADDRESS_SIZE_MAX], port[8];
-} client_port;
-
-static bool split_address(const char *address, client_port *out)
+bool sk_client_address_split(const char *address, sk_client_address *out)
 {
     const char *colon = strrchr(address, ':');
     if (!colon) return false;
@@ -22,13 +18,14 @@ static bool split_address(const char *address, client_port *out)
 }
 
 // A node that listens on all its addresses and advertises none is found where its peers find it. False: not known.
-static bool address_of(sk_node *node, sk_node_id id, client_port *out)
+bool sk_client_address_of(sk_node *node, sk_node_id id, sk_client_address *out)
 {
     const sk_peer *peer = sk_members_peer(&node->members, id);
     const sk_member_record *member = sk_member_table_find(&node->members.table, id);
-    if (!member || !split_address(peer ? peer->client_address : node->env.config.client_address, out)) return false;
-    client_port other;
-    if ((!strcmp(out->host, "0.0.0.0") || !strcmp(out->host, "::")) && split_address(member->address, &other))
+    if (!member || !sk_client_address_split(peer ? peer->client_address : node->env.config.client_address, out))
+        return false;
+    sk_client_address other;
+    if ((!strcmp(out->host, "0.0.0.0") || !strcmp(out->host, "::")) && sk_client_address_split(member->address, &other))
         memcpy(out->host, other.host, sizeof out->host);
     return true;
 }
@@ -59,7 +56,7 @@ static void remember(sk_sentinel *sentinel, sk_slice name)
     sk_call_set_text(sentinel->names[sentinel->asked++ % SK_SENTINEL_NAMES_MAX], sizeof *sentinel->names, name);
 }
 
-static void announce(sk_node *node, const char *name, const client_port *from, const client_port *to)
+static void announce(sk_node *node, const char *name, const sk_client_address *from, const sk_client_address *to)
 {
     char text[4 * SK_ADDRESS_SIZE_MAX + SK_CLIENT_NAME_MAX];
     snprintf(text, sizeof text, "%s %s %s %s %s", name, from->host, from->port, to->host, to->port);
@@ -75,9 +72,9 @@ void sk_sentinel_turn(sk_node *node)
     sk_node_id before = sentinel->leader, leader = node->spaces.list[SK_SPACE_DEFAULT]->status.leader;
     if (leader == before || !leader || master_of(node) != leader) return;
     sentinel->leader = leader;
-    client_port from, to;
-    if (!before || !address_of(node, leader, &to)) return;
-    if (!address_of(node, before, &from)) from = to;
+    sk_client_address from, to;
+    if (!before || !sk_client_address_of(node, leader, &to)) return;
+    if (!sk_client_address_of(node, before, &from)) from = to;
     if (!sentinel->asked &&
         !sk_subscribers_of(&node->notifier.subscribers, SK_ADVERT_CHANNEL, sk_slice_text(SWITCH_CHANNEL)))
         return;
@@ -108,9 +105,9 @@ enum { INSTANCE_PAIRS = 5 };
 
 static void reply_instance(sk_node_call *call, sk_slice name, sk_node_id id, const char *kind, bool up)
 {
-    client_port address = {0};
+    sk_client_address address = {0};
     char text[41];
-    (void)address_of(call->node, id, &address);
+    (void)sk_client_address_of(call->node, id, &address);
     sk_reply_text(&call->reply, "name");
     sk_reply_bulk(&call->reply, name);
     sk_pair_text(&call->reply, "ip", address.host);
@@ -124,7 +121,7 @@ static void reply_instance(sk_node_call *call, sk_slice name, sk_node_id id, con
 // Only with one-master do the others call themselves replicas, and clients check that.
 static bool is_listed(sk_node *node, sk_node_id id, bool as_replica)
 {
-    if (!address_of(node, id, &(client_port){0})) return false;
+    if (!sk_client_address_of(node, id, &(sk_client_address){0})) return false;
     if (!as_replica) return id != node->env.identity.node;
     return node->env.config.one_master && id != master_of(node) && !sk_members_is_witness(&node->members, id);
 }
@@ -152,12 +149,12 @@ static void reply_master(sk_node_call *call, sk_slice name)
 static void reply_others(sk_node_call *call, bool replicas)
 {
     sk_node *node = call->node;
-    client_port master = {.host = "?", .port = "0"}, address;
-    bool has_master = address_of(node, master_of(node), &master);
+    sk_client_address master = {.host = "?", .port = "0"}, address;
+    bool has_master = sk_client_address_of(node, master_of(node), &master);
     sk_reply_array(&call->reply, count_listed(node, replicas));
     for (size_t i = 0; i < node->members.count; i++) {
         sk_node_id id = node->members.list[i].id;
-        if (!is_listed(node, id, replicas) || !address_of(node, id, &address)) continue;
+        if (!is_listed(node, id, replicas) || !sk_client_address_of(node, id, &address)) continue;
         char name[sizeof address + 1];
         if (replicas) snprintf(name, sizeof name, "%s:%s", address.host, address.port);
         else write_id(node, id, name);
@@ -175,9 +172,9 @@ static void reply_others(sk_node_call *call, bool replicas)
 
 void sk_node_run_sentinel_address(sk_node_call *call)
 {
-    client_port address;
+    sk_client_address address;
     remember(&call->node->sentinel, call->argv[2]);
-    if (!address_of(call->node, master_of(call->node), &address)) {
+    if (!sk_client_address_of(call->node, master_of(call->node), &address)) {
         sk_reply_null_array(&call->reply);
         return;
     }
