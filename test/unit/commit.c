@@ -225,6 +225,7 @@ static void W11_a_move_sleeps_while_its_destination_is_locked(void **state)
     ASK(AT1, "RPUSH from x y", "2");
     stall_undecided(t, "MULTI\r\nRPUSH to first\r\nINCR a:n\r\nEXEC");
     uint64_t applied = node_of(t, 1)->spaces.list[SK_SPACE_DEFAULT]->applied;
+    GROUP_UNTIL(&t->g, group_space(&t->g, 2)->applied == applied); // or it would not know of the lock, and try once
     BLOCKS(AT2, "BLMOVE from to LEFT RIGHT 0");
     talk_begins(talk_ask(t, AT1, "BLMOVE from to LEFT RIGHT 0.02"), "-TRYAGAIN");
     assert_int_equal(node_of(t, 1)->spaces.list[SK_SPACE_DEFAULT]->applied, applied);
