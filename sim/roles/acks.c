@@ -27,14 +27,17 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     else sk_buffer_printf(out, "SET " SIM_DATA_PREFIX ":w%u 1\r\n", me->number = ++state->count);
 }
 
-static bool primary_lacks(const sim_world *world, uint64_t epoch, uint32_t number)
+static bool primary_lacks(const sim_world *world, const sk_space *here, uint32_t number)
 {
+    uint64_t epoch = here->status.epoch;
     char key[16];
     snprintf(key, sizeof key, ":w%u", number);
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sk_node *node = world->computers[id].node;
         const sk_space *space = node ? sk_spaces_find(&node->spaces, world->swarm.data_space) : NULL;
         if (!space || !sk_space_leads(space) || space->status.epoch != epoch || space->applied_epoch != epoch) continue;
+        // A backup may have applied more of the primary's log than the primary has.
+        if (here->applied_epoch == epoch && here->applied > space->applied) space = here;
         return !sk_tree_get(&sk_keyspace_of(space->machine)->keys, sk_slice_text(key), &(sk_value){0});
     }
     return false;
@@ -52,7 +55,7 @@ static bool hear(const sim_role_call *call, const sk_resp_value *value)
     }
     const sk_space *here =
         sk_spaces_find(&call->world->computers[call->node].node->spaces, call->world->swarm.data_space);
-    if (value->integer && here && primary_lacks(call->world, here->status.epoch, me->number))
+    if (value->integer && here && primary_lacks(call->world, here, me->number))
         sim_world_fail(call->world, SIM_VERDICT_WRONG, "WAIT confirms write %u, which is lost", me->number);
     if (value->integer && call->agent % 2) me->waits = false; // the others go on asking
     state->answered |= call->world->healed;
