@@ -24,6 +24,7 @@ SECTIONS = {
     "primary": "primary --rounds 3 --seconds 0.6",
     "paxos": "paxos --rounds 2 --seconds 0.6",
     "scale": "scale --seconds 0.5 --keys-power 6",
+    "library": "library --rounds 3 --calls 1000",
     "stall": "failover --stall --seconds 20",
     "idle-spaces": "spaces --idle --seconds 8",
     "collections": "memory --collections",
