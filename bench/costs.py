@@ -8,9 +8,8 @@ import subprocess
 import time
 from typing import Any, Callable
 
-from against import ratio_text
 from harness import Failure, Playground, Resp, RespError, SKEIN, wait_for
-from measure import common_flags, Directory, finish, machine, machine_text, median, number, table
+from measure import common_flags, Directory, finish, machine, machine_text, median, number, ratio_text, table
 
 Command = tuple[Any, ...]
 Costs = dict[str, float]  # microseconds, by what was measured
