@@ -68,6 +68,8 @@ def load(addresses, pids=(), wire="resp", **flags):
     if result["errors"] or result["lost_connections"]:
         raise Failure(f"{' '.join(command)}: {result['errors']} errors (first: {result.get('first_error')}), "
                       f"{result['lost_connections']} connections lost")
+    if "writes" not in result and "reads" not in result and flags.get("seconds", 10) < 1:  # all of it fell into one stall
+        return load(addresses, pids, wire, **{**flags, "seconds": 2})
     return result
 
 
