@@ -213,6 +213,9 @@ bool sim_advice_print(FILE *out, const sim_trial_setup *setup, const sim_needs *
         fprintf(out, "\nChoose:  skein space create NAME prefix PREFIX protocol %.*s\n", (int)best->words.size,
                 (const char *)best->words.data);
         if (!best->linearizable) fputs("While a link is cut, its reads can be stale without bound.\n", out);
+        if (needs->staleness >= SK_MS && !best->protocol->leaderless)
+            fprintf(out, "With READMODE bounded %llu, reads are local and never further behind.\n",
+                    (unsigned long long)(needs->staleness / SK_MS));
         if (best->protocol->mergeable) fputs("Concurrent writes are merged: it cannot hold locks.\n", out);
         if (best->may_lose) fputs("The newest answered writes can be lost with one node.\n", out);
     } else {

@@ -5,9 +5,10 @@
 
 #include "cli/cli.h"
 
-// These are passed on as they are.
+// These are passed on as they are, except for the first.
 #define SK_FLAGS_ADVISE                                                                                      \
-    {"--reads", NULL, "PERCENT", "advise: the share of reads (default 50)"},                                 \
+    {"--watch", NULL, NULL, "advise: go on measuring, and speak when the advice changes"},                   \
+        {"--reads", NULL, "PERCENT", "advise: the share of reads (default 50)"},                             \
         {"--shared", NULL, "PERCENT", "advise: the share of requests for other clients' keys (default 10)"}, \
         {"--value", NULL, "BYTES", "advise: the size of a value (default 256)"},                             \
         {"--clients", NULL, "N", "advise: connections on each node (default 4)"},                            \

@@ -2,9 +2,10 @@
 """skein space advise: it measures a real cluster, and its figures and its choice follow from the links, disks and needs."""
 import os
 import re
+import shutil
 import subprocess
 
-from harness import BUILD, check, expect, run, wait_for
+from harness import BUILD, SKEIN, check, expect, run, wait_for
 from nodes import fields, Nodes, skein
 
 COLUMNS = ("write", "write_p99", "read", "read_p99", "stale", "pause", "alone", "per_second", "bytes")
@@ -46,6 +47,29 @@ def simulated():
         check(flags.split()[0] in simulate(flags, code=2), flags)
 
 
+def watched(nodes):
+    """Beside this copy of skein, a stand-in for the simulator chooses by the share of reads alone."""
+    program = shutil.copy(SKEIN, nodes.folder)
+    with open(nodes.path("skein-sim"), "w") as script:
+        script.write('#!/bin/sh\ncase "$*" in *"--reads 100"*) c=readers;; *) c=anybody;; esac\nprintf "\\nChoose: for %s\\n" $c\n')
+    os.chmod(script.name, 0o755)
+
+    def printed(part):
+        nodes.pipeline(2, [("GET", "k")] * 20)
+        with open(nodes.path("advice")) as file:
+            text = file.read()
+        return part in text and text
+    with open(nodes.path("advice"), "w") as out:
+        watcher = subprocess.Popen([program, "space", "advise", "--watch", "--addr", nodes.address(1)], stdout=out)
+    try:
+        text = wait_for("the advice follows the load", lambda: printed("for readers"), 120, 0.2)
+        expect(re.findall("Nothing is changed|has changed|Choose.*", text),
+               ["Nothing is changed", "Choose: for anybody", "has changed", "Choose: for readers"])
+    finally:
+        watcher.kill()
+        watcher.wait()
+
+
 def main():
     simulated()
     with Nodes() as nodes:
@@ -57,6 +81,7 @@ def main():
         for protocol in map(fields, nodes.call(1, "SPACE", "PROTOCOLS")):
             check(protocol["name"].decode() in text, f"{protocol} is missing: {text}")
         skein("space", "list", "--addr", nodes.address(1), "--reads", "5", code=64)
+        watched(nodes)
         nodes.end(3)
         wait_for("node 3 is missed", lambda: not fields(nodes.call(1, "NODE", "LIST")[2])["linked"])
         check("node 3" in skein("space", "advise", "--addr", nodes.address(1), code=75), "the missing node is named")
