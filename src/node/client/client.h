@@ -205,6 +205,7 @@ struct sk_client {
     bool altered;      // it has set a bound or a policy, which its next write must meet
     sk_ns held_since;  // of its next request (router/databases.h); 0: it is not held
     enum sk_reads_mode read_mode;
+    uint32_t staleness_ms; // READMODE bounded: a linearizable read may be so far behind (pending/reads.h); else 0
     enum sk_client_reply_mode reply_mode;
     sk_used_spaces used;      // the spaces that its session tokens cover
     sk_used_spaces written;   // other spaces that it has written to. WAIT covers both lists

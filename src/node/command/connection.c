@@ -214,6 +214,7 @@ void sk_node_run_reset(sk_node_call *call)
     client->selected = client->bound = 0;
     client->unsettled = client->reads_here = false;
     client->read_mode = SK_READS_DEFAULT;
+    client->staleness_ms = 0;
     client->maintenance = SK_MAINTENANCE_OFF;
     client->used = (sk_used_spaces){0};
     client->reply_mode = SK_REPLY_ON;

@@ -77,7 +77,11 @@ void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *cl
     read.tentative = mode == SK_READS_TENTATIVE && space->protocol->mining;
     // A leaderless space has applied whatever it has answered.
     bool session = mode == SK_READS_SESSION && !space->protocol->leaderless;
+    bool bounded = mode == SK_READS_LINEARIZABLE && client->staleness_ms && !space->protocol->leaderless &&
+                   !client->gates[SK_GATE_TRANSACTION];
     if (space->status.remote) sk_remote_reads_add(&pending->remote_reads, &read);
+    else if (bounded)
+        sk_reads_add_bounded(&pending->reads, &read, client->staleness_ms, sk_pending_session_needs(pending));
     else if (mode == SK_READS_LINEARIZABLE) sk_reads_add(&pending->reads, &read);
     else sk_local_reads_add(&pending->local_reads, &read, session ? sk_pending_session_needs(pending) : 0);
     sk_buffer_deinit(&env->scratch);

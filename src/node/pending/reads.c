@@ -3,18 +3,22 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/client/prefetch.h"
+#include "node/pending/local_reads.h"
 #include "node/pending/query.h"
 
 typedef struct read_item {
     struct read_item *next;
-    sk_task task; // its command is in the group's arena
+    sk_task task;      // its command is in the group's arena
+    uint32_t bound_ms; // 0: it is linearizable
+    uint64_t needs;
 } read_item;
 
 struct sk_read_group {
     sk_list link;
     uint64_t id; // with SK_READ_REQUEST set: the protocol's request
-    sk_ns deadline, retry_at;
+    sk_ns began, deadline, retry_at;
     bool asked;
+    bool has_bounded; // reads that have not been judged yet
     sk_arena arena;
     read_item *first, *last;
     size_t count, bytes; // of items, of their commands
@@ -67,8 +71,9 @@ static sk_read_group *gather(sk_reads *reads)
     group->id = reads->next_id++;
     group->deadline = reads->env->now + reads->env->config.request_timeout;
     if (!reads->space->status.why) group->deadline += sk_space_patience(reads->space);
+    group->began = reads->env->now;
     group->retry_at = 0;
-    group->asked = false;
+    group->asked = group->has_bounded = false;
     group->first = group->last = NULL;
     group->count = group->bytes = 0;
     sk_list_push_back(&reads->groups, &group->link);
@@ -91,6 +96,14 @@ void sk_reads_add(sk_reads *reads, const sk_task *read)
     group->bytes += read->command.size;
     reads->count++;
     reads->bytes += read->command.size;
+}
+
+void sk_reads_add_bounded(sk_reads *reads, const sk_task *read, uint32_t bound_ms, uint64_t needs)
+{
+    sk_reads_add(reads, read);
+    reads->gathering->has_bounded = true;
+    reads->gathering->last->bound_ms = bound_ms;
+    reads->gathering->last->needs = needs;
 }
 
 static void end_group(sk_reads *reads, sk_read_group *group)
@@ -130,6 +143,8 @@ void sk_reads_query(sk_reads *reads, uint64_t id)
     sk_read_group *group = find(reads, id);
     if (!group) return; // it ran out of time
     SK_ASSERT(group->asked);
+    if (group->began > reads->confirmed_from) reads->confirmed_from = group->began;
+    reads->confirmed_to = reads->space->applied;
     const read_item *unfetched = group->first;
     for (read_item *item = group->first; item; item = item->next) {
         if (item == unfetched) unfetched = prefetch(reads->space->machine, item);
@@ -179,13 +194,59 @@ sk_ns sk_reads_deadline(const sk_reads *reads)
     return at;
 }
 
+// The bound by our clock, which may be slow.
+static sk_ns bound_of(const sk_reads *reads, const read_item *item)
+{
+    return (sk_ns)item->bound_ms * (SK_MS - reads->env->config.lease.drift_ppm);
+}
+
+static bool is_within_bound(const sk_reads *reads, const read_item *item)
+{
+    const sk_space *space = reads->space;
+    return reads->confirmed_from && reads->env->now - reads->confirmed_from < bound_of(reads, item) &&
+           space->applied >= reads->confirmed_to && !space->status.remote && sk_local_reads_ready(space, item->needs);
+}
+
+// Runs the reads that need no round, and takes them out. False: the group needs none either.
+static bool run_bounded(sk_reads *reads, sk_read_group *group)
+{
+    bool aging = false;
+    uint64_t ran_client = 0, ran_slot = 0;
+    reads->gathering = NULL;
+    group->has_bounded = false;
+    group->last = NULL;
+    for (read_item **at = &group->first, *item; (item = *at);) {
+        const sk_task *read = &item->task;
+        // It must not overtake an earlier read of its connection, which would then see a later state.
+        bool in_order = item->bound_ms && (read->slot == read->client->slot_first ||
+                                           (read->client->id == ran_client && read->slot == ran_slot + 1));
+        if (!in_order || !is_within_bound(reads, item)) {
+            group->last = item;
+            at = &item->next;
+            continue;
+        }
+        *at = item->next;
+        aging |= reads->env->now - reads->confirmed_from > bound_of(reads, item) / 4;
+        ran_client = read->client->id;
+        ran_slot = read->slot;
+        group->count--;
+        reads->count--;
+        group->bytes -= read->command.size;
+        reads->bytes -= read->command.size;
+        sk_query_run(reads->parking, reads->space, read);
+    }
+    return group->first || (aging && reads->groups.next == &group->link); // else a round is under way
+}
+
 uint64_t sk_reads_next(sk_reads *reads)
 {
     sk_ns now = reads->env->now;
     for (sk_list *at = reads->groups.next; at != &reads->groups;) {
         sk_read_group *group = group_of(at);
         at = at->next;
-        if (group->deadline <= now) {
+        if (group->has_bounded && !run_bounded(reads, group)) {
+            end_group(reads, group);
+        } else if (group->deadline <= now) {
             give_up(reads, group);
         } else if (!group->asked && group->retry_at <= now) {
             if (reads->gathering == group) reads->gathering = NULL;

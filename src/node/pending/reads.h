@@ -3,6 +3,12 @@
 //     gathering --(end of turn: one read event)--> asked --(query)--> run here, answered
 //                          ^                         |
 //                          +----- refused: again ----+        request-timeout: CLUSTERDOWN
+//
+// A *bounded* read may miss writes that were acknowledged within its bound. A confirmed round shows that this node has
+// all that was acknowledged before the round *began*; having heard the leader shows nothing. So while that moment is
+// within the bound, less the clock's drift, the read leaves its group before that is asked. This is judged in the turn,
+// whose time is later than the request's arrival. Once a quarter of the bound has passed, the group is asked even if it
+// is empty by then, so that a busy node never waits and has three quarters left for an outage.
 #ifndef SK_NODE_PENDING_READS_H
 #define SK_NODE_PENDING_READS_H
 
@@ -22,7 +28,9 @@ typedef struct sk_reads {
     sk_read_group *gathering; // takes this turn's reads; NULL: there are none yet
     sk_list groups;           // oldest first
     uint64_t next_id;
-    size_t count, bytes; // of all reads in the groups
+    size_t count, bytes;   // of all reads in the groups
+    sk_ns confirmed_from;  // when the newest confirmed round began; 0: there is none
+    uint64_t confirmed_to; // what was applied at its end
 } sk_reads;
 
 void sk_reads_init(sk_reads *reads, sk_space *space, sk_parking *parking, sk_list *spare);
@@ -30,6 +38,8 @@ void sk_reads_deinit(sk_reads *reads);
 void sk_reads_spare_free(sk_list *spare);
 
 void sk_reads_add(sk_reads *reads, const sk_task *read); // copies it
+// It also sees this node's proposals up to number `needs`, as a session read does.
+void sk_reads_add_bounded(sk_reads *reads, const sk_task *read, uint32_t bound_ms, uint64_t needs);
 // Fails the groups that have timed out, and returns the request number of the next one to ask the replica about; 0:
 // none.
 uint64_t sk_reads_next(sk_reads *reads);

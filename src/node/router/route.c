@@ -235,9 +235,10 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     if (out->space->protocol->refuses.linearizable_reads && client->read_mode == SK_READS_LINEARIZABLE &&
         (command->flags & SK_COMMAND_READ)) {
         sk_reply_errorf(refusal,
-                        "ERR READMODE linearizable: space '%s' %s. READMODE default reads "
+                        "ERR READMODE %s: space '%s' %s. READMODE default reads "
                         "what this node has merged",
-                        out->space->name, out->space->protocol->refuses.linearizable_reads);
+                        client->staleness_ms ? "bounded" : "linearizable", out->space->name,
+                        out->space->protocol->refuses.linearizable_reads);
         return SK_ROUTE_REFUSED;
     }
     const sk_space *space = out->space;
