@@ -89,6 +89,8 @@ def simulations(protocol):
     if protocol == "raft":
         yield run("-mqtt", "verify", "--preset", "operator", "--workload", "mqtt", "--seeds", f"1..{100 * times}")
         yield run("-queries", "verify", "--preset", "brief", "--workload", "queries", "--seeds", f"1..{15 * times}")
+        for workload in "once", "bounded":
+            yield run(f"-{workload}", "verify", "--preset", "short", "--workload", workload, "--seeds", f"1..{20 * times}")
         yield run("-types", "release", "--workload", "types", "--seeds", "1..10")
         yield run("-types-verify", "verify", "--workload", "types", "--seeds", f"1..{100 * times}")
     if protocol in ("raft", "crdt"):

@@ -237,6 +237,8 @@ static void check_together(const sim_options *all)
         sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
     if (workload && protocol->kind == SK_KIND_CACHE && workload - 1 != SIM_WORKLOADS_REGISTER)
         sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
+    if (!strcmp(name, "once") && (protocol->kind != SK_KIND_KEYS || !sk_protocol_trusts_leader(protocol)))
+        sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
     if (all->batch.given.nodes > SK_FOUNDERS_MAX && (!all->preset || strcmp(all->preset, "churn") != 0))
         sim_options_fail("more than 9 nodes cannot found a cluster: they join it with --preset ", "churn");
     if (all->batch.given.durability && !merges)

@@ -49,6 +49,8 @@ static const sim_workload table[] = {
     {"queries", "NODE QUERY accounts for every target", sim_workload_register},
     [SIM_WORKLOADS_ALARMS] = {"alarms", "rules on a stream and on a series, whose every effect must happen once",
                               sim_workload_register},
+    {"once", "calls that are repeated through ONCE, and late copies of them", sim_workload_register},
+    {"bounded", "READMODE bounded misses no write older than its bound", sim_workload_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

@@ -20,6 +20,7 @@ AREAS = (
     ("src/node/relay/", True, ("unit/relay",)),
     ("src/node/commit/", True, ("unit/commit",)),
     ("src/redis/commit/", True, ("unit/commit",)),
+    ("src/eval/eval.c", True, ("unit/eval",)),
     ("src/trust/", True, ("paper/pbft",)),
     ("src/wire/", True, ("unit/codec", "unit/peer_link")),
     ("src/clock/", False, ("unit/clock", "unit/mergeable", "unit/mergespace", "paper/crdt")),
