@@ -4,6 +4,7 @@
 #include "sim/cli/command.h"
 #include "sim/study/detectors.h"
 #include "sim/study/solar.h"
+#include "sim/study/warnings.h"
 
 typedef struct study_option {
     const char *name, *help;
@@ -38,6 +39,7 @@ int sim_command_detectors(int argc, char **argv)
                               {"--seed", "of all randomness", 1, 0, UINT32_MAX}};
     parse(argc, argv, options, sizeof options / sizeof options[0]);
     sim_detection_print(stdout, options[0].value, options[1].value, options[2].value);
+    sim_warnings_print(stdout, options[2].value);
     return 0;
 }
 

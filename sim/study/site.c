@@ -83,6 +83,14 @@ static sk_profile profile(sk_node_host *host)
     return gateway_of(host)->profile;
 }
 
+static sk_capacity capacity(sk_node_host *host)
+{
+    const sim_gateway *gateway = gateway_of(host);
+    if (!gateway->disk_size) return (sk_capacity){0};
+    uint64_t most = sim_disk_knobs(gateway->disk)->capacity, used = sim_disk_used(gateway->disk);
+    return (sk_capacity){.disk_free = most > used ? most - used : 0, .disk_total = gateway->disk_size};
+}
+
 static size_t memory_rss(sk_node_host *host)
 {
     return 0;
@@ -101,6 +109,7 @@ static const sk_node_host_ops host_ops = {
     .client_resume = client_resume,
     .wall_us = wall_us,
     .profile = profile,
+    .capacity = capacity,
     .memory_rss = memory_rss,
     .cpu_time = cpu_time,
 };

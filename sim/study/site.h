@@ -19,9 +19,10 @@ typedef struct sim_gateway {
     sk_node_config config; // may be changed before a start
     sk_profile profile;    // what its sensors say
     sim_disk *disk;
-    sk_node *node;     // NULL: it is off
-    sk_client *client; // that of sim_gateway_request
-    sk_buffer replies; // to that client, since its last request
+    uint64_t disk_size; // of which other programs leave it the disk's `capacity`; 0: not known
+    sk_node *node;      // NULL: it is off
+    sk_client *client;  // that of sim_gateway_request
+    sk_buffer replies;  // to that client, since its last request
     sk_ns wake_at, radio_until;
     uint64_t turns, packets;
     sk_ns radio_time;

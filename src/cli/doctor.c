@@ -162,6 +162,7 @@ static void print_node(const sk_endpoint *endpoint, const sk_node_view *view, co
     char total[16], day[16], mean[16];
     printf("node %" PRIu32 " at %s port %s: %s written in %.1f hours\n", view->id, endpoint->host, endpoint->port,
            sk_view_bytes(total, sizeof total, view->disk_bytes_written), (double)view->uptime_ms / 3600e3);
+    for (size_t i = 0; i < view->trouble_count; i++) printf("  %s\n", view->troubles[i]);
     if (forecast->restarted) {
         puts("  it was restarted while it was watched: ask again");
         return;
@@ -220,6 +221,9 @@ static json_t *node_json(const sk_node_view *view, const sk_forecast *forecast, 
                                                peer->why_plain, "data_bytes", (json_int_t)peer->data_bytes,
                                                "data_sent_bytes", (json_int_t)peer->data_sent_bytes));
     json_object_set_new(object, "links", links);
+    json_t *troubles = json_array();
+    for (size_t i = 0; i < view->trouble_count; i++) json_array_append_new(troubles, json_string(view->troubles[i]));
+    json_object_set_new(object, "troubles", troubles);
     return object;
 }
 

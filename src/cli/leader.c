@@ -35,6 +35,8 @@ static void print_tables(const json_t *leaders)
                    sk_ask_text(node, "fitness"), sk_ask_text(node, "energy_factor"),
                    sk_ask_text(node, "processor_factor"), sk_ask_text(node, "disk_factor"),
                    sk_ask_text(node, "links_factor"));
+        const char *risk = json_string_value(json_object_get(node, "at_risk"));
+        if (risk && *risk) printf("  at risk: %s, in %lld s", risk, sk_ask_number(node, "risk_within_s"));
         putchar('\n');
     }
 }

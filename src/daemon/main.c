@@ -418,6 +418,7 @@ static int listen_ports(daemon_state *daemon)
                              .alone = daemon->identity.founder_count <= 1,
                              .self = daemon->identity.node,
                              .witness = daemon->identity.witness,
+                             .directory = settings->dir,
                              .power_supply = settings->power_supply,
                              .security = sk_settings_security_config(settings),
                              .clients_max = (uint32_t)settings->clients_max,

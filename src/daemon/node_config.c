@@ -28,6 +28,7 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
         .battery_critical = (uint32_t)settings->battery_critical * 10,
         .voters_min = (uint32_t)settings->battery_voters_min,
         .dwell = settings->leader_dwell,
+        .risk_horizon = settings->risk_horizon,
         .lazy_interval = settings->lazy_interval,
         .drain_timeout = settings->drain_timeout < drain_max ? settings->drain_timeout : drain_max};
     out->detector = sk_detect_method_named(settings->detector);

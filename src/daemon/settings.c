@@ -133,8 +133,11 @@ static const sk_setting rows[] = {
     {"leader-priority", SK_SETTING_NUMBER, FIELD(leader_priority), "50", 0, 100, "Leadership and energy",
      "of nodes with enough battery, one with the highest priority leads; 0: also campaigns last"},
     {"leader-dwell", SK_SETTING_TIME, FIELD(leader_dwell), "60s", 0, 86400 * SK_S, NULL,
-     "how long another node must be the better leader before it takes over; 0: hand over only on a stop, a low battery "
-     "or request"},
+     "how long another node must be the better leader before it takes over; 0: hand over only on a stop, a low "
+     "battery, "
+     "a risk or request"},
+    {"risk-horizon", SK_SETTING_TIME, FIELD(risk_horizon), "3600s", 0, 86400 * SK_S, NULL,
+     "a node whose disk, memory or links are expected to fail this soon gives up leadership and services; 0: never"},
     {"drain-timeout", SK_SETTING_TIME, FIELD(drain_timeout), "2s", 0, 300 * SK_S, NULL,
      "how long a stopping node serves on while it hands over leadership and tells clients to move; at most half of "
      "stop-timeout; 0: do neither"},

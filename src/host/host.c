@@ -137,6 +137,11 @@ static sk_profile face_profile(sk_node_host *interface)
     return sk_sensors_read(&host->sensors, host->config.power_supply);
 }
 
+static sk_capacity face_capacity(sk_node_host *interface)
+{
+    return sk_sensors_capacity(host_of(interface)->config.directory);
+}
+
 static size_t face_memory_rss(sk_node_host *interface)
 {
     return sk_memory_rss();
@@ -181,6 +186,7 @@ static const sk_node_host_ops host_ops = {
     .stop = face_stop,
     .wall_us = face_wall_us,
     .profile = face_profile,
+    .capacity = face_capacity,
     .memory_rss = face_memory_rss,
     .cpu_time = face_cpu_time,
     .metrics = face_metrics,

@@ -32,6 +32,7 @@ typedef struct sk_host_config {
     // The node says who its peers are. These addresses are tried first; with peers_fixed, instead of a peer's own.
     sk_founder addresses[SK_FOUNDERS_MAX];
     uint32_t address_count;
+    const char *directory;    // the node's; NULL: its free space is not known
     const char *power_supply; // the folder with the batteries; NULL: none
     bool witness;
     sk_security_config security;

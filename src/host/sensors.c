@@ -6,16 +6,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 #include "host/clock.h"
 
-// The first line of a file; empty if it cannot be read. Returns `out`.
-static char *read_line(int folder, const char *name, char *out, size_t size)
+// The start of a file; empty if it cannot be read.
+static void read_start(int folder, const char *name, char *out, size_t size)
 {
     int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     ssize_t got = fd < 0 ? 0 : read(fd, out, size - 1);
     if (fd >= 0) close(fd);
     out[got > 0 ? got : 0] = 0;
+}
+
+// Returns `out`.
+static char *read_line(int folder, const char *name, char *out, size_t size)
+{
+    read_start(folder, name, out, size);
     out[strcspn(out, "\n")] = 0;
     return out;
 }
@@ -140,4 +147,22 @@ sk_profile sk_sensors_read(sk_sensors *sensors, const char *power_supply)
     sk_profile profile = read_batteries(power_supply);
     profile.processor = read_load(sensors);
     return profile;
+}
+
+sk_capacity sk_sensors_capacity(const char *directory)
+{
+    sk_capacity found = {0};
+    struct statvfs disk;
+    if (directory && !statvfs(directory, &disk)) {
+        found.disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
+        found.disk_total = (uint64_t)disk.f_blocks * disk.f_frsize;
+    }
+    char text[160]; // these are the first and third line
+    read_start(AT_FDCWD, "/proc/meminfo", text, sizeof text);
+    const char *total = strstr(text, "MemTotal:"), *available = strstr(text, "MemAvailable:");
+    if (total && available) {
+        found.memory_total = strtoull(strchr(total, ':') + 1, NULL, 10) * 1024;
+        found.memory_free = strtoull(strchr(available, ':') + 1, NULL, 10) * 1024;
+    }
+    return found;
 }

@@ -23,6 +23,7 @@ ELSEWHERE = {"peer_behind", "log_unread", "majority_replaced"}  # the last: 72-d
 ELSEWHERE |= {"certificate_expiring", "certificate_refused"}  # 57-tls
 ELSEWHERE |= {"replicas_differ", "voter_absent"}  # 73-repair, 74-witness
 ELSEWHERE |= {"log_pinned"}  # 74-missing-spaces
+ELSEWHERE |= {"at_risk"}  # 56-at-risk
 ELSEWHERE |= {"mqtt_dropping"}  # 67-mqtt
 ELSEWHERE |= {"rule_failing"}  # 69-rules
 ELSEWHERE |= {"uplink_stalled", "uplink_losing"}  # 69-uplinks

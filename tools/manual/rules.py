@@ -18,6 +18,7 @@ WORDS_FOR_A_CAPABILITY = 900
 # Each of these pages adds to the budget, once it exists.
 CAPABILITIES = {
     "docs/internals/mqtt.md",
+    "docs/operating/adapting.md",
     "docs/operating/bridges.md",
     "docs/operating/topology.md",
     "docs/operating/compression.md",

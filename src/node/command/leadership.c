@@ -12,7 +12,7 @@ static void pair_thousandths(sk_reply *reply, const char *name, uint32_t value)
     sk_pair_text(reply, name, text);
 }
 
-enum { PROFILE_PAIRS = 5 };
+enum { PROFILE_PAIRS = 7 };
 
 static void pairs_of_profile(sk_reply *reply, const sk_vitals *vitals)
 {
@@ -22,6 +22,8 @@ static void pairs_of_profile(sk_reply *reply, const sk_vitals *vitals)
     pair_thousandths(reply, "drain", vitals->profile.drain);
     pair_thousandths(reply, "processor", vitals->profile.processor);
     sk_pair_text(reply, "level", sk_energy_level_name(vitals->level));
+    sk_pair_text(reply, "at_risk", sk_risk_name(vitals->risk.cause));
+    sk_pair_integer(reply, "risk_within_s", vitals->risk.within_s);
 }
 
 // ---- NODE LEADERS ----
@@ -106,6 +108,9 @@ static bool may_transfer(sk_node_call *call, sk_node_id to)
         const char *obstacle = sk_lead_obstacle(&node->lead, space, to);
         if (!obstacle && sk_health_vitals(&node->health, to)->level > sk_health_own(&node->health)->level)
             obstacle = "is low on battery and would hand it back";
+        if (!obstacle && sk_handover_reason(sk_health_vitals(&node->health, to), sk_health_own(&node->health),
+                                            node->health.count) == SK_HANDOVER_RISK)
+            obstacle = "is at risk and would hand it back";
         if (!obstacle) continue;
         sk_reply_errorf(&call->reply, "ERR node %u cannot lead space %s: it %s", to, space->name, obstacle);
         return false;

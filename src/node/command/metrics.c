@@ -33,6 +33,12 @@ static void write_process(sk_node *node, sk_buffer *out)
                          "The battery's charge.");
         sk_metric_single(out, "skein_battery_charging", profile->charging, "1 while the battery is charging.");
     }
+    sk_risk risk = sk_health_own(&node->health)->risk;
+    if (risk.cause) {
+        metric =
+            sk_metric_begin(out, "skein_risk_within_seconds", "While the node is at risk: until it expects the limit.");
+        sk_metric_sample(&metric, risk.within_s * SK_S, "cause=\"%s\"", sk_risk_name(risk.cause));
+    }
 
     sk_memory_use use = sk_memory_use_of(node);
     metric = sk_metric_begin(out, "skein_memory_bytes", "Memory by purpose. Data counts its logical size.");

@@ -165,10 +165,10 @@ static void write_own_report(sk_node *node, sk_buffer *out)
     sk_json_number(out, "commands", count_commands(node));
     write_resources(node, out);
     sk_json_open(out, "troubles", '[');
-#define X(name, text) \
-    if (node->troubles.now >> SK_TROUBLE_##name & 1) sk_json_text(out, NULL, text);
-    SK_TROUBLES(X)
-#undef X
+    for (enum sk_trouble trouble = 0; trouble < SK_TROUBLE_COUNT; trouble++) {
+        char room[SK_TROUBLE_TEXT_MAX];
+        if (node->troubles.now >> trouble & 1) sk_json_text(out, NULL, sk_trouble_text(node, trouble, room));
+    }
     sk_json_close(out, ']');
     write_links(node, out);
     sk_json_open(out, "spaces", '[');

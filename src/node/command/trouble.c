@@ -1,5 +1,6 @@
 #include "node/command/trouble.h"
 
+#include <stdio.h>
 #include "node/command/memory_use.h"
 #include "node/command/uplinks.h"
 #include "node/engine/durability.h"
@@ -126,6 +127,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_disk_full: return log.full;
     case SK_TROUBLE_disk_failing: return sk_wal_is_failing(node->engines.wal) && !log.full && !log.no_descriptors;
     case SK_TROUBLE_disk_hanging: return disk_hangs(node);
+    case SK_TROUBLE_at_risk: return sk_health_own(&node->health)->risk.cause != SK_RISK_NONE;
     case SK_TROUBLE_snapshot_failing: return sk_troubles_snapshot_fails(node);
     case SK_TROUBLE_file_damaged: return sk_scrub_is_repairing(&node->scrub);
     case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ || any_space(node, is_disputed);
@@ -203,10 +205,20 @@ void sk_troubles_names(const sk_node *node, sk_buffer *out)
     }
 }
 
+const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX])
+{
+    char risk[SK_RISK_TEXT_MAX];
+    if (trouble != SK_TROUBLE_at_risk) return table[trouble].text;
+    (void)snprintf(room, SK_TROUBLE_TEXT_MAX, "%s; %s", table[trouble].text,
+                   sk_risk_text(node->health.list[0].vitals.risk, risk));
+    return room;
+}
+
 void sk_troubles_reply(const sk_node *node, sk_reply *reply)
 {
+    char room[SK_TROUBLE_TEXT_MAX];
     sk_reply_array(reply, (size_t)__builtin_popcount(node->troubles.now));
     for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
-        if (node->troubles.now & 1u << i) sk_reply_text(reply, table[i].text);
+        if (node->troubles.now & 1u << i) sk_reply_text(reply, sk_trouble_text(node, (enum sk_trouble)i, room));
     }
 }

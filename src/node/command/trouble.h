@@ -11,6 +11,7 @@
     X(disk_failing, "its disk refuses writes: see what the kernel says (dmesg); it keeps trying; replace the disk if " \
                     "that does not end")                                                                               \
     X(disk_hanging, "its disk does not answer: see what the kernel says (dmesg); replace it if that does not end")     \
+    X(at_risk, "it is at risk, so leadership and services move away: make room, or look at its disk or its link")      \
     X(snapshot_failing,                                                                                                \
       "it cannot store a snapshot, so its log grows or it stays behind the others: its log says why; it keeps trying") \
     X(file_damaged, "the scrub found a damaged file and is replacing it: keep this node and a majority running")       \
@@ -55,6 +56,9 @@ enum sk_trouble {
 };
 
 bool sk_troubles_snapshot_fails(const sk_node *node);
+enum { SK_TROUBLE_TEXT_MAX = 320 };
+// Its message, with what else is known. May use `room`.
+const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX]);
 void sk_troubles_turn(sk_node *node);
 void sk_troubles_look(sk_node *node);                         // checks now
 void sk_troubles_names(const sk_node *node, sk_buffer *out);  // with commas between them

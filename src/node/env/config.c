@@ -22,6 +22,7 @@ void sk_node_config_default(sk_node_config *config)
                        .battery_critical = 100,
                        .voters_min = 3,
                        .dwell = 60 * SK_S,
+                       .risk_horizon = 3600 * SK_S,
                        .lazy_interval = 1 * SK_S,
                        .drain_timeout = 2 * SK_S},
         .mqtt = {.id_range = 32768,

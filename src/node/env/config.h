@@ -21,6 +21,7 @@ typedef struct sk_leadership_config {
     uint32_t battery_low, battery_critical; // thousandths; 0: never
     uint32_t voters_min;                    // that remain when a node gives up its vote to save energy
     sk_ns dwell;         // how long another node must be better before it takes over; 0: it never does
+    sk_ns risk_horizon;  // a limit that is expected so soon puts the node at risk; 0: no trends are kept
     sk_ns lazy_interval; // 0: no follower is fed lazily
     sk_ns drain_timeout; // 0: a stop begins without hand-over and notices
 } sk_leadership_config;

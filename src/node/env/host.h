@@ -54,6 +54,7 @@ typedef struct sk_node_host_ops {
     void (*stop)(sk_node_host *host);
     uint64_t (*wall_us)(sk_node_host *host);     // UTC since 1970, by this machine's clock
     sk_profile (*profile)(sk_node_host *host);   // battery and load; may be NULL
+    sk_capacity (*capacity)(sk_node_host *host); // may be NULL
     size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
     sk_cpu_time (*cpu_time)(sk_node_host *host); // used by the process; zeros: unknown
     // Appends the host's own metrics (observe/metric.h). May be NULL.

@@ -16,4 +16,10 @@ typedef struct sk_profile {
     uint32_t processor; // of all cores' time, used by other programs
 } sk_profile;
 
+// In bytes. A total of 0: not known.
+typedef struct sk_capacity {
+    uint64_t disk_free, disk_total;     // where the node's directory is
+    uint64_t memory_free, memory_total; // of the machine
+} sk_capacity;
+
 #endif

@@ -117,6 +117,54 @@ void sk_health_set_profile(sk_health *health, const sk_profile *profile)
     health->news = health->changed = true;
 }
 
+// Of the machine's memory and what this process may have, the one with the smaller share left.
+static sk_capacity read_capacity(const sk_env *env)
+{
+    if (!env->host->ops->capacity) return (sk_capacity){0};
+    sk_capacity has = env->host->ops->capacity(env->host);
+    uint64_t segment = env->config.wal.segment_size, limit = env->config.memory_total;
+    has.disk_free = has.disk_free > segment ? has.disk_free - segment : 0; // the log grows by whole segments
+    if (!limit || limit >= has.memory_total) return has;
+    uint64_t used = env->host->ops->memory_rss(env->host), left = limit > used ? limit - used : 0;
+    if ((double)left * (double)has.memory_total < (double)has.memory_free * (double)limit) {
+        has.memory_free = left;
+        has.memory_total = limit;
+    }
+    return has;
+}
+
+// Loss is ours only if it is on all our links, and there are several to compare.
+static sk_gauges read_gauges(const sk_health *health)
+{
+    sk_gauges gauges = {.capacity = read_capacity(health->env), .sync_us = health->list[0].vitals.disk_us};
+    uint32_t least_loss = UINT32_MAX;
+    for (const sk_member_health *peer = health->list + 1; peer < health->list + health->count; peer++) {
+        uint32_t sync_us = peer->known ? peer->vitals.disk_us : 0;
+        if (sync_us && (!gauges.peer_sync_us || sync_us < gauges.peer_sync_us)) gauges.peer_sync_us = sync_us;
+        uint32_t loss = sk_health_link(health, peer->id).loss_ppm;
+        if (loss < least_loss) least_loss = loss;
+    }
+    if (health->count > 2) gauges.loss_ppm = least_loss;
+    return gauges;
+}
+
+// Only in turns that happen anyway.
+static void foresee(sk_health *health)
+{
+    sk_env *env = health->env;
+    sk_vitals *own = sk_health_own(health);
+    health->gauges_at = env->now + SK_RISK_INTERVAL - SK_RISK_INTERVAL / 16; // ticks may come a little early
+    sk_gauges gauges = read_gauges(health);
+    sk_risk before = own->risk;
+    own->risk = sk_risks_read(&health->risks, &gauges, env->now, env->config.leadership.risk_horizon);
+    if (own->risk.cause == before.cause) return;
+    char text[SK_RISK_TEXT_MAX];
+    if (own->risk.cause)
+        sk_log(env->sink, SK_LOG_WARN, "msg=\"at risk: %s\" risk=%s", sk_risk_text(own->risk, text),
+               sk_risk_name(own->risk.cause));
+    health->news = health->changed = true;
+}
+
 // Changes of a flapping link are not announced; they travel with the probes (S10).
 static void measure_links(sk_health *health)
 {
@@ -229,6 +277,7 @@ void sk_health_turn(sk_health *health)
 {
     sk_ns now = health->env->now, period = health->detector.period;
     if (now >= health->ticked_at + period - period / 16) tick(health);
+    if (now >= health->gauges_at && health->env->config.leadership.risk_horizon) foresee(health);
     if (health->stale) {
         follow_members(health);
         measure_links(health);

@@ -2,6 +2,7 @@
 //
 //   health.c       runs the failure detector over the peer links, and exchanges vitals
 //   vitals.h       what a node says about itself
+//   risk.h         whether it expects to reach a limit
 //   partitions.h   who can reach whom
 //
 // A HEALTH frame holds a detector's message (sized; may be empty), the sender's vitals, and those of the members that
@@ -23,7 +24,8 @@ typedef struct sk_health {
     size_t count;
     sk_partitions partitions;
     bool logged_dead[SK_NODE_ID_MAX + 1];
-    sk_ns ticked_at, sample_at;
+    sk_risks risks;
+    sk_ns ticked_at, sample_at, gauges_at;
     bool profile_given; // by NODE PROFILE, so the host is not asked
     bool stale;         // the partitions must be worked out again
     bool news;          // our vitals must be announced in this turn

@@ -3,7 +3,18 @@
 #include "wire/codec.h"
 
 enum { HAS_BATTERY = 1, CHARGING = 2, STOPPING = 4, DISK_FAILS = 8 };
+enum { TAG_RISK = 2, RISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
 enum { HYSTERESIS = SK_PROFILE_FULL / 10, FORECAST_MINUTES = 5 };
+
+static uint8_t *put_risk(uint8_t *start, const sk_vitals *vitals)
+{
+    uint8_t *at = sk_put_varint(start + 2, vitals->risk.cause);
+    at = sk_put_varint(at, vitals->risk.within_s);
+    at = sk_put_varint(at, vitals->priority);
+    start[0] = TAG_RISK;
+    start[1] = (uint8_t)(at - start - 2);
+    return at;
+}
 
 void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
 {
@@ -11,17 +22,21 @@ void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
     int flags = profile->has_battery * HAS_BATTERY | profile->charging * CHARGING | vitals->stopping * STOPPING |
                 vitals->disk_fails * DISK_FAILS;
     int64_t age_ms = (int64_t)(now / SK_MS) - vitals->taken_ms;
+    uint32_t priority = vitals->risk.cause ? 0 : vitals->priority;
+    enum sk_handover reason = vitals->reason == SK_HANDOVER_RISK ? SK_HANDOVER_FITNESS : vitals->reason;
     uint32_t fields[] = {vitals->id,       age_ms < UINT32_MAX ? (uint32_t)age_ms : UINT32_MAX,
                          (uint32_t)flags,  profile->battery,
                          profile->drain,   profile->processor,
-                         vitals->level,    vitals->priority,
+                         vitals->level,    priority,
                          vitals->disk_us,  vitals->round_trip_us,
                          vitals->loss_ppm, vitals->successor,
-                         vitals->reason,   vitals->unheard_count};
-    uint8_t bytes[sizeof fields / sizeof fields[0] * SK_VARINT_SIZE_MAX + SK_MEMBERS_MAX], *at = bytes;
+                         reason,           vitals->unheard_count};
+    uint8_t bytes[sizeof fields / sizeof fields[0] * SK_VARINT_SIZE_MAX + SK_MEMBERS_MAX + RISK_SIZE_MAX], *at = bytes;
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) at = sk_put_varint(at, fields[i]);
     memcpy(at, vitals->unheard, vitals->unheard_count);
-    sk_write_sized(out, sk_slice_make(bytes, (size_t)(at - bytes) + vitals->unheard_count));
+    at += vitals->unheard_count;
+    if (vitals->risk.cause) at = put_risk(at, vitals);
+    sk_write_sized(out, sk_slice_make(bytes, (size_t)(at - bytes)));
 }
 
 static uint32_t read_up_to(sk_reader *reader, uint32_t max)
@@ -29,6 +44,17 @@ static uint32_t read_up_to(sk_reader *reader, uint32_t max)
     uint64_t value = sk_read_varint(reader);
     if (value > max) reader->bad = true;
     return reader->bad ? 0 : (uint32_t)value;
+}
+
+static bool read_risk(sk_slice field, sk_vitals *out)
+{
+    sk_reader reader = sk_reader_make(field);
+    uint64_t cause = sk_read_varint(&reader);
+    out->risk.cause = cause < SK_RISK_OTHER ? (enum sk_risk_cause)cause : SK_RISK_OTHER;
+    out->risk.within_s = read_up_to(&reader, UINT32_MAX);
+    out->priority = read_up_to(&reader, SK_PRIORITY_MAX);
+    if (out->reason == SK_HANDOVER_FITNESS) out->reason = SK_HANDOVER_RISK;
+    return !reader.bad;
 }
 
 bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out)
@@ -53,6 +79,11 @@ bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out)
     out->reason = (enum sk_handover)read_up_to(&reader, SK_HANDOVER_FITNESS);
     out->unheard_count = read_up_to(&reader, SK_MEMBERS_MAX);
     for (size_t i = 0; i < out->unheard_count; i++) out->unheard[i] = sk_read_u8(&reader);
+    while (!reader.bad && sk_reader_left(&reader)) {
+        uint64_t tag = sk_read_varint(&reader);
+        sk_slice field = sk_read_sized(&reader);
+        if (tag == TAG_RISK && !read_risk(field, out)) return false;
+    }
     return !reader.bad;
 }
 

@@ -1,12 +1,15 @@
 // What a node tells the others about itself. It is advice: it is never stored, and safety does not depend on it.
 //
 //   varints: id, age in ms, flags, battery, drain, processor, level, priority, disk_us, round_trip_us, loss_ppm,
-//   successor, reason; sized: the ids of `unheard`, a byte each. Further bytes are ignored.
+//   successor, reason; sized: the ids of `unheard`, a byte each. Then tagged fields (varint tag, sized bytes), of which
+//   unknown ones are ignored, as are further bytes in a known one:
+//     2  varints: the cause of a risk, within_s, priority. The first priority is 0 then, so that a leader that does not
+//        know this field does not hand back
 #ifndef SK_NODE_HEALTH_VITALS_H
 #define SK_NODE_HEALTH_VITALS_H
 
 #include "node/env/config.h"
-#include "node/env/profile.h"
+#include "node/health/risk.h"
 
 enum sk_energy_level { SK_ENERGY_NORMAL, SK_ENERGY_LOW, SK_ENERGY_CRITICAL };
 
@@ -18,6 +21,7 @@ enum sk_handover {
     SK_HANDOVER_BATTERY,
     SK_HANDOVER_PRIORITY,
     SK_HANDOVER_FITNESS,
+    SK_HANDOVER_RISK, // sent as FITNESS, since older programs refuse other reasons
 };
 
 typedef struct sk_vitals {
@@ -25,6 +29,7 @@ typedef struct sk_vitals {
     int64_t taken_ms; // when the node said this, by our clock
     sk_profile profile;
     enum sk_energy_level level;
+    sk_risk risk;
     uint32_t priority;
     bool stopping;
     bool disk_fails;                  // it is full, refuses writes, or hangs

@@ -15,6 +15,7 @@ static const char *const reasons[] = {
     [SK_HANDOVER_BATTERY] = "low battery",
     [SK_HANDOVER_PRIORITY] = "priority",
     [SK_HANDOVER_FITNESS] = "fitness",
+    [SK_HANDOVER_RISK] = "at risk",
 };
 
 void sk_lead_init(sk_lead *lead, sk_health *health, sk_cluster *cluster)
@@ -107,7 +108,7 @@ const char *sk_lead_obstacle(const sk_lead *lead, const sk_space *space, sk_node
 
 static bool is_urgent(enum sk_handover reason)
 {
-    return reason == SK_HANDOVER_STOP || reason == SK_HANDOVER_BATTERY;
+    return reason == SK_HANDOVER_STOP || reason == SK_HANDOVER_BATTERY || reason == SK_HANDOVER_RISK;
 }
 
 // The best of the nodes that `leader` has a reason to hand over to; NULL: none. `failed` is the last choice.
@@ -213,7 +214,7 @@ static sk_policy choose_policy(sk_lead *lead)
     if (lazy != lead->lazy) lead->lazy_since = lead->env->now;
     lead->lazy = lazy;
     sk_policy policy = {.lazy = lazy, .lazy_interval = config->lazy_interval};
-    bool reluctant = own->stopping || own->level != SK_ENERGY_NORMAL || own->priority == 0;
+    bool reluctant = own->stopping || own->level != SK_ENERGY_NORMAL || own->risk.cause || own->priority == 0;
     const sk_vitals *better =
         reluctant ? find_successor(lead, lead->cluster->spaces->list[SK_SPACE_DEFAULT], own, 0) : NULL;
     if (better) policy.campaign = SK_CAMPAIGN_LAST;

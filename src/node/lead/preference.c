@@ -27,6 +27,7 @@ static enum sk_handover compare(const sk_vitals *leader, const sk_vitals *other,
     if (other->stopping) return SK_HANDOVER_NONE;
     if (leader->stopping) return SK_HANDOVER_STOP;
     if (other->level != leader->level) return other->level < leader->level ? SK_HANDOVER_BATTERY : SK_HANDOVER_NONE;
+    if (!other->risk.cause != !leader->risk.cause) return leader->risk.cause ? SK_HANDOVER_RISK : SK_HANDOVER_NONE;
     if (other->priority != leader->priority)
         return other->priority > leader->priority ? SK_HANDOVER_PRIORITY : SK_HANDOVER_NONE;
     bool fitter = sk_fitness_of(other, member_count).total * ONE > sk_fitness_of(leader, member_count).total * margin;

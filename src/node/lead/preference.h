@@ -1,4 +1,4 @@
-// Which of two nodes should lead. The first difference decides: not stopping, energy level, priority, fitness.
+// Which of two nodes should lead. The first difference decides: not stopping, energy level, not at risk, priority, fitness.
 // docs/operating/leadership.md gives the reasons.
 #ifndef SK_NODE_LEAD_PREFERENCE_H
 #define SK_NODE_LEAD_PREFERENCE_H
