@@ -26,7 +26,8 @@ static bool is_for_leader(const sk_client *client, const sk_command *command)
 {
     if (command->flags & (SK_COMMAND_NODE | SK_COMMAND_PUBLISH) || !strncmp(command->name, "script|", 7)) return false;
     if (command->flags & SK_COMMAND_WRITE) return true;
-    return !client->reads_here && (client->read_mode == SK_READS_DEFAULT || client->read_mode == SK_READS_LINEARIZABLE);
+    if (client->reads_here || client->staleness_ms) return false;
+    return client->read_mode == SK_READS_DEFAULT || client->read_mode == SK_READS_LINEARIZABLE;
 }
 
 static bool goes_to(sk_node *node, const sk_client *client, const sk_request *request, const sk_space *space)
