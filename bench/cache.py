@@ -7,11 +7,12 @@ import contextlib
 import os
 import shutil
 import socket
+import subprocess
 import tempfile
 from collections.abc import Iterator
 
 from harness import Failure, check, cpu_seconds, free_base, wait_for
-from measure import common_flags, Directory, end, finish, load, machine, machine_text, median, number, say, short, start, table
+from measure import common_flags, dies_with_us, Directory, end, finish, load, machine, machine_text, median, number, say, short, table
 from clusters import Ground
 
 KEYS = 50000
@@ -37,6 +38,12 @@ def listens(port: int) -> bool:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
+def start(command: list[str], log: str) -> subprocess.Popen[bytes]:
+    """In our session, as Skein's nodes are: Linux shares a busy processor out by sessions."""
+    with open(log, "ab") as out:
+        return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, preexec_fn=dies_with_us)
+
+
 @contextlib.contextmanager
 def twemproxy(directory: str) -> Iterator[tuple[int, list[int]]]:
     """Its port, and all processes."""
@@ -58,7 +65,7 @@ def twemproxy(directory: str) -> Iterator[tuple[int, list[int]]]:
         end(processes)
 
 
-def rates(port: int, pids: list[int], wire: str, seconds: float) -> dict[str, float]:
+def rates(port: int, pids: list[int], wire: str, seconds: int) -> dict[str, float]:
     """Requests a second for each of LOADS, and the servers' processor time for a plain get."""
     flags = {"addresses": [f"127.0.0.1:{port}"], "wire": wire, "keys": KEYS, "connections": 32, "warm_up": 0, "seconds": seconds}
     found = {}
@@ -71,7 +78,7 @@ def rates(port: int, pids: list[int], wire: str, seconds: float) -> dict[str, fl
 
 
 def fill(port: int, wire: str) -> None:
-    load([f"127.0.0.1:{port}"], wire=wire, keys=KEYS, fill=True, connections=4, pipeline=16, seconds=0.1, warm_up=0)
+    load([f"127.0.0.1:{port}"], wire=wire, keys=KEYS, fill=True, connections=4, pipeline=16, seconds=1, warm_up=0)
 
 
 def measure_skein(directory: str, replicas: int, arguments: argparse.Namespace) -> dict[str, float]:
@@ -83,8 +90,9 @@ def measure_skein(directory: str, replicas: int, arguments: argparse.Namespace) 
             with ground.client(node) as client:
                 wait_for("the space", lambda: client.pipeline([("SET", "key:ready", 1)]) == ["OK"])
         fill(ground.port(1), "resp")
+        misses = [ground.info(node)["keyspace_misses"] for node in ground.numbers]
         found = [rates(ground.port(node), ground.pids, "resp", arguments.seconds) for node in ground.numbers]
-        check(all(ground.info(node)["keyspace_misses"] == "0" for node in ground.numbers), "some gets were misses")
+        check(misses == [ground.info(node)["keyspace_misses"] for node in ground.numbers], "some gets were misses")
     return {name: (min if name in LOADS else max)(one[name] for one in found) for name in found[0]}
 
 
@@ -97,7 +105,7 @@ def measure_memcached(directory: str, arguments: argparse.Namespace) -> dict[str
 def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="script/bench cache", description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=1, help="of each load")
+    parser.add_argument("--seconds", type=int, default=1, help="of each load")
     common_flags(parser)
     arguments = parser.parse_args(words)
     found: dict[str, list[dict[str, float]]] = {}

@@ -32,7 +32,7 @@ void sim_cache_check(sim_world *world, const sim_computer *computer)
 {
     const sk_replica *replica = replica_of(computer);
     if (!replica) return;
-    for (uint8_t key = 0; key < KEYS; key++) check_key(world, computer, sk_slice_make(&key, 1));
+    for (int key = 0; key < KEYS; key++) check_key(world, computer, sk_slice_make(&(uint8_t){(uint8_t)key}, 1));
     const sk_machine *machine = world->swarm.protocol->detail(replica).machine;
     if (machine->ops->memory(machine) > world->swarm.space_memory_max)
         sim_world_fail(world, SIM_VERDICT_WRONG, "the cache of node %" PRIu32 " is beyond its memory", computer->id);

@@ -27,7 +27,8 @@ connection stays open. Capitals are typed as they stand, `[ ]` is optional, `( |
 
 Raft and primary spaces take every command on data but `SIBLINGS`. The column *also in* names the other
 [spaces]({SPACES}) that take it; *crdt* stands for causal spaces too, and *pbft* for chain. A paxos space takes one key at a
-time and does not wait; a cache space also splits a few commands by key. Crdt and causal spaces refuse options that depend on the current value, such as `NX`. A dash marks a
+time and does not wait; a cache space also splits a few commands by key.
+Crdt and causal spaces refuse options that depend on the current value, such as `NX`. A dash marks a
 command about the node or the connection.
 """
 
