@@ -9,7 +9,7 @@ import pathlib
 import redis
 from harness import Resp, RespError, check, expect, figure, run, wait_for
 from machines import Site
-from nodes import fields
+from nodes import fields, skein
 
 KEYS = 4000
 # Long enough that a busy machine has nobody ejected for silence.
@@ -166,6 +166,8 @@ def lost_node(machines):
 
 
 def nothing_on_disk(machines):
+    for verb in "backup", "export":
+        skein(verb, f"{machines[0].directory}/{verb}", "-p", machines[0].port)
     for machine in machines:
         for path in pathlib.Path(machine.directory).rglob("*"):
             try:

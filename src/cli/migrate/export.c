@@ -134,6 +134,7 @@ static void write_all_spaces(exporting *job)
     sk_resp_value spaces = sk_resp_copy(&job->arena, sk_server_reply(&job->skein));
     if (spaces.type != SK_RESP_ARRAY) sk_server_fail(&job->skein, SK_EXIT_FAILED, spaces.text);
     for (size_t i = 0; i < spaces.count && !job->skein.code; i++) {
+        if (sk_resp_field(&spaces.items[i], "transient")->integer) continue; // a cache lists no keys
         sk_slice prefix = sk_resp_field(&spaces.items[i], "prefix")->text;
         bool is_default = sk_resp_field(&spaces.items[i], "id")->integer == DEFAULT_SPACE;
         job->skein.database = is_default ? 0 : (unsigned long)sk_resp_field(&spaces.items[i], "number")->integer;

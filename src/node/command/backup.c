@@ -40,6 +40,7 @@ void sk_node_run_backup_sync(sk_node_call *call)
     const sk_slice read = sk_slice_text("DBSIZE");
     if (!space || lacks_copy(call, space)) return;
     if (space->protocol->mergeable) sk_reply_integer(&call->reply, (int64_t)space->kind->facts(space->machine).keys);
+    else if (space->protocol->kind == SK_KIND_CACHE) sk_reply_integer(&call->reply, 0); // its image is empty
     else sk_call_read(call, space, 1, &read);
 }
 

@@ -510,13 +510,15 @@ static void list_one(sk_node_call *call, const sk_space_record *record)
                  sk_drop_reports_unheard(&call->node->cluster, record->version));
         why = text;
     }
-    sk_reply_map(&call->reply, RECORD_PAIRS + 5);
+    const sk_protocol *protocol = sk_protocol_find(record->protocol);
+    sk_reply_map(&call->reply, RECORD_PAIRS + 6);
     reply_record(&call->reply, record);
     sk_pair_integer(&call->reply, "keys", facts.keys);
     sk_pair_integer(&call->reply, "bytes", facts.bytes);
     sk_pair_integer(&call->reply, "writable", !why);
     sk_pair_integer(&call->reply, "readable", facts.readable);
     sk_pair_text(&call->reply, "why", why ? why : "");
+    sk_pair_integer(&call->reply, "transient", protocol && protocol->kind == SK_KIND_CACHE);
 }
 
 void sk_node_run_space_list(sk_node_call *call)
