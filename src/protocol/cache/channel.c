@@ -7,13 +7,13 @@ enum { ANSWER_WANTED = 1, GAP = 2 };
 enum { HEADER_MAX = 1 + 2 * 8 + 3 * SK_VARINT_SIZE_MAX, PIECE_MAX = 64 * 1024, ITEM_MAX = 8 * 1024 * 1024 };
 enum { UNREPORTED_MAX = 32 * 1024, BUFFER_KEPT = 64 * 1024 };
 
-typedef struct header {
+typedef struct cache_header {
     uint8_t flags;
     uint64_t from, to, epoch, received, offset;
     sk_slice bytes;
-} header;
+} cache_header;
 
-static bool read_header(sk_slice message, header *out)
+static bool read_header(sk_slice message, cache_header *out)
 {
     sk_reader reader = sk_reader_make(message);
     out->flags = sk_read_u8(&reader);
@@ -81,7 +81,7 @@ void sk_cache_channel_flush(sk_cache_channel *channel, sk_node_id to, uint64_t e
 
 // ---- Receiving ----
 
-static bool take_acknowledgement(sk_cache_channel *channel, const header *head, uint64_t epoch)
+static bool take_acknowledgement(sk_cache_channel *channel, const cache_header *head, uint64_t epoch)
 {
     if (head->received > sk_cache_channel_end(channel)) return false;
     if (head->epoch == epoch && head->received > channel->confirmed) channel->confirmed = head->received;
@@ -105,7 +105,7 @@ static bool take_acknowledgement(sk_cache_channel *channel, const header *head, 
     return progress;
 }
 
-static void take_bytes(sk_cache_channel *channel, const header *head)
+static void take_bytes(sk_cache_channel *channel, const cache_header *head)
 {
     if (head->offset > channel->received) {
         channel->flags |= GAP;
@@ -121,7 +121,7 @@ static void take_bytes(sk_cache_channel *channel, const header *head)
 
 bool sk_cache_channel_receive(sk_cache_channel *channel, sk_slice message, uint64_t epoch)
 {
-    header head;
+    cache_header head;
     if (!channel->ours || !read_header(message, &head)) return false;
     bool progress = !channel->theirs;
     if (!channel->theirs) {
@@ -154,7 +154,7 @@ bool sk_cache_channel_next(sk_cache_channel *channel, sk_slice *item)
 
 sk_message_facts sk_cache_describe(sk_slice message, sk_buffer *text)
 {
-    header head;
+    cache_header head;
     if (read_header(message, &head))
         sk_buffer_printf(text, "epoch %llu, received %llu, %zu bytes at %llu%s", (unsigned long long)head.epoch,
                          (unsigned long long)head.received, head.bytes.size, (unsigned long long)head.offset,
