@@ -70,6 +70,13 @@ def refusals(client):
     expect(client.call("MGET", "n", "queued"), [b"12", None])
 
 
+def an_empty_database(ground):
+    with ground.client(1, 60) as client:
+        client.call("SELECT", 9)
+        expect(code(ask(client, *call_of(client, "DEL", "n"))), "NOONCE")
+        expect(decided(client, call_of(client, "INCR", "n")), 1)
+
+
 def kept_through_failover_and_restart(ground):
     leader = ground.leader()
     with ground.client(leader % 3 + 1, 60) as client:
@@ -105,6 +112,7 @@ def rights(ground):
 
 def main():
     with Playground(settings=["--request-timeout", "60s"]) as ground:
+        an_empty_database(ground)
         for number, (name, protocol) in enumerate((("other", "raft"), ("crdt", "crdt"), ("paxos", "paxos")), 20):
             ground.create_space(name, protocol, number)
         clients = [ground.client(number, 60) for number in ground.numbers]

@@ -118,10 +118,15 @@ static void submit_once(sk_engine *engine, sk_client *client, uint64_t slot, con
 }
 
 // It is not parked, since it would lose its ONCE. Its client repeats it anyway.
-static enum sk_route_result route_once(enum sk_route_result result, const sk_space *space, sk_buffer *refusal)
+static enum sk_route_result route_once(enum sk_route_result result, const sk_client *client, const sk_space *space,
+                                       sk_buffer *refusal)
 {
+    // A write that would leave a database empty does not make it, so waiting would not help.
+    static const char unmade[] =
+        "-NOONCE this database is empty, and keeps no replies: send the command without ONCE\r\n";
     const char *why = NULL;
-    if (result == SK_ROUTE_WAIT) sk_buffer_append_text(refusal, SK_REPLY_SPACES_CHANGING);
+    if (result == SK_ROUTE_WAIT)
+        sk_buffer_append_text(refusal, client->bound == SK_SPACE_UNMADE ? unmade : SK_REPLY_SPACES_CHANGING);
     if (result != SK_ROUTE_GO) return SK_ROUTE_REFUSED;
     if (space->protocol->kind != SK_KIND_KEYS) why = "does not put all writes in one order";
     else if (!sk_protocol_trusts_leader(space->protocol)) why = "has signed calls in its place";
@@ -174,7 +179,7 @@ bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request
     sk_route route;
     enum sk_route_result result =
         sk_route_find(router, client, command, argc, argv, &route, &(sk_reply){.out = refusal, .resp = client->resp});
-    switch (once ? route_once(result, route.space, refusal) : result) {
+    switch (once ? route_once(result, client, route.space, refusal) : result) {
     case SK_ROUTE_GO: break;
     case SK_ROUTE_WAIT: return park(router, client, command, argc, argv);
     case SK_ROUTE_REFUSED: return sk_client_refuse(client, command, refusal);
