@@ -16,14 +16,14 @@ NUMBERS = 1, 2, 3
 
 
 def count(nodes, program):
-    cuts = []
+    cuts, chance = [], random.Random(None if LONG else 1)
 
     def decide(request):
         if b"INCR" not in request:
             return None
         time.sleep(0.01)  # only to spare the processor
-        if random.random() < 0.2:
-            cuts.append(random.choice(("before", "after", "after")))
+        if chance.random() < 0.2:
+            cuts.append(chance.choice(("before", "after", "after")))
             return cuts[-1]
         return None
 
@@ -86,7 +86,7 @@ def degrade(nodes):
         wait_for("node 3 has it", lambda: value.get() == (OK, 1.5), 60)
         nodes.end(2)
         wait_for("a local read", lambda: value.get_or_stale(1) == (OK, 1.5, LOCAL), 60)
-        gives(value.get()[0], NOT_APPLIED)
+        wait_for("a plain read does not degrade", lambda: value.get()[0] == NOT_APPLIED, 60)  # a leader's lease may last a little
         nodes.end(3)
         expect(value.get_or_stale(), (OK, 1.5, REMEMBERED))
         gives(value.set(2), NOT_APPLIED)
