@@ -1,7 +1,8 @@
 // libskein: a Skein cluster from C and C++. Build with `pkg-config --cflags --libs skein`.
 //
-// Calls block until they have a result or their time is up. Any number of threads may share a handle, but a child of
-// fork must open its own. The library has no threads, prints nothing, raises no signal, and never ends its caller.
+// Calls block until they have a result or their time is up; pthread_cancel waits for that too. Any number of threads may
+// share a handle, but a child of fork must open its own. The library has no threads, prints nothing, raises no signal,
+// and never ends its caller.
 #ifndef SKEIN_SKEIN_H
 #define SKEIN_SKEIN_H
 
@@ -84,6 +85,7 @@ typedef struct skein_reply {
 
 // Runs a command, and repeats it where that is safe. If `sizes` is NULL, each word ends with a NUL. `reply` may be
 // NULL. Otherwise it gets a reply after SKEIN_OK, and NULL after any other result. Subscriptions are SKEIN_INVALID.
+// A command that blocks, such as BLPOP, must end within the handle's timeout, or its result is SKEIN_UNKNOWN.
 SKEIN_CHECKED skein_result skein_command(skein *db, skein_reply **reply, size_t count, const char *const *words,
                                          const size_t *sizes);
 
@@ -105,7 +107,8 @@ typedef struct skein_lease {
 SKEIN_CHECKED skein_result skein_lock(skein *db, const char *name, uint32_t lease_ms, uint32_t wait_ms,
                                       skein_lease *out);
 
-// Both return SKEIN_CONFLICT if the lock was lost.
+// Both return SKEIN_CONFLICT if the lock was lost. While the lease lasts, skein_renew takes at most three quarters of
+// what is left of it. After skein_unlock, whatever its result, it cannot be renewed.
 SKEIN_CHECKED skein_result skein_renew(skein *db, const char *name, uint32_t lease_ms, skein_lease *lease);
 SKEIN_CHECKED skein_result skein_unlock(skein *db, const char *name, skein_lease *lease);
 

@@ -7,6 +7,8 @@ enum { WORDS_MAX = 64, PATIENCE_DOUBLINGS = 2 };
 #define IDLE          SK_MS       // a connection that was unused for this long may have been closed meanwhile
 #define PLAIN_FOR     (10 * SK_S) // how long a refusal of ONCE is remembered
 #define DIAL_TIME_MAX (3 * SK_S)  // of the first attempt
+// Likewise. Two silent nodes must leave time to ask a third while the space still knows the call.
+#define ONCE_TIME_MAX (8 * SK_S)
 
 typedef struct running_call {
     skein *db;
@@ -14,6 +16,7 @@ typedef struct running_call {
     unsigned traits;
     sk_pool_slot *slot;
     sk_retry retry;
+    sk_ns patience; // with the first silent node
     unsigned timeouts;
     skein_reply *reply; // to the last copy
 } running_call;
@@ -143,7 +146,7 @@ static sk_ns earlier(sk_ns a, sk_ns b)
 static sk_ns patience(const running_call *run, sk_ns first_max)
 {
     unsigned doublings = run->timeouts < PATIENCE_DOUBLINGS ? run->timeouts : PATIENCE_DOUBLINGS;
-    return earlier(run->db->options.timeout_ms * SK_MS / 4, first_max) << doublings;
+    return earlier(run->patience, first_max) << doublings;
 }
 
 // False: the request cannot be put together.
@@ -161,7 +164,8 @@ static bool send_copy(running_call *run, const sk_known_node *node, sk_ns now, s
         if (!retry->failures) sk_retry_begin(retry, now); // now that the server's time is known
     }
     if (retry->sending == SK_SEND_ONCE && !retry->doubt && is_known_plain(run, now)) retry->sending = SK_SEND_PLAIN;
-    channel->deadline = earlier(retry->deadline, now + patience(run, SK_NEVER) + run->call->wait_ms * SK_MS);
+    sk_ns first_max = retry->sending == SK_SEND_ONCE ? ONCE_TIME_MAX : SK_NEVER;
+    channel->deadline = earlier(retry->deadline, now + patience(run, first_max) + run->call->wait_ms * SK_MS);
     if (!prepare(run)) return true;
     // What cannot be sent again is worth waiting for.
     if (retry->sending == SK_SEND_PLAIN || (retry->sending == SK_SEND_READ && (run->traits & SK_TRAIT_BLOCKS)))
@@ -239,7 +243,7 @@ static skein_result run_pinned(running_call *run)
     return run->retry.result;
 }
 
-skein_result sk_library_run(skein *db, const sk_library_call *call, skein_reply **reply)
+static skein_result run_call(skein *db, const sk_library_call *call, skein_reply **reply)
 {
     if (reply) *reply = NULL;
     unsigned traits = sk_traits_of(&db->traits, &call->words);
@@ -250,6 +254,8 @@ skein_result sk_library_run(skein *db, const sk_library_call *call, skein_reply 
     running_call run = {.db = db, .call = call, .traits = traits};
     run.retry.deadline =
         call->deadline ? call->deadline : now + ((sk_ns)db->options.timeout_ms + call->wait_ms) * SK_MS;
+    run.patience =
+        earlier(db->options.timeout_ms * SK_MS / 4, run.retry.deadline > now ? (run.retry.deadline - now) / 2 : 0);
     run.retry.scripted = traits & SK_TRAIT_SCRIPT;
     run.retry.sending = traits & SK_TRAIT_READS   ? SK_SEND_READ
                         : call->repeatable        ? SK_SEND_REPEATABLE
@@ -262,6 +268,16 @@ skein_result sk_library_run(skein *db, const sk_library_call *call, skein_reply 
     if (!result && run.reply && run.reply->type == SKEIN_NIL) result = sk_library_fail(SKEIN_ABSENT, "no such value");
     if (!result && reply) *reply = run.reply;
     else skein_reply_free(run.reply);
+    return result;
+}
+
+// A thread that was cancelled within would keep its slot, or the handle's mutex, for ever.
+skein_result sk_library_run(skein *db, const sk_library_call *call, skein_reply **reply)
+{
+    int before;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    skein_result result = run_call(db, call, reply);
+    pthread_setcancelstate(before, &before);
     return result;
 }
 

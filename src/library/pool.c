@@ -178,16 +178,31 @@ static bool wait_for_slot(skein *db, sk_ns deadline)
     return true;
 }
 
+typedef struct slot_waiter {
+    struct slot_waiter *next;
+    bool session;
+    sk_pool_slot *slot; // that has been passed to it
+} slot_waiter;
+
+static sk_pool_slot *queue_for_slot(skein *db, bool session, sk_ns deadline)
+{
+    slot_waiter self = {.session = session}, **at = &db->queue;
+    while (*at) at = &(*at)->next;
+    *at = &self;
+    while (!self.slot && wait_for_slot(db, deadline)) continue;
+    for (at = &db->queue; *at != &self;) at = &(*at)->next;
+    *at = self.next;
+    if (!self.slot) sk_library_fail(SKEIN_NOT_APPLIED, "no connection became free in time");
+    return self.slot;
+}
+
 sk_pool_slot *sk_pool_take(skein *db, bool session, sk_ns deadline)
 {
-    size_t first = session ? db->options.connections : 0, end = db->options.connections + session, at;
+    size_t at = session ? db->options.connections : 0, end = db->options.connections + session;
     pthread_mutex_lock(&db->mutex);
-    do {
-        for (at = first; at < end && db->slots[at] && db->slots[at]->lent;) at++;
-    } while (at == end && wait_for_slot(db, deadline));
-    if (at == end) sk_library_fail(SKEIN_NOT_APPLIED, "no connection became free in time");
-    else if (!db->slots[at]) db->slots[at] = make_slot();
-    sk_pool_slot *slot = at == end ? NULL : db->slots[at];
+    while (at < end && db->slots[at] && db->slots[at]->lent) at++;
+    if (at < end && !db->slots[at]) db->slots[at] = make_slot();
+    sk_pool_slot *slot = at < end ? db->slots[at] : queue_for_slot(db, session, deadline);
     if (slot) slot->lent = true;
     pthread_mutex_unlock(&db->mutex);
     return slot;
@@ -196,8 +211,30 @@ sk_pool_slot *sk_pool_take(skein *db, bool session, sk_ns deadline)
 void sk_pool_give(skein *db, sk_pool_slot *slot)
 {
     pthread_mutex_lock(&db->mutex);
-    slot->lent = false;
-    pthread_cond_broadcast(&db->returned);
+    bool session = slot == db->slots[db->options.connections];
+    slot_waiter *heir = db->queue;
+    while (heir && (heir->slot || heir->session != session)) heir = heir->next;
+    slot->lent = heir != NULL;
+    if (heir) {
+        heir->slot = slot;
+        pthread_cond_broadcast(&db->returned);
+    }
+    pthread_mutex_unlock(&db->mutex);
+}
+
+bool sk_pool_begin_lock_wait(skein *db)
+{
+    pthread_mutex_lock(&db->mutex);
+    bool may = db->lock_waits < db->options.connections / 2;
+    db->lock_waits += may;
+    pthread_mutex_unlock(&db->mutex);
+    return may;
+}
+
+void sk_pool_end_lock_wait(skein *db)
+{
+    pthread_mutex_lock(&db->mutex);
+    db->lock_waits--;
     pthread_mutex_unlock(&db->mutex);
 }
 

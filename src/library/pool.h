@@ -1,8 +1,10 @@
 // A handle: its settings, the nodes that it knows, and its slots. A slot is a connection with a ONCE client, and is lent
 // to one call at a time. The slot after the last is that of the CAUSAL values.
 //
-// Invariant: `mutex` guards `failover`, `nodes` and each slot's `lent`, and is never held during I/O. The rest of a slot
-// is its borrower's, and the rest of the handle does not change.
+// Invariants
+//   1. `mutex` guards `failover`, `nodes`, `queue`, `lock_waits` and each slot's `lent`, and is never held during I/O.
+//      The rest of a slot is its borrower's, and the rest of the handle does not change.
+//   2. No slot is free while a call in `queue` could use it, so calls get theirs in the order in which they came.
 #ifndef SK_LIBRARY_POOL_H
 #define SK_LIBRARY_POOL_H
 
@@ -50,6 +52,8 @@ struct skein {
     sk_traits traits;
     pthread_mutex_t mutex;
     pthread_cond_t returned;
+    struct slot_waiter *queue; // oldest first
+    unsigned lock_waits;
     sk_failover failover;
     sk_known_node nodes[SK_FAILOVER_NODES_MAX]; // first the given ones
     size_t given;
@@ -60,6 +64,9 @@ struct skein {
 // NULL, with the problem set: none became free in time, or out of memory.
 sk_pool_slot *sk_pool_take(skein *db, bool session, sk_ns deadline);
 void sk_pool_give(skein *db, sk_pool_slot *slot);
+// Whether a call may wait for a lock at the server. Half of the slots stay for others: the holder may be among them.
+bool sk_pool_begin_lock_wait(skein *db);
+void sk_pool_end_lock_wait(skein *db); // after true
 // As sk_failover_choose. Closes the slot's connection if it is to another node, and then fills `out`.
 sk_ns sk_pool_choose(skein *db, sk_pool_slot *slot, sk_ns now, sk_known_node *out);
 void sk_pool_report(skein *db, uint64_t node, enum sk_service_given given, sk_ns now);

@@ -9,6 +9,7 @@ struct skein_value {
     const skein_codec *codec;
     uint64_t mode;   // in which a read keeps the promise
     bool in_session; // and whether it needs the session for that
+    bool may_lag;    // by a bound; a CAUSAL value would miss its own writes
     pthread_mutex_t mutex;
     skein_result last; // OK, ABSENT, or NOT_APPLIED if nothing has been seen
     void *remembered;  // with OK: of the codec's size
@@ -65,6 +66,7 @@ skein_result skein_value_bind(skein *db, const char *key, skein_consistency cons
                            .codec = codec,
                            .mode = promised == SKEIN_LINEARIZABLE ? SK_MODE_LINEARIZABLE : SK_MODE_DEFAULT,
                            .in_session = promised == SKEIN_CAUSAL,
+                           .may_lag = consistency == SKEIN_LINEARIZABLE,
                            .last = SKEIN_NOT_APPLIED,
                            .remembered = remembered};
     memcpy(value->key, key, size);
@@ -124,7 +126,7 @@ skein_result skein_value_get_or_stale(skein_value *value, uint32_t bound_ms, voi
     sk_library_call call = {.mode = value->mode, .in_session = value->in_session, .deadline = now + half};
     *freshness = SKEIN_FRESH;
     skein_result result = SKEIN_REFUSED; // as by a server or a space without bounded reads
-    if (bound_ms && value->mode == SK_MODE_LINEARIZABLE)
+    if (bound_ms && value->may_lag)
         result = get(value, (sk_library_call){.mode = SK_MODE_BOUNDED + (uint64_t)bound_ms, .deadline = call.deadline},
                      out, NULL);
     if (result == SKEIN_REFUSED) result = get(value, call, out, NULL);

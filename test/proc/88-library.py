@@ -8,6 +8,8 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from ctypes import byref, c_char_p, c_void_p
 from pathlib import Path
 
@@ -58,6 +60,7 @@ def examples(installed, db, port):
     expect(output(installed.build("examples/count.c"), address), "opened 1 times\n")
     db.ask("SET", "valve/7", "40.0")  # not as the codec writes it
     expect(output(installed.build("examples/setpoint.c", static=True), address), "40.5\n")
+    output(installed.build("test/library/threads.c", "-pthread"), address)
     pump = installed.build("examples/pump.c")
     expect(output(pump, installed.folder / "pump-node", env={**os.environ, "PATH": BUILD, "SKEIN_HTTP_PORT": "off"}), "the pump runs\n")
     check('msg="stopped" clean=yes' in (installed.folder / "pump-node/log").read_text(), "the node was not stopped")
@@ -149,6 +152,52 @@ def locks(db):
                [CONFLICT, CONFLICT, OK])
 
 
+def bounded_reads(port):
+    proxy = Proxy(port)
+    with connect(proxy.port, flags=FIXED_NODES) as db:
+        for consistency in CAUSAL, LINEARIZABLE:  # only the second may miss a write
+            value = db.bind("bounded", consistency)
+            gives(value.set(consistency), OK)
+            expect(value.get_or_stale(500), (OK, consistency, FRESH))
+            expect(any(b"bounded\r\n$3\r\n500" in request for request in proxy.requests), consistency == LINEARIZABLE)
+            lib.skein_value_unbind(value)
+        check(b"bounded\r\n$3\r\n500" in proxy.requests[-2], "the server has refused a bounded read")
+
+
+def threads(port):
+    proxy = Proxy(port)
+    with connect(proxy.port, connections=2, flags=FIXED_NODES) as db, ThreadPoolExecutor(3) as pool:
+        def take_turn():
+            lease = Lease()
+            return lib.skein_lock(db, b"turns", 600000, 200000, byref(lease)), lib.skein_unlock(db, b"turns", byref(lease))
+
+        def asked(*words):
+            return sum(all(word in request for word in words) for request in proxy.requests)
+        first = Lease()
+        gives(lib.skein_lock(db, b"turns", 600000, 0, byref(first)), OK)
+        turns = [pool.submit(take_turn) for _ in range(2)]
+        try:
+            wait_for("a waiter leaves a connection to the holder", lambda: asked(b"LOCK") - asked(b"WAIT") > 1, 60)
+        finally:
+            gives(lib.skein_unlock(db, b"turns", byref(first)), OK)
+        expect([turn.result() for turn in turns], [(OK, OK)] * 2)
+
+
+def leases_in_trouble(port):
+    def renew():  # without an answer, so only the lease's end brings it back
+        with connect(Proxy(None, lambda request: threading.Event().wait()).port, timeout_ms=3_600_000) as db:
+            ending = Lease(1, int(time.clock_gettime(time.CLOCK_BOOTTIME) * 1000) + 500)
+            results.append(lib.skein_renew(db, b"short", 1000, byref(ending)))
+    results, lease = [], Lease()
+    # Another try, should the lease have ended before the call began.
+    wait_for("a renewal ends with its lease", lambda: results or threading.Thread(target=renew, daemon=True).start(), 60, 0.5)
+    expect(results[0], NOT_APPLIED)
+    with connect(Proxy(port, lambda request: b"-ERR no\r\n" if b"UNLOCK" in request else None).port, flags=FIXED_NODES) as db:
+        gives(lib.skein_lock(db, b"given-up", 600000, 0, byref(lease)), OK)
+        gives(lib.skein_unlock(db, b"given-up", byref(lease)), REFUSED)
+        gives(lib.skein_renew(db, b"given-up", 600000, byref(lease)), CONFLICT, "given up")
+
+
 def lost_replies(direct, port):
     def loses_first(word, refusal=None):
         def decide(request):
@@ -176,6 +225,13 @@ def lost_replies(direct, port):
         expect([db.ask("INCR", key) for key in ("e/1", "e/2", "ordered")], [1, 1, 1])
         check(any(b"SPACE" in request for request in proxy.requests), "the refusing space's prefix was not asked for")
         check(b"ONCE" in proxy.requests[-1], "a refusal is held against another space")
+
+
+def silent_node(port):
+    """With an hour's time, the next node is still asked while the space knows the call."""
+    with connect(Proxy(port, lambda request: threading.Event().wait() if b"INCR" in request else None).port, port,
+                 timeout_ms=3_600_000, flags=FIXED_NODES) as db:
+        return db.call("INCR", "patient")
 
 
 def bad_servers():
@@ -225,16 +281,21 @@ def main():
         bad_servers()
         moving()
         gives(start_node(installed.folder / "bad", "--port", "x")[0], REFUSED, "port")
-        result, node = start_node(installed.folder / "node", "--port", 0, "--http-port", "off", "--log-level", "error")
+        result, node = start_node(installed.folder / "node", "--port", 0, "--http-port", "off", "--log-level", "error", "--request-timeout", "60s")
         gives(result, OK)
         expect(signal.sigpending() & signals, set())
         signal.pthread_sigmask(signal.SIG_UNBLOCK, signals)
         port = int(ctypes.string_at(lib.skein_node_address(node)).split(b":")[1])
+        patient = []
+        threading.Thread(target=lambda: patient.append(silent_node(port)), daemon=True).start()
         with connect(port) as db:
             for part in bad_input, commands, values, locks:
                 part(db)
+            for part in bounded_reads, threads, leases_in_trouble:
+                part(port)
             lost_replies(db, port)
             examples(installed, db, port)
+        expect(wait_for("a silent node is left", lambda: patient, 120), [OK])
         lib.skein_node_stop(node)
         nodes(installed.folder)
     secure()
