@@ -22,7 +22,7 @@ exec sleep 600
 NODES = {1: ("--node-type", "Gateway", "--labels", "modbus", "--location", "52.52, 13.40"),
          2: ("--node-type", "processing", "--labels", "gpu", "--location", "48.14,11.58"),
          3: ("--node-type", "cloud")}
-AGENTS = {"a": (1, 6), "b": (2, 8), "c": (3, 12), "d": (3, 10)}  # its node, and its cores
+AGENTS = {"a": (1, 6), "b": (2, 8), "c": (3, 12), "d": (3, 10), "e": (3, 1)}  # its node, and its cores
 
 
 class Site(Nodes):
@@ -31,15 +31,16 @@ class Site(Nodes):
     def start(self, number, *more, **options):
         super().start(number, *more, *NODES[number], **options)
 
-    def start_agent(self, name):
+    def start_agent(self, name, *more):
         node, cores = AGENTS[name]
         os.makedirs(self.path(name), exist_ok=True)
         with open(self.path(name, "job"), "w") as file:
             file.write(PROGRAM.format(folder=self.folder, name=name))
         os.chmod(file.name, 0o755)
         self.agents[name] = subprocess.Popen(
-            [SKEIN, "agent", "--addr", self.address(node), "--programs", self.path(name), "--name", name, "--user", "agent",
-             "--resources", f"cpu={cores},memory=1gb"], env={**os.environ, "SKEIN_PASS": "secret"}, start_new_session=True)
+            [SKEIN, "agent", "--addr", self.address(node), "--programs", self.path(name), "--user", "agent",
+             "--resources", f"cpu={cores},memory=1gb", *(more or ("--name", name))],
+            env={**os.environ, "SKEIN_PASS": "secret"}, start_new_session=True)
 
     def service(self, *words, code=0):
         return skein("service", "--addr", self.address(1), *words, code=code)
@@ -160,6 +161,12 @@ def a_machine_dies(site):
     site.wait_until_on("pump", "c" if machine == "d" else "d")
 
 
+def an_odd_name(site):
+    site.start_agent("e", "--name", "e\r:", "--labels", "odd")
+    site.register("odd", "STRATEGY", "once", "ON", "odd", command="job second-try")
+    site.wait_until_said("done: status 0 on e?", "list")
+
+
 def main():
     os.environ["SKEIN_RISK_HORIZON"] = "0"  # a busy machine must not put a node at risk, which would change the choices
     with Site() as site:
@@ -171,7 +178,7 @@ def main():
                 site.pipeline(number, [("ACL", "DRYRUN", "agent", "NODE", "PROFILE")])
             for name in "abc":
                 site.start_agent(name)
-            for part in (what_nodes_are, refusals, choices, thirty, a_machine_dies):
+            for part in (what_nodes_are, refusals, choices, thirty, a_machine_dies, an_odd_name):
                 part(site)
         finally:
             for agent in site.agents.values():

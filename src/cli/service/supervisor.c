@@ -18,7 +18,8 @@ typedef struct supervisor {
     sk_lock_lease lease;
     sk_child child;
     sk_shift *shift;
-    char notice[24]; // the token of ours on the service's notice board; empty: none
+    char machine[SK_MACHINE_NAME_MAX + 1]; // fit to print, and for SERVICE FAIL
+    char notice[24];                       // the token of ours on the service's notice board; empty: none
 } supervisor;
 
 enum tenure_end { TENURE_OVER, TENURE_HAND_OVER, TENURE_RETIRE, TENURE_FAIL, TENURE_DONE };
@@ -57,8 +58,8 @@ static void post_notice(supervisor *self, const char *outlook, sk_ns ttl)
 {
     char key[SK_SERVICE_KEY_MAX], text[128], ttl_ms[24];
     sk_service_key(self->service, ":ended", key);
-    snprintf(text, sizeof text, "%.20s status %d on %.*s, %s", self->service->revision, self->child.code,
-             (int)strcspn(self->lease.owner, ":"), self->lease.owner, outlook);
+    snprintf(text, sizeof text, "%.20s status %d on %s, %s", self->service->revision, self->child.code, self->machine,
+             outlook);
     snprintf(ttl_ms, sizeof ttl_ms, "%llu", (unsigned long long)(ttl / SK_MS));
     withdraw_notice(self);
     const char *words[] = {"LOCK", key, ttl_ms, "OWNER", text, "LIMIT", "64", NULL};
@@ -228,8 +229,7 @@ static bool take_planned(supervisor *self)
 static void report_end(supervisor *self)
 {
     char why[200];
-    snprintf(why, sizeof why, "status %d on %.*s", self->child.code, (int)strcspn(self->lease.owner, ":"),
-             self->lease.owner);
+    snprintf(why, sizeof why, "status %d on %s", self->child.code, self->machine);
     const char *words[] = {"SERVICE", "FAIL", self->service->name, self->service->revision, why, NULL};
     enum sk_answer answer;
     while ((answer = sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout)) == SK_ANSWER_NONE &&
@@ -279,6 +279,7 @@ void sk_supervise(const sk_agent_setup *setup, const sk_service *service, bool a
     snprintf(lease->ttl_ms, sizeof lease->ttl_ms, "%lu", service->lease_ms);
     strcpy(lease->token, "0");
     sk_lease_choose_owner(lease, setup->name);
+    sk_machine_name(sk_slice_text(lease->owner), self.machine);
     sk_child_init(&self.child);
     bool planned = service->placed && !alone;
     if (planned && take_planned(&self)) pause_for(&self, hold(&self));
