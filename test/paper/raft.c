@@ -374,6 +374,30 @@ static bool slow_line(cluster *c, const packet *p)
     return true;
 }
 
+static bool loses_appends(cluster *c, const packet *p)
+{
+    (void)c;
+    return p->to != 3 || packet_message(p).kind != SK_RAFT_APPEND;
+}
+
+static void a_past_stall_does_not_delay_the_repeat_of_a_lost_append(void **state)
+{
+    (void)state;
+    cluster *c = lab_new(3);
+    cluster_make_leader(c, 1);
+    cluster_run(c, SK_S);
+    raft_of(c, 1)->peers[2].pace = 2 * SK_S;
+    c->ordered = true;
+    c->filter = loses_appends;
+    cluster_submit(c, 1, "x");
+    cluster_settle(c);
+    assert_true(raft_of(c, 1)->peers[2].matched < status_of(c, 1).last);
+    c->filter = NULL;
+    cluster_run(c, 2 * SK_S);
+    assert_int_equal(raft_of(c, 1)->peers[2].matched, status_of(c, 1).last);
+    cluster_close(c);
+}
+
 static void a_slow_line_is_not_flooded_with_repeats(void **state)
 {
     (void)state;
@@ -605,6 +629,7 @@ int main(void)
         cmocka_unit_test(a_lost_append_is_noticed_soon),
         cmocka_unit_test(a_follower_that_lost_sight_is_answered_at_once),
         cmocka_unit_test(a_read_through_a_follower_brings_the_commit_with_it),
+        cmocka_unit_test(a_past_stall_does_not_delay_the_repeat_of_a_lost_append),
         cmocka_unit_test(a_slow_line_is_not_flooded_with_repeats),
         cmocka_unit_test(too_many_pending_are_refused_as_busy),
         cmocka_unit_test(a_full_window_is_busy_and_recovers),

@@ -125,6 +125,7 @@ struct cluster {
     sk_ns jitter;
     bool (*filter)(cluster *c, const packet *p); // false: dropped when sent
     void *filter_context;
+    bool ordered; // links say that no message waits for its turn
     sk_node_id leader_of[TERMS_MAX];
     uint64_t chosen[POSITIONS_MAX]; // hash of term and payload of what was applied there
     uint64_t chosen_max;
@@ -510,9 +511,9 @@ static void cluster_durable(cluster *c, sk_node_id id)
 
 static void cluster_receive(cluster *c, sk_node_id to, sk_node_id from, sk_slice bytes)
 {
-    cluster_step(
-        c, to,
-        (sk_event){.kind = SK_EVENT_RECEIVE, .receive.from = cluster_node(c, from)->number, .receive.message = bytes});
+    cluster_step(c, to,
+                 (sk_event){.kind = SK_EVENT_RECEIVE,
+                            .receive = {cluster_node(c, from)->number, bytes, c->ordered ? c->now : 0}});
 }
 
 // A message made by hand.

@@ -221,13 +221,15 @@ static void measure(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
 }
 
 // The peer is alive but our appends are not acknowledged: send them again, with back-off.
-static void retry_lost(sk_raft_replica *raft, sk_raft_peer *from)
+static void retry_lost(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
 {
     if (from->progress == SK_RAFT_SNAPSHOT || from->fetching) return;
     sk_ns last = from->probing ? from->sent : sk_raft_later(from->sent, from->progressed);
     last = sk_raft_later(last, from->busy); // a long entry may still be in transit (O16)
     sk_ns quiet = raft->now - last;
-    if (quiet < sk_raft_retry_after(raft, from)) return;
+    // A heartbeat that followed the appends over the link has come without them: they are lost, not slow.
+    bool overtaken = !from->probing && from->received + 1 < from->next && from->arrived > from->sent && stamp > last;
+    if (quiet < sk_raft_retry_after(raft, from, overtaken ? 0 : from->pace)) return;
     bool lost = from->probing || from->received + 1 < from->next || from->matched + 1 < from->next;
     if (!lost) return;
     // Received and not yet acknowledged: only its disk is slow, or the answer got lost. Asking again costs
@@ -272,7 +274,7 @@ void sk_raft_on_heartbeat_answer(sk_raft_replica *raft, sk_raft_peer *from, cons
         raft->flush = true;
     }
     if (was_recovering && !from->recovering) sk_raft_commit_advance(raft); // what it has acknowledged counts now
-    retry_lost(raft, from);
+    retry_lost(raft, from, message->stamp);
     if (from->progress != SK_RAFT_SNAPSHOT && from->matched < raft->log.last && from->id != raft->resting) {
         sk_raft_active(raft); // it lives and lags
         if (from->next <= raft->log.floor.index) raft->flush = true;

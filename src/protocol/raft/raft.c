@@ -303,6 +303,7 @@ static void on_receive(sk_raft_replica *raft, sk_node_id id, sk_slice bytes, sk_
         return;
     }
     from->heard = raft->now;
+    from->arrived = arrived;
     if (arrived && arrived <= from->sent) from->busy = raft->now;
     // Pre-votes bypass the term rules: a request changes no term, and a voter's term may be older than ours.
     if (message.kind == SK_RAFT_PREVOTE || (message.kind == SK_RAFT_PREVOTE_ANSWER && message.term <= raft->term)) {

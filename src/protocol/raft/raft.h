@@ -125,6 +125,7 @@ typedef struct sk_raft_peer {
     size_t inflight_bytes;
     sk_ns sent;        // last append
     sk_ns busy;        // when our appends were last known to be still in transit
+    sk_ns arrived;     // what we sent before this time has left the link's queue; 0: unknown
     sk_ns progressed;  // when matched or received last rose
     bool probing;      // PROBE: an append is in flight
     sk_ns pace;        // recent time from an append to its acknowledgement, network and disk together; 0: unknown
@@ -493,7 +494,7 @@ void sk_raft_peer_records(sk_raft_replica *raft, const sk_event *event);
 void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 void sk_raft_on_append_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);
 // How long what was sent may stay unacknowledged before it is sent again.
-sk_ns sk_raft_retry_after(const sk_raft_replica *raft, const sk_raft_peer *peer);
+sk_ns sk_raft_retry_after(const sk_raft_replica *raft, const sk_raft_peer *peer, sk_ns pace);
 
 // ---- commit.c ----
 

@@ -322,13 +322,13 @@ void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_
 // A link or disk may be slow although heartbeats get through. Retries must not add to its load.
 static const sk_ns RETRY_AFTER_MAX = 5 * SK_S;
 
-sk_ns sk_raft_retry_after(const sk_raft_replica *raft, const sk_raft_peer *peer)
+sk_ns sk_raft_retry_after(const sk_raft_replica *raft, const sk_raft_peer *peer, sk_ns pace)
 {
     sk_ns after = sk_raft_later(2 * raft->timing.heartbeat_active, 2 * peer->round_trip);
-    after = sk_raft_later(after, 3 * peer->pace);
+    after = sk_raft_later(after, 3 * pace);
     after <<= peer->retries < RETRY_DOUBLINGS_MAX ? peer->retries : RETRY_DOUBLINGS_MAX;
     // Cap the back-off, because a slow link may recover.
-    return sk_raft_earlier(after, sk_raft_later(RETRY_AFTER_MAX, 2 * peer->pace));
+    return sk_raft_earlier(after, sk_raft_later(RETRY_AFTER_MAX, 2 * pace));
 }
 
 static void measure_pace(const sk_raft_replica *raft, sk_raft_peer *peer, sk_ns sent)
