@@ -511,9 +511,8 @@ static void cluster_durable(cluster *c, sk_node_id id)
 
 static void cluster_receive(cluster *c, sk_node_id to, sk_node_id from, sk_slice bytes)
 {
-    cluster_step(c, to,
-                 (sk_event){.kind = SK_EVENT_RECEIVE,
-                            .receive = {cluster_node(c, from)->number, bytes, c->ordered ? c->now : 0}});
+    sk_node_id sender = cluster_node(c, from)->number;
+    cluster_step(c, to, (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {sender, bytes, c->ordered ? c->now : 0}});
 }
 
 // A message made by hand.
