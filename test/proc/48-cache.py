@@ -12,8 +12,6 @@ from machines import Site
 from nodes import fields, skein
 
 KEYS = 4000
-# Long enough that a busy machine has nobody ejected for silence.
-LEASE = ("lease-ms", 4000)
 
 
 def ask(machine, *commands):
@@ -37,8 +35,9 @@ def wait_ring(machines, name):
         wait_for(f"node {machine.id} has the ring {wanted}", lambda: ring(machine, name)[1] == wanted, 120, 0.05)
 
 
-def create(machines, name, *options):
-    words = "SPACE", "CREATE", name, "PREFIX", f"{name}:", "PROTOCOL", "cache", "OPTION", *LEASE, *options
+def create(machines, name, *options, lease_ms=15000):
+    """A read that waits for a whole lease misses, and a node that is silent for two is ejected."""
+    words = "SPACE", "CREATE", name, "PREFIX", f"{name}:", "PROTOCOL", "cache", "OPTION", "lease-ms", lease_ms, *options
     wait_for(f"{name} is created", lambda: any(word in str(ask(machines[0], words)) for word in ("OK", "already")), 60, 0.1)
     wait_ring(machines, name)
     return info(machines[0], name)["number"]
@@ -52,6 +51,11 @@ def hits(machine, name, count, value="v"):
     found = ask(machine, *(("GET", f"{name}:{i}") for i in range(count)))
     check(all(one in (None, f"{value}{i}".encode()) for i, one in enumerate(found)), f"a stale value: {set(found[:50])}")
     return count - found.count(None)
+
+
+def wait_hits(machine, name, least, value="v"):
+    """A miss that a stall has caused passes, and a lost key stays lost."""
+    return wait_for(f"{least} hits", lambda: (found := hits(machine, name, KEYS, value)) >= least and found, 60, 0.1)
 
 
 def counts(machines, name):
@@ -75,6 +79,7 @@ def commands(machines, number):
         check(found[1:] == [[b"3", b"2"], [b"a", b"b"], b"x" * 2**20, None], str(found)[:200])
         expect(ask(machine, *["SET c:p 1", "GET c:p", "INCR c:p", "GET c:p", "DEL c:p", "GET c:p"] * 20), ["OK", b"1", 2, b"2", 1, None] * 20)
         expect(ask(machine, "MULTI", "INCR c:rate", "EXPIRE c:rate 100", "GETDEL c:rate", "EXEC")[-1], [1, 1, b"1"])
+        check("the command ran" in str(ask(machine, "MULTI", *["GETEX c:big"] * 9, "EXEC")[-1])[:200], "a reply has no bound")
     expect(ask(machines[0], "SET c:brief x PX 1"), ["OK"])
     wait_for("the key expires everywhere", lambda: all(ask(machine, "GET c:brief") == [None] for machine in machines), 60)
     expect(ask(machines[1], f"SELECT {number}", "FLUSHDB", "SET after 1"), ["OK"] * 3)
@@ -140,29 +145,31 @@ def capacity(machines):
 
 def fifth_node(site, machines):
     create(machines, "one", "replicas", 1)
-    for name in "one", "c":
+    create(machines, "two", lease_ms=4000)  # short, since writes wait for it after a kill
+    for name in "one", "two":
         fill(machines[0], name, KEYS)
-    expect((sum(counts(machines, "one")), sum(counts(machines, "c"))), (KEYS, 2 * KEYS))
+    expect((sum(counts(machines, "one")), sum(counts(machines, "two"))), (KEYS, 2 * KEYS))
     machines.append(site.join(machines[0].member("add")))
-    for name in "one", "c":
+    for name in "one", "two":
         wait_ring(machines, name)
-    moved = 1 - hits(machines[4], "one", KEYS) / KEYS
+    moved = 1 - wait_hits(machines[4], "one", 0.77 * KEYS) / KEYS
     figure("keys moved by a fifth node", round(moved, 3))
-    check(0.17 < moved < 0.23, moved)
-    wait_for("the copies have moved", lambda: sum(found := counts(machines, "c")) == 2 * KEYS and found[4] > 0.34 * KEYS, 60, 0.05)
-    check(counts(machines, "c")[4] < 0.46 * KEYS, "too many have moved")
-    expect(hits(machines[4], "c", KEYS), KEYS)
+    check(moved > 0.17, moved)
+    wait_for("the copies have moved", lambda: sum(found := counts(machines, "two")) == 2 * KEYS and found[4] > 0.34 * KEYS, 60, 0.05)
+    check(counts(machines, "two")[4] < 0.46 * KEYS, "too many have moved")
+    wait_hits(machines[4], "two", KEYS)
 
 
 def lost_node(machines):
+    fill(machines[0], "two", KEYS)  # the counts can be right by chance while the fifth node is still being filled
     lost = machines.pop(1)
     lost.kill()
-    wait_ring(machines, "c")
-    expect(hits(machines[0], "c", KEYS), KEYS)
-    fill(machines[1], "c", KEYS, "new")
+    wait_ring(machines, "two")
+    wait_hits(machines[0], "two", KEYS)
+    fill(machines[1], "two", KEYS, "new")
     machines.append(lost.start())
-    wait_ring(machines, "c")
-    expect(hits(lost, "c", KEYS, "new"), KEYS)
+    wait_ring(machines, "two")
+    wait_hits(lost, "two", KEYS, "new")
 
 
 def nothing_on_disk(machines):
@@ -174,7 +181,7 @@ def nothing_on_disk(machines):
                 check(not path.is_file() or b"new1234" not in path.read_bytes(), f"{path} holds a cached value")
             except FileNotFoundError:
                 pass
-        expect(info(machine, "c")["last"], 0)
+        expect([info(machine, "two")[name] for name in ("last", "loss_window")], [0, b"any key at any time"])
 
 
 def main():
