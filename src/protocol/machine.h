@@ -166,7 +166,7 @@ typedef struct sk_cache_ops {
     size_t (*split)(sk_slice command, sk_buffer *parts);
     void (*join)(sk_slice command, const sk_buffer *replies, sk_buffer *reply);
 
-    // Both append one reply. miss runs a read as if its key were absent.
+    // Both append one reply, of at most 4 MiB, which a peer can be sent. miss runs a read as if its key were absent.
     void (*run)(sk_machine *machine, const sk_command_context *context, const sk_cache_command *what, sk_slice command,
                 sk_buffer *reply);
     void (*miss)(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply);

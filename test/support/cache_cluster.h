@@ -21,6 +21,7 @@ typedef struct cache_message {
 typedef struct cache_node {
     sk_machine *machine;
     sk_replica *replica;
+    uint64_t wall_ahead_ms;
     bool confirming;
     bool cut_off; // from the catalogue
     bool deaf;    // messages to it are lost
@@ -61,6 +62,7 @@ static void cache_carry_out(cache_cluster *c, sk_node_id id, const sk_effect *ef
 static void cache_step(cache_cluster *c, sk_node_id id, sk_event event)
 {
     event.now = c->now;
+    event.wall_ms = c->now / SK_MS + c->nodes[id].wall_ahead_ms;
     sk_effects_reset(&c->out);
     sk_cache.step(c->nodes[id].replica, &event, &c->out);
     sk_cache.check(c->nodes[id].replica);

@@ -239,6 +239,59 @@ static void two_nodes_without_a_link_do_not_take_turns(void **state)
     cache_close(c);
 }
 
+static void a_field_expires_on_time_at_an_owner_with_another_date(void **state)
+{
+    for (int ahead = 0; ahead < 2; ahead++) {
+        cache_cluster *c = cache_open();
+        roles of = roles_of_k(c);
+        c->nodes[ahead ? of.second : of.first].wall_ahead_ms = 1800000000000;
+        cache_call(c, of.first, "HSET k f 1 g 2");
+        assert_string_equal(cache_call(c, of.first, "HPEXPIRE k 100 FIELDS 1 f"), "*1\r\n:1\r\n");
+        assert_string_equal(cache_call(c, of.second, "HLEN k"), ":2\r\n");
+        cache_pass(c, 110);
+        assert_string_equal(cache_call(c, of.second, "HMGET k f g"), "*2\r\n$-1\r\n$1\r\n2\r\n");
+        cache_close(c);
+    }
+}
+
+static void a_write_with_a_huge_reply_runs_and_says_so(void **state)
+{
+    cache_cluster *c = cache_open();
+    sk_buffer line = {0};
+    sk_buffer_printf(&line, "HSET k f %0600000d", 0);
+    sk_buffer_append_byte(&line, 0);
+    sk_node_id id = roles_of_k(c).other;
+    assert_string_equal(cache_call(c, id, (const char *)line.data), ":1\r\n");
+    assert_non_null(strstr(cache_call(c, id, "HGETEX k FIELDS 8 f f f f f f f f"), "the command ran"));
+    sk_buffer_deinit(&line);
+    cache_close(c);
+}
+
+static void replies_that_wait_for_a_silent_node_share_one_bound(void **state)
+{
+    cache_cluster *c = cache_open();
+    roles of = roles_of_k(c);
+    sk_cache_view view = view_of(c);
+    char line[] = "MGET k k k k k k k k k k A", *far = &line[sizeof line - 2];
+    while (sk_cache_view_owns(&view, sk_cache_hash(sk_slice_text(far)) % SK_CACHE_ARCS, of.first)) ++*far;
+    cache_call(c, of.first, "SETRANGE k 1000000 x");
+    c->nodes[of.second].deaf = c->nodes[of.other].deaf = true;
+    const sk_buffer *answers[7];
+    for (size_t i = 0; i < 7; i++) answers[i] = cache_submit(c, of.first, line);
+    for (size_t i = 0; i < 7; i++) assert_int_equal(cache_await(c, answers[i])[0], i < 6 ? '*' : '-');
+    assert_int_equal(cache_call(c, of.first, "MGET k k")[0], '*');
+    cache_close(c);
+}
+
+// As the broker's links send it.
+static void what_has_not_come_through_the_router_is_refused_too(void **state)
+{
+    cache_cluster *c = cache_open();
+    assert_non_null(strstr(cache_call(c, 1, "XADD k * a b"), "does not support"));
+    assert_non_null(strstr(cache_call(c, 1, "TS.MADD a 1 1 b 1 1"), "does not support"));
+    cache_close(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -253,6 +306,10 @@ int main(void)
         cmocka_unit_test(a_write_whose_node_is_ejected_deletes_the_key),
         cmocka_unit_test(flushdb_waits_for_a_node_that_has_not_heard_of_it),
         cmocka_unit_test(two_nodes_without_a_link_do_not_take_turns),
+        cmocka_unit_test(a_field_expires_on_time_at_an_owner_with_another_date),
+        cmocka_unit_test(a_write_with_a_huge_reply_runs_and_says_so),
+        cmocka_unit_test(replies_that_wait_for_a_silent_node_share_one_bound),
+        cmocka_unit_test(what_has_not_come_through_the_router_is_refused_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

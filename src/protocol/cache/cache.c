@@ -134,6 +134,7 @@ static void check(const sk_replica *replica)
     const sk_cache_replica *cache = cache_of(replica);
     SK_ASSERT(cache->announced <= cache->view.epoch && cache->lease_until <= cache->now + cache->lease);
     SK_ASSERT(!cache->request_count == sk_list_empty(&cache->requests));
+    SK_ASSERT(cache->request_count || !cache->joined_bytes);
     for (size_t i = 0; i < cache->peer_count; i++) {
         const sk_cache_channel *channel = &cache->known[i]->channel;
         SK_ASSERT(channel->confirmed <= channel->acknowledged && channel->base <= channel->acknowledged);

@@ -102,6 +102,7 @@ typedef struct sk_cache_replica {
     // requests.c
     sk_list requests; // in the order of their arrival
     size_t request_count;
+    size_t joined_bytes; // of the replies that wait for the other keys of their commands
 } sk_cache_replica;
 
 static inline void sk_cache_wake_at(sk_cache_replica *cache, sk_ns at)

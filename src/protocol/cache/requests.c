@@ -13,13 +13,14 @@
 #include "wire/codec.h"
 
 enum { LANES = 4096, TICK_UNITS = 2048, REQUESTS_MAX = 64 * 1024 };
-enum { BACKLOG_MAX = 4 * 1024 * 1024, JOINED_MAX = 64 * 1024 * 1024 };
+enum { BACKLOG_MAX = 4 * 1024 * 1024, JOINED_MAX = 64 * 1024 * 1024, SHORT_REPLY_MAX = 256 };
 
 static const char not_applied[] =
     "-CLUSTERDOWN the owners of this key are out of reach, or no majority confirms them: certainly not applied, try "
     "again\r\n";
 static const char unknown[] = "-UNKNOWN may or may not have been applied: an owner of this key did not answer\r\n";
-static const char too_large[] = "-ERR the replies for several keys of a cache have at most 67108864 bytes together\r\n";
+static const char too_large[] = "-ERR a node holds at most 67108864 bytes of replies to commands on several keys of a "
+                                "cache: ask for fewer keys at once\r\n";
 
 // A command of several keys.
 typedef struct whole {
@@ -91,6 +92,7 @@ static void discard(sk_cache_replica *cache, cache_request *one)
     whole *all = one->whole;
     if (all && !--all->left) {
         for (size_t i = 0; i < all->count; i++) sk_buffer_deinit(&all->replies[i]);
+        cache->joined_bytes -= all->bytes;
         sk_buffer_deinit(&all->command);
         sk_free(all);
     }
@@ -109,8 +111,10 @@ static void answer_client(sk_cache_replica *cache, uint64_t id, sk_slice reply)
 
 static void answer_part(sk_cache_replica *cache, whole *all, size_t index, sk_slice reply)
 {
+    if (reply.size > SHORT_REPLY_MAX && cache->joined_bytes + reply.size > JOINED_MAX) reply = sk_slice_text(too_large);
     all->bytes += reply.size;
-    sk_buffer_append_slice(&all->replies[index], all->bytes > JOINED_MAX ? sk_slice_text(too_large) : reply);
+    cache->joined_bytes += reply.size;
+    sk_buffer_append_slice(&all->replies[index], reply);
     if (all->left > 1) return;
     sk_buffer joined = {0};
     cache->ops->join(sk_buffer_slice(&all->command), all->replies, &joined);

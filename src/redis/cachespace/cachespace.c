@@ -56,6 +56,7 @@ static const char *admit(const sk_machine *machine, sk_slice command, sk_cache_c
     return sk_cachespace_admit(command, cachespace_of(machine)->splits, out);
 }
 
+// reply_max stops only a lone read. A write or a transaction can reply more, and that is cut here.
 static void apply_bounded(sk_machine *to, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     size_t before = reply->size;
@@ -63,6 +64,10 @@ static void apply_bounded(sk_machine *to, const sk_command_context *context, sk_
     bounded.reply_max = REPLY_MAX;
     to->ops->apply(to, &bounded, command, reply);
     if (reply->size == before) sk_buffer_append_text(reply, "-ERR a reply of a cache has at most 4194304 bytes\r\n");
+    if (reply->size - before <= REPLY_MAX) return;
+    reply->size = before;
+    if (!before) sk_buffer_deinit(reply); // it may be kept until the copies are made
+    sk_buffer_append_text(reply, "-ERR the command ran, but a reply of a cache has at most 4194304 bytes\r\n");
 }
 
 static void run(sk_machine *machine, const sk_command_context *context, const sk_cache_command *what, sk_slice command,
@@ -99,13 +104,16 @@ static bool has(sk_machine *machine, const sk_command_context *context, sk_slice
 
 // ---- Copies ----
 
-// The reply is left in cache->reply.
+// The reply is left in cache->reply. A DUMP has the deadlines of fields in wall time, on which the owners need not
+// agree. Here that time is always 0, so that they travel as times to live.
 static void call(cachespace *cache, const sk_command_context *context, size_t argc, const sk_slice *argv)
 {
     sk_buffer_reset(&cache->reply, SCRATCH_KEPT);
     sk_command_encode(&cache->command, argc, argv);
     uint64_t hits = cache->keys->machine.hits;
-    apply_bounded(&cache->keys->machine, context, sk_buffer_slice(&cache->command), &cache->reply);
+    sk_command_context timeless = *context;
+    timeless.wall_offset_ms = -(int64_t)cache->keys->clock_ms;
+    apply_bounded(&cache->keys->machine, &timeless, sk_buffer_slice(&cache->command), &cache->reply);
     cache->keys->machine.hits = hits;
     sk_buffer_reset(&cache->command, SCRATCH_KEPT);
 }

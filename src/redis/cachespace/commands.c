@@ -87,6 +87,8 @@ static const char *admit_request(const sk_request *request, bool alone, key_coun
         count->what->writes = true;
         return is_flush(request->command) && plain ? NULL : "-" SK_ERR_SYNTAX "\r\n";
     }
+    // The router has refused a client's. But a link of topics outlasts the space that it was made for.
+    if (sk_cachespace_unsupported(request)) return "-ERR a cache does not support this command: nothing was done\r\n";
     if (request->command->run == sk_run_mset && request->argc % 2 == 0)
         return "-ERR wrong number of arguments for 'mset' command\r\n";
     return count_keys(request, count);
