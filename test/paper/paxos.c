@@ -546,6 +546,23 @@ static void a_node_that_cannot_apply_a_patch_gets_the_value(void **state)
     paxos_close(c);
 }
 
+static void many_refused_patches_cost_few_values(void **state)
+{
+    paxos_cluster *c = paxos_open(3, 0);
+    EXPECT("123", "SETRANGE k 9999 x", ":10000");
+    EXPECT("12", "SETRANGE k 100 a", ":10000");
+    paxos_lose_mail(c);
+    for (int i = 0; i < 50; i++) EXPECT("12", "SETRANGE k 101 b", ":10000");
+    size_t sent = 0;
+    for (int hop = 0; hop < 4; hop++) {
+        paxos_hop(c, "13");
+        sent += bytes_sent_to(c, 3);
+    }
+    assert_in_range(sent, 10000, 30000);
+    assert_true(sk_slice_equal(register_at(c, 3).value.bytes, register_at(c, 1).value.bytes));
+    paxos_close(c);
+}
+
 static void a_patch_is_not_replayed_on_another_value(void **state)
 {
     paxos_cluster *c = paxos_open(3, 0);
@@ -639,6 +656,7 @@ int main(void)
         cmocka_unit_test(large_values_are_not_all_sent_at_once),
         cmocka_unit_test(a_small_change_is_small_from_level_3),
         cmocka_unit_test(a_node_that_cannot_apply_a_patch_gets_the_value),
+        cmocka_unit_test(many_refused_patches_cost_few_values),
         cmocka_unit_test(a_patch_is_not_replayed_on_another_value),
         cmocka_unit_test(replies_leave_costly_work_to_later_ticks),
         cmocka_unit_test(a_transaction_has_few_costly_commands),

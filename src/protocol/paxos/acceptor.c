@@ -95,14 +95,20 @@ void sk_paxos_serve(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos
 
 // Sends our newest accept again, whole, even if its job has ended: else the peer could take no later patch either. Only
 // a vote for the ballot that the nonce was sent with may carry that nonce.
-void sk_paxos_on_lacks(sk_paxos_replica *paxos, sk_node_id from, const sk_paxos_item *reply)
+//
+// A peer that lacks one value refuses all the patches that are on their way, perhaps thousands. So refusals of outdated
+// ones get one value in a round trip. `stamp`: when we sent the last request that the peer had seen.
+void sk_paxos_on_lacks(sk_paxos_replica *paxos, sk_paxos_peer *peer, uint64_t stamp, const sk_paxos_item *reply)
 {
     sk_paxos_register reg = sk_paxos_load(paxos, reply->key);
     if (sk_ballot_less(&reg.accepted, &reply->ballot) || reg.accepted.epoch != paxos->state.config.epoch) return;
-    sk_paxos_send_request(paxos, from,
+    bool outdated = sk_ballot_less(&reply->ballot, &reg.accepted);
+    if (outdated && stamp <= peer->resent) return;
+    if (outdated) peer->resent = paxos->now / SK_US;
+    sk_paxos_send_request(paxos, peer->id,
                           &(sk_paxos_item){.verb = SK_PAXOS_ACCEPT,
                                            .key = reply->key,
-                                           .nonce = sk_ballot_equal(&reg.accepted, &reply->ballot) ? reply->nonce : 0,
+                                           .nonce = outdated ? 0 : reply->nonce,
                                            .ballot = reg.accepted,
                                            .has_value = true,
                                            .value = reg.value});

@@ -46,6 +46,7 @@ typedef struct sk_paxos_peer {
     sk_ns heard, round_trip; // the round trip includes its disk
     sk_buffer replies[2];    // to leave at once, and after the next sync
     uint64_t stamp;          // of its last requests
+    uint64_t resent;         // our stamp when it was last sent a value in place of an outdated patch
 
     sk_paxos_state state; // as it has told us on this link
     bool filled;
@@ -181,7 +182,7 @@ void sk_paxos_flush(sk_paxos_replica *paxos);
 // ---- acceptor.c ----
 
 void sk_paxos_serve(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_paxos_item *request);
-void sk_paxos_on_lacks(sk_paxos_replica *paxos, sk_node_id from, const sk_paxos_item *reply);
+void sk_paxos_on_lacks(sk_paxos_replica *paxos, sk_paxos_peer *peer, uint64_t stamp, const sk_paxos_item *reply);
 void sk_paxos_adopt_floor(sk_paxos_replica *paxos, const sk_paxos_item *refusal);
 
 // ---- batch.c ----
