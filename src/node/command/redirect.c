@@ -42,19 +42,25 @@ static bool goes_to(sk_node *node, const sk_client *client, const sk_request *re
 
 static bool is_loopback(const char *host)
 {
+    if (!strncmp(host, "::ffff:", 7)) host += 7;
     return !strncmp(host, "127.", 4) || !strcmp(host, "::1") || !strcmp(host, "localhost");
 }
 
-// False: there is none, or it serves only the clients on its own machine.
-static bool find_leader(sk_node *node, const sk_space *space, sk_client_address *out)
+static bool is_on_loopback(const char *address)
+{
+    sk_client_address parts;
+    return sk_client_address_split(address, &parts) && is_loopback(parts.host);
+}
+
+// False: there is none that this client is likely to reach. We may not reach it ourselves but through a relay. And a
+// client on loopback stays on this machine, because only here it needs neither TLS nor a password.
+static bool find_leader(sk_node *node, const sk_client *client, const sk_space *space, sk_client_address *out)
 {
     sk_node_id leader = space->status.leader;
     if (!sk_peer_linked(&node->members, leader) || sk_members_is_witness(&node->members, leader)) return false;
-    if (!sk_client_address_of(node, leader, out)) return false;
-    sk_client_address peer_port;
-    return !is_loopback(out->host) ||
-           (sk_client_address_split(sk_member_table_find(&node->members.table, leader)->address, &peer_port) &&
-            is_loopback(peer_port.host));
+    if (sk_members_peer(&node->members, leader)->relayed || !sk_client_address_of(node, leader, out)) return false;
+    if (!is_on_loopback(client->address)) return !is_loopback(out->host);
+    return is_loopback(out->host) && is_on_loopback(sk_member_table_find(&node->members.table, leader)->address);
 }
 
 bool sk_redirect(sk_node *node, const sk_client *client, const sk_request *request, sk_reply *refusal)
@@ -62,7 +68,7 @@ bool sk_redirect(sk_node *node, const sk_client *client, const sk_request *reque
     const sk_space *space = sk_spaces_find(&node->spaces, client->bound ? client->bound : SK_SPACE_DEFAULT);
     if (!space || !sk_protocol_trusts_leader(space->protocol) || !is_for_leader(client, request->command)) return false;
     sk_client_address leader;
-    if (!find_leader(node, space, &leader) || !goes_to(node, client, request, space)) return false;
+    if (!find_leader(node, client, space, &leader) || !goes_to(node, client, request, space)) return false;
     sk_reply_errorf(refusal, "REDIRECT %s:%s", leader.host, leader.port);
     return true;
 }
