@@ -199,6 +199,10 @@ static void a_space_has_a_delay_of_its_own(void **state)
         snprintf(line, sizeof line, "SPACE ALTER default OPTION commit-delay %s", bad[i]);
         assert_non_null(strstr(ask(&w, &a, line), "-ERR OPTION commit-delay is 0, 1ms to 100ms"));
     }
+    time_to_answer(&w, &a, "SPACE CREATE s PREFIX s/ PROTOCOL primary OPTION nodes 1 timeout-ms 200 commit-delay 50ms");
+    assert_non_null(strstr(ask(&w, &a, "SPACE ALTER s OPTION commit-delay 51ms"), "at least four times"));
+    assert_non_null(strstr(ask(&w, &a, "SPACE ALTER s OPTION timeout-ms 199"), "at least four times"));
+    time_to_answer(&w, &a, "SPACE ALTER s OPTION timeout-ms 50 commit-delay default");
     disconnect(&w, &a);
     world_close(&w);
 }

@@ -108,6 +108,15 @@ static bool can_hold_data(sk_membership members, uint64_t node)
     return false;
 }
 
+// The node has checked this option. 0: the space has no delay of its own.
+static uint64_t commit_delay_ms(sk_space_options options)
+{
+    sk_slice text = sk_space_option(options, "commit-delay");
+    uint64_t ms = 0;
+    if (text.size > 2) (void)read_list(sk_slice_make(text.data, text.size - 2), &ms, 1);
+    return ms;
+}
+
 const char *sk_primary_options_refused(sk_space_options all, sk_space_options given, bool created,
                                        sk_membership members)
 {
@@ -128,6 +137,9 @@ const char *sk_primary_options_refused(sk_space_options all, sk_space_options gi
         return "OPTION min-copies is at most the number of nodes, and 1 with replication async";
     if (sk_space_option(given, "max-lag").data && !settings.max_lag)
         return "OPTION max-lag goes with replication async";
+    // Else every write makes the backups look late, and the primary's disk stuck.
+    if (settings.timeout && settings.timeout < 4 * commit_delay_ms(all) * SK_MS)
+        return "OPTION timeout-ms must be at least four times commit-delay";
     return NULL;
 }
 
