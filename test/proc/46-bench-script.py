@@ -42,7 +42,8 @@ def main():
 
         text, raw = part(folder, "flash", "--seconds", "1", "--idle-seconds", "1", "--keys", "1000", "--settings", "--snapshot-entries 5000")
         # A write of its own takes a page, and a fresh segment one of zeros; more would mean that writes were made which are not counted.
-        check(raw["alone"]["bytes"] < 3 * 4096, raw)
+        # Zeros come 32 pages at a time, which weighs more the fewer writes a busy machine makes.
+        check(raw["alone"]["bytes"] < (3 + 32 / raw["alone"]["writes"]) * 4096, raw)
         check(raw["alone"]["bytes"] > 2048 > raw["whole"]["bytes"] > 256 and raw["whole"]["snapshots"] >= 3, raw)
 
         text, raw = part(folder, "series", "--rounds", "1", "--samples", "20000", "--series", "80", "--messages", "1000")

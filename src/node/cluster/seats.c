@@ -3,8 +3,8 @@
 //     a new directory links, and the    the system space's log     the catalogue     other spaces' logs follow;
 //     old one has been silent 10 s   -> gives it the seat       -> records it     -> mergeable replicas begin a new life
 //
-// At the old one's own address 1 s is enough. Only the system space's leader does this. It stores nothing: the next step follows from the links, the log and the
-// catalogue.
+// At the old one's own address 1 s is enough. Only the system space's leader does this. It stores nothing: the next
+// step follows from the links, the log and the catalogue.
 #include "node/cluster/cluster.h"
 
 #include "base/hash.h"
