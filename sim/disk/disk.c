@@ -189,6 +189,7 @@ static int64_t write_whole(sim_disk *disk, const sk_disk_request *request)
     ahead.offset += request->bytes.size;
     ahead.bytes = sk_slice_make(zeros, request->zeros_after);
     result = do_write(disk, &ahead, ahead.bytes.size, false);
+    if (result >= 0) disk->face.zeros_written += ahead.bytes.size;
     sk_free(zeros);
     return result;
 }

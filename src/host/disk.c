@@ -54,8 +54,10 @@ static sk_host_disk *disk_of(sk_disk *interface)
 
 static void count(sk_host_disk *disk, const sk_disk_request *request)
 {
-    if (request->op == SK_DISK_WRITE && request->result >= 0)
+    if (request->op == SK_DISK_WRITE && request->result >= 0) {
         disk->interface.bytes_written += request->bytes.size + request->zeros_after;
+        disk->interface.zeros_written += request->zeros_after;
+    }
     if (request->op == SK_DISK_SYNC || request->op == SK_DISK_SYNC_FOLDER ||
         (request->op == SK_DISK_WRITE && request->sync))
         disk->interface.syncs++;

@@ -91,6 +91,7 @@ typedef struct sk_disk_ops {
 struct sk_disk {
     const sk_disk_ops *ops;
     uint64_t bytes_written; // total so far; the basis of flash wear estimates
+    uint64_t zeros_written; // of those, for `zeros_after`
     uint64_t syncs;         // file and folder syncs so far
 };
 

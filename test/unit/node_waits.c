@@ -216,7 +216,7 @@ typedef struct sensor_load {
     sk_ns advised_ms;
 } sensor_load;
 
-// Returns the forecast, and the bytes a day that the disk was really given; with a page for each sync at least.
+// Returns the forecast, and the bytes a day that the disk was really given: a page or more a sync, and no zeros.
 static sk_wear_forecast run_sensors(const sensor_load *load, sk_ns delay, double *daily)
 {
     sk_node_config config;
@@ -231,7 +231,8 @@ static sk_wear_forecast run_sensors(const sensor_load *load, sk_ns delay, double
     time_to_answer(&w, &a, load->first);
     run_by_deadlines(&w, 10 * SK_S);
     const sk_wear_counts *from = &w.node->engines.wear.before;
-    uint64_t written = w.node->env.disk->bytes_written, syncs = w.node->env.disk->syncs;
+    const sk_disk *disk = w.node->env.disk;
+    uint64_t written = disk->bytes_written - disk->zeros_written, syncs = disk->syncs;
     assert_int_equal(from->written, written);
     while (w.now < from->at + 12 * SK_S) {
         for (int i = 0; i < load->together; i++) {
@@ -242,7 +243,7 @@ static sk_wear_forecast run_sensors(const sensor_load *load, sk_ns delay, double
         sk_buffer_clear(&a.output);
     }
     run_by_deadlines(&w, 200 * SK_MS);
-    written = load->block_size ? w.node->env.disk->bytes_written - written : (w.node->env.disk->syncs - syncs) * 4096;
+    written = load->block_size ? disk->bytes_written - disk->zeros_written - written : (disk->syncs - syncs) * 4096;
     *daily = (double)written * 86400 * (double)SK_S / (double)(w.now - from->at);
     sk_wear_forecast forecast = sk_wear_predict(&w.node->engines.wear, &w.node->env);
     assert_int_equal(strstr(ask(&w, &a, "INFO skein"), "flash_advised_delay_ms:") != NULL, forecast.advised_delay != 0);

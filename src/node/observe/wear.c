@@ -42,7 +42,7 @@ static sk_wear_counts counts_of(const sk_wear *wear, const sk_env *env)
 {
     sk_wear_counts counts = wear->now;
     counts.at = env->now;
-    counts.written = env->disk->bytes_written;
+    counts.written = env->disk->bytes_written - env->disk->zeros_written; // zeros end once segments are recycled
     for (size_t i = 0; i < SK_WEAR_TRIALS; i++) counts.trials[i] += batch_cost(env, wear->open[i].size);
     return counts;
 }
