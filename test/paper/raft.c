@@ -316,6 +316,27 @@ static void a_broken_link_goes_on_where_it_was_acknowledged(void **state)
     cluster_close(c);
 }
 
+// The probe may be a megabyte, and the answer to the heartbeat overtakes it.
+static void O16_a_restarted_follower_is_probed_once(void **state)
+{
+    cluster *c = lab_new(3);
+    cluster_make_leader(c, 1);
+    cluster_kill(c, 3);
+    cluster_link(c, 1, 3, false);
+    cluster_submit(c, 1, "x");
+    cluster_settle(c);
+    cluster_start(c, 3, false);
+    cluster_link(c, 1, 3, true);
+    cluster_turn(c, 1);
+    assert_true(cluster_deliver_kind(c, 1, 3, SK_RAFT_HEARTBEAT));
+    assert_true(cluster_deliver_kind(c, 3, 1, SK_RAFT_HEARTBEAT_ANSWER));
+    cluster_turn(c, 1);
+    assert_int_equal(cluster_count(c, 1, 3, SK_RAFT_APPEND), 1);
+    cluster_settle(c);
+    assert_int_equal(status_of(c, 3).last, status_of(c, 1).last);
+    cluster_close(c);
+}
+
 static void a_lost_append_is_noticed_soon(void **state)
 {
     (void)state;
@@ -626,6 +647,7 @@ int main(void)
         cmocka_unit_test(t10_2_2_appends_are_batched_and_pipelined_within_bounds),
         cmocka_unit_test(followers_in_step_are_sent_the_same_bytes),
         cmocka_unit_test(a_broken_link_goes_on_where_it_was_acknowledged),
+        cmocka_unit_test(O16_a_restarted_follower_is_probed_once),
         cmocka_unit_test(a_lost_append_is_noticed_soon),
         cmocka_unit_test(a_follower_that_lost_sight_is_answered_at_once),
         cmocka_unit_test(a_read_through_a_follower_brings_the_commit_with_it),

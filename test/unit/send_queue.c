@@ -239,6 +239,26 @@ static void O16_what_was_lost_is_not_on_its_way(void **state)
     line_close(&l);
 }
 
+// A node that returns is sent a long message at once, before any mark. Repeating it would only queue copies.
+static void O16_the_first_message_of_a_link_is_on_its_way(void **state)
+{
+    line l;
+    line_open(&l, 125000, 10 * SK_MS);
+    for (uint64_t links = 1; links <= 2; links++) {
+        sk_ns given = l.now;
+        give(&l, 1, 500000);
+        for (int i = 0; i < 3; i++) {
+            run(&l, SK_S);
+            assert_in_range(sk_send_queue_arrived(&l.queue, l.now), 1, given);
+        }
+        run(&l, 10 * SK_S);
+        assert_int_equal(l.bulk[1], links * 500000);
+        assert_true(sk_send_queue_arrived(&l.queue, l.now) > given);
+        sk_send_queue_clear(&l.queue);
+    }
+    line_close(&l);
+}
+
 // A leader that lost its office: what it had to say stands in nobody's way, not even the half that is on its way.
 static void O16_what_nobody_needs_is_not_sent(void **state)
 {
@@ -275,6 +295,7 @@ int main(void)
         cmocka_unit_test(a_fast_line_takes_long_frames_whole),
         cmocka_unit_test(a_lost_part_takes_its_frame_along),
         cmocka_unit_test(O16_what_was_lost_is_not_on_its_way),
+        cmocka_unit_test(O16_the_first_message_of_a_link_is_on_its_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -72,7 +72,8 @@ void sk_send_queue_clear(sk_send_queue *queue)
     queue->window = window_min(queue);
     queue->rate = 0;
     queue->trip = queue->since = 0;
-    queue->check_at = queue->arrived_at = 0;
+    queue->check_at = 0;
+    queue->arrived_at = queue->sent_at + 1; // all so far is lost. Never 0, which a protocol takes for "unknown"
     queue->marked = queue->shrinks = queue->paused = false;
     sk_compression_reset(&queue->packing);
 }

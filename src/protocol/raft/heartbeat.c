@@ -186,7 +186,8 @@ static void new_life(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_me
     if (!from->lost) from->recovering = false; // its answer says whether it is
     if (message->recovered < from->acknowledged) sk_raft_peer_lost(from);
     uint64_t holds = sk_raft_earlier(message->recovered, from->acknowledged);
-    if (from->progress != SK_RAFT_SNAPSHOT) sk_raft_peer_restart(raft, from, holds + 1);
+    bool under_way = from->probing && from->next == holds + 1; // since the link came up, and it may be long
+    if (from->progress != SK_RAFT_SNAPSHOT && !under_way) sk_raft_peer_restart(raft, from, holds + 1);
     raft->flush = true;
 }
 
