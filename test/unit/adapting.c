@@ -181,6 +181,23 @@ static void a_disk_that_slows_loses_leadership_in_time(void **state)
     leadership_leaves_before(SK_RISK_SYNC, 100, "disk syncs of a second");
 }
 
+// The disk of a node that is away stays fast only because nothing is written to it.
+static void load_on_all_disks_is_no_risk_while_a_node_is_away(void **state)
+{
+    sim_site site;
+    open_site(&site, 3600 * SK_S);
+    cut_off(&site, 3, true);
+    for (uint32_t second = 0; second < 50; second++, sim_site_run(&site, SK_S)) {
+        for (sk_node_id id = 1; id <= 2; id++) {
+            sim_disk_config *disk = sim_disk_knobs(site.gateways[id].disk);
+            disk->sync_min = disk->sync_max = 10 * SK_MS + second * (15 * SK_MS);
+            assert_int_equal(sk_health_own(&site.gateways[id].node->health)->risk.cause, SK_RISK_NONE);
+        }
+        assert_says(&site, 1, "SET k v", "+OK");
+    }
+    sim_site_deinit(&site);
+}
+
 static sk_risk read_for(sk_risks *risks, sk_ns *now, uint32_t seconds, sk_gauges *gauges, int64_t disk_step)
 {
     sk_risk risk = {0};
@@ -243,6 +260,7 @@ int main(void)
         cmocka_unit_test(bounds_are_checked_and_end),
         cmocka_unit_test(a_disk_that_fills_loses_leadership_in_time),
         cmocka_unit_test(a_disk_that_slows_loses_leadership_in_time),
+        cmocka_unit_test(load_on_all_disks_is_no_risk_while_a_node_is_away),
         cmocka_unit_test(a_step_is_no_trend_and_a_risk_outlasts_its_trend),
         cmocka_unit_test(slow_failures_are_foreseen_and_crashes_are_not),
         cmocka_unit_test(older_programs_read_vitals_with_a_risk),

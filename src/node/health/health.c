@@ -139,7 +139,8 @@ static sk_gauges read_gauges(const sk_health *health)
     sk_gauges gauges = {.capacity = read_capacity(health->env), .sync_us = health->list[0].vitals.disk_us};
     uint32_t least_loss = UINT32_MAX;
     for (const sk_member_health *peer = health->list + 1; peer < health->list + health->count; peer++) {
-        uint32_t sync_us = peer->known ? peer->vitals.disk_us : 0;
+        // An absent peer or a witness does not bear our load, so its disk is no measure.
+        uint32_t sync_us = sk_health_is_available(health, peer->id) ? peer->vitals.disk_us : 0;
         if (sync_us && (!gauges.peer_sync_us || sync_us < gauges.peer_sync_us)) gauges.peer_sync_us = sync_us;
         uint32_t loss = sk_health_link(health, peer->id).loss_ppm;
         if (loss < least_loss) least_loss = loss;
