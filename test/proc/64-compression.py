@@ -10,8 +10,8 @@ import sys
 import time
 from unittest import mock
 
-from harness import LONG, SKEIND, cannot_run, check, expect, figure, run, wait_for
-from nodes import Nodes, fields, skein
+from harness import LONG, SKEIN, SKEIND, cannot_run, check, expect, figure, run, wait_for
+from nodes import Nodes, fields
 
 CODECS = ("lz4", "zstd", "snappy", "gzip")
 BATCH = 100
@@ -27,6 +27,11 @@ def readings(key, count):
 
 def links(site, number):
     return {link["id"]: link for link in map(fields, fields(site.call(number, "NODE", "STATUS"))["peers"])}
+
+
+def doctor(site, *more):
+    """What it prints: nothing, if the node is slow to answer."""
+    return subprocess.run([SKEIN, "doctor", "--addr", site.address(1), "-s", "1", *more], stdout=subprocess.PIPE, text=True, timeout=120).stdout
 
 
 def use(site, codec):
@@ -65,7 +70,7 @@ def every_codec_shrinks_readings(site):
         figure(f"bytes_ratio_{codec}", round(plain / wire, 1))
         check(plain > 2 * 150_000 and plain >= wire * (5 if codec == "zstd" else 2), f"{codec}: {plain} bytes went as {wire}")
     expect(site.call(3, "XLEN", "gzip") >= 1000, True)
-    check("uses gzip" in skein("doctor", "--addr", site.address(1), "-s", 1), "skein doctor names the codec")
+    wait_for("skein doctor names the codec", lambda: "uses gzip" in doctor(site), 60)
     check('skein_peer_compressed{peer="2"} 1' in str(site.call(1, "NODE", "METRICS")), "the metrics say so")
 
 
@@ -75,8 +80,9 @@ def users_go_plain(site):
     site.call(1, "ACL", "SETUSER", "wordy", *(f"~pattern-{i}-{'x' * 40}" for i in range(40)))
     for number in site.processes:
         wait_for("the user has spread", lambda: b"wordy" in site.call(number, "ACL", "USERS"), 60)
+    wait_for("its entry has gone to both followers", lambda: sent(site)[0] - before[0] > 4000, 60)
     plain, wire = (now - then for now, then in zip(sent(site), before))
-    check(wire > 4000 and plain - wire < 1000, f"users: {plain} bytes went as {wire}")
+    check(plain - wire < 1000, f"users: {plain} bytes went as {wire}")
 
 
 def a_space_opts_out(site):
@@ -111,7 +117,7 @@ def a_missing_library_is_named(site):
     wait_for("node 3 refuses lz4", lambda: links(site, 1)[3]["why_plain"], 60)
     site.call(1, "SET", "after", "x" * 5000)
     expect(site.call(3, "STRLEN", "after"), 5000)
-    found = json.loads(skein("doctor", "--addr", site.address(1), "-s", 1, "--json"))["node"]["links"][1]
+    found = json.loads(wait_for("skein doctor answers", lambda: doctor(site, "--json"), 60))["node"]["links"][1]
     check(found["compression"] == "off" and "library" in found["why_plain"] and "apt install liblz4-1" in site.log(3), found)
 
 
@@ -144,8 +150,9 @@ def catch_up(codec, count, snapshot, slow=False):
 
 def on_a_thin_link():
     for snapshot in False, True:
-        seconds = {codec: catch_up(codec, 20000, snapshot, slow=True)[1] for codec in ("off", "zstd")}
-        for codec, took in seconds.items():
+        for codec in "off", "zstd":
+            (plain, _), took = catch_up(codec, 20000, snapshot, slow=True)
+            check(plain < 20000 * 300, f"{plain} bytes: readings were sent twice")
             figure(f"catch_up_by_{'snapshot' if snapshot else 'log'}_{codec}_s", round(took, 1))
 
 
