@@ -168,7 +168,6 @@ def an_odd_name(site):
 
 
 def main():
-    os.environ["SKEIN_RISK_HORIZON"] = "0"  # a busy machine must not put a node at risk, which would change the choices
     with Site() as site:
         try:
             site.call(1, "ACL", "SETUSER", "agent", "on", ">secret", "~service:*",  # as before there was placement

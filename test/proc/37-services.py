@@ -155,7 +155,6 @@ def alone(site):
 
 
 def main():
-    os.environ["SKEIN_RISK_HORIZON"] = "0"  # a busy machine must not put a node at risk, which would change the choices
     with Site() as site:
         try:
             site.call(1, "ACL", "SETUSER", "agent", "on", ">secret", "~service:*",

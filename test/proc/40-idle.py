@@ -43,6 +43,7 @@ def settle(ground, leaders):
 
 
 def main():
+    del os.environ["SKEIN_RISK_HORIZON"]  # what the default costs
     size = stripped_size()
     figure("skeind, stripped:", f"{size / 1024:.0f} KiB")
     check(size <= 3 << 20, "the binary is over 3 MiB")

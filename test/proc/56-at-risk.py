@@ -19,7 +19,7 @@ import cluster
 
 DISK = 64 << 20
 FILLS_IN_S = 90
-SETTINGS = {"leader-dwell": "0s", "request-timeout": "60s", "log-segment-size": 1 << 20}
+SETTINGS = {"leader-dwell": "0s", "request-timeout": "60s", "log-segment-size": 1 << 20, "risk-horizon": "3600s"}
 
 
 def decline(nodes, victim, cause, worsen):
@@ -75,6 +75,7 @@ def main():
             cannot_run("it needs user namespaces, for a small file system")
         os.execvp("unshare", ["unshare", "-rm", sys.executable, __file__, "inside"])
     with tempfile.TemporaryDirectory(prefix="skein-test.") as directory:
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=700", "none", directory], check=True)  # no real disk is slow or full
         small = os.path.join(directory, "node-1")
         os.mkdir(small)
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK},mode=700", "none", small], check=True)
@@ -85,7 +86,7 @@ def main():
             both(nodes, small)
         finally:
             nodes.close()
-            subprocess.run(["umount", "-l", small], check=True)
+            subprocess.run(["umount", "-l", directory], check=True)
 
 
 run(main)

@@ -27,6 +27,7 @@ SKEIND = os.path.join(BUILD, "skeind")
 LONG = os.environ.get("SKEIN_LONG") == "1"
 SEED = int(os.environ.get("SKEIN_SEED", random.randrange(1 << 30) if LONG else 1))  # of workloads and faults
 os.environ.setdefault("SKEIN_SECCOMP", "kill")  # a system call that the filter lacks must not go unnoticed
+os.environ.setdefault("SKEIN_RISK_HORIZON", "0")  # else this machine's load, disk and memory would move leaders and services
 
 
 class Failure(Exception):
