@@ -288,7 +288,8 @@ static enum run_stage next_stage(const sim_world *world, enum run_stage stage)
     if (stage == STAGE_LAST_AUDIT && replicated && world->swarm.fault[SIM_FAULT_OPERATOR_REFOUND]) return STAGE_REFOUND;
     if (stage == STAGE_AUDIT && may_move(world)) return STAGE_MOVED;
     if (stage == STAGE_AUDIT && world->wiring) return STAGE_REWIRE;
-    if (stage == STAGE_MOVED || stage == STAGE_REWIRE) return STAGE_AFTER;
+    if (stage == STAGE_REWIRE) return STAGE_DESPITE; // only a write keeps the time that has passed over a power cut
+    if (stage == STAGE_MOVED) return STAGE_AFTER;
     if (stage == STAGE_AUDIT && may_hang(world)) return STAGE_HANG;
     if (stage == STAGE_AUDIT && may_narrow(world)) return STAGE_NARROW;
     if (stage == STAGE_DESPITE || stage == STAGE_NARROW || stage == STAGE_CATCH_UP) return STAGE_AFTER;
@@ -427,7 +428,7 @@ static void on_probe(sim_world *world, course *at)
     bool done = stage_done(world, at, why, sizeof why) && !sim_nemesis_is_joining(world->nemesis);
     if (world->over) return;
     if (done) {
-        if (at->stage == STAGE_DESPITE) sim_computer_hurry_disk(&world->computers[at->hung]);
+        if (at->stage == STAGE_DESPITE && at->hung) sim_computer_hurry_disk(&world->computers[at->hung]);
         enter(world, at, next_stage(world, at->stage));
         return;
     }
