@@ -181,7 +181,9 @@ def nothing_on_disk(machines):
                 check(not path.is_file() or b"new1234" not in path.read_bytes(), f"{path} holds a cached value")
             except FileNotFoundError:
                 pass
-        expect([info(machine, "two")[name] for name in ("last", "loss_window")], [0, b"any key at any time"])
+        expect([info(machine, "two")[name] for name in ("last", "durability", "loss_window")], [0, b"none", b"any key at any time"])
+        listed = {space["name"]: space["durability"] for space in map(fields, machine.until("SPACE", "LIST"))}
+        expect([listed[b"two"], listed[b"default"]], [b"none", b"always"])
 
 
 def main():

@@ -461,8 +461,10 @@ static void pair_bytes(sk_reply *reply, const char *name, sk_slice value)
 
 static void pair_durability(sk_reply *reply, const sk_space_record *record)
 {
+    const sk_protocol *protocol = sk_protocol_find(record->protocol);
+    bool keeps_nothing = protocol && protocol->kind == SK_KIND_CACHE;
     char text[32];
-    snprintf(text, sizeof text, "%s%s", sk_durability_name(record->durability), "");
+    snprintf(text, sizeof text, "%s", keeps_nothing ? "none" : sk_durability_name(record->durability));
     if (record->durability == SK_DURABILITY_GROUP)
         snprintf(text, sizeof text, "group %" PRIu32 " ms", record->durability_ms);
     sk_pair_text(reply, "durability", text);
