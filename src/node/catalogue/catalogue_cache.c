@@ -1,10 +1,10 @@
 #include "node/catalogue/catalogue_cache.h"
 
-#include <stdio.h>
 #include <string.h>
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/crc.h"
+#include "store/small_file.h"
 
 static const char magic[8] = {'S', 'K', 'E', 'I', 'N', 'S', 'P', '\n'};
 static const char name[] = "spaces";
@@ -14,26 +14,6 @@ enum { FILE_SIZE_MAX = 4 * 1024 * 1024 };
 static const sk_ns retry_pause = 1 * SK_S;
 
 // ---- Reading ----
-
-static int64_t read_file(sk_disk *disk, sk_buffer *into)
-{
-    sk_disk_request request = {.op = SK_DISK_OPEN};
-    (void)snprintf(request.name, sizeof request.name, "%s", name);
-    int64_t result = sk_disk_run(disk, &request);
-    if (result < 0) return result;
-    result = SK_ECORRUPT;
-    if (request.size && request.size <= FILE_SIZE_MAX) {
-        request.op = SK_DISK_READ;
-        request.offset = 0;
-        request.into_size = (size_t)request.size;
-        request.into = sk_buffer_reserve(into, request.into_size);
-        result = sk_disk_run(disk, &request);
-        if (result > 0) into->size = (size_t)result;
-    }
-    request.op = SK_DISK_CLOSE;
-    (void)sk_disk_run(disk, &request);
-    return result;
-}
 
 static int decode(sk_catalogue_cache *cache, sk_slice file)
 {
@@ -57,7 +37,7 @@ int sk_catalogue_cache_load(sk_catalogue_cache *cache, sk_disk *disk, const sk_i
     sk_catalogue_init(&cache->known);
     sk_catalogue_init(&cache->ordered);
     sk_buffer file = {0};
-    int64_t result = read_file(disk, &file);
+    int64_t result = sk_small_file_read(disk, name, FILE_SIZE_MAX, &file);
     int error = result < 0 ? (int)result : decode(cache, sk_buffer_slice(&file));
     sk_buffer_deinit(&file);
     cache->absent = error == SK_ENOENT;

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/crc.h"
 #include "base/error.h"
+#include "store/small_file.h"
 #include "wire/codec.h"
 
 #define NAME "ledgers"
@@ -12,24 +13,6 @@ static const char magic[8] = {'S', 'K', 'E', 'I', 'N', 'L', 'G', '\n'};
 
 enum { SIZE_AT = SK_SHA256_SIZE, ROOT_AT = SIZE_AT + 8, RECORD_SIZE = ROOT_AT + SK_SHA256_SIZE, CRC_SIZE = 4 };
 enum { FRAME_SIZE = sizeof magic + CRC_SIZE, RECORDS_SIZE_MAX = SK_SIGNED_HEADS_MAX * RECORD_SIZE };
-
-static int64_t read_file(sk_disk *disk, sk_buffer *into)
-{
-    sk_disk_request request = {.op = SK_DISK_OPEN, .name = NAME};
-    int64_t result = sk_disk_run(disk, &request);
-    if (result < 0) return result;
-    result = SK_ECORRUPT;
-    if (request.size >= FRAME_SIZE && request.size <= FRAME_SIZE + RECORDS_SIZE_MAX) {
-        request.op = SK_DISK_READ;
-        request.into_size = (size_t)request.size;
-        request.into = sk_buffer_reserve(into, request.into_size);
-        result = sk_disk_run(disk, &request);
-        if (result > 0) into->size = (size_t)result;
-    }
-    request.op = SK_DISK_CLOSE;
-    (void)sk_disk_run(disk, &request);
-    return result;
-}
 
 static int decode(sk_buffer *file)
 {
@@ -47,7 +30,7 @@ sk_signed_heads *sk_signed_heads_open(sk_disk *disk)
     sk_signed_heads *heads = sk_alloc(sizeof *heads);
     *heads = (sk_signed_heads){.file = {.disk = disk, .name = NAME}, .version = 1};
     sk_list_init(&heads->waiting);
-    int64_t result = read_file(disk, &heads->records);
+    int64_t result = sk_small_file_read(disk, NAME, FRAME_SIZE + RECORDS_SIZE_MAX, &heads->records);
     if (result != SK_ENOENT) heads->unreadable = result < 0 ? (int)result : decode(&heads->records);
     return heads;
 }

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "node/mqtt/merged.h"
 #include "redis/mergespace/mergespace.h"
+#include "store/small_file.h"
 
 #define FILE_NAME "logins"
 #define MAGIC     "SKEINLG\n"
@@ -43,23 +44,6 @@ bool sk_device_last_known(const sk_devices *devices, sk_slice id, sk_device *out
 
 // ---- Reading ----
 
-static bool read_file(sk_disk *disk, sk_buffer *into) // false: there is none
-{
-    sk_disk_request request = {.op = SK_DISK_OPEN, .name = FILE_NAME};
-    int64_t result = sk_disk_run(disk, &request);
-    if (result < 0) return result != SK_ENOENT;
-    if (request.size && request.size <= FILE_SIZE_MAX) {
-        request.op = SK_DISK_READ;
-        request.into_size = (size_t)request.size;
-        request.into = sk_buffer_reserve(into, request.into_size);
-        result = sk_disk_run(disk, &request);
-        if (result > 0) into->size = (size_t)result;
-    }
-    request.op = SK_DISK_CLOSE;
-    (void)sk_disk_run(disk, &request);
-    return true;
-}
-
 static bool decode(sk_devices *devices, sk_slice file)
 {
     sk_buffer owner = {0};
@@ -84,8 +68,10 @@ void sk_kept_logins_load(sk_devices *devices)
     const sk_spaces *spaces = broker->engines->spaces;
     bool needed = false;
     for (size_t i = 0; i < spaces->count; i++) needed |= sk_mergespace_takes_topics(spaces->list[i]->machine);
+    if (!needed || !broker->home) return;
     sk_buffer file = {0};
-    if (needed && broker->home && read_file(broker->env->disk, &file) && !decode(devices, sk_buffer_slice(&file)))
+    bool exists = sk_small_file_read(broker->env->disk, FILE_NAME, FILE_SIZE_MAX, &file) != SK_ENOENT;
+    if (exists && !decode(devices, sk_buffer_slice(&file)))
         sk_log(broker->env->sink, SK_LOG_WARN,
                "msg=\"a file is damaged; devices can log in once this node has a leader\" file=" FILE_NAME);
     sk_buffer_deinit(&file);
