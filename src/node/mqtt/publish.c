@@ -182,21 +182,6 @@ static uint64_t send_direct(sk_broker *broker, const sk_mqtt_message *message, s
     return number;
 }
 
-bool sk_broker_publish(sk_broker *broker, const sk_mqtt_message *message)
-{
-    if (broker->write_bytes > broker->env->config.origin_bytes_max) return false;
-    sk_space *merged = sk_mqtt_merged_space(broker, message->topic);
-    if (merged) sk_mqtt_merged_publish(broker, NULL, merged, *message);
-    if (merged || !broker->life) return merged;
-    sk_mqtt_routes routes;
-    bool logged = needs_entry(broker, message, &routes);
-    if (sk_mqtt_lane_is_full(broker, logged ? &broker->log : &broker->direct)) return false;
-    append_to_foreign_streams(broker, NULL, message);
-    if (logged) send_logged(broker, NULL, message, 0);
-    else send_direct(broker, message, routes);
-    return true;
-}
-
 // ---- Packets ----
 
 // Behind the answers to its earlier messages.

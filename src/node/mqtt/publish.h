@@ -18,8 +18,4 @@ size_t sk_mqtt_inbound_memory(const sk_mqtt_connection *connection);
 sk_mqtt_message sk_mqtt_message_of(sk_mqtt_connection *connection, const sk_mqtt_publish *publish);
 bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic);
 
-// A message of the node's own, with a valid topic. False: the node is not attached, or too much is under way. Two of them
-// keep their order only if both are logged or neither is.
-bool sk_broker_publish(sk_broker *broker, const sk_mqtt_message *message);
-
 #endif

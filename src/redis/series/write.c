@@ -182,22 +182,6 @@ void sk_series_close(sk_series_writes *writes)
     else if (sk_series_writer_close(writer) && writes->budget) catch_up(writes, writer->key);
 }
 
-const char *sk_series_add(sk_keyspace *keyspace, const sk_command_context *context, sk_slice key, sk_slice labels,
-                          uint64_t retention_ms, sk_sample sample)
-{
-    sk_series_writes writes;
-    sk_series_begin(&writes, keyspace, context);
-    enum sk_found found = sk_series_open(&writes, key);
-    const char *error = found == SK_WRONG ? SK_ERR_WRONGTYPE : NULL;
-    if (found == SK_ABSENT)
-        error = sk_series_create(keyspace, key, &(sk_series_settings){.retention_ms = retention_ms}, labels);
-    if (error) return error;
-    sk_series_open(&writes, key);
-    error = sk_series_writer_put(&writes.writer, sample, SK_DUPLICATES_LAST);
-    sk_series_close(&writes);
-    return error;
-}
-
 // The destinations lose the buckets that were touched. Those that still have samples are stale, and come back.
 uint64_t sk_series_delete(sk_series_writes *writes, uint64_t from, uint64_t to)
 {

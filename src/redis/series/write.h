@@ -11,11 +11,6 @@
 // The key must be absent. NULL, or what is wrong with the labels.
 const char *sk_series_create(sk_keyspace *keyspace, sk_slice key, const sk_series_settings *settings, sk_slice labels);
 
-// Adds one sample, which overwrites one with the same time; an absent series is created with these labels and this
-// retention. NULL, or the error. The caller looks after the space's bound, locks and the level.
-const char *sk_series_add(sk_keyspace *keyspace, const sk_command_context *context, sk_slice key, sk_slice labels,
-                          uint64_t retention_ms, sk_sample sample);
-
 // The series of one command, one after another:
 //
 //     sk_series_begin; { sk_series_open; sk_series_writer_put ...; } sk_series_close
