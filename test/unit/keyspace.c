@@ -706,7 +706,7 @@ static void golden_format_2(void **state)
 // What small collections take, and that the logical size, which bounds a space, is not far from it.
 static void small_collections_are_small(void **state)
 {
-    enum { KEYS = 2000 };
+    enum { KEYS = 8 * 256 + 30 }; // they are packed 256 at a time
     static const struct {
         const char *name;
         const char *format;

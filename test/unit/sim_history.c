@@ -164,7 +164,7 @@ static void set_known(void **state)
 // Each kind of key goes to the search too, in words that its model knows; it finds what is wrong by itself.
 static void judged_by_search(void **state)
 {
-    sim_swarm swarm = {0};
+    sim_swarm swarm = {.protocol = &(sk_protocol){.kind = SK_KIND_KEYS}};
     sim_keys keys;
     sim_judge_counts counts = {0};
     sim_keys_init(&keys, 1, false);

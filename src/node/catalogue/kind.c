@@ -275,9 +275,11 @@ uint32_t sk_durability_window_ms(enum sk_durability durability, uint32_t group_m
     return 0;
 }
 
-const char *sk_durability_loss(enum sk_durability durability, uint32_t group_ms, char *out, size_t size)
+const char *sk_durability_loss(const sk_protocol *protocol, enum sk_durability durability, uint32_t group_ms, char *out,
+                               size_t size)
 {
-    if (durability == SK_DURABILITY_ALWAYS) snprintf(out, size, "none");
+    if (protocol && protocol->kind == SK_KIND_CACHE) snprintf(out, size, "any key at any time");
+    else if (durability == SK_DURABILITY_ALWAYS) snprintf(out, size, "none");
     else if (durability == SK_DURABILITY_GROUP) snprintf(out, size, "%u ms", (unsigned)group_ms);
     else snprintf(out, size, "no bound (written about every %d ms)", SK_VOLATILE_WRITTEN_MS);
     return out;

@@ -53,7 +53,8 @@ const char *sk_durability_name(enum sk_durability durability);
 // nothing. Half of it a record waits.
 uint32_t sk_durability_window_ms(enum sk_durability durability, uint32_t group_ms);
 // "none", "50 ms", ...: what a power cut may take of what was answered, for people. Returns `out`.
-const char *sk_durability_loss(enum sk_durability durability, uint32_t group_ms, char *out, size_t size);
+const char *sk_durability_loss(const sk_protocol *protocol, enum sk_durability durability, uint32_t group_ms, char *out,
+                               size_t size);
 const char *sk_reads_mode_name(enum sk_reads_mode mode);
 bool sk_reads_mode_parse(sk_slice text, enum sk_reads_mode *out); // only those that a space can have
 

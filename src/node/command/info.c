@@ -283,17 +283,18 @@ static void append_space(const sk_space *space, sk_buffer *out)
     const sk_engine *engine = sk_engine_of(space);
     const sk_status *status = &space->status;
     char loss[48];
-    sk_buffer_printf(
-        out,
-        "space%" PRIu32 ":name=%s,protocol=%s,role=%s,leader=%" PRIu32 ",epoch=%" PRIu64 ",committed=%" PRIu64
-        ",applied=%" PRIu64 ",last=%" PRIu64 ",snapshot=%" PRIu64 ",recovering=%d,resends=%" PRIu64 ",repeats=%" PRIu64
-        ",gaps=%" PRIu64 ",snapshots_taken=%" PRIu64 ",snapshots_installed=%" PRIu64 ",snapshot_bytes_wasted=%" PRIu64
-        ",loss_window=%s,not_synced=%zu\r\n",
-        space->id, space->name, space->protocol->name, sk_role_name(status->role), status->leader, status->epoch,
-        status->committed, space->applied, status->last, engine->snapshot.position, status->recovering,
-        engine->pending.proposals.resends, space->repeats, space->gaps, engine->snapshots_taken,
-        engine->snapshots_installed, engine->job.wasted,
-        sk_durability_loss(engine->durability, engine->durability_ms, loss, sizeof loss), engine->marks.count);
+    sk_buffer_printf(out,
+                     "space%" PRIu32 ":name=%s,protocol=%s,role=%s,leader=%" PRIu32 ",epoch=%" PRIu64
+                     ",committed=%" PRIu64 ",applied=%" PRIu64 ",last=%" PRIu64 ",snapshot=%" PRIu64
+                     ",recovering=%d,resends=%" PRIu64 ",repeats=%" PRIu64 ",gaps=%" PRIu64 ",snapshots_taken=%" PRIu64
+                     ",snapshots_installed=%" PRIu64 ",snapshot_bytes_wasted=%" PRIu64
+                     ",loss_window=%s,not_synced=%zu\r\n",
+                     space->id, space->name, space->protocol->name, sk_role_name(status->role), status->leader,
+                     status->epoch, status->committed, space->applied, status->last, engine->snapshot.position,
+                     status->recovering, engine->pending.proposals.resends, space->repeats, space->gaps,
+                     engine->snapshots_taken, engine->snapshots_installed, engine->job.wasted,
+                     sk_durability_loss(space->protocol, engine->durability, engine->durability_ms, loss, sizeof loss),
+                     engine->marks.count);
 }
 
 static void section_skein(sk_node *node, sk_buffer *out)

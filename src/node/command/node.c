@@ -103,7 +103,8 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
     sk_pair_integer(reply, "recovering", facts->status.recovering);
     sk_pair_integer(reply, "serving", facts->serving);
     sk_pair_integer(reply, "readable", facts->readable);
-    sk_pair_text(reply, "loss_window", sk_durability_loss(facts->durability, facts->durability_ms, loss, sizeof loss));
+    sk_pair_text(reply, "loss_window",
+                 sk_durability_loss(facts->protocol, facts->durability, facts->durability_ms, loss, sizeof loss));
     sk_pair_integer(reply, "not_synced", facts->not_synced);
     sk_pair_text(reply, "why", why && (!facts->serving || facts->status.recovering) ? why : "");
 }

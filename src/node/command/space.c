@@ -588,10 +588,9 @@ void sk_node_run_space_info(sk_node_call *call)
         snprintf(durability_why, sizeof durability_why, "a %s space %s", protocol->name, volatile_refused);
     sk_pair_text(reply, "durability_why", durability_why);
     sk_pair_text(reply, "loss_window",
-                 protocol && protocol->kind == SK_KIND_CACHE ? "any key at any time"
-                 : facts.status.may_lose
+                 facts.status.may_lose
                      ? "up to max-lag writes in a failover"
-                     : sk_durability_loss(record->durability, record->durability_ms, loss, sizeof loss));
+                     : sk_durability_loss(protocol, record->durability, record->durability_ms, loss, sizeof loss));
     sk_pair_integer(reply, "not_synced", facts.not_synced);
     reply_options(reply, record);
     sk_pair_integer(reply, "memory_max",

@@ -8,7 +8,7 @@
 #include "store/small_file.h"
 
 #define FILE_NAME "logins"
-#define MAGIC     "SKEINLG\n"
+#define MAGIC     "SKEINLI\n"
 
 enum { VERSION = 1, OWNER_SIZE = 8 + 4 + SK_CLUSTER_ID_SIZE, HEAD_SIZE = OWNER_SIZE + 8, CRC_SIZE = 4 };
 enum { FILE_SIZE_MAX = 1 << 30, BYTES_A_SECOND = 256 * 1024 };

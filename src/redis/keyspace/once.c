@@ -32,8 +32,8 @@ static bool read_entry(sk_once_run *run, sk_transaction *entry, uint64_t *deadli
 {
     run->key = entry->step;
     return sk_unpack(&run->key, &run->number) == 1 && sk_unpack(&run->key, deadline_ms) == 1 &&
-           *deadline_ms <= INT64_MAX && run->key.size <= sizeof(uint32_t) + SK_ONCE_CLIENT_MAX &&
-           sk_transaction_next(entry, &run->command);
+           *deadline_ms <= INT64_MAX && run->key.size > sizeof(uint32_t) &&
+           run->key.size <= sizeof(uint32_t) + SK_ONCE_CLIENT_MAX && sk_transaction_next(entry, &run->command);
 }
 
 // ---- The table ----
