@@ -7,6 +7,7 @@
 #include "redis/pack.h"
 #include "redis/transaction.h"
 #include "wire/codec.h"
+#include "redis/request.h"
 
 // Records looked at for each new client. With four, about a fifth of the table is out of date.
 enum { SWEPT = 4, SWEPT_WHEN_FULL = 256 };
@@ -28,12 +29,21 @@ void sk_once_write(sk_buffer *out, const sk_once *once, size_t argc, const sk_sl
     sk_buffer_append_slice(out, once->client);
 }
 
+static bool is_command(sk_slice bytes)
+{
+    sk_request_read read;
+    bool known = sk_request_read_begin(&read, bytes) && read.request.command;
+    sk_request_read_end(&read);
+    return known;
+}
+
 static bool read_entry(sk_once_run *run, sk_transaction *entry, uint64_t *deadline_ms)
 {
     run->key = entry->step;
     return sk_unpack(&run->key, &run->number) == 1 && sk_unpack(&run->key, deadline_ms) == 1 &&
            *deadline_ms <= INT64_MAX && run->key.size > sizeof(uint32_t) &&
-           run->key.size <= sizeof(uint32_t) + SK_ONCE_CLIENT_MAX && sk_transaction_next(entry, &run->command);
+           run->key.size <= sizeof(uint32_t) + SK_ONCE_CLIENT_MAX && sk_transaction_next(entry, &run->command) &&
+           is_command(run->command);
 }
 
 // ---- The table ----
