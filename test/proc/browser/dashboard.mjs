@@ -161,6 +161,24 @@ async function keys() {
   await go("Cluster");
 }
 
+// The page is told that meters is a cache. A real one would make the verdicts of later scenes depend on its leases.
+async function cache() {
+  const isList = (url) => url.searchParams.get("commands") === '"SPACE" "LIST"\n';
+  const body = "*1 *10 +name +meters +prefix +meters: +protocol +cache +keys :0 +bytes :0 ".replaceAll(" ", "\r\n");
+  await page.route(isList, (route) => route.fulfill({ body }));
+  await page.evaluate(() => (location.hash = "series?space=meters"));
+  await shows("#content", "A cache space holds no series");
+  await page.evaluate(() => (location.hash = "keys?space=meters"));
+  await shows("#headline", /^Keys in meters.*this node holds 0 keys/);
+  await shows("#content", "cannot be listed");
+  await search("count");
+  await shows(".block", /^7$/);
+  await page.unrouteAll({ behavior: "wait" });
+  await page.evaluate(() => (location.hash = "keys?space=absent"));
+  await shows("#content", "There is no such space");
+  await go("Cluster");
+}
+
 // Whatever the page shows in a warning colour, the first line says too.
 async function verdicts() {
   const titles = await page.evaluate(async () => {
@@ -187,6 +205,9 @@ async function minority() {
   await shows("#links", `This side: node ${first}, no majority`);
   await shows(".space", new RegExp(`^meters.*${first} read, write`));
   await photograph("minority");
+  await go("Keys");
+  await shows("#headline", "Space default: ");
+  await go("Cluster");
 }
 
 async function ownNodeRestarts() {
@@ -240,7 +261,7 @@ async function narrowUser() {
 }
 
 try {
-  const views = [devices, clients, topics, series, rules, uplinks, keys];
+  const views = [devices, clients, topics, series, rules, uplinks, keys, cache];
   for (const scene of [...views, verdicts, healthy, deadLeader, minority, ownNodeRestarts, handover, narrowUser]) await scene();
   assert.deepEqual(problems, []);
 } catch (error) {

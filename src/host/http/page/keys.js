@@ -26,20 +26,29 @@ async function scan(space, pattern, type, cursor) {
   return { names: [...names].sort(), next: cursor !== "0" && cursor, until: Date.now() + scans * REST_MS };
 }
 
+function whyNotListed(protocol, type) {
+  if (type && ["cache", "paxos"].includes(protocol)) return `A ${protocol} space holds no series.`;
+  return protocol === "cache" && "A cache's keys cannot be listed, since no node has them all. Search for a key's whole name to see its value.";
+}
+
 let last = null; // a search that took many scans is repeated less often
 
 // What this view shares with that of series: the choice of a space, and a page of its keys.
 export async function browse({ space = "default", match, after = "0" }, type) {
   const all = await spaces(), search = JSON.stringify([session, space, match, after, type]);
+  const about = all.find(({ name }) => name === space), unlisted = whyNotListed(about?.protocol, type);
+  // A read there would wait for its timeout, with nothing on the page.
+  if (!unlisted && about?.readable === 0) throw new Error(`Space ${space}: ${about.why || "it cannot be read here"}`);
   const known = last?.search === search && Date.now() < last.until;
-  const found = known ? last : await scan(space, patternOf(match), type, after).catch((error) => error);
+  const found = unlisted ? {} : known ? last
+    : await scan(space, patternOf(match), type, after).catch((error) => (about ? error : new Error("There is no such space.")));
   if (!(found instanceof Error)) last = { ...found, search };
   const { names = [], next } = found;
   return {
-    space: all.find(({ name }) => name === space),
+    space: about,
     names,
     fields: [{ name: "space", label: "Space", options: all.map(({ name }) => name) }, { name: "match", label: "Key or *part*" }],
-    list: (chosen) => card("", null, found instanceof Error ? problem(found) : [
+    list: (chosen) => card("", null, unlisted ? nothing(unlisted) : found instanceof Error ? problem(found) : [
       make("div", "names", names.slice(0, 5 * NAMES_MAX).map((key) => choice(key === chosen, { key }, code(key, 120)))),
       !names.length && nothing(next ? "None so far: the next page searches on." : "None found."), pager(next),
     ]),
@@ -79,10 +88,13 @@ async function drawValue(key, space) {
 }
 
 export async function keys(state) {
-  const { space, fields, list } = await browse(state), { key, space: name = "default" } = state;
+  const { space, fields, list } = await browse(state), { space: name = "default" } = state;
+  const { key = space?.protocol === "cache" ? state.match : undefined } = state;
+  const partial = ["cache", "primary"].includes(space?.protocol); // this node may hold only some keys, or none
+  const size = space && `${partial ? `this node holds ${counted(space.keys, "key")} in ` : ""}${bytes(space.bytes)}`;
   return {
-    title: space ? `${counted(space.keys, "key")} in ${name}` : "Keys",
-    detail: space && [`${space.protocol}, ${bytes(space.bytes)}. `, space.prefix && ["They are shown without their prefix ", code(space.prefix), "."]],
+    title: space ? `${partial ? "Keys" : counted(space.keys, "key")} in ${name}` : "Keys",
+    detail: space && [`${space.protocol}, ${size}. `, space.prefix && ["They are shown without their prefix ", code(space.prefix), "."]],
     fields,
     cards: [list(key), key !== undefined && card("wide detail", text(key), await drawValue(key, name).catch(problem))],
   };

@@ -78,11 +78,13 @@ function drawAccess(id, view) {
   return make("span", `tag ${tone}`, make("b", "", `Node ${id}`), ` ${text}`);
 }
 
+const withoutLeader = { cache: "each key has its owners", paxos: "a majority agrees on each key" };
+
 function drawLeader({ facts, lead }) {
   if ("tip" in facts)
     return make("p", "", `Block ${facts.tip} is the tip, and ${facts.final} is final. `,
       quiet(`${counted(facts.side_blocks, "block")} on forks, ${counted(facts.pool_bundles, "bundle")} in the pool.`));
-  if (!("leader" in facts)) return make("p", "quiet", "Needs no leader: changes merge.");
+  if (!("leader" in facts)) return make("p", "quiet", `Needs no leader: ${withoutLeader[facts.protocol] ?? "changes merge"}.`);
   if (!lead) return null; // the nodes say why
   const why = lead.why_leader.replace(/^elected/, `elected ${causes[lead.cause]}`);
   return make("p", "", `Node ${lead.leader} has led for ${duration(lead.elected_ms)}. `, quiet(`${capital(why)}.`));
@@ -101,7 +103,8 @@ function drawSpace(space, { nodes, self }) {
   const behind = [...lags].map(([id, lag]) => `node ${id} is ${counted(lag, "change")} behind`).join(", ");
   return make("div", "space",
     make("div", "", make("b", "", space.name), quiet(` ${facts.protocol} `), facts.prefix && make("code", "", `${facts.prefix}*`),
-      make("p", "quiet", `${counted(facts.keys, "key")} · ${bytes(facts.bytes)}`, facts.bytes_max > 0 && ` of ${bytes(facts.bytes_max)}`),
+      make("p", "quiet", `${counted(facts.keys, "key")} · ${bytes(facts.bytes)}`, facts.bytes_max > 0 && ` of ${bytes(facts.bytes_max)}`,
+        facts.protocol === "cache" && " on the node with the most"),
       session && space.lead?.leader === self && drawHandover(space, nodes)),
     make("div", "",
       make("div", "access", nodes.filter((node) => node.role !== "witness").map(({ id }) => drawAccess(id, views.get(id)))),

@@ -81,7 +81,8 @@ function rowOf(rule) {
   const state = tag({ running: "good", failing: "bad" }[rule.state] ?? "none", rule.state);
   return [
     text(rule.space.prefix + rule.name), [state, rule.state === "failing" && rule.error && make("div", "toned bad", text(rule.error))],
-    conditionOf(rule), alarmsIn(rule), count(rule.series), count(rule.events), make("span", rule.failed ? "toned bad" : "", count(rule.failed)),
+    conditionOf(rule), alarmsIn(rule), ...(rule.type === "stream" ? [quiet("–"), count(rule.inputs)] : [count(rule.series), count(rule.events)]),
+    make("span", rule.failed ? "toned bad" : "", count(rule.failed)),
   ];
 }
 
