@@ -101,8 +101,8 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(arguments->verb, "'%s' is neither an offset nor in /usr/share/zoneinfo (package tzdata)",
                             zone);
     if ((from && !read_bound(from, &session.from)) || (to && !read_bound(to, &session.to)))
-        return sk_cli_usage(arguments->verb,
-                            "--from and --to take a date with the year first, milliseconds, or an age");
+        return sk_cli_usage(arguments->verb, "--from and --to take a date with the year first, milliseconds, or an age "
+                                             "in s, m, h or d, such as 7d");
     int (*act)(sk_series_session *) = NULL;
     if (!strcmp(part, "import") && arguments->count == 3) act = sk_series_import_csv;
     if (!strcmp(part, "export") && arguments->count >= 2) act = sk_series_export_csv;

@@ -32,7 +32,7 @@ const char *sk_readings_link_spell(sk_buffer *out, sk_slice filter, sk_slice nam
     size_t wildcards = 0;
     for (sk_slice level; filter.size; wildcards += is_wildcard(level)) sk_mqtt_level_take(&filter, &level);
     if (label_count && (label_count != wildcards || label_count > WILDCARDS_MAX))
-        return "ERR LABELS needs one name for each + and # of the filter, and at most 32";
+        return "ERR LABELS needs one name for each + and # of the filter, at most 32, and comes last";
     bool plain = is_plain(name) && is_plain(time);
     for (size_t i = 0; i < label_count; i++) {
         plain &= labels[i].size && is_plain(labels[i]);
