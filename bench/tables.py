@@ -25,7 +25,7 @@ SECTIONS = {
     "paxos": "paxos --rounds 2 --seconds 0.6",
     "scale": "scale --seconds 0.5 --keys-power 6",
     "library": "library --rounds 3 --calls 1000",
-    "cache": "cache --rounds 1 --seconds 0.5",
+    "cache": "cache --rounds 3 --seconds 1",
     "stall": "failover --stall --seconds 20",
     "idle-spaces": "spaces --idle --seconds 8",
     "collections": "memory --collections",
