@@ -464,6 +464,8 @@ void sk_wal_free_segments(sk_wal *wal)
     while (!sk_list_empty(&wal->segments)) {
         sk_wal_segment *segment = SK_CONTAINER(wal->segments.next, sk_wal_segment, link);
         if (segment->number >= wal->oldest_durable) break;
+        // A start may have read entries that were released before, and whose snapshot has been damaged since.
+        if (segment->number >= sk_wal_oldest_needed(wal)) break;
         SK_ASSERT(segment != wal->current);
         sk_list_remove(&segment->link);
         wal->stats.segments--;
