@@ -54,7 +54,10 @@ static void on_poll(uv_poll_t *handle, int status, int events);
 static void want(sk_stream *stream)
 {
     if (stream->state == SK_STREAM_BROKEN) return;
-    int events = stream->out || encrypted_unsent(stream) || stream->state == SK_STREAM_CONNECTING ? UV_WRITABLE : 0;
+    // Output that this turn will send has not met a full socket yet, and each change of `events` costs system calls.
+    bool untried = !sk_list_empty(&stream->sending) && !(stream->events & UV_WRITABLE);
+    bool blocked = (stream->out || encrypted_unsent(stream)) && !untried;
+    int events = blocked || stream->state == SK_STREAM_CONNECTING ? UV_WRITABLE : 0;
     bool reads = stream->state == SK_STREAM_LINGERING || stream->state == SK_STREAM_HANDSHAKE;
     if (stream->state == SK_STREAM_OPEN) reads = !stream->ended && !(stream->ops->full && stream->ops->full(stream));
     const sk_budget_entry *entry = stream->limits ? &stream->limits->entry : NULL;
