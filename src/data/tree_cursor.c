@@ -1,5 +1,6 @@
 // Order: cursors, rank and index. A cursor stands between two entries.
 #include "base/assert.h"
+#include "data/tree_leaves.h"
 #include "data/tree_node.h"
 
 static void push(sk_tree_cursor *cursor, const sk_tree_node *node, uint32_t at)
@@ -23,6 +24,16 @@ void sk_tree_seek_at(sk_tree_cursor *cursor, const sk_tree *tree, uint64_t index
         node = inner->child[at];
     }
     if (node) push(cursor, node, (uint32_t)index);
+}
+
+const sk_tree_node *sk_tree_leaf_at(const sk_tree *tree, uint64_t index, uint32_t *count)
+{
+    SK_ASSERT(index < tree->count);
+    sk_tree_cursor cursor;
+    sk_tree_seek_at(&cursor, tree, index);
+    SK_ASSERT(cursor.at[cursor.depth - 1] == 0);
+    *count = cursor.node[cursor.depth - 1]->count;
+    return cursor.node[cursor.depth - 1];
 }
 
 void sk_tree_seek(sk_tree_cursor *cursor, const sk_tree *tree, sk_slice from)

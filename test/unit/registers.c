@@ -7,9 +7,11 @@
 
 #include <cmocka.h>
 
+#include "base/list.h"
 #include "base/prng.h"
 #include "protocol/paxos/patch.h"
 #include "redis/registers/registers.h"
+#include "redis/registers/value.h"
 
 // With an empty line it only ends a batch.
 static void run(sk_machine *machine, uint64_t clock_ms, const char *key, const char *line, sk_register_value *value,
@@ -104,6 +106,39 @@ static void unpacked_collections_mean_the_same(void **state)
     assert_true(waited > 500 && too_large > 20);
 }
 
+// Packing copies the bytes of leaves that have not changed. Here leaves split, are joined, and go.
+static void a_collection_that_grows_and_shrinks_packs_as_a_new_one(void **state)
+{
+    enum { ELEMENTS = 600, STRIDE = 7 };
+    static const char *const forms[][2] = {
+        {"HSET k %d a-value-of-some-length", "HDEL k %d"},
+        {"RPUSH k an-element-of-some-length-%d", "LREM k 1 an-element-of-some-length-%d"}};
+    for (size_t type = 0; type < sizeof forms / sizeof *forms; type++) {
+        sk_machine *machine = sk_registers_open();
+        sk_keyspace *plain = SK_CONTAINER(sk_keyspace_open(&(sk_keyspace_limits){0}), sk_keyspace, machine);
+        sk_register_value value = {0};
+        sk_buffer reply = {0}, wanted = {0};
+        size_t largest = 0;
+        for (int i = 0; i < 2 * ELEMENTS; i++) {
+            char line[64];
+            snprintf(line, sizeof line, forms[type][i / ELEMENTS], i < ELEMENTS ? i : i * STRIDE % ELEMENTS);
+            run(machine, 1, "key", line, &value, &reply);
+            run(machine, 1, "key", "", &value, NULL);
+            // The image's seal is computed from the trees, so stale bytes do not unpack.
+            assert_true(sk_register_unpack(plain, sk_slice_text("key"), sk_buffer_slice(&value.bytes)));
+            assert_true(sk_register_pack(plain, sk_slice_text("key"), SK_REGISTER_SIZE_MAX, NULL, &wanted));
+            assert_true(sk_slice_equal(sk_buffer_slice(&value.bytes), sk_buffer_slice(&wanted)));
+            if (wanted.size > largest) largest = wanted.size;
+        }
+        assert_true(largest > 16000 && !value.bytes.size);
+        machine->ops->close(machine);
+        plain->machine.ops->close(&plain->machine);
+        sk_buffer_deinit(&value.bytes);
+        sk_buffer_deinit(&reply);
+        sk_buffer_deinit(&wanted);
+    }
+}
+
 static void only_the_collections_used_last_stay_unpacked(void **state)
 {
     enum { KEYS = 70 };
@@ -173,6 +208,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(unpacked_collections_mean_the_same),
+        cmocka_unit_test(a_collection_that_grows_and_shrinks_packs_as_a_new_one),
         cmocka_unit_test(only_the_collections_used_last_stay_unpacked),
         cmocka_unit_test(patches_are_exact_and_small),
     };

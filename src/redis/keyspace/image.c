@@ -105,10 +105,28 @@ static uint8_t *copy_to(uint8_t *at, sk_slice bytes)
     return at + bytes.size;
 }
 
-// A short value is written here, and a longer one in parts.
-static void next_element(sk_machine_image *image, sk_buffer *out)
+// A short value is written here. A longer one is returned, to be written in parts.
+static inline sk_slice begin_element(sk_buffer *out, sk_slice key, const sk_value *value)
 {
     enum { SHORT_MAX = 256 };
+    uint8_t *at = sk_pack(sk_buffer_reserve(out, key.size + 3 * SK_PACK_SIZE_MAX + 8 + SHORT_MAX), key.size);
+    at = sk_pack(copy_to(at, key), (uint64_t)value->tag * 2 + (value->meta != 0));
+    if (value->meta) at = sk_put_u64(at, value->meta);
+    at = sk_pack(at, value->bytes.size);
+    bool is_short = value->bytes.size <= SHORT_MAX;
+    if (is_short) at = copy_to(at, value->bytes);
+    out->size = (size_t)(at - out->data);
+    return is_short ? (sk_slice){0} : value->bytes;
+}
+
+void sk_keyspace_image_element(sk_buffer *out, sk_slice key, const sk_value *value)
+{
+    sk_slice rest = begin_element(out, key, value);
+    if (rest.size) sk_buffer_append_slice(out, rest);
+}
+
+static void next_element(sk_machine_image *image, sk_buffer *out)
+{
     sk_slice key;
     sk_value value;
     if (!(image->branch ? sk_tree_next(&image->elements, &key, &value)
@@ -117,13 +135,7 @@ static void next_element(sk_machine_image *image, sk_buffer *out)
         else image->type = NULL;
         return;
     }
-    uint8_t *at = sk_pack(sk_buffer_reserve(out, key.size + 3 * SK_PACK_SIZE_MAX + 8 + SHORT_MAX), key.size);
-    at = sk_pack(copy_to(at, key), (uint64_t)value.tag * 2 + (value.meta != 0));
-    if (value.meta) at = sk_put_u64(at, value.meta);
-    at = sk_pack(at, value.bytes.size);
-    if (value.bytes.size <= SHORT_MAX) at = copy_to(at, value.bytes);
-    else image->value = value.bytes;
-    out->size = (size_t)(at - out->data);
+    image->value = begin_element(out, key, &value);
 }
 
 static void write_end(const sk_machine_image *image, sk_buffer *out)
@@ -147,8 +159,23 @@ static bool next_entry(sk_machine_image *image, uint64_t *tag, sk_slice *key, sk
     return true;
 }
 
+// Leaves the elements of the tree under way to the caller. False: that has been done, or there are none.
+static bool hand_over(sk_machine_image *image, const sk_tree **tree)
+{
+    if (!image->branch || !sk_tree_next(&image->elements, NULL, NULL)) return false;
+    *tree = &image->branch->tree[image->tree];
+    sk_tree_seek_at(&image->elements, *tree, (*tree)->count);
+    return true;
+}
+
 bool sk_keyspace_image_next(sk_machine_image *image, sk_buffer *out, size_t budget)
 {
+    return sk_keyspace_image_next_tree(image, out, budget, NULL);
+}
+
+bool sk_keyspace_image_next_tree(sk_machine_image *image, sk_buffer *out, size_t budget, const sk_tree **tree)
+{
+    if (tree) *tree = NULL;
     size_t end = out->size + (budget ? budget : 1);
     if (!image->began) write_begin(image, out);
     while (out->size < end) {
@@ -160,6 +187,7 @@ bool sk_keyspace_image_next(sk_machine_image *image, sk_buffer *out, size_t budg
             continue;
         }
         if (image->type) {
+            if (tree && hand_over(image, tree)) break;
             next_element(image, out);
             continue;
         }

@@ -10,6 +10,7 @@
 #ifndef SK_REDIS_KEYSPACE_IMAGE_H
 #define SK_REDIS_KEYSPACE_IMAGE_H
 
+#include "data/tree.h"
 #include "protocol/machine.h"
 
 // As in machine.h. Memory of a restore: the new trees, and one entry.
@@ -20,5 +21,10 @@ sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine);
 int sk_keyspace_restore_add(sk_machine_restore *restore, sk_slice bytes);
 int sk_keyspace_restore_finish(sk_machine_restore *restore);
 void sk_keyspace_restore_abort(sk_machine_restore *restore);
+
+// As next, but it also stops before the elements of a collection's tree, and gives that in `*tree`; else NULL. The
+// caller must then append them all, in their order.
+bool sk_keyspace_image_next_tree(sk_machine_image *image, sk_buffer *out, size_t budget, const sk_tree **tree);
+void sk_keyspace_image_element(sk_buffer *out, sk_slice key, const sk_value *value);
 
 #endif

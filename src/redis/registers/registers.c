@@ -137,8 +137,7 @@ static bool is_full(const register_machine *registers)
 static const char *pack(register_machine *registers, sk_keyspace *from, sk_slice key, const sk_register_value *value)
 {
     sk_buffer *packed = &registers->packed;
-    sk_buffer_clear(packed);
-    if (!sk_register_pack(from, key, SK_REGISTER_SIZE_MAX, packed))
+    if (!sk_register_pack(from, key, SK_REGISTER_SIZE_MAX, sk_unpacked_packing(&registers->unpacked, from), packed))
         return "ERR a value of this space has at most 65536 bytes, since each write copies it: nothing was changed";
     bool grows = packed->size > value->bytes.size;
     return grows && is_full(registers) ? SK_ERR_OOM : NULL;
@@ -177,8 +176,7 @@ static const char *keep(register_machine *registers, sk_keyspace *scratch, const
         if (error) return error;
     }
     if (was_locked || locked) {
-        sk_buffer_clear(packed);
-        if (!sk_register_pack(scratch, key, (was_locked ? 4 : 3) * SK_REGISTER_SIZE_MAX, packed))
+        if (!sk_register_pack(scratch, key, (was_locked ? 4 : 3) * SK_REGISTER_SIZE_MAX, NULL, packed))
             return "ERR the commands for one key of this space are too large: nothing was changed";
     }
     sk_buffer old = value->bytes;
@@ -239,10 +237,10 @@ static void run(sk_machine *machine, const sk_command_context *context, sk_slice
     sk_unpacked *kept =
         sk_unpacked_is_worth(bytes) ? sk_unpacked_open(&registers->unpacked, key, &registers->scratch->limits) : NULL;
     sk_keyspace *scratch = kept ? kept->keyspace : registers->scratch;
-    SK_ASSERT(!value->behind || (kept && kept->bytes.size));
-    bool rebuilds = !value->behind && !(kept && sk_slice_equal(sk_buffer_slice(&kept->bytes), bytes));
+    SK_ASSERT(!value->behind || (kept && kept->packing.bytes.size));
+    bool rebuilds = !value->behind && !(kept && sk_slice_equal(sk_buffer_slice(&kept->packing.bytes), bytes));
+    if (kept && rebuilds) sk_register_packing_set(&kept->packing, bytes);
     bool good = !rebuilds || sk_register_unpack(scratch, key, bytes);
-    if (kept && rebuilds) sk_unpacked_set(&registers->unpacked, kept, bytes);
     scratch->machine.work = scratch->machine.hits = scratch->machine.misses = scratch->machine.expired = 0;
     size_t before = reply ? reply->size : 0;
     const char *error =
@@ -261,8 +259,8 @@ static void run(sk_machine *machine, const sk_command_context *context, sk_slice
     if (!kept) return;
     sk_tree_collect_since(scratch->garbage, 0);
     if (error || !sk_unpacked_is_worth(sk_buffer_slice(&value->bytes))) sk_unpacked_close(kept);
-    else if (value->bytes.data != bytes.data) // keep() has exchanged the buffers
-        sk_unpacked_set(&registers->unpacked, kept, sk_buffer_slice(&value->bytes));
+    else if (rebuilds || value->bytes.data != bytes.data) // keep() has exchanged the buffers
+        sk_unpacked_trim(&registers->unpacked);
 }
 
 // ---- Storing ----

@@ -1,7 +1,6 @@
 #include "redis/registers/unpacked.h"
 
 #include "base/alloc.h"
-#include "redis/registers/value.h"
 
 enum { SIZE_MIN = 1024 };                         // a smaller one is rebuilt in a few microseconds
 enum { COUNT_MAX = 64, BYTES_MAX = 1024 * 1024 }; // packed; the trees take two to four times as much again
@@ -34,24 +33,28 @@ sk_unpacked *sk_unpacked_open(sk_list *all, sk_slice key, const sk_keyspace_limi
     return entry;
 }
 
-void sk_unpacked_set(sk_list *all, sk_unpacked *entry, sk_slice bytes)
+sk_register_packing *sk_unpacked_packing(sk_list *all, const sk_keyspace *keyspace)
 {
-    sk_buffer_clear(&entry->bytes);
-    sk_buffer_append_slice(&entry->bytes, bytes);
+    return !sk_list_empty(all) && entry_at(all->next)->keyspace == keyspace ? &entry_at(all->next)->packing : NULL;
+}
+
+void sk_unpacked_trim(sk_list *all)
+{
     size_t count = 0, total = 0;
     for (sk_list *at = all->next; at != all;) {
         sk_unpacked *one = entry_at(at);
         at = at->next;
-        total += one->bytes.size;
-        if (one != entry && (++count >= COUNT_MAX || total > BYTES_MAX)) sk_unpacked_close(one);
+        total += one->packing.bytes.size;
+        count++;
+        if (count > 1 && (count > COUNT_MAX || total > BYTES_MAX)) sk_unpacked_close(one);
     }
 }
 
 void sk_unpacked_close(sk_unpacked *entry)
 {
     sk_list_remove(&entry->link);
+    sk_register_packing_deinit(&entry->packing);
     entry->keyspace->machine.ops->close(&entry->keyspace->machine);
-    sk_buffer_deinit(&entry->bytes);
     sk_free(entry);
 }
 

@@ -18,7 +18,20 @@ bool sk_register_is_locked(sk_slice bytes);
 bool sk_register_unpack(sk_keyspace *keyspace, sk_slice key, sk_slice bytes);
 // Packing takes no more than this, found in O(1). SIZE_MAX: unknown.
 size_t sk_register_size_bound(const sk_keyspace *keyspace, sk_slice key);
-// Appends the contents. False: they take more than `size_max` bytes.
-bool sk_register_pack(sk_keyspace *keyspace, sk_slice key, size_t size_max, sk_buffer *out);
+
+// What a key space last packed to, and where the elements of each of its leaves are in that. Packing it again copies
+// the bytes of the leaves that have not changed.
+typedef struct sk_register_packing {
+    sk_buffer bytes;
+    sk_buffer leaves; // see value.c; empty: not known
+    sk_tree keys;     // a snapshot, which keeps those leaves as they were
+} sk_register_packing;
+
+void sk_register_packing_set(sk_register_packing *packing, sk_slice bytes); // with no leaves known
+void sk_register_packing_deinit(sk_register_packing *packing);              // before its key space is closed
+
+// Replaces `out` with the contents. False: they take more than `size_max` bytes. `last` may be NULL; else it is
+// brought up to date, unless this fails.
+bool sk_register_pack(sk_keyspace *keyspace, sk_slice key, size_t size_max, sk_register_packing *last, sk_buffer *out);
 
 #endif
