@@ -62,7 +62,8 @@ static sk_command_context context_of(const sk_paxos_replica *paxos, const sk_pax
     return (sk_command_context){.clock_ms = clock_ms, .wall_offset_ms = offset_ms};
 }
 
-static void add_attempt(sk_paxos_replica *paxos, sk_paxos_job *job, sk_command_context context)
+static void add_attempt(sk_paxos_replica *paxos, sk_paxos_job *job, sk_command_context context,
+                        sk_register_value *working)
 {
     sk_buffer *replies = &paxos->replies;
     uint64_t work_max = paxos->machine->work + BATCH_WORK_MAX;
@@ -73,8 +74,8 @@ static void add_attempt(sk_paxos_replica *paxos, sk_paxos_job *job, sk_command_c
         context.seed = request->seed;
         context.resp = request->resp;
         context.level = request->level;
-        paxos->ops->run(paxos->machine, &context, job->key, sk_slice_make(request->command, request->size),
-                        &paxos->working, replies);
+        paxos->ops->run(paxos->machine, &context, job->key, sk_slice_make(request->command, request->size), working,
+                        replies);
         sk_put_u32(replies->data + at, (uint32_t)(replies->size - at - sizeof(uint32_t)));
         bool full = replies->size >= BATCH_REPLY_BYTES || paxos->machine->work >= work_max;
         if (!job->attempts && full) job->batch = i + 1; // the first attempt fixes it
@@ -105,14 +106,11 @@ void sk_paxos_batch_run(sk_paxos_replica *paxos, sk_paxos_job *job, uint64_t age
 {
     sk_paxos_value value = sk_paxos_job_value(job);
     sk_command_context context = context_of(paxos, &value.timer, age_ms);
-    sk_register_value *working = &paxos->working;
-    sk_buffer_clear(&working->bytes);
-    sk_buffer_append_slice(&working->bytes, value.bytes);
+    sk_register_value *working = &(sk_register_value){.bytes = job->value};
     working->deadline_ms = value.timer.id ? value.timer.clock_ms + value.timer.due_ms : 0;
-    working->deadline_set = false;
     if (value.timer.id && age_ms >= value.timer.due_ms)
         paxos->ops->run(paxos->machine, &context, job->key, (sk_slice){0}, working, NULL);
-    if (job->batch) add_attempt(paxos, job, context);
+    if (job->batch) add_attempt(paxos, job, context, working);
     if (working->behind) paxos->ops->run(paxos->machine, &context, job->key, (sk_slice){0}, working, NULL);
 
     // The timer runs on unless a deadline was set, so writes do not postpone expiry.
@@ -121,9 +119,11 @@ void sk_paxos_batch_run(sk_paxos_replica *paxos, sk_paxos_job *job, uint64_t age
     else if (!value.timer.wall_ms && paxos->agreed_ms > age_ms) value.timer.wall_ms = paxos->agreed_ms - age_ms;
     value.timer.due_ms = working->deadline_ms > value.timer.clock_ms ? working->deadline_ms - value.timer.clock_ms : 0;
     if (!working->deadline_ms) value.timer = (sk_paxos_timer){0};
-    value.authors = add_author(paxos, value.authors, job->nonce);
-    value.bytes = sk_buffer_slice(&working->bytes);
-    sk_paxos_job_set_value(job, &job->newest, &value);
+    sk_slice authors = add_author(paxos, value.authors, job->nonce);
+    sk_buffer_clear(&job->authors);
+    sk_buffer_append_slice(&job->authors, authors);
+    job->timer = value.timer;
+    job->value = working->bytes;
 }
 
 void sk_paxos_batch_answer(sk_paxos_replica *paxos, sk_paxos_job *job)

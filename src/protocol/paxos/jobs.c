@@ -72,7 +72,8 @@ void sk_paxos_job_count_bytes(sk_paxos_jobs *jobs, sk_paxos_job *job)
 {
     jobs->bytes -= job->bytes;
     jobs->accept_bytes -= job->accept_bytes;
-    job->bytes = job->phase == SK_PAXOS_WAITING ? 0 : job->value.size + (job->proposed ? job->proposed->size : 0);
+    size_t size = job->value.size + job->authors.size + (job->proposed ? job->proposed->size : 0);
+    job->bytes = job->phase == SK_PAXOS_WAITING ? 0 : size;
     job->accept_bytes = job->phase == SK_PAXOS_ACCEPTING ? job->bytes : 0;
     jobs->bytes += job->bytes;
     jobs->accept_bytes += job->accept_bytes;
@@ -104,6 +105,7 @@ void sk_paxos_job_close(sk_paxos_jobs *jobs, sk_paxos_job *job)
     sk_list_remove(&job->ready);
     jobs->chores -= job->chore;
     if (!--jobs->count) jobs->wake = SK_NEVER;
+    sk_buffer_deinit(&job->authors);
     sk_buffer_deinit(&job->value);
     sk_free(job);
 }
@@ -163,12 +165,15 @@ void sk_paxos_job_set_value(sk_paxos_job *job, const sk_ballot *ballot, const sk
 {
     job->newest = *ballot;
     job->votes = 0;
+    job->timer = value->timer;
+    sk_buffer_clear(&job->authors);
+    sk_buffer_append_slice(&job->authors, value->authors);
     sk_buffer_clear(&job->value);
-    sk_paxos_value_write(&job->value, value);
+    sk_buffer_append_slice(&job->value, value->bytes);
 }
 
 sk_paxos_value sk_paxos_job_value(const sk_paxos_job *job)
 {
-    sk_reader reader = sk_reader_make(sk_buffer_slice(&job->value));
-    return sk_paxos_value_read(&reader);
+    return (sk_paxos_value){
+        .timer = job->timer, .authors = sk_buffer_slice(&job->authors), .bytes = sk_buffer_slice(&job->value)};
 }

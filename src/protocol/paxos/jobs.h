@@ -62,7 +62,9 @@ typedef struct sk_paxos_job {
     sk_ballot ballot; // being prepared,
     sk_ns prepared;   // since then
     sk_ballot newest; // the highest that an acceptor holds, or the one being accepted
-    sk_buffer value;  // its sk_paxos_value
+    sk_buffer value;  // its value's bytes, on which a batch runs in place; and the value's other parts:
+    sk_buffer authors;
+    sk_paxos_timer timer;
     sk_ballot before; // of the value that the one being accepted was made from
     sk_paxos_set heard, votes, refusals, signatures;
     sk_paxos_age *ages;

@@ -145,7 +145,6 @@ static void close_replica(sk_replica *replica)
     sk_paxos_peers_deinit(paxos);
     sk_ring_deinit(&paxos->listings);
     sk_buffer_deinit(&paxos->sweep_from);
-    sk_buffer_deinit(&paxos->working.bytes);
     sk_buffer_deinit(&paxos->record);
     sk_buffer_deinit(&paxos->scratch);
     sk_buffer_deinit(&paxos->replies);

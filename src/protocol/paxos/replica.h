@@ -118,7 +118,6 @@ typedef struct sk_paxos_replica {
     uint64_t swept;
     sk_buffer sweep_from;
 
-    sk_register_value working;
     sk_buffer record, scratch, replies, patch, patched;
 } sk_paxos_replica;
 
