@@ -75,16 +75,16 @@ def transfers(ground: Playground, client: Resp, keys: int) -> Costs:
 
 
 def elements(ground: Playground, client: Resp, size: int, count: int) -> Costs:
-    """For each command. Small collections show what is paid anyway."""
+    """For each command. A hash of one element shows what a round costs anyway."""
     create(ground, client, "paxos", "paxos")
     costs = {}
-    for length in 20, size:
+    for length in 1, size:
         for name, element in FILLS.items():
             words = [word for i in range(length) for word in element(i)]
             send(client, [(name, f"paxos/{length}/{name}/{key}", *words) for key in range(COLLECTIONS)])
         for name, fill, rest in ON_ONE:
             for at, (way, keys, together, times) in enumerate(WAYS):
-                if length == size or name == "HSET":
+                if length == size or fill == "HSET":
                     commands = [(name, f"paxos/{length}/{fill}/{i % keys}", *rest((at * 500 + i // keys * 7) % length))
                                 for i in range(count * times)]
                     costs[f"{name} of {length:,}, {way}"] = processor_us(ground, lambda: send(client, commands, together)) / len(commands)
