@@ -19,7 +19,7 @@ void sk_ring_deinit(sk_ring *ring)
 
 static __attribute__((noinline)) void grow(sk_ring *ring)
 {
-    size_t capacity = ring->capacity ? ring->capacity * 2 : 4;
+    size_t capacity = ring->capacity ? ring->capacity * 2 : 1; // each idle space has several that held one item
     uint8_t *items = sk_alloc(capacity * ring->item_size);
     for (size_t i = 0; i < ring->count; i++) {
         memcpy(items + i * ring->item_size, sk_ring_at(ring, i), ring->item_size);

@@ -186,6 +186,7 @@ static void close_replica(sk_replica *replica)
         sk_ring_deinit(&cache->known[i]->asked);
         sk_free(cache->known[i]);
     }
+    sk_free(cache->known);
     sk_buffer_deinit(&cache->scratch);
     sk_buffer_deinit(&cache->cursor);
     sk_free(cache);

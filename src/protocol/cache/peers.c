@@ -11,6 +11,7 @@ sk_cache_peer *sk_cache_peer_of(sk_cache_replica *cache, sk_node_id id)
     sk_cache_peer *peer = sk_alloc(sizeof *peer);
     *peer = (sk_cache_peer){.id = id, .changed_at = cache->started_at, .owed_since = SK_NEVER};
     sk_ring_init(&peer->asked, sizeof(void *));
+    cache->known = sk_realloc(cache->known, (cache->peer_count + 1) * sizeof *cache->known);
     return cache->peers[id] = cache->known[cache->peer_count++] = peer;
 }
 

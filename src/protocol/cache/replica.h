@@ -60,7 +60,7 @@ typedef struct sk_cache_replica {
     sk_ns now, started_at;
     uint64_t wall_ms;
     uint64_t name; // of our last channel: this life's random number, then a count
-    sk_cache_peer *peers[SK_NODE_ID_MAX + 1], *known[SK_NODE_ID_MAX];
+    sk_cache_peer *peers[SK_NODE_ID_MAX + 1], **known;
     size_t peer_count;
     sk_ns wake; // 0: in this turn
     sk_buffer scratch;

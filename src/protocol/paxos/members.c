@@ -6,6 +6,7 @@
 // over any higher promise, vote or epoch that it sees there, and tells all peers when its own state has changed.
 #include "protocol/paxos/replica.h"
 
+#include "base/alloc.h"
 #include "base/assert.h"
 
 enum { BACKOFF_ROUNDS_MAX = 8 };
@@ -98,6 +99,9 @@ void sk_paxos_members_start(sk_paxos_replica *paxos, bool damaged, uint64_t epoc
 void sk_paxos_on_seat(sk_paxos_replica *paxos, const sk_event *event)
 {
     SK_ASSERT(event->seat.peer <= SK_NODE_ID_MAX);
+    if (event->seat.peer >= paxos->seat_count)
+        paxos->seats = sk_realloc(paxos->seats, (event->seat.peer + 1) * sizeof *paxos->seats);
+    while (paxos->seat_count <= event->seat.peer) paxos->seats[paxos->seat_count++] = 0;
     paxos->seats[event->seat.peer] = event->seat.mark;
     paxos->members_at = 0;
     if (paxos->state.incarnation || event->seat.peer != paxos->self) return;
@@ -201,7 +205,8 @@ void sk_paxos_on_state(sk_paxos_replica *paxos, sk_paxos_peer *peer, const sk_pa
 // It is in our epoch, and its directory holds the node's seat.
 static bool is_seated(const sk_paxos_replica *paxos, const sk_paxos_peer *peer)
 {
-    return peer->state.config.epoch == paxos->state.config.epoch && peer->state.mark == paxos->seats[peer->id];
+    sk_mark holder = peer->id < paxos->seat_count ? paxos->seats[peer->id] : 0;
+    return peer->state.config.epoch == paxos->state.config.epoch && peer->state.mark == holder;
 }
 
 // 0: the node has not shown up yet.

@@ -143,6 +143,7 @@ static void close_replica(sk_replica *replica)
     sk_paxos_replica *paxos = paxos_of(replica);
     sk_paxos_jobs_deinit(&paxos->jobs);
     sk_paxos_peers_deinit(paxos);
+    sk_free(paxos->seats);
     sk_ring_deinit(&paxos->listings);
     sk_buffer_deinit(&paxos->sweep_from);
     sk_buffer_deinit(&paxos->record);

@@ -21,6 +21,7 @@ sk_paxos_peer *sk_paxos_peer_get(sk_paxos_replica *paxos, sk_node_id id)
     SK_ASSERT(id >= 1 && id <= SK_NODE_ID_MAX);
     sk_paxos_peer *peer = sk_paxos_peer_find(paxos, id);
     if (peer) return peer;
+    paxos->peers = sk_realloc(paxos->peers, (paxos->peer_count + 1) * sizeof *paxos->peers);
     peer = paxos->peers[paxos->peer_count++] = sk_alloc_zeroed(sizeof *peer);
     peer->id = id;
     return peer;
@@ -35,6 +36,7 @@ void sk_paxos_peers_deinit(sk_paxos_replica *paxos)
         sk_buffer_deinit(&peer->pull.from);
         sk_free(peer);
     }
+    sk_free(paxos->peers);
     sk_buffer_deinit(&paxos->requests);
 }
 

@@ -87,7 +87,7 @@ typedef struct sk_paxos_replica {
     bool incomplete; // recovery has missed something
     uint64_t digest; // of all keys and their accepted ballots
 
-    sk_paxos_peer *peers[SK_NODE_ID_MAX];
+    sk_paxos_peer **peers;
     size_t peer_count;
     sk_buffer requests; // for all peers
     size_t held_bytes;  // of the messages that have begun to wait for the disk since the last sync
@@ -103,7 +103,8 @@ typedef struct sk_paxos_replica {
     sk_member wanted[SK_MEMBERS_MAX];
     size_t wanted_count;
     uint64_t wanted_version;
-    sk_mark seats[SK_NODE_ID_MAX + 1];
+    sk_mark *seats; // by node number, up to the highest that has been reported
+    size_t seat_count;
     bool filled; // we have all that was chosen before this epoch
     sk_ns members_at, ask_at, propose_at;
     sk_status reported;

@@ -5,7 +5,7 @@
 #include "base/prefetch.h"
 
 // Chunk sizes double up to a bound, so that a quiet log uses little memory.
-enum { CHUNK_SIZE_MIN = 1024, CHUNK_SIZE = 128 * 1024 };
+enum { CHUNK_SIZE_MIN = 128, CHUNK_SIZE = 128 * 1024 };
 enum { AHEAD = 512 }; // bytes that are prefetched
 
 struct sk_raft_chunk {
