@@ -396,6 +396,33 @@ static void B15_a_new_disk_votes_only_after_a_new_commit(void **state)
     finish(c);
 }
 
+// The successor's proposal reaches nobody, so the others still offer their TIMEOUTs to whoever is member 1.
+static void B15_a_replaced_disk_does_not_lead_its_successors_view(void **state)
+{
+    cluster *c = four(0);
+    process *p = &c->processes[1];
+    write_at(c, 1);
+    sync_disk(c, 1);
+    sk_ring old = p->records;
+    sk_ring_init(&p->records, sizeof(sk_record));
+    replace_disk(c, 1);
+    heal(c);
+    only_to(c, SK_PBFT_NEW_VIEW, 0);
+    restart(c, 0); // it leaves its view
+    settle(c);
+    assert_int_equal(sk_pbft_log_tip(&replica_at(c, 1)->log)->view, 2);
+
+    sk_ring_deinit(&p->records);
+    p->records = old;
+    p->mark--;
+    memset(p->committed_in, 0, sizeof p->committed_in); // it cannot know its successor's votes
+    restart_with(c, 1, old.count);
+    connect_all(c);
+    run_for(c, replica_at(c, 2)->timing.election_min); // too short for a view timer
+    assert_int_equal(sk_pbft_log_tip(&replica_at(c, 2)->log)->view, 3);
+    finish(c);
+}
+
 // ---- Requests ----
 
 static void B11_a_replayed_bundle_is_skipped(void **state)
@@ -603,6 +630,7 @@ int main(void)
         cmocka_unit_test(B15_all_restart_after_a_commit),
         cmocka_unit_test(B15_a_timeout_is_remembered),
         cmocka_unit_test(B15_a_new_disk_votes_only_after_a_new_commit),
+        cmocka_unit_test(B15_a_replaced_disk_does_not_lead_its_successors_view),
         cmocka_unit_test(B11_a_replayed_bundle_is_skipped),
         cmocka_unit_test(B11_a_client_counts_members_and_not_replies),
         cmocka_unit_test(B12_a_bundle_needs_its_origins_signature),

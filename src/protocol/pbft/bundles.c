@@ -80,6 +80,20 @@ void sk_pbft_send_bundle(sk_pbft_replica *r, unsigned origin, unsigned to)
 
 // ---- Our own ----
 
+uint64_t sk_pbft_last_life(const sk_pbft_replica *r, uint64_t position)
+{
+    uint64_t number = r->ordered.numbers[r->self], life = r->ordered.lives[r->self];
+    for (uint64_t at = sk_pbft_committed(r) + 1; at <= position; at++) {
+        sk_reader reader = sk_reader_make(sk_pbft_log_at(&r->log, at)->batch.bundles);
+        for (sk_pbft_bundle bundle; sk_pbft_bundle_read(&reader, &bundle);) {
+            if (bundle.origin != r->self || bundle.number != number + 1) continue;
+            number = bundle.number;
+            life = bundle.life;
+        }
+    }
+    return life;
+}
+
 static sk_ns delay_max(const sk_pbft_replica *r)
 {
     return 8 * r->timing.election_min;

@@ -125,6 +125,7 @@ static void begin(sk_pbft_replica *r)
     r->members[r->self].linked = true;
     r->mute = r->restarted; // rule 2 (B15)
     if (r->mute && sk_pbft_is_primary(r)) r->left = true;
+    r->life_known = sk_pbft_last_life(r, sk_pbft_log_tip(&r->log)->position);
     r->decided = r->commit;
     r->stalled_since = r->now;
     r->view_record = sk_pbft_save(r);

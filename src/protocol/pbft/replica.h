@@ -11,6 +11,7 @@
 //    8  a new primary counts only TIMEOUTs that its own lock covers              view.c
 //    9  after losing records, vote only once a new bundle of ours is committed   commit.c
 //   10  take a snapshot only if f + 1 members have signed its digest             checkpoint.c
+//   11  after another directory may have acted for us, pass up one turn to lead  view.c
 //
 // The files are listed below from the lowest up. Handlers of messages mostly store what they have checked; after each
 // event pbft.c runs the rules that may apply now.
@@ -108,7 +109,7 @@ typedef struct sk_pbft_replica {
     sk_node_id node;
     unsigned self; // our index among the members
     sk_mark mark;
-    uint64_t life;
+    uint64_t life, life_known; // life_known: of our number's last bundle, at the start or when we last passed a turn
     sk_limits limits;
     sk_timing timing;
     bool running;
@@ -222,7 +223,8 @@ void sk_pbft_on_submit(sk_pbft_replica *r, uint64_t request, sk_slice command);
 void sk_pbft_on_read(sk_pbft_replica *r, uint64_t request);
 void sk_pbft_on_bundle(sk_pbft_replica *r, sk_slice bytes);
 void sk_pbft_send_bundle(sk_pbft_replica *r, unsigned origin, unsigned to);
-void sk_pbft_bundles_settle(sk_pbft_replica *r, unsigned origin); // after its ordered number has changed
+void sk_pbft_bundles_settle(sk_pbft_replica *r, unsigned origin);        // after its ordered number has changed
+uint64_t sk_pbft_last_life(const sk_pbft_replica *r, uint64_t position); // of our number, in the log up to there
 void sk_pbft_bundles_tick(sk_pbft_replica *r);
 sk_ns sk_pbft_bundles_deadline(const sk_pbft_replica *r);
 

@@ -100,6 +100,17 @@ static bool others_have_left(const sk_pbft_replica *r)
     return count > sk_trust_faults(r->trust) || r->members[sk_pbft_primary_of(r, r->view)].timed_out >= r->view;
 }
 
+// Rule 11. A directory that was replaced and is started again looks intact, but its successor may have proposed in this
+// view. If so, a bundle of the successor is below our base (rule 9). It cannot be told from one that our own last life
+// left under way, so we go on voting. The TIMEOUTs that we have gathered show that no later view has begun.
+static bool passes_turn(sk_pbft_replica *r)
+{
+    uint64_t life = sk_pbft_last_life(r, r->lock.point.position);
+    if (life == r->life || life == r->life_known) return false;
+    r->life_known = life;
+    return true;
+}
+
 // Rule 8. A liar may claim a lock that does not exist, or whose batches only it has. So the primary raises its own lock
 // as far as it can get the batches, and waits for a quorum of TIMEOUTs at or below that.
 static void choose_base(sk_pbft_replica *r)
@@ -107,6 +118,11 @@ static void choose_base(sk_pbft_replica *r)
     if (r->has_base || !sk_pbft_is_primary(r) || !sk_pbft_may_prepare(r) || sk_pbft_has_begun(r)) return;
     if (r->lock.point.position < sk_pbft_committed(r) || !sk_pbft_log_holds(&r->log, &r->lock.point)) return;
     if (r->view > 1 && !gather(r, r->view - 1, &r->lock.point)) return;
+    if (passes_turn(r)) {
+        r->left = true;
+        sk_pbft_send_timeout(r, SK_PBFT_ALL);
+        return;
+    }
     r->base = r->lock;
     r->has_base = true;
 }
