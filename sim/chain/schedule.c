@@ -44,6 +44,8 @@ typedef struct miner_node {
     uint32_t life, submitted;
     sk_ns sync_at, start_at, skew, speed;
     machine machine, snapshot, taking;
+    size_t backup_records; // how many the backup has; 0: there is no backup
+    machine backup;
 } miner_node;
 
 typedef struct world {
@@ -417,6 +419,26 @@ static void partition(world *w, bool cut)
     w->notice_at = w->now + draw(w, cut ? 12 * block_time : block_time);
 }
 
+static void back_up_all(world *w)
+{
+    for (miner_node *p = w->list; p < w->list + w->count; p++) {
+        p->backup_records = p->synced;
+        p->backup = p->snapshot;
+    }
+}
+
+// The directory is emptied, or a backup is copied over it. Either draws a new mark.
+static void lose_disk(world *w, miner_node *p)
+{
+    bool restores = p->backup_records && !chance(w, 3);
+    w->totals->backups += restores;
+    w->totals->lost_disks += !restores;
+    drop_records(p, restores ? p->backup_records : 0);
+    p->snapshot = restores ? p->backup : (machine){0};
+    p->applied_max = 0;
+    p->mark++;
+}
+
 // One disk is lost at most, and never the only copy of a final block.
 static void fault(world *w, bool *may_lose_disk)
 {
@@ -431,11 +453,7 @@ static void fault(world *w, bool *may_lose_disk)
     p->start_at = w->now + draw(w, chance(w, 3) ? 60 * block_time : 5 * block_time);
     if (!*may_lose_disk || !chance(w, 3) || 2 * p->trust.terms.power[p->member] > p->trust.terms.power_total) return;
     *may_lose_disk = false;
-    w->totals->lost_disks++;
-    drop_records(p, 0);
-    p->snapshot = (machine){0};
-    p->applied_max = 0;
-    p->mark++;
+    lose_disk(w, p);
 }
 
 static void populate(world *w)
@@ -530,6 +548,7 @@ const char *sim_chain_schedule(uint64_t seed, bool cheat, sim_chain_totals *tota
         act(w, &w->list[sk_prng_below(&w->prng, w->count)]);
         if (w->now < fault_at) continue;
         fault(w, &may_lose_disk);
+        if (may_lose_disk && chance(w, 2)) back_up_all(w);
         fault_at = w->now + draw(w, 25 * block_time);
     }
     if (!w->broken) heal_and_judge(w);

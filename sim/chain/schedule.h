@@ -1,5 +1,5 @@
 // One schedule of chain replicas, driven through their row: links with delay and loss, disks that sync late, partitions
-// that are noticed late, crashes, lost disks and snapshots. Work is real SHA-256; signatures are stubs.
+// that are noticed late, crashes, lost disks, old backups and snapshots. Work is real SHA-256; signatures are stubs.
 //
 //   1  nodes apply the same block at each height, once a majority has buried it, and none applies less after a restart
 //   2  each request is applied once, in its member's order; the same holds for the best chain, as tentative reads see it
@@ -17,8 +17,8 @@
 #include <stdint.h>
 
 typedef struct sim_chain_totals {
-    uint64_t requests, blocks, reorganisations, partitions, crashes, lost_disks, snapshots, refused, conflicts, halts,
-        disputes;
+    uint64_t requests, blocks, reorganisations, partitions, crashes, lost_disks, backups, snapshots, refused, conflicts,
+        halts, disputes;
 } sim_chain_totals;
 
 // Adds to `totals`. Returns NULL, or the rule that was broken.

@@ -7,7 +7,7 @@
 #include "sim/cli/command.h"
 
 static const char help[] = "usage: skein-sim chain [--seeds A..B] [--cheat] | --races N\n"
-                           "  --seeds A..B  schedules with partitions, crashes, lost disks and snapshots (1..100)\n"
+                           "  --seeds A..B  schedules with partitions, crashes, lost disks and old backups (1..100)\n"
                            "  --cheat       one of three members mines on both sides of a partition, and too fast\n"
                            "  --races N     instead, N races of a private fork for each row of a table\n";
 
@@ -24,9 +24,10 @@ static int run_schedules(uint64_t first, uint64_t last, bool cheat)
     }
     printf("schedules %" PRIu64 " failed %" PRIu64 " conflicts %" PRIu64 " halts %" PRIu64 " requests %" PRIu64
            " blocks %" PRIu64 " reorganisations %" PRIu64 " partitions %" PRIu64 " crashes %" PRIu64
-           " lost-disks %" PRIu64 " snapshots %" PRIu64 " refused %" PRIu64 " disputes %" PRIu64 "\n",
+           " lost-disks %" PRIu64 " backups %" PRIu64 " snapshots %" PRIu64 " refused %" PRIu64 " disputes %" PRIu64
+           "\n",
            last - first + 1, failed, all.conflicts, all.halts, all.requests, all.blocks, all.reorganisations,
-           all.partitions, all.crashes, all.lost_disks, all.snapshots, all.refused, all.disputes);
+           all.partitions, all.crashes, all.lost_disks, all.backups, all.snapshots, all.refused, all.disputes);
     return failed > 0;
 }
 

@@ -19,8 +19,8 @@ static sim_chain_totals run(uint64_t first, uint64_t last, bool cheat)
 static void F01_F02_F03_honest_members_agree(void **state)
 {
     (void)state;
-    sim_chain_totals totals = run(1, 10, false);
-    assert_true(totals.reorganisations && totals.snapshots);
+    sim_chain_totals totals = run(1, 20, false);
+    assert_true(totals.reorganisations && totals.snapshots && totals.lost_disks && totals.backups);
 }
 
 static void F04_every_conflict_is_reported(void **state)
