@@ -3,7 +3,7 @@
 // The next step follows from the applied state alone. So a new leader continues where the old one stopped, and two
 // leaders do no harm: a step is checked where it is applied, and only counts once.
 //
-//     creating   SEATED, if it lacks first seats; order FENCE in the default space; then FENCED, or REFUSED
+//     creating   SEATED, unless its first seats are current; order FENCE in the default space; then FENCED, or REFUSED
 //     fenced     once the space has a leader, order LIMIT in it; then ACTIVE
 //     dropping   ordered space: order CLOSE in it; then DROPPED, or KEPT
 //                leaderless: DROPPED if all nodes report no keys, else KEPT
@@ -76,12 +76,24 @@ static bool lacks_seats(const sk_cluster *cluster, const sk_space_record *record
            cluster->spaces->list[SK_SPACE_SYSTEM]->status.founding;
 }
 
+// A seat has changed hands since the CREATE. The space would begin a vote short, unnoticed until it is opened.
+static bool has_outdated_seat(const sk_catalogue *catalogue, const sk_space_record *record)
+{
+    for (const sk_member *first = record->first; first < record->first + record->first_count; first++) {
+        const sk_seat *seat = sk_catalogue_seat(catalogue, first->id);
+        if (seat && seat->mark != first->mark) return true;
+    }
+    return false;
+}
+
 static void drive_creating(sk_cluster *cluster, const sk_catalogue *catalogue, const sk_space_record *record)
 {
     sk_space *space = cluster->spaces->list[SK_SPACE_DEFAULT];
     if (lacks_seats(cluster, record)) {
         if (catalogue->members.version || catalogue->seat_count >= cluster->members->count)
             step(cluster, "SEATED", record);
+    } else if (has_outdated_seat(catalogue, record)) {
+        step(cluster, "SEATED", record);
     } else if (sk_space_record_is_database(record)) {
         step(cluster, "FENCED", record);
     } else if (space->controls.fence_judged < record->id) {
