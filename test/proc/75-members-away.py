@@ -1,4 +1,4 @@
-# all: a seat changes hands only after 10 s
+# all: six daemons, and five changes of members in turn
 """Changes while a node is away: it sleeps through the replacement of all others, is removed, or is replaced under its number."""
 from harness import check, expect, run, wait_for
 from machines import Site, wait_members

@@ -3,8 +3,8 @@
 //     a new directory links, and the    the system space's log     the catalogue     other spaces' logs follow;
 //     old one has been silent 10 s   -> gives it the seat       -> records it     -> mergeable replicas begin a new life
 //
-// At the old one's own address 1 s is enough. Only the system space's leader does this. It stores nothing: the next
-// step follows from the links, the log and the catalogue.
+// At the old one's own address, or with a token that replaces it, 1 s is enough. Only the system space's leader does
+// this. It stores nothing: the next step follows from the links, the log and the catalogue.
 #include "node/cluster/cluster.h"
 
 #include "base/hash.h"
@@ -18,7 +18,7 @@ static sk_mark seat_of(const sk_cluster *cluster, sk_node_id id)
 }
 
 // When the linked directory may take over the seat; SK_NEVER: it holds it, or the seat is vacant. The wait protects a
-// holder that still runs somewhere, which is unlikely once another process listens at its address.
+// holder that is only restarting from a machine that was given its number by mistake. Safety does not depend on it.
 static sk_ns due(const sk_cluster *cluster, const sk_peer *peer)
 {
     sk_mark seat = peer->linked ? seat_of(cluster, peer->id) : 0;

@@ -32,6 +32,15 @@ static void remove_peer(sk_members *members, sk_peer *peer)
     sk_list_moved(&peer->parts.unfinished, &last->parts.unfinished);
 }
 
+// A member gets another nonce when a machine joins in its place.
+static void note_replaced(sk_members *members, const sk_member_table *table)
+{
+    for (sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        const sk_member_record *now = sk_member_table_find(table, peer->id);
+        if (now && now->nonce != sk_member_table_find(&members->table, peer->id)->nonce) peer->displaced = peer->mark;
+    }
+}
+
 static void set_table(sk_members *members, const sk_member_table *table)
 {
     members->table = *table;
@@ -105,6 +114,7 @@ void sk_members_take(sk_members *members, const sk_member_table *table)
         return;
     }
     log_changes(members, table);
+    note_replaced(members, table);
     set_table(members, table);
     for (size_t i = 0; i < members->peer_count; i++) send_table(members, members->peers[i].id);
 }
@@ -209,7 +219,10 @@ void sk_peer_up(sk_members *members, sk_peer *peer, const sk_hello *hello)
     peer->pledged = 0;
     if (hello->mark != peer->mark) {
         peer->others_until = peer->mark ? peer->down_at : members->env->started;
-        peer->displaced = peer->place && peer->place == peer->place_coming ? peer->mark : 0;
+        bool same_place = peer->place && peer->place == peer->place_coming;
+        peer->displaced = same_place || peer->displaced == peer->mark ? peer->mark : 0;
+    } else if (peer->displaced == peer->mark) {
+        peer->displaced = 0; // it is alive after all
     }
     peer->place = peer->place_coming;
     peer->place_coming = 0;

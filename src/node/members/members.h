@@ -64,7 +64,7 @@ typedef struct sk_peer {
     sk_ns heard_at;     // its latest frame
     sk_ns down_at;      // when the latest link was lost
     sk_ns others_until; // another directory may have been linked under this id until then
-    sk_mark displaced;  // the directory that was linked before, if this one has taken its address; else 0
+    sk_mark displaced;  // a directory whose address another has taken, or that a join has replaced; else 0
     // Hashes of `seen`, for the latest link and for one that is coming up; 0: unknown.
     uint64_t place, place_coming;
     sk_send_queue queue;
