@@ -153,6 +153,35 @@ static void O07_an_outage_of_all_nodes_counts(void **state)
     group_close(&g);
 }
 
+static enum post lose_system_time_of_3(group *g, const letter *l)
+{
+    bool lost = l->from == 3 && l->frame.kind == SK_FRAME_CLOCK && l->frame.space == SK_SPACE_SYSTEM;
+    return lost ? POST_LOSE : POST_DELIVER;
+}
+
+// The leader needs node 3's time to outvote node 2's, and gets it only once node 3 has a key with a deadline.
+static void O07_an_outage_counts_soon_after_the_first_deadline(void **state)
+{
+    for (sk_ns later = 0; later < 500 * SK_MS; later += 250 * SK_MS) {
+        group g;
+        group_prepare(&g, 3);
+        g.post = lose_system_time_of_3;
+        g.nodes[2].wall_error_ms = year_ms;
+        group_open(&g);
+        GROUP_UNTIL(&g, group_leader(&g) == 1);
+        for (sk_ns end = g.now + later; g.now <= end; group_run(&g, 50 * SK_MS)) ask_node(&g, 1, "SET other v");
+        ask_node(&g, 1, "SET short v PX 30000");
+        for (int i = 0; i < 5; i++) ask_node(&g, 1, "GET other");
+        group_run(&g, 50 * SK_MS);
+        stop_all(&g);
+        g.now += 60 * SK_S;
+        g.post = NULL;
+        start_all(&g);
+        assert_string_equal(ask_node(&g, 1, "GET short"), "$-1\r\n");
+        group_close(&g);
+    }
+}
+
 static void O07_a_small_step_before_the_election_ends_nothing_early(void **state)
 {
     for (int64_t step_ms = 100; step_ms < 1200; step_ms += 200) {
@@ -384,6 +413,7 @@ int main(void)
         cmocka_unit_test(O06_a_node_that_has_just_started_learns_the_time),
         cmocka_unit_test(O06_a_later_leader_is_right),
         cmocka_unit_test(O07_an_outage_of_all_nodes_counts),
+        cmocka_unit_test(O07_an_outage_counts_soon_after_the_first_deadline),
         cmocka_unit_test(O07_a_small_step_before_the_election_ends_nothing_early),
         cmocka_unit_test(O07_one_wrong_clock_ends_nothing),
         cmocka_unit_test(O07_clocks_that_are_set_late_end_nothing_early),

@@ -254,8 +254,8 @@ void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now)
 {
     sk_ns *told = told_at(clock, peer->id);
     if (!now && *told && clock->env->now < *told + tell_pause) return;
-    *told = clock->env->now;
     if (clock->id != SK_SPACE_SYSTEM && !counts(clock)) return; // the system space's frames carry the wall time
+    *told = clock->env->now;
     uint8_t bytes[5 * SK_VARINT_SIZE_MAX];
     uint8_t *at = sk_put_varint(bytes, sk_wall_own_ms(clock->members));
     at = sk_put_varint(at, clock->members->wall.sets);
