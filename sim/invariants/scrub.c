@@ -33,7 +33,9 @@ void sim_scrub_check(const sim_computer *computer)
 {
     sim_world *world = computer->world;
     const sk_scrub *scrub = &computer->node->scrub;
-    if (scrub->counts.different)
+    // Nothing but a backup gives the protocols a reason to repair.
+    bool put_back = world->faults[SIM_FAULT_OPERATOR_BACKUP] || world->faults[SIM_FAULT_RESTORE];
+    if (scrub->counts.different || (scrub->counts.repairing && !put_back))
         sim_world_fail(world, SIM_VERDICT_WRONG, "the scrub of node %" PRIu32 " finds that replicas differ",
                        computer->id);
     if (scrub->counts.damaged && computer->rotted_boot != computer->boots && !computer->amnesia)

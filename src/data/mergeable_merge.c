@@ -10,6 +10,7 @@ typedef struct merge {
     const sk_piece *piece;
     sk_head *head;
     sk_seen ours, theirs;
+    bool yields; // their state of the key replaces ours
 } merge;
 
 static void merge_member(const merge *m, sk_slice member, const sk_dots *theirs)
@@ -18,6 +19,7 @@ static void merge_member(const merge *m, sk_slice member, const sk_dots *theirs)
     sk_dots before = {0};
     sk_member_load(state, &state->name, m->piece->key, member, &state->dots);
     sk_dots_copy(&before, &state->dots);
+    if (m->yields) sk_dots_clear(&state->dots);
     sk_dots_merge(&state->dots, m->ours, theirs, m->theirs);
     sk_member_store(state, m->head, m->piece->key, member, &before, &state->dots);
     sk_dots_deinit(&before);
@@ -29,6 +31,7 @@ static void merge_field(const merge *m, sk_slice field, const sk_scalar *theirs)
     bool was = sk_field_load(state, &state->name, m->piece->key, field, &state->scalar);
     bool was_live = sk_scalar_live(&state->scalar);
     uint64_t hash = sk_field_hash(state, m->piece->key, field, &state->scalar);
+    if (m->yields) sk_scalar_clear(&state->scalar);
     sk_scalar_merge(&state->scalar, m->ours, theirs, m->theirs);
     sk_field_store(state, m->head, m->piece->key, field, hash, was, was_live, &state->scalar);
 }
@@ -123,6 +126,25 @@ static void follow_stamps(sk_mergeable *state, const sk_register *reg, uint64_t 
     }
 }
 
+// Whether one side's state of a key stands as it is: it has settled the mark of a life that changed the key, the other
+// side has not, and it has seen everything else that the other has. `known` is within its V.
+//
+// The mark also covers changes that only the other side has, from a backup that was put back after the life was closed.
+// Suppose such a change replaced v by w. A merge would drop both: w seems removed on one side, and v is removed on the
+// other. Without such changes a merge gives the same result.
+static bool prevails(sk_seen one, const sk_vector *known, sk_seen other)
+{
+    bool marked = false;
+    if (!one.base || !other.base) return false;
+    for (size_t i = 0; i < other.context->vector.count; i++) {
+        sk_dot change = other.context->vector.list[i];
+        if (!sk_vector_has(&one.context->vector, change) && !sk_vector_has(one.base, change)) return false;
+        marked |= sk_vector_get(one.base, change.actor) == SK_RETIRED &&
+                  sk_vector_get(other.base, change.actor) != SK_RETIRED;
+    }
+    return marked && sk_vector_covers(known, other.base);
+}
+
 void sk_piece_merge(sk_mergeable *state, const sk_vector *base, sk_dot dot, uint64_t wall_ms)
 {
     sk_piece *piece = &state->piece;
@@ -133,8 +155,13 @@ void sk_piece_merge(sk_mergeable *state, const sk_vector *base, sk_dot dot, uint
                .head = head,
                .ours = {&head->context, &state->base},
                .theirs = {&piece->context, base}};
+    if (prevails(m.ours, &state->seen, m.theirs)) return;
+    m.yields = prevails(m.theirs, base, m.ours);
+    if (m.yields) m.ours = (sk_seen){0};
     bool full = piece->flags & SK_PIECE_FULL;
     if (!full || (piece->flags & SK_PIECE_FIRST)) {
+        if (m.yields) sk_scalar_clear(&head->scalar);
+        if (m.yields) sk_register_clear(&head->expiry);
         follow_stamps(state, &piece->scalar.reg, wall_ms);
         follow_stamps(state, &piece->expiry, wall_ms);
         sk_scalar_merge(&head->scalar, m.ours, &piece->scalar, m.theirs);

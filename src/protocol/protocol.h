@@ -335,7 +335,7 @@ typedef struct sk_peer_status {
     sk_ns heard;      // when it was last heard of; 0: never
     bool linked;
     uint64_t boot;      // its life, as last heard of (leader only); 0: not known
-    bool recovering;    // it has lost records and is not counted (leader only)
+    bool recovering;    // leader: it has lost records and is not counted. Mergeable: a difference may be repaired yet
     sk_mark seat;       // the holder of its seat, by our log; 0: none, or the protocol has no seats
     uint32_t times;     // how many directories held the seat before
     bool vacant;        // our log has seats, and gives its seat to no directory

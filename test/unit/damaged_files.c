@@ -6,6 +6,7 @@
 // SKEIN_LONG=1 harms every file in every way, else a third of the ways are tried.
 #include <stdlib.h>
 
+#include "redis/mergespace/data.h"
 #include "test/support/group.h"
 
 enum { KEYS = 40, CUTS = 5 };
@@ -380,6 +381,41 @@ static void a_damaged_file_is_a_trouble_until_it_is_replaced(void **state)
     group_close(&g);
 }
 
+static sk_scrub_counts scrub(group *g, sk_node_id id, connection *c)
+{
+    const sk_scrub *scrub = &g->nodes[id].w.node->scrub;
+    sure(g, id, c, "SCRUB START");
+    GROUP_UNTIL(g, scrub->phase == SK_SCRUB_IDLE);
+    return sk_scrub_latest(scrub);
+}
+
+static void mergeable_replicas_differ_once_their_repairs_have_failed(void **state)
+{
+    group g;
+    connection c;
+    group_prepare(&g, 2);
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g));
+    group_connect(&g, 1, &c);
+    sure(&g, 1, &c, "SPACE CREATE v PREFIX v/ PROTOCOL causal");
+    sure(&g, 1, &c, "SET v/k 1");
+    group_run(&g, SK_S);
+    sk_mergeable *damaged = &sk_mergespace_of(g.nodes[2].w.node->spaces.list[2]->machine)->state;
+    damaged->content++;
+    sure(&g, 1, &c, "SET v/k 2");
+    group_run(&g, SK_S);
+    sk_scrub_counts pass = scrub(&g, 1, &c);
+    assert_true(pass.different == 0 && pass.not_compared == 1 && pass.repairing == 1);
+    assert_null(strstr(group_ask(&g, 1, &c, "INFO"), "replicas_differ"));
+    group_run(&g, 80 * SK_S);
+    pass = scrub(&g, 1, &c);
+    assert_true(pass.different == 1 && pass.not_compared == 0);
+    assert_non_null(strstr(group_ask(&g, 1, &c, "INFO"), "replicas_differ"));
+    damaged->content--;
+    group_disconnect(&g, 1, &c);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -390,6 +426,7 @@ int main(void)
         cmocka_unit_test(O20_an_older_list_of_spaces_is_put_back),
         cmocka_unit_test(O13_a_node_writes_again_after_its_disk_has_failed),
         cmocka_unit_test(a_damaged_file_is_a_trouble_until_it_is_replaced),
+        cmocka_unit_test(mergeable_replicas_differ_once_their_repairs_have_failed),
     };
     return cmocka_run_group_tests_name("damaged_files", tests, NULL, NULL);
 }

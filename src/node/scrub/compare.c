@@ -48,6 +48,12 @@ static sk_stamped_digest digest_at_checkpoint(const sk_space *space, uint64_t fr
     return (sk_stamped_digest){stamp_at(space, space->checkpoint, space->checkpoint_epoch), space->checkpoint_digest};
 }
 
+static sk_stamped_digest second_digest(const sk_space *space, sk_node_id peer, uint64_t from)
+{
+    if (!space->protocol->mergeable) return digest_at_checkpoint(space, from);
+    return space->protocol->peer_status(space->replica, peer).recovering ? (sk_stamped_digest){0} : digest_now(space);
+}
+
 void sk_comparison_begin(sk_comparison *comparison, const sk_space *space)
 {
     *comparison = (sk_comparison){.from = space->applied};
@@ -86,7 +92,7 @@ bool sk_comparison_ask(sk_comparison *comparison, sk_space *space)
 
 void sk_comparison_answer(const sk_space *space, sk_node_id to)
 {
-    const sk_stamped_digest ours[] = {digest_now(space), digest_at_checkpoint(space, 0)};
+    const sk_stamped_digest ours[] = {digest_now(space), second_digest(space, to, 0)};
     uint8_t bytes[4 * 8], *at = bytes;
     for (size_t i = 0; i < 2; i++) at = sk_put_u64(sk_put_u64(at, ours[i].stamp), ours[i].digest);
     sk_peer_queue(space->members, to, SK_FRAME_DIGEST, space->id, sk_slice_make(bytes, sizeof bytes), false);
@@ -97,7 +103,7 @@ void sk_comparison_hear(sk_comparison *comparison, const sk_space *space, sk_nod
     sk_compared_peer *peer = comparison->peers, *end = peer + comparison->count;
     while (peer < end && peer->id != from) peer++;
     if (peer == end) return;
-    const sk_stamped_digest ours[] = {digest_now(space), digest_at_checkpoint(space, comparison->from)};
+    const sk_stamped_digest ours[] = {digest_now(space), second_digest(space, from, comparison->from)};
     sk_reader reader = sk_reader_make(answer);
     for (size_t i = 0; i < 2 && !peer->compared; i++) {
         peer->theirs.stamp = sk_read_u64(&reader);
@@ -106,6 +112,10 @@ void sk_comparison_hear(sk_comparison *comparison, const sk_space *space, sk_nod
         peer->compared = peer->theirs.stamp == ours[i].stamp;
         peer->equal = peer->theirs.digest == ours[i].digest;
         comparison->moving |= !peer->compared;
+        if (i == 0 && space->protocol->mergeable && peer->compared && !peer->equal) {
+            peer->compared = false;
+            peer->repairing = true;
+        }
     }
 }
 

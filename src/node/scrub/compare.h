@@ -5,7 +5,11 @@
 // in an ordered space a checkpoint entry makes every replica note its digest at one position. A peer that shows no
 // matching stamp in time counts as not compared.
 //
-//   DIGEST frame   empty: a question. Else stamp u64 and digest u64, of now and then of the last checkpoint
+// Mergeable replicas with one stamp can differ after a backup was put back, and their protocol repairs that. So a
+// difference counts only if both say that their repairs have not helped. Until then they count as not compared.
+//
+//   DIGEST frame   empty: a question. Else stamp u64 and digest u64, of now and then of the last checkpoint.
+//                  A mergeable space has no checkpoints: it gives the first pair again if its repairs have not helped
 #ifndef SK_NODE_SCRUB_COMPARE_H
 #define SK_NODE_SCRUB_COMPARE_H
 
@@ -19,6 +23,7 @@ typedef struct sk_stamped_digest {
 typedef struct sk_compared_peer {
     sk_node_id id;
     bool compared, equal;
+    bool repairing; // it was seen to differ while repairs were left
     sk_stamped_digest theirs;
 } sk_compared_peer;
 

@@ -135,6 +135,7 @@ static void judge_digests(sk_scrub *scrub, const sk_space *space)
     for (size_t i = 0; i < scrub->comparison.count; i++) {
         const sk_compared_peer *peer = &scrub->comparison.peers[i];
         scrub->counts.not_compared += !peer->compared;
+        scrub->counts.repairing += peer->repairing;
         scrub->counts.equal += peer->compared && peer->equal;
         if (!peer->compared || peer->equal) continue;
         scrub->counts.different++;
@@ -252,5 +253,6 @@ sk_scrub_counts sk_scrub_latest(const sk_scrub *scrub)
                              .unreadable = now->unreadable - before->unreadable,
                              .equal = now->equal - before->equal,
                              .different = now->different - before->different,
-                             .not_compared = now->not_compared - before->not_compared};
+                             .not_compared = now->not_compared - before->not_compared,
+                             .repairing = now->repairing - before->repairing};
 }

@@ -18,6 +18,7 @@ typedef struct sk_scrub_counts {
     uint64_t passes, bytes;
     uint64_t damaged, unreadable;            // files
     uint64_t equal, different, not_compared; // replicas: one for each space and peer
+    uint64_t repairing;                      // mergeable replicas that differed while their protocol had repairs left
 } sk_scrub_counts;
 
 enum sk_scrub_phase { SK_SCRUB_IDLE, SK_SCRUB_LOG, SK_SCRUB_SNAPSHOTS, SK_SCRUB_DIGESTS, SK_SCRUB_OUTVOTED };

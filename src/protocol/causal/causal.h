@@ -20,7 +20,7 @@
 //      while the space is *loading* and answers nothing. (sync.c: on_done)
 //   6. A report carries V, a digest and the wall time. It is sent when a link comes up, when a peer starts a new life,
 //      and shortly after V changes, so even the loss of the last batch is noticed. It is repeated with back-off until
-//      the peer reports the same V. An idle space sends nothing. (report.c)
+//      the peer reports the same V, and the same digest while repairs are left. An idle space sends nothing. (report.c)
 //   7. Every start begins a new life, numbered by time, so new changes are never mistaken for old ones (V04). If a peer
 //      knows more of our current life than we do, we have lost data and begin another. (report.c: restart_life)
 //   8. What all members have reported is settled into B. Once no member can hold more of a node's earlier lives than
@@ -33,7 +33,8 @@
 //      the mark by a state transfer. Later batches depend on it. (sync.c: retire_removed)
 //
 // V, including retired lives, depends only on what was logged, so equal vectors mean equal states, also after
-// recovery. Vectors have entries only for present and former members (V05). Members are trusted to relay
+// recovery. The exception is a backup with more of a life than its closing saw: the digests show that, and full
+// transfers repair it. Vectors have entries only for present and former members (V05). Members are trusted to relay
 // each other's changes. Code shared with crdt is in merger/merger.h.
 //
 // Invariants (sk_causal_check): those of the merger; the log starts right after `floor` <= V; held, logged and staged

@@ -90,8 +90,16 @@ void sk_causal_on_report(sk_causal_replica *causal, sk_causal_peer *peer, const 
     restart_life(causal, peer);
     if (!causal->core.loading) sk_causal_settle(causal);
     sk_merger_compare(&causal->core, &peer->core, peer->core.exact && is_exact(causal));
+    if (sk_merger_is_repairing(&causal->core, &peer->core)) sk_causal_watch(causal);
     if (is_exact(causal)) sk_causal_retire_removed(causal);
     sk_causal_catch_up(causal);
+}
+
+static bool is_satisfied(const sk_causal_replica *causal, const sk_merger_peer *peer)
+{
+    if (!peer->linked) return true;
+    return peer->exact && peer->version == causal->core.version && !sk_merger_is_repairing(&causal->core, peer) &&
+           sk_vector_compare(&peer->told, sk_causal_seen(causal)) == SK_ORDER_EQUAL;
 }
 
 static void report_again(sk_causal_replica *causal)
@@ -99,9 +107,7 @@ static void report_again(sk_causal_replica *causal)
     bool any = false;
     for (size_t i = 0; i < causal->core.peer_count; i++) {
         sk_causal_peer *peer = &causal->peers[i];
-        if (!peer->core.linked || (peer->core.exact && peer->core.version == causal->core.version &&
-                                   sk_vector_compare(&peer->core.told, sk_causal_seen(causal)) == SK_ORDER_EQUAL))
-            continue;
+        if (is_satisfied(causal, &peer->core)) continue;
         sk_causal_report_to(causal, peer, true);
         any = true;
     }

@@ -9,7 +9,7 @@ static const sk_ns retry_pause = 200 * SK_MS; // after an answer that brought no
 
 static void forget_ask(sk_causal_replica *causal)
 {
-    causal->core.ask = (sk_merger_ask){0};
+    sk_merger_abandon_ask(&causal->core);
     if (causal->core.loading) return;
     sk_causal_entries_clear(&causal->staged);
     causal->staged_bytes = 0;
@@ -188,6 +188,7 @@ void sk_causal_on_done(sk_causal_replica *causal, sk_causal_peer *peer, const sk
         forget_ask(causal);
         return;
     }
+    sk_merger_got_state(&causal->core);
     causal->join_full = message->flag;
     sk_vector_copy(&causal->join_seen, &message->seen);
     sk_vector_copy(&causal->join_base, &message->base);

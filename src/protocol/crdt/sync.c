@@ -68,6 +68,7 @@ void sk_crdt_on_done(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_
         forget_ask(crdt);
         return;
     }
+    sk_merger_got_state(&crdt->core);
     crdt->core.ask = (sk_merger_ask){0};
     peer->fetched |= peer->fetching;
     peer->owed &= !peer->fetched;

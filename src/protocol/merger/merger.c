@@ -304,6 +304,7 @@ sk_peer_status sk_merger_peer_status(const sk_merger *merger, sk_node_id id)
     return (sk_peer_status){.matched = sk_vector_get(&peer->told, sk_merger_self(merger)),
                             .round_trip = peer->round_trip,
                             .heard = peer->heard,
+                            .recovering = peer->repairs < SK_MERGER_REPAIRS,
                             .has_ours = has_ours(merger, peer),
                             .linked = peer->linked};
 }

@@ -30,6 +30,9 @@
 enum {
     SK_MERGER_PART_SIZE = 64 * 1024, // target size of a part; a single larger item is sent whole
     SK_MERGER_PARTS_MAX = 4,         // unacknowledged parts of one answer
+    // A difference that outlasts this many repairs on both sides is damage. One is not enough: a third node's state, or
+    // settling, may come between one side's repair and the other's.
+    SK_MERGER_REPAIRS = 2,
 };
 
 // The delay between a change and its report. Peers' changes are durable at their source, and nobody relies on our copy
@@ -46,6 +49,7 @@ typedef struct sk_merger_peer {
     uint64_t times;    // how many directories held its seat before
     bool needs_repair; // its digest differs: ask it for everything
     sk_ns repaired_at; // when it was last asked for everything
+    uint8_t repairs;   // completed since its digest was last seen to equal ours, up to SK_MERGER_REPAIRS
     uint64_t version;  // of the membership, by its last report
     uint64_t digest;   // of that report
     bool exact;        // the digest belongs to `told`, and the version is on its disk
@@ -224,6 +228,7 @@ bool sk_merger_may_repair(const sk_merger *merger, const sk_merger_peer *peer); 
 bool sk_merger_is_ahead(const sk_merger *merger, const sk_merger_peer *peer); // it has seen something that we have not
 void sk_merger_ask_peer(sk_merger *merger, sk_merger_peer *peer, uint8_t kind, bool everything); // kind: of the message
 void sk_merger_abandon_ask(sk_merger *merger); // an unfinished repair may be tried again without the pause
+void sk_merger_got_state(sk_merger *merger);   // all of the answer's chunks have come: a repair is finished
 // Whether this is the next part of the answer that we wait for. Anything else is ignored.
 bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message);
 // Returns true if a postponed catch-up request should be sent now.
@@ -269,6 +274,7 @@ uint64_t sk_merger_outlived(sk_merger *merger, const sk_merger_peer *peer);
 void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, bool exact);
 // Whether the peer's last report had our V, but other data.
 bool sk_merger_differs(const sk_merger *merger, const sk_merger_peer *peer);
+bool sk_merger_is_repairing(const sk_merger *merger, const sk_merger_peer *peer); // it differs, and repairs are left
 // Raises the base to what all members have seen. The protocol decides when that is safe.
 void sk_merger_settle(sk_merger *merger);
 

@@ -65,19 +65,48 @@ bool sk_merger_differs(const sk_merger *merger, const sk_merger_peer *peer)
            peer->digest != merger->machine->ops->digest(merger->machine);
 }
 
+bool sk_merger_is_repairing(const sk_merger *merger, const sk_merger_peer *peer)
+{
+    return peer->repairs < SK_MERGER_REPAIRS && sk_merger_differs(merger, peer);
+}
+
 void sk_merger_compare(sk_merger *merger, sk_merger_peer *peer, bool exact)
 {
-    if (!exact || !sk_merger_differs(merger, peer)) return;
+    if (!exact || sk_vector_compare(&peer->told, sk_merger_seen(merger)) != SK_ORDER_EQUAL) return;
+    if (!sk_merger_differs(merger, peer)) {
+        peer->repairs = 0;
+        return;
+    }
     merger->counts.mismatches++;
     peer->needs_repair = true;
+}
+
+// A mark does not say how many changes that life had, and a member that runs from a backup may count more than those
+// who have the mark ever saw. So a life that some have retired is settled no further until all have.
+static void drop_half_retired(const sk_merger *merger, sk_vector *stable)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < stable->count; i++) {
+        sk_dot life = stable->list[i];
+        bool retired = sk_vector_get(sk_merger_seen(merger), life.actor) == SK_RETIRED;
+        for (size_t k = 0; k < merger->peer_count; k++)
+            retired |= sk_vector_get(&merger->peers[k]->told, life.actor) == SK_RETIRED;
+        if (!retired || life.counter == SK_RETIRED) stable->list[kept++] = life;
+    }
+    stable->count = kept;
 }
 
 void sk_merger_settle(sk_merger *merger)
 {
     if (!sk_merger_members_agree(merger)) return;
+    // A settled change that only one side has would count as removed, so let the repair spread it first.
+    for (size_t i = 0; i < merger->peer_count; i++) {
+        if (sk_merger_is_repairing(merger, merger->peers[i])) return;
+    }
     sk_vector stable = {0};
     sk_vector_copy(&stable, sk_merger_seen(merger));
     for (size_t i = 0; i < merger->peer_count; i++) sk_vector_meet(&stable, &merger->peers[i]->told);
+    drop_half_retired(merger, &stable);
     if (!sk_vector_covers(merger->ops->base(merger->machine), &stable)) merger->ops->settle(merger->machine, &stable);
     sk_vector_deinit(&stable);
 }

@@ -44,6 +44,12 @@ void sk_merger_abandon_ask(sk_merger *merger)
     merger->ask = (sk_merger_ask){0};
 }
 
+void sk_merger_got_state(sk_merger *merger)
+{
+    if (merger->ask.repair && merger->ask.peer->repairs < SK_MERGER_REPAIRS) merger->ask.peer->repairs++;
+    merger->ask.repair = false;
+}
+
 bool sk_merger_is_asked(sk_merger *merger, const sk_merger_peer *peer, const sk_merger_message *message)
 {
     bool asked =
