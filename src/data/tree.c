@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "data/tree_node.h"
+#include "data/tree_sweep.h"
 
 void sk_tree_init(sk_tree *tree, sk_tree_garbage *garbage)
 {
@@ -228,6 +229,16 @@ static sk_slice save(sk_slice slice, const sk_leaf *leaf, uint8_t *room, size_t 
     return sk_slice_make(room, slice.size);
 }
 
+// A value in the leaf, on a path that nobody shares, gets other bytes of the same size. False: that is not the case.
+static bool overwrite_alike(const sk_tree_place *place, const sk_value *value)
+{
+    for (uint32_t i = 0; i < place->depth; i++) {
+        if (place->node[i]->references > 1) return false;
+    }
+    sk_leaf *leaf = sk_leaf_of(place->node[place->depth - 1]);
+    return sk_cell_change_value((uint8_t *)leaf + sk_leaf_slots(leaf)[place->at[place->depth - 1]], value);
+}
+
 bool sk_tree_put(sk_tree *tree, sk_slice key, sk_value value)
 {
     sk_tree_place place;
@@ -240,6 +251,7 @@ bool sk_tree_put_at(sk_tree *tree, const sk_tree_place *place, sk_slice key, sk_
 {
     SK_ASSERT(key.size <= SK_TREE_KEY_MAX);
     SK_ASSERT((place->depth == 0) == (tree->root == NULL) && (!place->depth || place->node[0] == tree->root));
+    if (place->found && overwrite_alike(place, &value)) return false;
     sk_path path = *place;
     if (!tree->root) {
         tree->root = &sk_leaf_open(0)->node;
@@ -296,23 +308,57 @@ bool sk_tree_remove(sk_tree *tree, sk_slice key)
     return true;
 }
 
+// Takes the entry out of the leaf of an owned path. `leaving` may be NULL.
+static void cut(sk_tree *tree, const sk_path *path, sk_tree_leaving *leaving, void *context)
+{
+    uint32_t level = path->depth - 1;
+    sk_leaf *leaf = sk_leaf_of(path->node[level]);
+    sk_entry entry;
+    sk_cell_read(sk_leaf_cell(leaf, path->at[level]), &entry);
+    if (leaving) leaving(context, entry.key, &entry.value);
+    tree->count--;
+    tree->bytes -= entry.key.size + entry.value.bytes.size;
+    change_entries(path, -1);
+    sk_leaf_cut(leaf, path->at[level]);
+    sk_entry_release(&entry);
+}
+
+static void repair(sk_tree *tree, sk_path *path)
+{
+    uint32_t level = path->depth - 1;
+    sk_leaf *leaf = sk_leaf_shrink(sk_leaf_of(path->node[level]));
+    set_node(tree, path, level, &leaf->node);
+    if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_rebalance(tree, path, level);
+}
+
 void sk_tree_remove_at(sk_tree *tree, const sk_tree_place *place)
 {
     SK_ASSERT(place->found && place->node[0] == tree->root);
     sk_path path = *place;
-    uint32_t level = path.depth - 1;
     sk_tree_own(tree, &path);
-    sk_leaf *leaf = sk_leaf_of(path.node[level]);
-    sk_entry entry;
-    sk_cell_read(sk_leaf_cell(leaf, path.at[level]), &entry);
-    tree->count--;
-    tree->bytes -= entry.key.size + entry.value.bytes.size;
-    change_entries(&path, -1);
-    sk_leaf_cut(leaf, path.at[level]);
-    sk_entry_release(&entry);
-    leaf = sk_leaf_shrink(leaf);
-    set_node(tree, &path, level, &leaf->node);
-    if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_rebalance(tree, &path, level);
+    cut(tree, &path, NULL, NULL);
+    repair(tree, &path);
+}
+
+// After a cut: moves the path to the key, if its leaf has that. Mostly it is there already.
+static bool find_near(sk_path *path, sk_slice key)
+{
+    const sk_leaf *leaf = sk_leaf_of(path->node[path->depth - 1]);
+    uint32_t *at = &path->at[path->depth - 1];
+    if (*at < leaf->node.count && !sk_key_order(sk_cell_key(sk_leaf_cell(leaf, *at)), key)) return true;
+    return sk_leaf_find(leaf, key, at);
+}
+
+void sk_tree_sweep(sk_tree *tree, const sk_slice *keys, size_t count, sk_tree_leaving *leaving, void *context)
+{
+    for (size_t i = 0; i < count && tree->root;) {
+        sk_path path;
+        if (!find(tree, keys[i++], &path)) continue;
+        sk_tree_own(tree, &path);
+        cut(tree, &path, leaving, context);
+        for (; i < count && find_near(&path, keys[i]); i++) cut(tree, &path, leaving, context);
+        repair(tree, &path);
+    }
 }
 
 // Child `at` of an owned parent, itself owned.

@@ -9,6 +9,7 @@
 #include "data/tree_node.h"
 
 enum { HAS_META = 0x80, KEY_IN_BLOB = 0x40, VALUE_IN_BLOB = 0x20, HAS_TAG_BYTE = 0x10, TAG_MASK = 0x0f };
+_Static_assert(SK_CELL_KEY_MOVED == (KEY_IN_BLOB | HAS_TAG_BYTE), "sk_cell_key reads the other cells");
 
 static inline size_t size_width(size_t size)
 {
@@ -104,13 +105,26 @@ size_t sk_cell_read(const uint8_t *cell, sk_entry *entry)
     return (size_t)(end - cell);
 }
 
+size_t sk_cell_extent(const uint8_t *cell)
+{
+    sk_slice key;
+    sk_blob *key_blob;
+    sk_value value;
+    return (size_t)(read_cell(cell, &key, &key_blob, &value) - cell);
+}
+
+uint16_t sk_cell_blobs(const uint8_t *cell)
+{
+    return (uint16_t)(!!(*cell & KEY_IN_BLOB) + !!(*cell & VALUE_IN_BLOB));
+}
+
 void sk_cell_get(const uint8_t *cell, sk_slice *key, sk_value *value)
 {
     sk_blob *key_blob;
     read_cell(cell, key, &key_blob, value);
 }
 
-sk_slice sk_cell_key(const uint8_t *cell)
+sk_slice sk_cell_any_key(const uint8_t *cell)
 {
     uint8_t flags = *cell++;
     if (flags & HAS_TAG_BYTE) cell++;
@@ -131,6 +145,18 @@ bool sk_cell_change_meta(uint8_t *cell, uint64_t meta)
     at = read_bytes(at, cell[0] & KEY_IN_BLOB, &key, &blob);
     memcpy(cell + (at - cell), &meta, 8);
     return true;
+}
+
+bool sk_cell_change_value(uint8_t *cell, const sk_value *value)
+{
+    sk_slice key;
+    sk_blob *key_blob;
+    sk_value old;
+    read_cell(cell, &key, &key_blob, &old);
+    if (old.shared || value->shared || old.tag != value->tag || old.bytes.size != value->bytes.size) return false;
+    if (!old.meta != !value->meta) return false;
+    if (old.bytes.size) memmove(cell + (old.bytes.data - cell), value->bytes.data, old.bytes.size);
+    return old.meta == value->meta || sk_cell_change_meta(cell, value->meta);
 }
 
 void sk_entry_prepare(sk_entry *entry)

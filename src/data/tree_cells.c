@@ -16,9 +16,8 @@ void sk_cells_add(sk_cells *cells, const uint8_t *cell, size_t size)
 void sk_cells_add_leaf(sk_cells *cells, const sk_leaf *leaf, uint32_t from, uint32_t to)
 {
     for (uint32_t i = from; i < to; i++) {
-        sk_entry entry;
         const uint8_t *cell = sk_leaf_cell(leaf, i);
-        sk_cells_add(cells, cell, sk_cell_read(cell, &entry));
+        sk_cells_add(cells, cell, sk_cell_extent(cell));
     }
 }
 
@@ -53,12 +52,10 @@ sk_leaf *sk_cells_build(const sk_cells *cells, uint32_t from, uint32_t to)
     leaf->node.prefix = (uint8_t)prefix;
     uint16_t *slot = sk_leaf_slots(leaf);
     for (uint32_t i = from; i < to; i++) {
-        sk_entry entry;
-        sk_cell_read(cells->cell[i], &entry);
         leaf->heap = (uint16_t)(leaf->heap - cells->size[i]);
         slot[i - from] = leaf->heap;
-        leaf->hint[i - from] = sk_hint_of(entry.key, prefix);
-        leaf->blobs = (uint16_t)(leaf->blobs + (entry.key_blob != NULL) + (entry.value_blob != NULL));
+        leaf->hint[i - from] = sk_hint_of(sk_cell_key(cells->cell[i]), prefix);
+        leaf->blobs = (uint16_t)(leaf->blobs + sk_cell_blobs(cells->cell[i]));
         memcpy((uint8_t *)leaf + leaf->heap, cells->cell[i], cells->size[i]);
     }
 #ifdef SK_VERIFY

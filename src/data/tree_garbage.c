@@ -4,12 +4,6 @@
 #include "base/assert.h"
 #include "data/tree_node.h"
 
-void sk_node_retain(sk_tree_node *node)
-{
-    SK_ASSERT(node->references > 0 && node->references < UINT32_MAX);
-    node->references++;
-}
-
 void sk_node_release(sk_tree_garbage *garbage, sk_tree_node *node)
 {
     SK_ASSERT(node->references > 0);
@@ -32,8 +26,9 @@ bool sk_tree_collect(sk_tree_garbage *garbage, size_t budget)
         }
         sk_inner *inner = sk_inner_of(node);
         for (uint32_t i = 0; i < node->count; i++) {
-            sk_separator_release(&inner->separator[i]);
-            sk_node_release(garbage, inner->child[i]);
+            if (inner->separator[i].size == SK_SEPARATOR_IN_BLOB) sk_separator_release(&inner->separator[i]);
+            if (inner->child[i]->references > 1) inner->child[i]->references--; // as after most forks
+            else sk_node_release(garbage, inner->child[i]);
         }
         sk_inner_free(inner);
     }

@@ -8,11 +8,3 @@ size_t sk_common_prefix(sk_slice a, sk_slice b)
     while (common < most && a.data[common] == b.data[common]) common++;
     return common;
 }
-
-int sk_prefix_order(sk_slice key, sk_slice known, size_t prefix)
-{
-    size_t both = key.size < prefix ? key.size : prefix;
-    int order = both ? memcmp(key.data, known.data, both) : 0;
-    if (order == 0) return key.size < prefix ? -1 : 0;
-    return order < 0 ? -1 : 1;
-}

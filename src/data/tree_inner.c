@@ -36,12 +36,6 @@ void sk_separator_release(sk_separator *separator)
     *separator = (sk_separator){0};
 }
 
-sk_slice sk_separator_slice(const sk_separator *separator)
-{
-    if (separator->size == SK_SEPARATOR_IN_BLOB) return sk_blob_slice(sk_separator_blob(separator));
-    return sk_slice_make(separator->bytes, separator->size);
-}
-
 uint64_t sk_node_entries(const sk_tree_node *node)
 {
     if (node->level == 0) return node->count;
@@ -71,8 +65,7 @@ sk_inner *sk_inner_copy(const sk_inner *inner)
     memcpy(copy->separator, inner->separator, count * sizeof inner->separator[0]);
     for (uint32_t i = 0; i < count; i++) {
         sk_node_retain(copy->child[i]);
-        sk_blob *blob = sk_separator_blob(&copy->separator[i]);
-        if (blob) sk_blob_retain(blob);
+        if (copy->separator[i].size == SK_SEPARATOR_IN_BLOB) sk_blob_retain(sk_separator_blob(&copy->separator[i]));
     }
     return copy;
 }
@@ -94,12 +87,10 @@ uint32_t sk_inner_find(const sk_inner *inner, sk_slice key)
     uint32_t wanted = sk_hint_of(key, prefix);
     uint32_t low = 1 + sk_hints_below(inner->hint + 1, count - 1, wanted);
     uint32_t high = low;
-    if (low < count && inner->hint[low] == wanted) {
-        high = wanted == UINT32_MAX ? count : low + sk_hints_below(inner->hint + low, count - low, wanted + 1);
-    }
+    if (low < count && inner->hint[low] == wanted) high = sk_hints_end(inner->hint, count, low);
     while (low < high) { // the first separator above the key, among those with an equal hint
         uint32_t middle = (low + high) / 2;
-        if (sk_slice_compare(sk_separator_slice(&inner->separator[middle]), key) <= 0) {
+        if (sk_key_order(sk_separator_slice(&inner->separator[middle]), key) <= 0) {
             low = middle + 1;
         } else {
             high = middle;

@@ -62,7 +62,7 @@ static bool find_among(const sk_leaf *leaf, sk_slice key, uint32_t low, uint32_t
 {
     while (low < high) {
         uint32_t middle = (low + high) / 2;
-        int order = sk_slice_compare(sk_cell_key(sk_leaf_cell(leaf, middle)), key);
+        int order = sk_key_order(sk_cell_key(sk_leaf_cell(leaf, middle)), key);
         if (order == 0) {
             *index = middle;
             return true;
@@ -87,8 +87,7 @@ bool sk_leaf_find(const sk_leaf *leaf, sk_slice key, uint32_t *index)
     uint32_t low = sk_hints_below(leaf->hint, count, wanted);
     *index = low;
     if (low < count && leaf->hint[low] == wanted) {
-        uint32_t high = wanted == UINT32_MAX ? count : low + sk_hints_below(leaf->hint + low, count - low, wanted + 1);
-        if (find_among(leaf, key, low, high, index)) return true;
+        if (find_among(leaf, key, low, sk_hints_end(leaf->hint, count, low), index)) return true;
     }
     // Not found. The index is right only if the key has the leaf's prefix, which a hit need not check.
     if (prefix == 0) return false;
@@ -124,9 +123,8 @@ static sk_leaf *move(sk_leaf *leaf, size_t bytes)
         for (uint32_t i = 0; i < leaf->node.count; i++) slot[i] = (uint16_t)(old_slot[i] + by);
     } else {
         for (uint32_t i = 0; i < leaf->node.count; i++) {
-            sk_entry entry;
             const uint8_t *cell = sk_leaf_cell(leaf, i);
-            size_t size = sk_cell_read(cell, &entry);
+            size_t size = sk_cell_extent(cell);
             new->heap = (uint16_t)(new->heap - size);
             slot[i] = new->heap;
             memcpy((uint8_t *)new + new->heap, cell, size);

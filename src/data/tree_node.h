@@ -21,6 +21,9 @@
 #ifndef SK_DATA_TREE_NODE_H
 #define SK_DATA_TREE_NODE_H
 
+#include <endian.h>
+
+#include "base/assert.h"
 #include "data/tree.h"
 
 enum {
@@ -117,15 +120,49 @@ static inline uint32_t sk_hints_below(const uint32_t *hint, uint32_t count, uint
     return (uint32_t)(low - hint) + (*low < wanted);
 }
 
+// The end of the hints that equal hint[first]. Usually that one is alone.
+static inline uint32_t sk_hints_end(const uint32_t *hint, uint32_t count, uint32_t first)
+{
+    if (first + 1 == count || hint[first + 1] != hint[first]) return first + 1;
+    return hint[first] == UINT32_MAX ? count : first + sk_hints_below(hint + first, count - first, hint[first] + 1);
+}
+
 size_t sk_common_prefix(sk_slice a, sk_slice b); // at most SK_PREFIX_MAX
 // Whether `key` may follow `last`: it is greater, or both are empty.
 static inline bool sk_key_follows(sk_slice last, sk_slice key)
 {
     return (last.size | key.size) == 0 || sk_slice_compare(last, key) < 0;
 }
-// `known` starts with the node's prefix. Returns 0 if `key` does too, else -1 or 1 as it sorts before or after the
-// node.
-int sk_prefix_order(sk_slice key, sk_slice known, size_t prefix);
+// The order of their first `size` bytes. Keys are short, and calling memcmp would cost more than comparing them.
+static inline int sk_bytes_order(const uint8_t *a, const uint8_t *b, size_t size)
+{
+    if (size > 64) return memcmp(a, b, size);
+    for (size_t i = 0; size < 8 && i < size; i++) {
+        if (a[i] != b[i]) return a[i] < b[i] ? -1 : 1;
+    }
+    for (size_t i = 0; size >= 8 && i < size; i += 8) {
+        uint64_t one, other;
+        if (i > size - 8) i = size - 8;
+        memcpy(&one, a + i, 8);
+        memcpy(&other, b + i, 8);
+        if (one != other) return be64toh(one) < be64toh(other) ? -1 : 1;
+    }
+    return 0;
+}
+
+static inline int sk_key_order(sk_slice a, sk_slice b) // as sk_slice_compare
+{
+    int order = sk_bytes_order(a.data, b.data, a.size < b.size ? a.size : b.size);
+    return order ? order : (a.size > b.size) - (a.size < b.size);
+}
+
+// `known` starts with the node's prefix. Returns 0 if `key` does too; negative if it sorts before the node, else
+// positive.
+static inline int sk_prefix_order(sk_slice key, sk_slice known, size_t prefix)
+{
+    int order = sk_bytes_order(key.data, known.data, key.size < prefix ? key.size : prefix);
+    return order ? order : -(key.size < prefix);
+}
 
 // ---- tree_blob.c ----
 sk_blob *sk_blob_make(sk_slice bytes); // one reference, the caller's
@@ -160,8 +197,19 @@ void sk_cell_write(uint8_t *cell,
                    const sk_entry *entry);                 // sk_cell_size bytes; takes over the blobs' references
 size_t sk_cell_read(const uint8_t *cell, sk_entry *entry); // the cell's size; borrowed
 void sk_cell_get(const uint8_t *cell, sk_slice *key, sk_value *value);
-sk_slice sk_cell_key(const uint8_t *cell);
-bool sk_cell_change_meta(uint8_t *cell, uint64_t meta); // in place; false: the cell's size would change
+size_t sk_cell_extent(const uint8_t *cell); // its size
+uint16_t sk_cell_blobs(const uint8_t *cell);
+sk_slice sk_cell_any_key(const uint8_t *cell);
+
+enum { SK_CELL_KEY_MOVED = 0x50 }; // flags with which the key's size is not the second byte
+
+static inline sk_slice sk_cell_key(const uint8_t *cell)
+{
+    return (cell[0] & SK_CELL_KEY_MOVED) || cell[1] >= 128 ? sk_cell_any_key(cell) : sk_slice_make(cell + 2, cell[1]);
+}
+
+bool sk_cell_change_meta(uint8_t *cell, uint64_t meta);          // in place; false: the cell's size would change
+bool sk_cell_change_value(uint8_t *cell, const sk_value *value); // likewise; also false for a blob or another tag
 // Moves a key or value that is too large for a cell into a blob.
 void sk_entry_prepare(sk_entry *entry);
 void sk_entry_retain(const sk_entry *entry);
@@ -219,8 +267,13 @@ sk_leaf *sk_cells_build(const sk_cells *cells, uint32_t from, uint32_t to);
 // left < right, or both empty; owns a blob when it is long
 sk_separator sk_separator_between(sk_slice left, sk_slice right);
 void sk_separator_release(sk_separator *separator);
-sk_slice sk_separator_slice(const sk_separator *separator);
 sk_blob *sk_separator_blob(const sk_separator *separator); // NULL: none
+
+static inline sk_slice sk_separator_slice(const sk_separator *separator)
+{
+    if (separator->size == SK_SEPARATOR_IN_BLOB) return sk_blob_slice(sk_separator_blob(separator));
+    return sk_slice_make(separator->bytes, separator->size);
+}
 
 sk_inner *sk_inner_open(uint8_t level);
 sk_inner *sk_inner_copy(const sk_inner *inner);              // retains children and blobs
@@ -244,7 +297,12 @@ uint64_t sk_node_entries(const sk_tree_node *node);
 
 // ---- tree_garbage.c ----
 void sk_node_release(sk_tree_garbage *garbage, sk_tree_node *node); // one reference less; at 0 it is garbage
-void sk_node_retain(sk_tree_node *node);
+
+static inline void sk_node_retain(sk_tree_node *node)
+{
+    SK_ASSERT(node->references > 0 && node->references < UINT32_MAX);
+    node->references++;
+}
 
 // ---- tree.c ----
 // The way from the root to a leaf.

@@ -9,6 +9,7 @@
 
 #include "base/prng.h"
 #include "data/tree.h"
+#include "data/tree_sweep.h"
 
 typedef struct item {
     uint32_t references;
@@ -230,6 +231,11 @@ static void step_put(run *r)
     sk_slice key = random_key(r);
     sk_value value = random_value(r);
     bool new = model_get(&r->model, key) == NULL;
+    sk_value alike;
+    if (sk_prng_chance(&r->prng, 1, 4) && sk_tree_get(&r->tree, key, &alike)) { // may be written in place
+        value.bytes.size = alike.bytes.size;
+        value.tag = alike.tag;
+    }
     item *i = item_make(key, value.bytes, value.meta, value.tag);
     if (sk_prng_chance(&r->prng, 1, 2)) {
         assert_int_equal(sk_tree_put(&r->tree, key, value), new);
@@ -272,6 +278,32 @@ static void step_remove(run *r)
     bool there = model_get(&r->model, key) != NULL;
     assert_int_equal(sk_tree_remove(&r->tree, key), there);
     if (there) model_remove(&r->model, at);
+}
+
+static void on_leaving(void *context, sk_slice key, const sk_value *value)
+{
+    model *m = context;
+    assert_same(model_get(m, key), key, *value);
+    model_remove(m, model_rank(m, key));
+}
+
+// Neighbours with a few gaps, a key twice, and one from elsewhere. Now and then they are whole leaves.
+static void step_sweep(run *r)
+{
+    enum { KEYS_MAX = 400 };
+    sk_slice keys[KEYS_MAX + 2], key;
+    size_t count = 0, wanted = sk_prng_below(&r->prng, sk_prng_chance(&r->prng, 1, 8) ? KEYS_MAX : 10);
+    uint64_t at = sk_prng_below(&r->prng, r->tree.count + 1);
+    for (; count < wanted && sk_tree_at(&r->tree, at, &key, NULL); at += 1u + sk_prng_chance(&r->prng, 1, 50))
+        keys[count++] = sk_slice_make(memcpy(malloc(key.size + 1), key.data, key.size), key.size);
+    size_t owned = count;
+    if (owned) keys[count++] = keys[owned - 1];
+    keys[count++] = random_key(r);
+    sk_tree_sweep(&r->tree, keys, count, on_leaving, &r->model);
+    for (size_t i = 0; i < count; i++) assert_null(model_get(&r->model, keys[i]));
+    for (size_t i = 0; i < owned; i++) free((void *)(uintptr_t)keys[i].data);
+    sk_tree_check(&r->tree);
+    compare(&r->tree, &r->model);
 }
 
 static void step_meta(run *r)
@@ -348,6 +380,7 @@ static void step(run *r)
     } else {
         step_read(r);
     }
+    if (r->shrinking && sk_prng_chance(&r->prng, 1, 200)) step_sweep(r);
     if (sk_prng_chance(&r->prng, 1, 200)) step_snapshot(r);
     if (sk_prng_chance(&r->prng, 1, 50)) sk_tree_collect(&r->garbage, 1 + sk_prng_below(&r->prng, 20));
 }
