@@ -11,7 +11,7 @@
 #define SK_HASH_WIDE 0
 #endif
 
-enum { SK_HASH_WIDE_MIN = 4096 };
+enum { SK_HASH_WIDE_MIN = 241 }; // shorter inputs do not use vectors
 
 uint64_t sk_hash64_wide(uint64_t seed, const void *data, size_t size); // needs AVX2, and SK_HASH_WIDE_MIN bytes
 

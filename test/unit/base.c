@@ -260,6 +260,10 @@ static void hash_of_long_inputs_is_xxh3(void **state)
 {
     static uint8_t bytes[70000];
     for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t)(i * i >> 3);
+    assert_int_equal(sk_hash64(7, bytes, 240), 0xD7CFEC24AD2BE235u);
+    assert_int_equal(sk_hash64(7, bytes, 241), 0x43A22EA08D200A27u);
+    assert_int_equal(sk_hash64(0, bytes, 256), 0x243561E5774DC86Bu);
+    assert_int_equal(sk_hash64(7, bytes, 1025), 0x6D186878388E7BB4u);
     assert_int_equal(sk_hash64(0, bytes, 4096), 0x0E173826882FCE8Au);
     assert_int_equal(sk_hash64(7, bytes + 1, sizeof bytes - 1), 0xE413929CD63D64AFu);
 }
