@@ -43,18 +43,24 @@ int main(void)
         return 1;
     }
     static unsigned slots[SIZE_MAX_];
+    static uint64_t hashes[COUNT];
     unsigned size = 4;
     while (size < 4 * COUNT) size *= 2;
     if (size > SIZE_MAX_) return 1;
     for (unsigned i = 0; i < size; i++) slots[i] = NONE;
     for (unsigned i = 0; i < COUNT; i++) {
-        unsigned at = sk_name_hash((const uint8_t *)names[i], strlen(names[i])) % size;
+        hashes[i] = sk_name_hash((const uint8_t *)names[i], strlen(names[i]));
+        unsigned at = sk_name_slot(hashes[i]) % size;
         while (slots[at] != NONE) at = (at + 1) % size;
         slots[at] = i;
     }
     printf("enum { INDEX_ROWS = %d, INDEX_SIZE = %u, INDEX_NONE = %d };\n", (int)COUNT, size, NONE);
     printf("static const uint16_t index_slots[INDEX_SIZE] = {");
     for (unsigned i = 0; i < size; i++) printf("%s%u,", i % 16 ? " " : "\n    ", slots[i]);
+    printf("\n};\nstatic const uint64_t index_hashes[INDEX_ROWS] = {");
+    for (unsigned i = 0; i < COUNT; i++) printf("\n    0x%llxu,", (unsigned long long)hashes[i]);
+    printf("\n};\nstatic const uint8_t index_sizes[INDEX_ROWS] = {");
+    for (unsigned i = 0; i < COUNT; i++) printf("%s%zu,", i % 16 ? " " : "\n    ", strlen(names[i]));
     printf("\n};\n");
     return 0;
 }

@@ -297,7 +297,7 @@ void sk_command_encode(sk_buffer *out, size_t argc, const sk_slice *argv)
 }
 
 // Takes the next argument off `bytes`. False: they cannot hold it.
-static bool take_argument(sk_slice *bytes, sk_slice *argument)
+static inline bool take_argument(sk_slice *bytes, sk_slice *argument)
 {
     uint64_t size;
     if (sk_unpack(bytes, &size) != 1 || size > bytes->size) return false;

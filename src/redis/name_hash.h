@@ -5,12 +5,28 @@
 #include <stddef.h>
 #include <stdint.h>
 
-// FNV-1a over the folded name. The names are ours and the index is constant, so nobody can make them collide.
-static inline uint32_t sk_name_hash(const uint8_t *name, size_t size)
+enum { SK_NAME_EXACT_MAX = 8 }; // up to this size, two names of one size and one hash differ at most in case
+
+static inline uint64_t sk_name_four(const uint8_t *at)
 {
-    uint32_t hash = 2166136261u;
-    for (size_t i = 0; i < size; i++) hash = (hash ^ (name[i] | 0x20u)) * 16777619u;
-    return hash ^ hash >> 15;
+    return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
+}
+
+// The first and the last four bytes, in lower case. The name is not empty.
+static inline uint64_t sk_name_hash(const uint8_t *name, size_t size)
+{
+    const uint64_t ones = 0x0101010101010101u;
+    uint64_t bytes = size < 4 ? name[0] | (uint32_t)name[size / 2] << 8 | (uint32_t)name[size - 1] << 16
+                              : sk_name_four(name) | sk_name_four(name + size - 4) << 32;
+    uint64_t low = bytes & 0x7f * ones;
+    uint64_t capitals = (low + (0x80 - 'A') * ones) & ~(low + (0x7f - 'Z') * ones) & ~bytes & 0x80 * ones;
+    return bytes | capitals >> 2;
+}
+
+// Where the search begins. The names are ours and the index is constant, so nobody can make it long.
+static inline uint32_t sk_name_slot(uint64_t hash)
+{
+    return (uint32_t)(hash * 0x9e3779b97f4a7c15u >> 48);
 }
 
 #endif

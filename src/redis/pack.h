@@ -25,6 +25,11 @@ static inline void sk_pack_append(sk_buffer *out, uint64_t value)
 // Takes one from the front. 1; 0: cut off; -1: longer than 64 bits or not the shortest form.
 static inline int sk_unpack(sk_slice *bytes, uint64_t *value)
 {
+    if (bytes->size && bytes->data[0] < 0x80) {
+        *value = bytes->data[0];
+        *bytes = sk_slice_make(bytes->data + 1, bytes->size - 1);
+        return 1;
+    }
     uint64_t result = 0;
     for (size_t i = 0; i < bytes->size; i++) {
         uint8_t byte = bytes->data[i];

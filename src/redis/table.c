@@ -26,22 +26,24 @@ const sk_command *sk_command_rows(size_t *count)
     return rows;
 }
 
-// Rows are in lower case, so only the request needs folding.
+// Of the same size. Rows are in lower case, so only the request needs folding.
 static bool is_named(sk_slice name, const char *row)
 {
     for (size_t i = 0; i < name.size; i++) {
         uint8_t c = name.data[i];
-        if (!c || (c >= 'A' && c <= 'Z' ? c | 0x20 : c) != row[i]) return false;
+        if ((c >= 'A' && c <= 'Z' ? c | 0x20 : c) != row[i]) return false;
     }
-    return !row[name.size];
+    return true;
 }
 
 const sk_command *sk_command_find(sk_slice name)
 {
     if (name.size == 0 || name.size > SK_COMMAND_NAME_MAX) return NULL;
-    for (uint32_t at = sk_name_hash(name.data, name.size);; at++) {
+    uint64_t hash = sk_name_hash(name.data, name.size);
+    for (uint32_t at = sk_name_slot(hash);; at++) {
         uint16_t row = index_slots[at % INDEX_SIZE];
         if (row == INDEX_NONE) return NULL;
-        if (is_named(name, rows[row].name)) return &rows[row];
+        if (index_hashes[row] != hash || index_sizes[row] != name.size) continue;
+        if (name.size <= SK_NAME_EXACT_MAX || is_named(name, rows[row].name)) return &rows[row];
     }
 }

@@ -57,6 +57,36 @@ static void rows_are_sound(void **state)
     assert_null(sk_command_find(sk_slice_text("getsetgetsetgetsetgetsetgetsetgetset")));
 }
 
+static const sk_command *find_slowly(sk_slice name)
+{
+    size_t count;
+    const sk_command *rows = sk_command_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (sk_slice_equal_nocase(name, rows[i].name)) return &rows[i];
+    }
+    return NULL;
+}
+
+static void only_case_may_differ(void **state)
+{
+    size_t count;
+    const sk_command *rows = sk_command_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        uint8_t name[SK_COMMAND_NAME_MAX + 1] = {0};
+        size_t size = strlen(rows[i].name);
+        memcpy(name, rows[i].name, size);
+        for (size_t at = 0; at <= size; at++) {
+            assert_ptr_equal(sk_command_find(sk_slice_make(name, at + 1)), find_slowly(sk_slice_make(name, at + 1)));
+            for (unsigned bit = 1; at < size && bit < 256; bit *= 2) {
+                name[at] ^= (uint8_t)bit;
+                assert_ptr_equal(sk_command_find(sk_slice_make(name, size)), find_slowly(sk_slice_make(name, size)));
+                name[at] ^= (uint8_t)bit;
+            }
+        }
+    }
+    assert_null(sk_command_find(sk_slice_text("incrincr"))); // the hash of "incr"
+}
+
 // The places of a request's keys, as text.
 static const char *places(const sk_command *command, const char *request)
 {
@@ -428,6 +458,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_are_sound),
+        cmocka_unit_test(only_case_may_differ),
         cmocka_unit_test(keys_of_rows),
         cmocka_unit_test(a_request_travels),
         cmocka_unit_test(strings),

@@ -90,7 +90,8 @@ static bool creates_newer_space(const sk_command *row, const sk_request *request
 // error in `refusal`.
 static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, bool once, sk_reply *refusal)
 {
-    const sk_command *row = asked->command ? sk_row_of_request(node->commands, asked->argc, asked->argv) : NULL;
+    const sk_command *row = asked->command;
+    if (row && (row->flags & SK_COMMAND_NODE)) row = sk_row_of_request(node->commands, asked->argc, asked->argv);
     bool series =
         row && !(row->flags & SK_COMMAND_READ) && !(row->flags & SK_COMMAND_NODE) && sk_request_uses_series(asked);
     if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked) ||

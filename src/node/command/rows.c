@@ -66,15 +66,17 @@ const sk_command *sk_row_find_sub(const sk_command_table *table, const sk_comman
     size_t size = strlen(container->name);
     for (size_t i = 0, count = sk_row_count(table); i < count; i++) {
         const char *row = sk_row_at(table, i)->name;
-        if (!strncmp(row, container->name, size) && row[size] == '|' && sk_slice_equal_nocase(name, row + size + 1))
-            return sk_row_at(table, i);
+        if (row[0] != container->name[0] || strncmp(row, container->name, size) != 0) continue;
+        if (row[size] == '|' && sk_slice_equal_nocase(name, row + size + 1)) return sk_row_at(table, i);
     }
     return NULL;
 }
 
 const sk_command *sk_row_of_request(const sk_command_table *table, size_t argc, const sk_slice *argv)
 {
-    const sk_command *row = argc ? sk_row_find(table, argv[0]) : NULL;
+    const sk_command *row = argc ? sk_command_find(argv[0]) : NULL;
+    const sk_node_command *own = argc && !row ? sk_node_command_find(table, argv[0]) : NULL;
+    if (own) row = &own->row;
     if (!row || strchr(row->name, '|')) return NULL;
     const sk_command *sub = argc > 1 ? sk_row_find_sub(table, row, argv[1]) : NULL;
     return sub ? sub : row;
