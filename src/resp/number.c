@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+enum { EXACT_DIGITS = 15 }; // a double holds every whole number of so many
+
 bool sk_number_parse(sk_slice text, int64_t *out)
 {
     if (text.size == 0 || text.size > SK_NUMBER_SIZE_MAX) return false;
@@ -45,6 +47,12 @@ size_t sk_number_format(uint8_t *out, int64_t value)
 // What strtod makes of the text with a NUL behind it, and how many bytes it took.
 static size_t read_double(sk_slice text, double *out)
 {
+    int64_t whole;
+    if (text.size <= EXACT_DIGITS && sk_number_parse(text, &whole)) {
+        errno = 0;
+        *out = (double)whole;
+        return text.size;
+    }
     char room[128];
     char *end;
     sk_buffer large = {0};
@@ -80,7 +88,9 @@ bool sk_double_parse_loosely(sk_slice text, double *out)
 
 void sk_double_format(char text[SK_DOUBLE_SIZE_MAX], double value)
 {
-    if (isinf(value)) snprintf(text, SK_DOUBLE_SIZE_MAX, value > 0 ? "inf" : "-inf");
+    bool whole = value > -1e15 && value < 1e15 && value == (double)(int64_t)value && (value != 0 || !signbit(value));
+    if (whole) text[sk_number_format((uint8_t *)text, (int64_t)value)] = 0;
+    else if (isinf(value)) snprintf(text, SK_DOUBLE_SIZE_MAX, value > 0 ? "inf" : "-inf");
     else if (isnan(value)) snprintf(text, SK_DOUBLE_SIZE_MAX, "nan");
     else snprintf(text, SK_DOUBLE_SIZE_MAX, "%.17g", value);
 }

@@ -9,6 +9,7 @@
 
 #include "base/error.h"
 #include "base/prng.h"
+#include "resp/number.h"
 #include "resp/resp.h"
 
 static const sk_resp_limits limits = {.inline_size_max = 64 * 1024,
@@ -384,6 +385,33 @@ static void E04_value_prefixes_want_more(void **state)
     sk_resp_value_deinit(&value);
 }
 
+static void whole_doubles_are_as_libc_has_them(void **state)
+{
+    static const char *const texts[] = {"0",
+                                        "-0",
+                                        "7",
+                                        "-12",
+                                        "007",
+                                        "+3",
+                                        "999999999999999",
+                                        "-999999999999999",
+                                        "1e15",
+                                        "-1e15",
+                                        "1e17",
+                                        "0.5",
+                                        "-2.5",
+                                        "9007199254740993"};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        double read, expected = strtod(texts[i], NULL);
+        char ours[SK_DOUBLE_SIZE_MAX], theirs[SK_DOUBLE_SIZE_MAX];
+        assert_true(sk_double_parse(sk_slice_text(texts[i]), &read));
+        assert_memory_equal(&read, &expected, sizeof read);
+        sk_double_format(ours, read);
+        snprintf(theirs, sizeof theirs, "%.17g", expected);
+        assert_string_equal(ours, theirs);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -397,6 +425,7 @@ int main(void)
         cmocka_unit_test(E07_http_is_known),
         cmocka_unit_test(replies),
         cmocka_unit_test(values),
+        cmocka_unit_test(whole_doubles_are_as_libc_has_them),
         cmocka_unit_test(E01_value_takes_no_memory_for_a_claim),
         cmocka_unit_test(E03_depth),
         cmocka_unit_test(E04_value_prefixes_want_more),

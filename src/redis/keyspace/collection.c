@@ -40,17 +40,17 @@ void sk_collection_replace(sk_keyspace *keyspace, sk_slice key, enum sk_key_type
 
 sk_branch *sk_collection_begin(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type)
 {
-    sk_value value;
     SK_ASSERT(!keyspace->changing);
-    if (!sk_keyspace_look(keyspace, key, &value)) {
+    keyspace->changing = sk_keyspace_take_branch(keyspace, key, type);
+    if (!keyspace->changing) {
         sk_branch *branch = sk_collection_open(keyspace, type);
-        value = sk_branch_value(branch);
+        sk_value value = sk_branch_value(branch);
         value.tag = (uint8_t)type;
         sk_keyspace_put(keyspace, key, value);
         sk_branch_release(branch);
+        keyspace->changing = sk_keyspace_take_branch(keyspace, key, type);
     }
-    SK_ASSERT((value.tag & SK_TYPE_MASK) == type);
-    keyspace->changing = sk_keyspace_take_branch(keyspace, key);
+    SK_ASSERT(keyspace->changing);
     keyspace->changing_key = key;
     keyspace->changing_type = type;
     return keyspace->changing;

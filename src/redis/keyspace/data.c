@@ -15,13 +15,19 @@
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.
 enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32 };
 
+// What a value adds to the sums of its key space.
+typedef struct share {
+    uint64_t hash, collected;
+} share;
+
 // Two hashes, summed apart, so that a deadline changes without a look at the value.
-static uint64_t hash_value(sk_slice key, const sk_value *value)
+static share share_of(sk_slice key, const sk_value *value)
 {
     uint64_t hash = sk_hash64(value->tag, key.data, key.size);
     sk_summary collection;
-    if (sk_value_summary(value, &collection)) return sk_hash_mix(hash, collection.hash);
-    return sk_hash64(hash, value->bytes.data, value->bytes.size);
+    if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING || !sk_value_summary(value, &collection))
+        return (share){.hash = sk_hash64(hash, value->bytes.data, value->bytes.size)};
+    return (share){sk_hash_mix(hash, collection.hash), collection.bytes - value->bytes.size};
 }
 
 static uint64_t hash_deadline(sk_slice key, uint64_t deadline)
@@ -31,7 +37,7 @@ static uint64_t hash_deadline(sk_slice key, uint64_t deadline)
 
 uint64_t sk_keyspace_entry_hash(sk_slice key, const sk_value *value)
 {
-    return hash_value(key, value) + hash_deadline(key, value->meta);
+    return share_of(key, value).hash + hash_deadline(key, value->meta);
 }
 
 static uint64_t collected_in(const sk_value *value)
@@ -79,9 +85,10 @@ static void move_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t from, ui
 // A value enters the sums and indexes of the key space, or leaves them.
 static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
-    keyspace->content += hash_value(key, value);
+    share own = share_of(key, value);
+    keyspace->content += own.hash;
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
-    keyspace->collected += collected_in(value);
+    keyspace->collected += own.collected;
     keyspace->ledgers += sk_is_ledger(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, 0, sk_hash_first_deadline(value));
     sk_recent_note(keyspace, key, value);
@@ -89,9 +96,10 @@ static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 
 static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
-    keyspace->content -= hash_value(key, value);
+    share own = share_of(key, value);
+    keyspace->content -= own.hash;
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
-    keyspace->collected -= collected_in(value);
+    keyspace->collected -= own.collected;
     keyspace->ledgers -= sk_is_ledger(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, sk_hash_first_deadline(value), 0);
     sk_recent_forget(keyspace, key, value);
@@ -148,13 +156,13 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     keyspace->changes += new;
 }
 
-sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key)
+sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type)
 {
     sk_keyspace_touch(keyspace, key);
     sk_value value;
     sk_tree_place place;
-    bool had = sk_tree_look(&keyspace->keys, key, &place, &value);
-    SK_ASSERT(had);
+    if (!sk_tree_look(&keyspace->keys, key, &place, &value) || !is_live(keyspace, &value)) return NULL;
+    SK_ASSERT((value.tag & SK_TYPE_MASK) == type);
     if (sk_is_packed(&value)) {
         sk_recent_unpack(keyspace, key, &value);
         sk_tree_look(&keyspace->keys, key, &place, &value);
@@ -219,6 +227,7 @@ void sk_keyspace_remove_all(sk_keyspace *keyspace)
 // While a locked key holds up the removals, the clock must still reach the deadlines of other keys.
 static uint64_t next_deadline_in(const sk_keyspace *keyspace, const sk_tree *index)
 {
+    if (!index->count) return UINT64_MAX;
     sk_slice key = {0};
     uint64_t first = sk_expiry_at(index, 0, &key);
     if (first > keyspace->clock_ms || !sk_keyspace_is_locked(keyspace, key)) return first;
@@ -236,7 +245,8 @@ uint64_t sk_keyspace_next_deadline(const sk_keyspace *keyspace)
 
 void sk_keyspace_remove_expired(sk_keyspace *keyspace, size_t budget)
 {
-    for (; budget && sk_expiry_due(&keyspace->expiries, keyspace->clock_ms, &keyspace->expired_key); budget--) {
+    const sk_tree *index = &keyspace->expiries;
+    for (; budget && index->count && sk_expiry_due(index, keyspace->clock_ms, &keyspace->expired_key); budget--) {
         if (sk_keyspace_is_locked(keyspace, sk_buffer_slice(&keyspace->expired_key))) break;
         bool live = sk_keyspace_remove(keyspace, sk_buffer_slice(&keyspace->expired_key));
         SK_ASSERT(!live);

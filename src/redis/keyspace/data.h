@@ -96,8 +96,8 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
 // True if it was live. An expired one goes too.
 bool sk_keyspace_remove(sk_keyspace *keyspace, sk_slice key);
 void sk_keyspace_remove_all(sk_keyspace *keyspace);
-// Take a live key's branch for writing, and give it back afterwards. For collection.c.
-sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key);
+// Take a key's branch for writing (NULL: it is not live), and give it back afterwards. For collection.c.
+sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type);
 void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
 uint64_t sk_value_weight(const sk_value *value); // logical bytes, of a collection all that is in it
 

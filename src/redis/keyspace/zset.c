@@ -1,5 +1,6 @@
 #include "redis/keyspace/zset.h"
 
+#include <endian.h>
 #include <math.h>
 
 #include "base/assert.h"
@@ -19,7 +20,8 @@ static uint64_t sortable(double score)
 
 static void put_sortable(uint8_t *at, uint64_t bits)
 {
-    for (int i = 0; i < SCORE_SIZE; i++) at[i] = (uint8_t)(bits >> (56 - 8 * i));
+    bits = htobe64(bits);
+    memcpy(at, &bits, SCORE_SIZE);
 }
 
 static sk_slice ranked_key(sk_buffer *buffer, double score, sk_slice member)
@@ -74,10 +76,14 @@ void sk_zset_put(sk_keyspace *keyspace, sk_branch *set, sk_slice member, double 
     SK_ASSERT(!isnan(score));
     if (score == 0) score = 0; // not -0
     sk_slice key = sk_name_key(&keyspace->name_key, member);
-    if (sk_tree_get(&set->tree[0], key, &old))
+    sk_tree_place place;
+    if (sk_tree_look(&set->tree[0], key, &place, &old)) {
         sk_tree_remove(&set->tree[1], ranked_key(&keyspace->expiry_key, sk_score_read(&old), member));
+        set->content -= sk_element_hash(key, &old);
+    }
     memcpy(&value.meta, &score, sizeof score);
-    sk_collection_put(set, 0, key, value);
+    set->content += sk_element_hash(key, &value);
+    sk_tree_put_at(&set->tree[0], &place, key, value);
     sk_tree_put(&set->tree[1], ranked_key(&keyspace->expiry_key, score, member), (sk_value){0});
     sk_collection_note(set, SK_TYPE_ZSET, member, member.size);
 }
