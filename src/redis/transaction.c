@@ -58,7 +58,7 @@ void sk_transaction_end_given(sk_buffer *out, uint64_t seed, sk_slice reply)
 }
 
 // Takes a sized part off the front. False: there is none; an empty one ends the commands.
-static bool take_sized(sk_slice *bytes, sk_slice *part)
+static inline bool take_sized(sk_slice *bytes, sk_slice *part)
 {
     uint64_t size;
     if (sk_unpack(bytes, &size) != 1 || size > bytes->size) return false;

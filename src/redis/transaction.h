@@ -72,4 +72,10 @@ bool sk_transaction_next_watch(sk_transaction *transaction, sk_slice *command, u
 // The context for command number `index` (from 0) of a transaction whose entry has `context`.
 sk_command_context sk_transaction_context(const sk_command_context *context, uint64_t seed, size_t index);
 
+// Prepares `out` for sk_transaction_next alone, without checking that the transaction is well formed.
+static inline void sk_transaction_peek(sk_slice bytes, sk_transaction *out)
+{
+    out->commands = sk_slice_make(bytes.data + 1, bytes.size - 1);
+}
+
 #endif

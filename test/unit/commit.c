@@ -166,12 +166,12 @@ static void T09_nobody_sees_half(void **state)
     BLOCKS(AT2, "INCRBY n 0");
     BLOCKS(ALSO1, "EVAL \"redis.call('INCR', 'runs') return redis.pcall('GET', 'n')\" 0");
     talk_send(t, ALSO2, "MULTI\r\nEXISTS free\r\nGET n\r\nEXEC");
-    HEARS(ALSO2, "OK QUEUED QUEUED");
+    HEARS(ALSO2, "");
     assert_string_equal(resume(t), "9 1");
     assert_string_equal(talk_answer(t, AT1), "9 1");
     assert_string_equal(talk_answer(t, AT2), "9");
     assert_string_equal(talk_answer(t, ALSO1), "9");
-    assert_string_equal(talk_answer(t, ALSO2), "1 9");
+    assert_string_equal(talk_answer(t, ALSO2), QUEUED("1 9"));
     ASK(AT1, "GET runs", "1");
 
     // A script that only says that it met a lock is not run again.
@@ -567,6 +567,20 @@ static void T13_a_register_votes_only_for_what_it_can_keep(void **state)
     assert_string_equal(talk_answer(t, AT1), "nil");
 }
 
+static void receipts_leave_with_the_result(void **state)
+{
+    talk *t = *state;
+    talk_send(t, AT2, "MULTI\r\nINCR x\r\nINCR y\r\nEXEC");
+    for (int ms = 0; ms < 100 && !t->list[AT2].output.size; ms++) talk_turn(t);
+    assert_string_equal(talk_heard(t, AT2), QUEUED("1 1"));
+    talk_stop(t, 1);
+    talk_stop(t, 3);
+    talk_send(t, ALSO2, "PING\r\nMULTI\r\nINCR x\r\nINCR y\r\nEXEC"); // another reply does not wait
+    HEARS(ALSO2, "PONG OK QUEUED QUEUED");
+    talk_send(t, AT2, "MULTI\r\nINCR x\r\nINCR y");
+    HEARS(AT2, "OK QUEUED QUEUED");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -596,6 +610,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(T05_a_late_decision_is_refused, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T05_a_coordinator_that_times_out_follows_the_decision, open_bank, talk_close),
         cmocka_unit_test_setup_teardown(T06_a_late_prepare_is_undone, open_bank, talk_close),
+        TALK_TEST(receipts_leave_with_the_result),
         cmocka_unit_test(T02_the_first_outcome_stands),
         cmocka_unit_test(T07_repeated_and_stray_steps_change_nothing),
         cmocka_unit_test_setup_teardown(T10_a_vote_survives_snapshots_and_its_leader, open_bank, talk_close),

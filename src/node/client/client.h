@@ -219,6 +219,7 @@ struct sk_client {
     sk_buffer out;
     sk_buffer *reply_in; // the buffer and offset of the reply being made
     size_t reply_from;
+    size_t unhurried;    // while `out` has no more bytes than this, it waits for the open slot's reply
     sk_buffer pushes;    // wait while it is `writing`
     bool writing;        // the last reply in `out` is unfinished
     bool draining;       // the host has not written all of `out` yet

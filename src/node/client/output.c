@@ -130,7 +130,8 @@ void sk_clients_shed(sk_clients *clients)
 
 static void flush(sk_client *client)
 {
-    if (client->out.size && !client->draining && !client->flooded) {
+    if (client->out.size > client->unhurried && !client->draining && !client->flooded) {
+        client->unhurried = 0;
         client->host->ops->client_output(client->host, client->handle, &client->out);
         client->draining = client->out.size > 0;
         if (!client->draining) sk_buffer_reset(&client->out, SK_CLIENT_OUTPUT_KEPT);

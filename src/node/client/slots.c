@@ -175,6 +175,7 @@ void sk_client_complete(sk_client *client, uint64_t number)
     if (!client->slots.count) {
         client->ordered = client->exclusive = false;
         client->tries = 0;
+        client->unhurried = 0;
     }
     sk_client_memory_count(client);
     sk_client_touch(client);

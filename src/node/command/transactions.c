@@ -15,7 +15,7 @@
 #include "redis/reply_prefix.h"
 #include "redis/transaction.h"
 
-enum { WATCHED_MAX = 4096, QUEUED_MAX = 100 * 1000, QUEUED_LOCAL_MAX = 1024, BYTES_FIRST = 512 };
+enum { WATCHED_MAX = 4096, QUEUED_MAX = 100 * 1000, QUEUED_LOCAL_MAX = 1024, BYTES_FIRST = 2048 };
 
 // The state of a connection that routing depends on.
 typedef struct view {
@@ -76,6 +76,7 @@ static void read_item(const transaction *multi, const multi_item *one, sk_reques
 static bool is_among(const sk_command *row, const char *const *names)
 {
     for (; *names; names++) {
+        if (row->name[0] != **names) continue;
         size_t size = strlen(*names);
         if (!strncmp(row->name, *names, size) && (!row->name[size] || row->name[size] == '|')) return true;
     }
@@ -161,11 +162,23 @@ static void run_local(const transaction *multi, const multi_item *one, sk_client
     sk_request_read_end(&read);
 }
 
+static inline bool skip(sk_slice *bytes, const char *reply)
+{
+    size_t size = strlen(reply);
+    if (bytes->size < size || memcmp(bytes->data, reply, size) != 0) return false;
+    *bytes = sk_slice_make(bytes->data + size, bytes->size - size);
+    return true;
+}
+
 // Moves one value from the front of `replies` to `reply`.
 static void pass_reply(sk_slice *replies, sk_reply *reply)
 {
     sk_resp_value value;
     size_t used = 0;
+    if (skip(replies, "+OK\r\n")) { // the usual one, without parsing
+        sk_buffer_append_text(reply->out, "+OK\r\n");
+        return;
+    }
     if (sk_resp_value_parse(*replies, &value, &used) == 1) {
         sk_buffer_append(reply->out, replies->data, used);
         *replies = sk_slice_make(replies->data + used, replies->size - used);
@@ -396,6 +409,15 @@ static void execute_across(transaction *multi, sk_node_call *call)
     sk_plan_deinit(&plan);
 }
 
+// A client that has sent EXEC without waiting for its QUEUEDs gets them with the result: one write, and one wake-up.
+static void delay_receipts(sk_client *client)
+{
+    sk_slice rest = sk_buffer_slice(&client->out);
+    (void)skip(&rest, "+OK\r\n");
+    while (skip(&rest, "+QUEUED\r\n")) continue;
+    if (!rest.size && !client->draining) client->unhurried = client->out.size;
+}
+
 static void execute(transaction *multi, sk_node_call *call)
 {
     entry made = {0};
@@ -408,6 +430,7 @@ static void execute(transaction *multi, sk_node_call *call)
         sk_transaction_end(&made.bytes);
         for (size_t i = 0; i < multi->watch_count; i++)
             sk_transaction_add_ticket(&made.bytes, ((const multi_item *)sk_ring_at(&multi->items, i))->ticket);
+        delay_receipts(call->client);
         submit(call, &made);
     } else if (good) {
         reply_each(multi, call->client, (sk_slice){0}, &call->reply);

@@ -183,11 +183,31 @@ static void apply(sk_machine *machine, const sk_command_context *context, sk_sli
     give_back_scratch(keyspace);
 }
 
-static void prefetch(sk_machine *machine, const sk_slice *commands, size_t count)
+static void prefetch_keys(const sk_keyspace *keyspace, const sk_slice *commands, size_t count)
 {
     sk_slice keys[SK_MACHINE_TOGETHER];
-    size_t keys_count = sk_command_peek_keys(commands, count, keys);
-    sk_tree_prefetch(&keyspace_of(machine)->keys, keys, keys_count);
+    sk_tree_prefetch(&keyspace->keys, keys, sk_command_peek_keys(commands, count, keys));
+}
+
+// A transaction stands for its first few commands.
+static void prefetch(sk_machine *machine, const sk_slice *entries, size_t count)
+{
+    sk_slice commands[SK_MACHINE_TOGETHER];
+    size_t gathered = 0;
+    for (size_t i = 0; i < count; i++) {
+        sk_slice command = entries[i];
+        bool several = sk_is_transaction(command);
+        sk_transaction rest;
+        if (several) sk_transaction_peek(command, &rest);
+        for (size_t left = several ? SK_MACHINE_TOGETHER : 1; left; left--) {
+            if (several && !sk_transaction_next(&rest, &command)) break;
+            commands[gathered++] = command;
+            if (gathered < SK_MACHINE_TOGETHER) continue;
+            prefetch_keys(keyspace_of(machine), commands, gathered);
+            gathered = 0;
+        }
+    }
+    if (gathered) prefetch_keys(keyspace_of(machine), commands, gathered);
 }
 
 static void advance(sk_machine *machine, uint64_t clock_ms)

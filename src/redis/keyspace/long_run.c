@@ -141,15 +141,17 @@ static uint32_t long_flags(sk_slice command)
 }
 
 // Earlier commands may move a large value to the key that a later one walks, so all keys count.
-static bool is_long_transaction(const sk_keyspace *keyspace, sk_transaction transaction)
+static bool is_long_transaction(const sk_keyspace *keyspace, sk_slice bytes)
 {
-    sk_transaction names = transaction;
+    sk_transaction transaction;
     sk_slice command;
     uint32_t flags = 0;
-    while (sk_transaction_next(&names, &command)) flags |= long_flags(command);
+    sk_transaction_peek(bytes, &transaction);
+    while (sk_transaction_next(&transaction, &command)) flags |= long_flags(command);
+    if (!flags || sk_transaction_read(bytes, &transaction) < 0) return false;
     extent sum = {0};
     bool found = false;
-    while (flags && !found && sk_transaction_next(&transaction, &command)) {
+    while (!found && sk_transaction_next(&transaction, &command)) {
         sk_request_read read;
         sk_request_read_begin(&read, command);
         if (flags & SK_COMMAND_WALKS) add_keys(&sum, keyspace, &read.request);
@@ -161,11 +163,7 @@ static bool is_long_transaction(const sk_keyspace *keyspace, sk_transaction tran
 
 bool sk_keyspace_is_long_entry(const sk_keyspace *keyspace, sk_slice command)
 {
-    if (sk_is_transaction(command)) {
-        sk_transaction transaction;
-        if (command.size > ENTRY_SIZE_LONG) return true;
-        return sk_transaction_read(command, &transaction) == 0 && is_long_transaction(keyspace, transaction);
-    }
+    if (sk_is_transaction(command)) return command.size > ENTRY_SIZE_LONG || is_long_transaction(keyspace, command);
     if (!long_flags(command)) return false;
     sk_request_read read;
     sk_request_read_begin(&read, command);
