@@ -1,6 +1,7 @@
 #include "redis/keyspace/metadata.h"
 
 #include "base/hash.h"
+#include "data/tree_sweep.h"
 #include "redis/pack.h"
 
 void sk_metadata_init(sk_metadata *metadata, sk_tree_garbage *garbage)
@@ -62,6 +63,26 @@ size_t sk_metadata_remove(sk_metadata *metadata, enum sk_table table, sk_slice k
     metadata->content[table] -= entry_hash(key, &old);
     sk_tree_remove_at(&metadata->tables[table], &place);
     return old.bytes.size;
+}
+
+typedef struct sweep {
+    uint64_t *content;
+    sk_metadata_removed removed;
+} sweep;
+
+static void on_leaving(void *context, sk_slice key, const sk_value *value)
+{
+    sweep *self = context;
+    *self->content -= entry_hash(key, value);
+    self->removed.count += value->bytes.size > 0;
+    self->removed.bytes += value->bytes.size;
+}
+
+sk_metadata_removed sk_metadata_sweep(sk_metadata *metadata, enum sk_table table, const sk_slice *keys, size_t count)
+{
+    sweep self = {.content = &metadata->content[table]};
+    sk_tree_sweep(&metadata->tables[table], keys, count, on_leaving, &self);
+    return self.removed;
 }
 
 void sk_metadata_clear(sk_metadata *metadata, enum sk_table table)

@@ -44,8 +44,13 @@ uint64_t sk_metadata_digest(const sk_metadata *metadata);                       
 // An entry has bytes and a number (sk_value.meta). Neither `key` nor `bytes` may be borrowed from the same table.
 void sk_metadata_put(sk_metadata *metadata, enum sk_table table, sk_slice key, sk_slice bytes, uint64_t number);
 size_t sk_metadata_remove(sk_metadata *metadata, enum sk_table table, sk_slice key); // its bytes' size; 0 if absent
-void sk_metadata_clear(sk_metadata *metadata, enum sk_table table);                  // O(1)
-void sk_metadata_move(sk_metadata *metadata, enum sk_table from, enum sk_table to);  // replaces `to`; O(1)
+// The same for many keys, quickly if they ascend. Adds up the entries that had bytes, and those bytes.
+typedef struct sk_metadata_removed {
+    uint64_t count, bytes;
+} sk_metadata_removed;
+sk_metadata_removed sk_metadata_sweep(sk_metadata *metadata, enum sk_table table, const sk_slice *keys, size_t count);
+void sk_metadata_clear(sk_metadata *metadata, enum sk_table table);                 // O(1)
+void sk_metadata_move(sk_metadata *metadata, enum sk_table from, enum sk_table to); // replaces `to`; O(1)
 // The entry with this index, counting through all tables. False: there are not so many.
 bool sk_metadata_at(const sk_metadata *metadata, uint64_t index, enum sk_table *table, sk_slice *key, sk_value *value);
 

@@ -70,9 +70,11 @@ static void do_due(sk_mqtt_change *change, int64_t budget)
 
 uint64_t sk_mqtt_next_deadline(const sk_keyspace *keyspace)
 {
-    sk_mqtt_scan first;
-    if (!sk_mqtt_table(keyspace)->count || !sk_mqtt_first(&first, keyspace, SK_MQTT_KEY(AGENDA), 0)) return UINT64_MAX;
-    return first.number > keyspace->clock_ms ? first.number : keyspace->clock_ms;
+    sk_slice key; // no row sorts before the agenda
+    if (!sk_tree_at(sk_mqtt_table(keyspace), 0, &key, NULL) || key.size < 1 + 8 || key.data[0] != SK_MQTT_ROW_AGENDA)
+        return UINT64_MAX;
+    uint64_t due_ms = sk_mqtt_key_number(key.data + 1);
+    return due_ms > keyspace->clock_ms ? due_ms : keyspace->clock_ms;
 }
 
 void sk_mqtt_advance(sk_keyspace *keyspace, size_t budget)

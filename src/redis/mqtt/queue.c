@@ -43,8 +43,9 @@ void sk_mqtt_enqueue_own(sk_mqtt_change *change, uint64_t session, sk_mqtt_optio
     put_listed(change, session, sequence, options, 0);
 }
 
-static void unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence, uint64_t references)
+void sk_mqtt_unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence)
 {
+    uint64_t references = references_of(change->keyspace, sequence);
     sk_mqtt_remove(change, SK_MQTT_KEY2(LISTED, queue, sequence));
     change->totals.queued_bytes -= SK_MQTT_ROW_BYTES;
     if (references > 1) {
@@ -53,11 +54,6 @@ static void unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence, ui
     }
     size_t size = sk_mqtt_remove(change, SK_MQTT_KEY1(MESSAGE, sequence));
     if (size) change->totals.queued_bytes -= size + SK_MQTT_ROW_BYTES;
-}
-
-void sk_mqtt_unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence)
-{
-    unlist(change, queue, sequence, references_of(change->keyspace, sequence));
 }
 
 void sk_mqtt_enqueue(sk_mqtt_change *change, sk_mqtt_routes routes, uint64_t sequence, sk_slice message)
@@ -136,10 +132,15 @@ static uint64_t floor_of(const sk_keyspace *keyspace, uint64_t session, uint64_t
 static void unlist_all(sk_mqtt_change *change, uint64_t queue, const uint64_t *sequences, size_t count)
 {
     sk_mqtt_scan first;
-    bool shared = count && sk_mqtt_first(&first, change->keyspace, SK_MQTT_KEY1(REFERENCES, sequences[0]), 0) &&
-                  first.number <= sequences[count - 1];
-    for (size_t i = 0; i < count; i++)
-        unlist(change, queue, sequences[i], shared ? references_of(change->keyspace, sequences[i]) : 1);
+    if (!count) return;
+    if (sk_mqtt_first(&first, change->keyspace, SK_MQTT_KEY1(REFERENCES, sequences[0]), 0) &&
+        first.number <= sequences[count - 1]) {
+        for (size_t i = 0; i < count; i++) sk_mqtt_unlist(change, queue, sequences[i]);
+        return;
+    }
+    sk_mqtt_sweep_rows(change, SK_MQTT_KEY1(LISTED, queue), sequences, count);
+    sk_metadata_removed messages = sk_mqtt_sweep_rows(change, SK_MQTT_KEY(MESSAGE), sequences, count);
+    change->totals.queued_bytes -= messages.bytes + (count + messages.count) * SK_MQTT_ROW_BYTES;
 }
 
 bool sk_mqtt_trim(sk_mqtt_change *change, uint64_t queue, int64_t *budget)

@@ -1,6 +1,9 @@
 #include "redis/mqtt/table.h"
 
+#include <endian.h>
+
 #include "base/alloc.h"
+#include "base/assert.h"
 
 enum { UNBOUNDED_BYTES_MAX = 1024 * 1024 * 1024 }; // in a space without a bound; it decides outcomes
 
@@ -14,15 +17,16 @@ typedef struct spelled {
 
 static uint8_t *put_key_number(uint8_t *at, uint64_t number)
 {
-    for (int i = 0; i < 8; i++) at[i] = (uint8_t)(number >> (56 - 8 * i));
+    number = htobe64(number);
+    memcpy(at, &number, 8);
     return at + 8;
 }
 
 uint64_t sk_mqtt_key_number(const uint8_t *at)
 {
-    uint64_t number = 0;
-    for (int i = 0; i < 8; i++) number = number << 8 | at[i];
-    return number;
+    uint64_t number;
+    memcpy(&number, at, 8);
+    return be64toh(number);
 }
 
 static sk_slice spell(spelled *out, const sk_mqtt_key *key)
@@ -163,6 +167,7 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
 
 void sk_mqtt_put(sk_mqtt_change *change, const sk_mqtt_key *key, sk_slice bytes, uint64_t number)
 {
+    SK_ASSERT(key->row >= SK_MQTT_ROW_AGENDA);
     spelled text;
     sk_metadata_put(&change->keyspace->metadata, SK_TABLE_MQTT, spell(&text, key), bytes, number);
     change->keyspace->machine.work += 1 + bytes.size / SK_WORK_BYTES;
@@ -182,6 +187,22 @@ size_t sk_mqtt_remove(sk_mqtt_change *change, const sk_mqtt_key *key)
     change->keyspace->machine.work++;
     forget(&text);
     return size;
+}
+
+sk_metadata_removed sk_mqtt_sweep_rows(sk_mqtt_change *change, const sk_mqtt_key *prefix, const uint64_t *numbers,
+                                       size_t count)
+{
+    SK_ASSERT(prefix->count < 2 && !prefix->name.size && count <= SK_MQTT_SWEEP_MAX);
+    uint8_t bytes[SK_MQTT_SWEEP_MAX][1 + 2 * 8];
+    sk_slice keys[SK_MQTT_SWEEP_MAX];
+    for (size_t i = 0; i < count; i++) {
+        uint8_t *at = bytes[i];
+        *at++ = (uint8_t)prefix->row;
+        if (prefix->count) at = put_key_number(at, prefix->numbers[0]);
+        keys[i] = sk_slice_make(bytes[i], (size_t)(put_key_number(at, numbers[i]) - bytes[i]));
+    }
+    change->keyspace->machine.work += count;
+    return sk_metadata_sweep(&change->keyspace->metadata, SK_TABLE_MQTT, keys, count);
 }
 
 void sk_mqtt_tell(sk_mqtt_change *change, const sk_mqtt_record *event)

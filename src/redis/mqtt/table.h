@@ -41,7 +41,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_REFERENCES = 'K',   // sequence             how many, if above 1
     SK_MQTT_ROW_RETAINED = 'R',     // topic                stamp's sequence      its tick in 8 bytes, message
     SK_MQTT_ROW_LINK = 'L',         // link                 MAXLEN, RETENTION     its route's name; readings.h
-    SK_MQTT_ROW_AGENDA = 'A',       // time, task, name
+    SK_MQTT_ROW_AGENDA = 'A',       // time, task, name. No letter may sort before this one
 };
 // clang-format on
 
@@ -145,6 +145,10 @@ void sk_mqtt_put(sk_mqtt_change *change, const sk_mqtt_key *key, sk_slice bytes,
 void sk_mqtt_put_number(sk_mqtt_change *change, const sk_mqtt_key *key, uint64_t in_bytes, uint64_t number);
 // Returns the size of the row's bytes; 0 if there was none.
 size_t sk_mqtt_remove(sk_mqtt_change *change, const sk_mqtt_key *key);
+// Removes the rows that have one of these ascending numbers behind `prefix`, which has at most one number and no name.
+enum { SK_MQTT_SWEEP_MAX = 256 };
+sk_metadata_removed sk_mqtt_sweep_rows(sk_mqtt_change *change, const sk_mqtt_key *prefix, const uint64_t *numbers,
+                                       size_t count);
 void sk_mqtt_tell(sk_mqtt_change *change, const sk_mqtt_record *event);
 // Moves a task from one time to another; 0: none.
 void sk_mqtt_plan(sk_mqtt_change *change, enum sk_mqtt_task task, sk_slice name, uint64_t from_ms, uint64_t to_ms);
