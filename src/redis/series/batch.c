@@ -20,6 +20,26 @@ static uint64_t code_of(double value)
     return sk_bits_of(decimal_of(code)) == sk_bits_of(value) ? code : NO_DECIMAL;
 }
 
+// Nearly all steps and codes have at most three bytes, and a batch is read three times.
+static inline uint64_t read_short(sk_reader *reader)
+{
+    const uint8_t *at = reader->at;
+    size_t left = sk_reader_left(reader);
+    if (left > 0 && at[0] < 0x80) return *reader->at++;
+    if (left > 1 && at[1] < 0x80) {
+        reader->at += 2;
+        return (at[0] & 0x7fu) | (uint32_t)at[1] << 7;
+    }
+    if (left > 2 && at[2] < 0x80) {
+        reader->at += 3;
+        return (at[0] & 0x7fu) | (at[1] & 0x7fu) << 7 | (uint32_t)at[2] << 14;
+    }
+    sk_reader copy = *reader; // so that the caller's can stay in registers
+    uint64_t value = sk_read_varint(&copy);
+    *reader = copy;
+    return value;
+}
+
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 {
     sk_write_u8(out, head->labels_in_key ? FLAG_LABELS_IN_KEY : 0);
@@ -45,9 +65,10 @@ bool sk_batch_open(sk_batch *batch, sk_slice bytes)
     batch->head.labels = sk_read_sized(&batch->rest);
     sk_reader all = batch->rest;
     for (uint64_t time = 0; sk_reader_left(&all); batch->count++) {
-        time += sk_unzigzag(sk_read_varint(&all));
-        if (sk_read_varint(&all) == NO_DECIMAL) sk_read_u64(&all);
-        if (time > SK_TIME_MAX || all.bad) return false;
+        time += sk_unzigzag(read_short(&all));
+        size_t bits = read_short(&all) == NO_DECIMAL ? sizeof(double) : 0;
+        if (time > SK_TIME_MAX || all.bad || sk_reader_left(&all) < bits) return false;
+        all.at += bits;
     }
     return sk_reader_done(&all) && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
 }
@@ -55,8 +76,8 @@ bool sk_batch_open(sk_batch *batch, sk_slice bytes)
 bool sk_batch_next(sk_batch *batch, sk_sample *out)
 {
     if (!sk_reader_left(&batch->rest)) return false;
-    out->time = batch->time += sk_unzigzag(sk_read_varint(&batch->rest));
-    uint64_t code = sk_read_varint(&batch->rest);
+    out->time = batch->time += sk_unzigzag(read_short(&batch->rest));
+    uint64_t code = read_short(&batch->rest);
     out->value = code == NO_DECIMAL ? sk_double_of(sk_read_u64(&batch->rest)) : decimal_of(code);
     if (out->time > SK_TIME_MAX) batch->rest.bad = true;
     return !batch->rest.bad;
