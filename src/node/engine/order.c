@@ -271,9 +271,6 @@ static void order_long(sk_engine *engine)
 void sk_engine_order_waiting(sk_engine *engine)
 {
     sk_space *space = &engine->space;
-    sk_script_batch batch = {0};
-    sk_envelope next;
-    bool good = true;
     if (space->scripts.first_is_long) {
         order_long(engine);
         return;
@@ -282,6 +279,10 @@ void sk_engine_order_waiting(sk_engine *engine)
         sk_engine_refuse_waiting(engine, SK_EBUSY);
         return;
     }
+    if (!space->scripts.waiting.count) return;
+    sk_script_batch batch = {0};
+    sk_envelope next;
+    bool good = true;
     while (good && space->scripts.waiting.count && !space->scripts.first_is_long) {
         if (sk_script_batch_is_full(&batch)) sk_script_batch_end(&batch);
         const sk_envelope *first = sk_ring_at(&space->scripts.waiting, 0);

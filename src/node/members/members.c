@@ -176,6 +176,7 @@ bool sk_members_reach_majority(const sk_members *members)
 {
     uint32_t reached = sk_member_is_voting(members->self);
     for (size_t i = 0; i < members->peer_count; i++) reached += members->peers[i].linked && members->peers[i].votes;
+    if (2 * reached > members->count) return true; // however many of the others vote
     return reached >= sk_members_majority(members) || wins_tie(members);
 }
 

@@ -179,9 +179,11 @@ static void take_events(sk_broker *broker)
     if (broker->snapshots != snapshots)
         sk_mqtt_give_up_life(broker, "this node was so far behind that it got a snapshot");
     broker->snapshots = snapshots;
-    sk_reader reader = sk_reader_make(sk_buffer_slice(&broker->events));
-    for (sk_mqtt_record event; sk_mqtt_record_next(&reader, &event);) on_event(broker, &event);
-    sk_buffer_reset(&broker->events, (size_t)8 * SCRATCH_KEPT);
+    if (broker->events.size) {
+        sk_reader reader = sk_reader_make(sk_buffer_slice(&broker->events));
+        for (sk_mqtt_record event; sk_mqtt_record_next(&reader, &event);) on_event(broker, &event);
+        sk_buffer_reset(&broker->events, (size_t)8 * SCRATCH_KEPT);
+    }
     uint64_t content = broker->keyspace->metadata.content[SK_TABLE_MQTT];
     if (content == broker->content) return;
     broker->content = content;
@@ -247,9 +249,21 @@ static void complete_entries(sk_broker *broker)
     run_waiters(broker, &broker->log);
 }
 
+// Nothing is under way for a client of this node or of another, as on a node that has only the port.
+static bool is_at_rest(const sk_broker *broker)
+{
+    for (size_t i = 0; i < broker->peer_count; i++) {
+        if (broker->peers[i].owed || broker->peers[i].blocked) return false;
+    }
+    return sk_list_empty(&broker->connections) && sk_list_empty(&broker->resolved) && sk_list_empty(&broker->written) &&
+           sk_list_empty(&broker->frames) && sk_list_empty(&broker->log.batches) && !broker->log.waiters.count &&
+           sk_list_empty(&broker->direct.batches) && !broker->direct.waiters.count;
+}
+
 static void catch_up(sk_broker *broker)
 {
     take_events(broker);
+    if (is_at_rest(broker)) return;
     take_futures(broker);
     take_writes(broker);
     complete_entries(broker);
@@ -290,7 +304,7 @@ void sk_broker_turn(sk_broker *broker)
     if (now >= broker->save_at) sk_mqtt_overlay_save(broker, false);
     sk_mqtt_peers_send(broker);
     // Without a leader an entry would time out, and cost this life.
-    if (sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
+    if (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
     sk_mqtt_watch_lives(broker);
     // Batches of other nodes wait here until this one has heard as much of the log as they have.
     broker->used |= !sk_list_empty(&broker->connections);
