@@ -233,10 +233,27 @@ static int restore_header(sk_wal_scan *scan, const sk_wal_file *file)
                                        .sync = true});
 }
 
+// A power cut during the preparation may have kept the header but not its copy, which the first write relies on.
+static int copy_header(sk_wal_scan *scan, sk_wal_file *file)
+{
+    sk_wal_window_open(&scan->window, file->file, file->size);
+    const uint8_t *header = sk_wal_window_get(&scan->window, 0, SK_WAL_HEADER_SIZE);
+    if (scan->window.unreadable) return SK_EIO;
+    file->header_copied = true;
+    return run(scan, (sk_disk_request){.op = SK_DISK_WRITE,
+                                       .file = file->file,
+                                       .offset = file->size - SK_WAL_HEADER_SIZE,
+                                       .bytes = sk_slice_make(header, SK_WAL_HEADER_SIZE),
+                                       .sync = true});
+}
+
 static int keep_next(sk_wal_scan *scan, sk_wal_file *file, uint64_t used)
 {
     sk_wal *wal = scan->wal;
-    int error = used > SK_WAL_HEADER_SIZE ? write_zeros(scan, file, SK_WAL_HEADER_SIZE, used) : 0;
+    bool lacks_copy = wal->config.block_size && !file->header_copied && file->size >= 2 * (uint64_t)SK_WAL_HEADER_SIZE;
+    int error = lacks_copy ? copy_header(scan, file) : 0;
+    if (file->header_copied && used > file->size - SK_WAL_HEADER_SIZE) used = file->size - SK_WAL_HEADER_SIZE;
+    if (!error && used > SK_WAL_HEADER_SIZE) error = write_zeros(scan, file, SK_WAL_HEADER_SIZE, used);
     // The file's length may exist only in the page cache.
     if (!error) error = write_over(scan, file, file->size - (file->header_copied ? SK_WAL_HEADER_SIZE : 1), file->size);
     if (!error)

@@ -192,12 +192,36 @@ static void a_recycled_segment_has_no_extent_before_its_first_sync(void **state)
     end(&rig, &model);
 }
 
+// A power cut keeps a prepared segment's header but not its copy. A later one spoils the header's block.
+static void D15_a_prepared_segment_gets_its_lost_copy_back(void **state)
+{
+    enum { SIZE = 8192 };
+    rig rig, again;
+    model model;
+    model_init(&model);
+    sim_disk *disk = disk_new(32);
+    sim_disk_knobs(disk)->block_size = 256;
+    rig_init(&rig, disk, SIZE);
+    assert_int_equal(rig_open(&rig, &model, NULL, NULL), 0);
+    for (int i = 0; i < 9; i++) put(&model, &rig, 1, 600);
+    rig_close(&rig);
+    assert_int_equal(newest(disk), 1);
+    assert_true(sim_disk_zero_sector(disk, segment(2), SIZE - 1));
+    expect_whole(reopen(disk, &model, &again, SIZE), 9);
+    rig_close(&again);
+    assert_true(sim_disk_garble_sector(disk, segment(2), 0));
+    expect_whole(reopen(disk, &model, &again, SIZE), 9);
+    assert_false(again.found.damaged);
+    end(&again, &model);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(D05_an_end_that_cannot_be_read_is_damage),
         cmocka_unit_test(D13_another_segment_in_the_newest_ones_place),
         cmocka_unit_test(D14_damage_is_not_forgotten_by_a_crash),
+        cmocka_unit_test(D15_a_prepared_segment_gets_its_lost_copy_back),
         cmocka_unit_test(D21_a_segment_goes_after_the_word_of_it),
         cmocka_unit_test(D14_a_log_lost_after_its_first_life_is_damage),
         cmocka_unit_test(a_recycled_segment_has_no_extent_before_its_first_sync),
