@@ -175,6 +175,42 @@ static void O11_costly_reads_hold_up_their_own_client(void **state)
 }
 
 // All of a large set or map, which is one request, and changed meanwhile.
+// As a request that another space or node answers before the client's earlier ones.
+static void answer_out_of_turn(connection *c)
+{
+    sk_buffer reply = {0};
+    sk_buffer_printf(&reply, "+%0*d\r\n", 11 * SIZE, 0);
+    sk_client_answer(c->client, sk_client_open_slot(c->client, NULL), sk_buffer_slice(&reply));
+    sk_buffer_deinit(&reply);
+}
+
+// Replies that wait for their turn count as unread, but no client can read them.
+static void O11_replies_that_wait_neither_stop_a_read_nor_keep_the_node_awake(void **state)
+{
+    world w;
+    connection c;
+    sk_node_config config;
+    world_prepare(&config);
+    world_open(&w, &config);
+    connect_client(&w, &c, "10.0.0.9:50000");
+    append_set(&c.input, "v", SIZE);
+    settle(&w, &c);
+    sk_buffer_clear(&c.output);
+    uint64_t slow = sk_client_open_slot(c.client, NULL);
+    answer_out_of_turn(&c);
+    append_mget(&c.input, 1);
+    feed(&w, &c);
+    answer_out_of_turn(&c);
+    for (int i = 0; i < 10; i++) turn(&w, SK_MS);
+    assert_int_equal(c.client->quota.queue.count, 1);
+    assert_true(sk_node_turn(w.node) > w.now);
+    sk_client_answer(c.client, slow, sk_slice_text("+OK\r\n")); // now the read is what the last reply waits for
+    settle(&w, &c);
+    assert_true(c.output.size > 23 * (size_t)SIZE);
+    disconnect(&w, &c);
+    world_close(&w);
+}
+
 static void O11_much_is_listed_in_slices(void **state)
 {
     enum { FIELDS = 20000, MEASURE = 1000 };
@@ -449,6 +485,7 @@ int main(void)
         cmocka_unit_test(O10_an_ordered_read_of_an_older_log_is_bounded),
         cmocka_unit_test(O10_a_reply_has_a_bound),
         cmocka_unit_test(O11_costly_reads_hold_up_their_own_client),
+        cmocka_unit_test(O11_replies_that_wait_neither_stop_a_read_nor_keep_the_node_awake),
         cmocka_unit_test(O11_much_is_listed_in_slices),
         cmocka_unit_test(O11_what_is_ordered_is_applied_in_measure),
         cmocka_unit_test(O11_a_pipeline_that_fills_its_own_sources),

@@ -335,6 +335,7 @@ bool sk_quota_is_left(const sk_client *client);
 bool sk_quota_all_taken(const sk_clients *clients);
 void sk_quota_begin_round(sk_clients *clients);
 bool sk_quota_may_run(const sk_client *client);               // may a read of this client run now?
+bool sk_quota_is_held_up(const sk_client *client);            // its queued reads wait until replies have left
 void sk_quota_queue(const sk_task *read, uint32_t space);     // keeps a copy for a later round
 bool sk_quota_next(sk_client *client, sk_task *out);          // takes the oldest queued read; free it with sk_task_free
 void sk_client_learn_cost(sk_client *client, uint64_t units); // adapts placed_max to what a read has cost

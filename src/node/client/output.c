@@ -183,7 +183,8 @@ sk_ns sk_clients_deadline(const sk_clients *clients)
     sk_ns at = sk_earlier(clients->idle_until, clients->held_until);
     for (const sk_list *link = clients->working.next; link != &clients->working; link = link->next) {
         const sk_client *client = SK_CONTAINER(link, sk_client, working);
-        if (!client->wait && client->draining) continue; // its queued reads go on when it has read its replies
+        // Its queued reads go on when it has read its replies.
+        if (!client->wait && (client->draining || sk_quota_is_held_up(client))) continue;
         sk_ns wanted = client->wait ? client->wait->deadline : 0;
         if (wanted < at) at = wanted;
     }

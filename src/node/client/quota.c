@@ -44,6 +44,17 @@ bool sk_quota_may_run(const sk_client *client)
            !sk_quota_all_taken(client->all) && !sk_client_is_behind(client);
 }
 
+// Held replies do not count if they wait for one of these reads.
+bool sk_quota_is_held_up(const sk_client *client)
+{
+    if (!sk_client_is_behind(client)) return false;
+    for (size_t i = 0; i < client->quota.queue.count; i++) {
+        const sk_task *read = sk_ring_at(&client->quota.queue, i);
+        if (read->slot == client->slot_first) return client->out.size > SK_CLIENT_OUTPUT_SOFT_MAX;
+    }
+    return true;
+}
+
 void sk_quota_queue(const sk_task *read, uint32_t space)
 {
     sk_client *client = read->client;

@@ -9,7 +9,7 @@ static bool work_for(sk_router *router, sk_client *client)
 {
     while (client->wait || client->quota.queue.count) {
         // Wait until the client has read its replies. If the host has not been offered them yet, come back at once.
-        if (client->wait ? client->draining : sk_client_is_behind(client)) return !client->draining;
+        if (client->wait ? client->draining : sk_quota_is_held_up(client)) return client->out.size && !client->draining;
         if (!sk_quota_is_left(client) || sk_quota_all_taken(router->clients)) return true;
         if (client->wait) sk_wait_poll(client);
         else sk_query_run_queued(router->parking, router->spaces, client);
