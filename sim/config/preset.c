@@ -105,6 +105,11 @@ bool sim_preset_parse(const char *text, const char *protocol, sim_preset *out, c
         snprintf(problem, size, "preset witness: a %s space has no votes, so a witness takes no part in it", protocol);
         return false;
     }
+    bool large = out->failure == SIM_FAILURE_LONG_VALUES || out->failure == SIM_FAILURE_SLOW_CATCH_UP;
+    if (large && sk_protocol_find(protocol)->kind == SK_KIND_REGISTERS) {
+        snprintf(problem, size, "this preset writes values larger than a %s space takes, and tests a leader", protocol);
+        return false;
+    }
     bool changes = out->failure == SIM_FAILURE_CHURN || out->failure == SIM_FAILURE_WITNESS ||
                    out->failure == SIM_FAILURE_TIE_BREAK;
     if (changes && sk_protocol_find(protocol)->byzantine) {
