@@ -19,6 +19,7 @@ void sim_swarm_print(const sim_swarm *swarm, FILE *out)
     if (swarm->disaster) fprintf(out, " of %" PRIu32, swarm->destroyed);
     if (swarm->block_size) fprintf(out, " block=%" PRIu64, swarm->block_size);
     if (swarm->space_cut) fprintf(out, " space-cut=%" PRIu64 "ms", swarm->space_cut / SK_MS);
+    if (swarm->lone_copy) fputs(" lone-copy", out);
     if (swarm->crowd) fprintf(out, " members=%" PRIu32, swarm->crowd);
     if (*swarm->create) fprintf(out, "\n  space: %s", swarm->create);
     fputs("\n  faults:", out);
@@ -38,6 +39,7 @@ void sim_swarm_print(const sim_swarm *swarm, FILE *out)
             " tail=%" PRIu32 " (of a million) hostile=%d",
             swarm->loss, swarm->duplicate, swarm->replay, swarm->reorder, swarm->corrupt, swarm->tail,
             swarm->hostile_frames);
+    if (swarm->straggle) print_time(out, "straggle", swarm->straggle);
     print_time(out, "notice-max", swarm->notice_max);
     print_time(out, "redial-max", swarm->redial_max);
     fprintf(out, "\n  node:");

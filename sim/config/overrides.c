@@ -179,7 +179,7 @@ static void leave_out_rates(const sim_overrides *overrides, sim_swarm *swarm)
     if (without[SIM_FAULT_NET_LOSS]) swarm->loss = 0;
     if (without[SIM_FAULT_NET_DUPLICATE]) swarm->duplicate = 0;
     if (without[SIM_FAULT_NET_REPLAY]) swarm->replay = 0;
-    if (without[SIM_FAULT_NET_REORDER]) swarm->reorder = 0;
+    if (without[SIM_FAULT_NET_REORDER]) swarm->straggle = swarm->reorder = 0;
     if (without[SIM_FAULT_NET_TAIL]) swarm->tail = 0;
     if (!swarm->fault[SIM_FAULT_NET_CORRUPT] && !swarm->fault[SIM_FAULT_NET_TRUNCATE]) swarm->corrupt = 0;
     if (without[SIM_FAULT_NET_DELAY] && swarm->delay_mean > 500 * SK_US) swarm->delay_mean = 500 * SK_US;

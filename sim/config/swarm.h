@@ -107,6 +107,7 @@ typedef struct sim_swarm {
     sk_ns lead_max;   // time allowed for electing a leader after healing
     sk_ns idle;       // length of the idle stage; 0: none
     sk_ns space_cut;  // a partition by kind takes all frames of one space instead, for so long; 0: it does not
+    bool lone_copy;   // some writes are left on one node, and that is cut off, when another's directory is changed
     sk_ns outage;     // length of the final power outage
     sk_ns heal_max;   // time allowed for each stage after healing
     sk_ns fault_mean; // between two faults of a storm
@@ -115,9 +116,11 @@ typedef struct sim_swarm {
     sk_ns delay_min, delay_mean;                              // of a frame
     sk_ns delay_bound;                                        // never longer; 0: no bound
     uint32_t loss, duplicate, replay, reorder, corrupt, tail; // of a million frames
-    bool hostile_frames; // loss and reordering hit forwarded requests and snapshots too, not the protocol's
-                         // messages alone
-    sk_ns notice_max;    // until a side notices that its connection is gone
+    bool hostile_frames;   // loss and reordering hit forwarded requests and snapshots too, not the protocol's
+                           // messages alone
+    sk_ns straggle;        // a minority gets each request of the data space late by up to this; 0: none does
+    uint8_t straggle_kind; // the first byte of those messages
+    sk_ns notice_max;      // until a side notices that its connection is gone
     sk_ns redial_max;
 
     sk_ns disk_mean;     // of one request

@@ -214,6 +214,18 @@ static bool omitted(sim_network *network, sk_node_id from, sk_node_id to, const 
     return (way->lost & kind_bit(frame)) || (way->cut_space && frame->space == way->cut_space);
 }
 
+// What a node asks of all at one instant reaches a bare majority in time, and each time another.
+static bool straggles(sim_network *network, sk_node_id from, sk_node_id to, const sk_frame *frame)
+{
+    sim_world *world = network->world;
+    if (!world->swarm.straggle || network->calm || frame->space != world->swarm.data_space) return false;
+    if (kind_bit(frame) != 1u << (SIM_FRAME_KINDS + world->swarm.straggle_kind)) return false;
+    uint64_t peers = world->computer_count - 1, first = sk_hash_mix(world->now, from) % peers;
+    if ((first + to - (to > from)) % peers >= peers / 2) return false;
+    sim_world_count(world, SIM_FAULT_NET_REORDER);
+    return true;
+}
+
 static void send_honest(sim_network *network, const connection *pair, sk_node_id from, sk_node_id to,
                         const sk_frame *frame, sk_slice bytes)
 {
@@ -245,6 +257,8 @@ static void send_honest(sim_network *network, const connection *pair, sk_node_id
     bool overtaken = frame->kind == SK_FRAME_MQTT_BATCH && !network->calm &&
                      draw(network, swarm->mqtt.late_batches, SIM_FAULT_NET_REORDER);
     if (overtaken) post_late(network, sent, sk_prng_below(&network->prng, 4 * swarm->request_timeout));
+    else if (straggles(network, from, to, frame))
+        post_late(network, sent, sk_prng_below(&network->prng, swarm->straggle));
     else post(network, sent, ordered);
 }
 
@@ -274,11 +288,11 @@ void sim_network_send(sim_network *network, sk_node_id from, sk_node_id to, sk_s
     sim_trace_mix(&network->world->trace, SIM_WORLD_DELIVER, from, sk_hash64(to, frames.data, frames.size));
     if (network->world->recorder) network->event = sim_recorder_send(network->world->recorder, from, to, frames);
     const sim_swarm *swarm = &network->world->swarm;
-    bool whole =
-        network->calm || !(swarm->loss || swarm->duplicate || swarm->replay || swarm->reorder || swarm->corrupt);
+    bool whole = network->calm || !(swarm->loss || swarm->duplicate || swarm->replay || swarm->reorder ||
+                                    swarm->corrupt || swarm->straggle);
     if (network->world->disaster_at) sim_halt_tap(network->world, from, frames);
-    bool picky =
-        network->world->computers[from].omit_send || towards(network, from, to)->way.lost || network->world->lie;
+    const sim_network_way *way = &towards(network, from, to)->way;
+    bool picky = network->world->computers[from].omit_send || way->lost || way->cut_space || network->world->lie;
     if (whole && !picky && network->world->plant == SIM_PLANT_NONE) {
         post(network, message_make(pair, from, to, frames), true);
         return;

@@ -216,6 +216,20 @@ static bool cut_space(sim_nemesis *nemesis)
     return true;
 }
 
+void sim_nemesis_cut_data(sim_nemesis *nemesis, sk_node_id node, sk_ns hold)
+{
+    sim_world *world = nemesis->world;
+    for (sk_node_id from = 1; from <= world->computer_count; from++) {
+        for (sk_node_id to = 1; to <= world->computer_count; to++) {
+            if (from == to) continue;
+            bool cuts = from == node || to == node;
+            sim_network_way_of(world->network, from, to)->cut_space = cuts ? world->swarm.data_space : 0;
+            if (cuts && hold != SK_NEVER)
+                sim_nemesis_mend_later(nemesis, SIM_FAULT_NET_BY_KIND, from * 256 + to, 0, hold);
+        }
+    }
+}
+
 void sim_nemesis_mend_way(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id from, sk_node_id to)
 {
     sim_network_way *way = sim_network_way_of(nemesis->world->network, from, to);

@@ -54,7 +54,12 @@ bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault)
     sk_node_id id = pick(nemesis, fault), away = sim_nemesis_some(nemesis);
     sk_ns wait = sk_prng_below(&nemesis->prng, 2 * SK_S);
     if (!id || !sim_nemesis_may_touch(world, &world->computers[id])) return false;
-    if (away != id && world->computers[away].node && sk_prng_chance(&nemesis->prng, 1, 2)) {
+    if (world->swarm.lone_copy) {
+        if (nemesis->behind) return false;
+        nemesis->behind = id % world->computer_count + 1;
+        wait = 100 * SK_MS + wait / 4;
+        sim_nemesis_cut_data(nemesis, nemesis->behind, SK_NEVER);
+    } else if (away != id && world->computers[away].node && sk_prng_chance(&nemesis->prng, 1, 2)) {
         sim_computer_kill(&world->computers[away], false);
         sim_computer_restart_at(&world->computers[away], world->now + wait + sk_prng_below(&nemesis->prng, SK_S));
     }
@@ -99,12 +104,16 @@ void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id 
     sim_computer *computer = &world->computers[id];
     sk_prng prng;
     sk_prng_init(&prng, seed);
+    if (nemesis->behind && !world->healed) // the third node, which will have the only copy of the last writes
+        sim_nemesis_cut_data(nemesis, nemesis->behind % world->computer_count + 1, SK_S);
+    nemesis->behind = 0;
     bool shelved = fault == SIM_FAULT_OPERATOR_BACKUP || fault == SIM_FAULT_OPERATOR_SWAP;
     if (shelved && id != pick(nemesis, fault)) return; // another took its place
     sim_damage_poll(world);
     if (!sim_nemesis_may_touch(world, computer)) return;
-    bool all = sk_prng_chance(&prng, 1, 3);
-    sk_ns longest = sk_prng_chance(&prng, 1, 3) ? SK_S / 10 : 6 * world->swarm.timing.election_max;
+    bool all = sk_prng_chance(&prng, 1, 3) && !world->swarm.lone_copy;
+    sk_ns longest =
+        sk_prng_chance(&prng, 1, 3) || world->swarm.lone_copy ? SK_S / 10 : 6 * world->swarm.timing.election_max;
     for (sk_node_id other = 1; other <= world->computer_count; other++) {
         if (other != id && !all) continue;
         sim_computer_kill(&world->computers[other], sk_prng_chance(&prng, 1, 2));

@@ -36,6 +36,7 @@ struct sim_nemesis {
     sk_ns phase_began;
     uint32_t looks;     // attempts to inject a fault so far
     uint64_t partition; // the newest; its MEND ends it
+    sk_node_id behind;  // lone_copy: the node that misses writes until a directory is changed
     uint32_t flaps;     // left of a flapping partition
     sk_node_id flapping;
     sim_disk_config knobs; // as drawn, to come back to
@@ -67,6 +68,8 @@ bool sim_nemesis_strike_process(sim_nemesis *nemesis, enum sim_fault fault);
 
 void sim_nemesis_unblock(sim_nemesis *nemesis);                            // the newest partition ends
 void sim_nemesis_cut_off(sim_nemesis *nemesis, uint32_t side, sk_ns hold); // silently; `side` has a bit for each id
+// The data space's frames to and from this node are lost. It ends an earlier such cut. `hold` may be SK_NEVER.
+void sim_nemesis_cut_data(sim_nemesis *nemesis, sk_node_id node, sk_ns hold);
 void sim_nemesis_mend_way(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id from, sk_node_id to);
 void sim_nemesis_flap(sim_nemesis *nemesis); // the flapping one goes on
 // The process dies, by power or not, and starts again later (not in a crash-stop run, where at most a minority dies).
