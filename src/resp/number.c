@@ -31,6 +31,14 @@ bool sk_number_parse(sk_slice text, int64_t *out)
 
 size_t sk_number_format(uint8_t *out, int64_t value)
 {
+    if (value >= 0 && value < 1000) { // most sizes and counts
+        unsigned small = (unsigned)value;
+        uint8_t *at = out;
+        if (small >= 100) *at++ = (uint8_t)('0' + small / 100);
+        if (small >= 10) *at++ = (uint8_t)('0' + small / 10 % 10);
+        *at++ = (uint8_t)('0' + small % 10);
+        return (size_t)(at - out);
+    }
     uint8_t reversed[SK_NUMBER_SIZE_MAX];
     uint64_t left = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
     size_t digits = 0;

@@ -313,7 +313,8 @@ bool sk_resp_is_too_large(const sk_resp_parser *parser)
 
 bool sk_resp_is_http(sk_slice name)
 {
-    return sk_slice_equal_nocase(name, "post") || sk_slice_equal_nocase(name, "host:");
+    return name.size == 4 ? sk_slice_equal_nocase(name, "post")
+                          : name.size == 5 && sk_slice_equal_nocase(name, "host:");
 }
 
 size_t sk_resp_split_line(sk_slice line, sk_buffer *words)

@@ -74,7 +74,7 @@ static sk_machine_job *run_request(sk_keyspace *keyspace, const sk_command_conte
         sk_reply_errorf(&call.reply, "ERR command '%s' cannot run here", call.command->name);
         return NULL;
     }
-    if (!sk_ledger_allows(&call) || !sk_call_has_memory(&call)) return NULL;
+    if ((keyspace->ledgers && !sk_ledger_allows(&call)) || !sk_call_has_memory(&call)) return NULL;
     if (forbidden & SK_COMMAND_WRITE) sk_eviction_read(keyspace, request);
     size_t before = out->size;
     keyspace->deadline_given = false;
