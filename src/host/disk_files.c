@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "store/pages.h"
 
 enum { ZEROS_SIZE = 1 << 20, SMALL_PAGE = 4096, TRANSFER_MAX = 1 << 30 };
 
@@ -71,6 +72,22 @@ static int write_all(int fd, const uint8_t *bytes, size_t size, uint64_t offset)
         offset += (uint64_t)wrote;
     }
     return 0;
+}
+
+// Filling the page cache, and emptying it later, costs more processor time than all else that is done with large
+// values. SK_EINVAL: this file system or device does not take the bytes directly.
+static int write_directly(int fd, sk_slice bytes, uint64_t offset)
+{
+    if (((uintptr_t)bytes.data | bytes.size | offset) % SK_PAGE_SIZE || fcntl(fd, F_SETFL, O_DIRECT)) return SK_EINVAL;
+    int error = write_all(fd, bytes.data, bytes.size, offset);
+    return fcntl(fd, F_SETFL, 0) ? SK_EIO : error;
+}
+
+static int write_request(int fd, const sk_disk_request *request)
+{
+    if (request->bytes.size == 0) return fcntl(fd, F_GETFD) < 0 ? last_error() : 0;
+    int error = request->uncached ? write_directly(fd, request->bytes, request->offset) : SK_EINVAL;
+    return error == SK_EINVAL ? write_all(fd, request->bytes.data, request->bytes.size, request->offset) : error;
 }
 
 static int64_t read_all(int fd, uint8_t *into, size_t size, uint64_t offset)
@@ -245,8 +262,7 @@ int64_t sk_host_disk_execute(int directory, sk_disk_request *request)
     case SK_DISK_OPEN: return open_file(directory, request);
     case SK_DISK_CLOSE: return close(fd) < 0 && errno != EINTR ? last_error() : 0;
     case SK_DISK_WRITE:
-        error = request->bytes.size == 0 && fcntl(fd, F_GETFD) < 0 ? last_error() : 0;
-        if (!error) error = write_all(fd, request->bytes.data, request->bytes.size, request->offset);
+        error = write_request(fd, request);
         // Page by page: the kernel would cache a longer write as one large page, and count all of it at each sync.
         if (!error && request->zeros_after)
             error = write_zeros(fd, request->offset + request->bytes.size, request->zeros_after, SMALL_PAGE);

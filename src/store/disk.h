@@ -70,7 +70,9 @@ struct sk_disk_request {
     // WRITE: the next so many bytes are as CREATE left them, and small writes will follow. The disk may write zeros
     // there, which saves each of those syncs an update of the file's extents.
     uint32_t zeros_after;
-    bool uncached; // READ: first drop the file from the page cache, so that the device is read
+    // READ: first drop the file from the page cache, so that the device is read. WRITE: the bytes will hardly be read
+    // soon. If they are whole pages, in memory and in the file (pages.h), they may bypass the cache.
+    bool uncached;
     sk_buffer *listing;
 
     int64_t result; // 0 (READ: bytes) or a negative SK_E*

@@ -48,8 +48,10 @@ typedef struct sk_snapshot_writer sk_snapshot_writer;
 sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity, const sk_snapshot_info *info,
                                       void (*done)(void *context, int error, const sk_snapshot_info *info),
                                       void *context);
-// Bytes handed over and not yet on disk: the caller pauses above a bound of its own.
-size_t sk_snapshot_writer_pending(const sk_snapshot_writer *writer);
+// Before the first chunk. It saves processor time, but a restart will have to read the device.
+void sk_snapshot_writer_bypass_cache(sk_snapshot_writer *writer);
+// Enough waits for the disk: the caller pauses until a write has completed.
+bool sk_snapshot_writer_is_full(const sk_snapshot_writer *writer);
 void sk_snapshot_writer_add(sk_snapshot_writer *writer, sk_slice bytes); // one chunk; copied
 void sk_snapshot_writer_finish(sk_snapshot_writer *writer);              // no more chunks; done follows
 void sk_snapshot_writer_abort(sk_snapshot_writer *writer);               // done follows with SK_EFAILED

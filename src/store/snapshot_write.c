@@ -7,12 +7,15 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "store/pages.h"
 #include "store/snapshot_format.h"
 
 enum {
     WRITE_MIN = 64 << 10, // smaller pieces wait for more, or for the end
+    DIRECT_MIN = 1 << 20, // likewise if each write waits for the device
+    PENDING_MAX = 512 << 10,
     READ_PIECE = 256 << 10,
-    BUFFER_KEEP = 1 << 20,
+    BUFFER_KEEP = 3 * DIRECT_MIN,
 };
 
 enum file_step {
@@ -39,6 +42,7 @@ typedef struct snapshot_file {
     sk_snapshot_info info;
     const char *ending; // of the unfinished file
     bool received;
+    bool uncached;
     enum file_step step;
     bool busy;     // a request is with the disk
     bool complete; // nothing more will be added
@@ -191,6 +195,25 @@ static void submit_named(snapshot_file *file, enum sk_disk_op op, const char *en
     submit(file, request);
 }
 
+// To bypass the page cache, only the last write may end within a page.
+static void write_gathered(snapshot_file *file)
+{
+    sk_buffer held = file->writing;
+    file->writing = file->filling;
+    file->filling = held;
+    if (file->uncached && !file->complete) {
+        size_t rest = file->writing.size % SK_PAGE_SIZE;
+        file->writing.size -= rest;
+        sk_pages_reserve(&file->filling, DIRECT_MIN + DIRECT_MIN / 8);
+        sk_buffer_append(&file->filling, file->writing.data + file->writing.size, rest);
+    }
+    submit(file, (sk_disk_request){.op = SK_DISK_WRITE,
+                                   .file = file->file,
+                                   .offset = file->offset,
+                                   .bytes = sk_buffer_slice(&file->writing),
+                                   .uncached = file->uncached});
+}
+
 // Writes what has gathered, or goes on to the sync. False: waits for more.
 static bool write_more(snapshot_file *file)
 {
@@ -198,14 +221,9 @@ static bool write_more(snapshot_file *file)
         fail(file, file->error);
         return true;
     }
-    if (file->filling.size >= WRITE_MIN || (file->complete && file->filling.size > 0)) {
-        sk_buffer held = file->writing;
-        file->writing = file->filling;
-        file->filling = held;
-        submit(file, (sk_disk_request){.op = SK_DISK_WRITE,
-                                       .file = file->file,
-                                       .offset = file->offset,
-                                       .bytes = sk_buffer_slice(&file->writing)});
+    size_t least = file->complete ? 1 : file->uncached ? DIRECT_MIN : WRITE_MIN;
+    if (file->filling.size >= least) {
+        write_gathered(file);
         return true;
     }
     if (!file->complete) return false;
@@ -306,9 +324,16 @@ sk_snapshot_writer *sk_snapshot_write(sk_disk *disk, const sk_identity *identity
     return writer;
 }
 
-size_t sk_snapshot_writer_pending(const sk_snapshot_writer *writer)
+bool sk_snapshot_writer_is_full(const sk_snapshot_writer *writer)
 {
-    return pending(&writer->file);
+    const snapshot_file *file = &writer->file;
+    return file->uncached ? file->filling.size >= DIRECT_MIN : pending(file) >= PENDING_MAX;
+}
+
+void sk_snapshot_writer_bypass_cache(sk_snapshot_writer *writer)
+{
+    SK_ASSERT(writer->file.offset == 0 && writer->file.writing.size == 0);
+    writer->file.uncached = true;
 }
 
 void sk_snapshot_writer_add(sk_snapshot_writer *writer, sk_slice bytes)
@@ -316,6 +341,7 @@ void sk_snapshot_writer_add(sk_snapshot_writer *writer, sk_slice bytes)
     snapshot_file *file = &writer->file;
     SK_ASSERT(!file->complete);
     if (file->error || bytes.size == 0) return; // failed: done is on its way
+    if (file->uncached) sk_pages_reserve(&file->filling, SK_SNAPSHOT_CHUNK_HEADER_SIZE + bytes.size);
     sk_snapshot_chunk_append(&file->filling, &file->chain, bytes);
     advance(file);
 }

@@ -214,7 +214,10 @@ static void undo_data(int fd, const void *bytes, uint64_t size, uint64_t offset,
     char *old = malloc(keep + 1);
     if (!old) abort();
     REAL64(pread);
+    int flags = fcntl(fd, F_GETFL);
+    if (flags & O_DIRECT) fcntl(fd, F_SETFL, flags & ~O_DIRECT); // it would take only whole sectors
     if (keep && real(fd, old, keep, (off_t)from) != (ssize_t)keep) abort();
+    if (flags & O_DIRECT) fcntl(fd, F_SETFL, flags);
     undo_write((struct undo){.kind = bytes ? UNDO_WRITE : UNDO_SIZE,
                              .inode = status.st_ino,
                              .offset = from,

@@ -19,6 +19,7 @@
 #include "base/error.h"
 #include "host/disk.h"
 #include "sim/disk/disk.h"
+#include "store/pages.h"
 
 // ---- The two disks ----
 
@@ -367,6 +368,34 @@ static void large(bench *bench)
     free(back);
 }
 
+// Whole pages, and each way of not being that, over bytes that the cache holds and beyond the end.
+static void uncached_writes(bench *bench)
+{
+    enum { SIZE = 16 * SK_PAGE_SIZE, FILE_SIZE = 3 * SIZE };
+    static uint8_t want[FILE_SIZE], back[FILE_SIZE];
+    sk_buffer pages = {0};
+    sk_pages_reserve(&pages, SIZE + 1);
+    assert_int_equal((uintptr_t)pages.data % SK_PAGE_SIZE, 0);
+    for (size_t odd = 0; odd < 8; odd++) {
+        int file = create(bench, "pages", 0);
+        memset(want, 'c', sizeof want);
+        sk_disk_request cached = {.op = SK_DISK_WRITE, .file = file, .bytes = sk_slice_make(want, SIZE + 100)};
+        assert_int_equal(run(bench, cached), 0);
+        for (size_t i = 0; i <= SIZE; i++) pages.data[i] = (uint8_t)(i * 7 + i / 4096 + odd);
+        sk_disk_request write = {.op = SK_DISK_WRITE, .file = file, .offset = SIZE + (odd & 1), .uncached = true};
+        write.bytes = sk_slice_make(pages.data + (odd >> 1 & 1), SIZE - (odd >> 2));
+        assert_int_equal(run(bench, write), 0);
+        memcpy(want + write.offset, write.bytes.data, write.bytes.size);
+        cached.offset = write.offset + write.bytes.size;
+        cached.bytes.size = 100;
+        assert_int_equal(run(bench, cached), 0);
+        assert_int_equal(read_into(bench, file, 0, back, FILE_SIZE), cached.offset + 100);
+        assert_memory_equal(want, back, cached.offset + 100);
+        assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_CLOSE, .file = file}), 0);
+    }
+    sk_buffer_deinit(&pages);
+}
+
 // ---- Only real files ----
 
 static void private_modes(void **state)
@@ -697,6 +726,7 @@ BOTH(one_file_in_order)
 BOTH(files_side_by_side)
 BOTH(counted_and_chained)
 BOTH(large)
+BOTH(uncached_writes)
 
 int main(void)
 {
@@ -717,6 +747,8 @@ int main(void)
         cmocka_unit_test(counted_and_chained_real),
         cmocka_unit_test(large_simulated),
         cmocka_unit_test(large_real),
+        cmocka_unit_test(uncached_writes_simulated),
+        cmocka_unit_test(uncached_writes_real),
         cmocka_unit_test(private_modes),
         cmocka_unit_test(D24_two_processes_on_one_directory),
         cmocka_unit_test(a_directory_that_cannot_be),

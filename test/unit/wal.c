@@ -232,6 +232,21 @@ static void D25_spares_give_way(void **state)
 
 // ---- Freeing ----
 
+static void released_segments_press_nobody(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 8, 8192);
+    for (int i = 0; i < 120; i++) put(&model, &rig, 1, 400);
+    assert_true(sk_wal_pressed(rig.wal, 1));
+    sk_wal_release(rig.wal, 1, model.released[1] = model.positions[1] - 20);
+    assert_true(sk_wal_over(rig.wal) && !sk_wal_pressed(rig.wal, 1));
+    sk_wal_flush(rig.wal);
+    rig_drain(&rig);
+    assert_true(sk_wal_stats_of(rig.wal).segments > 1 && !sk_wal_over(rig.wal));
+    end(&rig, &model);
+}
+
 static void D21_segments_go_when_nobody_needs_them(void **state)
 {
     rig rig;
@@ -557,6 +572,7 @@ int main(void)
         cmocka_unit_test(freed_segments_become_the_next_ones),
         cmocka_unit_test(D07_recycled_bytes_are_neither_records_nor_a_tail),
         cmocka_unit_test(D25_spares_give_way),
+        cmocka_unit_test(released_segments_press_nobody),
         cmocka_unit_test(D21_segments_go_when_nobody_needs_them),
         cmocka_unit_test(D22_another_clusters_log_is_left_alone),
         cmocka_unit_test(a_newer_format_is_left_alone),

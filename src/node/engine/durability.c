@@ -1,6 +1,7 @@
 #include "node/engine/durability.h"
 
 #include "base/assert.h"
+#include "store/pages.h"
 
 typedef struct durability_mark {
     uint64_t number, sequence, epoch;
@@ -51,6 +52,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     sk_record record = effect->persist.record;
     record.protocol = space->protocol->number;
     record.number += engine->relogged;
+    engine->logged_large |= record.payload.size >= SK_UNCACHED_MIN;
     engine->all->logged += record.payload.size + RECORD_COST;
     uint64_t sequence = sk_wal_append(engine->all->wal, space->id, &record);
     if (engine->all->tracer) sk_tracer_append(engine->all->tracer, space->id, sequence);

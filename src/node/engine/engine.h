@@ -139,6 +139,7 @@ typedef struct sk_engine {
     sk_snapshot_info snapshot; // the newest on disk; position 0: none
     sk_buffer seats;           // the protocol's part of the last snapshot restored or installed
     bool snapshot_wanted;
+    bool logged_large;          // a record of SK_UNCACHED_MIN, since the last snapshot began
     bool snapshot_damaged;      // found by the scrub: write another, even at the same position
     bool snapshot_unused;       // it was received but not installed, so the replica still needs the log before it
     sk_machine_image *exported; // being read by a backup; NULL: none

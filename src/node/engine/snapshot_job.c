@@ -4,7 +4,7 @@
 #include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
 
-enum { SLICE_BYTES = 64 * 1024, SLICES_A_TURN = 4, PENDING_BYTES_MAX = 512 * 1024 };
+enum { SLICE_BYTES = 64 * 1024, SLICES_A_TURN = 4 };
 
 // The pause after a failed snapshot starts at the time the attempt took and doubles with each failure. It stops growing
 // when retries write less than WASTE_A_SECOND bytes a second, so a lasting fault does not wear out the disk.
@@ -189,6 +189,9 @@ static void start(sk_engine *engine)
                              .protocol = space->protocol->number};
     engine->job.image = space->machine->ops->image_open(space->machine);
     engine->job.writer = sk_snapshot_write(engine->env->disk, &engine->env->identity, &info, on_written, engine);
+    // Large values fill the log so fast that most snapshots are replaced before anybody reads them.
+    if (engine->logged_large) sk_snapshot_writer_bypass_cache(engine->job.writer);
+    engine->logged_large = false;
     sk_buffer_clear(&engine->env->scratch);
     write_head(engine, &engine->env->scratch);
     if (engine->byzantine) {
@@ -206,7 +209,7 @@ bool sk_snapshot_job_work(sk_engine *engine, bool may_start)
     if (engine->job.after > engine->durable_number && !sk_wal_is_behind(engine->all->wal)) return false;
     sk_buffer *chunk = &engine->env->scratch;
     for (int i = 0; i < SLICES_A_TURN; i++) {
-        if (sk_snapshot_writer_pending(engine->job.writer) >= PENDING_BYTES_MAX) return false; // the disk's turn
+        if (sk_snapshot_writer_is_full(engine->job.writer)) return false; // the disk's turn
         sk_buffer_clear(chunk);
         bool more = engine->space.machine->ops->image_next(engine->job.image, chunk, SLICE_BYTES);
         if (chunk->size) add_chunk(engine, sk_buffer_slice(chunk));

@@ -227,6 +227,13 @@ static void on_alter(sk_engine *engine, const sk_effect *effect)
     sk_buffer_deinit(&request);
 }
 
+// The replica does not know of a snapshot that is being written. Once that has shortened its log, it judges anew.
+static void on_snapshot_wanted(sk_engine *engine)
+{
+    bool shortens = engine->job.writer && !engine->snapshot_damaged && !engine->snapshot_unused;
+    if (!shortens || !sk_protocol_trusts_leader(engine->space.protocol)) engine->snapshot_wanted = true;
+}
+
 // Returns `out`, or NULL if the effect has no readable entry.
 static const sk_envelope *envelope_of(const sk_effect *effect, sk_envelope *out)
 {
@@ -299,7 +306,7 @@ static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envel
             apply_or_query(engine, effect, envelope);
         break;
     case SK_EFFECT_REFUSE: on_refuse(engine, effect); break;
-    case SK_EFFECT_SNAPSHOT_WANTED: engine->snapshot_wanted = true; break;
+    case SK_EFFECT_SNAPSHOT_WANTED: on_snapshot_wanted(engine); break;
     case SK_EFFECT_SNAPSHOT_OFFERED:
         sk_transfer_offer(engine, effect->snapshot_offered.to, effect->snapshot_offered.at_least);
         break;
