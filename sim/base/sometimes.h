@@ -11,6 +11,7 @@
     X(LOG_TRUNCATED, "log-truncated")                               \
     X(WINDOW_FETCHED, "window-overflowed-and-fetched")              \
     X(ENTRIES_RELOGGED, "entries-copied-forward")                   \
+    X(WENT_AHEAD, "large-write-went-ahead")                         \
     X(UNKNOWN_ANSWERED, "unknown-answered")                         \
     X(CLUSTERDOWN_ANSWERED, "clusterdown-answered")                 \
     X(RETRY_FROM_KEPT, "retry-answered-from-kept-replies")          \

@@ -205,6 +205,7 @@ static void note_reached(sim_checks *checks, const sk_space_progress *facts, con
     if (facts->repeats > look->repeats) sim_world_reach(world, SIM_SOMETIMES_RETRY_FROM_KEPT);
     if (facts->fetches > look->fetches) sim_world_reach(world, SIM_SOMETIMES_WINDOW_FETCHED);
     if (facts->relogged > look->relogged) sim_world_reach(world, SIM_SOMETIMES_ENTRIES_RELOGGED);
+    if (facts->spliced) sim_world_reach(world, SIM_SOMETIMES_WENT_AHEAD);
     if (facts->snapshots_installed > look->snapshots_installed)
         sim_world_reach(world, SIM_SOMETIMES_SNAPSHOT_INSTALLED);
     if (look->known && facts->snapshot_position > look->snapshot_position)

@@ -569,6 +569,7 @@ sk_space_progress sk_node_space_progress(const sk_node *node, size_t index)
                                .repeats = space->repeats,
                                .fetches = sk_engine_of(space)->fetched,
                                .relogged = sk_engine_of(space)->relogged,
+                               .spliced = sk_engine_of(space)->pending.proposals.ahead.spliced,
                                .snapshots_installed = sk_engine_of(space)->snapshots_installed};
 }
 

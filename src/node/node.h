@@ -114,7 +114,7 @@ typedef struct sk_space_progress {
     const sk_protocol *protocol;
     const sk_replica *replica;
     uint64_t applied, snapshot_position, clock_ms;
-    uint64_t repeats, fetches, relogged, snapshots_installed;
+    uint64_t repeats, fetches, relogged, spliced, snapshots_installed;
 } sk_space_progress;
 
 sk_space_progress sk_node_space_progress(const sk_node *node, size_t index);

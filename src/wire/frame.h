@@ -40,6 +40,7 @@ enum sk_frame_kind {
     SK_FRAME_PACKED = 18,   // node/members/compression.h
     SK_FRAME_TOPOLOGY = 19, // node/relay/topology.h
     SK_FRAME_CIRCUIT = 20,  // node/relay/circuits.h
+    SK_FRAME_AHEAD = 21,    // node/pending/ahead.h
     SK_FRAME_DIGEST = 23,
     SK_FRAME_HEALTH = 24,
     SK_FRAME_REPORT = 26,

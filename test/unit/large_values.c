@@ -3,17 +3,22 @@
 
 enum { LARGE = 1024 * 1024 };
 
-// A sender may have a window in flight, so late echoes make the link slow.
+// A sender may have a window in flight, so late echoes make the link slow. `seen` counts the bytes that nodes get.
 static enum post keep_echoes(group *g, const letter *l)
 {
+    g->seen[l->to] += l->bytes.size;
     return l->frame.kind == SK_FRAME_MARKED ? POST_KEEP : POST_DELIVER;
 }
 
 static void run_slowly(group *g, connection *waiting, const char *reply)
 {
-    for (int i = 0; i < 1000 && !waiting->output.size; i++) {
+    for (int i = 0; i < 1000 && waiting->output.size < strlen(reply); i++) {
         group_run(g, 50 * SK_MS);
         group_release(g);
+        for (sk_node_id id = 1; waiting->resumed && id <= g->count; id++) {
+            if (g->nodes[id].w.node && waiting->client->env == &g->nodes[id].w.node->env)
+                feed(&g->nodes[id].w, waiting);
+        }
     }
     assert_true(group_heard(waiting, reply));
     sk_buffer_clear(&waiting->output);
@@ -22,56 +27,227 @@ static void run_slowly(group *g, connection *waiting, const char *reply)
 static void send_large(group *g, sk_node_id id, connection *from)
 {
     sk_buffer_printf(&from->input, "*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n$%d\r\n", LARGE);
-    memset(sk_buffer_reserve(&from->input, LARGE), 'x', LARGE);
-    from->input.size += LARGE;
+    for (size_t i = 0; i < LARGE; i++) sk_buffer_append_byte(&from->input, (uint8_t)('a' + i * i / 7 % 26));
     group_send(g, id, from, "");
     group_run(g, 10 * SK_MS);
 }
 
-static void other_spaces_and_reads_pass(sk_node_id through)
-{
+typedef struct site {
     group g;
+    sk_node_id through;
     connection large, small;
-    group_prepare(&g, 3);
-    for (sk_node_id id = 1; id <= 3; id++) {
-        g.nodes[id].config.send_chunk = SK_SEND_CHUNK;
-        g.nodes[id].config.request_timeout = 60 * SK_S;
+} site;
+
+static void site_open(site *s, size_t nodes, sk_node_id through, sk_ns request_timeout)
+{
+    group *g = &s->g;
+    group_prepare(g, nodes);
+    for (sk_node_id id = 1; id <= nodes; id++) {
+        g->nodes[id].config.send_chunk = SK_SEND_CHUNK;
+        g->nodes[id].config.request_timeout = request_timeout;
+        g->nodes[id].config.origin_bytes_max = LARGE;
     }
-    group_open(&g);
-    GROUP_UNTIL(&g, group_leader(&g) == 1);
-    group_connect(&g, through, &large);
-    group_connect(&g, through, &small);
-    assert_string_equal(group_ask(&g, through, &small, "SPACE CREATE other PREFIX other: PROTOCOL raft"), "+OK\r\n");
-    assert_string_equal(group_ask(&g, through, &small, "SET other:key 1"), "+OK\r\n");
-    assert_string_equal(group_ask(&g, through, &small, "SET small 1"), "+OK\r\n");
-    sk_buffer_clear(&small.output);
-
-    g.post = keep_echoes;
-    send_large(&g, through, &large);
-    group_send(&g, through, &small, "INCR other:key");
-    run_slowly(&g, &small, ":2\r\n");
-    group_send(&g, through, &small, "GET small");
-    run_slowly(&g, &small, "$1\r\n1\r\n");
-    assert_int_equal(large.output.size, 0);
-    run_slowly(&g, &large, "+OK\r\n");
-
-    group_disconnect(&g, through, &large);
-    group_disconnect(&g, through, &small);
-    group_close(&g);
+    group_open(g);
+    GROUP_UNTIL(g, group_leader(g) == 1);
+    s->through = through;
+    group_connect(g, through, &s->large);
+    group_connect(g, through, &s->small);
+    assert_string_equal(group_ask(g, through, &s->small, "SET small 1"), "+OK\r\n");
+    sk_buffer_clear(&s->small.output);
+    g->post = keep_echoes;
 }
 
-static void at_the_leader(void **state)
+// All replicas come to the same state, and no node keeps bytes that went ahead.
+static void site_close(site *s)
 {
-    other_spaces_and_reads_pass(1);
+    group *g = &s->g;
+    g->post = NULL;
+    group_release(g);
+    group_run(g, 2 * SK_S);
+    sk_space *first = NULL;
+    for (sk_node_id id = 1; id <= g->count; id++) {
+        if (!g->nodes[id].w.node) continue;
+        sk_space *space = group_space(g, id);
+        if (!first) first = space;
+        GROUP_UNTIL(g, space->applied == first->applied);
+        assert_int_equal(space->machine->ops->digest(space->machine), first->machine->ops->digest(first->machine));
+        for (int i = 0; i < 30 && sk_ahead_is_busy(&sk_engine_of(space)->pending.proposals.ahead); i++)
+            group_run(g, SK_S);
+        assert_false(sk_ahead_is_busy(&sk_engine_of(space)->pending.proposals.ahead));
+    }
+    group_disconnect(g, s->through, &s->large);
+    group_disconnect(g, s->through, &s->small);
+    group_close(g);
 }
 
-static void at_a_follower(void **state)
+static void ask_slowly(site *s, const char *request, const char *reply)
 {
-    other_spaces_and_reads_pass(2);
+    group_send(&s->g, s->through, &s->small, request);
+    run_slowly(&s->g, &s->small, reply);
+}
+
+static void other_clients_pass(void **state)
+{
+    for (uint32_t i = 0; i < 4; i++) {
+        site s;
+        site_open(&s, i / 2 ? 5 : 3, 1 + i % 2, 30 * SK_S);
+        group *g = &s.g;
+        ask_slowly(&s, "SPACE CREATE other PREFIX other: PROTOCOL raft", "+OK\r\n");
+        ask_slowly(&s, "SET other:key 1", "+OK\r\n");
+        send_large(g, s.through, &s.large);
+        ask_slowly(&s, "INCR other:key", ":2\r\n");
+        ask_slowly(&s, "GET small", "$1\r\n1\r\n");
+        ask_slowly(&s, "INCR small", ":2\r\n");
+        ask_slowly(&s, "SET large small", "+OK\r\n");
+        assert_int_equal(s.large.output.size, 0);
+        run_slowly(g, &s.large, "+OK\r\n");
+        ask_slowly(&s, "STRLEN large", ":1048576\r\n");
+        for (sk_node_id id = 1; id <= g->count; id++) // no link carries it twice
+            assert_in_range(g->seen[id], 0, id == s.through ? LARGE / 10 : LARGE * 11 / 10);
+        site_close(&s);
+    }
+}
+
+static void its_own_connection_stays_behind(void **state)
+{
+    for (sk_node_id through = 1; through <= 2; through++) {
+        site s;
+        site_open(&s, 3, through, 30 * SK_S);
+        group_send(&s.g, through, &s.large, "SET large before");
+        send_large(&s.g, through, &s.large);
+        group_send(&s.g, through, &s.large, "STRLEN large\r\nSET large after");
+        ask_slowly(&s, "INCR small", ":2\r\n");
+        ask_slowly(&s, "GET large", "$6\r\nbefore\r\n");
+        run_slowly(&s.g, &s.large, "+OK\r\n+OK\r\n:1048576\r\n+OK\r\n");
+        ask_slowly(&s, "GET large", "$5\r\nafter\r\n");
+        site_close(&s);
+    }
+}
+
+static enum post lose_a_piece(group *g, const letter *l)
+{
+    bool lost = l->frame.kind == SK_FRAME_AHEAD && g->seen[l->to] > LARGE / 4 && !(g->seen[0] >> l->to & 1);
+    g->seen[0] |= (uint64_t)lost << l->to;
+    return lost ? POST_LOSE : keep_echoes(g, l);
+}
+
+static void it_goes_whole_if_a_piece_is_lost(void **state)
+{
+    for (sk_node_id through = 1; through <= 2; through++) {
+        site s;
+        site_open(&s, 3, through, 30 * SK_S);
+        s.g.post = lose_a_piece;
+        send_large(&s.g, through, &s.large);
+        for (int i = 0; i < 1000 && !s.large.output.size; i++) {
+            group_run(&s.g, 50 * SK_MS);
+            group_release(&s.g);
+        }
+        assert_true(s.g.seen[0] && group_heard(&s.large, "+OK\r\n"));
+        ask_slowly(&s, "STRLEN large", ":1048576\r\n");
+        site_close(&s);
+    }
+}
+
+static void it_outlives_its_leader(void **state)
+{
+    site s;
+    site_open(&s, 3, 3, 30 * SK_S);
+    send_large(&s.g, 3, &s.large);
+    ask_slowly(&s, "INCR small", ":2\r\n");
+    group_stop(&s.g, 1);
+    ask_slowly(&s, "INCR small", ":3\r\n");
+    assert_int_equal(s.large.output.size, 0);
+    run_slowly(&s.g, &s.large, "+OK\r\n");
+    site_close(&s);
+}
+
+// Writes with later deadlines have lower numbers then.
+static void it_times_out_when_it_is_due(void **state)
+{
+    site s;
+    site_open(&s, 3, 1, 2 * SK_S);
+    send_large(&s.g, 1, &s.large);
+    group_run(&s.g, SK_S);
+    group_send(&s.g, 1, &s.small, "INCR small");
+    group_run(&s.g, 950 * SK_MS);
+    assert_int_equal(s.large.output.size, 0);
+    group_run(&s.g, 100 * SK_MS);
+    assert_true(s.large.output.size > 8 && !memcmp(s.large.output.data, "-UNKNOWN", 8));
+    assert_int_equal(s.small.output.size, 0);
+    run_slowly(&s.g, &s.small, ":2\r\n");
+    site_close(&s);
+}
+
+// The rest of it takes many times request-timeout.
+static void it_is_applied_after_its_timeout(void **state)
+{
+    for (sk_node_id through = 1; through <= 2; through++) {
+        site s;
+        site_open(&s, 3, through, 200 * SK_MS);
+        send_large(&s.g, through, &s.large);
+        for (int i = 0; i < 200; i++) {
+            group_run(&s.g, 50 * SK_MS);
+            group_release(&s.g);
+        }
+        assert_true(s.large.output.size > 8 && !memcmp(s.large.output.data, "-UNKNOWN", 8));
+        assert_in_range(s.g.seen[3], LARGE, LARGE * 11 / 10);
+        ask_slowly(&s, "STRLEN large", ":1048576\r\n");
+        site_close(&s);
+    }
+}
+
+static enum post count_ahead(group *g, const letter *l)
+{
+    g->seen[0] += l->frame.kind == SK_FRAME_AHEAD;
+    return keep_echoes(g, l);
+}
+
+static void nothing_goes_ahead_below_level_3(void **state)
+{
+    site s;
+    site_open(&s, 3, 1, 30 * SK_S);
+    s.g.post = count_ahead;
+    s.g.nodes[1].w.node->env.level = SK_LEVEL_FIRST;
+    send_large(&s.g, 1, &s.large);
+    s.g.nodes[1].w.node->env.level = SK_LEVEL_3;
+    run_slowly(&s.g, &s.large, "+OK\r\n");
+    assert_int_equal(s.g.seen[0], 0);
+    site_close(&s);
+}
+
+static void malformed_frames_change_nothing(void **state)
+{
+    site s;
+    site_open(&s, 3, 1, 2 * SK_S);
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    sk_buffer payload = {0};
+    for (int i = 0; i < 5000; i++) {
+        sk_buffer_clear(&payload);
+        sk_write_u8(&payload, (uint8_t)sk_prng_below(&prng, 5));
+        sk_write_u64(&payload, sk_prng_below(&prng, 9));
+        for (int field = 0; field < 6; field++)
+            sk_write_varint(&payload, sk_prng_chance(&prng, 1, 8) ? sk_prng_next(&prng) : sk_prng_below(&prng, 6));
+        payload.size -= sk_prng_chance(&prng, 1, 2) ? (size_t)sk_prng_below(&prng, 15) : 0;
+        group_inject(&s.g, 3, 2, SK_FRAME_AHEAD, &payload);
+    }
+    sk_buffer_deinit(&payload);
+    ask_slowly(&s, "INCR small", ":2\r\n");
+    group_unlink(&s.g, 2, 3);
+    site_close(&s);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(at_the_leader), cmocka_unit_test(at_a_follower)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(other_clients_pass),
+        cmocka_unit_test(its_own_connection_stays_behind),
+        cmocka_unit_test(it_goes_whole_if_a_piece_is_lost),
+        cmocka_unit_test(it_outlives_its_leader),
+        cmocka_unit_test(it_times_out_when_it_is_due),
+        cmocka_unit_test(it_is_applied_after_its_timeout),
+        cmocka_unit_test(nothing_goes_ahead_below_level_3),
+        cmocka_unit_test(malformed_frames_change_nothing),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

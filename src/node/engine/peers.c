@@ -18,6 +18,7 @@ void sk_engine_link_down(sk_engine *engine, sk_node_id peer)
 {
     // what was on its way may be lost
     if (engine->pending.proposals.leader == peer) engine->pending.proposals.leader = 0;
+    sk_ahead_link_down(&engine->pending.proposals.ahead, peer);
     sk_transfer_link_down(engine, peer);
     sk_engine_drop_held(engine, peer);
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_LINK, .link = {.peer = peer, .up = false}});
@@ -28,6 +29,15 @@ static void on_forward(sk_engine *engine, const sk_peer *peer, sk_slice payload)
     sk_forwards *forwards = &engine->pending.forwards;
     sk_forward_frame frame = sk_forward_begin(forwards, peer, payload);
     for (sk_envelope envelope; sk_forward_next(forwards, &frame, &envelope);) sk_engine_order(engine, &envelope);
+}
+
+static void on_ahead(sk_engine *engine, sk_peer *peer, sk_slice payload)
+{
+    sk_buffer room = {0};
+    sk_frame whole;
+    if (sk_ahead_receive(&engine->pending.proposals.ahead, peer->id, payload, &room, &whole))
+        sk_engine_receive(engine, peer, &whole);
+    sk_buffer_deinit(&room);
 }
 
 void sk_engine_receive(sk_engine *engine, sk_peer *peer, const sk_frame *frame)
@@ -46,6 +56,7 @@ void sk_engine_receive(sk_engine *engine, sk_peer *peer, const sk_frame *frame)
         if (engine->all->tracer) sk_tracer_receive(engine->all->tracer, peer->id, frame);
         break;
     case SK_FRAME_FORWARD: on_forward(engine, peer, frame->payload); break;
+    case SK_FRAME_AHEAD: on_ahead(engine, peer, frame->payload); break;
     case SK_FRAME_ANSWER: sk_proposals_answer_frame(&engine->pending.proposals, frame->payload); break;
     case SK_FRAME_QUERY: sk_remote_reads_on_query(&engine->pending.remote_reads, peer->id, frame->payload); break;
     case SK_FRAME_RESULT: sk_remote_reads_on_result(&engine->pending.remote_reads, frame->payload); break;

@@ -76,7 +76,8 @@ static void send_now(sk_engine *engine, sk_node_id to, sk_slice message, bool ur
     sk_peer *peer = sk_members_peer(engine->members, to);
     if (urgent && peer && peer->linked && !engine->byzantine) sk_space_clock_tell(&engine->space.clock, peer, false);
     if (!urgent && message.size >= SK_ENGINE_LARGE_MIN) sk_peers_hurry(engine->members);
-    sk_peer_queue(engine->members, to, SK_FRAME_PROTOCOL, engine->space.id, message, urgent);
+    if (urgent) sk_peer_queue(engine->members, to, SK_FRAME_PROTOCOL, engine->space.id, message, true);
+    else sk_ahead_queue(&engine->pending.proposals.ahead, to, SK_FRAME_PROTOCOL, message);
 }
 
 static void on_send(sk_engine *engine, const sk_effect *effect)
@@ -195,8 +196,10 @@ static void on_status(sk_engine *engine)
     if (status.copies != space->status.copies && status.role == SK_ROLE_LEADER)
         sk_log(engine->env->sink, status.copies < space->status.copies ? SK_LOG_WARN : SK_LOG_INFO,
                "msg=\"copies in sync\" space=%s count=%u", space->name, status.copies);
-    if (sk_space_leads(space) && status.role != SK_ROLE_LEADER && !engine->byzantine)
+    if (sk_space_leads(space) && status.role != SK_ROLE_LEADER && !engine->byzantine) {
         sk_peers_forget(engine->members, SK_FRAME_PROTOCOL, space->id);
+        sk_peers_forget(engine->members, SK_FRAME_AHEAD, space->id);
+    }
     if (status.remote && !space->status.remote && *space->all->listeners) // nothing else would wake them any more
         sk_notice_add(&space->notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
     space->status = status;

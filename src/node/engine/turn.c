@@ -152,7 +152,8 @@ sk_ns sk_engines_end_turn(sk_engines *engines, bool again)
     for (size_t i = 0; i < engines->active_count; i++) {
         sk_engine *engine = sk_engine_of(engines->active[i]);
         spaces->wake[engine->space.index] = again ? 0 : deadline(engine);
-        spaces->watched[engine->space.index] = engine->job.writer || !sk_transfers_quiet(engine) || engine->confirming;
+        spaces->watched[engine->space.index] = engine->job.writer || !sk_transfers_quiet(engine) ||
+                                               engine->confirming || sk_ahead_is_busy(&engine->pending.proposals.ahead);
     }
     sk_ns at = sk_earlier(sk_engines_log_deadline(engines), sk_earlier(engines->unmark_at, engines->log_again_at));
     for (size_t i = 0; i < spaces->count; i++) at = sk_earlier(at, spaces->wake[i]);

@@ -28,6 +28,8 @@ static const char maybe_before_drop[] = "-UNKNOWN may or may not have been appli
 void sk_proposals_init(sk_proposals *proposals, sk_space *space, sk_parking *parking)
 {
     *proposals = (sk_proposals){.env = space->env, .space = space, .parking = parking, .resend_at = SK_NEVER};
+    proposals->passed_until = SK_NEVER;
+    sk_ahead_init(&proposals->ahead, space);
     sk_ring_init(&proposals->waiting, sizeof(sk_proposal));
     sk_ring_init(&proposals->sent, sizeof(sk_proposal));
 }
@@ -43,6 +45,7 @@ void sk_proposals_deinit(sk_proposals *proposals)
         sk_slab_free(&proposals->slab, item_at(&proposals->waiting, i)->task.command.data);
     for (size_t i = 0; i < proposals->sent.count; i++)
         sk_slab_free(&proposals->slab, item_at(&proposals->sent, i)->task.command.data);
+    sk_ahead_deinit(&proposals->ahead);
     sk_ring_deinit(&proposals->waiting);
     sk_ring_deinit(&proposals->sent);
 }
@@ -86,7 +89,7 @@ bool sk_proposals_full(const sk_proposals *proposals)
 {
     const sk_node_config *config = &proposals->env->config;
     return proposals->waiting.count + proposals->sent.count >= config->origin_pending_max ||
-           proposals->bytes >= config->origin_bytes_max;
+           proposals->bytes >= config->origin_bytes_max + proposals->ahead.own.size;
 }
 
 bool sk_proposals_overdue(const sk_proposals *proposals)
@@ -119,7 +122,7 @@ static void pop_answered(sk_proposals *proposals)
     }
     if (!proposals->sent.count) { // nothing is left to resend
         proposals->paused = false;
-        proposals->resend_at = SK_NEVER;
+        proposals->resend_at = proposals->passed_until = SK_NEVER;
     } else if (!proposals->paused) {
         proposals->resend_at = proposals->env->now + proposals->env->config.request_timeout / 4;
     }
@@ -146,6 +149,8 @@ size_t sk_proposals_add(sk_proposals *proposals, const sk_proposal *proposal, co
     item->task.routing = sk_space_routing(space);
     if (item->task.client) item->task.caller = item->task.client->caller;
     if (item->task.future) item->task.caller = item->task.future->caller;
+    item->large = size >= proposals->env->config.send_chunk && item->task.client && !item->read &&
+                  sk_ahead_suits(&proposals->ahead, item->task.command);
     proposals->bytes += item->task.command.size;
     proposals->turn_due |= item->task.future != NULL;
     sk_space_touch(space);
@@ -183,14 +188,31 @@ void sk_proposals_leave(sk_proposals *proposals)
 
 // ---- Delivery ----
 
+// `held`: how many at the front of `waiting` stay there.
+static bool must_stay(sk_proposals *proposals, const sk_proposal *item, size_t held)
+{
+    while (held--) {
+        if (item_at(&proposals->waiting, held)->task.client == item->task.client) return true;
+    }
+    return item->large && sk_ahead_holds(&proposals->ahead, item->task.command, item->task.deadline);
+}
+
 void sk_proposals_number(sk_proposals *proposals)
 {
     sk_ns patience = sk_space_patience(proposals->space);
+    size_t held = 0;
     for (size_t i = 0; i < proposals->waiting.count; i++) {
-        item_at(&proposals->waiting, i)->task.deadline += patience;
-        *(sk_proposal *)sk_ring_push(&proposals->sent) = *item_at(&proposals->waiting, i);
+        sk_proposal *item = item_at(&proposals->waiting, i);
+        if (must_stay(proposals, item, held)) {
+            item->passed = true;
+            *item_at(&proposals->waiting, held++) = *item;
+            continue;
+        }
+        item->task.deadline += patience;
+        if (item->passed) proposals->passed_until = sk_earlier(proposals->passed_until, item->task.deadline);
+        *(sk_proposal *)sk_ring_push(&proposals->sent) = *item;
     }
-    sk_ring_pop_front(&proposals->waiting, proposals->waiting.count);
+    sk_ring_pop_back(&proposals->waiting, proposals->waiting.count - held);
 }
 
 sk_proposal *sk_proposals_undelivered(const sk_proposals *proposals, size_t index)
@@ -265,8 +287,7 @@ void sk_proposals_forward(sk_proposals *proposals)
             }
             sk_write_sized(frame, item_ordered(item));
         }
-        sk_peer_queue(proposals->space->members, proposals->leader, SK_FRAME_FORWARD, proposals->space->id,
-                      sk_buffer_slice(frame), false);
+        sk_ahead_queue(&proposals->ahead, proposals->leader, SK_FRAME_FORWARD, sk_buffer_slice(frame));
     }
     proposals->sent_at = proposals->env->now;
 }
@@ -398,10 +419,16 @@ static void expire(sk_proposals *proposals)
         sk_ring_pop_front(&proposals->waiting, 1);
     }
     // An expired proposal keeps its number, but gives up its client and its command.
+    bool anywhere = proposals->passed_until <= now;
+    if (anywhere) proposals->passed_until = SK_NEVER;
     for (size_t i = proposals->expired_count; i < proposals->sent.count; i++) {
         sk_proposal *item = item_at(&proposals->sent, i);
-        if (item->task.deadline > now) break;
-        proposals->expired_count = i + 1;
+        if (item->task.deadline > now) {
+            if (!anywhere) break;
+            if (item->passed) proposals->passed_until = sk_earlier(proposals->passed_until, item->task.deadline);
+            continue;
+        }
+        if (i == proposals->expired_count) proposals->expired_count++;
         if (item->answered || !item->task.command.data || (item->task.future && !item->task.future->expires)) continue;
         bool harmless = is_read(item) || (leaderless && i >= proposals->sent_count);
         settle(proposals, item, harmless ? undelivered(proposals) : sk_slice_text(maybe_ordered));
@@ -443,6 +470,7 @@ bool sk_proposals_turn(sk_proposals *proposals)
 {
     sk_space *space = proposals->space;
     proposals->turn_due = false;
+    if (sk_ahead_is_busy(&proposals->ahead)) sk_ahead_turn(&proposals->ahead);
     if (!proposals->waiting.count && !proposals->sent.count) return false;
     sk_ns now = proposals->env->now;
     expire(proposals);
@@ -477,6 +505,8 @@ sk_ns sk_proposals_deadline(const sk_proposals *proposals)
         sk_ns expires = item_at(&proposals->sent, proposals->expired_count)->task.deadline;
         if (expires < at) at = expires;
     }
+    if (proposals->sent.count) at = sk_earlier(at, proposals->passed_until);
+    if (sk_ahead_is_busy(&proposals->ahead)) at = sk_earlier(at, sk_ahead_deadline(&proposals->ahead));
     if (proposals->leader && proposals->sent.count && proposals->resend_at < at) at = proposals->resend_at;
     bool left = proposals->leader && !proposals->paused && proposals->sent_count < proposals->sent.count;
     if (left || proposals->turn_due) at = proposals->env->now;
@@ -496,8 +526,10 @@ void sk_proposals_check(const sk_proposals *proposals)
     before = 0;
     for (size_t i = 0; i < proposals->sent.count; i++) {
         const sk_proposal *item = item_at(&proposals->sent, i);
-        SK_ASSERT(item->task.deadline >= before && (i > 0 || !item->answered));
-        before = item->task.deadline;
+        SK_ASSERT(i > 0 || !item->answered);
+        if (item->passed) SK_ASSERT(item->task.deadline >= proposals->passed_until || !item->task.client);
+        else SK_ASSERT(item->task.deadline >= before);
+        if (!item->passed) before = item->task.deadline;
         bytes += item->task.command.size;
     }
     SK_ASSERT(bytes == proposals->bytes);

@@ -12,14 +12,18 @@
 // A read behind unanswered writes of its connection takes a number too, but its entry is empty. The read runs on this
 // node when that entry is applied, so it costs the other nodes nothing.
 //
+// A large write stays in `waiting` while its bytes go ahead (ahead.h), and so does what its connection sends after it.
+//
 // In a leaderless space the "leader" is this node's own replica, which never gets a proposal twice.
 // What it could not take in time is answered TRYAGAIN or LOADING. What is waiting for the disk when the replica begins
 // a new life is answered UNKNOWN.
 //
-// Invariants: numbers in `sent` ascend by one; deadlines ascend in each ring; `bytes` is the sum of the commands held.
+// Invariants: numbers in `sent` ascend by one; deadlines ascend in each ring, except for those that were passed in
+// `sent`; `bytes` is the sum of the commands held.
 #ifndef SK_NODE_PENDING_PROPOSALS_H
 #define SK_NODE_PENDING_PROPOSALS_H
 
+#include "node/pending/ahead.h"
 #include "node/pending/parking.h"
 #include "node/pending/slab.h"
 
@@ -29,6 +33,8 @@ typedef struct sk_proposal {
     bool control;          // for space/controls.h, not for the machine
     bool read;
     bool answered;
+    bool large;  // it may go ahead
+    bool passed; // others may have been numbered before it
 } sk_proposal;
 
 typedef struct sk_proposals {
@@ -44,7 +50,9 @@ typedef struct sk_proposals {
     size_t expired_count;  // how many of `sent` are past their deadline
     sk_slab slab;          // holds the commands
     size_t bytes;
-    sk_node_id leader; // with `epoch`: who gets them; 0: nobody
+    sk_ahead ahead;
+    sk_ns passed_until; // not after the first deadline of those in `sent` that were passed
+    sk_node_id leader;  // with `epoch`: who gets them; 0: nobody
     uint64_t epoch;
     sk_ns sent_at;    // when we last forwarded something
     sk_ns resend_at;  // SK_NEVER: no need
@@ -73,7 +81,7 @@ void sk_proposals_leave(sk_proposals *proposals);
 // Once a turn: timeouts, new leaders, resends. True: `leader` can be given proposals now.
 bool sk_proposals_turn(sk_proposals *proposals);
 sk_ns sk_proposals_deadline(const sk_proposals *proposals);
-void sk_proposals_number(sk_proposals *proposals); // moves `waiting` to `sent`
+void sk_proposals_number(sk_proposals *proposals); // moves `waiting` to `sent`, but for what is held
 // The numbered proposals that the leader does not have yet, from index 0; NULL past the last.
 sk_proposal *sk_proposals_undelivered(const sk_proposals *proposals, size_t index);
 // Takes the first of them for this node's replica. False: it was a read of a mergeable space and has been dealt with.
