@@ -101,11 +101,63 @@ static void a_log_that_gets_long_during_a_snapshot_needs_no_other(void **state)
     group_close(&g);
 }
 
+static sk_engine *last_engine_of(group *g, sk_node_id id)
+{
+    const sk_spaces *spaces = &g->nodes[id].w.node->spaces;
+    return sk_engine_of(spaces->list[spaces->count - 1]);
+}
+
+// A primary replica asks only once for each beginning of its log.
+static void a_snapshot_that_was_overtaken_answers_no_request(void **state)
+{
+    group g;
+    connection c;
+    group_prepare(&g, 3);
+    g.nodes[3].config.limits.log_bytes_max = 10000;
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g) == 1);
+    group_connect(&g, 1, &c);
+    const char *create = "SPACE CREATE p PREFIX 0 PROTOCOL primary OPTION nodes 1,2,3";
+    assert_string_equal(group_ask(&g, 1, &c, create), "+OK\r\n");
+    group_run(&g, 3 * SK_S);
+    set(&g, &c, 0, 10);
+    group_run(&g, 200 * SK_MS);
+    sk_engine *slow = last_engine_of(&g, 3);
+    assert_false(sk_space_leads(&slow->space));
+    slow->snapshot_wanted = true;
+    slow->job.after = UINT64_MAX; // holds the snapshot up
+    sk_space_touch(&slow->space);
+    GROUP_UNTIL(&g, slow->job.writer);
+
+    for (sk_node_id id = 1; id <= 2; id++) group_unlink(&g, id, 3);
+    group_run(&g, 3 * SK_S);
+    for (int i = 0; i < 20; i++) set(&g, &c, 1, 1 << 20); // more than the primary keeps in memory
+    group_run(&g, 200 * SK_MS);
+    for (sk_node_id id = 1; id <= 2; id++) {
+        last_engine_of(&g, id)->snapshot_wanted = true;
+        sk_space_touch(&last_engine_of(&g, id)->space);
+    }
+    group_run(&g, SK_S);
+    for (sk_node_id id = 1; id <= 2; id++) group_link(&g, id, 3);
+    GROUP_UNTIL(&g, slow->snapshots_installed);
+
+    set(&g, &c, 2, 11000);
+    uint64_t too_long = last_engine_of(&g, 1)->space.applied;
+    GROUP_UNTIL(&g, slow->space.applied >= too_long);
+    slow->job.after = 0;
+    GROUP_UNTIL(&g, slow->snapshots_taken);
+    set(&g, &c, 3, 10);
+    GROUP_UNTIL(&g, slow->snapshot.position >= too_long);
+    group_disconnect(&g, 1, &c);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(log_and_snapshot_are_written_in_pages),
         cmocka_unit_test(a_log_that_gets_long_during_a_snapshot_needs_no_other),
+        cmocka_unit_test(a_snapshot_that_was_overtaken_answers_no_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -61,6 +61,7 @@ typedef struct sk_snapshot_job {
     sk_snapshot_writer *writer; // NULL: none under way
     sk_machine_image *image;    // NULL: all handed over
     sk_ns began;
+    uint64_t position; // a peer's snapshot may overtake it
     uint64_t after;    // the record that must be durable first
     uint64_t wasted;   // bytes written for snapshots that failed
     uint32_t failures; // in a row

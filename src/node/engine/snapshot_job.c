@@ -182,6 +182,7 @@ static void start(sk_engine *engine)
 {
     sk_space *space = &engine->space;
     engine->job.began = engine->env->now;
+    engine->job.position = space->applied;
     engine->snapshot_wanted = false;
     sk_snapshot_info info = {.space = space->id,
                              .position = space->applied,

@@ -233,7 +233,7 @@ static void on_alter(sk_engine *engine, const sk_effect *effect)
 // The replica does not know of a snapshot that is being written. Once that has shortened its log, it judges anew.
 static void on_snapshot_wanted(sk_engine *engine)
 {
-    bool shortens = engine->job.writer && !engine->snapshot_damaged && !engine->snapshot_unused;
+    bool shortens = engine->job.writer && engine->job.position > engine->snapshot.position;
     if (!shortens || !sk_protocol_trusts_leader(engine->space.protocol)) engine->snapshot_wanted = true;
 }
 
