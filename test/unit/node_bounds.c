@@ -174,7 +174,6 @@ static void O11_costly_reads_hold_up_their_own_client(void **state)
     world_close(&w);
 }
 
-// All of a large set or map, which is one request, and changed meanwhile.
 // As a request that another space or node answers before the client's earlier ones.
 static void answer_out_of_turn(connection *c)
 {
@@ -211,6 +210,7 @@ static void O11_replies_that_wait_neither_stop_a_read_nor_keep_the_node_awake(vo
     world_close(&w);
 }
 
+// All of a large set or map, which is one request, and changed meanwhile.
 static void O11_much_is_listed_in_slices(void **state)
 {
     enum { FIELDS = 20000, MEASURE = 1000 };
