@@ -15,7 +15,7 @@
 #include "base/error.h"
 #include "store/pages.h"
 
-enum { ZEROS_SIZE = 1 << 20, SMALL_PAGE = 4096, TRANSFER_MAX = 1 << 30 };
+enum { ZEROS_SIZE = 1 << 20, TRANSFER_MAX = 1 << 30 };
 
 int sk_host_disk_error(int system_error)
 {
@@ -74,20 +74,13 @@ static int write_all(int fd, const uint8_t *bytes, size_t size, uint64_t offset)
     return 0;
 }
 
-// Filling the page cache, and emptying it later, costs more processor time than all else that is done with large
-// values. SK_EINVAL: this file system or device does not take the bytes directly.
+// Filling the page cache, writing it back and emptying it later costs more than the write itself.
+// SK_EINVAL: this file system or device does not take the bytes directly.
 static int write_directly(int fd, sk_slice bytes, uint64_t offset)
 {
     if (((uintptr_t)bytes.data | bytes.size | offset) % SK_PAGE_SIZE || fcntl(fd, F_SETFL, O_DIRECT)) return SK_EINVAL;
     int error = write_all(fd, bytes.data, bytes.size, offset);
     return fcntl(fd, F_SETFL, 0) ? SK_EIO : error;
-}
-
-static int write_request(int fd, const sk_disk_request *request)
-{
-    if (request->bytes.size == 0) return fcntl(fd, F_GETFD) < 0 ? last_error() : 0;
-    int error = request->uncached ? write_directly(fd, request->bytes, request->offset) : SK_EINVAL;
-    return error == SK_EINVAL ? write_all(fd, request->bytes.data, request->bytes.size, request->offset) : error;
 }
 
 static int64_t read_all(int fd, uint8_t *into, size_t size, uint64_t offset)
@@ -131,6 +124,28 @@ static int write_zeros(int fd, uint64_t offset, uint64_t size, size_t piece)
     }
     sk_free(zeros);
     return error;
+}
+
+static int write_zeros_ahead(int fd, uint64_t offset, size_t size)
+{
+    sk_buffer zeros = {0};
+    sk_pages_reserve(&zeros, size);
+    memset(zeros.data, 0, size);
+    int error = write_directly(fd, sk_slice_make(zeros.data, size), offset);
+    sk_buffer_deinit(&zeros);
+    // Page by page: the kernel would cache a longer write as one large page, and count all of it at each sync.
+    return error == SK_EINVAL ? write_zeros(fd, offset, size, SK_PAGE_SIZE) : error;
+}
+
+static int write_request(int fd, const sk_disk_request *request)
+{
+    sk_slice bytes = request->bytes;
+    if (bytes.size == 0 && fcntl(fd, F_GETFD) < 0) return last_error();
+    int error = request->uncached ? write_directly(fd, bytes, request->offset) : SK_EINVAL;
+    if (error == SK_EINVAL) error = write_all(fd, bytes.data, bytes.size, request->offset);
+    if (!error && request->zeros_after)
+        error = write_zeros_ahead(fd, request->offset + bytes.size, request->zeros_after);
+    return !error && request->sync ? sync_data(fd) : error;
 }
 
 static int allocate(int fd, uint64_t size)
@@ -256,17 +271,12 @@ static int64_t list(int directory, const sk_disk_request *request)
 
 int64_t sk_host_disk_execute(int directory, sk_disk_request *request)
 {
-    int fd = request->file - 1, error;
+    int fd = request->file - 1;
     switch (request->op) {
     case SK_DISK_CREATE: return create(directory, request);
     case SK_DISK_OPEN: return open_file(directory, request);
     case SK_DISK_CLOSE: return close(fd) < 0 && errno != EINTR ? last_error() : 0;
-    case SK_DISK_WRITE:
-        error = write_request(fd, request);
-        // Page by page: the kernel would cache a longer write as one large page, and count all of it at each sync.
-        if (!error && request->zeros_after)
-            error = write_zeros(fd, request->offset + request->bytes.size, request->zeros_after, SMALL_PAGE);
-        return !error && request->sync ? sync_data(fd) : error;
+    case SK_DISK_WRITE: return write_request(fd, request);
     case SK_DISK_READ:
         if (request->uncached) (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
         return read_all(fd, request->into, request->into_size, request->offset);

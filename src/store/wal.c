@@ -30,7 +30,7 @@ static void batch_clear(sk_wal *wal, sk_wal_batch *batch)
     batch->records = 0;
     batch->serial = ++wal->serial;
     batch->run_count = batch->state_count = 0;
-    batch->optional = batch->large = false;
+    batch->optional = false;
 }
 
 static sk_wal_batch *batch_take(sk_wal *wal)
@@ -195,18 +195,12 @@ static void note_state(sk_wal_batch *batch, size_t offset)
     batch->states[batch->state_count++] = offset;
 }
 
-// With room for the record's header, and for the filler that ends the batch.
-static void reserve_pages(const sk_wal *wal, sk_wal_batch *batch, size_t payload_size)
-{
-    batch->large = true;
-    sk_pages_reserve(&batch->bytes, payload_size + (size_t)wal->config.block_size + 256);
-}
-
 static uint64_t append_to(sk_wal *wal, sk_wal_batch *batch, uint32_t space, const sk_record *record)
 {
     uint64_t sequence = ++wal->appended;
     size_t offset = batch->bytes.size;
-    if (batch->large || record->payload.size >= SK_UNCACHED_MIN) reserve_pages(wal, batch, record->payload.size);
+    // With room for the record's header, and for the filler that ends the batch.
+    sk_pages_reserve(&batch->bytes, record->payload.size + (size_t)wal->config.block_size + 256);
     sk_wal_record_put(&batch->bytes, space, record);
     wal->waiting += batch->bytes.size - offset;
     batch->records++;
@@ -407,7 +401,7 @@ static void write_at_end(sk_wal *wal, sk_disk_request *request, sk_slice bytes, 
     wal->current->used += bytes.size;
     SK_ASSERT(wal->current->used <= wal->current->size);
     if (sync) request->zeros_after = zeros_ahead(wal, bytes.size);
-    request->uncached = sync && wal->written && wal->written->large;
+    request->uncached = sync;
     wal->stats.bytes_written += bytes.size;
     wal->stats.batch_bytes += bytes.size;
     wal->stats.syncs += sync;

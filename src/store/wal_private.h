@@ -76,7 +76,6 @@ typedef struct sk_wal_batch {
     size_t *states; // where STATE records begin in `bytes`
     size_t state_count, state_capacity;
     bool optional; // it holds nothing but a large copy (sk_wal_append_copy)
-    bool large;    // it holds a large record, and is written past the page cache
 } sk_wal_batch;
 
 enum sk_wal_preparing {
