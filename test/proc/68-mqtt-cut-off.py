@@ -85,7 +85,8 @@ def a_will_hides_the_key_until_the_next_message(site):
 
 def links(site):
     site.call(1, "SPACE", "CREATE", "own", "PREFIX", "own/", "PROTOCOL", "primary", "OPTION", "nodes", 3)
-    site.call(1, "XLEN", "own/log")
+    for number in 1, 2, 3:  # a node that has not opened the space yet sends publishers away
+        site.call(number, "XLEN", "own/log")
     site.call(1, "MQTT", "LINK", "+/meter", "STREAM", "own/log", "MAXLEN", 100)
     site.call(1, "MQTT", "LINK", "site/door", "STREAM", "doors", "MAXLEN", 100)
     for number in 3, 2:
