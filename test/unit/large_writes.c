@@ -53,9 +53,11 @@ static void log_and_snapshot_are_written_in_pages(void **state)
                      0);
     GROUP_UNTIL(&g, group_leader(&g) == 1);
     group_connect(&g, 1, &c);
-    disk.all = disk.direct = 0;
-    for (size_t size = 1; size < 9000; size += 250) set(&g, &c, 0, size);
-    assert_true(disk.all > 0 && disk.direct == disk.all);
+    for (size_t size = 1; size < 9000; size += 250) {
+        disk.direct = 0;
+        set(&g, &c, 0, size);
+        assert_true(disk.direct > size);
+    }
     for (int key = 0; key < KEYS; key++) set(&g, &c, key, SIZE);
     assert_true(disk.direct > KEYS * SIZE);
 
