@@ -146,5 +146,6 @@ void sim_connection_arrive(sim_connections *connections, sim_connection *connect
         sim_connection_feed(connections, connection);
     }
     connection = sim_connection_find(connections, number);
-    if (connection && connection->client_left && !computer->paused) sim_connection_let_go(connection);
+    if (!connection || !connection->client_left) return;
+    if (connection->refused || !computer->paused) sim_connection_let_go(connection); // else its input waits
 }
