@@ -181,7 +181,7 @@ def choose(arguments):
     if arguments.settings:
         systems.Skein.settings = arguments.settings
     for peer in systems.PEERS:
-        if arguments.only and peer.wire not in arguments.only.split(",") and peer.name.lower() not in arguments.only.split(","):
+        if arguments.only and not {peer.wire, peer.name.lower(), peer.__name__.lower()} & set(arguments.only.split(",")):
             continue
         if arguments.quick and peer is not systems.Redis:
             continue
