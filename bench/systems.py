@@ -188,10 +188,10 @@ class Redis(System):
     def _in_step(self):
         try:
             with Resp(self.ports[0]) as client:
-                text = client.call("INFO", "replication").decode()
+                client.call("SET", "in-step", 1)  # a replica is `online` up to a second before it gets writes
+                return client.call("WAIT", NODES - 1, 100) == NODES - 1
         except (ConnectionLost, RespError):
             return False
-        return len(re.findall(r"slave\d:.*state=online", text)) == NODES - 1
 
     def leader(self):
         def found():
