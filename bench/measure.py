@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from typing import Callable
 
 from harness import BUILD, Failure, ROOT, SKEIN
 
@@ -149,17 +150,27 @@ class Directory:
             shutil.rmtree(self.path, ignore_errors=True)
 
 
-QUIET = 0.2  # processors
+QUIET, STOLEN_MAX = 0.2, 0.1  # processors
+IDLE, STEAL = 4, 8  # columns of /proc/stat
+
+
+def rate_from_now(column: int) -> Callable[[], float]:
+    """Tells how many processors have been in that state, on average."""
+    def seconds() -> float:
+        with open("/proc/stat") as file:
+            return int(file.readline().split()[column]) / os.sysconf("SC_CLK_TCK")
+    before, began = seconds(), time.monotonic()
+    return lambda: (seconds() - before) / (time.monotonic() - began)
 
 
 def busy_processors(seconds=0.5):
     """Right now: the load average would still show the build, or the part that ran before."""
-    def idle():
-        with open("/proc/stat") as file:
-            return int(file.readline().split()[4]) / os.sysconf("SC_CLK_TCK")
-    before, began = idle(), time.monotonic()
+    idle = rate_from_now(IDLE)
     time.sleep(seconds)
-    return max(0.0, os.cpu_count() - (idle() - before) / (time.monotonic() - began))
+    return max(0.0, os.cpu_count() - idle())
+
+
+stolen_processors = rate_from_now(STEAL)  # by a virtual machine's neighbours, who do not show while it is idle
 
 
 def load_once_settled():
@@ -250,9 +261,12 @@ def finish(arguments, name, text, raw):
     if arguments.json:
         with open(arguments.json, "w", encoding="utf-8") as file:
             json.dump(raw, file, indent=1)
+    stolen = stolen_processors()
+    if stolen > STOLEN_MAX:
+        say(f"the host of this virtual machine withheld {stolen:.2f} processors on average")
     if arguments.dry:
         return 0
-    if NOT_QUIET in text:
+    if NOT_QUIET in text or stolen > STOLEN_MAX:
         say("not written: the machine was busy; run it again when nothing else runs")
         return 1
     write_section(name, text)

@@ -11,13 +11,13 @@ from measure import DOCUMENT, say, table, write_section
 
 # The README's sources come first. The last two count bytes and wake-ups, and need no quiet machine.
 SECTIONS = {
-    "compare": "compare --brief --rounds 5 --seconds 0.8",
+    "compare": "compare --brief --rounds 10 --seconds 1",
     "failover": "failover --kills 20 --freezes 6 --starts 3",
-    "mqtt": "mqtt --rounds 2 --seconds 1 --warm-up 0",
+    "mqtt": "mqtt --rounds 3 --seconds 1 --warm-up 0",
     "series": "series --rounds 1",
     "memory": "memory --rounds 2 --seconds 0.8",
-    "types": "compare --types --rounds 4 --seconds 0.5",
-    "slow": "slow --rounds 5 --seconds 1",
+    "types": "compare --types --rounds 8 --seconds 0.7",
+    "slow": "slow --rounds 6 --seconds 2",
     "distant-spaces": "spaces --round-trip 50 --seconds 0.3",
     "spaces": "spaces --rounds 1 --seconds 0.5",
     "flash": "flash --seconds 1 --idle-seconds 10",
