@@ -194,7 +194,7 @@ def machine(directory, timed=True):
         memory_gib = int(file.readline().split()[1]) / (1 << 20)
     kind, _ = filesystem(os.path.realpath(directory))
     return {"processors": os.cpu_count(), "model": model, "memory_gib": round(memory_gib, 1), "kernel": platform.release(),
-            "filesystem": kind, "date": time.strftime("%Y-%m-%d"), "load_at_start": load_once_settled() if timed else 0}
+            "filesystem": kind, "date": time.strftime("%Y-%m-%d"), "timed": timed, "load_at_start": load_once_settled() if timed else 0}
 
 
 NOT_QUIET = "**the machine was not quiet**"
@@ -261,7 +261,7 @@ def finish(arguments, name, text, raw):
     if arguments.json:
         with open(arguments.json, "w", encoding="utf-8") as file:
             json.dump(raw, file, indent=1)
-    stolen = stolen_processors()
+    stolen = stolen_processors() if raw.get("machine", {}).get("timed", True) else 0
     if stolen > STOLEN_MAX:
         say(f"the host of this virtual machine withheld {stolen:.2f} processors on average")
     if arguments.dry:
