@@ -507,7 +507,7 @@ bool sk_node_client_paced(const sk_client *client)
 
 bool sk_node_client_busy(const sk_client *client)
 {
-    return client->slots.count != 0 || client->wait != NULL;
+    return client->slots.count != 0 || client->wait != NULL || client->out.size != 0;
 }
 
 bool sk_node_clients_crowd(const sk_node *node)

@@ -97,7 +97,7 @@ bool sk_node_client_stalled(const sk_client *client);
 bool sk_node_client_paced(const sk_client *client); // more is sent in a turn after sk_node_client_drained
 // Clients are over their memory limit. Do not read long requests until the next turn has closed one.
 bool sk_node_clients_crowd(const sk_node *node);
-// True: a request has no reply yet.
+// True: a request has no reply yet, or a reply is not written. One made between turns waits for the next.
 bool sk_node_client_busy(const sk_client *client);
 // The host has written what client_output left over.
 void sk_node_client_drained(sk_node *node, sk_client *client);

@@ -174,14 +174,17 @@ def manners(folder):
             check(client.call("SET", "big", "b" * 3000000) == "OK", "a big value")
             for _ in range(3):
                 check(len(client.call("GET", "big")) == 3000000, "and back")
-        # Half-closed: everything asked before the end is answered.
-        with socket.create_connection(("127.0.0.1", daemon.port), timeout=5) as link:
-            link.sendall(b"PING\r\n" + b"".join(b"SET h%d 1\r\n" % i for i in range(100)))
-            link.shutdown(socket.SHUT_WR)
-            got = b""
-            while piece := link.recv(65536):
-                got += piece
-            check(got == b"+PONG\r\n" + b"+OK\r\n" * 100, f"after the end: {got[-60:]!r}")
+        # Half-closed: everything asked before the end is answered, whether the end comes before, with or after the sync.
+        for delay_us in range(0, 1500, 5):
+            with socket.create_connection(("127.0.0.1", daemon.port), timeout=5) as link:
+                link.sendall(b"PING\r\n" + b"".join(b"SET h%d 1\r\n" % i for i in range(100)))
+                if delay_us:
+                    time.sleep(delay_us / 1e6)
+                link.shutdown(socket.SHUT_WR)
+                got = b""
+                while piece := link.recv(65536):
+                    got += piece
+                check(got == b"+PONG\r\n" + b"+OK\r\n" * 100, f"after the end: {got[-60:]!r}")
         # One that does not read is held back or closed; the node does not grow with it, nor do others wait.
         with socket.create_connection(("127.0.0.1", daemon.port), timeout=0.3) as rude:
             try:

@@ -484,6 +484,26 @@ static void server(void **state)
     DONE;
 }
 
+// The host closes a half-closed client that is not busy, and may ask between a disk's completion and the turn.
+static void a_client_is_busy_until_the_host_has_its_replies(void **state)
+{
+    SETUP;
+    EXPECT("SET n 1", "+OK\r\n");
+    sk_buffer_clear(&c.output);
+    sk_buffer_append_text(&c.input, "INCR n\r\n");
+    feed(&w, &c);
+    for (int i = 0; i < 1000 && !c.output.size; i++) {
+        w.now += SK_MS;
+        sim_disk_time(w.disk, w.now);
+        sim_disk_run_until(w.disk, w.now);
+        assert_true(sk_node_client_busy(c.client));
+        turn(&w, 0);
+    }
+    assert_true(sk_slice_equal(sk_buffer_slice(&c.output), sk_slice_text(":2\r\n")));
+    assert_false(sk_node_client_busy(c.client));
+    DONE;
+}
+
 static void wait_for_replicas(void **state)
 {
     SETUP;
@@ -678,6 +698,7 @@ int main(void)
         cmocka_unit_test(config),
         cmocka_unit_test(server),
         cmocka_unit_test(a_blocked_client_that_leaves_was_not_slow),
+        cmocka_unit_test(a_client_is_busy_until_the_host_has_its_replies),
         cmocka_unit_test(wait_for_replicas),
         cmocka_unit_test(info),
         cmocka_unit_test(latency_buckets),
