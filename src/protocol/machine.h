@@ -92,10 +92,11 @@ typedef struct sk_due {
 typedef struct sk_mergeable_ops {
     // Sets the node's new life, after restore and recovery.
     void (*identify)(sk_machine *machine, uint64_t life);
-    // Runs a write command at once. Appends one reply and the resulting operations, if any. The context's clock plus
-    // its offset is this node's wall time.
-    void (*prepare)(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply,
-                    sk_buffer *operations);
+    // Runs a write command. Appends one reply and the resulting operations, if any. The context's clock plus its offset
+    // is this node's wall time. A long command returns a job instead of replying: its runs append to the same
+    // `operations`, and the last one replies. No other command may be prepared until it is closed.
+    sk_machine_job *(*prepare)(sk_machine *machine, const sk_command_context *context, sk_slice command,
+                               sk_buffer *reply, sk_buffer *operations);
     // Clears a bounded number of keys that are due by `until`. next_due returns the next deadlines (UINT64_MAX: none).
     void (*clear_due)(sk_machine *machine, uint64_t wall_ms, sk_due until, sk_buffer *operations);
     sk_due (*next_due)(const sk_machine *machine);

@@ -53,11 +53,11 @@ static inline void merge_execute(merge_node *node, size_t argc, const sk_slice *
     sk_command_encode(&node->command, argc, argv);
     sk_slice bytes = sk_buffer_slice(&node->command);
     node->context.seed = node->context.seed * 6364136223846793005u + 1442695040888963407u;
-    if (command->flags & SK_COMMAND_WRITE) {
-        node->machine->mergeable->prepare(node->machine, &node->context, bytes, &node->reply, &node->operations);
-        return;
-    }
-    sk_machine_job *job = node->machine->ops->query(node->machine, &node->context, bytes, &node->reply);
+    sk_machine *machine = node->machine;
+    sk_machine_job *job =
+        command->flags & SK_COMMAND_WRITE
+            ? machine->mergeable->prepare(machine, &node->context, bytes, &node->reply, &node->operations)
+            : machine->ops->query(machine, &node->context, bytes, &node->reply);
     if (!job) return;
     while (job->ops->run(job, &node->reply, 100)) {
     }

@@ -221,10 +221,10 @@ sk_proposal *sk_proposals_undelivered(const sk_proposals *proposals, size_t inde
     return index < proposals->sent.count ? item_at(&proposals->sent, index) : NULL;
 }
 
-// A mergeable replica has already run everything in front of this read.
+// A mergeable replica has already taken everything in front of this read.
 static void run_merging_read(sk_proposals *proposals, size_t index)
 {
-    if (sk_space_is_loading(proposals->space)) {
+    if (sk_space_is_loading(proposals->space) || proposals->space->status.unfinished) {
         sk_proposals_refused(proposals, number_at(proposals, index), SK_EBUSY);
         return;
     }

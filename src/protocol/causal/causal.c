@@ -130,6 +130,7 @@ static void on_receive(sk_causal_replica *causal, const sk_event *event)
 static void on_tick(sk_causal_replica *causal)
 {
     sk_causal_load_tick(causal);
+    sk_merger_resume(&causal->core);
     sk_merger_clear_due(&causal->core);
     sk_causal_flush(causal);
     sk_causal_sync_tick(causal);

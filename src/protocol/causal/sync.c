@@ -66,7 +66,7 @@ static void ask_again(sk_causal_replica *causal, bool progress)
 void sk_causal_on_logged(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message)
 {
     if (!sk_merger_is_asked(&causal->core, &peer->core, message)) return;
-    sk_causal_on_batches(causal, peer, message->bytes);
+    if (!causal->core.job) sk_causal_on_batches(causal, peer, message->bytes); // else they are asked for again
     // Acknowledge after logging, so that the grant can wait for those records.
     sk_merger_grant(&causal->core, &peer->core, SK_CAUSAL_GRANT, message);
 }
@@ -181,6 +181,10 @@ void sk_causal_load_tick(sk_causal_replica *causal)
 void sk_causal_on_done(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message)
 {
     if (!sk_merger_is_asked(&causal->core, &peer->core, message)) return;
+    if (causal->core.job) {
+        forget_ask(causal);
+        return;
+    }
     bool other = causal->core.ask.parts != causal->staged.count; // the answer also had log parts
     if (other || sk_merger_claims_ours(&causal->core, &message->seen) ||
         !sk_vector_covers(&message->seen, &message->base)) {

@@ -192,6 +192,7 @@ static void on_event(sk_crdt_replica *crdt, const sk_event *event)
 {
     switch (event->kind) {
     case SK_EVENT_TICK:
+        sk_merger_resume(&crdt->core);
         sk_merger_clear_due(&crdt->core);
         sk_crdt_flush(crdt);
         sk_crdt_sync_tick(crdt);

@@ -39,6 +39,10 @@ void sk_crdt_sync_tick(sk_crdt_replica *crdt)
 void sk_crdt_on_chunk(sk_crdt_replica *crdt, sk_crdt_peer *peer, const sk_merger_message *message)
 {
     if (!sk_merger_is_asked(&crdt->core, &peer->core, message)) return;
+    if (crdt->core.job) {
+        forget_ask(crdt);
+        return;
+    }
     if (crdt->core.ops->merge(crdt->core.machine, crdt->core.wall_ms, message->bytes) < 0) {
         crdt->core.counts.ignored.malformed++;
         forget_ask(crdt);

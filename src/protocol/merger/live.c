@@ -24,10 +24,41 @@ void sk_merger_step(sk_merger *merger, const sk_event *event, sk_effects *out)
 
 bool sk_merger_admit(sk_merger *merger, const sk_event *event)
 {
-    bool full = merger->answer_count >= merger->limits.pending_max || merger->disk_behind;
+    bool full = merger->answer_count >= merger->limits.pending_max || merger->disk_behind || merger->job;
     bool hidden = merger->loading || sk_merger_why_idle(merger);
     if (full || hidden) refuse(merger, event->submit.request, full ? SK_EBUSY : SK_EAGAIN);
     return !full && !hidden;
+}
+
+// Its reply is what `replies` has from there on.
+static void add_answer(sk_merger *merger, uint64_t request, size_t from)
+{
+    if (merger->answer_count == merger->answer_capacity) {
+        merger->answer_capacity = merger->answer_capacity ? merger->answer_capacity * 2 : 16;
+        merger->answers = sk_realloc(merger->answers, merger->answer_capacity * sizeof *merger->answers);
+    }
+    merger->answers[merger->answer_count++] =
+        (sk_merger_answer){.request = request, .from = from, .size = merger->replies.size - from};
+}
+
+static void end_job(sk_merger *merger, sk_slice reply)
+{
+    size_t from = merger->replies.size;
+    sk_buffer_append_slice(&merger->replies, reply);
+    add_answer(merger, merger->job_request, from);
+    sk_buffer_reset(&merger->job_reply, 0);
+    merger->job->ops->close(merger->job);
+    merger->job = NULL;
+}
+
+void sk_merger_resume(sk_merger *merger)
+{
+    static const char cut_short[] = "-UNKNOWN may have been applied in part: this node no longer takes writes\r\n";
+    sk_machine_job *job = merger->job;
+    if (!job) return;
+    if (sk_merger_why_idle(merger)) end_job(merger, sk_slice_text(cut_short));
+    else if (!merger->disk_behind && !job->ops->run(job, &merger->job_reply, SK_MERGER_SLICE))
+        end_job(merger, sk_buffer_slice(&merger->job_reply));
 }
 
 void sk_merger_run(sk_merger *merger, const sk_event *event)
@@ -37,13 +68,16 @@ void sk_merger_run(sk_merger *merger, const sk_event *event)
                                   .level = event->submit.level,
                                   .resp = event->submit.resp == 3 ? 3 : 2};
     size_t from = merger->replies.size;
-    merger->ops->prepare(merger->machine, &context, event->submit.command, &merger->replies, &merger->operations);
-    if (merger->answer_count == merger->answer_capacity) {
-        merger->answer_capacity = merger->answer_capacity ? merger->answer_capacity * 2 : 16;
-        merger->answers = sk_realloc(merger->answers, merger->answer_capacity * sizeof *merger->answers);
+    SK_ASSERT(!merger->job);
+    merger->job =
+        merger->ops->prepare(merger->machine, &context, event->submit.command, &merger->replies, &merger->operations);
+    if (!merger->job) {
+        add_answer(merger, event->submit.request, from);
+        return;
     }
-    merger->answers[merger->answer_count++] =
-        (sk_merger_answer){.request = event->submit.request, .from = from, .size = merger->replies.size - from};
+    merger->job_request = event->submit.request;
+    sk_merger_resume(merger);
+    if (merger->job) sk_effects_add(merger->out, SK_EFFECT_STATUS);
 }
 
 void sk_merger_on_read(sk_merger *merger, const sk_event *event)

@@ -33,6 +33,8 @@ void sk_merger_deinit(sk_merger *merger)
         if (peer->walk) merger->ops->walk_close(peer->walk);
         sk_vector_deinit(&peer->told);
     }
+    if (merger->job) merger->job->ops->close(merger->job);
+    sk_buffer_deinit(&merger->job_reply);
     sk_free(merger->answers);
     sk_vector_deinit(&merger->reported);
     sk_vector_deinit(&merger->parting);
@@ -170,7 +172,7 @@ sk_merger_peer *sk_merger_on_receive(sk_merger *merger, const sk_event *event, s
 bool sk_merger_declines(sk_merger *merger)
 {
     merger->counts.ignored.disk_behind += merger->disk_behind;
-    return merger->disk_behind;
+    return merger->disk_behind || merger->job;
 }
 
 static sk_slice encode(sk_merger *merger, const sk_merger_message *message)
@@ -235,6 +237,8 @@ sk_ns sk_merger_deadline(const sk_merger *merger, sk_ns at)
 {
     if (merger->loading && merger->disk_behind) return merger->now + disk_pause;
     if (merger->operations.size || merger->answer_count || merger->loading) return 0;
+    if (merger->job && !merger->disk_behind) return 0;
+    if (merger->job && merger->now + disk_pause < at) at = merger->now + disk_pause;
     if (merger->filling_until && merger->filling_until < at) at = merger->filling_until;
     if (sk_merger_why_idle(merger)) return at; // it clears nothing
     sk_due next = merger->ops->next_due(merger->machine), until = sk_merger_due(merger);
@@ -268,6 +272,7 @@ sk_status sk_merger_status(const sk_merger *merger)
                        .committed = merger->number,
                        .applied = merger->number,
                        .loading = merger->loading,
+                       .unfinished = merger->job != NULL,
                        .seated = !idle,
                        .why = idle              ? idle
                               : merger->loading ? "it takes over a peer's state"
@@ -314,6 +319,7 @@ void sk_merger_check(const sk_merger *merger)
     SK_ASSERT(sk_vector_covers(sk_merger_seen(merger), merger->ops->base(merger->machine)));
     SK_ASSERT(merger->durable <= merger->number && merger->first <= merger->number + 1);
     SK_ASSERT(!merger->ask.peer || merger->ask.peer->linked);
+    SK_ASSERT(!merger->job || !merger->loading);
     for (size_t i = 0; i < merger->peer_count; i++) {
         const sk_merger_peer *peer = merger->peers[i];
         SK_ASSERT(peer->linked || !peer->asking);

@@ -19,6 +19,10 @@
 // are refused and peers' broadcasts are dropped. Reports reveal what was dropped, and we ask for it once the previous
 // answer is durable. Each part of an answer is acknowledged only when durable, so catch-up runs at the disk's pace.
 //
+// Long commands. FLUSHDB makes an operation for each key, so it runs as a *job*: a slice a tick, logged and sent like
+// any turn's changes, and answered after the last. It must not remove what was written after it began. So meanwhile
+// submits are refused, and peers' changes are dropped, asked for or not, and fetched afterwards. Reads see it advance.
+//
 // Invariants (sk_merger_check): B <= V; catch-up involves linked peers only; parts in flight are bounded.
 #ifndef SK_PROTOCOL_MERGER_MERGER_H
 #define SK_PROTOCOL_MERGER_MERGER_H
@@ -30,6 +34,7 @@
 enum {
     SK_MERGER_PART_SIZE = 64 * 1024, // target size of a part; a single larger item is sent whole
     SK_MERGER_PARTS_MAX = 4,         // unacknowledged parts of one answer
+    SK_MERGER_SLICE = 1024,          // units of a job's work in one step
     // A difference that outlasts this many repairs on both sides is damage. One is not enough: a third node's state, or
     // settling, may come between one side's repair and the other's.
     SK_MERGER_REPAIRS = 2,
@@ -128,6 +133,9 @@ typedef struct sk_merger {
     sk_buffer replies;    // of this turn's submits, one after another
     sk_merger_answer *answers;
     size_t answer_count, answer_capacity;
+    sk_machine_job *job; // of the last submit; NULL: that has run to its end
+    uint64_t job_request;
+    sk_buffer job_reply;
 
     sk_vector reported; // V as last reported
     sk_ns report_at;
@@ -217,12 +225,13 @@ bool sk_merger_admit(sk_merger *merger, const sk_event *event); // false: the su
 void sk_merger_run(sk_merger *merger, const sk_event *event);   // on the machine; its answer waits for the turn's end
 void sk_merger_on_read(sk_merger *merger, const sk_event *event);
 void sk_merger_clear_due(sk_merger *merger);
+void sk_merger_resume(sk_merger *merger); // a slice of the job, if there is one
 // Ends a turn whose operations are logged: clears them and emits the replies, held for the last record.
 void sk_merger_answer_all(sk_merger *merger);
 
 // ---- sync.c: catch-up ----
 
-// True if no request is under way and, when the disk is behind, the previous answer is durable.
+// True if no request or job is under way and, when the disk is behind, the previous answer is durable.
 bool sk_merger_may_ask(sk_merger *merger);
 bool sk_merger_may_repair(const sk_merger *merger, const sk_merger_peer *peer); // ask it for everything now
 bool sk_merger_is_ahead(const sk_merger *merger, const sk_merger_peer *peer); // it has seen something that we have not

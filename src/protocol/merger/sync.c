@@ -12,7 +12,7 @@ static const sk_ns repair_pause = 60 * SK_S; // between full walks from one peer
 bool sk_merger_may_ask(sk_merger *merger)
 {
     merger->owed = merger->disk_behind && merger->durable < merger->brought;
-    return !merger->ask.peer && !merger->owed;
+    return !merger->ask.peer && !merger->owed && !merger->job;
 }
 
 bool sk_merger_may_repair(const sk_merger *merger, const sk_merger_peer *peer)

@@ -1,4 +1,5 @@
 // Keys of a mergeable key space, whatever they hold.
+#include "base/alloc.h"
 #include "base/prng.h"
 #include "redis/mergespace/data.h"
 #include "resp/number.h"
@@ -55,6 +56,39 @@ void sk_merge_dbsize(sk_command_call *call)
     sk_reply_integer(&call->reply, (int64_t)(call->mergespace->state.live - call->mergespace->state.hidden));
 }
 
+typedef struct flush_job {
+    sk_machine_job job;
+    sk_mergespace *space;
+    sk_writer writer; // reads use the space's meanwhile
+    sk_tree keys;     // a snapshot
+    sk_tree_cursor cursor;
+} flush_job;
+
+static bool flush_run(sk_machine_job *job, sk_buffer *reply, size_t budget)
+{
+    flush_job *flush = SK_CONTAINER(job, flush_job, job);
+    sk_mergespace *space = flush->space;
+    sk_slice key;
+    sk_value value;
+    for (uint64_t until = space->machine.work + budget; space->machine.work < until;) {
+        if (!sk_key_next(&flush->cursor, &key, &value)) {
+            sk_reply_simple(&(sk_reply){.out = reply, .resp = 2}, "OK");
+            return false;
+        }
+        uint64_t effort = space->state.effort;
+        sk_change_clear(&flush->writer, key);
+        space->machine.work += 1 + (space->state.effort - effort) / SK_WORK_BYTES; // tombstones too
+    }
+    return true;
+}
+
+static void flush_close(sk_machine_job *job)
+{
+    flush_job *flush = SK_CONTAINER(job, flush_job, job);
+    sk_tree_drop(&flush->keys);
+    sk_free(flush);
+}
+
 void sk_merge_flush(sk_command_call *call)
 {
     if (call->argc > 1 && !(call->argc == 2 && (sk_slice_equal_nocase(call->argv[1], "sync") ||
@@ -62,16 +96,13 @@ void sk_merge_flush(sk_command_call *call)
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
         return;
     }
-    sk_mergeable *state = &call->mergespace->state;
-    sk_tree before = sk_tree_snapshot(&state->keys);
-    sk_tree_cursor cursor;
-    sk_slice key;
-    sk_value value;
-    sk_tree_seek(&cursor, &before, (sk_slice){0});
-    while (sk_key_next(&cursor, &key, &value)) sk_change_clear(&call->mergespace->writer, key);
-    call->mergespace->machine.work += before.count; // tombstones too
-    sk_tree_drop(&before);
-    sk_reply_simple(&call->reply, "OK");
+    static const sk_machine_job_ops ops = {.run = flush_run, .close = flush_close};
+    sk_mergespace *space = call->mergespace;
+    flush_job *flush = sk_alloc(sizeof *flush);
+    *flush = (flush_job){
+        .job.ops = &ops, .space = space, .writer = space->writer, .keys = sk_tree_snapshot(&space->state.keys)};
+    sk_tree_seek(&flush->cursor, &flush->keys, (sk_slice){0});
+    call->job = &flush->job;
 }
 
 void sk_merge_keys(sk_command_call *call)

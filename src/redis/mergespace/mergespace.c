@@ -7,7 +7,7 @@
 #include "redis/mergespace/slices.h"
 #include "redis/request.h"
 
-enum { SCRATCH_KEPT_MAX = 64 * 1024, CLEARED_PER_CALL = 256, SLICE_BUDGET = 4096 };
+enum { SCRATCH_KEPT_MAX = 64 * 1024, CLEARED_PER_CALL = 256 };
 
 static const sk_mergespace *mergespace_of_const(const sk_machine *machine)
 {
@@ -97,8 +97,8 @@ static void tell_wall(sk_mergespace *space, const sk_command_context *context)
     space->writer = (sk_writer){.state = &space->state, .wall_ms = wall > 0 ? (uint64_t)wall : 0};
 }
 
-static void prepare(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply,
-                    sk_buffer *operations)
+static sk_machine_job *prepare(sk_machine *machine, const sk_command_context *context, sk_slice command,
+                               sk_buffer *reply, sk_buffer *operations)
 {
     sk_mergespace *space = sk_mergespace_of(machine);
     tell_wall(space, context);
@@ -106,12 +106,8 @@ static void prepare(sk_machine *machine, const sk_command_context *context, sk_s
     uint64_t effort = space->state.effort;
     sk_machine_job *job = run(space, context, command, true, reply);
     sk_merge_charge(space, space->state.effort - effort);
-    if (job) { // a read that its connection put behind writes: no slices
-        while (job->ops->run(job, reply, SLICE_BUDGET)) {
-        }
-        job->ops->close(job);
-    }
     give_back_scratch(space);
+    return job;
 }
 
 static sk_machine_job *query(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
