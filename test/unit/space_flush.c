@@ -58,6 +58,28 @@ static void the_reply_waits_for_the_disk(talk *t)
     assert_string_equal(talk_answer(t, AT1), "OK");
 }
 
+static void nothing_times_out_while_it_advances(talk *t)
+{
+    t->g.nodes[1].w.node->env.config.request_timeout = 30 * SK_MS;
+    talk_send(t, AT1, "FLUSHDB\r\nSET k1 a");
+    talk_turn(t);
+    talk_send(t, ALSO1, "SET k2 b\r\nDBSIZE");
+    for (int i = 0; i < 2; i++) {
+        t->g.now += 20 * SK_MS;
+        talk_turn(t);
+    }
+    assert_in_range(keys_at(t, 1), 10, KEYS - 1);
+    assert_string_equal(talk_answer(t, AT1), "OK OK");
+    assert_string_equal(talk_answer(t, ALSO1), "OK 2");
+}
+
+static void a_dead_disk_ends_the_wait(talk *t)
+{
+    t->g.nodes[1].disk_stopped = true;
+    talk_begins(talk_ask(t, AT1, "FLUSHDB"), "-UNKNOWN");
+    t->g.nodes[1].disk_stopped = false;
+}
+
 // Keys are cleared in the order of their hashes, so nearly all of these are written before the flush reaches them.
 static void what_is_written_meanwhile_survives(talk *t)
 {
@@ -85,6 +107,8 @@ static void what_is_written_meanwhile_survives(talk *t)
 BOTH(no_turn_clears_many_keys)
 BOTH(later_commands_come_after_it)
 BOTH(the_reply_waits_for_the_disk)
+BOTH(nothing_times_out_while_it_advances)
+BOTH(a_dead_disk_ends_the_wait)
 BOTH(what_is_written_meanwhile_survives)
 
 int main(void)
@@ -93,6 +117,8 @@ int main(void)
         BOTH_TESTS(no_turn_clears_many_keys),
         BOTH_TESTS(later_commands_come_after_it),
         BOTH_TESTS(the_reply_waits_for_the_disk),
+        BOTH_TESTS(nothing_times_out_while_it_advances),
+        BOTH_TESTS(a_dead_disk_ends_the_wait),
         BOTH_TESTS(what_is_written_meanwhile_survives),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

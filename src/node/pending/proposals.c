@@ -413,6 +413,12 @@ void sk_proposals_answer_frame(sk_proposals *proposals, sk_slice payload)
 static void expire(sk_proposals *proposals)
 {
     sk_ns now = proposals->env->now;
+    const sk_status *status = &proposals->space->status;
+    if (status->unfinished && status->applied != proposals->advanced) {
+        proposals->advanced = status->applied;
+        proposals->patient_until = now + proposals->env->config.request_timeout;
+    }
+    if (now < proposals->patient_until) return;
     bool leaderless = proposals->space->protocol->leaderless; // then only delivered proposals can have run
     while (proposals->waiting.count && item_at(&proposals->waiting, 0)->task.deadline <= now) {
         settle(proposals, item_at(&proposals->waiting, 0), undelivered(proposals));
@@ -506,6 +512,7 @@ sk_ns sk_proposals_deadline(const sk_proposals *proposals)
         if (expires < at) at = expires;
     }
     if (proposals->sent.count) at = sk_earlier(at, proposals->passed_until);
+    if (at < proposals->patient_until) at = proposals->patient_until;
     if (sk_ahead_is_busy(&proposals->ahead)) at = sk_earlier(at, sk_ahead_deadline(&proposals->ahead));
     if (proposals->leader && proposals->sent.count && proposals->resend_at < at) at = proposals->resend_at;
     bool left = proposals->leader && !proposals->paused && proposals->sent_count < proposals->sent.count;

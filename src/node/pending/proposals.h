@@ -16,7 +16,7 @@
 //
 // In a leaderless space the "leader" is this node's own replica, which never gets a proposal twice.
 // What it could not take in time is answered TRYAGAIN or LOADING. What is waiting for the disk when the replica begins
-// a new life is answered UNKNOWN.
+// a new life is answered UNKNOWN. While it advances a long command, nothing times out.
 //
 // Invariants: numbers in `sent` ascend by one; deadlines ascend in each ring, except for those that were passed in
 // `sent`; `bytes` is the sum of the commands held.
@@ -52,6 +52,9 @@ typedef struct sk_proposals {
     size_t bytes;
     sk_ahead ahead;
     sk_ns passed_until; // not after the first deadline of those in `sent` that were passed
+    // Nothing times out before then, because a long command had come as far as `advanced` a request-timeout earlier.
+    sk_ns patient_until;
+    uint64_t advanced;
     sk_node_id leader;  // with `epoch`: who gets them; 0: nobody
     uint64_t epoch;
     sk_ns sent_at;    // when we last forwarded something
