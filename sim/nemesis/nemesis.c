@@ -268,6 +268,7 @@ void sim_nemesis_heal(sim_nemesis *nemesis)
     world->healed = true;
     sim_nemesis_storm(nemesis, false);
     sim_network_heal(world->network);
+    nemesis->flaps = 0;
     nemesis->asleep = 0;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         sim_computer *computer = &world->computers[id];
