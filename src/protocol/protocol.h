@@ -248,9 +248,10 @@ typedef struct sk_effect {
             sk_record record;
             sk_ns within;
         } persist;
-        struct { // entries [from, to], which are on disk and no longer in memory
+        struct { // entries [from, to], which are on disk; the first is no longer in memory
             uint64_t from;
             uint64_t to;
+            size_t bytes; // it has use for so many at once, if that is more than a message holds
         } fetch;
         struct { // request 0: no local client waits; empty payload: only the position advances
             uint64_t position;

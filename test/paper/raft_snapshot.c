@@ -30,6 +30,7 @@ static cluster *one_far_behind(size_t entries)
         cluster_submit(c, 1, "0123456789");
         cluster_settle(c);
     }
+    cluster_run(c, 5 * SK_S); // until the log is no longer kept for it
     assert_int_equal(status_of(c, 1).applied, status_of(c, 1).last);
     cluster_take_snapshot(c, 1);
     cluster_submit(c, 1, "after");

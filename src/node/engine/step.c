@@ -118,7 +118,9 @@ static void on_fetch(sk_engine *engine, const sk_effect *effect)
     one->read.space = engine->space.id;
     one->read.from = effect->fetch.from;
     one->read.to = effect->fetch.to;
-    one->read.bytes_max = engine->env->config.limits.message_bytes_max;
+    const sk_node_config *config = &engine->env->config;
+    size_t of_link = config->peer_output_max / 8, bytes = effect->fetch.bytes < of_link ? effect->fetch.bytes : of_link;
+    one->read.bytes_max = bytes > config->limits.message_bytes_max ? bytes : config->limits.message_bytes_max;
     one->read.done = on_fetched;
     one->read.owner = engine;
     sk_wal_read_start(engine->all->wal, &one->read);

@@ -115,12 +115,16 @@ static void on_piece(void *context, const sk_snapshot_piece *piece)
         return;
     }
     sk_buffer frame = {0};
-    sk_write_varint(&frame, out->info.position);
-    sk_write_varint(&frame, engine->env->identity.boot);
-    sk_write_varint(&frame, piece->offset);
-    sk_buffer_append_slice(&frame, piece->bytes);
-    sk_peer_queue(engine->members, out->peer, SK_FRAME_SNAPSHOT_PIECE, engine->space.id, sk_buffer_slice(&frame),
-                  false);
+    for (size_t at = 0; at < piece->bytes.size; at += SK_TRANSFER_PIECE_SIZE) {
+        size_t left = piece->bytes.size - at;
+        sk_buffer_clear(&frame);
+        sk_write_varint(&frame, out->info.position);
+        sk_write_varint(&frame, engine->env->identity.boot);
+        sk_write_varint(&frame, piece->offset + at);
+        sk_buffer_append(&frame, piece->bytes.data + at, left < SK_TRANSFER_PIECE_SIZE ? left : SK_TRANSFER_PIECE_SIZE);
+        sk_peer_queue(engine->members, out->peer, SK_FRAME_SNAPSHOT_PIECE, engine->space.id, sk_buffer_slice(&frame),
+                      false);
+    }
     sk_buffer_deinit(&frame);
     out->next += piece->bytes.size;
     out->asked = false;
@@ -128,14 +132,18 @@ static void on_piece(void *context, const sk_snapshot_piece *piece)
     pump(out);
 }
 
+// One read fills the window, because each waits for a write of our next snapshot (O27).
 static void pump(sk_outgoing *out)
 {
     if (out->reading || !out->source || out->next >= out->info.size) return;
-    if (out->next - out->accepted >= out->engine->env->config.snapshot_inflight_max) return;
-    uint64_t left = out->info.size - out->next;
+    const sk_node_config *config = &out->engine->env->config;
+    uint64_t end = out->accepted + config->snapshot_inflight_max;
+    if (end <= out->next) return;
+    if (end > out->next + config->peer_output_max / 8) end = out->next + config->peer_output_max / 8;
+    if (end < out->next + SK_TRANSFER_PIECE_SIZE) end = out->next + SK_TRANSFER_PIECE_SIZE;
+    if (end > out->info.size) end = out->info.size;
     out->reading = true;
-    sk_snapshot_source_read(out->source, out->next,
-                            left < SK_TRANSFER_PIECE_SIZE ? (size_t)left : SK_TRANSFER_PIECE_SIZE, on_piece, out);
+    sk_snapshot_source_read(out->source, out->next, (size_t)(end - out->next), on_piece, out);
 }
 
 static void on_accept(sk_engine *engine, sk_node_id from, sk_slice payload)

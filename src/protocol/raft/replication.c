@@ -79,6 +79,14 @@ static built build(sk_raft_replica *raft, const sk_raft_peer *peer, uint64_t nex
     return (built){.next = next, .last = last, .message = sk_raft_writer_end(&writer)};
 }
 
+// The majority sets the pace of a full load, and a peer that it has left behind would never gain on it with the same
+// window (O27). Unless the link and the peer are known to be quick, more would only wait in our memory.
+static size_t inflight_bytes_max(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    bool catches_up = peer->next <= raft->commit && peer->pace && peer->pace < raft->timing.election_min;
+    return raft->limits.inflight_bytes_max * (catches_up ? 2 : 1);
+}
+
 static bool may_send(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
     if (!sk_raft_is_fed(peer) || peer->witness || peer->seat.witness) return false;
@@ -88,7 +96,7 @@ static bool may_send(const sk_raft_replica *raft, const sk_raft_peer *peer)
     if (peer->progress == SK_RAFT_SNAPSHOT) return false;
     if (peer->progress == SK_RAFT_PROBE) return !peer->probing;
     return peer->next <= raft->log.last && peer->inflight.count < raft->limits.inflight_count_max &&
-           peer->inflight_bytes < raft->limits.inflight_bytes_max;
+           peer->inflight_bytes < inflight_bytes_max(raft, peer);
 }
 
 // Sent without waiting for our own disk: only our own vote for it waits (thesis 10.2.1).
@@ -107,12 +115,17 @@ static void send_append(sk_raft_replica *raft, sk_raft_peer *peer, sk_slice mess
     peer->next = last + 1;
 }
 
+// A read waits for the log's current write, so it must bring more than a write adds (O27). Memory will have dropped
+// more entries by then, so it goes on into those. It stops before any that we have yet to apply: a copy from disk lacks
+// its request.
 static void fetch_for(sk_raft_replica *raft, sk_raft_peer *peer)
 {
+    uint64_t settled = sk_raft_earlier(raft->applied, raft->log.durable);
     peer->fetching = peer->next;
     sk_effect *effect = sk_effects_add(raft->out, SK_EFFECT_FETCH);
     effect->fetch.from = peer->next;
-    effect->fetch.to = sk_raft_log_window_first(&raft->log) - 1;
+    effect->fetch.to = sk_raft_later(sk_raft_log_window_first(&raft->log) - 1, settled);
+    effect->fetch.bytes = 2 * raft->limits.inflight_bytes_max;
 }
 
 static bool answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
@@ -128,7 +141,9 @@ static void replicate_to(sk_raft_replica *raft, sk_raft_peer *peer, built *share
             return;
         }
         if (peer->next <= raft->log.last && !sk_raft_log_entry(&raft->log, peer->next)) {
-            if (answers(raft, peer)) fetch_for(raft, peer);
+            // What is read and finds no room in the window has to be read again.
+            bool has_room = peer->inflight_bytes <= inflight_bytes_max(raft, peer) / 4 * 3;
+            if (has_room && answers(raft, peer)) fetch_for(raft, peer);
             return;
         }
         if (shared->next != peer->next) *shared = build(raft, peer, peer->next);

@@ -32,13 +32,24 @@ void sk_raft_snapshot_taken(sk_raft_replica *raft, sk_raft_position position)
 
 // ---- Leader ----
 
+// It lives, and what it is to be sent next still exists, but only on disk or already within our snapshot.
+static bool follows_at_a_distance(const sk_raft_replica *raft, const sk_raft_peer *peer)
+{
+    const sk_raft_log *log = &raft->log;
+    if (peer->next > log->base.index && peer->next >= sk_raft_log_window_first(log)) return false;
+    if (!peer->matched || peer->matched < log->floor.index || peer->progress == SK_RAFT_SNAPSHOT) return false;
+    return !sk_raft_is_self(raft, peer) && !peer->witness && !peer->down && sk_raft_answers(raft, peer);
+}
+
 // On a slow link, newer snapshots exist by the time one arrives. Without the log after it the peer would need another,
-// and never catch up (O17). The node limits how much is kept.
+// and never catch up (O17). Nor does a peer that follows at a distance lose its place to a snapshot (O27). The node
+// limits how much is kept.
 void sk_raft_keep_for_peers(sk_raft_replica *raft)
 {
     uint64_t kept = UINT64_MAX;
     for (size_t i = 0; raft->role == SK_RAFT_LEADER && i < raft->peer_count; i++) {
         sk_raft_peer *peer = &raft->peers[i];
+        if (peer->matched < kept && follows_at_a_distance(raft, peer)) kept = peer->matched;
         if (!peer->needs) continue;
         if (peer->matched > peer->needs) peer->needs = peer->matched;
         bool caught_up = peer->progress != SK_RAFT_SNAPSHOT && peer->needs >= raft->log.base.index;
