@@ -1,4 +1,5 @@
 // What passes a large value on a slow link, and what must wait for it.
+#include <stdlib.h>
 #include "test/support/group.h"
 
 enum { LARGE = 1024 * 1024 };
@@ -108,7 +109,7 @@ static void other_clients_pass(void **state)
     }
 }
 
-static void its_own_connection_stays_behind(void **state)
+static void O28_its_own_connection_stays_behind(void **state)
 {
     for (sk_node_id through = 1; through <= 2; through++) {
         site s;
@@ -131,7 +132,7 @@ static enum post lose_a_piece(group *g, const letter *l)
     return lost ? POST_LOSE : keep_echoes(g, l);
 }
 
-static void it_goes_whole_if_a_piece_is_lost(void **state)
+static void O28_it_goes_whole_if_a_piece_is_lost(void **state)
 {
     for (sk_node_id through = 1; through <= 2; through++) {
         site s;
@@ -237,17 +238,85 @@ static void malformed_frames_change_nothing(void **state)
     site_close(&s);
 }
 
+static size_t memory_ahead(group *g, sk_node_id id)
+{
+    connection c;
+    group_connect(g, id, &c);
+    const char *field = strstr(group_ask(g, id, &c, "INFO memory"), "mem_sent_ahead:");
+    assert_non_null(field);
+    size_t bytes = strtoul(strchr(field, ':') + 1, NULL, 10);
+    group_disconnect(g, id, &c);
+    return bytes;
+}
+
+static void O28_info_shows_what_went_ahead_until_it_is_used(void **state)
+{
+    site s;
+    site_open(&s, 3, 1, 30 * SK_S);
+    send_large(&s.g, 1, &s.large);
+    assert_in_range(memory_ahead(&s.g, 1), LARGE, LARGE + 100);
+    assert_in_range(memory_ahead(&s.g, 2), 1, LARGE / 2);
+    run_slowly(&s.g, &s.large, "+OK\r\n");
+    ask_slowly(&s, "INCR small", ":2\r\n");
+    for (sk_node_id id = 1; id <= 3; id++) assert_int_equal(memory_ahead(&s.g, id), 0);
+    site_close(&s);
+}
+
+static void inject_piece(group *g, uint64_t parcel, size_t size, size_t offset, const char *bytes)
+{
+    sk_buffer payload = {0};
+    sk_write_u8(&payload, SK_AHEAD_PIECE);
+    sk_write_u64(&payload, parcel);
+    sk_write_varint(&payload, size);
+    sk_write_varint(&payload, offset);
+    sk_buffer_append_text(&payload, bytes);
+    group_inject(g, 1, 2, SK_FRAME_AHEAD, &payload);
+    sk_buffer_deinit(&payload);
+}
+
+static void O28_a_node_holds_two_parcels_a_member(void **state)
+{
+    site s;
+    site_open(&s, 3, 1, 2 * SK_S);
+    for (uint64_t parcel = 1; parcel <= 20; parcel++) {
+        inject_piece(&s.g, parcel, 15, 0, "0123456789");
+        inject_piece(&s.g, parcel, 15, 10, "too long");
+    }
+    assert_int_equal(memory_ahead(&s.g, 2), 2 * 3 * 10);
+    group_unlink(&s.g, 1, 2);
+    assert_int_equal(memory_ahead(&s.g, 2), 0);
+    group_link(&s.g, 1, 2);
+    site_close(&s);
+}
+
+// With a piece lost and one repeated, the parcel would have the right length and the wrong bytes.
+static void O28_only_the_next_piece_is_taken(void **state)
+{
+    site s;
+    site_open(&s, 3, 1, 2 * SK_S);
+    inject_piece(&s.g, 1, 12, 0, "0123");
+    inject_piece(&s.g, 1, 12, 0, "0123");
+    inject_piece(&s.g, 1, 12, 8, "89ab");
+    assert_int_equal(memory_ahead(&s.g, 2), 4);
+    group_unlink(&s.g, 1, 2);
+    group_link(&s.g, 1, 2);
+    site_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(other_clients_pass),
-        cmocka_unit_test(its_own_connection_stays_behind),
-        cmocka_unit_test(it_goes_whole_if_a_piece_is_lost),
+        cmocka_unit_test(O28_its_own_connection_stays_behind),
+        cmocka_unit_test(O28_it_goes_whole_if_a_piece_is_lost),
         cmocka_unit_test(it_outlives_its_leader),
         cmocka_unit_test(it_times_out_when_it_is_due),
         cmocka_unit_test(it_is_applied_after_its_timeout),
         cmocka_unit_test(nothing_goes_ahead_below_level_3),
         cmocka_unit_test(malformed_frames_change_nothing),
+        cmocka_unit_test(O28_info_shows_what_went_ahead_until_it_is_used),
+        cmocka_unit_test(O28_a_node_holds_two_parcels_a_member),
+        cmocka_unit_test(O28_only_the_next_piece_is_taken),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

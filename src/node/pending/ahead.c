@@ -56,6 +56,14 @@ void sk_ahead_deinit(sk_ahead *ahead)
     while (sk_ahead_is_busy(ahead)) drop(ahead, SK_CONTAINER(ahead->parcels.next, ahead_parcel, link));
 }
 
+size_t sk_ahead_memory(const sk_ahead *ahead)
+{
+    size_t bytes = 0;
+    for (const sk_list *at = ahead->parcels.next; at != &ahead->parcels; at = at->next)
+        bytes += SK_CONTAINER(at, ahead_parcel, link)->bytes.size;
+    return bytes;
+}
+
 static void begin_frame(sk_buffer *out, enum sk_ahead_verb verb, const ahead_parcel *one)
 {
     sk_buffer_clear(out);

@@ -16,7 +16,8 @@
 //
 // Pieces are queued only while the link's window has room (members/send_queue.h), so others wait for about a window.
 //
-// Invariants: given <= bytes.size <= size; a node has at most one parcel of its own that is not proposed.
+// Invariants: given <= bytes.size <= size; a node has at most one parcel of its own that is not proposed, and at most
+// twice as many parcels as there are members: the oldest gives way (O28).
 #ifndef SK_NODE_PENDING_AHEAD_H
 #define SK_NODE_PENDING_AHEAD_H
 
@@ -33,6 +34,7 @@ typedef struct sk_ahead {
 
 void sk_ahead_init(sk_ahead *ahead, sk_space *space);
 void sk_ahead_deinit(sk_ahead *ahead);
+size_t sk_ahead_memory(const sk_ahead *ahead); // the bytes of all parcels
 
 // Whether a large command may go ahead at all.
 bool sk_ahead_suits(const sk_ahead *ahead, sk_slice command);
