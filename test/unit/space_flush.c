@@ -114,12 +114,9 @@ BOTH(what_is_written_meanwhile_survives)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        BOTH_TESTS(no_turn_clears_many_keys),
-        BOTH_TESTS(later_commands_come_after_it),
-        BOTH_TESTS(the_reply_waits_for_the_disk),
-        BOTH_TESTS(nothing_times_out_while_it_advances),
-        BOTH_TESTS(a_dead_disk_ends_the_wait),
-        BOTH_TESTS(what_is_written_meanwhile_survives),
+        BOTH_TESTS(no_turn_clears_many_keys),     BOTH_TESTS(later_commands_come_after_it),
+        BOTH_TESTS(the_reply_waits_for_the_disk), BOTH_TESTS(nothing_times_out_while_it_advances),
+        BOTH_TESTS(a_dead_disk_ends_the_wait),    BOTH_TESTS(what_is_written_meanwhile_survives),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -55,7 +55,7 @@ typedef struct sk_proposals {
     // Nothing times out before then, because a long command had come as far as `advanced` a request-timeout earlier.
     sk_ns patient_until;
     uint64_t advanced;
-    sk_node_id leader;  // with `epoch`: who gets them; 0: nobody
+    sk_node_id leader; // with `epoch`: who gets them; 0: nobody
     uint64_t epoch;
     sk_ns sent_at;    // when we last forwarded something
     sk_ns resend_at;  // SK_NEVER: no need
