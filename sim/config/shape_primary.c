@@ -64,6 +64,10 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
         copies->min_copies = most / 2 + 1;
         async = alters = copies->manual = copies->forces = false;
     }
+    if (swarm->preset.failure == SIM_FAILURE_SLOW_CATCH_UP && copies->min_copies > 1) { // one will be away
+        count = most;
+        alters = copies->forces = false;
+    }
     copies->own = count == 1 && copies->manual && !alters;
     char nodes[16], mode[48];
     (void)draw_nodes(swarm, &prng, usable, count, nodes);
