@@ -62,6 +62,9 @@ typedef struct flush_job {
     sk_writer writer; // reads use the space's meanwhile
     sk_tree keys;     // a snapshot
     sk_tree_cursor cursor;
+    // A first pass takes the samples of series. A flush may be cut short, and samples that outlived their series would
+    // reappear in the next one of that name.
+    bool samples_only;
 } flush_job;
 
 static bool flush_run(sk_machine_job *job, sk_buffer *reply, size_t budget)
@@ -71,12 +74,16 @@ static bool flush_run(sk_machine_job *job, sk_buffer *reply, size_t budget)
     sk_slice key;
     sk_value value;
     for (uint64_t until = space->machine.work + budget; space->machine.work < until;) {
-        if (!sk_key_next(&flush->cursor, &key, &value)) {
+        uint64_t effort = space->state.effort;
+        if (sk_key_next(&flush->cursor, &key, &value)) {
+            if (!flush->samples_only || (value.tag & SK_TAG_HIDDEN)) sk_change_clear(&flush->writer, key);
+        } else if (flush->samples_only) {
+            flush->samples_only = false;
+            sk_tree_seek(&flush->cursor, &flush->keys, (sk_slice){0});
+        } else {
             sk_reply_simple(&(sk_reply){.out = reply, .resp = 2}, "OK");
             return false;
         }
-        uint64_t effort = space->state.effort;
-        sk_change_clear(&flush->writer, key);
         space->machine.work += 1 + (space->state.effort - effort) / SK_WORK_BYTES; // tombstones too
     }
     return true;
@@ -99,8 +106,11 @@ void sk_merge_flush(sk_command_call *call)
     static const sk_machine_job_ops ops = {.run = flush_run, .close = flush_close};
     sk_mergespace *space = call->mergespace;
     flush_job *flush = sk_alloc(sizeof *flush);
-    *flush = (flush_job){
-        .job.ops = &ops, .space = space, .writer = space->writer, .keys = sk_tree_snapshot(&space->state.keys)};
+    *flush = (flush_job){.job.ops = &ops,
+                         .space = space,
+                         .writer = space->writer,
+                         .keys = sk_tree_snapshot(&space->state.keys),
+                         .samples_only = space->state.hidden != 0};
     sk_tree_seek(&flush->cursor, &flush->keys, (sk_slice){0});
     call->job = &flush->job;
 }
