@@ -321,6 +321,7 @@ typedef struct sk_status {
     // Mergeable only: a peer's state is partly merged, so the machine must not be read or snapshotted.
     bool loading;
     bool unfinished; // mergeable only: the last submit that it took has not run to its end yet
+    uint64_t slices; // of such submits, so far. Not every slice logs something
     // primary_backup only:
     bool remote;     // this node has no usable copy, so the leader runs its reads and sends all replies
     bool may_lose;   // a failover can lose acknowledged writes

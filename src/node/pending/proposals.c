@@ -414,8 +414,8 @@ static void expire(sk_proposals *proposals)
 {
     sk_ns now = proposals->env->now;
     const sk_status *status = &proposals->space->status;
-    if (status->unfinished && status->applied != proposals->advanced) {
-        proposals->advanced = status->applied;
+    if (status->unfinished && status->slices != proposals->advanced) {
+        proposals->advanced = status->slices;
         proposals->patient_until = now + proposals->env->config.request_timeout;
     }
     if (now < proposals->patient_until) return;

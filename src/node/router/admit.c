@@ -32,9 +32,14 @@ static bool is_full(const sk_space *space, bool ordered)
                    : sk_pending_reads_full(&sk_engine_of(space)->pending);
 }
 
-// The space is full. The request waits for up to request-timeout, then fails.
-static bool no_room(sk_client *client, const sk_command *command)
+// The space is full. The request waits for up to request-timeout, then fails. The time starts again whenever a long
+// command advances there, as for the requests that have found room.
+static bool no_room(const sk_space *space, sk_client *client, const sk_command *command)
 {
+    sk_ns patient_until = sk_engine_of(space)->pending.proposals.patient_until;
+    sk_ns timeout = client->env->config.request_timeout;
+    if (client->blocked_since && client->blocked_since + timeout < patient_until)
+        client->blocked_since = patient_until - timeout;
     if (sk_client_block(client)) return false;
     client->blocked_since = 0;
     sk_statistics_rejected(&client->all->statistics, command);
@@ -205,7 +210,7 @@ bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request
     bool heavy = write && (busy || modifies) && is_heavy(space, &routed, client->ahead);
     if (busy && heavy) return false;
     bool ordered = write || placed;
-    if (is_full(space, ordered)) return no_room(client, command);
+    if (is_full(space, ordered)) return no_room(space, client, command);
     client->blocked_since = 0;
     client->ordered = ordered;
     client->exclusive = sliced || heavy;

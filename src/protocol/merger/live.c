@@ -56,9 +56,13 @@ void sk_merger_resume(sk_merger *merger)
     static const char cut_short[] = "-UNKNOWN may have been applied in part: this node no longer takes writes\r\n";
     sk_machine_job *job = merger->job;
     if (!job) return;
-    if (sk_merger_why_idle(merger)) end_job(merger, sk_slice_text(cut_short));
-    else if (!merger->disk_behind && !job->ops->run(job, &merger->job_reply, SK_MERGER_SLICE))
-        end_job(merger, sk_buffer_slice(&merger->job_reply));
+    if (sk_merger_why_idle(merger)) {
+        end_job(merger, sk_slice_text(cut_short));
+    } else if (!merger->disk_behind) {
+        merger->slices++;
+        if (!job->ops->run(job, &merger->job_reply, SK_MERGER_SLICE))
+            end_job(merger, sk_buffer_slice(&merger->job_reply));
+    }
 }
 
 void sk_merger_run(sk_merger *merger, const sk_event *event)

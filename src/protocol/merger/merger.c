@@ -273,6 +273,7 @@ sk_status sk_merger_status(const sk_merger *merger)
                        .applied = merger->number,
                        .loading = merger->loading,
                        .unfinished = merger->job != NULL,
+                       .slices = merger->slices,
                        .seated = !idle,
                        .why = idle              ? idle
                               : merger->loading ? "it takes over a peer's state"

@@ -136,6 +136,7 @@ typedef struct sk_merger {
     sk_machine_job *job; // of the last submit; NULL: that has run to its end
     uint64_t job_request;
     sk_buffer job_reply;
+    uint64_t slices; // run by all jobs
 
     sk_vector reported; // V as last reported
     sk_ns report_at;
