@@ -599,6 +599,95 @@ static void a_backup_without_clients_commits_large_batches_together(void **state
     finish(c);
 }
 
+// Of the messages that the network holds.
+static unsigned under_way(cluster *c, enum sk_pbft_kind kind, unsigned from, unsigned to)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < c->network.count; i++) {
+        const packet *one = sk_ring_at(&c->network, i);
+        count += one->from == from && one->to == to && one->bytes.size && one->bytes.data[0] == kind;
+    }
+    return count;
+}
+
+// Only this member runs, and nothing arrives.
+static void run_alone(cluster *c, unsigned i, sk_ns length)
+{
+    for (sk_ns end = c->now + length; c->now < end; c->now += SK_MS) tick(c, i);
+}
+
+static void status_is_asked_for_at_the_pace_of_the_answers(void **state)
+{
+    cluster *c = four(0);
+    run_for(c, SK_S);
+    sk_timing *timing = &replica_at(c, 3)->timing;
+    timing->heartbeat_active = timing->heartbeat_idle = SK_MS;
+    submit(c, 3);
+    run_alone(c, 3, 50 * SK_MS);
+    assert_int_equal(under_way(c, SK_PBFT_STATUS, 3, 1), 1);
+    sk_pbft_replica *other = replica_at(c, 1);
+    sk_pbft_message answer = {.kind = SK_PBFT_STATUS,
+                              .number = 1,
+                              .lock = &other->lock,
+                              .commit = &other->commit,
+                              .timeouts = &other->timeouts};
+    inject(c, 1, 3, answer);
+    run_alone(c, 3, 100 * SK_MS);
+    assert_int_equal(under_way(c, SK_PBFT_STATUS, 3, 1), 1);
+    run_alone(c, 3, 100 * SK_MS);
+    assert_int_equal(under_way(c, SK_PBFT_STATUS, 3, 1), 2);
+    assert_int_equal(under_way(c, SK_PBFT_STATUS, 3, 2), 1);
+    run_alone(c, 3, 100 * SK_MS); // the question may have been lost
+    assert_int_equal(under_way(c, SK_PBFT_STATUS, 3, 2), 2);
+    finish(c);
+}
+
+static void view_changes_send_a_bundle_over_each_link_once(void **state)
+{
+    cluster *c = four(0);
+    submit(c, 3);
+    for (uint64_t view = 1; view <= 3; view++) {
+        run_alone(c, 3, 2 * SK_S);
+        for (unsigned from = 0; from < 3; from++) inject_timeout(c, from, 3, view, 0);
+    }
+    assert_int_equal(replica_at(c, 3)->view, 4);
+    for (unsigned to = 0; to < 3; to++) assert_int_equal(under_way(c, SK_PBFT_BUNDLE, 3, to), 1);
+    set_link(c, 3, 1, false);
+    set_link(c, 3, 1, true);
+    run_alone(c, 3, 2 * SK_S);
+    for (unsigned to = 0; to < 3; to++) assert_int_equal(under_way(c, SK_PBFT_BUNDLE, 3, to), to == 1 ? 2 : 1);
+    finish(c);
+}
+
+// The primary tells member 3 its STATUS. What 3 has sent to it before `arrived` is no longer in flight.
+static void primary_reports(cluster *c, sk_ns arrived)
+{
+    sk_pbft_replica *r = replica_at(c, 0);
+    sk_pbft_message status = {
+        .kind = SK_PBFT_STATUS, .number = r->view, .lock = &r->lock, .commit = &r->commit, .timeouts = &r->timeouts};
+    sk_buffer bytes = {0};
+    sk_pbft_message_write(&bytes, &status);
+    step(c, 3, (sk_event){.kind = SK_EVENT_RECEIVE, .receive = {1, sk_buffer_slice(&bytes), arrived}});
+    sk_buffer_deinit(&bytes);
+}
+
+static void a_bundle_that_was_slow_to_arrive_is_slow_to_be_repeated(void **state)
+{
+    cluster *c = four(0);
+    sk_ns sent = c->now;
+    submit(c, 3);
+    tick(c, 3);
+    c->now += 200 * SK_MS;
+    primary_reports(c, sent);
+    c->now += 400 * SK_MS;
+    primary_reports(c, c->now);
+    assert_int_equal(under_way(c, SK_PBFT_BUNDLE, 3, 0), 1);
+    c->now += 400 * SK_MS;
+    primary_reports(c, c->now);
+    assert_int_equal(under_way(c, SK_PBFT_BUNDLE, 3, 0), 2);
+    finish(c);
+}
+
 static void an_idle_space_is_silent(void **state)
 {
     cluster *c = four(0);
@@ -644,6 +733,9 @@ int main(void)
         cmocka_unit_test(B13_a_slow_primary_is_replaced_after_its_tenure),
         cmocka_unit_test(B09_requests_for_batches_are_throttled),
         cmocka_unit_test(a_backup_without_clients_commits_large_batches_together),
+        cmocka_unit_test(status_is_asked_for_at_the_pace_of_the_answers),
+        cmocka_unit_test(view_changes_send_a_bundle_over_each_link_once),
+        cmocka_unit_test(a_bundle_that_was_slow_to_arrive_is_slow_to_be_repeated),
         cmocka_unit_test(an_idle_space_is_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

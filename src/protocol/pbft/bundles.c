@@ -49,6 +49,7 @@ static sk_buffer *open_slot(sk_pbft_replica *r, unsigned origin, uint64_t number
     slot->number = number;
     slot->since = r->now;
     slot->proposed = slot->late = false;
+    slot->given = 0;
     sk_buffer_clear(&slot->bytes);
     return &slot->bytes;
 }
@@ -71,6 +72,7 @@ void sk_pbft_send_bundle(sk_pbft_replica *r, unsigned origin, unsigned to)
 {
     sk_buffer *bytes = &r->members[origin].slot.bytes;
     if (!(to &= SK_PBFT_OTHERS(r))) return;
+    r->members[origin].slot.given |= to;
     if (origin == r->self && !r->outbox.is_signed) {
         sk_pbft_bundle_sign(r->trust, bytes);
         r->outbox.is_signed = true;
@@ -208,16 +210,22 @@ static sk_ns late_at(const sk_pbft_replica *r, unsigned origin)
     return r->members[sk_pbft_primary_of(r, r->view)].linked ? slot->since + sk_pbft_timeout(r) / 2 : 0;
 }
 
+// Each view would queue further copies on a slow link. If the first was lost, STATUS has it sent again.
+static void give_once(sk_pbft_replica *r, unsigned origin, unsigned to)
+{
+    sk_pbft_send_bundle(r, origin, to & ~r->members[origin].slot.given);
+}
+
 void sk_pbft_bundles_tick(sk_pbft_replica *r)
 {
     unsigned primary = 1u << sk_pbft_primary_of(r, r->view);
     if (seal_at(r) <= r->now) seal(r);
-    if (sk_pbft_is_due(r, r->self) && !r->outbox.sent) sk_pbft_send_bundle(r, r->self, primary);
+    if (sk_pbft_is_due(r, r->self) && !r->outbox.sent) give_once(r, r->self, primary);
     r->outbox.sent = true;
     for (unsigned i = 0; i < r->trust->count; i++) {
         if (late_at(r, i) > r->now) continue;
         r->members[i].slot.late = true;
-        sk_pbft_send_bundle(r, i, i == r->self ? SK_PBFT_ALL : primary);
+        give_once(r, i, i == r->self ? SK_PBFT_ALL : primary);
     }
 }
 

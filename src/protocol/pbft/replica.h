@@ -42,6 +42,7 @@ typedef struct sk_pbft_slot {
     uint64_t number;
     sk_ns since;         // when it became due in this view
     bool proposed, late; // in this view
+    unsigned given;      // the members to whom we have sent it over their present links
 } sk_pbft_slot;
 
 typedef struct sk_pbft_checkpoint {
@@ -62,8 +63,9 @@ typedef struct sk_pbft_member {
     bool linked, reported; // reported: it has sent a STATUS over this link
     uint64_t view, committed;
     uint64_t abstains; // a view that it will not lead; shortens the wait for it
-    sk_ns heard, round_trip, bulk_at, help_at;
-    sk_pbft_point asked; // its newest ASK,
+    sk_ns heard, round_trip, bulk_at, resend_at, help_at;
+    sk_ns polled_at, poll_pause; // when we last asked for its STATUS, and how soon we may again
+    sk_pbft_point asked;         // its newest ASK,
     uint64_t asked_above;
     sk_ns answer_at; // and when that may be answered
 } sk_pbft_member;

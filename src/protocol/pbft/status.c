@@ -2,6 +2,9 @@
 // certificates that move the receiver on, and tells it what to send again. An idle space sends nothing.
 #include "protocol/pbft/replica.h"
 
+// Repeats must not fill a slow link. So a repeat waits so many times as long as the last one took.
+enum { PAUSE_FACTOR = 4 };
+
 static void send_status(sk_pbft_replica *r, unsigned to, bool asks)
 {
     sk_pbft_message message = {.kind = SK_PBFT_STATUS,
@@ -40,6 +43,14 @@ static void resend_bulk(sk_pbft_replica *r, unsigned to, const sk_pbft_point *it
     }
 }
 
+// STATUS does not say which bundles a member has. So what was slow to arrive is slow to be repeated.
+static void put_off_resending(const sk_pbft_replica *r, sk_pbft_member *member)
+{
+    sk_ns took = r->now - member->bulk_at;
+    sk_ns at = r->now + PAUSE_FACTOR * (took < sk_pbft_timeout(r) ? took : sk_pbft_timeout(r));
+    if (at > member->resend_at) member->resend_at = at;
+}
+
 void sk_pbft_on_status(sk_pbft_replica *r, unsigned from, const sk_pbft_message *message, sk_ns arrived)
 {
     sk_pbft_member *member = &r->members[from];
@@ -48,6 +59,8 @@ void sk_pbft_on_status(sk_pbft_replica *r, unsigned from, const sk_pbft_message 
     member->view = message->number;
     member->committed = message->committed;
     if (message->asks) send_status(r, 1u << from, false);
+    sk_ns poll_pause = PAUSE_FACTOR * (r->now - member->polled_at);
+    if (!message->asks && poll_pause < member->poll_pause) member->poll_pause = poll_pause;
     if (r->now < member->help_at) return;
     member->help_at = r->now + pause;
     if (message->number <= r->view + 1) sk_pbft_send_timeout(r, 1u << from);
@@ -55,7 +68,9 @@ void sk_pbft_on_status(sk_pbft_replica *r, unsigned from, const sk_pbft_message 
         sk_pbft_send(r, 1u << from, &(sk_pbft_message){.kind = SK_PBFT_ABSTAIN, .number = r->view}, 0);
     resend_votes(r, from, false, &message->lock->point);
     resend_votes(r, from, true, &message->commit->point);
-    bool in_flight = r->now < member->bulk_at + pause || (arrived && arrived <= member->bulk_at);
+    bool in_flight = arrived && arrived <= member->bulk_at;
+    if (in_flight) put_off_resending(r, member);
+    in_flight |= r->now < member->bulk_at + pause || r->now < member->resend_at;
     if (!in_flight && message->number == r->view) resend_bulk(r, from, &message->point);
 }
 
@@ -74,12 +89,26 @@ static unsigned members_to_ask(const sk_pbft_replica *r)
     return open ? linked : different;
 }
 
+// A STATUS is long and overtakes bulk, so at a fixed rate it could keep all batches out. An answer shortens the pause.
+static void poll_members(sk_pbft_replica *r, unsigned members)
+{
+    unsigned to = 0;
+    for (unsigned i = 0; i < r->trust->count; i++) {
+        sk_pbft_member *member = &r->members[i];
+        if (!(members >> i & 1) || r->now < member->polled_at + member->poll_pause) continue;
+        member->polled_at = r->now;
+        member->poll_pause = r->timing.election_min;
+        to |= 1u << i;
+    }
+    if (to) send_status(r, to, true);
+}
+
 // The pause doubles while nothing is committed.
 void sk_pbft_status_advance(sk_pbft_replica *r)
 {
     if (r->status_at != SK_NEVER && r->now < r->status_at) return;
     unsigned to = members_to_ask(r);
-    if (to && r->status_at != SK_NEVER) send_status(r, to, true);
+    if (r->status_at != SK_NEVER) poll_members(r, to);
     r->status_pause = r->status_at != SK_NEVER && r->status_pause ? 2 * r->status_pause : r->timing.heartbeat_active;
     if (r->status_pause > r->timing.heartbeat_idle) r->status_pause = r->timing.heartbeat_idle;
     r->status_at = to ? r->now + r->status_pause : SK_NEVER;

@@ -149,6 +149,8 @@ void sk_pbft_on_link(sk_pbft_replica *r, unsigned member, bool up)
     if (!sk_pbft_reaches_quorum(r)) restart_timers(r);
     r->members[member].linked = up;
     r->members[member].reported = false;
+    for (unsigned i = 0; i < r->trust->count; i++) r->members[i].slot.given &= ~(1u << member);
+    r->members[member].poll_pause = r->members[member].resend_at = 0;
     if (up) r->status_at = r->status_pause = 0;
     if (up && member == sk_pbft_primary_of(r, r->view)) r->outbox.sent = false;
 }
