@@ -45,6 +45,13 @@ static void thin_out(sim_swarm *swarm, sk_prng prng)
     swarm->limits.log_entries_max /= 2;
 }
 
+// The long value grows with election_max, and must fit a request. The others must cross the slow links in time.
+static void bound_values(sim_swarm *swarm)
+{
+    if (swarm->timing.election_max > 2 * SK_S) swarm->timing.election_max = 2 * SK_S;
+    if (swarm->value_size_max > 100) swarm->value_size_max = 100;
+}
+
 void sim_shape_pbft(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
 {
     uint32_t drawn = sk_prng_chance(&prng, 1, 10) ? (uint32_t)sk_prng_between(&prng, 5, 7) : 4;
@@ -52,5 +59,8 @@ void sim_shape_pbft(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *giv
     // A wrong wall clock makes a member faulty, and the nemesis would not keep such members to f.
     for (int i = 0; i < SIM_FAULT_END; i++) swarm->fault[i] &= sim_fault_class_of((enum sim_fault)i) != SIM_CLASS_WALL;
     if (swarm->preset.failure == SIM_FAILURE_BYZANTINE) thin_out(swarm, sk_prng_split(&prng));
+    // A slow member gets batches from memory alone. Half of this holds the small writes, but not the long value.
+    if (swarm->preset.failure == SIM_FAILURE_SLOW_CATCH_UP) swarm->limits.window_bytes_max = 600000;
+    if (swarm->preset.failure == SIM_FAILURE_LONG_VALUES) bound_values(swarm);
     write_genesis(swarm);
 }

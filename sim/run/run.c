@@ -48,6 +48,7 @@ enum run_stage {
 #define AWAY_LENGTH      (8 * SK_S)
 #define FORGOTTEN_LENGTH (2 * SK_S)
 enum { NARROW_BANDWIDTH = 100000 };
+enum { NARROW_LENGTHS_MAX = 6 };                // pbft sends the value anew in each view, until its timer suffices
 enum { CATCH_UP_VALUE = 4 * NARROW_BANDWIDTH }; // so a snapshot takes four seconds to send
 
 static const char *const stage_names[] = {"work",
@@ -347,12 +348,23 @@ static bool probe_disaster(sim_world *world, const course *at)
     return world->now > at->since + 20 * world->swarm.timing.election_max + 2 * world->swarm.request_timeout;
 }
 
-// True: it is over.
-static bool probe_narrow(sim_world *world, const course *at)
+static bool clients_done(const sim_world *world, sk_node_id hung, char *why, size_t size)
 {
-    if (epoch_of_leader(world) != at->epoch)
+    bool done = sim_clients_stage_done(world->clients, hung);
+    if (!done) sim_clients_describe(world->clients, why, size);
+    return done;
+}
+
+// True: it is over. To pbft a slow link looks like a primary that stalls on purpose, so the primary may change.
+// Instead the links stay slow until every client has got a write through and all nodes are equal.
+static bool probe_narrow(sim_world *world, const course *at, char *why, size_t size)
+{
+    bool byzantine = world->swarm.protocol->byzantine;
+    if (!byzantine && epoch_of_leader(world) != at->epoch)
         sim_world_fail(world, SIM_VERDICT_WRONG, "a new term, though only a long value is on its way over slow links");
     if (world->now - at->since < narrow_length(world)) return false;
+    if (byzantine && !(clients_done(world, 0, why, size) && sim_checks_converged(world->checks, why, size)))
+        return false;
     sim_network_narrow(world->network, 0);
     return true;
 }
@@ -372,18 +384,11 @@ static bool probe_catch_up(sim_world *world, const course *at, char *why, size_t
     const sim_computer *away = &world->computers[at->away];
     snprintf(why, size, "node %" PRIu32 " does not catch up", at->away);
     if (!away->node) return false;
-    if (sk_node_space_facts(away->node, SK_SPACE_DEFAULT, false).snapshots_installed > 2)
+    if (sk_node_space_facts(away->node, world->swarm.data_space, false).snapshots_installed > 2)
         sim_world_fail(world, SIM_VERDICT_STUCK, "node %" PRIu32 " is sent one snapshot after another", at->away);
     if (!sim_checks_counted(world->checks, away)) return false;
     sim_network_narrow(world->network, 0);
     return true;
-}
-
-static bool clients_done(const sim_world *world, sk_node_id hung, char *why, size_t size)
-{
-    bool done = sim_clients_stage_done(world->clients, hung);
-    if (!done) sim_clients_describe(world->clients, why, size);
-    return done;
 }
 
 // A paxos deadline that was set while the wall clocks disagreed gets its time of day once they agree, from one node
@@ -409,7 +414,7 @@ static bool stage_done(sim_world *world, const course *at, char *why, size_t siz
     case STAGE_DISASTER: return probe_disaster(world, at);
     case STAGE_HANG: return world->now - at->since >= HANG_BEFORE; // its memory fills meanwhile
     case STAGE_DESPITE: return clients_done(world, at->hung, why, size);
-    case STAGE_NARROW: return probe_narrow(world, at);
+    case STAGE_NARROW: return probe_narrow(world, at, why, size);
     case STAGE_CATCH_UP: return probe_catch_up(world, at, why, size);
     case STAGE_REWIRE: return sim_wiring_probe(world->wiring, why, size);
     case STAGE_REFOUND: return sim_checks_converged(world->checks, why, size);
@@ -432,9 +437,10 @@ static void on_probe(sim_world *world, course *at)
         enter(world, at, next_stage(world, at->stage));
         return;
     }
-    if (world->now > at->since + world->swarm.heal_max && at->stage != STAGE_DISASTER) {
-        sim_world_fail(world, SIM_VERDICT_STUCK, "%" PRIu64 " s after all was healed (stage %d): %s",
-                       world->swarm.heal_max / SK_S, (int)at->stage, why);
+    sk_ns allowed = world->swarm.heal_max + (at->stage == STAGE_NARROW ? NARROW_LENGTHS_MAX * narrow_length(world) : 0);
+    if (world->now > at->since + allowed && at->stage != STAGE_DISASTER) {
+        sim_world_fail(world, SIM_VERDICT_STUCK, "%" PRIu64 " s after all was healed (stage %d): %s", allowed / SK_S,
+                       (int)at->stage, why);
         return;
     }
     sim_world_push(world, world->now + 20 * SK_MS, SIM_WORLD_PROBE, 0, 0, 0, NULL);
