@@ -176,6 +176,7 @@ static void keep_promises(sim_swarm *swarm)
         if (swarm->disk_mean > SK_MS) swarm->disk_mean = SK_MS;
         swarm->unit_cost = 0;
         swarm->drift_ppm_max = 1000; // small, but not zero
+        if (swarm->lease.drift_ppm < swarm->drift_ppm_max) swarm->lease.drift_ppm += swarm->drift_ppm_max;
     }
     if (swarm->preset.timing == SIM_TIMING_ASYNCHRONOUS && swarm->delay_mean < 5 * SK_MS) swarm->delay_mean = 5 * SK_MS;
 }
