@@ -345,7 +345,8 @@ static rlim_t descriptors_reserved(const sk_settings *settings)
     uint16_t port;
     const char *bind;
     rlim_t http = sk_settings_http(settings, &port, &bind) ? 3 * SK_HTTP_CONNECTIONS_MAX : 0; // each has a socket pair
-    return http + LOOP + SNAPSHOTS + PEERS + SEGMENTS_BESIDES + settings->log_size_max / settings->log_segment_size;
+    rlim_t segments = 2 * settings->log_size_max / settings->log_segment_size; // with those kept for a slow peer
+    return http + LOOP + SNAPSHOTS + PEERS + SEGMENTS_BESIDES + segments;
 }
 
 // Raises the soft limit on descriptors, or lowers clients-max to fit it.

@@ -261,6 +261,16 @@ def few_descriptors(folder):
         log.close()
 
 
+def many_segments(folder):
+    """Clients cannot take the descriptors of a log that has grown to twice its limit for a slow peer."""
+    command = (f"ulimit -n 1000; exec {SKEIND} --dir {os.path.join(folder, 'segments')} --port 0 --http-port off"
+               " --log-segment-size 1mb --log-size-max 150mb")
+    with subprocess.Popen(["sh", "-c", command], stderr=subprocess.PIPE, text=True) as process:
+        line = next(line for line in process.stderr if "fewer clients" in line or "skeind starts" in line)
+        process.kill()
+    check(int(re.search(r"clients=(\d+) wanted", line).group(1)) <= 1000 - 2 * 150, line)
+
+
 def few_descriptors_of(process, text):
     found = wait_for("its address", lambda: re.search(r"clients=127\.0\.0\.1:(\d+)", text()))
     check("fewer clients than clients-max" in text(), "it says that descriptors are limited")
@@ -275,7 +285,7 @@ def few_descriptors_of(process, text):
 
 def main():
     folder = tempfile.mkdtemp(prefix="skein-test.")
-    for part in (start_matrix, alone, stop_while_starting, founders, manners, too_many, few_descriptors):
+    for part in (start_matrix, alone, stop_while_starting, founders, manners, too_many, few_descriptors, many_segments):
         started = time.monotonic()
         part(folder)
         print(f"{part.__name__}: {time.monotonic() - started:.1f} s")
