@@ -209,7 +209,7 @@ static const sk_setting rows[] = {
     {"scrub-interval", SK_SETTING_TIME, FIELD(scrub_interval), "24h", 0, 365 * 24 * 3600 * SK_S, NULL,
      "how often the files are read back and the replicas compared; 0s: only on SCRUB START or signs of damage"},
     {"snapshot-inflight-max", SK_SETTING_SIZE, FIELD(snapshot_inflight_max), "512kb", 64 * KB, GB, NULL,
-     "bytes of a snapshot sent to a peer and not yet accepted"},
+     "bytes of a snapshot sent to a peer and not yet accepted; at most an eighth of peer-output-max"},
 
     {"space-memory-max", SK_SETTING_SIZE, FIELD(space_memory_max), "0", 0, 1024 * GB, "Bounds",
      "the initial memory-max of spaces created through this node, above which writes that add data are refused; "

@@ -140,6 +140,8 @@ typedef struct sk_event {
     enum sk_event_kind kind;
     sk_ns now;  // never less than in the event before
     bool eager; // clients of this node wait for what others write: a follower wants to hear of each commit at once
+    // Tick and records only. Bit (id % 64): much waits in the link to that peer, which all spaces share.
+    uint64_t crowded;
     // primary_backup only: the position of a peer's snapshot that is arriving, or on disk and not installed; 0: none.
     uint64_t snapshot_ahead;
     // Only leaderless replicas look at these.

@@ -180,6 +180,83 @@ static void O27_a_snapshot_travels_faster_than_the_log_grows(void **state)
     site_close(&s);
 }
 
+static void never_cut(sk_node_host *host, sk_node_id peer, const char *why)
+{
+    fail_msg("the link to node %u is cut: %s", peer, why);
+}
+
+static void limit_links(site *s)
+{
+    static sk_node_host_ops ops;
+    ops = group_host_ops;
+    ops.peer_cut = never_cut;
+    s->g.nodes[1].w.host.ops = &ops;
+    s->g.nodes[1].w.node->env.config.peer_output_max = 64 * VALUE;
+}
+
+static uint64_t applied_in_all(group *g, sk_node_id id)
+{
+    const sk_spaces *spaces = &g->nodes[id].w.node->spaces;
+    uint64_t sum = 0;
+    for (size_t i = 0; i < spaces->count; i++) sum += spaces->list[i]->applied;
+    return sum;
+}
+
+static void O27_many_spaces_do_not_overflow_a_link(void **state)
+{
+    enum { SPACES = 20, VALUES = 10 };
+    site s;
+    site_open(&s, 1);
+    group *g = &s.g;
+    limit_links(&s);
+    sk_buffer line = {0};
+    for (int i = 0; i < SPACES; i++) {
+        sk_buffer_clear(&line);
+        sk_buffer_printf(&line, "SPACE CREATE s%d PREFIX s%d: PROTOCOL raft%c", i, i, 0);
+        assert_string_equal(group_ask(g, 1, s.writers, (const char *)line.data), "+OK\r\n");
+    }
+    group_run(g, 2 * SK_S);
+    for (sk_node_id id = 1; id <= 2; id++) group_unlink(g, id, 3);
+    for (int i = 0; i < SPACES * VALUES; i++) {
+        sk_buffer_clear(&line);
+        sk_buffer_printf(&line, "*3\r\n$3\r\nSET\r\n$%d\r\ns%d:\r\n$%d\r\n%0*d%c", i % SPACES < 10 ? 3 : 4, i % SPACES,
+                         VALUE, VALUE, i, 0);
+        assert_string_equal(group_ask(g, 1, s.writers, (const char *)line.data), "+OK\r\n");
+    }
+    sk_buffer_deinit(&line);
+    for (sk_node_id id = 1; id <= 2; id++) group_link(g, id, 3);
+    GROUP_UNTIL(g, applied_in_all(g, 3) == applied_in_all(g, 1));
+    site_close(&s);
+}
+
+// Without the echoes of its marks, a link carries next to nothing.
+static enum post keep_echoes_of_3(group *g, const letter *l)
+{
+    if (l->frame.kind == SK_FRAME_SNAPSHOT_OFFER) g->seen[l->to]++;
+    return g->seen[3] && l->from == 3 && l->frame.kind == SK_FRAME_MARKED ? POST_KEEP : POST_DELIVER;
+}
+
+static void O27_nor_does_a_large_window_for_snapshots(void **state)
+{
+    site s;
+    site_open(&s, 4);
+    group *g = &s.g;
+    limit_links(&s);
+    g->nodes[1].w.node->env.config.snapshot_inflight_max = 2 * KEYS * VALUE;
+    sk_members_peer(&g->nodes[1].w.node->members, 3)->queue.chunk = VALUE;
+    for (sk_node_id id = 1; id <= 2; id++) group_unlink(g, id, 3);
+    load(&s, 500 * SK_MS);
+    g->post = keep_echoes_of_3;
+    for (sk_node_id id = 1; id <= 2; id++) group_link(g, id, 3);
+    GROUP_UNTIL(g, g->seen[3]);
+    group_run(g, 300 * SK_MS);
+    g->post = NULL;
+    group_release(g);
+    GROUP_UNTIL(g, is_near(&s));
+    assert_int_equal(group_facts(g, 3).snapshots_installed, 1);
+    site_close(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -187,6 +264,8 @@ int main(void)
         cmocka_unit_test(O27_a_slow_follower_gets_two_windows_at_most),
         cmocka_unit_test(O27_no_log_is_kept_for_a_silent_follower),
         cmocka_unit_test(O27_a_snapshot_travels_faster_than_the_log_grows),
+        cmocka_unit_test(O27_many_spaces_do_not_overflow_a_link),
+        cmocka_unit_test(O27_nor_does_a_large_window_for_snapshots),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

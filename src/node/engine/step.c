@@ -362,6 +362,16 @@ static uint64_t snapshot_ahead(const sk_engine *engine)
     return position > sk_backlog_handed(&engine->backlog, engine->space.applied) ? position : 0;
 }
 
+static uint64_t crowded_links(const sk_engine *engine)
+{
+    const sk_members *members = engine->members;
+    uint64_t crowded = 0;
+    for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        if (peer->queue.waiting > engine->env->config.peer_output_max / 4) crowded |= (uint64_t)1 << peer->id % 64;
+    }
+    return crowded;
+}
+
 static void step_once(sk_engine *engine, sk_event *event)
 {
     sk_space *space = &engine->space;
@@ -370,6 +380,7 @@ static void step_once(sk_engine *engine, sk_event *event)
     event->now = engine->env->now;
     if (space->protocol->primary_backup) event->snapshot_ahead = snapshot_ahead(engine);
     event->eager = event->now < engine->all->eager_until;
+    if (event->kind == SK_EVENT_TICK || event->kind == SK_EVENT_RECORDS) event->crowded = crowded_links(engine);
     if (space->protocol->leaderless) {
         sk_wall wall = sk_wall_look(engine->members);
         event->wall_ms = wall.now_ms;

@@ -137,9 +137,9 @@ static void pump(sk_outgoing *out)
 {
     if (out->reading || !out->source || out->next >= out->info.size) return;
     const sk_node_config *config = &out->engine->env->config;
-    uint64_t end = out->accepted + config->snapshot_inflight_max;
+    size_t of_link = config->peer_output_max / 8; // a link that overflows is cut, and that ends the transfer
+    uint64_t end = out->accepted + (config->snapshot_inflight_max < of_link ? config->snapshot_inflight_max : of_link);
     if (end <= out->next) return;
-    if (end > out->next + config->peer_output_max / 8) end = out->next + config->peer_output_max / 8;
     if (end < out->next + SK_TRANSFER_PIECE_SIZE) end = out->next + SK_TRANSFER_PIECE_SIZE;
     if (end > out->info.size) end = out->info.size;
     out->reading = true;

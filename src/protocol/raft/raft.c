@@ -445,6 +445,7 @@ static void step(sk_replica *replica, const sk_event *event, sk_effects *out)
     SK_ASSERT(raft->started && event->now >= raft->now);
     raft->now = event->now;
     raft->eager = event->eager;
+    raft->crowded = event->crowded;
     raft->out = out;
     if (raft->role == SK_RAFT_HALTED) {
         on_event_halted(raft, event);

@@ -213,6 +213,7 @@ typedef struct sk_raft_replica {
     bool unreadable;      // we stepped down because we could not read our log, and nobody has led since
     bool started;
     bool eager;                   // as in the last event
+    uint64_t crowded;             // likewise
     bool first_choice;            // campaigns early, once
     bool flush;                   // something waits for the tick at the end of the turn
     sk_status shown;              // as of the last status effect

@@ -81,8 +81,11 @@ static built build(sk_raft_replica *raft, const sk_raft_peer *peer, uint64_t nex
 
 // The majority sets the pace of a full load, and a peer that it has left behind would never gain on it with the same
 // window (O27). Unless the link and the peer are known to be quick, more would only wait in our memory.
+// The windows of many spaces would overflow a link, so a crowded one gets a message at a time.
 static size_t inflight_bytes_max(const sk_raft_replica *raft, const sk_raft_peer *peer)
 {
+    if (raft->crowded >> peer->id % 64 & 1)
+        return (size_t)sk_raft_earlier(raft->limits.message_bytes_max, raft->limits.inflight_bytes_max);
     bool catches_up = peer->next <= raft->commit && peer->pace && peer->pace < raft->timing.election_min;
     return raft->limits.inflight_bytes_max * (catches_up ? 2 : 1);
 }
@@ -125,7 +128,7 @@ static void fetch_for(sk_raft_replica *raft, sk_raft_peer *peer)
     sk_effect *effect = sk_effects_add(raft->out, SK_EFFECT_FETCH);
     effect->fetch.from = peer->next;
     effect->fetch.to = sk_raft_later(sk_raft_log_window_first(&raft->log) - 1, settled);
-    effect->fetch.bytes = 2 * raft->limits.inflight_bytes_max;
+    effect->fetch.bytes = inflight_bytes_max(raft, peer);
 }
 
 static bool answers(const sk_raft_replica *raft, const sk_raft_peer *peer)
