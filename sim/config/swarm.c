@@ -172,10 +172,7 @@ static void keep_promises(sim_swarm *swarm)
 {
     if (swarm->preset.timing == SIM_TIMING_SYNCHRONOUS) {
         swarm->delay_bound = swarm->timing.heartbeat_active / 4;
-        if (swarm->protocol->byzantine) { // its timer covers a request's whole way, behind others and in four steps
-            swarm->delay_bound /= 4;
-            if (swarm->value_size_max > 100) swarm->value_size_max = 100;
-        }
+        if (swarm->protocol->byzantine) swarm->delay_bound /= 4; // its timer covers a request's four steps
         if (swarm->delay_min > swarm->delay_bound / 4) swarm->delay_min = swarm->delay_bound / 4;
         if (swarm->disk_mean > SK_MS) swarm->disk_mean = SK_MS;
         swarm->unit_cost = 0;

@@ -353,8 +353,9 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->send_chunk = swarm->seed % 8 < 4 ? 600 : 4000;
     bool costly = swarm->voters_min || swarm->preset.failure == SIM_FAILURE_BYZANTINE;
     if (costly && swarm->seed % 16) config->send_chunk = SK_SEND_CHUNK; // small chunks cost much time
-    // With them a value takes dozens of round trips, which at such delays outlast any request.
-    if (swarm->delay_bound * 100 > swarm->request_timeout || swarm->delay_bound * 20 > swarm->client_timeout)
+    // With them a value takes dozens of round trips, which at such delays outlast any request, or pbft's timer.
+    if (swarm->delay_bound * 100 > swarm->request_timeout || swarm->delay_bound * 20 > swarm->client_timeout ||
+        (swarm->delay_bound && swarm->protocol->byzantine))
         config->send_chunk = SK_SEND_CHUNK;
     config->turn_work_max = swarm->turn_work_max;
     config->clients_memory_max = SIM_GREEDY_MEMORY_MAX;
