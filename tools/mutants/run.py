@@ -180,5 +180,7 @@ def quick_kill(overlay, mutant, entry):
         for name in sorted(wanted & set(test_names(overlay.base.tree, test))):
             if run_tests(overlay, test, name, 60)[0]:
                 return True
+        if test.split("/")[1] in wanted and run_tests(overlay, test)[0]:  # recorded where no single test could be named
+            return True
     median = sim_median(entry["sim"])  # of three tries, and every change of the code draws other schedules
     return median not in (None, float("inf")) and run_range(overlay, mutant.world(), RANGES[0], 0, max(int(median) * 3, 200), time.monotonic() + 1800)[0] != ">"
