@@ -228,6 +228,26 @@ static void R07_a_retry_does_not_overtake_the_answer_on_a_slow_link(void **state
     }
 }
 
+// Until it calls its disk hung it answers no append. Being asked again must not keep new entries from it.
+static void O15_a_follower_reads_however_long_its_disk_has_stalled(void **state)
+{
+    for (sk_ns pause = 0; pause < 8 * SK_S; pause += 250 * SK_MS) {
+        cluster *c = cluster_new(3, 1);
+        sk_node_id leader = cluster_elect(c), slow = leader % 3 + 1;
+        c->nodes[slow].disk_auto = false;
+        cluster_submit(c, leader, "first");
+        cluster_run(c, pause);
+        uint64_t written = cluster_submit(c, leader, "second");
+        cluster_run(c, 100 * SK_MS);
+        assert_int_equal(c->ends[written].position, status_of(c, leader).committed);
+        uint64_t read = cluster_read(c, slow);
+        cluster_run(c, 500 * SK_MS);
+        assert_int_equal(c->ends[read].kind, END_QUERIED);
+        assert_true(c->ends[read].position >= c->ends[written].position);
+        cluster_close(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +260,7 @@ int main(void)
         cmocka_unit_test(R07_reads_through_a_follower_never_hang),
         cmocka_unit_test(R07_a_retry_does_not_overtake_the_answer_on_a_slow_link),
         cmocka_unit_test(R28_uncommitted_values_are_never_shown),
+        cmocka_unit_test(O15_a_follower_reads_however_long_its_disk_has_stalled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -233,10 +233,13 @@ static void retry_lost(sk_raft_replica *raft, sk_raft_peer *from, sk_ns stamp)
     if (quiet < sk_raft_retry_after(raft, from, overtaken ? 0 : from->pace)) return;
     bool lost = from->probing || from->received + 1 < from->next || from->matched + 1 < from->next;
     if (!lost) return;
-    // Received and not yet acknowledged: only its disk is slow, or the answer got lost. Asking again costs
-    // one empty append.
     uint64_t next = from->received + 1 < from->next ? from->received + 1 : from->next;
     from->retries++;
+    // Received and not yet acknowledged: only its disk is slow, or the answer got lost.
+    if (from->progress == SK_RAFT_REPLICATE && next > raft->log.last) {
+        sk_raft_ask_again(raft, from);
+        return;
+    }
     sk_raft_peer_restart(raft, from, next > from->matched ? next : from->matched + 1);
     raft->flush = true;
 }

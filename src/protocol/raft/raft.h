@@ -489,7 +489,8 @@ void sk_raft_seating_tick(sk_raft_replica *raft); // leader: advances pending se
 void sk_raft_append(sk_raft_replica *raft, uint64_t request, sk_slice payload); // leader: one more entry
 void sk_raft_append_seats(sk_raft_replica *raft, sk_slice payload);             // leader: a configuration entry
 void sk_raft_truncate(sk_raft_replica *raft, uint64_t index);                   // removes the entries from `index` on
-void sk_raft_replicate(sk_raft_replica *raft); // sends each peer what its window allows
+void sk_raft_replicate(sk_raft_replica *raft);                     // sends each peer what its window allows
+void sk_raft_ask_again(sk_raft_replica *raft, sk_raft_peer *peer); // it has been sent everything, and has it
 void sk_raft_peer_restart(sk_raft_replica *raft, sk_raft_peer *peer, uint64_t next);
 void sk_raft_peer_records(sk_raft_replica *raft, const sk_event *event);
 void sk_raft_on_append(sk_raft_replica *raft, sk_raft_peer *from, const sk_raft_message *message);

@@ -118,6 +118,14 @@ static void send_append(sk_raft_replica *raft, sk_raft_peer *peer, sk_slice mess
     peer->next = last + 1;
 }
 
+// An empty append. As a probe it would hold back new entries, and so the peer's reads, until its disk answers (O15).
+void sk_raft_ask_again(sk_raft_replica *raft, sk_raft_peer *peer)
+{
+    SK_ASSERT(peer->next == raft->log.last + 1);
+    sk_raft_send_bytes(raft, peer->id, build(raft, peer, peer->next).message, 0, SK_SEND_BULK);
+    peer->sent = raft->now;
+}
+
 // A read waits for the log's current write, so it must bring more than a write adds (O27). Memory will have dropped
 // more entries by then, so it goes on into those. It stops before any that we have yet to apply: a copy from disk lacks
 // its request.
