@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "node/command/command.h"
 #include "sim/invariants/cache.h"
 #include "sim/invariants/copies.h"
 #include "sim/invariants/merging.h"
@@ -484,6 +485,18 @@ static bool followed(const sim_world *world, uint32_t space, const sk_status *le
     return followers > sk_member_table_wanted_voters(&world->members) / 2;
 }
 
+// A node that has yet to catch up may still have the space open. The check of convergence sees that it closes it.
+static bool is_dropped(const sim_world *world, uint32_t space)
+{
+    const sk_catalogue *newest = NULL;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        if (!sim_computer_running(&world->computers[id])) continue;
+        const sk_catalogue *known = &world->computers[id].node->spaces.cache.known;
+        if (!newest || known->version > newest->version) newest = known;
+    }
+    return space >= SK_SPACE_FIRST_ID && space < newest->next_id && !sk_catalogue_by_id(newest, space);
+}
+
 bool sim_checks_led(const sim_checks *checks, char *why, size_t size)
 {
     const sim_world *world = checks->world;
@@ -505,7 +518,7 @@ bool sim_checks_led(const sim_checks *checks, char *why, size_t size)
         }
     }
     for (uint32_t i = 0; i < SPACES_MAX; i++) {
-        if (spaces[i] != LEADERLESS) continue;
+        if (spaces[i] != LEADERLESS || is_dropped(world, i)) continue;
         snprintf(why, size, "space %" PRIu32 " has no leader that most follow", i);
         return false;
     }
