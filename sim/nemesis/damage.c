@@ -108,6 +108,10 @@ static bool is_whole(const sim_world *world, const sim_computer *computer)
     // With the mark of damage still on disk it would give up its vote again at its next start.
     if (sim_disk_under_way(computer->drive) || sk_node_is_marked(computer->node)) return false;
     if (!sim_checks_counted(world->checks, computer)) return false;
+    // A new directory counts among the f, also before it has opened the space and can say so.
+    const sk_protocol *protocol;
+    if (world->swarm.protocol->byzantine && !sk_node_replica(computer->node, world->swarm.data_space, &protocol))
+        return false;
     for (size_t i = 0; i <= SK_SPACE_DEFAULT; i++) {
         sk_space_facts facts = sk_node_space_facts(computer->node, i, false);
         if (facts.applied < computer->held_last[i] || facts.status.epoch < computer->held_epoch[i]) return false;
