@@ -415,6 +415,14 @@ static int find_began(sk_wal_scan *scan)
     return 0;
 }
 
+// An earlier start may have moved a damaged file there and failed to sync. A power cut would bring it back (R21).
+static int sync_lost(sk_wal_scan *scan)
+{
+    sk_disk_request request = {.op = SK_DISK_SYNC_FOLDER, .name = "lost"};
+    int error = (int)sk_disk_run(scan->wal->disk, &request);
+    return error == SK_ENOENT ? 0 : error;
+}
+
 static int recover(sk_wal_scan *scan)
 {
     sk_wal *wal = scan->wal;
@@ -425,6 +433,7 @@ static int recover(sk_wal_scan *scan)
     error = (int)sk_disk_run(wal->disk, &request);
     if (!error) error = find_began(scan);
     if (!error) error = list_files(scan);
+    if (!error && scan->marked) error = sync_lost(scan);
     if (!error) error = open_files(scan);
     if (error) return error;
     uint64_t number_max;

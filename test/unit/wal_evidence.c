@@ -215,6 +215,36 @@ static void D15_a_prepared_segment_gets_its_lost_copy_back(void **state)
     end(&again, &model);
 }
 
+static void do_now(sk_disk *disk, sk_disk_request request)
+{
+    assert_true(sk_disk_run(disk, &request) >= 0);
+    if (request.op != SK_DISK_CREATE) return;
+    request.op = SK_DISK_CLOSE;
+    (void)sk_disk_run(disk, &request);
+}
+
+// The start before this one failed between the rename and the sync of lost/.
+static void R21_what_was_set_aside_stays_there(void **state)
+{
+    rig one;
+    model written;
+    open_new(&one, &written, 1, 4096);
+    sk_disk *disk = sim_disk_face(one.disk);
+    rig_close(&one);
+    do_now(disk, (sk_disk_request){.op = SK_DISK_MAKE_FOLDER, .name = "lost"});
+    do_now(disk, (sk_disk_request){.op = SK_DISK_CREATE, .name = "wal/damaged"});
+    do_now(disk, (sk_disk_request){.op = SK_DISK_CREATE, .name = "bad"});
+    do_now(disk, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER});
+    do_now(disk, (sk_disk_request){.op = SK_DISK_RENAME, .name = "bad", .name_new = "lost/bad"});
+    assert_int_equal(rig_open(&one, &written, NULL, NULL), 0);
+    for (uint64_t seed = 1; seed <= 32; seed++) {
+        sim_disk *image = image_of(one.disk, seed);
+        assert_true(there(image, "lost/bad"));
+        sim_disk_close(image);
+    }
+    end(&one, &written);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +255,7 @@ int main(void)
         cmocka_unit_test(D21_a_segment_goes_after_the_word_of_it),
         cmocka_unit_test(D14_a_log_lost_after_its_first_life_is_damage),
         cmocka_unit_test(a_recycled_segment_has_no_extent_before_its_first_sync),
+        cmocka_unit_test(R21_what_was_set_aside_stays_there),
     };
     return cmocka_run_group_tests_name("wal_evidence", tests, NULL, NULL);
 }
