@@ -101,6 +101,9 @@ static void C01_strays_in_half_a_key(void **state)
     break_a_walk(&c);
     put_back(&c, 0, &taken);
     for (size_t i = 0; i < 6; i++) merger_of(&c, i / 2)->peers[i % 2]->repaired_at = c.now; // repairs wait a minute
+    cut_all(&c, false);
+    run_seconds(&c, 30);
+    assert_int_equal(merger_of(&c, 0)->counts.closed, 0);
     crdt_heal(&c);
     show_the_same(&c);
     reads(&c, "scard s", ":50\r\n");
