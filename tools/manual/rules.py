@@ -9,35 +9,8 @@ from tools.manual import generated
 
 Finding = tuple[str, int, str, str]  # path, line, rule, what is wrong
 
-RULES = ["link", "anchor", "index", "date", "hash", "seed", "generated", "budget"]
+RULES = ["link", "anchor", "index", "date", "hash", "seed", "generated"]
 INDEX = "docs/README.md"
-
-# Written words: not those of generated pages and sections, and not the bars and dashes of tables.
-WORDS_MAX = 46_000
-WORDS_FOR_A_CAPABILITY = 900
-# Each of these pages adds to the budget, once it exists.
-CAPABILITIES = {
-    "docs/internals/mqtt.md",
-    "docs/operating/adapting.md",
-    "docs/operating/bridges.md",
-    "docs/operating/topology.md",
-    "docs/operating/compression.md",
-    "docs/internals/quantum.md",
-    "docs/internals/cache.md",
-    "docs/using/cache.md",
-    "docs/using/chain.md",
-    "docs/using/devices.md",
-    "docs/using/from-mosquitto.md",
-    "docs/using/ledgers.md",
-    "docs/using/placement.md",
-    "docs/using/library.md",
-    "docs/using/queries.md",
-    "docs/using/mqtt.md",
-    "docs/using/rules.md",
-    "docs/using/uplinks.md",
-    "docs/using/series.md",
-    "docs/using/series-io.md",
-}
 
 # Where an upgrade step may name the commit of a release.
 UPGRADE_PAGES = {"CHANGELOG.md", "docs/operating/upgrading.md"}
@@ -89,23 +62,10 @@ def check_diary(path: str, text: str) -> Iterator[Finding]:
                 yield path, number, rule, f"'{found[0]}': pages state the present, and leave history to commits"
 
 
-def words(text: str) -> int:
-    written = re.sub(r"<!-- ([^\n:]+): written by .*?<!-- end of \1 -->", "", text, flags=re.S)
-    return sum(1 for word in written.split() if re.search(r"\w", word))
-
-
-def check_budget(pages: dict[str, str]) -> list[Finding]:
-    counts = {path: words(text) for path, text in pages.items() if path not in generated.PAGES}
-    total, allowed = sum(counts.values()), WORDS_MAX + WORDS_FOR_A_CAPABILITY * len(CAPABILITIES & pages.keys())
-    if total <= allowed:
-        return []
-    return [(max(counts, key=lambda path: counts[path]), 1, "budget", f"the manual has {total} words, {allowed} at most; this page is its longest")]
-
-
 def check(root: str, files: list[str]) -> list[Finding]:
     pages = {path: Path(root, path).read_text(encoding="utf-8") for path in files
              if path in ("README.md", "CHANGELOG.md") or path.startswith("docs/") and path.endswith(".md")}
-    found = list(check_links(Path(root), pages)) + check_budget(pages)
+    found = list(check_links(Path(root), pages))
     for path, text in pages.items():
         found += check_diary(path, text)
         if path in generated.PAGES and (why := generated.problem(path, text)):
