@@ -6,7 +6,8 @@
 enum {
     SK_LEVEL_FIRST = 2, // of the first release that upgrades node by node
     SK_LEVEL_3 = 3,
-    SK_LEVEL = SK_LEVEL_3, // of this program
+    SK_LEVEL_4 = 4,
+    SK_LEVEL = SK_LEVEL_4, // of this program
 };
 
 #endif

@@ -77,8 +77,9 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
     sk_buffer *out = reply->out;
     size_t before = out->size;
     if (!run->cancelled) run->keyspace->outgrew = false;
-    if ((row->flags & SK_COMMAND_LEVEL_3) && context.level < SK_LEVEL_3) {
-        sk_reply_errorf(reply, "ERR '%s' needs cluster level 3: see NODE LEVEL RAISE", row->name);
+    if (context.level < sk_command_level(row)) {
+        sk_reply_errorf(reply, "ERR '%s' needs cluster level %u: see NODE LEVEL RAISE", row->name,
+                        sk_command_level(row));
     } else if (row->run == sk_run_ledger_append && setup->may_lose) {
         sk_reply_error(reply, "ERR a ledger needs a space that loses no acknowledged write");
     } else if (sk_prepared_blocks(run->keyspace, command)) { // a key that a script has not declared

@@ -7,6 +7,7 @@
 #define SK_REDIS_COMMAND_H
 
 #include <stdbool.h>
+#include "base/level.h"
 #include "base/bytes.h"
 #include "protocol/machine.h"
 #include "resp/resp.h"
@@ -38,6 +39,7 @@ enum sk_command_flag {
     SK_COMMAND_LEVEL_3 = 1 << 19,    // its first use raises the cluster's level (node/members/level.h)
     SK_COMMAND_WALKS = 1 << 28,      // may visit all elements of its keys (keyspace/long_run.h)
     SK_COMMAND_COUNTED = 1 << 29,    // visits as many as an argument says
+    SK_COMMAND_LEVEL_4 = 1 << 30,    // as LEVEL_3
 };
 
 // What a command does to a key: how its value is handled, and which of these happen to it.
@@ -125,6 +127,12 @@ const sk_command *sk_command_select(size_t argc, const sk_slice *argv, sk_reply 
 const sk_command *sk_command_select_scripted(size_t argc, const sk_slice *argv, sk_reply *reply);
 // The same when argv[0] has already been looked up (NULL: unknown).
 const sk_command *sk_command_select_in(const sk_command *command, size_t argc, const sk_slice *argv, sk_reply *reply);
+// The cluster's level that the row's flags ask for.
+static inline unsigned sk_command_level(const sk_command *row)
+{
+    return row->flags & SK_COMMAND_LEVEL_4 ? SK_LEVEL_4 : row->flags & SK_COMMAND_LEVEL_3 ? SK_LEVEL_3 : 0;
+}
+
 // The row's flags and what these arguments need on top: SET with NX, XX, GET, IFEQ or KEEPTTL is RMW, SET without is
 // not; DEL of two keys is MULTI_KEY, of one is not.
 uint32_t sk_command_needs(const sk_command *command, size_t argc, const sk_slice *argv);

@@ -55,7 +55,7 @@ typedef struct sk_command_table {
 extern const sk_command_table sk_node_commands;
 
 typedef struct sk_troubles {
-    uint32_t now; // a bit for each
+    uint64_t now; // a bit for each
     sk_ns look_at;
     sk_ns descriptors_at; // when the host last ran out of descriptors; 0: never
     sk_ns disk_since;     // since when the disk has been busy without progress

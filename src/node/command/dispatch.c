@@ -8,9 +8,9 @@
 #include "node/client/prefetch.h"
 #include "node/command/family.h"
 #include "node/command/guard.h"
+#include "node/command/needed_level.h"
 #include "node/command/once.h"
 #include "node/members/level.h"
-#include "redis/series/payload.h"
 #include "resp/too_large.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
@@ -75,30 +75,13 @@ static bool needs_data(const sk_command *row)
     return !strcmp(row->family, "pubsub") || !strcmp(row->family, "transactions") || !strcmp(row->family, "generic");
 }
 
-// Old programs would not know the new space's protocol.
-static bool creates_newer_space(const sk_command *row, const sk_request *request)
-{
-    for (size_t i = 3; row->name[0] == 's' && !strcmp(row->name, "space|create") && i + 1 < request->argc; i++) {
-        const sk_protocol *protocol = sk_protocol_named(request->argv[i + 1]);
-        if (protocol && protocol->level >= SK_LEVEL_3 && sk_slice_equal_nocase(request->argv[i], "protocol"))
-            return true;
-    }
-    return false;
-}
-
 // False: the request waits while the cluster's level rises. One that it cannot reach loses its command, and gets an
 // error in `refusal`.
 static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, bool once, sk_reply *refusal)
 {
-    const sk_command *row = asked->command;
-    if (row && (row->flags & SK_COMMAND_NODE)) row = sk_row_of_request(node->commands, asked->argc, asked->argv);
-    bool series =
-        row && !(row->flags & SK_COMMAND_READ) && !(row->flags & SK_COMMAND_NODE) && sk_request_uses_series(asked);
-    if (!row || !((row->flags & SK_COMMAND_LEVEL_3) || sk_request_sets_policy(row, asked) ||
-                  sk_request_places_service(row, asked) || creates_newer_space(row, asked) || series || once))
-        return true;
+    unsigned level = sk_needed_level(node, asked, once);
     char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
-    enum sk_level_answer answer = sk_level_need(&node->members, SK_LEVEL_3, why, sizeof why);
+    enum sk_level_answer answer = sk_level_need(&node->members, level, why, sizeof why);
     if (answer == SK_LEVEL_REACHED) return true;
     if (answer == SK_LEVEL_WAIT && sk_client_block(client)) return false;
     asked->command = NULL;

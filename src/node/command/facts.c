@@ -10,12 +10,12 @@
 static const char *why_disk(const sk_node *node, const sk_space *space)
 {
     if (!space->protocol->leaderless && !sk_space_leads(space)) return NULL;
-    if (node->troubles.now & 1u << SK_TROUBLE_disk_full && sk_wal_is_resting(node->engines.wal))
+    if (node->troubles.now & 1ull << SK_TROUBLE_disk_full && sk_wal_is_resting(node->engines.wal))
         return "cannot be written: this node's disk is full";
     if (sk_wal_stats_of(node->engines.wal).no_descriptors)
         return "cannot be written: this node has no file descriptor left";
     if (sk_wal_is_failing(node->engines.wal)) return "cannot be written: this node's disk refuses it";
-    if (node->troubles.now & 1u << SK_TROUBLE_disk_hanging)
+    if (node->troubles.now & 1ull << SK_TROUBLE_disk_hanging)
         return "cannot be written: this node's disk does not answer";
     return NULL;
 }

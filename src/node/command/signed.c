@@ -52,8 +52,9 @@ void sk_node_run_space_call(sk_node_call *call)
     request.command = sk_command_select(request.argc, request.argv, &call->reply);
     if (!request.command || !sk_space_allows_request(&engine->space, call->client->caller, &request, &call->reply))
         return;
-    if ((request.command->flags & SK_COMMAND_LEVEL_3) && engine->space.env->level < SK_LEVEL_3) {
-        sk_reply_errorf(&call->reply, "ERR '%s' needs cluster level 3: see NODE LEVEL RAISE", request.command->name);
+    if (engine->space.env->level < sk_command_level(request.command)) {
+        sk_reply_errorf(&call->reply, "ERR '%s' needs cluster level %u: see NODE LEVEL RAISE", request.command->name,
+                        sk_command_level(request.command));
         return;
     }
     if (sk_proposals_full(&engine->pending.proposals)) {

@@ -164,7 +164,7 @@ void sk_troubles_look(sk_node *node)
 {
     sk_troubles *troubles = &node->troubles;
     for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
-        uint32_t bit = 1u << i;
+        uint64_t bit = 1ull << i;
         bool there = is_there(node, (enum sk_trouble)i), was = troubles->now & bit;
         if (there == was) continue;
         troubles->now ^= bit;
@@ -175,8 +175,8 @@ void sk_troubles_look(sk_node *node)
     // A log that found no room for its next segment goes on in the current one, and stays `full` until that ends.
     const sk_wal *wal = node->engines.wal;
     bool stopped = sk_wal_is_resting(wal) || sk_wal_is_failing(wal) || (own->disk_fails && sk_wal_busy(wal));
-    bool fails = (troubles->now & (1u << SK_TROUBLE_disk_failing | 1u << SK_TROUBLE_disk_hanging)) ||
-                 ((troubles->now & 1u << SK_TROUBLE_disk_full) && stopped);
+    bool fails = (troubles->now & (1ull << SK_TROUBLE_disk_failing | 1ull << SK_TROUBLE_disk_hanging)) ||
+                 ((troubles->now & 1ull << SK_TROUBLE_disk_full) && stopped);
     node->health.news |= fails != own->disk_fails;
     own->disk_fails = fails;
 }
@@ -188,7 +188,7 @@ void sk_troubles_turn(sk_node *node)
     if (!sk_wal_busy(node->engines.wal) || durable != troubles->disk_durable) {
         troubles->disk_durable = durable;
         troubles->disk_since = node->env.now;
-        if (troubles->now & 1u << SK_TROUBLE_disk_hanging) troubles->look_at = 0; // there may be no later turn
+        if (troubles->now & 1ull << SK_TROUBLE_disk_hanging) troubles->look_at = 0; // there may be no later turn
     }
     if (node->env.now < troubles->look_at && !sk_health_own(&node->health)->disk_fails) return;
     troubles->look_at = node->env.now + look_pause;
@@ -199,7 +199,7 @@ void sk_troubles_names(const sk_node *node, sk_buffer *out)
 {
     const char *between = "";
     for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
-        if (!(node->troubles.now & 1u << i)) continue;
+        if (!(node->troubles.now & 1ull << i)) continue;
         sk_buffer_printf(out, "%s%s", between, table[i].name);
         between = ",";
     }
@@ -217,8 +217,8 @@ const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char r
 void sk_troubles_reply(const sk_node *node, sk_reply *reply)
 {
     char room[SK_TROUBLE_TEXT_MAX];
-    sk_reply_array(reply, (size_t)__builtin_popcount(node->troubles.now));
+    sk_reply_array(reply, (size_t)__builtin_popcountll(node->troubles.now));
     for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
-        if (node->troubles.now & 1u << i) sk_reply_text(reply, sk_trouble_text(node, (enum sk_trouble)i, room));
+        if (node->troubles.now & 1ull << i) sk_reply_text(reply, sk_trouble_text(node, (enum sk_trouble)i, room));
     }
 }

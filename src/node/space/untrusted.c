@@ -18,8 +18,8 @@ static const char *command_refused(sk_slice command, unsigned level)
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
     sk_request_read_end(&read);
-    bool is_new = row && ((row->flags & SK_COMMAND_LEVEL_3) || !strcmp(row->family, "timeseries"));
-    if (!row || (is_new && level < SK_LEVEL_3)) // word for word as a member of level 2 answers
+    bool too_new = row && (level < sk_command_level(row) || (level < SK_LEVEL_3 && !strcmp(row->family, "timeseries")));
+    if (!row || too_new) // word for word as an older member answers
         return "-ERR unknown command, or wrong number of arguments\r\n";
     if (sk_eval_is_scripting(row))
         return "-ERR scripts run on one node, and this space trusts no single node: use WATCH and MULTI\r\n";
