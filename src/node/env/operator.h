@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-enum { SK_OPERATOR_TEXT_MAX = 800 };
+enum { SK_OPERATOR_TEXT_MAX = 4096 };
 
 typedef struct sk_operator sk_operator;
 

@@ -14,7 +14,7 @@
 #include "node/mqtt/subscribe.h"
 #include "node/mqtt/subscriptions.h"
 
-static const sk_ns connect_timeout = 10 * SK_S, sweep_pause = 250 * SK_MS;
+static const sk_ns sweep_pause = 250 * SK_MS;
 
 sk_mqtt_connection *sk_mqtt_connection_open(sk_broker *broker, sk_client *client)
 {
@@ -106,7 +106,6 @@ static void take_id(sk_mqtt_connection *connection, sk_slice id)
 // The rest happens in the turn, so that a goodbye which the id's last connection has sent is read first.
 void sk_mqtt_on_connect(sk_mqtt_connection *connection, const sk_mqtt_connect *connect, sk_slice whole)
 {
-    sk_broker *broker = connection->broker;
     if (connect->has_authentication_method) {
         sk_mqtt_close(connection, SK_MQTT_BAD_AUTHENTICATION_METHOD, "there is no enhanced authentication");
         return;
@@ -122,12 +121,15 @@ void sk_mqtt_on_connect(sk_mqtt_connection *connection, const sk_mqtt_connect *c
         return;
     }
     take_id(connection, connect->client_id);
+    if (connect->has_will && sk_mqtt_payload_is_too_large(connection, connect->will.payload)) {
+        sk_mqtt_close(connection, SK_MQTT_PACKET_TOO_LARGE, "its will is too large");
+        return;
+    }
     connection->bridge = connect->bridge;
     connection->keep_alive_s = connect->keep_alive_s;
-    connection->expiry_s = connect->session_expiry_s;
+    connection->expiry_s = sk_mqtt_expiry_granted(connection, connect->session_expiry_s);
     connection->stored = connect->session_expiry_s > 0;
-    uint16_t window = broker->config->window;
-    connection->outbox.window = connect->receive_max && connect->receive_max < window ? connect->receive_max : window;
+    connection->outbox.window = sk_mqtt_window_granted(connection, connect);
     connection->outbox.alias_max =
         connect->alias_max < SK_MQTT_ALIASES_SENT ? (uint8_t)connect->alias_max : SK_MQTT_ALIASES_SENT;
     connection->outbox.packet_size_max =
@@ -142,12 +144,9 @@ static void accept_connection(sk_mqtt_connection *connection, bool resumed)
     sk_buffer *properties = &broker->properties;
     sk_buffer_clear(properties);
     if (connection->version == SK_MQTT_5) {
-        size_t size_max = broker->config->packet_size_max;
         if (connection->assigned) sk_mqtt_property_put_bytes(properties, SK_MQTT_ASSIGNED_CLIENT_ID, connection->id);
         sk_mqtt_property_put_number(properties, SK_MQTT_TOPIC_ALIAS_MAXIMUM, SK_MQTT_ALIASES);
-        sk_mqtt_property_put_number(properties, SK_MQTT_MAXIMUM_PACKET_SIZE,
-                                    (uint32_t)(size_max < SK_MQTT_REMAINING_MAX ? size_max : SK_MQTT_REMAINING_MAX));
-        sk_mqtt_property_put_number(properties, SK_MQTT_RECEIVE_MAXIMUM, broker->config->window);
+        sk_mqtt_limits_announce(connection, properties);
         sk_mqtt_property_put_number(properties, SK_MQTT_SUBSCRIPTION_IDS_AVAILABLE, 1); // Node-RED takes silence for no
     }
     sk_mqtt_put_connack(&connection->client->out, connection->version, resumed, SK_MQTT_SUCCESS,
@@ -430,7 +429,7 @@ void sk_mqtt_on_disconnect(sk_mqtt_connection *connection, const sk_mqtt_packet 
         sk_mqtt_close(connection, SK_MQTT_PROTOCOL_ERROR, "it sets a session expiry that CONNECT did not have");
         return;
     }
-    connection->expiry_s = expiry_s;
+    connection->expiry_s = sk_mqtt_expiry_granted(connection, expiry_s);
     connection->goodbye = packet->reason == SK_MQTT_SUCCESS;
     sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
 }
@@ -482,6 +481,7 @@ static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
 {
     sk_client *client = connection->client;
     if (connection->phase != SK_MQTT_OPEN) {
+        sk_ns connect_timeout = sk_mqtt_connect_timeout(connection);
         if (now < client->opened + connect_timeout) return client->opened + connect_timeout;
         if (connection->phase == SK_MQTT_NEW) sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
         return now + connect_timeout;

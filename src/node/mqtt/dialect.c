@@ -8,7 +8,6 @@
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscribe.h"
 
-enum { CONNECT_SIZE_MAX = 256 * 1024 }; // what may be claimed before a login
 enum { PING_SIZE = 2 };
 
 // NULL: it has been closed.
@@ -106,7 +105,7 @@ static size_t receive(sk_client *client, sk_slice input)
         bool first = connection->phase == SK_MQTT_NEW;
         sk_mqtt_frame frame;
         sk_mqtt_reason reason = sk_mqtt_frame_read(sk_slice_make(input.data + used, input.size - used),
-                                                   first ? CONNECT_SIZE_MAX : broker->config->packet_size_max, &frame);
+                                                   sk_mqtt_frame_size_max(connection), &frame);
         if (first && frame.type != SK_MQTT_CONNECT)
             sk_mqtt_close(connection, SK_MQTT_PROTOCOL_ERROR, "it does not begin with CONNECT");
         else if (!frame.type) sk_mqtt_close(connection, SK_MQTT_PROTOCOL_ERROR, "a packet of type 0");

@@ -11,6 +11,7 @@
 //   deliver.h         one message to this node's subscribers; retained messages that are not logged yet
 //   merged.h          topics of crdt and causal spaces; with spool.h and cut_off.h
 //   writes.h          to other spaces than the default one
+//   limits.h          what a listener allows its connections
 //   status.h          INFO, metrics and $SYS
 //   recent.h          which topics have had messages, while somebody looks
 //   lanes.h, subscriptions.h, connection.h, state.h   what those share

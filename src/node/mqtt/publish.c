@@ -268,6 +268,8 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
         broker->counts.denied++;
         return answer(connection, publish, SK_MQTT_NOT_AUTHORIZED);
     }
+    if (sk_mqtt_payload_is_too_large(connection, message.payload))
+        return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
     if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
     if (merged) return publish_merged(connection, publish, merged, &message);

@@ -6,6 +6,7 @@
 #include "mqtt/trie.h"
 #include "node/access/login.h"
 #include "node/engine/engine.h"
+#include "node/mqtt/limits.h"
 #include "node/notify/subscribers.h"
 #include "redis/mqtt/publish.h"
 
@@ -120,6 +121,7 @@ typedef struct sk_mqtt_connection {
     sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
     sk_buffer will;    // only if it is cut off
     sk_login *login;
+    sk_mqtt_limits limits;
     sk_list link;     // broker->connections
     sk_list waiting;  // broker->waiting or ->closed
     sk_list sending;  // broker->sending
