@@ -248,6 +248,7 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
 {
     sk_mqtt_order order = {from, space, .owed = message.qos > 0};
     if (message.qos > 1) message.qos = 1;
+    sk_mqtt_note_arrival(broker, &message);
     uint64_t now_ms = sk_broker_now_ms(broker), wall_ms = sk_wall_look(broker->members).now_ms;
     sk_mqtt_message sent = message;
     if (message.expires_ms) sent.expires_ms = wall_ms + (message.expires_ms > now_ms ? message.expires_ms - now_ms : 0);

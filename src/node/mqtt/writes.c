@@ -1,11 +1,21 @@
 #include "node/mqtt/writes.h"
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "node/members/wall.h"
 #include "node/mqtt/connection.h"
 #include "redis/mqtt/readings.h"
 #include "resp/number.h"
+
+void sk_mqtt_note_arrival(sk_broker *broker, sk_mqtt_message *message)
+{
+    if (broker->env->level < SK_LEVEL_4 || message->arrived_ms) return;
+    uint64_t now_ms = sk_wall_look(broker->members).now_ms;
+    message->arrived_ms = now_ms ? now_ms : 1;
+    // Without a life it may go by a copy of the links, which has no numbers.
+    message->heard = broker->life ? broker->totals.sequence : INT64_MAX;
+}
 
 void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk_slice *argv)
 {

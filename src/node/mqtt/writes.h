@@ -13,6 +13,8 @@ typedef struct sk_mqtt_order {
     bool removes;             // keys of the spool, which tries again if it fails
 } sk_mqtt_order;
 
+// Notes in a message when it has come, and which links this node knows. Nothing below level 4, or if that has been done.
+void sk_mqtt_note_arrival(sk_broker *broker, sk_mqtt_message *message);
 void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk_slice *argv);
 // Follows a link to a stream or to series of another space; nothing for other kinds. `number` is that of its row.
 void sk_mqtt_append(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message,

@@ -33,7 +33,7 @@ static bool read_number(sk_command_call *call, size_t index, int64_t least, int6
 static void begin_change(sk_command_call *call, sk_mqtt_change *change)
 {
     sk_mqtt_change_begin(change, call->keyspace);
-    change->totals.wall_offset_ms = call->context->wall_offset_ms;
+    sk_mqtt_change_within(change, call->context);
 }
 
 static const sk_mqtt_local *local_of(const sk_command_call *call)

@@ -232,7 +232,7 @@ void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_
         return;
     }
     sk_mqtt_change_begin(&in.change, keyspace);
-    in.change.totals.wall_offset_ms = context->wall_offset_ms;
+    sk_mqtt_change_within(&in.change, context);
     bool counts = !in.life || count_entry(&in.change, in.life, number);
     for (sk_mqtt_record step; counts && sk_mqtt_record_next(&reader, &step);) take_step(&in, &step);
     sk_buffer_deinit(&in.actor.bytes);

@@ -2,7 +2,7 @@
 
 #include "base/hash.h"
 
-enum { QOS_BITS = 3, RETAIN_BIT = 4 };
+enum { QOS_BITS = 3, RETAIN_BIT = 4, ARRIVED_BIT = 8, ADMITTED_BIT = 16, GATHERED_BIT = 32 };
 
 // These two are on every message's way, and most of their numbers are small.
 static inline uint8_t *put_number(uint8_t *at, uint64_t number)
@@ -40,9 +40,13 @@ uint64_t sk_mqtt_publisher(sk_slice client_id)
 void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message)
 {
     size_t size = message->topic.size + message->properties.size + message->payload.size;
-    uint8_t *at = sk_buffer_reserve(out, 1 + 8 + 3 * SK_VARINT_SIZE_MAX + size);
-    *at++ = (uint8_t)(message->qos | (message->retain ? RETAIN_BIT : 0));
+    uint8_t *at = sk_buffer_reserve(out, 1 + 8 + 5 * SK_VARINT_SIZE_MAX + size), *flags = at++;
+    *flags = (uint8_t)(message->qos | (message->retain ? RETAIN_BIT : 0));
     at = put_number(sk_put_u64(at, message->publisher), message->expires_ms);
+    if (message->arrived_ms) {
+        *flags |= ARRIVED_BIT | (message->admitted ? ADMITTED_BIT : 0) | (message->gathered ? GATHERED_BIT : 0);
+        at = put_number(put_number(at, message->arrived_ms), message->heard);
+    }
     at = put_bytes(put_number(at, message->topic.size), message->topic);
     at = put_bytes(put_number(at, message->properties.size), message->properties);
     out->size = (size_t)(put_bytes(at, message->payload) - out->data);
@@ -56,6 +60,11 @@ bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out)
     out->publisher = sk_get_u64(bytes.data + 1);
     sk_reader reader = sk_reader_make(sk_slice_make(bytes.data + 9, bytes.size - 9));
     out->expires_ms = read_number(&reader);
+    bool arrived = bytes.data[0] & ARRIVED_BIT;
+    out->admitted = arrived && (bytes.data[0] & ADMITTED_BIT);
+    out->gathered = arrived && (bytes.data[0] & GATHERED_BIT);
+    out->arrived_ms = arrived ? read_number(&reader) : 0;
+    out->heard = arrived ? read_number(&reader) : 0;
     out->topic = read_sized(&reader);
     out->properties = read_sized(&reader);
     out->payload = sk_slice_make(reader.at, sk_reader_left(&reader));

@@ -14,6 +14,11 @@ typedef struct sk_mqtt_message {
     uint64_t publisher;  // sk_mqtt_publisher of the client's id; 0: no client
     uint8_t qos;
     bool retain;
+    // From level 4 on, its origin says these if it knows a link for the topic, or if a mergeable space has the topic.
+    bool admitted;       // it has found room in the default space
+    bool gathered;       // it follows the links to that space itself, as it does those to other spaces
+    uint64_t heard;      // the sequence that it had heard. The log follows links with a greater number
+    uint64_t arrived_ms; // wall time. 0: it says none of these
 } sk_mqtt_message;
 
 uint64_t sk_mqtt_publisher(sk_slice client_id);
@@ -49,6 +54,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_PRESENCE = 15,   // notice                 device              device/apply.h
     SK_MQTT_STEP_ENROL = 16,      //                        device   two hashes
     SK_MQTT_STEP_MERGED = 20,     // sequence heard                  message    of a mergeable space's topic
+    SK_MQTT_STEP_WRITTEN = 24,    // queue        sequence                      waiting.h
 
     // In direct batches.
     SK_MQTT_DIRECT_MESSAGE = 32,  // a stamp, if retained            message

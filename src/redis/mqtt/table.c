@@ -4,8 +4,10 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/level.h"
 
 enum { UNBOUNDED_BYTES_MAX = 1024 * 1024 * 1024 }; // in a space without a bound; it decides outcomes
+enum { LEVEL_3_TOTALS = 9 };
 
 // ---- Keys ----
 
@@ -120,6 +122,9 @@ sk_mqtt_totals sk_mqtt_totals_of(const sk_keyspace *keyspace)
     totals.dropped = sk_read_varint(&reader);
     totals.wall_offset_ms = (int64_t)sk_read_varint(&reader);
     totals.unread = sk_read_varint(&reader);
+    if (!sk_reader_left(&reader)) return totals;
+    totals.level = sk_read_varint(&reader);
+    totals.waiting_bytes = sk_read_varint(&reader);
     return totals;
 }
 
@@ -138,7 +143,8 @@ uint64_t sk_mqtt_bytes_max(const sk_keyspace *keyspace)
 
 bool sk_mqtt_sessions_are_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
 {
-    return sk_mqtt_table(keyspace)->bytes > totals->queued_bytes + totals->retained_bytes + sk_mqtt_bytes_max(keyspace);
+    uint64_t messages = totals->queued_bytes + totals->retained_bytes + totals->waiting_bytes;
+    return sk_mqtt_table(keyspace)->bytes > messages + sk_mqtt_bytes_max(keyspace);
 }
 
 // ---- Changing ----
@@ -148,15 +154,22 @@ void sk_mqtt_change_begin(sk_mqtt_change *change, sk_keyspace *keyspace)
     *change = (sk_mqtt_change){.keyspace = keyspace, .totals = sk_mqtt_totals_of(keyspace)};
 }
 
+void sk_mqtt_change_within(sk_mqtt_change *change, const sk_command_context *context)
+{
+    change->totals.wall_offset_ms = context->wall_offset_ms;
+    if (context->level >= SK_LEVEL_4) change->totals.level = context->level;
+}
+
 void sk_mqtt_change_end(sk_mqtt_change *change)
 {
     const sk_mqtt_totals *totals = &change->totals;
     const uint64_t numbers[] = {
-        totals->sequence,     totals->routes_version, totals->routes,  totals->greedy_routes,
-        totals->queued_bytes, totals->retained_bytes, totals->dropped, (uint64_t)totals->wall_offset_ms,
-        totals->unread};
+        totals->sequence,     totals->routes_version, totals->routes,       totals->greedy_routes,
+        totals->queued_bytes, totals->retained_bytes, totals->dropped,      (uint64_t)totals->wall_offset_ms,
+        totals->unread,       totals->level,          totals->waiting_bytes};
+    size_t count = totals->level ? sizeof numbers / sizeof *numbers : LEVEL_3_TOTALS;
     uint8_t bytes[sizeof numbers / sizeof *numbers * SK_VARINT_SIZE_MAX], *at = bytes;
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) at = sk_put_varint(at, numbers[i]);
+    for (size_t i = 0; i < count; i++) at = sk_put_varint(at, numbers[i]);
     sk_mqtt_put(change, SK_MQTT_KEY(TOTALS), sk_slice_make(bytes, (size_t)(at - bytes)), 0);
     sk_buffer_deinit(&change->routes.topic);
     sk_buffer_deinit(&change->routes.found);

@@ -41,6 +41,8 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_REFERENCES = 'K',   // sequence             how many, if above 1
     SK_MQTT_ROW_RETAINED = 'R',     // topic                stamp's sequence      its tick in 8 bytes, message
     SK_MQTT_ROW_LINK = 'L',         // link                 MAXLEN, RETENTION     its route's name; readings.h
+    SK_MQTT_ROW_WAITING = 'Q',      // queue, sequence      the link's MAXLEN     waiting.h
+    SK_MQTT_ROW_LAST_TIME = 'T',    // queue                the time of its last reading
     SK_MQTT_ROW_AGENDA = 'A',       // time, task, name. No letter may sort before this one
 };
 // clang-format on
@@ -66,6 +68,9 @@ typedef struct sk_mqtt_totals {
     uint64_t dropped;       // from queues, for want of room, and by links whose stream refused them
     uint64_t unread;        // messages that gave a link to series no sample
     int64_t wall_offset_ms; // of the last entry, for what falls due without one
+    // From level 4 on.
+    uint64_t level;         // likewise; 0 until an entry of level 4 has come
+    uint64_t waiting_bytes; // of linked writes that wait (waiting.h)
 } sk_mqtt_totals;
 
 enum { SK_MQTT_ROW_BYTES = 32 }; // what the totals count for a row besides its message
@@ -139,6 +144,7 @@ typedef struct sk_mqtt_change {
 } sk_mqtt_change;
 
 void sk_mqtt_change_begin(sk_mqtt_change *change, sk_keyspace *keyspace);
+void sk_mqtt_change_within(sk_mqtt_change *change, const sk_command_context *context); // if an entry's command does it
 void sk_mqtt_change_end(sk_mqtt_change *change);
 // Neither the key's name nor `bytes` may be borrowed from the table.
 void sk_mqtt_put(sk_mqtt_change *change, const sk_mqtt_key *key, sk_slice bytes, uint64_t number);
