@@ -1,17 +1,10 @@
-// Which MQTT topics a user may read and write.
-//
-//   topic=FILTER   topic-read=FILTER   topic-write=FILTER   topic-deny=FILTER   alltopics   notopics
-//
-// The last rule that matches the topic and speaks of that access decides. If none does, only a user who may do
-// everything else is allowed. In a filter %u stands for the user's name and %c for the client's id: as plain text within
-// one level, and a rule with an empty one matches nothing. %_ is a blank and %% a percent sign. A topic that begins with
-// `$` is matched only by filters that do.
+// Which MQTT topics a user may read and write: by its rules (mqtt/rights.h), and where none decides, only if it may do
+// everything else.
 #ifndef SK_ACL_TOPICS_H
 #define SK_ACL_TOPICS_H
 
 #include "acl/user.h"
-
-enum sk_topic_access { SK_TOPIC_READ = 1, SK_TOPIC_WRITE = 2 };
+#include "mqtt/rights.h"
 
 typedef struct sk_topic_caller {
     const sk_user *user; // NULL: nothing is allowed
@@ -25,7 +18,15 @@ static inline bool sk_topics_all(const sk_user *user)
     return user && user->unrestricted && user->topics.size == 0;
 }
 
+sk_mqtt_rights sk_topics_rights(const sk_topic_caller *caller);
 bool sk_topics_allow(const sk_topic_caller *caller, enum sk_topic_access access, sk_slice topic);
+
+// False: there may be a topic of this filter to which the user lacks this access.
+static inline bool sk_topics_allow_all(const sk_topic_caller *caller, enum sk_topic_access access, sk_slice filter)
+{
+    return sk_topics_allow(caller, access, filter);
+}
+
 // Whether a denial covers all that the valid `filter` matches, so that SUBSCRIBE is refused. Else it is granted, and
 // each delivery is checked.
 bool sk_topics_deny_filter(const sk_topic_caller *caller, sk_slice filter);
