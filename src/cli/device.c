@@ -6,13 +6,14 @@
 #include "cli/cli.h"
 #include "client/text_file.h"
 #include "crypto/sha256.h"
+#include "redis/device/record.h"
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--json", NULL, NULL, "for find: one line of JSON for each device"},
 };
 
-enum { CALL_TIMEOUT_S = 30, WORDS_MAX = 1024, SECRET_BYTES = 16, FILE_SIZE_MAX = 1 << 30 };
+enum { CALL_TIMEOUT_S = 30, WORDS_MAX = 1024, SECRET_BYTES = 16, FILE_SIZE_MAX = 1 << 30, BAD_LINES_SHOWN = 20 };
 
 #define PAGE "100"
 
@@ -61,20 +62,26 @@ static int call(session *in, const char *expected)
     return sk_cli_exit_code(text);
 }
 
+static void add_hash(session *to, sk_slice secret)
+{
+    uint8_t digest[SK_SHA256_SIZE];
+    sk_buffer hash = {0};
+    sk_sha256(secret, digest);
+    sk_text_append_hex(&hash, digest, sizeof digest);
+    json_array_append_new(to->words, text_json(sk_buffer_slice(&hash)));
+    sk_buffer_deinit(&hash);
+}
+
 // Fills the empty `secret`, and adds its hash as a word.
 static int make_secret(session *to, sk_buffer *secret)
 {
-    uint8_t random[SECRET_BYTES], digest[SK_SHA256_SIZE];
+    uint8_t random[SECRET_BYTES];
     if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random) {
         perror("skein device: getrandom");
         return SK_EXIT_FAILED;
     }
-    sk_buffer hash = {0};
     sk_text_append_hex(secret, random, sizeof random);
-    sk_sha256(sk_buffer_slice(secret), digest);
-    sk_text_append_hex(&hash, digest, sizeof digest);
-    json_array_append_new(to->words, text_json(sk_buffer_slice(&hash)));
-    sk_buffer_deinit(&hash);
+    add_hash(to, sk_buffer_slice(secret));
     return 0;
 }
 
@@ -287,20 +294,91 @@ static int import_twin(session *in, const char *id, const char *verb, sk_slice s
     return call(in, "CONFLICT");
 }
 
+// The words of DEVICE ADD. Returns NULL, or what is wrong with a secret that the line gives.
+static const char *add_device(session *to, sk_slice device)
+{
+    sk_buffer text = {0};
+    sk_json_append_unquoted(&text, sk_json_member(device, sk_slice_text("id")));
+    add_word(to, "ADD");
+    add_buffer(to, &text);
+    for (sk_slice rest = device, name, value; sk_json_next(&rest, &name, &value);) {
+        char plain[32];
+        snprintf(plain, sizeof plain, "%.*s", (int)name.size - 2, (const char *)name.data + 1);
+        if (!is_one_of(plain, "id secret adopted desired reported")) add_member(to, name, value);
+    }
+    const char *wrong = NULL;
+    if (type_at(device, "secret") == SK_JSON_STRING) {
+        sk_json_append_unquoted(&text, sk_json_member(device, sk_slice_text("secret")));
+        if (text.size < SK_DEVICE_SECRET_MIN) wrong = "a secret needs 20 characters or more";
+        if (type_at(device, "sha256") == SK_JSON_STRING) wrong = "give \"secret\" or \"sha256\", not both";
+        add_word(to, "SHA256");
+        add_hash(to, sk_buffer_slice(&text));
+    } else if (type_at(device, "secret") > SK_JSON_TRUE) {
+        wrong = "\"secret\" is a text, true or false";
+    }
+    sk_buffer_deinit(&text);
+    return wrong;
+}
+
+static const char *check_twin(sk_slice state)
+{
+    if (!state.size) return NULL;
+    return sk_json_type_of(state) == SK_JSON_OBJECT && state.size <= SK_TWIN_SIZE_MAX
+               ? NULL
+               : "desired and reported state are JSON objects of up to 32 KiB";
+}
+
+// Makes the node's checks, so that a bad line stops the import before it begins. False: `why` has been filled.
+static bool check_line(session *in, sk_slice line, sk_buffer *why)
+{
+    sk_slice device, words[WORDS_MAX] = {0};
+    if (!sk_json_read(line, &device) || type_at(device, "id") != SK_JSON_STRING) {
+        sk_buffer_append_text(why, "expected a JSON object with an \"id\"");
+        return false;
+    }
+    const char *wrong = add_device(in, device);
+    size_t count = json_array_size(in->words), at;
+    if (count + 3 > WORDS_MAX) wrong = "too many members and labels";
+    for (size_t i = 0; !wrong && i < count; i++) {
+        const json_t *word = json_array_get(in->words, i);
+        words[i] = sk_slice_make(json_string_value(word), json_string_length(word));
+    }
+    if (!wrong && !sk_device_is_word(words[1])) wrong = "a device's id has up to 128 letters, digits and _-.:@";
+    if (!wrong) wrong = check_twin(sk_json_member(device, sk_slice_text("desired")));
+    if (!wrong) wrong = check_twin(sk_json_member(device, sk_slice_text("reported")));
+    sk_device_draft draft = {0};
+    if (!wrong && (wrong = sk_device_draft_edit(&draft, words + 2, count - 2, &at))) {
+        sk_text_append_quoted(why, words[2 + at]);
+        sk_buffer_append_byte(why, ' ');
+    }
+    if (wrong) sk_buffer_append_text(why, wrong);
+    sk_device_draft_deinit(&draft);
+    json_array_clear(in->words);
+    return !wrong;
+}
+
+static bool check_lines(session *in, const char *path, sk_slice text)
+{
+    size_t number = 0, bad = 0;
+    sk_buffer why = {0};
+    for (sk_slice line; sk_text_next_line(&text, &line, &number); sk_buffer_clear(&why)) {
+        if (line.size && !check_line(in, line, &why) && bad++ < BAD_LINES_SHOWN)
+            fprintf(stderr, "skein device: %s, line %zu: %.*s\n", path, number, (int)why.size, (const char *)why.data);
+    }
+    if (bad > BAD_LINES_SHOWN) fprintf(stderr, "skein device: and %zu more bad lines\n", bad - BAD_LINES_SHOWN);
+    sk_buffer_deinit(&why);
+    return !bad;
+}
+
 static int import_device(session *in, sk_slice device, size_t *skipped)
 {
     sk_buffer text = {0}, secret = {0};
     sk_json_append_unquoted(&text, sk_json_member(device, sk_slice_text("id")));
-    add_word(in, "ADD");
-    json_array_append_new(in->words, text_json(sk_buffer_slice(&text)));
     sk_buffer_append_byte(&text, 0);
     const char *id = (const char *)text.data;
-    for (sk_slice rest = device, name, value; sk_json_next(&rest, &name, &value);) {
-        char plain[32];
-        snprintf(plain, sizeof plain, "%.*s", (int)name.size - 2, (const char *)name.data + 1);
-        if (!is_one_of(plain, "id secret adopted desired reported")) add_member(in, name, value);
-    }
-    bool needs_secret = !type_at(device, "sha256") && type_at(device, "secret") != SK_JSON_FALSE &&
+    add_device(in, device);
+    enum sk_json_type given = type_at(device, "secret");
+    bool needs_secret = !type_at(device, "sha256") && given != SK_JSON_FALSE && given != SK_JSON_STRING &&
                         type_at(device, "certificate") != SK_JSON_TRUE;
     if (needs_secret) add_word(in, "SHA256");
     int code = needs_secret ? make_secret(in, &secret) : 0;
@@ -321,19 +399,13 @@ static int run_import(session *in, const sk_arguments *arguments)
     sk_buffer text = {0};
     const char *problem = sk_text_file_read(path, FILE_SIZE_MAX, &text);
     if (problem) fprintf(stderr, "skein device: %s: %s\n", path, problem);
-    int code = problem ? SK_EXIT_FAILED : 0;
-    size_t count = 0, skipped = 0;
-    for (int sending = 0; !code && sending < 2; sending++) { // the whole file is checked first
-        size_t number = 0;
-        for (sk_slice rest = sk_buffer_slice(&text), line, device; !code && sk_text_next_line(&rest, &line, &number);) {
-            if (!line.size) continue;
-            bool valid = sk_json_read(line, &device) && type_at(device, "id") == SK_JSON_STRING;
-            code = !valid ? SK_EXIT_FAILED : sending ? import_device(in, device, &skipped) : 0;
-            count += sending && !code;
-            if (code)
-                fprintf(stderr, "skein device: %s, line %zu: %s\n", path, number,
-                        valid ? "the import ends here" : "expected a JSON object with an \"id\"");
-        }
+    int code = problem || !check_lines(in, path, sk_buffer_slice(&text)) ? SK_EXIT_FAILED : 0;
+    size_t count = 0, skipped = 0, number = 0;
+    for (sk_slice rest = sk_buffer_slice(&text), line, device; !code && sk_text_next_line(&rest, &line, &number);) {
+        if (!sk_json_read(line, &device)) continue; // an empty line
+        code = import_device(in, device, &skipped);
+        count += !code;
+        if (code) fprintf(stderr, "skein device: %s, line %zu: the import ends here\n", path, number);
     }
     if (!problem)
         fprintf(stderr, "%zu devices added, %zu were there already\n", count - (skipped < count ? skipped : count),

@@ -8,8 +8,6 @@
 
 #include "node/devices/state.h"
 
-enum { SK_DEVICE_SECRET_MIN = 20 };
-
 enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *connection,
                                       const sk_mqtt_connect *connect, uint32_t *user);
 // Closes the connection with this id if it could not log in now.

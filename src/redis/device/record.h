@@ -7,6 +7,9 @@
 
 // These decide outcomes.
 enum { SK_DEVICE_WORD_MAX = 128, SK_DEVICE_TEXT_MAX = 256, SK_DEVICE_LIST_MAX = 256, SK_DEVICE_EVERY_MAX = 31622400 };
+enum { SK_TWIN_SIZE_MAX = 32 * 1024 }; // of a patch, and of each side in normal form
+
+enum { SK_DEVICE_SECRET_MIN = 20 };
 
 // The order is stored: only add at the end. A list is sorted, and each item ends in a newline.
 enum sk_device_field {

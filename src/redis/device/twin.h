@@ -5,8 +5,6 @@
 
 #include "redis/device/store.h"
 
-enum { SK_TWIN_SIZE_MAX = 32 * 1024 }; // of a patch, and of each side in normal form; it decides outcomes
-
 enum sk_twin_side { SK_TWIN_DESIRED, SK_TWIN_REPORTED };
 
 typedef struct sk_twin {
