@@ -309,6 +309,23 @@ static sk_denial check_topics(const sk_user *user, const sk_request *request)
     return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
 }
 
+// A space with OPTION mqtt keeps messages in these keys (node/mqtt/merged.h), so they need the right to every topic.
+static sk_denial check_broker_keys(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
+{
+    for (sk_key key = {0}; sk_request_next_key(request, &key);) {
+        sk_slice name = request->argv[key.at];
+        if (!name.size || !memchr(name.data, '#', name.size)) continue;
+        sk_key_scope home = scope->route ? scope->route(scope->context, name) : *scope;
+        if (scope->route) name = sk_text_after(name, home.prefix.size);
+        bool is_brokers = sk_text_begins(name, sk_slice_text("#retained/")) ||
+                          sk_text_begins(name, sk_slice_text("#spool/")) ||
+                          sk_slice_equal(name, sk_slice_text("#links"));
+        if (home.prefix.size && is_brokers && !has_all_topics(user))
+            return deny_argument(SK_DENIED_KEY, request, key.at);
+    }
+    return allowed;
+}
+
 sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
 {
     if (user && request->command->family[0] == 'm') {
@@ -320,7 +337,7 @@ sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_
     bool fenced = request->command->run == sk_run_iftoken && request->argc > SK_FENCED_AT;
     for (size_t i = 0; user && i < user->selector_count; i++) {
         sk_denial denial = (fenced ? check_fenced : check_command)(&user->selectors[i], scope, request);
-        if (!denial.what) return allowed;
+        if (!denial.what) return check_broker_keys(user, scope, request);
         if (denial.what > closest.what || (denial.what == closest.what && denial.at > closest.at)) closest = denial;
     }
     return closest;

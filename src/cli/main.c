@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/version.h"
 #include "cli/cli.h"
@@ -66,6 +67,21 @@ static int run_help(int argc, char **argv)
     return SK_EXIT_OK;
 }
 
+// Every user of the machine can read a process's command line. Returns the copy that takes the password's place.
+static char *hide_password(sk_arguments *arguments)
+{
+    for (size_t i = 0; i < arguments->verb->flag_count; i++) {
+        char *shown = (char *)(uintptr_t)arguments->values[i]; // NOLINT(performance-no-int-to-ptr)
+        if (!shown || strcmp(arguments->verb->flags[i].name, "--pass") != 0) continue;
+        size_t size = strlen(shown);
+        char *copy = memcpy(sk_alloc(size + 1), shown, size + 1);
+        arguments->values[i] = arguments->credentials.password = copy;
+        memset(shown, 0, size);
+        return copy;
+    }
+    return NULL;
+}
+
 int main(int argc, char **argv)
 {
     if (argc < 2) {
@@ -94,7 +110,9 @@ int main(int argc, char **argv)
     char **list = calloc((size_t)argc, sizeof *list);
     if (!list) return SK_EXIT_SOFTWARE;
     int code = sk_cli_parse(verb, argc - 2, argv + 2, &arguments, list);
+    char *password = hide_password(&arguments);
     if (!code) code = verb->run(&arguments);
+    sk_free(password);
     sk_tls_close(arguments.credentials.tls);
     free(list);
     return code;

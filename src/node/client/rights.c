@@ -51,6 +51,25 @@ bool sk_client_may_go_on_monitoring(const sk_client *client, const sk_user *user
     return !sk_acl_check(user, &(sk_key_scope){0}, &(sk_request){.command = client->all->monitor_row}).what;
 }
 
+// How many of its words cannot be a secret. What is allowed before a login carries the credentials. A command that wraps
+// another is shown before that is looked at.
+static size_t public_count(const sk_request *request)
+{
+    static const char *const wrappers[] = {"node|query", "space|call",      "once",
+                                           "iftoken",    "command|getkeys", "command|getkeysandflags"};
+    static const char *const secretive[] = {"auth", "hello", "acl", "config"};
+    if (request->command->flags & SK_COMMAND_NO_AUTH) return 1;
+    bool wraps = false;
+    for (size_t i = 0; i < sizeof wrappers / sizeof *wrappers; i++)
+        wraps |= !strcmp(request->command->name, wrappers[i]);
+    for (size_t at = 1; wraps && at < request->argc; at++) {
+        for (size_t i = 0; i < sizeof secretive / sizeof *secretive; i++) {
+            if (sk_slice_equal_nocase(request->argv[at], secretive[i])) return at + 1;
+        }
+    }
+    return request->argc;
+}
+
 void sk_monitors_show(sk_clients *clients, uint32_t database, const char *from, const sk_request *request)
 {
     uint32_t flags = request->command->flags;
@@ -58,9 +77,9 @@ void sk_monitors_show(sk_clients *clients, uint32_t database, const char *from, 
     uint64_t us = clients->env->host->ops->wall_us(clients->env->host);
     sk_buffer line = {0};
     sk_buffer_printf(&line, "+%" PRIu64 ".%06" PRIu64 " [%u %s]", us / 1000000, us % 1000000, database, from);
+    size_t public = public_count(request);
     for (size_t i = 0; i < request->argc; i++) {
-        // What is allowed before a login carries the credentials.
-        sk_slice argument = i && (flags & SK_COMMAND_NO_AUTH) ? sk_slice_text("(redacted)") : request->argv[i];
+        sk_slice argument = i < public ? request->argv[i] : sk_slice_text("(redacted)");
         bool fits = line.size + argument.size <= SHOWN_SIZE_MAX;
         sk_buffer_append_byte(&line, ' ');
         sk_text_append_quoted(&line, fits ? argument : sk_slice_text("..."));
