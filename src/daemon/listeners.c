@@ -68,13 +68,23 @@ static const char *add_origin(sk_port_config *port, sk_slice origin)
     return copy(port->origins + used, sizeof port->origins - used, origin);
 }
 
+static const char *add_users(sk_port_config *port, sk_slice pattern)
+{
+    size_t used = strlen(port->users);
+    if (used + 1 + pattern.size >= sizeof port->users) return "is too much for one listener: use patterns like meter-*";
+    port->users[used] = ' ';
+    return copy(port->users + used + 1, sizeof port->users - used - 1,
+                sk_slice_equal_nocase(pattern, "none") ? sk_slice_text("") : pattern);
+}
+
 static const char *read_option(sk_slice value, sk_port_config *port)
 {
     sk_slice name;
     static const char unknown[] = "is none of anonymous=no|USER, cert=FILE, key=FILE, ca=FILE, login=certificate, "
-                                  "tls=1.2|1.3, origin=URL (put a comma between listeners)";
+                                  "users=PATTERN|none, tls=1.2|1.3, origin=URL (put a comma between listeners)";
     if (!sk_text_next(&value, '=', &name) || value.size == 0) return unknown;
     if (sk_slice_equal_nocase(name, "origin")) return add_origin(port, value);
+    if (sk_slice_equal_nocase(name, "users")) return add_users(port, value);
     if (sk_slice_equal_nocase(name, "anonymous")) {
         if (sk_slice_equal_nocase(value, "yes")) return "must name the user whose rights they get, such as default";
         port->login_required = sk_slice_equal_nocase(value, "no");

@@ -57,7 +57,8 @@ static void deny(client_connection *one, enum sk_turned_away reason, const char 
 static bool is_guarded(const sk_client_port *port)
 {
     const sk_port_config *config = port->config;
-    return config->login_required || *config->anonymous || *config->authorities || sk_node_has_users(port->host->node);
+    return config->login_required || *config->anonymous || *config->users || *config->authorities ||
+           sk_node_has_users(port->host->node);
 }
 
 // It was let in because it had to log in, has not done so, and now the default user needs no password any more.
@@ -115,7 +116,9 @@ static void introduce(const client_connection *one)
     sk_certificate shown = one->stream.tls ? sk_tls_other(one->stream.tls) : (sk_certificate){0};
     bool counts = *shown.name && !shown.node && (!*config->authorities || config->certificate_is_login);
     if (one->port->dialect != &sk_resp_dialect)
-        sk_admission_set(one->client, counts ? shown.name : "", config->anonymous, config->login_required);
+        sk_admission_set(one->client, counts ? shown.name : "",
+                         &(sk_admission_rules){config->anonymous, config->users, config->login_required,
+                                               .foreign_authority = *config->authorities});
     else if (counts) sk_node_client_certified(one->port->host->node, one->client, shown.name);
 }
 

@@ -6,7 +6,7 @@
 #include "net/address.h"
 #include "tls/certificate.h"
 
-enum { SK_PORT_ORIGINS_MAX = 400 };
+enum { SK_PORT_ORIGINS_MAX = 400, SK_PORT_USERS_MAX = 1024 };
 
 enum sk_port_tls {
     SK_PORT_TLS_AS_CLIENTS, // if the node has certificates; clients on this machine may do without
@@ -25,6 +25,7 @@ typedef struct sk_port_config {
 
     bool login_required;                  // even while the default user has no password
     char anonymous[SK_USER_NAME_MAX + 1]; // the user of clients that do not log in; empty: as on the client port
+    char users[SK_PORT_USERS_MAX];        // see sk_admission_rules
 
     bool websocket;
     char origins[SK_PORT_ORIGINS_MAX]; // see http/upgrade.h

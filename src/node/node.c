@@ -462,7 +462,7 @@ void sk_node_client_certified(sk_node *node, sk_client *client, const char *name
 
 bool sk_node_client_logged_in(const sk_client *client)
 {
-    bool own_rules = client->login_required || client->anonymous;
+    bool own_rules = client->login_required || client->anonymous || client->admitted;
     return sk_client_user(client) && !(own_rules && client->caller.user == SK_USER_ANONYMOUS);
 }
 

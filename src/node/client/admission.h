@@ -8,10 +8,20 @@
 
 #include "node/client/client.h"
 
-// For the host, before any input. `certified` is the name in a certificate that counts as a login, or empty; it is
-// copied. `anonymous` names the user of those without a login, or is empty, and must outlive the client.
-void sk_admission_set(sk_client *client, const char *certified, const char *anonymous, bool login_required);
+// The texts must outlive the client.
+typedef struct sk_admission_rules {
+    const char *anonymous; // names the user of those without a login, or is empty
+    const char *users;     // glob patterns between blanks: the users and devices that this port knows. Empty: all
+    bool login_required;
+    // Certificates are not the cluster's. Their names stand for an administrator only if `users` spells that one out.
+    bool foreign_authority;
+} sk_admission_rules;
 
+// For the host, before any input. `certified` is the name in a certificate that counts as a login, or empty; it is
+// copied.
+void sk_admission_set(sk_client *client, const char *certified, const sk_admission_rules *rules);
+
+bool sk_admission_knows(const sk_client *client, sk_slice name);           // of a user or a device
 bool sk_admission_checks_password(const sk_client *client, sk_slice name); // empty: none was sent
 uint32_t sk_admission_user(const sk_client *client, uint32_t login);
 // What %u stands for in the rights of the client, which has a user: nothing if it is anonymous.

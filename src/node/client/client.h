@@ -263,8 +263,9 @@ struct sk_client {
     sk_client_names *names; // NULL: it has given none. See sk_client_names_of
     enum sk_maintenance maintenance;
     bool wants_rdb;      // REPLCONF rdb-only
-    bool login_required; // with the next two: see admission.h
-    const char *anonymous;
+    bool login_required; // with the next four: see admission.h
+    bool foreign_authority;
+    const char *anonymous, *admitted;
     char *certified;
     max_align_t state[]; // the dialect's
 };

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include "base/hash.h"
+#include "node/client/admission.h"
 #include "node/devices/kept.h"
 #include "node/devices/login.h"
 #include "node/devices/presence.h"
@@ -26,7 +27,9 @@ static enum sk_mqtt_verdict log_in(void *owner, sk_mqtt_connection *connection, 
 {
     sk_devices *devices = owner;
     if (!sk_devices_exist(devices) && !devices->kept.rows.count) return SK_MQTT_NOT_MINE;
-    return sk_device_log_in(devices, connection, connect, user);
+    sk_mqtt_connect known = *connect;
+    if (!sk_admission_knows(connection->client, known.user)) known.user = known.password = sk_slice_text("");
+    return sk_device_log_in(devices, connection, &known, user);
 }
 
 static void on_presence(void *owner, const sk_mqtt_connection *connection, bool connected)

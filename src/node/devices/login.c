@@ -107,7 +107,8 @@ enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *c
     *user = 0;
     if (connection->references > 1) return SK_MQTT_UNDECIDED; // it waits for its entry
     sk_slice certified = sk_slice_text(client->certified ? client->certified : "");
-    if (sk_device_last_known(devices, certified, &device) && device.fields[SK_DEVICE_CERTIFICATE].size)
+    if (sk_device_last_known(devices, certified, &device) && device.fields[SK_DEVICE_CERTIFICATE].size &&
+        sk_admission_knows(client, certified))
         return accept_device(devices, connection, certified, &device, user);
     bool named = sk_device_last_known(devices, connect->user, &device);
     if (named && knows_secret(&device, connect->password)) {

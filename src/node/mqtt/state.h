@@ -90,6 +90,8 @@ typedef struct sk_mqtt_connection {
     bool holding;  // input waits for a lane
     bool may_all;  // topics
     bool enrolled; // it has asked to be registered as a device
+    bool has_read; // since its CONNECT came, this node has caught up with the log
+    bool will_refused;
     uint16_t keep_alive_s;
     uint32_t expiry_s;
     uint64_t publisher;  // sk_mqtt_publisher of its id
@@ -235,6 +237,7 @@ struct sk_broker {
     uint64_t content;      // the hash of the table then
     bool level_wanted;     // by a waiting connection whose login is right
     bool stirred;          // since the waiting connections were looked at
+    uint32_t rights_for;   // the version of the users by which connections were last looked at
     uint64_t tick;         // the logical clock of stamps
     sk_mqtt_lane log, direct;
     uint64_t unconfirmed;      // a completed direct batch that a late node may still get; 0: the log has said so
